@@ -67,51 +67,75 @@ export interface Effects {
    * The node has left the group for good, because its disk failed or an invariant is broken. Report
    * the reason and exit.
    */
-  halted?: string
+  halted: string | undefined
   /** Cut the log here before any later write, then report `truncated`. */
-  truncate?: { readonly position: number }
+  truncate: { readonly position: number } | undefined
   /**
    * Delete the whole log and start an empty one here. Before that, save durably what is lost by it
    * (see healing.ts). Then report `truncated`.
    */
-  reset?: {
-    readonly position: number
-    readonly index: number
-    readonly untilPosition: number
-    readonly term: number
-  }
+  reset:
+    | {
+        readonly position: number
+        readonly index: number
+        readonly untilPosition: number
+        readonly term: number
+      }
+    | undefined
   /**
    * The disk was empty, and the group has a log: save durably that an unknown part of it is lost
    * here, before anything that comes later (see empty-disk.ts).
    */
-  learns?: { readonly untilPosition: number; readonly term: number }
+  learns: { readonly untilPosition: number; readonly term: number } | undefined
   /** Copy this part of the entries that came with the last Append, and write it. */
-  accept?: {
-    readonly fromPosition: number
-    readonly toPosition: number
-    readonly lastIndex: number
-  }
+  accept:
+    | {
+        readonly fromPosition: number
+        readonly toPosition: number
+        readonly lastIndex: number
+      }
+    | undefined
   /** Save and sync this, then report `hardStateSaved`. A later one replaces an earlier one. */
-  persist?: Persist
+  persist: Persist | undefined
   send: PeerMessage[]
-  roleChange?: RoleChange
+  roleChange: RoleChange | undefined
   /** This node leads now: append the barrier entry, then report `appended`. */
-  becameLeader?: { readonly term: number }
+  becameLeader: { readonly term: number } | undefined
   /** The members change with the next entry: append another barrier entry, then report it. */
-  appendBarrier?: { readonly term: number }
+  appendBarrier: { readonly term: number } | undefined
   /** The new commit position. It may lie beyond this node's own durable position. */
-  commitPosition?: number
+  commitPosition: number | undefined
   reads: ReadResult[]
-  transferEnded?: TransferEnded
-  changeEnded?: ChangeEnded
+  transferEnded: TransferEnded | undefined
+  changeEnded: ChangeEnded | undefined
   /** The node has recovered, durably, everything that it once acknowledged: see healing.ts. */
-  healed?: true
+  healed: true | undefined
   /** There may be entries to send: call `nextAppend` for each peer at the end of the turn. */
   replicate: boolean
 }
 
+/**
+ * With every field, so that all effects have one shape: reading them is then several times faster.
+ */
 export function noEffects(): Effects {
-  return { send: [], reads: [], replicate: false }
+  return {
+    halted: undefined,
+    truncate: undefined,
+    reset: undefined,
+    learns: undefined,
+    accept: undefined,
+    persist: undefined,
+    roleChange: undefined,
+    becameLeader: undefined,
+    appendBarrier: undefined,
+    commitPosition: undefined,
+    transferEnded: undefined,
+    changeEnded: undefined,
+    healed: undefined,
+    send: [],
+    reads: [],
+    replicate: false,
+  }
 }
 
 /**

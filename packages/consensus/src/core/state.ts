@@ -254,8 +254,8 @@ export class RaftState implements MemberState, DiskState {
     this.termStartPosition = -1
     this.verifiedEnd = this.commitPosition
     this.reads.refuseAll(this.effects.reads)
-    delete this.effects.becameLeader
-    delete this.effects.appendBarrier
+    this.effects.becameLeader = undefined
+    this.effects.appendBarrier = undefined
     this.effects.replicate = false
     if (this.transfer !== null) this.endTransfer(true, reason)
     if (this.change !== null) this.endChange(false, `this node leads no more: ${reason}`)
@@ -287,8 +287,8 @@ export class RaftState implements MemberState, DiskState {
     if (this.role === Role.leader) this.#leaveLeadership(reason)
     this.waiting = []
     this.setRole(Role.halted, null, reason)
-    delete this.effects.persist
-    delete this.effects.accept
+    this.effects.persist = undefined
+    this.effects.accept = undefined
     this.effects.halted = reason
   }
 }

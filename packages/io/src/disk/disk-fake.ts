@@ -472,9 +472,11 @@ class FakeDirectFile implements DirectFile {
 }
 
 function sectorsOf(position: number, sizeBytes: number): number[] {
-  const first = Math.floor(position / SECTOR_BYTES)
-  const count = Math.ceil((position + sizeBytes) / SECTOR_BYTES) - first
-  return Array.from({ length: count }, (_, index) => first + index)
+  const sectors: number[] = []
+  const end = Math.ceil((position + sizeBytes) / SECTOR_BYTES)
+  for (let sector = Math.floor(position / SECTOR_BYTES); sector < end; sector++)
+    sectors.push(sector)
+  return sectors
 }
 
 function apply(names: Map<string, Inode>, change: NameChange): void {

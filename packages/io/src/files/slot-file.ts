@@ -11,6 +11,7 @@ import { type Disk, type DiskFile, OpenMode } from '../disk/disk.ts'
 
 const SLOT_BYTES = 4096
 const SLOTS = 2
+const ZEROS = Buffer.alloc(SLOT_BYTES)
 const MAGIC_AT = 0
 const SEQUENCE_AT = 8
 const PAYLOAD_BYTES_AT = 16
@@ -125,7 +126,7 @@ export class SlotFile {
     for (let slot = 0; slot < SLOTS; slot++) {
       const isRecord = this.#readSlot(this.#opened(), slot) > 0
       const end = PAYLOAD_AT + (isRecord ? this.#payloadBytes() : 0)
-      if (!isRecord || this.#slot.subarray(end).some((byte) => byte !== 0)) damaged++
+      if (!isRecord || !this.#slot.subarray(end).equals(ZEROS.subarray(end))) damaged++
     }
     return damaged
   }
