@@ -15,6 +15,7 @@ const NAMES = [
   'catchUpReads',
   'healed',
   'drills',
+  'rests',
   'lost',
   'duplicated',
   'reordered',

@@ -14,6 +14,8 @@ export type Drill = (world: Group) => Promise<void>
 
 const ISOLATION_TICKS = 150
 const RETURN_TICKS = 200
+/** Enough for clocks to begin their rest, and for more than an election timeout of it. */
+const REST_TICKS = 130
 /** Enough for an election with its pauses, and for the disk. */
 export const ELECTION_TICKS = 250
 /** Enough for the last messages under way, and for the end of a tick's turn. */
@@ -30,7 +32,7 @@ export function isSettled({ machines, leader }: Group): boolean {
 
 export function drillOf(random: Random, world: Group): Drill | undefined {
   if (!isSettled(world) || random() < 0.3) return undefined
-  const drills: readonly Drill[] = [isolateFollower, deafLeader, cutOffLeader]
+  const drills: readonly Drill[] = [isolateFollower, deafLeader, cutOffLeader, restThenLoseLeader]
   return drills[randomBetween(random, 0, drills.length)]
 }
 
@@ -81,6 +83,19 @@ async function cutOffLeader(world: Group): Promise<void> {
   await loseLeader(world, true, true)
 }
 
+/** A group whose clocks rest must keep its leader, and notice its loss as soon as a busy one. */
+function restThenLoseLeader(world: Group): Promise<void> {
+  return world.withoutClients(async () => {
+    // A transfer that was begun before ends meanwhile.
+    await world.pass(REST_TICKS)
+    if (!isSettled(world)) return
+    const leader = world.leader as Machine
+    const isDeposed = await world.pass(REST_TICKS, () => !leader.leads)
+    ensure(!isDeposed, `${leader.name} lost its office while nothing happened`)
+    await cutOffLeader(world)
+  })
+}
+
 /** `meanwhile` is called as soon as the leader is cut off. */
 export async function loseLeader(
   world: Group,
@@ -90,11 +105,18 @@ export async function loseLeader(
 ): Promise<void> {
   const leader = world.leader as Machine
   const term = leader.process?.raft.term as number
+  const { voters } = leader
+  const cutSlot = world.scheduler.now
   block(world, leader, inward, outward)
   meanwhile?.()
   const patience = Math.ceil(world.settings.electionTicksMin * 1.5) + SLACK_TICKS
   const gaveUp = await world.pass(patience, () => !leader.leads)
   ensure(gaveUp, `${leader.name} hears no majority and still leads after ${patience} ticks`)
+  const isMissed = (one: Machine): boolean =>
+    one !== leader && voters.includes(one.name) && one.process?.raft.leaderId !== leader.name
+  const left = Math.max(0, patience - (world.scheduler.now - cutSlot) / TICK_SLOTS)
+  const noticed = !outward || (await world.pass(left, () => world.machines.some(isMissed)))
+  ensure(noticed, `nobody misses ${leader.name} ${patience} ticks after it was cut off`)
   const replaced = await world.pass(ELECTION_TICKS, () => {
     return world.machines.some((one) => one !== leader && serves(one, term))
   })

@@ -8,4 +8,6 @@ export interface Group extends Surroundings {
   readonly leader: Machine | undefined
   /** Lets `ticks` pass, or fewer when `done` returns true. Resolves with true if it did. */
   pass(ticks: number, done?: () => boolean): Promise<boolean>
+  /** Nobody writes or reads while `story` goes on. */
+  withoutClients(story: () => Promise<void>): Promise<void>
 }

@@ -84,7 +84,6 @@ export class Machine implements Witness, Host {
   #changesLeft = -1
   #stopBy: Ending = Ending.power
   #stopped = false
-  #nextTick = 0
   /** Number of injected disk failures that may still halt the node. */
   faultsPending = 0
   #savedTerm = 0
@@ -184,8 +183,8 @@ export class Machine implements Witness, Host {
     ensure(isKept, `${this.name} starts without the vote that it has cast`)
     world.trace.mix(1, this.number, opened.recovered.tail.lastIndex, this.life)
     world.trace.print && world.trace.line(this.number, `starts with ${this.log.last + 1} entries`)
-    this.#nextTick = world.scheduler.now + this.random() * this.tickSlots
-    this.#planTick()
+    this.process.core.start().catch((error) => world.fail(`${this.name} does not start: ${error}`))
+    world.settleSoon()
     this.planDisk(randomBetween(this.random, 0, 10))
   }
 
@@ -281,12 +280,8 @@ export class Machine implements Witness, Host {
     this.tickSlots = TICK_SLOTS
   }
 
-  onTick(): void {
-    const { process } = this
-    if (process === undefined) return
-    const quiet = process.tick()
-    this.#planTick()
-    if (!quiet) this.touch()
+  onTick(stamp: number): void {
+    if (this.process?.tick(stamp) === false) this.touch()
   }
 
   /** Something arrived: plans the end of the turn for this slot. */
@@ -303,6 +298,7 @@ export class Machine implements Witness, Host {
     process.turnPlanned = false
     process.core.pollStorage()
     process.core.endTurn()
+    process.timer.onTurnEnded()
     this.look()
     if (process.agent.hasWork()) this.planDisk(randomBetween(this.random, 0, this.#syncSlots()))
   }
@@ -483,13 +479,6 @@ export class Machine implements Witness, Host {
   #syncSlots(): number {
     const slots = 1 + randomBetween(this.random, 0, this.settings.maxSyncSlots + 1)
     return slots + this.slowDiskSlots
-  }
-
-  #planTick(): void {
-    const { now } = this.world.scheduler
-    this.#nextTick = Math.max(this.#nextTick + this.tickSlots, now + 1)
-    const slots = Math.max(1, Math.round(this.#nextTick - now))
-    this.world.scheduler.plan(slots, EventKind.tick, this.number, this.life)
   }
 
   #beforeChange(): void {

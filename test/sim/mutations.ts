@@ -93,7 +93,7 @@ export const MUTATIONS: readonly Mutation[] = [
       'state.effects.reads.push({ id, position: state.commitPosition }) < 0) {\n    state.effects.reads.push({ id, position: -1 })',
     breaks: 'a leader that was replaced answers reads from an old commit position',
     seeds: 200,
-    from: 17,
+    from: 26,
   },
   {
     name: 'vote-for-longer-log',
@@ -102,7 +102,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'if (lastTerm === -2) return lastTerm > this.lastTerm\n',
     breaks: 'a long tail of an old term wins an election over what is committed',
     seeds: 200,
-    from: 40,
+    from: 47,
   },
   {
     name: 'vote-for-any-log',
@@ -145,7 +145,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'file.writeAt(this.#slot, 0, SLOT_BYTES, 0)',
     breaks: 'the only copy of term and vote is overwritten in place, and a torn write loses it',
     seeds: 200,
-    from: 92,
+    from: 112,
   },
   {
     name: 'truncation-not-zeroed',
@@ -154,7 +154,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '',
     breaks: 'a tail that was cut off stays in the file and is found by a later start',
     seeds: 300,
-    from: 16,
+    from: 34,
   },
   {
     name: 'tail-without-checksum',
@@ -223,7 +223,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '',
     breaks: 'what a failed sync left in the page cache is believed to be on the disk',
     seeds: 300,
-    from: 40,
+    from: 75,
   },
   {
     name: 'restart-in-the-same-term',
@@ -296,7 +296,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'if (firstPosition >= CONFIGURED) return',
     breaks: 'a follower has the entry of a change and does not know the members',
     seeds: 120,
-    from: 60,
+    from: 32,
   },
   {
     name: 'list-counts-when-committed',
@@ -330,5 +330,21 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '',
     breaks: 'a member that has lost its disk elects a leader that lacks what it had acknowledged',
     seeds: 10,
+  },
+  {
+    name: 'follower-rests-too-long',
+    file: `${CORE}rest.ts`,
+    find: '? Math.floor(electionTicksMin / 2)',
+    replace: '? 40 * electionTicksMin',
+    breaks: 'an idle follower sleeps through the loss of its leader',
+    seeds: 20,
+  },
+  {
+    name: 'leader-rests-too-long',
+    file: `${CORE}rest.ts`,
+    find: 'Math.min(quietHeartbeatTicks, Math.floor(electionTicksMin / 4))',
+    replace: '2 * electionTicksMin',
+    breaks: 'an idle leader sends heartbeats so rarely that it loses its office',
+    seeds: 20,
   },
 ]

@@ -18,6 +18,7 @@ import {
   type LedgerCoreHooks,
   type LedgerHub,
   type LedgerSettings,
+  TICK_MS,
 } from '@ringledger/engine/internal'
 import type { SharedMemory as WorkMemory } from '@ringledger/hot-path'
 import {
@@ -32,9 +33,8 @@ import type { MemberList } from '@ringledger/protocol'
 import { LogArena, type LogArenaShared } from 'sharedarraybuffer-ringbuffer'
 import type { SimSettings } from './settings.ts'
 import type { SimDisk } from './sim-disk.ts'
-import type { Surroundings } from './surroundings.ts'
+import { SimTimer, type TimerHost } from './sim-timer.ts'
 
-const TICK_MS = 25
 /** A turn ends after this many ticks, even if nothing happened. */
 const TURN_TICKS = 8
 const LEADER_TURN_TICKS = 2
@@ -48,9 +48,7 @@ interface Pending {
 }
 
 /** What a process uses of its machine, and the events that it reports to it. */
-export interface Host {
-  readonly world: Surroundings
-  readonly number: number
+export interface Host extends TimerHost {
   readonly name: string
   readonly names: readonly string[]
   readonly preferred: string | undefined
@@ -86,6 +84,7 @@ export class SimProcess {
   readonly raft: Raft
   readonly agent: IoAgent
   readonly store: LogStore
+  readonly timer: SimTimer
   /** Set as soon as the core has made its connections. */
   handlers: PeerHubHandlers<PeerMessage> | undefined
   diskFull = false
@@ -110,6 +109,7 @@ export class SimProcess {
   constructor(machine: Host, store: LogStore, recovered: Recovered) {
     this.#machine = machine
     this.store = store
+    this.timer = new SimTimer(machine)
     const { arenaShared: arena, workMemory, port: ioPort, coreBell } = machine
     this.core = new LedgerCore(
       settingsOf(machine),
@@ -119,6 +119,7 @@ export class SimProcess {
       this.#makeHooks(),
       {
         disk: machine.disk,
+        timer: this.timer,
         random: seededRandom(Math.floor(machine.random() * 2 ** 31)),
         makeHub: (handlers) => {
           this.handlers = handlers
@@ -139,12 +140,13 @@ export class SimProcess {
   }
 
   /** Returns true if nothing can have changed, so that the end of the turn may be left out. */
-  tick(): boolean {
-    this.#ticks++
+  tick(stamp: number): boolean {
+    const hasRested = this.timer.intervalTicks > 1
     this.#ticking = true
-    this.core.tick()
+    const hasTicked = this.timer.fire(stamp)
     this.#ticking = false
-    if (this.#ticks % TURN_TICKS === 0) return false
+    if (!hasTicked) return true
+    if (hasRested || ++this.#ticks % TURN_TICKS === 0) return false
     if (this.replica.leading) return this.#ticks % LEADER_TURN_TICKS !== 0
     return this.raft.role === Role.follower
   }
@@ -249,6 +251,7 @@ function settingsOf(machine: Host): LedgerSettings {
     ...(preferred === undefined ? {} : { preferredLeaderId: preferred }),
     electionTimeoutMs: settings.electionTicksMin * TICK_MS,
     heartbeatIntervalMs: settings.heartbeatTicks * TICK_MS,
+    quietHeartbeatIntervalMs: settings.electionTicksMin * TICK_MS,
     store: storeConfig,
     segmentBytes: settings.segmentBytes,
     syncBeforeAck: true,

@@ -117,7 +117,7 @@ export function settingsOf(seed: number, ticks: number, members?: number): SimSe
     lossRate: rawNetwork ? random() * 0.1 : 0,
     duplicateRate: rawNetwork ? random() * 0.1 : 0,
     maxDelaySlots: pick(random, [1, 2, 4, MAX_DELAY_SLOTS]),
-    heartbeatTicks: Math.floor(electionTicksMin / pick(random, [2, 3, 4])),
+    heartbeatTicks: Math.floor(electionTicksMin / pick(random, [2, 3, 4, 6])),
     electionTicksMin,
     preferredLeader: random() < 0.2 ? randomBetween(random, 0, size) : -1,
     arenaBytes: pick(random, [16 * KIB, 16 * KIB, 32 * KIB]),

@@ -166,6 +166,12 @@ export class World implements Group {
     return done?.() ?? false
   }
 
+  async withoutClients(story: () => Promise<void>): Promise<void> {
+    this.#writing = false
+    await story()
+    this.#writing = true
+  }
+
   /** The one leader that may serve, if there is one. */
   get leader(): Machine | undefined {
     return this.machines.find((one) => one.process?.raft.serving)
@@ -284,7 +290,7 @@ export class World implements Group {
     if (machine.paused && this.#defer(machine, kind, node, stamp, item)) return
     switch (kind) {
       case EventKind.tick:
-        if (machine.life === stamp) machine.onTick()
+        if (machine.life === item) machine.onTick(stamp)
         return
       case EventKind.turn:
         if (machine.life === stamp) machine.onTurn()

@@ -2,6 +2,7 @@
 export { startIoWorker } from '@ringledger/io'
 export { LedgerCore, type LedgerCoreHooks, TICK_MS } from './core/ledger-core.ts'
 export type { LedgerHub, LedgerSurroundings } from './core/surroundings.ts'
+export type { TickTimer } from './core/tick-timer.ts'
 export type { ForeignMessage } from './shared/foreign-message.ts'
 export { allocateLedgerShared, type LedgerShared } from './shared/log-memory.ts'
 export {

@@ -47,6 +47,7 @@ import type { LedgerShared } from '../shared/log-memory.ts'
 import type { GroupView } from '../shared/member-steps.ts'
 import { joiningOnlyIfNew, type LedgerSettings, memberAt } from '../shared/settings.ts'
 import type { LedgerHub, LedgerSurroundings } from './surroundings.ts'
+import { nodeTickTimer, type TickTimer } from './tick-timer.ts'
 import { Ticker } from './ticker.ts'
 
 /** The interval of Raft's clock ticks. */
@@ -116,11 +117,8 @@ export class LedgerCore {
   readonly #surroundings: LedgerSurroundings
   readonly #repairer: Repairer
   readonly #ioHandlers: IoEventHandlers
-  readonly #ticker = new Ticker({
-    tickMs: TICK_MS,
-    tick: (isLast) => this.tick(isLast),
-    restTicks: () => this.#restTicks(),
-  })
+  readonly #timer: TickTimer
+  readonly #ticker: Ticker
   #hasRested = false
   #ticks = 0
   /** Ticks since something happened other than heartbeats. */
@@ -149,6 +147,13 @@ export class LedgerCore {
     this.#settings = joiningOnlyIfNew(settings, recovered)
     this.#surroundings = surroundings
     this.#hooks = hooks
+    this.#timer = surroundings.timer ?? nodeTickTimer()
+    this.#ticker = new Ticker({
+      tickMs: TICK_MS,
+      tick: (isLast) => this.tick(isLast),
+      restTicks: () => this.#restTicks(),
+      timer: this.#timer,
+    })
     this.arena = new LogArena(shared.arena)
     this.work = shared.workMemory && openWorkModule(shared.workMemory)
     this.arena.reset(recovered.tail.endPosition)
@@ -205,7 +210,7 @@ export class LedgerCore {
     this.replica.endTurn()
     if (this.replica.raft.memberList !== this.#members) this.#useMembers()
     // After this turn, so that nobody waits for the ticks that are made up for.
-    if (this.#ticker.rests && !this.#isCalm()) setImmediate(() => this.#wake())
+    if (this.#ticker.rests && !this.#isCalm()) this.#timer.afterTurn(() => this.#wake())
   }
 
   /** Something happens that needs a turn, and may need the clock. */
@@ -338,7 +343,7 @@ export class LedgerCore {
   }
 
   /**
-   * One tick of Raft's clock, called by the timer of `start` or by a simulation. Not `isLast`: the
+   * One tick of Raft's clock, called by the timer of `start` or by a test. Not `isLast`: the
    * next one follows at once, after a rest.
    */
   tick(isLast = true): void {

@@ -4,6 +4,7 @@ import type { PeerMessage } from '@ringledger/consensus'
 import type { Disk } from '@ringledger/io'
 import type { PeerHub, PeerHubHandlers } from '@ringledger/network'
 import type { GroupMember } from '../shared/settings.ts'
+import type { TickTimer } from './tick-timer.ts'
 
 /** What the core needs from the connections to peers. */
 export type LedgerHub = Pick<
@@ -26,5 +27,6 @@ export type LedgerHub = Pick<
 export interface LedgerSurroundings {
   readonly disk?: Disk
   readonly random?: Random
+  readonly timer?: TickTimer
   makeHub?(handlers: PeerHubHandlers<PeerMessage>): LedgerHub
 }

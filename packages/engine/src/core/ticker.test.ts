@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FakeClock } from '@ringledger/base'
+import { nodeTickTimer } from './tick-timer.ts'
 import { Ticker } from './ticker.ts'
 
 const TICK_MS = 25
@@ -15,7 +16,7 @@ function start(context, restTicks) {
     tickMs: TICK_MS,
     tick: (isLast) => ticks.push(isLast),
     restTicks,
-    clock,
+    timer: nodeTickTimer(clock),
   })
   context.after(() => ticker.stop())
   ticker.start()

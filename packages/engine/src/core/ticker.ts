@@ -4,7 +4,7 @@
  * counts for more ticks than its owner has allowed, however late the process wakes. What others
  * sent meanwhile is still unread then.
  */
-import { type Clock, systemClock } from '@ringledger/base'
+import type { TickTimer } from './tick-timer.ts'
 
 export interface TickerOptions {
   readonly tickMs: number
@@ -12,20 +12,17 @@ export interface TickerOptions {
   tick(isLast: boolean): void
   /** For how many ticks the clock may rest now; below 2: not at all. Asked after a tick. */
   restTicks(): number
-  readonly clock?: Clock
+  readonly timer: TickTimer
 }
 
 export class Ticker {
   readonly #options: TickerOptions
-  readonly #clock: Clock
-  #timer: NodeJS.Timeout | undefined
+  #runs = false
   /** The length of the present rest; 0: none. */
   #restTicks = 0
-  #restsSinceMs = 0
 
   constructor(options: TickerOptions) {
     this.#options = options
-    this.#clock = options.clock ?? systemClock
   }
 
   get rests(): boolean {
@@ -33,12 +30,13 @@ export class Ticker {
   }
 
   start(): void {
-    this.#timer = setInterval(() => this.#onTick(), this.#options.tickMs)
+    this.#runs = true
+    this.#rest(0)
   }
 
   stop(): void {
-    clearTimeout(this.#timer)
-    this.#timer = undefined
+    this.#options.timer.stop()
+    this.#runs = false
     this.#restTicks = 0
   }
 
@@ -51,35 +49,24 @@ export class Ticker {
   wake(): void {
     const restTicks = this.#restTicks
     if (restTicks === 0) return
-    const passed = (this.#clock.monotonicMs() - this.#restsSinceMs) / this.#options.tickMs
-    this.stop()
-    this.start()
+    const passed = this.#options.timer.passedMs() / this.#options.tickMs
+    this.#rest(0)
     this.#makeUpFor(Math.min(Math.floor(passed), restTicks - 1))
   }
 
-  #onTick(): void {
-    this.#options.tick(true)
-    this.#restIfPossible()
-  }
-
-  #restIfPossible(): void {
+  readonly #onDue = (): void => {
+    const rested = this.#restTicks
+    this.#restTicks = 0
+    this.#makeUpFor(Math.max(1, rested))
+    if (!this.#runs) return
     const ticks = this.#options.restTicks()
-    if (ticks >= 2 && this.#timer !== undefined) this.#rest(ticks)
+    if (ticks >= 2) this.#rest(ticks)
+    else if (rested > 0) this.#rest(0)
   }
 
   #rest(ticks: number): void {
-    clearTimeout(this.#timer)
     this.#restTicks = ticks
-    this.#restsSinceMs = this.#clock.monotonicMs()
-    this.#timer = setTimeout(() => this.#onRested(), ticks * this.#options.tickMs)
-  }
-
-  #onRested(): void {
-    const ticks = this.#restTicks
-    this.stop()
-    this.start()
-    this.#makeUpFor(ticks)
-    this.#restIfPossible()
+    this.#options.timer.repeat(Math.max(1, ticks) * this.#options.tickMs, this.#onDue)
   }
 
   #makeUpFor(ticks: number): void {
