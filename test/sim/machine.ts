@@ -341,7 +341,10 @@ export class Machine implements Witness, Host {
       return
     }
     this.syncedEnd = process.store.end.position
-    const { term, votedFor } = process.store.hardState.current
+    const { term, votedFor, lists } = process.store.hardState.current
+    if (this.number >= this.settings.members && this.syncedEnd > 0 && lists === undefined) {
+      world.fail(`${this.name} has joined and has entries, but would start without its members`)
+    }
     this.#savedTerm = term
     this.#savedVote = votedFor
     world.trace.mix(3, this.number, this.syncedEnd, term)

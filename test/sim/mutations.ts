@@ -299,6 +299,14 @@ export const MUTATIONS: readonly Mutation[] = [
     from: 32,
   },
   {
+    name: 'entries-before-any-list',
+    file: `${CORE}leader.ts`,
+    find: 'progress.hasAnyList ? firstPosition : 0',
+    replace: 'firstPosition',
+    breaks: 'a node that joins has entries and no list; after a crash it leads a group of its own',
+    seeds: 120,
+  },
+  {
     name: 'list-counts-when-committed',
     file: `${CORE}members.ts`,
     find: 'latest !== null && holdsList(state.log, latest) ? latest : committed',

@@ -46,8 +46,9 @@ export function onMembers(state: RaftState, message: Members): void {
   if (isLate(state, message) || !follow(state, message)) return
   // A server that was removed and comes back empty has forgotten its vote.
   voteForLeader(state, message.from)
-  if (!takeLists(state, message)) return
-  const { firstPosition, term: listTerm } = message.latest ?? message.committed
+  // With a list that is to be cut off it answers, too: the leader's entries must come and cut it.
+  const saved = takeLists(state, message) ? message : state.lists
+  const { firstPosition, term: listTerm } = saved.latest ?? saved.committed
   const { term, config } = state
   const answer = { from: config.selfId, to: message.from, term, firstPosition, listTerm }
   state.sendWhenSaved({ type: 'membersSaved', ...answer })

@@ -65,7 +65,7 @@ export function broadcast(state: RaftState): void {
   for (const progress of state.peers) {
     if (!progress.connected) continue
     const lacksList = !isConfigured && !progress.hasList
-    if (lacksList && state.readers.has(progress.id)) offerLists(state, progress.id)
+    if (lacksList && state.readsLists.get(progress.id)) offerLists(state, progress.id)
     sendEmpty(state, progress)
   }
   confirmReads(state)
@@ -114,11 +114,15 @@ export function flushCommit(state: RaftState): void {
   }
 }
 
-/** Up to where a peer may get entries: up to the newest list of members until it has that. */
+/**
+ * Up to where a peer may get entries: up to the newest list of members until it has that. Without
+ * any list it gets none. A node that starts with a log and no list goes by its configuration, in
+ * which one that has joined may be the only member.
+ */
 function limitFor(state: RaftState, progress: Progress): number {
   const { firstPosition } = state.list
   if (progress.hasList || firstPosition === CONFIGURED) return state.log.endPosition
-  return firstPosition
+  return progress.hasAnyList ? firstPosition : 0
 }
 
 /** The peer whose answer this leader waits for; undefined if it leads that term no more. */
@@ -135,13 +139,13 @@ function whoAnswers(state: RaftState, message: AppendReply | MembersSaved): Prog
     : undefined
 }
 
-/** A peer has saved the newest list of members: it may get the entries from there on. */
+/** A peer has saved a list of members: it may get more entries. */
 export function onMembersSaved(state: RaftState, message: MembersSaved): void {
   const progress = whoAnswers(state, message)
   if (progress === undefined) return
   const { firstPosition, term } = state.list
-  if (message.firstPosition !== firstPosition || message.listTerm !== term) return
-  progress.hasList = true
+  progress.hasAnyList = true
+  progress.hasList ||= message.firstPosition === firstPosition && message.listTerm === term
   state.effects.replicate = true
 }
 

@@ -45,7 +45,7 @@ function refusalOf(state: RaftState, change: MemberChange): string {
   }
   if (state.lists.latest !== null) return 'another change is under way'
   // A member that is away does not hinder: it gets no entry before it has saved the list.
-  const unable = state.peerIds.find((id) => id !== change.id && state.outdated.has(id))
+  const unable = state.peerIds.find((id) => id !== change.id && state.readsLists.get(id) === false)
   if (unable !== undefined && state.list.firstPosition === CONFIGURED) {
     return `${unable} runs an older release: upgrade it first`
   }

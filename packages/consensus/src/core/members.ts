@@ -41,10 +41,8 @@ export interface MemberState {
   readonly everyone: Map<NodeId, Progress>
   /** The nodes that are connected, members or not. */
   readonly links: Set<NodeId>
-  /** The nodes that understood lists of members when they were last connected. */
-  readonly readers: Set<NodeId>
-  /** The nodes that did not. */
-  readonly outdated: Set<NodeId>
+  /** For each node, whether it understood lists of members when it was last connected. */
+  readonly readsLists: Map<NodeId, boolean>
   /** Leader: the change that was begun and is not committed yet. */
   readonly change: MemberChange | null
   peer(id: NodeId): Progress | undefined
@@ -150,7 +148,7 @@ export function takeLists(state: MemberState, message: Members): boolean {
 export function tellRemoved(state: MemberState, id: NodeId): void {
   const { committed } = state.lists
   if (committed.firstPosition === CONFIGURED) return
-  if (!state.links.has(id) || !state.readers.has(id)) return
+  if (!state.links.has(id) || !state.readsLists.get(id)) return
   if (hasMember(committed, id) || hasMember(state.list, id)) return
   const { term, config } = state
   state.send({ type: 'removed', from: config.selfId, to: id, term, committed })

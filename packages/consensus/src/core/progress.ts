@@ -47,6 +47,8 @@ export class Progress {
    * Whether the peer has said, in this term and connection, that it has the newest list of members.
    */
   hasList = false
+  /** The same for any list. */
+  hasAnyList = false
   /** Increases with every reset. Plans made before that are void. */
   epoch = 0
   /** Whether a plan was handed out that is neither sent nor cancelled yet. */
@@ -64,6 +66,7 @@ export class Progress {
     this.heardTick = tick
     this.diskFull = false
     this.hasList = false
+    this.hasAnyList = false
     this.probeFrom(endPosition)
   }
 

@@ -187,7 +187,7 @@ export class Raft {
     const { from, to } = message
     if (to !== state.config.selfId) return
     // This node may not know yet that the sender was made a member.
-    if (state.peer(from) === undefined && !state.readers.has(from)) return
+    if (state.peer(from) === undefined && !state.readsLists.get(from)) return
     switch (message.type) {
       case 'append':
         onAppend(state, message)
@@ -306,15 +306,12 @@ export class Raft {
   #onConnected(id: NodeId, readsLists: boolean): void {
     const state = this.#state
     state.links.add(id)
-    const [now, before] = readsLists
-      ? [state.readers, state.outdated]
-      : [state.outdated, state.readers]
-    now.add(id)
-    before.delete(id)
+    state.readsLists.set(id, readsLists)
     const progress = state.peer(id)
     if (progress === undefined) return
     progress.connected = true
     progress.hasList = false
+    progress.hasAnyList = false
     if (state.role !== Role.leader) return
     const known = progress.matchPosition > state.log.firstPosition
     progress.probeFrom(known ? progress.matchPosition : state.log.endPosition)

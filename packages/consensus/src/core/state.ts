@@ -59,8 +59,7 @@ export class RaftState implements MemberState, DiskState {
   scratch: Float64Array = new Float64Array(1)
   readonly everyone: Map<NodeId, Progress> = new Map()
   readonly links: Set<NodeId> = new Set()
-  readonly readers: Set<NodeId> = new Set()
-  readonly outdated: Set<NodeId> = new Set()
+  readonly readsLists: Map<NodeId, boolean> = new Map()
   change: MemberChange | null = null
   effects: Effects = noEffects()
 

@@ -40,7 +40,7 @@ function mayAnswer(state: RaftState, { from, lastTerm }: PreVote | Vote): boolea
   if (lastTerm !== NO_TERM) beginLearning(state)
   if (state.healing === null) return true
   // An older release would count the vote as any other.
-  return isLearning(state.healing) && state.readers.has(from)
+  return isLearning(state.healing) && state.readsLists.get(from) === true
 }
 
 function judgePreVote(state: RaftState, message: PreVote): VoteRefusal {
