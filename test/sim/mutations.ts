@@ -305,6 +305,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'firstPosition',
     breaks: 'a node that joins has entries and no list; after a crash it leads a group of its own',
     seeds: 120,
+    from: 493,
   },
   {
     name: 'list-counts-when-committed',

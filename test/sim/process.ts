@@ -62,6 +62,7 @@ export interface Host extends TimerHost {
   readonly port: IoPort
   readonly coreBell: SharedArrayBuffer
   touch(): void
+  look(): void
   onRole(role: Role, term: number, reason: string): void
   onRead(floor: number, position: number): void
   onTransferred(done: boolean): void
@@ -182,6 +183,8 @@ export class SimProcess {
     this.core.changeMembers(change, (refusal) => {
       if (!this.ended) this.#machine.onChangeEnded(change, refusal)
     })
+    // Only a leader's lists are noted, and this one may lose its office before its turn ends.
+    this.#machine.look()
   }
 
   /** Begins an orderly end; the IO agent reports when it is done. */
