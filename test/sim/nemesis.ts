@@ -4,6 +4,7 @@
  */
 import { LedgerError, type Random, randomBetween } from '@ringledger/base'
 import { DiskError, type FakeOperation } from '@ringledger/io'
+import { isLearning } from '../../packages/consensus/src/core/empty-disk.ts'
 import { Ending } from './ending.ts'
 import type { Group } from './group.ts'
 import type { Machine } from './machine.ts'
@@ -131,15 +132,22 @@ export class Nemesis implements Supervisor {
 
   /**
    * If bits flipped in an entry and in its own index unit, the bounds of the entry are unknown. The
-   * member reports that, and an operator replaces it. A single flipped bit must be repaired.
+   * member reports that, and an operator replaces it. A single flipped bit must be repaired, except
+   * on a node that left the group before it had copied the log: nobody sends it the rest.
    */
   takeOutReported(): void {
     for (const machine of this.#world.machines) {
-      if (machine.flips < 2 || machine.refused || !machine.reports) continue
+      const isBeyondRepair = machine.flips >= 2 && machine.reports
+      if (machine.refused || !(isBeyondRepair || this.#hasLeftHalfway(machine))) continue
       this.#world.counts.reported++
       machine.refused = true
       machine.stop(Ending.kill, false)
     }
+  }
+
+  #hasLeftHalfway({ name, damaged, process }: Machine): boolean {
+    const isMember = this.#world.leader?.memberList.members.some(({ id }) => id === name) ?? true
+    return damaged && !isMember && isLearning(process?.raft.status().healing ?? null)
   }
 
   /** Everything is repaired: members may be damaged again. */
