@@ -403,3 +403,19 @@ test('messages come by their priority, and say it', (t) => {
     ],
   )
 })
+
+test("an empty poll of Go's push consumer ends with OK, unless it was short", (t) => {
+  const broker = grpcLeader(t)
+  const statusOf = (isRenewed, ext) => {
+    const opaque = postCall(broker, 'ReceiveMessage', receiving({ isRenewed }), ext)
+    broker.run()
+    broker.advance(5_000)
+    return at(answerTo(broker, opaque)[0], 1, 1)
+  }
+  assert.equal(statusOf(true, { language: 'GO' }), OK)
+  assert.equal(statusOf(false, { language: 'GO' }), NOTHING)
+  assert.equal(statusOf(true, { language: 'JAVA' }), NOTHING)
+  assert.equal(statusOf(true, { language: 'GO', timeoutMs: '300' }), NOTHING)
+  broker.agent.drain()
+  assert.equal(statusOf(true, { language: 'GO' }), NOTHING)
+})

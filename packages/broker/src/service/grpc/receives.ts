@@ -6,7 +6,7 @@
 import { type Fields, MessageWriter } from '@ringledger/grpc'
 import { msgTotalSize, PropertyName, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { nameIn, timeIn } from '../../shared/grpc/fields.ts'
-import { GrpcCode, OK, statusOf, writeStatus } from '../../shared/grpc/status.ts'
+import { GrpcCode, OK, type Status, statusOf, writeStatus } from '../../shared/grpc/status.ts'
 import type { Answer } from '../context/request.ts'
 import { topicMark } from '../pop/receipt.ts'
 import { boundTopicOf } from '../topics/lite-names.ts'
@@ -165,7 +165,7 @@ function replyPopped(call: GrpcCall, wanted: ReceiveRequest, answer: Answer): vo
   if (writer.sizeBytes === emptyBytes) {
     const isEmpty =
       answer.code === ResponseCode.SUCCESS || answer.code === ResponseCode.POLLING_TIMEOUT
-    call.replyAll([statusMessage(isEmpty ? NOTHING : statusOf(answer))])
+    call.replyAll([statusMessage(isEmpty ? emptyStatus(call, wanted) : statusOf(answer))])
   } else {
     const from = writer.sizeBytes
     writeStatus(writer, OK).prefix(from)
@@ -175,6 +175,17 @@ function replyPopped(call: GrpcCall, wanted: ReceiveRequest, answer: Answer): vo
   for (const { id, place } of dead.reverse()) {
     forwardToDeadLetters(call, wanted.group, place, id, () => {})
   }
+}
+
+/**
+ * Go's push consumer takes a poll for unfinished that ends with "not found", and waits 23 s for it
+ * when it shuts down. After "OK" it asks again without a pause, so the poll must have taken a
+ * while.
+ */
+function emptyStatus(call: GrpcCall, wanted: ReceiveRequest): Status {
+  const isGoPush = wanted.isRenewed && call.request.ext.language === 'GO'
+  const hasWaited = !call.context.held.isDraining && pollTimeOf(call, wanted) >= SHORT_POLL_MS
+  return isGoPush && hasWaited ? OK : NOTHING
 }
 
 /** For the node with the client's connection, which renews them. */
