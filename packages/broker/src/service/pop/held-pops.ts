@@ -33,6 +33,8 @@ interface Watch {
   readonly retryTopics: readonly string[]
   readonly queues: readonly PopQueue[]
   readonly pops: Set<HeldPop>
+  /** How many of them only want to know. Without any, a message concerns one pop of thousands. */
+  noticeCount: number
 }
 
 export class HeldPops implements BrokerService {
@@ -70,11 +72,12 @@ export class HeldPops implements BrokerService {
     const key = keyOf(pop.topic, pop.group)
     let watch = this.#watches.get(key)
     if (watch === undefined) {
-      watch = { topic: pop.topic, retryTopics, queues: queues(), pops: new Set() }
+      watch = { topic: pop.topic, retryTopics, queues: queues(), pops: new Set(), noticeCount: 0 }
       this.#watches.set(key, watch)
       for (const queue of watch.queues) this.#watchQueue(queue, watch)
     }
     watch.pops.add(pop)
+    if (pop.isNotice) watch.noticeCount += 1
     this.#held.add(pop)
     const ofConnection = this.#byConnection.get(pop.connectionId)
     if (ofConnection === undefined) this.#byConnection.set(pop.connectionId, new Set([pop]))
@@ -86,7 +89,8 @@ export class HeldPops implements BrokerService {
   onMessage(queue: PopQueue, tagsCode: number): void {
     for (const watch of [...(this.#byQueue.get(queue) ?? [])]) {
       let isTaken = false
-      for (const pop of [...watch.pops]) {
+      for (const pop of watch.pops) {
+        if (isTaken && watch.noticeCount === 0) break
         if ((isTaken && !pop.isNotice) || !wants(pop, queue, tagsCode)) continue
         this.#held.wake(pop)
         if (!pop.isNotice) isTaken = true
@@ -99,9 +103,12 @@ export class HeldPops implements BrokerService {
    * one pop, but none that waits for another queue only, and those that want to know.
    */
   wakeOne(topic: string, group: string, queueId: number): void {
+    const watch = this.#watches.get(keyOf(topic, group))
+    if (watch === undefined) return
     const asked = new Set<number>()
     let isTaken = false
-    for (const pop of [...(this.#watches.get(keyOf(topic, group))?.pops ?? [])]) {
+    for (const pop of watch.pops) {
+      if (isTaken && watch.noticeCount === 0) break
       const takesAny = pop.queueId < 0
       const isMeant = takesAny || queueId < 0 || pop.queueId === queueId
       if (!isMeant) continue
@@ -188,7 +195,9 @@ export class HeldPops implements BrokerService {
     }
     const key = keyOf(pop.topic, pop.group)
     const watch = this.#watches.get(key)
-    if (!watch?.pops.delete(pop) || watch.pops.size > 0) return
+    if (!watch?.pops.delete(pop)) return
+    if (pop.isNotice) watch.noticeCount -= 1
+    if (watch.pops.size > 0) return
     this.#watches.delete(key)
     for (const queue of watch.queues) this.#unwatchQueue(queue, watch)
   }
