@@ -94,11 +94,11 @@ export class Fields {
     }
     let value = 0
     this.#lowest = 0
-    for (let shift = 0; shift < 70; shift += 7) {
+    for (let shift = 0, weight = 1; shift < 70; shift += 7, weight *= 128) {
       if (this.#at >= this.#limit) throw broken('a number without an end')
       const byte = bytes[this.#at] as number
       this.#at += 1
-      value += (byte & 0x7f) * 2 ** shift
+      value += (byte & 0x7f) * weight
       if (shift < 32) this.#lowest |= (byte & 0x7f) << shift
       if (byte < 0x80) return value
     }

@@ -14,6 +14,7 @@ const MOST_NUMBER_BYTES = 20
 const MAX_KEPT_BYTES = 1_024 * 1_024
 /** Up to here a loop costs less than a call of the buffer's own methods. */
 const SHORT_BYTES = 64
+const SHORT_TEXT = 24
 const PREFIX_BYTES = 5
 
 export class MessageWriter {
@@ -77,7 +78,7 @@ export class MessageWriter {
 
   text(number: number, value: string): this {
     const { length } = value
-    if (length <= SHORT_BYTES && this.#ascii(value)) return this.#head(number, length)
+    if (length <= SHORT_TEXT && this.#ascii(value)) return this.#head(number, length)
     const sizeBytes = Buffer.byteLength(value)
     this.#makeRoom(sizeBytes)
     this.#at -= sizeBytes
@@ -92,8 +93,9 @@ export class MessageWriter {
     this.#at -= sizeBytes
     if (sizeBytes > SHORT_BYTES) source.copy(this.#bytes, this.#at, start, end)
     else {
+      const bytes = this.#bytes
       const to = this.#at - start
-      for (let at = start; at < end; at++) this.#bytes[to + at] = source[at] as number
+      for (let at = start; at < end; at++) bytes[to + at] = source[at] as number
     }
     return this.#head(number, sizeBytes)
   }
@@ -145,6 +147,21 @@ export class MessageWriter {
       this.#bytes[this.#at] = value
       return
     }
+    if (value < 2 ** 31) this.#varint31(value | 0)
+    else this.#varint53(value)
+  }
+
+  /** With shifts, which cost less than the divisions that larger numbers need. */
+  #varint31(value: number): void {
+    const bytes = this.#bytes
+    let at = this.#at - 1
+    let shift = 7 * (((31 - Math.clz32(value)) / 7) | 0)
+    bytes[at] = value >> shift
+    for (shift -= 7; shift >= 0; shift -= 7) bytes[--at] = (value >> shift) | 128
+    this.#at = at
+  }
+
+  #varint53(value: number): void {
     let sizeBytes = 1
     for (let rest = value; rest >= 128; rest /= 128) sizeBytes += 1
     this.#at -= sizeBytes

@@ -41,3 +41,14 @@ test('bytes that are no protobuf are refused, and none is read behind the end', 
     }),
   )
 })
+
+test('a number takes a byte for every seven bits', () => {
+  for (let bits = 1; bits <= 53; bits++) {
+    for (const value of [2 ** (bits - 1), 2 ** bits - 1]) {
+      const bytes = new MessageWriter().begin().int(1, value).finish()
+      const fields = new Fields(bytes, 0, bytes.length)
+      assert.ok(fields.next())
+      assert.deepEqual([fields.value, bytes.length], [value, 1 + Math.ceil(bits / 7)])
+    }
+  }
+})

@@ -156,17 +156,14 @@ export class MessageView {
     const { bytes } = this
     this.#starts.fill(0)
     this.#ends.fill(0)
-    this.own.length = 0
-    let name = start
-    let nameEnd = -1
-    for (let at = start; at <= end; at++) {
-      const byte = at === end ? VALUE_END : bytes[at]
-      if (byte === NAME_END && nameEnd < 0) nameEnd = at
-      if (byte !== VALUE_END) continue
+    if (this.own.length > 0) this.own.length = 0
+    for (let at = start; at < end; at++) {
+      const name = at
+      while (at < end && bytes[at] !== NAME_END && bytes[at] !== VALUE_END) at++
+      const nameEnd = at
+      while (at < end && bytes[at] !== VALUE_END) at++
       // Pieces without a name or a value are no properties.
       if (nameEnd > name && nameEnd + 1 < at) this.#note(name, nameEnd, nameEnd + 1, at)
-      name = at + 1
-      nameEnd = -1
     }
   }
 

@@ -1,9 +1,10 @@
 /**
  * Keeps the buffers into which messages are read, because making one for each pop costs more than
- * reading the messages. Owns the invariant: at most 32 buffers of 64 KiB are kept.
+ * reading the messages. Owns the invariant: at most 128 buffers of 64 KiB are kept.
  */
 const BUFFER_BYTES = 64 * 1024
-const MAX_BUFFERS = 32
+/** One for each pop that waits for its check point. Others live until a full garbage collection. */
+const MAX_BUFFERS = 128
 
 export class ReadBuffers {
   readonly #free: Buffer[] = []

@@ -140,8 +140,10 @@ function setBits(bytes: Buffer): number[] {
   if (bytes.length > MAX_BIT_SET_BYTES) {
     throw new LedgerError('BAD_REQUEST', `"b" has ${bytes.length} bytes, more than any pop gives`)
   }
-  for (let at = 0; at < bytes.length * 8; at++) {
-    if (((bytes[at >> 3] as number) >> (at & 7)) & 1) set.push(at)
+  for (let at = 0; at < bytes.length; at++) {
+    for (let rest = bytes[at] as number, bit = at * 8; rest !== 0; rest >>= 1, bit++) {
+      if (rest & 1) set.push(bit)
+    }
   }
   return set
 }
