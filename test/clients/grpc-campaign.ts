@@ -15,7 +15,7 @@ import { reviveRecordOf } from '../../packages/broker/src/service/pop/revive-rec
 import { ClientDriver } from '../harness/client-driver.ts'
 import { CLUSTER_NAME, Cluster } from '../harness/cluster.ts'
 import { GRPC_CLIENTS } from '../harness/grpc-clients.ts'
-import type { Sent } from '../harness/messages.ts'
+import type { Delivery, Sent } from '../harness/messages.ts'
 import { ask, createTopic } from '../harness/name-server.ts'
 import { PopHistory, type TimedRecord } from '../harness/pop-history.ts'
 import { RocketMqProxy } from '../harness/proxy.ts'
@@ -28,6 +28,8 @@ const QUEUES = 4
 const LIMIT_MS = 420_000
 /** The longest time in which a group with messages gets none. */
 const MAX_PAUSE_MS = 2_000
+/** What a leader gave out as it died has reached nobody, and returns after ten seconds. */
+const MAX_RETURN_MS = 10_000 + MAX_PAUSE_MS
 const PROGRESS_MS = 5_000
 
 interface Course {
@@ -79,11 +81,14 @@ async function disturb(run: Run, courses: readonly Course[]): Promise<void> {
     process.stdout.write(`  ${seconds} s, ${sent.length} sent, ${deliveries.length} got: ${what}\n`)
   }
   const leave = async (member: string): Promise<void> => {
-    leftMs.set(member, Date.now())
+    const fromMs = Date.now()
+    leftMs.set(member, fromMs)
     await driver.call('leave', { member })
+    process.stdout.write(`  ${member} has left after ${Date.now() - fromMs} ms\n`)
   }
   await reached(0.2, 'a member leaves')
-  await Promise.all(courses.map(({ group }) => leave(`${group}-1`)))
+  // A client may take so long to end that no message would be left for what follows.
+  const leaving = courses.map(({ group }) => leave(`${group}-1`))
   await reached(0.35, 'a member joins')
   await Promise.all(
     courses.map((course) => driver.call('push', { ...to(course), member: `${course.group}-3` })),
@@ -94,7 +99,7 @@ async function disturb(run: Run, courses: readonly Course[]): Promise<void> {
   await cluster.kill(leader, 'SIGKILL')
   await reached(0.7, 'it is started again, a member leaves')
   await cluster.boot(leader)
-  await Promise.all(courses.map(({ group }) => leave(`${group}-0`)))
+  await Promise.all([...leaving, ...courses.map(({ group }) => leave(`${group}-0`))])
 }
 
 function to({ topic, group }: Course): { topic: string; group: string } {
@@ -155,9 +160,14 @@ async function broken(run: Run, course: Course): Promise<string[]> {
   const count = (wanted: Repeat['reason']): number =>
     repeats.filter(({ reason }) => reason === wanted).length
   const order = course.isOrdered ? `, ${disordered.length} out of order` : ''
-  const pauses = pausesOf(run, course)
+  const firsts = firstDeliveries(run, course)
+  // When only messages are left that have to return, the group has none that it could get.
+  const last = firsts.findLastIndex(({ times }) => times === 0)
+  const pauses = pausesOf(firsts.slice(0, last + 1))
+  const returnMs = pausesOf(firsts.slice(last))[0]?.ms ?? 0
   const [longestMs = 0] = pauses.map(({ ms }) => ms)
   const list = pauses.slice(0, 3).map(({ ms, after }) => `${ms} ms after ${after}`)
+  if (returnMs > 0) list.push(`${returnMs} ms until the last ${firsts.length - last - 1} returned`)
   process.stdout.write(`  ${course.topic}: longest pauses ${list.join(', ')}\n`)
   process.stdout.write(
     `  ${course.topic}: ${sent.length} sent, ${lost.length} lost${order}, ` +
@@ -173,21 +183,24 @@ async function broken(run: Run, course: Course): Promise<string[]> {
     ...(lost.length > 0 ? [`lost: ${lost.slice(0, 5).map(({ key }) => key)}`] : []),
     ...(disordered.length > 0 ? [`out of order: ${disordered.slice(0, 5)}`] : []),
     ...(longestMs > MAX_PAUSE_MS && !run.isProxied ? [`a pause of ${longestMs} ms`] : []),
+    ...(returnMs > MAX_RETURN_MS && !run.isProxied ? [`a return after ${returnMs} ms`] : []),
+    ...((firsts[last]?.atMs ?? 0) < (run.killedMs ?? 0) ? ['the kill came after the end'] : []),
     ...(count('unknown') > 0 ? [`${count('unknown')} came twice without a reason`] : []),
   ]
 }
 
-/** Between messages that came for the first time, the longest first. */
-function pausesOf({ driver }: Run, { topic }: Course): { ms: number; after: number }[] {
-  const seen = new Set<string>()
-  const times: number[] = []
+function firstDeliveries({ driver }: Run, { topic }: Course): Delivery[] {
+  const firsts = new Map<string, Delivery>()
   for (const delivery of driver.deliveries) {
-    if (delivery.topic !== topic || seen.has(delivery.key)) continue
-    seen.add(delivery.key)
-    times.push(delivery.atMs)
+    if (delivery.topic === topic && !firsts.has(delivery.key)) firsts.set(delivery.key, delivery)
   }
-  return times
-    .map((atMs, at) => ({ ms: (times[at + 1] ?? atMs) - atMs, after: at + 1 }))
+  return [...firsts.values()]
+}
+
+/** Between these messages, the longest first. */
+function pausesOf(deliveries: readonly Delivery[]): { ms: number; after: number }[] {
+  return deliveries
+    .map(({ atMs }, at) => ({ ms: (deliveries[at + 1]?.atMs ?? atMs) - atMs, after: at + 1 }))
     .sort((left, right) => right.ms - left.ms)
 }
 
