@@ -28,6 +28,7 @@ const CONNECTIONS = 4
 const UNANSWERED = 256
 const CONSUMERS = 64
 const BODY = Buffer.alloc(1_024, 'x')
+const ANSWER_BYTES = 64 * 1_024
 const EMPTY_POLL_MS = 1_000
 /** Messages that are there at once, and more, so that nobody waits for the last one. */
 const PORTION = 20_000
@@ -115,10 +116,11 @@ async function consume(
   let consumed: Consumed | undefined
   await Promise.all(
     clients.map(async (client) => {
+      const room = Buffer.allocUnsafeSlow(ANSWER_BYTES)
       while (consumed === undefined) {
-        const messages = messagesIn(await client.call('ReceiveMessage', request))
+        const messages = messagesIn(await client.call('ReceiveMessage', request, room))
         if (messages.length === 0) continue
-        await client.call('AckMessage', ackRequest(TOPIC, group, messages))
+        await client.call('AckMessage', ackRequest(TOPIC, group, messages), room)
         done += messages.length
         if (done < wanted) continue
         // Others may wait in vain for a while, which is no part of it.

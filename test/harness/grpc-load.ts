@@ -22,6 +22,8 @@ const REFILL_BYTES = 2 ** 28
 /** POST and http, in HPACK's static table. */
 const METHOD_AND_SCHEME = Buffer.of(0x83, 0x86)
 const NO_BYTES = Buffer.alloc(0)
+/** For all connections: a new buffer for each read keeps the garbage collector busy. */
+const READ = Buffer.alloc(256 * 1_024)
 /** Where a frame has the number of its stream. */
 const ID_AT = 5
 
@@ -43,7 +45,8 @@ interface Repeated {
 interface Waiting {
   readonly resolve: (answer: Buffer) => void
   readonly reject: (error: Error) => void
-  readonly parts: Buffer[]
+  bytes: Buffer
+  sizeBytes: number
 }
 
 function frame(type: number, flags: number, id: number, payload: Buffer): Buffer {
@@ -84,7 +87,6 @@ export class GrpcLoadClient {
     this.#socket = socket
     this.#clientId = clientId
     socket.setNoDelay(true)
-    socket.on('data', (bytes) => this.#take(bytes))
     socket.on('close', () => this.#fail(new Error('the server has closed the connection')))
     socket.on('error', () => {})
     const wide = Buffer.alloc(6)
@@ -99,17 +101,22 @@ export class GrpcLoadClient {
   static open(endpoint: string, clientId: string): Promise<GrpcLoadClient> {
     const [host = '', port] = endpoint.split(':')
     return new Promise((resolve, reject) => {
-      const socket = connect(Number(port), host)
+      const callback = (sizeBytes: number): boolean => {
+        client.#take(READ.subarray(0, sizeBytes))
+        return true
+      }
+      const socket = connect({ port: Number(port), host, onread: { buffer: READ, callback } })
+      const client = new GrpcLoadClient(socket, clientId)
       socket.once('error', reject)
-      socket.once('connect', () => resolve(new GrpcLoadClient(socket, clientId)))
+      socket.once('connect', () => resolve(client))
     })
   }
 
-  /** Resolves with all messages of the answer, each with its prefix. */
-  call(method: string, message: Buffer): Promise<Buffer> {
+  /** Resolves with all messages of the answer, each with its prefix; in `room` if they fit. */
+  call(method: string, message: Buffer, room: Buffer = NO_BYTES): Promise<Buffer> {
     const id = this.#open(method, message, FrameFlag.END_STREAM)
     return new Promise((resolve, reject) => {
-      this.#waiting.set(id, { resolve, reject, parts: [] })
+      this.#waiting.set(id, { resolve, reject, bytes: room, sizeBytes: 0 })
     })
   }
 
@@ -237,7 +244,7 @@ export class GrpcLoadClient {
       this.#onFrame(bytes, at, end)
       at = end
     }
-    this.#rest = bytes.subarray(at)
+    this.#rest = at === bytes.length ? NO_BYTES : Buffer.from(bytes.subarray(at))
   }
 
   #onFrame(bytes: Buffer, at: number, end: number): void {
@@ -251,7 +258,7 @@ export class GrpcLoadClient {
     const payload = bytes.subarray(at + FRAME_HEADER_BYTES, end)
     const waiting = this.#waiting.get(id)
     if (type === FrameType.DATA) {
-      waiting?.parts.push(Buffer.from(payload))
+      if (waiting !== undefined) append(waiting, payload)
       this.#refill(payload.length)
     } else if (type === FrameType.GOAWAY) this.#fail(new Error(`GOAWAY: ${payload.subarray(8)}`))
     else if (type === FrameType.RST_STREAM) waiting?.reject(new Error('the call was reset'))
@@ -263,7 +270,7 @@ export class GrpcLoadClient {
     const carriesEnd = type === FrameType.DATA || type === FrameType.HEADERS
     if (!carriesEnd || (flags & FrameFlag.END_STREAM) === 0) return
     this.#waiting.delete(id)
-    waiting?.resolve(Buffer.concat(waiting.parts))
+    waiting?.resolve(waiting.bytes.subarray(0, waiting.sizeBytes))
   }
 
   #refill(sizeBytes: number): void {
@@ -280,10 +287,18 @@ export class GrpcLoadClient {
   }
 }
 
+function append(answer: Waiting, part: Buffer): void {
+  const { bytes, sizeBytes } = answer
+  if (sizeBytes + part.length <= bytes.length) part.copy(bytes, sizeBytes)
+  else answer.bytes = Buffer.concat([bytes.subarray(0, sizeBytes), part])
+  answer.sizeBytes += part.length
+}
+
+const sharedWriter = new MessageWriter()
+
 function message(write: Write): Buffer {
-  const writer = new MessageWriter().begin()
-  write(writer)
-  return Buffer.from(writer.finish())
+  write(sharedWriter.begin())
+  return Buffer.from(sharedWriter.finish())
 }
 
 function resource(writer: MessageWriter, field: number, name: string): MessageWriter {
