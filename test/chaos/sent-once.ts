@@ -113,14 +113,13 @@ async function sendUntil(
 }
 
 async function more(driver: ClientDriver): Promise<void> {
-  const wanted = [ONCE, PLAIN].map((topic) => [topic, countOf(driver, topic) + SOME] as const)
-  await driver.until('more acknowledgements', () =>
-    wanted.every(([topic, count]) => countOf(driver, topic) >= count),
-  )
-}
-
-function countOf({ sent }: ClientDriver, topic: string): number {
-  return sent.reduce((count, one) => count + (one.topic === topic ? 1 : 0), 0)
+  const counts: Record<string, number> = { [ONCE]: 0, [PLAIN]: 0 }
+  let looked = driver.sent.length
+  await driver.until('more acknowledgements', () => {
+    for (const { topic } of driver.sent.slice(looked)) counts[topic] = (counts[topic] ?? 0) + 1
+    looked = driver.sent.length
+    return Object.values(counts).every((count) => count >= SOME)
+  })
 }
 
 function sum(drivers: readonly ClientDriver[]): number {
