@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { measurePeers, median, type Peer, ratiosOf, SHAPES } from './peers/peer.ts'
+import { measurePeers, type Peer, ratiosOf, SHAPES } from './peers/peer.ts'
+import { median } from './suite/median.ts'
 import type { Context, Figures, Point } from './suite/scenario.ts'
 
 test('the median is the middle value, or the mean of the two in the middle', () => {

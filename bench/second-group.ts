@@ -28,6 +28,8 @@ const SHARE_LIMIT_MS = 35_000
 /** After a change, until every member has its queues and has committed an offset. */
 const SETTLING_MS = 12_000
 const QUIET_MS = 10_000
+/** A message that waits longer is named. */
+const LONG_WAIT_MS = 3_000
 const LOOK_MS = 200
 /** Only a run that stands still waits for it. */
 const LIMIT_MS = 120_000
@@ -64,8 +66,11 @@ class Scene {
   readonly quiets: Quiet[] = []
   readonly #seen = new Map<ClientDriver, number>()
   readonly #timer: NodeJS.Timeout
-  /** How long a message waited for a consumer, since the last question. */
-  #latest = new Map<string, number>()
+  /** For each group, the message that waited longest since the last question. */
+  #latest = new Map<string, { readonly ms: number; readonly delivery: Delivery }>()
+  /** A message that comes again has not waited. */
+  readonly #got = new Set<string>()
+  #askedMs = Date.now()
 
   constructor() {
     this.#timer = setInterval(() => this.#look(), LOOK_MS)
@@ -77,9 +82,13 @@ class Scene {
     for (const { driver } of this.applications) {
       const { deliveries } = driver
       for (let at = this.#seen.get(driver) ?? 0; at < deliveries.length; at++) {
-        const { member, storedMs } = deliveries[at] as Delivery
-        const group = groupOf(member)
-        this.#latest.set(group, Math.max(this.#latest.get(group) ?? 0, nowMs - storedMs))
+        const delivery = deliveries[at] as Delivery
+        const group = groupOf(delivery.member)
+        const name = `${group} ${delivery.key} ${delivery.storedMs}`
+        const ms = nowMs - delivery.storedMs
+        if (this.#got.has(name)) continue
+        this.#got.add(name)
+        if (ms > (this.#latest.get(group)?.ms ?? 0)) this.#latest.set(group, { ms, delivery })
       }
       this.#seen.set(driver, deliveries.length)
     }
@@ -87,10 +96,19 @@ class Scene {
 
   /** The longest time that a message waited for each group since the last call. */
   waited(): string {
-    const latest = this.#latest
+    const parts = [...this.#latest].map(([group, { ms, delivery }]) => {
+      const { storedMs, from, queue, offset } = delivery
+      const which = `stored after ${seconds(storedMs - this.#askedMs)}: ${from} ${queue} ${offset}`
+      return `${group} ${seconds(ms)}${ms > LONG_WAIT_MS ? ` (${which})` : ''}`
+    })
     this.#latest = new Map()
-    return [...latest].map(([group, ms]) => `${group} ${(ms / 1_000).toFixed(1)} s`).join(', ')
+    this.#askedMs = Date.now()
+    return parts.join(', ')
   }
+}
+
+function seconds(ms: number): string {
+  return `${(ms / 1_000).toFixed(1)} s`
 }
 
 function groupOf(member: string): string {
@@ -140,7 +158,7 @@ async function shared(scene: Scene, ports: ReadonlySet<number>, fromMs: number):
       }).length
       if (count / LAST >= LEAST_SHARE) {
         open.delete(producer)
-        say(`  a producer shares after ${((Date.now() - fromMs) / 1_000).toFixed(1)} s`)
+        say(`  a producer shares after ${seconds(Date.now() - fromMs)}`)
       }
     }
     if (Date.now() - fromMs > LIMIT_MS) return Number.POSITIVE_INFINITY
@@ -181,7 +199,6 @@ function resultOf(
 
 /** Prints how long messages waited while nothing changed. */
 async function quietTime(scene: Scene, name: string): Promise<void> {
-  await wait(SETTLING_MS)
   scene.waited()
   const fromMs = Date.now()
   await wait(QUIET_MS)
@@ -197,8 +214,10 @@ async function duringChange<Result>(
   scene.waited()
   const fromMs = Date.now()
   const result = await happen(fromMs)
-  const seconds = ((Date.now() - fromMs) / 1_000).toFixed(1)
-  say(`${name}: ${seconds} s, messages waited up to ${scene.waited()}`)
+  const tookMs = Date.now() - fromMs
+  // What has waited comes only when the members have their new queues.
+  await wait(SETTLING_MS)
+  say(`${name}: ${seconds(tookMs)}, messages waited up to ${scene.waited()}`)
   return result
 }
 
@@ -231,6 +250,7 @@ async function play(scene: Scene, nodes: 1 | 3, clients: readonly string[], java
     leaveForAWhile(driver),
   ])
   say('everything runs')
+  await wait(SETTLING_MS)
   await quietTime(scene, 'before')
 
   const ports = new Set(second.ids.map((id) => Number(second.addressOf(id).split(':')[1])))

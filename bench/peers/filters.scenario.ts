@@ -6,9 +6,10 @@
 import { fill } from '../load/fill.ts'
 import { FILTER, pricedTemplates } from '../load/filtered.ts'
 import { type PullOptions, pullAll, readable } from '../load/pull-load.ts'
+import { median } from '../suite/median.ts'
 import type { Context, Figures, Scenario } from '../suite/scenario.ts'
 import { apache } from './apache.ts'
-import { median, type Peer } from './peer.ts'
+import type { Peer } from './peer.ts'
 import { QUEUES } from './remoting-peer.ts'
 import { RINGLEDGER } from './ringledger.ts'
 

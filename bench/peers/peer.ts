@@ -3,6 +3,7 @@
  * compared within each round, and the result is the median of these ratios. A ratio of medians
  * would depend on other work of the machine.
  */
+import { median } from '../suite/median.ts'
 import type { Context, Figures } from '../suite/scenario.ts'
 
 /** The shape of a load, the same for every system. */
@@ -141,13 +142,4 @@ export function ratiosOf(rounds: Rounds, ours: string, other: string): Map<strin
     ratios.set(`${shape}: ${what}`, median(ratiosOfRounds))
   }
   return ratios
-}
-
-/** NaN when there are no values. */
-export function median(values: readonly number[]): number {
-  const sorted = values.toSorted((a, b) => a - b)
-  const middle = sorted.length >> 1
-  const high = sorted[middle] ?? Number.NaN
-  if (sorted.length % 2 === 1) return high
-  return ((sorted[middle - 1] ?? Number.NaN) + high) / 2
 }

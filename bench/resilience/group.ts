@@ -3,14 +3,14 @@
  * settings, on free ports and in a temporary directory.
  */
 import type { Credentials } from '@ringledger/protocol'
-import { Cluster } from '../../test/harness/cluster.ts'
+import { Cluster, type ClusterOptions } from '../../test/harness/cluster.ts'
 import { eventually } from '../../test/harness/eventually.ts'
 import { queueEnds } from '../../test/load/read-topic.ts'
 
 export const TOPIC = 'Resilience'
 const START_ATTEMPTS = 5
 
-export interface GroupOptions {
+export interface GroupOptions extends Pick<ClusterOptions, 'checkout' | 'together'> {
   readonly nodes: 1 | 3
   /** Lines for every broker.conf. */
   readonly settings: Readonly<Record<string, string>>
@@ -47,11 +47,11 @@ export async function withBrokers<T>(
 }
 
 export async function startGroup(options: GroupOptions): Promise<Cluster> {
-  const { nodes, queues, environment = {}, credentials } = options
+  const { queues, environment = {}, credentials } = options
   const settings = { ...options.settings, ...protection(credentials) }
   for (let attempt = 1; ; attempt++) {
     try {
-      const cluster = await Cluster.start({ nodes, settings, environment: () => environment })
+      const cluster = await Cluster.start({ ...options, settings, environment: () => environment })
       await cluster.createTopic(TOPIC, queues, credentials)
       return cluster
     } catch (error) {

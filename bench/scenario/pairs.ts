@@ -1,10 +1,14 @@
 /** Compares two things that are measured in turn, so that other work on the machine hits both. */
 import type { Cluster } from '../../test/harness/cluster.ts'
 import { processorUs } from '../load/processor-time.ts'
-import type { Context } from '../suite/scenario.ts'
+import { median } from '../suite/median.ts'
+import type { Context, Figures } from '../suite/scenario.ts'
 import { closedFigures, measureClosed, type Target } from './measure-send.ts'
 
 const WINDOW = 64
+
+/** A rate, or several figures by name, of which higher is better. */
+type Measure = (pair: number) => Promise<number | Figures>
 
 /**
  * Measures both once a round, and reports the median of the ratios, the second by the first. Every
@@ -12,21 +16,24 @@ const WINDOW = 64
  */
 export async function comparePairs(
   context: Context,
-  measures: Readonly<Record<string, (pair: number) => Promise<number>>>,
+  measures: Readonly<Record<string, Measure>>,
 ): Promise<void> {
   const [first, second] = Object.keys(measures)
   if (first === undefined || second === undefined) throw new Error('a pair has two measures')
-  const ratios: number[] = []
+  const ratios = new Map<string, number[]>()
   for (let pair = 0; pair <= context.rounds; pair++) {
-    const rates: Record<string, number> = {}
+    const results: Record<string, Figures> = {}
     for (const name of pair % 2 === 1 ? [first, second] : [second, first]) {
       context.show(`${name}, pair ${pair} of ${context.rounds}`)
-      rates[name] = (await measures[name]?.(pair)) ?? 0
+      const result = (await measures[name]?.(pair)) ?? 0
+      results[name] = typeof result === 'number' ? { median: result } : result
     }
-    if (pair > 0) ratios.push((rates[second] ?? 0) / (rates[first] ?? 1))
+    if (pair === 0) continue
+    for (const [figure, value] of Object.entries(results[second] ?? {})) {
+      ratios.set(figure, [...(ratios.get(figure) ?? []), value / (results[first]?.[figure] ?? 1)])
+    }
   }
-  ratios.sort((left, right) => left - right)
-  context.ratio(`${second} / ${first}, median`, ratios[ratios.length >> 1] ?? 0)
+  for (const [figure, all] of ratios) context.ratio(`${second} / ${first}, ${figure}`, median(all))
 }
 
 /** The rate at 4 x 64, and what a message costs all nodes together. */
@@ -37,11 +44,23 @@ export async function measureRound(
   pair: number,
   context: Context,
 ): Promise<number> {
+  const figures = await measureWithNodes(cluster, to, WINDOW, context)
+  if (pair > 0) context.point({ group, at: pair, label: `${pair}`, figures })
+  return figures.acknowledgedPerSecond ?? 0
+}
+
+/** A closed loop, with the processor time that all nodes together take for a message. */
+export async function measureWithNodes(
+  cluster: Cluster,
+  to: Target,
+  window: number,
+  context: Context,
+): Promise<Figures> {
   const processor = () => cluster.ids.reduce((sum, id) => sum + processorUs(cluster.pidOf(id)), 0)
   const before = processor()
-  const result = await measureClosed(to, WINDOW, context)
-  const nodesProcessorUs = (processor() - before) / result.acknowledged
-  const figures = { ...closedFigures(result), nodesProcessorUs }
-  if (pair > 0) context.point({ group, at: pair, label: `${pair}`, figures })
-  return result.acknowledgedPerSecond
+  const result = await measureClosed(to, window, context)
+  return {
+    ...closedFigures(result),
+    nodesProcessorUs: (processor() - before) / result.acknowledged,
+  }
 }
