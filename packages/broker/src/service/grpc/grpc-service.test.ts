@@ -18,6 +18,7 @@ import {
 
 const OK = 20_000
 const NOTHING = 40_401
+const FAILED = 50_001
 
 /** Body, handle and attempt of each message that was received. */
 function received(messages) {
@@ -404,7 +405,7 @@ test('messages come by their priority, and say it', (t) => {
   )
 })
 
-test("an empty poll of Go's push consumer ends with OK, unless it was short", (t) => {
+test("an empty poll of Go's push consumer never ends with 'not found'", (t) => {
   const broker = grpcLeader(t)
   const statusOf = (isRenewed, ext) => {
     const opaque = postCall(broker, 'ReceiveMessage', receiving({ isRenewed }), ext)
@@ -415,7 +416,7 @@ test("an empty poll of Go's push consumer ends with OK, unless it was short", (t
   assert.equal(statusOf(true, { language: 'GO' }), OK)
   assert.equal(statusOf(false, { language: 'GO' }), NOTHING)
   assert.equal(statusOf(true, { language: 'JAVA' }), NOTHING)
-  assert.equal(statusOf(true, { language: 'GO', timeoutMs: '300' }), NOTHING)
+  assert.equal(statusOf(true, { language: 'GO', timeoutMs: '300' }), FAILED)
   broker.agent.drain()
-  assert.equal(statusOf(true, { language: 'GO' }), NOTHING)
+  assert.equal(statusOf(true, { language: 'GO' }), FAILED)
 })

@@ -6,7 +6,14 @@
 import { type Fields, MessageWriter } from '@ringledger/grpc'
 import { msgTotalSize, PropertyName, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { nameIn, timeIn } from '../../shared/grpc/fields.ts'
-import { GrpcCode, OK, type Status, statusOf, writeStatus } from '../../shared/grpc/status.ts'
+import {
+  GrpcCode,
+  missesNotFound,
+  OK,
+  type Status,
+  statusOf,
+  writeStatus,
+} from '../../shared/grpc/status.ts'
 import type { Answer } from '../context/request.ts'
 import { topicMark } from '../pop/receipt.ts'
 import { boundTopicOf } from '../topics/lite-names.ts'
@@ -39,6 +46,7 @@ const RENEWED_MS = 10_000
 /** A new group begins with what comes from now on, as with the proxy. */
 const FROM_LAST = '1'
 const NOTHING = { code: GrpcCode.MESSAGE_NOT_FOUND, text: 'there is no new message' }
+const ENDED_EARLY = { code: GrpcCode.INTERNAL_SERVER_ERROR, text: 'the poll has ended early' }
 
 const UNIQ_KEY = systemProperty(PropertyName.UNIQ_KEY)
 const POP_CK = systemProperty(PropertyName.POP_CK)
@@ -177,15 +185,11 @@ function replyPopped(call: GrpcCall, wanted: ReceiveRequest, answer: Answer): vo
   }
 }
 
-/**
- * Go's push consumer takes a poll for unfinished that ends with "not found", and waits 23 s for it
- * when it shuts down. After "OK" it asks again without a pause, so the poll must have taken a
- * while.
- */
+/** After OK a client asks again without a pause, so the poll must have taken a while. */
 function emptyStatus(call: GrpcCall, wanted: ReceiveRequest): Status {
-  const isGoPush = wanted.isRenewed && call.request.ext.language === 'GO'
+  if (!wanted.isRenewed || !missesNotFound(call.request.ext.language)) return NOTHING
   const hasWaited = !call.context.held.isDraining && pollTimeOf(call, wanted) >= SHORT_POLL_MS
-  return isGoPush && hasWaited ? OK : NOTHING
+  return hasWaited ? OK : ENDED_EARLY
 }
 
 /** For the node with the client's connection, which renews them. */

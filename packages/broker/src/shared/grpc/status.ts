@@ -86,3 +86,11 @@ export function commonStatus(results: readonly Status[]): Status {
   if (results.every(({ code }) => code === first.code)) return first
   return { code: GrpcCode.MULTIPLE_RESULTS, text: 'MULTIPLE_RESULTS' }
 }
+
+/**
+ * Go's push consumer takes a poll for unfinished that ends with MESSAGE_NOT_FOUND, and waits 23 s
+ * for it when it shuts down. Any other code will do.
+ */
+export function missesNotFound(language: string | undefined): boolean {
+  return language === 'GO'
+}

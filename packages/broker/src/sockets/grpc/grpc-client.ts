@@ -25,7 +25,7 @@ import {
   ResponseCode,
 } from '@ringledger/protocol'
 import { unsubscribeLite } from '../../shared/grpc/lite-command.ts'
-import { statusOf } from '../../shared/grpc/status.ts'
+import { missesNotFound, statusOf } from '../../shared/grpc/status.ts'
 import type { ClientConnection } from '../client-connection.ts'
 import { AnswerOutbox } from './answer-outbox.ts'
 import { groupIn, handlesIn, isTimeChanged, receivedHandles } from './call-handles.ts'
@@ -247,7 +247,9 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker {
       if (!('call' in pending) || pending.receive === undefined) continue
       if (idOf(pending.call) !== clientId) continue
       this.#giveUp(opaque, pending.receive)
-      pending.call.write(refusal(ResponseCode.POLLING_TIMEOUT, 'the client has ended'))
+      pending.call.write(
+        refusal(pending.call, ResponseCode.POLLING_TIMEOUT, 'the client has ended'),
+      )
       pending.call.end()
     }
   }
@@ -391,7 +393,7 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker {
     }
     const { call, method } = pending
     if (code === ResponseCode.SUCCESS) call.write(body)
-    else call.write(refusal(code, remark ?? ''))
+    else call.write(refusal(call, code, remark ?? ''))
     if (method !== TELEMETRY) call.end()
     if (ext.writeQueues !== undefined) {
       this.#limits.sends.topics.set(ext.topic ?? '', Number(ext.writeQueues))
@@ -423,10 +425,10 @@ function handlesOf(method: string, bytes: Buffer, start: number, end: number): r
 }
 
 /** The answers to all calls begin with a status. */
-function refusal(code: number, remark: string): Buffer {
-  writer
-    .begin()
-    .text(2, remark)
-    .int(1, REFUSALS.get(code) ?? INTERNAL_SERVER_ERROR)
+function refusal(call: Call, code: number, remark: string): Buffer {
+  const isMissed =
+    code === ResponseCode.POLLING_TIMEOUT && missesNotFound(call.header(HEADERS.language))
+  const status = (isMissed ? undefined : REFUSALS.get(code)) ?? INTERNAL_SERVER_ERROR
+  writer.begin().text(2, remark).int(1, status)
   return prefixed(writer.wrap(1, 0).finish())
 }
