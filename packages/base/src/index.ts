@@ -45,6 +45,7 @@ export {
   asLedgerError,
   releaseStartMemory,
   startWorker,
+  steadyHeapGrowth,
   whenEnded,
 } from './worker.ts'
 export { workerUrl } from './worker-url.ts'

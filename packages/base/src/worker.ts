@@ -10,6 +10,7 @@ import { systemFunction } from './system-function.ts'
  * memory bounded, and the thread's data in the processor's cache.
  */
 const YOUNG_GENERATION_MB = 6
+const HEAP_GROWTH_PERCENT = 40
 
 /**
  * Starts a thread. `data` is its `workerData`.
@@ -34,6 +35,15 @@ export function startWorker(entry: URL, name: string, data: unknown): Worker {
  */
 export function allowRelease(): void {
   setFlagsFromString('--expose-gc')
+}
+
+/**
+ * For the program that owns the process: a heap grows by a fixed part between two full collections.
+ * By itself V8 chooses between a tenth, so that a thread with many clients collects every few
+ * seconds and delays their answers, and three times as much as is alive.
+ */
+export function steadyHeapGrowth(): void {
+  setFlagsFromString(`--heap-growing-percent=${HEAP_GROWTH_PERCENT}`)
 }
 
 /**

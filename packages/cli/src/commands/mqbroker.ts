@@ -1,5 +1,5 @@
 /** `mqbroker`: runs nodes of broker groups, one for each file, until a signal ends them. */
-import { allowRelease } from '@ringledger/base'
+import { allowRelease, steadyHeapGrowth } from '@ringledger/base'
 import { Option } from 'commander'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { loadGroupConfigs } from '../config/group-configs.ts'
@@ -39,6 +39,7 @@ export async function mqbrokerMain(argv: readonly string[]): Promise<number | un
 
 async function start(configs: readonly BrokerConfig[], warnings: readonly string[]): Promise<void> {
   allowRelease()
+  steadyHeapGrowth()
   const log = openLog()
   sayRelease(log)
   for (const line of [...warnings, ...configs.flatMap((config) => config.warnings)]) {
