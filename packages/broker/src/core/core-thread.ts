@@ -147,6 +147,10 @@ export class CoreThread {
     this.#ledger.transfer()
   }
 
+  preferLeader(id: string): void {
+    this.#group?.preferLeader(id)
+  }
+
   #transferTo(brokerId: number): void {
     const members = this.#group?.groupView.members ?? []
     const target = members.find(({ id }) => followerBrokerId(id) === brokerId)

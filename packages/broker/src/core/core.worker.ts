@@ -12,6 +12,7 @@ const core = new CoreThread(workerData as CoreWorkerData, (note: CoreNote) => {
 })
 port.on('message', (command: CoreCommand) => {
   if (command.kind === 'transfer') core.transfer()
+  else if (command.kind === 'preferLeader') core.preferLeader(command.id)
   else void core.close().then(() => port.close())
 })
 await core.start()

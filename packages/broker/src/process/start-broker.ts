@@ -63,6 +63,8 @@ export interface RunningBroker {
   status(): BrokerStatus
   /** `brokerIP1` is another IPv4 address from now on, for name servers and new messages. */
   moveTo(address: string): void
+  /** `preferredLeaderId` is this member from now on. */
+  preferLeader(id: string): void
 }
 
 /**
@@ -509,6 +511,10 @@ class BrokerProcess implements RunningBroker {
   moveTo(address: string): void {
     moveOwnHost(this.#settings, address)
     this.#registrar.moveTo(addressesAt(this.#settings, address))
+  }
+
+  preferLeader(id: string): void {
+    this.#tell(this.#core, { kind: 'preferLeader', id })
   }
 
   async close(): Promise<void> {

@@ -106,7 +106,10 @@ export type CoreNote =
   | { kind: 'log'; level: 'info' | 'warn' | 'error'; line: string }
 
 /** Main thread to core thread. */
-export type CoreCommand = { kind: 'transfer' } | { kind: 'close' }
+export type CoreCommand =
+  | { kind: 'transfer' }
+  | { kind: 'preferLeader'; id: string }
+  | { kind: 'close' }
 
 /** Broker thread to main thread. */
 export type BrokerNote =

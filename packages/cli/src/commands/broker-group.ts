@@ -3,6 +3,7 @@ import { chmodSync, existsSync } from 'node:fs'
 import type { ChangeGroups, NodeSettings, RunningBroker } from '@ringledger/broker'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { firstAddress } from '../config/environment.ts'
+import { withPreferredLeader } from '../config/group-configs.ts'
 import { sayTls } from '../config/tls/tls-config.ts'
 import type { Logger } from '../log.ts'
 import { AdvertisedHost } from './advertised-host.ts'
@@ -19,7 +20,7 @@ function keepToOwner({ access, ...paths }: NodeSettings): void {
 export type StartBroker = typeof import('@ringledger/broker').startBroker
 
 export class BrokerGroup {
-  readonly config: BrokerConfig
+  config: BrokerConfig
   readonly #startBroker: StartBroker
   readonly #log: Logger
   #broker: RunningBroker | undefined
@@ -56,6 +57,7 @@ export class BrokerGroup {
       changeGroups,
     )
     this.#broker = broker
+    if (this.config.settings !== settings) this.shareProcess()
     this.#stopFollowing = host.follow((address) => broker.moveTo(address))
     const address = `${brokerIP1}:${settings.listenPort}`
     const id = settings.dLegerSelfId
@@ -63,6 +65,13 @@ export class BrokerGroup {
     if (settings.tls !== undefined) this.#log.info({}, sayTls(settings.tls.server))
     void broker.whenServing.then(() => this.#log.info({ id }, 'broker serves'))
     return broker
+  }
+
+  /** Another group has come to the process: this one makes room for its leader. */
+  shareProcess(): void {
+    this.config = withPreferredLeader(this.config)
+    const [id] = this.config.settings.preferredLeaderIds
+    if (id !== undefined) this.#broker?.preferLeader(id)
   }
 
   async close(): Promise<void> {

@@ -16,6 +16,7 @@ interface FakeBroker {
   readonly name: string
   readonly change: ChangeGroups
   isClosed: boolean
+  preferred?: string
   fail(code?: 'CLOSED' | 'DISK_FAILED'): void
 }
 
@@ -55,7 +56,7 @@ class TestProcess {
     const path = join(this.#directory, `${name}.conf`)
     const port = 10_911 + 10 * this.#files++
     const store = join(this.#directory, name)
-    const text = `brokerName=${name}\nbrokerIP1=127.0.0.1\nlistenPort=${port}\nstorePathRootDir=${store}\ndLegerPeers=n0-127.0.0.1:${port + 5}\ndLegerSelfId=n0\n${more}`
+    const text = `brokerName=${name}\nbrokerIP1=127.0.0.1\nlistenPort=${port}\nstorePathRootDir=${store}\ndLegerPeers=n0-127.0.0.1:${port + 5};n1-127.0.0.2:${port + 5};n2-127.0.0.3:${port + 5}\ndLegerSelfId=n0\n${more}`
     writeFileSync(path, text)
     return path
   }
@@ -85,6 +86,9 @@ class TestProcess {
         broker.isClosed = true
       },
       moveTo: () => {},
+      preferLeader: (id) => {
+        broker.preferred = id
+      },
       status: () => assert.fail('nobody asks'),
     }
   }
@@ -184,4 +188,12 @@ test('a group that is removed while it waits for its members does not come later
   members.resolve()
   await settle()
   assert.ok(all.broker('b').isClosed)
+})
+
+test('a group that ran alone prefers its own machine when another one comes', async (context) => {
+  const all = new TestProcess(context)
+  await all.start('a')
+  assert.equal(all.broker('a').preferred, undefined)
+  await all.broker('a').change({ kind: 'add', configPath: all.file('b') })
+  assert.deepEqual([all.broker('a').preferred, all.broker('b').preferred], ['n1', 'n2'])
 })

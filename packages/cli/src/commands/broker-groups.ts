@@ -122,6 +122,7 @@ export class BrokerGroups implements Closeable {
       throw error
     })
     await soon(start)
+    for (const other of this.#running) other.shareProcess()
     return { code: ResponseCode.SUCCESS }
   }
 

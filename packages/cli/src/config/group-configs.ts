@@ -39,21 +39,18 @@ export function loadGroupConfigs(
  * Lets a group that shares its process with others prefer the member at the place with which its
  * name ends: broker-a, broker-b and broker-c, or groups 0, 1 and 2, have leaders on different
  * machines. All members of a group come to the same result, whatever else their processes run:
- * otherwise they would hand leadership round.
+ * otherwise they would hand leadership round. Tools see the setting as it is in the file, so that
+ * members do not seem to differ while only some of them share their process.
  */
 export function withPreferredLeader(config: BrokerConfig): BrokerConfig {
-  const { peers, preferredLeaderIds, brokerName, configuration } = config.settings
+  const { peers, preferredLeaderIds, brokerName } = config.settings
   if (peers.length === 1 || preferredLeaderIds.length > 0) return config
   const [number] = /\d+$/.exec(brokerName) ?? []
   const place = number === undefined ? brokerName.charCodeAt(brokerName.length - 1) : Number(number)
   const preferredLeaderId = peers[place % peers.length]!.id
   return {
     ...config,
-    settings: {
-      ...config.settings,
-      preferredLeaderIds: [preferredLeaderId],
-      configuration: { ...configuration, preferredLeaderId },
-    },
+    settings: { ...config.settings, preferredLeaderIds: [preferredLeaderId] },
     effective: new Map([...config.effective, ['preferredLeaderId', preferredLeaderId]]),
   }
 }

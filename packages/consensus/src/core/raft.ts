@@ -135,6 +135,11 @@ export class Raft {
     return this.#state.effects
   }
 
+  /** Takes the place of `preferredLeaderId` of the configuration. */
+  preferLeader(id: NodeId): void {
+    this.#state.preferredLeaderId = id
+  }
+
   takeEffects(): Effects {
     const taken = this.#state.effects
     if (isEmpty(taken)) return NOTHING

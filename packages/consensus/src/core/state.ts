@@ -127,6 +127,7 @@ export class RaftState implements MemberState, DiskState {
   round = 0
   transfer: Transfer | null = null
   readonly reads: ReadQueue
+  preferredLeaderId: NodeId | null
   preferredElapsed = 0
   preferredPauseTicks: number
 
@@ -138,6 +139,7 @@ export class RaftState implements MemberState, DiskState {
     useList(this, this.list)
     applyLists(this)
     this.reads = new ReadQueue(config.maxPendingReads)
+    this.preferredLeaderId = config.preferredLeaderId
     this.preferredPauseTicks = config.preferredCheckTicks
     // The log may be newer than the saved term if a crash came after the log's sync but before that
     // of the term.

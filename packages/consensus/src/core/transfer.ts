@@ -61,7 +61,8 @@ export function tickTransfer(state: RaftState): void {
 
 /** About once a second, checks whether the preferred leader can take over. */
 export function tickPreferred(state: RaftState): void {
-  const { preferredLeaderId, selfId, preferredCheckTicks, maxBatchBytes } = state.config
+  const { preferredLeaderId } = state
+  const { selfId, preferredCheckTicks, maxBatchBytes } = state.config
   if (preferredLeaderId === null || preferredLeaderId === selfId) return
   if (++state.preferredElapsed < state.preferredPauseTicks || state.transfer !== null) return
   state.preferredElapsed = 0

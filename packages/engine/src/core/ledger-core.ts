@@ -298,6 +298,11 @@ export class LedgerCore {
     }
   }
 
+  /** Takes the place of `preferredLeaderId` of the settings. */
+  preferLeader(id: string): void {
+    this.replica.raft.preferLeader(id)
+  }
+
   /** The members, and on the leader how far they are. */
   get groupView(): GroupView {
     const { members, changing, role, peers, endPosition, leaderId } = this.replica.raft.status()
