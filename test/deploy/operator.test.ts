@@ -108,6 +108,49 @@ describe('three servers, by the page alone', { skip }, () => {
     assert.deepEqual(await readAll(servers[2]), ['message-1'])
   })
 
+  it('adds a group to the three servers, and takes it away again', async () => {
+    const [file, add, unit, spread] = commandsOf('grow.md', 'A group more')
+    for (const server of servers) await type(server, file)
+    // Where the new group will lead. The first one may lead there already.
+    await administer(servers[0], 'mqadmin electMaster -bn broker-a -b 3 || true')
+    await administer(servers[0], add)
+    await eventually(
+      async () => {
+        const list = await administer(servers[0], 'mqadmin clusterList')
+        assert.match(list, /broker-a +0 +10\.0\.0\.12:/)
+        assert.match(list, /broker-b +0 +10\.0\.0\.13:/)
+        return true
+      },
+      { what: 'leaders on different servers' },
+    )
+    for (const server of servers) await type(server, unit)
+    assert.match(await administer(servers[1], spread), /broker-b takes its share of \d+ topic/)
+    const [restart] = commandsOf(PAGE, 'Restart and upgrade')
+    await administer(servers[2], restart)
+    const members = await administer(servers[0], 'mqadmin clusterList')
+    assert.equal(members.match(/broker-b/g)?.length, 3, 'the next start has both')
+    const [drain, forget] = commandsOf('grow.md', 'A group less')
+    await administer(servers[0], drain)
+    for (const server of servers) await type(server, forget)
+    await well(servers[0])
+  })
+
+  it('adds a server with a group of its own', async (context) => {
+    const [, unpack] = commandsOf(PAGE, 'Install')
+    const [start] = commandsOf('grow.md', 'Three more servers')
+    const server = await newServer('n3', '10.0.0.15')
+    context.after(() => server.remove())
+    await type(server, unpack)
+    const settings = join(directory, 'settings-of-first')
+    servers[0].copyOut('/etc/ringledger', settings)
+    server.copyIn(settings, '/etc/ringledger')
+    await type(server, start.replace(/dLegerPeers=n0-\S+'/, "dLegerPeers=n0-10.0.0.15:40911/'"))
+    const said = await administer(server, 'mqadmin spread -b broker-d')
+    assert.match(said, /broker-d takes its share of \d+ topic/)
+    await administer(servers[0], 'mqadmin drain -b broker-d --stop')
+    await well(servers[0])
+  })
+
   it('restarts and upgrades one server after another', async () => {
     const [restart, upgrade] = commandsOf(PAGE, 'Restart and upgrade')
     for (const server of servers) await administer(server, restart)

@@ -39,14 +39,18 @@ export function noSystemd(): string | false {
   return missingTools('systemd-nspawn') || noNamespaces()
 }
 
-/** A process that is killed when this one ends. */
+/** A process that is told to end when this one ends. Only so does a machine switch itself off. */
 function startTied(...line: readonly string[]): ChildProcess {
-  const options = ['--pdeathsig', 'KILL', ...line]
+  const options = ['--pdeathsig', 'TERM', ...line]
   return spawn('setpriv', options, { stdio: ['ignore', 'pipe', 'ignore'] })
 }
 
+function runs(child: ChildProcess | undefined): child is ChildProcess {
+  return child !== undefined && child.exitCode === null && child.signalCode === null
+}
+
 async function end(child: ChildProcess | undefined, signal: NodeJS.Signals): Promise<void> {
-  if (child === undefined || child.exitCode !== null || child.signalCode !== null) return
+  if (!runs(child)) return
   const ended = once(child, 'exit')
   child.kill(signal)
   await ended
@@ -130,17 +134,25 @@ export class SystemdServer {
   }
 
   async remove(): Promise<void> {
-    await end(this.#machine, 'SIGKILL')
+    // A killed systemd-nspawn would leave the server's processes behind. They end with the first.
+    const init = this.#findInit()
+    if (init !== undefined) process.kill(Number(init), 'SIGKILL')
+    await this.off()
     await end(this.#holder, 'SIGKILL')
     await runCommand('sh', ['-c', REMOVE_GROUPS, this.#namespace])
   }
 
   /** The first process of the server. @throws Error while there is none */
   #init(): string {
-    const pid = this.#machine?.pid
-    const [init] = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').split(' ')
-    if (!init) throw new Error(`${this.name} is off`)
+    const init = this.#findInit()
+    if (init === undefined) throw new Error(`${this.name} is off`)
     return init
+  }
+
+  #findInit(): string | undefined {
+    if (!runs(this.#machine)) return undefined
+    const { pid } = this.#machine
+    return readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').split(' ')[0] || undefined
   }
 
   async #makeRoot(): Promise<ChildProcess> {
