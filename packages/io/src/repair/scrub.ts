@@ -64,6 +64,11 @@ export class Scrub {
     this.#at = this.#start()
   }
 
+  /** The log was cut to `end`. Seen from an entry that is gone, the new ones would seem damaged. */
+  cut(end: ChainEnd): void {
+    if (this.#at.position >= end.position) this.#at = end
+  }
+
   /** Checks about `maxBytes` more. Returns how many bytes were checked. @throws DiskError */
   step(maxBytes: number): number {
     const { parts, phase } = { parts: this.#parts, phase: this.#phase }

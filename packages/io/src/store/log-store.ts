@@ -168,6 +168,7 @@ export class LogStore {
     this.#mark.replace(this.#markOf(MarkState.RUNNING, end))
     this.#markedEnd = end
     this.holes.forget(position)
+    this.scrub.cut(end)
     this.#leftBehind = false
     return end
   }
@@ -180,6 +181,7 @@ export class LogStore {
     this.#lost.resetting(lost, start)
     const end = resetLog(this.#data, this.#index, start)
     this.holes.forget(0)
+    this.scrub.cut(end)
     this.#firstPosition = start.position
     this.#firstIndex = start.index
     this.#committedPosition = start.position

@@ -246,6 +246,26 @@ test('every start finds the holes until they are filled, and the log can be cut 
   assert.ok(log.length > hole.endPosition)
 })
 
+test('a scrub finds no damage in entries that have replaced those that it had checked', () => {
+  const { io } = sample()
+  const { store } = io
+  const found: Finding[] = []
+  store.onFinding = (finding) => found.push(finding)
+  const kept = store.end
+  io.append(1, 3, 100)
+  io.settle()
+  store.scrub.begin()
+  store.scrub.step(store.end.position)
+  io.client.truncate(kept.position, 2)
+  io.settle()
+  io.core.cut(kept)
+  io.append(3, 4, 140)
+  io.settle()
+  assert.equal(store.end.index, ENTRIES + 2)
+  while (!store.scrub.done) store.scrub.step(700)
+  assert.deepEqual(found, [])
+})
+
 test('a damaged entry is no longer requested once retention has deleted it', () => {
   const { disk, io, files } = sample()
   const { store } = io
