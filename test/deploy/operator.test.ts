@@ -23,6 +23,10 @@ const LOG = "journalctl --no-pager --lines 60 --unit 'ringledger-*'"
 const WELL = /^All is well: 3 brokers answer\.$/m
 
 const skip = noSystemd()
+/**
+ * The steps of grow.md wait for minutes until clients have new routes: a long run, with GROW=true.
+ */
+const growing = process.env.GROW === 'true' ? it : () => {}
 
 describe('three servers, by the page alone', { skip }, () => {
   const directory = mkdtempSync(join(tmpdir(), 'operator-'))
@@ -108,7 +112,7 @@ describe('three servers, by the page alone', { skip }, () => {
     assert.deepEqual(await readAll(servers[2]), ['message-1'])
   })
 
-  it('adds a group to the three servers, and takes it away again', async () => {
+  growing('adds a group to the three servers, and takes it away again', async () => {
     const [file, add, unit, spread] = commandsOf('grow.md', 'A group more')
     for (const server of servers) await type(server, file)
     // Where the new group will lead. The first one may lead there already.
@@ -135,7 +139,7 @@ describe('three servers, by the page alone', { skip }, () => {
     await well(servers[0])
   })
 
-  it('adds a server with a group of its own', async (context) => {
+  growing('adds a server with a group of its own', async (context) => {
     const [, unpack] = commandsOf(PAGE, 'Install')
     const [start] = commandsOf('grow.md', 'Three more servers')
     const server = await newServer('n3', '10.0.0.15')
