@@ -110,7 +110,7 @@ class Traffic {
     const values = { topic, mode: 'ordered', queues: QUEUES, broker: BROKER_NAME }
     this.#producer = new LiveProducer({
       driver,
-      values: { ...values, patienceMs: 60_000 },
+      values: { ...values, patienceMs: 60_000, defaults: true },
       round: 40,
     })
   }
@@ -159,6 +159,8 @@ try {
     () => remove('n5'),
     () => remove('n6'),
   ]
+  // The start of a client is no wait for the first change.
+  await Promise.all(all.map((traffic) => traffic.more()))
   for (const step of steps) {
     for (const traffic of all) traffic.takeLongestWaitMs()
     await step()

@@ -44,7 +44,7 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
   const leaderTransfer = new LeaderTransfer(context)
   const groupRequests = new GroupRequests(context, report)
   const groupMembers = new GroupMembers(context)
-  const relayTarget = new RelayTarget(context)
+  const relayTarget = new RelayTarget(context, report)
   const routeChange = new RouteChange(context, relayTarget)
   const grpc = new GrpcService(context)
   const all = [

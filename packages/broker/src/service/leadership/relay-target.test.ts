@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { FakeClock } from '@ringledger/base'
 import { RelayTarget } from './relay-target.ts'
 
 type Relay = [address: string, relayed: string]
@@ -8,12 +9,19 @@ function setUp(settings = { dLegerSelfId: 'n0', followersTakeSends: true }) {
   const relays: Relay[] = []
   const port = { relayTo: (...relay: Relay) => void relays.push(relay) }
   const state = { term: 0, leaderAddress: '' }
-  const target = new RelayTarget({ port, settings, store: { state } })
+  const clock = new FakeClock()
+  const asked = []
+  const parts = { port, clock, settings: { ...settings, brokerName: 'b' }, store: { state } }
+  const target = new RelayTarget(parts, { askCluster: ({ routes }) => asked.push(...routes) })
+  const pass = (ms) => {
+    clock.advance(ms)
+    target.duty(clock.monotonicMs())
+  }
   const apply = (term: number, leaderAddress: string): void => {
     Object.assign(state, { term, leaderAddress })
     target.onRecord({ kind: 'barrier', term, nodeId: 'n0', address: leaderAddress })
   }
-  return { target, relays, state, apply }
+  return { target, relays, state, apply, asked, pass }
 }
 
 test('a follower hands on to the leader of its term, and a leader to nobody', () => {
@@ -91,5 +99,30 @@ test('a new group is helped by another one only while it leads and serves', () =
     ['old:1', 'members'],
     ['', 'all'],
     ['next:2', 'all'],
+  ])
+})
+
+test('a node that has left asks the name servers who leads, while clients may know it', () => {
+  const { target, relays, apply, asked, pass } = setUp()
+  const answer = (...members) => {
+    target.onClusterAnswers({ routes: new Map([['b', new Map([['b', { members }]])]]) })
+  }
+  target.onRole('follower', 1, 'n1')
+  apply(1, 'first:1')
+  pass(1_000)
+  assert.deepEqual(asked, [], 'a member knows it')
+  target.onMembers(0, '', { members: [{ id: 'n1' }] })
+  target.onRole('follower', 1, '')
+  pass(1_000)
+  pass(1_000)
+  assert.deepEqual(asked, ['b'], 'one question at a time')
+  answer('second:2', 'first:1')
+  pass(120_000)
+  answer()
+  pass(1_000)
+  assert.deepEqual(asked, ['b', 'b'])
+  assert.deepEqual(relays, [
+    ['first:1', 'all'],
+    ['second:2', 'all'],
   ])
 })
