@@ -3,12 +3,13 @@
  * success, and how many sends failed. Each round starts new clients, so that they are not about to
  * fetch their routes. Ends with 1 when a bar is missed.
  *
- * `node bench/client-gaps.ts kill|restart|handover|rolling|stand|return [--times 10]
+ * `node bench/client-gaps.ts kill|follower|restart|handover|rolling|stand|return [--times 10]
  * [--clients 5.5.0,5.4.0,4.9.4] [--watch-seconds 12] [--stand-in false] [--groups 2] [--together]
  * [--set key=value] [--client-settings name=value,…]`. With two groups, each has the topic, and the
  * event is in one of them. With `--together` three groups share three processes, each leads one,
  * and each group has a topic and clients of its own; the event hits the process that leads the
- * first. `return`: that process was lost, and comes back.
+ * first. `return`: that process was lost, and comes back. `follower`: one is killed soon after a
+ * change of leader.
  */
 import { setTimeout } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
@@ -71,6 +72,19 @@ const EVENTS: Readonly<Record<string, Event>> = {
   kill: {
     bars: { send: 500, push: 2_000 },
     happen: async (cluster) => cluster.kill(await cluster.leader(), 'SIGKILL'),
+  },
+  follower: {
+    bars: { send: 500, push: 2_000 },
+    prepare: async (cluster) => {
+      for (const id of ['n1', 'n0']) {
+        const leader = await cluster.leader()
+        if (leader === id) continue
+        const ext = { brokerId: String(cluster.ids.indexOf(id) + 1) }
+        await ask(cluster.addressOf(leader), { code: RequestCode.CONTROLLER_ELECT_MASTER, ext })
+        await cluster.leads(id)
+      }
+    },
+    happen: async (cluster) => cluster.kill('n1', 'SIGKILL'),
   },
   stand: {
     bars: { send: Number.POSITIVE_INFINITY, push: Number.POSITIVE_INFINITY },

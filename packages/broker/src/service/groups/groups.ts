@@ -11,6 +11,8 @@ export interface Member {
   language: string
   version: number
   lastUpdateMs: number
+  /** When its first heartbeat came on this connection. The group notes it. */
+  joinedMs?: number
 }
 
 export interface ConsumerGroup {
@@ -137,7 +139,7 @@ export class ConsumerGroups {
       Object.assign(known, member)
       return
     }
-    group.members.set(member.connectionId, member)
+    group.members.set(member.connectionId, { ...member, joinedMs: member.lastUpdateMs })
     this.#memberCount += 1
     const names = this.#groupsOfConnection.get(member.connectionId)
     if (names === undefined)

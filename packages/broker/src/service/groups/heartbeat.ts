@@ -99,7 +99,7 @@ function registerConsumer(
   fingerprint: number,
   context: Needs<'groups' | 'memberNotifier'>,
 ): boolean {
-  const outcome: HeartbeatOutcome = context.groups.register({ ...member }, heartbeat)
+  const outcome: HeartbeatOutcome = context.groups.register(member, heartbeat)
   if (outcome === 'full') throw busy()
   if (outcome === 'changed') context.memberNotifier.onMembersChanged(heartbeat.name)
   if (fingerprint === 0) return false

@@ -7,22 +7,34 @@ import { PullSysFlag } from '@ringledger/protocol'
 import { followerBrokerId, isAlone } from '../../settings/node-settings.ts'
 import type { Needs } from '../context/context.ts'
 import { mayHaveOldRoute } from '../context/role.ts'
+import type { CheckedPull } from './pull-request.ts'
 
 const LEADER = 0
 
-type Context = Needs<'settings' | 'role' | 'clock'>
+type Context = Needs<'settings' | 'role' | 'clock' | 'groups'>
 
-/** `sysFlag` is that of the consumer's pull. */
-export function nextNode(sysFlag: number, { settings, role, clock }: Context): number {
-  const isOld = mayHaveOldRoute(role, clock.monotonicMs())
+export function nextNode(checked: CheckedPull, context: Context): number {
+  const { settings, role, clock } = context
+  if (!mayHaveOldRoute(role, clock.monotonicMs()) || isAlone(settings)) return LEADER
   // Consumers commit offsets with a pull only at the node that they take for the leader.
-  const isKnownAsLeader = (sysFlag & PullSysFlag.COMMIT_OFFSET) !== 0
-  if (!isOld || isKnownAsLeader || isAlone(settings)) return LEADER
+  const isKnownAsLeader = (checked.pull.sysFlag & PullSysFlag.COMMIT_OFFSET) !== 0
+  if (isKnownAsLeader || isNewcomer(checked, context)) return LEADER
   // In an old route a new leader still has the id that it had as a follower.
   return followerBrokerId(settings.dLegerSelfId)
 }
 
-/** The same when this node closes its connections in a moment. */
+/**
+ * It came when this node led already, and has no offset that it could commit. In its route the old
+ * id of this node is missing, so that Java would go to the follower with the next one.
+ */
+function isNewcomer({ pull, connectionId }: CheckedPull, { role, groups }: Context): boolean {
+  const joinedMs = groups.get(pull.group)?.members.get(connectionId)?.joinedMs
+  return (
+    role.serving && pull.commitOffset <= 0 && joinedMs !== undefined && joinedMs > role.changedMs
+  )
+}
+
+/** Where to go when this node closes its connections in a moment. `sysFlag` is that of the pull. */
 export function nodeAfterThis(sysFlag: number, { settings, role, clock }: Context): number {
   const { dLegerSelfId } = settings
   const peers = role.members.length > 0 ? role.members : settings.peers

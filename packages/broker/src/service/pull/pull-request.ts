@@ -60,6 +60,7 @@ interface FilterSetting {
 }
 
 export interface CheckedPull {
+  readonly connectionId: number
   readonly pull: PullRequest
   readonly topic: TopicConfig
   readonly group: GroupConfig
@@ -96,7 +97,8 @@ export function checkPull(request: BrokerRequest, context: BrokerContext): Check
   }
   const group = checkGroup(pull, context)
   const topic = checkQueue(pull, request, context)
-  return { pull, topic, group, subscription: subscriptionOf(pull, group, context) }
+  const { connectionId } = request.ticket
+  return { connectionId, pull, topic, group, subscription: subscriptionOf(pull, group, context) }
 }
 
 /** What a pull that was held wants now: its group may have another subscription since. */

@@ -274,6 +274,25 @@ test('consumers with a route from before a change of leader stay with a node tha
   assert.deepEqual([next(byFollowersId), next(byLeadersId)], ['0', '0'])
 })
 
+test('a consumer that comes after a change of leader stays with the leader', (t) => {
+  const broker = brokerWith(t)
+  const beat = (groupName) => {
+    const consumer = { groupName, messageModel: 'CLUSTERING', subscriptionDataSet: [] }
+    const body = JSON.stringify({ clientID: 'c', consumerDataSet: [consumer] })
+    assert.equal(broker.request({ code: 34, body })?.code, 0)
+  }
+  const next = (consumerGroup, commitOffset) => {
+    const ext = { consumerGroup, sysFlag: '6', commitOffset, suspendTimeoutMillis: '0' }
+    return pull(broker, ext)?.ext.suggestWhichBrokerId
+  }
+  beat('old')
+  broker.lead(2).advance(1)
+  beat('old')
+  beat('new')
+  assert.deepEqual([next('old', '0'), next('new', '0')], ['1', '0'])
+  assert.equal(next('new', '5'), '1', 'it does not commit what it has: its route is an old one')
+})
+
 test('a damaged unit is repaired from the log, and its message is not passed over', (t) => {
   const broker = brokerWith(t)
   for (const body of ['a', 'b', 'c', 'd']) send(broker, 'A', body)

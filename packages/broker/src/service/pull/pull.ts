@@ -318,11 +318,11 @@ function askAnother(checked: CheckedPull, context: BrokerContext): Answer {
   return { ...answer, ext: { ...ext, suggestWhichBrokerId } }
 }
 
-type AnswerContext = Needs<'store' | 'settings' | 'role' | 'clock'>
+type AnswerContext = Needs<'store' | 'settings' | 'role' | 'clock' | 'groups'>
 
 function pullAnswer(
   context: AnswerContext,
-  { topic, group, pull }: CheckedPull,
+  checked: CheckedPull,
   code: number,
   remark: string,
   nextBeginOffset: number,
@@ -331,12 +331,12 @@ function pullAnswer(
     code,
     remark,
     ext: {
-      suggestWhichBrokerId: String(nextNode(pull.sysFlag, context)),
+      suggestWhichBrokerId: String(nextNode(checked, context)),
       nextBeginOffset: String(nextBeginOffset),
       minOffset: String(scan.minOffset),
       maxOffset: String(scan.maxOffset),
-      topicSysFlag: String(topic.topicSysFlag),
-      groupSysFlag: String(group.groupSysFlag),
+      topicSysFlag: String(checked.topic.topicSysFlag),
+      groupSysFlag: String(checked.group.groupSysFlag),
     },
   }
 }
