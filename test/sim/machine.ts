@@ -172,6 +172,8 @@ export class Machine implements Witness, Host {
       return
     }
     this.#changesLeft = -1
+    // Only now: promises of the last process may have asked for reads after its end.
+    this.#readers.length = 0
     this.life++
     world.counts.restarts++
     this.#checkRecovered(opened.recovered)
@@ -196,7 +198,6 @@ export class Machine implements Witness, Host {
       this.process = undefined
       this.life++
       this.pausedUntil = 0
-      this.#readers.length = 0
       this.world.network.nodeGone(this.number, silently)
     }
     this.#stopped = false
