@@ -62,3 +62,7 @@ test('the text that each mutation replaces is there exactly once', () => {
     assert.equal(occurrences(mutation), 1, `${mutation.name} in ${mutation.file}`)
   }
 })
+
+test('a former leader whose log is cut while it reads for a follower reports no damage', async () => {
+  assert.equal((await resultOf(6319, new SimMemory())).failure, '')
+})

@@ -199,6 +199,11 @@ export class Replicator {
       (error: unknown) => {
         const reason = error instanceof Error ? error.message : String(error)
         this.#options.raft.cancelAppend(plan)
+        // Another leader may have cut the log while it was read: that is no damage.
+        if (plan.term !== this.#options.raft.term) {
+          done()
+          return
+        }
         if (isDamage(error)) {
           this.#waitForRepair(plan, reason)
           this.#reading.delete(plan.to)
