@@ -150,7 +150,8 @@ function createTopics(
   { store, port, settings, report }: AgentParts,
   changes: StateChanges,
 ): Pick<BrokerContext, 'topics' | 'sentOnce'> {
-  const sentOnce = new SentOnce(sentMessages(store, () => topics.onSentKeys()))
+  const warn = (line: string): void => report.log('warn', line)
+  const sentOnce = new SentOnce(sentMessages(store, () => topics.onSentKeys(), warn))
   const topics: Topics = new Topics({
     table: store.state.topics,
     changes,

@@ -185,6 +185,10 @@ export class BrokerStore {
     return this.#dispatcher.position
   }
 
+  get committedPosition(): number {
+    return this.#options.arena.committed
+  }
+
   get appendedPosition(): number {
     return this.#options.arena.appended
   }

@@ -47,6 +47,8 @@ export interface StoreView {
   readonly seenKeys: SeenKeys
   readonly caughtUp: boolean
   readonly dispatchedPosition: number
+  /** Messages below it can be read. After a start it lags until a leader is known. */
+  readonly committedPosition: number
   /** The end of the log. What lies behind `dispatchedPosition` may not be committed yet. */
   readonly appendedPosition: number
   /** Committed, but not in the consume queues yet. */

@@ -1,13 +1,18 @@
 /**
- * After a start, reads the keys of the newest messages of topics that store a message once, so that
- * this node knows them when it leads. What came later it knows from dispatch.
+ * After a start, reads the keys of the newest messages of topics with `store.once`, so that this
+ * replica knows them when it leads. Dispatch adds the keys of later messages. Owns the rule that no
+ * key is skipped silently.
  */
 import { SEEN_KEYS_LIMIT } from '@ringledger/hot-path'
-import { keyIndexHash, keyIndexKey } from '@ringledger/protocol'
+import { keyIndexHash, keyIndexKey, PropertyName, type StoredMessage } from '@ringledger/protocol'
 import { storesOnce } from '../../state/configs.ts'
 import type { QueueView, StoreView } from '../context/store-view.ts'
 
 const MESSAGES_PER_STEP = 128
+/** A corrupt message is read again after this time: the broker group repairs it. */
+const RETRY_MS = 100
+/** The total wait for repairs. A single replica has nobody to repair from. */
+const REPAIR_MS = 30_000
 
 interface Unread {
   readonly queue: QueueView
@@ -18,34 +23,68 @@ interface Unread {
 
 export interface EarlierKeysParts {
   readonly store: StoreView
-  keyAt(physicalOffset: number): string | undefined
+  /** Undefined when it is corrupt, deleted or not known to be committed. */
+  messageAt(physicalOffset: number): StoredMessage | undefined
+  log(line: string): void
 }
 
 export class EarlierKeys {
   readonly #parts: EarlierKeysParts
   readonly #queues: Unread[] = []
-  #left = SEEN_KEYS_LIMIT
+  /** The queues had every message below this position when they were listed. */
+  readonly #endPosition: number
+  /** All queues of such topics, with the offset from which dispatch adds the keys. */
+  readonly #endOffsets = new Map<QueueView, number>()
+  #left: number
+  #retryAtMs = 0
+  #giveUpAtMs: number | undefined
+  #skipped = 0
 
-  constructor(parts: EarlierKeysParts) {
+  constructor(parts: EarlierKeysParts, maxKeys: number = SEEN_KEYS_LIMIT) {
     this.#parts = parts
+    this.#left = maxKeys
     const { store } = parts
+    this.#endPosition = store.dispatchedPosition
     store.queues.forEachQueue((queue) => {
       if (!storesOnce(store.state.topics.get(queue.topic))) return
+      this.#endOffsets.set(queue, queue.maxOffset)
       const unread = { queue, offset: queue.maxOffset, physicalOffset: 0 }
       if (goBack(unread)) this.#queues.push(unread)
     })
   }
 
+  /**
+   * Monotonic time when `readSome` can continue. A restarted replica cannot read its own log until
+   * a leader has told it the commit position.
+   */
+  get nextMs(): number {
+    const isReadable = this.#parts.store.committedPosition >= this.#endPosition
+    return isReadable || this.#queues.length === 0 ? this.#retryAtMs : Number.POSITIVE_INFINITY
+  }
+
   /** False: everything is read. */
-  readSome(): boolean {
+  readSome(nowMs: number): boolean {
+    if (nowMs < this.nextMs) return true
+    this.#countDispatched()
     for (let count = 0; count < MESSAGES_PER_STEP; count++) {
       const next = this.#newest()
-      if (next === undefined || this.#left === 0) return false
+      if (next === undefined || this.#left <= 0) {
+        this.#reportSkipped()
+        return false
+      }
+      if (!this.#read(next) && this.#awaitsRepair(nowMs)) return true
       this.#left -= 1
-      this.#read(next)
       if (!goBack(next)) this.#queues.splice(this.#queues.indexOf(next), 1)
     }
     return true
+  }
+
+  /** Newer keys count against the limit, or old keys would push them out of the tables. */
+  #countDispatched(): void {
+    for (const [queue, endOffset] of this.#endOffsets) {
+      this.#left -= Math.max(0, queue.maxOffset - endOffset)
+      this.#endOffsets.set(queue, queue.maxOffset)
+    }
   }
 
   #newest(): Unread | undefined {
@@ -56,10 +95,29 @@ export class EarlierKeys {
     return newest
   }
 
-  #read({ queue: { topic }, physicalOffset }: Unread): void {
-    const { store, keyAt } = this.#parts
-    const key = keyAt(physicalOffset)
-    if (key !== undefined) store.seenKeys.meet(keyIndexHash(keyIndexKey(topic, key)))
+  /** False: the log should have the message, but it cannot be read. */
+  #read({ queue, physicalOffset }: Unread): boolean {
+    const { store, messageAt } = this.#parts
+    if (queue.deleted || physicalOffset < store.logFirstPosition) return true
+    const message = messageAt(physicalOffset)
+    const key = message?.properties.get(PropertyName.UNIQ_KEY)
+    if (key !== undefined) store.seenKeys.meet(keyIndexHash(keyIndexKey(queue.topic, key)))
+    return message !== undefined
+  }
+
+  #awaitsRepair(nowMs: number): boolean {
+    this.#giveUpAtMs ??= nowMs + REPAIR_MS
+    const isAwaited = nowMs < this.#giveUpAtMs
+    if (isAwaited) this.#retryAtMs = nowMs + RETRY_MS
+    else this.#skipped += 1
+    return isAwaited
+  }
+
+  #reportSkipped(): void {
+    if (this.#skipped === 0) return
+    this.#parts.log(
+      `store.once: ${this.#skipped} messages are corrupt and were not repaired within ${REPAIR_MS / 1000} s; if a producer resends one, it is stored again`,
+    )
   }
 }
 
@@ -67,7 +125,7 @@ export class EarlierKeys {
 function goBack(unread: Unread): boolean {
   const { queue } = unread
   const unit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
-  while (!queue.deleted && unread.offset > queue.minOffset) {
+  while (!queue.deleted && unread.offset > queue.loggedMinOffset) {
     unread.offset -= 1
     if (!queue.unitAt(unread.offset, unit)) continue
     unread.physicalOffset = unit.physicalOffset

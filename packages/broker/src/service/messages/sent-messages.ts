@@ -12,23 +12,28 @@ const WAITING_TOPICS: readonly string[] = [SystemTopic.SCHEDULE, SystemTopic.TIM
 export function sentMessages(
   store: StoreView,
   onEarlierKnown: SentOnceParts['onEarlierKnown'],
+  log: SentOnceParts['log'],
 ): SentOnceParts {
   const context = { store }
   return {
     store,
     onEarlierKnown,
-    find: ({ topic, key, isDelayed }: MessageKey): StoredMessage | undefined => {
+    log,
+    find: ({ topic, key, isDelayed, repeats }: MessageKey): StoredMessage | undefined => {
       for (const place of isDelayed ? [...WAITING_TOPICS, topic] : [topic]) {
+        // The oldest, so that every response names the same offset when batches overlap.
+        let oldest: StoredMessage | undefined
         for (const message of messagesWithKey(context, place, key)) {
           const realTopic = message.properties.get(PropertyName.REAL_TOPIC)
-          if (place === topic || realTopic === topic) return message
+          if ((place === topic || realTopic === topic) && repeats(message)) oldest = message
         }
+        if (oldest !== undefined) return oldest
       }
       return undefined
     },
-    keyAt: (physicalOffset) => {
+    messageAt: (physicalOffset) => {
       const bytes = orWhenDamaged(undefined, () => readStoredMessage(context, physicalOffset))
-      return bytes && decodeMessage(bytes, 0).properties.get(PropertyName.UNIQ_KEY)
+      return bytes && decodeMessage(bytes, 0)
     },
     refusal: () => appendFailure('BUSY'),
   }

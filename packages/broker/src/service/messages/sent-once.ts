@@ -1,11 +1,11 @@
 /**
  * Messages of topics with `store.once=true`. Owns the rule that a message is written only by who
- * has claimed its key: then no other one with that key is on its way, and none is in the log.
+ * has claimed its key: then no other one with that key is in flight, and the log does not have the
+ * same message.
  */
 import { keyIndexHash, keyIndexKey, type StoredMessage } from '@ringledger/protocol'
 import type { BrokerService } from '../context/broker-service.ts'
-import type { StoreView } from '../context/store-view.ts'
-import { EarlierKeys } from './earlier-keys.ts'
+import { EarlierKeys, type EarlierKeysParts } from './earlier-keys.ts'
 
 const MAX_CLAIMS = 100_000
 const MAX_SAME = 100
@@ -15,6 +15,8 @@ export interface MessageKey {
   readonly key: string
   /** Delayed: it may be in a system topic. */
   readonly isDelayed?: boolean
+  /** Whether the send repeats this stored message, which has its key. */
+  repeats(stored: StoredMessage): boolean
 }
 
 /** Exactly one of these is called. */
@@ -26,12 +28,9 @@ export interface Claimant {
   onFailure(error: unknown): void
 }
 
-export interface SentOnceParts {
-  readonly store: StoreView
+export interface SentOnceParts extends EarlierKeysParts {
   /** In the log as far as this node has read it. */
   find(wanted: MessageKey): StoredMessage | undefined
-  /** The key of the message that begins there. */
-  keyAt(physicalOffset: number): string | undefined
   /** `knowsEarlier` has changed. */
   onEarlierKnown(): void
   /** Too many keys are claimed. */
@@ -70,7 +69,7 @@ export class SentOnce implements BrokerService {
   }
 
   get nextMs(): number {
-    return this.#unsettled.length > 0 || !this.knowsEarlier ? 0 : Number.POSITIVE_INFINITY
+    return this.#unsettled.length > 0 ? 0 : (this.#earlier?.nextMs ?? Number.POSITIVE_INFINITY)
   }
 
   /**
@@ -131,8 +130,8 @@ export class SentOnce implements BrokerService {
     for (const again of others) again()
   }
 
-  duty(): boolean {
-    if (this.#earlier !== undefined && !this.#earlier.readSome()) {
+  duty(nowMs: number): boolean {
+    if (this.#earlier !== undefined && !this.#earlier.readSome(nowMs)) {
       this.#earlier = undefined
       this.#parts.onEarlierKnown()
     }
@@ -140,7 +139,10 @@ export class SentOnce implements BrokerService {
     if (this.#unsettled.length > 0 && seenKeys.isSettled) {
       for (const look of this.#unsettled.splice(0)) this.#lookLater(look)
     }
-    return this.#lookUpTo(dispatchedPosition) || !this.knowsEarlier
+    return (
+      this.#lookUpTo(dispatchedPosition) ||
+      (this.#earlier !== undefined && nowMs >= this.#earlier.nextMs)
+    )
   }
 
   /** This node leads no more. Whoever waits hears so when it writes. */

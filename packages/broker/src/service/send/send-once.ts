@@ -4,6 +4,7 @@
  */
 import {
   countBatchElements,
+  decodeMessage,
   forEachBatchElement,
   PropertyName,
   parseProperties,
@@ -15,9 +16,13 @@ import type { BrokerContext, Needs } from '../context/context.ts'
 import { failureAnswer } from '../context/failures.ts'
 import type { Answer, Ticket } from '../context/request.ts'
 import { appendFailure, delayLevelOf } from '../messages/put-message.ts'
+import { readStoredMessage } from '../messages/read-message.ts'
+import { isSameMessage, type MessageContent } from '../messages/same-message.ts'
 import { sendAnswer, sentMessageId } from '../messages/send-answer.ts'
 import type { MessageKey } from '../messages/sent-once.ts'
 import { isTakingBack, isTimerMessage, recallHandleOf } from '../timers/timer-message.ts'
+import { isLiteParent, liteQueueOf } from '../topics/lite-names.ts'
+import { queueOfPriority } from './priority.ts'
 import type { PendingSend } from './send-request.ts'
 
 type Store = (
@@ -33,8 +38,15 @@ export function sendOnce(
   context: BrokerContext,
   store: Store,
 ): Answer | undefined {
-  const wanted = keyOf(config, pending)
-  if (wanted === undefined) return store(config, pending, context)
+  const key = keyOf(pending)
+  if (key === undefined) return store(config, pending, context)
+  let { body } = pending
+  const wanted: MessageKey = {
+    topic: config.topicName,
+    key,
+    isDelayed: isDelayed(pending),
+    repeats: (stored) => repeats(config, { ...pending, body }, stored, context),
+  }
   const { ticket } = pending
   const { deferred, sentOnce } = context
   const answer = (given: Answer): void => context.answer(ticket, given)
@@ -47,7 +59,6 @@ export function sendOnce(
   }
   const keptBytes = pending.body.length
   if (!deferred.reserve(keptBytes)) throw appendFailure('BUSY')
-  let { body } = pending
   let isWaiting = true
   const goOn = (): void => {
     isWaiting = false
@@ -62,7 +73,7 @@ export function sendOnce(
     },
     onStored: (message) => {
       goOn()
-      answer(sendAnswer(context, answerFor(message, pending, context)))
+      answer(sendAnswer(context, answerFor(message, { ...pending, body }, context)))
     },
     onFailure: (error) => {
       if (isWaiting) goOn()
@@ -75,14 +86,68 @@ export function sendOnce(
 }
 
 /** Undefined when nothing says whether the message was sent before. */
-function keyOf(
-  { topicName: topic }: TopicConfig,
-  { send, properties, body }: PendingSend,
-): MessageKey | undefined {
+function keyOf({ send, properties, body }: PendingSend): string | undefined {
   if (isTakingBack(properties)) return undefined
-  const key = (send.batch ? firstOf(body) : properties).get(PropertyName.UNIQ_KEY)
-  if (key === undefined || key === '') return undefined
-  return { topic, key, isDelayed: delayLevelOf(properties) > 0 || isTimerMessage(properties) }
+  return (send.batch ? firstOf(body) : properties).get(PropertyName.UNIQ_KEY)
+}
+
+function isDelayed({ send, properties }: PendingSend): boolean {
+  return !send.batch && (delayLevelOf(properties) > 0 || isTimerMessage(properties))
+}
+
+function repeats(
+  config: TopicConfig,
+  pending: PendingSend,
+  stored: StoredMessage,
+  context: Needs<'delayLevelsMs' | 'store'>,
+): boolean {
+  if (pending.send.batch) return repeatsBatch(pending, stored, context)
+  return isSameMessage(contentOf(config, pending, context), stored, isDelayed(pending))
+}
+
+/** With the producer's properties as the broker would store them. */
+function contentOf(
+  config: TopicConfig,
+  { send, body, properties: sent }: PendingSend,
+  { delayLevelsMs }: Needs<'delayLevelsMs'>,
+): MessageContent {
+  const properties = new Map(sent)
+  queueOfPriority(config, properties)
+  const level = Math.min(delayLevelOf(properties), delayLevelsMs.length)
+  if (level > 0) properties.set(PropertyName.DELAY, String(level))
+  const liteTopic = properties.get(PropertyName.LITE_TOPIC)
+  if (liteTopic !== undefined && isLiteParent(config)) {
+    properties.set(PropertyName.INNER_MULTI_DISPATCH, liteQueueOf(config.topicName, liteTopic))
+  }
+  return { body, flag: send.flag, reconsumeTimes: send.reconsumeTimes, properties }
+}
+
+/** Whether the queue of `first` has every message of the batch, in order, from `first` on. */
+function repeatsBatch(
+  { send, body }: PendingSend,
+  first: StoredMessage,
+  context: Needs<'store'>,
+): boolean {
+  const queue = context.store.queues.find(first.topic, first.queueId)
+  const unit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
+  let queueOffset = first.queueOffset
+  let isSame = true
+  forEachBatchElement(body, 0, body.length, (flag, bodyStart, bodyEnd, start, end) => {
+    const isThere = isSame && queue?.unitAt(queueOffset++, unit)
+    const bytes = isThere ? readStoredMessage(context, unit.physicalOffset) : undefined
+    if (bytes === undefined) {
+      isSame = false
+      return
+    }
+    const sent = {
+      body: body.subarray(bodyStart, bodyEnd),
+      flag,
+      reconsumeTimes: send.reconsumeTimes,
+      properties: parseProperties(body.toString('utf8', start, end)),
+    }
+    isSame = isSameMessage(sent, decodeMessage(bytes, 0))
+  })
+  return isSame
 }
 
 /** The properties of a batch's first message. All of a batch is stored, or nothing. */

@@ -13,6 +13,7 @@ import {
   encodeAgain,
   type OutgoingMessage,
 } from '../messages/put-message.ts'
+import { isSameMessage } from '../messages/same-message.ts'
 import { wasGivenUp } from './given-up.ts'
 import { isCopy, wasCommitted } from './half-message.ts'
 import type { OutcomeLog } from './outcome-log.ts'
@@ -128,7 +129,11 @@ export class Endings {
       this.#append(halfOffset, message, onWritten)
       return
     }
-    const claimed = { topic, key }
+    const claimed = {
+      topic,
+      key,
+      repeats: (stored: StoredMessage) => isSameMessage(message, stored),
+    }
     sentOnce.claim(claimed, {
       write: () => this.#append(halfOffset, message, onWritten, () => sentOnce.release(claimed)),
       onStored: onWritten,
