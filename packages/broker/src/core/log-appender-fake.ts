@@ -17,6 +17,7 @@ export class FakeLog implements AppendableLog {
   readonly arena: LogArena
   readonly writer: EntryWriter
   readonly appender: LogAppender
+  readonly clock: FakeClock = new FakeClock()
   /** True: leadership is being handed over, and every claim is refused. */
   handingOver = false
 
@@ -29,7 +30,7 @@ export class FakeLog implements AppendableLog {
       headerBytes: ENTRY_HEADER_BYTES,
       topics: new TopicTable(),
       pending: new PendingSends(pendingCapacity),
-      clock: new FakeClock(),
+      clock: this.clock,
     })
     this.appender.beginTurn()
   }

@@ -40,3 +40,15 @@ test('of messages that have one result only the last is answered', () => {
   assert.equal(pending.sequence[2], 10)
   assert.deepEqual([...pending.queueOffset.subarray(0, 3)], [0, 1, 2])
 })
+
+test('store times stay sorted through a small step back of the clock, and follow a large one', () => {
+  const { appender, clock } = new FakeLog(64 * 1024, 4)
+  const startMs = clock.wallMs()
+  const storeTimeAfter = (stepMs: number): number => {
+    clock.jump(stepMs)
+    appender.beginTurn()
+    return appender.nowMs - startMs
+  }
+  const stepsMs = [-1_000, 1_005, 3_600_000, -3_600_000, 1]
+  assert.deepEqual(stepsMs.map(storeTimeAfter), [0, 5, 3_600_005, 5, 6])
+})

@@ -9,6 +9,9 @@ import { patchMessage } from '@ringledger/protocol'
 import { PendingKind, type PendingSends } from './pending-sends.ts'
 import type { TopicTable } from './topic-table.ts'
 
+/** Store times stand still through a step back of the clock up to this size, and so stay sorted. */
+const MAX_HELD_MS = 1_000
+
 /** What the appender needs of the log. */
 export interface AppendableLog {
   /** Room for a body at the log's end. Returns its offset in `bytes`, or a ClaimRefusal. */
@@ -61,10 +64,12 @@ export class LogAppender {
   }
 
   /**
-   * At least once per turn of the event loop. Store times never go back, even if the clock does.
+   * At least once per turn of the event loop. Store times follow a clock that is set back: delays
+   * and retention count from them, so a clock that was ahead once must not mark all later messages.
    */
   beginTurn(): void {
-    this.#nowMs = Math.max(this.#nowMs, this.#clock.wallMs())
+    const wallMs = this.#clock.wallMs()
+    if (wallMs > this.#nowMs || this.#nowMs - wallMs > MAX_HELD_MS) this.#nowMs = wallMs
   }
 
   /**

@@ -42,10 +42,9 @@ export function* messagesWithKey(
   context: Needs<'store'>,
   topic: string,
   key: string,
-  beginMs = 0,
 ): Generator<StoredMessage, undefined> {
   const { index } = context.store
-  for (const offset of index.query(topic, key, MAX_SAME_KEY, beginMs, Number.MAX_SAFE_INTEGER)) {
+  for (const offset of index.query(topic, key, MAX_SAME_KEY, 0, Number.MAX_SAFE_INTEGER)) {
     const bytes = readStoredMessage(context, offset)
     if (bytes === undefined) continue
     const message = decodeMessage(bytes, 0)

@@ -243,7 +243,8 @@ export class AckRequests {
     const { startOffset } = receipt
     const former = { startOffset, popTimeMs: receipt.popTimeMs }
     const times = { popTimeMs, invisibleMs, former }
-    const checkPoint = new CheckPoint({ topic, group, queueId, offsets: [offset], ...times })
+    const messages = { topic, group, queueId, offsets: [offset], ...times }
+    const checkPoint = new CheckPoint(messages, this.#context.clock.monotonicMs())
     checkPoint.isSuspended = isSuspended
     const isAccepted = this.#log.replace(old, bit, checkPoint, (result) => {
       answer(result.ok ? changed : this.#failure(result.code))
@@ -259,8 +260,10 @@ export class AckRequests {
     answer: OnAnswer,
   ): void {
     const { popTimeMs, reviveQueueId } = receipt
-    const untilMs = this.#context.clock.wallMs() + invisibleMs
-    const changed = changedAnswer(popTimeMs, untilMs - popTimeMs, reviveQueueId)
+    const { clock } = this.#context
+    const elapsedMs = Math.max(0, clock.wallMs() - popTimeMs)
+    const changed = changedAnswer(popTimeMs, elapsedMs + invisibleMs, reviveQueueId)
+    const untilMs = clock.monotonicMs() + invisibleMs
     if (checkPoint === undefined) {
       answer(changed)
       return

@@ -4,10 +4,10 @@
  * as RocketMQ does. Owns the rules that a message counts as done once its record has committed, and
  * that a new leader has a bounded number of records to read.
  */
-import { msgPhysicalOffset } from '@ringledger/protocol'
+import { decodeMessage } from '@ringledger/protocol'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import type { BrokerContext } from '../context/context.ts'
-import { CheckPoint, CheckPointTable } from './check-point.ts'
+import { CheckPoint, CheckPointTable, type OrderState } from './check-point.ts'
 import { EarlierPlaces } from './earlier-places.ts'
 import { RecordOrder } from './record-order.ts'
 import { type OnWritten, ReviveQueue } from './revive-queue.ts'
@@ -18,7 +18,7 @@ import {
   encodeDone,
   encodeMoved,
   type MovedGroup,
-  readReviveRecord,
+  reviveRecordOf,
 } from './revive-records.ts'
 
 const QUEUE_ID = 0
@@ -101,12 +101,30 @@ export class CheckPointLog {
     this.#append(encodeMoved(this.#context, moved), () => {})
   }
 
+  /**
+   * All messages of the check point lie below this position in the log. Infinity when it is not
+   * known: a duplicate is better than a loss.
+   */
+  firstRecordPosition({ id, position }: CheckPoint): number {
+    if (position >= 0) return position
+    return this.#queue.positionOf(id) ?? Number.POSITIVE_INFINITY
+  }
+
   /** False: nothing was written, and `onWritten` will not be called. */
   write(checkPoint: CheckPoint, record: CheckPointRecord, onWritten: OnWritten): boolean {
-    return this.#append(encodeCheckPoint(this.#context, record), (result) => {
+    const { clock } = this.#context
+    const { order } = record
+    const stored =
+      order === undefined
+        ? record
+        : { ...record, order: shifted(order, clock.wallMs() - clock.monotonicMs()) }
+    return this.#append(encodeCheckPoint(this.#context, stored), (result) => {
       if (result.ok) {
         const recordOffset = result.queueOffset
-        if (checkPoint.id < 0) checkPoint.id = recordOffset
+        if (checkPoint.id < 0) {
+          checkPoint.id = recordOffset
+          checkPoint.position = result.physicalOffset
+        }
         checkPoint.recordOffset = recordOffset
         this.#order.push(checkPoint, recordOffset)
       }
@@ -259,24 +277,32 @@ export class CheckPointLog {
   }
 
   #readOne(recordOffset: number, bytes: Buffer): void {
-    const read = readReviveRecord(bytes)
+    const message = decodeMessage(bytes, 0)
+    const read = reviveRecordOf(message)
     if (read?.kind === 'done') for (const mark of read.marks) this.#apply(mark)
     if (read?.kind === 'moved') this.places.forget(read.moved)
     if (read?.kind !== 'check point') return
-    const recordedAt = msgPhysicalOffset(bytes, 0)
+    const recordedAt = message.physicalOffset
     const { record } = read
     if (record.replaces !== undefined) this.#apply(record.replaces)
     this.places.note(record, recordedAt)
     const id = record.id ?? recordOffset
-    const checkPoint = this.#byId.get(id) ?? new CheckPoint(record.messages)
+    // A record from the future counts as written just now, so no message stays invisible for longer
+    // than its consumer asked for.
+    const { clock } = this.#context
+    const wallMs = clock.wallMs()
+    const nowMs = clock.monotonicMs()
+    const poppedAtMs = nowMs - Math.max(0, wallMs - record.messages.popTimeMs)
+    const checkPoint = this.#byId.get(id) ?? new CheckPoint(record.messages, poppedAtMs)
     this.#byId.set(id, checkPoint)
     checkPoint.id = id
+    if (id === recordOffset) checkPoint.position = recordedAt
     checkPoint.recordOffset = recordOffset
     checkPoint.markDone(record.doneMask)
     checkPoint.isSuspended = record.isSuspended === true
     if (record.order !== undefined) {
-      checkPoint.order = record.order
-      checkPoint.writtenOrder = record.order
+      checkPoint.order = shifted(record.order, nowMs - Math.max(wallMs, message.bornTimestampMs))
+      checkPoint.writtenOrder = checkPoint.order
       this.places.noteOrdered(checkPoint, recordedAt)
     }
     this.#order.push(checkPoint, recordOffset)
@@ -295,4 +321,10 @@ export class CheckPointLog {
     this.#byId.clear()
     this.#saveAtMs = this.#context.clock.monotonicMs()
   }
+}
+
+/** The same times on another clock, as the whole numbers from 0 on that a record may have. */
+function shifted(order: OrderState, byMs: number): OrderState {
+  const visibleAtMs = order.visibleAtMs.map((atMs) => Math.max(0, Math.round(atMs + byMs)))
+  return { ...order, visibleAtMs }
 }

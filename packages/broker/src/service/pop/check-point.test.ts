@@ -20,7 +20,8 @@ test('property: the table finds what was added, and only that, until it is remov
         const offsets = [startOffset, startOffset + 1]
         const queue = queueOf(queueId)
         const checkPoint =
-          known.get(key) ?? new CheckPoint({ ...queue, offsets, popTimeMs, invisibleMs: 10 })
+          known.get(key) ??
+          new CheckPoint({ ...queue, offsets, popTimeMs, invisibleMs: 10 }, popTimeMs)
         if (isAdded) table.add(checkPoint)
         else table.remove(checkPoint)
         if (isAdded) known.set(key, checkPoint)
@@ -41,7 +42,7 @@ test('property: the table finds what was added, and only that, until it is remov
 test('messages are known by their offsets, with and without gaps', () => {
   const messages = { topic: 'T', group: 'G', queueId: 0, popTimeMs: 5, invisibleMs: 5 }
   for (const offsets of [[7], [7, 8, 9], [7, 9, 20], Array.from({ length: 32 }, (_, at) => at)]) {
-    const checkPoint = new CheckPoint({ ...messages, offsets })
+    const checkPoint = new CheckPoint({ ...messages, offsets }, 0)
     assert.deepEqual(checkPoint.messages, { ...messages, offsets, former: undefined })
     for (const offset of [6, 10, 32]) {
       assert.equal(checkPoint.openBit(offset) !== 0, offsets.includes(offset))

@@ -37,7 +37,10 @@ export interface OrderState {
   readonly attemptId: string | undefined
   /** How often each message was popped before. */
   readonly counts: readonly number[]
-  /** Wall time until which each message keeps its queue closed. */
+  /**
+   * Until when each message keeps its queue closed: monotonic time in memory, wall time in the log.
+   * `CheckPointLog` converts between the two.
+   */
   readonly visibleAtMs: readonly number[]
   /** The client put the queue off, so this pop counts as no attempt. */
   readonly isSuspended?: boolean | undefined
@@ -55,9 +58,11 @@ export class CheckPoint implements Deadlined {
   next: CheckPoint | undefined
   /** Where the log has its first record; acknowledgements there name it by this. */
   id = -1
+  /** The physical offset of that record; -1 when this leader has only read a later one. */
+  position = -1
   /** Where the log has its newest record. */
   recordOffset = -1
-  /** Wall time at which the messages that are not done return. */
+  /** Monotonic time at which the messages that are not done return. */
   deadlineMs: number
   heapIndex = -1
   /** Its messages return to their own queue, and not through another topic. */
@@ -73,14 +78,15 @@ export class CheckPoint implements Deadlined {
   readonly #offsets: readonly number[] | undefined
   #doneMask = 0
 
-  constructor(messages: PoppedMessages) {
+  /** `poppedAtMs` is monotonic, so that a step of the wall clock does not move the deadline. */
+  constructor(messages: PoppedMessages, poppedAtMs: number) {
     const { topic, group, queueId, offsets, popTimeMs, invisibleMs, former } = messages
     this.queue = { topic, group, queueId }
     this.startOffset = offsets[0] as number
     this.popTimeMs = popTimeMs
     this.invisibleMs = invisibleMs
     this.former = former
-    this.deadlineMs = popTimeMs + invisibleMs
+    this.deadlineMs = poppedAtMs + invisibleMs
     this.#count = offsets.length
     const hasGaps = offsets.at(-1) !== this.startOffset + this.#count - 1
     this.#offsets = hasGaps ? offsets : undefined
@@ -170,7 +176,7 @@ export class CheckPointTable {
     return this.#size
   }
 
-  /** Wall time at which the next messages return. */
+  /** Monotonic time at which the next messages return. */
   get nextMs(): number {
     return this.#deadlines.nextMs
   }

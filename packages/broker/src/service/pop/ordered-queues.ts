@@ -44,13 +44,11 @@ export class OrderedQueues implements ScanPositions {
 
   /** Monotonic time at which the next queue opens by itself. */
   get nextMs(): number {
-    const { clock } = this.#context
-    return clock.monotonicMs() + this.#closedUntil.nextMs - clock.wallMs()
+    return this.#closedUntil.nextMs
   }
 
   /** Wakes pops that wait for a queue whose time is over. */
-  duty(): void {
-    const nowMs = this.#context.clock.wallMs()
+  duty(nowMs: number): void {
     let open = this.#closedUntil.takeDue(nowMs)
     while (open !== undefined) {
       this.#wake(open)
@@ -84,7 +82,7 @@ export class OrderedQueues implements ScanPositions {
       return true
     }
     if (isSamePop) return false
-    return last.deadlineMs > this.#context.clock.wallMs()
+    return last.deadlineMs > this.#context.clock.monotonicMs()
   }
 
   /** Whether another attempt has messages of the queue. Changes nothing. */
@@ -98,7 +96,7 @@ export class OrderedQueues implements ScanPositions {
     if (last === undefined || this.#context.offsets.hasPendingReset(topic, group, queueId))
       return false
     const isSamePop = attemptId !== undefined && last.order?.attemptId === attemptId
-    return !isSamePop && (last.id < 0 || last.deadlineMs > this.#context.clock.wallMs())
+    return !isSamePop && (last.id < 0 || last.deadlineMs > this.#context.clock.monotonicMs())
   }
 
   /** Closes the queue. Calls back also with how often each message was popped before. */
@@ -113,7 +111,7 @@ export class OrderedQueues implements ScanPositions {
     const last = this.#open.get(key)
     const counts = offsets.map((offset) => countOf(last, offset, attemptId))
     const messages = { topic, group, queueId, offsets, popTimeMs, invisibleMs }
-    const checkPoint = new CheckPoint(messages)
+    const checkPoint = new CheckPoint(messages, this.#context.clock.monotonicMs())
     const order = { attemptId, counts, visibleAtMs: offsets.map(() => checkPoint.deadlineMs) }
     checkPoint.order = order
     checkPoint.writtenOrder = order
@@ -153,7 +151,10 @@ export class OrderedQueues implements ScanPositions {
     } else this.#close(checkPoint)
   }
 
-  /** The queue stays closed for this message until then. False: nothing was written. */
+  /**
+   * The queue stays closed for this message until the monotonic time `untilMs`. False: nothing was
+   * written.
+   */
   keepClosed(
     checkPoint: CheckPoint,
     offset: number,

@@ -156,7 +156,7 @@ export class PopDelivery {
     const { group, invisibleMs } = pop
     const { topic, queueId, offsets, fromOffset, nextOffset } = found
     const messages = { topic, group, queueId, offsets, popTimeMs, invisibleMs }
-    const checkPoint = new CheckPoint(messages)
+    const checkPoint = new CheckPoint(messages, this.#context.clock.monotonicMs())
     const taking = this.#positions.take(messages, found)
     const isMoved = this.#positions.takeMoved(topic, group, queueId) || undefined
     const onDone: OnWritten = (result) => {

@@ -19,6 +19,7 @@ class RandomGroup {
   readonly #broker: TestBroker
   readonly #random: () => number
   readonly #mayFail: boolean
+  readonly #stepsClock: boolean
   readonly #held: { message: Popped; untilMs: number }[] = []
   readonly #done = new Set<string>()
   /** Acknowledged after their time. That counts if the message could not be written to return. */
@@ -26,10 +27,11 @@ class RandomGroup {
   #sent = 0
   #term = 1
 
-  constructor(broker: TestBroker, seed: number, mayFail: boolean) {
+  constructor(broker: TestBroker, seed: number, mayFail: boolean, stepsClock = false) {
     this.#broker = broker
     this.#random = seededRandom(seed)
     this.#mayFail = mayFail
+    this.#stepsClock = stepsClock
   }
 
   run(): void {
@@ -47,13 +49,17 @@ class RandomGroup {
   }
 
   #step(): void {
+    if (this.#stepsClock && this.#random() < 0.1) {
+      this.#broker.clock.jump(Math.round((this.#random() - 0.5) * 7_200_000))
+    }
     const choice = this.#random()
     if (choice < 0.3) this.#send()
     else if (choice < 0.55) this.#pop()
     else if (choice < 0.8) this.#acknowledge()
     else if (choice < 0.87) this.#takeLonger()
     else if (choice < 0.97) this.#broker.advance(Math.floor(this.#random() * 5_000))
-    else this.#changeLeader()
+    // A new leader has only the wall clock, so it may redeliver early.
+    else if (!this.#stepsClock) this.#changeLeader()
   }
 
   #send(): void {
@@ -73,7 +79,7 @@ class RandomGroup {
     )
     assert.ok(answer)
     if (this.#mayFail && answer.code === 14) return
-    const untilMs = this.#broker.clock.wallMs() + invisibleMs
+    const untilMs = this.#broker.clock.monotonicMs() + invisibleMs
     for (const message of poppedIn(answer)) {
       const isRepeated = this.#done.has(message.text)
       // A failure between the copy of a message and its mark makes it return twice.
@@ -85,7 +91,7 @@ class RandomGroup {
   #acknowledge(): void {
     const [held] = this.#held.splice(Math.floor(this.#random() * this.#held.length), 1)
     if (held === undefined) return
-    const isInTime = this.#broker.clock.wallMs() < held.untilMs
+    const isInTime = this.#broker.clock.monotonicMs() < held.untilMs
     // If it could not return yet, it is acknowledged, and nobody can tell.
     if (this.#mayFail && !isInTime) return
     const code = this.#broker.request(ackRequest(held.message))?.code
@@ -96,12 +102,12 @@ class RandomGroup {
 
   #takeLonger(): void {
     const held = this.#held[Math.floor(this.#random() * this.#held.length)]
-    if (held === undefined || this.#broker.clock.wallMs() >= held.untilMs) return
+    if (held === undefined || this.#broker.clock.monotonicMs() >= held.untilMs) return
     try {
       const changed = changeTime(this.#broker, held.message, 8_000)
       // A consumer that gets no answer goes on with the receipt that it has.
       if (this.#random() < 0.5) held.message = changed
-      held.untilMs = this.#broker.clock.wallMs() + 8_000
+      held.untilMs = this.#broker.clock.monotonicMs() + 8_000
     } catch (error) {
       if (!this.#mayFail) throw error
     }
@@ -130,6 +136,9 @@ class RandomGroup {
 for (const seed of [1, 2, 3, 4]) {
   test(`changes of leader at random: nothing popped is lost, nothing acknowledged returns (${seed})`, (t) => {
     new RandomGroup(popLeader(t), seed, false).run()
+  })
+  test(`a wall clock that steps at random: nothing is lost, nothing acknowledged returns (${seed})`, (t) => {
+    new RandomGroup(popLeader(t), seed, false, true).run()
   })
   test(`failing writes and changes of leader at random: nothing popped is lost (${seed})`, (t) => {
     new RandomGroup(popLeader(t), seed, true).run()

@@ -91,9 +91,9 @@ export class PopService implements BrokerService {
       positions.restore(log.places)
       ordered.restore(log.places.takeOrdered())
     }
-    ordered.duty()
+    ordered.duty(nowMs)
     waiting.proceed()
-    return revive.duty() || hasRead
+    return revive.duty(nowMs) || hasRead
   }
 
   get nextMs(): number {
@@ -116,7 +116,7 @@ export class PopService implements BrokerService {
     const leading = this.#leading
     if (!leading?.log.isRead) return
     const { table } = leading.log
-    const lateMs = Math.max(0, this.#context.clock.wallMs() - table.nextMs)
+    const lateMs = Math.max(0, this.#context.clock.monotonicMs() - table.nextMs)
     samples.add('rocketmq_pop_checkpoint_buffer_size', table.size)
     samples.add('rocketmq_pop_revive_lag_milliseconds', leading.revive.underWay, '0')
     samples.add('rocketmq_pop_revive_latency_milliseconds', lateMs, '0')

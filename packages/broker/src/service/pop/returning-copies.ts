@@ -11,7 +11,6 @@ import {
   MessageRewriter,
   MessageSysFlag,
   messageSize,
-  msgStoreTimestamp,
   PropertyName,
 } from '@ringledger/protocol'
 import { DamagedLogError } from '../../store/log/log-files.ts'
@@ -22,8 +21,6 @@ import { bitAt, type CheckPoint, MAX_MESSAGES_PER_POP } from './check-point.ts'
 const KEPT_BYTES = 128 * 1024
 /** The copy is a message of its own. */
 const DROPPED_FLAGS: number = MessageSysFlag.TRANSACTION_MASK | MessageSysFlag.INNER_BATCH
-/** Between the clocks of two leaders. */
-const CLOCK_DIFFERENCE_MS = 60_000
 const FIRST_POP_TIME = Buffer.from(PropertyName.FIRST_POP_TIME)
 const STRUCTURE_ONLY = { verifyBodyCrc: false }
 const NOTHING = Buffer.alloc(0)
@@ -38,7 +35,6 @@ export class ReturningCopies {
   #kept: { readonly read: Buffer; readonly written: Buffer } | undefined
   #topic: Buffer = NOTHING
   #firstPopTime: Buffer = NOTHING
-  #latestMs = 0
   /** How many this pop counts as. */
   #attempts = 1
   /** What was found, by rising offset. */
@@ -52,14 +48,16 @@ export class ReturningCopies {
     this.#context = context
   }
 
-  /** Finds the open messages of a check point. `next` gives their copies. */
-  begin(checkPoint: CheckPoint, retryTopic: string): void {
+  /**
+   * Finds the open messages of a check point. `next` gives their copies. Messages behind
+   * `recordPosition` were not popped: they belong to a topic that was deleted and created again.
+   */
+  begin(checkPoint: CheckPoint, retryTopic: string, recordPosition: number): void {
     const { popTimeMs, isSuspended } = checkPoint
     this.#attempts = isSuspended ? 0 : 1
     this.#topic = Buffer.from(retryTopic)
     this.#firstPopTime = Buffer.from(`${PropertyName.FIRST_POP_TIME}\u0001${popTimeMs}\u0002`)
-    this.#latestMs = popTimeMs + CLOCK_DIFFERENCE_MS
-    this.#find(checkPoint)
+    this.#find(checkPoint, recordPosition)
     readAhead(this.#physicalOffsets, this.#sizesBytes, this.#count, this.#context)
   }
 
@@ -92,7 +90,10 @@ export class ReturningCopies {
     return end === 0 ? undefined : written.subarray(0, end)
   }
 
-  #find({ queue: { topic, queueId }, offsets, openMask }: CheckPoint): void {
+  #find(
+    { queue: { topic, queueId }, offsets, openMask }: CheckPoint,
+    recordPosition: number,
+  ): void {
     const { store } = this.#context
     const queue = store.queues.find(topic, queueId)
     this.goneMask = openMask
@@ -105,9 +106,8 @@ export class ReturningCopies {
         const index = start + offset - first
         if (index >= end) return false
         const bit = bitAt(index)
-        if ((openMask & bit) !== 0 && physicalOffset >= store.logFirstPosition) {
-          this.#add(bit, physicalOffset, sizeBytes)
-        }
+        const isThere = physicalOffset >= store.logFirstPosition && physicalOffset < recordPosition
+        if ((openMask & bit) !== 0 && isThere) this.#add(bit, physicalOffset, sizeBytes)
         return true
       })
     }
@@ -126,11 +126,7 @@ export class ReturningCopies {
     const kept = (this.#kept as { read: Buffer }).read
     const bytes = sizeBytes > KEPT_BYTES ? Buffer.allocUnsafe(sizeBytes) : kept
     if (!this.#read(this.#physicalOffsets[at] as number, sizeBytes, bytes)) return undefined
-    const isMeant =
-      checkMessage(bytes, 0, sizeBytes, STRUCTURE_ONLY) === 'ok' &&
-      // Else the topic was created anew.
-      msgStoreTimestamp(bytes, 0) <= this.#latestMs
-    if (!isMeant) {
+    if (checkMessage(bytes, 0, sizeBytes, STRUCTURE_ONLY) !== 'ok') {
       this.goneMask |= this.#bits[at] as number
       return undefined
     }

@@ -4,6 +4,7 @@
  * offset of a consumer group, as in RocketMQ.
  */
 import type { AppendResult } from '../../shared/core-port-api.ts'
+import { orWhenDamaged } from '../../store/log/log-files.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { readInto } from '../messages/read-message.ts'
 import { reviveTopicOf } from './revive-records.ts'
@@ -102,6 +103,19 @@ export class ReviveQueue {
       if (result.ok) this.#end = Math.max(this.#end, result.queueOffset + 1)
       onDone(result)
     })
+  }
+
+  /** The physical offset of a record; undefined when the queue does not have it, or not yet. */
+  positionOf(recordOffset: number): number | undefined {
+    const unit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
+    const { queues, reader, logFirstPosition } = this.#context.store
+    if (!queues.find(this.#topic, this.#queueId)?.unitAt(recordOffset, unit)) return undefined
+    // A corrupt unit must not make popped messages look newer than their record.
+    const { physicalOffset, sizeBytes } = unit
+    const isIntact =
+      physicalOffset >= logFirstPosition &&
+      orWhenDamaged(-1, () => reader.sizeAt(physicalOffset)) === sizeBytes
+    return isIntact ? physicalOffset : undefined
   }
 
   /** Nobody needs the records before `next`. */

@@ -4,7 +4,7 @@
  * shorter here: many fit into one record, which RocketMQ skips. So its brokers, which may get the
  * store back, deliver a message once more rather than lose it.
  */
-import { decodeMessage, PropertyName, type StoredMessage } from '@ringledger/protocol'
+import { PropertyName, type StoredMessage } from '@ringledger/protocol'
 import type { Needs } from '../context/context.ts'
 import { encodeStored } from '../messages/put-message.ts'
 import {
@@ -129,11 +129,6 @@ export function encodeReviveRecord(
 }
 
 /** Undefined for anything else in the topic: clients may write to it. */
-export function readReviveRecord(bytes: Buffer): ReviveRecord | undefined {
-  return reviveRecordOf(decodeMessage(bytes, 0))
-}
-
-/** The same for a message that was decoded. */
 export function reviveRecordOf({
   properties,
   body,

@@ -39,8 +39,7 @@ export class Revive {
     return this.#underWay
   }
 
-  duty(): boolean {
-    const nowMs = this.#context.clock.wallMs()
+  duty(nowMs: number): boolean {
     let left = MAX_PER_DUTY
     while (left > 0 && this.#hasRoom) {
       const checkPoint = this.#log.table.takeDue(nowMs)
@@ -53,9 +52,7 @@ export class Revive {
 
   /** Monotonic time at which the next message returns. */
   get nextMs(): number {
-    if (!this.#hasRoom) return Number.POSITIVE_INFINITY
-    const { clock } = this.#context
-    return clock.monotonicMs() + this.#log.table.nextMs - clock.wallMs()
+    return this.#hasRoom ? this.#log.table.nextMs : Number.POSITIVE_INFINITY
   }
 
   get #hasRoom(): boolean {
@@ -80,7 +77,7 @@ export class Revive {
       if (waiting === 0 && !checkPoint.isDone) this.#log.table.add(checkPoint)
     }
     const copies = this.#copies
-    copies.begin(checkPoint, retryTopic)
+    copies.begin(checkPoint, retryTopic, this.#log.firstRecordPosition(checkPoint))
     for (let bytes = copies.next(); bytes !== undefined; bytes = copies.next()) {
       waiting += 1
       this.#write(checkPoint, retryTopic, bytes, copies.copiedMask, onDone)

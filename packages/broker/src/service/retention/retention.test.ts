@@ -84,6 +84,17 @@ test('segments that are not expired stay at that hour', (t) => {
   assert.deepEqual(deleted(broker), [SEGMENT_BYTES], 'the first that is not expired ends it')
 })
 
+test('a segment that was written while the clock was ahead does not hold up deletion', (t) => {
+  const broker = started(t, { fileReservedTime: 2 })
+  broker.segments = broker.segments.map((segment, at) =>
+    at === 0 ? { ...segment, modifiedMs: segment.modifiedMs + 1_000 * HOUR_MS } : segment,
+  )
+  broker.usedRatios = { log: 0.76, rest: 0.1 }
+  assert.deepEqual(deleted(broker), [])
+  broker.advance(HOUR_MS * 3)
+  assert.deepEqual(deleted(broker).slice(0, 3), OLDEST)
+})
+
 test('an administrator can delete expired segments at any hour, and nothing else', (t) => {
   const broker = started(t, { fileReservedTime: 2 })
   const ask = { code: RequestCode.DELETE_EXPIRED_COMMITLOG }

@@ -9,7 +9,7 @@ import type { Clock } from '@ringledger/base'
 import type { NodeSettings } from '../../settings/node-settings.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { StoreView } from '../context/store-view.ts'
-import type { LogSegments } from './log-segments.ts'
+import type { LogSegment, LogSegments } from './log-segments.ts'
 import { QueueCleaner } from './queue-cleaner.ts'
 
 /** How many rounds one request of an administrator lasts. */
@@ -93,8 +93,9 @@ export class Retention implements BrokerService {
   #choose(atOnce: boolean): void {
     const { settings, store, segments, clock } = this.#parts
     const limit = store.deletableTo
-    const expiredMs = clock.wallMs() - settings.fileReservedTime * HOUR_MS
-    for (const { endPosition, modifiedMs } of segments.list().slice(0, -1)) {
+    const wallMs = clock.wallMs()
+    const expiredMs = wallMs - settings.fileReservedTime * HOUR_MS
+    for (const { endPosition, modifiedMs } of withPastTimes(segments.list(), wallMs).slice(0, -1)) {
       if (endPosition <= store.logFirstPosition) {
         // It was deleted before and is still there: the request was not carried out yet, or
         // refused.
@@ -130,6 +131,21 @@ export class Retention implements BrokerService {
     this.#loggedStuck = true
     this.#parts.log(`${this.#why}, and no segment of the log may be deleted yet`)
   }
+}
+
+/**
+ * A segment with a time in the future was written while the clock was ahead, and would hold up all
+ * deletion until then. It is at least as old as the segment behind it.
+ */
+function withPastTimes(segments: readonly LogSegment[], wallMs: number): LogSegment[] {
+  let laterMs = wallMs
+  return segments
+    .toReversed()
+    .map(({ endPosition, modifiedMs }) => {
+      if (modifiedMs <= wallMs) laterMs = modifiedMs
+      return { endPosition, modifiedMs: laterMs }
+    })
+    .reverse()
 }
 
 /** `deleteWhen`: hours of the day, separated by ";". */

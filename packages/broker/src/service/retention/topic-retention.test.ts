@@ -57,6 +57,19 @@ test('messages that are older than their topic keeps them cannot be read any mor
   assert.deepEqual([byKey('a'), byKey('c')], [22, 0])
 })
 
+test('messages that a wrong clock has hidden can be read again once it is corrected', (t) => {
+  const broker = leader(t, '+retention.time=12h')
+  send(broker, 'old')
+  broker.advance(13 * HOUR_MS)
+  send(broker, 'young')
+  broker.clock.jump(24 * HOUR_MS)
+  broker.advance(5_000)
+  assert.equal(minOffset(broker), 2)
+  broker.clock.jump(-24 * HOUR_MS)
+  broker.advance(5_000)
+  assert.equal(minOffset(broker), 1)
+})
+
 test('with a longer time, what the log still has can be read again', (t) => {
   const broker = leader(t, '+retention.time=1h')
   send(broker, 'a')

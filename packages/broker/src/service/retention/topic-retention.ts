@@ -16,6 +16,7 @@ export class TopicRetention implements BrokerService {
   readonly runsOn = 'every node'
   readonly #context: Needs<'clock' | 'store' | 'topics'>
   #nextRoundMs = 0
+  #lastRoundWallMs = 0
 
   constructor(context: Needs<'clock' | 'store' | 'topics'>) {
     this.#context = context
@@ -29,10 +30,15 @@ export class TopicRetention implements BrokerService {
     if (nowMs < this.#nextRoundMs) return false
     // Without such a topic an idle node need not wake for it.
     this.#nextRoundMs = Number.POSITIVE_INFINITY
+    const wallMs = this.#context.clock.wallMs()
+    // A clock that was ahead has hidden messages that are not too old.
+    const wasSetBack = wallMs < this.#lastRoundWallMs
+    this.#lastRoundWallMs = wallMs
     for (const config of this.#context.topics.all()) {
       const keptMs = retentionMs(config)
       if (keptMs === undefined) continue
       this.#nextRoundMs = nowMs + ROUND_MS
+      if (wasSetBack) this.#reveal(config.topicName)
       this.#hide(config.topicName, keptMs)
     }
     return true
@@ -46,13 +52,17 @@ export class TopicRetention implements BrokerService {
   onRecord(record: StateRecord): void {
     if (record.kind !== 'topic') return
     const { topicName } = record.config
-    this.#forEachQueue(topicName, (queue) => {
-      queue.expiredOffset = 0
-    })
+    this.#reveal(topicName)
     const keptMs = retentionMs(record.config)
     if (keptMs === undefined) return
     this.#nextRoundMs = 0
     this.#hide(topicName, keptMs)
+  }
+
+  #reveal(topic: string): void {
+    this.#forEachQueue(topic, (queue) => {
+      queue.expiredOffset = 0
+    })
   }
 
   #hide(topic: string, keptMs: number): void {

@@ -76,6 +76,58 @@ test('a delayed message arrives unchanged in its queue when it is due', (t) => {
   assert.equal(unit.tagsCode, 65)
 })
 
+for (const stepMs of [-5, -3_600_000]) {
+  for (const failsOver of [false, true]) {
+    test(`a delay holds when the clock steps by ${stepMs} ms (failover: ${failsOver})`, (t) => {
+      const broker = leader(t)
+      sendDelayed(broker, 3, 'before')
+      broker.clock.jump(stepMs)
+      if (failsOver) {
+        broker.restart(false)
+        broker.lead(2)
+      }
+      broker.advance(1)
+      sendDelayed(broker, 3, 'after')
+      broker.advance(9_998)
+      assert.deepEqual(delivered(broker), [])
+      broker.advance(2)
+      assert.deepEqual(delivered(broker), ['before', 'after'])
+    })
+  }
+}
+
+test('a failed write is repeated after its pause, even if the clock is set back meanwhile', (t) => {
+  const broker = leader(t)
+  sendDelayed(broker, 1, 'retried')
+  broker.port.failWith = () => 'BUSY'
+  broker.advance(1_000)
+  broker.port.failWith = () => undefined
+  broker.clock.jump(-3_600_000)
+  for (let step = 0; step < 12; step++) broker.advance(100)
+  assert.deepEqual(delivered(broker), ['retried'])
+})
+
+test('a clock that is set back at random: no delay is shortened, and none more than doubles', (t) => {
+  for (let seed = 1; seed <= 8; seed++) {
+    const random = seededRandom(seed)
+    const broker = leader(t)
+    const sentAtMs = new Map<string, number>()
+    for (let step = 0; step < 200; step++) {
+      if (random() < 0.1) broker.clock.jump(-randomBetween(random, 1, 30_000))
+      if (random() < 0.3 && sendDelayed(broker, 2, `m${step}`)) {
+        sentAtMs.set(`m${step}`, broker.clock.monotonicMs())
+      }
+      broker.advance(250)
+      const arrived = new Set(delivered(broker))
+      for (const [body, atMs] of sentAtMs) {
+        const ageMs = broker.clock.monotonicMs() - atMs
+        const isRight = arrived.has(body) ? ageMs >= 5_000 : ageMs <= 10_250
+        assert.ok(isRight, `seed ${seed}: ${body} after ${ageMs} ms`)
+      }
+    }
+  }
+})
+
 test('a message whose topic was deleted is skipped, and the next ones arrive', (t) => {
   const broker = leader(t)
   broker.agent.context.topics.create(defaultTopicConfig('Gone', 1), () => {})

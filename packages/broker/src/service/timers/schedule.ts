@@ -13,6 +13,7 @@ import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
 import type { QueueView } from '../context/store-view.ts'
+import { MessageAges } from '../messages/message-ages.ts'
 import { encodeAgain, encodeStored } from '../messages/put-message.ts'
 import { type RealQueue, realQueueOf } from '../messages/real-queue.ts'
 import { readWaiting } from '../messages/waiting-message.ts'
@@ -31,6 +32,7 @@ interface LevelState {
   readonly delayMs: number
   /** The level's queue, kept because it is looked at in every duty. */
   queue: QueueView
+  ages: MessageAges
   /** Next offset of the level's queue to write. */
   next: number
   /** All messages below this offset were written. */
@@ -44,6 +46,7 @@ interface LevelState {
   hasSkipped: boolean
   /** That record is under way. */
   isRecordUnderWay: boolean
+  /** Monotonic, like all times here. */
   retryAtMs: number
 }
 
@@ -68,7 +71,7 @@ export class DelaySchedule implements BrokerService {
 
   /** All earlier leaders' records have been applied, so the state's progress is exact. */
   start(): void {
-    const { delayLevelsMs, store } = this.#context
+    const { clock, delayLevelsMs, store } = this.#context
     this.#epoch += 1
     this.#underWay = 0
     this.#underWayBytes = 0
@@ -79,6 +82,7 @@ export class DelaySchedule implements BrokerService {
         level: index + 1,
         delayMs,
         queue: store.queues.obtain(SystemTopic.SCHEDULE, index),
+        ages: new MessageAges(clock),
         next,
         floor: next,
         ahead: new Set(store.delayProgress.deliveredEarly(index + 1, next)),
@@ -96,10 +100,9 @@ export class DelaySchedule implements BrokerService {
     this.#levels = []
   }
 
-  duty(): boolean {
+  duty(nowMs: number): boolean {
     if (!this.#announced && !this.#announce()) return false
     if (!this.#hasMessages()) return false
-    const nowMs = this.#context.clock.wallMs()
     const count = this.#levels.length
     let budget = MAX_PER_DUTY
     for (let step = 0; step < count && budget > 0; step++) {
@@ -123,7 +126,7 @@ export class DelaySchedule implements BrokerService {
         : this.#context.changes.propose({ kind: 'delay', entries }, () => {})
     this.#announced = failure === undefined
     for (const level of this.#levels) {
-      if (failure !== undefined) level.retryAtMs = this.#context.clock.wallMs() + RETRY_MS
+      if (failure !== undefined) level.retryAtMs = this.#context.clock.monotonicMs() + RETRY_MS
     }
     return this.#announced
   }
@@ -131,10 +134,9 @@ export class DelaySchedule implements BrokerService {
   get nextMs(): number {
     let earliestMs = Number.POSITIVE_INFINITY
     if (!this.#hasMessages() || !this.#hasRoom()) return earliestMs
-    const { clock } = this.#context
-    const nowMs = clock.wallMs()
+    const nowMs = this.#context.clock.monotonicMs()
     for (const level of this.#levels) earliestMs = Math.min(earliestMs, this.#dueOf(level, nowMs))
-    return clock.monotonicMs() + earliestMs - nowMs
+    return earliestMs
   }
 
   /** Often there are none, and then the clock need not be read. */
@@ -151,12 +153,13 @@ export class DelaySchedule implements BrokerService {
     const queue = this.#queueOf(level)
     if (level.next >= queue.maxOffset) return Number.POSITIVE_INFINITY
     if (!queue.unitAt(level.next, this.#unit)) return level.retryAtMs
-    return Math.max(level.retryAtMs, dueTime(this.#unit.tagsCode, level, nowMs))
+    return Math.max(level.retryAtMs, nowMs + leftMs(level, this.#unit))
   }
 
   #queueOf(level: LevelState): QueueView {
     if (level.queue.deleted) {
       level.queue = this.#context.store.queues.obtain(SystemTopic.SCHEDULE, level.level - 1)
+      level.ages = new MessageAges(this.#context.clock)
     }
     return level.queue
   }
@@ -175,7 +178,7 @@ export class DelaySchedule implements BrokerService {
         this.#skipGap(level, queue)
         break
       }
-      if (dueTime(this.#unit.tagsCode, level, nowMs) > nowMs) break
+      if (leftMs(level, this.#unit) > 0) break
       if (!this.#write(level, nowMs)) break
       written += 1
     }
@@ -238,7 +241,7 @@ export class DelaySchedule implements BrokerService {
     if (level.underWay > 0 || level.failedAt < 0) return
     level.next = level.failedAt
     level.failedAt = -1
-    level.retryAtMs = this.#context.clock.wallMs() + RETRY_MS
+    level.retryAtMs = this.#context.clock.monotonicMs() + RETRY_MS
   }
 
   #encode(
@@ -281,7 +284,7 @@ export class DelaySchedule implements BrokerService {
       level.next = Math.max(readable >= 0 ? readable : end, queue.minOffset, from)
     }
     level.hasSkipped = level.next > from
-    if (!level.hasSkipped) level.retryAtMs = this.#context.clock.wallMs() + RETRY_MS
+    if (!level.hasSkipped) level.retryAtMs = this.#context.clock.monotonicMs() + RETRY_MS
   }
 
   #skip(level: LevelState, reason: string): void {
@@ -302,7 +305,7 @@ export class DelaySchedule implements BrokerService {
       if (epoch !== this.#epoch) return
       level.isRecordUnderWay = false
       if (outcome !== undefined) {
-        level.retryAtMs = clock.wallMs() + RETRY_MS
+        level.retryAtMs = clock.monotonicMs() + RETRY_MS
         return
       }
       level.hasSkipped = false
@@ -310,11 +313,11 @@ export class DelaySchedule implements BrokerService {
       for (const offset of level.ahead) if (offset < next) level.ahead.delete(offset)
     })
     level.isRecordUnderWay = failure === undefined
-    if (failure !== undefined) level.retryAtMs = clock.wallMs() + RETRY_MS
+    if (failure !== undefined) level.retryAtMs = clock.monotonicMs() + RETRY_MS
   }
 }
 
-/** If a message is due later than its level's delay from now, a clock was wrong: it is due now. */
-function dueTime(tagsCode: number, level: LevelState, nowMs: number): number {
-  return tagsCode > nowMs + level.delayMs ? nowMs : tagsCode
+/** Until the level's next message is due. Its unit has the store time plus the delay. */
+function leftMs({ ages, delayMs, next, queue }: LevelState, { tagsCode }: Unit): number {
+  return delayMs - ages.ageMs(next, tagsCode - delayMs, queue.maxOffset)
 }

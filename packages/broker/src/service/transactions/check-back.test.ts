@@ -52,6 +52,36 @@ test('a producer is asked about an open transaction, and its answer ends it', (t
   assert.deepEqual(delivered(broker), ['open'])
 })
 
+test('a producer is asked in time after the clock was set back', (t) => {
+  const broker = transactionLeader(t, SETTINGS)
+  connectProducer(broker, 1)
+  sendHalf(broker, 'open')
+  broker.clock.jump(-3_600_000)
+  for (let second = 0; second < 6; second++) broker.advance(1_000)
+  assert.deepEqual(questions(broker), [])
+  for (let second = 0; second < 2; second++) broker.advance(1_000)
+  assert.deepEqual(
+    questions(broker).map(({ key }) => key),
+    ['open'],
+  )
+})
+
+test('a commit is not repeated at the next leader, however far the clock was set back', (t) => {
+  const broker = transactionLeader(t, SETTINGS)
+  const half = sendHalf(broker, 'once')
+  assert.ok(half)
+  broker.clock.jump(-86_400_000)
+  let appends = 0
+  broker.port.failWith = () => (appends++ === 0 ? undefined : 'BUSY')
+  end(broker, half, COMMIT)
+  assert.deepEqual([delivered(broker), messagesOf(broker, OP_TOPIC)], [['once'], []])
+  broker.follow(2)
+  broker.port.failWith = () => undefined
+  broker.lead(3)
+  assert.equal(end(broker, half, COMMIT), 0)
+  assert.deepEqual(delivered(broker), ['once'])
+})
+
 test('the question has the fields and properties of a recorded one', (t) => {
   const broker = transactionLeader(t, SETTINGS)
   connectProducer(broker, 1, 'GID_TX_54')

@@ -8,6 +8,7 @@ import { DamagedLogError } from '../../store/log/log-files.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
 import type { QueueView } from '../context/store-view.ts'
+import { MessageAges } from '../messages/message-ages.ts'
 import type { Endings } from './endings.ts'
 import { givenUp, hasGivenUpTopic } from './given-up.ts'
 import { ownImmunityMs } from './half-message.ts'
@@ -30,6 +31,7 @@ export class CheckBack {
   readonly #endings: Endings
   readonly #halves: QueueView
   readonly #reader: HalfReader
+  readonly #ages: MessageAges
   /** The round that is under way ends there; -1 between rounds. */
   #roundEnd = -1
   #next = 0
@@ -46,6 +48,7 @@ export class CheckBack {
     this.#endings = endings
     this.#halves = context.store.queues.obtain(SystemTopic.TRANS_HALF, 0)
     this.#reader = new HalfReader(context, this.#halves)
+    this.#ages = new MessageAges(context.clock)
     this.#dueMs = context.clock.monotonicMs() + context.settings.transactionCheckInterval
   }
 
@@ -91,8 +94,8 @@ export class CheckBack {
 
   /** False: it has to be looked at again. */
   #look(half: StoredMessage): boolean {
-    const { clock, settings } = this.#context
-    const ageMs = clock.wallMs() - half.storeTimestampMs
+    const { settings } = this.#context
+    const ageMs = this.#ages.ageMs(half.queueOffset, half.storeTimestampMs, this.#halves.maxOffset)
     const before = Number(half.properties.get(PropertyName.TRANSACTION_CHECK_TIMES) ?? 0) || 0
     const checks = before + this.#outcomes.table.checksOf(half.queueOffset)
     const isExpired = ageMs > settings.fileReservedTime * HOUR_MS

@@ -4,9 +4,11 @@
  * asked, and gives transactions up. Owns the rule that a follower writes nothing.
  */
 import { PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
+import type { StateRecord } from '../../state/records.ts'
 import { DamagedLogError } from '../../store/log/log-files.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext } from '../context/context.ts'
+import { MessageAges } from '../messages/message-ages.ts'
 import { ownImmunityMs } from './half-message.ts'
 import { OutcomeLog } from './outcome-log.ts'
 import {
@@ -30,6 +32,7 @@ export class FollowerCheckBack implements BrokerService {
   /** Connections of producers that know no other node. */
   readonly #producers: ReadonlySet<number>
   #round: Round | undefined
+  #ages: MessageAges
   #dueMs = 0
   /** Producers of a topic take turns. */
   #turn = 0
@@ -37,6 +40,7 @@ export class FollowerCheckBack implements BrokerService {
   constructor(context: BrokerContext, producers: ReadonlySet<number>) {
     this.#context = context
     this.#producers = producers
+    this.#ages = new MessageAges(context.clock)
   }
 
   get nextMs(): number {
@@ -59,6 +63,12 @@ export class FollowerCheckBack implements BrokerService {
   /** The tables of another log were taken over. */
   onReplaced(): void {
     this.#round = undefined
+    this.#ages = new MessageAges(this.#context.clock)
+  }
+
+  /** Offsets of the half topic begin again when it is deleted. */
+  onRecord(record: StateRecord): void {
+    if (record.kind === 'deleteTopic' && record.topic === SystemTopic.TRANS_HALF) this.onReplaced()
   }
 
   get #isNeeded(): boolean {
@@ -104,10 +114,11 @@ export class FollowerCheckBack implements BrokerService {
 
   /** Returns how many bytes its producer got. */
   #look(half: StoredMessage, checksHere: number): number {
-    const { clock, settings } = this.#context
-    const { properties, storeTimestampMs } = half
+    const { settings, store } = this.#context
+    const { properties, queueOffset, storeTimestampMs } = half
     const waitMs = ownImmunityMs(half) ?? settings.transactionTimeOut
-    if (clock.wallMs() - storeTimestampMs <= waitMs) return 0
+    const endOffset = store.queues.maxOffset(SystemTopic.TRANS_HALF, 0)
+    if (this.#ages.ageMs(queueOffset, storeTimestampMs, endOffset) <= waitMs) return 0
     const connectionId = this.#producerOf(properties.get(PropertyName.PRODUCER_GROUP) ?? '')
     if (connectionId === undefined) return 0
     const before = Number(properties.get(PropertyName.TRANSACTION_CHECK_TIMES) ?? 0) || 0

@@ -16,8 +16,6 @@ import { messagesWithKey, readStoredMessage } from '../messages/read-message.ts'
 import { dropTimerProperties } from '../timers/timer-message.ts'
 
 const { TRANSACTION_MASK, TRANSACTION_COMMIT_TYPE } = MessageSysFlag
-/** Leaders' clocks may differ by so much. */
-const CLOCK_DIFFERENCE_MS = 3_600_000
 
 /**
  * The message as its transaction begins. It has neither delay nor time of delivery: RocketMQ's
@@ -96,12 +94,11 @@ export function isCopy({ properties }: StoredMessage): boolean {
  * puts half messages back with another offset, so for such a copy the time of birth counts.
  */
 export function wasCommitted(context: Needs<'store'>, half: StoredMessage): boolean {
-  const { properties, storeTimestampMs, bornTimestampMs, physicalOffset } = half
+  const { properties, bornTimestampMs, physicalOffset } = half
   const topic = properties.get(PropertyName.REAL_TOPIC)
   const key = properties.get(PropertyName.UNIQ_KEY)
   if (topic === undefined || key === undefined) return false
-  const beginMs = storeTimestampMs - CLOCK_DIFFERENCE_MS
-  return messagesWithKey(context, topic, key, beginMs).some((message) => {
+  return messagesWithKey(context, topic, key).some((message) => {
     if (transactionType(message.sysFlag) !== TRANSACTION_COMMIT_TYPE) return false
     if (message.preparedTransactionOffset === physicalOffset) return true
     return isCopy(half) && message.bornTimestampMs === bornTimestampMs
