@@ -22,6 +22,8 @@ interface Part extends ForeignMessage {
   readonly totalBytes: number
   /** Why there is no snapshot; empty if there is one. */
   readonly refusal: string
+  /** The snapshot of this fetch is no longer held. 0.1.0 does not send or read this field. */
+  readonly isGone?: boolean
 }
 
 export interface SnapshotExchangeParts {
@@ -42,12 +44,15 @@ const PART_BYTES: number = 256 * 1024
 const MAX_SNAPSHOT_BYTES: number = 1024 ** 3
 /** A part that takes longer counts as lost. */
 const ASK_AGAIN_MS = 1_000
+const GONE = 'the snapshot is no longer held, after a restart or a later fetch: fetch it again'
 const NOTHING = new Uint8Array(0)
 
 export class SnapshotExchange {
   readonly #parts: SnapshotExchangeParts
   readonly #waiting = new Map<number, (arrived: Arrived) => void>()
   readonly #given = new Map<string, { readonly id: number; readonly bytes: Promise<Uint8Array> }>()
+  /** Members with a fetch in progress. A second fetch would displace the snapshot of the first. */
+  readonly #sources = new Set<string>()
   readonly #ended = new AbortController()
   #lastId = Date.now()
 
@@ -62,8 +67,10 @@ export class SnapshotExchange {
       if (member === this.#parts.selfId) {
         throw new LedgerError('BAD_REQUEST', 'this member leads: name another one with `from`')
       }
-      if (member !== undefined) {
-        const found = await this.#fetchFrom(member, signal)
+      if (member !== undefined && !this.#sources.has(member)) {
+        this.#sources.add(member)
+        const fetching = this.#fetchFrom(member, signal)
+        const found = await fetching.finally(() => this.#sources.delete(member))
         if (found !== undefined) return found
       }
       this.#throwIfEnded(signal)
@@ -93,7 +100,7 @@ export class SnapshotExchange {
     for (let offset = 0; whole === undefined || offset < whole.length; ) {
       this.#throwIfEnded(signal)
       const arrived = await this.#ask(member, id, offset, signal)
-      if (arrived === undefined) return undefined
+      if (arrived === undefined || arrived.part.isGone === true) return undefined
       const { part, bytes } = arrived
       if (part.refusal !== '') throw new LedgerError('BAD_REQUEST', `${member}: ${part.refusal}`)
       whole ??= Buffer.allocUnsafeSlow(part.totalBytes)
@@ -139,9 +146,14 @@ export class SnapshotExchange {
       id,
       offset,
     } as const
+    let given = this.#given.get(from)
+    if (offset > 0 && given?.id !== id) {
+      // A new call of `snapshot` would not match the parts that the asker already has.
+      tell({ ...head, totalBytes: 0, refusal: GONE, isGone: true } as Part, NOTHING)
+      return
+    }
     try {
       if (snapshot === undefined) throw new Error('it was opened without the option `snapshot`')
-      let given = this.#given.get(from)
       if (given?.id !== id) {
         given = { id, bytes: (async () => await snapshot())() }
         this.#given.set(from, given)
@@ -155,7 +167,7 @@ export class SnapshotExchange {
       const isLast = offset + part.length >= bytes.length
       if (isLast && this.#given.get(from) === given) this.#given.delete(from)
     } catch (error) {
-      this.#given.delete(from)
+      if (this.#given.get(from) === given) this.#given.delete(from)
       tell({ ...head, totalBytes: 0, refusal: (error as Error).message } as Part, NOTHING)
     }
   }

@@ -1,0 +1,61 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { SnapshotExchange } from './snapshot-exchange.ts'
+
+const SNAPSHOT_BYTES = 1024 * 1024
+
+/** A leader whose snapshot has a fixed size and is filled with the number of the call. */
+function connect(beforeRequest = (_request) => {}) {
+  let version = 0
+  const pair = {
+    responses: [],
+    startLeader: () =>
+      new SnapshotExchange({
+        selfId: 'n0',
+        snapshot: () => Buffer.alloc(SNAPSHOT_BYTES, ++version),
+        leaderId: () => 'n0',
+        tell: (message, bytes) => {
+          pair.responses.push({ ...message, sizeBytes: bytes.length })
+          queueMicrotask(() => pair.follower.onMessage(message, bytes))
+        },
+      }),
+    follower: new SnapshotExchange({
+      selfId: 'n1',
+      snapshot: undefined,
+      leaderId: () => 'n0',
+      tell: (message, bytes) => {
+        beforeRequest(message)
+        queueMicrotask(() => pair.leader.onMessage(message, bytes))
+      },
+    }),
+  }
+  pair.leader = pair.startLeader()
+  return pair
+}
+
+const versionsIn = (bytes) => [...new Set(bytes)]
+
+test('overlapping fetches each get the bytes of one call of `snapshot`', async () => {
+  const { follower } = connect()
+  const fetched = await Promise.all([follower.fetch(), follower.fetch()])
+  assert.deepEqual(fetched.map(versionsIn), [[1], [2]])
+})
+
+test('a fetch starts again when its source restarts between two parts', async () => {
+  let requests = 0
+  const pair = connect(() => {
+    if (++requests === 2) pair.leader = pair.startLeader()
+  })
+  assert.deepEqual(versionsIn(await pair.follower.fetch()), [2])
+})
+
+test('a displaced fetch of 0.1.0, which lets fetches overlap, gets an error and no bytes', () => {
+  const { leader, responses } = connect()
+  const request = { type: 'memberSnapshotAsk', from: 'n1', to: 'n0', term: 0 }
+  leader.onMessage({ ...request, id: 1, offset: 0 })
+  leader.onMessage({ ...request, id: 2, offset: 0 })
+  leader.onMessage({ ...request, id: 1, offset: 256 * 1024 })
+  const response = responses.find(({ offset }) => offset > 0)
+  assert.match(response.refusal, /fetch it again/)
+  assert.equal(response.sizeBytes, 0)
+})
