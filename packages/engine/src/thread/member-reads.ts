@@ -4,6 +4,7 @@
  * began after it came in, and only once readers here see everything up to the leader's answer;
  * while there is no leader, or an answer is lost, it waits and asks again.
  */
+import { randomInt } from 'node:crypto'
 import type { ForeignMessage } from '../shared/foreign-message.ts'
 
 interface ReadAsk extends ForeignMessage {
@@ -49,7 +50,8 @@ export class MemberReads {
   #confirmed: { readonly position: number; readonly tokens: readonly number[] }[] = []
   /** What others have asked, by the negative token under which it is read here. */
   readonly #questions = new Map<number, { readonly from: string; readonly id: number }>()
-  #lastId = 0
+  /** Random, because a leader may still respond to a request of this replica's previous process. */
+  #lastId = randomInt(2 ** 47)
   #lastQuestion = 0
 
   constructor(parts: MemberReadsParts) {
@@ -102,7 +104,7 @@ export class MemberReads {
     if (!Number.isSafeInteger(id) || id === undefined) return
     if (message.type === 'memberReadAsk') this.#onAsk(from, id)
     else if (message.type === 'memberReadAnswer' && Number.isSafeInteger(position)) {
-      this.#onAnswer(id, position as number)
+      this.#onAnswer(from, id, position as number)
     }
   }
 
@@ -135,9 +137,9 @@ export class MemberReads {
     this.#parts.readHere(token)
   }
 
-  #onAnswer(id: number, position: number): void {
+  #onAnswer(from: string, id: number, position: number): void {
     const asked = this.#asked.get(id)
-    if (asked === undefined) return
+    if (asked?.leaderId !== from) return
     if (position < 0) {
       asked.ticks = ASK_AGAIN_TICKS
       return
