@@ -68,6 +68,8 @@ export class CoreAgent implements LogCommands {
   readonly #receivers: BrokerPortReceivers
   #commitAdvanced = false
   #inTurn = false
+  /** The latest term whose barrier the broker thread has applied. */
+  #caughtUpTerm = -1
 
   constructor(parts: CoreAgentParts) {
     this.#parts = parts
@@ -195,6 +197,10 @@ export class CoreAgent implements LogCommands {
     this.#parts.appender.topics.setNextOffset(queueSlot, nextOffset)
   }
 
+  onCaughtUp(term: number): void {
+    this.#caughtUpTerm = term
+  }
+
   onServing(term: number): void {
     const { replica, appender, hold } = this.#parts
     if (!replica.leading || replica.term !== term) return
@@ -217,6 +223,8 @@ export class CoreAgent implements LogCommands {
   ): AppendError | undefined {
     const { appender, replica, sendTimes } = this.#parts
     if (!replica.leading) return 'NOT_LEADER'
+    // A record from an earlier term would overwrite what other leaders have committed since.
+    if (this.#caughtUpTerm !== replica.term) return 'NOT_SERVING'
     if (queueSlot >= 0 && !appender.serving) return 'NOT_SERVING'
     if (appender.diskFull) return 'DISK_FULL'
     // The broker thread waited for a time that may have come within this turn.

@@ -9,10 +9,12 @@ test('a leader serves when it has applied its first entry, and creates the syste
   broker.writeBarrier(3)
   broker.port.role('leader', 3)
   broker.run()
+  assert.equal(broker.port.caughtUpTerm, -1)
   assert.equal(broker.port.servingTerm, -1)
   assert.equal(broker.agent.context.role.serving, false)
   broker.port.commit()
   broker.run()
+  assert.equal(broker.port.caughtUpTerm, 3)
   assert.equal(broker.port.servingTerm, 3)
   assert.equal(broker.agent.context.role.serving, true)
   for (const topic of ['TBW102', 'DefaultCluster', 'broker-a', 'SCHEDULE_TOPIC_XXXX']) {

@@ -43,6 +43,7 @@ export class BrokerAgent {
   #hasUnwritten = false
   /** This node was removed from its group. */
   #hasLeft = false
+  #caughtUpTerm = -1
 
   constructor(parts: AgentParts) {
     this.context = createContext(parts, this.#role)
@@ -195,6 +196,8 @@ export class BrokerAgent {
     if (role.role !== 'leader' || role.serving) return
     const { store, port, topics } = this.context
     if (store.dispatchedPosition < role.barrierEnd) return
+    if (this.#caughtUpTerm !== role.term) port.caughtUp(role.term)
+    this.#caughtUpTerm = role.term
     if (!this.#takeOver.complete(role.term)) return
     port.serving(role.term, topics.nextOffsets())
     role.serving = true

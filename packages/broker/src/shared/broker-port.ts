@@ -41,6 +41,7 @@ export interface LogCommands {
     isAsOne: boolean,
   ): void
   onQueueOffset(queueSlot: number, nextOffset: number): void
+  onCaughtUp(term: number): void
   onServing(term: number): void
   onTransfer(brokerId: number): void
   onAskMembers(question: number, change: MemberChange | undefined): void
@@ -249,6 +250,9 @@ export class BrokerPort {
         }
         return
       }
+      case FromBroker.CAUGHT_UP.type:
+        log.onCaughtUp(readFrame(ring, FromBroker.CAUGHT_UP, offset).term)
+        return
       case FromBroker.SERVING.type:
         log.onServing(readFrame(ring, FromBroker.SERVING, offset).term)
         return

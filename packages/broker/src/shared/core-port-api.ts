@@ -121,6 +121,8 @@ export interface CorePort {
   grantSend(grant: SendGrant): void
   /** Takes effect at once, before anything that is sent after it. */
   withdrawGrants(): void
+  /** This node has applied the barrier of `term`. Until then its state records are rejected. */
+  caughtUp(term: number): void
   /** This node leads in `term` and has applied its barrier: sends may start at these offsets. */
   serving(
     term: number,

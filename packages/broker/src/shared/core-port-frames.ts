@@ -54,6 +54,8 @@ export const FromBroker = {
   APPEND_AS_ONE: 12,
   /** JSON of a `MemberChange`; empty: only how the members are. The answer repeats `question`. */
   ASK_MEMBERS: { type: 13, question: 'f64', json: 'text' },
+  /** The barrier of `term` is applied: state records after this frame are based on that state. */
+  CAUGHT_UP: { type: 14, term: 'f64' },
 } as const
 
 /** Size of a ring to or from the broker thread, unless `maxMessageSize` asks for more. */

@@ -51,6 +51,7 @@ export class FakeCorePort implements CorePort {
   /** Sends that other threads may take now. */
   grants: SendGrant[] = []
   readonly closed: number[] = []
+  caughtUpTerm = -1
   servingTerm = -1
   /** Leaders to which requests were to be handed on, and which. */
   readonly relays: [address: string, relayed: Relayed][] = []
@@ -194,6 +195,10 @@ export class FakeCorePort implements CorePort {
 
   withdrawGrants(): void {
     this.grants = []
+  }
+
+  caughtUp(term: number): void {
+    this.caughtUpTerm = term
   }
 
   serving(term: number, nextOffsets: Iterable<readonly [slot: number, next: number]>): void {

@@ -71,6 +71,7 @@ class Recorder {
         if (isAsOne) this.log.push(`${sequence} as one`)
       },
       onQueueOffset: (slot, next) => this.log.push(`slot ${slot} ${next}`),
+      onCaughtUp: (term) => this.log.push(`caught up ${term}`),
       onServing: (term) => this.log.push(`serving ${term}`),
       onTransfer: (brokerId) => this.log.push(`transfer to ${brokerId}`),
       onLeaderKnown: () => this.log.push('clients know the leader'),
@@ -198,6 +199,7 @@ test('connections, roles, topics and queue offsets arrive at the other thread', 
     fast: true,
   }
   port.publishTopic(topic)
+  port.caughtUp(5)
   port.serving(5, [
     [8, 100],
     [9, 7],
@@ -214,6 +216,7 @@ test('connections, roles, topics and queue offsets arrive at the other thread', 
   brokerPort.drain(recorder.receivers)
   assert.deepEqual(recorder.topics, [topic])
   assert.deepEqual(recorder.log, [
+    'caught up 5',
     'slot 8 100',
     'slot 9 7',
     'serving 5',

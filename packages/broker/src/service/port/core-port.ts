@@ -169,6 +169,10 @@ export class RingCorePort implements CorePort {
     Atomics.add(this.#accessChanges, 0, 1)
   }
 
+  caughtUp(term: number): void {
+    this.#core.write(FromBroker.CAUGHT_UP, { term })
+  }
+
   serving(term: number, nextOffsets: Iterable<readonly [slot: number, next: number]>): void {
     let batch: number[] = []
     for (const [slot, next] of nextOffsets) {
