@@ -237,6 +237,14 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
   ringledger_busy_answers_total: counter(
     'Requests that were answered with SYSTEM_BUSY, sends too.',
   ),
+  ringledger_open_pops: gauge(
+    'On the leader: pops of the consumer group with messages that are not acknowledged.',
+    'consumer_group',
+  ),
+  ringledger_pop_limit_reached: gauge(
+    'On the leader: 1 while the consumer group has so many open pops that further ones are rejected.',
+    'consumer_group',
+  ),
   ringledger_denied_requests_total: counter(
     'Requests refused because of their signature, or because the user had no right.',
   ),

@@ -75,6 +75,13 @@ export class DeliverySchema {
     defaultValue: false,
     isLive: true,
   })
+  readonly maxOpenPops: Setting<number> = integerSetting({
+    doc: 'Pops with unacknowledged messages that a leader keeps in memory. One consumer group gets at most half of what the others leave.',
+    defaultValue: 400_000,
+    min: 1_000,
+    max: 4_000_000,
+    isLive: true,
+  })
   readonly popFromRetryProbability: Setting<number> = integerSetting({
     doc: 'How often a pop looks first for messages that return because nobody acknowledged them.',
     unit: '%',

@@ -47,12 +47,13 @@ export const handleRuntimeInfo: Handler = ({ ext }, context) => ({
   }),
 })
 
-/** For `mqadmin drain`. */
+/** For `mqadmin drain` and `doctor`. */
 function unfinished({ store, openWork }: Needs<'openWork' | 'store'>): Table {
   return {
     waitingTimers: String(store.timers.size),
     openTransactions: String(openWork.transactions()),
     unacknowledgedPops: String(openWork.pops()),
+    popLimitedGroups: openWork.popLimitedGroups().join(','),
   }
 }
 

@@ -6,4 +6,6 @@ export class OpenWork {
   transactions: () => number = () => 0
   /** Pops with messages that are not acknowledged yet. */
   pops: () => number = () => 0
+  /** Consumer groups that have so many of those that they get no further messages. */
+  popLimitedGroups: () => string[] = () => []
 }

@@ -45,6 +45,7 @@ export class LiteDelivery {
     const client = this.#clientOf(pop, ticket)
     const found = client === undefined ? [] : this.#find(pop, client)
     if (client !== undefined && found.length > 0) this.#give(pop, client, found, ticket)
+    else if (this.#ordered.quota.isFull(pop.group)) this.#reject(pop, ticket)
     else this.#wait(pop, client?.id ?? pop.clientId, ticket)
   }
 
@@ -64,12 +65,12 @@ export class LiteDelivery {
 
   #find(pop: LitePop, client: LiteClient): FoundQueue[] {
     const found: FoundQueue[] = []
-    if (this.#ordered.isFull) return found
     const unread: string[] = []
     let left = pop.maxMessages
     let leftBytes = this.#context.settings.maxTransferBytesOnMessageInMemory
     for (const queueName of candidates(pop, client)) {
       if (left <= 0 || leftBytes <= 0) break
+      if (this.#ordered.exceedsQuota(queueName, pop.group, 0)) continue
       client.news.delete(queueName)
       const { queues, restCount, hasUnread } = this.#scan.run(asOrdered(pop, queueName, left))
       const [queue] = queues
@@ -135,6 +136,12 @@ export class LiteDelivery {
     for (const { offsets, bytes } of given) {
       stats.pulled(parent, group, offsets.length, bytes.length)
     }
+  }
+
+  #reject(pop: LitePop, ticket: Ticket): void {
+    const { answer, clock } = this.#context
+    const remark = this.#ordered.quota.reject(pop.group)
+    answer(ticket, { code: ResponseCode.POLLING_FULL, remark, ext: headOf(pop, clock.wallMs()) })
   }
 
   #wait(pop: LitePop, clientId: string, ticket: Ticket): void {

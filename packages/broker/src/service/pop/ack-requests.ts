@@ -240,6 +240,12 @@ export class AckRequests {
       answer(changed)
       return
     }
+    // One of several messages gets a further check point: 32 for each pop would exceed any quota.
+    const { quota } = this.#log
+    if (old.openMask !== bit && quota.isFull(group)) {
+      answer({ code: ResponseCode.SYSTEM_BUSY, remark: quota.reject(group) })
+      return
+    }
     const { startOffset } = receipt
     const former = { startOffset, popTimeMs: receipt.popTimeMs }
     const times = { popTimeMs, invisibleMs, former }

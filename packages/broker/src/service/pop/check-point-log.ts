@@ -9,6 +9,7 @@ import type { AppendResult } from '../../shared/core-port-api.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { CheckPoint, CheckPointTable, type OrderState } from './check-point.ts'
 import { EarlierPlaces } from './earlier-places.ts'
+import { PopQuota } from './pop-quota.ts'
 import { RecordOrder } from './record-order.ts'
 import { type OnWritten, ReviveQueue } from './revive-queue.ts'
 import {
@@ -25,8 +26,13 @@ const QUEUE_ID = 0
 const READ_PER_DUTY = 512
 /** Progress is saved after this time. */
 const SAVE_MS = 1_000
-/** An open check point is written again when so many records have followed it. */
-const MAX_RECORDS_BEHIND = 20_000
+/** An open check point is written again when so many records have followed it … */
+const MIN_RECORDS_BEHIND = 20_000
+/**
+ * … and so many more for each open one. Writing them all again then frees more records than it
+ * adds, so it ends, and costs at most one record for each that clients cause.
+ */
+const RECORDS_BEHIND_PER_OPEN = 2
 const WRITTEN_AGAIN_AT_ONCE = 64
 const MAX_MARKS_PER_RECORD = 2_000
 
@@ -39,7 +45,8 @@ export interface OpenMarks {
 }
 
 export class CheckPointLog {
-  readonly table: CheckPointTable = new CheckPointTable()
+  readonly quota: PopQuota
+  readonly table: CheckPointTable
   readonly #context: BrokerContext
   readonly #queue: ReviveQueue
   readonly #order = new RecordOrder()
@@ -61,6 +68,8 @@ export class CheckPointLog {
 
   constructor(context: BrokerContext) {
     this.#context = context
+    this.quota = new PopQuota(context)
+    this.table = new CheckPointTable(this.quota)
     this.#queue = new ReviveQueue(context, QUEUE_ID)
     this.places = new EarlierPlaces(context)
   }
@@ -256,8 +265,9 @@ export class CheckPointLog {
   #writeOldAgain(): void {
     const { end } = this.#queue
     const oldest = this.#order.oldest() ?? end
-    if (end - oldest < MAX_RECORDS_BEHIND) return
-    const below = end - MAX_RECORDS_BEHIND + 1
+    const maxBehind = MIN_RECORDS_BEHIND + RECORDS_BEHIND_PER_OPEN * this.quota.size
+    if (end - oldest < maxBehind) return
+    const below = end - maxBehind + 1
     for (const checkPoint of this.#order.openBelow(below, WRITTEN_AGAIN_AT_ONCE)) {
       const { messages, id, doneMask, order, isSuspended } = checkPoint
       const record = { messages, id, doneMask, order, isSuspended }

@@ -12,7 +12,8 @@ test('property: the table finds what was added, and only that, until it is remov
   })
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
-      const table = new CheckPointTable()
+      let counted = 0
+      const table = new CheckPointTable({ add: () => counted++, remove: () => counted-- })
       const known = new Map<string, CheckPoint>()
       const queueOf = (queueId: number) => ({ topic: 'T', group: 'G', queueId })
       for (const { queueId, startOffset, popTimeMs, isAdded } of steps) {
@@ -27,6 +28,7 @@ test('property: the table finds what was added, and only that, until it is remov
         if (isAdded) known.set(key, checkPoint)
         else known.delete(key)
         assert.equal(table.find(queue, startOffset, popTimeMs), known.get(key))
+        assert.equal(counted, known.size)
       }
       assert.equal(table.size, known.size)
       for (const checkPoint of known.values()) {

@@ -1,14 +1,13 @@
 /**
  * Check points: messages of one queue that were popped together, and which of them are done. Owns
- * the invariants: a check point in the heap of deadlines is in the table, too; their number is
- * bounded.
+ * the invariants: a check point in the heap of deadlines is in the table, too; each one in the
+ * table counts against the quota of its consumer group.
  */
 import { type Deadlined, DeadlineHeap } from '../../shared/deadline-heap.ts'
+import type { PopQuota } from './pop-quota.ts'
 
 /** A bit for each message. RocketMQ allows no more in one pop. */
 export const MAX_MESSAGES_PER_POP = 32
-/** At about 250 bytes each. */
-const MAX_CHECK_POINTS = 200_000
 
 /** A queue from which a group pops. */
 export interface PoppedQueue {
@@ -166,10 +165,11 @@ export class CheckPointTable {
   /** By the receipt that it had before, and the offset of its only message. */
   readonly #byFormerReceipt = new Map<string, CheckPoint>()
   readonly #deadlines = new DeadlineHeap<CheckPoint>()
+  readonly #quota: Pick<PopQuota, 'add' | 'remove'>
   #size = 0
 
-  get isFull(): boolean {
-    return this.#size >= MAX_CHECK_POINTS
+  constructor(quota: Pick<PopQuota, 'add' | 'remove'>) {
+    this.#quota = quota
   }
 
   get size(): number {
@@ -193,6 +193,7 @@ export class CheckPointTable {
       checkPoint.next = first
       checkPoints.set(checkPoint.startOffset, checkPoint)
       this.#size += 1
+      this.#quota.add(queue.group)
     }
     if (checkPoint.heapIndex < 0) this.#deadlines.add(checkPoint)
     this.addFormer(checkPoint)
@@ -251,6 +252,7 @@ export class CheckPointTable {
     else checkPoints.delete(startOffset)
     checkPoint.next = undefined
     this.#size -= 1
+    this.#quota.remove(queue.group)
     if (checkPoints.size === 0) this.#queues.delete(keyOf(queue))
   }
 

@@ -11,11 +11,10 @@ import type { BrokerContext } from '../context/context.ts'
 import { isLiteQueue } from '../topics/lite-names.ts'
 import { CheckPoint, type OrderState } from './check-point.ts'
 import type { CheckPointLog } from './check-point-log.ts'
+import type { PopQuota } from './pop-quota.ts'
 import type { PopRequest } from './pop-request.ts'
 import type { FoundQueue, ScanPositions } from './pop-scan.ts'
 import type { OnWritten } from './revive-queue.ts'
-
-const MAX_QUEUES = 200_000
 
 export class OrderedQueues implements ScanPositions {
   readonly #context: BrokerContext
@@ -56,9 +55,13 @@ export class OrderedQueues implements ScanPositions {
     }
   }
 
-  /** No further queue can be closed, so nothing more can be popped. */
-  get isFull(): boolean {
-    return this.#open.size >= MAX_QUEUES
+  get quota(): PopQuota {
+    return this.#log.quota
+  }
+
+  /** A pop would need a further check point, and the group may not have one. */
+  exceedsQuota(topic: string, group: string, queueId: number): boolean {
+    return this.quota.isFull(group) && !this.#open.has(keyOf(topic, group, queueId))
   }
 
   next(topic: string, group: string, queueId: number): number {
@@ -75,7 +78,7 @@ export class OrderedQueues implements ScanPositions {
     const key = keyOf(topicName, group, queueId)
     if (this.#context.offsets.takeReset(topicName, group, queueId) !== undefined) this.#drop(key)
     const last = this.#open.get(key)
-    if (last === undefined) return this.isFull
+    if (last === undefined) return this.quota.isFull(group)
     const isSamePop = attemptId !== undefined && last.order?.attemptId === attemptId
     if (last.id < 0) {
       if (isSamePop) this.#askedAgain.add(last)
@@ -122,7 +125,7 @@ export class OrderedQueues implements ScanPositions {
       else if (this.#open.get(key) === checkPoint) {
         this.#drop(key)
         if (last !== undefined) this.#put(last)
-      }
+      } else last?.finish()
       onWritten(result, counts)
       // Others who wait have found the queue closed.
       if (wasAskedAgain) this.#context.heldPops.wakeGroup(topic, group)
@@ -219,7 +222,8 @@ export class OrderedQueues implements ScanPositions {
     const { topic, group, queueId } = checkPoint.queue
     const key = keyOf(topic, group, queueId)
     const last = this.#open.get(key)
-    if (last !== undefined) this.#closedUntil.remove(last)
+    if (last === undefined) this.quota.add(group)
+    else this.#closedUntil.remove(last)
     this.#open.set(key, checkPoint)
     this.#close(checkPoint)
   }
@@ -241,6 +245,7 @@ export class OrderedQueues implements ScanPositions {
     const checkPoint = this.#open.get(key)
     if (checkPoint === undefined) return
     this.#open.delete(key)
+    this.quota.remove(checkPoint.queue.group)
     this.#closedUntil.remove(checkPoint)
     checkPoint.finish()
   }

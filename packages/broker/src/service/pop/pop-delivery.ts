@@ -22,6 +22,7 @@ import { holdForMessages } from './waiting.ts'
 
 /** Everything is in the first queue of the revive topic. */
 const REVIVE_QUEUE_ID = 0
+const NOTHING: Found = { queues: [], restCount: 0, hasUnread: false }
 
 interface GivenQueue extends FoundQueue {
   /** How often each message was popped before, if they are consumed in order. */
@@ -73,8 +74,11 @@ export class PopDelivery {
   pop(pop: PopRequest, ticket: Ticket): void {
     const { connections } = this.#context
     if (ticket.oneWay || !connections.has(ticket.connectionId)) return
-    const found = this.#log.table.isFull ? this.#nothing() : this.#scanOf(pop).run(pop)
+    const isFull = this.#log.quota.isFull(pop.group)
+    // Ordered messages that are popped again need no further check point.
+    const found = isFull && !pop.isOrdered ? NOTHING : this.#scanOf(pop).run(pop)
     if (found.queues.length > 0) this.#give(pop, ticket, found)
+    else if (isFull) this.#reject(pop, ticket)
     else this.#wait(pop, ticket, found)
   }
 
@@ -82,9 +86,12 @@ export class PopDelivery {
     return isOrdered ? this.#orderedScan : this.#scan
   }
 
-  #nothing(): Found {
-    this.#context.log('too many messages are popped and not acknowledged: pops get none')
-    return { queues: [], restCount: 0, hasUnread: false }
+  /** Clients pause after this code. An empty response would say that there is no message. */
+  #reject(pop: PopRequest, ticket: Ticket): void {
+    const { answer, clock } = this.#context
+    const head = { popTimeMs: clock.wallMs(), reviveQueueId: reviveQueueOf(pop), restCount: 0 }
+    const remark = this.#log.quota.reject(pop.group)
+    answer(ticket, { ...emptyAnswer(pop, head, ResponseCode.POLLING_FULL), remark })
   }
 
   #wait(pop: PopRequest, ticket: Ticket, { restCount, hasUnread }: Found): void {

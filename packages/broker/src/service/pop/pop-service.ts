@@ -52,6 +52,7 @@ export class PopService implements BrokerService {
   constructor(context: BrokerContext) {
     this.#context = context
     context.openWork.pops = () => this.#openPops
+    context.openWork.popLimitedGroups = () => this.#limitedGroups
   }
 
   start(): void {
@@ -111,15 +112,24 @@ export class PopService implements BrokerService {
     return leading.log.isRead ? leading.log.table.size + leading.revive.underWay : 1
   }
 
+  get #limitedGroups(): string[] {
+    const quota = this.#leading?.log.quota
+    return quota === undefined ? [] : [...quota.groups()].filter((group) => quota.isFull(group))
+  }
+
   /** RocketMQ has several queues for this; the first stands for all. */
   measure(samples: MetricSamples): void {
     const leading = this.#leading
     if (!leading?.log.isRead) return
-    const { table } = leading.log
+    const { quota, table } = leading.log
     const lateMs = Math.max(0, this.#context.clock.monotonicMs() - table.nextMs)
     samples.add('rocketmq_pop_checkpoint_buffer_size', table.size)
     samples.add('rocketmq_pop_revive_lag_milliseconds', leading.revive.underWay, '0')
     samples.add('rocketmq_pop_revive_latency_milliseconds', lateMs, '0')
+    for (const group of quota.groups()) {
+      samples.add('ringledger_open_pops', quota.countOf(group), group)
+      samples.add('ringledger_pop_limit_reached', Number(quota.isFull(group)), group)
+    }
   }
 
   onRecord(record: StateRecord): void {

@@ -319,7 +319,7 @@ test('a message that stays open for long is written again, so that a new leader 
   const topic = reviveTopicOf(context)
   const slot = context.topics.slotOf(topic, 0)
   const record = encodeDone(context, [{ id: 9_999_999, mask: 1 }])
-  for (let count = 0; count < 20_000; count++) broker.port.write(slot, record)
+  for (let count = 0; count < 20_010; count++) broker.port.write(slot, record)
   assert.deepEqual(texts(pop(broker, day)), ['other'])
   broker.advance(3_000)
   assert.ok(context.offsets.query(topic, 'CID_RMQ_SYS_REVIVE_GROUP', 0) > 19_999)
@@ -342,7 +342,7 @@ test('a check point is written again while a change of time fails: its message i
   const { port } = broker
   const slot = context.topics.slotOf(reviveTopicOf(context), 0)
   const record = encodeDone(context, [{ id: 9_999_999, mask: 1 }])
-  for (let count = 0; count < 20_000; count++) port.write(slot, record)
+  for (let count = 0; count < 20_010; count++) port.write(slot, record)
   port.autoCommit = false
   broker.post(popRequest(hour))
   broker.run()

@@ -55,6 +55,21 @@ test('popped messages: how many are open, and how many returned', (t) => {
   assert.deepEqual(scrape(broker, names), { ...idle, [open]: 0, [returned]: 2 })
 })
 
+test('popped messages: which consumer group has reached its limit', (t) => {
+  const broker = popLeader(t, { maxOpenPops: 1_000 })
+  for (let count = 0; count < 500; count++) {
+    sendPlain(broker, `m${count}`)
+    pop(broker, { maxMsgNums: '1' })
+  }
+  pop(broker, { consumerGroup: 'Other' })
+  assert.deepEqual(scrape(broker, /ringledger_(open_pops|pop_limit)/), {
+    'ringledger_open_pops G': 500,
+    'ringledger_open_pops Other': 1,
+    'ringledger_pop_limit_reached G': 1,
+    'ringledger_pop_limit_reached Other': 0,
+  })
+})
+
 test('lite topics: how far a group is behind in all of one parent', (t) => {
   const broker = lite.leader(t)
   lite.subscribe(broker, 'c1', ['a', 'b'])

@@ -54,6 +54,7 @@ export class GrpcError extends Error {
 const CODES: ReadonlyMap<number, GrpcCode> = new Map<number, GrpcCode>([
   [ResponseCode.SUCCESS, GrpcCode.OK],
   [ResponseCode.SYSTEM_BUSY, GrpcCode.TOO_MANY_REQUESTS],
+  [ResponseCode.POLLING_FULL, GrpcCode.TOO_MANY_REQUESTS],
   [ResponseCode.REQUEST_CODE_NOT_SUPPORTED, GrpcCode.NOT_IMPLEMENTED],
   [ResponseCode.TOPIC_NOT_EXIST, GrpcCode.TOPIC_NOT_FOUND],
   [ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST, GrpcCode.CONSUMER_GROUP_NOT_FOUND],

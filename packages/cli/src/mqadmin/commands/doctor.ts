@@ -3,7 +3,12 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, count, separated } from '../command.ts'
 import { findEndingCertificates } from '../doctor/certificate-findings.ts'
-import { findDeadLetters, findGroupsBehind, findIdleGroups } from '../doctor/consumer-findings.ts'
+import {
+  findDeadLetters,
+  findGroupsBehind,
+  findIdleGroups,
+  findPopLimits,
+} from '../doctor/consumer-findings.ts'
 import { findDeadGroups, findMissingLeaders, findNoBroker } from '../doctor/down-findings.ts'
 import { examine } from '../doctor/examine.ts'
 import type { ClusterFacts, Finding } from '../doctor/facts.ts'
@@ -43,6 +48,7 @@ const SEARCHES: readonly Search[] = [
   findOutdatedPeers,
   findDifferentSettings,
   findDifferentAclFiles,
+  findPopLimits,
   findIdleGroups,
   findGroupsBehind,
   findDeadLetters,

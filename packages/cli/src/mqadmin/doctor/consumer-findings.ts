@@ -31,6 +31,21 @@ export function findIdleGroups({ groups }: ClusterFacts): Finding[] {
     }))
 }
 
+export function findPopLimits({ nodes }: ClusterFacts): Finding[] {
+  return nodes.flatMap(({ broker, runtime }) =>
+    (runtime?.popLimitedGroups ?? '')
+      .split(',')
+      .filter((group) => group !== '')
+      .map((group) => ({
+        kind: 'popLimit',
+        problem: `${group} has too many unacknowledged messages at ${broker}: its pops are rejected`,
+        advice:
+          'check why its consumers do not acknowledge; if they need so many, raise maxOpenPops',
+        group,
+      })),
+  )
+}
+
 export function findGroupsBehind({ groups }: ClusterFacts): Finding[] {
   return groups
     .filter(({ group, members, oldestMs = 0 }) => {

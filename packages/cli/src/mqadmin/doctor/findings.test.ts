@@ -2,7 +2,12 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Broker } from '../queries.ts'
 import { findEndingCertificates } from './certificate-findings.ts'
-import { findDeadLetters, findGroupsBehind, findIdleGroups } from './consumer-findings.ts'
+import {
+  findDeadLetters,
+  findGroupsBehind,
+  findIdleGroups,
+  findPopLimits,
+} from './consumer-findings.ts'
 import { findDeadGroups, findMissingLeaders, findNoBroker } from './down-findings.ts'
 import type { ClusterFacts, Finding, NodeFacts, Values } from './facts.ts'
 import {
@@ -258,4 +263,16 @@ test('a server that was removed from its group is not missed', () => {
   const numbers = (nodes: NodeFacts[]) => withoutFormerMembers(nodes).map(({ selfId }) => selfId)
   assert.deepEqual(numbers([member(0, log), gone]), ['n0'])
   assert.deepEqual(numbers([member(0), gone]), ['n0', 'n1'])
+})
+
+test('consumer groups whose pops are rejected', () => {
+  const nodes = [
+    member(0, { popLimitedGroups: 'A,B' }),
+    member(1, { popLimitedGroups: '' }),
+    member(2),
+  ]
+  assert.deepEqual(problems(findPopLimits(facts({ nodes }))), [
+    'A has too many unacknowledged messages at broker-a: its pops are rejected',
+    'B has too many unacknowledged messages at broker-a: its pops are rejected',
+  ])
 })
