@@ -3,7 +3,7 @@
  * pino's JSON with RINGLEDGER_LOG=json.
  */
 import { writeSync } from 'node:fs'
-import { releaseText } from '@ringledger/base'
+import { releaseText, visible } from '@ringledger/base'
 import { type Logger, pino } from 'pino'
 
 export type { Logger } from 'pino'
@@ -28,7 +28,10 @@ export function sayRelease(log: Logger): void {
   log.info({}, `RingLedger ${releaseText()}, Node.js ${process.versions.node}`)
 }
 
-/** Turns one of pino's JSON lines into `2026-11-23 06:18:00.123 INFO message key=value`. */
+/**
+ * Turns one of pino's JSON lines into `2026-11-23 06:18:00.123 INFO message key=value`. Any part may
+ * quote a client, so control characters are escaped here, where all lines pass.
+ */
 export function formatLine(line: string): string {
   const { level, time, msg, err, ...fields } = JSON.parse(line) as Record<string, unknown>
   const stamp = new Date(Number(time)).toISOString().replace('T', ' ').replace('Z', '')
@@ -37,7 +40,9 @@ export function formatLine(line: string): string {
     text.push(`${key}=${typeof value === 'string' ? value : JSON.stringify(value)}`)
   }
   const stack = (err as { stack?: string } | undefined)?.stack
-  return `${text.join(' ')}\n${stack === undefined ? '' : `${stack}\n`}`
+  // Only the indented frames of a stack get their own lines; they cannot pass for an event.
+  const lines = [text.join(' '), ...(stack?.split(/\n(?= +at )/) ?? [])]
+  return `${lines.map(visible).join('\n')}\n`
 }
 
 /** Ignores a closed pipe, so that a broker goes on when the reader of its log has ended. */

@@ -1,5 +1,5 @@
 /** `ledger server`: runs one member of a group until SIGINT or SIGTERM. */
-import { LedgerError, releaseText } from '@ringledger/base'
+import { LedgerError, releaseText, visible } from '@ringledger/base'
 import type { LedgerLog, LedgerOptions, LedgerTls, RoleEvent } from '@ringledger/engine'
 import { Option } from 'commander'
 import { addressText, clientsOfPeers, type MemberAddress, parsePeers } from '../peers.ts'
@@ -216,7 +216,7 @@ function logTo(io: CommandIo, asJson: boolean): Say {
   return (level, line, fields) => {
     const time = new Date().toISOString()
     if (asJson) io.stdout.write(`${JSON.stringify({ time, level, message: line, ...fields })}\n`)
-    else io.stdout.write(`${time} ${level.toUpperCase().padEnd(5)} ${line}\n`)
+    else io.stdout.write(`${time} ${level.toUpperCase().padEnd(5)} ${visible(line)}\n`)
   }
 }
 
