@@ -100,6 +100,32 @@ test('who has signed in asks with his signature, and others are asked to sign in
   assert.equal((await about()).user, undefined)
 })
 
+test('a visitor who has not signed in sees no name of a cluster with users', async (t) => {
+  const { get, post } = await started(t, [
+    [28, guarded],
+    [305, guarded],
+  ])
+  for (const command of ['topicList', 'groupList', 'topicRoute?topic=orders']) {
+    const response = await get(`/api/commands/${command}`)
+    assert.deepEqual(
+      [response.status, await response.json()],
+      [401, { error: 'username cannot be null.' }],
+    )
+  }
+  const signedIn = await post('/api/sign-in', { accessKey: 'shop', secretKey: 'x' })
+  const cookie = signedIn.headers.get('set-cookie') ?? ''
+  assert.match(await (await get('/api/commands/topicList', { cookie })).text(), /orders/)
+})
+
+test('until a broker has responded, a visitor sees the outage but no topics', async (t) => {
+  const { broker, get } = await started(t)
+  await broker.close()
+  const topics = await get('/api/commands/topicList')
+  assert.equal(topics.status, 502)
+  assert.doesNotMatch(await topics.text(), /orders/)
+  assert.match(await (await get('/api/commands/clusterList')).text(), /"answers":false/)
+})
+
 test('a user without a right to the cluster can sign in, and is told what is not shown', async (t) => {
   const { get, post } = await started(t, [[28, guarded]])
   const signedIn = await post('/api/sign-in', { accessKey: 'shop', secretKey: 'x' })

@@ -1,7 +1,7 @@
 /**
  * The console's web server: the page, and commands of mqadmin as JSON. Invariants: only a request
  * that this page itself makes can change the cluster; the server has no rights of its own beyond
- * those that its operator gave it.
+ * those that its operator gave it; a visitor whom the brokers reject sees nothing of the cluster.
  */
 import { isIP } from 'node:net'
 import { hostname } from 'node:os'
@@ -17,6 +17,7 @@ import { Admin, type NameServers } from '../mqadmin/admin.ts'
 import { AdminError, RefusedError, UsageError } from '../mqadmin/errors.ts'
 import { runtimeInfo } from '../mqadmin/member-states.ts'
 import { clusterBrokers } from '../mqadmin/queries.ts'
+import { AnonymousAccess } from './anonymous-access.ts'
 import { findCommand, optionsOf, type Values } from './console-commands.ts'
 import { libraryFile, type PageFile, pageFile } from './page-files.ts'
 import { SignIns } from './sign-ins.ts'
@@ -56,11 +57,14 @@ export function consoleApp(settings: ConsoleSettings): Hono {
 
 function addCommands(app: Hono, settings: ConsoleSettings, signIns: SignIns): void {
   const underWay = new Map<string, Promise<string>>()
+  const anonymous = new AnonymousAccess((ask) => withAdmin(settings, settings.credentials, ask))
   const run = async (context: Context, changes: boolean, values: Values): Promise<Response> => {
     const command = findCommand(context.req.param('name') ?? '', changes)
     if (command === undefined) return context.json({ error: 'there is no such command' }, 404)
     const options = optionsOf(command, values)
-    const credentials = signIns.find(getCookie(context, COOKIE)) ?? settings.credentials
+    const signedIn = signIns.find(getCookie(context, COOKIE))
+    if (signedIn === undefined) await anonymous.check(command.name)
+    const credentials = signedIn ?? settings.credentials
     const ask = async (): Promise<string> => {
       const run = async (admin: Admin): Promise<unknown> => (await command.run(admin, options)).json
       return stringifyJson(await withAdmin(settings, credentials, run))

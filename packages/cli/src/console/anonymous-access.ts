@@ -1,0 +1,87 @@
+/**
+ * Whether visitors who have not signed in may use the console. Name servers list topics, and with
+ * the retry topics also consumer groups, for everybody, so the brokers decide. Owns the rule that
+ * no name is shown before a broker has accepted such a visitor.
+ */
+import { RequestCode } from '@ringledger/protocol'
+import type { Admin } from '../mqadmin/admin.ts'
+import { RefusedError } from '../mqadmin/errors.ts'
+import { listedBrokers } from '../mqadmin/queries.ts'
+
+/** The page polls, and brokers enable authentication only with a restart. */
+const VERDICT_LIFETIME_MS = 10_000
+/** An operator needs these while no broker responds. They are about brokers, not about topics. */
+const DURING_OUTAGES: ReadonlySet<string> = new Set(['clusterList', 'doctor', 'forgetBroker'])
+
+type Verdict =
+  | { readonly kind: 'accepted' | 'no broker' }
+  | { readonly kind: 'rejected' | 'unreachable'; readonly error: unknown }
+
+/** Runs `ask` with the credentials that such visitors have, if any. */
+type WithAdmin = (ask: (admin: Admin) => Promise<Verdict>) => Promise<Verdict>
+
+export class AnonymousAccess {
+  readonly #withAdmin: WithAdmin
+  /** The last one that brokers gave. It also holds while none responds. */
+  #verdict: Verdict | undefined
+  #expiresAtMs = 0
+  #inFlight: Promise<Verdict> | undefined
+
+  constructor(withAdmin: WithAdmin) {
+    this.#withAdmin = withAdmin
+  }
+
+  /** @throws RefusedError when the visitor must sign in, AdminError when that is not known */
+  async check(commandName: string): Promise<void> {
+    const verdict = await this.#current()
+    // Without a broker, name servers have no topics.
+    if (!('error' in verdict)) return
+    if (verdict.kind === 'rejected' || !DURING_OUTAGES.has(commandName)) throw verdict.error
+  }
+
+  async #current(): Promise<Verdict> {
+    if (this.#verdict !== undefined && performance.now() < this.#expiresAtMs) return this.#verdict
+    this.#inFlight ??= this.#renew().finally(() => {
+      this.#inFlight = undefined
+    })
+    return await this.#inFlight
+  }
+
+  async #renew(): Promise<Verdict> {
+    const verdict = await this.#withAdmin(askBrokers).catch(unreachable)
+    if (verdict.kind === 'unreachable' || verdict.kind === 'no broker')
+      return this.#verdict ?? verdict
+    this.#verdict = verdict
+    this.#expiresAtMs = performance.now() + VERDICT_LIFETIME_MS
+    return verdict
+  }
+}
+
+/** One broker group with users is enough: the name servers mix the topics of all. */
+async function askBrokers(admin: Admin): Promise<Verdict> {
+  const verdicts = await Promise.all(
+    (await listedBrokers(admin)).map(({ addresses }) =>
+      Promise.any([...addresses.values()].map((address) => askBroker(admin, address))).catch(
+        ({ errors }: AggregateError) => unreachable(errors[0]),
+      ),
+    ),
+  )
+  const first = (kind: Verdict['kind']): Verdict | undefined =>
+    verdicts.find((verdict) => verdict.kind === kind)
+  return first('rejected') ?? first('accepted') ?? first('unreachable') ?? { kind: 'no broker' }
+}
+
+/** Every user may make this request, so only an unknown caller is rejected. */
+async function askBroker(admin: Admin, address: string): Promise<Verdict> {
+  try {
+    await admin.askBroker(address, { code: RequestCode.GET_SYSTEM_TOPIC_LIST_FROM_BROKER })
+  } catch (error) {
+    if (!(error instanceof RefusedError)) throw error
+    if (error.isUnknownCaller) return { kind: 'rejected', error }
+  }
+  return { kind: 'accepted' }
+}
+
+function unreachable(error: unknown): Verdict {
+  return { kind: 'unreachable', error }
+}
