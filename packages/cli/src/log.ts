@@ -29,8 +29,8 @@ export function sayRelease(log: Logger): void {
 }
 
 /**
- * Turns one of pino's JSON lines into `2026-11-23 06:18:00.123 INFO message key=value`. Any part may
- * quote a client, so control characters are escaped here, where all lines pass.
+ * Turns one of pino's JSON lines into `2026-11-23 06:18:00.123 INFO message key=value`. Any part
+ * may quote a client, so control characters are escaped here, where all lines pass.
  */
 export function formatLine(line: string): string {
   const { level, time, msg, err, ...fields } = JSON.parse(line) as Record<string, unknown>

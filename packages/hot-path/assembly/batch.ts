@@ -3,8 +3,8 @@
  * message's flag, its body behind the body's length, its properties behind theirs. Owns the rule
  * that a batch is read whole before anything of it is laid into the log.
  */
-import { BATCH_KEY_BYTES, BATCH_KEYS, MAX_BATCH_MESSAGES } from '../src/layout'
-import { copyOver, readInt32 } from './bytes'
+import { BATCH_KEY_BYTES, BATCH_KEYS, MAX_BATCH_MESSAGES, NEEDS_SIGNATURES } from '../src/layout'
+import { cell, copyOver, readInt32 } from './bytes'
 import { specialBytes } from './json'
 import {
   beginEntry,
@@ -20,6 +20,8 @@ import { keyBytes, keyStart, propertiesAt } from './properties'
 const ELEMENT_BYTES: u32 = 22
 const BODY_AT: usize = 20
 const MAX_PROPERTIES_BYTES: u32 = 32767
+/** `R_MULTI_`, as in `INNER_MULTI_QUEUE_OFFSET`. */
+const R_MULTI: u64 = 0x5f49544c554d5f52
 
 /** Messages of the batch that was read last. */
 export let batchMessages: u32 = 0
@@ -33,6 +35,7 @@ let fixedEntryBytes: u32 = 0
  */
 export function readBatch(start: usize, end: usize, topicBytes: u32): u64 {
   if (<i32>keyBytes > BATCH_KEY_BYTES || !isPlainKey()) return 0
+  const hasUsers = cell(NEEDS_SIGNATURES) !== 0
   let logBytes: u64 = 0
   batchMessages = 0
   fixedEntryBytes = headerBytes + fixedMessageBytes + topicBytes
@@ -46,10 +49,12 @@ export function readBatch(start: usize, end: usize, topicBytes: u32): u64 {
     const propertiesBytes = propertiesOf(at + BODY_AT + bodyBytes)
     if (propertiesBytes > MAX_PROPERTIES_BYTES) return 0
     if (elementBytes !== ELEMENT_BYTES + bodyBytes + propertiesBytes) return 0
+    const next = at + elementBytes
+    if (hasUsers && mayNameOtherQueues(next - propertiesBytes, next)) return 0
     const entryBytes = fixedEntryBytes + bodyBytes + propertiesBytes
     if (!mayBeEntry(entryBytes)) return 0
     logBytes += entryBytes
-    at += elementBytes
+    at = next
   }
   return logBytes
 }
@@ -77,6 +82,18 @@ export function takeBatch(start: usize, end: usize, queueSlot: u32, pendingSlot:
     at = next
   }
   return firstOffset
+}
+
+/** A grant covers one topic, so the broker thread must look at properties that reach others. */
+function mayNameOtherQueues(start: usize, end: usize): bool {
+  for (let block = start; block < end; block += 16) {
+    const letters = i8x16.eq(v128.load(block), i8x16.splat(0x52))
+    for (let found = i8x16.bitmask(letters); found !== 0; found &= found - 1) {
+      const at = block + ctz(found)
+      if (at + 8 <= end && load<u64>(at) === R_MULTI) return true
+    }
+  }
+  return false
 }
 
 function propertiesOf(at: usize): u32 {

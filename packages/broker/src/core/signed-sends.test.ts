@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { randomBetween, seededRandom } from '@ringledger/base'
 import {
   decodeCommand,
+  encodeBatch,
   encodeBinaryCommand,
   encodeHost,
   SerializeType,
@@ -153,4 +154,32 @@ test('a change of users or rights counts for the next send', () => {
   assert.equal(world.left.splice(0).length, 1, 'the old secret')
   world.receive(2, sign(sound, random, { secretKey: 'changed' }))
   assert.equal(world.left.length, 0)
+})
+
+test('a grant does not cover properties that reach other topics', () => {
+  const random = seededRandom(12)
+  const world = protectedWorld()
+  const header = { a: 'P', b: 'orders', c: 'TBW102', d: '4', e: '0', f: '0', g: '1', h: '0' }
+  const single = (i: string) =>
+    encodeBinaryCommand({ code: 310, opaque: 1, ext: { ...header, i }, body: Buffer.from('x') })
+  const batch = (text: string) => {
+    const elements = ['', text].map((properties) => {
+      return { flag: 0, body: Buffer.from('x'), properties: Buffer.from(properties) }
+    })
+    return encodeBinaryCommand({ code: 320, opaque: 1, ext: header, body: encodeBatch(elements) })
+  }
+  const isLeft = (plain: Buffer): boolean => {
+    world.grant(1, 'shop', SECRETS.shop!)
+    world.receive(1, sign(plain, random))
+    return world.left.splice(0).length > 0
+  }
+  // At every position in a block of 16 bytes.
+  for (let length = 1; length <= 16; length++) {
+    const first = `ORDER_MODE\u0001${'R'.repeat(length)}\u0002`
+    assert.deepEqual([isLeft(single(first)), isLeft(batch(first))], [false, false])
+    for (const name of ['INNER_MULTI_DISPATCH', 'INNER_MULTI_QUEUE_OFFSET', 'TIMER_DEL_UNIQKEY']) {
+      assert.ok(isLeft(single(`${first}${name}\u00011`)), name)
+    }
+    assert.ok(isLeft(batch(`${first}INNER_MULTI_QUEUE_OFFSET\u00011`)))
+  }
 })

@@ -153,8 +153,8 @@ const BODY = Buffer.from(
 
 /** The rights that each request needs: all of them, each with one of its actions. */
 const TABLE: Readonly<Record<string, readonly number[]>> = {
-  '': [46, 305, 324, 325, 900001, 900002],
-  'Topic:T Pub': [10, 310, 320, 37, 370],
+  '': [46, 305, 900001, 900002],
+  'Topic:T Pub': [10, 310, 320, 324, 325, 37, 370],
   'Topic:T Create': [17, 18, 513],
   'Topic:T Delete': [215],
   'Topic:T Update': [323],

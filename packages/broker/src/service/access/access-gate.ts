@@ -13,6 +13,7 @@ import {
 } from '@ringledger/protocol'
 import type { AccessSettings } from '../../settings/access-keys.ts'
 import { subjectOf, type UserRow } from '../../state/access-rows.ts'
+import type { Authorizer, RequestOrigin } from '../context/authorize.ts'
 import { type BrokerRequest, type Caller, RequestError } from '../context/request.ts'
 import type { Connections } from '../port/connections.ts'
 import { clientHost, isRelayed } from './client-host.ts'
@@ -34,7 +35,7 @@ export interface AccessGateParts {
 }
 
 /** What stands before the handlers of a broker that has users. */
-export interface RequestGate {
+export interface RequestGate extends Authorizer {
   /** Requests refused since the start. */
   readonly refusals: number
   /** Differs between members whose access control files mean something else. */
@@ -44,6 +45,8 @@ export interface RequestGate {
    * @throws RequestError
    */
   admit(request: BrokerRequest, command: ClientCommand): Caller | undefined
+  /** Whether a request with this code would be allowed that now. Counts and logs nothing. */
+  allows(caller: Caller | undefined, code: number, need: Need): boolean
   /** With which secret a user signs; undefined: there is no such user. */
   secretOf(username: string): string | undefined
 }
@@ -71,29 +74,56 @@ export class AccessGate implements RequestGate {
   /** @throws RequestError NO_PERMISSION */
   admit(request: BrokerRequest, command: ClientCommand): Caller | undefined {
     try {
-      const user = this.#check(request, command)
-      if (user === undefined) return undefined
-      if (!isRelayed(command)) this.#parts.grants.onAdmitted(user, request)
-      return { username: user.username, isSuper: user.userType === 'Super' }
+      const user = this.#authenticate(request)
+      const caller = user && this.#callerOf(user, request, command)
+      if (this.#needsRights(request.code)) this.#authorize(caller, request)
+      if (user !== undefined && !isRelayed(command)) this.#parts.grants.onAdmitted(user, request)
+      return caller
     } catch (error) {
-      if (error instanceof RequestError) this.#refusals.note(request, error.message)
+      const username = request.ext[ACCESS_KEY_FIELD] ?? ''
+      const isRefusal = error instanceof RequestError && error.code === ResponseCode.NO_PERMISSION
+      if (isRefusal) this.#refusals.note(request, username, error.message)
       throw error
     }
   }
 
-  #check(request: BrokerRequest, command: ClientCommand): UserRow | undefined {
+  demand(request: RequestOrigin, need: Need): void {
+    const { caller, code } = request
+    const reason = this.#denial(caller, code, need)
+    if (reason === undefined) return
+    this.#refusals.note(request, caller?.username ?? '', reason)
+    throw refusal(reason)
+  }
+
+  allows(caller: Caller | undefined, code: number, need: Need): boolean {
+    return this.#denial(caller, code, need) === undefined
+  }
+
+  #authenticate(request: BrokerRequest): UserRow | undefined {
     const { settings } = this.#parts
     const isAboutUsers = ABOUT_USERS.has(request.code)
     if (!settings.authenticationEnabled && !isAboutUsers) return undefined
     const signer = this.#signer(request)
+    if (typeof signer !== 'string') return signer
     const needsSigner = isAboutUsers || !settings.authenticationWhitelist.includes(request.code)
-    if (typeof signer === 'string' && needsSigner) throw refusal(signer)
-    const user = typeof signer === 'string' ? undefined : signer
-    const needsRight =
-      isAboutUsers ||
-      (settings.authorizationEnabled && !settings.authorizationWhitelist.includes(request.code))
-    if (needsRight) this.#authorize(user, request, command)
-    return user
+    if (needsSigner) throw refusal(signer)
+    return undefined
+  }
+
+  /** The host of a forwarded request costs a signature check, so only those get it who need it. */
+  #callerOf(user: UserRow, { code, ticket }: BrokerRequest, command: ClientCommand): Caller {
+    const isSuper = user.userType === 'Super'
+    const mayMatter = this.#parts.settings.authorizationEnabled || ABOUT_USERS.has(code)
+    const host =
+      mayMatter && !isSuper ? clientHost(command, ticket.connectionId, this.#parts) : undefined
+    return { username: user.username, isSuper, host }
+  }
+
+  #needsRights(code: number): boolean {
+    const { authenticationEnabled, authorizationEnabled, authorizationWhitelist } =
+      this.#parts.settings
+    if (ABOUT_USERS.has(code)) return true
+    return authenticationEnabled && authorizationEnabled && !authorizationWhitelist.includes(code)
   }
 
   /** The user whose signature the request has, or why there is none. */
@@ -106,21 +136,33 @@ export class AccessGate implements RequestGate {
     return isSignedWith(user.password, request) ? user : 'check signature failed.'
   }
 
-  #authorize(user: UserRow | undefined, request: BrokerRequest, command: ClientCommand): void {
-    if (user?.userType === 'Super') return
-    if (user === undefined) throw refusal('the request is not signed, so it has no rights')
-    const { users, world } = this.#parts
-    const needs = needsOf(request, world)
+  #authorize(caller: Caller | undefined, request: BrokerRequest): void {
+    if (caller === undefined) throw refusal(UNSIGNED)
+    if (caller.isSuper) return
+    const needs = needsOf(request, this.#parts.world)
     if (needs === undefined) throw refusal(`request ${request.code} is for super users`)
-    if (needs.length === 0) return
-    const rights = users.rightsOf(user.username)
-    const address = clientHost(command, request.ticket.connectionId, this.#parts)
     for (const need of needs) {
-      const verdict = rights?.verdict(need, address) ?? 'no policy'
-      if (verdict !== 'allowed') throw refusal(denialText(user, need, address, verdict))
+      const reason = this.#denial(caller, request.code, need)
+      if (reason !== undefined) throw refusal(reason)
     }
   }
+
+  /** Looks the user up again: a producer is asked long after its heartbeat was admitted. */
+  #denial(caller: Caller | undefined, code: number, need: Need): string | undefined {
+    if (!this.#needsRights(code)) return undefined
+    if (caller === undefined) return UNSIGNED
+    const { users } = this.#parts
+    const { username, host } = caller
+    const user = users.get(username)
+    if (user === undefined) return `User:${username} is not found.`
+    if (user.userStatus === 'disable') return `User:${username} is disabled.`
+    if (user.userType === 'Super') return undefined
+    const verdict = users.rightsOf(username)?.verdict(need, host) ?? 'no policy'
+    return verdict === 'allowed' ? undefined : denialText(user, need, host, verdict)
+  }
 }
+
+const UNSIGNED = 'the request is not signed, so it has no rights'
 
 /** Also a broker that is still open answers these to nobody but its administrators. */
 export const ABOUT_USERS: ReadonlySet<number> = new Set<number>([
@@ -136,7 +178,6 @@ export const ABOUT_USERS: ReadonlySet<number> = new Set<number>([
   RequestCode.AUTH_LIST_ACL,
 ])
 
-/** Handed on by another node. */
 function refusal(reason: string): RequestError {
   return new RequestError(ResponseCode.NO_PERMISSION, reason)
 }

@@ -47,10 +47,17 @@ export function createAccess(parts: Parts): Access | undefined {
   return { gate, grants }
 }
 
-/** Messages that wait for their time or their transaction lie in a system topic. */
+/**
+ * Messages that wait for their time or their transaction lie in a system topic. Only its consume
+ * queue proves that a message begins at the offset: a producer can imitate one inside of a body,
+ * with a length that covers the messages of others.
+ */
 function topicAt(store: StoreView, physicalOffset: number): string | undefined {
   const bytes = readStoredMessage({ store }, physicalOffset)
   if (bytes === undefined) return undefined
-  const { topic, properties } = decodeMessage(bytes, 0)
+  const { topic, queueId, queueOffset, properties } = decodeMessage(bytes, 0)
+  const unit = { physicalOffset: -1, sizeBytes: 0, tagsCode: 0 }
+  store.queues.find(topic, queueId)?.unitAt(queueOffset, unit)
+  if (unit.physicalOffset !== physicalOffset) return undefined
   return (isSystemTopic(topic) && properties.get(PropertyName.REAL_TOPIC)) || topic
 }

@@ -1,20 +1,24 @@
 /**
  * Which right each request needs, by its code, as in RocketMQ 5. Where RocketMQ forgets to look
  * (the fields in a body, lists of topics, messages found by their offset), the same rule counts as
- * elsewhere. Owns the invariant that a code without a rule is for super users alone.
+ * elsewhere. Handlers check the resources that only they can resolve (`context/authorize.ts`). Owns
+ * the invariant that a code without a rule is for super users alone.
  */
 import {
   RequestCode as Code,
   extLong,
-  groupOfRetryOrDlqTopic,
   isRetryTopic,
   type JsonObject,
   objectsMember,
   optionalTextMember,
   parseOffsetMessageId,
+  ResponseCode,
+  replyTopicOf,
+  SYSTEM_TOPIC_PREFIX,
 } from '@ringledger/protocol'
 import type { Action, ResourceType } from '../../state/access-rows.ts'
-import { type BrokerRequest, bodyObject } from '../context/request.ts'
+import { groupNeed, topicNeed } from '../context/authorize.ts'
+import { type BrokerRequest, bodyObject, RequestError } from '../context/request.ts'
 import { poppedTopicOf } from '../pop/receipt.ts'
 import type { Need } from './rights.ts'
 
@@ -29,6 +33,8 @@ export interface NeedsWorld {
 type Rule = (request: BrokerRequest, world: NeedsWorld) => Need[]
 
 const MAX_LISTED = 100_000
+/** Clients send their traces there when they are configured for a cloud's access channel. */
+const CLOUD_TRACE_PREFIX = `${SYSTEM_TOPIC_PREFIX}TRACE_DATA_`
 
 /** Undefined for a code that has no rule. */
 export function needsOf(request: BrokerRequest, world: NeedsWorld): Need[] | undefined {
@@ -39,16 +45,6 @@ const everyUser: Rule = () => []
 
 function cluster(...actions: Action[]): Rule {
   return (_request, { clusterName }) => [{ type: 'Cluster', name: clusterName, actions }]
-}
-
-/** The retry topic of a group belongs to the group. */
-function topicNeed(topic: string, actions: readonly Action[]): Need {
-  return isRetryTopic(topic) ? groupNeed(topic, actions) : { type: 'Topic', name: topic, actions }
-}
-
-function groupNeed(group: string, actions: readonly Action[]): Need {
-  const name = isRetryTopic(group) ? (groupOfRetryOrDlqTopic(group) ?? group) : group
-  return { type: 'Group', name, actions }
 }
 
 /** Of all topics or groups, which only a right to every one of them allows. */
@@ -65,21 +61,51 @@ interface Fields {
 }
 
 function fields(names: Fields, ...actions: Action[]): Rule {
-  return ({ ext }) => needsIn(ext, names, actions)
+  return ({ ext }) => needsInHeader(ext, names, actions)
 }
 
-/** A consumer that cannot give a message back sends it to the retry topic of its group. */
+/**
+ * A consumer that cannot give a message back sends it to the retry topic of its group. The broker
+ * acts on the records in its internal topics, which can name any topic.
+ */
 function sendTo(field: string): Rule {
-  return ({ ext }) => {
-    const isRetry = isRetryTopic(ext[field] ?? '')
-    return needsIn(ext, { topic: field }, isRetry ? ['Pub', 'Sub'] : ['Pub'])
+  return (request, world) => {
+    const topic = request.ext[field] ?? ''
+    const need = topicNeed(topic, isRetryTopic(topic) ? ['Pub', 'Sub'] : ['Pub'])
+    const isInternal =
+      topic.startsWith(SYSTEM_TOPIC_PREFIX) && !topic.startsWith(CLOUD_TRACE_PREFIX)
+    return isInternal ? [need, ...cluster('Update')(request, world)] : [need]
   }
 }
 
+/** Replies are stored in the topic that they name. Every user may use the one made for them. */
+function replyTo(field: string): Rule {
+  const send = sendTo(field)
+  return (request, world) =>
+    request.ext[field] === replyTopicOf(world.clusterName) ? [] : send(request, world)
+}
+
+/** Handlers read header fields by their exact names; another spelling must not stand in. */
+function needsInHeader(
+  ext: BrokerRequest['ext'],
+  names: Fields,
+  actions: readonly Action[],
+): Need[] {
+  return needsNamed((name) => ext[name], names, actions)
+}
+
+/** Handlers find the members of a body in several spellings, and so must this. */
 function needsIn(object: JsonObject, names: Fields, actions: readonly Action[]): Need[] {
-  // As the handlers read it: what they find and this does not would be allowed to everybody.
+  return needsNamed((name) => optionalTextMember(object, name), names, actions)
+}
+
+function needsNamed(
+  read: (name: string) => string | undefined,
+  names: Fields,
+  actions: readonly Action[],
+): Need[] {
   const textOf = (name: string | undefined): string =>
-    name === undefined ? '' : (optionalTextMember(object, name) ?? '')
+    name === undefined ? '' : (read(name) ?? '')
   const listOf = (name: string | undefined, separator: string): string[] =>
     textOf(name)
       .split(separator)
@@ -118,7 +144,7 @@ const queueLocks: Rule = (request) => {
   ]
 }
 
-/** Who only produces needs nothing: each of its sends is checked. */
+/** A producer needs nothing: each of its sends is checked, and each question that it is asked. */
 const heartbeat: Rule = (request) =>
   objectsMember(bodyObject(request), 'consumerDataSet', MAX_LISTED).flatMap((consumer) => [
     ...needsIn(consumer, { group: 'groupName' }, ['Sub']),
@@ -128,28 +154,34 @@ const heartbeat: Rule = (request) =>
   ])
 
 const unregister: Rule = ({ ext }) =>
-  (ext.consumerGroup ?? '') === '' ? [] : needsIn(ext, { group: 'consumerGroup' }, ['Sub'])
+  (ext.consumerGroup ?? '') === '' ? [] : needsInHeader(ext, { group: 'consumerGroup' }, ['Sub'])
 
 /** A field of the request may name another topic than that of the message. */
 function messageAt(field: string, ...actions: Action[]): Rule {
   return ({ ext }, world) => needsAt(extLong(ext, field), actions, world)
 }
 
+/** Rejects here: the handler would take bytes inside of a body that imitate a message for one. */
 function needsAt(offset: number, actions: readonly Action[], world: NeedsWorld): Need[] {
   const topic = world.topicAt(offset)
-  return topic === undefined ? [] : [topicNeed(topic, actions)]
+  if (topic !== undefined) return [topicNeed(topic, actions)]
+  throw new RequestError(ResponseCode.SYSTEM_ERROR, `can not find message by the offset, ${offset}`)
 }
 
-const consumeDirectly: Rule = ({ ext }, world) => {
-  const { msgId = '' } = ext
-  const needs = needsIn(ext, consumer, ['Sub'])
-  if (msgId === '') return needs
-  return [...needs, ...needsAt(parseOffsetMessageId(msgId).physicalOffset, ['Sub'], world)]
+function messageWithId(...actions: Action[]): Rule {
+  return ({ ext: { msgId = '' } }, world) =>
+    msgId === '' ? [] : needsAt(parseOffsetMessageId(msgId).physicalOffset, actions, world)
+}
+
+/** The half message may not be readable yet. The handler waits for it, and checks again. */
+const endTransaction: Rule = ({ ext }, world) => {
+  const topic = world.topicAt(extLong(ext, 'commitLogOffset'))
+  return topic === undefined ? [] : [topicNeed(topic, ['Pub'])]
 }
 
 const consumeStats: Rule = ({ ext }) => {
   const topics = `${ext.topic ?? ''};${ext.topicList ?? ''}`
-  return needsIn({ ...ext, topics }, { group: 'consumerGroup', topics: 'topics' }, ['Get'])
+  return needsInHeader({ ...ext, topics }, { group: 'consumerGroup', topics: 'topics' }, ['Get'])
 }
 
 function both(...rules: Rule[]): Rule {
@@ -159,7 +191,7 @@ function both(...rules: Rule[]): Rule {
 /** Popped messages that returned are named by a retry topic for the group and the topic. */
 const popped: Rule = ({ ext }) => {
   const { topic = '', consumerGroup = '' } = ext
-  return needsIn({ ...ext, topic: poppedTopicOf(topic, consumerGroup) }, consumer, ['Sub'])
+  return needsInHeader({ ...ext, topic: poppedTopicOf(topic, consumerGroup) }, consumer, ['Sub'])
 }
 
 const acknowledgements: Rule = (request) =>
@@ -177,10 +209,10 @@ const OF_CLIENTS: readonly (readonly [number, Rule])[] = [
   [Code.SEND_MESSAGE, sendTo('topic')],
   [Code.SEND_MESSAGE_V2, sendTo('b')],
   [Code.SEND_BATCH_MESSAGE, sendTo('b')],
-  [Code.SEND_REPLY_MESSAGE, everyUser],
-  [Code.SEND_REPLY_MESSAGE_V2, everyUser],
+  [Code.SEND_REPLY_MESSAGE, replyTo('topic')],
+  [Code.SEND_REPLY_MESSAGE_V2, replyTo('b')],
   [Code.RECALL_MESSAGE, fields(byTopic, 'Pub')],
-  [Code.END_TRANSACTION, messageAt('commitLogOffset', 'Pub')],
+  [Code.END_TRANSACTION, endTransaction],
   [
     Code.CONSUMER_SEND_MSG_BACK,
     both(fields({ group: 'group' }, 'Sub'), messageAt('offset', 'Sub')),
@@ -230,7 +262,7 @@ const OF_TOPICS_AND_GROUPS: readonly (readonly [number, Rule])[] = [
   [Code.GET_TOPIC_CONFIG, fields(byTopic, 'Get')],
   [Code.GET_TOPIC_STATS_INFO, fields(byTopic, 'Get')],
   [Code.QUERY_TOPIC_CONSUME_BY_WHO, fields(byTopic, 'Get')],
-  [Code.RESUME_CHECK_HALF_MESSAGE, fields(byTopic, 'Update')],
+  [Code.RESUME_CHECK_HALF_MESSAGE, both(fields(byTopic, 'Update'), messageWithId('Update'))],
   [Code.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, body({ group: 'groupName' }, 'Create', 'Update')],
   [
     Code.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST,
@@ -250,8 +282,14 @@ const OF_TOPICS_AND_GROUPS: readonly (readonly [number, Rule])[] = [
     Code.QUERY_CORRECTION_OFFSET,
     fields({ groups: 'filterGroups', group: 'compareGroup', topic: 'topic' }, 'Get'),
   ],
-  [Code.CONSUME_MESSAGE_DIRECTLY, consumeDirectly],
-  [Code.CLONE_GROUP_OFFSET, fields({ group: 'destGroup', topic: 'topic' }, 'Update')],
+  [Code.CONSUME_MESSAGE_DIRECTLY, both(fields(consumer, 'Sub'), messageWithId('Sub'))],
+  [
+    Code.CLONE_GROUP_OFFSET,
+    both(
+      fields({ group: 'destGroup', topic: 'topic' }, 'Update'),
+      fields({ group: 'srcGroup' }, 'Get', 'Update'),
+    ),
+  ],
   [Code.QUERY_CONSUME_QUEUE, fields(consumer, 'Get')],
   [Code.QUERY_TOPICS_BY_CONSUMER, fields({ group: 'group' }, 'Get')],
   [Code.QUERY_SUBSCRIPTION_BY_CONSUMER, fields(named, 'Get')],

@@ -1,8 +1,8 @@
 /** Counts requests that were refused, and tells the operator who was refused, and why. */
 import type { Clock } from '@ringledger/base'
 import { otherRefusals, RefusalPace } from '@ringledger/network/refusal-pace'
-import { ACCESS_KEY_FIELD, requestName } from '@ringledger/protocol'
-import type { BrokerRequest } from '../context/request.ts'
+import { requestName } from '@ringledger/protocol'
+import type { RequestOrigin } from '../context/authorize.ts'
 import type { Connections } from '../port/connections.ts'
 
 interface Parts {
@@ -28,10 +28,10 @@ export class Refusals {
     return this.#count
   }
 
-  note({ code, ext, ticket }: BrokerRequest, reason: string): void {
+  note({ code, ticket }: RequestOrigin, username: string, reason: string): void {
     const { connections, log } = this.#parts
     this.#count += 1
-    const user = JSON.stringify((ext[ACCESS_KEY_FIELD] ?? '').slice(0, MAX_SHOWN_CHARACTERS))
+    const user = JSON.stringify(username.slice(0, MAX_SHOWN_CHARACTERS))
     const client = connections.addressOf(ticket.connectionId)
     const due = this.#pace.due(`${client.replace(/:\d+$/, '')} ${user}`, reason)
     if (due === undefined) return

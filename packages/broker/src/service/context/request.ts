@@ -11,6 +11,8 @@ export type { Answer, Ticket }
 export interface Caller {
   readonly username: string
   readonly isSuper: boolean
+  /** The client's host, for permissions that depend on it; undefined when it is not known. */
+  readonly host: string | undefined
 }
 
 export interface BrokerRequest {

@@ -69,7 +69,7 @@ export const handleHeartbeat: Handler = (request, context) => {
   for (const producer of producers) {
     attempt(() => {
       const group = textMember(producer, 'groupName')
-      if (!context.producers.register(group, { ...member })) throw busy()
+      if (!context.producers.register(group, { ...member, caller: request.caller })) throw busy()
     })
   }
   let changed = fingerprint === 0

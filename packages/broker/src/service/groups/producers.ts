@@ -1,20 +1,27 @@
 /**
  * The connections of each producer group and of each client, known from heartbeats; in the memory
  * of this node only. Owns the invariants: a closed connection is in no group and no client's; the
- * number of entries is bounded.
+ * client id stays with its user while that one is connected; the number of entries is bounded.
  */
+import type { Caller } from '../context/request.ts'
 import type { Member } from './groups.ts'
 
 const MAX_PRODUCERS = 200_000
 
+export interface Producer extends Member {
+  /** Who signed its newest heartbeat. */
+  readonly caller?: Caller | undefined
+}
+
 /** What one connection has registered. */
 interface Client {
   id: string
+  username: string | undefined
   readonly groups: Set<string>
 }
 
 export class Producers {
-  readonly #groups = new Map<string, Map<number, Member>>()
+  readonly #groups = new Map<string, Map<number, Producer>>()
   readonly #clients = new Map<number, Client>()
   /** By client id: the connection of the client's newest heartbeat. */
   readonly #connectionOfClient = new Map<string, number>()
@@ -24,16 +31,16 @@ export class Producers {
     return this.#count
   }
 
-  all(): Iterable<readonly [group: string, producers: ReadonlyMap<number, Member>]> {
+  all(): Iterable<readonly [group: string, producers: ReadonlyMap<number, Producer>]> {
     return this.#groups
   }
 
-  of(group: string): ReadonlyMap<number, Member> | undefined {
+  of(group: string): ReadonlyMap<number, Producer> | undefined {
     return this.#groups.get(group)
   }
 
   /** False when there is no room for another producer. */
-  register(group: string, member: Member): boolean {
+  register(group: string, member: Producer): boolean {
     const known = this.#groups.get(group)?.get(member.connectionId)
     if (known !== undefined) {
       Object.assign(known, member)
@@ -82,15 +89,20 @@ export class Producers {
     return this.#connectionOfClient.get(clientId)
   }
 
-  #joinClient(group: string, { connectionId, clientId }: Member): void {
+  #joinClient(group: string, { connectionId, clientId, caller }: Producer): void {
+    const username = caller?.username
     const client = this.#clients.get(connectionId)
     if (client === undefined) {
-      this.#clients.set(connectionId, { id: clientId, groups: new Set([group]) })
+      this.#clients.set(connectionId, { id: clientId, username, groups: new Set([group]) })
     } else {
       client.groups.add(group)
       if (client.id !== clientId) this.#forgetId(client.id, connectionId)
       client.id = clientId
+      client.username = username
     }
+    // Replies are addressed by client id, which every consumer of the request can read.
+    const holder = this.#connectionOfClient.get(clientId)
+    if (holder !== undefined && this.#clients.get(holder)?.username !== username) return
     this.#connectionOfClient.set(clientId, connectionId)
   }
 

@@ -6,6 +6,7 @@
 import { RequestCode } from '@ringledger/protocol'
 import { nameIn } from '../../shared/grpc/fields.ts'
 import { OK, statusOf, writeStatus } from '../../shared/grpc/status.ts'
+import { authorize, groupNeed, topicNeed } from '../context/authorize.ts'
 import { answerIn } from './broker-commands.ts'
 import { type ClientSettings, readSettings, writeSettings } from './client-settings.ts'
 import { type GrpcCall, message } from './grpc-call.ts'
@@ -44,6 +45,7 @@ export class GrpcClients {
     while (fields.next()) {
       if (fields.number !== SETTINGS) continue
       const settings = readSettings(fields.inside())
+      authorizeSettings(call, settings)
       const { connectionId } = call.request.ticket
       const member = this.#memberOf(settings)
       this.#keep(connectionId, call.clientId, member)
@@ -128,6 +130,17 @@ export class GrpcClients {
     const body = Buffer.from(`{"clientID":${JSON.stringify(call.clientId)},${heartbeat}`)
     call.ask(RequestCode.HEART_BEAT, {}, (answer) => onDone(statusOf(answer)), body)
   }
+}
+
+/** Before the client is kept, and before it learns how its consumer group is configured. */
+function authorizeSettings({ request, context }: GrpcCall, settings: ClientSettings): void {
+  const { isConsumer, group, topics, subscriptions } = settings
+  const needs = isConsumer
+    ? [groupNeed(group, ['Sub']), ...subscriptions.map(({ topic }) => topicNeed(topic, ['Sub']))]
+    : topics.map((topic) => topicNeed(topic, ['Pub']))
+  // White lists name the requests that a call stands for.
+  const code = isConsumer ? RequestCode.HEART_BEAT : RequestCode.SEND_MESSAGE
+  for (const need of needs) authorize({ ...request, code }, need, context)
 }
 
 /** A producer has no group: the producers of a topic are asked how its transactions ended. */

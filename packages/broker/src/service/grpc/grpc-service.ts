@@ -25,6 +25,8 @@ export type HandleRequest = (
   command: Pick<RemotingCommand, 'flag' | 'remark' | 'ext'>,
 ) => Answer | undefined
 
+type CallHandler = (call: GrpcCall, service: GrpcService) => void
+
 export class GrpcService implements BrokerService {
   readonly runsOn = 'every node'
   readonly nextMs: number = Number.POSITIVE_INFINITY
@@ -33,21 +35,22 @@ export class GrpcService implements BrokerService {
   /** Calls that wait for messages, by connection and the name that the client's node gave them. */
   readonly #receiving = new Map<number, Map<string, GrpcCall>>()
   #handle: HandleRequest = () => ({ code: ResponseCode.SERVICE_NOT_AVAILABLE })
-  readonly #calls: ReadonlyMap<string, (call: GrpcCall) => void> = new Map([
+  /** By method name. */
+  static readonly calls: ReadonlyMap<string, CallHandler> = new Map<string, CallHandler>([
     ['QueryRoute', queryRoute],
     ['QueryAssignment', queryAssignment],
     ['SendMessage', sendMessage],
-    ['ReceiveMessage', (call) => this.#receive(call)],
+    ['ReceiveMessage', (call, service) => service.#receive(call)],
     ['AckMessage', acknowledge],
     ['ChangeInvisibleDuration', changeInvisibleTime],
     ['ForwardMessageToDeadLetterQueue', forwardMessage],
     ['EndTransaction', endTransaction],
     ['RecallMessage', recallMessage],
     ['SyncLiteSubscription', syncLiteSubscription],
-    ['Cancel', (call) => this.#cancel(call)],
-    ['Telemetry', (call) => this.#clients.telemetry(call)],
-    ['Heartbeat', (call) => this.#clients.heartbeat(call)],
-    ['NotifyClientTermination', (call) => this.#clients.terminate(call)],
+    ['Cancel', (call, service) => service.#cancel(call)],
+    ['Telemetry', (call, service) => service.#clients.telemetry(call)],
+    ['Heartbeat', (call, service) => service.#clients.heartbeat(call)],
+    ['NotifyClientTermination', (call, service) => service.#clients.terminate(call)],
   ])
 
   readonly handlers: ReadonlyMap<number, Handler> = new Map<number, Handler>([
@@ -115,9 +118,9 @@ export class GrpcService implements BrokerService {
   #onCall(request: BrokerRequest): undefined {
     const call = new GrpcCall(request, this.#context, this.#ask)
     const { method = '' } = request.ext
-    const answer = this.#calls.get(method)
+    const answer = GrpcService.calls.get(method)
     call.attempt(() => {
-      if (answer !== undefined) answer(call)
+      if (answer !== undefined) answer(call, this)
       else call.reply({ code: GrpcCode.NOT_IMPLEMENTED, text: `there is no call ${method}` })
     })
   }

@@ -73,7 +73,8 @@ interface ReceiveRequest {
 export function receiveMessage(call: GrpcCall): void {
   const wanted = readRequest(call.fields)
   const { group, topic } = wanted
-  const config = call.context.subscriptionGroups.findOrCreate(group)
+  // The pop creates a new group, once it is authorized.
+  const config = call.context.subscriptionGroups.get(group)
   const isLite = boundTopicOf(config) === topic
   const isOrdered = config?.consumeMessageOrderly ?? false
   const ext: Record<string, string> = {

@@ -3,12 +3,13 @@
  * first, so that a client goes on by itself when one of them dies.
  */
 import type { MessageWriter } from '@ringledger/grpc'
-import { isReadable, isWriteable } from '@ringledger/protocol'
+import { isReadable, isWriteable, RequestCode } from '@ringledger/protocol'
 import type { BrokerRoute } from '../../shared/cluster-questions.ts'
 import { nameIn } from '../../shared/grpc/fields.ts'
 import { typesOf } from '../../shared/grpc/message-types.ts'
 import { GrpcCode, GrpcError, OK } from '../../shared/grpc/status.ts'
 import { ownAddress } from '../../shared/own-host.ts'
+import { authorize, groupNeed, topicNeed } from '../context/authorize.ts'
 import { NODE_JS } from './client-settings.ts'
 import {
   type Address,
@@ -37,6 +38,7 @@ interface Broker extends BrokerRoute {
 
 export function queryRoute(call: GrpcCall): void {
   const request = readRequest(call, 2)
+  authorize(call.request, topicNeed(request.topic, ['Pub', 'Sub', 'Get']), call.context)
   withBrokers(call, request, (brokers) => {
     call.reply(OK, (writer) => {
       for (const broker of [...brokers].reverse()) {
@@ -55,6 +57,9 @@ export function queryRoute(call: GrpcCall): void {
 /** Any queue of each broker; only a group that consumes in order has to know them. */
 export function queryAssignment(call: GrpcCall): void {
   const request = readRequest(call, 3)
+  const origin = { ...call.request, code: RequestCode.QUERY_ASSIGNMENT }
+  authorize(origin, topicNeed(request.topic, ['Sub']), call.context)
+  authorize(origin, groupNeed(request.group, ['Sub']), call.context)
   withBrokers(call, request, (brokers) => {
     const group = call.context.subscriptionGroups.get(request.group)
     const readable = brokers.filter((one) => isReadable(one.perm) && one.readQueueNums > 0)

@@ -127,7 +127,9 @@ function replyResults(call: GrpcCall, topic: string, results: readonly SendResul
       writeStatus(writer.text(2, result.id), result.status).wrap(2, from)
     }
   }
-  call.reply(status, write, queuesExt(call, topic))
+  // A rejected sender learns nothing about the topic.
+  const isStored = results[0]?.status.code === GrpcCode.OK
+  call.reply(status, write, isStored ? queuesExt(call, topic) : undefined)
 }
 
 export function recallMessage(call: GrpcCall): void {

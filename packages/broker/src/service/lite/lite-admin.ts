@@ -4,6 +4,7 @@
  * look at once for messages that a group has not got (200079).
  */
 import { extInt, jsonBody, RequestCode, ResponseCode, requireExt } from '@ringledger/protocol'
+import { authorize, groupNeed, topicNeed } from '../context/authorize.ts'
 import type { BrokerContext, Handler } from '../context/context.ts'
 import { RequestError, SUCCESS } from '../context/request.ts'
 import type { QueueView } from '../context/store-view.ts'
@@ -103,12 +104,14 @@ const handleTopic: Handler = ({ ext }, context) => {
   return { code: ResponseCode.SUCCESS, body: jsonBody(body) }
 }
 
-const handleClient: Handler = ({ ext }, context) => {
+const handleClient: Handler = (request, context) => {
+  const { ext } = request
   const parentTopic = requireParent(requireExt(ext, 'parentTopic'), context)
   const group = requireExt(ext, 'group')
   checkLiteGroup(group, parentTopic, context)
   const clientId = requireExt(ext, 'clientId')
   const client = context.liteClients.get(clientId)
+  if (client !== undefined) authorize(request, groupNeed(client.group, ['Get']), context)
   const most = Math.min(extInt(ext, 'maxCount', MAX_RETURNED), MAX_RETURNED)
   const { clock } = context
   const heardAtMs =
@@ -127,9 +130,12 @@ const handleClient: Handler = ({ ext }, context) => {
   return { code: ResponseCode.SUCCESS, body: jsonBody(body) }
 }
 
-const handleGroup: Handler = ({ ext }, context) => {
+const handleGroup: Handler = (request, context) => {
+  const { ext } = request
   const group = requireExt(ext, 'group')
   const parentTopic = requireLiteGroup(group, context)
+  // Whoever may update the group can bind it to any topic.
+  authorize(request, topicNeed(parentTopic, ['Sub', 'Get']), context)
   const { liteTopic } = ext
   if (liteTopic) return lagIn(group, parentTopic, liteTopic, context)
   const most = Math.max(0, Math.min(extInt(ext, 'topK', 0), MAX_TIMES))

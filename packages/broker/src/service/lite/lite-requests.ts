@@ -1,5 +1,6 @@
 /** The header of a pop of lite topics (200070), and what is checked before anything is read. */
 import { extInt, extLong, isReadable, ResponseCode, requireExt } from '@ringledger/protocol'
+import { authorize, groupNeed, type RequestOrigin } from '../context/authorize.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { type BrokerRequest, RequestError } from '../context/request.ts'
 import { appendFailure } from '../messages/put-message.ts'
@@ -30,8 +31,10 @@ export function readLitePop(request: BrokerRequest, context: BrokerContext): Lit
   const group = requireExt(ext, 'consumerGroup')
   checkLiteParent(parent, context)
   checkLiteGroup(group, parent, context)
+  const clientId = checkId('clientId', requireExt(ext, 'clientId'))
+  authorizeClientId(request, clientId, context)
   return {
-    clientId: checkId('clientId', requireExt(ext, 'clientId')),
+    clientId,
     group,
     parent,
     maxMessages,
@@ -39,6 +42,19 @@ export function readLitePop(request: BrokerRequest, context: BrokerContext): Lit
     deadlineMs: context.clock.monotonicMs() + waitMs,
     attemptId: checkId('attemptId', ext.attemptId),
   }
+}
+
+/**
+ * Subscriptions are kept by client id alone, so a request with the id of another consumer group's
+ * client would replace or end that one's. @throws RequestError
+ */
+export function authorizeClientId(
+  request: RequestOrigin,
+  clientId: string,
+  context: BrokerContext,
+): void {
+  const client = context.liteClients.get(clientId)
+  if (client !== undefined) authorize(request, groupNeed(client.group, ['Sub']), context)
 }
 
 export function checkLiteParent(name: string, { settings, topics }: BrokerContext): void {

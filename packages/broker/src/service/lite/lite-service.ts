@@ -14,7 +14,7 @@ import { appendFailure } from '../messages/put-message.ts'
 import type { PopService } from '../pop/pop-service.ts'
 import { LITE_ADMIN_HANDLERS } from './lite-admin.ts'
 import { LiteDelivery } from './lite-delivery.ts'
-import { readLitePop } from './lite-requests.ts'
+import { authorizeClientId, readLitePop } from './lite-requests.ts'
 import { LiteSubscriptionLog } from './lite-subscription-log.ts'
 import { applyChange, readChanges, type SubscriptionChange } from './lite-subscriptions.ts'
 
@@ -76,9 +76,12 @@ export class LiteService implements BrokerService {
   #onRequest(request: BrokerRequest): undefined {
     requireServing(this.#context)
     const changes = readChanges(request)
-    const { ticket } = request
+    const { code, ticket, caller } = request
     const proceed = (): void => {
       if (this.#leading === undefined) throw appendFailure('NOT_LEADER')
+      for (const { clientId } of changes) {
+        authorizeClientId({ code, ticket, caller }, clientId, this.#context)
+      }
       this.#apply(changes, ticket, this.#leading.log)
     }
     const leading = this.#leading

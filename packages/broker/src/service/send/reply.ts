@@ -58,6 +58,7 @@ function reply(request: BrokerRequest, context: BrokerContext): void {
     throw new RequestError(ResponseCode.TOPIC_NOT_EXIST, `topic[${send.topic}] not exist`)
   }
   const queueId = queueIdOf(config, send, request.ticket, context)
+  properties.delete(PropertyName.INNER_MULTI_QUEUE_OFFSET)
   properties.set(PropertyName.MSG_REGION, context.settings.regionId)
   properties.set(PropertyName.TRACE_ON, String(context.settings.traceOn))
   deliver({ request, send, properties, queueId }, asker, connectionId, context)

@@ -123,6 +123,8 @@ function copyOf(original: StoredMessage, topic: string, queueId: number): Outgoi
   setIfAbsent(properties, PropertyName.RETRY_TOPIC, original.topic)
   setIfAbsent(properties, PropertyName.ORIGIN_MESSAGE_ID, idOf(original))
   properties.set(PropertyName.WAIT, 'false')
+  // Dispatch would enter the copy at these offsets, in whichever queues the original names.
+  properties.delete(PropertyName.INNER_MULTI_QUEUE_OFFSET)
   return {
     topic,
     queueId,

@@ -6,11 +6,13 @@ import {
   countBatchElements,
   encodeMessage,
   forEachBatchElement,
+  formatProperties,
   isRetryTopic,
   MAX_PROPERTIES_BYTES,
   MessageParts,
   messageSize,
   PropertyName,
+  parseProperties,
   ResponseCode,
 } from '@ringledger/protocol'
 import type { AppendResult } from '../../shared/core-port-api.ts'
@@ -24,6 +26,7 @@ import type { PendingSend } from './send-request.ts'
 
 /** Messages of one batch; the answer lists an id for each. */
 const MAX_BATCH_MESSAGES = 8_192
+const QUEUE_OFFSETS = Buffer.from(PropertyName.INNER_MULTI_QUEUE_OFFSET)
 
 export function sendBatch(
   config: TopicConfig,
@@ -68,7 +71,7 @@ function encodeElements(
   parts.storeHost = context.storeHost
   parts.reconsumeTimes = send.reconsumeTimes
   parts.body = body
-  parts.properties = body
+  const mayNameOffsets = body.includes(QUEUE_OFFSETS)
   /** Points `parts` to one message of the body; returns its stored size. */
   const point = (
     flag: number,
@@ -80,9 +83,13 @@ function encodeElements(
     parts.flag = flag
     parts.bodyStart = bodyStart
     parts.bodyEnd = bodyEnd
-    parts.propertiesStart = propertiesStart
-    parts.propertiesEnd = propertiesEnd
-    if (propertiesEnd - propertiesStart > MAX_PROPERTIES_BYTES) {
+    const cleaned = mayNameOffsets
+      ? withoutQueueOffsets(body.subarray(propertiesStart, propertiesEnd))
+      : undefined
+    parts.properties = cleaned ?? body
+    parts.propertiesStart = cleaned === undefined ? propertiesStart : 0
+    parts.propertiesEnd = cleaned?.length ?? propertiesEnd
+    if (parts.propertiesEnd - parts.propertiesStart > MAX_PROPERTIES_BYTES) {
       throw illegal(`the properties are longer than ${MAX_PROPERTIES_BYTES} bytes`)
     }
     return messageSize(parts)
@@ -98,6 +105,16 @@ function encodeElements(
     at += encodeMessage(messages, at, parts)
   })
   return messages
+}
+
+/**
+ * Only the broker assigns offsets in other queues: dispatch of a plain log follows them, into any
+ * topic. Undefined when the properties have none.
+ */
+function withoutQueueOffsets(bytes: Buffer): Buffer | undefined {
+  const properties = parseProperties(bytes.toString())
+  if (!properties.delete(PropertyName.INNER_MULTI_QUEUE_OFFSET)) return undefined
+  return Buffer.from(formatProperties(properties))
 }
 
 function batchAnswer(

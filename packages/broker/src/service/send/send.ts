@@ -40,6 +40,7 @@ import {
 } from '../timers/timer-message.ts'
 import { isLightTopic } from '../topics/light-topics.ts'
 import { toHalfMessage } from '../transactions/half-message.ts'
+import { authorizeProperties } from './named-resources.ts'
 import { queueOfPriority } from './priority.ts'
 import { sendBatch } from './send-batch.ts'
 import { sendOnce } from './send-once.ts'
@@ -68,6 +69,7 @@ function trySend(request: BrokerRequest, context: BrokerContext): Answer | undef
     body: request.body,
     properties: parseProperties(send.properties),
   }
+  authorizeProperties(request, pending, context)
   checkKind(pending, context)
   const config = context.topics.get(send.topic)
   if (config !== undefined) return sendTo(config, pending, context)
@@ -223,6 +225,8 @@ function store(
     : undefined
   if (deadLetter === undefined) return append(message, queueId, ticket, context)
   message.properties.delete(PropertyName.DELAY)
+  // The light queues have the original, and the consumer may have no permission to write to them.
+  message.properties.delete(PropertyName.INNER_MULTI_DISPATCH)
   message.topic = deadLetter.topicName
   message.queueId = 0
   withTopic(deadLetter, message.body.length, context, {

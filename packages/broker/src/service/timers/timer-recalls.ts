@@ -28,6 +28,12 @@ export interface Recall {
   readonly onDone: OnDone
 }
 
+/** The two parts of a recall's name. */
+export function recallTargetOf(name: string): { readonly topic: string; readonly key: string } {
+  const plus = name.indexOf('+')
+  return { topic: name.slice(0, plus), key: name.slice(plus + 1) }
+}
+
 export class TimerRecalls implements BrokerService {
   readonly runsOn = 'leader'
   /** What it waits for is dispatch, which wakes the thread. */
@@ -126,9 +132,7 @@ export class TimerRecalls implements BrokerService {
   /** Queue offsets of the waiting messages that are meant. */
   #find(name: string): number[] {
     const { index, reader, timers } = this.#store
-    const plus = name.indexOf('+')
-    const topic = name.slice(0, plus)
-    const key = name.slice(plus + 1)
+    const { topic, key } = recallTargetOf(name)
     const offsets = index.query(SystemTopic.TIMER, key, MAX_SAME_KEY, 0, Number.MAX_SAFE_INTEGER)
     return offsets.flatMap((offset) => {
       const bytes = Buffer.allocUnsafe(Math.max(0, reader.sizeAt(offset)))

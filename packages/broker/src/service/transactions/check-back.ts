@@ -18,6 +18,7 @@ import {
   askProducer,
   HalfReader,
   MAX_BYTES_AT_ONCE,
+  producersToAsk,
 } from './producer-questions.ts'
 
 const MAX_PER_DUTY = 64
@@ -108,14 +109,13 @@ export class CheckBack {
 
   /** It counts as asked even if no producer is there, as with RocketMQ. */
   #ask(half: StoredMessage, checks: number): void {
-    const group = half.properties.get(PropertyName.PRODUCER_GROUP) ?? ''
-    const connectionId = this.#producerOf(group)
+    const connectionId = this.#producerOf(half)
     if (connectionId === undefined) return
     this.#askedBytes += askProducer(this.#context, connectionId, half, checks)
   }
 
-  #producerOf(group: string): number | undefined {
-    const producers = [...(this.#context.producers.of(group)?.keys() ?? [])]
+  #producerOf(half: StoredMessage): number | undefined {
+    const producers = producersToAsk(half, this.#context)
     this.#turn += 1
     return producers[this.#turn % producers.length]
   }

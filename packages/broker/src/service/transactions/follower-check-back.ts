@@ -16,6 +16,7 @@ import {
   askProducer,
   HalfReader,
   MAX_BYTES_AT_ONCE,
+  producersToAsk,
 } from './producer-questions.ts'
 
 const MAX_PER_DUTY = 64
@@ -119,15 +120,15 @@ export class FollowerCheckBack implements BrokerService {
     const waitMs = ownImmunityMs(half) ?? settings.transactionTimeOut
     const endOffset = store.queues.maxOffset(SystemTopic.TRANS_HALF, 0)
     if (this.#ages.ageMs(queueOffset, storeTimestampMs, endOffset) <= waitMs) return 0
-    const connectionId = this.#producerOf(properties.get(PropertyName.PRODUCER_GROUP) ?? '')
+    const connectionId = this.#producerOf(half)
     if (connectionId === undefined) return 0
     const before = Number(properties.get(PropertyName.TRANSACTION_CHECK_TIMES) ?? 0) || 0
     return askProducer(this.#context, connectionId, half, before + checksHere + 1)
   }
 
-  #producerOf(group: string): number | undefined {
-    const all = this.#context.producers.of(group)?.keys() ?? []
-    const producers = [...all].filter((connectionId) => this.#producers.has(connectionId))
+  #producerOf(half: StoredMessage): number | undefined {
+    const all = producersToAsk(half, this.#context)
+    const producers = all.filter((connectionId) => this.#producers.has(connectionId))
     this.#turn += 1
     return producers[this.#turn % producers.length]
   }

@@ -7,7 +7,8 @@ import {
   type StoredMessage,
   SystemTopic,
 } from '@ringledger/protocol'
-import type { BrokerContext } from '../context/context.ts'
+import { topicNeed } from '../context/authorize.ts'
+import type { BrokerContext, Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'
 import { encodeAgain } from '../messages/put-message.ts'
 import { readInto } from '../messages/read-message.ts'
@@ -39,6 +40,21 @@ export class HalfReader {
     const isRead = readInto(unit.physicalOffset, unit.sizeBytes, bytes, 0, this.#context)
     return isRead ? decodeMessage(bytes, 0) : undefined
   }
+}
+
+/**
+ * The connections that may be asked about a half message. Any user can join any producer group,
+ * and the question holds the whole message, so only those count who may end the transaction.
+ */
+export function producersToAsk(
+  { properties }: StoredMessage,
+  { access, producers }: Needs<'access' | 'producers'>,
+): number[] {
+  const group = producers.of(properties.get(PropertyName.PRODUCER_GROUP) ?? '')
+  const need = topicNeed(properties.get(PropertyName.REAL_TOPIC) ?? '', ['Pub'])
+  return [...(group?.values() ?? [])]
+    .filter(({ caller }) => access?.gate.allows(caller, RequestCode.END_TRANSACTION, need) ?? true)
+    .map(({ connectionId }) => connectionId)
 }
 
 /** `checks`: how often producers were asked, with this time. Returns how many bytes were sent. */

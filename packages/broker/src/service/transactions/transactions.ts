@@ -18,6 +18,7 @@ import {
 } from '@ringledger/protocol'
 import type { MetricSamples } from '../../metrics/samples.ts'
 import type { StateRecord } from '../../state/records.ts'
+import { authorize, type RequestOrigin, topicNeed } from '../context/authorize.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext, Handler } from '../context/context.ts'
 import { failureAnswer } from '../context/failures.ts'
@@ -44,6 +45,7 @@ interface Leading {
 }
 
 interface EndRequest {
+  readonly origin: RequestOrigin
   readonly producerGroup: string
   readonly halfOffset: number
   readonly physicalOffset: number
@@ -122,9 +124,10 @@ export class Transactions implements BrokerService {
     this.start()
   }
 
-  #onEnd({ ext, ticket }: BrokerRequest): Answer | undefined {
+  #onEnd({ code, ext, ticket, caller }: BrokerRequest): Answer | undefined {
     const outcome = extInt(ext, 'commitOrRollback')
     const end: EndRequest = {
+      origin: { code, ticket, caller },
       producerGroup: requireExt(ext, 'producerGroup'),
       halfOffset: extLong(ext, 'tranStateTableOffset'),
       physicalOffset: extLong(ext, 'commitLogOffset'),
@@ -195,6 +198,8 @@ export class Transactions implements BrokerService {
   #halfOf(end: EndRequest): StoredMessage {
     const half = readHalf(this.#context, end.physicalOffset)
     if (half === undefined) throw refused('Find prepared transaction message failed')
+    const topic = half.properties.get(PropertyName.REAL_TOPIC) ?? ''
+    authorize(end.origin, topicNeed(topic, ['Pub']), this.#context)
     if (half.properties.get(PropertyName.PRODUCER_GROUP) !== end.producerGroup) {
       throw refused('The producer group wrong')
     }

@@ -125,8 +125,9 @@ function readType(type: number, draft: Draft): void {
   draft.properties.set(PropertyName.TRANSACTION_PREPARED, 'true')
 }
 
+/** Every text passes here, so a field without a check of its own cannot add properties. */
 function set(properties: Map<string, string>, name: string, value: string): void {
-  if (value !== '') properties.set(name, value)
+  if (value !== '') properties.set(name, checked(value, name, GrpcCode.BAD_REQUEST))
 }
 
 function tagOf(tag: string): string {

@@ -26,11 +26,11 @@ export function refusalOf(
   if (!isAdmin && (needs === undefined || asked.some(([, demand]) => demand === 'admin'))) {
     return `Need admin permission for request code=${code}, but accessKey=${accessKey} is not`
   }
-  const isTrace = asked.some(([{ name }, demand]) => name === SystemTopic.TRACE && demand === 'PUB')
   // An administrator with rights of its own has only these.
-  if (isTrace || (isAdmin && topics.size + groups.size === 0)) return undefined
+  if (isAdmin && topics.size + groups.size === 0) return undefined
   for (const [{ type, name }, demand] of asked) {
     if (demand === 'admin' || demand === 'signature') continue
+    if (name === SystemTopic.TRACE && demand === 'PUB') continue
     const isGroup = type === 'Group'
     const permission = isGroup
       ? (groups.get(name) ?? defaultGroup)

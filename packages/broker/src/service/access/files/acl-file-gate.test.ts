@@ -148,3 +148,18 @@ test('files are read again when they change, and broken ones are not used', () =
   assert.equal(world.send('T', secretOf('shop')), undefined)
   assert.match(world.send('T', secretOf('late')) ?? '', /No acl config for late/)
 })
+
+test('what a request reaches indirectly is checked against the account, too', () => {
+  const { gate } = new World(`accounts:\n${account('depot', 'topicPerms: [T=PUB]')}`)
+  const caller = { username: 'depot', isSuper: false, host: '10.1.2.3' }
+  const ticket = { connectionId: 1, opaque: 1, oneWay: false, code: 310 }
+  const pub = (name: string) => ({ type: 'Topic', name, actions: ['Pub'] }) as const
+  gate.demand({ code: 310, ticket, caller }, pub('T'))
+  assert.throws(() => gate.demand({ code: 310, ticket, caller }, pub('U')), /topic:U/)
+  assert.deepEqual(
+    [caller, { ...caller, username: 'removed' }].flatMap((who) =>
+      ['T', 'U'].map((topic) => gate.allows(who, 37, pub(topic))),
+    ),
+    [true, false, false, false],
+  )
+})

@@ -5,6 +5,7 @@
  */
 import { ACCESS_KEY_FIELD, isSignedWith, ResponseCode } from '@ringledger/protocol'
 import type { AclPlaces } from '../../../settings/node-settings.ts'
+import type { RequestOrigin } from '../../context/authorize.ts'
 import type { BrokerService } from '../../context/broker-service.ts'
 import { type BrokerRequest, type Caller, RequestError } from '../../context/request.ts'
 import {
@@ -17,6 +18,7 @@ import {
 import { clientHost, isRelayed } from '../client-host.ts'
 import { needsOf } from '../needs.ts'
 import { Refusals } from '../refusals.ts'
+import type { Need } from '../rights.ts'
 import type { SendGrants } from '../send-grants.ts'
 import { refusalOf } from './account-rights.ts'
 import { type AclRules, digestOf, readUsableAclFiles, stampOf } from './acl-files.ts'
@@ -108,7 +110,8 @@ export class AclFileGate implements RequestGate, BrokerService {
     const account = this.#accounts.get(name)
     // Users can only be changed by somebody who signs, wherever the request comes from.
     const isAboutUsers = ABOUT_USERS.has(request.code)
-    if (!isAboutUsers && this.#isFromWhiteAddress(request, command, account)) return undefined
+    const host = clientHost(command, request.ticket.connectionId, this.#parts)
+    if (!isAboutUsers && (this.#white.has(host) || account?.white.has(host))) return undefined
     if (account === undefined && this.#parts.users.get(name) !== undefined) {
       return this.#others.admit(request, command)
     }
@@ -116,23 +119,32 @@ export class AclFileGate implements RequestGate, BrokerService {
     if (account !== undefined && reason === undefined) {
       const user = { username: name, password: account.secretKey }
       if (!isRelayed(command)) this.#parts.grants.onAdmitted(user, request)
-      return { username: name, isSuper: account.isAdmin }
+      return { username: name, isSuper: account.isAdmin, host }
     }
-    throw this.#refused(request, reason ?? '')
+    throw this.#refused(request, name, reason ?? '')
   }
 
-  #refused(request: BrokerRequest, reason: string): RequestError {
-    this.#refusals.note(request, reason)
+  demand(request: RequestOrigin, need: Need): void {
+    const { caller, code } = request
+    // Only requests from white addresses are admitted without a user.
+    if (caller === undefined) return
+    const account = this.#accounts.get(caller.username)
+    if (account === undefined) this.#others.demand(request, need)
+    const reason = account && refusalOf(account, code, [need])
+    if (reason !== undefined) throw this.#refused(request, caller.username, reason)
+  }
+
+  allows(caller: Caller | undefined, code: number, need: Need): boolean {
+    if (caller === undefined) return true
+    const account = this.#accounts.get(caller.username)
+    if (account !== undefined) return refusalOf(account, code, [need]) === undefined
+    const isUser = this.#parts.users.get(caller.username) !== undefined
+    return isUser && this.#others.allows(caller, code, need)
+  }
+
+  #refused(request: RequestOrigin, username: string, reason: string): RequestError {
+    this.#refusals.note(request, username, reason)
     return new RequestError(ResponseCode.SYSTEM_ERROR, `${EXCEPTION}: ${reason}`)
-  }
-
-  #isFromWhiteAddress(
-    request: BrokerRequest,
-    command: ClientCommand,
-    account: Account | undefined,
-  ): boolean {
-    const host = clientHost(command, request.ticket.connectionId, this.#parts)
-    return this.#white.has(host) || account?.white.has(host) === true
   }
 
   #refusal(account: Account, request: BrokerRequest): string | undefined {

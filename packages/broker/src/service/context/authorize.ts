@@ -1,0 +1,39 @@
+/**
+ * Permissions for resources that a request reaches without naming them in its header: through a
+ * message property, a stored message or another client's id. Owns the rule that the code which
+ * resolves such a resource checks it, before it changes or reveals anything.
+ */
+import { groupOfRetryOrDlqTopic, isRetryTopic } from '@ringledger/protocol'
+import type { Action } from '../../state/access-rows.ts'
+import type { Need } from '../access/rights.ts'
+import type { BrokerRequest } from './request.ts'
+
+/** What stays valid of a request after its handler has returned. */
+export type RequestOrigin = Pick<BrokerRequest, 'code' | 'ticket' | 'caller'>
+
+export interface Authorizer {
+  /**
+   * Checks a further need of a request that was admitted.
+   * @throws RequestError
+   */
+  demand(request: RequestOrigin, need: Need): void
+}
+
+/** @throws RequestError when the request's user lacks the permission */
+export function authorize(
+  request: RequestOrigin,
+  need: Need,
+  { access }: { readonly access: { readonly gate: Authorizer } | undefined },
+): void {
+  access?.gate.demand(request, need)
+}
+
+/** The retry topic of a consumer group belongs to the group. */
+export function topicNeed(topic: string, actions: readonly Action[]): Need {
+  return isRetryTopic(topic) ? groupNeed(topic, actions) : { type: 'Topic', name: topic, actions }
+}
+
+export function groupNeed(group: string, actions: readonly Action[]): Need {
+  const name = isRetryTopic(group) ? (groupOfRetryOrDlqTopic(group) ?? group) : group
+  return { type: 'Group', name, actions }
+}
