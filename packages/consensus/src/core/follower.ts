@@ -152,7 +152,8 @@ function voteForLeader(state: RaftState, leaderId: string): void {
 function prefixMatches(state: RaftState, message: Append): boolean {
   const { prevPosition, prevTerm } = message
   if (prevPosition <= state.commitPosition) {
-    const known = prevPosition > state.log.firstPosition
+    // Neither side need know the term of the entry before the start of its log.
+    const known = prevPosition > state.log.firstPosition && prevTerm !== NO_TERM
     if (!known || state.log.termAt(prevPosition) === prevTerm) return true
     haltContradicted(state, prevPosition)
     return false
