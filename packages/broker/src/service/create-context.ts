@@ -44,6 +44,7 @@ import { TimerRecalls } from './timers/timer-recalls.ts'
 import { ClusterRoutes } from './topics/cluster-routes.ts'
 import { OrderTopics } from './topics/order-topics.ts'
 import { Topics } from './topics/topics.ts'
+import { openTransactionPosition } from './transactions/outcome-log.ts'
 
 /** Pulls that wait at once; more are answered as if there were no message. */
 const MAX_HELD_PULLS = 50_000
@@ -133,7 +134,11 @@ export function createContext(parts: AgentParts, role: RoleView): BrokerContext 
     consumerWaker: new ConsumerWaker({ groups, calls, clock }),
     givenAnswers: new GivenAnswers({ clock, connections }),
     ...counted,
-    retention: new Retention({ ...parts, log: (line) => report.log('info', line) }),
+    retention: new Retention({
+      ...parts,
+      openTransactionPosition: () => openTransactionPosition(store),
+      log: (line) => report.log('info', line),
+    }),
     deferred: new ByteBudget(MAX_DEFERRED_BYTES),
     uniqueIds: new UniqueIds(storeHost.subarray(0, 4), parts.processId),
     delayLevelsMs: parseDelayLevels(settings.messageDelayLevel),

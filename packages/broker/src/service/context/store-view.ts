@@ -21,7 +21,7 @@ export type IndexView = Pick<
 export type StateView = PublicSide<ReplicatedState>
 export type TimersView = Pick<
   WaitingTimers,
-  'floor' | 'maxOffset' | 'size' | 'isDone' | 'add' | 'read' | 'oldestPosition' | 'wayTo'
+  'floor' | 'maxOffset' | 'size' | 'isDone' | 'add' | 'read' | 'oldestPosition'
 >
 
 export interface QueuesView {

@@ -2,7 +2,8 @@
  * Deletes the oldest part of the log by RocketMQ's rules: at the hour `deleteWhen`, when the disk
  * fills up, or when an administrator asks for it. Afterwards it deletes what consume queues and key
  * index have about that part. Each node decides by its own clock and disk. Owns the rules: nothing
- * is deleted that recovery still needs, or a member whose log has to begin again; the segment that
+ * is deleted that recovery still needs, or a member whose log has to begin again; an open
+ * transaction is deleted only from a full disk; the segment that
  * is being written is never deleted; readers stop seeing a part before it is deleted.
  */
 import type { Clock } from '@ringledger/base'
@@ -25,7 +26,18 @@ export interface RetentionParts {
   readonly clock: Clock
   /** Used part of the log's disk and of that of the rest of the store, 0 to 1. */
   usedRatios(): { readonly log: number; readonly rest: number }
+  diskFull(): boolean
+  /** Where the oldest transaction stands that may be open; Infinity when there is none. */
+  openTransactionPosition(): number
   log(line: string): void
+}
+
+/** Consecutive segments that are due for deletion, the first of which is still needed. */
+export interface BlockedSegments {
+  readonly fromPosition: number
+  readonly endPositions: readonly number[]
+  /** The disk is above `diskSpaceCleanForciblyRatio`. */
+  readonly isUrgent: boolean
 }
 
 export class Retention implements BrokerService {
@@ -39,6 +51,8 @@ export class Retention implements BrokerService {
   #nextEndMs = 0
   #why = ''
   #loggedStuck = false
+  #blocked: BlockedSegments | undefined
+  #giveUpPosition = 0
 
   constructor(parts: RetentionParts) {
     this.#parts = parts
@@ -63,6 +77,20 @@ export class Retention implements BrokerService {
     this.#cleaner.begin(this.#parts.clock.monotonicMs())
   }
 
+  /** For the leader, which moves waiting timer messages out of them. Once for each round. */
+  takeBlocked(): BlockedSegments | undefined {
+    const blocked = this.#blocked
+    this.#blocked = undefined
+    return blocked
+  }
+
+  /** The leader has to give up the open transactions below it; 0: none. Once for each round. */
+  takeGiveUpPosition(): number {
+    const position = this.#giveUpPosition
+    this.#giveUpPosition = 0
+    return position
+  }
+
   duty(nowMs: number): boolean {
     if (this.#ends.length > 0) return nowMs >= this.#nextEndMs && this.#deleteNext(nowMs)
     if (nowMs < this.#nextRoundMs) return this.#cleaner.duty(nowMs)
@@ -73,6 +101,8 @@ export class Retention implements BrokerService {
 
   #beginRound(): void {
     const { settings, clock } = this.#parts
+    this.#blocked = undefined
+    this.#giveUpPosition = 0
     const { log, rest } = this.#parts.usedRatios()
     const usedRatio = Math.max(log, rest)
     const atOnce =
@@ -91,34 +121,47 @@ export class Retention implements BrokerService {
 
   /** Oldest first, up to the first segment that must stay. */
   #choose(atOnce: boolean): void {
-    const { settings, store, segments, clock } = this.#parts
+    const { settings, store, diskFull, openTransactionPosition } = this.#parts
+    const expired = this.#expiredEnds(atOnce)
     const limit = store.deletableTo
+    const batch = expired.filter((end) => end <= limit).slice(0, settings.deleteFileBatchMax)
+    if (batch.length < Math.min(expired.length, settings.deleteFileBatchMax)) {
+      store.syncSoon()
+      const fromPosition = batch.at(-1) ?? store.logFirstPosition
+      this.#blocked = { fromPosition, endPositions: expired.slice(batch.length), isUrgent: atOnce }
+    }
+    // A full disk takes no copy of a half message, so waiting for one would never end.
+    const openPosition = diskFull() ? Number.POSITIVE_INFINITY : openTransactionPosition()
+    this.#ends = batch.filter((end) => end <= openPosition)
+    if (this.#ends.length < batch.length) this.#giveUpPosition = batch.at(-1) as number
+  }
+
+  /** End positions of the oldest segments, as far as age and disk ask for their deletion. */
+  #expiredEnds(atOnce: boolean): number[] {
+    const { settings, store, segments, clock } = this.#parts
     const wallMs = clock.wallMs()
     const expiredMs = wallMs - settings.fileReservedTime * HOUR_MS
+    const ends: number[] = []
     for (const { endPosition, modifiedMs } of withPastTimes(segments.list(), wallMs).slice(0, -1)) {
       if (endPosition <= store.logFirstPosition) {
         // It was deleted before and is still there: the request was not carried out yet, or
         // refused.
         segments.removeBelow(endPosition)
-        continue
-      }
-      if (this.#ends.length >= settings.deleteFileBatchMax) return
-      if (!atOnce && modifiedMs > expiredMs) return
-      if (endPosition > limit) {
-        store.syncSoon()
-        store.timers.wayTo = endPosition
-        return
-      }
-      this.#ends.push(endPosition)
+      } else if (atOnce || modifiedMs <= expiredMs) ends.push(endPosition)
+      else break
     }
+    return ends
   }
 
   #deleteNext(nowMs: number): boolean {
-    const { settings, store, segments, log } = this.#parts
+    const { settings, store, segments, log, openTransactionPosition } = this.#parts
     const position = this.#ends.shift()
     if (position === undefined || position > store.deletableTo) return false
     this.#nextEndMs = nowMs + settings.deleteCommitLogFilesInterval
     this.#loggedStuck = false
+    if (openTransactionPosition() < position) {
+      log(`the disk is full: transactions that are open below ${position} are rolled back`)
+    }
     store.logFirstPosition = Math.max(store.logFirstPosition, position)
     segments.removeBelow(position)
     log(`the log is deleted below ${position}: ${this.#why}`)
@@ -129,7 +172,13 @@ export class Retention implements BrokerService {
   #logStuck(): void {
     if (this.#loggedStuck) return
     this.#loggedStuck = true
-    this.#parts.log(`${this.#why}, and no segment of the log may be deleted yet`)
+    const { store, log } = this.#parts
+    let cause = ''
+    if (this.#giveUpPosition > 0) cause = ': the leader has to give up open transactions first'
+    else if (store.timers.oldestPosition < (this.#blocked?.endPositions[0] ?? 0)) {
+      cause = ': timer messages wait in the oldest one'
+    }
+    log(`${this.#why}, and no segment of the log may be deleted yet${cause}`)
   }
 }
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { seededRandom } from '@ringledger/base'
 import type { TestBroker } from '../broker-agent-fake.ts'
 import { delivered, leader, send } from './timer-world-fake.ts'
 
@@ -41,11 +42,94 @@ test('a few waiting messages make way for the deletion of the log, and arrive al
   assert.deepEqual(delivered(broker), ['far'])
 })
 
-test('a part of the log in which most messages wait stays', (t) => {
-  const broker = fullDisk(t, (writing) => {
-    for (let n = 0; n < 20; n++) send(writing, `${n} `.padEnd(2000), { TIMER_DELAY_SEC: 3600 })
+const MONTH = { TIMER_DELAY_SEC: 29 * 86_400 }
+const EXPIRING = {
+  mappedFileSizeCommitLog: SEGMENT_BYTES,
+  timerMaxDelaySec: 30 * 86_400,
+  fileReservedTime: 0,
+}
+
+/** Lists the segments up to the end of the log, and lets retention have some rounds. */
+function settle(broker: TestBroker, rounds: number): void {
+  for (let round = 0; round < rounds; round++) {
+    while (broker.segments.length * SEGMENT_BYTES <= broker.port.endPosition) {
+      const endPosition = (broker.segments.length + 1) * SEGMENT_BYTES
+      broker.segments.push({ endPosition, modifiedMs: broker.clock.wallMs() })
+    }
+    broker.advance(10_000)
+  }
+}
+
+/** One segment for each ratio, which is the part of it that waits. Returns the timers' bodies. */
+function writeSegments(broker: TestBroker, ratios: readonly number[]): string[] {
+  const bodies: string[] = []
+  for (const [index, ratio] of ratios.entries()) {
+    while (broker.port.endPosition < (index + ratio) * SEGMENT_BYTES && ratio > 0) {
+      const body = `${bodies.length} `.padEnd(2000)
+      assert.equal(send(broker, body, { ...MONTH, UNIQ_KEY: bodies.length })?.code, 0)
+      bodies.push(body)
+    }
+    while (broker.port.endPosition < (index + 1) * SEGMENT_BYTES) {
+      send(broker, 'x'.repeat(2000), { UNIQ_KEY: 'X' }, 'Other', 0)
+    }
+    settle(broker, 1)
+  }
+  return bodies
+}
+
+function assertIdleAndDelivered(broker: TestBroker, bodies: readonly string[]): void {
+  const { endPosition } = broker.port
+  settle(broker, 10)
+  assert.equal(broker.port.endPosition, endPosition, 'nothing more is moved')
+  assert.deepEqual(delivered(broker), [])
+  broker.advance(MONTH.TIMER_DELAY_SEC * 1000)
+  assert.deepEqual(delivered(broker).sort(), bodies.toSorted())
+}
+
+for (const [name, ratios, usedRatio, isMoved] of [
+  [
+    'a burst is moved when the segments behind it make that worthwhile',
+    [1, 0, 0, 0, 0, 0],
+    0.8,
+    true,
+  ],
+  ['a log in which a third waits stays while there is space', [1, 1, 0, 0, 0, 0], 0.8, false],
+  ['a log in which a third waits is moved before the disk is full', [1, 1, 0, 0, 0, 0], 0.88, true],
+  ['a log in which most messages wait stays', [1, 1, 1, 1, 0, 0], 0.88, false],
+] as const) {
+  test(name, (t) => {
+    const broker = leader(t, EXPIRING)
+    const bodies = writeSegments(broker, ratios)
+    broker.usedRatios = { log: usedRatio, rest: 0.1 }
+    settle(broker, 30)
+    if (isMoved) assert.ok(broker.store.logFirstPosition >= 5 * SEGMENT_BYTES)
+    else {
+      assert.deepEqual(broker.port.trims, [])
+      assert.match(broker.logLines.join('\n'), /timer messages wait in the oldest one/)
+    }
+    assertIdleAndDelivered(broker, bodies)
   })
-  assert.deepEqual(broker.port.trims, [])
-  broker.advance(HOUR_MS)
-  assert.equal(delivered(broker).length, 20)
+}
+
+test('bursts at random: the log shrinks to a multiple of what waits, and each arrives once', (t) => {
+  for (let seed = 1; seed <= 6; seed++) {
+    const random = seededRandom(seed)
+    const broker = leader(t, EXPIRING)
+    const ratios = Array.from({ length: 20 }, (_, at) =>
+      at === 0 || random() < 0.2 ? random() : 0,
+    )
+    const bodies = writeSegments(broker, ratios)
+    broker.usedRatios = { log: 0.8, rest: 0.1 }
+    for (let term = 2; term < 12; term += 2) {
+      broker.port.failWith = () => (random() < 0.1 ? 'BUSY' : undefined)
+      settle(broker, 2)
+      broker.port.failWith = () => undefined
+      broker.follow(term)
+      broker.lead(term + 1)
+    }
+    settle(broker, 40)
+    const keptBytes = broker.port.endPosition - broker.store.logFirstPosition
+    assert.ok(keptBytes <= 4 * bodies.length * 2400 + 2 * SEGMENT_BYTES, `seed ${seed}`)
+    assertIdleAndDelivered(broker, bodies)
+  }
 })

@@ -13,19 +13,33 @@ import { readTimer } from './timer-copy.ts'
 
 /** Waiting messages are moved when they are at most this part of what can be deleted then. */
 const SHARE = 4
+/** The same when the disk is about to be full. */
+const URGENT_SHARE = 2
 /** A message that is due sooner is not moved. */
 const SOON_MS = 30_000
 const UNITS_PER_DUTY = 8_192
 const MOVED_PER_DUTY = 64
-const MAX_FOUND = 16_384
+/** After a search without a result the next one waits this many times as long as it took. */
+const PAUSE_FACTOR = 20
 
+type Blocked = NonNullable<ReturnType<BrokerContext['retention']['takeBlocked']>>
+
+/** Adds up what waits in the segments that retention wants to delete. */
 interface Search {
-  /** The log is to be deleted below this position. */
-  readonly end: number
+  readonly blocked: Blocked
+  readonly startedMs: number
   at: number
-  sizeBytes: number
-  readonly found: number[]
-  isWhole: boolean
+  /** For each segment. */
+  readonly sizesBytes: number[]
+  totalBytes: number
+}
+
+interface Move {
+  /** Messages below this position are moved. */
+  readonly endPosition: number
+  at: number
+  /** Copies take space before any is freed, so a round of retention moves about one segment. */
+  leftBytes: number
 }
 
 export class TimerMover implements BrokerService {
@@ -34,7 +48,8 @@ export class TimerMover implements BrokerService {
   readonly nextMs: number = Number.POSITIVE_INFINITY
   readonly #context: BrokerContext
   #search: Search | undefined
-  #moving: number[] = []
+  #searchAtMs = 0
+  #moving: Move | undefined
   #underWay = 0
   #epoch = 0
 
@@ -50,42 +65,71 @@ export class TimerMover implements BrokerService {
   stop(): void {
     this.#epoch += 1
     this.#search = undefined
-    this.#moving = []
+    this.#moving = undefined
   }
 
-  duty(): boolean {
-    const { timers } = this.#context.store
+  duty(nowMs: number): boolean {
     if (this.#underWay > 0) return false
-    if (this.#moving.length > 0) {
-      for (const queueOffset of this.#moving.splice(0, MOVED_PER_DUTY)) this.#move(queueOffset)
-      return true
+    if (this.#moving !== undefined) this.#moveOn(this.#moving)
+    else {
+      this.#search ??= this.#beginSearch(nowMs)
+      if (this.#search === undefined) return false
+      this.#searchOn(this.#search, nowMs)
     }
-    const end = timers.wayTo
-    if (this.#search === undefined) {
-      if (end === 0 || end <= timers.oldestPosition) return false
-      this.#search = { end, at: timers.floor, sizeBytes: 0, found: [], isWhole: false }
-    }
-    this.#searchOn(this.#search)
     return true
   }
 
-  #searchOn(search: Search): void {
-    const { timers, logFirstPosition } = this.#context.store
-    search.at = timers.read(
-      search.at,
-      UNITS_PER_DUTY,
-      (queueOffset, _dueMs, position, sizeBytes) => {
-        if (position >= search.end) search.isWhole = true
-        else {
-          search.sizeBytes += sizeBytes
-          if (search.found.length < MAX_FOUND) search.found.push(queueOffset)
-        }
-      },
-    )
-    if (!search.isWhole && search.at < timers.maxOffset) return
+  #beginSearch(nowMs: number): Search | undefined {
+    const { retention, store } = this.#context
+    const blocked = retention.takeBlocked()
+    if (blocked === undefined || nowMs < this.#searchAtMs) return undefined
+    const { endPositions } = blocked
+    if (store.timers.oldestPosition >= (endPositions[0] as number)) return undefined
+    const sizesBytes = endPositions.map(() => 0)
+    return { blocked, startedMs: nowMs, at: store.timers.floor, sizesBytes, totalBytes: 0 }
+  }
+
+  #searchOn(search: Search, nowMs: number): void {
+    const { settings, store } = this.#context
+    const { timers } = store
+    const { fromPosition, endPositions, isUrgent } = search.blocked
+    const lastEnd = endPositions.at(-1) as number
+    let isWhole = false
+    let index = 0
+    search.at = timers.read(search.at, UNITS_PER_DUTY, (_offset, _dueMs, position, sizeBytes) => {
+      if (position >= lastEnd) {
+        isWhole = true
+        return
+      }
+      if (position < (endPositions[index - 1] ?? 0)) index = 0
+      while (position >= (endPositions[index] as number)) index += 1
+      search.sizesBytes[index] = (search.sizesBytes[index] as number) + sizeBytes
+      search.totalBytes += sizeBytes
+    })
+    const share = isUrgent ? URGENT_SHARE : SHARE
+    // What has not been counted yet cannot change the result then.
+    const isTooMuch = search.totalBytes * share > lastEnd - fromPosition
+    if (!isWhole && !isTooMuch && search.at < timers.maxOffset) return
     this.#search = undefined
-    timers.wayTo = 0
-    if (search.sizeBytes * SHARE <= search.end - logFirstPosition) this.#moving = search.found
+    const endPosition = worthMovingTo(search, share)
+    if (endPosition > fromPosition) {
+      this.#moving = { endPosition, at: timers.floor, leftBytes: settings.mappedFileSizeCommitLog }
+    } else this.#searchAtMs = nowMs + (nowMs - search.startedMs) * PAUSE_FACTOR
+  }
+
+  #moveOn(move: Move): void {
+    const { timers } = this.#context.store
+    const found: number[] = []
+    let isWhole = false
+    move.at = timers.read(move.at, MOVED_PER_DUTY, (queueOffset, _dueMs, position, sizeBytes) => {
+      if (position >= move.endPosition) isWhole = true
+      else if (move.leftBytes > 0) {
+        move.leftBytes -= sizeBytes
+        found.push(queueOffset)
+      }
+    })
+    if (isWhole || move.leftBytes <= 0 || move.at >= timers.maxOffset) this.#moving = undefined
+    for (const queueOffset of found) this.#move(queueOffset)
   }
 
   #move(queueOffset: number): void {
@@ -115,4 +159,20 @@ export class TimerMover implements BrokerService {
     this.#underWay += 1
     recalls.hold(queueOffset)
   }
+}
+
+/**
+ * The end of the segments that are worth emptying. One in which much waits is judged together with
+ * those behind it, because it holds up their deletion too.
+ */
+function worthMovingTo({ blocked, sizesBytes }: Search, share: number): number {
+  let position = blocked.fromPosition
+  let waitingBytes = 0
+  for (const [index, endPosition] of blocked.endPositions.entries()) {
+    waitingBytes += sizesBytes[index] as number
+    if (waitingBytes * share > endPosition - position) continue
+    position = endPosition
+    waitingBytes = 0
+  }
+  return position
 }

@@ -9,6 +9,7 @@ import type { BrokerContext } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
 import type { QueueView } from '../context/store-view.ts'
 import { MessageAges } from '../messages/message-ages.ts'
+import { readWaiting } from '../messages/waiting-message.ts'
 import type { Endings } from './endings.ts'
 import { givenUp, hasGivenUpTopic } from './given-up.ts'
 import { ownImmunityMs } from './half-message.ts'
@@ -26,6 +27,13 @@ const MAX_PER_DUTY = 64
 const RETRY_MS = 100
 const HOUR_MS = 3_600_000
 
+/** Transactions that are given up because retention wants to delete their half messages. */
+interface Eviction {
+  readonly belowPosition: number
+  next: number
+  dueMs: number
+}
+
 export class CheckBack {
   readonly #context: BrokerContext
   readonly #outcomes: OutcomeLog
@@ -42,6 +50,7 @@ export class CheckBack {
   #askedBytes = 0
   /** Producers of a group take turns. */
   #turn = 0
+  #eviction: Eviction | undefined
 
   constructor(context: BrokerContext, outcomes: OutcomeLog, endings: Endings) {
     this.#context = context
@@ -54,12 +63,26 @@ export class CheckBack {
   }
 
   get nextMs(): number {
+    return Math.min(this.#eviction?.dueMs ?? Number.POSITIVE_INFINITY, this.#roundMs)
+  }
+
+  get #roundMs(): number {
     const hasOpen = this.#outcomes.table.floor < this.#halves.maxOffset
     return hasOpen || this.#roundEnd >= 0 ? this.#dueMs : Number.POSITIVE_INFINITY
   }
 
   duty(nowMs: number): boolean {
-    if (nowMs < this.nextMs) return false
+    const belowPosition = this.#context.retention.takeGiveUpPosition()
+    if (belowPosition > 0) {
+      this.#outcomes.beginAt(this.#halves.minOffset)
+      this.#outcomes.saveLater()
+      this.#eviction = { belowPosition, next: 0, dueMs: nowMs }
+    }
+    if (this.#eviction !== undefined && nowMs >= this.#eviction.dueMs) {
+      this.#evict(this.#eviction, nowMs)
+      return true
+    }
+    if (nowMs < this.#roundMs) return false
     if (this.#roundEnd < 0) this.#beginRound()
     const isDone = this.#goOn()
     if (this.#asked.length > 0) this.#outcomes.countChecks(this.#asked)
@@ -71,6 +94,35 @@ export class CheckBack {
     this.#roundEnd = -1
     this.#dueMs = nowMs + this.#context.settings.transactionCheckInterval
     return true
+  }
+
+  /** What fails here is tried again after the next round of retention. */
+  #evict(eviction: Eviction, nowMs: number): void {
+    const { table } = this.#outcomes
+    const { maxOffset } = this.#halves
+    let sizeBytes = 0
+    for (let count = 0; count < MAX_PER_DUTY && sizeBytes < MAX_BYTES_AT_ONCE; count++) {
+      const offset = table.nextOpen(eviction.next, maxOffset)
+      const half =
+        offset < maxOffset
+          ? readWaiting(this.#context, SystemTopic.TRANS_HALF, 0, offset)
+          : undefined
+      const isRead = typeof half === 'object'
+      if (half === undefined || (isRead && half.physicalOffset >= eviction.belowPosition)) {
+        this.#eviction = undefined
+        return
+      }
+      if (isRead && !this.#endings.isEnding(offset)) {
+        if (!this.#giveUp(half, 'because its segment of the log is to be deleted')) {
+          eviction.dueMs = nowMs + RETRY_MS
+          return
+        }
+        sizeBytes += half.totalSize
+      }
+      // Nobody can repair it, and it would keep the log for ever.
+      if (half === 'gone') this.#outcomes.end(offset, () => {})
+      eviction.next = offset + 1
+    }
   }
 
   /** Looks at the next open half messages. False: one of them has to be looked at again. */
@@ -97,14 +149,20 @@ export class CheckBack {
   #look(half: StoredMessage): boolean {
     const { settings } = this.#context
     const ageMs = this.#ages.ageMs(half.queueOffset, half.storeTimestampMs, this.#halves.maxOffset)
-    const before = Number(half.properties.get(PropertyName.TRANSACTION_CHECK_TIMES) ?? 0) || 0
-    const checks = before + this.#outcomes.table.checksOf(half.queueOffset)
+    const checks = this.#checksOf(half)
     const isExpired = ageMs > settings.fileReservedTime * HOUR_MS
-    if (isExpired || checks >= settings.transactionCheckMax) return this.#giveUp(half, checks)
+    if (isExpired || checks >= settings.transactionCheckMax) {
+      return this.#giveUp(half, `after ${checks} checks`)
+    }
     if (ageMs <= (ownImmunityMs(half) ?? settings.transactionTimeOut)) return true
     this.#ask(half, checks + 1)
     this.#asked.push(half.queueOffset)
     return true
+  }
+
+  #checksOf({ properties, queueOffset }: StoredMessage): number {
+    const before = Number(properties.get(PropertyName.TRANSACTION_CHECK_TIMES) ?? 0) || 0
+    return before + this.#outcomes.table.checksOf(queueOffset)
   }
 
   /** It counts as asked even if no producer is there, as with RocketMQ. */
@@ -120,15 +178,15 @@ export class CheckBack {
     return producers[this.#turn % producers.length]
   }
 
-  #giveUp(half: StoredMessage, checks: number): boolean {
+  #giveUp(half: StoredMessage, reason: string): boolean {
     if (!hasGivenUpTopic(this.#context)) return false
     const { log } = this.#context
     const key = half.properties.get(PropertyName.UNIQ_KEY)
     try {
-      this.#endings.end(half, givenUp(half, checks), (failure) => {
+      this.#endings.end(half, givenUp(half, this.#checksOf(half)), (failure) => {
         if (failure !== undefined) return
         log(
-          `the transaction of message ${key} is given up after ${checks} checks; its message is in ` +
+          `the transaction of message ${key} is given up ${reason}; its message is in ` +
             SystemTopic.TRANS_CHECK_MAX_TIME,
         )
       })

@@ -7,6 +7,7 @@
 import { type StoredMessage, SystemTopic } from '@ringledger/protocol'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import type { BrokerContext } from '../context/context.ts'
+import type { StoreView } from '../context/store-view.ts'
 import { readWaiting } from '../messages/waiting-message.ts'
 import { encodeChecked, encodeEnded, OpProgress, readOp } from './op-messages.ts'
 import { OutcomeTable } from './outcome-table.ts'
@@ -16,6 +17,19 @@ const READ_PER_DUTY = 512
 /** Progress is saved after this time. */
 const SAVE_MS = 1_000
 const RETRY_MS = 100
+
+/**
+ * The physical offset of the oldest half message that is open according to the saved progress,
+ * which every node has; Infinity when there is none.
+ */
+export function openTransactionPosition({ queues, state }: StoreView): number {
+  const halves = queues.find(SystemTopic.TRANS_HALF, 0)
+  if (halves === undefined) return Number.POSITIVE_INFINITY
+  const floor = Math.max(state.offset(SystemTopic.TRANS_HALF, GROUP, 0), halves.minOffset)
+  if (floor >= halves.maxOffset) return Number.POSITIVE_INFINITY
+  const unit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
+  return halves.unitAt(floor, unit) ? unit.physicalOffset : 0
+}
 
 export class OutcomeLog {
   readonly table: OutcomeTable
@@ -77,13 +91,20 @@ export class OutcomeLog {
   /** Half messages below `offset` were deleted, and their open transactions with them. */
   beginAt(offset: number): void {
     if (offset <= this.table.floor) return
-    this.#context.log(`open transactions below offset ${offset} are given up: they were deleted`)
-    this.table.beginAt(offset)
-    this.#saveLater()
+    const { table } = this
+    const end = this.#context.store.queues.maxOffset(SystemTopic.TRANS_HALF, 0)
+    const openBefore = table.countOpen(end)
+    table.beginAt(offset)
+    const count = openBefore - table.countOpen(end)
+    this.#context.log(
+      `${count} open transactions are rolled back: half messages below offset ${offset} were deleted`,
+    )
+    this.saveLater()
   }
 
-  #saveLater(): void {
-    this.#saveAtMs = Math.min(this.#saveAtMs, this.#context.clock.monotonicMs() + SAVE_MS)
+  /** Every node keeps its log from the saved progress on. */
+  saveLater(afterMs: number = SAVE_MS): void {
+    this.#saveAtMs = Math.min(this.#saveAtMs, this.#context.clock.monotonicMs() + afterMs)
   }
 
   #append(
@@ -97,7 +118,7 @@ export class OutcomeLog {
     return port.append(slot, message, (result) => {
       if (result.ok) {
         this.#progress.note(result.queueOffset, halfOffsets)
-        this.#saveLater()
+        this.saveLater()
       }
       onDone(result)
     })

@@ -71,6 +71,8 @@ export class Transactions implements BrokerService {
 
   start(): void {
     const outcomes = new OutcomeLog(this.#context)
+    // The last leader may not have saved its progress.
+    if (outcomes.ownFrom > 0) outcomes.saveLater(this.#context.settings.transactionCheckInterval)
     const endings = new Endings(this.#context, outcomes)
     const checkBack = new CheckBack(this.#context, outcomes, endings)
     this.#leading = { outcomes, endings, checkBack, waiting: [] }

@@ -61,11 +61,6 @@ export class WaitingTimers {
   readonly #parts: WaitingTimersParts
   readonly #path: string
   readonly #unit: ConsumeQueueUnit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
-  /**
-   * Retention wants to delete the log below this position, where messages wait; 0: nothing is
-   * wanted.
-   */
-  wayTo = 0
   #queue: ConsumeQueue | undefined
   #done = new DoneOffsets()
   /** Marks below this position are in the file. */
