@@ -42,6 +42,7 @@ const NAMES = [
   'memberChanges',
   'refusedChanges',
   'emptiedDisks',
+  'rejectedLinks',
 ] as const
 
 export type CountName = (typeof NAMES)[number]

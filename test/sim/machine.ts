@@ -86,6 +86,8 @@ export class Machine implements Witness, Host {
   #stopped = false
   /** Number of injected disk failures that may still halt the node. */
   faultsPending = 0
+  /** How many disks it has had. Each has random numbers of its own. */
+  #disks = 0
   #savedTerm = 0
   #savedVote: string | null = null
   /** Reads from files that wait for the disk. */
@@ -213,6 +215,7 @@ export class Machine implements Witness, Host {
   /** Somebody replaces the disk of the node, which is down, by an empty one. */
   loseDisk(): void {
     this.disk = this.#newDisk()
+    this.world.network.diskReplaced(this.number)
     this.log.cut(-1)
     this.syncedEnd = 0
     this.shownIndex = -1
@@ -226,7 +229,12 @@ export class Machine implements Witness, Host {
 
   #newDisk(): SimDisk {
     const settle = (): void => this.world.settleSoon()
-    const disk = new SimDisk(this.settings, this.number, () => this.#diskTurn(), settle)
+    const disk = new SimDisk(
+      this.settings,
+      this.number + 16 * this.#disks++,
+      () => this.#diskTurn(),
+      settle,
+    )
     disk.beforeChange = () => this.#beforeChange()
     return disk
   }

@@ -3,8 +3,8 @@
  * group is to heal. Starts nodes again that ended because of a fault.
  */
 import { LedgerError, type Random, randomBetween } from '@ringledger/base'
+import { isRecovering } from '@ringledger/consensus'
 import { DiskError, type FakeOperation } from '@ringledger/io'
-import { isLearning } from '../../packages/consensus/src/core/empty-disk.ts'
 import { Ending } from './ending.ts'
 import type { Group } from './group.ts'
 import type { Machine } from './machine.ts'
@@ -147,7 +147,7 @@ export class Nemesis implements Supervisor {
 
   #hasLeftHalfway({ name, damaged, process }: Machine): boolean {
     const isMember = this.#world.leader?.memberList.members.some(({ id }) => id === name) ?? true
-    return damaged && !isMember && isLearning(process?.raft.status().healing ?? null)
+    return damaged && !isMember && isRecovering(process?.raft.status().healing ?? null)
   }
 
   /** Everything is repaired: members may be damaged again. */

@@ -3,9 +3,11 @@
  * up and loses its last messages when it breaks. Directions can be blocked, and messages are
  * delayed. In raw mode every message is on its own: it may be lost, repeated or overtaken. Messages
  * of one connection never arrive over the next one, and a node learns of the loss of a connection
- * before it learns of a new one.
+ * before it learns of a new one. Even in raw mode, nothing arrives before a HELLO, and nothing that
+ * was sent by or to a replaced disk.
  */
 
+import type { ReplicaIdentity } from '@ringledger/base'
 import { type Random, randomBetween } from '@ringledger/base'
 import type { LogPiece, PeerMessage } from '@ringledger/consensus'
 import type { Counts } from './counts.ts'
@@ -16,6 +18,8 @@ import { MAX_DELAY_SLOTS, type SimSettings } from './settings.ts'
 /** A silent connection is given up after 4 s, as the shipped hub does. */
 const SILENCE_SLOTS = 800
 const RETRY_SLOTS = 40
+/** After a rejected HELLO, as in the shipped hub. */
+const REJECTED_SLOTS = 1000
 /** Upper bound for the additional delay of a message that is overtaken. */
 const OVERTAKEN_SLOTS = 60
 /** Upper bound for the delay of a repeated message. */
@@ -42,7 +46,11 @@ class Direction {
 export interface NetworkListener {
   /** True if the process runs and accepts connections. */
   reachable(node: number): boolean
-  connected(node: number, peer: number): void
+  /** What the node says in its HELLO. */
+  identity(node: number): ReplicaIdentity | undefined
+  /** Whether the node accepts the peer's HELLO. */
+  admits(node: number, peer: number, identity: ReplicaIdentity | undefined): boolean
+  connected(node: number, peer: number, identity: ReplicaIdentity | undefined): void
   disconnected(node: number, peer: number): void
 }
 
@@ -59,6 +67,8 @@ export class SimNetwork {
   readonly #directions: Direction[]
   /** By pair: a number that grows with every connection and every break. */
   readonly #epochs: Int32Array
+  /** By pair: the first epoch since one of the two got another disk. */
+  readonly #diskEpochs: Int32Array
   readonly #up: Uint8Array
   /** By direction: the epoch in which the node may send; -1 if it knows of no connection. */
   readonly #sends: Int32Array
@@ -81,6 +91,7 @@ export class SimNetwork {
     const pairs = settings.nodes ** 2
     this.#directions = Array.from({ length: pairs }, () => new Direction())
     this.#epochs = new Int32Array(pairs)
+    this.#diskEpochs = new Int32Array(pairs)
     this.#up = new Uint8Array(pairs)
     this.#sends = new Int32Array(pairs).fill(-1)
     this.#told = new Uint8Array(pairs)
@@ -155,9 +166,10 @@ export class SimNetwork {
   /** True if a frame that is due reaches its process. */
   arrives(frame: Frame): boolean {
     if (!this.#listener.reachable(frame.to)) return false
-    if (this.#settings.rawNetwork) return true
     const { from, to, epoch } = frame
     if (!this.#told[to * this.#members + from]) return false
+    if (this.#settings.rawNetwork)
+      return epoch >= (this.#diskEpochs[this.#pair(from, to)] as number)
     const current = this.#epochs[this.#pair(from, to)] as number
     if (epoch === current) return this.#up[this.#pair(from, to)] === 1
     const { cutAt } = this.#direction(from, to)
@@ -192,6 +204,15 @@ export class SimNetwork {
       this.breakLink(node, peer, silently)
       this.#sends[node * this.#members + peer] = -1
       this.#told[node * this.#members + peer] = 0
+    }
+  }
+
+  /** The node, which is down, gets another disk. No message of the old one is on its way any more. */
+  diskReplaced(node: number): void {
+    for (let peer = 0; peer < this.#members; peer++) {
+      if (peer === node) continue
+      const pair = this.#pair(node, peer)
+      this.#diskEpochs[pair] = this.#epochs[pair] as number
     }
   }
 
@@ -255,21 +276,28 @@ export class SimNetwork {
       this.#plan(RETRY_SLOTS, a, b)
       return
     }
+    const [ofA, ofB] = [this.#listener.identity(a), this.#listener.identity(b)]
+    const verdicts = [this.#listener.admits(a, b, ofB), this.#listener.admits(b, a, ofA)]
+    if (verdicts.includes(false)) {
+      this.#counts.rejectedLinks++
+      this.#plan(REJECTED_SLOTS, a, b)
+      return
+    }
     const epoch = (this.#epochs[pair] as number) + 1
     this.#epochs[pair] = epoch
     this.#up[pair] = 1
     this.#direction(a, b).lastAt = this.#scheduler.now
     this.#direction(b, a).lastAt = this.#scheduler.now
-    this.#tellConnected(a, b, epoch)
-    this.#tellConnected(b, a, epoch)
+    this.#tellConnected(a, b, epoch, ofB)
+    this.#tellConnected(b, a, epoch, ofA)
   }
 
-  #tellConnected(node: number, peer: number, epoch: number): void {
+  #tellConnected(node: number, peer: number, epoch: number, identity?: ReplicaIdentity): void {
     const at = node * this.#members + peer
     this.#sends[at] = epoch
     if (this.#told[at] === 1) this.#listener.disconnected(node, peer)
     this.#told[at] = 1
-    this.#listener.connected(node, peer)
+    this.#listener.connected(node, peer, identity)
   }
 
   #plan(inSlots: number, a: number, b: number): void {

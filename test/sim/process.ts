@@ -250,6 +250,7 @@ function settingsOf(machine: Host): LedgerSettings {
     selfId: name,
     members: known.map((id) => ({ id, host: '', port: 0 })),
     joins,
+    foundingWaitMs: Number.POSITIVE_INFINITY,
     bindAddress: '',
     ...(preferred === undefined ? {} : { preferredLeaderId: preferred }),
     electionTimeoutMs: settings.electionTicksMin * TICK_MS,

@@ -85,8 +85,13 @@ export class World implements Group {
       this.counts,
       {
         reachable: (node) => this.#machine(node).reachable,
-        connected: (node, peer) => {
-          this.#machine(node).process?.handlers?.onConnected(this.names[peer] as string)
+        identity: (node) => this.#machine(node).process?.handlers?.identity?.(),
+        admits: (node, peer, identity) => {
+          const { handlers } = this.#machine(node).process ?? {}
+          return handlers?.checkIdentity?.(this.names[peer] as string, identity) === undefined
+        },
+        connected: (node, peer, identity) => {
+          this.#machine(node).process?.handlers?.onConnected(this.names[peer] as string, identity)
         },
         disconnected: (node, peer) => {
           this.#machine(node).process?.handlers?.onDisconnected(this.names[peer] as string)

@@ -36,6 +36,7 @@ services:
       - mqbroker
       - brokerName=broker-a
       - dLegerPeers=n0-broker-0:40911;n1-broker-1:40911;n2-broker-2:40911
+      - foundingWaitMs=-1
       - dLegerSelfId=n0
       - brokerIP1=${HOST_IP:?is the address of this machine}
       - listenPort=10911
@@ -51,6 +52,7 @@ services:
       - mqbroker
       - brokerName=broker-a
       - dLegerPeers=n0-broker-0:40911;n1-broker-1:40911;n2-broker-2:40911
+      - foundingWaitMs=-1
       - dLegerSelfId=n1
       - brokerIP1=${HOST_IP:?is the address of this machine}
       - listenPort=10921
@@ -66,6 +68,7 @@ services:
       - mqbroker
       - brokerName=broker-a
       - dLegerPeers=n0-broker-0:40911;n1-broker-1:40911;n2-broker-2:40911
+      - foundingWaitMs=-1
       - dLegerSelfId=n2
       - brokerIP1=${HOST_IP:?is the address of this machine}
       - listenPort=10931

@@ -28,6 +28,7 @@ export { openFileLimit } from './open-file-limit.ts'
 export { type Random, randomBetween, seededRandom } from './random.ts'
 export { type ReadByPosition, ReadWindow } from './read-window.ts'
 export { release, releaseText } from './release.ts'
+export * from './replica-identity.ts'
 export { editDistance, nearest } from './suggest.ts'
 export { type Signature, systemFunction } from './system-function.ts'
 export {

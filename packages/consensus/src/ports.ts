@@ -2,6 +2,7 @@
  * What the replica needs from the IO thread, from the connections to peers, and from the log files.
  * The engine passes `IoClient`, `PeerHub` and `LogFileReader`; tests and the simulator pass fakes.
  */
+import type { ReplicaIdentity } from '@ringledger/base'
 import type { HardState } from './core/index.ts'
 
 export interface LogStorage {
@@ -21,6 +22,8 @@ export interface LogStorage {
   ): void
   /** Saves a record that an unknown part of the log is lost, before anything that comes later. */
   learns?(lost: { readonly untilPosition: number; readonly term: number }): void
+  /** Saves the identity, before anything that comes later. */
+  saveIdentity?(identity: ReplicaIdentity): void
   /** Nothing is missing any more: deletes the record of what was lost. */
   healed(): void
   /** `onHardStateSaved` is called once the state is synced. */

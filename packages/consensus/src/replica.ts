@@ -7,6 +7,8 @@
  * - Nothing is sent to a peer or reported to a client before the machine permits it.
  * - Entries that are refused change nothing.
  */
+
+import type { ReplicaIdentity } from '@ringledger/base'
 import { assert } from '@ringledger/base'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { BoundaryLog, type CommittedBoundary } from './boundary-log.ts'
@@ -206,10 +208,17 @@ export class Replica {
     this.#replicator.tick()
   }
 
-  /** `readsLists`: whether the peer understands changes of members. */
-  onPeerConnected(id: string, readsLists = false): void {
+  /** `readsLists`: whether the peer understands changes of members. Older releases have no `identity`. */
+  onPeerConnected(id: string, readsLists = false, identity?: ReplicaIdentity): void {
     if (this.#halted) return
-    this.#step({ type: 'peerConnected', id, readsLists })
+    this.#step({ type: 'peerConnected', id, readsLists, identity })
+    this.#act()
+  }
+
+  /** The peer was not let in, because it belongs to another group. */
+  onPeerRejected(id: string, reason: string): void {
+    if (this.#halted) return
+    this.#step({ type: 'peerRejected', id, reason })
     this.#act()
   }
 
@@ -400,7 +409,7 @@ export class Replica {
 
   /** Returns whether this may have caused further effects. */
   #actOn(effects: Effects): boolean {
-    const { hooks, storage, peers } = this.#options
+    const { hooks, peers } = this.#options
     let again = false
     if (effects.halted !== undefined) {
       this.#halted = true
@@ -408,19 +417,8 @@ export class Replica {
       hooks.onHalted(effects.halted)
     }
     if (effects.truncate !== undefined) this.#truncate(effects.truncate.position)
+    this.#save(effects)
     if (effects.reset !== undefined) this.#resetLog(effects.reset)
-    if (effects.learns !== undefined) {
-      storage.learns?.(effects.learns)
-      hooks.log('info', 'this node begins with an empty disk: it copies the log before it votes')
-    }
-    if (effects.healed === true) {
-      storage.healed()
-      hooks.log('info', 'this node has everything again that it once acknowledged, and votes again')
-    }
-    if (effects.persist !== undefined) {
-      const { id, ...hardState } = effects.persist
-      storage.saveHardState(hardState, id)
-    }
     for (const message of effects.send) peers.send(message.to, message)
     if (effects.roleChange !== undefined) this.#changeRole(effects.roleChange)
     if (effects.becameLeader !== undefined) {
@@ -441,8 +439,29 @@ export class Replica {
     const ended = effects.transferEnded
     if (ended !== undefined) hooks.onTransferEnded?.(ended.target, ended.done, ended.reason)
     if (effects.changeEnded !== undefined) hooks.onChangeEnded?.(effects.changeEnded)
+    // Last, because the loss of a link may be reported at once.
+    if (effects.close !== undefined)
+      for (const link of effects.close) peers.drop(link.id, link.reason)
     this.#replicator.dirty ||= effects.replicate
     return again
+  }
+
+  /** The order matters: after a crash between two steps, the replica must not claim too much. */
+  #save({ learns, identity, healed, persist }: Effects): void {
+    const { hooks, storage } = this.#options
+    if (learns !== undefined) {
+      storage.learns?.(learns)
+      hooks.log('info', 'this replica is on a new disk: it votes once a leader has admitted it')
+    }
+    if (identity !== undefined) storage.saveIdentity?.(identity)
+    if (healed === true) {
+      storage.healed()
+      hooks.log('info', 'this node has everything again that it once acknowledged, and votes again')
+    }
+    if (persist !== undefined) {
+      const { id, ...hardState } = persist
+      storage.saveHardState(hardState, id)
+    }
   }
 
   /**

@@ -14,4 +14,4 @@ export {
   type MemberView,
   reachGoal,
 } from './shared/member-steps.ts'
-export { type GroupMember, type LedgerSettings, memberAt } from './shared/settings.ts'
+export { addressesOf, type GroupMember, type LedgerSettings, memberAt } from './shared/settings.ts'

@@ -19,6 +19,7 @@ export { BLOCKS_AROUND_BYTES, LogFileReader, type LogRange } from './entries/log
 export {
   DEFAULT_INDEX_SEGMENT_BYTES,
   DEFAULT_SEGMENT_BYTES,
+  type MemberAddress,
   type StoreConfig,
   type StoreLayout,
   storeLayout,
@@ -33,6 +34,7 @@ export {
 export { sequenceOfSlot } from './files/slot-file.ts'
 export type { Finding } from './repair/store-parts.ts'
 export { LogStore } from './store/log-store.ts'
+export { confirmMovedStore, forceNewGroup, readIdentity } from './store/new-group.ts'
 export { openStore } from './store/recovery.ts'
 export { IoAgent, type IoAgentOptions } from './thread/io-agent.ts'
 export {

@@ -3,6 +3,8 @@
  * sent. Owns the error messages for mismatches.
  */
 
+import { isReplicaIdentity, type ReplicaIdentity } from '@ringledger/base'
+
 export const PEER_PROTOCOL_VERSION = 2
 
 export interface Hello {
@@ -47,6 +49,8 @@ export interface Hello {
    * releases do not send this field.
    */
   readonly run?: string
+  /** The group and the disk of the sender's store. Releases up to 3057885 do not send this field. */
+  readonly identity?: ReplicaIdentity
   /** Why the node that accepted the connection refuses the other one; absent if it does not. */
   readonly refusal?: string
 }
@@ -75,6 +79,8 @@ export function asHello(value: unknown): Hello | undefined {
   ) {
     return undefined
   }
+  const { identity } = value as Partial<Hello>
+  if (identity !== undefined && !isReplicaIdentity(identity)) return undefined
   const known = { version, group, selfId, targetId, segmentBytes, maxEntryBytes }
   const hello = {
     ...known,
@@ -86,6 +92,7 @@ export function asHello(value: unknown): Hello | undefined {
     ...(listed === true ? { listed } : {}),
     ...(isName(joinsAt) ? { joinsAt } : {}),
     ...(isName(run) ? { run } : {}),
+    ...(identity === undefined ? {} : { identity }),
   }
   if (typeof refusal !== 'string') return hello
   return { ...hello, refusal: refusal.slice(0, MAX_REFUSAL_CHARACTERS).replace(/\p{Cc}/gu, ' ') }

@@ -13,6 +13,7 @@
 import { randomUUID } from 'node:crypto'
 import { createServer, type Server, type Socket } from 'node:net'
 import type { Random } from '@ringledger/base'
+import { NO_IDENTITY, type ReplicaIdentity } from '@ringledger/base'
 import { LineLimiter } from './line-limiter.ts'
 import { listenOn } from './listen.ts'
 import { type NetworkLog, silentLog } from './log.ts'
@@ -31,7 +32,12 @@ export interface PeerHubHandlers<Message extends PeerMessage> {
    * The payload is contiguous in `payload`, from `start` to `end`, and valid only during the call.
    */
   onMessage(from: string, message: Message, payload: Buffer, start: number, end: number): void
-  onConnected(id: string): void
+  /** `identity` is absent if the peer runs a release without identities. */
+  onConnected(id: string, identity?: ReplicaIdentity): void
+  /** What to tell peers about this replica's store. Absent: it has none yet. */
+  identity?(): ReplicaIdentity
+  /** Why a peer with this identity must be rejected; undefined if it may connect. */
+  checkIdentity?(id: string, identity: ReplicaIdentity | undefined): string | undefined
   /** Everything that was on its way, in either direction, may be lost. */
   onDisconnected(id: string): void
   /**
@@ -160,7 +166,8 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
   setPeers(peers: readonly PeerAddress[]): void {
     this.#isListed = true
     this.#joinsAt = ''
-    const wanted = new Map(peers.map((peer) => [peer.id, peer]))
+    // A relocated store knows no address for members that its settings do not name.
+    const wanted = new Map(peers.filter(({ port }) => port > 0).map((peer) => [peer.id, peer]))
     wanted.delete(this.selfId)
     for (const [id, { host, port }] of this.#peers) {
       const peer = wanted.get(id)
@@ -288,7 +295,7 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
       'info',
       `peer ${link.peerId} connected (${link.address}${link.isSecure ? ', TLS' : ''})`,
     )
-    this.#handlers.onConnected(link.peerId)
+    this.#handlers.onConnected(link.peerId, hello.identity)
   }
 
   onMessage(from: string, message: PeerMessage, payload: Buffer, start: number, end: number): void {
@@ -315,7 +322,13 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
   }
 
   #refusal(link: PeerLink, hello: Hello): string | undefined {
-    const mismatch = helloMismatch(this.#hello(link.peerId), hello)
+    const ours = this.#hello(link.peerId)
+    // Both sides must learn of a foreign store, so this comes before the peer's own rejection.
+    const { refusal: _, ...offer } = hello
+    const mismatch =
+      helloMismatch(ours, offer) ??
+      this.#handlers.checkIdentity?.(hello.selfId, hello.identity) ??
+      helloMismatch(ours, hello)
     if (mismatch) return mismatch
     if (!this.#peers.has(hello.selfId) && !this.#admits(hello)) {
       return `${hello.selfId} is not among this node's peers: check dLegerPeers`
@@ -376,6 +389,7 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
       ...(this.#isListed ? { listed: true } : {}),
       ...(this.#joinsAt === '' ? {} : { joinsAt: this.#joinsAt }),
       run: this.#run,
+      identity: this.#handlers.identity?.() ?? NO_IDENTITY,
     }
   }
 

@@ -283,6 +283,8 @@ function nodeSettings(
     dLegerGroup: 'Tested',
     dLegerSelfId: id,
     peers,
+    // No group can have grown from a node of a test that is alone.
+    ...(peers.length === 1 && { foundingWaitMs: 0 }),
     // On a busy machine a thread may rest for long, and no test expects another leader for that.
     electionTimeoutMs: 4_000,
     heartbeatIntervalMs: 100,

@@ -159,6 +159,13 @@ class GroupSchema {
     min: 0,
     max: 600_000,
   })
+  readonly foundingWaitMs: Setting<number> = integerSetting({
+    doc: 'Replicas with empty stores found a broker group at once if all of dLegerPeers run. If only a majority does, they wait this long for the others, which may have the log of an existing group. -1: they always wait for all, so that lost disks can never lead to a second group; configure writes that. RingLedger only.',
+    unit: 'ms',
+    defaultValue: 7000,
+    min: -1,
+    max: 86_400_000,
+  })
   readonly electionTimeoutMs: Setting<number> = integerSetting({
     doc: 'A follower starts an election when it has not heard from the leader for this long, or up to half as long again. A low value causes needless elections under load. RingLedger only.',
     unit: 'ms',

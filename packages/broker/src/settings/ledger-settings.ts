@@ -1,5 +1,5 @@
 /** Turns the broker's settings into those of the log. */
-import type { LedgerSettings } from '@ringledger/engine/internal'
+import { addressesOf, type LedgerSettings } from '@ringledger/engine/internal'
 import type { NodeSettings } from '../settings/node-settings.ts'
 import { isLoopback } from './value-checks.ts'
 
@@ -23,6 +23,8 @@ export function ledgerSettingsOf(settings: NodeSettings): LedgerSettings {
     selfId: settings.dLegerSelfId,
     members: membersOf(settings),
     ...(settings.joinsGroup ? { joins: true } : {}),
+    foundingWaitMs:
+      settings.foundingWaitMs < 0 ? Number.POSITIVE_INFINITY : settings.foundingWaitMs,
     bindAddress: settings.bindAddress,
     ...(settings.tls?.peers !== undefined && { tls: settings.tls.peers }),
     ...(preferredLeaderId === undefined ? {} : { preferredLeaderId }),
@@ -32,6 +34,7 @@ export function ledgerSettingsOf(settings: NodeSettings): LedgerSettings {
     store: {
       rootDirectory: settings.storePathRootDir,
       selfId: settings.dLegerSelfId,
+      members: addressesOf(membersOf(settings)),
       dataDirectory: settings.storePathDLedgerCommitLog,
       segmentBytes: settings.mappedFileSizeCommitLog,
       fullAboveRatio: settings.diskSpaceWarningLevelRatio / 100,

@@ -69,6 +69,7 @@ function serverFiles(
     ['brokerName', group],
     ['namesrvAddr', nameServers],
     ['dLegerPeers', peers],
+    ['foundingWaitMs', '-1'],
     ['storePathRootDir', join(DATA, 'store')],
     ...users,
     ...(open ? [] : [['authorizationEnabled', 'true'] as const]),

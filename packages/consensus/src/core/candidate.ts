@@ -7,7 +7,8 @@
 import { assert } from '@ringledger/base'
 import type { NodeId } from './config.ts'
 import { leavesElectionToOthers } from './disk-full.ts'
-import { isLearning } from './empty-disk.ts'
+import { becomeFounder, foundingField, isFounding, votesNeeded, waitsToFound } from './founding.ts'
+import { isRecovering } from './identity.ts'
 import { becomeLeader } from './leader.ts'
 import type { PreVoteReply, TimeoutNow, VoteReply } from './messages.ts'
 import { Tally, tally, VoteAnswer } from './quorum.ts'
@@ -25,7 +26,7 @@ export function startPreVote(state: RaftState, reason: string): void {
   state.attempts++
   state.setRetryTimer()
   state.priority = state.config.random()
-  answer(state, state.config.selfId, true, isLearning(state.healing))
+  answer(state, state.config.selfId, true)
   for (const progress of state.voters) {
     state.send({
       type: 'preVote',
@@ -37,6 +38,7 @@ export function startPreVote(state: RaftState, reason: string): void {
       endPosition: state.log.endPosition,
       priority: state.priority,
       askedTick: state.now,
+      ...foundingField(state),
     })
   }
 }
@@ -45,7 +47,8 @@ export function startPreVote(state: RaftState, reason: string): void {
 export function campaign(state: RaftState, transfer: boolean, reason: string): void {
   assert(state.role !== Role.leader, 'a leader does not campaign')
   state.answers.clear()
-  state.blank = false
+  const founding = foundingField(state)
+  if (isFounding(state)) becomeFounder(state, founding.founds)
   state.enterTerm(state.term + 1, state.config.selfId)
   state.campaignPersistId = state.persistId
   state.setRole(Role.candidate, null, reason)
@@ -59,22 +62,22 @@ export function campaign(state: RaftState, transfer: boolean, reason: string): v
       lastTerm: state.log.lastTerm,
       endPosition: state.log.endPosition,
       transfer,
+      ...founding,
     })
   }
 }
 
 /** The timer of a node that does not lead has expired. */
 export function onElectionTimeout(state: RaftState): void {
-  // Learners, removed nodes and those that were not added yet leave elections to the others.
-  if (!state.votes) {
+  // Learners, removed nodes and those not added or admitted yet leave elections to the others.
+  if (!state.votes || isRecovering(state.healing)) {
     if (state.leaderId !== null) state.setRole(Role.follower, null, timeoutReason(state))
     state.setElectionTimer()
     return
   }
   // A new leader appends its barrier entry at once, and an unfinished truncation would cut that off
   // again.
-  const lacksEntries = state.healing !== null && !isLearning(state.healing)
-  if (state.truncatePosition >= 0 || lacksEntries) {
+  if (state.truncatePosition >= 0 || state.healing !== null || waitsToFound(state)) {
     state.setRetryTimer()
     return
   }
@@ -108,8 +111,8 @@ export function onPreVoteReply(state: RaftState, message: PreVoteReply): void {
   // The voter granted this because it heard no leader then. The reply may have been delayed in a
   // connection since.
   if (state.now - message.askedTick >= state.config.electionTicksMin) return
-  answer(state, message.from, message.granted, message.learns === true)
-  const outcome = tally(state.answers.values(), state.voteCount)
+  answer(state, message.from, isGranted(message))
+  const outcome = outcomeOf(state)
   if (outcome === Tally.won) campaign(state, false, `${state.reason}; pre-vote won`)
   if (outcome === Tally.lost) {
     state.setRole(Role.follower, null, `pre-vote refused by ${message.from}: ${message.reason}`)
@@ -123,24 +126,31 @@ export function onVoteReply(state: RaftState, message: VoteReply): void {
     return
   }
   if (state.role !== Role.candidate || message.term < state.term) return
-  answer(state, message.from, message.granted, message.learns === true)
+  answer(state, message.from, isGranted(message))
   settle(state, `refused by ${message.from}: ${message.reason}`)
 }
 
 /** This candidate's term and vote are synced: its own vote counts now. */
 export function onOwnVoteSaved(state: RaftState): void {
   if (state.role !== Role.candidate || state.savedId < state.campaignPersistId) return
-  answer(state, state.config.selfId, true, isLearning(state.healing))
+  answer(state, state.config.selfId, true)
   settle(state, 'refused')
 }
 
-function answer(state: RaftState, from: NodeId, granted: boolean, learns: boolean): void {
-  const vote = learns ? VoteAnswer.grantedByLearning : VoteAnswer.granted
-  state.answers.set(from, granted ? vote : VoteAnswer.refused)
+function answer(state: RaftState, from: NodeId, granted: boolean): void {
+  state.answers.set(from, granted ? VoteAnswer.granted : VoteAnswer.refused)
+}
+
+function isGranted({ granted, learns }: PreVoteReply | VoteReply): boolean {
+  return granted && learns !== true
+}
+
+function outcomeOf(state: RaftState): Tally {
+  return tally(state.answers.values(), state.voteCount, votesNeeded(state))
 }
 
 function settle(state: RaftState, refusal: string): void {
-  const outcome = tally(state.answers.values(), state.voteCount)
+  const outcome = outcomeOf(state)
   if (outcome === Tally.won) becomeLeader(state)
   if (outcome === Tally.lost) {
     state.attempts++

@@ -3,7 +3,7 @@
  * After every step it checks the guarantees of Raft (figure 3 of the Raft paper). Owns the
  * invariant: the same seed gives the same run.
  */
-import { assert, type Random, randomBetween, seededRandom } from '@ringledger/base'
+import { assert, NO_IDENTITY, type Random, randomBetween, seededRandom } from '@ringledger/base'
 import { FakeDriver, type FakeEntry, type Letter } from './driver-fake.ts'
 import type { Effects } from './effects.ts'
 import type { MemberChange } from './messages.ts'
@@ -50,8 +50,6 @@ export const CALM: Trouble = {
 
 /** The probability in one step that a crashed or stopped node runs again. */
 const RECOVERY = 0.02
-/** Longer than any leader or candidate goes on without a majority. */
-const REPLACEMENT_TICKS = 100
 
 export const NO_COUNTS = {
   reads: 0,
@@ -82,9 +80,6 @@ export class FakeCluster {
   readonly #stalled = new Set<string>()
   #values = 0
   #readId = 0
-  #ticks = 0
-  /** The member whose disk was replaced last, and when it may start again. */
-  #emptied: { readonly node: FakeDriver; readonly untilTick: number } | undefined
 
   constructor(seed: number, size: number, joining = 0) {
     this.random = seededRandom(seed)
@@ -97,12 +92,16 @@ export class FakeCluster {
         peerIds,
         joins,
         random: seededRandom(randomBetween(this.random, 1, 2 ** 31)),
+        identity: { ...NO_IDENTITY, diskId: selfId },
+        foundingWaitTicks: Number.POSITIVE_INFINITY,
         maxBatchBytes: 400,
         maxInflightBytes: 1600,
         onEffects: (driver, effects) => this.#check(driver, effects),
       })
     })
-    for (const node of this.nodes) for (const id of ids) if (id !== node.id) node.connected(id)
+    for (const [at, node] of this.nodes.entries()) {
+      for (const other of this.nodes.slice(0, at)) connect(node, other)
+    }
   }
 
   /** One random event. */
@@ -115,7 +114,7 @@ export class FakeCluster {
     else if (dice < 0.93) this.#sync(node)
     else if (dice < 0.98) this.#write(node)
     else this.#read(node)
-    if (!node.alive && random() < RECOVERY && this.#isReady(node)) this.#restart(node)
+    if (!node.alive && random() < RECOVERY) this.#restart(node)
     if (trouble.emptyDisk > 0 && random() < trouble.emptyDisk) this.#loseDisk(node)
     if (node.alive && random() < trouble.crash) this.#crash(node)
     if (random() < trouble.partition) this.#repartition()
@@ -161,23 +160,21 @@ export class FakeCluster {
   }
 
   #tickAll(): void {
-    this.#ticks++
     for (const each of this.nodes) this.#tick(each)
   }
 
-  #isReady(node: FakeDriver): boolean {
-    return this.#emptied?.node !== node || this.#ticks >= this.#emptied.untilTick
-  }
-
   #loseDisk(node: FakeDriver): void {
-    const isWhole = this.nodes.every(({ disk, lost }) => disk.length > 0 && lost === undefined)
-    if (!isWhole) return
+    const isWhole = this.nodes.every(
+      ({ identity, lost }) => identity?.standing === 'member' && !lost,
+    )
+    // A group of two needs both disks.
+    const hasSpare = this.nodes.every(({ raft }) => raft.memberList.members.length > 2)
+    if (!isWhole || !hasSpare) return
     if (node.alive) this.#crash(node)
-    // What it had sent is lost with its sockets, long before it starts again.
+    // What it had sent is lost with its sockets.
     this.wire = this.wire.filter(({ message }) => message.from !== node.id)
     node.loseDisk()
     this.counts.emptied++
-    this.#emptied = { node, untilTick: this.#ticks + REPLACEMENT_TICKS }
   }
 
   #tick(node: FakeDriver): void {
@@ -240,10 +237,11 @@ export class FakeCluster {
 
   #restart(node: FakeDriver): void {
     node.restart()
+    // Nothing is sent to a process that is down.
+    this.wire = this.wire.filter(({ message }) => message.to !== node.id)
     for (const other of this.nodes) {
       if (!other.alive || other === node) continue
-      other.connected(node.id)
-      node.connected(other.id)
+      connect(other, node)
     }
   }
 
@@ -282,8 +280,7 @@ export class FakeCluster {
     if (other === node || !node.alive || !other.alive) return
     node.disconnected(other.id)
     other.disconnected(node.id)
-    node.connected(other.id)
-    other.connected(node.id)
+    connect(node, other)
   }
 
   #check(driver: FakeDriver, effects: Effects): void {
@@ -344,6 +341,12 @@ export class FakeCluster {
       }
     }
   }
+}
+
+function connect(one: FakeDriver, other: FakeDriver): void {
+  const [ofOne, ofOther] = [one.shownIdentity, other.shownIdentity]
+  one.connected(other.id, true, ofOther)
+  other.connected(one.id, true, ofOne)
 }
 
 function checkMatching(left: readonly FakeEntry[], right: readonly FakeEntry[]): void {

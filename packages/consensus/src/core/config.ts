@@ -82,6 +82,17 @@ export interface RaftConfig {
    * once.
    */
   readonly maxPendingReads?: number
+  /**
+   * For this long, empty replicas found a group only if all voters take part; then a majority is
+   * enough. Default 0. Infinity: always all. Too low: replicas that have lost their disks found a
+   * second group while the one with the log is down.
+   */
+  readonly foundingWaitTicks?: number
+  /**
+   * One or two voters found a group only this long after their start, so that a group which has
+   * grown from them can connect first. Default 0.
+   */
+  readonly foundingListenTicks?: number
 }
 
 /** The configuration with all defaults filled in. */
@@ -122,6 +133,8 @@ export function checkConfig(config: RaftConfig): CheckedConfig {
     maxBatchBytes: config.maxBatchBytes ?? 1024 * 1024,
     preferredLeaderId: config.preferredLeaderId ?? null,
     maxPendingReads: config.maxPendingReads ?? 1024,
+    foundingWaitTicks: config.foundingWaitTicks ?? 0,
+    foundingListenTicks: config.foundingListenTicks ?? 0,
     preferredCheckTicks: Math.max(1, Math.round(1000 / tickMs)),
   }
   requireUsable(checked)
@@ -145,6 +158,8 @@ function requireUsable(config: CheckedConfig): void {
   requireWhole('maxBatchBytes', config.maxBatchBytes, 1)
   requireWhole('maxInflightBytes', config.maxInflightBytes, 1)
   requireWhole('maxPendingReads', config.maxPendingReads, 1)
+  requireWhole('foundingListenTicks', config.foundingListenTicks, 0)
+  if (!(config.foundingWaitTicks >= 0)) refuse('foundingWaitTicks must not be negative')
   if (config.electionTicksMin < 2 * config.heartbeatTicks) {
     refuse(
       'electionTicksMin must be at least twice heartbeatTicks: one lost heartbeat must not start an election',

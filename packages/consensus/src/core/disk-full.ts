@@ -6,6 +6,7 @@
  * - A leader with a full disk hands over only to a follower with space.
  */
 import { acknowledge } from './follower.ts'
+import { counts } from './identity.ts'
 import { type Progress, ProgressState } from './progress.ts'
 import type { RaftState } from './state.ts'
 import { Role } from './status.ts'
@@ -36,7 +37,7 @@ function handOver(state: RaftState): void {
   if (!state.diskFull || state.transfer !== null) return
   let best: Progress | undefined
   for (const progress of state.voters) {
-    if (!progress.connected || progress.diskFull) continue
+    if (!progress.connected || progress.diskFull || !counts(state, progress.id)) continue
     if (progress.state !== ProgressState.replicate) continue
     if (state.log.endPosition - progress.matchPosition > state.config.maxBatchBytes) continue
     if (best === undefined || progress.matchPosition > best.matchPosition) best = progress

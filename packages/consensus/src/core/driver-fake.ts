@@ -5,7 +5,13 @@
  * left (and, if requested, a part of the rest, as a page cache may have written it).
  */
 
-import { assert, type Random, randomBetween } from '@ringledger/base'
+import {
+  assert,
+  NO_IDENTITY,
+  type Random,
+  type ReplicaIdentity,
+  randomBetween,
+} from '@ringledger/base'
 import type { HardState } from '@ringledger/protocol'
 import type { Effects } from './effects.ts'
 import { NO_TERM, type PeerMessage, type RecoveredLog } from './messages.ts'
@@ -52,9 +58,14 @@ export interface FakeDriverOptions {
   readonly maxBatchBytes?: number
   /** The node belongs to no group until a leader adds it. */
   readonly joins?: boolean
+  /** On its disk at the start. Absent: it works without disk and group ids. */
+  readonly identity?: ReplicaIdentity
+  readonly foundingWaitTicks?: number
   /** Called after each batch of effects was carried out. */
   readonly onEffects?: (driver: FakeDriver, effects: Effects) => void
 }
+
+export type FakeBackup = Pick<FakeDriver, 'disk' | 'savedHardState' | 'lost' | 'first' | 'identity'>
 
 export const BARRIER_BYTES = 50
 
@@ -74,12 +85,16 @@ export class FakeDriver {
   damagedAt = -1
   /** Set while acknowledged entries are missing. Stored on the disk. */
   lost: { readonly untilPosition: number; readonly term: number } | undefined
+  /** Stored on the disk. */
+  identity: ReplicaIdentity | undefined
+  #disks = 0
   #inbound: readonly FakeEntry[] = []
 
   constructor(options: FakeDriverOptions, disk: FakeEntry[] = [], hardState?: HardState) {
     this.id = options.selfId
     this.options = options
     this.disk = disk
+    this.identity = options.identity
     if (hardState !== undefined) this.savedHardState = hardState
     this.raft = this.#boot()
   }
@@ -93,6 +108,7 @@ export class FakeDriver {
       peerIds,
       random,
       joins: joins === true,
+      foundingWaitTicks: this.options.foundingWaitTicks ?? 0,
       ...(preferredLeaderId === undefined ? {} : { preferredLeaderId }),
       ...(maxInflightBytes === undefined ? {} : { maxInflightBytes }),
       ...(maxBatchBytes === undefined ? {} : { maxBatchBytes }),
@@ -100,6 +116,7 @@ export class FakeDriver {
     return new Raft(config, this.savedHardState, {
       ...tailOf(this.log, this.first),
       ...this.#healing(),
+      ...(this.identity === undefined ? {} : { identity: this.identity }),
     })
   }
 
@@ -140,8 +157,13 @@ export class FakeDriver {
     this.#inbound = []
   }
 
-  connected(id: string, readsLists = true): void {
-    this.raft.step({ type: 'peerConnected', id, readsLists })
+  /** What its HELLO says. */
+  get shownIdentity(): ReplicaIdentity | undefined {
+    return this.identity && this.raft.identity
+  }
+
+  connected(id: string, readsLists = true, identity?: ReplicaIdentity): void {
+    this.raft.step({ type: 'peerConnected', id, readsLists, identity })
     this.act()
   }
 
@@ -240,6 +262,31 @@ export class FakeDriver {
     this.savedHardState = { term: 0, votedFor: null }
     this.lost = undefined
     this.first = { position: 0, index: 0 }
+    this.identity &&= { ...NO_IDENTITY, diskId: this.#nextDiskId() }
+  }
+
+  /** What a backup of its disk would hold. */
+  backUp(): FakeBackup {
+    const { savedHardState, lost, first, identity } = this
+    return { disk: [...this.disk], savedHardState, lost, first, identity }
+  }
+
+  /** While it is down, its disk is replaced by a copy, which the next start recognizes as one. */
+  restore(backup: FakeBackup): void {
+    Object.assign(this, backup, { disk: [...backup.disk] })
+    this.identity &&= { ...this.identity, diskId: this.#nextDiskId(), standing: 'new' }
+  }
+
+  /** While it is down, an operator detaches it from its group. */
+  forceNewGroup(): void {
+    const { term, votedFor } = this.savedHardState
+    this.savedHardState = { term, votedFor }
+    this.lost = undefined
+    this.identity = { ...NO_IDENTITY, diskId: this.#nextDiskId(), restored: true }
+  }
+
+  #nextDiskId(): string {
+    return `${this.id}-${++this.#disks}`
   }
 
   restart(): void {
@@ -260,20 +307,14 @@ export class FakeDriver {
   /** Carries out effects. Returns whether this may have caused more of them. */
   #obey(effects: Effects): boolean {
     if (effects.learns !== undefined) this.lost = effects.learns
+    if (effects.identity !== undefined && this.identity !== undefined) {
+      this.identity = effects.identity
+    }
     if (effects.healed === true) this.lost = undefined
     if (effects.truncate !== undefined) {
       const { position } = effects.truncate
       this.log = this.log.filter((entry) => entry.end <= position)
       this.work.push({ kind: 'truncate', position })
-    }
-    if (effects.reset !== undefined) {
-      const { position, index, untilPosition, term } = effects.reset
-      this.log = []
-      this.work.push({
-        kind: 'reset',
-        first: { position, index },
-        lost: { untilPosition, term },
-      })
     }
     if (effects.accept !== undefined) {
       const { fromPosition, toPosition } = effects.accept
@@ -286,6 +327,15 @@ export class FakeDriver {
     if (effects.persist !== undefined) {
       const { id, ...hardState } = effects.persist
       this.work.push({ kind: 'persist', id, hardState })
+    }
+    if (effects.reset !== undefined) {
+      const { position, index, untilPosition, term } = effects.reset
+      this.log = []
+      this.work.push({
+        kind: 'reset',
+        first: { position, index },
+        lost: { untilPosition, term },
+      })
     }
     for (const message of effects.send) this.outbox.push({ message, entries: [] })
     if (effects.becameLeader !== undefined && this.raft.role === 'leader') {

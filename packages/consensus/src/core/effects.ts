@@ -16,6 +16,7 @@
  *
  * It passes disk work on, and reports it as done, in the order of the effects.
  */
+import type { ReplicaIdentity } from '@ringledger/base'
 import type { MemberLists } from '@ringledger/protocol'
 import type { NodeId } from './config.ts'
 import type { MemberChange, PeerMessage } from './messages.ts'
@@ -71,6 +72,25 @@ export interface Effects {
   /** Cut the log here before any later write, then report `truncated`. */
   truncate: { readonly position: number } | undefined
   /**
+   * The disk is new, and the group exists: save durably that an unknown part of the log is lost
+   * here, before anything that comes later (see admission.ts).
+   */
+  learns: { readonly untilPosition: number; readonly term: number } | undefined
+  /** Save this durably, before anything that comes later. */
+  identity: ReplicaIdentity | undefined
+  /** The node has recovered, durably, everything that it once acknowledged: see healing.ts. */
+  healed: true | undefined
+  /** Copy this part of the entries that came with the last Append, and write it. */
+  accept:
+    | {
+        readonly fromPosition: number
+        readonly toPosition: number
+        readonly lastIndex: number
+      }
+    | undefined
+  /** Save and sync this, then report `hardStateSaved`. A later one replaces an earlier one. */
+  persist: Persist | undefined
+  /**
    * Delete the whole log and start an empty one here. Before that, save durably what is lost by it
    * (see healing.ts). Then report `truncated`.
    */
@@ -82,22 +102,9 @@ export interface Effects {
         readonly term: number
       }
     | undefined
-  /**
-   * The disk was empty, and the group has a log: save durably that an unknown part of it is lost
-   * here, before anything that comes later (see empty-disk.ts).
-   */
-  learns: { readonly untilPosition: number; readonly term: number } | undefined
-  /** Copy this part of the entries that came with the last Append, and write it. */
-  accept:
-    | {
-        readonly fromPosition: number
-        readonly toPosition: number
-        readonly lastIndex: number
-      }
-    | undefined
-  /** Save and sync this, then report `hardStateSaved`. A later one replaces an earlier one. */
-  persist: Persist | undefined
   send: PeerMessage[]
+  /** Close the connections to these peers, and report `peerDisconnected`. */
+  close: readonly { readonly id: NodeId; readonly reason: string }[] | undefined
   roleChange: RoleChange | undefined
   /** This node leads now: append the barrier entry, then report `appended`. */
   becameLeader: { readonly term: number } | undefined
@@ -108,8 +115,6 @@ export interface Effects {
   reads: ReadResult[]
   transferEnded: TransferEnded | undefined
   changeEnded: ChangeEnded | undefined
-  /** The node has recovered, durably, everything that it once acknowledged: see healing.ts. */
-  healed: true | undefined
   /** There may be entries to send: call `nextAppend` for each peer at the end of the turn. */
   replicate: boolean
 }
@@ -123,6 +128,8 @@ export function noEffects(): Effects {
     truncate: undefined,
     reset: undefined,
     learns: undefined,
+    identity: undefined,
+    close: undefined,
     accept: undefined,
     persist: undefined,
     roleChange: undefined,
@@ -158,6 +165,8 @@ export function isEmpty(effects: Effects): boolean {
     effects.appendBarrier === undefined &&
     effects.healed === undefined &&
     effects.learns === undefined &&
+    effects.identity === undefined &&
+    effects.close === undefined &&
     effects.reset === undefined &&
     effects.halted === undefined
   )

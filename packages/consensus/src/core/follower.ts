@@ -4,9 +4,20 @@
  * - A position is acknowledged only when everything before it is durable here and was compared with
  *   the log of this term's leader.
  */
-import { beginLearning, isLearning, learnEnd } from './empty-disk.ts'
+import { Standing } from '@ringledger/base'
+import { beginRecovery, endRecoveryAt, endRecoveryUnderOlderLeader } from './admission.ts'
+import { adoptGroupId, isFounding } from './founding.ts'
+import { changeIdentity, isRecovering } from './identity.ts'
 import { applyLists, hasMember, takeLists } from './members.ts'
-import { type Append, type Install, type Members, NO_TERM, type Removed } from './messages.ts'
+import {
+  type Admit,
+  type Append,
+  type Identity,
+  type Install,
+  type Members,
+  NO_TERM,
+  type Removed,
+} from './messages.ts'
 import type { RaftState } from './state.ts'
 import { Role } from './status.ts'
 
@@ -23,7 +34,9 @@ export function onAppend(state: RaftState, message: Append): void {
   state.commitTo(
     Math.max(state.commitPosition, Math.min(message.commitPosition, state.verifiedEnd)),
   )
-  learnEnd(state, message.commitPosition)
+  if (state.healing !== null && !state.identities.has(message.from)) {
+    endRecoveryUnderOlderLeader(state, message.commitPosition)
+  }
   if (!grown && state.truncatePosition < 0) acknowledge(state)
 }
 
@@ -39,6 +52,18 @@ export function onInstall(state: RaftState, message: Install): void {
   }
   if (message.firstPosition > state.commitPosition) restartLog(state, message)
   else acknowledge(state)
+}
+
+export function onAdmit(state: RaftState, message: Admit): void {
+  if (isLate(state, message) || !follow(state, message)) return
+  if (message.diskId === state.identity.diskId) endRecoveryAt(state, message.untilPosition)
+}
+
+/** A leader says which group it leads. */
+export function onLeaderIdentity(state: RaftState, message: Identity): void {
+  const { groupId, groupCommitted } = state.identity
+  if (message.term < state.term || (groupCommitted && groupId !== message.identity.groupId)) return
+  if (follow(state, message)) adoptGroupId(state, message.identity)
 }
 
 /** The leader of a group whose members have changed says who they are. */
@@ -70,6 +95,7 @@ export function onRemoved(state: RaftState, { from, committed }: Removed): void 
 
 function restartLog(state: RaftState, message: Install): void {
   const { firstPosition, firstIndex } = message
+  keepConfiguration(state, message)
   const lost = state.healing ?? { untilPosition: 0, term: 0 }
   const untilPosition = Math.max(lost.untilPosition, state.log.endPosition, firstPosition)
   const term = Math.max(lost.term, state.term)
@@ -81,6 +107,15 @@ function restartLog(state: RaftState, message: Install): void {
   state.effects.reset = { position: firstPosition, index: firstIndex, untilPosition, term }
   applyLists(state)
   state.commitTo(firstPosition)
+}
+
+/** The log is about to skip entries, so it can no longer tell which configuration was committed. */
+function keepConfiguration(state: RaftState, { from, committed, firstPosition }: Install): void {
+  if (committed !== undefined) takeLists(state, { committed, latest: null })
+  const { latest } = state.lists
+  if (latest === null || latest.firstPosition >= firstPosition || state.identities.has(from)) return
+  // 3057885 sends no configuration with an install, but does on each new connection.
+  state.closeLink(from, 'the membership configuration is needed again after the reset of the log')
 }
 
 /**
@@ -106,7 +141,7 @@ function isWellFormed(message: Append): boolean {
 }
 
 /** What leaders send. */
-type FromLeader = Append | Install | Members
+type FromLeader = Append | Install | Members | Admit
 
 /** Whether the sender led an older term. It hears of the present one. */
 function isLate(state: RaftState, message: FromLeader): boolean {
@@ -119,7 +154,7 @@ function isLate(state: RaftState, message: FromLeader): boolean {
  * The leader of this term has sent something: it is alive, and this node follows it. Returns false
  * if this node leads the same term, and halts it.
  */
-function follow(state: RaftState, message: FromLeader): boolean {
+function follow(state: RaftState, message: FromLeader | Identity): boolean {
   if (message.term === state.term && state.role === Role.leader) {
     state.halt(`${message.from} leads term ${message.term} too: two leaders in one term`)
     return false
@@ -128,10 +163,11 @@ function follow(state: RaftState, message: FromLeader): boolean {
   if (message.term > state.term || !known) {
     state.becomeFollower(message.term, message.from, `${message.from} leads term ${message.term}`)
   }
-  beginLearning(state)
-  if (isLearning(state.healing)) voteForLeader(state, message.from)
+  if (state.identity.standing === Standing.new) beginRecovery(state)
+  if (isRecovering(state.healing)) voteForLeader(state, message.from)
+  if (isFounding(state)) changeIdentity(state, { standing: Standing.member })
   state.leaderHeardTick = state.now
-  state.leaderRound = Math.max(state.leaderRound, message.round)
+  if (message.type !== 'identity') state.leaderRound = Math.max(state.leaderRound, message.round)
   state.attempts = 0
   state.yieldedTimeouts = 0
   state.setElectionTimer()

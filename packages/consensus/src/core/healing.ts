@@ -9,7 +9,9 @@
  * an entry is enough because the leaders of those terms were elected without this node, and so had
  * everything that was committed before.
  */
+import { Standing } from '@ringledger/base'
 import { acknowledge } from './follower.ts'
+import { changeIdentity, isRecovering } from './identity.ts'
 import type { Healing } from './messages.ts'
 import type { RaftState } from './state.ts'
 import { Role } from './status.ts'
@@ -36,6 +38,7 @@ export function tryLeaveHealing(state: RaftState): void {
   if (healing.soundPosition !== Number.POSITIVE_INFINITY || lacksLost(state, healing)) return
   state.healing = null
   state.effects.healed = true
+  if (isRecovering(healing)) changeIdentity(state, { standing: Standing.member })
 }
 
 /** Whether the lost end of the log is still missing. */

@@ -1,5 +1,6 @@
 /** The exports of the pure Raft machine. */
 export type { HardState, TermSpan } from '@ringledger/protocol'
+export { isLearning } from './admission.ts'
 export { checkConfig, type NodeId, type RaftConfig } from './config.ts'
 export type {
   ChangeEnded,
@@ -9,14 +10,16 @@ export type {
   RoleChange,
   TransferEnded,
 } from './effects.ts'
-export { isLearning } from './empty-disk.ts'
+export { identityConflict, isRecovering } from './identity.ts'
 export type { AppendPlan } from './leader.ts'
 export { isPeerMessage } from './message-check.ts'
 export { describeMessage } from './message-text.ts'
 export {
+  type Admit,
   type Append,
   type AppendReply,
   type Healing,
+  type Identity,
   type Install,
   type LocalMessage,
   type MemberChange,

@@ -4,10 +4,15 @@
  *
  * Commands, one per line. The commands of one block have a common trace.
  *   group 3 [leader=n1] [hold] [preferred=n2] [batch=400] [inflight=1600] [joining=1] [old=n2]
+ *           [empty] [wait=40] [unnamed] [legacy=n1]
  *                             starts nodes n0 to n2, connected to each other. Disks sync by
  *                             themselves unless `hold` is given. Comes after `log` and `saved`.
  *                             `joining`: so many nodes more, which belong to no group yet. `old`:
- *                             this one runs a release that knows no changes of members
+ *                             this one runs a release that knows no changes of members. They
+ *                             are members of the group `g`,
+ *                             unless they are `empty` (and found one, by majority after
+ *                             `wait` ticks) or `unnamed` (upgraded, without a group id). `legacy`:
+ *                             this one runs a release without identities
  *   log n1 1 1 3              the disk of n1 has entries of these terms (100 bytes each)
  *   saved n1 3 [n2]           the saved term and vote of n1
  *   tick n0 5 | tick all 5    ticks; after each one all messages are delivered
@@ -24,6 +29,9 @@
  *                             the second node, that one runs an older release now
  *   crash n0 | restart n0     n0 loses what is not synced, and its links close | starts again
  *   empty n0                  replaces the disk of n0, which is down, by an empty one
+ *   backup n0 | restore n0    copies its disk | replaces its disk, while it is down, by that copy
+ *   foreign n0 | force n0     while it is down: its store is of group `h` | is forced to a new one
+ *   identities                what each node says of its disk and its group
  *   wipe n0                   deletes the log files of n0, but not its saved term
  *   damage n0 2               entry 2 on its disk is unreadable, which n0 notices at its next start
  *   lose n0 2                 its disk loses the entries from 2 on, and has a record of that
@@ -36,11 +44,17 @@
  *   status | logs             one line for each node
  */
 
-import { assert, seededRandom } from '@ringledger/base'
+import { assert, NO_IDENTITY, type ReplicaIdentity, seededRandom } from '@ringledger/base'
 import type { HardState } from '@ringledger/protocol'
-import { FakeDriver, type FakeEntry, type Letter, logOfTerms } from './driver-fake.ts'
+import {
+  type FakeBackup,
+  FakeDriver,
+  type FakeEntry,
+  type Letter,
+  logOfTerms,
+} from './driver-fake.ts'
 import type { Effects } from './effects.ts'
-import { describeList, describeMessage } from './message-text.ts'
+import { describeIdentity, describeList, describeMessage } from './message-text.ts'
 
 /** No scenario needs more deliveries: the nodes would keep answering each other for ever. */
 const MAX_DELIVERIES = 500
@@ -51,6 +65,7 @@ export class Interaction {
   readonly #nodes = new Map<string, FakeDriver>()
   readonly #logs = new Map<string, FakeEntry[]>()
   readonly #saved = new Map<string, HardState>()
+  readonly #backups = new Map<string, FakeBackup>()
   readonly #holding = new Set<string>()
   readonly #cut = new Set<string>()
   readonly #stopped = new Set<string>()
@@ -71,7 +86,7 @@ export class Interaction {
   #command(name: string, words: readonly string[]): void {
     const first = words[0] ?? ''
     if (this.#setUp(name, words)) return
-    if (this.#trouble(name, words)) return
+    if (this.#trouble(name, words) || this.#changeDisk(name, first)) return
     if (name === 'tick') this.#tickAll(first, Number(words[1]))
     else if (name === 'silence') this.#silence(first, Number(words[1]))
     else if (name === 'wake') this.#wake(this.#node(first))
@@ -88,6 +103,7 @@ export class Interaction {
     else if (name === 'change') this.#change(first, words[1] ?? '', words[2] ?? '')
     else if (name === 'members') for (const node of this.#nodes.values()) this.#members(node)
     else if (name === 'logs') for (const node of this.#nodes.values()) this.#logLine(node)
+    else if (name === 'identities') for (const node of this.#nodes.values()) this.#identity(node)
     else assert(false, `no such command: ${name}`)
   }
 
@@ -117,6 +133,8 @@ export class Interaction {
           joins: !members.includes(selfId),
           random: seededRandom(selfId.charCodeAt(1)),
           ...(preferredLeaderId === undefined ? {} : { preferredLeaderId }),
+          ...identityOf(selfId, members.includes(selfId), options),
+          foundingWaitTicks: Number(options.get('wait') ?? Number.POSITIVE_INFINITY),
           maxBatchBytes: batch,
           maxInflightBytes: Number(options.get('inflight') ?? 4 * batch),
           onEffects: (node, effects) => this.#trace(node, effects),
@@ -127,8 +145,11 @@ export class Interaction {
       this.#nodes.set(selfId, driver)
     }
     for (const node of this.#nodes.values()) {
-      for (const id of this.#others(node)) node.connected(id, id !== options.get('old'))
+      for (const id of this.#others(node)) this.#link(node, id, id === options.get('old'))
     }
+    for (const node of this.#nodes.values()) this.#turnEnds(node)
+    this.#deliver(MAX_DELIVERIES)
+    this.#lines.length = 0
     const leader = options.get('leader')
     if (leader !== undefined) this.#electSilently(leader)
   }
@@ -152,8 +173,6 @@ export class Interaction {
     else if (name === 'connect') this.#connect(first, second, words[2] === 'old')
     else if (name === 'crash') this.#crash(this.#node(first))
     else if (name === 'restart') this.#restart(this.#node(first))
-    else if (name === 'empty') this.#node(first).loseDisk()
-    else if (name === 'wipe') this.#node(first).disk = []
     else if (name === 'damage') this.#damage(this.#node(first), Number(second))
     else if (name === 'lose') this.#lose(this.#node(first), Number(second))
     else if (name === 'trim') this.#node(first).trim(Number(second))
@@ -161,6 +180,27 @@ export class Interaction {
     else if (name === 'drop') this.#drop(words)
     else return false
     return true
+  }
+
+  #changeDisk(name: string, id: string): boolean {
+    if (name === 'empty') this.#node(id).loseDisk()
+    else if (name === 'wipe') this.#node(id).disk = []
+    else if (name === 'backup') this.#backups.set(id, this.#node(id).backUp())
+    else if (name === 'restore') this.#node(id).restore(this.#backups.get(id) as FakeBackup)
+    else if (name === 'foreign') this.#node(id).identity = memberOf('h', `${id}-h`)
+    else if (name === 'force') this.#node(id).forceNewGroup()
+    else return false
+    return true
+  }
+
+  #link(node: FakeDriver, id: string, isOld: boolean): void {
+    const isKnown = !isOld && node.identity !== undefined
+    node.connected(id, !isOld, isKnown ? this.#node(id).shownIdentity : undefined)
+  }
+
+  #identity({ id, raft }: FakeDriver): void {
+    const { identity, blocked } = raft
+    this.#lines.push(`${id}: ${describeIdentity(identity)}${blocked && `; ${blocked}`}`)
   }
 
   #node(id: string): FakeDriver {
@@ -325,7 +365,7 @@ export class Interaction {
     ] as const) {
       const node = this.#node(id)
       if (!node.alive) continue
-      node.connected(other, !(isRightOld && other === right))
+      this.#link(node, other, isRightOld && other === right)
       this.#turnEnds(node)
     }
   }
@@ -347,7 +387,8 @@ export class Interaction {
     const say = (text: string): void => {
       this.#lines.push(`  ${node.id} ${text}`)
     }
-    if (effects.send.length > 0 || effects.roleChange !== undefined) this.#spoke = true
+    const speaks = effects.send.some(({ type }) => type !== 'identity')
+    if (speaks || effects.roleChange !== undefined) this.#spoke = true
     const { halted, truncate, accept, persist, roleChange, commitPosition } = effects
     if (halted !== undefined) say(`halted: ${halted}`)
     if (truncate !== undefined) say(`truncates at ${truncate.position}`)
@@ -355,7 +396,9 @@ export class Interaction {
       const { position, index, untilPosition } = effects.reset
       say(`starts an empty log at ${index}@${position}, lost up to ${untilPosition}`)
     }
-    if (effects.learns !== undefined) say('learns, because its disk is empty')
+    if (effects.learns !== undefined) say('recovers, because its disk is new')
+    if (effects.identity !== undefined) say(`saves ${describeIdentity(effects.identity)}`)
+    for (const { id } of effects.close ?? []) say(`closes the link to ${id}`)
     if (accept !== undefined) say(`accepts ${accept.fromPosition}..${accept.toPosition}`)
     if (persist !== undefined) {
       const list = persist.lists?.latest ?? persist.lists?.committed
@@ -405,6 +448,20 @@ export class Interaction {
     const terms = node.log.map((entry) => entry.term).join(' ')
     this.#lines.push(`${node.id} [${terms}] disk ends at ${node.disk.at(-1)?.end ?? 0}`)
   }
+}
+
+function memberOf(groupId: string, diskId: string): ReplicaIdentity {
+  return { diskId, standing: 'member', groupId, groupCommitted: groupId !== '', restored: false }
+}
+
+function identityOf(
+  id: string,
+  isMember: boolean,
+  options: ReadonlyMap<string, string>,
+): { identity?: ReplicaIdentity } {
+  if (id === options.get('old') || id === options.get('legacy')) return {}
+  if (!isMember || options.has('empty')) return { identity: { ...NO_IDENTITY, diskId: id } }
+  return { identity: memberOf(options.has('unnamed') ? '' : 'g', id) }
 }
 
 function pair(left: string, right: string): string {

@@ -4,10 +4,14 @@
  * - It commits only what is durable on a majority, and only up to the end of an entry of its own
  *   term.
  * - It counts itself only with what is durable on its own disk.
+ * - It counts no peer on a new disk, for commits, for reads or for keeping its leadership.
  * - Its log only grows while it leads.
  */
 import { assert } from '@ringledger/base'
+import { admitPeers, noteNewDisk } from './admission.ts'
 import type { NodeId } from './config.ts'
+import { commitGroupId, hasUncommittedId, leadGroup, proposeGroupId } from './founding.ts'
+import { announce, counts, hasGroupId, isSettledWith } from './identity.ts'
 import { applyLists, CONFIGURED, offerLists } from './members.ts'
 import { type Append, type AppendReply, type MembersSaved, NO_TERM } from './messages.ts'
 import { type Progress, ProgressState } from './progress.ts'
@@ -36,11 +40,6 @@ export interface AppendPlan {
 export function becomeLeader(state: RaftState): void {
   state.answers.clear()
   state.attempts = 0
-  if (state.healing !== null) {
-    // Every member has voted for this log.
-    state.healing = null
-    state.effects.healed = true
-  }
   state.termStartPosition = state.log.endPosition
   state.transfer = null
   state.preferredElapsed = 0
@@ -50,7 +49,23 @@ export function becomeLeader(state: RaftState): void {
   for (const progress of state.peers) progress.resetForTerm(state.log.endPosition, state.now)
   state.setRole(Role.leader, state.config.selfId, state.reason)
   state.effects.becameLeader = { term: state.term }
+  leadGroup(state)
   broadcast(state)
+}
+
+/** A group id and a new disk each wait for a new entry. An idle leader writes one for them. */
+export function tickIdentities(state: RaftState): void {
+  proposeGroupId(state)
+  const idNeedsEntry = hasUncommittedId(state) && state.groupIdPosition === state.log.endPosition
+  const needsEntry = admitPeers(state) || idNeedsEntry
+  if (needsEntry && state.transfer === null) state.effects.appendBarrier = { term: state.term }
+}
+
+/** A peer may count now, or may get entries. */
+export function onPeerIdentity(state: RaftState): void {
+  state.effects.replicate = true
+  advanceCommit(state)
+  confirmReads(state)
 }
 
 /**
@@ -64,6 +79,8 @@ export function broadcast(state: RaftState): void {
   const isConfigured = state.list.firstPosition === CONFIGURED
   for (const progress of state.peers) {
     if (!progress.connected) continue
+    noteNewDisk(state, progress)
+    if (!isSettledWith(state, progress.id)) announce(state, progress.id, true)
     const lacksList = !isConfigured && !progress.hasList
     if (lacksList && state.readsLists.get(progress.id)) offerLists(state, progress.id)
     sendEmpty(state, progress)
@@ -94,6 +111,7 @@ function sendEmpty(state: RaftState, progress: Progress): void {
 }
 
 function sendInstall(state: RaftState, progress: Progress): void {
+  const { committed } = state.lists
   state.send({
     type: 'install',
     from: state.config.selfId,
@@ -102,6 +120,7 @@ function sendInstall(state: RaftState, progress: Progress): void {
     firstPosition: state.log.firstPosition,
     firstIndex: state.log.firstIndex,
     round: state.round,
+    ...(committed.firstPosition === CONFIGURED ? {} : { committed }),
   })
 }
 
@@ -120,6 +139,7 @@ export function flushCommit(state: RaftState): void {
  * which one that has joined may be the only member.
  */
 function limitFor(state: RaftState, progress: Progress): number {
+  if (!hasGroupId(state, progress.id)) return 0
   const { firstPosition } = state.list
   if (progress.hasList || firstPosition === CONFIGURED) return state.log.endPosition
   return progress.hasAnyList ? firstPosition : 0
@@ -312,7 +332,10 @@ function backOff(state: RaftState, progress: Progress, message: AppendReply): nu
 export function reachedIf(state: RaftState, ownPosition: number): number {
   const { scratch, voters } = state
   scratch[voters.length] = ownPosition
-  for (let at = 0; at < voters.length; at++) scratch[at] = (voters[at] as Progress).matchPosition
+  for (let at = 0; at < voters.length; at++) {
+    const { id, matchPosition } = voters[at] as Progress
+    scratch[at] = counts(state, id) ? matchPosition : 0
+  }
   return majorityReached(scratch)
 }
 
@@ -324,12 +347,16 @@ export function advanceCommit(state: RaftState): void {
   const reached = reachedIf(state, state.durablePosition)
   if (reached <= state.termStartPosition || reached <= state.commitPosition) return
   state.commitTo(reached)
+  if (reached > state.groupIdPosition) commitGroupId(state)
 }
 
 function confirmReads(state: RaftState): void {
   const { scratch, voters } = state
   scratch[voters.length] = state.round
-  for (let at = 0; at < voters.length; at++) scratch[at] = (voters[at] as Progress).ackedRound
+  for (let at = 0; at < voters.length; at++) {
+    const { id, ackedRound } = voters[at] as Progress
+    scratch[at] = counts(state, id) ? ackedRound : -1
+  }
   state.reads.confirm(majorityReached(scratch), state.effects.reads)
   if (state.reads.wantsRound) broadcast(state)
 }
@@ -347,7 +374,8 @@ export function onReadIndex(state: RaftState, id: number): void {
 export function hearsMajority(state: RaftState): boolean {
   let heard = 1
   for (const progress of state.voters) {
-    if (state.now - progress.heardTick <= state.config.electionTicksMax) heard++
+    const isRecent = state.now - progress.heardTick <= state.config.electionTicksMax
+    if (isRecent && counts(state, progress.id)) heard++
   }
   return heard >= majorityOf(state.voteCount)
 }

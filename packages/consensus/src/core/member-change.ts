@@ -8,6 +8,7 @@
  */
 import type { Member } from '@ringledger/protocol'
 import type { NodeId } from './config.ts'
+import { counts } from './identity.ts'
 import { canBeSaved } from './member-list.ts'
 import { CONFIGURED } from './members.ts'
 import type { MemberChange } from './messages.ts'
@@ -83,5 +84,6 @@ function refusalOfLoss(state: RaftState, id: NodeId): string {
 function hasCaughtUp(state: RaftState, progress: Progress): boolean {
   if (!progress.connected || progress.state !== ProgressState.replicate) return false
   if (state.now - progress.heardTick > state.config.electionTicksMin) return false
+  if (!counts(state, progress.id)) return false
   return state.log.endPosition - progress.matchPosition <= state.config.maxBatchBytes
 }

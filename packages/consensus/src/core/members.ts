@@ -9,7 +9,7 @@
 import type { Member, MemberList, MemberLists } from '@ringledger/protocol'
 import type { CheckedConfig, NodeId } from './config.ts'
 import type { LogView } from './log-view.ts'
-import { type MemberChange, type Members, NO_TERM, type PeerMessage } from './messages.ts'
+import { type MemberChange, NO_TERM, type PeerMessage } from './messages.ts'
 import { Progress } from './progress.ts'
 import { Role } from './status.ts'
 
@@ -127,7 +127,7 @@ export function offerLists(state: MemberState, to: NodeId): void {
  * Takes over the lists of the leader. Returns whether this node has its newest one now. It has not
  * while its own log still has the entry of another one, which the leader will cut off.
  */
-export function takeLists(state: MemberState, message: Members): boolean {
+export function takeLists(state: MemberState, message: MemberLists): boolean {
   let { committed, latest } = state.lists
   if (message.committed.firstPosition > committed.firstPosition) committed = message.committed
   if (latest !== null && latest.firstPosition <= committed.firstPosition) latest = null

@@ -2,6 +2,7 @@
  * Checks that a value decoded from a peer's bytes is a message of this protocol. The machine
  * compares and adds its fields, so nothing may reach it unchecked.
  */
+import { isIdentifier, isReplicaIdentity } from '@ringledger/base'
 import { isMemberList, isMemberLists } from './member-list.ts'
 import { type PeerMessage, VoteRefusal } from './messages.ts'
 
@@ -34,13 +35,15 @@ const CHECKS: Record<PeerMessage['type'], (fields: Fields) => boolean> = {
     typeof fields.priority === 'number' &&
     fields.priority >= 0 &&
     fields.priority < 1 &&
-    isCount(fields.askedTick, 0),
+    isCount(fields.askedTick, 0) &&
+    (fields.founds === undefined || isIdentifier(fields.founds)),
   preVoteReply: (fields) =>
     isCount(fields.nextTerm, 1) && isCount(fields.askedTick, 0) && isVoteAnswer(fields),
   vote: (fields) =>
     isCount(fields.lastTerm, -1) &&
     isCount(fields.endPosition, 0) &&
-    typeof fields.transfer === 'boolean',
+    typeof fields.transfer === 'boolean' &&
+    (fields.founds === undefined || isIdentifier(fields.founds)),
   voteReply: isVoteAnswer,
   append: (fields) =>
     isCount(fields.prevPosition, 0) &&
@@ -60,11 +63,18 @@ const CHECKS: Record<PeerMessage['type'], (fields: Fields) => boolean> = {
     isCount(fields.round, -1) &&
     typeof fields.diskFull === 'boolean',
   install: (fields) =>
-    isCount(fields.firstPosition, 0) && isCount(fields.firstIndex, 0) && isCount(fields.round, 0),
+    isCount(fields.firstPosition, 0) &&
+    isCount(fields.firstIndex, 0) &&
+    isCount(fields.round, 0) &&
+    (fields.committed === undefined || isMemberList(fields.committed)),
   timeoutNow: () => true,
   members: (fields) => isMemberLists(fields) && isCount(fields.round, 0),
   membersSaved: (fields) => isCount(fields.firstPosition, -1) && isCount(fields.listTerm, -1),
   removed: (fields) => isMemberList(fields.committed),
+  identity: ({ identity, leads, asks }) =>
+    isReplicaIdentity(identity) && typeof leads === 'boolean' && typeof asks === 'boolean',
+  admit: (fields) =>
+    isIdentifier(fields.diskId) && isCount(fields.untilPosition, 1) && isCount(fields.round, 0),
 }
 
 /** Whether every field is present, of the right type and within its range. */

@@ -1,4 +1,5 @@
 /** Formats messages as text, for traces and debug logs. */
+import type { ReplicaIdentity } from '@ringledger/base'
 import type { MemberList } from '@ringledger/protocol'
 import type { PeerMessage } from './messages.ts'
 
@@ -7,10 +8,10 @@ export function describeMessage(message: PeerMessage): string {
   const head = `${message.type} term=${message.term}`
   switch (message.type) {
     case 'preVote':
-      return `${head} next=${message.nextTerm} log=${message.lastTerm}@${message.endPosition}`
+      return `${head} next=${message.nextTerm} log=${message.lastTerm}@${message.endPosition}${describeFounding(message)}`
     case 'vote': {
       const transfer = message.transfer ? ' transfer' : ''
-      return `${head} log=${message.lastTerm}@${message.endPosition}${transfer}`
+      return `${head} log=${message.lastTerm}@${message.endPosition}${transfer}${describeFounding(message)}`
     }
     case 'preVoteReply':
     case 'voteReply':
@@ -37,7 +38,22 @@ export function describeMessage(message: PeerMessage): string {
       return `${head} list=${message.listTerm}@${message.firstPosition}`
     case 'removed':
       return `${head} ${describeList(message.committed)}`
+    case 'identity':
+      return `${head} ${describeIdentity(message.identity)}${message.asks ? ', asks' : ''}`
+    case 'admit':
+      return `${head} disk=${message.diskId} until=${message.untilPosition}`
   }
+}
+
+function describeFounding({ founds }: { readonly founds?: string }): string {
+  return founds === undefined ? '' : ` founds=${founds}`
+}
+
+/** An uncommitted group id is followed by a question mark. */
+export function describeIdentity(identity: ReplicaIdentity): string {
+  const { diskId, standing, groupId, groupCommitted, restored } = identity
+  const group = groupId === '' ? '-' : `${groupId}${groupCommitted ? '' : '?'}`
+  return `${standing} disk=${diskId} group=${group}${restored ? ' restored' : ''}`
 }
 
 /** The members with the beginning of their list. Learners stand in brackets. */

@@ -2,6 +2,7 @@
  * The messages that the machine receives, from peers and from its driver. Owns the invariant:
  * `term` in a message between peers is always the sender's own current term.
  */
+import type { ReplicaIdentity } from '@ringledger/base'
 import type { LogTail, MemberList, MemberLists, TermSpan } from '@ringledger/protocol'
 import type { NodeId } from './config.ts'
 
@@ -17,6 +18,8 @@ export interface RecoveredLog extends LogTail {
   readonly commitPosition?: number
   /** Set if the node must not take part in decisions yet: see healing.ts. */
   readonly healing?: Healing
+  /** Absent: the driver saves no identity, and the machine works without disk and group ids. */
+  readonly identity?: ReplicaIdentity
 }
 
 /** What this node has to recover before it votes again. */
@@ -31,7 +34,7 @@ export interface Healing {
    * 0 if nothing is missing at the end.
    */
   readonly untilPosition: number
-  /** The saved term at the time of the loss. Both are unknown in empty-disk.ts. */
+  /** The saved term at the time of the loss. Both are unknown on a new disk: see admission.ts. */
   readonly term: number
 }
 
@@ -68,6 +71,8 @@ export interface PreVote extends Addressed {
   readonly priority: number
   /** The sender's time in ticks. The reply returns it. */
   readonly askedTick: number
+  /** See `Vote`. */
+  readonly founds?: string
 }
 
 export interface PreVoteReply extends Addressed {
@@ -77,6 +82,7 @@ export interface PreVoteReply extends Addressed {
   readonly askedTick: number
   readonly granted: boolean
   readonly reason: VoteRefusal
+  /** See `VoteReply`. */
   readonly learns?: boolean
 }
 
@@ -86,13 +92,15 @@ export interface Vote extends Addressed {
   readonly endPosition: number
   /** The leader has asked for this election. Voters must not refuse because the leader is alive. */
   readonly transfer: boolean
+  /** The sender knows no group, and wants to found one with this id. */
+  readonly founds?: string
 }
 
 export interface VoteReply extends Addressed {
   readonly type: 'voteReply'
   readonly granted: boolean
   readonly reason: VoteRefusal
-  /** The sender has lost its disk: its vote counts only if all members vote alike. */
+  /** Sent only by 3057885, whose replicas respond on a new disk. Such a vote does not count. */
   readonly learns?: boolean
 }
 
@@ -125,6 +133,8 @@ export interface Install extends Addressed {
   readonly firstPosition: number
   readonly firstIndex: number
   readonly round: number
+  /** The newest committed configuration, whose entry may be among the deleted ones. */
+  readonly committed?: MemberList
 }
 
 export interface AppendReply extends Addressed {
@@ -180,6 +190,24 @@ export interface Removed extends Addressed {
   readonly committed: MemberList
 }
 
+/** The sender's identity has changed, or was asked for. */
+export interface Identity extends Addressed {
+  readonly type: 'identity'
+  readonly identity: ReplicaIdentity
+  /** The sender leads the receiver in `term`, so its group id is to be adopted. */
+  readonly leads: boolean
+  /** The receiver is to respond with its own. */
+  readonly asks: boolean
+}
+
+/** "Disk `diskId` is a member once it holds everything before `untilPosition`." */
+export interface Admit extends Addressed {
+  readonly type: 'admit'
+  readonly diskId: string
+  readonly untilPosition: number
+  readonly round: number
+}
+
 export type PeerMessage =
   | PreVote
   | PreVoteReply
@@ -192,6 +220,8 @@ export type PeerMessage =
   | Members
   | MembersSaved
   | Removed
+  | Identity
+  | Admit
 
 /** One step; a new server is added, and promoted when it has caught up. */
 export type MemberChange =
@@ -220,7 +250,11 @@ export type LocalMessage =
       readonly id: NodeId
       /** Whether it understands lists of members. Nodes of older releases do not. */
       readonly readsLists?: boolean
+      /** Absent if it runs a release without identities. */
+      readonly identity?: ReplicaIdentity | undefined
     }
+  /** A connection was rejected because of `identityConflict`. */
+  | { readonly type: 'peerRejected'; readonly id: NodeId; readonly reason: string }
   | { readonly type: 'peerDisconnected'; readonly id: NodeId }
   /** Hand leadership to `target`. The `transferEnded` effect is the answer. */
   | { readonly type: 'transfer'; readonly target: NodeId }

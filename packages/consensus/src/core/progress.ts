@@ -49,6 +49,8 @@ export class Progress {
   hasList = false
   /** The same for any list. */
   hasAnyList = false
+  /** Where the log ended when the peer's new disk was met; -1 for a member: see admission.ts. */
+  admitAfterPosition = -1
   /** Increases with every reset. Plans made before that are void. */
   epoch = 0
   /** Whether a plan was handed out that is neither sent nor cancelled yet. */
@@ -67,6 +69,7 @@ export class Progress {
     this.diskFull = false
     this.hasList = false
     this.hasAnyList = false
+    this.admitAfterPosition = -1
     this.probeFrom(endPosition)
   }
 

@@ -33,10 +33,9 @@ test('an election is open until a majority has granted its votes or no longer ca
   assert.equal(tally([yes, yes, no], 4), Tally.open)
 })
 
-test('votes of members that have lost their disk count only if everyone votes alike', () => {
-  const { granted: yes, refused: no, grantedByLearning: learns } = VoteAnswer
-  assert.equal(tally([yes, learns], 3), Tally.open)
-  assert.equal(tally([yes, learns, no], 3), Tally.open)
-  assert.equal(tally([yes, learns, learns], 3), Tally.won)
-  assert.equal(tally([yes, yes, learns], 3), Tally.won)
+test('a founding that needs every voter is lost with one rejection', () => {
+  const { granted: yes, refused: no } = VoteAnswer
+  assert.equal(tally([yes, yes], 3, 3), Tally.open)
+  assert.equal(tally([yes, yes, yes], 3, 3), Tally.won)
+  assert.equal(tally([yes, no], 3, 3), Tally.lost)
 })

@@ -29,20 +29,17 @@ export type Tally = (typeof Tally)[keyof typeof Tally]
 export const VoteAnswer = {
   granted: 'granted',
   refused: 'refused',
-  /** Granted by a member that has lost its disk: see empty-disk.ts. */
-  grantedByLearning: 'grantedByLearning',
 } as const
 export type VoteAnswer = (typeof VoteAnswer)[keyof typeof VoteAnswer]
 
-/**
- * The state of an election in a group of `memberCount` after the answers so far. A candidate for
- * which all members vote has whatever any of them has.
- */
-export function tally(answers: Iterable<VoteAnswer>, memberCount: number): Tally {
-  const counts = { granted: 0, refused: 0, grantedByLearning: 0 }
+/** The state of an election in a group of `memberCount` after the answers so far. */
+export function tally(
+  answers: Iterable<VoteAnswer>,
+  memberCount: number,
+  needed: number = majorityOf(memberCount),
+): Tally {
+  const counts = { granted: 0, refused: 0 }
   for (const answer of answers) counts[answer]++
-  const needed = majorityOf(memberCount)
-  const { granted, refused, grantedByLearning } = counts
-  if (granted >= needed || granted + grantedByLearning === memberCount) return Tally.won
-  return memberCount - refused < needed ? Tally.lost : Tally.open
+  if (counts.granted >= needed) return Tally.won
+  return memberCount - counts.refused < needed ? Tally.lost : Tally.open
 }

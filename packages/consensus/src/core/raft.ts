@@ -4,8 +4,10 @@
  * every call the state satisfies the invariants of state.ts.
  */
 
+import type { ReplicaIdentity } from '@ringledger/base'
 import { assert, randomBetween, unreachable } from '@ringledger/base'
 import type { HardState, MemberList } from '@ringledger/protocol'
+import { meetPeer } from './admission.ts'
 import {
   onElectionTimeout,
   onOwnVoteSaved,
@@ -16,8 +18,28 @@ import {
 import { checkConfig, type NodeId, type RaftConfig } from './config.ts'
 import { onDiskFull, tickDiskFull } from './disk-full.ts'
 import { type Effects, isEmpty, NOTHING, noEffects } from './effects.ts'
-import { acknowledge, onAppend, onInstall, onMembers, onRemoved, onTruncated } from './follower.ts'
+import {
+  acknowledge,
+  onAdmit,
+  onAppend,
+  onInstall,
+  onLeaderIdentity,
+  onMembers,
+  onRemoved,
+  onTruncated,
+} from './follower.ts'
+import { describeBlock, isFounding, tickFounding } from './founding.ts'
 import { onCutWhileHealing, onMended, tryLeaveHealing } from './healing.ts'
+import {
+  announce,
+  askUnsettled,
+  counts,
+  identityOf,
+  isOfThisGroup,
+  isSettledWith,
+  onRejected,
+  rejectIfForeign,
+} from './identity.ts'
 import {
   type AppendPlan,
   advanceCommit,
@@ -29,14 +51,23 @@ import {
   onAppended,
   onAppendReply,
   onMembersSaved,
+  onPeerIdentity,
   onReadIndex,
   planAppend,
   planHolds,
   reachedIf,
   sendPlanned,
+  tickIdentities,
 } from './leader.ts'
 import { startChange } from './member-change.ts'
-import type { Append, LocalMessage, Message, PeerMessage, RecoveredLog } from './messages.ts'
+import type {
+  Append,
+  Identity,
+  LocalMessage,
+  Message,
+  PeerMessage,
+  RecoveredLog,
+} from './messages.ts'
 import { restTicks } from './rest.ts'
 import { RaftState } from './state.ts'
 import { type RaftStatus, Role } from './status.ts'
@@ -130,6 +161,16 @@ export class Raft {
     return this.#state.peerIds
   }
 
+  /** The identity to show to a peer that connects. */
+  get identity(): ReplicaIdentity {
+    return identityOf(this.#state)
+  }
+
+  /** Why no leader can be elected, as text for people; empty if no such reason is known. */
+  get blocked(): string {
+    return describeBlock(this.#state)
+  }
+
   /** The effects since the last `takeEffects`. Look at them, but do not keep them. */
   get effects(): Effects {
     return this.#state.effects
@@ -159,6 +200,8 @@ export class Raft {
       this.#tickLeader(isLast)
       return
     }
+    if (state.now % state.config.heartbeatTicks === 0) askUnsettled(state)
+    if (isFounding(state)) tickFounding(state)
     state.elapsedTicks++
     if (state.elapsedTicks >= state.timeoutTicks) onElectionTimeout(state)
   }
@@ -174,6 +217,7 @@ export class Raft {
     tickTransfer(state)
     tickPreferred(state)
     tickDiskFull(state)
+    tickIdentities(state)
     if (++state.heartbeatElapsed >= state.config.heartbeatTicks && isLast) broadcast(state)
   }
 
@@ -193,6 +237,7 @@ export class Raft {
     if (to !== state.config.selfId) return
     // This node may not know yet that the sender was made a member.
     if (state.peer(from) === undefined && !state.readsLists.get(from)) return
+    if (!isOfThisGroup(state, message)) return
     switch (message.type) {
       case 'append':
         onAppend(state, message)
@@ -227,6 +272,12 @@ export class Raft {
       case 'removed':
         onRemoved(state, message)
         break
+      case 'identity':
+        this.#onIdentity(message)
+        break
+      case 'admit':
+        onAdmit(state, message)
+        break
       default:
         unreachable(message)
     }
@@ -249,7 +300,10 @@ export class Raft {
         onAppended(state, message.endPosition, message.lastIndex)
         break
       case 'peerConnected':
-        this.#onConnected(message.id, message.readsLists === true)
+        this.#onConnected(message.id, message.readsLists === true, message.identity)
+        break
+      case 'peerRejected':
+        onRejected(state, message.id, message.reason)
         break
       case 'peerDisconnected':
         this.#onDisconnected(message.id)
@@ -308,11 +362,35 @@ export class Raft {
     onOwnVoteSaved(state)
   }
 
-  #onConnected(id: NodeId, readsLists: boolean): void {
+  #onIdentity(message: Identity): void {
     const state = this.#state
+    const { from, identity } = message
+    // A disk changes only with the connection.
+    if (state.identities.get(from)?.diskId !== identity.diskId) return
+    state.identities.set(from, identity)
+    if (rejectIfForeign(state, from)) return
+    meetPeer(state, from)
+    if (message.leads) onLeaderIdentity(state, message)
+    if (message.asks) announce(state, from, false)
+    if (state.role === Role.leader) onPeerIdentity(state)
+  }
+
+  #onConnected(id: NodeId, readsLists: boolean, identity: ReplicaIdentity | undefined): void {
+    const state = this.#state
+    const progress = state.peer(id)
+    // What another disk has acknowledged says nothing about this one.
+    if (state.identities.get(id)?.diskId !== identity?.diskId) {
+      progress?.resetForTerm(state.log.endPosition, progress.heardTick)
+    }
+    if (identity === undefined) state.identities.delete(id)
+    else state.identities.set(id, identity)
+    if (rejectIfForeign(state, id)) return
+    state.foreign.delete(id)
     state.links.add(id)
     state.readsLists.set(id, readsLists)
-    const progress = state.peer(id)
+    meetPeer(state, id)
+    // This identity may have changed since the handshake. A leader sends it with heartbeats.
+    if (state.role !== Role.leader && !isSettledWith(state, id)) announce(state, id, true)
     if (progress === undefined) return
     progress.connected = true
     progress.hasList = false
@@ -332,6 +410,10 @@ export class Raft {
       progress.probeFrom(progress.nextPosition)
     }
     if (state.transfer?.target === id) state.endTransfer(false, `${id} disconnected`)
+    // The next connection may lead to another disk, which has agreed to nothing.
+    if (state.role !== Role.follower && isFounding(state)) {
+      state.abandonCampaign(`link to ${id} closed`)
+    }
     if (state.leaderId !== id) return
     state.setRole(Role.follower, null, `link to leader ${id} closed`)
     state.elapsedTicks = 0
@@ -393,6 +475,8 @@ export class Raft {
       diskFull: state.diskFull,
       lastElectionReason: state.reason,
       healing: state.healing,
+      identity: this.identity,
+      blocked: this.blocked,
       members: state.list.members,
       changing: state.list === state.lists.latest,
       peers:
@@ -402,6 +486,7 @@ export class Raft {
               id: peer.id,
               connected: peer.connected,
               votes: state.voters.includes(peer),
+              recovering: !counts(state, peer.id),
               state: peer.state,
               matchPosition: peer.matchPosition,
               nextPosition: peer.nextPosition,

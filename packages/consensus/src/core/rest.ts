@@ -3,6 +3,7 @@
  * the invariant: an election, and everything else that has a deadline, is decided in ticks that
  * come one by one.
  */
+import { isSettledWith } from './identity.ts'
 import { majorityOf } from './quorum.ts'
 import type { RaftState } from './state.ts'
 import { Role } from './status.ts'
@@ -17,7 +18,8 @@ export function restTicks(state: RaftState): number {
     state.truncatePosition < 0 &&
     state.healing === null &&
     state.change === null &&
-    !state.diskFull
+    !state.diskFull &&
+    state.peerIds.every((id) => isSettledWith(state, id))
   if (!isSettled) return 0
   if (state.role === Role.leader) return leaderRestTicks(state)
   const { electionTicksMin } = state.config

@@ -5,11 +5,17 @@
  * - A vote or an acknowledgement is sent only after the hard state on which it depends is saved.
  */
 
-import { assert, randomBetween } from '@ringledger/base'
+import {
+  assert,
+  inferStanding,
+  NO_IDENTITY,
+  type ReplicaIdentity,
+  randomBetween,
+  UNKNOWN_LOSS,
+} from '@ringledger/base'
 import type { HardState, MemberList, MemberLists } from '@ringledger/protocol'
 import type { CheckedConfig, NodeId } from './config.ts'
 import { type Effects, noEffects } from './effects.ts'
-import { type DiskState, isBlank } from './empty-disk.ts'
 import { LogView } from './log-view.ts'
 import {
   applyLists,
@@ -46,7 +52,7 @@ function supersedes(message: PeerMessage, earlier: PeerMessage): boolean {
   return message.accepted === earlier.accepted
 }
 
-export class RaftState implements MemberState, DiskState {
+export class RaftState implements MemberState {
   readonly config: CheckedConfig
   readonly log: LogView
   // These are explained in members.ts.
@@ -78,8 +84,16 @@ export class RaftState implements MemberState, DiskState {
   truncatePosition = -1
   /** Set while this node lacks entries that it once acknowledged: see healing.ts. */
   healing: Healing | null
-  /** See empty-disk.ts. */
-  blank: boolean
+  /** As it is saved. This and the next two are explained in identity.ts. */
+  identity: ReplicaIdentity
+  /** What each peer said last about itself. */
+  readonly identities: Map<NodeId, ReplicaIdentity> = new Map()
+  /** Members that were in another group when they last connected. */
+  readonly foreign: Set<NodeId> = new Set()
+  /** For how many ticks enough voters were connected to found a group by majority. */
+  foundingTicks = 0
+  /** Leader: an uncommitted group id is committed with the entry that starts here. */
+  groupIdPosition = -1
 
   /** Ticks since the machine was made. */
   now = 0
@@ -151,7 +165,12 @@ export class RaftState implements MemberState, DiskState {
     this.verifiedEnd = this.commitPosition
     this.durablePosition = tail.endPosition
     this.healing = tail.healing ?? null
-    this.blank = isBlank(this)
+    // An admission that a crash has interrupted is asked for again: the disk may be a copy now.
+    if (this.healing?.term === UNKNOWN_LOSS) {
+      this.healing = { ...this.healing, untilPosition: UNKNOWN_LOSS }
+    }
+    const standing = inferStanding(tail.lastTerm, this.votedFor, this.healing)
+    this.identity = tail.identity ?? { ...NO_IDENTITY, standing }
     commitLists(this)
     this.timeoutTicks = this.voters.length === 0 ? 1 : this.retryTicks()
   }
@@ -180,6 +199,10 @@ export class RaftState implements MemberState, DiskState {
     const stale = this.waiting.findIndex((earlier) => supersedes(message, earlier))
     if (stale >= 0) this.waiting.splice(stale, 1)
     this.waiting.push(message)
+  }
+
+  closeLink(id: NodeId, reason: string): void {
+    this.effects.close = [...(this.effects.close ?? []), { id, reason }]
   }
 
   /** Requests that the current term and vote are saved and synced. */
@@ -238,6 +261,13 @@ export class RaftState implements MemberState, DiskState {
     if (term > this.term) this.enterTerm(term, null)
     this.answers.clear()
     this.setRole(Role.follower, leaderId, reason)
+  }
+
+  /** Withdraws the requests for votes that have not left yet, and forgets the responses. */
+  abandonCampaign(reason: string): void {
+    this.waiting = this.waiting.filter(({ type }) => type !== 'vote')
+    this.becomeFollower(this.term, null, reason)
+    this.setRetryTimer()
   }
 
   enterTerm(term: number, votedFor: NodeId | null): void {

@@ -1,4 +1,5 @@
 /** The roles of the machine, and its state for operators. */
+import type { ReplicaIdentity } from '@ringledger/base'
 import type { Member } from '@ringledger/protocol'
 import type { NodeId } from './config.ts'
 import type { Healing } from './messages.ts'
@@ -23,6 +24,8 @@ export interface PeerStatus {
   readonly connected: boolean
   /** False for a learner, which cannot lead. */
   readonly votes: boolean
+  /** True while it is on a new disk that is not admitted yet: it cannot lead either. */
+  readonly recovering: boolean
   readonly state: ProgressState
   readonly matchPosition: number
   readonly nextPosition: number
@@ -55,6 +58,9 @@ export interface RaftStatus {
    * Set while this node neither votes nor campaigns, because it lacks entries that it acknowledged.
    */
   readonly healing: Healing | null
+  readonly identity: ReplicaIdentity
+  /** Why no leader can be elected, as text for people; empty if no such reason is known. */
+  readonly blocked: string
   /** All members, learners too. Without this node if it was removed, or is not added yet. */
   readonly members: readonly Member[]
   /** Whether the newest change of the members is not known to be committed. */

@@ -4,6 +4,7 @@
  */
 import { assert } from '@ringledger/base'
 import type { NodeId } from './config.ts'
+import { counts } from './identity.ts'
 import { type Progress, ProgressState } from './progress.ts'
 import type { RaftState } from './state.ts'
 import { Role } from './status.ts'
@@ -28,6 +29,7 @@ function judgeTransfer(state: RaftState, target: NodeId): string {
   if (progress === undefined) return `${target} is not another member`
   if (!state.voters.includes(progress)) return `${target} is a learner and has no vote`
   if (!progress.connected) return `${target} is not connected`
+  if (!counts(state, target)) return `${target} is still recovering on a new disk`
   return ''
 }
 
@@ -68,7 +70,7 @@ export function tickPreferred(state: RaftState): void {
   state.preferredElapsed = 0
   const progress = state.peer(preferredLeaderId)
   if (progress === undefined || !progress.connected || progress.diskFull) return
-  if (!state.voters.includes(progress)) return
+  if (!state.voters.includes(progress) || !counts(state, progress.id)) return
   if (state.commitPosition <= state.termStartPosition) return
   if (progress.state !== ProgressState.replicate) return
   if (state.log.endPosition - progress.matchPosition > maxBatchBytes) return
@@ -85,7 +87,7 @@ export function handOverAfterFailure(state: RaftState): void {
   if (state.role !== Role.leader) return
   let best: Progress | undefined
   for (const progress of state.voters) {
-    if (!progress.connected) continue
+    if (!progress.connected || !counts(state, progress.id)) continue
     if (best === undefined || isBetterHeir(progress, best)) best = progress
   }
   if (best !== undefined) sendTimeoutNow(state, best)

@@ -3,9 +3,11 @@
  * these invariants:
  * - A node votes at most once per term, and the vote is synced before it is sent.
  * - It never votes for a candidate whose log lacks an entry that this node has, or had and lost. A
- *   healing node therefore does not answer, and one that learns says so.
+ *   healing node therefore does not respond, nor does one that recovers on a new disk.
  */
-import { beginLearning, isLearning } from './empty-disk.ts'
+import { Standing } from '@ringledger/base'
+import { beginRecovery } from './admission.ts'
+import { becomeFounder, mayJoinRestored } from './founding.ts'
 import { tellRemoved } from './members.ts'
 import { NO_TERM, type PreVote, type Vote, VoteRefusal } from './messages.ts'
 import type { RaftState } from './state.ts'
@@ -32,15 +34,22 @@ export function onPreVote(state: RaftState, message: PreVote): void {
     askedTick: message.askedTick,
     granted,
     reason,
-    ...(isLearning(state.healing) ? { learns: true } : {}),
   })
 }
 
-function mayAnswer(state: RaftState, { from, lastTerm }: PreVote | Vote): boolean {
-  if (lastTerm !== NO_TERM) beginLearning(state)
-  if (state.healing === null) return true
-  // An older release would count the vote as any other.
-  return isLearning(state.healing) && state.readsLists.get(from) === true
+/** A release without identities does not say so. Its candidate founds a group if it has no log. */
+function foundsGroup(state: RaftState, { from, founds, lastTerm }: PreVote | Vote): boolean {
+  return founds !== undefined || (lastTerm === NO_TERM && !state.identities.has(from))
+}
+
+function mayAnswer(state: RaftState, message: PreVote | Vote): boolean {
+  const { standing } = state.identity
+  if (!foundsGroup(state, message)) {
+    if (standing === Standing.new) beginRecovery(state)
+    return state.healing === null
+  }
+  if (standing === Standing.member && message.founds !== undefined) return false
+  return state.healing === null || mayJoinRestored(state, message.from)
 }
 
 function judgePreVote(state: RaftState, message: PreVote): VoteRefusal {
@@ -74,7 +83,8 @@ export function onVote(state: RaftState, message: Vote): void {
   const reason = judgeVote(state, message)
   const granted = reason === VoteRefusal.none
   if (granted) {
-    state.blank = false
+    const isMember = state.identity.standing === Standing.member
+    if (!isMember && foundsGroup(state, message)) becomeFounder(state, message.founds)
     if (state.votedFor === null) {
       state.votedFor = message.from
       state.persist()
@@ -88,7 +98,6 @@ export function onVote(state: RaftState, message: Vote): void {
     term: state.term,
     granted,
     reason,
-    ...(isLearning(state.healing) ? { learns: true } : {}),
   })
 }
 

@@ -10,7 +10,8 @@ import {
   type CatchUpReader,
   type ChangeEnded,
   type CommittedBoundary,
-  isLearning,
+  identityConflict,
+  isRecovering,
   isRepairMessage,
   type LogEnd,
   type MemberChange,
@@ -45,7 +46,12 @@ import { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { type ForeignMessage, isForeign } from '../shared/foreign-message.ts'
 import type { LedgerShared } from '../shared/log-memory.ts'
 import type { GroupView } from '../shared/member-steps.ts'
-import { joiningOnlyIfNew, type LedgerSettings, memberAt } from '../shared/settings.ts'
+import {
+  DEFAULT_FOUNDING_WAIT_MS,
+  joiningOnlyIfNew,
+  type LedgerSettings,
+  memberAt,
+} from '../shared/settings.ts'
 import type { LedgerHub, LedgerSurroundings } from './surroundings.ts'
 import { nodeTickTimer, type TickTimer } from './tick-timer.ts'
 import { Ticker } from './ticker.ts'
@@ -60,6 +66,10 @@ const CHECKPOINT_TICKS = 40
 const TRANSFER_TICKS = 40
 /** Nothing must have happened for so long before the clock rests. */
 const CALM_TICKS = 60
+/** The replicas of an existing group dial a missing one at least once a second. */
+const FOUNDING_LISTEN_MS = 1_250
+/** How often it is checked whether elections are blocked. Shorter waits are normal at a start. */
+const BLOCKED_TICKS = 80
 
 /** Must be a plain object: it is copied with a spread, which leaves out a class's methods. */
 export interface LedgerCoreHooks
@@ -127,6 +137,8 @@ export class LedgerCore {
   #seen = { endPosition: -1, commitPosition: -1, term: -1, leaderId: null as string | null }
   /** The committed position that was saved last. */
   #savedPosition = -1
+  /** The last reason for blocked elections that was logged. */
+  #loggedBlock = ''
   #transferDeadline = -1
   /** Whole segments below this position are to be deleted; -1: none. */
   #trimBelow = -1
@@ -266,7 +278,7 @@ export class LedgerCore {
   transfer(targetId?: string): void {
     const status = this.replica.raft.status()
     const best = status.peers
-      .filter((peer) => peer.connected && peer.votes)
+      .filter((peer) => peer.connected && peer.votes && !peer.recovering)
       .filter((peer) => targetId === undefined || peer.id === targetId)
       .sort(byFitness)[0]
     if (status.role !== Role.leader || best === undefined) {
@@ -359,9 +371,32 @@ export class LedgerCore {
     if (!isLast) return
     this.#repairer.tick()
     if (this.#ticks % CHECKPOINT_TICKS === 0) this.#checkpoint()
+    if (this.#ticks % BLOCKED_TICKS === 0) this.#logBlock()
     if (this.#transferDeadline >= 0) this.#watchTransfer()
     this.#hooks.onTick?.()
     this.#hooks.touch()
+  }
+
+  /** Empty until the group has a committed id. */
+  get groupId(): string {
+    const { groupId, groupCommitted } = this.replica.raft.identity
+    return groupCommitted ? groupId : ''
+  }
+
+  get diskId(): string {
+    return this.replica.raft.identity.diskId
+  }
+
+  /** Why no leader can be elected, and what to do; empty if no such reason is known. */
+  get blocked(): string {
+    return this.replica.raft.blocked
+  }
+
+  #logBlock(): void {
+    const { blocked } = this
+    if (blocked === this.#loggedBlock) return
+    this.#loggedBlock = blocked
+    if (blocked !== '') this.#hooks.log('warn', blocked)
   }
 
   #useMembers(): void {
@@ -459,7 +494,7 @@ export class LedgerCore {
       log('error', `entry ${index} at position ${position} is damaged here (${reason})`)
     }
     const { healing = null } = healingOf(recovered)
-    if (isLearning(healing)) log('info', 'this node goes on to copy the log before it votes')
+    if (isRecovering(healing)) log('info', 'this replica is not admitted yet, and does not vote')
     else if (healing !== null) {
       log(
         'error',
@@ -517,7 +552,15 @@ export class LedgerCore {
         }
         if (isRoutine && !this.#isCalm()) this.#happens()
       },
-      onConnected: (id) => {
+      identity: () => this.replica.raft.identity,
+      checkIdentity: (id, identity) => {
+        const conflict = identityConflict(this.replica.raft.identity, identity)
+        if (conflict === undefined) return undefined
+        this.#happens()
+        this.replica.onPeerRejected(id, conflict)
+        return conflict
+      },
+      onConnected: (id, identity) => {
         this.#happens()
         const readsLists = this.#hub.readsMembers?.(id) ?? true
         if (!readsLists && this.#members.firstPosition >= 0) {
@@ -527,7 +570,7 @@ export class LedgerCore {
             `${id} runs an older release, which ${why}: it gets no new entries`,
           )
         }
-        this.replica.onPeerConnected(id, readsLists)
+        this.replica.onPeerConnected(id, readsLists, identity)
         this.#repairer.onPeerConnected(id)
       },
       onDisconnected: (id) => {
@@ -552,6 +595,9 @@ export class LedgerCore {
     const { selfId, members, preferredLeaderId, electionTimeoutMs, heartbeatIntervalMs } =
       this.#settings
     const { quietHeartbeatIntervalMs = heartbeatIntervalMs } = this.#settings
+    const { foundingWaitMs = DEFAULT_FOUNDING_WAIT_MS } = this.#settings
+    // Without a port, no group can connect.
+    const listenMs = members.length === 0 ? 0 : Math.min(foundingWaitMs, FOUNDING_LISTEN_MS)
     const addresses = members.map(({ id, host, port }) => [id, `${host}:${port}`] as const)
     const electionTicksMin = Math.max(8, Math.round(electionTimeoutMs / TICK_MS))
     return new Raft(
@@ -567,6 +613,8 @@ export class LedgerCore {
         tickMs: TICK_MS,
         heartbeatTicks: Math.max(1, Math.round(heartbeatIntervalMs / TICK_MS)),
         quietHeartbeatTicks: Math.max(1, Math.round(quietHeartbeatIntervalMs / TICK_MS)),
+        foundingWaitTicks: Math.ceil(foundingWaitMs / TICK_MS),
+        foundingListenTicks: Math.ceil(listenMs / TICK_MS),
         electionTicksMin,
         electionTicksMax: Math.ceil(electionTicksMin * 1.5),
         // A follower's arena must hold what is in flight to it plus what its disk has not written
@@ -580,6 +628,7 @@ export class LedgerCore {
         ...recovered.tail,
         commitPosition: recovered.committedPosition,
         ...healingOf(recovered),
+        ...(recovered.identity === undefined ? {} : { identity: recovered.identity }),
       },
     )
   }

@@ -64,6 +64,11 @@ class Servers {
   }
 }
 
+/** No event tells when a leader has admitted a new disk. */
+async function admitted(ledger: Ledger): Promise<void> {
+  while (ledger.status().healing) await ledger.catchUp()
+}
+
 function votersOf(ledger: Ledger): string[] {
   return ledger
     .members()
@@ -149,6 +154,7 @@ test('a member whose disk was emptied copies the log before its vote counts', as
   await servers.stop(emptied)
   const empty = await servers.start(emptied, { members, directory: servers.directory('empty') })
   assert.deepEqual(await textsOf(empty), ['kept'])
+  await admitted(empty)
   // From here on nobody leads without its vote.
   await servers.stop(selfId)
   const next = await servers.leader()

@@ -3,7 +3,7 @@ import { LedgerError } from '@ringledger/base'
 import { checkPeerTls, type PeerTlsSettings, TLS_MODES } from '@ringledger/network'
 import { CHANNEL_BARRIER } from '@ringledger/protocol'
 import type { LedgerOptions, LedgerTls } from '../shared/ledger.ts'
-import type { LedgerSettings } from '../shared/settings.ts'
+import { addressesOf, DEFAULT_FOUNDING_WAIT_MS, type LedgerSettings } from '../shared/settings.ts'
 import { kindOf, warnOfUnknown } from './arguments.ts'
 
 const KIB = 1024
@@ -27,6 +27,7 @@ const TYPES: Readonly<Record<keyof LedgerOptions, OptionType>> = {
   selfId: 'string',
   members: 'array',
   joins: 'boolean',
+  foundingWaitMs: 'number',
   bindAddress: 'string',
   tls: 'object',
   preferredLeaderId: 'string',
@@ -102,6 +103,7 @@ export function settingsOf(options: LedgerOptions): LedgerSettings {
     selfId,
     members,
     ...(options.joins === true ? { joins: true } : {}),
+    foundingWaitMs: foundingWaitMsOf(options),
     bindAddress: options.bindAddress ?? self?.host ?? '127.0.0.1',
     electionTimeoutMs,
     heartbeatIntervalMs,
@@ -115,10 +117,17 @@ export function settingsOf(options: LedgerOptions): LedgerSettings {
     store: {
       rootDirectory: directory,
       selfId,
+      members: addressesOf(members),
       segmentBytes,
       ...(minimumFreeBytes === undefined ? {} : { minimumFreeBytes }),
     },
   }
+}
+
+function foundingWaitMsOf(options: LedgerOptions): number {
+  const waitMs = options.foundingWaitMs ?? DEFAULT_FOUNDING_WAIT_MS
+  if (!(waitMs >= 0)) refuse(`foundingWaitMs must be 0 or more, or Infinity, not ${waitMs}`)
+  return waitMs
 }
 
 function peerTlsOf({ mode, certPath, keyPath, ...more }: LedgerTls): PeerTlsSettings {

@@ -125,8 +125,25 @@ async function open(
   const recovered = isAlone ? allCommitted(io.recovered) : io.recovered
   const opening = new Opening(known, shared, io.worker, recovered, log, program)
   const ledger = await opening.start()
-  if (isAlone) await ledger.waitForLeader()
+  if (isAlone) await leadsOrRecovers(ledger)
   return ledger
+}
+
+/** A group that has grown from this node may claim it, and need not have a leader. */
+async function leadsOrRecovers(ledger: LedgerHandle): Promise<void> {
+  const claimed = new AbortController()
+  const look = (): void => {
+    if (ledger.status().healing) claimed.abort()
+  }
+  const unsubscribe = ledger.subscribe({ onRole: look })
+  look()
+  try {
+    await ledger.waitForLeader({ signal: claimed.signal })
+  } catch (error) {
+    if (!claimed.signal.aborted) throw error
+  } finally {
+    unsubscribe()
+  }
 }
 
 /** Whether the group is configured for one node, and has no other voter since. */

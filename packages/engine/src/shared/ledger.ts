@@ -83,6 +83,12 @@ export interface LedgerOptions {
    * `members` needs only this node. It may stay when the node belongs to the group.
    */
   readonly joins?: boolean
+  /**
+   * Members with empty directories found a group at once if all of them run. If only a majority
+   * does, they wait this long for the others, which may have the log of an existing group. Default
+   * 7,000. Use `Infinity` in production, so that lost disks can never lead to a second group.
+   */
+  readonly foundingWaitMs?: number
   /** The local address to listen on for the other members. Default: this member's `host`. */
   readonly bindAddress?: string
   /** How members speak with each other. Default: in clear text. */

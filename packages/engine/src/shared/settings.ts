@@ -1,5 +1,5 @@
 /** The settings of one member of a group: plain values, because they are passed in `workerData`. */
-import type { Recovered, StoreConfig } from '@ringledger/io'
+import type { MemberAddress, Recovered, StoreConfig } from '@ringledger/io'
 import type { PeerTlsSettings } from '@ringledger/network'
 
 export interface GroupMember {
@@ -18,6 +18,13 @@ export function joiningOnlyIfNew(settings: LedgerSettings, recovered: Recovered)
   const { tail, hardState } = recovered
   const isMember = tail.endPosition > tail.firstPosition && hardState.lists === undefined
   return settings.joins === true && isMember ? { ...settings, joins: false } : settings
+}
+
+/** Longer than a restart of the replica that has the log usually takes. */
+export const DEFAULT_FOUNDING_WAIT_MS = 7_000
+
+export function addressesOf(members: readonly GroupMember[]): MemberAddress[] {
+  return members.map(({ id, host, port }) => ({ id, address: `${host}:${port}` }))
 }
 
 /** `address` is host:port. */
@@ -41,6 +48,11 @@ export interface LedgerSettings {
    * only this node is needed. Once it was added, the log knows better than both.
    */
   readonly joins?: boolean
+  /**
+   * For this long, empty replicas found a group only if all `members` take part; then a majority is
+   * enough. Infinity: always all. Absent: {@link DEFAULT_FOUNDING_WAIT_MS}.
+   */
+  readonly foundingWaitMs?: number
   /** Local address of the peer port; `0.0.0.0` for all. */
   readonly bindAddress: string
   /** How members speak with each other; absent: in clear text. */

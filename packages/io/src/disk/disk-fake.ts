@@ -44,6 +44,8 @@ export interface FakeFault {
 
 /** The content of a file: as programs see it now, and as it would be after a crash. */
 class Inode {
+  /** Assigned when it is first asked for. */
+  fingerprint = ''
   now: Buffer = Buffer.alloc(0)
   durable: Buffer = Buffer.alloc(0)
   /** Sectors whose content differs from the durable one. */
@@ -135,6 +137,22 @@ export class FakeDisk implements Disk {
     return Buffer.from(this.#inode(path).now)
   }
 
+  /**
+   * Puts durable copies of all files, as programs see them now, on `target`. `rename` gives the
+   * path of each.
+   */
+  copyTo(target: FakeDisk, rename: (path: string) => string = (path) => path): void {
+    for (const [path, { now, allocated }] of this.#names) {
+      const copy = new Inode()
+      copy.now = Buffer.from(now)
+      copy.durable = Buffer.from(now)
+      for (const sector of allocated) copy.allocated.add(sector)
+      target.makeDirectory(dirname(rename(path)))
+      target.#names.set(rename(path), copy)
+      target.#durableNames.set(rename(path), copy)
+    }
+  }
+
   get usedBytes(): number {
     let sectors = 0
     for (const inode of new Set(this.#names.values())) sectors += inode.allocated.size
@@ -166,6 +184,20 @@ export class FakeDisk implements Disk {
 
   exists(path: string): boolean {
     return this.#names.has(path) || this.#directories.has(path)
+  }
+
+  fingerprint(path: string): string {
+    const inode = this.#inode(path)
+    inode.fingerprint ||= this.uniqueId()
+    return inode.fingerprint
+  }
+
+  uniqueId(): string {
+    const half = (): string =>
+      randomBetween(this.#random, 0, 2 ** 32)
+        .toString(16)
+        .padStart(8, '0')
+    return half() + half()
   }
 
   list(directory: string): string[] {

@@ -2,6 +2,7 @@
  * The real disk. It uses the synchronous calls of `node:fs`, because the slowest calls of fdatasync
  * take ten times as long in libuv's thread pool as in a thread of their own.
  */
+import { randomBytes } from 'node:crypto'
 import {
   closeSync,
   constants,
@@ -15,6 +16,7 @@ import {
   readdirSync,
   readSync,
   renameSync,
+  statSync,
   unlinkSync,
   writeSync,
   writevSync,
@@ -190,6 +192,14 @@ function remainingParts(parts: readonly Uint8Array[], count: number): readonly U
   return rest
 }
 
+/**
+ * Without statx, Node.js gives the time of the last change as that of the creation. Files in /proc
+ * have none, so they show which one it is.
+ */
+function reportsBirthTimes(): boolean {
+  return statSync('/proc/self', { throwIfNoEntry: false })?.birthtimeMs === 0
+}
+
 export class NodeDisk implements Disk {
   open(path: string, mode: OpenMode): DiskFile {
     return new NodeDiskFile(
@@ -209,6 +219,20 @@ export class NodeDisk implements Disk {
 
   exists(path: string): boolean {
     return existsSync(path)
+  }
+
+  /**
+   * The time of creation where Linux reports one: no copy can set it, whereas inode numbers are
+   * reused at once and change with each mount of some file systems.
+   */
+  fingerprint(path: string): string {
+    const { birthtimeNs, ino } = attempt('stat', path, () => statSync(path, { bigint: true }))
+    if (process.platform !== 'linux') return `${ino}-${birthtimeNs}`
+    return birthtimeNs > 0n && reportsBirthTimes() ? `born-${birthtimeNs}` : `inode-${ino}`
+  }
+
+  uniqueId(): string {
+    return randomBytes(8).toString('hex')
   }
 
   list(directory: string): string[] {

@@ -116,6 +116,10 @@ export interface Disk {
   /** Opens an existing file for direct writes; undefined if they are not supported. */
   openDirect(path: string): DirectFile | undefined
   exists(path: string): boolean
+  /** A value that stays with the file when it is written or renamed, and that no copy of it has. */
+  fingerprint(path: string): string
+  /** A random id of 16 hexadecimal digits. It comes from here so that a fake can seed it. */
+  uniqueId(): string
   /** The names in the directory, sorted. Empty if it does not exist. */
   list(directory: string): string[]
   /** Creates the directory and its parents, if necessary. */

@@ -7,11 +7,19 @@ import { join } from 'node:path'
 import { assert, LedgerError } from '@ringledger/base'
 import { INDEX_UNIT_BYTES } from '@ringledger/protocol'
 
+export interface MemberAddress {
+  readonly id: string
+  /** As host:port. */
+  readonly address: string
+}
+
 export interface StoreConfig {
   /** `storePathRootDir`. The node's directory is `<rootDirectory>/dledger-<selfId>`. */
   readonly rootDirectory: string
   /** `dLegerSelfId`, for example `n0`. */
   readonly selfId: string
+  /** The members in this replica's settings. They show that a store was restored elsewhere. */
+  readonly members?: readonly MemberAddress[]
   /**
    * `storePathDLedgerCommitLog`: a separate directory for the data segments. Default: `data` in the
    * node's directory.
@@ -70,6 +78,8 @@ export interface StoreConfig {
  * from it.
  */
 export interface StoreLayout {
+  readonly selfId: string
+  readonly members: readonly MemberAddress[]
   readonly directory: string
   readonly dataDirectory: string
   readonly indexDirectory: string
@@ -88,6 +98,7 @@ export interface StoreLayout {
   readonly hardStatePath: string
   readonly markPath: string
   readonly lostPath: string
+  readonly identityPath: string
   readonly currentTermPath: string
   readonly checkpointPath: string
 }
@@ -131,6 +142,8 @@ export function storeLayout(config: StoreConfig): StoreLayout {
     )
   }
   return {
+    selfId: config.selfId,
+    members: config.members ?? [],
     directory,
     dataDirectory: config.dataDirectory ?? join(directory, 'data'),
     indexDirectory: join(directory, 'index'),
@@ -149,6 +162,7 @@ export function storeLayout(config: StoreConfig): StoreLayout {
     hardStatePath: join(directory, 'ringledger-hardstate'),
     markPath: join(directory, 'ringledger-durable'),
     lostPath: join(directory, 'ringledger-lost'),
+    identityPath: join(directory, 'ringledger-identity'),
     currentTermPath: join(directory, 'currterm'),
     checkpointPath: join(directory, 'checkpoint'),
   }

@@ -1,4 +1,6 @@
 /** The result of recovery. Plain data, which the IO thread sends to other threads. */
+
+import type { ReplicaIdentity } from '@ringledger/base'
 import { LedgerError } from '@ringledger/base'
 import type { HardState, LogTail } from '@ringledger/protocol'
 import type { StoreLayout } from './config.ts'
@@ -42,6 +44,8 @@ export interface Recovered {
    */
   readonly lastChainCrc: number
   readonly hardState: HardState
+  /** Always set by `openStore`. */
+  readonly identity?: ReplicaIdentity
   /** Known to have been committed before the start. Never beyond the end of the log. */
   readonly committedPosition: number
   readonly committedIndex: number

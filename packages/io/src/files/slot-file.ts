@@ -11,6 +11,7 @@ import { type Disk, type DiskFile, OpenMode } from '../disk/disk.ts'
 
 const SLOT_BYTES = 4096
 const SLOTS = 2
+export const SLOT_FILE_BYTES: number = SLOTS * SLOT_BYTES
 const ZEROS = Buffer.alloc(SLOT_BYTES)
 const MAGIC_AT = 0
 const SEQUENCE_AT = 8
@@ -50,8 +51,8 @@ export class SlotFile {
   }
 
   /**
-   * Opens the file if it exists. `payload` is a copy, and empty unless the state is VALID. Call
-   * this once, before any write.
+   * Opens the file if it exists. `payload` is a copy, and empty unless the state is VALID. It is
+   * durable on return. Call this once, before any write.
    */
   read(): { state: SlotFileState; payload: Buffer } {
     const none = Buffer.alloc(0)
@@ -66,7 +67,19 @@ export class SlotFile {
       payload = Buffer.from(this.#slot.subarray(PAYLOAD_AT, PAYLOAD_AT + this.#payloadBytes()))
     }
     if (payload === undefined) return { state: SlotFileState.LOST, payload: none }
+    this.#makeDurable(this.#file, 1 - this.#next)
     return { state: SlotFileState.VALID, payload }
+  }
+
+  /**
+   * A killed process, or a failed sync, may have left the newest copy in the page cache only. The
+   * caller acts on it, and the next write overwrites the other one. After a failed sync the pages
+   * count as clean, so the same bytes are written again.
+   */
+  #makeDurable(file: DiskFile, slot: number): void {
+    this.#readSlot(file, slot)
+    file.writeAt(this.#slot, 0, SLOT_BYTES, slot * SLOT_BYTES)
+    file.sync()
   }
 
   /**
@@ -180,6 +193,14 @@ export function sequenceOfSlot(slot: Buffer): number {
   if (view.getUint32(CRC_AT) !== checksumOfSlot(slot, payloadBytes)) return 0
   const sequence = view.getFloat64(SEQUENCE_AT)
   return Number.isSafeInteger(sequence) && sequence > 0 ? sequence : 0
+}
+
+/** The record in the bytes of a whole file; undefined if neither copy is valid. */
+export function newestPayload(bytes: Buffer): Buffer | undefined {
+  const [first, second] = [bytes.subarray(0, SLOT_BYTES), bytes.subarray(SLOT_BYTES)]
+  const slot = sequenceOfSlot(first) > sequenceOfSlot(second) ? first : second
+  if (sequenceOfSlot(slot) === 0) return undefined
+  return slot.subarray(PAYLOAD_AT, PAYLOAD_AT + slot.readUInt32BE(PAYLOAD_BYTES_AT))
 }
 
 /** Covers everything except the checksum itself. */

@@ -5,7 +5,7 @@
  * use it. Every method may throw `DiskError`; after that, only those that threw `DISK_FULL` may be
  * called again.
  */
-import { assert, LedgerError } from '@ringledger/base'
+import { assert, LedgerError, type ReplicaIdentity } from '@ringledger/base'
 import {
   BLANK_HEADER_BYTES,
   type ChainEnd,
@@ -28,6 +28,7 @@ import { EntryPlaces, type FirstEntry, findFirst } from '../entries/entry-places
 import { HoleList } from '../entries/hole-list.ts'
 import type { StoreLayout } from '../files/config.ts'
 import type { HardStateFile } from '../files/hard-state.ts'
+import type { IdentityFile } from '../files/identity-file.ts'
 import { IndexTable, IndexWriter } from '../files/index-table.ts'
 import type { LogStart, LostFile } from '../files/lost-file.ts'
 import { writePropertyFile } from '../files/property-file.ts'
@@ -53,6 +54,7 @@ export interface StoreParts {
   readonly hardState: HardStateFile
   readonly mark: MarkFile
   readonly lost: LostFile
+  readonly identity: IdentityFile
   readonly holes: readonly Hole[]
   /** Where the last entry before the first hole ends. */
   readonly sound: ChainEnd
@@ -75,6 +77,7 @@ export class LogStore {
   onFinding: (finding: Finding) => void = () => {}
   readonly #repairParts: RepairParts
   readonly #lost: LostFile
+  readonly #identity: IdentityFile
   readonly #disk: Disk
   readonly #lock: StoreLock
   readonly #data: SegmentFiles
@@ -116,6 +119,7 @@ export class LogStore {
     this.#committedIndex = parts.committedIndex
     this.zeroAhead = new ZeroAhead(parts.data, parts.layout.zeroAheadBytes, parts.zeroedTo)
     this.#lost = parts.lost
+    this.#identity = parts.identity
     this.holes = new HoleList(parts.holes, parts.sound)
     this.#repairParts = this.#makeRepairParts()
     this.scrub = new Scrub(this.#repairParts)
@@ -198,6 +202,18 @@ export class LogStore {
   /** Records durably that this node lacks an unknown part of the log, until `healed` is called. */
   learns(lost: LostLog): void {
     this.#lost.learns(lost)
+  }
+
+  /** Durable on return. */
+  saveIdentity(identity: ReplicaIdentity): void {
+    this.#identity.save(identity)
+  }
+
+  /** The next start may be at any address, and does not count as a relocation. */
+  forgetAddress(): void {
+    const { record } = this.#identity
+    assert(record !== undefined, 'an open store has an identity')
+    this.#identity.replace({ ...record, origin: { ...record.origin, address: '' } })
   }
 
   /** This node has everything again that it had lost. */
@@ -333,6 +349,7 @@ export class LogStore {
     this.#mark.close()
     this.hardState.close()
     this.#lost.close()
+    this.#identity.close()
     this.#data.close()
     this.#index.close()
     this.#lock.release()
@@ -386,6 +403,7 @@ export class LogStore {
     const mended: string[] = []
     if (this.hardState.mend()) mended.push(this.layout.hardStatePath)
     if (this.#lost.mend()) mended.push(this.layout.lostPath)
+    if (this.#identity.mend()) mended.push(this.layout.identityPath)
     if (this.#mark.damagedCopies() > 0) {
       this.#mark.replace(this.#markOf(MarkState.RUNNING, this.#markedEnd))
       mended.push(this.layout.markPath)

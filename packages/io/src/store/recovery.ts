@@ -8,7 +8,7 @@
  * What is kept is synced before it is reported, because a killed process may have left it only in
  * the page cache. What is deleted is overwritten with zeros, durably, so that it never comes back.
  */
-import { LedgerError } from '@ringledger/base'
+import { LedgerError, type ReplicaIdentity } from '@ringledger/base'
 import {
   type ChainEnd,
   EntryScan,
@@ -23,6 +23,7 @@ import { findHole } from '../entries/holes.ts'
 import { findSpans } from '../entries/term-spans.ts'
 import { type StoreConfig, type StoreLayout, storeLayout } from '../files/config.ts'
 import { HardStateFile } from '../files/hard-state.ts'
+import { IdentityFile } from '../files/identity-file.ts'
 import { IndexTable, IndexWriter } from '../files/index-table.ts'
 import { LostFile } from '../files/lost-file.ts'
 import { readPropertyFile, wholeNumber } from '../files/property-file.ts'
@@ -31,6 +32,7 @@ import { MarkFile, MarkState, type ResumeMark } from '../files/resume-mark.ts'
 import { SegmentFiles } from '../files/segment-files.ts'
 import { refuseLost, SlotFileState } from '../files/slot-file.ts'
 import { BlankMender } from '../repair/blank-mender.ts'
+import { settleIdentity } from './incarnation.ts'
 import { IndexingScan, type ScanResult } from './indexing-scan.ts'
 import { resetLog } from './log-reset.ts'
 import { LogStore } from './log-store.ts'
@@ -96,6 +98,7 @@ class Recovery {
   readonly #hardState: HardStateFile
   readonly #markFile: MarkFile
   readonly #lost: LostFile
+  readonly #identity: IdentityFile
   readonly #report: string[] = []
   readonly #damage: Damage[] = []
   /** The resume mark as it was found. Everything before it was durable. */
@@ -114,9 +117,12 @@ class Recovery {
     this.#hardState = new HardStateFile(disk, layout)
     this.#markFile = new MarkFile(disk, layout)
     this.#lost = new LostFile(disk, layout)
+    this.#identity = new IdentityFile(disk, layout)
   }
 
   run(): { store: LogStore; recovered: Recovered } {
+    // A killed process may have created a record whose name is in the page cache only.
+    this.#disk.syncDirectory(this.#layout.directory)
     const { state, mark: noted } = this.#markFile.read()
     const ours = state !== SlotFileState.ABSENT
     if (ours && !this.#disk.exists(this.#layout.hardStatePath)) {
@@ -140,6 +146,7 @@ class Recovery {
     if (!ours && end.index < 0) this.#lost.prepare()
     const spans = this.#spans(found)
     const committed = this.#committed(mark, found)
+    const identity = this.#settleIdentity(end)
     // From here on, the store no longer counts as properly closed. The mark file exists: either it
     // did before, or `#settleTail` has created it.
     this.#markFile.replace(this.#markOf(MarkState.RUNNING, found.sound, committed))
@@ -152,6 +159,7 @@ class Recovery {
       hardState: this.#hardState,
       mark: this.#markFile,
       lost: this.#lost,
+      identity: this.#identity,
       firstPosition: found.firstPosition,
       firstIndex: found.firstIndex,
       end,
@@ -161,7 +169,22 @@ class Recovery {
       committedPosition: committed.position,
       committedIndex: committed.index,
     })
-    return { store, recovered: this.#recovered(found, spans, committed, untouched) }
+    return {
+      store,
+      recovered: { ...this.#recovered(found, spans, committed, untouched), identity },
+    }
+  }
+
+  #settleIdentity(end: ChainEnd): ReplicaIdentity {
+    return settleIdentity({
+      disk: this.#disk,
+      layout: this.#layout,
+      file: this.#identity,
+      hardState: this.#hardState,
+      lastTerm: end.term,
+      lost: this.#lost.lost,
+      report: this.#report,
+    })
   }
 
   #recovered(

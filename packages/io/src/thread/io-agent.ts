@@ -8,7 +8,7 @@
  * - Lack of space is no failure: the batch stays in the arena and is tried again.
  */
 
-import { assert, type Clock, systemClock } from '@ringledger/base'
+import { assert, type Clock, isReplicaIdentity, systemClock } from '@ringledger/base'
 import type { ChainEnd } from '@ringledger/protocol'
 import {
   Doorbell,
@@ -210,6 +210,12 @@ export class IoAgent {
         const { term, id, votedFor, lists } = readFrame(commands, IoCommand.HARD_STATE, offset)
         store.hardState.save(hardStateOf(term, votedFor === '' ? null : votedFor, lists))
         this.#report(IoEvent.HARD_STATE_SAVED, { id })
+        return
+      }
+      case IoCommand.IDENTITY.type: {
+        const identity = readFrame(commands, IoCommand.IDENTITY, offset)
+        assert(isReplicaIdentity(identity), 'the core thread sends whole identities')
+        store.saveIdentity(identity)
         return
       }
       case IoCommand.RESET.type: {

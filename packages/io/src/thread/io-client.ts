@@ -4,6 +4,7 @@
  * between them become one. Nothing is sent before `flush`.
  */
 
+import type { ReplicaIdentity } from '@ringledger/base'
 import { assert } from '@ringledger/base'
 import type { HardState } from '@ringledger/protocol'
 import {
@@ -151,6 +152,11 @@ export class IoClient {
    */
   learns({ untilPosition, term }: LostLog): void {
     this.#queue(IoCommand.LEARNS, { lostUntil: untilPosition, lostTerm: term })
+  }
+
+  /** It is durable before anything that is requested later. There is no answer. */
+  saveIdentity(identity: ReplicaIdentity): void {
+    this.#queue(IoCommand.IDENTITY, identity)
   }
 
   /** This node has everything again that it had lost. */

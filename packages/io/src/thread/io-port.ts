@@ -21,6 +21,14 @@ export const IoCommand = {
   /** The entry itself is in `IoPort.repair`. */
   REPAIR: { type: 10, position: 'f64', sizeBytes: 'i32' },
   LEARNS: { type: 11, lostUntil: 'f64', lostTerm: 'f64' },
+  IDENTITY: {
+    type: 12,
+    groupCommitted: 'flag',
+    restored: 'flag',
+    diskId: 'text',
+    standing: 'text',
+    groupId: 'text',
+  },
 } as const
 
 /** IO thread to core thread. Their values are those that `IoEventHandlers` get. */

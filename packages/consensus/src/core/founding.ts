@@ -1,0 +1,157 @@
+/**
+ * How a group comes to exist and gets its id. Owns these invariants:
+ * - Only replicas that have met no group found one, and every voter that is connected must agree.
+ *   A group that continues a copied log needs all of them.
+ * - An id is committed with the first entry that is written after it was proposed. Followers save
+ *   the id before they get that entry, so every later leader has it.
+ */
+import { type ReplicaIdentity, Standing } from '@ringledger/base'
+import { beginRecovery } from './admission.ts'
+import type { NodeId } from './config.ts'
+import { changeIdentity, counts, isRecovering } from './identity.ts'
+import { NO_TERM } from './messages.ts'
+import { majorityOf } from './quorum.ts'
+import type { RaftState } from './state.ts'
+
+/**
+ * With fewer voters, they may all be the replaced disks of a minority in a group that has grown
+ * since. They listen for that group first.
+ */
+const FEW_VOTERS = 3
+const FNV_BASIS = 0xcbf29ce484222325n
+const FNV_PRIME = 0x100000001b3n
+
+export function isFounding(state: RaftState): boolean {
+  return state.identity.standing !== Standing.member && !isRecovering(state.healing)
+}
+
+function linkedVoters(state: RaftState): number {
+  return 1 + state.voters.filter(({ id }) => state.links.has(id)).length
+}
+
+export function tickFounding(state: RaftState): void {
+  if (linkedVoters(state) >= majorityOf(state.voteCount)) state.foundingTicks++
+}
+
+/** The number of votes that this replica needs to win an election. */
+export function votesNeeded(state: RaftState): number {
+  const majority = majorityOf(state.voteCount)
+  if (!isFounding(state)) return majority
+  const continuesLog = state.log.lastTerm !== NO_TERM || state.identity.restored
+  if (continuesLog || state.foundingTicks < state.config.foundingWaitTicks) return state.voteCount
+  // Without a wait, a connected peer that never responds must not prevent the founding.
+  return state.config.foundingWaitTicks === 0 ? majority : Math.max(majority, linkedVoters(state))
+}
+
+/** Whether a campaign to found a group would be premature. */
+export function waitsToFound(state: RaftState): boolean {
+  if (!isFounding(state)) return false
+  const listens = state.voteCount < FEW_VOTERS && !state.identity.restored
+  if (listens && state.now < state.config.foundingListenTicks) return true
+  return votesNeeded(state) > Math.max(majorityOf(state.voteCount), linkedVoters(state))
+}
+
+/** The field of a request for votes that names the group which it would found. */
+export function foundingField(state: RaftState): { founds?: string } {
+  return isFounding(state) && state.identity.diskId !== '' ? { founds: proposedId(state) } : {}
+}
+
+/** Derived from the disks, so that all campaigns of the same founders propose the same id. */
+function proposedId(state: RaftState): string {
+  const linked = state.voters.filter(({ id }) => state.links.has(id))
+  const others = linked.map(({ id }) => state.identities.get(id)?.diskId ?? '')
+  const disks = [state.identity.diskId, ...others].sort().join(' ')
+  // Disk ids are random, so a simple hash spreads them well enough.
+  let hash = FNV_BASIS
+  for (const character of disks) {
+    hash = BigInt.asUintN(64, (hash ^ BigInt(character.charCodeAt(0))) * FNV_PRIME)
+  }
+  return hash.toString(16).padStart(16, '0')
+}
+
+/** This replica votes to found the group `groupId`, which is empty for an older release. */
+export function becomeFounder(state: RaftState, groupId = ''): void {
+  if (isRecovering(state.healing)) {
+    state.healing = null
+    state.effects.healed = true
+  }
+  const { identity } = state
+  if (identity.standing === Standing.founder && identity.groupId === groupId) return
+  changeIdentity(state, { standing: Standing.founder, groupId, groupCommitted: false })
+}
+
+/** A recovering replica that holds nothing yet may start again in a group that an operator forced. */
+export function mayJoinRestored(state: RaftState, candidate: NodeId): boolean {
+  const isEmpty = state.log.lastTerm === NO_TERM && state.identity.groupId === ''
+  return (
+    isEmpty && isRecovering(state.healing) && state.identities.get(candidate)?.restored === true
+  )
+}
+
+/** This replica has won an election. The first entry of its term follows. */
+export function leadGroup(state: RaftState): void {
+  state.groupIdPosition = state.log.endPosition
+  if (isFounding(state)) {
+    const restored = state.identity.restored || state.log.lastTerm !== NO_TERM
+    changeIdentity(state, { standing: Standing.member, restored })
+  }
+  proposeGroupId(state)
+  // No other voter could replace the id.
+  if (state.voters.length === 0) commitGroupId(state)
+}
+
+/** Leader of a group without an id: proposes one once every member can save it. */
+export function proposeGroupId(state: RaftState): void {
+  if (state.identity.groupId !== '' || state.identity.diskId === '') return
+  let groupId = ''
+  for (const { id, connected } of state.peers) {
+    const theirs = state.identities.get(id)
+    // A leader that was still on the older release when the id was committed does without it.
+    if (!connected || theirs === undefined || theirs.groupCommitted) return
+    if (counts(state, id)) groupId ||= theirs.groupId
+  }
+  state.groupIdPosition = state.log.endPosition
+  changeIdentity(state, { groupId: groupId || proposedId(state) })
+}
+
+export function hasUncommittedId({ identity }: RaftState): boolean {
+  return !identity.groupCommitted && identity.groupId !== ''
+}
+
+export function commitGroupId(state: RaftState): void {
+  if (hasUncommittedId(state)) changeIdentity(state, { groupCommitted: true })
+}
+
+/** Takes over the group id of this term's leader. */
+export function adoptGroupId(state: RaftState, leader: ReplicaIdentity): void {
+  const { groupId, groupCommitted, restored } = leader
+  const own = state.identity
+  if (own.groupCommitted || groupId === '') return
+  if (own.groupId === groupId && !groupCommitted) return
+  // This disk took part in founding another group than the one that exists.
+  if (groupCommitted && own.groupId !== '' && own.groupId !== groupId) beginRecovery(state)
+  changeIdentity(state, { groupId, groupCommitted, restored })
+}
+
+/** Why no leader can be elected, as far as this replica knows, and what to do; '' if one can. */
+export function describeBlock(state: RaftState): string {
+  if (state.leaderId !== null || !state.votes) return ''
+  const { voters, links, voteCount, config } = state
+  if (isFounding(state)) {
+    const missing = voters.filter(({ id }) => !links.has(id)).map(({ id }) => id)
+    if (missing.length === 0 || votesNeeded(state) <= linkedVoters(state)) return ''
+    const store = state.log.lastTerm === NO_TERM ? 'is empty' : 'is a copy, or was restored'
+    return `this store ${store} and has met no group: waiting for ${missing.join(', ')} to start`
+  }
+  // A replica that was emptied may know a configuration that the group has long outgrown.
+  const isOutdated = [...links].some((id) => state.peer(id) === undefined && counts(state, id))
+  if (isOutdated && isRecovering(state.healing)) return ''
+  const lost = voters.filter(({ id }) => !counts(state, id)).map(({ id }) => id)
+  if (isRecovering(state.healing)) lost.push(config.selfId)
+  if (voteCount - lost.length >= majorityOf(voteCount)) return ''
+  return (
+    `no leader can be elected: the stores of ${lost.sort().join(', ')} are empty or copies, and ` +
+    'acknowledged entries may be lost with the originals. Put the originals back, or run ' +
+    'force-new-group on the most complete store (docs/operate/disaster-recovery.md)'
+  )
+}

@@ -1,0 +1,88 @@
+/**
+ * Decides at each start whether the store is still the disk that the group knows. Owns the
+ * invariant: a store that is empty, was copied, or is opened at another address gets a new disk id
+ * and loses its standing before it takes part in anything. A copy may be older than the promises
+ * that the original has made.
+ */
+import { inferStanding, NO_IDENTITY, type ReplicaIdentity, Standing } from '@ringledger/base'
+import type { MemberList, MemberLists } from '@ringledger/protocol'
+import type { Disk } from '../disk/disk.ts'
+import type { MemberAddress, StoreLayout } from '../files/config.ts'
+import type { HardStateFile } from '../files/hard-state.ts'
+import type { IdentityFile, StoreOrigin } from '../files/identity-file.ts'
+import type { LostLog } from '../files/recovered.ts'
+import { SlotFileState } from '../files/slot-file.ts'
+
+export interface IncarnationDependencies {
+  readonly disk: Disk
+  readonly layout: StoreLayout
+  readonly file: IdentityFile
+  readonly hardState: HardStateFile
+  readonly lastTerm: number
+  readonly lost: LostLog | undefined
+  /** Lines for the operator are added here. */
+  readonly report: string[]
+}
+
+export function originOf(disk: Disk, { hardStatePath, selfId, members }: StoreLayout): StoreOrigin {
+  const address = members.find(({ id }) => id === selfId)?.address ?? ''
+  return { fingerprint: disk.fingerprint(hardStatePath), selfId, address }
+}
+
+/** The identity with which the replica starts. It is durable on return. */
+export function settleIdentity(dependencies: IncarnationDependencies): ReplicaIdentity {
+  const { disk, layout, file, hardState, lastTerm, lost, report } = dependencies
+  const state = file.open()
+  const before = file.record
+  const origin = originOf(disk, layout)
+  const { votedFor, lists } = hardState.current
+  let identity = before?.identity ?? {
+    ...NO_IDENTITY,
+    diskId: disk.uniqueId(),
+    standing: inferStanding(lastTerm, votedFor, lost),
+  }
+  let cause = ''
+  if (state === SlotFileState.LOST) cause = `${layout.identityPath} is unreadable`
+  if (before !== undefined && before.origin.fingerprint !== origin.fingerprint) {
+    cause = `the store in ${layout.directory} is a copy`
+  }
+  if (lists !== undefined && isRelocated(before?.origin, layout, lists)) {
+    cause = `the store in ${layout.directory} was opened at another address before`
+    hardState.save({ ...hardState.current, lists: withAddresses(lists, layout.members) })
+  }
+  if (cause !== '') {
+    identity = { ...identity, diskId: disk.uniqueId(), standing: Standing.new }
+    report.push(`${cause}: it counts as a new disk (docs/operate/disaster-recovery.md)`)
+  }
+  // Tools that open the store do not know its address.
+  const address = origin.address || (before?.origin.address ?? '')
+  const record = { identity, origin: { ...origin, address } }
+  if (JSON.stringify(record) !== JSON.stringify(before)) file.replace(record)
+  else if (file.mend()) report.push(`a corrupt copy in ${layout.identityPath} was rewritten`)
+  return identity
+}
+
+/** Only stored addresses can lead a clone to the original group: others come from its settings. */
+function isRelocated(
+  before: StoreOrigin | undefined,
+  { selfId, members }: StoreLayout,
+  { committed }: MemberLists,
+): boolean {
+  const own = members.find(({ id }) => id === selfId)
+  if (own === undefined) return false
+  if (before?.selfId === selfId && before.address !== '') return before.address !== own.address
+  // A replica that knows only itself may name itself differently than the group does.
+  const stored = new Set(committed.members.map(({ address }) => address))
+  const named = members.filter(({ id }) => committed.members.some((one) => one.id === id))
+  return named.length > 1 && !stored.has('') && !members.some(({ address }) => stored.has(address))
+}
+
+/** A member that the settings do not name has no address, and is not dialled. */
+function withAddresses(lists: MemberLists, members: readonly MemberAddress[]): MemberLists {
+  const addresses = new Map(members.map(({ id, address }) => [id, address]))
+  const moved = (list: MemberList): MemberList => ({
+    ...list,
+    members: list.members.map((one) => ({ ...one, address: addresses.get(one.id) ?? '' })),
+  })
+  return { committed: moved(lists.committed), latest: lists.latest && moved(lists.latest) }
+}

@@ -1,0 +1,90 @@
+/**
+ * An operator's decisions about the identity of a store that is not in use. Owns the invariant:
+ * after a crash in any step, the store counts in its former group no more than it did before.
+ */
+import { LedgerError, NO_IDENTITY, type ReplicaIdentity } from '@ringledger/base'
+import type { Disk } from '../disk/disk.ts'
+import { NodeDisk } from '../disk/disk-node.ts'
+import { type MemberAddress, type StoreConfig, storeLayout } from '../files/config.ts'
+import { IdentityFile, peekIdentity } from '../files/identity-file.ts'
+import type { Recovered } from '../files/recovered.ts'
+import { originOf } from './incarnation.ts'
+import { openStore } from './recovery.ts'
+
+/** As it was saved; undefined if the store has none. It may be in use. */
+export function readIdentity(
+  config: StoreConfig,
+  disk: Disk = new NodeDisk(),
+): ReplicaIdentity | undefined {
+  return peekIdentity(disk, storeLayout(config))
+}
+
+/**
+ * Detaches the store from its group permanently. Its log becomes that of a new group, whose voters
+ * are `members`, or without them those in the replica's settings. That group starts when all of
+ * them run, each one empty or detached in the same way. Returns the store as it was found.
+ * @throws LedgerError IN_USE; CORRUPT if entries are unreadable; BAD_REQUEST
+ */
+export function forceNewGroup(
+  config: StoreConfig,
+  members?: readonly MemberAddress[],
+  disk: Disk = new NodeDisk(),
+): Recovered {
+  requireStore(config, disk)
+  if (members !== undefined && !members.some(({ id }) => id === config.selfId)) {
+    throw new LedgerError('BAD_REQUEST', `the new group must include ${config.selfId} itself`)
+  }
+  const { store, recovered } = openStore(config, disk)
+  try {
+    const [hole] = recovered.holes
+    if (hole !== undefined) {
+      const what = `entry ${hole.index} in ${store.layout.directory} is corrupt (${hole.reason})`
+      throw new LedgerError('CORRUPT', `${what}: use another replica's store or a backup`)
+    }
+    store.saveIdentity({ ...NO_IDENTITY, diskId: disk.uniqueId(), restored: true })
+    const { term, votedFor } = recovered.hardState
+    // Position 0 is before every change that the new group will make.
+    const voters = members?.map(({ id, address }) => ({ id, address, votes: true }))
+    const lists = voters && { committed: { firstPosition: 0, term, members: voters }, latest: null }
+    store.hardState.save({ term, votedFor, ...(lists === undefined ? {} : { lists }) })
+    store.healed()
+    store.forgetAddress()
+    store.closeClean()
+  } catch (error) {
+    store.abandon()
+    throw error
+  }
+  return recovered
+}
+
+/**
+ * Records that the store was moved here, and that the original has not run since. It then keeps its
+ * vote. Without effect once it was opened here.
+ * @throws LedgerError IN_USE; BAD_REQUEST
+ */
+export function confirmMovedStore(config: StoreConfig, disk: Disk = new NodeDisk()): void {
+  requireStore(config, disk)
+  const layout = storeLayout(config)
+  const lock = disk.lock(layout.lockPath)
+  const file = new IdentityFile(disk, layout)
+  try {
+    file.open()
+    const { record } = file
+    if (record === undefined) return
+    if (record.origin.selfId !== config.selfId) {
+      const owner = `this is the store of ${record.origin.selfId}, not of ${config.selfId}`
+      throw new LedgerError('BAD_REQUEST', `${owner}: it cannot have been moved`)
+    }
+    const { fingerprint } = originOf(disk, layout)
+    file.replace({ ...record, origin: { ...record.origin, fingerprint } })
+  } finally {
+    file.close()
+    lock.release()
+  }
+}
+
+function requireStore(config: StoreConfig, disk: Disk): void {
+  const { directory, hardStatePath } = storeLayout(config)
+  if (disk.exists(hardStatePath)) return
+  throw new LedgerError('BAD_REQUEST', `there is no store in ${directory}`)
+}
