@@ -57,6 +57,13 @@ const ROOMS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
       'service/stats',
       'service/context',
     ],
+    'service/locks': [
+      'service/pop',
+      'service/groups',
+      'service/messages',
+      'service/topics',
+      'service/context',
+    ],
     'service/pop': [
       'service/pull',
       'service/groups',

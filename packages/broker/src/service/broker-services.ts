@@ -20,6 +20,7 @@ import { RelayTarget } from './leadership/relay-target.ts'
 import { RouteChange } from './leadership/route-change.ts'
 import { LiteExpiry } from './lite/lite-expiry.ts'
 import { LiteService } from './lite/lite-service.ts'
+import { LockService } from './locks/lock-service.ts'
 import { PopService } from './pop/pop-service.ts'
 import type { AnsweringServices } from './registry.ts'
 import { SnapshotWriter } from './retention/snapshot-writer.ts'
@@ -40,6 +41,7 @@ export interface BrokerServices extends AnsweringServices {
 export function brokerServices(context: BrokerContext, report: BrokerReport): BrokerServices {
   const pop = new PopService(context)
   const lite = new LiteService(context, pop)
+  const locks = new LockService(context)
   const transactions = new Transactions(context)
   const leaderTransfer = new LeaderTransfer(context)
   const groupRequests = new GroupRequests(context, report)
@@ -83,6 +85,7 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     context.retention,
     new TopicRetention(context),
     context.locks,
+    locks,
     new StatsSampler(context),
     new ClientExpiry(context),
     context.memberNotifier,
@@ -91,7 +94,7 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     context.topics,
   ]
   const answering = { pop, lite, transactions, leaderTransfer, groupRequests, groupMembers, grpc }
-  return { all, ...answering, routeChange }
+  return { all, ...answering, routeChange, locks }
 }
 
 /** A plain log has no state records, so no snapshots of them either. */

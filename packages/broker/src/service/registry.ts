@@ -10,6 +10,7 @@ import type { GroupMembers } from './leadership/group-members.ts'
 import type { LeaderTransfer } from './leadership/leader-transfer.ts'
 import type { RouteChange } from './leadership/route-change.ts'
 import type { LiteService } from './lite/lite-service.ts'
+import type { LockService } from './locks/lock-service.ts'
 import type { PopService } from './pop/pop-service.ts'
 import { PULL_HANDLERS } from './pull/handlers.ts'
 import { SEND_HANDLERS } from './send/handlers.ts'
@@ -20,6 +21,7 @@ import type { Transactions } from './transactions/transactions.ts'
 export interface AnsweringServices {
   readonly pop: PopService
   readonly lite: LiteService
+  readonly locks: LockService
   readonly transactions: Transactions
   readonly leaderTransfer: LeaderTransfer
   readonly groupRequests: GroupRequests
@@ -36,6 +38,7 @@ export function requestHandlers(services: AnsweringServices): ReadonlyMap<number
     pop.handlers,
     lite.handlers,
     GROUP_HANDLERS,
+    services.locks.handlers,
     transactions.handlers,
     RECALL_HANDLERS,
     leaderTransfer.handlers,

@@ -28,6 +28,8 @@ const FROM_ANY_NODE: ReadonlySet<number> = new Set<number>([
   RequestCode.END_TRANSACTION,
   RequestCode.RESUME_CHECK_HALF_MESSAGE,
   RequestCode.UPDATE_CONSUMER_OFFSET,
+  // A lock survives a failover, so its release must reach the new leader.
+  RequestCode.UNLOCK_BATCH_MQ,
   RequestCode.ACK_MESSAGE,
   RequestCode.BATCH_ACK_MESSAGE,
   RequestCode.CHANGE_MESSAGE_INVISIBLETIME,

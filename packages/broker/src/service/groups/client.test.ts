@@ -190,7 +190,7 @@ test('the retry topic exists before the first heartbeat is answered', (t) => {
   assert.ok(broker.store.state.groups.has('G'))
 })
 
-test('a lock belongs to one client, expires, and is lost with the leader', (t) => {
+test('a lock belongs to one client, expires, and is granted only by the leader', (t) => {
   const broker = leader(t)
   broker.agent.context.topics.create(defaultTopicConfig('T', 2), () => {})
   broker.run()

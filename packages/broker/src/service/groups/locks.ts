@@ -1,18 +1,24 @@
 /**
- * Locks of queues for consumers that consume in order, in the memory of the leader. Owns the
- * invariant that at most one client of a group holds an unexpired lock of a queue.
+ * Locks of queues for consumers that consume in order, in the memory of the leader;
+ * `service/locks` keeps them in the log. Owns the invariant that at most one client of a group
+ * holds an unexpired lock of a queue.
  */
 import type { BrokerService } from '../context/broker-service.ts'
 
-export interface QueueName {
+export interface LockedQueue {
   readonly topic: string
-  readonly brokerName: string
   readonly queueId: number
+}
+
+export interface QueueName extends LockedQueue {
+  readonly brokerName: string
 }
 
 interface Lock {
   clientId: string
   lockedAtMs: number
+  /** The client was told that it has the lock. */
+  isConfirmed: boolean
 }
 
 /** A lock that was not renewed for this long may be taken by another client. */
@@ -31,7 +37,7 @@ export class QueueLocks implements BrokerService {
   }
 
   /** Locks every queue that is free or already locked by `clientId`, and returns them. */
-  lock<T extends QueueName>(
+  lock<T extends LockedQueue>(
     group: string,
     clientId: string,
     queues: readonly T[],
@@ -46,8 +52,9 @@ export class QueueLocks implements BrokerService {
       if (held === undefined) {
         if (this.#count >= MAX_LOCKS) continue
         this.#count += 1
-        locks.set(key, { clientId, lockedAtMs: nowMs })
+        locks.set(key, { clientId, lockedAtMs: nowMs, isConfirmed: false })
       } else if (held.clientId === clientId || expired(held, nowMs)) {
+        if (expired(held, nowMs)) held.isConfirmed = false
         held.clientId = clientId
         held.lockedAtMs = nowMs
       } else {
@@ -59,16 +66,42 @@ export class QueueLocks implements BrokerService {
     return granted
   }
 
-  unlock(group: string, clientId: string, queues: readonly QueueName[]): void {
+  /** Of these queues, those that the client still holds; their locks now count as confirmed. */
+  confirm<T extends LockedQueue>(group: string, clientId: string, queues: readonly T[]): T[] {
+    return queues.filter((queue) => {
+      const lock = this.#heldBy(group, clientId, queue)
+      if (lock !== undefined) lock.isConfirmed = true
+      return lock !== undefined
+    })
+  }
+
+  /** Of these queues, those that the client holds with a confirmed lock. */
+  confirmed<T extends LockedQueue>(group: string, clientId: string, queues: readonly T[]): T[] {
+    return queues.filter((queue) => this.#heldBy(group, clientId, queue)?.isConfirmed)
+  }
+
+  /** Takes over locks that an earlier leader granted, whoever held the queues before that. */
+  restore(group: string, clientId: string, queues: readonly LockedQueue[], atMs: number): void {
     const locks = this.#groups.get(group)
-    if (locks === undefined) return
-    for (const queue of queues) {
-      const key = keyOf(queue)
-      if (locks.get(key)?.clientId !== clientId) continue
-      locks.delete(key)
-      this.#count -= 1
-    }
+    for (const queue of queues) if (locks?.delete(keyOf(queue))) this.#count -= 1
+    this.confirm(group, clientId, this.lock(group, clientId, queues, atMs))
+  }
+
+  /** Returns the queues that `clientId` had locked. */
+  unlock(group: string, clientId: string, queues: readonly LockedQueue[]): LockedQueue[] {
+    const locks = this.#groups.get(group)
+    if (locks === undefined) return []
+    const released = queues.filter(
+      (queue) => this.#heldBy(group, clientId, queue) !== undefined && locks.delete(keyOf(queue)),
+    )
+    this.#count -= released.length
     if (locks.size === 0) this.#groups.delete(group)
+    return released
+  }
+
+  #heldBy(group: string, clientId: string, queue: LockedQueue): Lock | undefined {
+    const lock = this.#groups.get(group)?.get(keyOf(queue))
+    return lock?.clientId === clientId ? lock : undefined
   }
 
   /** Whether a member of the group consumes in order now. */
@@ -104,6 +137,7 @@ function expired(lock: Lock, nowMs: number): boolean {
   return nowMs - lock.lockedAtMs > LOCK_EXPIRY_MS
 }
 
-function keyOf(queue: QueueName): string {
-  return `${queue.topic}@${queue.brokerName}@${queue.queueId}`
+/** Without the broker's name: under every name it is the same queue. */
+function keyOf(queue: LockedQueue): string {
+  return `${queue.topic}@${queue.queueId}`
 }

@@ -1,16 +1,13 @@
 /**
- * How the members of a group share its queues: they ask for the list of members (38), lock queues
- * that they consume in order (41, 42), or let the broker assign the queues (400), by pulls or by
- * pops (401).
+ * How the members of a group share its queues: they ask for the list of members (38), or let the
+ * broker assign the queues (400), by pulls or by pops (401).
  */
 import { LedgerError } from '@ringledger/base'
 import {
   choiceMember,
   isRetryTopic,
-  type JsonObject,
   jsonBody,
   numberMember,
-  objectsMember,
   RequestCode,
   ResponseCode,
   requireExt,
@@ -18,12 +15,9 @@ import {
 } from '@ringledger/protocol'
 import { answerWhenApplied, requireServing } from '../context/change-answers.ts'
 import type { Handler } from '../context/context.ts'
-import { bodyObject, RequestError, SUCCESS } from '../context/request.ts'
-import { topicToRead } from '../topics/light-topics.ts'
-import type { QueueName } from './locks.ts'
+import { bodyObject, RequestError } from '../context/request.ts'
 import { withRequestMode } from './request-mode.ts'
 
-const MAX_QUEUES_PER_REQUEST = 100_000
 /** In the order of Apache's enum. */
 const REQUEST_MODES = ['PULL', 'POP'] as const
 
@@ -39,46 +33,6 @@ export const handleConsumerList: Handler<'groups' | 'memberNotifier'> = ({ ext }
     throw new RequestError(ResponseCode.SYSTEM_ERROR, `no consumer for this group, ${group}`)
   }
   return { code: ResponseCode.SUCCESS, ext: {}, body: jsonBody({ consumerIdList }) }
-}
-
-interface LockRequest {
-  readonly group: string
-  readonly clientId: string
-  readonly queues: QueueName[]
-}
-
-function readLockRequest(body: JsonObject): LockRequest {
-  return {
-    group: textMember(body, 'consumerGroup'),
-    clientId: textMember(body, 'clientId'),
-    queues: objectsMember(body, 'mqSet', MAX_QUEUES_PER_REQUEST).map(readQueue),
-  }
-}
-
-function readQueue(data: JsonObject): QueueName {
-  const queueId = numberMember(data, 'queueId', -1)
-  if (!Number.isSafeInteger(queueId)) throw new LedgerError('BAD_REQUEST', 'a bad queueId')
-  return {
-    brokerName: textMember(data, 'brokerName'),
-    queueId,
-    topic: textMember(data, 'topic'),
-  }
-}
-
-/** Locks are in the leader's memory. Other nodes grant none, so no queue has two owners. */
-export const handleLockQueues: Handler = (request, context) => {
-  const { group, clientId, queues } = readLockRequest(bodyObject(request))
-  const known = queues.filter(({ topic }) => topicToRead(context, topic) !== undefined)
-  const lockOKMQSet = context.role.serving
-    ? context.locks.lock(group, clientId, known, context.clock.monotonicMs())
-    : []
-  return { code: ResponseCode.SUCCESS, body: jsonBody({ lockOKMQSet }) }
-}
-
-export const handleUnlockQueues: Handler<'locks'> = (request, context) => {
-  const { group, clientId, queues } = readLockRequest(bodyObject(request))
-  context.locks.unlock(group, clientId, queues)
-  return SUCCESS
 }
 
 /** Sets whether a group pulls or pops the messages of a topic. */
@@ -111,7 +65,5 @@ export const handleSetRequestMode: Handler = (request, context) => {
 
 export const REBALANCE_HANDLERS: ReadonlyMap<number, Handler> = new Map<number, Handler>([
   [RequestCode.GET_CONSUMER_LIST_BY_GROUP, handleConsumerList],
-  [RequestCode.LOCK_BATCH_MQ, handleLockQueues],
-  [RequestCode.UNLOCK_BATCH_MQ, handleUnlockQueues],
   [RequestCode.SET_MESSAGE_REQUEST_MODE, handleSetRequestMode],
 ])
