@@ -4,7 +4,7 @@
  * unit, memory has the others; every unit below the buffer's `written` is in a file, too. Appending
  * a unit again changes nothing.
  */
-import { rmSync } from 'node:fs'
+import { rmSync, statSync } from 'node:fs'
 import { assert, LedgerError } from '@ringledger/base'
 import { onDisk, onSync, readFully, syncDirectory, writeFully } from '@ringledger/base/internal'
 import {
@@ -88,6 +88,18 @@ export class ConsumeQueue {
       this.#minFor = logMinPosition
     }
     return this.#min
+  }
+
+  /**
+   * When the newest unit was written to its file, by the file system's clock; its message was
+   * stored no later. Infinity while it is only in memory.
+   */
+  get writtenAtMs(): number {
+    if (this.#max === 0 || this.#bufferWrittenEnd() < this.#max) return Number.POSITIVE_INFINITY
+    const storage = this.#storage
+    const path = storage.filePath(this.topic, this.queueId, storage.fileStartOf(this.#max - 1))
+    const stats = onDisk(`stat of ${path}`, () => statSync(path, { throwIfNoEntry: false }))
+    return stats?.mtimeMs ?? Number.POSITIVE_INFINITY
   }
 
   /**

@@ -8,6 +8,8 @@ import {
   readFileSync,
   renameSync,
   rmSync,
+  statSync,
+  utimesSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -357,5 +359,48 @@ describe('consume queues', () => {
         /mappedFileSizeConsumeQueue/,
       )
     })
+  })
+})
+
+test('recovery finds the end of a sparse file of any length, and keeps its time', () => {
+  for (const count of [1, 202, 203, 204, 205, 799, 800, 801, 819, 820, 5_000]) {
+    for (const kept of new Set([count, count - 1, count >>> 1, 1])) {
+      inDirectory((directory) => {
+        const written = new ConsumeQueues({ directory })
+        for (let at = 0; at < count; at++) written.append('T', 0, at, at * 100, 100, 0)
+        written.close()
+        const path = join(directory, 'T', '0', '0'.repeat(20))
+        utimesSync(path, 1_000, 1_000)
+        // The second recovery would find units that the first has left behind the end.
+        for (const limit of [kept * 100, Number.MAX_SAFE_INTEGER]) {
+          const queues = new ConsumeQueues({ directory })
+          queues.recover(limit, count % 2 === 0)
+          assert.equal(queues.maxOffset('T', 0), kept, `${kept} of ${count}`)
+          queues.close()
+        }
+        if (kept > 0) assert.equal(statSync(path).mtimeMs, 1_000_000)
+      })
+    }
+  }
+})
+
+test('after any deletions, exactly the remaining topics are found by their bytes', () => {
+  const names = Array.from({ length: 30 }, (_, at) => `T${at}`)
+  inDirectory((directory) => {
+    fc.assert(
+      fc.property(fc.shuffledSubarray(names, { minLength: 20 }), (deleted) => {
+        const queues = new ConsumeQueues({ directory })
+        const left = new Set(names)
+        for (const name of names) queues.obtain(name, 0)
+        for (const gone of deleted) {
+          queues.deleteTopic(gone)
+          left.delete(gone)
+          const found = names.filter((name) =>
+            queues.topicByBytes(Buffer.from(name), 0, name.length),
+          )
+          assert.deepEqual(found, [...left])
+        }
+      }),
+    )
   })
 })

@@ -301,9 +301,10 @@ export class ConsumeQueues {
    */
   #queueIdsOf(topic: string): number[] {
     const path = join(this.#storage.directory, topic)
-    const isApart = directoriesIn(path).some((name) => APART_NAME.test(name))
+    const names = directoriesIn(path)
+    const isApart = names.some((name) => APART_NAME.test(name))
     if (isApart) this.#setApart(topic)
-    return directoriesIn(path)
+    return (isApart ? directoriesIn(path) : names)
       .filter((name) => (isApart ? APART_NAME : QUEUE_NAME).test(name))
       .map((name) => Number(isApart ? name.slice(APART_PREFIX.length) : name))
   }

@@ -6,14 +6,17 @@
  */
 import {
   closeSync,
+  fstatSync,
   ftruncateSync,
+  futimesSync,
   openSync,
   readdirSync,
   rmSync,
+  type Stats,
   statSync,
   unlinkSync,
 } from 'node:fs'
-import { join } from 'node:path'
+import { join, sep } from 'node:path'
 import { LedgerError } from '@ringledger/base'
 import { onDisk, readFully } from '@ringledger/base/internal'
 import {
@@ -26,6 +29,8 @@ import {
 import type { QueueStorage } from './queue-storage.ts'
 
 const CHUNK_UNITS = 800
+/** The unit of `Stats.blocks`. */
+const BLOCK_BYTES = 512
 
 export interface RecoveredQueue {
   first: number
@@ -50,26 +55,24 @@ export function recoverQueue(
   knownEnd: number = Number.POSITIVE_INFINITY,
 ): RecoveredQueue | undefined {
   const files = listFiles(storage, directory)
-  let kept = files.length
-  let end = 0
-  while (kept > 0) {
-    const file = files[kept - 1]!
-    const mostUnits = Math.min(storage.unitsPerFile, knownEnd - file.start / CQ_UNIT_BYTES)
-    const units = withFile(file.path, (descriptor) => unitsOf(descriptor, mostUnits, limitPosition))
+  for (let file = files.pop(); file !== undefined; file = files.pop()) {
+    const { path, start } = file
+    const mostUnits = Math.min(storage.unitsPerFile, knownEnd - start / CQ_UNIT_BYTES)
+    const units = withFile(path, (descriptor) => {
+      const stats = fstatSync(descriptor)
+      if (stats.size > storage.fileBytes) throw misfit(storage, path, stats.size)
+      const found = unitsOf(descriptor, stats, mostUnits, limitPosition)
+      if (found > 0) clearBehind(storage, descriptor, stats, found * CQ_UNIT_BYTES, pagesTrusted)
+      return found
+    })
     if (units > 0) {
-      end = file.start / CQ_UNIT_BYTES + units
-      break
+      const first = (files[0] ?? file).start / CQ_UNIT_BYTES
+      return { first, max: start / CQ_UNIT_BYTES + units }
     }
-    kept--
+    onDisk(`removal of ${path}`, () => unlinkSync(path))
   }
-  if (kept === 0) {
-    onDisk(`removal of ${directory}`, () => rmSync(directory, { recursive: true, force: true }))
-    return undefined
-  }
-  for (const file of files.slice(kept))
-    onDisk(`removal of ${file.path}`, () => unlinkSync(file.path))
-  clearBehind(storage, files[kept - 1]!, end, pagesTrusted)
-  return { first: files[0]!.start / CQ_UNIT_BYTES, max: end }
+  onDisk(`removal of ${directory}`, () => rmSync(directory, { recursive: true, force: true }))
+  return undefined
 }
 
 function listFiles(storage: QueueStorage, directory: string): QueueFile[] {
@@ -80,21 +83,23 @@ function listFiles(storage: QueueStorage, directory: string): QueueFile[] {
       storage.log(`${join(directory, name)} is no file of a consume queue; left alone`)
       continue
     }
-    files.push({ path: join(directory, name), start })
+    files.push({ path: `${directory}${sep}${name}`, start })
   }
   for (const [at, file] of files.entries()) {
     const isLast = at === files.length - 1
     const expectedStart = files[0]!.start + at * storage.fileBytes
+    const isInPlace = file.start === expectedStart && file.start % storage.fileBytes === 0
+    // The last file may be shorter. Its size is checked when it is open.
+    if (isInPlace && isLast) break
     const sizeBytes = statSync(file.path).size
-    const fits = isLast ? sizeBytes <= storage.fileBytes : sizeBytes === storage.fileBytes
-    if (file.start !== expectedStart || file.start % storage.fileBytes !== 0 || !fits) {
-      throw new LedgerError(
-        'CORRUPT',
-        `${file.path} (${sizeBytes} bytes) does not fit into a queue of ${storage.fileBytes}-byte files`,
-      )
-    }
+    if (!isInPlace || sizeBytes !== storage.fileBytes) throw misfit(storage, file.path, sizeBytes)
   }
   return files
+}
+
+function misfit({ fileBytes }: QueueStorage, path: string, sizeBytes: number): LedgerError {
+  const reason = `${path} (${sizeBytes} bytes) does not fit into a queue of ${fileBytes}-byte files`
+  return new LedgerError('CORRUPT', reason)
 }
 
 function withFile<Result>(path: string, use: (descriptor: number) => Result): Result {
@@ -108,26 +113,50 @@ function withFile<Result>(path: string, use: (descriptor: number) => Result): Re
   })
 }
 
-/** How many units at the beginning of a file are in use, without fillers at the end. */
-function unitsOf(descriptor: number, mostUnits: number, limitPosition: number): number {
+/**
+ * How many units at the beginning of a file are in use, without fillers at the end. The file is
+ * sparse, and each read of a hole costs a zeroed page of the kernel's cache. So the search begins
+ * at the last unit that the allocated blocks can hold; its result does not rely on that guess.
+ */
+function unitsOf(
+  descriptor: number,
+  { blocks }: Stats,
+  mostUnits: number,
+  limitPosition: number,
+): number {
   let low = 0
   let high = Math.max(0, mostUnits)
+  let probe = Math.floor((blocks * BLOCK_BYTES) / CQ_UNIT_BYTES) - 1
+  while (high - low > CHUNK_UNITS) {
+    if (probe < low || probe >= high) probe = (low + high) >>> 1
+    readUnits(descriptor, probe, 1)
+    if (isGood(0, limitPosition)) low = probe + 1
+    else high = probe
+  }
+  const from = low
+  readUnits(descriptor, from, high - from)
   while (low < high) {
     const middle = (low + high) >>> 1
-    if (isGood(descriptor, middle, limitPosition)) low = middle + 1
+    if (isGood((middle - from) * CQ_UNIT_BYTES, limitPosition)) low = middle + 1
     else high = middle
   }
-  return withoutFillers(descriptor, low)
+  const endsWithMessage = low > from && !isPlainFiller((low - from - 1) * CQ_UNIT_BYTES)
+  return endsWithMessage ? low : withoutFillers(descriptor, low)
 }
 
 const chunk: Buffer = Buffer.alloc(CHUNK_UNITS * CQ_UNIT_BYTES)
 const chunkView: DataView = new DataView(chunk.buffer, chunk.byteOffset, chunk.length)
 
-function isGood(descriptor: number, unit: number, limitPosition: number): boolean {
-  const position = unit * CQ_UNIT_BYTES
-  const sizeRead = readFully(descriptor, chunk, 0, CQ_UNIT_BYTES, position, 'consume queue')
-  if (sizeRead < CQ_UNIT_BYTES || cqSizeBytes(chunkView, 0) <= 0) return false
-  const physicalOffset = cqPhysicalOffset(chunkView, 0)
+/** Into `chunk`. Units that the file does not have whole are empty. */
+function readUnits(descriptor: number, from: number, count: number): void {
+  const sizeBytes = count * CQ_UNIT_BYTES
+  const read = readFully(descriptor, chunk, 0, sizeBytes, from * CQ_UNIT_BYTES, 'consume queue')
+  chunk.fill(0, read - (read % CQ_UNIT_BYTES), sizeBytes)
+}
+
+function isGood(offset: number, limitPosition: number): boolean {
+  if (cqSizeBytes(chunkView, offset) <= 0) return false
+  const physicalOffset = cqPhysicalOffset(chunkView, offset)
   return physicalOffset >= 0 && physicalOffset < limitPosition
 }
 
@@ -135,8 +164,7 @@ function withoutFillers(descriptor: number, units: number): number {
   let end = units
   while (end > 0) {
     const from = Math.max(0, end - CHUNK_UNITS)
-    const sizeBytes = (end - from) * CQ_UNIT_BYTES
-    readFully(descriptor, chunk, 0, sizeBytes, from * CQ_UNIT_BYTES, 'consume queue')
+    readUnits(descriptor, from, end - from)
     while (end > from && isPlainFiller((end - from - 1) * CQ_UNIT_BYTES)) end--
     if (end > from) break
   }
@@ -156,17 +184,25 @@ function isPlainFiller(offset: number): boolean {
  */
 function clearBehind(
   storage: QueueStorage,
-  file: QueueFile,
-  end: number,
+  descriptor: number,
+  stats: Stats,
+  endBytes: number,
   pagesTrusted: boolean,
 ): void {
-  withFile(file.path, (descriptor) => {
-    const endBytes = end * CQ_UNIT_BYTES - file.start
-    const isWhole = statSync(file.path).size === storage.fileBytes
-    if (pagesTrusted && isWhole && isEmptyAt(descriptor, endBytes)) return
-    ftruncateSync(descriptor, endBytes)
-    ftruncateSync(descriptor, storage.fileBytes)
-  })
+  if (pagesTrusted && stats.size === storage.fileBytes && isEmptyAt(descriptor, endBytes)) return
+  ftruncateSync(descriptor, endBytes)
+  ftruncateSync(descriptor, storage.fileBytes)
+  keepTimes(descriptor, stats)
+}
+
+/** The time tells since when the queue is idle (`ConsumeQueue.writtenAtMs`). */
+function keepTimes(descriptor: number, { atimeMs, mtimeMs }: Stats): void {
+  try {
+    futimesSync(descriptor, atimeMs / 1000, mtimeMs / 1000)
+  } catch (error) {
+    // Only a file's owner may set its times. A later time only postpones an expiry.
+    if ((error as NodeJS.ErrnoException).code !== 'EPERM') throw error
+  }
 }
 
 function isEmptyAt(descriptor: number, position: number): boolean {

@@ -78,10 +78,22 @@ export class TopicQueueTable {
   }
 
   remove(topic: string): void {
-    if (!this.#byName.delete(topic)) return
+    const entry = this.#byName.get(topic)
+    if (entry === undefined) return
+    this.#byName.delete(topic)
     this.removals++
     this.#latest = undefined
-    this.#rebuild(this.#cells.length)
+    const cells = this.#cells
+    const mask = cells.length - 1
+    let cell = entry.hash & mask
+    while (cells[cell] !== entry) cell = (cell + 1) & mask
+    cells[cell] = undefined
+    // A search stops at an empty cell, so the entries behind it are inserted again.
+    for (cell = (cell + 1) & mask; cells[cell] !== undefined; cell = (cell + 1) & mask) {
+      const moved = cells[cell] as TopicQueues
+      cells[cell] = undefined
+      this.#insert(moved)
+    }
   }
 
   clear(): void {
