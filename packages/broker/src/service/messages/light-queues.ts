@@ -50,7 +50,7 @@ export interface LightPlaces {
 
 export interface LightQueuesParts {
   readonly settings: NodeSettings
-  readonly store: Pick<StoreView, 'queues'>
+  readonly store: Pick<StoreView, 'appendedPosition' | 'dispatchedPosition' | 'queues'>
   readonly topics: Pick<Topics, 'get'>
 }
 
@@ -59,6 +59,8 @@ export class LightQueues implements BrokerService {
   readonly nextMs: number = Number.POSITIVE_INFINITY
   readonly #parts: LightQueuesParts
   #counters = new Map<string, Counter>()
+  /** Deleted queues that have a counter, with the end of the log at their deletion. */
+  readonly #deleted = new Map<string, number>()
   /** All light queues there are; undefined: not counted yet. */
   #names: Set<string> | undefined
 
@@ -85,15 +87,31 @@ export class LightQueues implements BrokerService {
   /** The queues have everything that earlier leaders wrote. */
   start(): void {
     this.#counters = new Map()
+    this.#deleted.clear()
     this.#names = undefined
   }
 
+  /** Frees the quota of deleted queues, unless a message followed the deletion in the log. */
   duty(): boolean {
+    if (this.#deleted.size === 0) return false
+    const { dispatchedPosition, queues } = this.#parts.store
+    for (const [name, position] of this.#deleted) {
+      if (position > dispatchedPosition) break
+      this.#deleted.delete(name)
+      if (queues.maxOffset(name, 0) > 0) continue
+      this.#counters.delete(name)
+      this.#names?.delete(name)
+    }
     return false
   }
 
   onRecord(record: StateRecord): void {
-    if (record.kind === 'deleteTopic') this.#names = undefined
+    if (record.kind !== 'deleteTopic') return
+    this.#names = undefined
+    this.#deleted.delete(record.topic)
+    if (this.#counters.get(record.topic)?.underWay === 0) {
+      this.#deleted.set(record.topic, this.#parts.store.appendedPosition)
+    }
   }
 
   onReplaced(): void {
@@ -164,6 +182,7 @@ export class LightQueues implements BrokerService {
   }
 
   #counterOf(name: string): Counter {
+    this.#deleted.delete(name)
     let counter = this.#counters.get(name)
     if (counter === undefined) {
       const next = this.#parts.store.queues.maxOffset(name, 0)
