@@ -190,6 +190,7 @@ function longStages(toolsAreThere) {
     check('WebAssembly module', 5, NODE, ['scripts/build-wasm.mjs', '--check']),
     simulation('the rest of the simulation', 100, { from: 61, seeds: 540, minutes: 5 }),
     check('the simulation finds bugs', 100, NODE, mutations, 20),
+    check('exhaustive search', 70, NODE, ['test/search/run.ts', '--quick'], 15),
     tests('whole processes', 2000, files, {
       limitMinutes: 55,
       testMinutes: 20,
