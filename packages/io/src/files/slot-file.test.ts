@@ -48,3 +48,38 @@ for (const write of ['writeBoth', 'writeLazily'] as const) {
     }
   })
 }
+
+/** Runs `work` until its sync with this number, which does not happen. */
+function interruptedAtSync(disk: FakeDisk, number: number, work: () => void): void {
+  let syncs = 0
+  disk.trace = (operation) => {
+    if (operation === 'fdatasync' && syncs++ === number) throw new PowerLost()
+  }
+  try {
+    work()
+  } catch (error) {
+    if (!(error instanceof PowerLost)) throw error
+  }
+  disk.trace = () => {}
+}
+
+for (const write of ['writeBoth', 'writeLazily'] as const) {
+  test(`a kill in ${write}, then a power loss in the next write, does not tear both copies`, () => {
+    // Only a record that spans several sectors can be torn.
+    const [second, third] = ['2', '3'].map((digit) => digit.repeat(1500))
+    for (let seed = 0; seed < 300; seed++) {
+      const { disk, slots } = written(seed)
+      interruptedAtSync(disk, 0, () => slots[write](Buffer.from(second)))
+      disk.kill()
+      let allowed = ['first', second]
+      interruptedAtSync(disk, seed % 3, () => {
+        const reopened = new SlotFile(disk, PATH, MAGIC)
+        assert.equal(reopened.read().payload.toString(), second)
+        allowed = [second, third]
+        reopened.writeBoth(Buffer.from(third))
+      })
+      disk.crash()
+      assert.ok(allowed.includes(readAgain(disk)), `seed ${seed}`)
+    }
+  })
+}

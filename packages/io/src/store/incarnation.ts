@@ -46,13 +46,17 @@ export function settleIdentity(dependencies: IncarnationDependencies): ReplicaId
   if (before !== undefined && before.origin.fingerprint !== origin.fingerprint) {
     cause = `the store in ${layout.directory} is a copy`
   }
-  if (lists !== undefined && isRelocated(before?.origin, layout, lists)) {
-    cause = `the store in ${layout.directory} was opened at another address before`
-    hardState.save({ ...hardState.current, lists: withAddresses(lists, layout.members) })
-  }
+  const relocates = lists !== undefined && isRelocated(before?.origin, layout, lists)
+  if (relocates) cause = `the store in ${layout.directory} was opened at another address before`
   if (cause !== '') {
     identity = { ...identity, diskId: disk.uniqueId(), standing: Standing.new }
     report.push(`${cause}: it counts as a new disk (docs/operate/disaster-recovery.md)`)
+  }
+  if (relocates) {
+    // The stored addresses may be the only evidence, so the standing is given up before them. The
+    // former origin stays until they are replaced, so that an interrupted start is repeated.
+    file.replace({ identity, origin: before?.origin ?? { ...origin, address: '' } })
+    hardState.save({ ...hardState.current, lists: withAddresses(lists, layout.members) })
   }
   // Tools that open the store do not know its address.
   const address = origin.address || (before?.origin.address ?? '')
