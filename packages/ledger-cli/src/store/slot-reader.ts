@@ -1,6 +1,6 @@
 /**
  * Reads the records of a stopped store that are kept in two slots: `ringledger-hardstate`,
- * `ringledger-durable` and `ringledger-lost` (docs/reference/files.md).
+ * `ringledger-durable`, `ringledger-lost` and `ringledger-identity` (docs/reference/files.md).
  */
 import { readFileSync } from 'node:fs'
 import { sequenceOfSlot } from '@ringledger/io'
@@ -15,6 +15,7 @@ const MARK_MAGIC = 0x52_4c_44_4d
 const MARK_BYTES = 64
 const LOST_MAGIC = 0x52_4c_4c_4c
 const LOST_BYTES = 40
+const IDENTITY_MAGIC = 0x52_4c_49_44
 const MIN_HARD_STATE_BYTES = 10
 const NO_VOTE = 0xffff
 
@@ -52,6 +53,10 @@ export function readLost(path: string): LostRecord {
   const { payload } = record
   const isMissing = payload !== undefined && payload.readUInt32BE(0) !== 0
   return { ...record, untilPosition: isMissing ? getInt64(viewOf(payload), 8) : undefined }
+}
+
+export function readIdentitySlots(path: string): SlotRecord {
+  return readSlots(path, IDENTITY_MAGIC, 1)
 }
 
 export function readHardState(path: string): HardStateRecord {

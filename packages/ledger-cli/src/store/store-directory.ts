@@ -12,6 +12,7 @@ export interface StoreDirectory {
   readonly hardStatePath: string
   readonly markPath: string
   readonly lostPath: string
+  readonly identityPath: string
 }
 
 /**
@@ -30,6 +31,7 @@ export function findStore(path: string, dataDirectory?: string): StoreDirectory 
     hardStatePath: join(directory, 'ringledger-hardstate'),
     markPath: join(directory, 'ringledger-durable'),
     lostPath: join(directory, 'ringledger-lost'),
+    identityPath: join(directory, 'ringledger-identity'),
   }
 }
 

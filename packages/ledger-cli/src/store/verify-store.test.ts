@@ -136,8 +136,12 @@ describe('verifyStore', () => {
     assert.deepEqual([kind, index, lastIndex], ['index', 10, 12])
   })
 
-  it('finds a damaged copy of term and vote, and of the mark', () => {
-    const records = { 'ringledger-hardstate': 'term and vote', 'ringledger-durable': 'mark' }
+  it('finds a damaged copy of term and vote, of the mark and of the identity', () => {
+    const records = {
+      'ringledger-hardstate': 'term and vote',
+      'ringledger-durable': 'mark',
+      'ringledger-identity': 'identity',
+    }
     for (const [file, kind] of Object.entries(records)) {
       const one = verifyChanged((store) => flipBit(join(store, file), 4096 * 8 + 200))
       assert.deepEqual([one.damage.length, one.damage[0]?.kind], [1, kind])
@@ -148,6 +152,18 @@ describe('verifyStore', () => {
       })
       assert.equal(both.damage[0]!.reason, 'neither of its two copies passes its checksum')
     }
+  })
+
+  it('reports a new disk that is not admitted yet', () => {
+    const { notes } = verifyChanged((store) => {
+      const payload = Buffer.alloc(40)
+      payload.writeUInt32BE(2, 0)
+      payload.writeBigInt64BE(BigInt(Number.MAX_SAFE_INTEGER), 8)
+      writeFileSync(join(store, 'ringledger-lost'), slotFile(0x52_4c_4c_4c, payload))
+    })
+    assert.deepEqual(notes, [
+      'this store is a new disk; it does not vote until a leader has admitted it',
+    ])
   })
 
   it('reports that a log that was reset has not caught up yet', () => {

@@ -4,7 +4,7 @@
  * read now is damaged. Anything after the last such entry was never acknowledged, and the next
  * start removes it.
  */
-import { ReadWindow } from '@ringledger/base'
+import { ReadWindow, UNKNOWN_LOSS } from '@ringledger/base'
 import { INDEX_UNIT_BYTES, type IndexUnit, MAGIC_NORMAL, readIndexUnit } from '@ringledger/protocol'
 import { EntryWalk, type WalkedBreak, type WalkedEntry } from './entry-walk.ts'
 import { SegmentReader } from './segment-reader.ts'
@@ -12,6 +12,7 @@ import {
   type HardStateRecord,
   type MarkRecord,
   readHardState,
+  readIdentitySlots,
   readLost,
   readMark,
 } from './slot-reader.ts'
@@ -19,7 +20,15 @@ import type { StoreDirectory } from './store-directory.ts'
 
 /** One damaged part of the store. */
 export interface StoreDamage {
-  readonly kind: 'entry' | 'missing' | 'index' | 'term and vote' | 'mark' | 'lost' | 'segment'
+  readonly kind:
+    | 'entry'
+    | 'missing'
+    | 'index'
+    | 'term and vote'
+    | 'mark'
+    | 'lost'
+    | 'identity'
+    | 'segment'
   /** Relative to the node's directory. */
   readonly file: string
   /** The position in the log; -1 when it does not apply. */
@@ -198,16 +207,18 @@ class Verification {
 
   #checkSlots(): void {
     const nowhere = { position: -1, index: -1, lastIndex: -1 }
-    const { hardStatePath, markPath, lostPath } = this.#store
+    const { hardStatePath, markPath, lostPath, identityPath } = this.#store
     const lost = readLost(lostPath)
     for (const [kind, path, record] of [
       ['term and vote', hardStatePath, this.#hardState],
       ['mark', markPath, this.#mark],
       ['lost', lostPath, lost],
+      ['identity', identityPath, readIdentitySlots(identityPath)],
     ] as const) {
       const file = path.slice(this.#store.directory.length + 1)
       if (!record.exists) {
-        if (kind === 'lost') continue
+        // Older releases do not write these.
+        if (kind === 'lost' || kind === 'identity') continue
         this.#notes.push(
           `${file} is missing: Apache DLedger wrote this store, or the file was lost`,
         )
@@ -220,6 +231,10 @@ class Verification {
       }
     }
     if (lost.untilPosition === undefined) return
+    if (lost.untilPosition === UNKNOWN_LOSS) {
+      this.#notes.push('this store is a new disk; it does not vote until a leader has admitted it')
+      return
+    }
     const what = `this log was reset and lacks entries it once had, up to position ${lost.untilPosition}`
     this.#notes.push(`${what}; the node does not vote until it has them again`)
   }
