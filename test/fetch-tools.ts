@@ -6,7 +6,7 @@
  */
 import { GRPC_CLIENTS } from './harness/grpc-clients.ts'
 import { grpcClient, jarsOf, liteClient } from './harness/proxy.ts'
-import { lacksRelease, releasedCheckout } from './harness/released.ts'
+import { FIXED_MEMBERS_RELEASE, lacksRelease, releasedCheckout } from './harness/released.ts'
 import { goClient, h2spec, JAVA_VERSIONS, javaAdmin, javaClient } from './harness/tools.ts'
 import { checkerProgram } from './linear/checker.ts'
 import { fetchNodes } from './pack/empty-project.ts'
@@ -25,6 +25,9 @@ function quietly(fetch: () => void): void {
 
 function fetchAll(): void {
   if (lacksRelease() === false) quietly(releasedCheckout)
+  if (lacksRelease(FIXED_MEMBERS_RELEASE) === false) {
+    quietly(() => releasedCheckout(FIXED_MEMBERS_RELEASE))
+  }
   quietly(fetchJava)
   quietly(fetchGo)
   quietly(fetchNodes)

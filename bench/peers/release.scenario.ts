@@ -25,7 +25,7 @@ export const scenario: Scenario = {
   run: async (context) => {
     const options = { nodes: 3, settings: {}, queues: QUEUES } as const
     for (const load of context.quick ? LOADS.slice(0, 1) : LOADS) {
-      await withBrokers({ ...options, checkout: releasedCheckout }, (released) =>
+      await withBrokers({ ...options, checkout: () => releasedCheckout() }, (released) =>
         withBrokers(options, (now) =>
           comparePairs(context, {
             released: (pair) => measure(released, 'released', load, pair, context),

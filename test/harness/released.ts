@@ -1,26 +1,28 @@
 /**
- * The last release, from the history of this repository. Members of a group run it until they are
- * upgraded, one after the other.
+ * Earlier releases, from the history of this repository. Replicas run them until a rolling upgrade
+ * reaches them.
  */
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { ProgramCache } from '../support/program-cache.ts'
 import { ROOT } from '../support/run-command.ts'
 
-const COMMIT = 'a89bdad'
+const LAST_RELEASE = '3057885'
+/** The last release that cannot change the membership of a group. */
+export const FIXED_MEMBERS_RELEASE = 'a89bdad'
 const CACHE = new ProgramCache('ringledger-test', 8 * 60_000)
 
 /** For the `skip` option of a test: false if the release is in the history, else the reason. */
-export function lacksRelease(): string | false {
-  const { status } = spawnSync('git', ['cat-file', '-e', `${COMMIT}^{commit}`], { cwd: ROOT })
+export function lacksRelease(commit: string = LAST_RELEASE): string | false {
+  const { status } = spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: ROOT })
   return status === 0 ? false : `this clone has no history: run git fetch --unshallow`
 }
 
 /** The directory of the release, with what it needs. */
-export function releasedCheckout(): string {
-  return CACHE.once(`release-${COMMIT}`, [], (made) => {
+export function releasedCheckout(commit: string = LAST_RELEASE): string {
+  return CACHE.once(`release-${commit}`, [], (made) => {
     const archive = join(made, 'archive.tar')
-    CACHE.run('git', ['archive', `--output=${archive}`, COMMIT], ROOT)
+    CACHE.run('git', ['archive', `--output=${archive}`, commit], ROOT)
     CACHE.run('tar', ['xf', archive], made)
     CACHE.run('rm', [archive], made)
     CACHE.run(process.execPath, ['scripts/bootstrap.mjs'], made)

@@ -3,7 +3,7 @@ import { type TestContext, test } from 'node:test'
 import { RequestCode } from '@ringledger/protocol'
 import { Cluster } from '../harness/cluster.ts'
 import { ask } from '../harness/name-server.ts'
-import { lacksRelease, releasedCheckout } from '../harness/released.ts'
+import { FIXED_MEMBERS_RELEASE, lacksRelease, releasedCheckout } from '../harness/released.ts'
 import { audit, NOTHING_WRONG } from '../load/audit.ts'
 import { Soak } from '../load/soak.ts'
 import { ROOT, runCommand } from '../support/run-command.ts'
@@ -21,10 +21,11 @@ async function addFourth(context: TestContext, cluster: Cluster): Promise<string
 }
 
 test('a group is upgraded node by node under load, and changes its members after the last one', {
-  skip: lacksRelease(),
+  skip: lacksRelease(FIXED_MEMBERS_RELEASE),
 }, async (context) => {
   const upgraded = new Set(['n3'])
-  const checkout = (id: string): string => (upgraded.has(id) ? ROOT : releasedCheckout())
+  const checkout = (id: string): string =>
+    upgraded.has(id) ? ROOT : releasedCheckout(FIXED_MEMBERS_RELEASE)
   const cluster = await Cluster.start({ nodes: 3, joining: 1, checkout })
   context.after(async () => {
     if (!context.passed) process.stderr.write(cluster.logs())

@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict'
 import { EventEmitter, once } from 'node:events'
 import { type TestContext, test } from 'node:test'
+import { NO_IDENTITY } from '@ringledger/base'
 import fc from 'fast-check'
 import { PeerBatch } from './peer-batch.ts'
 import { encodePacked } from './peer-codec.ts'
 import { PEER_HEADER_BYTES, PeerFrameType, writePeerHeader } from './peer-frame.ts'
 import { PEER_PROTOCOL_VERSION } from './peer-hello.ts'
-import { PeerHub, type PeerHubOptions } from './peer-hub.ts'
+import { PeerHub, type PeerHubHandlers, type PeerHubOptions } from './peer-hub.ts'
 import { dial } from './testing.ts'
 
 /** A hub that reports what happens as events. */
@@ -20,6 +21,7 @@ async function startNode(
   t: TestContext,
   selfId: string,
   options: Partial<PeerHubOptions> = {},
+  handlers: Partial<PeerHubHandlers<never>> = {},
 ): Promise<Node> {
   const events = new EventEmitter()
   const lines: string[] = []
@@ -41,9 +43,13 @@ async function startNode(
     {
       onMessage: (from, message, payload, start, end) =>
         events.emit('message', from, message, Buffer.from(payload.subarray(start, end))),
-      onConnected: (id) => events.emit('connected', id),
+      onConnected: (id, identity) => {
+        events.emit('connected', id)
+        events.emit('identity', identity)
+      },
       onDisconnected: (id) => events.emit('disconnected', id),
       onFlushed: (id) => events.emit('flushed', id),
+      ...handlers,
     },
   )
   await hub.listen()
@@ -68,7 +74,7 @@ async function startPair(
 }
 
 /** A HELLO frame as a node of group `g` sends it. */
-function helloOf(fields: { selfId: string; targetId: string }): Buffer {
+function helloOf(fields: { selfId: string; targetId: string; identity?: unknown }): Buffer {
   const batch = new PeerBatch()
   const sizes = { segmentBytes: 1024, maxEntryBytes: 512 }
   const hello = { version: PEER_PROTOCOL_VERSION, group: 'g', ...sizes, ...fields }
@@ -274,6 +280,79 @@ for (const [what, options, expected, expectedThere] of MISMATCHES) {
     assert.equal(n1.hub.isConnected('n0'), false)
   })
 }
+
+function memberOf(groupId: string, diskId: string) {
+  return { ...NO_IDENTITY, standing: 'member', groupId, groupCommitted: true, diskId }
+}
+
+test('each HELLO carries the identity that its sender has at that moment', async (t) => {
+  let identity = memberOf('a', 'disk-0')
+  const peers = [{ id: 'n1', host: '127.0.0.1', port: 1 }]
+  const n0 = await startNode(t, 'n0', { peers }, { identity: () => identity })
+  const atN0 = once(n0.events, 'identity')
+  const n1 = await startNode(t, 'n1', {
+    peers: [{ id: 'n0', host: '127.0.0.1', port: n0.hub.port }],
+  })
+  assert.deepEqual(await Promise.all([atN0, once(n1.events, 'identity')]), [
+    [NO_IDENTITY],
+    [identity],
+  ])
+  identity = memberOf('a', 'replaced')
+  const again = once(n1.events, 'identity')
+  n0.hub.drop('n1', 'test')
+  assert.deepEqual(await again, [identity])
+})
+
+test('both sides check the identity of a foreign peer, and neither connects', async (t) => {
+  const start = (selfId: string, groupId: string, peer: { id: string; port: number }) => {
+    const peers = [{ ...peer, host: '127.0.0.1' }]
+    return startNode(
+      t,
+      selfId,
+      { peers, refusedBackoffMs: 60_000 },
+      {
+        identity: () => memberOf(groupId, selfId),
+        checkIdentity: (id, theirs) => `${selfId} finds ${id} in group ${theirs?.groupId}`,
+        onConnected: () => assert.fail('a foreign peer has connected'),
+      },
+    )
+  }
+  const n0 = await start('n0', 'a', { id: 'n1', port: 1 })
+  const n1 = await start('n1', 'b', { id: 'n0', port: n0.hub.port })
+  await Promise.all([
+    lineLike(n0, /n0 finds n1 in group b/),
+    lineLike(n1, /n1 finds n0 in group a/),
+  ])
+  assert.deepEqual([n0.hub.isConnected('n1'), n1.hub.isConnected('n0')], [false, false])
+})
+
+test('a HELLO of an older release has no identity, and one with a malformed identity is rejected', async (t) => {
+  const checked: unknown[] = []
+  const peers = [{ id: 'n1', host: '127.0.0.1', port: 1 }]
+  const checkIdentity = (_id: string, identity: unknown) => void checked.push(identity)
+  const n0 = await startNode(t, 'n0', { peers }, { checkIdentity })
+  const sound = memberOf('a', 'disk-1')
+  const greet = async (more: { identity?: unknown }) => {
+    const socket = await dial(t, n0.hub.port)
+    socket.resume().write(helloOf({ selfId: 'n1', targetId: 'n0', ...more }))
+    return socket
+  }
+  for (const identity of [
+    null,
+    'member',
+    { ...sound, standing: 'toString' },
+    { ...sound, diskId: 'two\nlines' },
+    { ...sound, groupId: '' },
+    { ...sound, restored: undefined },
+  ]) {
+    const socket = await greet({ identity })
+    await new Promise((resolve) => socket.on('close', resolve))
+  }
+  assert.deepEqual(checked, [])
+  const connected = once(n0.events, 'identity')
+  await greet({})
+  assert.deepEqual([await connected, checked], [[undefined], [undefined]])
+})
 
 test('a second server with the id of one that lives is refused, and told why', async (t) => {
   const { n0, n1 } = await startPair(t)

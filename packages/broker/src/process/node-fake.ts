@@ -94,6 +94,18 @@ export class TestNodes {
     return node
   }
 
+  /** Starts a stopped node again, on whatever its store directory holds now. */
+  async restart({ settings }: TestNode): Promise<TestNode> {
+    const node = await this.#startOne(settings.dLegerSelfId, settings)
+    this.nodes.push(node)
+    return node
+  }
+
+  /** Resolves at the next line that a node logs. */
+  nextLine(): Promise<void> {
+    return new Promise((resolve) => this.#looking.push(resolve))
+  }
+
   async #startOne(id: string, settings: NodeSettings): Promise<TestNode> {
     const broker = await startBroker(settings, (level, line) => {
       this.lines.push(`${id} ${level} ${line}`)
@@ -108,7 +120,7 @@ export class TestNodes {
       const leader = this.nodes.find(({ broker }) => broker.status().serving)
       const isRight = id === undefined || leader?.settings.dLegerSelfId === id
       if (leader !== undefined && isRight) return leader
-      await new Promise<void>((resolve) => this.#looking.push(resolve))
+      await this.nextLine()
     }
   }
 
@@ -283,8 +295,9 @@ function nodeSettings(
     dLegerGroup: 'Tested',
     dLegerSelfId: id,
     peers,
-    // No group can have grown from a node of a test that is alone.
-    ...(peers.length === 1 && { foundingWaitMs: 0 }),
+    // No group can have grown from a node of a test that is alone. Others wait for all, because one
+    // that misses the founding has no vote until it is admitted.
+    foundingWaitMs: peers.length === 1 ? 0 : -1,
     // On a busy machine a thread may rest for long, and no test expects another leader for that.
     electionTimeoutMs: 4_000,
     heartbeatIntervalMs: 100,

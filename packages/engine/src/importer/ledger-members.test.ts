@@ -1,86 +1,13 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { type TestContext, test } from 'node:test'
-import { freePorts } from '../core/group-fake.ts'
-import type { Ledger, LedgerMember, LedgerOptions } from '../shared/ledger.ts'
-import { openLedger } from './open-ledger.ts'
-
-/** Servers on this machine, some of which are members of one group. */
-class Servers {
-  readonly running = new Map<string, Ledger>()
-  readonly #root = mkdtempSync(join(tmpdir(), 'ringledger-members-'))
-  readonly #ports: readonly number[]
-
-  static async prepare(t: TestContext, count: number): Promise<Servers> {
-    const servers = new Servers(await freePorts(count))
-    t.after(() => servers.close())
-    return servers
-  }
-
-  private constructor(ports: readonly number[]) {
-    this.#ports = ports
-  }
-
-  member(id: string): LedgerMember {
-    return { id, host: '127.0.0.1', port: this.#ports[Number(id.slice(1))] as number }
-  }
-
-  directory(name: string): string {
-    return join(this.#root, name)
-  }
-
-  async start(id: string, options: Partial<LedgerOptions> = {}): Promise<Ledger> {
-    const ledger = await openLedger({
-      directory: this.directory(id),
-      selfId: id,
-      members: [this.member(id)],
-      minimumFreeBytes: 1,
-      electionTimeoutMs: 1_500,
-      ...options,
-    })
-    this.running.set(id, ledger)
-    return ledger
-  }
-
-  async leader(): Promise<Ledger> {
-    const [first] = this.running.values()
-    return this.running.get(await first!.waitForLeader()) as Ledger
-  }
-
-  joins(id: string): Promise<Ledger> {
-    return this.start(id, { joins: true })
-  }
-
-  async stop(id: string): Promise<void> {
-    await this.running.get(id)?.close()
-    this.running.delete(id)
-  }
-
-  async close(): Promise<void> {
-    await Promise.all([...this.running.keys()].map((id) => this.stop(id)))
-    rmSync(this.#root, { recursive: true, force: true })
-  }
-}
-
-/** No event tells when a leader has admitted a new disk. */
-async function admitted(ledger: Ledger): Promise<void> {
-  while (ledger.status().healing) await ledger.catchUp()
-}
+import { test } from 'node:test'
+import type { Ledger } from '../shared/ledger.ts'
+import { admitted, Servers, textsOf } from './servers-fake.ts'
 
 function votersOf(ledger: Ledger): string[] {
   return ledger
     .members()
     .filter(({ votes }) => votes)
     .map(({ id }) => id)
-}
-
-async function textsOf(ledger: Ledger): Promise<string[]> {
-  await ledger.catchUp()
-  const texts: string[] = []
-  for await (const { body } of ledger.read({ index: 0 })) texts.push(Buffer.from(body).toString())
-  return texts
 }
 
 test('one node grows to three while it runs, and shrinks to another one', async (t) => {

@@ -1,0 +1,80 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { readIdentity } from '@ringledger/io'
+import { RequestCode } from '@ringledger/protocol'
+import { Cluster } from '../harness/cluster.ts'
+import { eventually } from '../harness/eventually.ts'
+import { ask } from '../harness/name-server.ts'
+import { lacksRelease, releasedCheckout } from '../harness/released.ts'
+import { audit, NOTHING_WRONG } from '../load/audit.ts'
+import { Soak } from '../load/soak.ts'
+import { ROOT } from '../support/run-command.ts'
+
+/** Acknowledgements that show that the group works. */
+const SOME = 200
+
+test('a rolling upgrade from the last release loses nothing, and gives the group one id', {
+  skip: lacksRelease(),
+}, async (context) => {
+  const upgraded = new Set<string>()
+  const checkout = (id: string): string => (upgraded.has(id) ? ROOT : releasedCheckout())
+  const cluster = await Cluster.start({ nodes: 3, checkout })
+  context.after(async () => {
+    if (!context.passed) process.stderr.write(cluster.logs())
+    await cluster.stop()
+  })
+  const soak = new Soak({ nameServer: cluster.nameServer, topic: 'Upgraded' })
+  const upgrade = async (id: string): Promise<void> => {
+    await cluster.kill(id, 'SIGTERM')
+    // The other two are a majority, whichever release they run.
+    await soak.record.more(SOME)
+    upgraded.add(id)
+    await cluster.restart(id)
+    await soak.record.more(SOME)
+  }
+  const identityOf = (selfId: string) => {
+    return readIdentity({ rootDirectory: cluster.storeOf(selfId), selfId })
+  }
+
+  await soak.record.more(SOME)
+  const last = await cluster.leader()
+  const [first, second] = cluster.ids.filter((id) => id !== last) as [string, string]
+  await upgrade(first)
+  // A new leader with old followers.
+  const ext = { brokerId: String(cluster.ids.indexOf(first) + 1) }
+  await eventually(
+    async () => {
+      const leader = await cluster.leader()
+      if (leader === first) return true
+      await ask(cluster.addressOf(leader), { code: RequestCode.CONTROLLER_ELECT_MASTER, ext })
+      return undefined
+    },
+    { what: `the transfer of leadership to ${first}`, pauseMs: 500 },
+  )
+  await upgrade(second)
+  assert.deepEqual(
+    [first, second, last].map((id) => identityOf(id)?.groupId),
+    ['', '', undefined],
+    'there is no group id while a replica cannot save it',
+  )
+  await upgrade(last)
+
+  const identities = await eventually(
+    async () => {
+      const all = cluster.ids.map(identityOf)
+      return all.every((one) => one?.groupCommitted) ? all : undefined
+    },
+    { what: 'a committed group id on every replica' },
+  )
+  const { groupId } = identities[0]
+  assert.match(groupId, /^[0-9a-f]{16}$/)
+  const common = { groupId, groupCommitted: true, standing: 'member', restored: false }
+  for (const { diskId: _, ...rest } of identities) assert.deepEqual(rest, common)
+  assert.equal(new Set(identities.map(({ diskId }) => diskId)).size, 3)
+
+  await cluster.kill(await cluster.leader(), 'SIGKILL')
+  await soak.record.more(SOME)
+  const record = await soak.end()
+  context.diagnostic(record.summary())
+  assert.deepEqual(await audit(cluster.nameServer, record), NOTHING_WRONG)
+})
