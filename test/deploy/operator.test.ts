@@ -184,12 +184,12 @@ describe('three servers, by the page alone', { skip }, () => {
 
   it('goes back to a backup', async () => {
     const [save, restore] = commandsOf(PAGE, 'Backup')
-    await type(servers[1], save)
+    await administer(servers[1], save)
     await administer(servers[0], 'mqadmin sendMessage -t orders -p message-2')
-    servers[1].copyOut('/root/store.tgz', join(directory, 'store.tgz'))
-    for (const [at, server] of servers.entries()) {
-      server.copyIn(join(directory, 'store.tgz'), '/root/store.tgz')
-      await type(server, restore.replace('dledger-n0', `dledger-n${at}`))
+    servers[1].copyOut('/root/backup', join(directory, 'backup'))
+    for (const server of servers) {
+      if (server !== servers[1]) server.copyIn(join(directory, 'backup'), '/root/backup')
+      await administer(server, restore)
     }
     for (const server of servers) await type(server, 'systemctl start ringledger-broker')
     await well(servers[0])

@@ -13,6 +13,7 @@ import { isTest, type SourceFile } from './sources.ts'
  */
 const ROOMS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>> = {
   io: {
+    backup: ['store', 'files', 'disk'],
     thread: ['store', 'repair', 'entries', 'files', 'disk'],
     store: ['repair', 'entries', 'files', 'disk'],
     repair: ['entries', 'files', 'disk'],

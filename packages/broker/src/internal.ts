@@ -1,5 +1,12 @@
 /** What commands need of a broker that does not run: its stopped store, and its files of rights. */
 
+export type { BackupInfo, SurvivorReport } from '@ringledger/io'
+export {
+  backupBroker,
+  confirmBrokerMoved,
+  forceBroker,
+  restoreBroker,
+} from './process/disaster-recovery.ts'
 export { type AclRules, readAclFiles } from './service/access/files/acl-files.ts'
 export type { FileAccount, Permission } from './service/access/files/acl-yaml.ts'
 export { StoppedQueues } from './store/queues/stopped-queues.ts'

@@ -3,6 +3,16 @@
  * shared memory.
  */
 export { type ErrorCode, LedgerError } from '@ringledger/base'
+export type { BackupInfo, ForceResult, RestoreMode, SurvivorReport } from '@ringledger/io'
+export {
+  type BackupOptions,
+  backupLedger,
+  confirmMoved,
+  type ForceOptions,
+  forceNewGroup,
+  type RestoreOptions,
+  restoreLedger,
+} from './importer/disaster-recovery.ts'
 export { AppendError, TrimmedError } from './importer/ledger-errors.ts'
 export { openLedger } from './importer/open-ledger.ts'
 export type {

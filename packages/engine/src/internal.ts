@@ -12,6 +12,7 @@ export {
   type MemberGoal,
   type MemberStep,
   type MemberView,
+  type ReplicaStanding,
   reachGoal,
 } from './shared/member-steps.ts'
 export { addressesOf, type GroupMember, type LedgerSettings, memberAt } from './shared/settings.ts'

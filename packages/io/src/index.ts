@@ -10,6 +10,23 @@ export type {
   LogTail,
   TermSpan,
 } from '@ringledger/protocol'
+export {
+  type BackupRequest,
+  type BrokerSource,
+  backupStore,
+  type TableSnapshot,
+} from './backup/backup.ts'
+export type { TransferOptions } from './backup/copy-file.ts'
+export {
+  confirmStoreMoved,
+  type ForceRequest,
+  type ForceResult,
+  forceStore,
+  type SurvivorReport,
+} from './backup/force.ts'
+export type { BackupInfo } from './backup/manifest.ts'
+export { rejectPartialRestore } from './backup/offline.ts'
+export { type RestoreMode, type RestoreRequest, restoreStore } from './backup/restore.ts'
 export { type Disk, DiskError, type DiskFile, OpenMode, type StoreLock } from './disk/disk.ts'
 export { FakeDisk, type FakeFault, type FakeOperation } from './disk/disk-fake.ts'
 export { NodeDisk } from './disk/disk-node.ts'

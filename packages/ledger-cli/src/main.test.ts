@@ -11,6 +11,7 @@ import { type RunningLedgerServer, startLedgerServer } from './server/ledger-ser
 const MEMBERS = ['add', 'remove', 'replace']
 const COMMANDS = [
   ...['server', 'append', 'get', 'tail', 'status', 'transfer', ...MEMBERS, 'verify', 'dump'],
+  ...['backup', 'restore', 'force-new-group', 'confirm-moved'],
 ]
 
 test('the program and every command have a help text with examples', async () => {
@@ -247,7 +248,10 @@ describe('commands with a running server', () => {
   it('shows the members, also one that does not answer', async () => {
     const { code, out } = await run('status')
     assert.equal(code, 0)
-    assert.match(out, /^Id +Address +Role .*\nn0 +127\.0\.0\.1:\d+ +leader +1 +n0 +0 +\d+ .* ok\n$/)
+    assert.match(
+      out,
+      /^Id +Address +Role .*\nn0 +127\.0\.0\.1:\d+ +leader +1 +n0 +0 +\d+ .* ok\ngroup id \w{16}\n$/,
+    )
     const clients = `${where[3]};n1-127.0.0.1:1`
     const two = await runLedger(['status', '--group', 'g', '--clients', clients, '--json'])
     const { leaderId, members } = JSON.parse(two.out)

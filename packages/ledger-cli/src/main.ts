@@ -3,6 +3,7 @@ import { releaseText } from '@ringledger/base'
 import { Command, CommanderError } from 'commander'
 import { addAppend } from './commands/append.ts'
 import { type CommandIo, ExitCode } from './commands/command.ts'
+import { addDisasterRecovery } from './commands/disaster-recovery.ts'
 import { addDump } from './commands/dump.ts'
 import { addGet } from './commands/get.ts'
 import { addAdd, addRemove, addReplace } from './commands/members.ts'
@@ -24,6 +25,7 @@ const COMMANDS = [
   addReplace,
   addVerify,
   addDump,
+  addDisasterRecovery,
 ] as const
 
 const MORE = `

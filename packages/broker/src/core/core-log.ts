@@ -2,6 +2,8 @@
  * What the core thread needs of the log that it writes: `LedgerCore` of the engine, a Raft log, or
  * `PlainCore` of plain-log in plain mode.
  */
+
+import type { ReplicaIdentity } from '@ringledger/base'
 import type { CommittedBoundary, LogEnd, MemberChange } from '@ringledger/consensus'
 import type { ForeignMessage, GroupView } from '@ringledger/engine/internal'
 import type { PeerPiece } from '@ringledger/network'
@@ -51,6 +53,9 @@ export interface GroupLog extends CoreLog {
   /** Every member has said so at its newest connection. */
   readonly everyMemberReadsUsers: boolean
   readonly groupView: GroupView
+  readonly groupId: string
+  readonly blocked: string
+  readonly replica: CoreReplica & { readonly raft: { readonly identity: ReplicaIdentity } }
   /** See `LedgerCore`. */
   changeMembers(change: MemberChange, ended: (refusal: string) => void): void
   trim(position: number, committed: CommittedBoundary): void

@@ -22,7 +22,7 @@ import {
 } from '../settings/node-settings.ts'
 import { logPathsOf } from '../settings/plain-log-settings.ts'
 import { BrokerPort } from '../shared/broker-port.ts'
-import { MEMBERS_CHANGED } from '../shared/core-port-api.ts'
+import { MEMBERS_CHANGED, STANDING_CHANGED } from '../shared/core-port-api.ts'
 import { type AppendError, requestLimitBytes } from '../shared/core-port-frames.ts'
 import { ownAddress, ownHost } from '../shared/own-host.ts'
 import { openVipPort, vipPortOf } from '../shared/vip-port.ts'
@@ -98,6 +98,7 @@ export class CoreThread {
   readonly #logStartWord: BigInt64Array
   readonly #counters: CoreCounters
   #ticks = 0
+  #standing = { groupId: '', blocked: '', isRecovering: false }
   /** Answers members that are at their first start. Created when the first one asks. */
   #oldLogs: Promise<OldLogExchange> | undefined
   #diskFailed = false
@@ -251,6 +252,7 @@ export class CoreThread {
       },
       onTick: () => {
         this.#reportDamage()
+        this.#reportStanding()
         const areRead = this.#group?.everyMemberReadsUsers ?? true
         Atomics.store(this.#usersReadWord, 0, areRead ? 1 : 0)
         this.#ticks += 1
@@ -289,6 +291,18 @@ export class CoreThread {
     const entries = this.#group?.damagedEntries ?? 0
     if (Atomics.exchange(this.#damagedWord, 0, entries) === entries) return
     this.#note({ kind: 'damaged', entries })
+  }
+
+  #reportStanding(): void {
+    if (this.#group === undefined) return
+    const { groupId, blocked, replica } = this.#group
+    const isRecovering = replica.raft.identity.standing === 'recovering'
+    const before = this.#standing
+    const isSame = groupId === before.groupId && blocked === before.blocked
+    if (isSame && isRecovering === before.isRecovering) return
+    this.#standing = { groupId, blocked, isRecovering }
+    const view = { ...this.#group.groupView, standing: this.#standing }
+    this.#agent.onMembers(STANDING_CHANGED, '', view)
   }
 
   /** For metrics: who the members are, and on a leader how far. */

@@ -5,7 +5,7 @@
 import { join } from 'node:path'
 import type { Worker } from 'node:worker_threads'
 import { startIoWorker } from '@ringledger/engine/internal'
-import { type Recovered, storeLayout, waitForHolder } from '@ringledger/io'
+import { type Recovered, rejectPartialRestore, storeLayout, waitForHolder } from '@ringledger/io'
 import {
   NO_OLD_LOG,
   type OldLog,
@@ -28,12 +28,16 @@ import { WaitingPort } from './waiting-port.ts'
 
 type Log = (level: 'info' | 'warn' | 'error', line: string) => void
 
-/** Waits while it is not clear whether another container still has the store. */
+/**
+ * Waits while it is not clear whether another container still has the store.
+ * @throws LedgerError BAD_CONFIG if the store is partly restored
+ */
 export async function waitForStore(
   settings: NodeSettings,
   log: Log,
   tellProgress: TellProgress,
 ): Promise<void> {
+  if (!isPlain(settings)) rejectPartialRestore(ledgerSettingsOf(settings).store)
   const path = isPlain(settings)
     ? join(settings.storePathRootDir, 'ringledger-lock')
     : storeLayout(ledgerSettingsOf(settings).store).lockPath

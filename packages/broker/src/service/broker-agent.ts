@@ -89,6 +89,7 @@ export class BrokerAgent {
         for (const service of this.#services) service.onTransferEnded?.(done, reason)
       },
       onMembers: (question, refusal, view) => {
+        if (view.standing !== undefined) this.#role.standing = view.standing
         if (question === MEMBERS_CHANGED) this.#onMembers(view.members)
         for (const service of this.#services) service.onMembers?.(question, refusal, view)
       },

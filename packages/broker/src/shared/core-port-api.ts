@@ -24,6 +24,8 @@ export type AppendResult =
 
 /** Nobody has asked: the members are others now. */
 export const MEMBERS_CHANGED = 0
+/** Nobody has asked: `standing` of the view has changed. */
+export const STANDING_CHANGED = -1
 
 export interface CoreEvents {
   /** `frame` has a length field at `start`. Its bytes are valid during the call only. */

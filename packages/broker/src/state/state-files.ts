@@ -34,7 +34,7 @@ const DELAY = 'delayOffset.json'
 const USERS = 'ringledger-users.json'
 const FOR_OWNER_ALONE = 0o600
 
-const VERSION_NAMES = [
+export const VERSION_NAMES = [
   'topicsVersion',
   'groupsVersion',
   'offsetsVersion',

@@ -6,5 +6,6 @@ export async function mqadminMain(
   argv: readonly string[],
   environment: NodeJS.ProcessEnv = process.env,
 ): Promise<number> {
-  return await run(argv, { stdout: process.stdout, stderr: process.stderr }, environment)
+  const io = { stdout: process.stdout, stderr: process.stderr, stdin: () => process.stdin }
+  return await run(argv, io, environment)
 }

@@ -14,6 +14,7 @@ import { addContexts, type Connection, connectionFor } from './contexts.ts'
 import { credentialsFrom } from './credentials.ts'
 import { AdminError, ExitCode, UsageError } from './errors.ts'
 import { addCompletion } from './shell-completion.ts'
+import { addStore } from './store/commands.ts'
 import { addUpgrade } from './upgrade/commands.ts'
 import { type AdminIo, show, type TextSink } from './view.ts'
 
@@ -42,6 +43,7 @@ export async function mqadminMain(
   for (const command of commands) addCommand(program, command, { ...io, exitWith }, environment)
   addReplaced(program)
   addUpgrade(program, io, exitWith)
+  addStore(program, io)
   addContexts(program, io, environment)
   addCompletion(program, io.stdout)
   if (argv.length === 0) {

@@ -44,6 +44,8 @@ export interface TextSink {
 export interface AdminIo {
   readonly stdout: TextSink
   readonly stderr: TextSink
+  /** Where a command reads the response to a question. Without it, the response is no. */
+  readonly stdin?: () => NodeJS.ReadableStream
 }
 
 /** Prints a view. */

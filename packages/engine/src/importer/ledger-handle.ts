@@ -94,6 +94,7 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
   readonly #listening: { close(): void }
   #failure: LedgerFailure | undefined
   #storageFailure: LedgerFailure | undefined
+  #standing = { groupId: '', blocked: '' }
   #transfer: Waiting<void> | undefined
   #trim: Waiting<{ firstIndex: number }> | undefined
   /** The end of the newest trim: the next one waits for it. */
@@ -251,6 +252,7 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
       state,
       durablePosition: durablePosition(),
       failure: this.#failure,
+      standing: this.#standing,
       indexBefore: matchIndex,
     })
     if (!this.#isClosed) return status
@@ -375,6 +377,9 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
         return
       case 'role':
         this.#onRole(note)
+        return
+      case 'standing':
+        this.#standing = note
         return
       case 'storageFailed':
         this.#storageFailure = { file: note.file, error: note.error }

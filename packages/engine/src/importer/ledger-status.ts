@@ -15,6 +15,7 @@ export interface StatusParts {
   readonly state: LedgerStateReader
   readonly durablePosition: number
   readonly failure: LedgerFailure | undefined
+  readonly standing: Pick<LedgerStatus, 'groupId' | 'blocked'>
   /** The index of the last entry that ends at or before a position. */
   indexBefore(position: number): number
 }
@@ -42,6 +43,8 @@ export function makeStatus(parts: StatusParts): LedgerStatus {
     disk: failed ? 'failed' : get(StateWord.diskFull) === 1 ? 'full' : 'ok',
     damagedEntries: get(StateWord.damagedEntries),
     healing: get(StateWord.healing) === 1,
+    groupId: parts.standing.groupId,
+    blocked: parts.standing.blocked,
     failure,
     closed: false,
   }

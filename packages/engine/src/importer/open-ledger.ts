@@ -6,6 +6,7 @@ import type { Worker } from 'node:worker_threads'
 import { asLedgerError, LedgerError, startWorker, whenEnded, workerUrl } from '@ringledger/base'
 import {
   type Recovered,
+  rejectPartialRestore,
   removeLeftLock,
   startIoWorker,
   storeLayout,
@@ -110,6 +111,7 @@ async function open(
   log: LedgerLog,
   program: Program,
 ): Promise<LedgerHandle> {
+  rejectPartialRestore(settings.store)
   const { lockPath } = storeLayout(settings.store)
   await waitForHolder(lockPath, (line) => log('warn', line))
   const shared = allocateLedgerShared(settings)

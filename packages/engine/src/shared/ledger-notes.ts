@@ -27,6 +27,7 @@ export type LedgerNote =
   | { kind: 'trimmed'; firstIndex: number }
   | { kind: 'snapshotNeeded'; firstIndex: number }
   | { kind: 'closed' }
+  | { kind: 'standing'; groupId: string; blocked: string }
   /** `names` has the member of each number in shared memory. */
   | { kind: 'members'; names: readonly string[]; view: GroupView }
   /** `refusal` is empty once the change is committed. */

@@ -223,6 +223,10 @@ export interface LedgerStatus {
    * them again.
    */
   readonly healing: boolean
+  /** The id that the group got when it was founded; empty until this replica knows it. */
+  readonly groupId: string
+  /** Why no leader can be elected, and what to do; empty if this replica knows no reason. */
+  readonly blocked: string
   /** Why this node left its group; undefined while it has not. */
   readonly failure: LedgerFailure | undefined
   /** True after `close`. The role is `halted` then. */

@@ -31,6 +31,18 @@ export interface GroupView {
   /** Whether the newest change is not known to be committed. */
   readonly changing: boolean
   readonly members: readonly MemberView[]
+  /** Only between the threads of a broker. */
+  readonly standing?: ReplicaStanding
+}
+
+/** What a replica knows of its place in the group. */
+export interface ReplicaStanding {
+  /** Empty until the group has a committed id. */
+  readonly groupId: string
+  /** Why no leader can be elected; empty if no reason is known. */
+  readonly blocked: string
+  /** It is on an empty or copied disk, and no leader has admitted it yet. */
+  readonly isRecovering: boolean
 }
 
 interface Place {

@@ -54,6 +54,7 @@ export class LedgerThread {
   #leader = -1
   #leaderId = ''
   #commitMoved = false
+  #standing = { groupId: '', blocked: '' }
   #transferEnded: (() => void) | undefined
 
   constructor(data: LedgerWorkerData, note: (note: LedgerNote) => void) {
@@ -94,6 +95,7 @@ export class LedgerThread {
    */
   async start(): Promise<void> {
     await this.#core.start()
+    this.#showStanding()
     this.#send({ kind: 'joined', peerPort: this.#core.peerPort })
   }
 
@@ -160,17 +162,27 @@ export class LedgerThread {
     this.#state.set(StateWord.healing, healing === null ? 0 : 1)
   }
 
+  #showStanding(): void {
+    const { groupId, blocked } = this.#core
+    if (groupId === this.#standing.groupId && blocked === this.#standing.blocked) return
+    this.#standing = { groupId, blocked }
+    this.#send({ kind: 'standing', groupId, blocked })
+  }
+
+  #onTick(): void {
+    this.#requests.memberReads.tick()
+    const status = this.#core.replica.raft.status()
+    this.#state.set(StateWord.damagedEntries, this.#core.damagedEntries)
+    this.#showHealing(status)
+    this.#showStanding()
+    this.#showPeers(status)
+  }
+
   #makeHooks(): LedgerCoreHooks {
     const { selfId } = this.#data.settings
     return {
       touch: () => this.#turn.schedule(),
-      onTick: () => {
-        this.#requests.memberReads.tick()
-        const status = this.#core.replica.raft.status()
-        this.#state.set(StateWord.damagedEntries, this.#core.damagedEntries)
-        this.#showHealing(status)
-        this.#showPeers(status)
-      },
+      onTick: () => this.#onTick(),
       // The body is free: the leader's id helps whoever reads the files.
       barrier: () => Buffer.from(selfId, 'utf8'),
       patchBarrier: () => {},
@@ -179,6 +191,7 @@ export class LedgerThread {
         this.#leaderId = leaderId
         this.#requests.onRole()
         this.#showStatus()
+        this.#showStanding()
         this.#send({ kind: 'role', role, term, leaderId, reason })
       },
       onCommit: (position) => {

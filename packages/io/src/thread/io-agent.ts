@@ -50,6 +50,7 @@ const INDEX_SYNCS_PER_MARK = 16
 const INDEX_SYNCS_PER_MARK_BUSY = 4
 /** How often Apache's text files are updated, if there is nothing else to do. */
 const TEXT_INTERVAL_MS = 3_000
+const BUSY_MARK_MS = 5_000
 
 export interface IoAgentOptions {
   readonly store: LogStore
@@ -88,6 +89,7 @@ export class IoAgent {
   #spaceCheckMs = 0
   #retryMs = 0
   #textMs: number
+  #markedMs: number
   #lockMs: number
 
   constructor(options: IoAgentOptions) {
@@ -101,6 +103,7 @@ export class IoAgent {
     this.#writesWake = new Int32Array(options.port.writesWake)
     this.#writeTo = this.#store.end.position
     this.#textMs = this.#clock.monotonicMs()
+    this.#markedMs = this.#textMs
     this.#lockMs = this.#textMs
     const events: MaintenanceEvents = {
       hasRoom: () => this.#hasEventRoom(),
@@ -310,7 +313,10 @@ export class IoAgent {
         store.syncIndex()
         return true
       }
-      if (store.unmarkedBytes >= store.layout.markEveryBytes) {
+      // A backup ends at the recorded commit position, which must move even on a busy disk.
+      const isCommitStale = busy && store.textBehind && nowMs - this.#markedMs >= BUSY_MARK_MS
+      if (isCommitStale || store.unmarkedBytes >= store.layout.markEveryBytes) {
+        this.#markedMs = nowMs
         store.advanceMark()
         return true
       }
@@ -328,6 +334,7 @@ export class IoAgent {
     const store = this.#store
     if (nowMs - this.#textMs < TEXT_INTERVAL_MS) return false
     this.#textMs = nowMs
+    this.#markedMs = nowMs
     if (store.textBehind) store.writeText()
     if (store.unsyncedIndexBytes > 0) store.syncIndex()
     if (store.unmarkedBytes > 0) store.advanceMark()

@@ -86,6 +86,8 @@ function printTable(members: readonly MemberView[], io: CommandIo): void {
   )
   const lines = formatTable(heads, members.map(rowOf), style)
   io.stdout.write(`${lines.join('\n')}\n`)
+  const groupIds = new Set(members.flatMap(({ status }) => status?.groupId || []))
+  if (groupIds.size > 0) io.stdout.write(`group id ${[...groupIds].join(', ')}\n`)
   for (const member of members) {
     for (const line of problemsOf(member)) io.stdout.write(`${line}\n`)
   }
@@ -107,6 +109,8 @@ function problemsOf({ id, address, status, error }: MemberView): string[] {
       `${id} lacks entries it once acknowledged, and does not vote until it has them again`,
     )
   }
+  // Older releases do not send it.
+  if (status?.blocked) lines.push(`${id}: ${status.blocked}`)
   return lines
 }
 

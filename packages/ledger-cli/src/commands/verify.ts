@@ -3,6 +3,7 @@ import { columns, formatTable } from '@ringledger/base'
 import { findStore, withStoreLock } from '../store/store-directory.ts'
 import { type StoreReport, verifyStore } from '../store/verify-store.ts'
 import { type AddCommand, type CommandIo, ExitCode, sayFailure } from './command.ts'
+import { Progress } from './progress.ts'
 
 interface Options {
   readonly dataDir?: string
@@ -71,28 +72,4 @@ function print(report: StoreReport, io: CommandIo): void {
     lines.push('', ...formatTable(heads, rows, style))
   }
   io.stdout.write(`${lines.join('\n')}\n`)
-}
-
-/** Shows progress in one line that is overwritten. Only on a terminal. */
-class Progress {
-  readonly #sink: CommandIo['stderr']
-  readonly #shows: boolean
-  #percent = -1
-
-  constructor(io: CommandIo, wanted: boolean) {
-    this.#sink = io.stderr
-    this.#shows = wanted && io.stderr.isTTY === true
-  }
-
-  show(doneBytes: number, totalBytes: number): void {
-    const percent = Math.floor((100 * doneBytes) / Math.max(1, totalBytes))
-    if (!this.#shows || percent <= this.#percent) return
-    this.#percent = percent
-    const mib = (bytes: number): string => (bytes / 1024 ** 2).toFixed(0)
-    this.#sink.write(`\r  ${percent} %  ${mib(doneBytes)} of ${mib(totalBytes)} MiB`)
-  }
-
-  end(): void {
-    if (this.#percent >= 0) this.#sink.write('\r\u001b[K')
-  }
 }

@@ -144,6 +144,8 @@ export class FakeLedger implements Ledger {
       disk: 'ok',
       damagedEntries: 0,
       healing: false,
+      groupId: '',
+      blocked: '',
       failure: undefined,
       closed: false,
     }

@@ -18,25 +18,26 @@ export interface PlainStoreShape {
   readonly differsFrom?: number
   /** Number of a file that is missing. */
   readonly withoutFile?: number
+  readonly fileBytes?: number
 }
 
 /** Returns where each message begins. */
 export function makePlainStore(root: string, shape: PlainStoreShape): number[] {
   const directory = join(root, 'commitlog')
   mkdirSync(directory, { recursive: true })
-  const { messages, differsFrom = messages, withoutFile = -1 } = shape
+  const { messages, differsFrom = messages, withoutFile = -1, fileBytes = FAKE_FILE_BYTES } = shape
   const files: Buffer[] = []
   const offsets: number[] = []
-  let at = FAKE_FILE_BYTES
+  let at = fileBytes
   for (let number = 0; number < messages; number++) {
     const fill = number >= differsFrom ? 255 : number
     const bytes = message(number, Buffer.alloc(100 + ((number * 37) % 300), fill))
-    if (at + bytes.length + PLAIN_LOG_BLANK_BYTES > FAKE_FILE_BYTES) {
-      if (files.length > 0) writePlainLogBlank(files.at(-1)!, at, FAKE_FILE_BYTES - at)
-      files.push(Buffer.alloc(FAKE_FILE_BYTES))
+    if (at + bytes.length + PLAIN_LOG_BLANK_BYTES > fileBytes) {
+      if (files.length > 0) writePlainLogBlank(files.at(-1)!, at, fileBytes - at)
+      files.push(Buffer.alloc(fileBytes))
       at = 0
     }
-    const position = (files.length - 1) * FAKE_FILE_BYTES + at
+    const position = (files.length - 1) * fileBytes + at
     bytes.writeBigInt64BE(BigInt(position), 28)
     bytes.copy(files.at(-1)!, at)
     offsets.push(position)
@@ -44,7 +45,7 @@ export function makePlainStore(root: string, shape: PlainStoreShape): number[] {
   }
   for (const [number, bytes] of files.entries()) {
     if (number === withoutFile) continue
-    writeFileSync(join(directory, fileNameOfOffset(number * FAKE_FILE_BYTES)), bytes)
+    writeFileSync(join(directory, fileNameOfOffset(number * fileBytes)), bytes)
   }
   return offsets
 }

@@ -159,6 +159,11 @@ function identity(context: BrokerContext): Table {
     raftRole: role.role,
     raftTerm: String(role.term),
     raftLeaderId: role.leaderId,
+    ...(role.standing && {
+      raftGroupId: role.standing.groupId,
+      raftBlocked: role.standing.blocked,
+      raftRecovering: String(role.standing.isRecovering),
+    }),
     diskFull: String(diskFull()),
     damagedEntries: String(damagedEntries()),
     release: releaseText(),

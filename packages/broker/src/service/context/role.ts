@@ -1,5 +1,5 @@
 /** This node's part in its Raft group, as the broker thread last heard of it. */
-import type { MemberView } from '@ringledger/engine/internal'
+import type { MemberView, ReplicaStanding } from '@ringledger/engine/internal'
 import type { RoleName } from '../../shared/core-port-api.ts'
 
 export interface RoleView {
@@ -13,6 +13,8 @@ export interface RoleView {
   readonly changedMs: number
   /** Empty while the members are those of the configuration. */
   readonly members: readonly MemberView[]
+  /** Undefined in plain mode, and until there is something to report. */
+  readonly standing?: ReplicaStanding | undefined
 }
 
 export class RoleState implements RoleView {
@@ -22,6 +24,7 @@ export class RoleState implements RoleView {
   serving = false
   changedMs: number = Number.NEGATIVE_INFINITY
   members: readonly MemberView[] = []
+  standing: ReplicaStanding | undefined
   /** Where the leader's own first entry ends. */
   barrierEnd = 0
 }

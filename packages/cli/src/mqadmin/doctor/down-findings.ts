@@ -72,10 +72,24 @@ export function findMissingLeaders({ nodes }: ClusterFacts): Finding[] {
   return [...byBroker(nodes)]
     .filter(([, members]) => members.some(({ runtime }) => runtime !== undefined))
     .filter(([, members]) => !members.some(({ id, runtime }) => id === 0 && runtime))
-    .map(([broker]) => ({
+    .map(([broker, members]) => ({
       kind: 'noLeader',
       problem: `${broker} has no leader that answers: nothing can be written to its topics`,
       advice:
+        blockedAdvice(members) ??
         'a group elects one within seconds while most of its members run and reach each other',
     }))
+}
+
+const FORCE = 'force-new-group'
+
+/** A replica that has given up on an election knows more than one that waits for others. */
+function blockedAdvice(members: readonly NodeFacts[]): string | undefined {
+  const blocked = members.filter(({ runtime }) => runtime?.raftBlocked)
+  const stuck = blocked.find(({ runtime }) => runtime?.raftBlocked?.includes(FORCE))
+  const teller = stuck ?? blocked[0]
+  if (teller === undefined) return undefined
+  const said = `${memberName(teller.selfId, teller.address)} reports: ${teller.runtime?.raftBlocked}`
+  if (stuck === undefined) return said
+  return `${said}. With that broker stopped: mqadmin store ${FORCE} -c <broker.conf>`
 }

@@ -276,3 +276,28 @@ test('consumer groups whose pops are rejected', () => {
     'B has too many unacknowledged messages at broker-a: its pops are rejected',
   ])
 })
+
+test('a blocked group is reported with its reason and the command to run', () => {
+  const waits = member(1, { raftBlocked: 'waiting for n0 to start' })
+  const stuck = member(2, { raftBlocked: 'put the originals back, or run force-new-group' })
+  const adviceFor = (...nodes: NodeFacts[]) => findMissingLeaders(facts({ nodes }))[0]?.advice ?? ''
+  assert.equal(adviceFor(waits, member(2)), 'n1 (10.0.0.2) reports: waiting for n0 to start')
+  assert.match(
+    adviceFor(waits, stuck),
+    /^n2 .* originals back.*: mqadmin store force-new-group -c /,
+  )
+})
+
+test('a replica that is not admitted yet counts as behind', () => {
+  const nodes = [
+    member(0),
+    member(1, { raftRecovering: 'true' }),
+    member(2, { raftRecovering: 'false' }),
+  ]
+  const findings = findMembersBehind(facts({ nodes }))
+  assert.deepEqual(
+    findings.map(({ kind }) => kind),
+    ['memberBehind'],
+  )
+  assert.match(findings[0]!.problem, /n1 .* does not vote/)
+})

@@ -116,7 +116,8 @@ export function findMembersBehind({ nodes, lookMs }: ClusterFacts): Finding[] {
     if (leader === undefined) return []
     return members.flatMap((node) => {
       const behind = endOf(leader) - endOf(node)
-      if (node === leader || !(behind > BEHIND_BYTES)) return []
+      if (node === leader) return []
+      if (!(behind > BEHIND_BYTES)) return notAdmitted(node)
       const behindLater = endOf(leader, 'later') - endOf(node, 'later')
       const perSecond = ((behind - behindLater) / lookMs) * 1000
       const when =
@@ -133,6 +134,12 @@ export function findMembersBehind({ nodes, lookMs }: ClusterFacts): Finding[] {
       }
     })
   })
+}
+
+function notAdmitted(node: NodeFacts): Finding[] {
+  if (node.runtime?.raftRecovering !== 'true') return []
+  const problem = `${nameOf(node)} has an empty or copied disk, and does not vote until the leader has admitted it`
+  return [{ kind: 'memberBehind', problem, advice: 'wait before you restart another member' }]
 }
 
 function endOf(node: NodeFacts, when: 'runtime' | 'later' = 'runtime'): number {

@@ -1,0 +1,109 @@
+/**
+ * Backup, restore and forced reconfiguration of a broker's store. A backup has the Raft log, the
+ * old commit log and the tables; consume queues and key index are rebuilt from them.
+ */
+import { existsSync, readdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { LedgerError } from '@ringledger/base'
+import {
+  type BackupInfo,
+  type BackupRequest,
+  backupStore,
+  confirmStoreMoved,
+  type ForceRequest,
+  type ForceResult,
+  forceStore,
+  type RestoreRequest,
+  restoreStore,
+  type StoreConfig,
+} from '@ringledger/io'
+import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
+import { isPlain, type NodeSettings } from '../settings/node-settings.ts'
+import type { PeerAddress } from '../settings/peers.ts'
+import { DISPATCH_NOTE } from '../settings/plain-log-settings.ts'
+import { readTableSnapshot } from '../state/table-snapshot.ts'
+import { refuseHalfAdopted } from './adopt-guard.ts'
+
+const PLAIN_LOCK = 'ringledger-lock'
+/** Below storePathRootDir. They describe the log that a restore replaces. */
+const DERIVED: readonly string[] = [
+  DISPATCH_NOTE,
+  'consumequeue',
+  'consumequeue.deleted',
+  'batchconsumequeue',
+  'index',
+  'checkpoint',
+  'abort',
+  'ringledger-unread',
+]
+
+export async function backupBroker(
+  settings: NodeSettings,
+  request: Omit<BackupRequest, 'broker'>,
+): Promise<BackupInfo> {
+  const broker = {
+    brokerName: settings.brokerName,
+    oldLogDirectories: settings.storePathCommitLog.split(','),
+    readTables: () => readTableSnapshot(join(settings.storePathRootDir, 'config')),
+  }
+  return await backupStore(storeOf(settings), { ...request, broker })
+}
+
+export async function restoreBroker(
+  settings: NodeSettings,
+  request: Omit<RestoreRequest, 'broker'>,
+): Promise<BackupInfo> {
+  const store = storeOf(settings)
+  rejectOtherStore(settings)
+  const root = settings.storePathRootDir
+  const broker = {
+    brokerName: settings.brokerName,
+    tablesDirectory: join(root, 'config'),
+    oldLogDirectories: settings.storePathCommitLog.split(','),
+    derivedPaths: DERIVED.map((name) => join(root, name)),
+  }
+  return await restoreStore(store, { ...request, broker })
+}
+
+/** Without `voters`, this replica is the only one. */
+export async function forceBroker(
+  settings: NodeSettings,
+  voters: readonly PeerAddress[] | undefined,
+  confirm: ForceRequest['confirm'],
+): Promise<ForceResult> {
+  const { members, selfId } = ledgerSettingsOf(settings)
+  const chosen = voters ?? members.filter(({ id }) => id === selfId)
+  if (!chosen.some(({ id }) => id === selfId)) {
+    throw new LedgerError('BAD_CONFIG', `the voters must include this replica, ${selfId}`)
+  }
+  const listed = chosen.map(({ id, host, port }) => ({ id, address: `${host}:${port}` }))
+  return await forceStore(storeOf(settings), { voters: listed, confirm })
+}
+
+export async function confirmBrokerMoved(settings: NodeSettings): Promise<void> {
+  await confirmStoreMoved(storeOf(settings))
+}
+
+function storeOf(settings: NodeSettings): StoreConfig {
+  if (isPlain(settings)) {
+    throw new LedgerError(
+      'BAD_CONFIG',
+      'this broker runs in plain mode and has no Raft log; stop it and copy its store instead',
+    )
+  }
+  refuseHalfAdopted(settings.storePathRootDir)
+  return ledgerSettingsOf(settings).store
+}
+
+/** Tables and queues are shared with any broker in the same root, which this lock does not stop. */
+function rejectOtherStore({ storePathRootDir: root, dLegerSelfId }: NodeSettings): void {
+  const other = (existsSync(root) ? readdirSync(root) : []).find((name) => {
+    return name.startsWith('dledger-') ? name !== `dledger-${dLegerSelfId}` : name === PLAIN_LOCK
+  })
+  if (other === undefined) return
+  throw new LedgerError(
+    'BAD_REQUEST',
+    `${join(root, other)} belongs to another broker than replica ${dLegerSelfId}; stop that ` +
+      `broker and move the contents of ${root} away. Nothing was changed`,
+  )
+}

@@ -1,0 +1,218 @@
+/** `mqadmin store`: disaster recovery on the files of the broker on this host. */
+import { createInterface } from 'node:readline'
+import type { NodeSettings } from '@ringledger/broker'
+import {
+  type BackupInfo,
+  backupBroker,
+  confirmBrokerMoved,
+  forceBroker,
+  restoreBroker,
+  type SurvivorReport,
+} from '@ringledger/broker/internal'
+import { parsePeers } from '@ringledger/broker/settings'
+import { type Command, Option } from 'commander'
+import { loadGroupConfigs } from '../../config/group-configs.ts'
+import { AdminError, UsageError } from '../errors.ts'
+import { asAdminError } from '../upgrade/failures.ts'
+import { Progress } from '../upgrade/progress.ts'
+import { type AdminIo, type Section, show, type View } from '../view.ts'
+
+interface StoreArguments {
+  readonly config: string
+  readonly brokerName?: string
+  readonly json?: boolean
+}
+
+interface BackupArguments extends StoreArguments {
+  readonly to: string
+}
+
+interface RestoreArguments extends StoreArguments {
+  readonly from: string
+  readonly as: 'replica' | 'new-group'
+  readonly replace?: boolean
+}
+
+interface ForceArguments extends StoreArguments {
+  readonly voters?: string
+  readonly yes?: boolean
+}
+
+const BACKUP_HELP = `
+The broker may be running. The backup has the committed log, an old commit log, topics, consumer
+groups, offsets and users. It is complete once it has a manifest.json.
+
+Example:
+  mqadmin store backup -c /etc/ringledger/broker.conf --to /backup/monday`
+
+const RESTORE_HELP = `
+The broker must be stopped. Its id and addresses are those of the configuration file.
+  --as replica     it rejoins the running group from which the backup was taken
+  --as new-group   it starts a new group with the replicas in dLegerPeers, each of which must be
+                   restored in the same way or be empty. It never contacts the original group.
+After an interruption the broker does not start until the command has been repeated.
+
+Example:
+  mqadmin store restore -c /etc/ringledger/broker.conf --from /backup/monday --as new-group`
+
+const FORCE_HELP = `
+Only for a group whose majority is lost permanently: acknowledged messages that this replica lacks
+are lost. The broker must be stopped. The command shows what may be lost, and asks.
+
+Example:
+  mqadmin store force-new-group -c /etc/ringledger/broker.conf`
+
+const MOVED_HELP = `
+A replica whose files were copied does not vote until a leader has admitted it. Run this command
+before the first start at the new place, and only if the files are the newest that the replica had.
+With an older copy, acknowledged messages can be lost.
+
+Example:
+  mqadmin store confirm-moved -c /etc/ringledger/broker.conf`
+
+export function addStore(program: Command, io: AdminIo): void {
+  const store = program
+    .command('store')
+    .description('Disaster recovery on this host: backup, restore, force-new-group, confirm-moved.')
+  const add = <Arguments extends StoreArguments>(
+    name: string,
+    help: string,
+    run: (settings: NodeSettings, options: Arguments, io: AdminIo) => Promise<View>,
+  ): Command =>
+    store
+      .command(name)
+      .requiredOption('-c, --config <broker.conf>', 'the configuration file of the broker')
+      .option('--brokerName <name>', 'which broker group, if the file lists several')
+      .option('--json', 'print one JSON document')
+      .addHelpText('after', help)
+      .action(async (options: Arguments) => {
+        try {
+          show(await run(settingsOf(options), options, io), io.stdout, options.json === true)
+        } catch (error) {
+          throw asAdminError(error)
+        }
+      })
+  add('backup', BACKUP_HELP, backup)
+    .description('Write a consistent, verified backup of a running or stopped replica.')
+    .requiredOption('--to <directory>', 'a directory that is empty or does not exist')
+  add('restore', RESTORE_HELP, restore)
+    .description('Restore a backup, as a replica of its group or as a new group.')
+    .requiredOption('--from <directory>', 'the backup')
+    .addOption(
+      new Option('--as <mode>', 'what the store becomes')
+        .choices(['replica', 'new-group'])
+        .makeOptionMandatory(),
+    )
+    .option('--replace', 'delete the existing store, after the backup has been verified')
+  add('force-new-group', FORCE_HELP, force)
+    .description('Start a new group from a surviving replica.')
+    .option('--voters <list>', 'as in dLegerPeers (default: this replica alone)')
+    .option('-y, --yes', 'do not ask')
+  add('confirm-moved', MOVED_HELP, confirmMoved).description(
+    'Declare that a store was moved, not rolled back, so that its replica keeps its vote.',
+  )
+}
+
+function settingsOf({ config, brokerName }: StoreArguments): NodeSettings {
+  const all = loadGroupConfigs([config]).map(({ settings }) => settings)
+  const [chosen, another] = all.filter((one) => (brokerName ?? one.brokerName) === one.brokerName)
+  if (chosen !== undefined && another === undefined) return chosen
+  const names = all.map((one) => one.brokerName).join(', ')
+  throw new UsageError(`${config} configures ${names}; choose one with --brokerName`)
+}
+
+async function withProgress(
+  what: string,
+  io: AdminIo,
+  work: (onProgress: (doneBytes: number, totalBytes: number) => void) => Promise<BackupInfo>,
+): Promise<BackupInfo> {
+  const progress = new Progress(what, io.stderr)
+  try {
+    return await work((doneBytes, totalBytes) => progress.tell(doneBytes, totalBytes))
+  } finally {
+    progress.end()
+  }
+}
+
+async function backup(settings: NodeSettings, { to }: BackupArguments, io: AdminIo): Promise<View> {
+  const info = await withProgress(to, io, (onProgress) =>
+    backupBroker(settings, { to, onProgress }),
+  )
+  if (info.omittedEntries > 0) {
+    io.stderr.write(
+      `mqadmin: warning: the last ${info.omittedEntries} entries of this replica are not in the ` +
+        'backup, because it has not recorded them as committed\n',
+    )
+  }
+  const text = `The backup in ${to} is complete and verified.`
+  return { json: info, sections: [fieldsOf(info), { kind: 'text', text }] }
+}
+
+async function restore(
+  settings: NodeSettings,
+  { from, as, replace }: RestoreArguments,
+  io: AdminIo,
+): Promise<View> {
+  const info = await withProgress(from, io, (onProgress) => {
+    return restoreBroker(settings, { from, as, replace, onProgress })
+  })
+  const ids = settings.peers.map(({ id }) => id).join(', ')
+  const next =
+    as === 'replica'
+      ? 'It votes once the leader has admitted it.'
+      : `The new group elects a leader once these replicas run, restored or empty: ${ids}.`
+  const text = `Restored to ${settings.storePathRootDir} as ${settings.dLegerSelfId}. Start the broker. ${next}`
+  return { json: info, sections: [fieldsOf(info), { kind: 'text', text }] }
+}
+
+function fieldsOf(info: BackupInfo): Section {
+  return {
+    kind: 'fields',
+    fields: [
+      ['Taken from', `${info.brokerName}, replica ${info.selfId}`],
+      ['Taken at', info.createdAt],
+      ['Entries', `${info.firstIndex} to ${info.lastIndex}`],
+      ['Bytes', info.sizeBytes],
+    ],
+  }
+}
+
+async function force(settings: NodeSettings, options: ForceArguments, io: AdminIo): Promise<View> {
+  const voters = options.voters === undefined ? undefined : parsePeers(options.voters)
+  if (typeof voters === 'string') throw new UsageError(`--voters: ${voters}`)
+  const result = await forceBroker(settings, voters, (report) => confirm(report, options, io))
+  if (!result.isForced) {
+    throw new AdminError('not confirmed; nothing was changed', 'answer "yes", or pass --yes')
+  }
+  const next =
+    result.voters.length === 1
+      ? 'It leads alone; add replicas with "mqadmin addMember".'
+      : 'The new group elects a leader once all its voters run, each forced or empty.'
+  const text = `${settings.dLegerSelfId} has left its old group. Start the broker. ${next}`
+  return { json: result, sections: [{ kind: 'text', text }] }
+}
+
+async function confirm(
+  { warning }: SurvivorReport,
+  { yes }: ForceArguments,
+  { stdin, stderr }: AdminIo,
+): Promise<boolean> {
+  stderr.write(`${warning}\n`)
+  if (yes === true) return true
+  if (stdin === undefined) return false
+  stderr.write('This cannot be undone. Type "yes" to continue: ')
+  const lines = createInterface({ input: stdin() })
+  try {
+    for await (const line of lines) return line.trim() === 'yes'
+    return false
+  } finally {
+    lines.close()
+  }
+}
+
+async function confirmMoved(settings: NodeSettings): Promise<View> {
+  await confirmBrokerMoved(settings)
+  const { storePathRootDir: store, dLegerSelfId: selfId } = settings
+  const text = `${selfId} keeps its vote with the store in ${store}. Never start the old copy again.`
+  return { json: { store, selfId }, sections: [{ kind: 'text', text }] }
+}
