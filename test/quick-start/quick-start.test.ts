@@ -36,7 +36,7 @@ function said({ stdout, stderr }: CommandResult): string {
 }
 
 test('three nodes start, survive the loss of one, stop, and start again', async (context) => {
-  const { basePort, run } = await newCluster(context)
+  const { directory, basePort, run } = await newCluster(context)
   const first = await run('start', '--base-port', String(basePort))
   assert.equal(first.code, 0, said(first))
   assert.match(first.stdout, /Ready in \d+\.\d s/)
@@ -56,6 +56,8 @@ test('three nodes start, survive the loss of one, stop, and start again', async 
   assert.equal(half.code, 1)
   assert.match(half.stderr, new RegExp(`half stopped: .* do not\\n.*restart ${id}`))
 
+  // If this returned before the empty store is admitted, the next majority could not elect.
+  rmSync(join(directory, 'store', id), { recursive: true })
   assert.equal((await run(`restart ${id}`)).code, 0)
   for (const node of ['n0', 'n1', 'n2']) await run(`kill ${node}`)
   const alone = await run('restart n0')

@@ -122,6 +122,7 @@ export class CoreThread {
   /** Opens the ports and joins the group. Throws PORT_BUSY, naming the port and what to do. */
   async start(): Promise<void> {
     await this.#ledger.start()
+    this.#reportStanding()
     if (this.#listener !== undefined) {
       await this.#listener.listen()
       const vipPort = vipPortOf(this.#settings)
@@ -223,6 +224,8 @@ export class CoreThread {
       },
       onRole: (role, term, leaderId, barrierEnd, reason) => {
         this.#agent.onRole(role, term, leaderId, barrierEnd)
+        // Before the role: a follower that is not admitted must not be announced as serving.
+        this.#reportStanding()
         this.#note({ kind: 'role', role, term, leaderId, reason })
       },
       onCommit: () => this.#agent.onCommit(),
@@ -296,13 +299,16 @@ export class CoreThread {
   #reportStanding(): void {
     if (this.#group === undefined) return
     const { groupId, blocked, replica } = this.#group
-    const isRecovering = replica.raft.identity.standing === 'recovering'
+    // A new disk that has met nobody yet has no vote either.
+    const { standing } = replica.raft.identity
+    const isRecovering = standing === 'recovering' || standing === 'new'
     const before = this.#standing
     const isSame = groupId === before.groupId && blocked === before.blocked
     if (isSame && isRecovering === before.isRecovering) return
     this.#standing = { groupId, blocked, isRecovering }
     const view = { ...this.#group.groupView, standing: this.#standing }
     this.#agent.onMembers(STANDING_CHANGED, '', view)
+    this.#note({ kind: 'standing', isRecovering })
   }
 
   /** For metrics: who the members are, and on a leader how far. */

@@ -1,7 +1,16 @@
 import assert from 'node:assert/strict'
 import { renameSync, rmSync } from 'node:fs'
 import { test } from 'node:test'
-import { TestNodes } from './node-fake.ts'
+import { RequestCode } from '@ringledger/protocol'
+import { REQUEST_TIMEOUT_MS, type TestNode, TestNodes } from './node-fake.ts'
+
+/** What `mqadmin doctor` goes by. */
+async function isRecovering(group: TestNodes, node: TestNode): Promise<boolean> {
+  const { remoting } = await group.client(node)
+  const request = { code: RequestCode.GET_BROKER_RUNTIME_INFO }
+  const { body } = await remoting.request(request, REQUEST_TIMEOUT_MS)
+  return JSON.parse(JSON.parse(body.toString()).table.raftRecovering)
+}
 
 test('two emptied brokers elect nobody, and offsets continue once a store is back', async (t) => {
   const group = new TestNodes()
@@ -20,7 +29,9 @@ test('two emptied brokers elect nobody, and offsets continue once a store is bac
     renameSync(storePathRootDir, `${storePathRootDir}-original`)
   }
   const since = group.lines.length
-  const [first] = await Promise.all(lost.map((node) => group.restart(node)))
+  const [first, second] = await Promise.all(lost.map((node) => group.restart(node)))
+  let isAnnounced = false
+  void second.broker.whenServing.then(() => (isAnnounced = true))
   const ids = lost.map(({ settings }) => settings.dLegerSelfId).join(', ')
   const reason = `no leader can be elected: the stores of ${ids} are empty or copies`
   for (;;) {
@@ -32,6 +43,7 @@ test('two emptied brokers elect nobody, and offsets continue once a store is bac
     await group.nextLine()
   }
   assert.ok(group.nodes.every(({ broker }) => !broker.status().serving))
+  assert.deepEqual([isAnnounced, await isRecovering(group, second)], [false, true])
 
   await group.stop(first)
   const { storePathRootDir } = first.settings
@@ -41,4 +53,11 @@ test('two emptied brokers elect nobody, and offsets continue once a store is bac
   const after = await group.client(await group.leader())
   assert.equal((await after.store('orders', 0, 'new')).queueOffset, 1)
   assert.deepEqual(await after.readQueue('orders', 0, 2), ['old', 'new'])
+
+  // Once the other empty broker says that it serves, the group can spare its leader.
+  await second.broker.whenServing
+  assert.equal(await isRecovering(group, second), false)
+  await group.stop(await group.leader())
+  const last = await group.client(await group.leader())
+  assert.equal((await last.store('orders', 0, 'last')).queueOffset, 2)
 })

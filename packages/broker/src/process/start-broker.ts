@@ -52,7 +52,10 @@ export interface RunningBroker {
    * what is left, so that the process can go on without this node.
    */
   close(): Promise<void>
-  /** Resolves when this node knows a leader of its group that takes writes, itself or another. */
+  /**
+   * Resolves when this node knows a leader of its group that takes writes, itself or another. On a
+   * new disk it must have been admitted, too: only then may another replica be stopped.
+   */
   readonly whenServing: Promise<void>
   /**
    * Rejects when the process must end, after its clients got their last answers: LedgerError
@@ -137,6 +140,7 @@ class BrokerProcess implements RunningBroker {
   #role = 'follower'
   #term = 0
   #leaderId = ''
+  #isRecovering = false
   #servingTerm = -1
   #registeredAsLeader = false
   /** Set on a deposed leader: registers it as a follower when it fires. */
@@ -320,6 +324,10 @@ class BrokerProcess implements RunningBroker {
       case 'role':
         this.#onRole(note.role, note.term, note.leaderId, note.reason)
         break
+      case 'standing':
+        this.#isRecovering = note.isRecovering
+        this.#serveIfFollowing()
+        break
       case 'halted':
         this.#threads.fail(
           `the node left its group: ${note.reason}`,
@@ -411,6 +419,10 @@ class BrokerProcess implements RunningBroker {
     }
   }
 
+  #serveIfFollowing(): void {
+    if (this.#role === 'follower' && this.#leaderId !== '' && !this.#isRecovering) this.#onServing()
+  }
+
   #onRole(role: string, term: number, leaderId: string, reason: string): void {
     const changed = role !== this.#role || term !== this.#term || leaderId !== this.#leaderId
     this.#role = role
@@ -424,7 +436,7 @@ class BrokerProcess implements RunningBroker {
       this.#log('info', `${role} in term ${term}, ${leader} (${reason})`)
     }
     const follows = role === 'follower' && leaderId !== ''
-    if (follows) this.#onServing()
+    this.#serveIfFollowing()
     // The broker thread may report that it serves before the core thread reports that this node
     // leads.
     if (follows || role === 'leader' || this.#registeredAsLeader) this.#register()

@@ -95,6 +95,8 @@ export type CoreNote =
   /** `port` of the clients, where this thread has them. */
   | { kind: 'joined'; peerPort: number; port: number | undefined }
   | { kind: 'role'; role: string; term: number; leaderId: string; reason: string }
+  /** `isRecovering`: the store is a new disk that has no vote yet. */
+  | { kind: 'standing'; isRecovering: boolean }
   /** `diskFailed`: because a write or sync failed; the reason names the file and the error. */
   | { kind: 'halted'; reason: string; diskFailed: boolean }
   | { kind: 'diskFull'; full: boolean }

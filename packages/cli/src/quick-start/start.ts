@@ -133,9 +133,12 @@ async function startBrokers(
 ): Promise<Registrations> {
   const started = brokers.map((broker) => startProcess(broker))
   let dead: Member | undefined
+  // A broker on a new disk registers before it is admitted, and the group cannot spare another one.
+  const waiting = new Set(brokers)
   for (const { member, reached } of started) {
-    void reached('listening').then((listens) => {
-      if (!listens) dead ??= member
+    void reached('serving').then((serves) => {
+      if (serves) waiting.delete(member)
+      else dead ??= member
     })
   }
   try {
@@ -143,13 +146,13 @@ async function startBrokers(
     const stopEarly = (): boolean => dead !== undefined
     const { known, accepted } = await waitForRegistrations(
       layout,
-      accept,
+      (now) => waiting.size === 0 && accept(now),
       READY_LIMIT_MS,
       stopEarly,
     )
     if (accepted) return known
     if (dead !== undefined) throw ended(dead)
-    throw notReady(layout, known)
+    throw notReady(layout, known, [...waiting])
   } finally {
     for (const process of started) process.release()
   }
@@ -169,12 +172,17 @@ function ended(member: Member): LedgerError {
   return new LedgerError('CLOSED', text)
 }
 
-function notReady(layout: ClusterLayout, known: Registrations): LedgerError {
+function notReady(
+  layout: ClusterLayout,
+  known: Registrations,
+  waiting: readonly Member[],
+): LedgerError {
   const missing = layout.brokers.filter(({ port }) => !known.has(`${HOST}:${port}`))
   const names = missing.map(({ id }) => id).join(', ')
   const problems = [
     ...(names === '' ? [] : [`${names} did not register at the name server`]),
     ...([...known.values()].includes(0) ? [] : ['no broker is the leader']),
+    ...waiting.filter((one) => !missing.includes(one)).map(({ id }) => `${id} has not caught up`),
   ]
   const logs = layout.brokers.map(({ logPath }) => `    ${logPath}`).join('\n')
   const what = `the cluster is not ready after ${READY_LIMIT_MS / 1_000} s: ${problems.join('; ')}`
