@@ -253,15 +253,7 @@ export class CoreThread {
         Atomics.store(this.#diskFullWord, 0, full ? 1 : 0)
         this.#note({ kind: 'diskFull', full })
       },
-      onTick: () => {
-        this.#reportDamage()
-        this.#reportStanding()
-        const areRead = this.#group?.everyMemberReadsUsers ?? true
-        Atomics.store(this.#usersReadWord, 0, areRead ? 1 : 0)
-        this.#ticks += 1
-        const isShown = this.#group?.replica.leading && this.#ticks % MEMBERS_EVERY_TICKS === 0
-        if (isShown) this.#showMembers()
-      },
+      onTick: () => this.#onTick(),
       onFirstRest: releaseStartMemory,
       onFound: ({ repaired }) => this.#counters.countDamage(true, repaired),
       onRepaired: () => this.#counters.countDamage(false, true),
@@ -294,6 +286,16 @@ export class CoreThread {
     const entries = this.#group?.damagedEntries ?? 0
     if (Atomics.exchange(this.#damagedWord, 0, entries) === entries) return
     this.#note({ kind: 'damaged', entries })
+  }
+
+  #onTick(): void {
+    this.#reportDamage()
+    this.#reportStanding()
+    const areRead = this.#group?.everyMemberReadsUsers ?? true
+    Atomics.store(this.#usersReadWord, 0, areRead ? 1 : 0)
+    this.#ticks += 1
+    const isShown = this.#group?.replica.leading && this.#ticks % MEMBERS_EVERY_TICKS === 0
+    if (isShown) this.#showMembers()
   }
 
   #reportStanding(): void {
