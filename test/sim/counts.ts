@@ -42,7 +42,13 @@ const NAMES = [
   'memberChanges',
   'refusedChanges',
   'emptiedDisks',
+  'restoredDisks',
+  'foreignStores',
   'rejectedLinks',
+  'logResets',
+  'forcedGroups',
+  'restoredGroups',
+  'upgrades',
 ] as const
 
 export type CountName = (typeof NAMES)[number]

@@ -8,6 +8,8 @@ export interface Group extends Surroundings {
   readonly leader: Machine | undefined
   /** Lets `ticks` pass, or fewer when `done` returns true. Resolves with true if it did. */
   pass(ticks: number, done?: () => boolean): Promise<boolean>
+  /** A new group continues the log of `machine`. */
+  beginAnew(machine: Machine): void
   /** Nobody writes or reads while `story` goes on. */
   withoutClients(story: () => Promise<void>): Promise<void>
 }

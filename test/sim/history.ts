@@ -5,9 +5,10 @@
  * showed to readers is there after its restart; a term has one leader, and a term and index one
  * entry; a read misses nothing that was acknowledged before it began.
  */
+import { type DiskRecord, hasSynced } from './disk-record.ts'
 import { ensure } from './failure.ts'
 import { type Elector, MemberHistory } from './member-history.ts'
-import { MAX_ENTRIES, type NodeLog } from './node-log.ts'
+import { MAX_ENTRIES, NodeLog } from './node-log.ts'
 
 /** What the history needs to know of a node. */
 export interface Witness {
@@ -15,6 +16,8 @@ export interface Witness {
   readonly log: NodeLog
   /** The end of what is synced in its files. */
   readonly syncedEnd: number
+  /** Its disks that were replaced, and its logs that were reset. */
+  readonly formerDisks: readonly DiskRecord[]
   /** The members that have a vote, as the node knows them. */
   readonly voters: readonly string[]
   /** Whether a vote for `name` in `term` is synced, as far as later votes let one tell. */
@@ -30,15 +33,15 @@ const TERM_STRIDE = 2 ** 20
 
 export class History {
   /** The committed log. */
-  readonly #chains = new Uint32Array(MAX_ENTRIES)
-  readonly #ends = new Float64Array(MAX_ENTRIES)
+  readonly committed: NodeLog = new NodeLog()
+  readonly #chains = this.committed.chains
+  readonly #ends = this.committed.ends
   /** The term in which an entry was committed, which may be later than its own. */
   readonly #commitTerms = new Int32Array(MAX_ENTRIES)
-  last = -1
   acknowledgedIndex = -1
   /** Reads may not answer below this. */
   readFloor = 0
-  readonly members: MemberHistory = new MemberHistory()
+  members: MemberHistory = new MemberHistory()
   readonly #leaders = new Map<number, string>()
   /** Chain checksum by term and index. */
   readonly #laid = new Map<number, number>()
@@ -46,6 +49,39 @@ export class History {
 
   constructor(witnesses: readonly Witness[]) {
     this.#witnesses = witnesses
+  }
+
+  get last(): number {
+    return this.committed.last
+  }
+
+  /** A new group continues the log of `node`. What only the former group had is given up. */
+  beginAnew(node: Witness): void {
+    const { log } = node
+    let last = Math.min(this.last, log.last)
+    while (!this.#agreesAt(node, last)) last--
+    this.committed.cut(last)
+    this.#commitTerms.fill(-1)
+    this.acknowledgedIndex = Math.min(this.acknowledgedIndex, last)
+    this.readFloor = 0
+    this.members = new MemberHistory()
+    this.#leaders.clear()
+    this.#laid.clear()
+    for (let index = 0; index <= log.last; index++) {
+      this.#laid.set(log.termOf(index) * TERM_STRIDE + index, log.chainOf(index))
+    }
+  }
+
+  /** `node` votes again after it had lost entries. It must have the committed ones back. */
+  onVotesAgain(node: Witness): void {
+    for (const former of node.formerDisks) {
+      let index = Math.min(this.last, former.log.last)
+      while (index >= 0 && !hasSynced(former, index, this.chainOf(index))) index--
+      ensure(
+        this.#agreesAt(node, index),
+        `${node.name} votes again without entry ${index}, which it had acknowledged`,
+      )
+    }
   }
 
   get endPosition(): number {
@@ -131,17 +167,15 @@ export class History {
     let holders = 0
     for (const other of this.#witnesses) {
       if (!voters.includes(other.name)) continue
-      const holds = other.syncedEnd >= end && other.log.last >= index
-      if (holds && other.log.chainOf(index) === chain) holders++
+      const holds = hasSynced(other, index, chain)
+      if (holds || other.formerDisks.some((former) => hasSynced(former, index, chain))) holders++
     }
     ensure(
       holders * 2 > voters.length,
       `${node.name} commits entry ${index}, which ${holders} of ${voters.length} have synced`,
     )
-    this.#chains[index] = chain
-    this.#ends[index] = end
+    this.committed.add(end, node.log.termOf(index), chain)
     this.#commitTerms[index] = term
-    this.last = index
   }
 
   /** Readers at `node` see the log up to `position`. */

@@ -3,7 +3,14 @@
  * on it now. Handles the events of its life (start, turn, tick, disk work, crash). No process
  * receives or sends anything after its end.
  */
-import { type Clock, type Random, randomBetween, seededRandom } from '@ringledger/base'
+import {
+  type Clock,
+  type Random,
+  type ReplicaIdentity,
+  randomBetween,
+  seededRandom,
+  UNKNOWN_LOSS,
+} from '@ringledger/base'
 import { type MemberChange, type PeerMessage, Role } from '@ringledger/consensus'
 import {
   type IoPort,
@@ -11,15 +18,17 @@ import {
   openStore,
   type Recovered,
   type StoreConfig,
+  storeLayout,
 } from '@ringledger/io'
 import type { MemberList } from '@ringledger/protocol'
 import type { LogArenaShared } from 'sharedarraybuffer-ringbuffer'
+import { type DiskRecord, mayHaveVotedFor } from './disk-record.ts'
 import { Ending, Stopped } from './ending.ts'
 import { ensure, isCausedLine } from './failure.ts'
 import { decodeFrame, type Frame, payloadStartOf } from './frames.ts'
 import type { Witness } from './history.ts'
 import { NodeLog } from './node-log.ts'
-import { type Host, SimProcess } from './process.ts'
+import { type Host, hostOf, SimProcess } from './process.ts'
 import { EventKind, SLOT_MS, TICK_SLOTS } from './scheduler.ts'
 import { Scrubbing } from './scrubbing.ts'
 import type { SimSettings } from './settings.ts'
@@ -31,6 +40,19 @@ import type { Surroundings } from './surroundings.ts'
 const CORE_SLEEPS = 1
 const NOBODY: MemberList = { firstPosition: -1, term: -1, members: [] }
 
+/** A copy of a machine's files, with what the checks know of them. */
+export interface Backup extends DiskRecord {
+  readonly files: SimDisk
+  readonly cutPending: number
+  readonly resetPending: LogStart | undefined
+  readonly configurations: readonly (readonly string[])[]
+}
+
+interface LogStart {
+  readonly position: number
+  readonly index: number
+}
+
 export class Machine implements Witness, Host {
   readonly world: Surroundings
   readonly number: number
@@ -39,7 +61,7 @@ export class Machine implements Witness, Host {
   readonly settings: SimSettings
   readonly random: Random
   disk: SimDisk
-  readonly storeConfig: StoreConfig
+  storeConfig: StoreConfig
   readonly arenaShared: LogArenaShared
   readonly workMemory: Host['workMemory']
   readonly port: IoPort
@@ -53,6 +75,19 @@ export class Machine implements Witness, Host {
   syncedEnd = 0
   /** The position of a truncation under way; Infinity for none. */
   cutPending: number = Number.POSITIVE_INFINITY
+  /** A reset of the log under way. */
+  #resetPending: LogStart | undefined
+  formerDisks: DiskRecord[] = []
+  /** Its disk has not durably met a group. */
+  isNew = true
+  /** Until then: the sets of voters with which it might found one. */
+  configurations: readonly (readonly string[])[]
+  /** Where its log ended when the disk was new. */
+  #newEnd = 0
+  /** It runs a release without identities. */
+  isLegacy: boolean
+  /** Its store belongs to another group than the one that is checked. */
+  isOutcast = false
   committedIndex = -1
   shownIndex = -1
   /** Number of the present process. Events of earlier ones are ignored. */
@@ -67,6 +102,8 @@ export class Machine implements Witness, Host {
   #memberList: MemberList | undefined
   /** Number of bits flipped in its log and index since they were last whole. */
   flips = 0
+  /** The entry that the last of them hit. */
+  flippedIndex = -1
   /**
    * Since the last start, a bit was flipped in one copy of term and vote, or of the durable
    * position.
@@ -88,6 +125,10 @@ export class Machine implements Witness, Host {
   faultsPending = 0
   /** How many disks it has had. Each has random numbers of its own. */
   #disks = 0
+  #isOnLaterDisk = false
+  #reads = 0
+  /** The next sync of term and vote ends the process, and the next start loses its power. */
+  killsBeforeSync = false
   #savedTerm = 0
   #savedVote: string | null = null
   /** Reads from files that wait for the disk. */
@@ -102,9 +143,12 @@ export class Machine implements Witness, Host {
     this.name = world.names[number] as string
     this.random = seededRandom(Math.imul(settings.seed, 31) + number * 7919 + 17)
     this.disk = this.#newDisk()
+    this.isLegacy = settings.upgrades
+    this.configurations = [this.configuredVoters]
     this.storeConfig = {
       rootDirectory: '/store',
       selfId: this.name,
+      members: [{ id: this.name, address: this.address }],
       segmentBytes: settings.segmentBytes,
       indexSegmentBytes: settings.indexSegmentBytes,
       minimumFreeBytes: 1,
@@ -136,11 +180,37 @@ export class Machine implements Witness, Host {
   }
 
   get voters(): readonly string[] {
-    return this.memberList.members.filter(({ votes }) => votes).map(({ id }) => id)
+    return votersOf(this.memberList)
   }
 
   mayHaveVotedFor(name: string, term: number): boolean {
-    return this.#savedTerm > term || (this.#savedTerm === term && this.#savedVote === name)
+    return [this.#record(this.log), ...this.formerDisks].some((disk) =>
+      mayHaveVotedFor(disk, name, term),
+    )
+  }
+
+  #record(log: NodeLog): DiskRecord {
+    const { syncedEnd } = this
+    return { log, syncedEnd, savedTerm: this.#savedTerm, savedVote: this.#savedVote }
+  }
+
+  /** The voters in its settings; none if it is to join. */
+  get configuredVoters(): readonly string[] {
+    const { members } = this.settings
+    return this.number < members ? this.names.slice(0, members) : []
+  }
+
+  get address(): string {
+    return `${hostOf(this.name)}:1`
+  }
+
+  get isOnLaterDisk(): boolean {
+    return this.#isOnLaterDisk
+  }
+
+  /** What it says in its HELLO. */
+  get identity(): ReplicaIdentity | undefined {
+    return this.isLegacy ? undefined : this.process?.handlers?.identity?.()
   }
 
   get up(): boolean {
@@ -160,10 +230,15 @@ export class Machine implements Witness, Host {
     return this.pausedUntil > this.world.scheduler.now
   }
 
+  /** A planned restart is due. Nobody starts a store that was left behind by a new group. */
+  onRestart(): void {
+    this.#restartPlanned = false
+    if (!this.isOutcast) this.start()
+  }
+
   /** Opens the store and joins the group. Tries again later if the disk fails. */
   start(): void {
     const { world } = this
-    this.#restartPlanned = false
     if (this.up || this.refused) return
     clearShared(this.arenaShared, this.port)
     let opened: ReturnType<typeof openStore>
@@ -180,9 +255,10 @@ export class Machine implements Witness, Host {
     world.counts.restarts++
     this.#checkRecovered(opened.recovered)
     this.syncedEnd = opened.store.end.position
-    this.#watchCuts(opened.store)
+    this.#watchStore(opened.store)
     this.process = new SimProcess(this, opened.store, opened.recovered)
-    const { term, votedFor } = this.process.raft.status()
+    const { term, votedFor, healing } = this.process.raft.status()
+    this.process.wasHealing = healing !== null
     const isKept = term > this.#savedTerm || votedFor === this.#savedVote
     ensure(isKept, `${this.name} starts without the vote that it has cast`)
     world.trace.mix(1, this.number, opened.recovered.tail.lastIndex, this.life)
@@ -212,19 +288,76 @@ export class Machine implements Witness, Host {
     trace.print && trace.line(this.number, `ends: ${ending}`)
   }
 
-  /** Somebody replaces the disk of the node, which is down, by an empty one. */
-  loseDisk(): void {
-    this.disk = this.#newDisk()
-    this.world.network.diskReplaced(this.number)
-    this.log.cut(-1)
-    this.syncedEnd = 0
+  /** As a copy of its files would be now. */
+  backUp(): Backup {
+    const files = this.#newDisk()
+    this.disk.copyTo(files)
+    const lists = this.process?.store.hardState.current.lists
+    const stored = lists && [lists.committed, ...(lists.latest === null ? [] : [lists.latest])]
+    return {
+      ...this.#record(this.log.snapshot()),
+      files,
+      cutPending: this.cutPending,
+      resetPending: this.#resetPending,
+      configurations: stored?.map(votersOf) ?? [this.configuredVoters],
+    }
+  }
+
+  /**
+   * Somebody replaces the disk of the node, which is down, by an empty one or by a copy of
+   * `backup`. With `original`, the very disk of which that was made is put back.
+   */
+  replaceDisk(backup?: Backup, original?: SimDisk): void {
+    const { counts, network, trace } = this.world
+    this.formerDisks.push(this.#record(this.log.snapshot()))
+    this.disk = original ?? this.#newDisk()
+    if (original === undefined) backup?.files.copyTo(this.disk)
+    network.diskReplaced(this.number)
+    this.log.copyFrom(backup?.log ?? this.log, backup?.log.last ?? -1)
+    this.syncedEnd = backup?.syncedEnd ?? 0
+    this.cutPending = backup?.cutPending ?? Number.POSITIVE_INFINITY
+    this.#resetPending = backup?.resetPending
+    this.#savedTerm = backup?.savedTerm ?? 0
+    this.#savedVote = backup?.savedVote ?? null
+    this.configurations = backup?.configurations ?? [this.configuredVoters]
     this.shownIndex = -1
     this.committedIndex = -1
-    this.firstIndex = 0
-    this.cutPending = Number.POSITIVE_INFINITY
-    this.#savedTerm = 0
-    this.#savedVote = null
-    this.world.counts.emptiedDisks++
+    this.isOutcast = false
+    this.refused = false
+    this.forgetDamage()
+    if (original !== undefined) {
+      this.isNew = false
+      return
+    }
+    this.#becomeNew()
+    if (backup === undefined) counts.emptiedDisks++
+    else counts.restoredDisks++
+    trace.print && trace.line(this.number, `gets ${backup ? 'a backup' : 'an empty disk'}`)
+  }
+
+  /** Its settings name another address for it from the next start on. */
+  relocate(): void {
+    const address = `${hostOf(this.name)}:${this.life + 2}`
+    this.storeConfig = { ...this.storeConfig, members: [{ id: this.name, address }] }
+    this.world.network.diskReplaced(this.number)
+    this.#becomeNew()
+  }
+
+  #becomeNew(): void {
+    this.isNew = true
+    this.#isOnLaterDisk = true
+    this.#newEnd = Math.max(this.log.endPosition, this.#resetPending?.position ?? 0)
+  }
+
+  /** The node, which is down, gets this release. The older one has written no identity. */
+  upgrade(): void {
+    const { directory, identityPath } = storeLayout(this.storeConfig)
+    this.calmDown()
+    if (this.disk.exists(identityPath)) this.disk.remove(identityPath)
+    this.disk.syncDirectory(directory)
+    this.world.network.diskReplaced(this.number)
+    this.isLegacy = false
+    this.world.counts.upgrades++
   }
 
   #newDisk(): SimDisk {
@@ -236,6 +369,10 @@ export class Machine implements Witness, Host {
       settle,
     )
     disk.beforeChange = () => this.#beforeChange()
+    disk.trace = (operation, path) => {
+      if (!this.killsBeforeSync || operation !== 'fdatasync' || !this.up) return
+      if (path.endsWith('hardstate') || path.endsWith('lost')) this.stopInChange(0, Ending.kill)
+    }
     return disk
   }
 
@@ -283,6 +420,7 @@ export class Machine implements Witness, Host {
   /** Ends all injected faults. */
   calmDown(): void {
     this.#changesLeft = -1
+    this.killsBeforeSync = false
     this.disk.clearFaults()
     this.disk.capacityBytes = Number.POSITIVE_INFINITY
     this.slowDiskSlots = 0
@@ -316,6 +454,7 @@ export class Machine implements Witness, Host {
   look(): void {
     const { process } = this
     if (process === undefined) return
+    if (process.isResetting) return
     const { replica, raft } = process
     const end = replica.endPosition
     if (end < this.log.endPosition) {
@@ -331,6 +470,36 @@ export class Machine implements Witness, Host {
       process.seenCommit = raft.commitPosition
       this.world.history.onCommitted(this, raft.term, raft.commitPosition, replica.leading)
     }
+    if (process.wasHealing || raft.identity.standing !== 'member') this.#watchHealing(process)
+  }
+
+  #watchHealing(process: SimProcess): void {
+    const { healing, identity } = process.raft.status()
+    const isHealing = healing !== null
+    const votesAgain = process.wasHealing && !isHealing && identity.standing === 'member'
+    if (votesAgain) this.world.history.onVotesAgain(this)
+    process.wasHealing = isHealing
+    // By now no leader counts what the former disks had acknowledged.
+    if (votesAgain) this.formerDisks = this.formerDisks.slice(-1)
+  }
+
+  /** Asks for a linearizable read. */
+  read(): void {
+    const { process } = this
+    if (process === undefined) return
+    const id = this.#reads++
+    process.reads.set(id, this.world.history.readFloor)
+    process.replica.readIndex(id)
+    this.touch()
+  }
+
+  /** Deletes the segments up to a committed entry, whoever still lacks them. */
+  trimTo(index: number): void {
+    const { process } = this
+    if (process === undefined || process.closing || process.isResetting || index < 0) return
+    const committed = process.replica.committedBoundary
+    const position = Math.min(this.log.endOf(index), committed.position)
+    process.core.trim(position, { ...committed })
   }
 
   readonly #onEntry = (index: number): void => {
@@ -420,6 +589,32 @@ export class Machine implements Witness, Host {
     this.cutPending = Number.POSITIVE_INFINITY
   }
 
+  onResetBegins(): void {
+    this.formerDisks.push(this.#record(this.log.snapshot()))
+    if (this.process !== undefined) this.process.isResetting = true
+    this.world.counts.logResets++
+  }
+
+  onLogReset(position: number, index: number): void {
+    this.#beginLog({ position, index })
+    if (this.process === undefined) return
+    this.process.isResetting = false
+    this.process.wasHealing = true
+  }
+
+  /** To the checks, an empty log that starts late has the committed entries before its start. */
+  #beginLog({ position, index }: LogStart): void {
+    const { log } = this
+    log.copyFrom(this.world.history.committed, index - 1)
+    ensure(position >= log.endPosition, `${this.name} starts its log inside of an entry`)
+    log.ends[index - 1] = position
+    this.#resetPending = undefined
+    this.syncedEnd = position
+    this.firstIndex = index
+    this.shownIndex = Math.min(this.shownIndex, index - 1)
+    this.committedIndex = Math.min(this.committedIndex, index - 1)
+  }
+
   onTrimmed(firstIndex: number): void {
     this.firstIndex = firstIndex
     ensure(firstIndex <= this.world.history.last + 1, `${this.name} dropped uncommitted entries`)
@@ -469,6 +664,7 @@ export class Machine implements Witness, Host {
   /** Only an injected disk fault may take a node out of the group. */
   onHalted(reason: string): void {
     this.world.trace.print && this.world.trace.line(this.number, `halted: ${reason}`)
+    if (this.isOutcast && reason.includes('another group')) return
     const expected =
       this.damaged || this.#stopped || (this.faultsPending > 0 && reason.includes('injected'))
     ensure(expected, `${this.name} halted: ${reason}`)
@@ -515,8 +711,19 @@ export class Machine implements Witness, Host {
 
   #checkRecovered(recovered: Recovered): void {
     const { tail, lastChainCrc, hardState, committedPosition } = recovered
+    const isEmpty = tail.endPosition === tail.firstPosition
+    if (isEmpty && tail.firstPosition === this.#resetPending?.position) {
+      this.#beginLog(this.#resetPending)
+    }
+    this.#resetPending = undefined
+    const hasMetGroup = recovered.identity?.standing !== 'new' || recovered.lost !== undefined
+    const isForced = recovered.identity?.restored === true
+    ensure(
+      hasMetGroup || isForced || this.isLegacy || tail.endPosition <= this.#newEnd,
+      `${this.name} has entries from a leader, and has forgotten that its group exists`,
+    )
     // After a damaged last entry the chain checksum is unknown.
-    const chained = lastChainCrc < 0 || this.log.chainOf(tail.lastIndex) === lastChainCrc
+    const chained = isEmpty || lastChainCrc < 0 || this.log.chainOf(tail.lastIndex) === lastChainCrc
     ensure(tail.lastIndex <= this.log.last && chained, `${this.name} found a log that it never had`)
     const kept = tail.endPosition >= Math.min(this.syncedEnd, this.cutPending)
     ensure(kept, `${this.name} lost what it had synced`)
@@ -535,13 +742,35 @@ export class Machine implements Witness, Host {
   }
 
   /**
-   * Remembers a truncation under way: if the process is stopped meanwhile, it may be done or not.
+   * Watches the store's work. If the process is stopped during a truncation or a reset, that may be
+   * done or not.
    */
-  #watchCuts(store: LogStore): void {
+  #watchStore(store: LogStore): void {
     const truncate = store.truncate.bind(store)
     store.truncate = (position) => {
       this.cutPending = position
       return truncate(position)
     }
+    const reset = store.reset.bind(store)
+    store.reset = (start, lost) => {
+      const isRecorded = lost.untilPosition >= store.end.position
+      if (!isRecorded) this.world.fail(`${this.name} gives up more of its log than it records`)
+      this.#resetPending = start
+      return reset(start, lost)
+    }
+    const learns = store.learns.bind(store)
+    store.learns = (lost) => {
+      learns(lost)
+      this.isNew &&= lost.term !== UNKNOWN_LOSS
+    }
+    const saveIdentity = store.saveIdentity.bind(store)
+    store.saveIdentity = (identity) => {
+      saveIdentity(identity)
+      this.isNew &&= identity.standing !== 'member'
+    }
   }
+}
+
+function votersOf({ members }: MemberList): string[] {
+  return members.filter(({ votes }) => votes).map(({ id }) => id)
 }

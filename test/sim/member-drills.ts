@@ -10,7 +10,7 @@ import type { Group } from './group.ts'
 import type { Machine } from './machine.ts'
 
 /** Enough for a new member to copy the log, and for an entry to be committed. */
-const CHANGE_TICKS = 200
+export const CHANGE_TICKS = 200
 const CONTEST_TICKS = 150
 
 export function memberDrillOf(random: Random, world: Group): Drill | undefined {
@@ -20,12 +20,10 @@ export function memberDrillOf(random: Random, world: Group): Drill | undefined {
   const dice = random()
   if (dice < 0.1) return greedyLeader
   const isThree = world.leader?.voters.length === 3
-  // No machine here can start its log in the middle.
-  const isWhole = world.machines.every(({ firstIndex }) => firstIndex === 0)
-  return dice < 0.3 && isThree && isWhole ? emptyMember : undefined
+  return dice < 0.3 && isThree ? emptyMember : undefined
 }
 
-function ask(machine: Machine, change: MemberChange): void {
+export function ask(machine: Machine, change: MemberChange): void {
   machine.process?.changeMembers(change)
   machine.touch()
 }
@@ -47,8 +45,11 @@ async function contestedMembers(world: Group): Promise<void> {
   const first = world.leader as Machine
   const { voters } = first
   const fifth = world.machines.find(({ name }) => !voters.includes(name)) as Machine
-  ask(first, { kind: 'add', id: fifth.name, address: '' })
-  const joined = await world.pass(CHANGE_TICKS, () => world.history.holdsAll(fifth))
+  ask(first, { kind: 'add', id: fifth.name, address: fifth.address })
+  const isReady = (): boolean =>
+    world.history.holdsAll(fifth) && fifth.process?.raft.status().healing === null
+  const joined = await world.pass(CHANGE_TICKS, isReady)
+  await world.pass(2)
   if (!joined || !first.leads) return
   const rest = world.machines.filter((one) => one !== first && voters.includes(one.name))
   for (const one of rest) separate(world, one, [first, fifth], true)
@@ -80,19 +81,24 @@ async function emptyMember(world: Group): Promise<void> {
   const leader = world.leader as Machine
   const others = world.machines.filter((one) => one !== leader && leader.voters.includes(one.name))
   const [behind, empty] = others as [Machine, Machine]
-  // With an empty disk, the first node of a group that began with one would begin another.
-  if (world.settings.members === 1 && empty.number === 0) return
+  // An older release founds a group with any majority of empty replicas.
+  if (world.settings.members === 1 && empty.number === 0 && empty.isLegacy) return
   const before = world.history.acknowledgedIndex
   separate(world, behind, [leader, empty], true)
   const committed = await world.pass(CHANGE_TICKS, () => world.history.acknowledgedIndex > before)
   if (!committed || !leader.leads || !empty.up) return
   for (const one of [empty, leader]) one.stop(Ending.kill, false)
-  empty.loseDisk()
-  // Meanwhile candidates of that time give up, as they do while somebody replaces a disk.
-  await world.pass(ELECTION_TICKS)
+  empty.replaceDisk()
+  // Older releases rely on candidates of that time giving up while somebody replaces a disk.
+  if (world.machines.some(({ isLegacy }) => isLegacy)) await world.pass(ELECTION_TICKS)
   separate(world, behind, [leader, empty], false)
   empty.start()
   await world.pass(ELECTION_TICKS)
+  // The leader returns, and knows only of an old commit while the empty one catches up.
+  leader.start()
+  await world.pass(ELECTION_TICKS, () => leader.leads)
+  world.network.setBlocked(behind.number, leader.number, true)
+  await world.pass(CONTEST_TICKS, () => !leader.leads)
 }
 
 function hasVotedForAnother({ name, process }: Machine, term: number): boolean {
@@ -101,7 +107,12 @@ function hasVotedForAnother({ name, process }: Machine, term: number): boolean {
   return status.votedFor !== null && status.votedFor !== name
 }
 
-function separate(world: Group, one: Machine, others: readonly Machine[], blocked: boolean): void {
+export function separate(
+  world: Group,
+  one: Machine,
+  others: readonly Machine[],
+  blocked: boolean,
+): void {
   for (const other of others) {
     world.network.setBlocked(one.number, other.number, blocked)
     world.network.setBlocked(other.number, one.number, blocked)

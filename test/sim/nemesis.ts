@@ -3,8 +3,9 @@
  * group is to heal. Starts nodes again that ended because of a fault.
  */
 import { LedgerError, type Random, randomBetween } from '@ringledger/base'
-import { isRecovering } from '@ringledger/consensus'
 import { DiskError, type FakeOperation } from '@ringledger/io'
+import { DiskFaults } from './disk-faults.ts'
+import { hasSynced } from './disk-record.ts'
 import { Ending } from './ending.ts'
 import type { Group } from './group.ts'
 import type { Machine } from './machine.ts'
@@ -28,6 +29,7 @@ const DISK_OPERATIONS: readonly FakeOperation[] = [
 type Harm = (machine: Machine) => void
 
 export class Nemesis implements Supervisor {
+  readonly diskFaults: DiskFaults
   readonly #world: Group
   readonly #random: Random
   readonly #harms: readonly { weight: number; harm: Harm }[]
@@ -41,6 +43,7 @@ export class Nemesis implements Supervisor {
   constructor(world: Group, random: Random) {
     this.#world = world
     this.#random = random
+    this.diskFaults = new DiskFaults(world, random)
     const harms: Readonly<Record<keyof FaultWeights, Harm>> = {
       link: (machine) => this.#breakLink(machine),
       partition: () => this.#partition(),
@@ -58,6 +61,8 @@ export class Nemesis implements Supervisor {
       transfer: (machine) => this.#transfer(machine),
       trim: (machine) => this.#trim(machine),
       flip: (machine) => this.#rot(machine),
+      lostDisk: (machine) => this.#loseDisks(machine),
+      killBeforeSync: (machine) => this.#killBeforeSync(machine),
     }
     const { faults } = world.settings
     this.#harms = (Object.keys(harms) as (keyof FaultWeights)[]).map((kind) => ({
@@ -86,7 +91,9 @@ export class Nemesis implements Supervisor {
   /** Asks whoever leads to add some node, to give it a vote or to remove it. */
   changeMembers(): void {
     const { machines } = this.#world
-    const { name: id } = machines[randomBetween(this.#random, 0, machines.length)] as Machine
+    const { name: id, address } = machines[
+      randomBetween(this.#random, 0, machines.length)
+    ] as Machine
     const leader = this.#world.machines.find((one) => one.leads && !one.paused)
     const process = leader?.process
     if (leader === undefined || process === undefined || process.closing) return
@@ -100,7 +107,7 @@ export class Nemesis implements Supervisor {
     if (!this.#isMinor(after)) return
     process.changeMembers(
       member === undefined
-        ? { kind: 'add', id, address: '' }
+        ? { kind: 'add', id, address }
         : { kind: leaves ? 'remove' : 'promote', id },
     )
     leader.touch()
@@ -131,23 +138,36 @@ export class Nemesis implements Supervisor {
   }
 
   /**
-   * If bits flipped in an entry and in its own index unit, the bounds of the entry are unknown. The
-   * member reports that, and an operator replaces it. A single flipped bit must be repaired, except
-   * on a node that left the group before it had copied the log: nobody sends it the rest.
+   * An operator empties a member whose damage cannot be repaired: the bounds of an entry are
+   * unknown because its index unit is damaged too, every other member has deleted it, or the node
+   * has left the group and nobody sends it what it lacks. Any other flipped bit must be repaired.
    */
-  takeOutReported(): void {
+  replaceReported(): void {
     for (const machine of this.#world.machines) {
-      const isBeyondRepair = machine.flips >= 2 && machine.reports
-      if (machine.refused || !(isBeyondRepair || this.#hasLeftHalfway(machine))) continue
+      const isBeyondRepair = machine.reports && (machine.flips >= 2 || this.#isLastCopy(machine))
+      if (!machine.refused && !isBeyondRepair && !this.#hasLeftHalfway(machine)) continue
       this.#world.counts.reported++
-      machine.refused = true
       machine.stop(Ending.kill, false)
+      if (machine.isLegacy) machine.upgrade()
+      machine.replaceDisk()
+      machine.start()
     }
+  }
+
+  #isLastCopy(machine: Machine): boolean {
+    const peers = this.#world.machines.filter(
+      (one) => one !== machine && machine.memberList.members.some(({ id }) => id === one.name),
+    )
+    const { flippedIndex: index } = machine
+    const chain = machine.log.chainOf(index)
+    return !peers.some(
+      (one) => one.firstIndex <= index && !one.damaged && hasSynced(one, index, chain),
+    )
   }
 
   #hasLeftHalfway({ name, damaged, process }: Machine): boolean {
     const isMember = this.#world.leader?.memberList.members.some(({ id }) => id === name) ?? true
-    return damaged && !isMember && isRecovering(process?.raft.status().healing ?? null)
+    return damaged && !isMember && (process?.raft.status().healing?.untilPosition ?? 0) > 0
   }
 
   /** Everything is repaired: members may be damaged again. */
@@ -181,6 +201,9 @@ export class Nemesis implements Supervisor {
     this.#world.counts.powerLossesInCalls++
     machine.stop(ending, ending === Ending.power)
     this.#restart(machine)
+    if (machine.killsBeforeSync)
+      machine.stopInChange(randomBetween(this.#random, 0, 12), Ending.power)
+    machine.killsBeforeSync = false
   }
 
   /** A process that left the group because of its disk ends; an operator starts it again. */
@@ -363,27 +386,29 @@ export class Nemesis implements Supervisor {
     process.core.transfer(peer.name)
   }
 
-  /**
-   * Deletes only what every member has: a member that lacks deleted entries would need a copy of a
-   * store.
-   */
+  /** Deletes up to the commit position or a little less, whoever lags behind. */
   #trim(machine: Machine): void {
-    const { machines, history } = this.#world
-    let index = Math.min(machine.committedIndex, history.last)
-    for (const one of machines) {
-      while (index >= 0 && !this.#holds(one, index)) index--
-    }
-    const { process, log } = machine
-    if (process === undefined || process.closing || index < 0) return
-    const committed = process.replica.committedBoundary
-    const position = log.endOf(index)
-    if (committed.position > process.core.arena.committed || position > committed.position) return
-    process.core.trim(position, { ...committed })
+    const kept = this.#random() < 0.5 ? 0 : randomBetween(this.#random, 0, 40)
+    machine.trimTo(machine.committedIndex - kept)
   }
 
-  #holds(machine: Machine, index: number): boolean {
-    const same = machine.log.chainOf(index) === this.#world.history.chainOf(index)
-    return same && machine.shownIndex >= index
+  /** Takes a backup, or replaces the disk of one node or of several. */
+  #loseDisks(machine: Machine): void {
+    const dice = this.#random()
+    if (dice < 0.4) {
+      for (const one of this.#world.machines) this.diskFaults.backUp(one)
+      return
+    }
+    for (const one of this.#world.machines) {
+      const hit = one === machine || (dice < 0.5 && this.#random() < 0.5)
+      if (hit && this.diskFaults.replace(one)) this.#restart(one)
+    }
+  }
+
+  /** A change of the members is what makes the record of term and vote differ in several sectors. */
+  #killBeforeSync(machine: Machine): void {
+    machine.killsBeforeSync = true
+    this.changeMembers()
   }
 
   /** Only a minority is damaged at any time. */
@@ -391,10 +416,13 @@ export class Nemesis implements Supervisor {
     const { machines, counts } = this.#world
     // Every list of members that some node goes by must keep a healthy majority.
     if (!machines.every(({ voters }) => this.#isMinor(voters, machine.name))) return
-    if (rot(machine, this.#random)) counts.bitFlips++
+    if (!rot(machine, this.#random)) return
+    counts.bitFlips++
+    if (this.#random() < 0.3) this.#kill(machine)
   }
 
   #restart(machine: Machine): void {
+    if (machine.isLegacy && this.#random() < 0.3) machine.upgrade()
     if (this.#random() < 0.2) machine.stopInChange(randomBetween(this.#random, 0, 25), Ending.power)
     machine.restartIn(this.#random() < 0.6 ? this.#ticks(1, 20) : this.#ticks(20, 300))
   }

@@ -19,7 +19,7 @@ import { MAX_DELAY_SLOTS, type SimSettings } from './settings.ts'
 const SILENCE_SLOTS = 800
 const RETRY_SLOTS = 40
 /** After a rejected HELLO, as in the shipped hub. */
-const REJECTED_SLOTS = 1000
+const REJECTED_SLOTS = 200
 /** Upper bound for the additional delay of a message that is overtaken. */
 const OVERTAKEN_SLOTS = 60
 /** Upper bound for the delay of a repeated message. */
@@ -108,6 +108,7 @@ export class SimNetwork {
     message: PeerMessage,
     pieces: readonly LogPiece[] = NO_PIECES,
   ): boolean {
+    if (to >= this.#members) return false
     const direction = this.#direction(from, to)
     const epoch = this.#sends[from * this.#members + to] as number
     if (epoch < 0) return false
@@ -126,6 +127,7 @@ export class SimNetwork {
   }
 
   queuedBytes(from: number, to: number): number {
+    if (to >= this.#members) return 0
     let sum = 0
     for (const { held } of this.#direction(from, to).held) {
       for (const piece of held) sum += piece.sizeBytes
@@ -135,6 +137,7 @@ export class SimNetwork {
 
   unflushedPosition(from: number, to: number): number {
     let lowest = Number.POSITIVE_INFINITY
+    if (to >= this.#members) return lowest
     for (const { held } of this.#direction(from, to).held) {
       for (const piece of held) if (piece.pinned) lowest = Math.min(lowest, piece.position)
     }
@@ -143,6 +146,7 @@ export class SimNetwork {
 
   /** Closes a connection on request of the node. */
   drop(node: number, peer: number): void {
+    if (peer >= this.#members) return
     if ((this.#sends[node * this.#members + peer] as number) < 0) return
     this.breakLink(node, peer, false)
   }
@@ -213,6 +217,8 @@ export class SimNetwork {
       if (peer === node) continue
       const pair = this.#pair(node, peer)
       this.#diskEpochs[pair] = this.#epochs[pair] as number
+      this.#direction(node, peer).cutAt = -1
+      this.#direction(peer, node).cutAt = -1
     }
   }
 
@@ -228,6 +234,10 @@ export class SimNetwork {
     const frames = direction.stalled
     direction.stalled = []
     for (const frame of frames) this.#travel(direction, frame)
+  }
+
+  isLinked(a: number, b: number): boolean {
+    return this.#up[this.#pair(a, b)] === 1
   }
 
   isBlocked(from: number, to: number): boolean {

@@ -18,12 +18,34 @@ import { ensure } from './failure.ts'
 export const MAX_ENTRIES = 16_384
 
 export class NodeLog {
-  readonly ends: Float64Array = new Float64Array(MAX_ENTRIES)
-  readonly terms: Int32Array = new Int32Array(MAX_ENTRIES)
-  readonly chains: Uint32Array = new Uint32Array(MAX_ENTRIES)
+  readonly ends: Float64Array
+  readonly terms: Int32Array
+  readonly chains: Uint32Array
   /** Index of the last entry; -1 for none. */
   last = -1
   readonly #expected = { position: 0, index: 0, previousChainCrc: 0 }
+
+  constructor(capacity: number = MAX_ENTRIES) {
+    this.ends = new Float64Array(capacity)
+    this.terms = new Int32Array(capacity)
+    this.chains = new Uint32Array(capacity)
+  }
+
+  /** A copy that cannot grow. */
+  snapshot(): NodeLog {
+    const copy = new NodeLog(this.last + 1)
+    copy.copyFrom(this, this.last)
+    return copy
+  }
+
+  /** Becomes the entries of `other` up to `last`. */
+  copyFrom(other: NodeLog, last: number): void {
+    ensure(last <= other.last, 'a log starts behind entries that were never committed')
+    this.ends.set(other.ends.subarray(0, last + 1))
+    this.terms.set(other.terms.subarray(0, last + 1))
+    this.chains.set(other.chains.subarray(0, last + 1))
+    this.last = last
+  }
 
   get endPosition(): number {
     return this.endOf(this.last)
@@ -59,7 +81,7 @@ export class NodeLog {
       const verdict = checkEntry(bytes, view, offset, to - position, expected)
       ensure(verdict === 'ok', 'an entry in memory is not whole or out of place')
       position += sizeBytes
-      this.#add(position, entryTerm(view, offset), entryChainCrc(view, offset))
+      this.add(position, entryTerm(view, offset), entryChainCrc(view, offset))
       onEntry(this.last)
     }
     ensure(position === to, 'the log in memory does not end with an entry')
@@ -76,7 +98,7 @@ export class NodeLog {
     ensure(this.endPosition === position, 'a log was cut at no end of an entry')
   }
 
-  #add(end: number, term: number, chain: number): void {
+  add(end: number, term: number, chain: number): void {
     this.last++
     ensure(this.last < MAX_ENTRIES, 'the simulator holds no more entries')
     this.ends[this.last] = end

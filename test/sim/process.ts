@@ -52,6 +52,8 @@ export interface Host extends TimerHost {
   readonly name: string
   readonly names: readonly string[]
   readonly preferred: string | undefined
+  /** It runs a release without identities. */
+  readonly isLegacy: boolean
   readonly settings: SimSettings
   readonly storeConfig: StoreConfig
   readonly disk: SimDisk
@@ -71,6 +73,8 @@ export interface Host extends TimerHost {
   onFound(repaired: boolean): void
   onScrubbed(): void
   onCut(): void
+  onResetBegins(): void
+  onLogReset(position: number, index: number): void
   onTrimmed(firstIndex: number): void
   onLog(level: string, line: string): void
   onShown(position: number): void
@@ -98,6 +102,10 @@ export class SimProcess {
   diskAt: number = Number.POSITIVE_INFINITY
   /** The commit position at the last check. */
   seenCommit: number
+  /** Whether it lacked its vote at the last check. */
+  wasHealing = false
+  /** Raft has begun an empty log, and the arena has not yet. */
+  isResetting = false
   /** The members that it led at the last check. */
   seenMembers: MemberList | undefined
   pending: Pending[] = []
@@ -115,7 +123,7 @@ export class SimProcess {
     this.core = new LedgerCore(
       settingsOf(machine),
       { arena, workMemory, ioPort, coreBell },
-      recovered,
+      machine.isLegacy ? withoutIdentity(recovered) : recovered,
       new Turn(),
       this.#makeHooks(),
       {
@@ -221,6 +229,8 @@ export class SimProcess {
       onFound: ({ repaired }) => machine.onFound(repaired),
       onScrubbed: () => machine.onScrubbed(),
       onCut: () => machine.onCut(),
+      onResetBegins: () => machine.onResetBegins(),
+      onLogReset: (position, index) => machine.onLogReset(position, index),
       onTrimmed: (_position, firstIndex) => machine.onTrimmed(firstIndex),
       log: (level, line) => {
         if (!this.ended) machine.onLog(level, line)
@@ -241,16 +251,33 @@ export class SimProcess {
   }
 }
 
+/** So long that a saved list of members spans several sectors, and can be torn. */
+export function hostOf(id: string): string {
+  return `${id}.${'rack.'.repeat(16)}example.org`
+}
+
+function withoutIdentity({ identity: _, ...recovered }: Recovered): Recovered {
+  return recovered
+}
+
+/** As the release before identities sends it. */
+function inOlderForm(message: PeerMessage): PeerMessage {
+  if (message.type !== 'install') return message
+  const { committed: _, ...install } = message
+  return install
+}
+
 function settingsOf(machine: Host): LedgerSettings {
   const { settings, name, names, number, preferred, storeConfig } = machine
   const joins = number >= settings.members
   const known = joins ? [name] : names.slice(0, settings.members)
+  const foundingWaitMs = settings.foundsByMajority ? 2000 : Number.POSITIVE_INFINITY
   return {
     group: 'sim',
     selfId: name,
-    members: known.map((id) => ({ id, host: '', port: 0 })),
+    members: known.map((id) => ({ id, host: hostOf(id), port: 1 })),
     joins,
-    foundingWaitMs: Number.POSITIVE_INFINITY,
+    foundingWaitMs: machine.isLegacy ? 0 : foundingWaitMs,
     bindAddress: '',
     ...(preferred === undefined ? {} : { preferredLeaderId: preferred }),
     electionTimeoutMs: settings.electionTicksMin * TICK_MS,
@@ -277,7 +304,12 @@ function hubOf(machine: Host, process: SimProcess): LedgerHub {
     send: (to: string, message: PeerMessage, pieces?: readonly LogPiece[]): boolean => {
       if (process.ended) return false
       machine.onSend(message)
-      const sent = network.send(number, peerNumber(to), message, pieces)
+      const sent = network.send(
+        number,
+        peerNumber(to),
+        machine.isLegacy ? inOlderForm(message) : message,
+        pieces,
+      )
       if (sent && message.type === 'timeoutNow') world.onHandover(message)
       return sent
     },

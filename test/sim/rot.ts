@@ -1,6 +1,6 @@
 /**
  * Damage: flips single bits on a node's disk. The bit is in an entry or index unit of which a start
- * can still tell that it was durable, or in one copy of term and vote or of the durable position.
+ * can still tell that it was durable, or in one copy of a record in a slot file.
  */
 import { type Random, randomBetween } from '@ringledger/base'
 import { sequenceOfSlot } from '@ringledger/io'
@@ -10,6 +10,7 @@ import type { Machine } from './machine.ts'
 /** Number of bytes in a slot that are used. */
 const SLOT_BYTES = 48
 const SLOT_DISTANCE = 4096
+const SLOT_FILES = ['hardstate', 'durable', 'identity', 'lost'].map((name) => `ringledger-${name}`)
 
 /** Flips one bit; returns false if there is no place for it now. */
 export function rot(machine: Machine, random: Random): boolean {
@@ -25,12 +26,14 @@ export function rot(machine: Machine, random: Random): boolean {
  */
 function provenIndex(machine: Machine, random: Random): number {
   const { process, log } = machine
-  if (process === undefined) return -1
+  if (process === undefined || process.isResetting) return -1
   const end = process.store.end.position - process.store.unsyncedIndexBytes
   let last = log.last
   while (last >= 0 && log.endOf(last) > end) last--
   const first = machine.firstIndex
-  return last < first ? -1 : randomBetween(random, first, last + 1)
+  if (last < first) return -1
+  // A start checks only the end of the log, so that gets more than its share.
+  return randomBetween(random, random() < 0.4 ? Math.max(first, last - 2) : first, last + 1)
 }
 
 function rotEntry(machine: Machine, random: Random): boolean {
@@ -43,6 +46,7 @@ function rotEntry(machine: Machine, random: Random): boolean {
   const base = position - (position % segmentBytes)
   if (!flip(machine, `data/${fileName(base)}`, position - base, random)) return false
   machine.flips++
+  machine.flippedIndex = index
   return true
 }
 
@@ -54,6 +58,7 @@ function rotIndex(machine: Machine, random: Random): boolean {
   const base = position - (position % indexSegmentBytes)
   if (!flip(machine, `index/${fileName(base)}`, position - base, random)) return false
   machine.flips++
+  machine.flippedIndex = index
   return true
 }
 
@@ -63,7 +68,7 @@ function rotIndex(machine: Machine, random: Random): boolean {
  */
 function rotSlot(machine: Machine, random: Random): boolean {
   if (machine.slotRotten) return false
-  const name = random() < 0.5 ? 'ringledger-hardstate' : 'ringledger-durable'
+  const name = SLOT_FILES[randomBetween(random, 0, SLOT_FILES.length)] as string
   const slot = randomBetween(random, 0, 2)
   const at = slot * SLOT_DISTANCE + randomBetween(random, 0, SLOT_BYTES)
   if (isTorn(machine, name)) return false

@@ -4,6 +4,7 @@
  */
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
+import { checkCoverage } from './coverage.ts'
 import { checkMutations } from './mutation-check.ts'
 import { replay, runSeeds, type SimArguments } from './seeds.ts'
 
@@ -18,6 +19,7 @@ const HELP = `npm run sim -- [options]: whole groups of nodes in a world made fr
   --jobs J       threads (as many as there are cores)
   --json         the result as JSON; with --seed without the trace
   --mutate NAME  with this deliberate bug; "all": that each one is found within its seeds
+  --coverage     lists the lines of consensus, io and engine/src/core that these seeds never reach
   --help
 
 A failure says how to replay it. docs/simulation.md says what is simulated.
@@ -41,6 +43,7 @@ async function main(): Promise<boolean> {
       jobs: { type: 'string', default: String(availableParallelism()) },
       json: { type: 'boolean', default: false },
       mutate: { type: 'string', default: '' },
+      coverage: { type: 'boolean', default: false },
       help: { type: 'boolean', default: false },
     },
   })
@@ -60,6 +63,7 @@ async function main(): Promise<boolean> {
     mutation: values.mutate,
   }
   if (values.seed !== undefined) return replay(options)
+  if (values.coverage) return checkCoverage(options)
   if (values.mutate === 'all') return checkMutations(options)
   return runSeeds(options)
 }

@@ -22,6 +22,8 @@ export interface FaultWeights {
   readonly transfer: number
   readonly trim: number
   readonly flip: number
+  readonly lostDisk: number
+  readonly killBeforeSync: number
 }
 
 export interface SimSettings {
@@ -56,6 +58,14 @@ export interface SimSettings {
   readonly faults: FaultWeights
   /** The probability that a change of members comes with a fault. */
   readonly changeRate: number
+  /** The probability that a calm time is followed by a drill with disks or deleted logs. */
+  readonly diskDrillRate: number
+  /** Whether a majority of empty replicas founds the group after a wait. */
+  readonly foundsByMajority: boolean
+  /** Whether faults begin before the group is founded. */
+  readonly startsTroubled: boolean
+  /** Whether the nodes begin with a release without identities, and are upgraded one by one. */
+  readonly upgrades: boolean
   /** Mean pause between two batches of a client. */
   readonly appendTicks: number
 }
@@ -92,10 +102,10 @@ function weights(random: Random): FaultWeights {
     slowDisk: weight(1),
     slowSocket: weight(1),
     transfer: weight(1.5),
-    // What every other member has deleted cannot be repaired, so a run has either deletion or
-    // damage.
-    trim: rots ? 0 : weight(1),
+    trim: weight(2),
     flip: rots ? random() * 3 : 0,
+    lostDisk: weight(1.5),
+    killBeforeSync: weight(1),
   }
 }
 
@@ -132,5 +142,9 @@ export function settingsOf(seed: number, ticks: number, members?: number): SimSe
     appendTicks: pick(random, [30, 60, 120]),
     directBlockBytes: pick(random, [0, 512, 4096]),
     changeRate: pick(random, [0.1, 0.3, 0.6]),
+    diskDrillRate: pick(random, [0, 0.2, 0.4]),
+    foundsByMajority: random() < 0.3,
+    startsTroubled: random() < 0.4,
+    upgrades: random() < 0.15,
   }
 }

@@ -24,6 +24,7 @@ function checkStore(machine: Machine): void {
   )
   const { log } = machine
   const start = firstPosition(machine)
+  if (start >= log.endPosition) return
   const first = Math.max(0, reader.indexOfPosition(start))
   const from = Math.max(start, log.endOf(first - 1))
   const size = log.endPosition - from

@@ -6,6 +6,7 @@
 import { InvariantError, type Random, randomBetween, seededRandom } from '@ringledger/base'
 import type { PeerMessage, TimeoutNow } from '@ringledger/consensus'
 import { type Counts, noCounts } from './counts.ts'
+import { diskDrillOf } from './disk-drills.ts'
 import { drillOf } from './drills.ts'
 import { ensure, SimFailure } from './failure.ts'
 import type { Frame } from './frames.ts'
@@ -16,6 +17,7 @@ import { Machine } from './machine.ts'
 import { memberDrillOf } from './member-drills.ts'
 import { Nemesis } from './nemesis.ts'
 import { SimNetwork } from './network.ts'
+import { forceGroup, hasLostMajority } from './operator.ts'
 import { EventKind, Scheduler, TICK_SLOTS } from './scheduler.ts'
 import type { SimSettings } from './settings.ts'
 import { SharedMemory } from './shared-memory.ts'
@@ -66,7 +68,6 @@ export class World implements Group {
   readonly #random: Random
   #settle = false
   #bodies = 0
-  #reads = 0
   #writing = true
   #failure: SimFailure | undefined
 
@@ -85,13 +86,18 @@ export class World implements Group {
       this.counts,
       {
         reachable: (node) => this.#machine(node).reachable,
-        identity: (node) => this.#machine(node).process?.handlers?.identity?.(),
+        identity: (node) => this.#machine(node).identity,
         admits: (node, peer, identity) => {
-          const { handlers } = this.#machine(node).process ?? {}
-          return handlers?.checkIdentity?.(this.names[peer] as string, identity) === undefined
+          const { process, isLegacy } = this.#machine(node)
+          const name = this.names[peer] as string
+          return isLegacy || process?.handlers?.checkIdentity?.(name, identity) === undefined
         },
         connected: (node, peer, identity) => {
-          this.#machine(node).process?.handlers?.onConnected(this.names[peer] as string, identity)
+          const { process, isLegacy } = this.#machine(node)
+          process?.handlers?.onConnected(
+            this.names[peer] as string,
+            isLegacy ? undefined : identity,
+          )
         },
         disconnected: (node, peer) => {
           this.#machine(node).process?.handlers?.onDisconnected(this.names[peer] as string)
@@ -171,6 +177,12 @@ export class World implements Group {
     return done?.() ?? false
   }
 
+  beginAnew(machine: Machine): void {
+    this.history.beginAnew(machine)
+    this.nemesis.diskFaults.forgetBackups()
+    for (const one of this.machines) one.formerDisks = []
+  }
+
   async withoutClients(story: () => Promise<void>): Promise<void> {
     this.#writing = false
     await story()
@@ -186,11 +198,15 @@ export class World implements Group {
     const { ticks } = this.settings
     for (const machine of this.machines) machine.start()
     this.network.start()
-    await this.#calm()
+    if (!this.settings.startsTroubled) await this.#calm()
+    else for (let faults = 0; faults < 4; faults++) this.nemesis.strike()
     while (this.tick < ticks) {
       await this.#trouble(Math.min(randomBetween(this.#random, 200, 1500), ticks - this.tick))
       await this.#calm()
-      const drill = memberDrillOf(this.#random, this) ?? drillOf(this.#random, this)
+      const drill =
+        diskDrillOf(this.#random, this) ??
+        memberDrillOf(this.#random, this) ??
+        drillOf(this.#random, this)
       if (drill === undefined || this.tick >= ticks) continue
       this.counts.drills++
       await drill(this)
@@ -214,21 +230,35 @@ export class World implements Group {
   async #calm(): Promise<void> {
     this.nemesis.healAll()
     this.counts.healed++
-    const before = this.history.acknowledgedIndex
-    const goesOn = await this.pass(PROGRESS_TICKS, () => {
-      return this.leader !== undefined && this.history.acknowledgedIndex > before
-    })
-    ensure(goesOn, `no progress within ${PROGRESS_TICKS} ticks after all faults ended`)
+    await this.#progress()
     this.#writing = false
     let agree = await this.pass(AGREEMENT_TICKS, () => this.nemesis.repair() && this.agreed)
     if (!agree) {
-      this.nemesis.takeOutReported()
+      this.nemesis.replaceReported()
+      this.#writing = true
+      await this.#progress()
+      this.#writing = false
       agree = await this.pass(AGREEMENT_TICKS, () => this.nemesis.repair() && this.agreed)
     }
     ensure(this.agreed, `members differ ${AGREEMENT_TICKS} ticks after all faults ended`)
     ensure(agree, `rot is not repaired ${AGREEMENT_TICKS} ticks after all faults ended`)
     this.nemesis.forgetRepaired()
     this.#writing = true
+  }
+
+  /** The group must commit something new. An operator helps only if it has lost too many disks. */
+  async #progress(): Promise<void> {
+    const commits = (): Promise<boolean> => {
+      const before = this.history.acknowledgedIndex
+      return this.pass(PROGRESS_TICKS, () => {
+        return this.leader !== undefined && this.history.acknowledgedIndex > before
+      })
+    }
+    if (await commits()) return
+    const isHelped = hasLostMajority(this)
+    if (isHelped) await forceGroup(this, this.#random)
+    const promise = `no progress within ${PROGRESS_TICKS} ticks after all faults ended`
+    ensure(isHelped && (await commits()), promise)
   }
 
   /**
@@ -246,6 +276,7 @@ export class World implements Group {
         return false
       }
       if (machine.process.raft.term !== leader.process?.raft.term) return false
+      if (machine.process.raft.identity.standing !== 'member') return false
     }
     return true
   }
@@ -272,12 +303,7 @@ export class World implements Group {
   }
 
   #read(): void {
-    const machine = this.#someLeader()
-    if (machine?.process === undefined) return
-    const id = this.#reads++
-    machine.process.reads.set(id, this.history.readFloor)
-    machine.process.replica.readIndex(id)
-    machine.touch()
+    this.#someLeader()?.read()
   }
 
   /** Clients also meet nodes that wrongly believe that they lead. */
@@ -319,7 +345,7 @@ export class World implements Group {
         this.network.flush(node, item as number)
         return
       case EventKind.restart:
-        machine.start()
+        machine.onRestart()
         return
       case EventKind.read:
         if (machine.life === stamp) machine.onReadDone()

@@ -395,7 +395,7 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
 
   /** Not `atOnce`: the peer is expected to connect. */
   #startDialer(peer: PeerAddress, atOnce: boolean): void {
-    const { random = Math.random, refusedBackoffMs = 5000 } = this.#options
+    const { random = Math.random, refusedBackoffMs = HELP_PAUSE_MS } = this.#options
     const helps = this.selfId < peer.id
     const options: DialerOptions = {
       minBackoffMs: helps ? HELP_PAUSE_MS : (this.#options.minBackoffMs ?? 20),

@@ -4,9 +4,9 @@
  * but it does not vote, and no majority counts it.
  *
  * Owns the invariant: recovery ends only when the replica holds an entry that a leader wrote after
- * it met this disk, and made final without it. Everything that the old disk acknowledged lies before
- * that entry. Every candidate that it voted for lacks that entry, and can no longer win. No step
- * relies on time.
+ * it met this disk, and made final without it. Everything that the old disk acknowledged lies
+ * before that entry. Every candidate that it voted for lacks that entry, and can no longer win. No
+ * step relies on time.
  */
 import { Standing, UNKNOWN_LOSS } from '@ringledger/base'
 import type { NodeId } from './config.ts'

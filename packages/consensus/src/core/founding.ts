@@ -126,8 +126,9 @@ export function commitGroupId(state: RaftState): void {
 export function adoptGroupId(state: RaftState, leader: ReplicaIdentity): void {
   const { groupId, groupCommitted, restored } = leader
   const own = state.identity
-  if (own.groupCommitted || groupId === '') return
-  if (own.groupId === groupId && !groupCommitted) return
+  if (groupId === '' || (own.groupCommitted && !groupCommitted)) return
+  const isKnown = own.groupId === groupId && own.groupCommitted === groupCommitted
+  if (isKnown && own.restored === restored) return
   // This disk took part in founding another group than the one that exists.
   if (groupCommitted && own.groupId !== '' && own.groupId !== groupId) beginRecovery(state)
   changeIdentity(state, { groupId, groupCommitted, restored })

@@ -32,7 +32,7 @@ export function changeIdentity(state: RaftState, change: Partial<ReplicaIdentity
 
 export function announceToAll(state: RaftState): void {
   for (const id of [...state.links]) {
-    if (!rejectIfForeign(state, id)) announce(state, id, false)
+    if (rejectIfForeign(state, id) === undefined) announce(state, id, false)
   }
 }
 
@@ -98,19 +98,22 @@ function hasOwnGroup({ groupCommitted, standing }: ReplicaIdentity): boolean {
   return groupCommitted || standing === Standing.member
 }
 
-/** Closes the link to a peer of another group. Returns whether it is one. */
-export function rejectIfForeign(state: RaftState, id: NodeId): boolean {
+/** Closes the link to a peer of another group. Returns why, if it is one. */
+export function rejectIfForeign(state: RaftState, id: NodeId): string | undefined {
   const reason = identityConflict(identityOf(state), state.identities.get(id))
-  if (reason === undefined) return false
+  if (reason === undefined) return undefined
   state.links.delete(id)
   const progress = state.peer(id)
   if (progress !== undefined) progress.connected = false
   state.closeLink(id, reason)
-  onRejected(state, id, reason)
-  return true
+  state.foreign.add(id)
+  return reason
 }
 
-/** A replica whose group is not where it expects it would only serve entries of another log. */
+/**
+ * A handshake has failed. A replica whose group is not where it expects it halts, because it could
+ * only serve entries of another log.
+ */
 export function onRejected(state: RaftState, id: NodeId, reason: string): void {
   if (state.peer(id) === undefined || state.links.has(id)) return
   state.foreign.add(id)

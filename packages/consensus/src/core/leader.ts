@@ -105,12 +105,19 @@ function sendEmpty(state: RaftState, progress: Progress): void {
     endPosition: position,
     lastIndex: -1,
     spans: [],
-    commitPosition: state.commitPosition,
+    commitPosition: commitToSend(state),
     round: state.round,
   })
 }
 
+/** The start of a trimmed log lies behind padding, so it is not the end of an entry for others. */
+function commitToSend({ commitPosition, log }: RaftState): number {
+  return commitPosition > log.firstPosition ? commitPosition : 0
+}
+
 function sendInstall(state: RaftState, progress: Progress): void {
+  // An empty log that starts late counts as entries do.
+  if (limitFor(state, progress) === 0) return
   const { committed } = state.lists
   state.send({
     type: 'install',
@@ -222,7 +229,7 @@ export function sendPlanned(
     endPosition,
     lastIndex,
     spans: state.log.spansBetween(plan.prevPosition, endPosition),
-    commitPosition: state.commitPosition,
+    commitPosition: commitToSend(state),
     round: state.round,
   }
 }

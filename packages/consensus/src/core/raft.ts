@@ -368,7 +368,7 @@ export class Raft {
     // A disk changes only with the connection.
     if (state.identities.get(from)?.diskId !== identity.diskId) return
     state.identities.set(from, identity)
-    if (rejectIfForeign(state, from)) return
+    if (rejectIfForeign(state, from) !== undefined) return
     meetPeer(state, from)
     if (message.leads) onLeaderIdentity(state, message)
     if (message.asks) announce(state, from, false)
@@ -384,7 +384,11 @@ export class Raft {
     }
     if (identity === undefined) state.identities.delete(id)
     else state.identities.set(id, identity)
-    if (rejectIfForeign(state, id)) return
+    const conflict = rejectIfForeign(state, id)
+    if (conflict !== undefined) {
+      onRejected(state, id, conflict)
+      return
+    }
     state.foreign.delete(id)
     state.links.add(id)
     state.readsLists.set(id, readsLists)

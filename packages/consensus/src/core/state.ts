@@ -11,6 +11,7 @@ import {
   NO_IDENTITY,
   type ReplicaIdentity,
   randomBetween,
+  Standing,
   UNKNOWN_LOSS,
 } from '@ringledger/base'
 import type { HardState, MemberList, MemberLists } from '@ringledger/protocol'
@@ -171,6 +172,10 @@ export class RaftState implements MemberState {
     }
     const standing = inferStanding(tail.lastTerm, this.votedFor, this.healing)
     this.identity = tail.identity ?? { ...NO_IDENTITY, standing }
+    // On a new disk the mark means that an operator forced it. A mere copy gets it from its leader.
+    if (this.identity.standing === Standing.new && this.identity.groupCommitted) {
+      this.identity = { ...this.identity, restored: false }
+    }
     commitLists(this)
     this.timeoutTicks = this.voters.length === 0 ? 1 : this.retryTicks()
   }

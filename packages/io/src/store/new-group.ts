@@ -41,11 +41,18 @@ export function forceNewGroup(
       const what = `entry ${hole.index} in ${store.layout.directory} is corrupt (${hole.reason})`
       throw new LedgerError('CORRUPT', `${what}: use another replica's store or a backup`)
     }
+    if (recovered.lastChainCrc < 0) {
+      const what = `the log in ${store.layout.directory} was reset and has no entry yet`
+      throw new LedgerError('BAD_REQUEST', `${what}: use another replica's store or a backup`)
+    }
     store.saveIdentity({ ...NO_IDENTITY, diskId: disk.uniqueId(), restored: true })
     const { term, votedFor } = recovered.hardState
     // Position 0 is before every change that the new group will make.
     const voters = members?.map(({ id, address }) => ({ id, address, votes: true }))
-    const lists = voters && { committed: { firstPosition: 0, term, members: voters }, latest: null }
+    const lists = voters && {
+      committed: { firstPosition: 0, term: 0, members: voters },
+      latest: null,
+    }
     store.hardState.save({ term, votedFor, ...(lists === undefined ? {} : { lists }) })
     store.healed()
     store.forgetAddress()

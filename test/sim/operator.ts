@@ -1,0 +1,95 @@
+/**
+ * What an operator does when the group has stopped because it lost too many disks: he forces a new
+ * group from the most complete store. Checked: the group stops only when it must, and the new one
+ * never links with what is left of the old one.
+ */
+import type { Random } from '@ringledger/base'
+import { forceNewGroup } from '@ringledger/io'
+import { ELECTION_TICKS } from './drills.ts'
+import { Ending } from './ending.ts'
+import { ensure } from './failure.ts'
+import type { Group } from './group.ts'
+import type { Machine } from './machine.ts'
+
+/** Enough for every pair to try to connect. */
+const CONNECT_TICKS = 20
+
+/** Whether a new disk leaves the most complete intact replica without a majority. */
+export function hasLostMajority({ machines }: Group): boolean {
+  const isUnadmitted = ({ process }: Machine): boolean =>
+    process !== undefined && process.raft.identity.standing !== 'member'
+  if (!machines.some((one) => one.isOnLaterDisk && isUnadmitted(one))) return false
+  const intact = machines.filter((one) => one.process?.raft.status().healing === null)
+  const members = intact.filter((one) => one.process?.raft.identity.standing !== 'new')
+  const best = mostComplete(members)
+  if (best === undefined || !best.voters.includes(best.name)) return true
+  const { voters } = best
+  return members.filter(({ name }) => voters.includes(name)).length * 2 <= voters.length
+}
+
+export function mostComplete(machines: readonly Machine[]): Machine | undefined {
+  const termOf = ({ log }: Machine): number => log.termOf(log.last)
+  return machines.toSorted((a, b) => termOf(b) - termOf(a) || b.log.last - a.log.last)[0]
+}
+
+export async function forceGroup(world: Group, random: Random): Promise<void> {
+  const { machines, trace } = world
+  const usable = machines.filter(
+    ({ damaged, log, firstIndex }) => !damaged && log.last >= firstIndex,
+  )
+  const survivor = mostComplete(usable) ?? emptied(machines[0] as Machine)
+  const asConfigured = survivor.configuredVoters.length > 0 && random() < 0.5
+  const voters = asConfigured ? survivor.configuredVoters : [survivor.name]
+  trace.print && trace.line(survivor.number, `is forced to a new group of ${voters}`)
+  world.counts.forcedGroups++
+  survivor.stop(Ending.kill, false)
+  const members = asConfigured ? undefined : [{ id: survivor.name, address: survivor.address }]
+  forceNewGroup(survivor.storeConfig, members, survivor.disk)
+  world.network.diskReplaced(survivor.number)
+  const others = machines.filter((one) => one !== survivor)
+  // A replica that waits on an empty disk takes part as it is.
+  const outdated = others.filter((one) => !one.up || !holdsNothing(one))
+  const founders = outdated.filter(({ name }) => voters.includes(name))
+  for (const one of founders) empty(one)
+  const left = outdated.filter((one) => !founders.includes(one))
+  // So many of them could make the survivor halt, or found a group with the empty ones.
+  if (asConfigured) for (const one of left) one.stop(Ending.kill, false)
+  for (const one of machines) one.isOutcast = left.includes(one)
+  survivor.start()
+  world.beginAnew(survivor)
+  for (const one of founders) one.start()
+  await awaitNewGroup(world, left)
+}
+
+function holdsNothing({ process, log, damaged }: Machine): boolean {
+  return log.last < 0 && !damaged && process?.raft.identity.groupId === ''
+}
+
+/** No store has an entry that could be saved. */
+function emptied(machine: Machine): Machine {
+  empty(machine)
+  machine.start()
+  return machine
+}
+
+function empty(machine: Machine): void {
+  machine.stop(Ending.kill, false)
+  machine.replaceDisk()
+}
+
+/** `outcasts` have stores of the former group. They are emptied one by one, once it has a leader. */
+export async function awaitNewGroup(world: Group, outcasts: readonly Machine[]): Promise<void> {
+  const isFounded = await world.pass(2 * ELECTION_TICKS, () => world.leader !== undefined)
+  ensure(isFounded, 'the new group elects no leader')
+  await world.pass(CONNECT_TICKS)
+  for (const one of outcasts) {
+    const isOld = one.process?.raft.identity.groupCommitted === true
+    const isLinked = world.network.isLinked(one.number, (world.leader ?? one).number)
+    ensure(!isOld || !isLinked, `${one.name} of the former group is linked with the new one`)
+    empty(one)
+  }
+  for (const one of outcasts) {
+    one.start()
+    await world.pass(CONNECT_TICKS)
+  }
+}
