@@ -28,7 +28,8 @@ export async function checkCoverage(options: SimArguments): Promise<boolean> {
   const session = new Session()
   session.connect()
   await session.post('Profiler.enable')
-  await session.post('Profiler.startPreciseCoverage', { callCount: false, detailed: true })
+  // Without counts, V8 would not optimize the code, and a seed would take much longer.
+  await session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: true })
   const { settingsOf } = await import('./settings.ts')
   const { SimMemory, World } = await import('./world.ts')
   const memory = new SimMemory()
