@@ -374,6 +374,14 @@ export const MUTATIONS: readonly Mutation[] = [
     seeds: 200,
   },
   {
+    name: 'restored-log-outvoted',
+    file: `${CORE}founding.ts`,
+    find: 'if (state.identity.restored && !state.identity.groupCommitted) return',
+    replace: 'if (state.identity.restored && isFounding(state)) return',
+    breaks: 'the empty replicas of a forced group elect a leader before they have the log',
+    seeds: 200,
+  },
+  {
     name: 'first-node-founds-again',
     file: `${CORE}founding.ts`,
     find: '  if (listens && state.now < state.config.foundingListenTicks) return true\n',

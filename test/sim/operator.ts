@@ -79,6 +79,14 @@ function empty(machine: Machine): void {
 
 /** `outcasts` have stores of the former group. They are emptied one by one, once it has a leader. */
 export async function awaitNewGroup(world: Group, outcasts: readonly Machine[]): Promise<void> {
+  // The first leader may die while only its own disk has the whole log.
+  await world.pass(2 * ELECTION_TICKS, () => world.machines.some(({ leads }) => leads))
+  const first = world.machines.find(({ leads }) => leads)
+  if (first !== undefined && world.counts.elections % 2 === 0) {
+    first.stop(Ending.kill, false)
+    await world.pass(ELECTION_TICKS / 2)
+    first.start()
+  }
   const isFounded = await world.pass(2 * ELECTION_TICKS, () => world.leader !== undefined)
   ensure(isFounded, 'the new group elects no leader')
   await world.pass(CONNECT_TICKS)

@@ -10,7 +10,7 @@ import { leavesElectionToOthers } from './disk-full.ts'
 import { becomeFounder, foundingField, isFounding, votesNeeded, waitsToFound } from './founding.ts'
 import { isRecovering } from './identity.ts'
 import { becomeLeader } from './leader.ts'
-import type { PreVoteReply, TimeoutNow, VoteReply } from './messages.ts'
+import { NO_TERM, type PreVoteReply, type TimeoutNow, type VoteReply } from './messages.ts'
 import { Tally, tally, VoteAnswer } from './quorum.ts'
 import type { RaftState } from './state.ts'
 import { Role } from './status.ts'
@@ -48,7 +48,7 @@ export function campaign(state: RaftState, transfer: boolean, reason: string): v
   assert(state.role !== Role.leader, 'a leader does not campaign')
   state.answers.clear()
   const founding = foundingField(state)
-  if (isFounding(state)) becomeFounder(state, founding.founds)
+  if (isFounding(state)) becomeFounder(state, state.log.lastTerm !== NO_TERM, founding.founds)
   state.enterTerm(state.term + 1, state.config.selfId)
   state.campaignPersistId = state.persistId
   state.setRole(Role.candidate, null, reason)

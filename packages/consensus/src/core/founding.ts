@@ -1,7 +1,7 @@
 /**
  * How a group comes to exist and gets its id. Owns these invariants:
  * - Only replicas that have met no group found one, and every voter that is connected must agree.
- *   A group that continues a copied log needs all of them.
+ *   A group that continues a copied log needs all of them, until a majority has that log.
  * - An id is committed with the first entry that is written after it was proposed. Followers save
  *   the id before they get that entry, so every later leader has it.
  */
@@ -36,8 +36,10 @@ export function tickFounding(state: RaftState): void {
 /** The number of votes that this replica needs to win an election. */
 export function votesNeeded(state: RaftState): number {
   const majority = majorityOf(state.voteCount)
+  // Until the first commit, a restored log may be on one disk only.
+  if (state.identity.restored && !state.identity.groupCommitted) return state.voteCount
   if (!isFounding(state)) return majority
-  const continuesLog = state.log.lastTerm !== NO_TERM || state.identity.restored
+  const continuesLog = state.log.lastTerm !== NO_TERM
   if (continuesLog || state.foundingTicks < state.config.foundingWaitTicks) return state.voteCount
   // Without a wait, a connected peer that never responds must not prevent the founding.
   return state.config.foundingWaitTicks === 0 ? majority : Math.max(majority, linkedVoters(state))
@@ -70,14 +72,16 @@ function proposedId(state: RaftState): string {
 }
 
 /** This replica votes to found the group `groupId`, which is empty for an older release. */
-export function becomeFounder(state: RaftState, groupId = ''): void {
+export function becomeFounder(state: RaftState, continuesLog: boolean, groupId = ''): void {
   if (isRecovering(state.healing)) {
     state.healing = null
     state.effects.healed = true
   }
   const { identity } = state
-  if (identity.standing === Standing.founder && identity.groupId === groupId) return
-  changeIdentity(state, { standing: Standing.founder, groupId, groupCommitted: false })
+  const restored = identity.restored || continuesLog
+  const isSame = identity.groupId === groupId && identity.restored === restored
+  if (identity.standing === Standing.founder && isSame) return
+  changeIdentity(state, { standing: Standing.founder, groupId, groupCommitted: false, restored })
 }
 
 /** A recovering replica that holds nothing yet may start again in a group that an operator forced. */
@@ -91,10 +95,7 @@ export function mayJoinRestored(state: RaftState, candidate: NodeId): boolean {
 /** This replica has won an election. The first entry of its term follows. */
 export function leadGroup(state: RaftState): void {
   state.groupIdPosition = state.log.endPosition
-  if (isFounding(state)) {
-    const restored = state.identity.restored || state.log.lastTerm !== NO_TERM
-    changeIdentity(state, { standing: Standing.member, restored })
-  }
+  if (isFounding(state)) changeIdentity(state, { standing: Standing.member })
   proposeGroupId(state)
   // No other voter could replace the id.
   if (state.voters.length === 0) commitGroupId(state)
@@ -138,9 +139,12 @@ export function adoptGroupId(state: RaftState, leader: ReplicaIdentity): void {
 export function describeBlock(state: RaftState): string {
   if (state.leaderId !== null || !state.votes) return ''
   const { voters, links, voteCount, config } = state
-  if (isFounding(state)) {
+  const needsAll = state.identity.restored && hasUncommittedId(state)
+  if (isFounding(state) || needsAll) {
     const missing = voters.filter(({ id }) => !links.has(id)).map(({ id }) => id)
     if (missing.length === 0 || votesNeeded(state) <= linkedVoters(state)) return ''
+    if (needsAll)
+      return `the restored group has not committed yet: waiting for ${missing.join(', ')}`
     const store = state.log.lastTerm === NO_TERM ? 'is empty' : 'is a copy, or was restored'
     return `this store ${store} and has met no group: waiting for ${missing.join(', ')} to start`
   }

@@ -88,14 +88,18 @@ export function identityConflict(
   if (ours.groupCommitted && theirs.groupCommitted) {
     return `the stores belong to different groups (ids ${ours.groupId} and ${theirs.groupId}): ${remedy}`
   }
-  if ((ours.restored && hasOwnGroup(theirs)) || (theirs.restored && hasOwnGroup(ours))) {
+  if (excludes(ours, theirs) || excludes(theirs, ours)) {
     return `one store was restored as a new group, to which the other does not belong: ${remedy}`
   }
   return undefined
 }
 
-function hasOwnGroup({ groupCommitted, standing }: ReplicaIdentity): boolean {
-  return groupCommitted || standing === Standing.member
+/** Whether `one` is restored, and `other` may belong to the group that it came from. */
+function excludes(one: ReplicaIdentity, other: ReplicaIdentity): boolean {
+  if (!one.restored) return false
+  // Copies become founders one after another, but a forced store founds nothing with a mere copy.
+  if (other.standing === Standing.new) return other.groupCommitted && one.standing === Standing.new
+  return other.groupCommitted || other.standing === Standing.member
 }
 
 /** Closes the link to a peer of another group. Returns why, if it is one. */

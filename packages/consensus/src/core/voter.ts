@@ -43,12 +43,13 @@ function foundsGroup(state: RaftState, { from, founds, lastTerm }: PreVote | Vot
 }
 
 function mayAnswer(state: RaftState, message: PreVote | Vote): boolean {
-  const { standing } = state.identity
+  const { standing, groupId } = state.identity
   if (!foundsGroup(state, message)) {
     if (standing === Standing.new) beginRecovery(state)
     return state.healing === null
   }
-  if (standing === Standing.member && message.founds !== undefined) return false
+  // A founder of this very group may have crashed before it saved that it had won.
+  if (standing === Standing.member && (message.founds ?? groupId) !== groupId) return false
   return state.healing === null || mayJoinRestored(state, message.from)
 }
 
@@ -84,7 +85,8 @@ export function onVote(state: RaftState, message: Vote): void {
   const granted = reason === VoteRefusal.none
   if (granted) {
     const isMember = state.identity.standing === Standing.member
-    if (!isMember && foundsGroup(state, message)) becomeFounder(state, message.founds)
+    if (!isMember && foundsGroup(state, message))
+      becomeFounder(state, message.lastTerm !== NO_TERM, message.founds)
     if (state.votedFor === null) {
       state.votedFor = message.from
       state.persist()
