@@ -376,8 +376,8 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: 'restored-log-outvoted',
     file: `${CORE}founding.ts`,
-    find: 'if (state.identity.restored && !state.identity.groupCommitted) return',
-    replace: 'if (state.identity.restored && isFounding(state)) return',
+    find: 'if (isRestoring(state)) return state.voteCount',
+    replace: 'if (isRestoring(state) && isFounding(state)) return state.voteCount',
     breaks: 'the empty replicas of a forced group elect a leader before they have the log',
     seeds: 200,
   },

@@ -25,6 +25,11 @@ export function isFounding(state: RaftState): boolean {
   return state.identity.standing !== Standing.member && !isRecovering(state.healing)
 }
 
+/** Until its first commit, the log of a restored group may be on one disk only. */
+export function isRestoring({ identity }: RaftState): boolean {
+  return identity.restored && !identity.groupCommitted
+}
+
 function linkedVoters(state: RaftState): number {
   return 1 + state.voters.filter(({ id }) => state.links.has(id)).length
 }
@@ -36,8 +41,7 @@ export function tickFounding(state: RaftState): void {
 /** The number of votes that this replica needs to win an election. */
 export function votesNeeded(state: RaftState): number {
   const majority = majorityOf(state.voteCount)
-  // Until the first commit, a restored log may be on one disk only.
-  if (state.identity.restored && !state.identity.groupCommitted) return state.voteCount
+  if (isRestoring(state)) return state.voteCount
   if (!isFounding(state)) return majority
   const continuesLog = state.log.lastTerm !== NO_TERM
   if (continuesLog || state.foundingTicks < state.config.foundingWaitTicks) return state.voteCount
@@ -55,7 +59,8 @@ export function waitsToFound(state: RaftState): boolean {
 
 /** The field of a request for votes that names the group which it would found. */
 export function foundingField(state: RaftState): { founds?: string } {
-  return isFounding(state) && state.identity.diskId !== '' ? { founds: proposedId(state) } : {}
+  if (!isFounding(state)) return isRestoring(state) ? { founds: state.identity.groupId } : {}
+  return state.identity.diskId === '' ? {} : { founds: proposedId(state) }
 }
 
 /** Derived from the disks, so that all campaigns of the same founders propose the same id. */
@@ -87,9 +92,9 @@ export function becomeFounder(state: RaftState, continuesLog: boolean, groupId =
 /** A recovering replica that holds nothing yet may start again in a group that an operator forced. */
 export function mayJoinRestored(state: RaftState, candidate: NodeId): boolean {
   const isEmpty = state.log.lastTerm === NO_TERM && state.identity.groupId === ''
-  return (
-    isEmpty && isRecovering(state.healing) && state.identities.get(candidate)?.restored === true
-  )
+  const theirs = state.identities.get(candidate)
+  const isForced = theirs?.restored === true && theirs.standing !== Standing.member
+  return isEmpty && isRecovering(state.healing) && isForced
 }
 
 /** This replica has won an election. The first entry of its term follows. */
@@ -139,7 +144,7 @@ export function adoptGroupId(state: RaftState, leader: ReplicaIdentity): void {
 export function describeBlock(state: RaftState): string {
   if (state.leaderId !== null || !state.votes) return ''
   const { voters, links, voteCount, config } = state
-  const needsAll = state.identity.restored && hasUncommittedId(state)
+  const needsAll = isRestoring(state) && hasUncommittedId(state)
   if (isFounding(state) || needsAll) {
     const missing = voters.filter(({ id }) => !links.has(id)).map(({ id }) => id)
     if (missing.length === 0 || votesNeeded(state) <= linkedVoters(state)) return ''
@@ -153,7 +158,13 @@ export function describeBlock(state: RaftState): string {
   if (isOutdated && isRecovering(state.healing)) return ''
   const lost = voters.filter(({ id }) => !counts(state, id)).map(({ id }) => id)
   if (isRecovering(state.healing)) lost.push(config.selfId)
-  if (voteCount - lost.length >= majorityOf(voteCount)) return ''
+  if (voteCount - lost.length >= majorityOf(voteCount)) {
+    const down = voters.map(({ id }) => id).filter((id) => !links.has(id) && !lost.includes(id))
+    if (lost.length === 0 || voteCount - lost.length - down.length >= majorityOf(voteCount))
+      return ''
+    const why = `the stores of ${lost.sort().join(', ')} are empty or copies, and do not vote yet`
+    return `no leader can be elected: waiting for ${down.join(', ')} to start, because ${why}`
+  }
   return (
     `no leader can be elected: the stores of ${lost.sort().join(', ')} are empty or copies, and ` +
     'acknowledged entries may be lost with the originals. Put the originals back, or run ' +

@@ -7,7 +7,8 @@
  */
 import { Standing } from '@ringledger/base'
 import { beginRecovery } from './admission.ts'
-import { becomeFounder, mayJoinRestored } from './founding.ts'
+import { becomeFounder, isRestoring, mayJoinRestored } from './founding.ts'
+import { isRecovering } from './identity.ts'
 import { tellRemoved } from './members.ts'
 import { NO_TERM, type PreVote, type Vote, VoteRefusal } from './messages.ts'
 import type { RaftState } from './state.ts'
@@ -50,6 +51,8 @@ function mayAnswer(state: RaftState, message: PreVote | Vote): boolean {
   }
   // A founder of this very group may have crashed before it saved that it had won.
   if (standing === Standing.member && (message.founds ?? groupId) !== groupId) return false
+  // The candidate needs every vote, so whatever this log has given up is not left out.
+  if (isRestoring(state) && !isRecovering(state.healing)) return true
   return state.healing === null || mayJoinRestored(state, message.from)
 }
 
