@@ -1,12 +1,13 @@
 /**
  * Compares this checkout with the last release. Each load gets new groups, so that their logs do
- * not fill the disk. The group that is not measured goes on running, idle.
+ * not fill the disk. The group that is not measured goes on running, idle. The group that starts
+ * second is slower by some percent, whichever it is, so each load is measured in both orders.
  */
 import type { Cluster } from '../../test/harness/cluster.ts'
 import { releasedCheckout } from '../../test/harness/released.ts'
 import { TOPIC, withBrokers } from '../resilience/group.ts'
 import { QUEUES, target } from '../scenario/measure-send.ts'
-import { comparePairs, measureWithNodes } from '../scenario/pairs.ts'
+import { measureWithNodes, pairRatios } from '../scenario/pairs.ts'
 import type { Context, Figures, Scenario } from '../suite/scenario.ts'
 
 type Load = readonly [connections: number, window: number]
@@ -23,18 +24,33 @@ export const scenario: Scenario = {
   title: 'the last release of RingLedger: from one message at a time to 4 x 256, in pairs',
   plots: [],
   run: async (context) => {
-    const options = { nodes: 3, settings: {}, queues: QUEUES } as const
     for (const load of context.quick ? LOADS.slice(0, 1) : LOADS) {
-      await withBrokers({ ...options, checkout: () => releasedCheckout() }, (released) =>
-        withBrokers(options, (now) =>
-          comparePairs(context, {
-            released: (pair) => measure(released, 'released', load, pair, context),
-            now: (pair) => measure(now, 'now', load, pair, context),
-          }),
-        ),
-      )
+      const one = await compare(load, true, context)
+      const other = context.quick ? one : await compare(load, false, context)
+      for (const [figure, ratio] of one) {
+        const mean = Math.sqrt(ratio * (other.get(figure) ?? ratio))
+        context.ratio(`now / released, ${figure}`, mean)
+      }
     }
   },
+}
+
+function compare(
+  load: Load,
+  releasedFirst: boolean,
+  context: Context,
+): Promise<Map<string, number>> {
+  const ofNow = { nodes: 3, settings: {}, queues: QUEUES } as const
+  const ofRelease = { ...ofNow, checkout: () => releasedCheckout() }
+  return withBrokers(releasedFirst ? ofRelease : ofNow, (first) =>
+    withBrokers(releasedFirst ? ofNow : ofRelease, (second) => {
+      const [released, now] = releasedFirst ? [first, second] : [second, first]
+      return pairRatios(context, {
+        released: (pair) => measure(released, 'released', load, pair, context),
+        now: (pair) => measure(now, 'now', load, pair, context),
+      })
+    }),
+  )
 }
 
 async function measure(

@@ -10,14 +10,25 @@ const WINDOW = 64
 /** A rate, or several figures by name, of which higher is better. */
 type Measure = (pair: number) => Promise<number | Figures>
 
-/**
- * Measures both once a round, and reports the median of the ratios, the second by the first. Every
- * second round begins with the other one. Round 0 warms the brokers up and does not count.
- */
+/** Reports the results of {@link pairRatios}. */
 export async function comparePairs(
   context: Context,
   measures: Readonly<Record<string, Measure>>,
 ): Promise<void> {
+  const [first, second] = Object.keys(measures)
+  for (const [figure, ratio] of await pairRatios(context, measures)) {
+    context.ratio(`${second} / ${first}, ${figure}`, ratio)
+  }
+}
+
+/**
+ * Measures both once a round, and gives the median of the ratios, the second by the first. Every
+ * second round begins with the other one. Round 0 warms the brokers up and does not count.
+ */
+export async function pairRatios(
+  context: Context,
+  measures: Readonly<Record<string, Measure>>,
+): Promise<Map<string, number>> {
   const [first, second] = Object.keys(measures)
   if (first === undefined || second === undefined) throw new Error('a pair has two measures')
   const ratios = new Map<string, number[]>()
@@ -33,7 +44,7 @@ export async function comparePairs(
       ratios.set(figure, [...(ratios.get(figure) ?? []), value / (results[first]?.[figure] ?? 1)])
     }
   }
-  for (const [figure, all] of ratios) context.ratio(`${second} / ${first}, ${figure}`, median(all))
+  return new Map([...ratios].map(([figure, all]) => [figure, median(all)]))
 }
 
 /** The rate at 4 x 64, and what a message costs all nodes together. */
