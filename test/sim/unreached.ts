@@ -1,1 +1,140 @@
-export const UNREACHED = []
+/**
+ * Why the simulation does not reach some lines: see coverage.ts. A place is a path below
+ * `packages`, followed by the functions that are meant; without any, it means all of that path.
+ */
+export interface Unreached {
+  readonly reason: string
+  readonly places: readonly string[]
+}
+
+export const UNREACHED: readonly Unreached[] = [
+  {
+    reason: 'the real disk, lock, threads, sockets and timer, which the simulation replaces',
+    places: [
+      'io/src/disk/',
+      'io/src/thread/io-launch.ts',
+      'io/src/thread/io.worker.ts',
+      'engine/src/core/tick-timer.ts',
+      'engine/src/core/ledger-core.ts #makeHub peerPort abandon',
+    ],
+  },
+  {
+    reason: 'commands that use the real file system; the simulation copies a FakeDisk instead',
+    places: ['io/src/backup/'],
+  },
+  {
+    reason: 'rejects wrong settings and arguments, which the simulation does not give',
+    places: [
+      'consensus/src/core/config.ts',
+      'consensus/src/core/member-change.ts refusalOfMember',
+      'consensus/src/entry-writer.ts claim',
+      'io/src/files/config.ts',
+      'io/src/store/new-group.ts',
+      'io/src/store/recovery.ts #checkSegmentBytes',
+      'engine/src/core/ledger-core.ts changeMembers',
+    ],
+  },
+  {
+    reason: 'halts on a broken guarantee of Raft, which would fail the seed',
+    places: ['consensus/src/core/follower.ts follow prefixMatches truncate haltContradicted'],
+  },
+  {
+    reason: 'rejects malformed messages; the simulated network does not change bytes',
+    places: [
+      'consensus/src/payload-check.ts refuse',
+      'consensus/src/refusal-lines.ts',
+      'consensus/src/replica.ts onPeerMessage #onPayload',
+    ],
+  },
+  {
+    reason: 'accessors and entry points of the broker, of openLedger and of tools',
+    places: [
+      'consensus/src/core/admission.ts isLearning',
+      'consensus/src/core/log-view.ts spans',
+      'consensus/src/core/message-text.ts',
+      'consensus/src/core/raft.ts termStartPosition effects preferLeader planHolds',
+      'consensus/src/entry-writer.ts claimRun sealRun',
+      'consensus/src/replica.ts term handingOver committedPosition claimedPosition',
+      'consensus/src/replica.ts claimRun sealRun',
+      'io/src/entries/hole-list.ts positions count',
+      'io/src/entries/log-file-reader.ts rangeEnd',
+      'io/src/thread/io-client.ts maxRepairBytes',
+      'io/src/thread/io-port.ts damageReporter',
+      'engine/src/core/ledger-core.ts sendForeign confirmsReads preferLeader groupView diskId',
+      'engine/src/core/ledger-core.ts everyMemberReadsUsers peers check onMessage byFitness',
+    ],
+  },
+  {
+    reason: 'stores and peers of Apache or of a89bdad, which test/upgrade runs',
+    places: [
+      'consensus/src/core/member-change.ts refusalOf',
+      'io/src/files/hard-state.ts open',
+      'engine/src/core/ledger-core.ts onConnected',
+    ],
+  },
+  {
+    reason: 'settings that the simulation leaves at their defaults: disk ratios, scrub rate',
+    places: ['io/src/store/log-store.ts usedRatio', 'io/src/thread/io-maintenance.ts step'],
+  },
+  {
+    reason: 'the hub rejects a foreign peer before the core sees it; traces and the search do not',
+    places: ['consensus/src/core/raft.ts #onConnected'],
+  },
+  {
+    reason: 'two candidates would have to draw the same random number',
+    places: ['consensus/src/core/voter.ts takesPrecedence'],
+  },
+  {
+    reason: 'backpressure that needs a longer stall, or more load, than a seed has',
+    places: [
+      'consensus/src/entry-writer.ts endAfter',
+      'consensus/src/replica.ts #claimRoom',
+      'consensus/src/replicator.ts tick releaseSlowPeers #pump #postpone',
+      'io/src/thread/io-agent.ts #hold',
+      'io/src/thread/io-client.ts #sendOrKeepWrite #wait',
+    ],
+  },
+  {
+    reason: 'missing files, or more corruption in one place than single bit flips cause',
+    places: [
+      'consensus/src/repairer.ts onRepaired',
+      'io/src/entries/check-entries.ts checkEntries',
+      'io/src/entries/entry-places.ts byIndex #walkTo #startBefore #step findFirst',
+      'io/src/entries/hole-list.ts endingAt remove',
+      'io/src/entries/holes.ts findHole holeBefore',
+      'io/src/entries/log-file-reader.ts range',
+      'io/src/files/index-table.ts firstOfTerm namesAnyFrom',
+      'io/src/files/lost-file.ts open',
+      'io/src/files/recovered.ts refuseDamage',
+      'io/src/files/segment-files.ts load #checkLengths #refuse',
+      'io/src/files/slot-file.ts refuseLost',
+      'io/src/repair/entry-repair.ts judgeByNextEntry',
+      'io/src/repair/scrub.ts #goodEntryBefore #nextKnownEntry #tail',
+      'io/src/store/log-store.ts #endAt',
+      'io/src/store/recovery.ts run #findLog #spans #corrupt',
+      'io/src/thread/io-maintenance.ts #check',
+    ],
+  },
+  {
+    reason: 'a log start inside of a segment; leaders trim whole segments',
+    places: ['io/src/store/log-reset.ts resetLog'],
+  },
+  {
+    reason: 'a truncation of committed entries, which only a tool asks for',
+    places: ['io/src/store/log-store.ts truncate'],
+  },
+  {
+    reason: 'a coincidence within one turn or one round trip, too rare for some hundred seeds',
+    places: [
+      'consensus/src/core/admission.ts meetPeer',
+      'consensus/src/core/candidate.ts onVoteReply',
+      'consensus/src/core/log-view.ts findConflict',
+      'consensus/src/repairer.ts forget #serve',
+      'consensus/src/replica.ts #truncate',
+      'consensus/src/replicator.ts #pumpFromFile',
+      'io/src/entries/log-file-reader.ts #readBlocks',
+      'io/src/thread/io-agent.ts #mayOvertake',
+      'engine/src/core/ledger-core.ts #watchTransfer',
+    ],
+  },
+]
