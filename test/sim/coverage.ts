@@ -1,6 +1,6 @@
 /**
  * Reports the lines of consensus, io and the engine's core that no seed reaches. Each must be an
- * assertion, or have a reason in unreached.ts. It measures with V8's block coverage, in this thread.
+ * assertion, or have a reason in unreached.ts. It uses V8's block coverage, in this thread.
  */
 import { readdirSync, readFileSync } from 'node:fs'
 import { type Profiler, Session } from 'node:inspector/promises'

@@ -9,7 +9,7 @@ import { type Drill, ELECTION_TICKS, isSettled } from './drills.ts'
 import { Ending } from './ending.ts'
 import { ensure } from './failure.ts'
 import type { Group } from './group.ts'
-import type { Machine } from './machine.ts'
+import { FOREIGN_GROUP_ID, type Machine } from './machine.ts'
 import { ask, CHANGE_TICKS, separate } from './member-drills.ts'
 import { awaitNewGroup, mostComplete } from './operator.ts'
 import { TICK_SLOTS } from './scheduler.ts'
@@ -147,7 +147,12 @@ async function foreignStore(world: Group): Promise<void> {
   follower.replaceDisk(own)
   const { store, recovered } = openStore(follower.storeConfig, follower.disk)
   const identity = recovered.identity as NonNullable<typeof recovered.identity>
-  store.saveIdentity({ ...identity, standing: 'member', groupId: 'other', groupCommitted: true })
+  store.saveIdentity({
+    ...identity,
+    standing: 'member',
+    groupId: FOREIGN_GROUP_ID,
+    groupCommitted: true,
+  })
   store.abandon()
   follower.isOutcast = true
   world.counts.foreignStores++

@@ -1,6 +1,6 @@
 /**
- * What the checks know of a disk at one moment. It goes with a backup, and it stands for a disk that
- * was replaced or a log that was reset: what those had synced may still be counted by a leader.
+ * What the checks know of a disk at one moment. It goes with a backup, and it stands for a disk
+ * that was replaced or a log that was reset: a leader may still count what those had synced.
  */
 import type { NodeLog } from './node-log.ts'
 

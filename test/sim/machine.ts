@@ -40,6 +40,8 @@ import type { Surroundings } from './surroundings.ts'
 const CORE_SLEEPS = 1
 const NOBODY: MemberList = { firstPosition: -1, term: -1, members: [] }
 
+export const FOREIGN_GROUP_ID = 'foreign-group'
+
 /** A copy of a machine's files, with what the checks know of them. */
 export interface Backup extends DiskRecord {
   readonly files: SimDisk
@@ -665,8 +667,13 @@ export class Machine implements Witness, Host {
   onHalted(reason: string): void {
     this.world.trace.print && this.world.trace.line(this.number, `halted: ${reason}`)
     if (this.isOutcast && reason.includes('another group')) return
+    // In the outdated list of a node that has left, the one with the foreign store may be alone.
+    const meetsForeign = reason.includes(FOREIGN_GROUP_ID) && this.voters.length === 1
     const expected =
-      this.damaged || this.#stopped || (this.faultsPending > 0 && reason.includes('injected'))
+      meetsForeign ||
+      this.damaged ||
+      this.#stopped ||
+      (this.faultsPending > 0 && reason.includes('injected'))
     ensure(expected, `${this.name} halted: ${reason}`)
     if (this.#stopped) return
     this.world.counts.failStops++

@@ -24,7 +24,8 @@ export class MemberHistory {
 
   /** Called at the end of a turn in which `leader` may have changed the members. */
   onLed({ log, memberList: list }: Elector): void {
-    if (list.firstPosition < 0 || this.#find(list) !== undefined) return
+    // The list of a forced group, at position 0, has no entry of its own either.
+    if (list.firstPosition <= 0 || this.#find(list) !== undefined) return
     let index = log.last
     while (index > 0 && log.endOf(index - 1) > list.firstPosition) index--
     this.#written.push({ list, index, chain: log.chainOf(index) })

@@ -88,8 +88,10 @@ export function onVote(state: RaftState, message: Vote): void {
   const granted = reason === VoteRefusal.none
   if (granted) {
     const isMember = state.identity.standing === Standing.member
-    if (!isMember && foundsGroup(state, message))
-      becomeFounder(state, message.lastTerm !== NO_TERM, message.founds)
+    if (!isMember && foundsGroup(state, message)) {
+      const isForced = state.identities.get(message.from)?.restored === true
+      becomeFounder(state, isForced || message.lastTerm !== NO_TERM, message.founds)
+    }
     if (state.votedFor === null) {
       state.votedFor = message.from
       state.persist()
