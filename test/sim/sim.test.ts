@@ -66,3 +66,8 @@ test('the text that each mutation replaces is there exactly once', () => {
 test('a former leader whose log is cut while it reads for a follower reports no damage', async () => {
   assert.equal((await resultOf(6319, new SimMemory())).failure, '')
 })
+
+test('a corrupt checksum in the first entry of a trimmed log is repaired', async () => {
+  const world = new World(settingsOf(3_000_995, 10_000), new SimMemory())
+  assert.equal((await world.run()).failure, '')
+})

@@ -203,6 +203,15 @@ export class Scrub {
     if (hole === undefined || holes.add(hole)) {
       found({ path, position, index: end.index + 1, reason: stop, repaired: false })
     }
+    // The first entry of a trimmed log has no predecessor that could confirm its checksum. If the
+    // second one does not continue it, either may be corrupt.
+    if (stop === 'chainCrc' && end.index > 0 && end.index === this.#parts.first().index) {
+      const first = findHole(search, this.#start(), stop)
+      if (first !== undefined && holes.add(first)) {
+        const { position: at, index } = first
+        found({ path: data.pathOf(at), position: at, index, reason: stop, repaired: false })
+      }
+    }
     this.#at = hole === undefined ? this.#nextKnownEntry(end) : endOf(hole, last)
   }
 

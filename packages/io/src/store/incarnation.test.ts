@@ -11,7 +11,7 @@ import { openStore } from './recovery.ts'
 const membersAt = (host: string, ids = ['n0', 'n1', 'n2']) =>
   ids.map((id) => ({ id, address: `${id}.${host}:40911` }))
 const listOf = (members: readonly { id: string; address: string }[]) => {
-  return { firstPosition: 0, term: 3, members: members.map((one) => ({ ...one, votes: true })) }
+  return { firstPosition: 0, term: 0, members: members.map((one) => ({ ...one, votes: true })) }
 }
 
 const CONFIG: StoreConfig = {
@@ -181,7 +181,7 @@ test('a forced store keeps its log, leaves its group, and may start at any addre
   const { identity, hardState, tail } = start(disk, ELSEWHERE)
   assertNewDisk(identity)
   assert.deepEqual(identity, { ...forced, groupId: '', groupCommitted: false, restored: true })
-  assert.deepEqual(hardState.lists, { committed: listOf(voters), latest: null })
+  assert.deepEqual(hardState.lists, { committed: { ...listOf(voters), term: 0 }, latest: null })
   assert.deepEqual([hardState.term, tail.lastIndex], [3, ENTRIES - 1])
 
   forceNewGroup(ELSEWHERE, undefined, disk)
