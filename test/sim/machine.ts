@@ -667,6 +667,9 @@ export class Machine implements Witness, Host {
   onHalted(reason: string): void {
     this.world.trace.print && this.world.trace.line(this.number, `halted: ${reason}`)
     if (this.isOutcast && reason.includes('another group')) return
+    if (this.settings.upgrades && reason.includes('different groups') && !this.isOutcast) {
+      if (this.world.nemesis.onOrphaned(this.number)) return
+    }
     // In the outdated list of a node that has left, the one with the foreign store may be alone.
     const meetsForeign = reason.includes(FOREIGN_GROUP_ID) && this.voters.length === 1
     const expected =

@@ -217,6 +217,24 @@ export class Nemesis implements Supervisor {
     })
   }
 
+  /** It was removed before the others had been upgraded and could save its id. It is emptied. */
+  onOrphaned(node: number): boolean {
+    const machine = this.#machine(node)
+    const groupId = machine.process?.core.groupId
+    const others = this.#world.machines.filter(({ process }) => {
+      return process !== undefined && ![groupId, ''].includes(process.core.groupId)
+    })
+    const isListed = ({ memberList }: Machine): boolean =>
+      memberList.members.some(({ id }) => id === machine.name)
+    if (others.every(isListed)) return false
+    this.#after(0, () => {
+      machine.stop(Ending.kill, false)
+      machine.replaceDisk()
+      machine.start()
+    })
+    return true
+  }
+
   onClosed(node: number): void {
     const machine = this.#machine(node)
     const { life } = machine

@@ -110,12 +110,19 @@ export function leadGroup(state: RaftState): void {
 export function proposeGroupId(state: RaftState): void {
   if (state.identity.groupId !== '' || state.identity.diskId === '') return
   let groupId = ''
-  for (const { id, connected } of state.peers) {
+  let isEveryoneReady = true
+  for (const { id, connected, matchPosition } of state.peers) {
     const theirs = state.identities.get(id)
-    // A leader that was still on the older release when the id was committed does without it.
-    if (!connected || theirs === undefined || theirs.groupCommitted) return
-    if (counts(state, id)) groupId ||= theirs.groupId
+    // This replica ran the older release when the id was committed. The chained checksums show that
+    // a peer which has taken an entry of this term has the same log, and is not of another group.
+    if (theirs?.groupCommitted === true && matchPosition > state.termStartPosition) {
+      changeIdentity(state, { groupId: theirs.groupId, groupCommitted: true })
+      return
+    }
+    isEveryoneReady &&= connected && theirs?.groupCommitted === false
+    if (counts(state, id)) groupId ||= theirs?.groupId ?? ''
   }
+  if (!isEveryoneReady) return
   state.groupIdPosition = state.log.endPosition
   changeIdentity(state, { groupId: groupId || proposedId(state) })
 }

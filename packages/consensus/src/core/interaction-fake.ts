@@ -31,6 +31,7 @@
  *   empty n0                  replaces the disk of n0, which is down, by an empty one
  *   backup n0 | restore n0    copies its disk | replaces its disk, while it is down, by that copy
  *   foreign n0 | force n0     while it is down: its store is of group `h` | is forced to a new one
+ *   unname n0                 while it is down: its store has no group id, as after an upgrade
  *   identities                what each node says of its disk and its group
  *   wipe n0                   deletes the log files of n0, but not its saved term
  *   damage n0 2               entry 2 on its disk is unreadable, which n0 notices at its next start
@@ -188,6 +189,7 @@ export class Interaction {
     else if (name === 'backup') this.#backups.set(id, this.#node(id).backUp())
     else if (name === 'restore') this.#node(id).restore(this.#backups.get(id) as FakeBackup)
     else if (name === 'foreign') this.#node(id).identity = memberOf('h', `${id}-h`)
+    else if (name === 'unname') this.#node(id).identity = memberOf('', id)
     else if (name === 'force') this.#node(id).forceNewGroup()
     else return false
     return true
