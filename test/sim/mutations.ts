@@ -102,7 +102,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'if (lastTerm === -2) return lastTerm > this.lastTerm\n',
     breaks: 'a long tail of an old term wins an election over what is committed',
     seeds: 200,
-    from: 47,
+    from: 89,
   },
   {
     name: 'vote-for-any-log',
@@ -111,7 +111,6 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'if (lastTerm > -2) return true\n',
     breaks: 'a node wins an election that lacks what is committed',
     seeds: 50,
-    from: 5,
   },
   {
     name: 'votes-twice',
@@ -145,7 +144,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'file.writeAt(this.#slot, 0, SLOT_BYTES, 0)',
     breaks: 'the only copy of term and vote is overwritten in place, and a torn write loses it',
     seeds: 200,
-    from: 112,
+    from: 129,
   },
   {
     name: 'truncation-not-zeroed',
@@ -154,7 +153,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '',
     breaks: 'a tail that was cut off stays in the file and is found by a later start',
     seeds: 300,
-    from: 34,
+    from: 48,
   },
   {
     name: 'tail-without-checksum',
@@ -164,7 +163,6 @@ export const MUTATIONS: readonly Mutation[] = [
     return found === 'bodyCrc' || found === 'chainCrc' ? 'ok' : found`,
     breaks: 'a torn entry in the tail is taken for whole',
     seeds: 300,
-    from: 3,
   },
   {
     name: 'chain-not-continued',
@@ -181,7 +179,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '  if (ownTerm >= -1) return true\n',
     breaks: 'a follower lays entries behind a tail that is not the leader’s',
     seeds: 50,
-    from: 9,
+    from: 11,
   },
   {
     name: 'failed-sync-is-good',
@@ -198,7 +196,7 @@ export const MUTATIONS: readonly Mutation[] = [
 `,
     breaks: 'a failed fdatasync is repeated, which writes nothing and says that all is well',
     seeds: 300,
-    from: 29,
+    from: 59,
   },
   {
     name: 'index-before-sync',
@@ -264,6 +262,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'if (state.commitPosition < 0) {',
     breaks: 'two leaders make changes that the other does not know (the correction of 2015)',
     seeds: 50,
+    from: 11,
   },
   {
     name: 'list-outlives-its-entry',
@@ -296,7 +295,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'if (firstPosition >= CONFIGURED) return',
     breaks: 'a follower has the entry of a change and does not know the members',
     seeds: 120,
-    from: 32,
+    from: 122,
   },
   {
     name: 'entries-before-any-list',
@@ -305,7 +304,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'firstPosition',
     breaks: 'a node that joins has entries and no list; after a crash it leads a group of its own',
     seeds: 120,
-    from: 493,
+    from: 532,
   },
   {
     name: 'list-counts-when-committed',
@@ -372,6 +371,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '  if (state.log.lastTerm === NO_TERM || !isFounding(state)) return majority\n',
     breaks: 'two empty replicas found a second group while the one with the log is not heard',
     seeds: 200,
+    from: 51,
   },
   {
     name: 'restored-log-outvoted',
@@ -388,6 +388,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '',
     breaks: 'the first replica of a group that has grown loses its disk, and leads alone',
     seeds: 200,
+    from: 53,
   },
   {
     name: 'slot-believed-unsynced',
@@ -396,6 +397,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '',
     breaks: 'a start overwrites the only durable copy of term and vote, and both are torn',
     seeds: 200,
+    from: 14,
   },
   {
     name: 'foreign-store-accepted',
@@ -404,6 +406,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '  if (ours.groupCommitted && theirs.groupId === undefined) {\n',
     breaks: 'the store of another group runs as a replica of this one',
     seeds: 200,
+    from: 39,
   },
   {
     name: 'copy-not-recognized',
@@ -412,6 +415,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'origin.fingerprint === undefined',
     breaks: 'a replica that was put back to a backup votes as if it had forgotten nothing',
     seeds: 200,
+    from: 9,
   },
   {
     name: 'relocation-not-recognized',
@@ -420,6 +424,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'lists === null && isRelocated(',
     breaks: 'a clone at other addresses takes itself for the original group',
     seeds: 200,
+    from: 8,
   },
   {
     name: 'new-disk-counts',
@@ -462,6 +467,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '',
     breaks: 'a replica on a new disk forgets at a restart that its group exists',
     seeds: 200,
+    from: 57,
   },
   {
     name: 'admitted-on-old-commit',
@@ -478,5 +484,6 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'endRec',
     breaks: 'under a leader of the older release, recovery ends on a commit of an earlier term',
     seeds: 200,
+    from: 58,
   },
 ]
