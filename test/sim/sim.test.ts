@@ -67,7 +67,12 @@ test('a former leader whose log is cut while it reads for a follower reports no 
   assert.equal((await resultOf(6319, new SimMemory())).failure, '')
 })
 
-test('a corrupt checksum in the first entry of a trimmed log is repaired', async () => {
-  const world = new World(settingsOf(3_000_995, 10_000), new SimMemory())
-  assert.equal((await world.run()).failure, '')
-})
+for (const [seed, what] of [
+  [3_000_995, 'a corrupt checksum in the first entry of a trimmed log is repaired'],
+  [4_001_010, 'a corrupt term in the index unit of that entry is rewritten at the start'],
+  [4_000_717, 'a new store whose first start was interrupted can recover on a full disk'],
+]) {
+  test(what, async () => {
+    assert.equal((await new World(settingsOf(seed, 10_000), new SimMemory()).run()).failure, '')
+  })
+}

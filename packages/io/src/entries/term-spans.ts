@@ -78,11 +78,12 @@ function soundUnit(search: SpanSearch, index: number): UnitCursor | undefined {
   if (unit !== undefined && agrees(scan, unit, index)) return unit
   const before = previousEnd(search, index)
   if (before === undefined) return undefined
-  // Only `chainCrc` protects the header, so without it the entry cannot be trusted.
+  // Only `chainCrc` protects the header. Without it, the entry's term needs another witness.
   const seed = before.chainCrc < 0 ? undefined : before.chainCrc
   for (const position of possibleStarts(before.position, search.data.segmentBytes)) {
-    const entry = seed === undefined ? undefined : scan.single(position, seed)
+    const entry = scan.single(position, seed)
     if (entry?.index !== index) continue
+    if (seed === undefined && entry.term !== termBehind(search, index)) continue
     const made = { position, sizeBytes: entry.position - position, term: entry.term }
     writeUnit(search, index, made)
     return made
@@ -94,6 +95,12 @@ function soundUnit(search: SpanSearch, index: number): UnitCursor | undefined {
   if (next === undefined) return endPosition === search.end.position ? unit : undefined
   const fits = possibleStarts(endPosition, search.data.segmentBytes).includes(next.position)
   return fits && next.term >= unit.term ? unit : undefined
+}
+
+/** The term of the next entry, or for the last one that of the end of the log. */
+function termBehind({ table, end }: SpanSearch, index: number): number | undefined {
+  if (index === end.index) return end.term
+  return table.read(index + 1) ? table.unit.term : undefined
 }
 
 function agrees(scan: EntryScan, unit: UnitCursor, index: number): boolean {

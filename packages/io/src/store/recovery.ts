@@ -143,7 +143,7 @@ class Recovery {
     const clean = mark?.state === MarkState.CLEAN && found.result.entries === 0
     const untouched = clean && found.result.stop === 'unused' && end.position === mark.end.position
     if (!untouched) this.#settleTail(found, state)
-    if (!ours && end.index < 0) this.#lost.prepare()
+    if (end.index < 0) this.#lost.prepare()
     const spans = this.#spans(found)
     const committed = this.#committed(mark, found)
     const identity = this.#settleIdentity(end)
