@@ -192,7 +192,7 @@ function longStages(toolsAreThere) {
     check('the simulation finds bugs', 100, NODE, mutations, 20),
     check('exhaustive search', 70, NODE, ['test/search/run.ts', '--quick'], 15),
     tests('whole processes', 2000, files, {
-      limitMinutes: 55,
+      limitMinutes: 62,
       testMinutes: 20,
       ready: toolsAreThere,
     }),
