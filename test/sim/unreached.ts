@@ -111,8 +111,16 @@ export const UNREACHED: readonly Unreached[] = [
       'io/src/repair/entry-repair.ts judgeByNextEntry',
       'io/src/repair/scrub.ts #goodEntryBefore #nextKnownEntry #tail',
       'io/src/store/log-store.ts #endAt',
-      'io/src/store/recovery.ts run #findLog #spans #corrupt',
+      'io/src/store/recovery.ts run #findLog #spans #corrupt #scanWithHoles',
       'io/src/thread/io-maintenance.ts #check',
+    ],
+  },
+  {
+    reason: 'a bit flip in padding or in the first header of a log, which few seeds hit',
+    places: [
+      'io/src/repair/blank-mender.ts fill',
+      'io/src/repair/scrub.ts #reportBlank #damaged',
+      'io/src/store/recovery.ts #firstEntry',
     ],
   },
   {
