@@ -77,7 +77,7 @@ export class Machine implements Witness, Host {
   syncedEnd = 0
   /** The position of a truncation under way; Infinity for none. */
   cutPending: number = Number.POSITIVE_INFINITY
-  /** A reset of the log under way. */
+  /** A reset of the log in progress. */
   #resetPending: LogStart | undefined
   formerDisks: DiskRecord[] = []
   /** Its disk has not durably met a group. */

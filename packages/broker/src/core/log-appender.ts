@@ -9,7 +9,7 @@ import { patchMessage } from '@ringledger/protocol'
 import { PendingKind, type PendingSends } from './pending-sends.ts'
 import type { TopicTable } from './topic-table.ts'
 
-/** Store times stand still through a step back of the clock up to this size, and so stay sorted. */
+/** Store times are paused during a step back of the clock up to this size, and so stay sorted. */
 const MAX_HELD_MS = 1_000
 
 /** What the appender needs of the log. */
