@@ -60,7 +60,7 @@ export const UNREACHED: readonly Unreached[] = [
       'io/src/entries/log-file-reader.ts rangeEnd',
       'io/src/thread/io-client.ts maxRepairBytes',
       'io/src/thread/io-port.ts damageReporter',
-      'engine/src/core/ledger-core.ts sendForeign confirmsReads preferLeader groupView diskId',
+      'engine/src/core/ledger-core.ts sendForeign confirmsReads preferLeader groupView',
       'engine/src/core/ledger-core.ts everyMemberReadsUsers peers check onMessage byFitness',
     ],
   },

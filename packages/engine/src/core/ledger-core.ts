@@ -383,10 +383,6 @@ export class LedgerCore {
     return groupCommitted ? groupId : ''
   }
 
-  get diskId(): string {
-    return this.replica.raft.identity.diskId
-  }
-
   /** Why no leader can be elected, and what to do; empty if no such reason is known. */
   get blocked(): string {
     return this.replica.raft.blocked
