@@ -3,10 +3,14 @@
  * clients' sockets in the same event loop, with `threads=separate` the rings of the network
  * workers. Everything that runs per message is in other files; this one only connects them.
  */
-import { releaseStartMemory, systemClock } from '@ringledger/base'
+import { type Clock, releaseStartMemory, systemClock } from '@ringledger/base'
 import { formatHostPort } from '@ringledger/base/internal'
 import type { MemberChange } from '@ringledger/consensus'
-import { LedgerCore, type LedgerCoreHooks } from '@ringledger/engine/internal'
+import {
+  LedgerCore,
+  type LedgerCoreHooks,
+  type LedgerSurroundings,
+} from '@ringledger/engine/internal'
 import { openWorkModule, waitingSendArrays } from '@ringledger/hot-path'
 import { RemotingListener, Turn } from '@ringledger/network'
 import { type OldLogExchange, openOldLogExchange, PlainCore } from '@ringledger/plain-log'
@@ -57,6 +61,11 @@ import { TopicTable } from './topic-table.ts'
 import { WorkerConnections } from './worker-connections.ts'
 import { WorkerSends } from './worker-sends.ts'
 
+/** What a simulation replaces. Empty in production. */
+export interface CoreSurroundings extends LedgerSurroundings {
+  readonly clock?: Clock
+}
+
 interface Clients {
   readonly clients: CoreClients
   readonly connections: ConnectionFinder
@@ -83,6 +92,7 @@ const MEMBERS_EVERY_TICKS = 20
 export class CoreThread {
   readonly #settings: NodeSettings
   readonly #note: (note: CoreNote) => void
+  readonly #clock: Clock
   readonly #turn = new Turn()
   readonly #ledger: CoreLog
   /** The same log, unless in plain mode. */
@@ -103,8 +113,12 @@ export class CoreThread {
   #oldLogs: Promise<OldLogExchange> | undefined
   #diskFailed = false
 
-  constructor(data: CoreWorkerData, note: (note: CoreNote) => void) {
-    const { settings, shared, recovered } = data
+  constructor(
+    data: CoreWorkerData,
+    note: (note: CoreNote) => void,
+    surroundings: CoreSurroundings = {},
+  ) {
+    const { settings, shared } = data
     this.#settings = settings
     this.#diskFullWord = new Int32Array(shared.coreState, DISK_FULL_WORD_AT, 1)
     this.#damagedWord = new Int32Array(shared.coreState, DAMAGED_WORD_AT, 1)
@@ -112,7 +126,8 @@ export class CoreThread {
     this.#logStartWord = new BigInt64Array(shared.coreState, LOG_START_WORD_AT, 1)
     this.#counters = new CoreCounters(shared.coreCounters)
     this.#note = note
-    this.#ledger = this.#makeLog(shared, recovered)
+    this.#clock = surroundings.clock ?? systemClock
+    this.#ledger = this.#makeLog(data, surroundings)
     this.#agent = this.#makeAgent(shared)
     // A group's log has a tick that does the same as the bell's own safety net.
     const recheckMs = this.#group === undefined ? undefined : 0
@@ -188,13 +203,13 @@ export class CoreThread {
     this.#note({ kind: 'closed' })
   }
 
-  #makeLog(shared: SharedParts, recovered: CoreWorkerData['recovered']): CoreLog {
+  #makeLog({ shared, recovered }: CoreWorkerData, surroundings: CoreSurroundings): CoreLog {
     const settings = this.#settings
     const ledger = ledgerSettingsOf(settings)
     const { syncBeforeAck, segmentBytes } = ledger
     const hooks = this.#makeHooks()
     if ('tail' in recovered) {
-      this.#group = new LedgerCore(ledger, shared, recovered, this.#turn, hooks)
+      this.#group = new LedgerCore(ledger, shared, recovered, this.#turn, hooks, surroundings)
       return this.#group
     }
     return new PlainCore({
@@ -217,10 +232,10 @@ export class CoreThread {
       barrier: (term) => {
         const address = ownAddress(settings)
         const record = { kind: 'barrier', term, nodeId, address } as const
-        return encodeStateMessage(record, storeHost, systemClock.wallMs())
+        return encodeStateMessage(record, storeHost, this.#clock.wallMs())
       },
       patchBarrier: (view, offset, physicalOffset) => {
-        patchMessage(view, offset, 0, physicalOffset, systemClock.wallMs())
+        patchMessage(view, offset, 0, physicalOffset, this.#clock.wallMs())
       },
       onRole: (role, term, leaderId, barrierEnd, reason) => {
         this.#agent.onRole(role, term, leaderId, barrierEnd)
@@ -347,7 +362,7 @@ export class CoreThread {
       headerBytes: isPlain(settings) ? 0 : ENTRY_HEADER_BYTES,
       topics: new TopicTable(work && topicMirror(work, settings.brokerPermission)),
       pending,
-      clock: systemClock,
+      clock: this.#clock,
     })
     const makeBulk: MakeBulk = (connections) =>
       new BulkSends({ work, log: replica, appender, connections, grants })
@@ -363,12 +378,12 @@ export class CoreThread {
       brokerPort,
       appender,
       answers: new SendAnswers({ pending, brokerPort, bulk, connections, ext, onRefused }),
-      sendTimes: new SendTimes(pending, new Histogram(shared.sendTimes), systemClock),
+      sendTimes: new SendTimes(pending, new Histogram(shared.sendTimes), this.#clock),
       clients,
       grants,
       sockets: this.#gate,
       turn: this.#turn,
-      hold: new SendHold(systemClock),
+      hold: new SendHold(this.#clock),
       onRefused,
       transfer: (brokerId) => this.#transferTo(brokerId),
       askMembers: (question, change) => this.#askMembers(question, change),

@@ -140,7 +140,7 @@ export function createContext(parts: AgentParts, role: RoleView): BrokerContext 
       log: (line) => report.log('info', line),
     }),
     deferred: new ByteBudget(MAX_DEFERRED_BYTES),
-    uniqueIds: new UniqueIds(storeHost.subarray(0, 4), parts.processId),
+    uniqueIds: new UniqueIds(storeHost.subarray(0, 4), parts.processId, random),
     delayLevelsMs: parseDelayLevels(settings.messageDelayLevel),
     startedAtMs: clock.wallMs(),
     diskFull: parts.diskFull,

@@ -2,7 +2,7 @@
  * The two kinds of message ids. An offset id holds the broker's address and the physical offset of
  * the message. A unique id is made by the client, or by the broker when the client sent none.
  */
-import { randomBytes } from 'node:crypto'
+import type { Random } from '@ringledger/base'
 import { LedgerError } from '@ringledger/base'
 import { copyBytes, readInt64, writeInt64 } from '../bytes.ts'
 import { HOST_V4_BYTES, HOST_V6_BYTES, hostAddress, hostPort } from './host.ts'
@@ -62,12 +62,12 @@ export class UniqueIds {
   #nextMonthMs = 0
   #counter = 0
 
-  constructor(addressBytes: Uint8Array, processId: number) {
-    const fixed = Buffer.alloc(6)
+  constructor(addressBytes: Uint8Array, processId: number, random: Random = Math.random) {
+    const fixed = Buffer.alloc(10)
     fixed.set(addressBytes.subarray(0, 4))
     fixed.writeUInt16BE(processId & MAX_UINT16, 4)
-    const text = fixed.toString('hex') + randomBytes(4).toString('hex')
-    this.#prefix = Buffer.from(text.toUpperCase())
+    fixed.writeUInt32BE(Math.floor(random() * 2 ** 32), 6)
+    this.#prefix = Buffer.from(fixed.toString('hex').toUpperCase())
   }
 
   next(nowMs: number): string {

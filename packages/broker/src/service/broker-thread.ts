@@ -1,0 +1,236 @@
+/**
+ * Builds the broker thread: the rings to the other threads, the store, and the agent. `step` is one
+ * round of its loop, so a worker and a simulation run the same code. This file only connects them.
+ */
+import type { Clock, Random } from '@ringledger/base'
+import { isNoSpace } from '@ringledger/base/internal'
+import { openWorkModule } from '@ringledger/hot-path'
+import { Doorbell, Histogram, LogArena, SpscRing } from 'sharedarraybuffer-ringbuffer'
+import { hasLightQueues, isPlain } from '../settings/node-settings.ts'
+import { START_OVER_BYTES } from '../shared/core-port-frames.ts'
+import { usedRatioOf } from '../shared/disk-state.ts'
+import { StartProgress } from '../shared/start-progress.ts'
+import {
+  ACCESS_CHANGES_WORD_AT,
+  type BrokerCommand,
+  type BrokerNote,
+  type BrokerWorkerData,
+  DAMAGED_WORD_AT,
+  DISK_FULL_WORD_AT,
+  LOG_START_WORD_AT,
+  USERS_READ_WORD_AT,
+} from '../shared/wiring.ts'
+import { parseDelayLevels } from '../state/delay-levels.ts'
+import { BrokerStore } from '../store/broker-store.ts'
+import { BrokerAgent } from './broker-agent.ts'
+import { RingCorePort } from './port/core-port.ts'
+import { type BrokerLogFiles, openBrokerLog } from './retention/broker-log.ts'
+import { readTakeOverRecords } from './take-over-records.ts'
+import { topicsNote } from './topics/topics-note.ts'
+
+/** Longest time for which committed entries wait to be applied, while nobody waits for them. */
+const NAP_MS = 2
+/** The same while so little comes that waking up costs more than applying it. */
+const LONG_NAP_MS = 20
+const LITTLE_BYTES: number = 64 * 1024
+/** Time between two pieces of the store's write-back while messages come. */
+const PAUSE_MS = 1
+
+/** What the thread gets from its process, or from a simulation. */
+export interface BrokerSurroundings {
+  readonly clock: Clock
+  readonly random: Random
+  readonly processId: number
+  /** The thread sleeps on it, also while a ring is full. */
+  readonly bell: Doorbell
+  /** The next command of the main thread, if there is one. */
+  receive(): BrokerCommand | undefined
+  note(note: BrokerNote): void
+}
+
+export class BrokerThread {
+  readonly port: RingCorePort
+  readonly store: BrokerStore
+  readonly agent: BrokerAgent
+  readonly #data: BrokerWorkerData
+  readonly #surroundings: BrokerSurroundings
+  readonly #arena: LogArena
+  /** The same agent. The store reports records while it is opened, before there is one. */
+  readonly #listener: BrokerAgent | undefined
+  #dispatchedBefore = -1
+  #isClosing = false
+  #isDraining = false
+
+  constructor(data: BrokerWorkerData, surroundings: BrokerSurroundings) {
+    this.#data = data
+    this.#surroundings = surroundings
+    this.#arena = new LogArena(data.shared.arena)
+    this.port = this.#makePort()
+    const log = openBrokerLog(data, this.#arena, this.port)
+    this.store = this.#openStore(log)
+    // The core thread starts after this. Until then nobody empties the rings, so little may be
+    // written.
+    surroundings.note({ kind: 'ready' })
+    this.agent = this.#makeAgent(log)
+    this.#listener = this.agent
+  }
+
+  get isClosing(): boolean {
+    return this.#isClosing
+  }
+
+  /** Does one duty, and sleeps if that found nothing to do. True if it found something. */
+  step(): boolean {
+    const { agent } = this
+    if (agent.duty()) return true
+    if (this.#isDraining) {
+      this.#isDraining = false
+      this.#surroundings.note({ kind: 'drained' })
+    }
+    const waitMs = agent.waitMs()
+    this.#sleep(agent.mayNap, agent.hasUnwritten ? Math.min(waitMs, PAUSE_MS) : waitMs)
+    return false
+  }
+
+  /** Looks for a command of the main thread. True once this thread is to close. */
+  takeCommand(): boolean {
+    const command = this.#surroundings.receive()
+    const agent = this.#listener
+    this.#isClosing ||= command?.kind === 'close'
+    if (command?.kind === 'orderTopics') agent?.context.orderTopics.onListed(command.topics)
+    if (command?.kind === 'standIns' && agent !== undefined) {
+      agent.context.consumerWaker.isWanted = command.areGiven
+    }
+    if (command?.kind === 'cluster') agent?.onClusterAnswers(command.answers)
+    if (command?.kind === 'groupsChanged') agent?.onGroupsChanged(command.id, command.answer)
+    if (command?.kind === 'metrics') agent?.metrics.request(command.maxSeries)
+    if (command?.kind === 'drain') {
+      this.#isDraining = true
+      agent?.drain()
+    }
+    return this.#isClosing
+  }
+
+  /** On a full disk nothing is written; the next start rebuilds it from the log. */
+  close(): void {
+    try {
+      this.store.close()
+    } catch (error) {
+      if (!isNoSpace(error)) throw error
+      this.store.abandon()
+      this.#log('warn', `closed without space: ${String(error)}`)
+    }
+    this.#surroundings.note({ kind: 'closed' })
+  }
+
+  /** While commits stream in, the thread wakes once per nap, not once per commit. */
+  #sleep(mayNap: boolean, waitMs: number): void {
+    const { bell } = this.#surroundings
+    const dispatchedBytes = this.#arena.dispatched - this.#dispatchedBefore
+    this.#dispatchedBefore = this.#arena.dispatched
+    const napMs = dispatchedBytes < LITTLE_BYTES ? LONG_NAP_MS : NAP_MS
+    if (dispatchedBytes > 0 && mayNap) bell.nap(Math.min(waitMs, napMs), this.#hasRequests)
+    else bell.wait(waitMs, this.#hasWork)
+  }
+
+  readonly #hasRequests = (): boolean => this.port.pending
+
+  readonly #hasWork = (): boolean =>
+    this.port.pending || (this.#arena.committed > this.#arena.dispatched && !this.store.stuck)
+
+  #makePort(): RingCorePort {
+    const { shared } = this.#data
+    return new RingCorePort({
+      core: {
+        toBroker: new SpscRing(shared.coreToBroker),
+        fromBroker: new SpscRing(shared.brokerToCore, { startOverBytes: START_OVER_BYTES }),
+        bell: new Doorbell(shared.coreBell),
+      },
+      networkWorkers: shared.networkWorkers.map((worker) => ({
+        toBroker: new SpscRing(worker.toBroker),
+        fromBroker: new SpscRing(worker.fromBroker),
+        bell: new Doorbell(worker.bell),
+      })),
+      ownBell: this.#surroundings.bell,
+      accessChanges: new Int32Array(shared.coreState, ACCESS_CHANGES_WORD_AT, 1),
+      closed: () => this.takeCommand(),
+    })
+  }
+
+  #openStore({ files, firstPosition }: BrokerLogFiles): BrokerStore {
+    const { settings, shared, logEndPosition } = this.#data
+    const { note } = this.#surroundings
+    // The core thread, which starts later, writes here when the log begins at another position.
+    const logStartWord = new BigInt64Array(shared.coreState, LOG_START_WORD_AT, 1)
+    Atomics.store(logStartWord, 0, BigInt(firstPosition))
+    const log = (line: string): void => this.#log('info', line)
+    const work = new StartProgress((text) => note({ kind: 'work', text }), log)
+    return BrokerStore.open(
+      {
+        rootDirectory: settings.storePathRootDir,
+        arena: this.#arena,
+        work: shared.workMemory && openWorkModule(shared.workMemory),
+        files,
+        logFirstPosition: firstPosition,
+        logEndPosition,
+        logStart: () => Number(Atomics.load(logStartWord, 0)),
+        consumeQueueFileBytes: settings.mappedFileSizeConsumeQueue,
+        indexSlots: settings.maxHashSlotNum,
+        indexEntries: settings.maxIndexNum,
+        delayLevelsMs: parseDelayLevels(settings.messageDelayLevel),
+        lightQueues: hasLightQueues(settings),
+        log,
+        onProgress: (position, endPosition) => {
+          const doneBytes = position - firstPosition
+          work.progress('builds queues and index', doneBytes, endPosition - firstPosition)
+          if (position >= endPosition) note({ kind: 'work', text: '' })
+        },
+      },
+      {
+        onMessage: (queue, offset, tagsCode) => this.#listener?.onMessage(queue, offset, tagsCode),
+        onRecord: (record) => this.#listener?.onRecord(record),
+        onReplaced: () => this.#listener?.onReplaced(),
+      },
+    )
+  }
+
+  #makeAgent({ segments, directory }: BrokerLogFiles): BrokerAgent {
+    const { settings, shared } = this.#data
+    const { clock, random, processId, note } = this.#surroundings
+    const { port, store } = this
+    const damagedWord = new Int32Array(shared.coreState, DAMAGED_WORD_AT, 1)
+    const usersReadWord = new Int32Array(shared.coreState, USERS_READ_WORD_AT, 1)
+    const diskFullWord = new Int32Array(shared.coreState, DISK_FULL_WORD_AT, 1)
+    const warn = (line: string): void => this.#log('warn', line)
+    return new BrokerAgent({
+      settings: { ...settings, storePathDLedgerCommitLog: directory },
+      clock,
+      random,
+      port,
+      store,
+      takeOver: isPlain(settings) ? [] : readTakeOverRecords(settings.storePathRootDir, warn),
+      processId,
+      damagedEntries: () => Atomics.load(damagedWord, 0),
+      segments,
+      usedRatios: () => ({
+        log: usedRatioOf(directory),
+        rest: usedRatioOf(settings.storePathRootDir),
+      }),
+      everyMemberReadsUsers: () => isPlain(settings) || Atomics.load(usersReadWord, 0) !== 0,
+      fastSendTimes: new Histogram(shared.sendTimes),
+      diskFull: () => Atomics.load(diskFullWord, 0) !== 0,
+      report: {
+        topicsChanged: (names) => note(topicsNote(store.state, settings.brokerPermission, names)),
+        serving: (term) => note({ kind: 'serving', term, leader: true }),
+        askCluster: (questions) => note({ kind: 'askCluster', questions }),
+        changeGroups: (id, change) => note({ kind: 'changeGroups', id, change }),
+        metrics: (piece, isLast, workMs) => note({ kind: 'metrics', piece, isLast, workMs }),
+        log: (level, line) => this.#log(level, line),
+      },
+    })
+  }
+
+  #log(level: 'info' | 'warn' | 'error', line: string): void {
+    this.#surroundings.note({ kind: 'log', level, line })
+  }
+}
