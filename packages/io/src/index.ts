@@ -27,7 +27,14 @@ export {
 export type { BackupInfo } from './backup/manifest.ts'
 export { rejectPartialRestore } from './backup/offline.ts'
 export { type RestoreMode, type RestoreRequest, restoreStore } from './backup/restore.ts'
-export { type Disk, DiskError, type DiskFile, OpenMode, type StoreLock } from './disk/disk.ts'
+export {
+  type Disk,
+  DiskError,
+  type DiskFile,
+  type DiskStats,
+  OpenMode,
+  type StoreLock,
+} from './disk/disk.ts'
 export { FakeDisk, type FakeFault, type FakeOperation } from './disk/disk-fake.ts'
 export { NodeDisk } from './disk/disk-node.ts'
 export { type DiskUsage, diskUsage } from './disk/disk-usage.ts'

@@ -1,4 +1,23 @@
-/** What a thread needs that only reads the log's files: a part of `index.ts` that loads quickly. */
+/** What a thread needs that does not write the log: it loads more quickly than `index.ts`. */
+export {
+  type Disk,
+  DiskError,
+  type DiskFile,
+  type DiskStats,
+  isNoSpace,
+  OpenMode,
+} from './disk/disk.ts'
+export { NodeDisk } from './disk/disk-node.ts'
 export { diskUsage } from './disk/disk-usage.ts'
+export {
+  openExisting,
+  openOrCreate,
+  readFile,
+  readText,
+  replaceFile,
+  replaceText,
+  syncOrFail,
+  withFile,
+} from './disk/whole-files.ts'
 export { LogFileReader } from './entries/log-file-reader.ts'
 export { damageReporter, WRITE_TIME_BOUNDS_MS } from './thread/io-port.ts'

@@ -101,7 +101,7 @@ export class TestBroker {
         consumeQueueFileBytes: 20_000,
         delayLevelsMs: parseDelayLevels(this.settings.messageDelayLevel),
         lightQueues: hasLightQueues(this.settings),
-        nowMs: () => this.clock.wallMs(),
+        clock: this.clock,
       },
       {
         onMessage: (queue, offset, tagsCode) => agent?.onMessage(queue, offset, tagsCode),

@@ -3,10 +3,9 @@
  * and offsets. The first leader does that before it serves. Owns the rule that they count only when
  * they are complete: a leader that finds a part of them starts again.
  */
-import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Clock, LedgerError } from '@ringledger/base'
-import { readText } from '@ringledger/base/internal'
+import { type Disk, NodeDisk, readText } from '@ringledger/io/readers'
 import { TAKEN_OVER_FILE } from '@ringledger/plain-log/readers'
 import type { CorePort } from '../shared/core-port-api.ts'
 import { encodeStateMessage, readRecord, type StateRecord } from '../state/records.ts'
@@ -55,10 +54,10 @@ export class TakeOverRecords {
 export function readTakeOverRecords(
   rootDirectory: string,
   log: (line: string) => void,
+  disk: Disk = new NodeDisk(),
 ): StateRecord[] {
   const path = join(rootDirectory, 'config', TAKEN_OVER_FILE)
-  if (!existsSync(path) && !existsSync(`${path}.bak`)) return []
-  const records = readText(path, log, (text) => {
+  const records = readText(disk, path, log, (text) => {
     const values = JSON.parse(text) as unknown
     if (!Array.isArray(values)) throw new LedgerError('CORRUPT', 'not a list of records')
     return values.map((value) => {

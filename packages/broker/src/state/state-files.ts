@@ -6,7 +6,7 @@
  */
 import { join } from 'node:path'
 import { LedgerError } from '@ringledger/base'
-import { readText, replaceText } from '@ringledger/base/internal'
+import { type Disk, NodeDisk, readText, replaceText } from '@ringledger/io/readers'
 import { parseLenientJson } from '@ringledger/protocol'
 import { TABLES_NOTE } from '../settings/plain-log-settings.ts'
 import { type AccessContent, readAccessFile } from './access-tables.ts'
@@ -48,6 +48,7 @@ type Fields = Record<string, unknown>
 const NO_RECORDS = { term: 0, leaderAddress: '', snapshotPosition: 0, takenOver: false } as const
 
 export class StateFiles {
+  readonly #disk: Disk
   readonly #directory: string
   readonly #log: (line: string) => void
   #saved: Versions | undefined
@@ -56,7 +57,12 @@ export class StateFiles {
   #unnoted: Versions | undefined
 
   /** `directory`: `<storePathRootDir>/config` */
-  constructor(directory: string, log: (line: string) => void = () => {}) {
+  constructor(
+    directory: string,
+    log: (line: string) => void = () => {},
+    disk: Disk = new NodeDisk(),
+  ) {
+    this.#disk = disk
     this.#directory = directory
     this.#log = log
   }
@@ -130,7 +136,7 @@ export class StateFiles {
   #saveAccess({ accessVersion, users, acls }: StateContent): void {
     if (accessVersion.counter === 0) return
     const rows = { dataVersion: accessVersion, users: [...users], acls: [...acls] }
-    replaceText(join(this.#directory, USERS), formatChecksummed(rows), FOR_OWNER_ALONE)
+    replaceText(this.#disk, join(this.#directory, USERS), formatChecksummed(rows), FOR_OWNER_ALONE)
   }
 
   /**
@@ -144,11 +150,11 @@ export class StateFiles {
   }
 
   #write(name: string, value: object): void {
-    replaceText(join(this.#directory, name), formatChecksummed(value))
+    replaceText(this.#disk, join(this.#directory, name), formatChecksummed(value))
   }
 
   #read(name: string): Fields | undefined {
-    return readText(join(this.#directory, name), this.#log, (text) => {
+    return readText(this.#disk, join(this.#directory, name), this.#log, (text) => {
       verifyChecksummed(text)
       const value = parseLenientJson(text)
       if (!isObject(value)) throw new LedgerError('CORRUPT', 'not an object')

@@ -3,10 +3,11 @@
  * are exactly those that `ringledger-state.json` describes: a newer one could hold a consumer
  * offset beyond the end of the backup's log, and consumers would skip messages after a restore.
  */
-import { readdirSync, readFileSync } from 'node:fs'
+
 import { join } from 'node:path'
 import { LedgerError } from '@ringledger/base'
 import type { TableSnapshot } from '@ringledger/io'
+import { type Disk, NodeDisk, readFile } from '@ringledger/io/readers'
 import { parseLenientJson } from '@ringledger/protocol'
 import { TABLES_NOTE, TIMERS_NOTE } from '../settings/plain-log-settings.ts'
 import { verifyChecksummed } from './checksummed-json.ts'
@@ -14,18 +15,14 @@ import { isCount, isObject, readDataVersion } from './configs.ts'
 import { readTables, VERSION_NAMES } from './state-files.ts'
 
 /** @throws LedgerError BUSY while the tables are being saved, CORRUPT */
-export function readTableSnapshot(directory: string): TableSnapshot {
+export function readTableSnapshot(directory: string, disk: Disk = new NodeDisk()): TableSnapshot {
   const busy = new LedgerError(
     'BUSY',
     `the tables in ${directory} are not completely saved; let the broker run and try again, ` +
       'or back up another replica',
   )
-  let files: Map<string, Buffer>
-  try {
-    files = readFiles(directory)
-  } catch (error) {
-    throw (error as NodeJS.ErrnoException).code === 'ENOENT' ? busy : error
-  }
+  const files = readFiles(disk, directory)
+  if (files === undefined) throw busy
   const read = (name: string): Record<string, unknown> | undefined => {
     const bytes = files.get(name)
     return bytes === undefined ? undefined : parse(join(directory, name), bytes.toString())
@@ -46,13 +43,20 @@ export function readTableSnapshot(directory: string): TableSnapshot {
   }
 }
 
-/** Leaves out the progress of timers, which is saved at other positions and follows from the log. */
-function readFiles(directory: string): Map<string, Buffer> {
-  const names = readdirSync(directory, { withFileTypes: true })
-    .filter((entry) => entry.isFile())
-    .map(({ name }) => name)
-    .filter((name) => name !== TIMERS_NOTE && !/\.(tmp|bak)$/.test(name))
-  return new Map(names.map((name) => [name, readFileSync(join(directory, name))]))
+/**
+ * Leaves out the progress of timers, which is saved at other positions and follows from the log.
+ * Undefined when a file disappears meanwhile.
+ */
+function readFiles(disk: Disk, directory: string): Map<string, Buffer> | undefined {
+  const files = new Map<string, Buffer>()
+  for (const name of disk.list(directory)) {
+    const path = join(directory, name)
+    if (name === TIMERS_NOTE || /\.(tmp|bak)$/.test(name) || disk.stat(path)?.isDirectory) continue
+    const bytes = readFile(disk, path)
+    if (bytes === undefined) return undefined
+    files.set(name, bytes)
+  }
+  return files
 }
 
 function parse(path: string, text: string): Record<string, unknown> {

@@ -5,9 +5,9 @@
  */
 
 import { join } from 'node:path'
-import { assert, makeDirectory } from '@ringledger/base'
-import { isNoSpace, onDisk } from '@ringledger/base/internal'
+import { assert, systemClock } from '@ringledger/base'
 import { EntryPlans, MessageFilterWork, SharedSeenKeys } from '@ringledger/hot-path'
+import { isNoSpace, NodeDisk } from '@ringledger/io/readers'
 import { DISPATCH_NOTE } from '../settings/plain-log-settings.ts'
 import { LOG_RESETTING } from '../shared/wiring.ts'
 import { isBatchTopic, storesOnce } from '../state/configs.ts'
@@ -30,8 +30,8 @@ import { ConsumeQueues } from './queues/consume-queues.ts'
 import { FirstLook, noteUnread } from './repair/first-look.ts'
 import { QueueRepair } from './repair/queue-repair.ts'
 import { QueueScrub } from './repair/queue-scrub.ts'
-import type { BrokerStoreOptions, StoreListener } from './store-options.ts'
-import { recoverStore } from './store-recovery.ts'
+import type { BrokerStoreOptions, ResolvedStoreOptions, StoreListener } from './store-options.ts'
+import { type RecoveryResult, recoverStore } from './store-recovery.ts'
 import { WaitingTimers } from './timers/waiting-timers.ts'
 
 const SPACE_RETRY_MS = 1000
@@ -48,7 +48,7 @@ export class BrokerStore {
   readonly seenKeys: SeenKeys
   /** Queues and key index are being built again from the beginning of the log. */
   readonly rebuilding: boolean
-  readonly #options: BrokerStoreOptions
+  readonly #options: ResolvedStoreOptions
   readonly #listener: StoreListener
   readonly #keeper: StateKeeper
   readonly #checkpoint: CheckpointFile
@@ -71,37 +71,28 @@ export class BrokerStore {
    * `CORRUPT`, `DISK_FAILED`, `BAD_CONFIG`.
    */
   static open(options: BrokerStoreOptions, listener: StoreListener): BrokerStore {
-    return new BrokerStore(options, listener)
+    const { disk = new NodeDisk(), clock = systemClock } = options
+    return new BrokerStore({ ...options, disk, clock }, listener)
   }
 
-  private constructor(options: BrokerStoreOptions, listener: StoreListener) {
+  private constructor(options: ResolvedStoreOptions, listener: StoreListener) {
     const { rootDirectory, arena, files, logFirstPosition, logEndPosition } = options
-    const { delayLevelsMs = DEFAULT_DELAY_LEVELS_MS, work } = options
+    const { delayLevelsMs = DEFAULT_DELAY_LEVELS_MS, work, disk, clock } = options
     const log = options.log ?? (() => {})
-    const bootId = options.bootId ?? readBootId()
+    const bootId = options.bootId ?? readBootId(disk)
     this.#options = options
     this.#listener = listener
     this.#logStart = logFirstPosition
-    onDisk(`store ${rootDirectory}`, () => makeDirectory(rootDirectory))
-    this.#checkpoint = new CheckpointFile(join(rootDirectory, DISPATCH_NOTE))
-    this.#marks = new ApacheMarks(rootDirectory)
+    disk.makeDirectory(rootDirectory)
+    this.#checkpoint = new CheckpointFile(join(rootDirectory, DISPATCH_NOTE), disk)
+    this.#marks = new ApacheMarks(disk, rootDirectory)
     this.seenKeys = work === undefined ? new LocalSeenKeys() : new SharedSeenKeys(work)
     this.queues = new ConsumeQueues(queueOptions(options, log))
     this.index = new KeyIndex(indexOptions(options, log))
     this.reader = new MessageReader(arena, files, work && new MessageFilterWork(work))
     this.reader.firstPosition = logFirstPosition
     const { queues, index } = this
-    const recovered = recoverStore({
-      queues,
-      index,
-      checkpoint: this.#checkpoint.found,
-      bootId,
-      logFirstPosition,
-      logEndPosition,
-      needsLightQueues: options.lightQueues ?? false,
-      log,
-      found: findLeftQueues(options, queues, log),
-    })
+    const recovered = this.#recover(bootId, log)
     const { mark } = recovered
     this.rebuilding = recovered.rebuilt && logEndPosition > logFirstPosition
     this.#keeper = this.#makeKeeper(log)
@@ -126,6 +117,7 @@ export class BrokerStore {
     this.timers.catchUp(mark.position)
     this.#writeBack = new WriteBack({
       arena,
+      clock,
       queues,
       index,
       dispatcher: this.#dispatcher,
@@ -138,7 +130,7 @@ export class BrokerStore {
     })
     this.#repair = new QueueRepair({ files, queues, delayLevelsMs, log })
     this.#scrub = new QueueScrub(this.#repair, logFirstPosition, log)
-    if (recovered.unread) noteUnread(rootDirectory)
+    if (recovered.unread) noteUnread(disk, rootDirectory)
     this.#firstLook = this.#makeFirstLook(log)
     this.#writeBack.settle()
     this.#keeper.takeSnapshot(mark.position)
@@ -354,6 +346,21 @@ export class BrokerStore {
     this.#marks.close(false)
   }
 
+  #recover(bootId: string, log: (line: string) => void): RecoveryResult {
+    const { logFirstPosition, logEndPosition, lightQueues = false } = this.#options
+    return recoverStore({
+      queues: this.queues,
+      index: this.index,
+      checkpoint: this.#checkpoint.found,
+      bootId,
+      logFirstPosition,
+      logEndPosition,
+      needsLightQueues: lightQueues,
+      log,
+      found: findLeftQueues(this.#options, this.queues, log),
+    })
+  }
+
   #catchUpTables(to: number): void {
     this.#keeper.catchUp(to)
     this.queues.followTopics()
@@ -370,17 +377,18 @@ export class BrokerStore {
     if (plain === undefined) return undefined
     // In plain mode the log grows on. What comes from now on is dispatched by this store.
     const { firstPosition, endPosition } = plain
-    const { rootDirectory } = this.#options
+    const { rootDirectory, disk, clock } = this.#options
     const repair = this.#repair
-    return new FirstLook({ rootDirectory, repair, firstPosition, endPosition, log })
+    return new FirstLook({ rootDirectory, disk, clock, repair, firstPosition, endPosition, log })
   }
 
   #makeKeeper(log: (line: string) => void): StateKeeper {
-    const { rootDirectory, arena, logFirstPosition, logEndPosition, limits, nowMs } = this.#options
+    const { rootDirectory, arena, logFirstPosition, logEndPosition, limits } = this.#options
+    const { disk, clock } = this.#options
     const directory = join(rootDirectory, 'config')
     const isPlain = this.#isPlain
     return new StateKeeper(
-      { directory, arena, logFirstPosition, logEndPosition, isPlain, limits, nowMs, log },
+      { directory, arena, logFirstPosition, logEndPosition, isPlain, limits, disk, clock, log },
       {
         replay: (from, to) => this.#dispatcher.replayState(from, to),
         deleteQueues: (topic, endPosition) => this.#deleteQueues(topic, endPosition),
@@ -457,11 +465,13 @@ export class BrokerStore {
 }
 
 function queueOptions(
-  options: BrokerStoreOptions,
+  options: ResolvedStoreOptions,
   log: (line: string) => void,
 ): ConstructorParameters<typeof ConsumeQueues>[0] {
   return {
     directory: join(options.rootDirectory, 'consumequeue'),
+    disk: options.disk,
+    random: options.random,
     log,
     ...(options.consumeQueueFileBytes && { fileBytes: options.consumeQueueFileBytes }),
     ...(options.maxOpenFiles && { maxOpenFiles: options.maxOpenFiles }),
@@ -469,14 +479,15 @@ function queueOptions(
 }
 
 function indexOptions(
-  options: BrokerStoreOptions,
+  options: ResolvedStoreOptions,
   log: (line: string) => void,
 ): ConstructorParameters<typeof KeyIndex>[0] {
   return {
     directory: join(options.rootDirectory, 'index'),
+    disk: options.disk,
+    clock: options.clock,
     log,
     ...(options.indexSlots && { slots: options.indexSlots }),
     ...(options.indexEntries && { entries: options.indexEntries }),
-    ...(options.nowMs && { nowMs: options.nowMs }),
   }
 }

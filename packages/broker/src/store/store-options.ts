@@ -1,5 +1,7 @@
 /** What a BrokerStore is opened with, and the events that it reports. */
+import type { Clock, Random } from '@ringledger/base'
 import type { WorkModule } from '@ringledger/hot-path'
+import type { Disk } from '@ringledger/io/readers'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import type { StateRecord } from '../state/records.ts'
 import type { StateLimits } from '../state/replicated-state.ts'
@@ -54,8 +56,14 @@ export interface BrokerStoreOptions {
   lightQueues?: boolean
   limits?: StateLimits
   intervals?: WriteBackIntervals
-  nowMs?: () => number
-  /** Identifies this run of the machine. */
+  /** Holds queues, key index, tables and checkpoints; the real disk by default. */
+  disk?: Disk
+  clock?: Clock
+  random?: Random
+  /**
+   * Identifies this run of the machine; by default the kernel's id. On a disk without `/proc` every
+   * start then counts as one after a power loss.
+   */
   bootId?: string
   log?: (line: string) => void
   /**
@@ -65,4 +73,10 @@ export interface BrokerStoreOptions {
   useFoundFromBytes?: number
   /** After a restart: how far dispatch is on its way to where the log ended. */
   onProgress?: (position: number, endPosition: number) => void
+}
+
+/** The options with their defaults for what the store needs of its environment. */
+export interface ResolvedStoreOptions extends BrokerStoreOptions {
+  disk: Disk
+  clock: Clock
 }

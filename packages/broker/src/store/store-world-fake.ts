@@ -8,6 +8,7 @@ import { encodeStateMessage, type StateRecord } from '../state/records.ts'
 import { BrokerStore } from './broker-store.ts'
 import { FakeLog } from './log/log-fake.ts'
 import type { ConsumeQueue } from './queues/consume-queue.ts'
+import type { BrokerStoreOptions } from './store-options.ts'
 
 export const HOST: Buffer = Buffer.from([127, 0, 0, 1, 0, 0, 42, 159])
 export const LEVELS_MS: readonly number[] = [1000, 5000]
@@ -99,7 +100,7 @@ export class World {
 export function openStore(
   rootDirectory: string,
   world: World,
-  options: Partial<OpenOptions> = {},
+  options: Partial<BrokerStoreOptions> = {},
 ): Opened {
   const seen: Opened['seen'] = { records: [], messages: [], lines: [], replaced: 0 }
   const store = BrokerStore.open(
@@ -129,12 +130,6 @@ export function openStore(
     },
   )
   return { store, seen }
-}
-
-export interface OpenOptions {
-  bootId: string
-  intervals: { flushMs: number; syncMs: number }
-  logStart: () => number
 }
 
 export interface Opened {

@@ -5,16 +5,18 @@
  * part, a sync discards the written pages), space runs out, and bits flip. Everything follows from
  * one seed.
  */
-import { dirname } from 'node:path'
+import { dirname, join } from 'node:path'
 import { assert, LedgerError, type Random, randomBetween } from '@ringledger/base'
 import {
   type DirectFile,
   type Disk,
   DiskError,
   type DiskFile,
+  type DiskStats,
   OpenMode,
   type StoreLock,
 } from './disk.ts'
+import { Directory, FakeNames } from './names-fake.ts'
 
 export const SECTOR_BYTES = 512
 
@@ -46,6 +48,7 @@ export interface FakeFault {
 class Inode {
   /** Assigned when it is first asked for. */
   fingerprint = ''
+  modifiedMs = 0
   now: Buffer = Buffer.alloc(0)
   durable: Buffer = Buffer.alloc(0)
   /** Sectors whose content differs from the durable one. */
@@ -58,11 +61,6 @@ class Inode {
   readonly allocated: Set<number> = new Set()
 }
 
-type NameChange =
-  | { readonly kind: 'set'; readonly path: string; readonly inode: Inode }
-  | { readonly kind: 'rename'; readonly from: string; readonly to: string; readonly inode: Inode }
-  | { readonly kind: 'remove'; readonly path: string }
-
 export class FakeDisk implements Disk {
   /** Space for file data. Sparse parts of files need none. */
   capacityBytes: number = Number.POSITIVE_INFINITY
@@ -72,6 +70,8 @@ export class FakeDisk implements Disk {
   directWritesLeft: number = Number.POSITIVE_INFINITY
   /** The result of `usedRatio`. */
   shownUsedRatio = 0
+  /** The file system's clock, for the times of files. */
+  wallMs: () => number = () => 0
   /**
    * Called before every call that changes something. A test can throw here to stop everything at
    * this point.
@@ -80,11 +80,7 @@ export class FakeDisk implements Disk {
   /** Called for every operation on a file or directory. */
   trace: (operation: FakeOperation, path: string) => void = () => {}
   readonly #random: Random
-  #names: Map<string, Inode> = new Map()
-  #durableNames: Map<string, Inode> = new Map()
-  /** Changes of names that are not durable yet, in order. */
-  #changes: NameChange[] = []
-  readonly #directories: Set<string> = new Set()
+  readonly #names = new FakeNames<Inode>()
   #faults: { fault: FakeFault; left: number }[] = []
   readonly #locks: Set<string> = new Set()
   /** Increases with every crash: files that were opened before no longer work. */
@@ -110,11 +106,8 @@ export class FakeDisk implements Disk {
     this.#life++
     this.#locks.clear()
     this.#faults = []
-    const kept = randomBetween(this.#random, 0, this.#changes.length + 1)
-    for (const change of this.#changes.slice(0, kept)) apply(this.#durableNames, change)
-    this.#changes = []
-    this.#names = new Map(this.#durableNames)
-    for (const inode of new Set(this.#names.values())) this.#crashInode(inode)
+    this.#names.crash(randomBetween(this.#random, 0, this.#names.unsyncedChanges + 1))
+    for (const inode of this.#inodes()) this.#crashInode(inode)
   }
 
   /** Only the process dies: everything that was written stays. */
@@ -142,37 +135,37 @@ export class FakeDisk implements Disk {
    * path of each.
    */
   copyTo(target: FakeDisk, rename: (path: string) => string = (path) => path): void {
-    for (const [path, { now, allocated }] of this.#names) {
+    for (const [path, { now, allocated, modifiedMs }] of this.#names.files()) {
       const copy = new Inode()
+      copy.modifiedMs = modifiedMs
       copy.now = Buffer.from(now)
       copy.durable = Buffer.from(now)
       for (const sector of allocated) copy.allocated.add(sector)
       target.makeDirectory(dirname(rename(path)))
-      target.#names.set(rename(path), copy)
-      target.#durableNames.set(rename(path), copy)
+      target.#names.addDurably(rename(path), copy)
     }
   }
 
   get usedBytes(): number {
     let sectors = 0
-    for (const inode of new Set(this.#names.values())) sectors += inode.allocated.size
+    for (const inode of this.#inodes()) sectors += inode.allocated.size
     return sectors * SECTOR_BYTES
   }
 
   open(path: string, mode: OpenMode): DiskFile {
     this.#meet('open', path)
-    const there = this.#names.get(path)
+    const there = this.#names.find(path)
     if (mode !== OpenMode.CREATE) {
       const hasMode = mode !== OpenMode.READ_BLOCKS || this.directBlockBytes > 0
       if (!hasMode) throw new DiskError('open', path, 'EINVAL', 'EINVAL: no direct reads')
-      if (there === undefined) throw new DiskError('open', path, 'ENOENT', 'ENOENT: no such file')
-      return new FakeFile(this, path, there, this.#life)
+      return new FakeFile(this, path, this.#inode(path), this.#life, mode === OpenMode.WRITE_SYNCED)
     }
     if (there !== undefined) throw new DiskError('open', path, 'EEXIST', 'EEXIST: file exists')
-    assert(this.#directories.has(dirname(path)), `directory ${dirname(path)} exists`)
+    assert(this.#isDirectory(dirname(path)), `directory ${dirname(path)} exists`)
     this.beforeChange()
     const inode = new Inode()
-    this.#change({ kind: 'set', path, inode })
+    inode.modifiedMs = this.wallMs()
+    this.#names.add(path, inode)
     return new FakeFile(this, path, inode, this.#life)
   }
 
@@ -183,7 +176,22 @@ export class FakeDisk implements Disk {
   }
 
   exists(path: string): boolean {
-    return this.#names.has(path) || this.#directories.has(path)
+    return this.#names.find(path) !== undefined
+  }
+
+  stat(path: string): DiskStats | undefined {
+    const node = this.#names.find(path)
+    if (node === undefined) return undefined
+    if (node instanceof Directory) {
+      return { isDirectory: true, sizeBytes: 0, allocatedBytes: 0, modifiedMs: 0 }
+    }
+    const { now, allocated, modifiedMs } = node
+    const allocatedBytes = allocated.size * SECTOR_BYTES
+    return { isDirectory: false, sizeBytes: now.length, allocatedBytes, modifiedMs }
+  }
+
+  setModifiedMs(path: string, modifiedMs: number): void {
+    this.#inode(path).modifiedMs = modifiedMs
   }
 
   fingerprint(path: string): string {
@@ -201,46 +209,57 @@ export class FakeDisk implements Disk {
   }
 
   list(directory: string): string[] {
-    const names: string[] = []
-    for (const path of this.#names.keys()) {
-      if (dirname(path) === directory) names.push(path.slice(directory.length + 1))
-    }
-    return names.sort()
+    return this.#names.list(directory)
   }
 
-  /**
-   * Directories are durable at once, because the store syncs them before it puts anything important
-   * there.
-   */
+  listDirectories(directory: string): string[] {
+    return this.list(directory).filter((name) => this.#isDirectory(join(directory, name)))
+  }
+
   makeDirectory(directory: string): void {
-    for (let path = directory; path !== dirname(path); path = dirname(path)) {
-      this.#directories.add(path)
-    }
+    if (this.exists(directory)) return
+    this.makeDirectory(dirname(directory))
+    this.#names.addDurably(directory, new Directory())
+  }
+
+  makeDirectoryUnsynced(directory: string): void {
+    if (this.exists(directory)) return
+    this.makeDirectoryUnsynced(dirname(directory))
+    this.beforeChange()
+    this.#names.add(directory, new Directory())
   }
 
   rename(from: string, to: string): void {
     this.#meet('rename', from)
-    const inode = this.#inode(from)
+    if (!this.#isDirectory(from)) this.#inode(from)
+    if (!this.#isDirectory(dirname(to))) throw missing('rename', to)
+    if (this.list(to).length > 0) {
+      throw new DiskError('rename', from, 'ENOTEMPTY', 'ENOTEMPTY: directory not empty')
+    }
     this.beforeChange()
-    this.#change({ kind: 'rename', from, to, inode })
+    this.#names.rename(from, to)
   }
 
   remove(path: string): void {
     this.#meet('remove', path)
     this.#inode(path)
     this.beforeChange()
-    this.#change({ kind: 'remove', path })
+    this.#names.remove(path)
+  }
+
+  removeAll(path: string): void {
+    if (!this.exists(path)) return
+    for (const name of this.list(path)) this.removeAll(join(path, name))
+    this.#meet('remove', path)
+    this.beforeChange()
+    this.#names.remove(path)
   }
 
   syncDirectory(directory: string): void {
     this.#meet('fsync directory', directory)
+    if (!this.#isDirectory(directory)) throw missing('fsync', directory)
     this.beforeChange()
-    const ofDirectory = (change: NameChange): boolean =>
-      dirname(change.kind === 'rename' ? change.to : change.path) === directory
-    for (const change of this.#changes) {
-      if (ofDirectory(change)) apply(this.#durableNames, change)
-    }
-    this.#changes = this.#changes.filter((change) => !ofDirectory(change))
+    this.#names.sync(directory)
   }
 
   freeBytes(_directory: string): number {
@@ -295,15 +314,18 @@ export class FakeDisk implements Disk {
     }
   }
 
-  #change(change: NameChange): void {
-    apply(this.#names, change)
-    this.#changes.push(change)
+  #isDirectory(path: string): boolean {
+    return this.#names.find(path) instanceof Directory
   }
 
   #inode(path: string): Inode {
-    const inode = this.#names.get(path)
-    if (inode === undefined) throw new DiskError('open', path, 'ENOENT', 'ENOENT: no such file')
-    return inode
+    const node = this.#names.find(path)
+    if (!(node instanceof Inode)) throw missing('open', path)
+    return node
+  }
+
+  #inodes(): Set<Inode> {
+    return new Set(this.#names.files().map(([, inode]) => inode))
   }
 
   #crashInode(inode: Inode): void {
@@ -332,8 +354,10 @@ class FakeFile implements DiskFile {
   readonly #disk: FakeDisk
   readonly #inode: Inode
   readonly #life: number
+  readonly #syncsWrites: boolean
 
-  constructor(disk: FakeDisk, path: string, inode: Inode, life: number) {
+  constructor(disk: FakeDisk, path: string, inode: Inode, life: number, syncsWrites = false) {
+    this.#syncsWrites = syncsWrites
     this.#disk = disk
     this.path = path
     this.#inode = inode
@@ -341,6 +365,11 @@ class FakeFile implements DiskFile {
   }
 
   writeAt(bytes: Uint8Array, offset: number, sizeBytes: number, position: number): void {
+    if (this.#syncsWrites) this.writeDurably(bytes.subarray(offset, offset + sizeBytes), position)
+    else this.#write(bytes, offset, sizeBytes, position)
+  }
+
+  #write(bytes: Uint8Array, offset: number, sizeBytes: number, position: number): void {
     try {
       this.#disk.meet('write', this.path, this.#life)
       this.#takeSpace(position, sizeBytes)
@@ -353,6 +382,7 @@ class FakeFile implements DiskFile {
 
   #put(bytes: Uint8Array, offset: number, sizeBytes: number, position: number): void {
     if (sizeBytes === 0) return
+    this.#inode.modifiedMs = this.#disk.wallMs()
     this.#extend(position + sizeBytes)
     this.#inode.now.set(bytes.subarray(offset, offset + sizeBytes), position)
     this.#touch(position, sizeBytes)
@@ -377,7 +407,7 @@ class FakeFile implements DiskFile {
   /** A write and a sync of only its bytes. Either may fail. */
   writeDurably(bytes: Uint8Array, position: number): void {
     assert(position + bytes.length <= this.#inode.now.length, 'the file does not get longer')
-    this.writeAt(bytes, 0, bytes.length, position)
+    this.#write(bytes, 0, bytes.length, position)
     const sectors = sectorsOf(position, bytes.length)
     try {
       this.#disk.meet('fdatasync', this.path, this.#life)
@@ -419,6 +449,7 @@ class FakeFile implements DiskFile {
   setLength(sizeBytes: number): void {
     this.#disk.meet('truncate', this.path, this.#life)
     const before = this.#inode.now
+    this.#inode.modifiedMs = this.#disk.wallMs()
     this.#inode.settled = false
     if (sizeBytes >= before.length) {
       this.#extend(sizeBytes)
@@ -511,16 +542,6 @@ function sectorsOf(position: number, sizeBytes: number): number[] {
   return sectors
 }
 
-function apply(names: Map<string, Inode>, change: NameChange): void {
-  switch (change.kind) {
-    case 'set':
-      names.set(change.path, change.inode)
-      return
-    case 'rename':
-      names.delete(change.from)
-      names.set(change.to, change.inode)
-      return
-    default:
-      names.delete(change.path)
-  }
+function missing(operation: string, path: string): DiskError {
+  return new DiskError(operation, path, 'ENOENT', 'ENOENT: no such file')
 }

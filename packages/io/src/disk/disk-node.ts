@@ -16,8 +16,10 @@ import {
   readdirSync,
   readSync,
   renameSync,
+  rmSync,
   statSync,
   unlinkSync,
+  utimesSync,
   writeSync,
   writevSync,
 } from 'node:fs'
@@ -29,6 +31,7 @@ import {
   type Disk,
   DiskError,
   type DiskFile,
+  type DiskStats,
   OpenMode,
   type StoreLock,
 } from './disk.ts'
@@ -39,9 +42,12 @@ const OPEN_FLAGS: Record<OpenMode, string | number> = {
   [OpenMode.READ]: 'r',
   [OpenMode.READ_BLOCKS]: constants.O_RDONLY | constants.O_DIRECT,
   [OpenMode.WRITE]: 'r+',
+  [OpenMode.WRITE_SYNCED]: constants.O_WRONLY | constants.O_DSYNC,
   [OpenMode.CREATE]: 'wx+',
 }
 
+/** The unit of `Stats.blocks`. */
+const STAT_BLOCK_BYTES = 512
 const DIRECT_FLAGS: number = constants.O_RDWR | constants.O_DIRECT | constants.O_DSYNC
 /** The errors with which a file system refuses direct writes, or this particular one. */
 const REFUSED_CODES: ReadonlySet<string> = new Set(['EINVAL', 'EOPNOTSUPP', 'ENOTSUP'])
@@ -201,10 +207,10 @@ function reportsBirthTimes(): boolean {
 }
 
 export class NodeDisk implements Disk {
-  open(path: string, mode: OpenMode): DiskFile {
+  open(path: string, mode: OpenMode, permissions = 0o644): DiskFile {
     return new NodeDiskFile(
       path,
-      attempt('open', path, () => openSync(path, OPEN_FLAGS[mode], 0o644)),
+      attempt('open', path, () => openSync(path, OPEN_FLAGS[mode], permissions)),
     )
   }
 
@@ -219,6 +225,21 @@ export class NodeDisk implements Disk {
 
   exists(path: string): boolean {
     return existsSync(path)
+  }
+
+  stat(path: string): DiskStats | undefined {
+    const stats = attempt('stat', path, () => statSync(path, { throwIfNoEntry: false }))
+    if (stats === undefined) return undefined
+    return {
+      isDirectory: stats.isDirectory(),
+      sizeBytes: stats.size,
+      allocatedBytes: stats.blocks * STAT_BLOCK_BYTES,
+      modifiedMs: stats.mtimeMs,
+    }
+  }
+
+  setModifiedMs(path: string, modifiedMs: number): void {
+    attempt('utimes', path, () => utimesSync(path, modifiedMs / 1000, modifiedMs / 1000))
   }
 
   /**
@@ -240,6 +261,18 @@ export class NodeDisk implements Disk {
     return attempt('list', directory, () => readdirSync(directory).sort())
   }
 
+  listDirectories(directory: string): string[] {
+    if (!existsSync(directory)) return []
+    return attempt('list', directory, () => readdirSync(directory, { withFileTypes: true }))
+      .filter((entry) => entry.isDirectory())
+      .map(({ name }) => name)
+      .sort()
+  }
+
+  makeDirectoryUnsynced(directory: string): void {
+    attempt('mkdir', directory, () => makeDirectory(directory))
+  }
+
   makeDirectory(directory: string): void {
     const first = attempt('mkdir', directory, () => makeDirectory(directory))
     if (first === undefined) return
@@ -256,6 +289,10 @@ export class NodeDisk implements Disk {
 
   remove(path: string): void {
     attempt('remove', path, () => unlinkSync(path))
+  }
+
+  removeAll(path: string): void {
+    attempt('remove', path, () => rmSync(path, { recursive: true, force: true }))
   }
 
   syncDirectory(directory: string): void {

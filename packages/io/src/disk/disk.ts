@@ -18,12 +18,15 @@ export function saysNoSpace(error: unknown): boolean {
 export class DiskError extends LedgerError {
   readonly path: string
   readonly operation: string
+  /** The system's name of the cause, such as ENOENT. */
+  readonly errno: string
 
   constructor(operation: string, path: string, errno: string, detail: string) {
     const full = NO_SPACE_CODES.has(errno)
     super(full ? 'DISK_FULL' : 'DISK_FAILED', `${operation} of ${path} failed: ${detail}`)
     this.operation = operation
     this.path = path
+    this.errno = errno
   }
 }
 
@@ -49,6 +52,8 @@ export const OpenMode = {
   READ_BLOCKS: 'read blocks',
   /** The file must exist. Read and write. */
   WRITE: 'write',
+  /** The file must exist. Write only; each write is durable when it returns. */
+  WRITE_SYNCED: 'write synced',
   /** The file must not exist. Read and write. */
   CREATE: 'create',
 } as const
@@ -111,21 +116,42 @@ export interface StoreLock {
   release(): void
 }
 
+export interface DiskStats {
+  readonly isDirectory: boolean
+  readonly sizeBytes: number
+  /** Less than the size in a sparse file. */
+  readonly allocatedBytes: number
+  /** The time of the last write, by the file system's clock. */
+  readonly modifiedMs: number
+}
+
 export interface Disk {
-  open(path: string, mode: OpenMode): DiskFile
+  /** `permissions`: of a file that is created, 0o644 by default. */
+  open(path: string, mode: OpenMode, permissions?: number): DiskFile
   /** Opens an existing file for direct writes; undefined if they are not supported. */
   openDirect(path: string): DirectFile | undefined
   exists(path: string): boolean
+  /** Undefined if there is no such file or directory. */
+  stat(path: string): DiskStats | undefined
+  /** Fails with EPERM unless the process owns the file. */
+  setModifiedMs(path: string, modifiedMs: number): void
   /** A value that stays with the file when it is written or renamed, and that no copy of it has. */
   fingerprint(path: string): string
   /** A random id of 16 hexadecimal digits. It comes from here so that a fake can seed it. */
   uniqueId(): string
   /** The names in the directory, sorted. Empty if it does not exist. */
   list(directory: string): string[]
-  /** Creates the directory and its parents, if necessary. */
+  /** Like {@link list}, but only the names of directories. */
+  listDirectories(directory: string): string[]
+  /** Creates the directory and its parents, if necessary. Those that it creates are durable. */
   makeDirectory(directory: string): void
+  /** Like {@link makeDirectory}, but a new directory is durable only once its parent is synced. */
+  makeDirectoryUnsynced(directory: string): void
+  /** Of a file or a directory. */
   rename(from: string, to: string): void
   remove(path: string): void
+  /** Removes a file, or a directory with its content, if it exists. This is not atomic. */
+  removeAll(path: string): void
   /** Makes it durable which files the directory contains. */
   syncDirectory(directory: string): void
   /** How many bytes an ordinary process can still use on the directory's file system. */

@@ -166,10 +166,10 @@ test('several directories are filled in turn', () => {
   for (let count = 0; count < 12; count++) writer.append(2000)
   writer.turn()
   writer.io.duty()
-  assert.deepEqual(
-    disk.list('/other'),
-    [1, 3].map((file) => fileNameOfOffset(file * FILE_BYTES)),
-  )
+  assert.deepEqual(disk.list('/other'), [
+    ...[1, 3].map((file) => fileNameOfOffset(file * FILE_BYTES)),
+    'ringledger-begun',
+  ])
   assert.ok(disk.exists(pathAt(0)) && disk.exists(pathAt(2 * FILE_BYTES)))
 })
 

@@ -2,7 +2,7 @@
  * The log's files for the broker thread, to read and to delete: those of a Raft log, with or
  * without a plain part below it, or those of a plain log.
  */
-import { damageReporter, LogFileReader } from '@ringledger/io/readers'
+import { type Disk, damageReporter, LogFileReader, NodeDisk } from '@ringledger/io/readers'
 import { JoinedLog, PlainLogReader } from '@ringledger/plain-log/readers'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { ledgerSettingsOf } from '../../settings/ledger-settings.ts'
@@ -24,12 +24,13 @@ export function openBrokerLog(
   data: BrokerWorkerData,
   arena: LogArena,
   port: Pick<CorePort, 'trim'>,
+  disk: Disk = new NodeDisk(),
 ): BrokerLogFiles {
   const { settings, shared, oldLog, logFirstPosition } = data
-  if (isPlain(settings)) return openPlainLog(data, arena)
+  if (isPlain(settings)) return openPlainLog(data, arena, disk)
   const raftFiles = new LogFileReader(
     ledgerSettingsOf(settings).store,
-    undefined,
+    disk,
     damageReporter(shared.ioPort),
   )
   const plain =
@@ -41,12 +42,12 @@ export function openBrokerLog(
   return {
     files: plain === undefined ? raftFiles : new JoinedLog(plain, raftFiles),
     firstPosition: plain?.firstPosition ?? logFirstPosition,
-    segments: new LogFileSegments({ directory, segmentBytes, plain, port }),
+    segments: new LogFileSegments({ disk, directory, segmentBytes, plain, port }),
     directory,
   }
 }
 
-function openPlainLog(data: BrokerWorkerData, arena: LogArena): BrokerLogFiles {
+function openPlainLog(data: BrokerWorkerData, arena: LogArena, disk: Disk): BrokerLogFiles {
   const { settings, logFirstPosition, logEndPosition } = data
   const directories = settings.storePathCommitLog
   // The core thread starts later and has not set up the arena yet.
@@ -55,7 +56,7 @@ function openPlainLog(data: BrokerWorkerData, arena: LogArena): BrokerLogFiles {
   return {
     files: new JoinedLog(plain),
     firstPosition: logFirstPosition,
-    segments: new PlainLogSegments(plain),
+    segments: new PlainLogSegments(plain, disk),
     directory: directories.split(',')[0] as string,
   }
 }

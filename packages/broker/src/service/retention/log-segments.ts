@@ -3,8 +3,9 @@
  * mode, then the segments of the Raft log; in plain mode only those of the plain log. Owns the rule
  * that the oldest are deleted first.
  */
-import { readdirSync, statSync } from 'node:fs'
+
 import { join } from 'node:path'
+import type { Disk } from '@ringledger/io/readers'
 import type { PlainLog } from '@ringledger/plain-log'
 import { offsetOfFileName } from '@ringledger/protocol'
 import type { CorePort } from '../../shared/core-port-api.ts'
@@ -26,13 +27,15 @@ export interface LogSegments {
 /** For a broker in plain mode. */
 export class PlainLogSegments implements LogSegments {
   readonly #plain: PlainLog
+  readonly #disk: Disk
 
-  constructor(plain: PlainLog) {
+  constructor(plain: PlainLog, disk: Disk) {
+    this.#disk = disk
     this.#plain = plain
   }
 
   list(): LogSegment[] {
-    return segmentsOf(this.#plain)
+    return segmentsOf(this.#disk, this.#plain)
   }
 
   removeBelow(position: number): void {
@@ -41,6 +44,7 @@ export class PlainLogSegments implements LogSegments {
 }
 
 export interface LogFileSegmentsParts {
+  readonly disk: Disk
   /** Where the Raft log's segments lie. */
   readonly directory: string
   readonly segmentBytes: number
@@ -56,8 +60,8 @@ export class LogFileSegments implements LogSegments {
   }
 
   list(): LogSegment[] {
-    const { plain } = this.#parts
-    return [...(plain === undefined ? [] : segmentsOf(plain)), ...this.#dataSegments()]
+    const { disk, plain } = this.#parts
+    return [...(plain === undefined ? [] : segmentsOf(disk, plain)), ...this.#dataSegments()]
   }
 
   removeBelow(position: number): void {
@@ -67,21 +71,21 @@ export class LogFileSegments implements LogSegments {
   }
 
   #dataSegments(): LogSegment[] {
-    const { directory, segmentBytes } = this.#parts
+    const { disk, directory, segmentBytes } = this.#parts
     const segments: LogSegment[] = []
-    for (const name of readdirSync(directory).sort()) {
+    for (const name of disk.list(directory)) {
       const firstPosition = offsetOfFileName(name)
-      const stats = statSync(join(directory, name), { throwIfNoEntry: false })
+      const stats = disk.stat(join(directory, name))
       if (firstPosition === undefined || stats === undefined) continue
-      segments.push({ endPosition: firstPosition + segmentBytes, modifiedMs: stats.mtimeMs })
+      segments.push({ endPosition: firstPosition + segmentBytes, modifiedMs: stats.modifiedMs })
     }
     return segments
   }
 }
 
-function segmentsOf(plain: PlainLog): LogSegment[] {
+function segmentsOf(disk: Disk, plain: PlainLog): LogSegment[] {
   return plain.files.map(({ path, position, sizeBytes }) => ({
     endPosition: position + sizeBytes,
-    modifiedMs: statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? Number.POSITIVE_INFINITY,
+    modifiedMs: disk.stat(path)?.modifiedMs ?? Number.POSITIVE_INFINITY,
   }))
 }

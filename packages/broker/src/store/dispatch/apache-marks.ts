@@ -3,9 +3,8 @@
  * `checkpoint` has the times up to which queues and key index are complete, and `abort` exists
  * while a broker runs. To our own recovery they only say how the last run ended.
  */
-import { closeSync, existsSync, ftruncateSync, openSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { onDisk, writeFully } from '@ringledger/base/internal'
+import { type Disk, type DiskFile, openOrCreate } from '@ringledger/io/readers'
 import { setInt64 } from '@ringledger/protocol'
 
 const CHECKPOINT_BYTES = 4096
@@ -14,21 +13,26 @@ const USED_BYTES = 24
 export class ApacheMarks {
   /** False when the last run was killed or crashed. */
   readonly lastExitWasClean: boolean
+  readonly #disk: Disk
   readonly #abortPath: string
-  readonly #descriptor: number
+  readonly #file: DiskFile
   readonly #bytes: Buffer = Buffer.alloc(USED_BYTES)
   readonly #view: DataView = new DataView(this.#bytes.buffer, this.#bytes.byteOffset, USED_BYTES)
 
-  constructor(rootDirectory: string) {
+  constructor(disk: Disk, rootDirectory: string) {
+    this.#disk = disk
     this.#abortPath = join(rootDirectory, 'abort')
-    const path = join(rootDirectory, 'checkpoint')
-    this.lastExitWasClean = !existsSync(this.#abortPath)
-    this.#descriptor = onDisk('checkpoint', () => {
-      writeFileSync(this.#abortPath, String(process.pid))
-      const descriptor = openSync(path, existsSync(path) ? 'r+' : 'w+')
-      ftruncateSync(descriptor, CHECKPOINT_BYTES)
-      return descriptor
-    })
+    this.lastExitWasClean = !disk.exists(this.#abortPath)
+    const abort = openOrCreate(disk, this.#abortPath)
+    try {
+      const processId = Buffer.from(String(process.pid))
+      abort.writeAt(processId, 0, processId.length, 0)
+      abort.setLength(processId.length)
+    } finally {
+      abort.close()
+    }
+    this.#file = openOrCreate(disk, join(rootDirectory, 'checkpoint'))
+    this.#file.setLength(CHECKPOINT_BYTES)
   }
 
   /**
@@ -38,12 +42,12 @@ export class ApacheMarks {
     setInt64(this.#view, 0, queuesTimestampMs)
     setInt64(this.#view, 8, queuesTimestampMs)
     setInt64(this.#view, 16, indexTimestampMs)
-    writeFully(this.#descriptor, this.#bytes, 0, USED_BYTES, 0, 'checkpoint')
+    this.#file.writeAt(this.#bytes, 0, USED_BYTES, 0)
   }
 
   /** `clean`: everything was written, so `abort` is removed. */
   close(clean: boolean): void {
-    closeSync(this.#descriptor)
-    if (clean) onDisk('removal of abort', () => rmSync(this.#abortPath, { force: true }))
+    this.#file.close()
+    if (clean) this.#disk.removeAll(this.#abortPath)
   }
 }

@@ -4,14 +4,24 @@
  * Invariants: `handedOver` is written when the kernel has everything below its position, `synced`
  * when the disk has it.
  */
-import { closeSync, fdatasyncSync, openSync, readFileSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { onDisk, onSync, readFully, syncDirectory, writeFully } from '@ringledger/base/internal'
+import {
+  type Disk,
+  DiskError,
+  type DiskFile,
+  NodeDisk,
+  OpenMode,
+  openOrCreate,
+  syncOrFail,
+  withFile,
+} from '@ringledger/io/readers'
 import { crc32 } from '@ringledger/protocol'
 import type { IndexMark } from '../index/key-index.ts'
 
 const SLOT_BYTES = 4096
 const HEADER_BYTES = 8
+const BOOT_ID_PATH = '/proc/sys/kernel/random/boot_id'
+const BOOT_ID_BYTES = 36
 
 /** What queues and key index contain when everything below `position` has been dispatched. */
 export interface DispatchMark {
@@ -34,25 +44,30 @@ export interface Checkpoint {
 }
 
 /** The kernel's id of this run of the machine. Where there is none: a text that never repeats. */
-export function readBootId(): string {
+export function readBootId(disk: Disk = new NodeDisk()): string {
+  const bytes = Buffer.alloc(BOOT_ID_BYTES)
   try {
-    return readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()
-  } catch {
-    return `unknown ${process.pid} ${Date.now()}`
+    const count = withFile(disk, BOOT_ID_PATH, OpenMode.READ, (file) =>
+      file.readAt(bytes, 0, bytes.length, 0),
+    )
+    if (count === bytes.length) return bytes.toString()
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error
   }
+  return `unknown ${disk.uniqueId()}`
 }
 
 export class CheckpointFile {
-  readonly #path: string
-  readonly #descriptor: number
+  readonly #disk: Disk
+  readonly #file: DiskFile
   #sequence: number
   /** What the file contained when it was opened; undefined when it was missing or damaged. */
   readonly found: Checkpoint | undefined
 
-  constructor(path: string) {
-    this.#path = path
-    this.#descriptor = onDisk(`checkpoint ${path}`, () => openCreated(path))
-    const slots = [0, 1].map((slot) => readSlot(this.#descriptor, slot))
+  constructor(path: string, disk: Disk = new NodeDisk()) {
+    this.#disk = disk
+    this.#file = openOrCreate(disk, path)
+    const slots = [0, 1].map((slot) => readSlot(this.#file, slot))
     this.found = newest(slots)
     this.#sequence = this.found?.sequence ?? 0
   }
@@ -65,7 +80,7 @@ export class CheckpointFile {
     slot.writeInt32BE(text.length, 0)
     slot.writeInt32BE(crc32(text, 0, text.length) | 0, 4)
     text.copy(slot, HEADER_BYTES)
-    writeFully(this.#descriptor, slot, 0, SLOT_BYTES, (sequence % 2) * SLOT_BYTES, 'checkpoint')
+    this.#file.writeAt(slot, 0, SLOT_BYTES, (sequence % 2) * SLOT_BYTES)
     this.#sequence = sequence
   }
 
@@ -74,27 +89,18 @@ export class CheckpointFile {
    * and key index.
    */
   sync(): void {
-    syncDirectory(dirname(this.#path))
-    onSync(`sync of ${this.#path}`, () => fdatasyncSync(this.#descriptor))
+    this.#disk.syncDirectory(dirname(this.#file.path))
+    syncOrFail(this.#file)
   }
 
   close(): void {
-    closeSync(this.#descriptor)
+    this.#file.close()
   }
 }
 
-function openCreated(path: string): number {
-  try {
-    return openSync(path, 'r+')
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
-    return openSync(path, 'w+')
-  }
-}
-
-function readSlot(descriptor: number, slot: number): Checkpoint | undefined {
+function readSlot(file: DiskFile, slot: number): Checkpoint | undefined {
   const bytes = Buffer.alloc(SLOT_BYTES)
-  readFully(descriptor, bytes, 0, SLOT_BYTES, slot * SLOT_BYTES, 'checkpoint')
+  file.readAt(bytes, 0, SLOT_BYTES, slot * SLOT_BYTES)
   const length = bytes.readInt32BE(0)
   if (length <= 0 || length > SLOT_BYTES - HEADER_BYTES) return undefined
   const end = HEADER_BYTES + length

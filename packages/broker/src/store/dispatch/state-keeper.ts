@@ -4,6 +4,8 @@
  * replaced by a snapshot from the log, and every start that finds them incomplete looks for one
  * again.
  */
+import type { Clock } from '@ringledger/base'
+import type { Disk } from '@ringledger/io/readers'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { DelayProgress } from '../../state/delay-progress.ts'
 import { decodeStateRecord, type StateRecord } from '../../state/records.ts'
@@ -20,7 +22,8 @@ export interface StateKeeperOptions {
   /** Plain mode: the log has no records, and the tables' files are the truth. */
   isPlain: boolean
   limits?: StateLimits | undefined
-  nowMs?: (() => number) | undefined
+  disk: Disk
+  clock: Clock
   log(line: string): void
 }
 
@@ -68,7 +71,7 @@ export class StateKeeper {
   constructor(options: StateKeeperOptions, store: StateStore) {
     this.#options = options
     this.#store = store
-    this.#files = new StateFiles(options.directory, options.log)
+    this.#files = new StateFiles(options.directory, options.log, options.disk)
     this.state = this.#load()
     const { logFirstPosition, isPlain } = options
     const lacks = !isPlain && this.state.appliedPosition < logFirstPosition
@@ -161,9 +164,9 @@ export class StateKeeper {
     this.#savedMs = nowMs
     this.#saveAfterMs = STATE_SAVE_MS
     if (this.lacking || this.#isSaved) return
-    const startedMs = performance.now()
+    const startedMs = this.#options.clock.monotonicMs()
     this.#files.save(this.state)
-    this.#saveTookMs = performance.now() - startedMs
+    this.#saveTookMs = this.#options.clock.monotonicMs() - startedMs
     this.#saveAfterMs = Math.max(STATE_SAVE_MS, this.#saveTookMs * SAVE_PAUSE_FACTOR)
   }
 
@@ -178,7 +181,7 @@ export class StateKeeper {
   }
 
   #load(): ReplicatedState {
-    const { limits, nowMs, logFirstPosition, logEndPosition, isPlain, log } = this.#options
+    const { limits, clock, logFirstPosition, logEndPosition, isPlain, log } = this.#options
     const content = this.#files.load(isPlain)
     // Another broker left these tables. Its messages carry no marks that could be applied.
     if (isPlain && content.appliedPosition < 0) content.appliedPosition = logEndPosition
@@ -186,7 +189,7 @@ export class StateKeeper {
       log(`config/ is of log position ${content.appliedPosition}, the log ends before`)
       content.appliedPosition = isPlain ? logEndPosition : logFirstPosition
     }
-    return new ReplicatedState(content, limits, nowMs)
+    return new ReplicatedState(content, limits, () => clock.wallMs())
   }
 
   #replay(from: number, to: number, how: Replay): void {

@@ -3,6 +3,7 @@
  * checkpoint how far that is. Owns the invariant: a mark is written only when the kernel (or the
  * disk) has everything below its position, and the log itself is durable up to there.
  */
+import type { Clock } from '@ringledger/base'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import type { KeyIndex } from '../index/key-index.ts'
 import type { ConsumeQueues } from '../queues/consume-queues.ts'
@@ -29,6 +30,7 @@ const INDEX_STEPS = 4
 
 export interface WriteBackParts {
   arena: LogArena
+  clock: Clock
   queues: ConsumeQueues
   index: KeyIndex
   dispatcher: Dispatcher
@@ -74,9 +76,10 @@ export class WriteBack {
    * Returns true when it wants to be called again at once.
    */
   tick(nowMs: number, idle: boolean): boolean {
-    const endMs = performance.now() + (idle ? IDLE_BUDGET_MS : BUSY_BUDGET_MS)
+    const { clock } = this.#parts
+    const endMs = clock.monotonicMs() + (idle ? IDLE_BUDGET_MS : BUSY_BUDGET_MS)
     if (this.#flush(nowMs, endMs)) return true
-    while (this.#syncStep(nowMs, idle)) if (performance.now() >= endMs) return true
+    while (this.#syncStep(nowMs, idle)) if (clock.monotonicMs() >= endMs) return true
     return false
   }
 
@@ -118,7 +121,7 @@ export class WriteBack {
   }
 
   #flush(nowMs: number, endMs: number): boolean {
-    const { queues, index, dispatcher, arena } = this.#parts
+    const { queues, index, dispatcher, arena, clock } = this.#parts
     if (this.#flushing === undefined) {
       // A clock that was set back must not stop the write-back until it has caught up.
       const isDue = Math.abs(nowMs - this.#flushedAtMs) >= this.#parts.intervals.flushMs
@@ -129,7 +132,7 @@ export class WriteBack {
       index.beginFlush()
     }
     while (queues.flushStep(QUEUES_PER_STEP) || index.flushStep(INDEX_STEPS)) {
-      if (performance.now() >= endMs) return true
+      if (clock.monotonicMs() >= endMs) return true
     }
     if (arena.durable < this.#flushing.position) return false
     this.#handedOver = this.#flushing

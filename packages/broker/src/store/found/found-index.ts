@@ -2,9 +2,8 @@
  * A key index that another broker left: finds out how much of it can be kept. Owns the check that
  * no file is missing: between two files, and before the first one, no message has a key.
  */
-import { closeSync, existsSync, openSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { onDisk } from '@ringledger/base/internal'
+import { type Disk, type DiskFile, OpenMode, withFile } from '@ringledger/io/readers'
 import { type KeyIndexHeader, keyIndexFileBytes } from '@ringledger/protocol'
 import { isIndexFileName } from '../index/index-file-name.ts'
 import { readHeaderOf } from '../index/index-recovery.ts'
@@ -24,23 +23,29 @@ export interface Unindexed {
 }
 
 export class FoundIndex {
+  readonly #disk: Disk
   readonly #directory: string
   readonly #slots: number
   readonly #files: readonly FoundFile[]
 
-  private constructor(directory: string, slots: number, files: readonly FoundFile[]) {
+  private constructor(disk: Disk, directory: string, slots: number, files: readonly FoundFile[]) {
+    this.#disk = disk
     this.#directory = directory
     this.#slots = slots
     this.#files = files
   }
 
   /** Undefined when there is no index, or none of this shape. */
-  static open(directory: string, { slots, entries }: IndexShape): FoundIndex | undefined {
-    const names = existsSync(directory) ? readdirSync(directory).filter(isIndexFileName) : []
-    const files = names.sort().map((name) => {
+  static open(
+    disk: Disk,
+    directory: string,
+    { slots, entries }: IndexShape,
+  ): FoundIndex | undefined {
+    const names = disk.list(directory).filter(isIndexFileName)
+    const files = names.map((name) => {
       const path = join(directory, name)
-      const isOfShape = statSync(path).size === keyIndexFileBytes(slots, entries)
-      return isOfShape ? { name, header: readHeaderOf(path) } : name
+      const isOfShape = disk.stat(path)?.sizeBytes === keyIndexFileBytes(slots, entries)
+      return isOfShape ? { name, header: readHeaderOf(disk, path) } : name
     })
     if (!files.every((file) => typeof file !== 'string')) return undefined
     const used = files.filter(({ header }) => header.indexCount > 1)
@@ -50,7 +55,7 @@ export class FoundIndex {
       const isOrdered = beginPhysicalOffset >= before && endPhysicalOffset >= beginPhysicalOffset
       return isOrdered && indexCount <= entries
     })
-    return used.length > 0 && isSound ? new FoundIndex(directory, slots, used) : undefined
+    return used.length > 0 && isSound ? new FoundIndex(disk, directory, slots, used) : undefined
   }
 
   /** The last message with keys in the index. It may lack some of them. */
@@ -76,28 +81,23 @@ export class FoundIndex {
     for (const { name, header } of this.#files.toReversed()) {
       if (header.beginPhysicalOffset >= position) continue
       const path = join(this.#directory, name)
-      const indexCount = onDisk(`entries of ${path}`, () =>
-        this.#countBelow(path, header, position),
+      const indexCount = withFile(this.#disk, path, OpenMode.READ, (file) =>
+        this.#countBelow(file, header, position),
       )
       if (indexCount > 1) return { fileName: name, indexCount }
     }
     return { fileName: '', indexCount: 0 }
   }
 
-  #countBelow(path: string, { indexCount }: KeyIndexHeader, position: number): number {
-    const descriptor = openSync(path, 'r')
-    try {
-      let low = 1
-      let high = indexCount
-      while (low < high) {
-        const middle = (low + high) >>> 1
-        const { physicalOffset } = readEntryAt(descriptor, middle, this.#slots)
-        if (physicalOffset < position) low = middle + 1
-        else high = middle
-      }
-      return low
-    } finally {
-      closeSync(descriptor)
+  #countBelow(file: DiskFile, { indexCount }: KeyIndexHeader, position: number): number {
+    let low = 1
+    let high = indexCount
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      const { physicalOffset } = readEntryAt(file, middle, this.#slots)
+      if (physicalOffset < position) low = middle + 1
+      else high = middle
     }
+    return low
   }
 }

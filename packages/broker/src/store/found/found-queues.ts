@@ -7,9 +7,8 @@
  * queue: the newest unit of each queue is compared with its message, and the scrub checks the
  * others.
  */
-import { closeSync, openSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { onDisk, readFully } from '@ringledger/base/internal'
+import { type Disk, OpenMode } from '@ringledger/io/readers'
 import type { PlainLog } from '@ringledger/plain-log'
 import {
   CQ_FILLER_SIZE,
@@ -36,6 +35,7 @@ export interface FoundQueues {
 export interface FoundQueuesOptions {
   /** `<storePathRootDir>/consumequeue` */
   readonly directory: string
+  readonly disk: Disk
   readonly plain: PlainLog
   /** Only messages below it count. A message begins there, or the plain log ends. */
   readonly limit: number
@@ -81,7 +81,7 @@ class QueueSurvey {
   }
 
   run(): FoundQueues {
-    const queues = queueDirectories(this.#options.directory)
+    const queues = queueDirectories(this.#options.disk, this.#options.directory)
     for (const [done, directory] of queues.entries()) {
       this.#options.onProgress?.(done, queues.length)
       this.#lookAtQueue(directory)
@@ -91,7 +91,9 @@ class QueueSurvey {
 
   #lookAtQueue(directory: string): void {
     this.#lastOffset = -1
-    const starts = readdirSync(directory)
+    const { disk } = this.#options
+    const starts = disk
+      .list(directory)
       .map(offsetOfFileName)
       .filter((start) => start !== undefined)
       .sort((left, right) => left - right)
@@ -99,7 +101,7 @@ class QueueSurvey {
     for (const start of starts) {
       const path = join(directory, String(start).padStart(20, '0'))
       const units = this.#lookAtFile(path, isOver)
-      const isWhole = units * CQ_UNIT_BYTES === statSync(path).size
+      const isWhole = units * CQ_UNIT_BYTES === disk.stat(path)?.sizeBytes
       if (!isOver && units > 0) this.#ends.set(directory, start / CQ_UNIT_BYTES + units)
       isOver ||= !isWhole
     }
@@ -110,18 +112,18 @@ class QueueSurvey {
    * earlier file.
    */
   #lookAtFile(path: string, isOver: boolean): number {
-    const descriptor = onDisk(`opening ${path}`, () => openSync(path, 'r'))
+    const file = this.#options.disk.open(path, OpenMode.READ)
     try {
       for (let units = 0; ; ) {
         const at = units * CQ_UNIT_BYTES
-        const filled = readFully(descriptor, this.#chunk, 0, CHUNK_BYTES, at, 'consume queue')
+        const filled = file.readAt(this.#chunk, 0, CHUNK_BYTES, at)
         const found = this.#lookAtChunk(Math.floor(filled / CQ_UNIT_BYTES), isOver)
         this.#unitBytes += found * CQ_UNIT_BYTES
         units += found
         if (found * CQ_UNIT_BYTES < CHUNK_BYTES) return units
       }
     } finally {
-      closeSync(descriptor)
+      file.close()
     }
   }
 
@@ -198,18 +200,11 @@ function hash(position: number, which: 0 | 1): number {
   return value ^ (value >>> 16)
 }
 
-function queueDirectories(directory: string): string[] {
-  const found: string[] = []
-  for (const topic of subdirectories(directory)) {
-    const queues = subdirectories(topic)
-    found.push(...queues.filter((path) => /\/\d{1,9}$/.test(path)))
-  }
-  return found
-}
-
-function subdirectories(directory: string): string[] {
-  if (statSync(directory, { throwIfNoEntry: false })?.isDirectory() !== true) return []
-  return readdirSync(directory, { withFileTypes: true })
-    .filter((entry) => entry.isDirectory())
-    .map(({ name }) => join(directory, name))
+function queueDirectories(disk: Disk, directory: string): string[] {
+  return disk.listDirectories(directory).flatMap((topic) =>
+    disk
+      .listDirectories(join(directory, topic))
+      .filter((name) => /^\d{1,9}$/.test(name))
+      .map((name) => join(directory, topic, name)),
+  )
 }

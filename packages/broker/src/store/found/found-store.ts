@@ -3,7 +3,10 @@
  * index that another broker left beside it, so that they need not be built again from the whole
  * log. Owns the rule that only what is proven complete is kept.
  */
+
 import { join } from 'node:path'
+import type { Clock } from '@ringledger/base'
+import type { Disk } from '@ringledger/io/readers'
 import type { PlainLog } from '@ringledger/plain-log'
 import {
   CQ_UNIT_BYTES,
@@ -36,6 +39,8 @@ export interface FoundStore {
 interface FoundStoreOptions {
   /** storePathRootDir */
   readonly rootDirectory: string
+  readonly disk: Disk
+  readonly clock: Clock
   readonly plain: PlainLog
   readonly indexShape: IndexShape
   readonly queues: ConsumeQueues
@@ -61,6 +66,8 @@ export interface FoundPart {
 
 export interface FoundPartOptions {
   readonly rootDirectory: string
+  readonly disk: Disk
+  readonly clock: Clock
   readonly files: LogFiles
   readonly indexSlots?: number
   readonly indexEntries?: number
@@ -75,7 +82,7 @@ export function findLeftQueues(
   queues: ConsumeQueues,
   log: (line: string) => void,
 ): FoundPart | undefined {
-  const { rootDirectory, files, delayLevelsMs = DEFAULT_DELAY_LEVELS_MS } = options
+  const { rootDirectory, disk, clock, files, delayLevelsMs = DEFAULT_DELAY_LEVELS_MS } = options
   const { plain } = files
   if (plain === undefined) return undefined
   const {
@@ -88,6 +95,8 @@ export function findLeftQueues(
   const isUsed = plain.isWholeLog || plain.endPosition - plain.firstPosition >= useFoundFromBytes
   const found = {
     rootDirectory,
+    disk,
+    clock,
     plain,
     indexShape: { slots, entries },
     queues,
@@ -102,8 +111,8 @@ export function findLeftQueues(
 
 /** Undefined when nothing is proven. */
 function findStore(options: FoundStoreOptions): FoundStore | undefined {
-  const { rootDirectory, plain, indexShape, log } = options
-  const index = FoundIndex.open(join(rootDirectory, 'index'), indexShape)
+  const { rootDirectory, disk, clock, plain, indexShape, log } = options
+  const index = FoundIndex.open(disk, join(rootDirectory, 'index'), indexShape)
   if (index === undefined) {
     log('the key index that was found cannot be used')
     return undefined
@@ -117,14 +126,14 @@ function findStore(options: FoundStoreOptions): FoundStore | undefined {
     log(`the key index that was found ends at position ${limit}, where no message is`)
     return undefined
   }
-  const startedMs = performance.now()
+  const startedMs = clock.monotonicMs()
   const found = lookAtQueues(options, limit)
   const { position } = found
   if (position <= plain.firstPosition) {
     log('the consume queues that were found lack messages of the first file of the log')
     return undefined
   }
-  const seconds = ((performance.now() - startedMs) / 1000).toFixed(1)
+  const seconds = ((clock.monotonicMs() - startedMs) / 1000).toFixed(1)
   log(
     `the consume queues and the key index that were found have every message below position ` +
       `${position}: ${found.unitBytes / CQ_UNIT_BYTES} units were read in ${seconds} s`,
@@ -133,16 +142,17 @@ function findStore(options: FoundStoreOptions): FoundStore | undefined {
 }
 
 function lookAtQueues(
-  { rootDirectory, plain, log }: FoundStoreOptions,
+  { rootDirectory, disk, clock, plain, log }: FoundStoreOptions,
   limit: number,
 ): FoundQueues {
-  let loggedMs = performance.now()
+  let loggedMs = clock.monotonicMs()
   return findQueues({
     directory: join(rootDirectory, 'consumequeue'),
+    disk,
     plain,
     limit,
     onProgress: (done, total) => {
-      const nowMs = performance.now()
+      const nowMs = clock.monotonicMs()
       if (nowMs - loggedMs < LOG_EVERY_MS) return
       loggedMs = nowMs
       log(`reads the consume queues that were found: ${done} of ${total}`)

@@ -5,7 +5,7 @@
  * pages of slots, so that random keys cost three system calls for each page instead of two for each
  * key; Node has no mmap. A large batch hits every small page anyway, so it uses larger pages.
  */
-import { readFully, writeFully } from '@ringledger/base/internal'
+import type { DiskFile } from '@ringledger/io/readers'
 import {
   KEY_INDEX_ENTRY_BYTES,
   KEY_INDEX_HEADER_BYTES,
@@ -26,8 +26,8 @@ const Phase = { LOOK_UP: 0, WRITE_ENTRIES: 1, WRITE_SLOTS: 2, DONE: 3 } as const
 type Phase = (typeof Phase)[keyof typeof Phase]
 
 export class IndexAppender {
-  readonly #descriptor: number
-  readonly #syncedDescriptor: number
+  readonly #file: DiskFile
+  readonly #syncedFile: DiskFile
   readonly #slots: number
   readonly #smallPageEnds: Int32Array
   readonly #largePageEnds: Int32Array
@@ -45,13 +45,13 @@ export class IndexAppender {
   #usedSlots = 0
 
   /**
-   * Both descriptors are of the same file. What is written through the second one is on the disk at
+   * Both handles are of the same file. What is written through the second one is on the disk at
    * once. Large batches use it, because the kernel would otherwise write everything of half a
    * minute in one go, and the log would have to wait.
    */
-  constructor(descriptor: number, syncedDescriptor: number, slots: number) {
-    this.#descriptor = descriptor
-    this.#syncedDescriptor = syncedDescriptor
+  constructor(file: DiskFile, syncedFile: DiskFile, slots: number) {
+    this.#file = file
+    this.#syncedFile = syncedFile
     this.#slots = slots
     this.#smallPageEnds = new Int32Array(Math.ceil(slots / 2 ** SMALL_PAGE_BITS))
     this.#largePageEnds = new Int32Array(Math.ceil(slots / 2 ** LARGE_PAGE_BITS))
@@ -126,7 +126,7 @@ export class IndexAppender {
     const firstSlot = this.#at << this.#pageBits
     const slotCount = Math.min(1 << this.#pageBits, this.#slots - firstSlot)
     const sizeBytes = slotCount * KEY_INDEX_SLOT_BYTES
-    readFully(this.#descriptor, this.#page, 0, sizeBytes, this.#pagePosition(), 'key index')
+    this.#file.readAt(this.#page, 0, sizeBytes, this.#pagePosition())
     return true
   }
 
@@ -156,8 +156,8 @@ export class IndexAppender {
     const position = keyIndexEntryAt(batch.first + this.#at, this.#slots)
     const sizeBytes = count * KEY_INDEX_ENTRY_BYTES
     const isMany = batch.count >= LARGE_FROM_ITEMS
-    const descriptor = isMany ? this.#syncedDescriptor : this.#descriptor
-    writeFully(descriptor, this.#entries, 0, sizeBytes, position, 'key index')
+    const file = isMany ? this.#syncedFile : this.#file
+    file.writeAt(this.#entries, 0, sizeBytes, position)
     this.#at += count
   }
 
@@ -193,7 +193,7 @@ export class IndexAppender {
       high = Math.max(high, slotAt + KEY_INDEX_SLOT_BYTES)
     }
     const position = this.#pagePosition() + low
-    writeFully(this.#descriptor, this.#page, low, high - low, position, 'key index')
+    this.#file.writeAt(this.#page, low, high - low, position)
     this.#at++
   }
 

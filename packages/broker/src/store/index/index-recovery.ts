@@ -3,9 +3,8 @@
  * log. Owns the rule that afterwards no slot points at a dropped entry, and that everything behind
  * the last entry is zero.
  */
-import { closeSync, fdatasyncSync, ftruncateSync, openSync } from 'node:fs'
 import { LedgerError } from '@ringledger/base'
-import { onDisk, readFully, writeFully } from '@ringledger/base/internal'
+import { type Disk, type DiskFile, OpenMode, syncOrFail, withFile } from '@ringledger/io/readers'
 import {
   KEY_INDEX_ENTRY_BYTES,
   KEY_INDEX_HEADER_BYTES,
@@ -30,54 +29,43 @@ const CHUNK_SLOTS = 65_536
  * is missing that must be there.
  */
 export function cutIndexFile(
+  disk: Disk,
   path: string,
   slots: number,
   entries: number,
   indexCount: number,
   pagesTrusted: boolean,
 ): KeyIndexHeader {
-  return onDisk(`recovery of ${path}`, () => {
-    const descriptor = openSync(path, 'r+')
-    try {
-      ftruncateSync(descriptor, keyIndexFileBytes(slots, entries))
-      const header = readHeader(descriptor)
-      if (pagesTrusted) undoEntries(descriptor, slots, entries, indexCount)
-      ftruncateSync(descriptor, keyIndexEntryAt(indexCount, slots))
-      ftruncateSync(descriptor, keyIndexFileBytes(slots, entries))
-      header.slotCount = pagesTrusted
-        ? countUsedSlots(descriptor, slots)
-        : rebuildSlots(descriptor, slots, indexCount, path)
-      setTail(descriptor, slots, header, indexCount, path)
-      writeHeader(descriptor, header)
-      if (!pagesTrusted) fdatasyncSync(descriptor)
-      return header
-    } finally {
-      closeSync(descriptor)
-    }
+  return withFile(disk, path, OpenMode.WRITE, (file) => {
+    file.setLength(keyIndexFileBytes(slots, entries))
+    const header = readHeader(file)
+    if (pagesTrusted) undoEntries(file, slots, entries, indexCount)
+    file.setLength(keyIndexEntryAt(indexCount, slots))
+    file.setLength(keyIndexFileBytes(slots, entries))
+    header.slotCount = pagesTrusted
+      ? countUsedSlots(file, slots)
+      : rebuildSlots(file, slots, indexCount, path)
+    setTail(file, slots, header, indexCount, path)
+    writeHeader(file, header)
+    if (!pagesTrusted) syncOrFail(file)
+    return header
   })
 }
 
 /** Of the file at `path`. */
-export function readHeaderOf(path: string): KeyIndexHeader {
-  return onDisk(`header of ${path}`, () => {
-    const descriptor = openSync(path, 'r')
-    try {
-      return readHeader(descriptor)
-    } finally {
-      closeSync(descriptor)
-    }
-  })
+export function readHeaderOf(disk: Disk, path: string): KeyIndexHeader {
+  return withFile(disk, path, OpenMode.READ, readHeader)
 }
 
-export function readHeader(descriptor: number): KeyIndexHeader {
+export function readHeader(file: DiskFile): KeyIndexHeader {
   const bytes = Buffer.alloc(KEY_INDEX_HEADER_BYTES)
-  readFully(descriptor, bytes, 0, bytes.length, 0, 'key index')
+  file.readAt(bytes, 0, bytes.length, 0)
   return readKeyIndexHeader(new DataView(bytes.buffer, bytes.byteOffset, bytes.length), 0)
 }
 
 /** From the newest entry on: a slot that points at a dropped entry gets the one before it. */
-function undoEntries(descriptor: number, slots: number, entries: number, from: number): void {
-  const chunk = new EntryChunk(descriptor, slots)
+function undoEntries(file: DiskFile, slots: number, entries: number, from: number): void {
+  const chunk = new EntryChunk(file, slots)
   let end = from
   while (end < entries) {
     const used = chunk.load(end, Math.min(entries, end + CHUNK_ENTRIES))
@@ -90,22 +78,22 @@ function undoEntries(descriptor: number, slots: number, entries: number, from: n
     for (let at = chunk.load(first, chunkEnd) - 1; at >= 0; at--) {
       const entry = chunk.entry(at)
       const position = keyIndexSlotAt(entry.keyHash, slots)
-      readFully(descriptor, slot, 0, slot.length, position, 'key index')
+      file.readAt(slot, 0, slot.length, position)
       if (slot.readInt32BE() !== first + at) continue
       slot.writeInt32BE(entry.previousEntry)
-      writeFully(descriptor, slot, 0, slot.length, position, 'key index')
+      file.writeAt(slot, 0, slot.length, position)
     }
   }
 }
 
-function countUsedSlots(descriptor: number, slots: number): number {
+function countUsedSlots(file: DiskFile, slots: number): number {
   const chunk = Buffer.alloc(CHUNK_SLOTS * KEY_INDEX_SLOT_BYTES)
   const entries = new Int32Array(chunk.buffer, chunk.byteOffset, CHUNK_SLOTS)
   let used = 0
   for (let first = 0; first < slots; first += CHUNK_SLOTS) {
     const count = Math.min(CHUNK_SLOTS, slots - first)
     const position = KEY_INDEX_HEADER_BYTES + first * KEY_INDEX_SLOT_BYTES
-    readFully(descriptor, chunk, 0, count * KEY_INDEX_SLOT_BYTES, position, 'key index')
+    file.readAt(chunk, 0, count * KEY_INDEX_SLOT_BYTES, position)
     for (let slot = 0; slot < count; slot++) if (entries[slot] !== 0) used++
   }
   return used
@@ -113,13 +101,13 @@ function countUsedSlots(descriptor: number, slots: number): number {
 
 /** Entries that are read together. */
 class EntryChunk {
-  readonly #descriptor: number
+  readonly #file: DiskFile
   readonly #slots: number
   readonly #bytes: Buffer = Buffer.alloc(CHUNK_ENTRIES * KEY_INDEX_ENTRY_BYTES)
   readonly #view: DataView = new DataView(this.#bytes.buffer, 0, this.#bytes.length)
 
-  constructor(descriptor: number, slots: number) {
-    this.#descriptor = descriptor
+  constructor(file: DiskFile, slots: number) {
+    this.#file = file
     this.#slots = slots
   }
 
@@ -130,7 +118,7 @@ class EntryChunk {
   load(first: number, end: number): number {
     const sizeBytes = (end - first) * KEY_INDEX_ENTRY_BYTES
     const position = keyIndexEntryAt(first, this.#slots)
-    const sizeRead = readFully(this.#descriptor, this.#bytes, 0, sizeBytes, position, 'key index')
+    const sizeRead = this.#file.readAt(this.#bytes, 0, sizeBytes, position)
     const count = Math.floor(sizeRead / KEY_INDEX_ENTRY_BYTES)
     for (let at = 0; at < count; at++) {
       if (isEmpty(this.entry(at))) return at
@@ -150,11 +138,11 @@ function isEmpty({ keyHash, physicalOffset }: KeyIndexEntry): boolean {
 }
 
 /** Returns how many slots are in use. */
-function rebuildSlots(descriptor: number, slots: number, indexCount: number, path: string): number {
+function rebuildSlots(file: DiskFile, slots: number, indexCount: number, path: string): number {
   let used = 0
   const table = Buffer.alloc(slots * KEY_INDEX_SLOT_BYTES)
   const tableView = new DataView(table.buffer, table.byteOffset, table.length)
-  const chunk = new EntryChunk(descriptor, slots)
+  const chunk = new EntryChunk(file, slots)
   for (let first = 1; first < indexCount; first += CHUNK_ENTRIES) {
     const count = Math.min(CHUNK_ENTRIES, indexCount - first)
     if (chunk.load(first, first + count) < count) {
@@ -171,7 +159,7 @@ function rebuildSlots(descriptor: number, slots: number, indexCount: number, pat
       tableView.setInt32(slotAt, first + at)
     }
   }
-  writeFully(descriptor, table, 0, table.length, KEY_INDEX_HEADER_BYTES, 'key index')
+  file.writeAt(table, 0, table.length, KEY_INDEX_HEADER_BYTES)
   return used
 }
 
@@ -180,7 +168,7 @@ function rebuildSlots(descriptor: number, slots: number, indexCount: number, pat
  * second.
  */
 function setTail(
-  descriptor: number,
+  file: DiskFile,
   slots: number,
   header: KeyIndexHeader,
   indexCount: number,
@@ -189,11 +177,11 @@ function setTail(
   const isSame = header.indexCount === indexCount
   header.indexCount = indexCount
   if (indexCount <= 1 || isSame) return
-  const last = readEntryAt(descriptor, indexCount - 1, slots)
+  const last = readEntryAt(file, indexCount - 1, slots)
   if (last.physicalOffset < 0 || isEmpty(last)) {
     throw new LedgerError('CORRUPT', `${path}: entry ${indexCount - 1} is missing`)
   }
-  if (header.beginPhysicalOffset !== readEntryAt(descriptor, 1, slots).physicalOffset) {
+  if (header.beginPhysicalOffset !== readEntryAt(file, 1, slots).physicalOffset) {
     throw new LedgerError('CORRUPT', `${path}: the header was never written`)
   }
   header.endPhysicalOffset = last.physicalOffset

@@ -3,8 +3,14 @@
  * is written to the file in steps while the next one fills. Owns the header: the one in memory is
  * the truth, and each flush writes it to the file.
  */
-import { closeSync, constants, fdatasyncSync, ftruncateSync, openSync } from 'node:fs'
-import { isNoSpace, onDisk, onSync, readFully, writeFully } from '@ringledger/base/internal'
+import {
+  type Disk,
+  type DiskFile,
+  isNoSpace,
+  OpenMode,
+  openOrCreate,
+  syncOrFail,
+} from '@ringledger/io/readers'
 import {
   KEY_INDEX_ENTRY_BYTES,
   KEY_INDEX_HEADER_BYTES,
@@ -35,8 +41,8 @@ export class IndexWriter {
   readonly path: string
   readonly header: KeyIndexHeader
   readonly #shape: IndexShape
-  readonly #descriptor: number
-  readonly #syncedDescriptor: number
+  readonly #file: DiskFile
+  readonly #syncedFile: DiskFile
   readonly #appender: IndexAppender
   #batch: IndexBatch = new IndexBatch()
   #putsToStep = PUTS_PER_STEP
@@ -44,19 +50,21 @@ export class IndexWriter {
   #flushTo = 0
 
   /** Opens `path`, or creates it. `header` describes its content. */
-  constructor(path: string, shape: IndexShape, header: KeyIndexHeader) {
+  constructor(disk: Disk, path: string, shape: IndexShape, header: KeyIndexHeader) {
     this.path = path
     this.header = header
     this.#shape = shape
-    this.#descriptor = onDisk(`index file ${path}`, () => {
-      const descriptor = openSync(path, header.indexCount === 1 ? 'w+' : 'r+')
-      ftruncateSync(descriptor, keyIndexFileBytes(shape.slots, shape.entries))
-      return descriptor
-    })
-    this.#syncedDescriptor = onDisk(`index file ${path}`, () =>
-      openSync(path, constants.O_WRONLY | constants.O_DSYNC),
-    )
-    this.#appender = new IndexAppender(this.#descriptor, this.#syncedDescriptor, shape.slots)
+    const isNew = header.indexCount === 1
+    this.#file = isNew ? openOrCreate(disk, path) : disk.open(path, OpenMode.WRITE)
+    try {
+      if (isNew) this.#file.setLength(0)
+      this.#file.setLength(keyIndexFileBytes(shape.slots, shape.entries))
+      this.#syncedFile = disk.open(path, OpenMode.WRITE_SYNCED)
+    } catch (error) {
+      this.#file.close()
+      throw error
+    }
+    this.#appender = new IndexAppender(this.#file, this.#syncedFile, shape.slots)
     this.#batch.restart(header.indexCount)
   }
 
@@ -104,7 +112,7 @@ export class IndexWriter {
     if (!searchBatch(this.#batch, keyHash, visit)) return
     if (appender.isBusy && !searchBatch(appender.batch, keyHash, visit)) return
     const inMemoryFrom = appender.isBusy ? appender.batch.first : this.#batch.first
-    searchFile(this.#descriptor, this.#shape.slots, keyHash, inMemoryFrom, visit)
+    searchFile(this.#file, this.#shape.slots, keyHash, inMemoryFrom, visit)
   }
 
   /** From now on `flushStep` writes every entry that was put before this call. */
@@ -135,7 +143,7 @@ export class IndexWriter {
 
   /** Syncs what was flushed. */
   sync(): void {
-    onSync(`sync of ${this.path}`, () => fdatasyncSync(this.#descriptor))
+    syncOrFail(this.#file)
   }
 
   close(): void {
@@ -145,8 +153,8 @@ export class IndexWriter {
 
   /** Closes the file and writes nothing. */
   abandon(): void {
-    closeSync(this.#descriptor)
-    closeSync(this.#syncedDescriptor)
+    this.#file.close()
+    this.#syncedFile.close()
   }
 
   #seal(): void {
@@ -157,7 +165,7 @@ export class IndexWriter {
 
   #writeHeader(): void {
     this.header.slotCount += this.#appender.takeUsedSlots()
-    writeHeader(this.#descriptor, this.header)
+    writeHeader(this.#file, this.header)
   }
 }
 
@@ -180,17 +188,17 @@ function searchBatch(
 
 /** Walks the chain of `keyHash` in a file. Entries from `limit` on are left out. */
 export function searchFile(
-  descriptor: number,
+  file: DiskFile,
   slots: number,
   keyHash: number,
   limit: number,
   visit: (entry: KeyIndexEntry) => boolean,
 ): void {
-  readFully(descriptor, scratch, 0, 4, keyIndexSlotAt(keyHash, slots), 'key index')
+  file.readAt(scratch, 0, 4, keyIndexSlotAt(keyHash, slots))
   let number = scratch.readInt32BE()
   let below = Number.MAX_SAFE_INTEGER
   while (number > 0 && number < below) {
-    const entry = readEntryAt(descriptor, number, slots)
+    const entry = readEntryAt(file, number, slots)
     if (number < limit && !visit(entry)) return
     below = number
     number = entry.previousEntry
@@ -200,15 +208,15 @@ export function searchFile(
 const scratch: Buffer = Buffer.alloc(KEY_INDEX_HEADER_BYTES)
 const scratchView: DataView = new DataView(scratch.buffer, scratch.byteOffset, scratch.length)
 
-export function writeHeader(descriptor: number, header: KeyIndexHeader): void {
+export function writeHeader(file: DiskFile, header: KeyIndexHeader): void {
   writeKeyIndexHeader(scratchView, 0, header)
-  writeFully(descriptor, scratch, 0, KEY_INDEX_HEADER_BYTES, 0, 'key index')
+  file.writeAt(scratch, 0, KEY_INDEX_HEADER_BYTES, 0)
 }
 
 /** An entry of the file; all zero behind its end. */
-export function readEntryAt(descriptor: number, number: number, slots: number): KeyIndexEntry {
+export function readEntryAt(file: DiskFile, number: number, slots: number): KeyIndexEntry {
   scratch.fill(0, 0, KEY_INDEX_ENTRY_BYTES)
   const position = keyIndexEntryAt(number, slots)
-  readFully(descriptor, scratch, 0, KEY_INDEX_ENTRY_BYTES, position, 'key index')
+  file.readAt(scratch, 0, KEY_INDEX_ENTRY_BYTES, position)
   return readKeyIndexEntry(scratchView, 0)
 }

@@ -4,10 +4,9 @@
  * a busy tag would be an endless chain. Owns the directory `index`. Only the newest file is
  * written; a full one is flushed and then only read.
  */
-import { closeSync, fdatasyncSync, openSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { LedgerError, makeDirectory } from '@ringledger/base'
-import { onDisk, onSync, syncDirectory } from '@ringledger/base/internal'
+import { type Clock, LedgerError, systemClock } from '@ringledger/base'
+import { type Disk, NodeDisk, OpenMode, syncOrFail, withFile } from '@ringledger/io/readers'
 import {
   KEY_INDEX_DEFAULT_ENTRIES,
   KEY_INDEX_DEFAULT_SLOTS,
@@ -34,7 +33,8 @@ export interface KeyIndexOptions {
   slots?: number
   /** maxIndexNum */
   entries?: number
-  nowMs?: () => number
+  disk?: Disk
+  clock?: Clock
   log?: (line: string) => void
 }
 
@@ -50,7 +50,8 @@ export interface IndexMark {
 export class KeyIndex {
   readonly #directory: string
   readonly #shape: IndexShape
-  readonly #nowMs: () => number
+  readonly #disk: Disk
+  readonly #clock: Clock
   readonly #log: (line: string) => void
   /** Oldest first. The writer has the last one open, if there is a writer. */
   #names: string[] = []
@@ -64,12 +65,13 @@ export class KeyIndex {
       slots: options.slots ?? KEY_INDEX_DEFAULT_SLOTS,
       entries: options.entries ?? KEY_INDEX_DEFAULT_ENTRIES,
     }
-    this.#nowMs = options.nowMs ?? Date.now
+    this.#disk = options.disk ?? new NodeDisk()
+    this.#clock = options.clock ?? systemClock
     this.#log = options.log ?? (() => {})
     if (this.#shape.slots < 1 || this.#shape.entries < 2) {
       throw new LedgerError('BAD_CONFIG', 'maxHashSlotNum is at least 1 and maxIndexNum at least 2')
     }
-    onDisk('key index', () => makeDirectory(this.#directory))
+    this.#disk.makeDirectory(this.#directory)
   }
 
   get lastUpdateTimestampMs(): number {
@@ -96,7 +98,7 @@ export class KeyIndex {
    * `CORRUPT` when the files lack something of the mark; then call `clear`.
    */
   recover(mark: IndexMark, pagesTrusted: boolean): void {
-    const names = readdirSync(this.#directory).filter(isIndexFileName).sort()
+    const names = this.#disk.list(this.#directory).filter(isIndexFileName)
     for (const name of names) if (name > mark.fileName) this.#remove(name)
     this.#names = names.filter((name) => name <= mark.fileName)
     if (mark.fileName === '') return
@@ -105,14 +107,14 @@ export class KeyIndex {
     }
     const path = this.#pathOf(mark.fileName)
     const { slots, entries } = this.#shape
-    if (statSync(path).size !== keyIndexFileBytes(slots, entries)) {
+    if (this.#disk.stat(path)?.sizeBytes !== keyIndexFileBytes(slots, entries)) {
       throw new LedgerError(
         'CORRUPT',
         `${path} was made with another maxHashSlotNum or maxIndexNum`,
       )
     }
-    const header = cutIndexFile(path, slots, entries, mark.indexCount, pagesTrusted)
-    this.#writer = new IndexWriter(path, this.#shape, header)
+    const header = cutIndexFile(this.#disk, path, slots, entries, mark.indexCount, pagesTrusted)
+    this.#writer = new IndexWriter(this.#disk, path, this.#shape, header)
   }
 
   /** Deletes every file of the index. */
@@ -121,7 +123,7 @@ export class KeyIndex {
     this.#names = []
     this.#unsynced.clear()
     this.#syncing = []
-    for (const name of readdirSync(this.#directory)) if (isIndexFileName(name)) this.#remove(name)
+    for (const name of this.#disk.list(this.#directory).filter(isIndexFileName)) this.#remove(name)
   }
 
   /** Adds one key of a message. `keyHash` comes from `keyIndexHash`. */
@@ -167,7 +169,7 @@ export class KeyIndex {
     const name = this.#names[0]
     if (name === undefined || this.#names.length < 2) return false
     const path = this.#pathOf(name)
-    const header = readHeaderOf(path)
+    const header = readHeaderOf(this.#disk, path)
     if (header.endPhysicalOffset >= position) return false
     this.#remove(name)
     this.#names.shift()
@@ -203,8 +205,8 @@ export class KeyIndex {
     const path = this.#syncing.pop()
     if (path === undefined) return false
     if (path === this.#writer?.path) this.#writer.sync()
-    else onSync(`sync of ${path}`, () => syncFile(path))
-    if (this.#syncing.length === 0) syncDirectory(this.#directory)
+    else withFile(this.#disk, path, OpenMode.WRITE, syncOrFail)
+    if (this.#syncing.length === 0) this.#disk.syncDirectory(this.#directory)
     return this.#syncing.length > 0
   }
 
@@ -236,8 +238,8 @@ export class KeyIndex {
       const { endTimestampMs, endPhysicalOffset } = full.header
       end = { timestampMs: endTimestampMs, physicalOffset: endPhysicalOffset }
     }
-    const name = nextIndexFileName(this.#nowMs(), this.#names.at(-1))
-    const writer = new IndexWriter(this.#pathOf(name), this.#shape, {
+    const name = nextIndexFileName(this.#clock.wallMs(), this.#names.at(-1))
+    const writer = new IndexWriter(this.#disk, this.#pathOf(name), this.#shape, {
       beginTimestampMs: end.timestampMs,
       endTimestampMs: end.timestampMs,
       beginPhysicalOffset: end.physicalOffset,
@@ -255,26 +257,21 @@ export class KeyIndex {
   #searchFile(name: string, search: Search): void {
     const path = this.#pathOf(name)
     const { slots, entries } = this.#shape
-    onDisk(`query in ${path}`, () => {
-      const descriptor = openSync(path, 'r')
-      try {
-        if (statSync(path).size !== keyIndexFileBytes(slots, entries)) {
-          this.#log(`${path} was made with another maxHashSlotNum or maxIndexNum; not searched`)
-          return
-        }
-        const header = readHeader(descriptor)
-        if (!mayHold(header, search)) return
-        searchFile(descriptor, slots, search.keyHash, header.indexCount, (entry) =>
-          take(entry, header, search),
-        )
-      } finally {
-        closeSync(descriptor)
+    withFile(this.#disk, path, OpenMode.READ, (file) => {
+      if (file.sizeBytes() !== keyIndexFileBytes(slots, entries)) {
+        this.#log(`${path} was made with another maxHashSlotNum or maxIndexNum; not searched`)
+        return
       }
+      const header = readHeader(file)
+      if (!mayHold(header, search)) return
+      searchFile(file, slots, search.keyHash, header.indexCount, (entry) =>
+        take(entry, header, search),
+      )
     })
   }
 
   #remove(name: string): void {
-    onDisk(`removal of index file ${name}`, () => rmSync(this.#pathOf(name)))
+    this.#disk.remove(this.#pathOf(name))
   }
 
   #pathOf(name: string): string {
@@ -305,13 +302,4 @@ function take(entry: KeyIndexEntry, header: KeyIndexHeader, search: Search): boo
   const isMatch = entry.keyHash === search.keyHash && storedFromMs <= search.endMs
   if (isMatch && !found.includes(entry.physicalOffset)) found.push(entry.physicalOffset)
   return found.length < search.maxNum && --search.stepsLeft > 0
-}
-
-function syncFile(path: string): void {
-  const descriptor = openSync(path, 'r+')
-  try {
-    fdatasyncSync(descriptor)
-  } finally {
-    closeSync(descriptor)
-  }
 }

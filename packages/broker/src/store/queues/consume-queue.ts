@@ -4,9 +4,7 @@
  * unit, memory has the others; every unit below the buffer's `written` is in a file, too. Appending
  * a unit again changes nothing.
  */
-import { rmSync, statSync } from 'node:fs'
 import { assert, LedgerError } from '@ringledger/base'
-import { onDisk, onSync, readFully, syncDirectory, writeFully } from '@ringledger/base/internal'
 import {
   type ConsumeQueueUnit,
   CQ_FILLER_SIZE,
@@ -98,8 +96,7 @@ export class ConsumeQueue {
     if (this.#max === 0 || this.#bufferWrittenEnd() < this.#max) return Number.POSITIVE_INFINITY
     const storage = this.#storage
     const path = storage.filePath(this.topic, this.queueId, storage.fileStartOf(this.#max - 1))
-    const stats = onDisk(`stat of ${path}`, () => statSync(path, { throwIfNoEntry: false }))
-    return stats?.mtimeMs ?? Number.POSITIVE_INFINITY
+    return storage.disk.stat(path)?.modifiedMs ?? Number.POSITIVE_INFINITY
   }
 
   /**
@@ -131,10 +128,8 @@ export class ConsumeQueue {
     }
     const open = this.#files.find((file) => file.fileStart === fileStart)
     if (open !== undefined) storage.files.close(open)
-    onDisk(`removal of the oldest file of queue ${this.#name()}`, () => {
-      rmSync(storage.filePath(this.topic, this.queueId, fileStart), { force: true })
-      syncDirectory(storage.queueDirectory(this.topic, this.queueId))
-    })
+    storage.disk.removeAll(storage.filePath(this.topic, this.queueId, fileStart))
+    storage.disk.syncDirectory(storage.queueDirectory(this.topic, this.queueId))
     this.#first = next
     return true
   }
@@ -261,12 +256,12 @@ export class ConsumeQueue {
     const fileStart = this.#unsyncedFrom
     if (fileStart < 0 || this.#deleted) return false
     const file = this.#file(fileStart, false)
-    if (file !== undefined) {
-      onSync(`sync of queue ${this.#name()}`, () => storage.files.sync(file))
-    }
+    if (file !== undefined) storage.files.sync(file)
     if (this.#madeFiles) {
       this.#madeFiles = false
-      for (const path of storage.directoriesOf(this.topic, this.queueId)) syncDirectory(path)
+      for (const path of storage.directoriesOf(this.topic, this.queueId)) {
+        storage.disk.syncDirectory(path)
+      }
     }
     const next = fileStart + storage.fileBytes
     const more = next <= storage.fileStartOf(this.#bufferWrittenEnd() - 1)
@@ -331,12 +326,7 @@ export class ConsumeQueue {
     storage.log(`queue ${this.#name()}: ${why}`)
     const hadUnits = this.#max > this.#first
     this.#forget()
-    if (hadUnits) {
-      const directory = storage.queueDirectory(this.topic, this.queueId)
-      onDisk(`removal of queue ${this.#name()}`, () =>
-        rmSync(directory, { recursive: true, force: true }),
-      )
-    }
+    if (hadUnits) storage.disk.removeAll(storage.queueDirectory(this.topic, this.queueId))
     this.#first = storage.fileStartOf(queueOffset) / CQ_UNIT_BYTES
     this.#setMax(this.#first)
     this.#fillers(queueOffset)
@@ -423,8 +413,8 @@ export class ConsumeQueue {
     const file = this.#file(fileStart, true)!
     const position = queueOffset * CQ_UNIT_BYTES - fileStart
     const sizeBytes = units * CQ_UNIT_BYTES
-    writeFully(file.descriptor, bytes, offset, sizeBytes, position, 'consume queue')
-    onSync(`sync of queue ${this.#name()}`, () => storage.files.wrote(file, sizeBytes))
+    file.handle.writeAt(bytes, offset, sizeBytes, position)
+    storage.files.wrote(file, sizeBytes)
     if (file.created) {
       file.created = false
       this.#madeFiles = true
@@ -448,7 +438,7 @@ export class ConsumeQueue {
     const sizeBytes = count * CQ_UNIT_BYTES
     if (
       file === undefined ||
-      readFully(file.descriptor, scratch.bytes, 0, sizeBytes, position, 'consume queue') < sizeBytes
+      file.handle.readAt(scratch.bytes, 0, sizeBytes, position) < sizeBytes
     ) {
       throw new LedgerError('CORRUPT', `queue ${this.#name()}: the file of offset ${at} is gone`)
     }

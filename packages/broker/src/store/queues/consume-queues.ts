@@ -3,10 +3,8 @@
  * syncs them in small steps. Owns the directory `consumequeue`. A ConsumeQueue stays valid until
  * its topic is deleted.
  */
-import { existsSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { assert, LedgerError, makeDirectory } from '@ringledger/base'
-import { onDisk, syncDirectory } from '@ringledger/base/internal'
+import { assert, LedgerError } from '@ringledger/base'
 import type { AddedMessages } from './added-messages.ts'
 import { ConsumeQueue } from './consume-queue.ts'
 import { recoverQueue } from './queue-recovery.ts'
@@ -30,16 +28,16 @@ export class ConsumeQueues {
   /** Call `followTopics` when its answers change. */
   storesOnce: (topic: string) => boolean = () => false
   readonly #storage: QueueStorage
-  readonly #table = new TopicQueueTable()
+  readonly #table: TopicQueueTable
   #flushing: WritableQueue[] = []
   #syncing: WritableQueue[] = []
 
   constructor(options: QueueStorageOptions) {
     this.#storage = new QueueStorage(options)
-    onDisk('consume queues', () => {
-      makeDirectory(this.#storage.directory)
-      rmSync(this.#trashPath(), { recursive: true, force: true })
-    })
+    this.#table = new TopicQueueTable(options.random)
+    const { disk, directory } = this.#storage
+    disk.makeDirectory(directory)
+    disk.removeAll(this.#trashPath())
   }
 
   /**
@@ -71,8 +69,8 @@ export class ConsumeQueues {
    * works in files without gaps.
    */
   recover(limitPosition: number, pagesTrusted: boolean, ends?: ReadonlyMap<string, number>): void {
-    const { directory } = this.#storage
-    for (const topic of directoriesIn(directory)) {
+    const { disk, directory } = this.#storage
+    for (const topic of disk.listDirectories(directory)) {
       for (const queueId of this.#queueIdsOf(topic)) {
         const path = this.#storage.queueDirectory(topic, queueId)
         const end = ends === undefined ? Number.POSITIVE_INFINITY : (ends.get(path) ?? 0)
@@ -88,10 +86,9 @@ export class ConsumeQueues {
     this.#table.clear()
     this.#storage.forgetTopics()
     this.#forgetLists()
-    onDisk('removal of the consume queues', () => {
-      rmSync(this.#storage.directory, { recursive: true, force: true })
-      makeDirectory(this.#storage.directory)
-    })
+    const { disk, directory } = this.#storage
+    disk.removeAll(directory)
+    disk.makeDirectory(directory)
   }
 
   find(topic: string, queueId: number): ConsumeQueue | undefined {
@@ -223,13 +220,12 @@ export class ConsumeQueues {
     for (const queue of queues.queues.values()) queue.drop()
     this.#table.remove(topic)
     this.#storage.forgetTopic(topic)
-    const path = join(this.#storage.directory, topic)
-    onDisk(`removal of the queues of ${topic}`, () => {
-      if (statSync(path, { throwIfNoEntry: false }) === undefined) return
-      renameSync(path, this.#trashPath())
-      syncDirectory(this.#storage.directory)
-      rmSync(this.#trashPath(), { recursive: true })
-    })
+    const { disk, directory } = this.#storage
+    const path = join(directory, topic)
+    if (!disk.exists(path)) return
+    disk.rename(path, this.#trashPath())
+    disk.syncDirectory(directory)
+    disk.removeAll(this.#trashPath())
   }
 
   /** From now on `flushStep` writes the units that were appended before this call. */
@@ -300,28 +296,28 @@ export class ConsumeQueues {
    * the others get it, too.
    */
   #queueIdsOf(topic: string): number[] {
-    const path = join(this.#storage.directory, topic)
-    const names = directoriesIn(path)
+    const { disk, directory } = this.#storage
+    const path = join(directory, topic)
+    const names = disk.listDirectories(path)
     const isApart = names.some((name) => APART_NAME.test(name))
     if (isApart) this.#setApart(topic)
-    return (isApart ? directoriesIn(path) : names)
+    return (isApart ? disk.listDirectories(path) : names)
       .filter((name) => (isApart ? APART_NAME : QUEUE_NAME).test(name))
       .map((name) => Number(isApart ? name.slice(APART_PREFIX.length) : name))
   }
 
   /** Gives the directories of the topic's queues names that Apache ignores. */
   #setApart(topic: string): void {
-    const { directory, batchTopics } = this.#storage
+    const { disk, directory, batchTopics } = this.#storage
     batchTopics.add(topic)
     const path = join(directory, topic)
-    if (!existsSync(path)) return
-    for (const name of directoriesIn(path)) {
+    for (const name of disk.listDirectories(path)) {
       if (!QUEUE_NAME.test(name)) continue
       const target = this.#storage.queueDirectory(topic, Number(name))
-      if (existsSync(target)) {
+      if (disk.exists(target)) {
         throw new LedgerError('CORRUPT', `${join(path, name)} and ${target} are one queue`)
       }
-      onDisk(`naming of ${target}`, () => renameSync(join(path, name), target))
+      disk.rename(join(path, name), target)
     }
   }
 
@@ -335,14 +331,6 @@ export class ConsumeQueues {
     this.#storage.unwritten = []
     this.#storage.unsynced = []
   }
-}
-
-function directoriesIn(directory: string): string[] {
-  const names: string[] = []
-  for (const entry of readdirSync(directory, { withFileTypes: true })) {
-    if (entry.isDirectory()) names.push(entry.name)
-  }
-  return names
 }
 
 /** The topic becomes the name of a directory, so names that lead elsewhere are refused. */

@@ -4,9 +4,14 @@
  * and is then no longer in its owner's list.
  */
 
-import { closeSync, fdatasyncSync, fstatSync, ftruncateSync, openSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { makeDirectory } from '@ringledger/base'
+import {
+  type Disk,
+  type DiskFile,
+  OpenMode,
+  openExisting,
+  syncOrFail,
+} from '@ringledger/io/readers'
 
 /**
  * A file is synced whenever this much was written to it. Otherwise the kernel would write all files
@@ -15,7 +20,7 @@ import { makeDirectory } from '@ringledger/base'
 const SYNC_BYTES = 2 * 1024 * 1024
 
 export interface OpenFile {
-  readonly descriptor: number
+  readonly handle: DiskFile
   /** Byte offset of the file's first byte in its queue, which is the file's name. */
   readonly fileStart: number
   readonly owner: OpenFile[]
@@ -27,12 +32,14 @@ export interface OpenFile {
 }
 
 export class OpenFiles {
+  readonly #disk: Disk
   readonly #limit: number
   #count = 0
   #newest: OpenFile | undefined
   #oldest: OpenFile | undefined
 
-  constructor(limit: number) {
+  constructor(disk: Disk, limit: number) {
+    this.#disk = disk
     this.#limit = limit
   }
 
@@ -59,7 +66,7 @@ export class OpenFiles {
         return file
       }
     }
-    const opened = openQueueFile(path(), sizeBytes, create)
+    const opened = openQueueFile(this.#disk, path(), sizeBytes, create)
     if (opened === undefined) return undefined
     if (this.#count >= this.#limit) this.close(this.#oldest!)
     const file: OpenFile = {
@@ -82,11 +89,11 @@ export class OpenFiles {
     this.#unlink(file)
     this.#count--
     file.owner.splice(file.owner.indexOf(file), 1)
-    closeSync(file.descriptor)
+    file.handle.close()
   }
 
   sync(file: OpenFile): void {
-    fdatasyncSync(file.descriptor)
+    syncOrFail(file.handle)
     file.unsyncedBytes = 0
   }
 
@@ -118,33 +125,22 @@ export class OpenFiles {
 }
 
 function openQueueFile(
+  disk: Disk,
   path: string,
   sizeBytes: number,
   create: boolean,
-): { descriptor: number; created: boolean } | undefined {
-  const existing = openExisting(path)
+): { handle: DiskFile; created: boolean } | undefined {
+  const existing = openExisting(disk, path, OpenMode.WRITE)
   if (existing === undefined && !create) return undefined
-  const descriptor = existing ?? openNew(path)
+  if (existing === undefined) disk.makeDirectoryUnsynced(dirname(path))
+  const handle = existing ?? disk.open(path, OpenMode.CREATE)
   let isWhole = false
   try {
-    if (fstatSync(descriptor).size < sizeBytes && create) ftruncateSync(descriptor, sizeBytes)
-    isWhole = fstatSync(descriptor).size >= sizeBytes
+    const isShort = handle.sizeBytes() < sizeBytes
+    if (isShort && create) handle.setLength(sizeBytes)
+    isWhole = create || !isShort
   } finally {
-    if (!isWhole) closeSync(descriptor)
+    if (!isWhole) handle.close()
   }
-  return isWhole ? { descriptor, created: existing === undefined } : undefined
-}
-
-function openExisting(path: string): number | undefined {
-  try {
-    return openSync(path, 'r+')
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined
-    throw error
-  }
-}
-
-function openNew(path: string): number {
-  makeDirectory(dirname(path))
-  return openSync(path, 'w+')
+  return isWhole ? { handle, created: existing === undefined } : undefined
 }

@@ -4,8 +4,10 @@
  * queue is missing. Invariant: `unitTotal` is the sum of maxOffset over all queues, `queueTotal`
  * the number of queues with units.
  */
+
 import { join } from 'node:path'
-import { assert, LedgerError, openFileLimit } from '@ringledger/base'
+import { assert, LedgerError, openFileLimit, type Random } from '@ringledger/base'
+import { type Disk, NodeDisk } from '@ringledger/io/readers'
 import { CQ_UNIT_BYTES, fileNameOfOffset } from '@ringledger/protocol'
 import { AddedMessages } from './added-messages.ts'
 import { OpenFiles } from './open-files.ts'
@@ -35,6 +37,9 @@ export interface WritableQueue {
 export interface QueueStorageOptions {
   /** `<storePathRootDir>/consumequeue` */
   directory: string
+  disk?: Disk
+  /** Seeds the hash of topic names. */
+  random?: Random | undefined
   /** mappedFileSizeConsumeQueue; a multiple of 20. */
   fileBytes?: number
   maxOpenFiles?: number
@@ -46,6 +51,7 @@ export interface QueueStorageOptions {
 }
 
 export class QueueStorage {
+  readonly disk: Disk
   readonly directory: string
   readonly fileBytes: number
   readonly unitsPerFile: number
@@ -74,6 +80,7 @@ export class QueueStorage {
   #scratchDepth = 0
 
   constructor(options: QueueStorageOptions) {
+    this.disk = options.disk ?? new NodeDisk()
     this.directory = options.directory
     this.fileBytes = options.fileBytes ?? DEFAULT_CONSUME_QUEUE_FILE_BYTES
     if (this.fileBytes <= 0 || this.fileBytes % CQ_UNIT_BYTES !== 0) {
@@ -83,7 +90,7 @@ export class QueueStorage {
       )
     }
     this.unitsPerFile = this.fileBytes / CQ_UNIT_BYTES
-    this.files = new OpenFiles(options.maxOpenFiles ?? usualOpenFiles())
+    this.files = new OpenFiles(this.disk, options.maxOpenFiles ?? usualOpenFiles())
     this.bufferLimitBytes = options.bufferLimitBytes ?? DEFAULT_BUFFER_LIMIT_BYTES
     this.log = options.log ?? (() => {})
   }

@@ -2,8 +2,9 @@
  * Reads the consume queues of a stopped store, Apache's or ours, and changes nothing. Owns the rule
  * where a queue ends: at its first unit that is empty, or that stands for no message of the log.
  */
-import { closeSync, openSync, readdirSync, readSync, statSync } from 'node:fs'
+
 import { join } from 'node:path'
+import { type Disk, NodeDisk, OpenMode, openExisting } from '@ringledger/io/readers'
 import {
   type ConsumeQueueUnit,
   CQ_FILLER_SIZE,
@@ -25,6 +26,7 @@ export interface QueueEnd {
 }
 
 export class StoppedQueues {
+  readonly #disk: Disk
   readonly #directory: string
   /** The size of the files, which is mappedFileSizeConsumeQueue; undefined when there are none. */
   readonly fileBytes: number | undefined
@@ -35,7 +37,8 @@ export class StoppedQueues {
   #blockBytes = 0
 
   /** `directory`: `<storePathRootDir>/consumequeue`. It may be missing. */
-  constructor(directory: string) {
+  constructor(directory: string, disk: Disk = new NodeDisk()) {
+    this.#disk = disk
     this.#directory = directory
     this.fileBytes = this.#firstFileBytes()
   }
@@ -53,8 +56,8 @@ export class StoppedQueues {
 
   /** The ends of all queues that have units. Units of messages from `logEnd` on do not count. */
   *ends(logEnd: number): Generator<QueueEnd> {
-    for (const topic of names(this.#directory)) {
-      for (const name of names(join(this.#directory, topic))) {
+    for (const topic of this.#names(this.#directory)) {
+      for (const name of this.#names(join(this.#directory, topic))) {
         if (!/^\d{1,9}$/.test(name)) continue
         const end = this.#endOf(join(this.#directory, topic, name), logEnd)
         if (end !== undefined) yield { topic, queueId: Number(name), ...end }
@@ -66,14 +69,14 @@ export class StoppedQueues {
     directory: string,
     logEnd: number,
   ): { maxOffset: number; lastUnit: ConsumeQueueUnit } | undefined {
-    const starts = names(directory)
+    const starts = this.#names(directory)
       .map(offsetOfFileName)
       .filter((start) => start !== undefined)
       .sort((left, right) => right - left)
     for (const start of starts) {
       const path = join(directory, fileNameOfOffset(start))
       let low = 0
-      let high = Math.floor(statSync(path).size / CQ_UNIT_BYTES)
+      let high = Math.floor((this.#disk.stat(path)?.sizeBytes ?? 0) / CQ_UNIT_BYTES)
       while (low < high) {
         const middle = (low + high) >>> 1
         const unit = this.#read(path, middle * CQ_UNIT_BYTES)
@@ -98,36 +101,30 @@ export class StoppedQueues {
 
   #load(path: string, at: number): boolean {
     this.#blockPath = ''
-    let descriptor: number
-    try {
-      descriptor = openSync(path, 'r')
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false
-      throw error
-    }
+    const file = openExisting(this.#disk, path, OpenMode.READ)
+    if (file === undefined) return false
     try {
       this.#blockAt = at - (at % BLOCK_BYTES)
-      this.#blockBytes = readSync(descriptor, this.#block, 0, BLOCK_BYTES, this.#blockAt)
+      this.#blockBytes = file.readAt(this.#block, 0, BLOCK_BYTES, this.#blockAt)
     } finally {
-      closeSync(descriptor)
+      file.close()
     }
     this.#blockPath = path
     return at + CQ_UNIT_BYTES <= this.#blockAt + this.#blockBytes
   }
 
   #firstFileBytes(): number | undefined {
-    for (const topic of names(this.#directory)) {
-      for (const queue of names(join(this.#directory, topic))) {
+    for (const topic of this.#names(this.#directory)) {
+      for (const queue of this.#names(join(this.#directory, topic))) {
         const path = join(this.#directory, topic, queue)
-        const file = names(path).find((name) => offsetOfFileName(name) !== undefined)
-        if (file !== undefined) return statSync(join(path, file)).size
+        const file = this.#names(path).find((name) => offsetOfFileName(name) !== undefined)
+        if (file !== undefined) return this.#disk.stat(join(path, file))?.sizeBytes
       }
     }
     return undefined
   }
-}
 
-function names(directory: string): string[] {
-  if (statSync(directory, { throwIfNoEntry: false })?.isDirectory() !== true) return []
-  return readdirSync(directory).sort()
+  #names(directory: string): string[] {
+    return this.#disk.stat(directory)?.isDirectory === true ? this.#disk.list(directory) : []
+  }
 }

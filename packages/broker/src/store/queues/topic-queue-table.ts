@@ -4,6 +4,7 @@
  * random seed, so that nobody can choose names that collide.
  */
 import { randomInt } from 'node:crypto'
+import { type Random, randomBetween } from '@ringledger/base'
 import { equalBytes } from '@ringledger/protocol'
 import { topicPrefixHash } from '../index/key-hash.ts'
 import type { ConsumeQueue } from './consume-queue.ts'
@@ -21,14 +22,20 @@ export interface TopicQueues {
 }
 
 const FIRST_CAPACITY = 64
+const SEEDS = 0x7fffffff
 
 export class TopicQueueTable {
   readonly #byName = new Map<string, TopicQueues>()
-  readonly #seed = randomInt(0x7fffffff)
+  readonly #seed: number
   #cells: (TopicQueues | undefined)[] = new Array(FIRST_CAPACITY).fill(undefined)
   #latest: TopicQueues | undefined
   /** Grows whenever an entry is void from now on. */
   removals = 0
+
+  /** Without `random` the seed comes from the system, so that nobody can predict it. */
+  constructor(random?: Random) {
+    this.#seed = random === undefined ? randomInt(SEEDS) : randomBetween(random, 0, SEEDS)
+  }
 
   byName(topic: string): TopicQueues | undefined {
     return this.#byName.get(topic)

@@ -5,9 +5,10 @@
  * file `ringledger-unread` in the store's root: it exists until the search is complete, and every
  * start that finds it begins the search again.
  */
-import { existsSync, rmSync } from 'node:fs'
+
 import { join } from 'node:path'
-import { onDisk, replaceFile } from '@ringledger/base/internal'
+import type { Clock } from '@ringledger/base'
+import { type Disk, replaceFile } from '@ringledger/io/readers'
 import type { QueueRepair } from './queue-repair.ts'
 
 const NOTE = 'ringledger-unread'
@@ -17,13 +18,19 @@ const STEP_INTERVAL_MS = 100
 const LOG_EVERY_BYTES = 1024 * 1024 * 1024
 
 /** To be called before the checkpoint says that the queues can be trusted. */
-export function noteUnread(rootDirectory: string): void {
-  replaceFile(join(rootDirectory, NOTE), Buffer.from('the old commit log is looked through\n'))
+export function noteUnread(disk: Disk, rootDirectory: string): void {
+  replaceFile(
+    disk,
+    join(rootDirectory, NOTE),
+    Buffer.from('the old commit log is looked through\n'),
+  )
 }
 
 export interface FirstLookOptions {
   /** storePathRootDir */
   readonly rootDirectory: string
+  readonly disk: Disk
+  readonly clock: Clock
   readonly repair: QueueRepair
   /** The part of the plain log to look through. */
   readonly firstPosition: number
@@ -44,17 +51,17 @@ export class FirstLook {
     this.#path = join(options.rootDirectory, NOTE)
     this.#position = options.firstPosition
     this.#logAt = options.firstPosition + LOG_EVERY_BYTES
-    this.#isOver = !existsSync(this.#path)
+    this.#isOver = !options.disk.exists(this.#path)
   }
 
   /** Looks through a small piece if it is time. The log begins at `first`. */
   tick(nowMs: number, first: number): void {
     if (this.#isOver || (nowMs < this.#dueMs && this.#dueMs - nowMs <= STEP_INTERVAL_MS)) return
     this.#dueMs = nowMs + STEP_INTERVAL_MS
-    const { repair, endPosition } = this.#options
+    const { repair, endPosition, clock } = this.#options
     this.#position = Math.max(this.#position, first)
-    const endMs = performance.now() + STEP_MS
-    while (this.#position < endPosition && performance.now() < endMs) {
+    const endMs = clock.monotonicMs() + STEP_MS
+    while (this.#position < endPosition && clock.monotonicMs() < endMs) {
       this.#position = repair.lookOnce(this.#position, endPosition)
     }
     if (this.#position >= endPosition) this.#finish()
@@ -81,9 +88,9 @@ export class FirstLook {
   }
 
   #finish(): void {
-    const { repair, log } = this.#options
+    const { disk, repair, log } = this.#options
     this.#isOver = true
-    onDisk(`removal of ${this.#path}`, () => rmSync(this.#path, { force: true }))
+    disk.removeAll(this.#path)
     log(
       `the old commit log is looked through: ${repair.dropped} units of damaged messages are ` +
         `passed over, ${repair.repairs} were wrong and are repaired`,

@@ -7,10 +7,17 @@
  * the same queues, index and tables; exactly those delayed messages are pending that were not
  * delivered.
  */
-import { closeSync, cpSync, existsSync, fsyncSync, openSync, readdirSync, rmSync } from 'node:fs'
+import { cpSync } from 'node:fs'
 import { join } from 'node:path'
 import { LedgerError } from '@ringledger/base'
-import { onDisk, syncDirectory, writeFully } from '@ringledger/base/internal'
+import {
+  type Disk,
+  DiskError,
+  NodeDisk,
+  OpenMode,
+  replaceFile,
+  withFile,
+} from '@ringledger/io/readers'
 import { CQ_FILLER_SIZE, MessageSysFlag, SystemTopic, setInt64 } from '@ringledger/protocol'
 import { isBatchTopic } from '../../state/configs.ts'
 import {
@@ -75,6 +82,8 @@ const APACHE_CHECKPOINT_BYTES = 4096
 const BATCH_QUEUES = 'batchconsumequeue'
 /** Files in the source's `config/` that do not fit a store with other offsets. */
 const LEFT_OUT = /^(timercheck.*|.*\.tmp)$/
+/** The builder is a tool for stopped stores, and always works on real files. */
+const disk: Disk = new NodeDisk()
 
 export class PlainStoreBuilder {
   readonly #options: PlainStoreBuilderOptions
@@ -105,7 +114,7 @@ export class PlainStoreBuilder {
       log,
     })
     this.#plan = new EntryPlan(this.#queues, options.delayLevelsMs ?? DEFAULT_DELAY_LEVELS_MS)
-    this.#batchTopics = new Set(namesIn(join(sourceDirectory, BATCH_QUEUES)))
+    this.#batchTopics = new Set(disk.list(join(sourceDirectory, BATCH_QUEUES)))
     this.#index = new KeyIndex({
       directory: join(rootDirectory, 'index'),
       slots: options.indexSlots,
@@ -196,15 +205,12 @@ export class PlainStoreBuilder {
     const delayedPending = this.#settleDelays()
     const batches = join(this.#options.sourceDirectory, BATCH_QUEUES)
     const target = join(this.#options.rootDirectory, BATCH_QUEUES)
-    onDisk('batch queues', () => {
-      if (existsSync(batches))
-        cpSync(batches, target, { recursive: true, preserveTimestamps: true })
-    })
+    copyAll(batches, target)
     this.save()
     this.#removeOurs()
     syncFiles(join(this.#options.rootDirectory, 'config'))
     syncFiles(target)
-    onDisk('times of queue files', () => setQueueFileTimes(this.#options.rootDirectory))
+    setQueueFileTimes(disk, this.#options.rootDirectory)
     this.#writeCheckpoint()
     const { units, queues } = this.#queues.totals
     return { queues, units, expiredQueues, delayedPending, shortQueues }
@@ -308,11 +314,9 @@ export class PlainStoreBuilder {
 
   #removeOurs(): void {
     const directory = join(this.#options.rootDirectory, 'config')
-    onDisk('tables', () => {
-      for (const name of namesIn(directory)) {
-        if (name.startsWith('ringledger-')) rmSync(join(directory, name))
-      }
-    })
+    for (const name of disk.list(directory)) {
+      if (name.startsWith('ringledger-')) disk.remove(join(directory, name))
+    }
   }
 
   #writeCheckpoint(): void {
@@ -321,50 +325,31 @@ export class PlainStoreBuilder {
     setInt64(view, 0, this.#lastStoreTimestampMs)
     setInt64(view, 8, this.#lastStoreTimestampMs)
     setInt64(view, 16, this.#index.lastUpdateTimestampMs)
-    onDisk('checkpoint', () => {
-      const descriptor = openSync(join(this.#options.rootDirectory, 'checkpoint'), 'w')
-      try {
-        writeFully(descriptor, bytes, 0, bytes.length, 0, 'checkpoint')
-        fsyncSync(descriptor)
-      } finally {
-        closeSync(descriptor)
-      }
-    })
-    syncDirectory(this.#options.rootDirectory)
+    replaceFile(disk, join(this.#options.rootDirectory, 'checkpoint'), bytes)
   }
-}
-
-function namesIn(directory: string): string[] {
-  return existsSync(directory) ? readdirSync(directory) : []
 }
 
 function copyTables(from: string, to: string): void {
-  onDisk('copy of the tables', () => {
-    rmSync(to, { recursive: true, force: true })
-    if (!existsSync(from)) return
-    cpSync(from, to, {
-      recursive: true,
-      preserveTimestamps: true,
-      filter: (path) => path === from || !LEFT_OUT.test(path.slice(from.length + 1)),
-    })
-  })
+  disk.removeAll(to)
+  copyAll(from, to, (path) => path === from || !LEFT_OUT.test(path.slice(from.length + 1)))
 }
 
-function syncFiles(directory: string): void {
-  if (!existsSync(directory)) return
-  for (const entry of readdirSync(directory, { withFileTypes: true, recursive: true })) {
-    const path = join(entry.parentPath, entry.name)
-    if (entry.isDirectory()) syncDirectory(path)
-    else onDisk(`sync of ${path}`, () => syncFile(path))
-  }
-  syncDirectory(directory)
-}
-
-function syncFile(path: string): void {
-  const descriptor = openSync(path, 'r')
+/** Keeps the times and permissions of the files. Does nothing if `from` does not exist. */
+function copyAll(from: string, to: string, filter: (path: string) => boolean = () => true): void {
+  if (!disk.exists(from)) return
   try {
-    fsyncSync(descriptor)
-  } finally {
-    closeSync(descriptor)
+    cpSync(from, to, { recursive: true, preserveTimestamps: true, filter })
+  } catch (error) {
+    const { code = 'UNKNOWN', message } = error as NodeJS.ErrnoException
+    throw new DiskError('copy', from, code, message)
   }
+}
+
+function syncFiles(path: string): void {
+  const stats = disk.stat(path)
+  if (stats === undefined) return
+  if (stats.isDirectory) {
+    for (const name of disk.list(path)) syncFiles(join(path, name))
+    disk.syncDirectory(path)
+  } else withFile(disk, path, OpenMode.READ, (file) => file.syncMetadata())
 }

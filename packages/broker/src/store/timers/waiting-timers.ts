@@ -5,8 +5,10 @@
  * (`timer-marks.ts`); a message waits until the log says otherwise; the log is not deleted from the
  * oldest waiting message on.
  */
+
 import { join } from 'node:path'
-import { readText, replaceText } from '@ringledger/base/internal'
+import type { Clock } from '@ringledger/base'
+import { type Disk, readText, replaceText } from '@ringledger/io/readers'
 import {
   type ConsumeQueueUnit,
   decodeMessage,
@@ -42,6 +44,8 @@ const NEIGHBOURS = 16
 export interface WaitingTimersParts {
   /** storePathRootDir */
   readonly rootDirectory: string
+  readonly disk: Disk
+  readonly clock: Clock
   readonly arena: LogArena
   readonly files: LogFiles
   readonly queues: ConsumeQueues
@@ -174,11 +178,12 @@ export class WaitingTimers {
 
   save(position: number): void {
     if (!this.#isChanged && this.floor >= this.maxOffset) return
-    const startedMs = performance.now()
-    replaceText(this.#path, formatChecksummed({ position, ...this.#done.saved() }))
+    const { disk, clock } = this.#parts
+    const startedMs = clock.monotonicMs()
+    replaceText(disk, this.#path, formatChecksummed({ position, ...this.#done.saved() }))
     this.#savedPosition = position
     this.#isChanged = false
-    this.#pauseMs = Math.max(SAVE_MS, (performance.now() - startedMs) * SAVE_PAUSE_FACTOR)
+    this.#pauseMs = Math.max(SAVE_MS, (clock.monotonicMs() - startedMs) * SAVE_PAUSE_FACTOR)
   }
 
   /**
@@ -211,13 +216,13 @@ export class WaitingTimers {
 
   /** A file that cannot be used is no loss: the log has the marks of everything that it has. */
   #load(): void {
-    const { log, logEndPosition } = this.#parts
+    const { disk, log, logEndPosition } = this.#parts
     const parse = (text: string): unknown => {
       verifyChecksummed(text)
       return JSON.parse(text)
     }
     try {
-      const saved = readText(this.#path, log, (text) => {
+      const saved = readText(disk, this.#path, log, (text) => {
         const value = parse(text) as { position?: unknown }
         return { position: Number(value.position), done: DoneOffsets.from(value) }
       })

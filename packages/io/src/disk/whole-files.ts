@@ -1,0 +1,127 @@
+/**
+ * Opening, reading and replacing whole files on a `Disk`. Owns the rule that after a crash a
+ * replaced file, or the backup of a text file, is complete.
+ */
+import { dirname } from 'node:path'
+import { LedgerError } from '@ringledger/base'
+import { type Disk, DiskError, type DiskFile, OpenMode } from './disk.ts'
+
+export function withFile<Result>(
+  disk: Disk,
+  path: string,
+  mode: OpenMode,
+  use: (file: DiskFile) => Result,
+): Result {
+  const file = disk.open(path, mode)
+  try {
+    return use(file)
+  } finally {
+    file.close()
+  }
+}
+
+/** Undefined if the file does not exist. */
+export function openExisting(disk: Disk, path: string, mode: OpenMode): DiskFile | undefined {
+  try {
+    return disk.open(path, mode)
+  } catch (error) {
+    if (error instanceof DiskError && error.errno === 'ENOENT') return undefined
+    throw error
+  }
+}
+
+/** For reading and writing. An existing file keeps its content. */
+export function openOrCreate(disk: Disk, path: string): DiskFile {
+  return openExisting(disk, path, OpenMode.WRITE) ?? disk.open(path, OpenMode.CREATE)
+}
+
+/**
+ * Like `file.sync`, but the code is DISK_FAILED also for lack of space: a failed sync may have
+ * dropped the written pages, so the caller must not try again.
+ */
+export function syncOrFail(file: DiskFile): void {
+  try {
+    file.sync()
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error
+    throw new LedgerError('DISK_FAILED', error.message, { cause: error })
+  }
+}
+
+/** Undefined if the file does not exist. */
+export function readFile(disk: Disk, path: string): Buffer | undefined {
+  const file = openExisting(disk, path, OpenMode.READ)
+  if (file === undefined) return undefined
+  try {
+    const bytes = Buffer.allocUnsafeSlow(file.sizeBytes())
+    return bytes.subarray(0, file.readAt(bytes, 0, bytes.length, 0))
+  } finally {
+    file.close()
+  }
+}
+
+/** Replaces the file through `<path>.tmp`, durably on return. Its directory must exist. */
+export function replaceFile(disk: Disk, path: string, bytes: Uint8Array): void {
+  disk.rename(writeDraft(disk, path, bytes), path)
+  disk.syncDirectory(dirname(path))
+}
+
+/**
+ * Like `replaceFile`; the previous text stays as `.bak`, as with Apache's config files. Creates the
+ * directory if necessary.
+ */
+export function replaceText(disk: Disk, path: string, text: string, permissions?: number): void {
+  const bytes = Buffer.from(text)
+  disk.makeDirectory(dirname(path))
+  const draft = writeDraft(disk, path, bytes, permissions)
+  if (disk.exists(path)) disk.rename(path, `${path}.bak`)
+  else {
+    // The first text gets a backup, too: the file may be corrupted before it is ever replaced.
+    disk.rename(draft, `${path}.bak`)
+    writeDraft(disk, path, bytes, permissions)
+  }
+  disk.rename(draft, path)
+  disk.syncDirectory(dirname(path))
+}
+
+/**
+ * What `parse` makes of the file, or of its `.bak` when the file is missing, empty or rejected by
+ * `parse`; undefined when neither exists.
+ * @throws LedgerError CORRUPT when there is text but none of it can be used
+ */
+export function readText<Value>(
+  disk: Disk,
+  path: string,
+  log: (line: string) => void,
+  parse: (text: string) => Value,
+): Value | undefined {
+  let failure: unknown
+  for (const candidate of [path, `${path}.bak`]) {
+    const text = readFile(disk, candidate)?.toString() ?? ''
+    if (text === '') continue
+    try {
+      return parse(text)
+    } catch (error) {
+      failure = error
+      log(`${candidate} is not used: ${String(error)}`)
+    }
+  }
+  if (failure === undefined) return undefined
+  throw new LedgerError('CORRUPT', `neither ${path} nor its .bak can be read: ${String(failure)}`, {
+    cause: failure,
+  })
+}
+
+/** A draft that a crash left is removed first: it may have other permissions. */
+function writeDraft(disk: Disk, path: string, bytes: Uint8Array, permissions?: number): string {
+  const draft = `${path}.tmp`
+  if (disk.exists(draft)) disk.remove(draft)
+  const file = disk.open(draft, OpenMode.CREATE, permissions)
+  try {
+    file.writeAt(bytes, 0, bytes.length, 0)
+    file.syncMetadata()
+  } finally {
+    file.close()
+  }
+  return draft
+}
