@@ -8,6 +8,7 @@ import type { ReplicaIdentity } from '@ringledger/base'
 import { assert, randomBetween, unreachable } from '@ringledger/base'
 import type { HardState, MemberList } from '@ringledger/protocol'
 import { meetPeer } from './admission.ts'
+import { describeBlock } from './blocked.ts'
 import {
   onElectionTimeout,
   onOwnVoteSaved,
@@ -28,7 +29,7 @@ import {
   onRemoved,
   onTruncated,
 } from './follower.ts'
-import { describeBlock, isFounding, tickFounding } from './founding.ts'
+import { isFounding, tickFounding } from './founding.ts'
 import { onCutWhileHealing, onMended, tryLeaveHealing } from './healing.ts'
 import {
   announce,
