@@ -107,7 +107,8 @@ test('a group survives a lost replica, a lost majority, and is cloned', async (c
   await group.stop(firstId, otherId)
   for (const id of [firstId, otherId]) group.lose(id)
   await Promise.all([firstId, otherId].map((id) => group.start(id)))
-  assert.match(await until(() => survivor.status().blocked), /force-new-group/)
+  // Until it has met both empty stores, the survivor waits for the other one to start.
+  await until(() => survivor.status().blocked.includes('force-new-group'))
   await group.stop(...IDS)
   group.lose(firstId)
   assert.equal((await forceNewGroup(optionsOf(restoredId))).isForced, true)
