@@ -49,6 +49,17 @@ test('a fetch starts again when its source restarts between two parts', async ()
   assert.deepEqual(versionsIn(await pair.follower.fetch()), [2])
 })
 
+test('a fetch waits longer each time, so that a slow `snapshot` is fetched', async (context) => {
+  const snapshotMs = 5_000
+  // Only timeouts that are shorter than the call of `snapshot` expire.
+  context.mock.method(AbortSignal, 'timeout', (timeoutMs) => {
+    const timeout = new AbortController()
+    if (timeoutMs < snapshotMs) queueMicrotask(() => timeout.abort())
+    return timeout.signal
+  })
+  assert.deepEqual(versionsIn(await connect().follower.fetch()), [4])
+})
+
 test('a displaced fetch of 0.1.0, which lets fetches overlap, gets an error and no bytes', () => {
   const { leader, responses } = connect()
   const request = { type: 'memberSnapshotAsk', from: 'n1', to: 'n0', term: 0 }

@@ -42,8 +42,10 @@ interface Arrived {
 
 const PART_BYTES: number = 256 * 1024
 const MAX_SNAPSHOT_BYTES: number = 1024 ** 3
-/** A part that takes longer counts as lost. */
-const ASK_AGAIN_MS = 1_000
+/** A part that takes longer counts as lost. The timeout doubles, because `snapshot` may be slow. */
+const FIRST_TIMEOUT_MS = 1_000
+const MAX_TIMEOUT_MS = 64_000
+const RETRY_MS = 100
 const GONE = 'the snapshot is no longer held, after a restart or a later fetch: fetch it again'
 const NOTHING = new Uint8Array(0)
 
@@ -62,6 +64,7 @@ export class SnapshotExchange {
 
   /** From the leader, or from the member `from`. @throws AppendError; LedgerError BAD_REQUEST */
   async fetch(from: string | undefined, signal: AbortSignal | undefined): Promise<Uint8Array> {
+    const timeoutsMs = new Map<string, number>()
     for (;;) {
       const member = from ?? this.#parts.leaderId()
       if (member === this.#parts.selfId) {
@@ -69,12 +72,14 @@ export class SnapshotExchange {
       }
       if (member !== undefined && !this.#sources.has(member)) {
         this.#sources.add(member)
-        const fetching = this.#fetchFrom(member, signal)
+        const timeoutMs = timeoutsMs.get(member) ?? FIRST_TIMEOUT_MS
+        timeoutsMs.set(member, Math.min(2 * timeoutMs, MAX_TIMEOUT_MS))
+        const fetching = this.#fetchFrom(member, timeoutMs, signal)
         const found = await fetching.finally(() => this.#sources.delete(member))
         if (found !== undefined) return found
       }
       this.#throwIfEnded(signal)
-      await pause(ASK_AGAIN_MS / 10)
+      await pause(RETRY_MS)
     }
   }
 
@@ -93,13 +98,14 @@ export class SnapshotExchange {
   /** Undefined when the member does not answer. */
   async #fetchFrom(
     member: string,
+    timeoutMs: number,
     signal: AbortSignal | undefined,
   ): Promise<Uint8Array | undefined> {
     const id = ++this.#lastId
     let whole: Buffer | undefined
     for (let offset = 0; whole === undefined || offset < whole.length; ) {
       this.#throwIfEnded(signal)
-      const arrived = await this.#ask(member, id, offset, signal)
+      const arrived = await this.#ask(member, id, offset, timeoutMs, signal)
       if (arrived === undefined || arrived.part.isGone === true) return undefined
       const { part, bytes } = arrived
       if (part.refusal !== '') throw new LedgerError('BAD_REQUEST', `${member}: ${part.refusal}`)
@@ -118,10 +124,11 @@ export class SnapshotExchange {
     to: string,
     id: number,
     offset: number,
+    timeoutMs: number,
     signal: AbortSignal | undefined,
   ): Promise<Arrived | undefined> {
     const { selfId, tell } = this.#parts
-    const signals = [this.#ended.signal, AbortSignal.timeout(ASK_AGAIN_MS)]
+    const signals = [this.#ended.signal, AbortSignal.timeout(timeoutMs)]
     const over = AbortSignal.any(signal === undefined ? signals : [...signals, signal])
     const arrived = new Promise<Arrived | undefined>((resolve) => {
       over.addEventListener('abort', () => resolve(undefined), { once: true })
