@@ -20,7 +20,7 @@ import {
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
 import { isPlain, type NodeSettings } from '../settings/node-settings.ts'
 import type { PeerAddress } from '../settings/peers.ts'
-import { DISPATCH_NOTE } from '../settings/plain-log-settings.ts'
+import { DISPATCH_NOTE, QUEUE_LIST } from '../settings/plain-log-settings.ts'
 import { readTableSnapshot } from '../state/table-snapshot.ts'
 import { refuseHalfAdopted } from './adopt-guard.ts'
 
@@ -28,6 +28,8 @@ const PLAIN_LOCK = 'ringledger-lock'
 /** Below storePathRootDir. They describe the log that a restore replaces. */
 const DERIVED: readonly string[] = [
   DISPATCH_NOTE,
+  `${QUEUE_LIST}-0`,
+  `${QUEUE_LIST}-1`,
   'consumequeue',
   'consumequeue.deleted',
   'batchconsumequeue',

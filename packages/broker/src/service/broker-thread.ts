@@ -179,6 +179,7 @@ export class BrokerThread {
         indexEntries: settings.maxIndexNum,
         delayLevelsMs: parseDelayLevels(settings.messageDelayLevel),
         lightQueues: hasLightQueues(settings),
+        asyncFlush: settings.flushDiskType === 'ASYNC_FLUSH',
         log,
         onProgress: (position, endPosition) => {
           const doneBytes = position - firstPosition

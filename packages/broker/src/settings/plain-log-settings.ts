@@ -5,6 +5,8 @@ import type { NodeSettings } from './node-settings.ts'
 
 /** Below storePathRootDir: how far queues and key index are. */
 export const DISPATCH_NOTE = 'ringledger-dispatch'
+/** Below storePathRootDir, with `-0` or `-1`: where the consume queues end. */
+export const QUEUE_LIST = 'ringledger-queues'
 /** Below `config/`: which records the tables there contain. */
 export const TABLES_NOTE = 'ringledger-state.json'
 /** Below `config/`: which messages of the timer topic are done. */

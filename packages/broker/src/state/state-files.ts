@@ -79,6 +79,8 @@ export class StateFiles {
    * older records may be gone from the log.
    */
   load(filesAreTruth = false): StateContent {
+    // A killed process may have replaced files without syncing their names.
+    if (this.#disk.exists(this.#directory)) this.#disk.syncDirectory(this.#directory)
     const found = readTables((name) => this.#read(name))
     const ours = this.#read(TABLES_NOTE)
     const recorded = ours === undefined ? undefined : versionsOf(ours)

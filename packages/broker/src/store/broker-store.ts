@@ -5,10 +5,10 @@
  */
 
 import { join } from 'node:path'
-import { assert, systemClock } from '@ringledger/base'
+import { assert, LedgerError, systemClock } from '@ringledger/base'
 import { EntryPlans, MessageFilterWork, SharedSeenKeys } from '@ringledger/hot-path'
 import { isNoSpace, NodeDisk } from '@ringledger/io/readers'
-import { DISPATCH_NOTE } from '../settings/plain-log-settings.ts'
+import { DISPATCH_NOTE, QUEUE_LIST } from '../settings/plain-log-settings.ts'
 import { LOG_RESETTING } from '../shared/wiring.ts'
 import { isBatchTopic, storesOnce } from '../state/configs.ts'
 import { DEFAULT_DELAY_LEVELS_MS } from '../state/delay-levels.ts'
@@ -37,6 +37,8 @@ import { WaitingTimers } from './timers/waiting-timers.ts'
 const SPACE_RETRY_MS = 1000
 const PROGRESS_STEP_BYTES = 64 * 1024 * 1024
 const DEFAULT_DUTY_ENTRIES = 1024
+/** Opening a queue takes about 0.1 ms. */
+const DEFAULT_EAGER_QUEUES = 1000
 
 export class BrokerStore {
   readonly queues: ConsumeQueues
@@ -125,14 +127,16 @@ export class BrokerStore {
       marks: this.#marks,
       bootId,
       handedOver: mark,
-      synced: mark,
+      synced: recovered.synced ?? mark,
       intervals: options.intervals ?? DEFAULT_INTERVALS,
     })
     this.#repair = new QueueRepair({ files, queues, delayLevelsMs, log })
     this.#scrub = new QueueScrub(this.#repair, logFirstPosition, log)
     if (recovered.unread) noteUnread(disk, rootDirectory)
     this.#firstLook = this.#makeFirstLook(log)
-    this.#writeBack.settle()
+    // What a killed process left unsynced is synced later, between other work.
+    if (recovered.synced === undefined) this.#writeBack.settle()
+    else this.#writeBack.handOver()
     this.#keeper.takeSnapshot(mark.position)
     this.#reportAt = mark.position + PROGRESS_STEP_BYTES
   }
@@ -199,6 +203,11 @@ export class BrokerStore {
    * when it wants another turn at once; otherwise one turn each second is enough.
    */
   tick(nowMs: number, idle: boolean): boolean {
+    const { corruption } = this.queues
+    if (corruption !== undefined) {
+      const advice = 'start the broker again to rebuild the consume queues from the log'
+      throw new LedgerError('CORRUPT', `${corruption.message}; ${advice}`, { cause: corruption })
+    }
     if (this.#lacksSpace && Math.abs(nowMs - this.#lackedAtMs) < SPACE_RETRY_MS) return false
     this.#lackedAtMs = nowMs
     try {
@@ -324,6 +333,8 @@ export class BrokerStore {
 
   /** Writes and syncs everything. */
   close(): void {
+    // Syncing many queues may outlast the time that a stop is given.
+    this.#writeBack.handOver()
     this.#writeBack.settle()
     this.#keeper.saveNow()
     this.timers.save(this.#dispatcher.position)
@@ -348,6 +359,8 @@ export class BrokerStore {
 
   #recover(bootId: string, log: (line: string) => void): RecoveryResult {
     const { logFirstPosition, logEndPosition, lightQueues = false } = this.#options
+    const { asyncFlush = false, eagerQueues = DEFAULT_EAGER_QUEUES } = this.#options
+    const lostPower = this.#checkpoint.found?.bootId !== bootId
     return recoverStore({
       queues: this.queues,
       index: this.index,
@@ -356,6 +369,8 @@ export class BrokerStore {
       logFirstPosition,
       logEndPosition,
       needsLightQueues: lightQueues,
+      mayHaveStaleUnits: !this.lastExitWasClean && (this.#isPlain || (asyncFlush && lostPower)),
+      eagerQueues,
       log,
       found: findLeftQueues(this.#options, this.queues, log),
     })
@@ -445,14 +460,19 @@ export class BrokerStore {
   }
 
   /**
-   * Synced before and noted after, so that recovery finds the totals it expects after a crash at
-   * any moment.
+   * The files are removed after the checkpoint that no longer counts them, so that recovery finds
+   * the totals it expects after a crash at any moment.
    */
   #deleteQueues(topic: string, endPosition: number): void {
     if (!this.queues.hasTopic(topic)) return
     this.#writeBack.settle()
-    this.queues.deleteTopic(topic)
-    this.#writeBack.settledBehindRecord(endPosition)
+    this.queues.forgetTopic(topic)
+    try {
+      this.#writeBack.settledBehindRecord(endPosition)
+    } finally {
+      // After a lack of space the record is applied again, but the topic is unknown then.
+      this.queues.removeFilesOf(topic)
+    }
   }
 
   #report(): void {
@@ -470,6 +490,8 @@ function queueOptions(
 ): ConstructorParameters<typeof ConsumeQueues>[0] {
   return {
     directory: join(options.rootDirectory, 'consumequeue'),
+    listPath: join(options.rootDirectory, QUEUE_LIST),
+    listSlackBytes: options.queueListSlackBytes,
     disk: options.disk,
     random: options.random,
     log,

@@ -46,6 +46,12 @@ export interface BrokerStoreOptions {
   consumeQueueFileBytes?: number
   /** Open consume queue files, default 256 */
   maxOpenFiles?: number
+  /** With up to this many queues a start opens them all; default 1,000. */
+  eagerQueues?: number
+  /** How many bytes of outdated rows the queue list may always have; default 256 KiB. */
+  queueListSlackBytes?: number
+  /** flushDiskType=ASYNC_FLUSH: a power loss may take committed messages from the log. */
+  asyncFlush?: boolean
   /** maxHashSlotNum, default 5,000,000 */
   indexSlots?: number
   /** maxIndexNum, default 20,000,000 */

@@ -8,6 +8,7 @@ import type { Checkpoint, DispatchMark } from './dispatch/checkpoint-file.ts'
 import type { FoundPart } from './found/found-store.ts'
 import type { KeyIndex } from './index/key-index.ts'
 import type { ConsumeQueues } from './queues/consume-queues.ts'
+import type { EndVisitor, SavedQueues } from './queues/saved-queues.ts'
 
 export interface RecoveryInput {
   queues: ConsumeQueues
@@ -19,6 +20,13 @@ export interface RecoveryInput {
   logEndPosition: number
   /** Light queues must have every message that belongs there. */
   needsLightQueues: boolean
+  /**
+   * Files may have units of messages that the log has lost for good. Apache's broker would take
+   * them for those of new messages, so all queues are opened and cleared of them.
+   */
+  mayHaveStaleUnits: boolean
+  /** With up to this many queues, all are opened. */
+  eagerQueues: number
   log: (line: string) => void
   /** What another broker may have left. */
   found: FoundPart | undefined
@@ -27,6 +35,8 @@ export interface RecoveryInput {
 /** Queues and key index have everything below `mark.position`, and nothing from there on. */
 export interface RecoveryResult {
   mark: DispatchMark
+  /** Set when only this earlier mark is on the disk; the rest is with the kernel. */
+  synced?: DispatchMark | undefined
   rebuilt: boolean
   /** They were built by another broker and are kept; the log below was not read. */
   unread: boolean
@@ -47,8 +57,10 @@ export function recoverStore(input: RecoveryInput): RecoveryResult {
   const { queues, index, logFirstPosition, log } = input
   queues.logMinPosition = logFirstPosition
   try {
-    const mark = takeOver(input)
-    return { mark, rebuilt: false, unread: input.checkpoint === undefined }
+    const { checkpoint } = input
+    if (checkpoint !== undefined)
+      return { ...resume(input, checkpoint), rebuilt: false, unread: false }
+    return { mark: takeOverFound(input), rebuilt: false, unread: true }
   } catch (error) {
     if (!(error instanceof LedgerError) || error.code !== 'CORRUPT') throw error
     if (input.logEndPosition > logFirstPosition) {
@@ -60,9 +72,11 @@ export function recoverStore(input: RecoveryInput): RecoveryResult {
   return { mark: emptyMark(logFirstPosition), rebuilt: true, unread: false }
 }
 
-function takeOver(input: RecoveryInput): DispatchMark {
-  const { queues, index, checkpoint, bootId, logFirstPosition, logEndPosition } = input
-  if (checkpoint === undefined) return takeOverFound(input)
+function resume(
+  input: RecoveryInput,
+  checkpoint: Checkpoint,
+): Pick<RecoveryResult, 'mark' | 'synced'> {
+  const { queues, index, bootId, logFirstPosition, logEndPosition } = input
   if (input.needsLightQueues && checkpoint.hasLightQueues !== true) {
     throw new LedgerError('CORRUPT', 'light queues are on now, and were unknown before')
   }
@@ -76,18 +90,51 @@ function takeOver(input: RecoveryInput): DispatchMark {
   // The log may have lost its end, which other members have committed. It comes again with the same
   // bytes.
   const position = Math.min(mark.position, logEndPosition)
-  queues.recover(position, sameBoot)
-  const { units, queues: queueTotal } = queues.totals
-  const isComplete = units === mark.unitTotal && queueTotal === mark.queueTotal
-  if (position === mark.position && !isComplete) {
-    const expected = `${mark.unitTotal} units in ${mark.queueTotal} queues`
-    throw new LedgerError(
-      'CORRUPT',
-      `there are ${units} units in ${queueTotal} queues, the checkpoint says ${expected}`,
-    )
-  }
+  const saved = queues.readList(mark.list)
+  const isExact = position === mark.position
+  const isLazy = isExact && mark.queueTotal > input.eagerQueues && !input.mayHaveStaleUnits
+  if (saved !== undefined && isLazy) queues.recoverLazily(saved, mark)
+  else queues.recover(position, sameBoot, saved)
+  if (isExact) checkTotals(queues, mark)
+  if (isExact && saved !== undefined && mark.list !== undefined) queues.continueList(mark.list)
   index.recover(mark.index, sameBoot)
-  return { ...mark, position: Math.max(position, logFirstPosition) }
+  const synced = checkpoint.synced.position < position ? checkpoint.synced : undefined
+  if (synced !== undefined) {
+    noteUnsyncedQueues(queues, synced, mark, saved)
+    index.noteUnsynced(synced.index)
+  }
+  queues.openSample()
+  return { mark: { ...mark, position: Math.max(position, logFirstPosition) }, synced }
+}
+
+function checkTotals(queues: ConsumeQueues, mark: DispatchMark): void {
+  const { units, queues: queueTotal } = queues.totals
+  if (units === mark.unitTotal && queueTotal === mark.queueTotal) return
+  const expected = `${mark.unitTotal} units in ${mark.queueTotal} queues`
+  throw new LedgerError(
+    'CORRUPT',
+    `there are ${units} units in ${queueTotal} queues, the checkpoint says ${expected}`,
+  )
+}
+
+/**
+ * A killed process leaves the units between its two marks with the kernel. They must be synced
+ * before a checkpoint says that the disk has them.
+ */
+function noteUnsyncedQueues(
+  queues: ConsumeQueues,
+  synced: DispatchMark,
+  handedOver: DispatchMark,
+  saved: SavedQueues | undefined,
+): void {
+  const syncedEnds = queues.readList(synced.list)
+  const note: EndVisitor = (topic, queueId, maxOffset) => {
+    const syncedOffset = syncedEnds?.endsOf(Buffer.from(topic))?.get(queueId) ?? 0
+    if (syncedOffset !== maxOffset) queues.find(topic, queueId)?.noteUnsynced(syncedOffset)
+  }
+  const isSameFile = syncedEnds !== undefined && synced.list?.file === handedOver.list?.file
+  if (saved !== undefined && isSameFile) saved.forEachEnd(note, synced.list?.sizeBytes)
+  else queues.forEachEnd(note)
 }
 
 function takeOverFound({ queues, index, found: part }: RecoveryInput): DispatchMark {

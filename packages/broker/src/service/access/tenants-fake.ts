@@ -140,7 +140,7 @@ export class Tenants {
     const { access } = store.state
     const content = store.state.content()
     const queues: unknown[] = []
-    store.queues.forEachQueue(({ topic, queueId, maxOffset }) => {
+    store.queues.forEachEnd((topic, queueId, maxOffset) => {
       if (!isOutside(topic) || SHARED.test(topic) || maxOffset === 0) return
       const bodies = messagesOf(this.broker, topic, queueId).map(({ body }) => String(body))
       queues.push([topic, queueId, maxOffset, bodies])

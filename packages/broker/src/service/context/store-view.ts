@@ -32,7 +32,10 @@ export interface QueuesView {
   loggedMinOffset(topic: string, queueId: number): number
   /** Where the log begins; units of older messages do not count. */
   readonly logMinPosition: number
-  forEachQueue(visit: (queue: QueueView) => void): void
+  readonly unitsPerFile: number
+  /** Visits all queues without opening them. `visit` may look up only the topic that it is given. */
+  forEachEnd(visit: (topic: string, queueId: number, maxOffset: number) => void): void
+  forEachQueueOf(topic: string, visit: (queue: QueueView) => void): void
   /** Gives `visit` what was added to up to `limit` topics; true while there are more. */
   takeAdded(limit: number, visit: (added: AddedMessages) => void): boolean
 }

@@ -47,7 +47,7 @@ const handleBroker: Handler = (_request, context) => {
     })
   }
   let cqTableSize = 0
-  store.queues.forEachQueue(() => {
+  store.queues.forEachEnd(() => {
     cqTableSize += 1
   })
   const body = {
@@ -205,8 +205,9 @@ function lagOf(queue: QueueView, group: string, { offsets }: BrokerContext): Lag
 /** The lite topics that have messages. */
 export function queuesBelow(parent: string, { store }: Pick<BrokerContext, 'store'>): QueueView[] {
   const queues: QueueView[] = []
-  store.queues.forEachQueue((queue) => {
-    if (queue.maxOffset > 0 && namesIn(queue.topic)?.parent === parent) queues.push(queue)
+  store.queues.forEachEnd((topic, queueId, maxOffset) => {
+    if (maxOffset > 0 && namesIn(topic)?.parent === parent)
+      queues.push(store.queues.obtain(topic, queueId))
   })
   return queues
 }

@@ -305,7 +305,7 @@ export class LiteClients implements BrokerService {
 
   /** A lite topic may have been deleted while a message was on its way to it. */
   #joinMissed(): void {
-    this.#parts.store.queues.forEachQueue(({ topic }) => {
+    this.#parts.store.queues.forEachEnd((topic) => {
       const parent = namesIn(topic)?.parent
       if (parent !== undefined) this.onSend(parent, topic)
     })

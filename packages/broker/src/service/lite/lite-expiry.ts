@@ -44,7 +44,7 @@ export class LiteExpiry implements BrokerService {
   duty(nowMs: number): boolean {
     if (this.#looks.length === 0 && nowMs >= this.#checkAtMs) {
       this.#checkAtMs = nowMs + CHECK_MS
-      this.#context.store.queues.forEachQueue(({ topic, maxOffset }) => {
+      this.#context.store.queues.forEachEnd((topic, _queueId, maxOffset) => {
         if (maxOffset > 0 && this.#keptMs(topic) !== undefined) this.#looks.push(topic)
       })
       this.#looks.reverse()

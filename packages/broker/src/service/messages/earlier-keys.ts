@@ -45,12 +45,14 @@ export class EarlierKeys {
     this.#left = maxKeys
     const { store } = parts
     this.#endPosition = store.dispatchedPosition
-    store.queues.forEachQueue((queue) => {
-      if (!storesOnce(store.state.topics.get(queue.topic))) return
-      this.#endOffsets.set(queue, queue.maxOffset)
-      const unread = { queue, offset: queue.maxOffset, physicalOffset: 0 }
-      if (goBack(unread)) this.#queues.push(unread)
-    })
+    for (const [topic, config] of store.state.topics) {
+      if (!storesOnce(config)) continue
+      store.queues.forEachQueueOf(topic, (queue) => {
+        this.#endOffsets.set(queue, queue.maxOffset)
+        const unread = { queue, offset: queue.maxOffset, physicalOffset: 0 }
+        if (goBack(unread)) this.#queues.push(unread)
+      })
+    }
   }
 
   /**

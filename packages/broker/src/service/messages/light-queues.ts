@@ -194,7 +194,7 @@ export class LightQueues implements BrokerService {
 
   #countNames(): Set<string> {
     const names = new Set(this.#counters.keys())
-    this.#parts.store.queues.forEachQueue(({ topic }) => {
+    this.#parts.store.queues.forEachEnd((topic) => {
       if (topic.startsWith(LIGHT_TOPIC_PREFIX)) names.add(topic)
     })
     return names

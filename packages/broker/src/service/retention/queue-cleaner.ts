@@ -25,7 +25,11 @@ export class QueueCleaner {
 
   begin(nowMs: number): void {
     this.#left = []
-    this.#store.queues.forEachQueue((queue) => this.#left.push(queue))
+    const { queues } = this.#store
+    queues.forEachEnd((topic, queueId, maxOffset) => {
+      // A queue with one file has nothing to delete, and an idle one need not be opened.
+      if (maxOffset > queues.unitsPerFile) this.#left.push(queues.obtain(topic, queueId))
+    })
     this.#indexIsLeft = true
     this.#nextMs = nowMs
   }

@@ -111,7 +111,7 @@ export class SnapshotWriter implements BrokerService {
 
 function* queueRows(store: SnapshotWriterParts['store']): Generator<QueueRow> {
   const queues: QueueRow[] = []
-  store.queues.forEachQueue(({ topic, queueId, maxOffset }) => {
+  store.queues.forEachEnd((topic, queueId, maxOffset) => {
     if (maxOffset > 0) queues.push([topic, queueId, maxOffset])
   })
   yield* queues

@@ -1,6 +1,7 @@
 /**
  * `ringledger-dispatch`: how far queues and key index can be trusted after a restart. The file has
- * two slots with checksums that are written in turn, so that a torn write leaves the other one.
+ * two slots with checksums. The slot that was synced last is not written until the other one is
+ * synced, so that a power loss cannot tear both.
  * Invariants: `handedOver` is written when the kernel has everything below its position, `synced`
  * when the disk has it.
  */
@@ -17,6 +18,7 @@ import {
 } from '@ringledger/io/readers'
 import { crc32 } from '@ringledger/protocol'
 import type { IndexMark } from '../index/key-index.ts'
+import type { ListMark } from '../queues/queue-list.ts'
 
 const SLOT_BYTES = 4096
 const HEADER_BYTES = 8
@@ -29,6 +31,8 @@ export interface DispatchMark {
   unitTotal: number
   queueTotal: number
   index: IndexMark
+  /** Absent in the checkpoints of releases without a queue list. */
+  list?: ListMark | undefined
   /** End of the newest state record below `position`. */
   stateEnd: number
 }
@@ -61,6 +65,9 @@ export class CheckpointFile {
   readonly #disk: Disk
   readonly #file: DiskFile
   #sequence: number
+  /** The slot to write. */
+  #slot: number
+  #isSlotWritten = false
   /** What the file contained when it was opened; undefined when it was missing or damaged. */
   readonly found: Checkpoint | undefined
 
@@ -70,6 +77,9 @@ export class CheckpointFile {
     const slots = [0, 1].map((slot) => readSlot(this.#file, slot))
     this.found = newest(slots)
     this.#sequence = this.found?.sequence ?? 0
+    this.#slot = this.found === slots[1] ? 0 : 1
+    // A killed process may have left the newer slot unsynced.
+    syncOrFail(this.#file)
   }
 
   /** Hands the checkpoint to the kernel. */
@@ -80,7 +90,8 @@ export class CheckpointFile {
     slot.writeInt32BE(text.length, 0)
     slot.writeInt32BE(crc32(text, 0, text.length) | 0, 4)
     text.copy(slot, HEADER_BYTES)
-    this.#file.writeAt(slot, 0, SLOT_BYTES, (sequence % 2) * SLOT_BYTES)
+    this.#file.writeAt(slot, 0, SLOT_BYTES, this.#slot * SLOT_BYTES)
+    this.#isSlotWritten = true
     this.#sequence = sequence
   }
 
@@ -91,6 +102,8 @@ export class CheckpointFile {
   sync(): void {
     this.#disk.syncDirectory(dirname(this.#file.path))
     syncOrFail(this.#file)
+    if (this.#isSlotWritten) this.#slot = 1 - this.#slot
+    this.#isSlotWritten = false
   }
 
   close(): void {

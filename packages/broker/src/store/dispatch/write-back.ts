@@ -89,6 +89,17 @@ export class WriteBack {
     this.#syncedAtMs = 0
   }
 
+  /** Everything that was dispatched is with the kernel on return, and the checkpoint says so. */
+  handOver(): void {
+    const { queues, index } = this.#parts
+    const mark = this.#markOfNow()
+    queues.flush()
+    index.flush()
+    this.#flushing = undefined
+    this.#handedOver = mark
+    this.#write()
+  }
+
   /** Everything that was dispatched is on the disk on return, and the checkpoint says so. */
   settle(): void {
     const { queues, index } = this.#parts
@@ -111,6 +122,7 @@ export class WriteBack {
   }
 
   #noteSynced(mark: DispatchMark): void {
+    this.#parts.queues.syncList()
     this.#flushing = undefined
     this.#syncing = undefined
     this.#handedOver = mark
@@ -155,6 +167,7 @@ export class WriteBack {
     }
     if (!idle && waitedMs < 2 * intervals.syncMs) return false
     if (queues.syncStep() || index.syncStep()) return true
+    queues.syncList()
     this.#synced = this.#syncing
     this.#syncing = undefined
     this.#syncedAtMs = nowMs
@@ -171,6 +184,7 @@ export class WriteBack {
       unitTotal: units,
       queueTotal,
       index: index.mark,
+      list: queues.markList(this.#synced.list),
       stateEnd: dispatcher.stateEnd,
     }
   }

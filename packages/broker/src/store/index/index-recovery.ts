@@ -17,10 +17,25 @@ import {
   readKeyIndexEntry,
   readKeyIndexHeader,
 } from '@ringledger/protocol'
-import { readEntryAt, writeHeader } from './index-writer.ts'
+import { type IndexShape, readEntryAt, writeHeader } from './index-writer.ts'
 
 const CHUNK_ENTRIES = 8192
 const CHUNK_SLOTS = 65_536
+
+/**
+ * Whether the file was made with this shape. `cutIndexFile` shortens it for a moment, so a crash
+ * may have left it ending behind an entry that its header counts, from entry `indexCount` on.
+ */
+export function hasShape(disk: Disk, path: string, shape: IndexShape, indexCount: number): boolean {
+  const { slots, entries } = shape
+  return withFile(disk, path, OpenMode.READ, (file) => {
+    const sizeBytes = file.sizeBytes()
+    if (sizeBytes === keyIndexFileBytes(slots, entries)) return true
+    const count = (sizeBytes - keyIndexEntryAt(0, slots)) / KEY_INDEX_ENTRY_BYTES
+    const most = Math.min(entries, readHeader(file).indexCount)
+    return Number.isInteger(count) && count >= indexCount && count <= most
+  })
+}
 
 /**
  * Keeps the entries below `indexCount`. `pagesTrusted`: the kernel did not crash, so the file has
@@ -40,6 +55,8 @@ export function cutIndexFile(
     file.setLength(keyIndexFileBytes(slots, entries))
     const header = readHeader(file)
     if (pagesTrusted) undoEntries(file, slots, entries, indexCount)
+    // `hasShape` relies on the header, should the power fail while the file is short.
+    if (pagesTrusted) syncOrFail(file)
     file.setLength(keyIndexEntryAt(indexCount, slots))
     file.setLength(keyIndexFileBytes(slots, entries))
     header.slotCount = pagesTrusted

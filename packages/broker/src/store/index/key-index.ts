@@ -17,7 +17,7 @@ import {
   keyIndexKey,
 } from '@ringledger/protocol'
 import { isIndexFileName, nextIndexFileName } from './index-file-name.ts'
-import { cutIndexFile, readHeader, readHeaderOf } from './index-recovery.ts'
+import { cutIndexFile, hasShape, readHeader, readHeaderOf } from './index-recovery.ts'
 import { type IndexShape, IndexWriter, searchFile } from './index-writer.ts'
 
 /**
@@ -107,7 +107,7 @@ export class KeyIndex {
     }
     const path = this.#pathOf(mark.fileName)
     const { slots, entries } = this.#shape
-    if (this.#disk.stat(path)?.sizeBytes !== keyIndexFileBytes(slots, entries)) {
+    if (!hasShape(this.#disk, path, this.#shape, mark.indexCount)) {
       throw new LedgerError(
         'CORRUPT',
         `${path} was made with another maxHashSlotNum or maxIndexNum`,
@@ -115,6 +115,12 @@ export class KeyIndex {
     }
     const header = cutIndexFile(this.#disk, path, slots, entries, mark.indexCount, pagesTrusted)
     this.#writer = new IndexWriter(this.#disk, path, this.#shape, header)
+  }
+
+  /** For recovery: an earlier process wrote everything behind `mark`, and did not sync. */
+  noteUnsynced(mark: IndexMark): void {
+    for (const name of this.#names)
+      if (name >= mark.fileName) this.#unsynced.add(this.#pathOf(name))
   }
 
   /** Deletes every file of the index. */

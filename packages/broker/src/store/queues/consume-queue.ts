@@ -13,6 +13,7 @@ import {
 } from '@ringledger/protocol'
 import type { AddedMessages } from './added-messages.ts'
 import type { OpenFile } from './open-files.ts'
+import { openListedQueue } from './queue-recovery.ts'
 import { findOffsetByTime, findOldestReadable, type TimeBoundary } from './queue-search.ts'
 import type { QueueStorage, Scratch } from './queue-storage.ts'
 import { LARGEST_BUFFER_UNITS, SMALLEST_BUFFER_UNITS, UnitBuffer } from './unit-buffer.ts'
@@ -34,6 +35,8 @@ export class ConsumeQueue {
   waiters = 0
   /** The topic keeps messages for less time than the log, and those below it are too old. */
   expiredOffset = 0
+  /** Where the queue ends by the queue list. */
+  listedOffset = 0
   /** Dispatch counts here what it adds; the topic's queues share it. */
   readonly added: AddedMessages
   readonly #storage: QueueStorage
@@ -44,11 +47,17 @@ export class ConsumeQueue {
   #min = 0
   #minFor = -1
   #deleted = false
+  /** The files were not looked at yet, so `#first` is unknown. */
+  #isUnopened: boolean
   #listedUnwritten = false
   #unsyncedFrom = -1
   #madeFiles = false
 
-  constructor(storage: QueueStorage, topic: string, queueId: number) {
+  /** `listedOffset`: by the queue list, whose totals contain this queue already. */
+  constructor(storage: QueueStorage, topic: string, queueId: number, listedOffset = 0) {
+    this.#max = listedOffset
+    this.listedOffset = listedOffset
+    this.#isUnopened = storage.opensLazily
     this.#storage = storage
     this.added = storage.addedTo(topic)
     this.topic = topic
@@ -70,6 +79,7 @@ export class ConsumeQueue {
    * deleted.
    */
   get firstStoredOffset(): number {
+    if (this.#isUnopened) this.#open()
     return this.#first
   }
 
@@ -93,6 +103,7 @@ export class ConsumeQueue {
    * stored no later. Infinity while it is only in memory.
    */
   get writtenAtMs(): number {
+    if (this.#isUnopened) this.#open()
     if (this.#max === 0 || this.#bufferWrittenEnd() < this.#max) return Number.POSITIVE_INFINITY
     const storage = this.#storage
     const path = storage.filePath(this.topic, this.queueId, storage.fileStartOf(this.#max - 1))
@@ -118,9 +129,11 @@ export class ConsumeQueue {
    */
   removeOldestFile(): boolean {
     const storage = this.#storage
-    const fileStart = storage.fileStartOf(this.#first)
+    const fileStart = storage.fileStartOf(this.firstStoredOffset)
     const next = (fileStart + storage.fileBytes) / CQ_UNIT_BYTES
-    if (next >= this.#max || this.loggedMinOffset < next) return false
+    // Only a unit below the log's start is certain to be synced. The next file must have one, or a
+    // power loss could leave the queue without the file in which it ends.
+    if (next >= this.#max || this.loggedMinOffset <= next) return false
     if (this.#bufferFirst() < next) {
       // Units that are only in memory would be written where the file was.
       if (this.#bufferWrittenEnd() < this.#max) return false
@@ -138,6 +151,13 @@ export class ConsumeQueue {
   restore(first: number, max: number): void {
     this.#first = first
     this.#setMax(max)
+    this.listedOffset = max
+  }
+
+  /** For recovery: an earlier process wrote the units from `queueOffset` on, and did not sync. */
+  noteUnsynced(queueOffset: number): void {
+    this.#madeFiles = true
+    this.#listUnsynced(this.#storage.fileStartOf(queueOffset))
   }
 
   /**
@@ -172,6 +192,7 @@ export class ConsumeQueue {
    * or that of the refused one.
    */
   read(fromOffset: number, maxUnits: number, visit: UnitVisitor): number {
+    if (this.#isUnopened) this.#open()
     let at = Math.max(fromOffset, this.#first)
     const end = Math.min(this.#max, at + maxUnits)
     const scratch = this.#storage.takeScratch()
@@ -198,6 +219,7 @@ export class ConsumeQueue {
    * filler.
    */
   unitAt(queueOffset: number, out: ConsumeQueueUnit): boolean {
+    if (this.#isUnopened) this.#open()
     if (queueOffset < this.#first || queueOffset >= this.#max) return false
     const bufferFirst = this.#bufferFirst()
     if (queueOffset >= bufferFirst) {
@@ -221,6 +243,7 @@ export class ConsumeQueue {
     sizeBytes: number,
     tagsCode: number,
   ): void {
+    if (this.#isUnopened) this.#open()
     assert(queueOffset >= this.#first && queueOffset < this.#max, 'only what is there is repaired')
     this.#overwrite(queueOffset, physicalOffset, sizeBytes, tagsCode)
     this.#minFor = -1
@@ -243,6 +266,7 @@ export class ConsumeQueue {
   writeOut(): void {
     const buffer = this.#buffer
     this.#listedUnwritten = false
+    if (this.#max !== this.listedOffset && !this.#deleted) this.#storage.unlisted.add(this)
     if (buffer === undefined) return
     this.#write(buffer)
     if (buffer.units * 4 < buffer.capacity) this.#dropBuffer()
@@ -253,15 +277,13 @@ export class ConsumeQueue {
    */
   syncOne(): boolean {
     const storage = this.#storage
-    const fileStart = this.#unsyncedFrom
-    if (fileStart < 0 || this.#deleted) return false
+    if (this.#unsyncedFrom < 0 || this.#deleted) return false
+    const fileStart = Math.max(this.#unsyncedFrom, storage.fileStartOf(this.firstStoredOffset))
     const file = this.#file(fileStart, false)
     if (file !== undefined) storage.files.sync(file)
     if (this.#madeFiles) {
+      storage.syncDirectoryOf(this.topic, this.queueId)
       this.#madeFiles = false
-      for (const path of storage.directoriesOf(this.topic, this.queueId)) {
-        storage.disk.syncDirectory(path)
-      }
     }
     const next = fileStart + storage.fileBytes
     const more = next <= storage.fileStartOf(this.#bufferWrittenEnd() - 1)
@@ -273,6 +295,13 @@ export class ConsumeQueue {
   drop(): void {
     this.#forget()
     this.#deleted = true
+    this.#isUnopened = false
+    this.#storage.unlisted.delete(this)
+  }
+
+  #open(): void {
+    this.#first = openListedQueue(this.#storage, this.topic, this.queueId, this.#max)
+    this.#isUnopened = false
   }
 
   #placed(
@@ -311,6 +340,7 @@ export class ConsumeQueue {
    * queue were lost.
    */
   #fillTo(queueOffset: number): void {
+    if (this.#isUnopened) this.#open()
     const storage = this.#storage
     const isEmpty = this.#max === this.#first
     if (isEmpty || queueOffset - this.#max > MAX_GAP_FILES * storage.unitsPerFile) {
@@ -325,6 +355,7 @@ export class ConsumeQueue {
     const storage = this.#storage
     storage.log(`queue ${this.#name()}: ${why}`)
     const hadUnits = this.#max > this.#first
+    if (hadUnits) storage.list?.discard()
     this.#forget()
     if (hadUnits) storage.disk.removeAll(storage.queueDirectory(this.topic, this.queueId))
     this.#first = storage.fileStartOf(queueOffset) / CQ_UNIT_BYTES
@@ -378,6 +409,7 @@ export class ConsumeQueue {
   }
 
   #makeRoom(): UnitBuffer {
+    if (this.#isUnopened) this.#open()
     const storage = this.#storage
     const buffer = this.#buffer
     if (buffer === undefined) {
@@ -419,7 +451,11 @@ export class ConsumeQueue {
       file.created = false
       this.#madeFiles = true
     }
-    if (this.#unsyncedFrom < 0) storage.unsynced.push(this)
+    this.#listUnsynced(fileStart)
+  }
+
+  #listUnsynced(fileStart: number): void {
+    if (this.#unsyncedFrom < 0) this.#storage.unsynced.push(this)
     if (this.#unsyncedFrom < 0 || fileStart < this.#unsyncedFrom) this.#unsyncedFrom = fileStart
   }
 
@@ -459,6 +495,7 @@ export class ConsumeQueue {
   #listUnwritten(): void {
     this.#listedUnwritten = true
     this.#storage.unwritten.push(this)
+    this.#storage.unlisted.add(this)
   }
 
   #dropBuffer(): void {

@@ -1,26 +1,24 @@
 /**
  * All consume queues of a store: looks them up by text or by the bytes in a message, and writes and
  * syncs them in small steps. Owns the directory `consumequeue`. A ConsumeQueue stays valid until
- * its topic is deleted.
+ * its topic is deleted. After a start from the queue list, a topic's queues get their objects when
+ * the topic is first looked up.
  */
 import { join } from 'node:path'
 import { assert, LedgerError } from '@ringledger/base'
 import type { AddedMessages } from './added-messages.ts'
 import { ConsumeQueue } from './consume-queue.ts'
+import type { ListMark } from './queue-list.ts'
 import { recoverQueue } from './queue-recovery.ts'
 import type { TimeBoundary } from './queue-search.ts'
-import {
-  APART_PREFIX,
-  QueueStorage,
-  type QueueStorageOptions,
-  type WritableQueue,
-} from './queue-storage.ts'
+import { QueueStorage, type QueueStorageOptions, type WritableQueue } from './queue-storage.ts'
+import { DELETED_TOPIC, type EndVisitor, RowWriter, SavedQueues } from './saved-queues.ts'
 import { type TopicQueues, TopicQueueTable } from './topic-queue-table.ts'
 import type { UnitVisitor } from './units.ts'
 
 const TRASH_SUFFIX = '.deleted'
-const QUEUE_NAME = /^\d{1,9}$/
-const APART_NAME = /^b\d{1,9}$/
+/** A start from the queue list opens this many topics, to notice deleted directories. */
+const SAMPLED_TOPICS = 32
 
 export class ConsumeQueues {
   /** Whether Apache keeps batch queues for the topic (its attribute is `queue.type=BatchCQ`). */
@@ -29,6 +27,10 @@ export class ConsumeQueues {
   storesOnce: (topic: string) => boolean = () => false
   readonly #storage: QueueStorage
   readonly #table: TopicQueueTable
+  /** The topics that `#table` does not have yet. */
+  #saved: SavedQueues | undefined
+  /** Rows that the queue list lacks: those of deleted topics. */
+  #rows = new RowWriter()
   #flushing: WritableQueue[] = []
   #syncing: WritableQueue[] = []
 
@@ -48,6 +50,15 @@ export class ConsumeQueues {
     return { units: this.#storage.unitTotal, queues: this.#storage.queueTotal }
   }
 
+  /** Set when a queue's files turned out to lack units; the next start rebuilds the queues. */
+  get corruption(): LedgerError | undefined {
+    return this.#storage.corruption
+  }
+
+  get unitsPerFile(): number {
+    return this.#storage.unitsPerFile
+  }
+
   get openFileCount(): number {
     return this.#storage.files.count
   }
@@ -65,34 +76,104 @@ export class ConsumeQueues {
    * To be called before anything else: restores from the files the units of messages below
    * `limitPosition`. `pagesTrusted`: the machine did not go down since they were written. Throws
    * LedgerError `CORRUPT` when files do not fit together; then call `clear` and dispatch the whole
-   * log. `ends`: where the queues end, by directory; without it the ends are searched, which only
-   * works in files without gaps.
+   * log. `ends`: where the queues end, by directory or by the queue list; without it the ends are
+   * searched, which only works in files without gaps.
    */
-  recover(limitPosition: number, pagesTrusted: boolean, ends?: ReadonlyMap<string, number>): void {
+  recover(
+    limitPosition: number,
+    pagesTrusted: boolean,
+    ends?: ReadonlyMap<string, number> | SavedQueues,
+  ): void {
     const { disk, directory } = this.#storage
     for (const topic of disk.listDirectories(directory)) {
-      for (const queueId of this.#queueIdsOf(topic)) {
+      const listed = ends instanceof SavedQueues ? ends.endsOf(Buffer.from(topic)) : undefined
+      for (const queueId of this.#storage.findQueueIds(topic)) {
         const path = this.#storage.queueDirectory(topic, queueId)
-        const end = ends === undefined ? Number.POSITIVE_INFINITY : (ends.get(path) ?? 0)
+        const known = ends instanceof SavedQueues ? listed?.get(queueId) : ends?.get(path)
+        const end = ends === undefined ? Number.POSITIVE_INFINITY : (known ?? 0)
         const found = recoverQueue(this.#storage, path, limitPosition, pagesTrusted, end)
         if (found !== undefined) this.obtain(topic, queueId).restore(found.first, found.max)
       }
     }
   }
 
+  /** The queue list as it was at `mark`; undefined when its file does not have that any more. */
+  readList(mark: ListMark | undefined): SavedQueues | undefined {
+    const rows = mark && this.#storage.list?.read(mark)
+    return rows && new SavedQueues(rows, this.#table.seed)
+  }
+
+  /**
+   * In place of `recover`: takes the queues from the list without opening them. Call `openSample`
+   * afterwards.
+   */
+  recoverLazily(saved: SavedQueues, totals: { unitTotal: number; queueTotal: number }): void {
+    const storage = this.#storage
+    this.#saved = saved
+    storage.opensLazily = true
+    storage.unitTotal = totals.unitTotal
+    storage.queueTotal = totals.queueTotal
+    const { lastDeleted } = saved
+    if (lastDeleted !== undefined) this.removeFilesOf(lastDeleted)
+  }
+
+  /** @throws LedgerError CORRUPT when one of a few queues of the list lacks its files */
+  openSample(): void {
+    for (const topic of this.#saved?.sample(SAMPLED_TOPICS) ?? []) {
+      const [queue] = this.topicByName(topic)?.queues.values() ?? []
+      assert(queue === undefined || queue.firstStoredOffset < queue.maxOffset, 'it has units')
+    }
+  }
+
+  /** Recovery has left the queues exactly as the list has them at `mark`. */
+  continueList(mark: ListMark): void {
+    this.#storage.list?.continueAt(mark)
+  }
+
+  /**
+   * Adds the queues' present ends to the list; `flushStep` writes them. `synced`: the list of the
+   * checkpoint that is on the disk. Undefined when no list is kept.
+   */
+  markList(synced: ListMark | undefined): ListMark | undefined {
+    const { list, unlisted, corruption } = this.#storage
+    if (list === undefined || corruption !== undefined) return undefined
+    // The row of a deleted topic stays the last one until its files are gone.
+    const isWhole = list.needsRewrite(this.#rows.bytes.length > 0 ? undefined : synced)
+    const rows = isWhole ? new RowWriter() : this.#rows
+    this.#rows = new RowWriter()
+    for (const queue of unlisted) {
+      const { topic, queueId, maxOffset, listedOffset } = queue
+      if (!isWhole && maxOffset !== listedOffset) rows.add(topic, queueId, maxOffset)
+      queue.listedOffset = maxOffset
+    }
+    unlisted.clear()
+    if (!isWhole) return list.append(rows.bytes)
+    this.forEachEnd((topic, queueId, maxOffset) => {
+      if (maxOffset > 0) rows.add(topic, queueId, maxOffset)
+    })
+    return list.rewrite(rows.bytes)
+  }
+
   /** Removes every queue and its files. */
   clear(): void {
+    const storage = this.#storage
+    storage.list?.discard()
+    this.#saved = undefined
+    this.#rows = new RowWriter()
     for (const queue of this.#table.all()) queue.drop()
     this.#table.clear()
-    this.#storage.forgetTopics()
+    storage.forgetTopics()
     this.#forgetLists()
-    const { disk, directory } = this.#storage
-    disk.removeAll(directory)
-    disk.makeDirectory(directory)
+    storage.unitTotal = 0
+    storage.queueTotal = 0
+    storage.disk.removeAll(storage.directory)
+    storage.disk.makeDirectory(storage.directory)
+    storage.opensLazily = false
+    storage.corruption = undefined
   }
 
   find(topic: string, queueId: number): ConsumeQueue | undefined {
-    return this.#table.byName(topic)?.queues.get(queueId)
+    return this.topicByName(topic)?.queues.get(queueId)
   }
 
   /**
@@ -113,27 +194,27 @@ export class ConsumeQueues {
 
   /** The topic may have other attributes now; without a name: all may. */
   followTopics(topic?: string): void {
-    const one = topic === undefined ? undefined : this.#table.byName(topic)
+    const one = topic === undefined ? undefined : this.topicByName(topic)
     const changed = topic === undefined ? this.#table.topics() : one ? [one] : []
     for (const queues of changed) queues.isStoredOnce = this.storesOnce(queues.topic)
   }
 
   /** Undefined when the topic has no queues. */
   topicByName(topic: string): TopicQueues | undefined {
-    return this.#table.byName(topic)
+    const known = this.#table.byName(topic)
+    if (known !== undefined || this.#saved === undefined) return known
+    const bytes = Buffer.from(topic)
+    return this.#takeSaved(bytes, 0, bytes.length)
   }
 
-  /**
-   * The queues of the topic whose name is `bytes[start, end)`; undefined when it has none. Creates
-   * no string.
-   */
   /** Whoever keeps a topic's queues must ask for them anew after this has changed. */
   get topicRemovals(): number {
     return this.#table.removals
   }
 
+  /** Like `topicByName`, for the name `bytes[start, end)`. Creates no string for a known topic. */
   topicByBytes(bytes: Buffer, start: number, end: number): TopicQueues | undefined {
-    return this.#table.byBytes(bytes, start, end)
+    return this.#table.byBytes(bytes, start, end) ?? this.#takeSaved(bytes, start, end)
   }
 
   append(
@@ -180,8 +261,17 @@ export class ConsumeQueues {
     return this.find(topic, queueId)?.offsetByTime(timestampMs, boundary, storeTimestampOf) ?? 0
   }
 
+  /** Gives every queue its object, which takes about 1 KB. Prefer `forEachEnd`. */
   forEachQueue(visit: (queue: ConsumeQueue) => void): void {
+    this.#saved?.forEachEnd((topic) => this.topicByName(topic))
+    this.#saved = undefined
     for (const queue of this.#table.all()) visit(queue)
+  }
+
+  /** Visits all queues without opening them. `visit` may look up only the topic that it is given. */
+  forEachEnd(visit: EndVisitor): void {
+    for (const { topic, queueId, maxOffset } of this.#table.all()) visit(topic, queueId, maxOffset)
+    this.#saved?.forEachEnd(visit)
   }
 
   /** Gives `visit` what was added to up to `limit` topics; true while there are more. */
@@ -197,11 +287,11 @@ export class ConsumeQueues {
   }
 
   hasTopic(topic: string): boolean {
-    return this.#table.byName(topic) !== undefined
+    return this.topicByName(topic) !== undefined
   }
 
   forEachQueueOf(topic: string, visit: (queue: ConsumeQueue) => void): void {
-    for (const queue of this.#table.byName(topic)?.queues.values() ?? []) visit(queue)
+    for (const queue of this.topicByName(topic)?.queues.values() ?? []) visit(queue)
   }
 
   /** See `ConsumeQueue.raise`. */
@@ -215,13 +305,25 @@ export class ConsumeQueues {
    * afterwards.
    */
   deleteTopic(topic: string): void {
-    const queues = this.#table.byName(topic)
+    if (!this.hasTopic(topic)) return
+    this.forgetTopic(topic)
+    this.removeFilesOf(topic)
+  }
+
+  /** The first half of `deleteTopic`. A checkpoint may be written between the two. */
+  forgetTopic(topic: string): void {
+    const queues = this.topicByName(topic)
     if (queues === undefined) return
     for (const queue of queues.queues.values()) queue.drop()
     this.#table.remove(topic)
     this.#storage.forgetTopic(topic)
+    if (this.#storage.list !== undefined) this.#rows.add(topic, DELETED_TOPIC, 0)
+  }
+
+  removeFilesOf(topic: string): void {
     const { disk, directory } = this.#storage
     const path = join(directory, topic)
+    checkName(topic, 0)
     if (!disk.exists(path)) return
     disk.rename(path, this.#trashPath())
     disk.syncDirectory(directory)
@@ -237,6 +339,7 @@ export class ConsumeQueues {
 
   /** Writes the units of up to `maxQueues` queues; true while more are left. */
   flushStep(maxQueues: number): boolean {
+    this.#storage.list?.flush()
     for (let count = 0; count < maxQueues; count++) {
       const queue = this.#flushing.at(-1)
       if (queue === undefined) return false
@@ -255,10 +358,23 @@ export class ConsumeQueues {
 
   /** Syncs one file; true while more are left. */
   syncStep(): boolean {
+    const { disk, unsyncedDirectories } = this.#storage
     const queue = this.#syncing.at(-1)
-    if (queue === undefined) return false
-    if (!queue.syncOne()) this.#syncing.pop()
-    return this.#syncing.length > 0
+    if (queue !== undefined) {
+      if (!queue.syncOne()) this.#syncing.pop()
+      return true
+    }
+    const [directory] = unsyncedDirectories
+    if (directory === undefined) return false
+    disk.syncDirectory(directory)
+    unsyncedDirectories.delete(directory)
+    return true
+  }
+
+  /** Everything that `markList` has returned is durable on return. */
+  syncList(): void {
+    this.#storage.list?.flush()
+    this.#storage.list?.sync()
   }
 
   /** Writes everything to the files. */
@@ -281,44 +397,30 @@ export class ConsumeQueues {
     this.flush()
     this.abandon()
     // A topic's attributes may arrive after its messages. Such queues get their other name here.
-    const known = new Set<string>()
-    for (const { topic } of this.#table.all()) known.add(topic)
-    for (const topic of known) if (this.isBatchTopic(topic)) this.#setApart(topic)
+    const batchTopics = new Set<string>()
+    this.forEachEnd((topic) => {
+      if (this.isBatchTopic(topic)) batchTopics.add(topic)
+    })
+    for (const topic of batchTopics) this.#storage.setApart(topic)
   }
 
   /** Closes every file and writes nothing. */
   abandon(): void {
     this.#storage.files.closeAll()
+    this.#storage.list?.close()
   }
 
-  /**
-   * The ids of the topic's queues that have files. If one of them has the name that Apache ignores,
-   * the others get it, too.
-   */
-  #queueIdsOf(topic: string): number[] {
-    const { disk, directory } = this.#storage
-    const path = join(directory, topic)
-    const names = disk.listDirectories(path)
-    const isApart = names.some((name) => APART_NAME.test(name))
-    if (isApart) this.#setApart(topic)
-    return (isApart ? disk.listDirectories(path) : names)
-      .filter((name) => (isApart ? APART_NAME : QUEUE_NAME).test(name))
-      .map((name) => Number(isApart ? name.slice(APART_PREFIX.length) : name))
-  }
-
-  /** Gives the directories of the topic's queues names that Apache ignores. */
-  #setApart(topic: string): void {
-    const { disk, directory, batchTopics } = this.#storage
-    batchTopics.add(topic)
-    const path = join(directory, topic)
-    for (const name of disk.listDirectories(path)) {
-      if (!QUEUE_NAME.test(name)) continue
-      const target = this.#storage.queueDirectory(topic, Number(name))
-      if (disk.exists(target)) {
-        throw new LedgerError('CORRUPT', `${join(path, name)} and ${target} are one queue`)
-      }
-      disk.rename(join(path, name), target)
+  #takeSaved(bytes: Buffer, start: number, end: number): TopicQueues | undefined {
+    const ends = this.#saved?.take(bytes, start, end)
+    if (ends === undefined) return undefined
+    const topic = bytes.toString('utf8', start, end)
+    const queues = this.#table.add(topic)
+    queues.isStoredOnce = this.storesOnce(topic)
+    for (const [queueId, maxOffset] of ends) {
+      checkName(topic, queueId)
+      queues.queues.set(queueId, new ConsumeQueue(this.#storage, topic, queueId, maxOffset))
     }
+    return queues
   }
 
   #trashPath(): string {

@@ -49,7 +49,7 @@ export function recoverQueue(
   knownEnd: number = Number.POSITIVE_INFINITY,
 ): RecoveredQueue | undefined {
   const { disk } = storage
-  const files = listFiles(storage, directory)
+  const files = listFiles(storage, directory, knownEnd)
   for (let last = files.pop(); last !== undefined; last = files.pop()) {
     const { path, start, stats } = last
     const mostUnits = Math.min(storage.unitsPerFile, knownEnd - start / CQ_UNIT_BYTES)
@@ -68,7 +68,36 @@ export function recoverQueue(
   return undefined
 }
 
-function listFiles(storage: QueueStorage, directory: string): QueueFile[] {
+/**
+ * For a queue that ends at `maxOffset` by the queue list: removes what lies behind, and returns the
+ * first stored offset. If units are missing, it discards the list, so that the next start rebuilds
+ * the queues, and throws LedgerError `CORRUPT`.
+ */
+export function openListedQueue(
+  storage: QueueStorage,
+  topic: string,
+  queueId: number,
+  maxOffset: number,
+): number {
+  try {
+    storage.findQueueIds(topic)
+    const directory = storage.queueDirectory(topic, queueId)
+    // Units that a power loss left behind a gap are those that dispatch writes there again.
+    const found = recoverQueue(storage, directory, Number.POSITIVE_INFINITY, true, maxOffset)
+    const { first = 0, max = 0 } = found ?? {}
+    if (max === maxOffset) return first
+    throw new LedgerError('CORRUPT', `${directory} ends at offset ${max} instead of ${maxOffset}`)
+  } catch (error) {
+    if (error instanceof LedgerError && error.code === 'CORRUPT') {
+      storage.corruption ??= error
+      storage.list?.discard()
+    }
+    throw error
+  }
+}
+
+/** Removes the files behind `knownEnd`: a power loss may have left them with any length. */
+function listFiles(storage: QueueStorage, directory: string, knownEnd: number): QueueFile[] {
   const files: QueueFile[] = []
   for (const name of storage.disk.list(directory)) {
     const start = offsetOfFileName(name)
@@ -77,6 +106,10 @@ function listFiles(storage: QueueStorage, directory: string): QueueFile[] {
       continue
     }
     const path = `${directory}${sep}${name}`
+    if (start >= knownEnd * CQ_UNIT_BYTES) {
+      storage.disk.remove(path)
+      continue
+    }
     const stats = storage.disk.stat(path)
     if (stats !== undefined) files.push({ path, start, stats })
   }

@@ -11,13 +11,16 @@ import { type Disk, NodeDisk } from '@ringledger/io/readers'
 import { CQ_UNIT_BYTES, fileNameOfOffset } from '@ringledger/protocol'
 import { AddedMessages } from './added-messages.ts'
 import { OpenFiles } from './open-files.ts'
+import { QueueList } from './queue-list.ts'
 
 export const DEFAULT_CONSUME_QUEUE_FILE_BYTES = 6_000_000
 const DEFAULT_MAX_OPEN_FILES = 256
 const DEFAULT_BUFFER_LIMIT_BYTES = 16 * 1024 * 1024
 const SCRATCH_UNITS = 800
 /** Stands before the queue id in the name of a directory that Apache must not load. */
-export const APART_PREFIX = 'b'
+const APART_PREFIX = 'b'
+const QUEUE_NAME = /^\d{1,9}$/
+const APART_NAME = /^b\d{1,9}$/
 
 /**
  * Memory to read units into. Each nested read has its own, because a visitor may read another
@@ -30,6 +33,10 @@ export interface Scratch {
 
 /** What write-back needs of a queue. */
 export interface WritableQueue {
+  readonly topic: string
+  readonly queueId: number
+  readonly maxOffset: number
+  listedOffset: number
   writeOut(): void
   syncOne(): boolean
 }
@@ -37,6 +44,10 @@ export interface WritableQueue {
 export interface QueueStorageOptions {
   /** `<storePathRootDir>/consumequeue` */
   directory: string
+  /** Of the files of the queue list, without their number. Absent: no list is kept. */
+  listPath?: string
+  /** How many bytes of outdated rows the list may always have. */
+  listSlackBytes?: number | undefined
   disk?: Disk
   /** Seeds the hash of topic names. */
   random?: Random | undefined
@@ -56,6 +67,7 @@ export class QueueStorage {
   readonly fileBytes: number
   readonly unitsPerFile: number
   readonly files: OpenFiles
+  readonly list: QueueList | undefined
   readonly log: (line: string) => void
   readonly bufferLimitBytes: number
   bufferBytes = 0
@@ -69,6 +81,14 @@ export class QueueStorage {
   readonly added: AddedMessages[] = []
   /** Queues with files that are not synced yet. */
   unsynced: WritableQueue[] = []
+  /** Directories above queues with new files. Each is synced once for all of them. */
+  readonly unsyncedDirectories: Set<string> = new Set()
+  /** Queues that may end elsewhere than the queue list says. */
+  readonly unlisted: Set<WritableQueue> = new Set()
+  /** The start did not look at the queues' files, so each queue does before its first use. */
+  opensLazily = false
+  /** A queue's files turned out to lack units. Only a rebuild from the log helps. */
+  corruption: LedgerError | undefined
   /**
    * Topics for which Apache keeps batch queues in `batchconsumequeue`. It does not start when such
    * a topic has an ordinary queue in `consumequeue`, but ignores directories there whose names are
@@ -91,6 +111,9 @@ export class QueueStorage {
     }
     this.unitsPerFile = this.fileBytes / CQ_UNIT_BYTES
     this.files = new OpenFiles(this.disk, options.maxOpenFiles ?? usualOpenFiles())
+    const { listPath, listSlackBytes } = options
+    this.list =
+      listPath === undefined ? undefined : new QueueList(this.disk, listPath, listSlackBytes)
     this.bufferLimitBytes = options.bufferLimitBytes ?? DEFAULT_BUFFER_LIMIT_BYTES
     this.log = options.log ?? (() => {})
   }
@@ -109,11 +132,13 @@ export class QueueStorage {
   forgetTopic(topic: string): void {
     this.#addedByTopic.delete(topic)
     this.batchTopics.delete(topic)
+    this.unsyncedDirectories.delete(join(this.directory, topic))
   }
 
   forgetTopics(): void {
     this.#addedByTopic.clear()
     this.batchTopics.clear()
+    this.unsyncedDirectories.clear()
   }
 
   queueDirectory(topic: string, queueId: number): string {
@@ -121,10 +146,39 @@ export class QueueStorage {
     return join(this.directory, topic, `${prefix}${queueId}`)
   }
 
-  /** The directories that must be synced when the queue gets a new file. */
-  directoriesOf(topic: string, queueId: number): string[] {
-    const ofTopic = join(this.directory, topic)
-    return [this.queueDirectory(topic, queueId), ofTopic, this.directory]
+  /** The queue has new files. The directories above it are left to `unsyncedDirectories`. */
+  syncDirectoryOf(topic: string, queueId: number): void {
+    this.disk.syncDirectory(this.queueDirectory(topic, queueId))
+    this.unsyncedDirectories.add(join(this.directory, topic)).add(this.directory)
+  }
+
+  /**
+   * The ids of the topic's queues that have files. If one of them has the name that Apache ignores,
+   * the others get it, too.
+   */
+  findQueueIds(topic: string): number[] {
+    const path = join(this.directory, topic)
+    const names = this.disk.listDirectories(path)
+    const isApart = this.batchTopics.has(topic) || names.some((name) => APART_NAME.test(name))
+    if (isApart) this.setApart(topic)
+    return (isApart ? this.disk.listDirectories(path) : names)
+      .filter((name) => (isApart ? APART_NAME : QUEUE_NAME).test(name))
+      .map((name) => Number(isApart ? name.slice(APART_PREFIX.length) : name))
+  }
+
+  /** Gives the directories of the topic's queues names that Apache ignores. */
+  setApart(topic: string): void {
+    const { disk } = this
+    this.batchTopics.add(topic)
+    const path = join(this.directory, topic)
+    for (const name of disk.listDirectories(path)) {
+      if (!QUEUE_NAME.test(name)) continue
+      const target = this.queueDirectory(topic, Number(name))
+      if (disk.exists(target)) {
+        throw new LedgerError('CORRUPT', `${join(path, name)} and ${target} are one queue`)
+      }
+      disk.rename(join(path, name), target)
+    }
   }
 
   filePath(topic: string, queueId: number, fileStart: number): string {

@@ -8,6 +8,7 @@ import { type Random, randomBetween } from '@ringledger/base'
 import { equalBytes } from '@ringledger/protocol'
 import { topicPrefixHash } from '../index/key-hash.ts'
 import type { ConsumeQueue } from './consume-queue.ts'
+import { topicHash } from './saved-queues.ts'
 
 export interface TopicQueues {
   readonly topic: string
@@ -26,7 +27,7 @@ const SEEDS = 0x7fffffff
 
 export class TopicQueueTable {
   readonly #byName = new Map<string, TopicQueues>()
-  readonly #seed: number
+  readonly seed: number
   #cells: (TopicQueues | undefined)[] = new Array(FIRST_CAPACITY).fill(undefined)
   #latest: TopicQueues | undefined
   /** Grows whenever an entry is void from now on. */
@@ -34,7 +35,7 @@ export class TopicQueueTable {
 
   /** Without `random` the seed comes from the system, so that nobody can predict it. */
   constructor(random?: Random) {
-    this.#seed = random === undefined ? randomInt(SEEDS) : randomBetween(random, 0, SEEDS)
+    this.seed = random === undefined ? randomInt(SEEDS) : randomBetween(random, 0, SEEDS)
   }
 
   byName(topic: string): TopicQueues | undefined {
@@ -49,7 +50,7 @@ export class TopicQueueTable {
     ) {
       return latest
     }
-    const hash = this.#hashOf(bytes, start, end)
+    const hash = topicHash(this.seed, bytes, start, end)
     const mask = this.#cells.length - 1
     for (let cell = hash & mask; ; cell = (cell + 1) & mask) {
       const entry = this.#cells[cell]
@@ -69,7 +70,7 @@ export class TopicQueueTable {
     const known = this.#byName.get(topic)
     if (known !== undefined) return known
     const bytes = Buffer.from(topic)
-    const hash = this.#hashOf(bytes, 0, bytes.length)
+    const hash = topicHash(this.seed, bytes, 0, bytes.length)
     const entry: TopicQueues = {
       topic,
       bytes,
@@ -128,11 +129,5 @@ export class TopicQueueTable {
     let cell = entry.hash & mask
     while (this.#cells[cell] !== undefined) cell = (cell + 1) & mask
     this.#cells[cell] = entry
-  }
-
-  #hashOf(bytes: Buffer, start: number, end: number): number {
-    let hash = this.#seed
-    for (let at = start; at < end; at++) hash = Math.imul(hash ^ bytes[at]!, 0x01000193)
-    return (hash ^ (hash >>> 15)) >>> 0
   }
 }
