@@ -41,7 +41,20 @@ function isLibrary(path: string): boolean {
   return home !== undefined && !COMMAND_PACKAGES.includes(home) && !isTest(path)
 }
 
+/** The broker's store, without its test helpers and the tool that builds a store for Apache. */
+function isSimulatedStore(path: string): boolean {
+  const isHelper = /-fake\.ts$|\/(sample-store|plain-sample)\.ts$|\/rollback\//.test(path)
+  return /^packages\/broker\/src\/(store|state)\//.test(path) && !isTest(path) && !isHelper
+}
+
 export const BANS: readonly Ban[] = [
+  {
+    name: 'real files or real time in the store',
+    pattern: /'node:fs(\/promises)?'|\b(onDisk|(performance|Date)\.now\(|Math\.random\()/g,
+    view: 'uncommented',
+    where: isSimulatedStore,
+    instead: "the store's Disk, Clock and Random: simulated faults reach nothing else",
+  },
   {
     name: 'sleep in a test',
     pattern: /\bsetTimeout\(\s*(resolve|done|r|res|ok)\b|timers\/promises|\bsleep\(|\bdelay\(/g,

@@ -2,6 +2,9 @@
  * Reads and writes whole ranges of files, and replaces files. Owns three rules: a short write is
  * continued, a failed call becomes a `DISK_FULL` or `DISK_FAILED` error that names the file, and
  * after a crash a replaced file is either the old or the new one, complete.
+ *
+ * For configuration files and the migration of Apache's stores. What the simulation runs uses
+ * `Disk` of @ringledger/io instead.
  */
 import {
   accessSync,
@@ -113,7 +116,7 @@ export function syncDirectory(path: string): void {
  * sets its permissions, whatever the umask; without it an existing file keeps its own.
  * @throws LedgerError DISK_FULL or DISK_FAILED; any part may have been written
  */
-export function writeSynced(path: string, bytes: Buffer, mode?: number): void {
+function writeSynced(path: string, bytes: Buffer, mode?: number): void {
   const what = `write of ${path}`
   const descriptor = onDisk(what, () => openSync(path, 'w', mode))
   try {

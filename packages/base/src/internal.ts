@@ -35,8 +35,6 @@ export {
   replaceFile,
   syncDirectory,
   writeFully,
-  writeSynced,
 } from './file-io.ts'
 export { readAll } from './read-window.ts'
 export { bytesOfText, decodeUtf8, decodeUtf16, textOfBytes } from './text-encoding.ts'
-export { readText, replaceText } from './text-file.ts'

@@ -2,10 +2,12 @@
  * Clusters by name: `mqadmin context save prod -n …`, then `mqadmin clusterList --context prod`.
  * Invariant: the user and TLS of a context are used only with its own name servers.
  */
+
 import { readFileSync } from 'node:fs'
 import { homedir } from 'node:os'
-import { join, resolve } from 'node:path'
-import { replaceText } from '@ringledger/base/internal'
+import { dirname, join, resolve } from 'node:path'
+import { makeDirectory } from '@ringledger/base'
+import { onDisk, replaceFile } from '@ringledger/base/internal'
 import { asJsonObject } from '@ringledger/protocol'
 import type { Command } from 'commander'
 import { nameServersFrom } from './admin.ts'
@@ -79,11 +81,10 @@ export function addContexts(program: Command, io: AdminIo, environment: Environm
     .command('context')
     .description('Save clusters with their name servers, user and TLS, and choose one by its name.')
   const change = (to: (before: Contexts) => Contexts, said: string): void => {
-    replaceText(
-      fileOf(environment),
-      `${JSON.stringify(to(load(environment)), null, 2)}\n`,
-      ONLY_OWNER,
-    )
+    const path = fileOf(environment)
+    const text = `${JSON.stringify(to(load(environment)), null, 2)}\n`
+    onDisk(`write of ${path}`, () => makeDirectory(dirname(path)))
+    replaceFile(path, Buffer.from(text), ONLY_OWNER)
     io.stdout.write(`${said}\n`)
   }
   context

@@ -6,7 +6,6 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { LedgerError } from '@ringledger/base'
-import { replaceText } from '@ringledger/base/internal'
 import type { ForeignMessage } from '@ringledger/engine/internal'
 import { PeerHub, type PeerMessage } from '@ringledger/network'
 import type { OldLogBroker, OldLogSettings, TableTexts } from '../settings.ts'
@@ -16,7 +15,7 @@ import { CopyQuestion } from './copy-messages.ts'
 import { decideOldLog, type OldLogDecision } from './decide.ts'
 import { describeDifference } from './difference.ts'
 import { OldLogExchange } from './exchange.ts'
-import { readTableTexts, TAKEN_OVER_FILE } from './table-files.ts'
+import { readTableTexts, TAKEN_OVER_FILE, writeTableText } from './table-files.ts'
 
 const LAST_ANSWERS_MS = 3_000
 const LOG_WAIT_AFTER_MS = 2_000
@@ -232,7 +231,10 @@ export class OldLogAgreement {
     const path = join(root, 'config', TAKEN_OVER_FILE)
     if (existsSync(path)) return
     const known = others.map((tables) => tables[TAKEN_OVER_FILE]).find((text) => text !== undefined)
-    replaceText(path, known ?? this.#broker.joinTables([readTableTexts(root), ...others]))
+    writeTableText(
+      path,
+      known ?? this.#broker.joinTables([readTableTexts(root), ...others]),
+    )
   }
 
   /** A group that has begun without this file has its tables in the log already. */

@@ -1,6 +1,8 @@
 /** Reads the table files of a member, which a group takes over besides its messages. */
+
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { NodeDisk, replaceText } from '@ringledger/io/readers'
 import { parseLenientJson } from '@ringledger/protocol'
 import type { TableTexts } from '../settings.ts'
 
@@ -37,4 +39,9 @@ function isJson(text: string): boolean {
   } catch {
     return false
   }
+}
+
+/** Durable on return. */
+export function writeTableText(path: string, text: string): void {
+  replaceText(new NodeDisk(), path, text)
 }

@@ -3,13 +3,14 @@
  * index and tables, and may cut the log, so that what we noted about them is no longer true. Apache
  * writes the file `lock` at every start and we never do, so the time of that file tells.
  */
-import { existsSync, rmSync, statSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { LedgerError } from '@ringledger/base'
-import { onDisk, readText, replaceText } from '@ringledger/base/internal'
+import { NodeDisk, readText, replaceText } from '@ringledger/io/readers'
 
 /** The time of Apache's last start, as our own last start found it. */
 const SEEN = 'ringledger-seen'
+const disk: NodeDisk = new NodeDisk()
 
 /** Whether our broker has run here in plain mode. */
 export function hasRunPlain(root: string): boolean {
@@ -28,21 +29,20 @@ export function forgetForeignRun(
   const lockTime = lockTimeOf(root)
   if (seenTime(root) === lockTime) return
   const noted = notes.filter((name) => existsSync(join(root, name)))
-  onDisk(`notes in ${root}`, () => {
-    for (const name of noted) rmSync(join(root, name), { force: true })
-  })
+  for (const name of noted) disk.removeAll(join(root, name))
   if (noted.length > 0) {
     log(
       'another broker has run on this store since: its tables are used as they are, its queues and ' +
         'key index after a check',
     )
   }
-  replaceText(join(root, SEEN), `${lockTime}\n`)
+  replaceText(disk, join(root, SEEN), `${lockTime}\n`)
 }
 
 function seenTime(root: string): string | undefined {
   try {
     return readText(
+      disk,
       join(root, SEEN),
       () => {},
       (text) => text.trim(),

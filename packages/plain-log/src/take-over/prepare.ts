@@ -5,8 +5,8 @@
  */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { replaceText } from '@ringledger/base/internal'
 import { NodeDisk, storeLayout } from '@ringledger/io'
+import { replaceText } from '@ringledger/io/readers'
 import type { OldLogAgreement } from '../agreement/agreement.ts'
 import { plainLogFiles } from '../files/file-list.ts'
 import { forgetForeignRun, hasRunPlain } from '../plain-mode/foreign-run.ts'
@@ -42,7 +42,7 @@ export async function prepareOldLog(
     await (await newAgreement()).run()
   }
   const oldLog = takeOver()
-  if (isGroup) replaceText(agreedPath, `${oldLog.raftFirstPosition}\n`)
+  if (isGroup) replaceText(new NodeDisk(), agreedPath, `${oldLog.raftFirstPosition}\n`)
   else if (oldLog.files.length > 0) (await newAgreement()).noteTables([])
   return oldLog
 }
