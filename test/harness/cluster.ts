@@ -22,6 +22,10 @@ const PROGRAMS = process.env.RINGLEDGER_PROGRAMS ?? 'packages/cli/bin'
 const BROKER_PORT_STEP = 10
 /** Of a broker's port for the other members from that for clients. */
 const PEER_PORT_OFFSET = -5
+/** Of the group address from the name server's port. */
+const GROUP_PORT_OFFSET = 3
+/** Of a broker's `groupListenPort` from its port for clients. */
+const GROUP_LISTEN_OFFSET = -4
 const SEGMENT_BYTES = 64 * 1024 * 1024
 const START_LIMIT_MS = 120_000
 const SHOWN_LOG_LINES = 40
@@ -37,6 +41,11 @@ export interface ClusterOptions {
   readonly nodes: 1 | 3
   /** Further nodes that the test starts and adds to the group. */
   readonly joining?: number
+  /**
+   * `shared`: the replicas share the port of a group address, as in the quick start. `balanced`:
+   * each has a port of its own (`groupPortOf`), and the test runs a `LoadBalancer`.
+   */
+  readonly groupAddress?: 'shared' | 'balanced'
   /** Further settings for every broker.conf. */
   readonly settings?: Readonly<Record<string, string>>
   /** Nodes that may end while they start, and then do not count as running. */
@@ -70,6 +79,8 @@ export class Cluster {
   readonly directory: string
   /** The name of the group. */
   readonly name: string
+  /** In use only with the option `groupAddress`. */
+  readonly groupAddress: string
   readonly #hasNameServer: boolean
   readonly #nodes: readonly Broker[]
   readonly #environment: ClusterOptions['environment']
@@ -89,6 +100,7 @@ export class Cluster {
     this.name = options.beside?.name ?? BROKER_NAME
     this.#hasNameServer = options.beside === undefined
     this.nameServer = options.beside?.cluster.nameServer ?? `${HOST}:${basePort}`
+    this.groupAddress = `${HOST}:${basePort + GROUP_PORT_OFFSET}`
     const { nodes, joining = 0, together = [] } = options
     this.#nodes = Array.from({ length: nodes + joining }, (_, index) => ({
       id: `n${index}`,
@@ -106,6 +118,10 @@ export class Cluster {
         ...this.#membership(index, nodes),
         storePathRootDir: join(directory, `n${index}`),
         dLegerSelfId: `n${index}`,
+        ...(options.groupAddress && { groupAddress: this.groupAddress }),
+        ...(options.groupAddress === 'balanced' && {
+          groupListenPort: String(this.groupPortOf(`n${index}`)),
+        }),
         ...options.settings,
       })
       options.prepare?.(`n${index}`, join(directory, `n${index}`))
@@ -152,6 +168,11 @@ export class Cluster {
   /** The address where the other members connect. */
   peerAddressOf(id: string): string {
     return `${HOST}:${Number(this.addressOf(id).slice(HOST.length + 1)) + PEER_PORT_OFFSET}`
+  }
+
+  /** Where a replica listens for the group address, if that is `balanced`. */
+  groupPortOf(id: string): number {
+    return Number(this.addressOf(id).slice(HOST.length + 1)) + GROUP_LISTEN_OFFSET
   }
 
   /** @throws Error when it does not run. */
@@ -269,7 +290,7 @@ export class Cluster {
     name: string,
     at: number,
     basePort: number,
-    { nodes, settings }: ClusterOptions,
+    { nodes, settings, groupAddress }: ClusterOptions,
   ): void {
     const portOf = (index: number): number => basePort + (index + 1) * BROKER_PORT_STEP
     const peers = this.#nodes
@@ -278,6 +299,9 @@ export class Cluster {
     for (const [index, { id, configPaths }] of this.#nodes.entries()) {
       writeConfig(configPaths[at] ?? '', {
         ...this.#common(String(portOf(index))),
+        ...(groupAddress === 'shared' && {
+          groupAddress: `${HOST}:${basePort + GROUP_PORT_OFFSET}`,
+        }),
         brokerName: name,
         dLegerGroup: name,
         dLegerPeers: peers.join(';'),
@@ -418,7 +442,9 @@ export function useCluster(
 /** Of the name server, and of each broker for clients, old clients and members. */
 function portOffsets(nodes: number): number[] {
   const ofBrokers = Array.from({ length: nodes }, (_, index) => (index + 1) * BROKER_PORT_STEP)
-  return [0, ...ofBrokers.flatMap((port) => [port + PEER_PORT_OFFSET, port - 2, port])]
+  const ofClients = ofBrokers.flatMap((port) => [port + GROUP_LISTEN_OFFSET, port])
+  const withVipPorts = [GROUP_PORT_OFFSET, ...ofClients].flatMap((port) => [port - 2, port])
+  return [0, ...withVipPorts, ...ofBrokers.map((port) => port + PEER_PORT_OFFSET)]
 }
 
 function commandPath(name: string): string {

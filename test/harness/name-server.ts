@@ -8,6 +8,7 @@ import {
   RequestCode,
   ResponseCode,
   signed,
+  type TopicRouteData,
 } from '@ringledger/protocol'
 import { eventually } from './eventually.ts'
 
@@ -74,11 +75,22 @@ export async function brokerIds(
   return new Map(Object.entries(addresses).map(([id, address]) => [Number(id), String(address)]))
 }
 
+/** Addresses by broker id, as clients find them in the route of a topic. */
+export async function routeOf(
+  nameServer: string,
+  topic: string,
+  brokerName: string,
+): Promise<Record<string, string>> {
+  const answer = await ask(nameServer, { code: RequestCode.GET_ROUTEINFO_BY_TOPIC, ext: { topic } })
+  const { brokerDatas } = parseJsonBody(answer.body) as TopicRouteData
+  return brokerDatas.find((broker) => broker.brokerName === brokerName)?.brokerAddrs ?? {}
+}
+
 /** The leader according to the route of a topic; undefined while there is none. */
 export async function leaderOf(nameServer: string, topic: string): Promise<string | undefined> {
   const answer = await ask(nameServer, {
     code: RequestCode.GET_ROUTEINFO_BY_TOPIC,
-    ext: { topic },
+    ext: { topic, asRegistered: true },
   })
   const route = parseJsonBody(answer.body) as {
     brokerDatas?: { brokerAddrs: Record<string, string> }[]

@@ -29,6 +29,15 @@ export interface TopicQueues {
   readonly topicSysFlag: number
 }
 
+/** How a RingLedger replica wants to appear in topic routes. */
+export interface ReplicaRouting {
+  /** Its broker id while it follows, and also while the group address has id 0. */
+  readonly followerId: number
+  /** Empty: none. */
+  readonly groupAddress: string
+  readonly isLeaderless: boolean
+}
+
 export interface Registration {
   readonly clusterName: string
   readonly brokerName: string
@@ -43,6 +52,8 @@ export interface Registration {
   readonly selfId: string | undefined
   /** A member of a group that takes sends also while it follows, as RingLedger's brokers do. */
   readonly takesSends: boolean
+  /** Absent: the broker does not know group addresses. */
+  readonly replica?: ReplicaRouting
   readonly dataVersion: DataVersion
   readonly topics: ReadonlyMap<string, TopicQueues>
   /** How many topics of the body were ignored because of an invalid name or number. */
@@ -96,8 +107,18 @@ export function readRegistration(request: RemotingCommand): Registration {
     zoneName: zoneName === '' ? undefined : zoneName,
     takesSends: extBool(ext, 'followersTakeSends', false),
     selfId: SELF_ID.test(ext.dLegerSelfId ?? '') ? ext.dLegerSelfId : undefined,
+    ...(ext.followerId !== undefined && { replica: readReplica(ext) }),
     ...body,
   }
+}
+
+function readReplica(ext: Readonly<Record<string, string>>): ReplicaRouting {
+  const followerId = extLong(ext, 'followerId')
+  if (followerId < 1) {
+    throw new LedgerError('BAD_REQUEST', `followerId must be 1 or more, not ${followerId}`)
+  }
+  const groupAddress = ext.groupAddress === undefined ? '' : requireAddress(ext, 'groupAddress')
+  return { followerId, groupAddress, isLeaderless: extBool(ext, 'leaderless', false) }
 }
 
 function readBrokerId(ext: Readonly<Record<string, string>>): number {

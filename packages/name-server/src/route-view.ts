@@ -25,6 +25,8 @@ export interface RouteOptions {
   /** Return only brokers of this zone, ignoring case, and those without a master. */
   zoneName?: string | undefined
   orderTopicConf?: string | undefined
+  /** For tools: the addresses as they are registered, as in the cluster table. */
+  asRegistered?: boolean
 }
 
 /** The route of a topic; undefined when no broker has the topic. */
@@ -44,7 +46,8 @@ export function routeOf(
       !topic.startsWith(ACTING_MASTER_EXEMPT_PREFIX) &&
       broker.enableActingMaster &&
       !isWriteable(queues.perm)
-    brokerDatas.push(brokerView(broker, acting))
+    const addresses = options.asRegistered ? broker.addresses : routes.clientAddresses(broker)
+    brokerDatas.push(brokerView({ ...broker, addresses }, acting))
     queueDatas.push({
       brokerName,
       perm: queues.perm,

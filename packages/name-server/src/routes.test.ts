@@ -57,6 +57,62 @@ describe('routes', () => {
     Object.fromEntries(routes.brokers.get(brokerName)?.addresses ?? [])
   const permOf = (topic: string) => routes.topics.get(topic)?.get('b')?.perm
 
+  describe('of replicas', () => {
+    const replica = (number, brokerId, more = {}, brokerName = 'b') => {
+      const routing = {
+        followerId: number + 1,
+        groupAddress: 'vip:9',
+        isLeaderless: false,
+        ...more,
+      }
+      const brokerAddr = `${brokerName}${number}:1`
+      routes.register(registration({ brokerName, brokerAddr, brokerId, replica: routing }), number)
+    }
+    const named = (options = {}) =>
+      routeOf(routes, 'A', { ...NO_ACTING, ...options })?.brokerDatas[0]?.brokerAddrs
+    const AS_REGISTERED = { 0: 'b0:1', 2: 'b1:1', 3: 'b2:1' }
+
+    beforeEach(() => {
+      replica(0, 0)
+      replica(1, 2)
+      replica(2, 3)
+    })
+
+    it('name the group address as the master, before, during and after a failover', () => {
+      assert.deepEqual(named(), { 0: 'vip:9', 1: 'b0:1', 2: 'b1:1', 3: 'b2:1' })
+      assert.deepEqual(named({ asRegistered: true }), AS_REGISTERED)
+      assert.deepEqual(clusterInfo(routes).brokerAddrTable.b?.brokerAddrs, AS_REGISTERED)
+      routes.connectionClosed(0)
+      assert.deepEqual(named(), { 0: 'vip:9', 2: 'b1:1', 3: 'b2:1' })
+      replica(2, 0)
+      assert.deepEqual(named(), { 0: 'vip:9', 2: 'b1:1', 3: 'b2:1' })
+    })
+
+    it('name the leader itself while a replica has no group address, or another one', () => {
+      for (const groupAddress of ['', 'other:9']) {
+        replica(2, 3, { groupAddress })
+        assert.deepEqual(named(), AS_REGISTERED)
+      }
+      routes.register(registration({ brokerAddr: 'b2:1', brokerId: 3 }), 2)
+      assert.deepEqual(named(), AS_REGISTERED)
+    })
+
+    it('do not name a group address that another broker group has registered too', () => {
+      replica(7, 0, {}, 'c')
+      assert.deepEqual(named(), AS_REGISTERED)
+      routes.connectionClosed(7)
+      assert.equal(named()?.[0], 'vip:9')
+    })
+
+    it('leave out a leaderless replica, unless the broker group has no leader', () => {
+      replica(1, 2, { isLeaderless: true })
+      assert.deepEqual(named(), { 0: 'vip:9', 1: 'b0:1', 3: 'b2:1' })
+      assert.deepEqual(named({ asRegistered: true }), AS_REGISTERED)
+      routes.connectionClosed(0)
+      assert.deepEqual(named(), { 0: 'vip:9', 2: 'b1:1', 3: 'b2:1' })
+    })
+  })
+
   it('returns the route to a registered broker with its queues', () => {
     assert.deepEqual(routes.register(registration({}), 1), { kind: 'registered' })
     assert.equal(

@@ -8,7 +8,7 @@ import { type Clock, LedgerError } from '@ringledger/base'
 import { type DataVersion, TopicPerm } from '@ringledger/protocol'
 import type { NameServerSettings } from './config.ts'
 import { sameDataVersion } from './data-version.ts'
-import type { Registration, TopicQueues } from './registration.ts'
+import type { Registration, ReplicaRouting, TopicQueues } from './registration.ts'
 
 export const MASTER_ID = 0
 
@@ -30,6 +30,7 @@ interface LiveBroker {
   dataVersion: DataVersion
   haServerAddr: string
   takesSends: boolean
+  replica: ReplicaRouting | undefined
   connectionId: number
 }
 
@@ -68,6 +69,7 @@ export class Routes {
   readonly #clusters = new Map<string, Set<string>>()
   readonly #live = new Map<string, LiveBroker>()
   readonly #liveByConnection = new Map<number, Set<string>>()
+  readonly #liveByGroupAddress = new Map<string, Set<LiveBroker>>()
 
   constructor(
     clock: Clock,
@@ -224,7 +226,7 @@ export class Routes {
   #putLive(registration: Registration, connectionId: number): void {
     const key = liveKey(registration.brokerName, registration.brokerAddr)
     this.#dropLive(key)
-    this.#live.set(key, {
+    const live: LiveBroker = {
       brokerName: registration.brokerName,
       brokerAddr: registration.brokerAddr,
       lastUpdateMs: this.#clock.monotonicMs(),
@@ -232,8 +234,15 @@ export class Routes {
       dataVersion: registration.dataVersion,
       haServerAddr: registration.haServerAddr,
       takesSends: registration.takesSends,
+      replica: registration.replica,
       connectionId,
-    })
+    }
+    this.#live.set(key, live)
+    const groupAddress = live.replica?.groupAddress ?? ''
+    if (groupAddress !== '') {
+      const others = this.#liveByGroupAddress.get(groupAddress) ?? new Set()
+      this.#liveByGroupAddress.set(groupAddress, others.add(live))
+    }
     const keys = this.#liveByConnection.get(connectionId)
     if (keys === undefined) this.#liveByConnection.set(connectionId, new Set([key]))
     else keys.add(key)
@@ -243,6 +252,9 @@ export class Routes {
     const live = this.#live.get(key)
     if (live === undefined) return
     this.#live.delete(key)
+    const groupAddress = live.replica?.groupAddress ?? ''
+    const sharers = this.#liveByGroupAddress.get(groupAddress)
+    if (sharers?.delete(live) && sharers.size === 0) this.#liveByGroupAddress.delete(groupAddress)
     const keys = this.#liveByConnection.get(live.connectionId)
     keys?.delete(key)
     if (keys?.size === 0) this.#liveByConnection.delete(live.connectionId)
@@ -305,6 +317,29 @@ export class Routes {
   refresh(brokerName: string, brokerAddr: string): void {
     const live = this.#live.get(liveKey(brokerName, brokerAddr))
     if (live !== undefined) live.lastUpdateMs = this.#clock.monotonicMs()
+  }
+
+  /**
+   * The addresses by id that topic routes name. A replica that is cut off from the leader is left
+   * out. The group address has id 0 if all replicas of this broker group, and no others, have
+   * registered it: otherwise it may lead to a replica that does not listen, or to another log.
+   */
+  clientAddresses({ brokerName, addresses }: Readonly<BrokerEntry>): Map<number, string> {
+    const replicaAt = (address: string | undefined): ReplicaRouting | undefined =>
+      address === undefined ? undefined : this.#live.get(liveKey(brokerName, address))?.replica
+    const leader = addresses.get(MASTER_ID)
+    const named = new Map(addresses)
+    for (const [id, address] of leader === undefined ? [] : addresses) {
+      if (id !== MASTER_ID && replicaAt(address)?.isLeaderless) named.delete(id)
+    }
+    const groupAddress = replicaAt(addresses.values().next().value)?.groupAddress ?? ''
+    const sharers = [...(this.#liveByGroupAddress.get(groupAddress) ?? [])]
+    const isOwn = sharers.every((live) => live.brokerName === brokerName)
+    if (!isOwn || sharers.length !== addresses.size) return named
+    // Consumers send heartbeats to every address, so any future leader knows their subscriptions.
+    const leaderId = replicaAt(leader)?.followerId
+    if (leader !== undefined && leaderId !== undefined) named.set(leaderId, leader)
+    return named.set(MASTER_ID, groupAddress)
   }
 
   dataVersionOf(brokerName: string, brokerAddr: string): DataVersion | undefined {

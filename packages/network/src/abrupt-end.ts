@@ -3,7 +3,7 @@
  * as if it had finished, and RocketMQ's Java client up to 4.9 goes on waiting for answers: 3 s for
  * that to a send, 30 s for that to a pull. A linger time of zero makes the kernel reset the
  * connections instead. Invariant: what this process closes itself is closed in order, so that its
- * last bytes arrive.
+ * last bytes arrive, unless it calls `reset`.
  *
  * Node.js has no function for that, but can call the one of the C library, from 26.1 on. On other
  * versions and systems everything here does nothing.
@@ -30,6 +30,16 @@ export function resetWhenKilled(socket: Socket): void {
 /** Call it before such a socket is closed. */
 export function closeInOrder(socket: Socket): void {
   lingerFunction()?.(descriptorOf(socket), false)
+}
+
+/** Ends the connection with a reset, so that the other side fails its pending requests. */
+export function reset(socket: Socket): void {
+  if (socket.destroyed) return
+  // Node.js resets only plain sockets that are established and not shutting down.
+  if ('encrypted' in socket || socket.connecting || socket.writableEnded) {
+    resetWhenKilled(socket)
+    socket.destroy()
+  } else socket.resetAndDestroy()
 }
 
 function descriptorOf(socket: Socket): number {

@@ -7,7 +7,7 @@
 import type { BlockList, Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
 import { MAX_FRAME_BYTES } from '@ringledger/protocol'
-import { closeInOrder, resetWhenKilled } from './abrupt-end.ts'
+import { closeInOrder, reset, resetWhenKilled } from './abrupt-end.ts'
 import { FrameReader, NEED_MORE, NOT_A_FRAME, type ReadBudget } from './frame-reader.ts'
 import type { LineLimiter } from './line-limiter.ts'
 import { Outbox } from './outbox.ts'
@@ -15,7 +15,7 @@ import type { ReadBuffers } from './read-buffers.ts'
 import { hostBytes, hostText } from './remote-host.ts'
 import { type ByteTaker, readByEvents } from './socket-reader.ts'
 import { TLS_HANDSHAKE, type TlsAcceptor } from './tls/acceptor.ts'
-import { Entrance } from './tls/entrance.ts'
+import { Entrance, type ForwardedGate } from './tls/entrance.ts'
 import { isLoadBalancer } from './tls/proxy-header.ts'
 import type { Refusals } from './tls/refusals.ts'
 import type { Turn } from './turn.ts'
@@ -29,6 +29,8 @@ const HTTP2_BEGIN = 0x50524920
 /** With which HTTP/2 begins, before its first frame. */
 const HTTP2_GREETING_BYTES = 24
 const HTTP2_HEADER_BYTES = 9
+
+export const NO_HTTP2 = 'gRPC clients are sent to another replica'
 
 const PAUSED_BY_CALLER = 1
 const PAUSED_BY_HANDLER = 2
@@ -96,6 +98,10 @@ export interface ConnectionContext {
   readonly tls: TlsAcceptor | undefined
   /** Absent: no address but that of the socket is believed. */
   readonly balancers: BlockList | undefined
+  /** Absent: no follower forwards connections to this port. */
+  forwarded?: ForwardedGate
+  /** Clients that speak HTTP/2 are reset at their first bytes. */
+  rejectsHttp2?: boolean
   /** For log lines that clients can cause. */
   readonly lines: LineLimiter
   /** For those that the clients of a port with TLS can cause before they may send frames. */
@@ -133,6 +139,8 @@ export class Connection implements ByteTaker {
   closed = false
   /** Whether the client may send frames. Before that, it is only checked whether it speaks TLS. */
   opened = false
+  /** The client has connected to the group address, here or at a follower. */
+  isForGroup = false
 
   readonly #context: ConnectionContext
   readonly #reader: FrameReader
@@ -170,15 +178,20 @@ export class Connection implements ByteTaker {
    */
   attach(socket: Socket): void {
     const { tls, balancers } = this.#context
-    const isProxied = balancers !== undefined && isLoadBalancer(balancers, socket.remoteAddress)
+    const forwarded = this.isForGroup ? undefined : this.#context.forwarded
+    const isProxied = isLoadBalancer(balancers, socket.remoteAddress)
     this.#setClient(socket.remoteAddress ?? '0.0.0.0', socket.remotePort ?? 0)
     this.#use(socket)
-    if (tls === undefined && !isProxied) {
+    if (tls === undefined && forwarded === undefined && !isProxied) {
       this.#open()
       return
     }
-    this.#entrance = new Entrance({ acceptor: tls, isProxied }, socket, {
+    this.#entrance = new Entrance({ acceptor: tls, balancers, forwarded }, socket, {
       onClient: (address, port) => this.#setClient(address, port),
+      onForwarded: (isAccepted) => {
+        this.isForGroup = true
+        if (!isAccepted) this.close('forwarded to a replica that does not serve')
+      },
       onSecure: (secure) => this.#onSecure(secure),
       onRefused: (reason) => {
         this.#context.refusals.tell(this.#remoteAddress, reason)
@@ -212,6 +225,15 @@ export class Connection implements ByteTaker {
     return this.#taken
   }
 
+  get isHttp2(): boolean {
+    return this.#http2 !== undefined
+  }
+
+  /** Grows whenever the client sends something. */
+  get readBytes(): number {
+    return this.#socket?.bytesRead ?? 0
+  }
+
   get outbox(): Outbox {
     return this.#outbox!
   }
@@ -243,6 +265,15 @@ export class Connection implements ByteTaker {
     this.#reader.close()
     if (this.#socket !== undefined) closeInOrder(this.#socket)
     this.#socket?.destroy()
+  }
+
+  /** Passes the waiting responses to the kernel, and resets the connection. */
+  reset(reason: string): void {
+    if (this.closed || this.#socket === undefined || this.#socket.destroyed) return
+    this.#outbox?.flush()
+    this.#noteReason(reason)
+    this.#reader.close()
+    reset(this.#socket)
   }
 
   /**
@@ -335,6 +366,10 @@ export class Connection implements ByteTaker {
     const { onHttp2 } = this.#context.handlers
     if (sizeBytes !== NOT_A_FRAME || this.#taken || onHttp2 === undefined) return sizeBytes
     if (buffer.readInt32BE(start) !== HTTP2_BEGIN) return sizeBytes
+    if (this.#context.rejectsHttp2 === true) {
+      this.reset(NO_HTTP2)
+      return NEED_MORE
+    }
     this.#http2 = onHttp2(this)
     return http2FrameLength(buffer, start, end)
   }

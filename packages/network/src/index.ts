@@ -13,6 +13,7 @@ export {
   remotingFrameLength,
 } from './connection.ts'
 export { ReadBudget } from './frame-reader.ts'
+export { GroupPort, type GroupRouting } from './group/group-port.ts'
 export { type ListenAddress, probePort } from './listen.ts'
 export { RemotingListener, type RemotingListenerOptions } from './listener.ts'
 export { type NetworkLog, silentLog } from './log.ts'

@@ -10,7 +10,7 @@ export interface ListenAddress {
   readonly reusePort?: boolean
 }
 
-const LISTEN_BACKLOG = 1024
+export const LISTEN_BACKLOG = 1024
 
 /** If only an outgoing connection uses the port: how long to wait for it, and how often to try. */
 const PASSING_LIMIT_MS = 5_000

@@ -7,7 +7,12 @@
  */
 import { createServer, type Server, type Socket } from 'node:net'
 import { openFileLimit } from '@ringledger/base'
-import { Connection, type ConnectionContext, type ConnectionHandlers } from './connection.ts'
+import {
+  Connection,
+  type ConnectionContext,
+  type ConnectionHandlers,
+  NO_HTTP2,
+} from './connection.ts'
 import { ReadBudget } from './frame-reader.ts'
 import { LineLimiter } from './line-limiter.ts'
 import { type ListenAddress, listenOn } from './listen.ts'
@@ -15,6 +20,7 @@ import { type NetworkLog, silentLog } from './log.ts'
 import { ReadBuffers } from './read-buffers.ts'
 import { readAccepted, takeoverWorks } from './socket-reader.ts'
 import { TlsAcceptor, type TlsAcceptorOptions } from './tls/acceptor.ts'
+import type { ForwardedGate } from './tls/entrance.ts'
 import { loadBalancers } from './tls/proxy-header.ts'
 import { Refusals } from './tls/refusals.ts'
 import type { TlsServerSettings } from './tls/settings.ts'
@@ -80,6 +86,7 @@ export class RemotingListener {
   #nextId: number
   #refusing = false
   #port = 0
+  #reservedFiles = 0
   #onEmpty: (() => void) | undefined
 
   constructor(handlers: ConnectionHandlers, options: RemotingListenerOptions) {
@@ -151,6 +158,34 @@ export class RemotingListener {
     await this.#open({ ...this.#options, port })
   }
 
+  /** Serves an unread connection to the group address. */
+  adopt(accepted: Socket): void {
+    this.#accept(accepted, true)
+  }
+
+  /** Followers may forward connections to this listener's ports. */
+  acceptForwarded(gate: ForwardedGate): void {
+    this.#context.forwarded = gate
+  }
+
+  /** While true, every connection that speaks HTTP/2 is reset. */
+  rejectHttp2(rejects: boolean): void {
+    this.#context.rejectsHttp2 = rejects
+    if (!rejects) return
+    for (const connection of this.#connections) if (connection.isHttp2) connection.reset(NO_HTTP2)
+  }
+
+  /** Counts sockets of others against `maxConnections`. False: there is no capacity for them. */
+  reserveFiles(count: number): boolean {
+    if (!this.#makeRoom(count)) return false
+    this.#reservedFiles += count
+    return true
+  }
+
+  releaseFiles(count: number): void {
+    this.#reservedFiles -= count
+  }
+
   /** Once for all listeners that share the clients. */
   #warnOfFewFiles(): void {
     const { maxConnections = DEFAULT_MAX_CONNECTIONS, connectionIds } = this.#options
@@ -193,17 +228,26 @@ export class RemotingListener {
     await Promise.all([...serversClosed, connectionsClosed])
   }
 
-  #accept(accepted: Socket): void {
-    if (this.#connections.size >= this.#maxConnections && !this.#endSilent()) {
+  #makeRoom(files: number): boolean {
+    while (this.#connections.size + this.#reservedFiles + files > this.#maxConnections) {
+      if (this.#endSilent()) continue
       if (!this.#refusing) {
         this.#log('warn', `refusing connections: ${this.#maxConnections} are open already`)
       }
       this.#refusing = true
+      return false
+    }
+    this.#refusing = false
+    return true
+  }
+
+  #accept(accepted: Socket, isForGroup = false): void {
+    if (!this.#makeRoom(1)) {
       accepted.destroy()
       return
     }
-    this.#refusing = false
     const connection = new Connection(this.#nextId, this.#context)
+    connection.isForGroup = isForGroup
     this.#nextId += this.#options.connectionIds?.step ?? 1
     this.#connections.add(connection)
     connection.attach(readAccepted(accepted, connection, this.#takeover))

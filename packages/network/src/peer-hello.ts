@@ -51,6 +51,8 @@ export interface Hello {
   readonly run?: string
   /** The group and the disk of the sender's store. Releases up to 3057885 do not send this field. */
   readonly identity?: ReplicaIdentity
+  /** For the program above the log; see `PeerHubHandlers.greeting`. Not sent with a refusal. */
+  readonly greeting?: string
   /** Why the node that accepted the connection refuses the other one; absent if it does not. */
   readonly refusal?: string
 }
@@ -79,7 +81,7 @@ export function asHello(value: unknown): Hello | undefined {
   ) {
     return undefined
   }
-  const { identity } = value as Partial<Hello>
+  const { identity, greeting } = value as Partial<Hello>
   if (identity !== undefined && !isReplicaIdentity(identity)) return undefined
   const known = { version, group, selfId, targetId, segmentBytes, maxEntryBytes }
   const hello = {
@@ -92,6 +94,7 @@ export function asHello(value: unknown): Hello | undefined {
     ...(listed === true ? { listed } : {}),
     ...(isName(joinsAt) ? { joinsAt } : {}),
     ...(isName(run) ? { run } : {}),
+    ...(typeof greeting === 'string' && /^[ -~]{1,512}$/.test(greeting) ? { greeting } : {}),
     ...(identity === undefined ? {} : { identity }),
   }
   if (typeof refusal !== 'string') return hello

@@ -34,6 +34,10 @@ export interface PeerHubHandlers<Message extends PeerMessage> {
   onMessage(from: string, message: Message, payload: Buffer, start: number, end: number): void
   /** `identity` is absent if the peer runs a release without identities. */
   onConnected(id: string, identity?: ReplicaIdentity): void
+  /** What the program above the log tells each admitted peer: up to 512 ASCII characters. */
+  greeting?(): string | undefined
+  /** Called before `onConnected`; undefined: the peer has sent none. */
+  onGreeting?(id: string, greeting: string | undefined): void
   /** What to tell peers about this replica's store. Absent: it has none yet. */
   identity?(): ReplicaIdentity
   /** Why a peer with this identity must be rejected; undefined if it may connect. */
@@ -269,8 +273,8 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
     const dialled = link.peerId !== ''
     const refusal = this.#refusal(link, hello)
     if (!dialled) {
-      const ours = this.#hello(hello.selfId)
-      link.sendHello(refusal ? { ...ours, refusal } : ours)
+      const id = hello.selfId
+      link.sendHello(refusal ? { ...this.#hello(id), refusal } : this.#helloWithGreeting(id))
     }
     if (refusal) {
       this.#logOnce(link, 'warn', refusal)
@@ -295,6 +299,7 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
       'info',
       `peer ${link.peerId} connected (${link.address}${link.isSecure ? ', TLS' : ''})`,
     )
+    this.#handlers.onGreeting?.(link.peerId, hello.greeting)
     this.#handlers.onConnected(link.peerId, hello.identity)
   }
 
@@ -393,6 +398,11 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
     }
   }
 
+  #helloWithGreeting(targetId: string): Hello {
+    const greeting = this.#handlers.greeting?.()
+    return { ...this.#hello(targetId), ...(greeting === undefined ? {} : { greeting }) }
+  }
+
   /** Not `atOnce`: the peer is expected to connect. */
   #startDialer(peer: PeerAddress, atOnce: boolean): void {
     const { random = Math.random, refusedBackoffMs = HELP_PAUSE_MS } = this.#options
@@ -412,7 +422,7 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
       return link
     }
     const dialer = new PeerDialer(peer, options, newLink, (link) =>
-      link.sendHello(this.#hello(peer.id)),
+      link.sendHello(this.#helloWithGreeting(peer.id)),
     )
     this.#dialers.set(peer.id, dialer)
     if (atOnce) dialer.dial()

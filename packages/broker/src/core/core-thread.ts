@@ -12,7 +12,7 @@ import {
   type LedgerSurroundings,
 } from '@ringledger/engine/internal'
 import { openWorkModule, waitingSendArrays } from '@ringledger/hot-path'
-import { RemotingListener, Turn } from '@ringledger/network'
+import { Turn } from '@ringledger/network'
 import { type OldLogExchange, openOldLogExchange, PlainCore } from '@ringledger/plain-log'
 import { ENTRY_HEADER_BYTES, patchMessage, sendExtConstants } from '@ringledger/protocol'
 import { Counters, Doorbell, Histogram, SpscRing } from 'sharedarraybuffer-ringbuffer'
@@ -29,8 +29,9 @@ import { BrokerPort } from '../shared/broker-port.ts'
 import { MEMBERS_CHANGED, STANDING_CHANGED } from '../shared/core-port-api.ts'
 import { type AppendError, requestLimitBytes } from '../shared/core-port-frames.ts'
 import { ownAddress, ownHost } from '../shared/own-host.ts'
-import { openVipPort, vipPortOf } from '../shared/vip-port.ts'
+import { vipPortOf } from '../shared/vip-port.ts'
 import {
+  type ClientPortCommand,
   type CoreNote,
   type CoreWorkerData,
   DAMAGED_WORD_AT,
@@ -44,6 +45,7 @@ import {
 import type { ClientConnection, ConnectionFinder } from '../sockets/client-connection.ts'
 import { ClientGate } from '../sockets/client-gate.ts'
 import { clientLimits } from '../sockets/client-limits.ts'
+import { ClientPort } from '../sockets/client-port.ts'
 import { grpcLimits } from '../sockets/grpc/grpc-limits.ts'
 import { SendHold } from '../sockets/send-hold.ts'
 import { SendRelay } from '../sockets/send-relay.ts'
@@ -98,7 +100,7 @@ export class CoreThread {
   /** The same log, unless in plain mode. */
   #group: GroupLog | undefined
   /** Only when the clients' sockets belong to this thread. */
-  #listener: RemotingListener | undefined
+  #clientPort: ClientPort | undefined
   #gate: ClientGate | undefined
   readonly #agent: CoreAgent
   readonly #bell: { close(): void }
@@ -138,14 +140,10 @@ export class CoreThread {
   async start(): Promise<void> {
     await this.#ledger.start()
     this.#reportStanding()
-    if (this.#listener !== undefined) {
-      await this.#listener.listen()
-      const vipPort = vipPortOf(this.#settings)
-      await openVipPort(this.#listener, vipPort, (line) => this.#log('warn', line))
-    }
+    await this.#clientPort?.listen(vipPortOf(this.#settings))
     this.#sayIfAwaited()
     const peerPort = this.#group?.peerPort ?? 0
-    this.#note({ kind: 'joined', peerPort, port: this.#listener?.port })
+    this.#note({ kind: 'joined', peerPort, port: this.#clientPort?.port })
   }
 
   #sayIfAwaited(): void {
@@ -166,6 +164,10 @@ export class CoreThread {
 
   preferLeader(id: string): void {
     this.#group?.preferLeader(id)
+  }
+
+  onClientCommand(command: ClientPortCommand): void {
+    this.#clientPort?.onCommand(command)
   }
 
   #transferTo(brokerId: number): void {
@@ -196,8 +198,7 @@ export class CoreThread {
 
   async close(): Promise<void> {
     this.#agent.endTurn()
-    await this.#gate?.endRelay()
-    await this.#listener?.close()
+    await this.#clientPort?.close()
     await this.#ledger.close()
     this.#bell.close()
     this.#note({ kind: 'closed' })
@@ -207,7 +208,12 @@ export class CoreThread {
     const settings = this.#settings
     const ledger = ledgerSettingsOf(settings)
     const { syncBeforeAck, segmentBytes } = ledger
-    const hooks = this.#makeHooks()
+    const { forwardingKey } = settings
+    const hooks: LedgerCoreHooks = {
+      ...this.#makeHooks(),
+      greeting: () => forwardingKey && `${ownAddress(settings)} ${forwardingKey}`,
+      onGreeting: (id, greeting) => this.#note({ kind: 'greeting', id, greeting }),
+    }
     if ('tail' in recovered) {
       this.#group = new LedgerCore(ledger, shared, recovered, this.#turn, hooks, surroundings)
       return this.#group
@@ -419,7 +425,7 @@ export class CoreThread {
       log: (level, line) => this.#log(level, line),
     })
     this.#gate = gate
-    this.#listener = new RemotingListener(gate, {
+    this.#clientPort = new ClientPort(gate, settings, {
       host: settings.bindAddress,
       port: settings.listenPort,
       turn: this.#turn,

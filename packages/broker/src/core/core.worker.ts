@@ -13,7 +13,8 @@ const core = new CoreThread(workerData as CoreWorkerData, (note: CoreNote) => {
 port.on('message', (command: CoreCommand) => {
   if (command.kind === 'transfer') core.transfer()
   else if (command.kind === 'preferLeader') core.preferLeader(command.id)
-  else void core.close().then(() => port.close())
+  else if (command.kind === 'close') void core.close().then(() => port.close())
+  else core.onClientCommand(command)
 })
 await core.start()
 // Now, because a process that is killed saves nothing, and the next start is faster with it.

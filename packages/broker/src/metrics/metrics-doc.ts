@@ -61,6 +61,7 @@ is such a collector.
 |---|---|---|
 | \`/-/healthy\` | the process is alive | |
 | \`/-/ready\` | this member leads, or follows a leader | 503, and why |
+| \`/-/leader\` | this member leads, also with a full disk; for load balancers | 503, and why |
 | \`/-/writable\` | this member leads and takes writes | 503, and why |
 
 ## All metrics

@@ -8,6 +8,7 @@ const HOST = '127.0.0.1'
 const SOURCE: MetricsSource = {
   metrics: () => Promise.resolve({ pieces: ['a 1\n', 'b 2\n'], workMs: 0 }),
   unready: () => '',
+  notLeading: () => '',
   unwritable: () => 'n1 leads',
 }
 

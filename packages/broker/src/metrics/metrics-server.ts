@@ -36,6 +36,8 @@ export interface MetricsSource {
   metrics(): Promise<ScrapeText>
   /** Empty: clients can work with this node or its leader. Otherwise why they cannot. */
   unready(): string
+  /** Empty: this node leads and serves, even if its disk is full. */
+  notLeading(): string
   /** Empty: this node leads and takes writes. */
   unwritable(): string
 }
@@ -96,8 +98,10 @@ export class MetricsServer {
     else if (path === '/metrics') await this.#sayMetrics(request, response)
     else if (path === '/-/healthy') sayText(response, 200, 'alive')
     else if (path === '/-/ready') sayState(response, this.#source.unready())
+    else if (path === '/-/leader') sayState(response, this.#source.notLeading())
     else if (path === '/-/writable') sayState(response, this.#source.unwritable())
-    else sayText(response, 404, 'here are /metrics, /-/healthy, /-/ready and /-/writable')
+    else
+      sayText(response, 404, 'here are /metrics, /-/healthy, /-/ready, /-/leader and /-/writable')
   }
 
   async #sayMetrics({ headers, method }: IncomingMessage, response: ServerResponse): Promise<void> {

@@ -3,15 +3,20 @@
  * share, and the rings to the core thread and the broker thread. This file
  * only connects them.
  */
-import { RemotingListener, Turn } from '@ringledger/network'
+import { Turn } from '@ringledger/network'
 import { Doorbell, SpscRing } from 'sharedarraybuffer-ringbuffer'
 import { BrokerPort } from '../shared/broker-port.ts'
 import { requestLimitBytes } from '../shared/core-port-frames.ts'
-import { openVipPort } from '../shared/vip-port.ts'
-import type { NetworkNote, NetworkWorkerData, NetworkWorkerShared } from '../shared/wiring.ts'
+import type {
+  ClientPortCommand,
+  NetworkNote,
+  NetworkWorkerData,
+  NetworkWorkerShared,
+} from '../shared/wiring.ts'
 import type { ClientConnection } from '../sockets/client-connection.ts'
 import { ClientGate } from '../sockets/client-gate.ts'
 import { clientLimits } from '../sockets/client-limits.ts'
+import { ClientPort } from '../sockets/client-port.ts'
 import { grpcLimits } from '../sockets/grpc/grpc-limits.ts'
 import { SendRelay } from '../sockets/send-relay.ts'
 import { NetworkAgent } from './network-agent.ts'
@@ -21,9 +26,8 @@ export class NetworkThread {
   readonly #data: NetworkWorkerData
   readonly #note: (note: NetworkNote) => void
   readonly #turn = new Turn()
-  readonly #listener: RemotingListener
+  readonly #clientPort: ClientPort
   readonly #agent: NetworkAgent
-  readonly #gate: ClientGate
   readonly #bell: { close(): void }
 
   constructor(data: NetworkWorkerData, note: (note: NetworkNote) => void) {
@@ -31,17 +35,19 @@ export class NetworkThread {
     this.#note = note
     const own = data.shared.networkWorkers[data.number] as NetworkWorkerShared
     const { agent, gate } = this.#makeAgent(own)
-    this.#gate = gate
     this.#agent = agent
-    this.#listener = this.#makeListener(gate)
+    this.#clientPort = this.#makeClientPort(gate)
     this.#bell = new Doorbell(own.bell).listen(() => agent.touch())
   }
 
   /** Opens the port. Throws PORT_BUSY with the port and the way out. */
   async start(): Promise<void> {
-    await this.#listener.listen()
-    await openVipPort(this.#listener, this.#data.vipPort, (line) => this.#log('warn', line))
-    this.#note({ kind: 'listening', port: this.#listener.port })
+    await this.#clientPort.listen(this.#data.vipPort)
+    this.#note({ kind: 'listening', port: this.#clientPort.port })
+  }
+
+  onClientCommand(command: ClientPortCommand): void {
+    this.#clientPort.onCommand(command)
   }
 
   /**
@@ -50,8 +56,7 @@ export class NetworkThread {
    */
   async close(): Promise<void> {
     this.#agent.endTurn()
-    await this.#gate.endRelay()
-    await this.#listener.close()
+    await this.#clientPort.close()
     this.#agent.touch()
     this.#note({ kind: 'drained' })
   }
@@ -61,10 +66,10 @@ export class NetworkThread {
     this.#bell.close()
   }
 
-  #makeListener(gate: ClientGate): RemotingListener {
+  #makeClientPort(gate: ClientGate): ClientPort {
     const { settings, shared, number, port } = this.#data
     const workers = shared.networkWorkers.length
-    return new RemotingListener(gate, {
+    return new ClientPort(gate, settings, {
       host: settings.bindAddress,
       port,
       reusePort: workers > 1,

@@ -11,12 +11,11 @@ const network = new NetworkThread(workerData as NetworkWorkerData, (note: Networ
   port.postMessage(note)
 })
 port.on('message', (command: NetworkCommand) => {
-  if (command.kind === 'close') {
-    void network.close()
-    return
-  }
-  network.end()
-  port.close()
+  if (command.kind === 'close') void network.close()
+  else if (command.kind === 'end') {
+    network.end()
+    port.close()
+  } else network.onClientCommand(command)
 })
 await network.start()
 // Now, because a process that is killed saves nothing, and the next start is faster with it.

@@ -45,6 +45,7 @@ export class BrokerMetrics {
     this.#server = new MetricsServer({
       metrics: () => this.#text(),
       unready: () => unreadyReason(parts.status()),
+      notLeading: () => notLeadingReason(parts.status()),
       unwritable: () => unwritableReason(parts.status()),
     })
   }
@@ -137,8 +138,11 @@ function unreadyReason({ serving, role, leaderId, work, failure }: NodeState): s
 }
 
 function unwritableReason(status: NodeState): string {
-  if (status.diskFull) return 'the disk is full'
-  if (status.serving) return ''
+  return status.diskFull ? 'the disk is full' : notLeadingReason(status)
+}
+
+function notLeadingReason(status: NodeState): string {
+  if (status.serving) return status.failure
   const { leaderId } = status
   return leaderId === '' ? unreadyReason(status) : `${leaderId} leads and takes the writes`
 }

@@ -5,9 +5,11 @@
 import type { Worker } from 'node:worker_threads'
 import { whenEnded, workerUrl } from '@ringledger/base'
 import { probePort } from '@ringledger/network'
+import { groupListenPortOf } from '../settings/group-address.ts'
 import type { NodeSettings } from '../settings/node-settings.ts'
 import { vipPortOf, vipPortText } from '../shared/vip-port.ts'
 import type {
+  ClientPortCommand,
   NetworkCommand,
   NetworkNote,
   NetworkWorkerData,
@@ -35,6 +37,8 @@ export class NetworkWorkers {
   /** Resolves with the clients' port. @throws LedgerError PORT_BUSY, BAD_CONFIG */
   async start(settings: NodeSettings, shared: SharedParts): Promise<number> {
     const port = await probePort({ host: settings.bindAddress, port: settings.listenPort })
+    const group = groupListenPortOf(settings)
+    if (group?.isShared === false) await probePort({ host: settings.bindAddress, port: group.port })
     const vipPort = await this.#freeVipPort(settings)
     this.#workers = await Promise.all(
       shared.networkWorkers.map((_, number) =>
@@ -53,6 +57,10 @@ export class NetworkWorkers {
       this.#log('warn', vipPortText(port, error))
       return 0
     }
+  }
+
+  tell(command: ClientPortCommand): void {
+    for (const { thread } of this.#workers) tell(thread, command)
   }
 
   /** Closes the port and the clients' connections. The workers go on reading their rings. */

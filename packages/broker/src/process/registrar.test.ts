@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { type TestContext, test } from 'node:test'
+import { isDeepStrictEqual } from 'node:util'
 import { type Connection, RemotingListener } from '@ringledger/network'
 import {
   decodeCommand,
@@ -248,3 +249,58 @@ for (const isOld of [false, true]) {
     assert.ok(known.includes('second'))
   })
 }
+
+/** Like Apache's: it knows neither group addresses nor leaderless replicas. */
+async function plainNameServer(t: TestContext, options: object) {
+  const ids = new Map<string, string>()
+  let onChange = (): void => {}
+  const onFrame = (connection: Connection, buffer: Buffer, start: number, end: number): void => {
+    const { code, opaque, ext } = decodeCommand(buffer.subarray(start, end))
+    for (const [id, address] of ids) if (address === ext.brokerAddr) ids.delete(id)
+    if (code === RequestCode.REGISTER_BROKER) ids.set(ext.brokerId!, ext.brokerAddr!)
+    const master = ext.brokerId !== '0' && ids.has('0') ? { masterAddr: ids.get('0') } : {}
+    connection.outbox.write(encodeCommand({ code: 0, opaque, flag: RESPONSE_FLAG, ext: master }))
+    onChange()
+  }
+  const server = new RemotingListener({ onFrame }, { host: '127.0.0.1', port: 0 })
+  await server.listen()
+  const registrar = new Registrar({
+    nameServers: [`127.0.0.1:${server.port}`],
+    clusterName: 'c',
+    brokerName: 'b',
+    brokerAddress: 'own:1',
+    haServerAddress: 'own:2',
+    followerId: 2,
+    periodMs: 60_000,
+    log: () => {},
+    ...options,
+  })
+  t.after(() => registrar.close(2).then(() => server.close()))
+  const lists = (wanted: object): Promise<void> =>
+    new Promise((resolve) => {
+      onChange = () => isDeepStrictEqual(Object.fromEntries(ids), wanted) && resolve()
+    })
+  return { registrar, ids, lists }
+}
+
+test("at Apache's name server a leader registers the group address as the master", async (t) => {
+  const { registrar, ids, lists } = await plainNameServer(t, { groupAddress: 'vip:9' })
+  registrar.register(REGISTRATION)
+  await lists({ 0: 'vip:9', 2: 'own:1' })
+  await registrar.close(0)
+  assert.deepEqual([...ids], [['0', 'vip:9']], 'the next leader may have registered it')
+})
+
+test("a replica that is cut off from the leader leaves Apache's name server", async (t) => {
+  const leaders: string[] = []
+  const onOtherLeader = (address: string) => leaders.push(address)
+  const { registrar, ids, lists } = await plainNameServer(t, { onOtherLeader })
+  ids.set('0', 'other:1')
+  registrar.register({ ...REGISTRATION, brokerId: 2 })
+  await lists({ 0: 'other:1', 2: 'own:1' })
+  registrar.setLeaderless(true)
+  await lists({ 0: 'other:1' })
+  assert.equal(leaders[0], 'other:1')
+  registrar.setLeaderless(false)
+  await lists({ 0: 'other:1', 2: 'own:1' })
+})

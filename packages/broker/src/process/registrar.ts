@@ -21,6 +21,14 @@ export interface RegistrarOptions extends RegisteredAddresses {
   brokerName: string
   /** `dLegerSelfId`; undefined: the node is in no group. */
   selfId?: string | undefined
+  /** The broker id of this replica while it follows. Absent: nothing below is registered. */
+  followerId?: number
+  /** Empty or absent: none. */
+  groupAddress?: string
+  /** The replica has been without a leader for longer than an election takes. */
+  isLeaderless?: boolean
+  /** A name server knows a leader, at this address, while this replica is leaderless. */
+  onOtherLeader?(address: string): void
   zoneName?: string | undefined
   /** The node hands sends on while it follows. */
   takesSends?: boolean
@@ -67,6 +75,13 @@ class NameServerLink {
   #takesSingleTopics = true
   /** Topics that it lists as ordered, also those that do not exist yet. */
   #ordered: readonly string[] = []
+  /** The name server ignores `groupAddress` and `leaderless`, as Apache's does. */
+  #isPlainServer = false
+  /**
+   * Registers the group address at such a name server as if it were the master. It has a connection
+   * of its own, because the name server removes one broker for each connection that closes.
+   */
+  #groupLink: NameServerLink | undefined
   #running = false
   #closed = false
   #reachable: boolean | undefined
@@ -109,11 +124,28 @@ class NameServerLink {
 
   /** Leaves the routes. It may register again. */
   async withdraw(brokerId: number): Promise<void> {
+    this.#forget()
+    await this.#leave(brokerId === 0 ? this.#ownId(0) : brokerId)
+  }
+
+  /** Stops registering. The name server keeps what it has. */
+  #forget(): void {
     clearTimeout(this.#retry)
     this.#wanted = undefined
     this.#last = undefined
     this.#registered = undefined
     this.#changed.clear()
+    // The group address is never unregistered: by now it may be the next leader's registration.
+    if (this.#groupLink !== undefined) this.#groupLink.#forget()
+  }
+
+  /** The id under which the replica's own address is registered. */
+  #ownId(brokerId: number): number {
+    const { groupAddress, followerId = brokerId } = this.#options
+    return this.#isPlainServer && groupAddress ? followerId : brokerId
+  }
+
+  async #leave(brokerId: number): Promise<void> {
     const { brokerName, brokerAddress, clusterName } = this.#options
     if (this.#client === undefined) return
     const ext = { brokerName, brokerAddr: brokerAddress, clusterName, brokerId: String(brokerId) }
@@ -126,6 +158,10 @@ class NameServerLink {
     this.#closed = true
     await this.withdraw(brokerId)
     await this.#client?.close()
+    const groupLink = this.#groupLink
+    if (groupLink === undefined) return
+    groupLink.#closed = true
+    await groupLink.#client?.close()
   }
 
   async #run(): Promise<void> {
@@ -157,18 +193,39 @@ class NameServerLink {
     this.#registered = undefined
     this.#changed.clear()
     const client = (this.#client ??= await this.#connect())
+    const ownId = this.#ownId(registration.brokerId)
+    let master: string | undefined
     for (const body of this.#bodies.get(registration)) {
       // It would come back after it was removed.
       if (this.#closed) return
-      const command = registerCommand(registration, body, this.#options)
+      const command = registerCommand(ownId, body, this.#options)
       const timeoutMs = this.#timeoutMs + body.length / SLOWEST_BYTES_PER_MS
       const answer = await client.request(this.#signed(command), timeoutMs)
       if (answer.code !== 0) throw new Error(`code ${answer.code} ${answer.remark ?? ''}`)
       this.#options.onStandIns?.(answer.ext.standIns === 'true')
+      this.#isPlainServer = answer.ext.replicaRouting !== 'true'
+      master = answer.ext.masterAddr
       this.#ordered = orderTopicsIn(answer.body)
       if (this.#ordered.length > 0) this.#options.onOrderTopics?.(this.#ordered)
     }
     if (this.#client === client) this.#registered = registration
+    this.#registerGroupAddress()
+    if (ownId !== this.#ownId(registration.brokerId)) this.#wanted ??= this.#last
+    const { isLeaderless, groupAddress } = this.#options
+    // The group address may be what this replica registered when it led.
+    if (!isLeaderless || master === undefined || master === groupAddress) return
+    this.#options.onOtherLeader?.(master)
+    if (this.#isPlainServer) await this.#leave(ownId)
+  }
+
+  #registerGroupAddress(): void {
+    const last = this.#last
+    const { groupAddress, followerId: _, ...options } = this.#options
+    if (this.#isPlainServer && groupAddress && last?.brokerId === 0) {
+      const asMaster = { ...options, brokerAddress: groupAddress, isLeaderless: false }
+      this.#groupLink ??= new NameServerLink(this.#address, asMaster, this.#bodies)
+      this.#groupLink.register(last)
+    } else if (this.#groupLink !== undefined) this.#groupLink.#forget()
   }
 
   async #sendChanged(): Promise<void> {
@@ -273,6 +330,17 @@ export class Registrar {
     if (this.#last !== undefined) this.register(this.#last)
   }
 
+  /** Empty: routes are to name the leader's own address. */
+  useGroupAddress(groupAddress: string): void {
+    this.#options.groupAddress = groupAddress
+    if (this.#last !== undefined) this.register(this.#last)
+  }
+
+  setLeaderless(isLeaderless: boolean): void {
+    this.#options.isLeaderless = isLeaderless
+    if (this.#last !== undefined) this.register(this.#last)
+  }
+
   /** The node is in no group now. It may register again. */
   withdraw(brokerId: number): void {
     this.#last = undefined
@@ -310,11 +378,17 @@ function orderTopicsIn(body: Buffer): string[] {
   }
 }
 
-function registerCommand(
-  { brokerId }: Registration,
-  body: Buffer,
-  options: RegistrarOptions,
-): RequestInit {
+function replicaFields(options: RegistrarOptions): Record<string, string> {
+  const { followerId, groupAddress, isLeaderless } = options
+  if (followerId === undefined) return {}
+  return {
+    followerId: String(followerId),
+    ...(groupAddress ? { groupAddress } : {}),
+    ...(isLeaderless ? { leaderless: 'true' } : {}),
+  }
+}
+
+function registerCommand(brokerId: number, body: Buffer, options: RegistrarOptions): RequestInit {
   return {
     code: RequestCode.REGISTER_BROKER,
     ext: {
@@ -330,6 +404,7 @@ function registerCommand(
       // Name servers of RocketMQ ignore it; ours name the node by it.
       ...(options.selfId === undefined ? {} : { dLegerSelfId: options.selfId }),
       ...(options.takesSends === true ? { followersTakeSends: 'true' } : {}),
+      ...replicaFields(options),
       compressed: 'false',
       bodyCrc32: '0',
     },

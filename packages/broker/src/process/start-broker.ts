@@ -4,12 +4,14 @@
  * When a thread ends unexpectedly the process cannot keep its promises and reports that. Invariant:
  * the main thread does nothing per message; it registers the node and follows its roles.
  */
+import { randomBytes } from 'node:crypto'
 import { flushCompileCache } from 'node:module'
 import type { Worker } from 'node:worker_threads'
 import { LedgerError, whenEnded, workerUrl } from '@ringledger/base'
 import type { MemberView } from '@ringledger/engine/internal'
 import { ResponseCode } from '@ringledger/protocol'
 import { Doorbell } from 'sharedarraybuffer-ringbuffer'
+import { groupListenPortOf } from '../settings/group-address.ts'
 import { followerBrokerId, isAlone, isPlain, type NodeSettings } from '../settings/node-settings.ts'
 import type { ChangeGroups, GroupChange } from '../shared/group-changes.ts'
 import { moveOwnHost, withSharedHost } from '../shared/own-host.ts'
@@ -18,6 +20,7 @@ import type {
   BrokerCommand,
   BrokerNote,
   BrokerWorkerData,
+  ClientPortCommand,
   CoreCommand,
   CoreNote,
   CoreWorkerData,
@@ -26,12 +29,14 @@ import { refuseHalfAdopted } from './adopt-guard.ts'
 import { allocateShared } from './allocate-shared.ts'
 import { BrokerMetrics } from './broker-metrics.ts'
 import { BrokerThreads } from './broker-threads.ts'
+import { ClientRouting } from './client-routing.ts'
 import { ClusterView } from './cluster-view.ts'
 import { findOldLog, startIoThread, waitForStore } from './io-thread.ts'
 import { NetworkWorkers } from './network-workers.ts'
 import type { NodeState } from './node-state.ts'
 import { type RegisteredAddresses, Registrar } from './registrar.ts'
 import type { Registration } from './registration.ts'
+import { SharedPortClaim } from './shared-port-claim.ts'
 
 export type BrokerLog = (level: 'info' | 'warn' | 'error', line: string) => void
 
@@ -120,6 +125,12 @@ class BrokerProcess implements RunningBroker {
     this.#place,
   )
   readonly #networkWorkers: NetworkWorkers
+  readonly #clientRouting: ClientRouting
+  readonly #portClaim: SharedPortClaim | undefined
+  /** The threads with clients' sockets run. */
+  #hasClientPorts = false
+  /** Clients are reset once in each period without a leader. */
+  #hasResetClients = false
   #core: Worker | undefined
   #broker: Worker | undefined
   #io: Worker | undefined
@@ -153,7 +164,11 @@ class BrokerProcess implements RunningBroker {
 
   constructor(settings: NodeSettings, log: BrokerLog, program: Program) {
     this.#isMember = !settings.joinsGroup
-    this.#settings = { ...withSharedHost(settings), memberCount: new SharedArrayBuffer(4) }
+    this.#settings = {
+      ...withSharedHost(settings),
+      memberCount: new SharedArrayBuffer(4),
+      ...(settings.groupAddress !== '' && { forwardingKey: randomBytes(32).toString('hex') }),
+    }
     this.#log = log
     this.#program = program
     this.#networkWorkers = new NetworkWorkers(this.#threads, log)
@@ -172,12 +187,27 @@ class BrokerProcess implements RunningBroker {
       credentials: access?.innerCredentials,
       tls: tls?.client,
     })
-    this.#registrar = new Registrar({
+    this.#registrar = this.#makeRegistrar()
+    this.#portClaim = this.#makePortClaim()
+    this.#clientRouting = new ClientRouting({
+      electionTimeoutMs: settings.electionTimeoutMs,
+      publish: (routing, isLeaderless) =>
+        this.#tellClientPorts({ kind: 'routing', routing, isLeaderless }),
+      onLeaderless: (isLeaderless) => this.#onLeaderless(isLeaderless),
+    })
+  }
+
+  #makeRegistrar(): Registrar {
+    const settings = this.#settings
+    return new Registrar({
       nameServers: settings.nameServers,
       clusterName: settings.brokerClusterName,
       brokerName: settings.brokerName,
       selfId: isPlain(settings) ? undefined : settings.dLegerSelfId,
       ...addressesAt(settings, settings.brokerIP1),
+      groupAddress: settings.groupAddress,
+      followerId: this.#followerId,
+      onOtherLeader: (address) => this.#onOtherLeader(address),
       zoneName: settings.zoneName,
       takesSends: !isAlone(settings) && settings.followersTakeSends,
       credentials: settings.access?.innerCredentials,
@@ -194,8 +224,53 @@ class BrokerProcess implements RunningBroker {
         this.#tell(this.#broker, { kind: 'standIns', areGiven })
         this.#brokerBell?.ring()
       },
-      log,
+      log: this.#log,
     })
+  }
+
+  #makePortClaim(): SharedPortClaim | undefined {
+    const { bindAddress, groupAddress } = this.#settings
+    const group = groupListenPortOf(this.#settings)
+    if (group?.isShared !== true) return undefined
+    return new SharedPortClaim(bindAddress, group.port, (isBlocked) => {
+      if (isBlocked) {
+        const cause = `another process, probably a paused leader, holds the group address ${groupAddress}`
+        this.#log('warn', `${cause}: routes name this replica's own address until it is free`)
+      }
+      this.#registrar.useGroupAddress(isBlocked ? '' : groupAddress)
+    })
+  }
+
+  #routeClients(): void {
+    if (!this.#hasClientPorts) return
+    const { role, leaderId, serving } = this.#state()
+    const leads = role === 'leader'
+    this.#portClaim?.update(leads)
+    this.#clientRouting.update({ leaderId, leads, serving, isMember: this.#isMember })
+  }
+
+  #tellClientPorts(command: ClientPortCommand): void {
+    this.#tell(this.#core, command)
+    this.#networkWorkers.tell(command)
+  }
+
+  #onLeaderless(isLeaderless: boolean): void {
+    this.#hasResetClients = false
+    if (isLeaderless) this.#log('warn', 'no leader is known: clients are sent to other replicas')
+    this.#tell(this.#broker, { kind: 'leaderless', isLeaderless })
+    this.#brokerBell?.ring()
+    if (!this.#closing) this.#registrar.setLeaderless(isLeaderless)
+  }
+
+  /**
+   * Remoting clients keep their connections while the whole broker group has no leader: if this
+   * replica is elected, it needs the subscriptions, which some clients repeat only every 30 s.
+   */
+  #onOtherLeader(address: string): void {
+    if (!this.#clientRouting.isLeaderless || this.#hasResetClients) return
+    this.#hasResetClients = true
+    this.#log('warn', `cut off from the leader at ${address}: resetting all client connections`)
+    this.#tellClientPorts({ kind: 'resetClients' })
   }
 
   #makeMetrics(): BrokerMetrics | undefined {
@@ -226,7 +301,14 @@ class BrokerProcess implements RunningBroker {
     }
   }
 
+  #stopRouting(): void {
+    this.#hasClientPorts = false
+    this.#clientRouting.close()
+    this.#portClaim?.update(false)
+  }
+
   async #abandon(): Promise<void> {
+    this.#stopRouting()
     clearTimeout(this.#succession)
     await this.#metrics?.close()
     await Promise.all([this.#registrar.close(this.#followerId), this.#clusterView.close()])
@@ -281,6 +363,8 @@ class BrokerProcess implements RunningBroker {
     if (shared.networkWorkers.length > 0) {
       this.#ports.listen = await this.#networkWorkers.start(settings, shared)
     }
+    this.#hasClientPorts = true
+    this.#routeClients()
     flushCompileCache()
   }
 
@@ -324,6 +408,9 @@ class BrokerProcess implements RunningBroker {
       case 'role':
         this.#onRole(note.role, note.term, note.leaderId, note.reason)
         break
+      case 'greeting':
+        this.#clientRouting.onGreeting(note.id, note.greeting)
+        break
       case 'standing':
         this.#isRecovering = note.isRecovering
         this.#serveIfFollowing()
@@ -359,6 +446,7 @@ class BrokerProcess implements RunningBroker {
         break
       case 'serving':
         this.#servingTerm = note.term
+        this.#routeClients()
         this.#log('info', `leads term ${note.term} and takes writes`)
         this.#onServing()
         this.#register()
@@ -409,6 +497,7 @@ class BrokerProcess implements RunningBroker {
     const isMember = members.some(({ id }) => id === selfId)
     if (isMember === this.#isMember) return
     this.#isMember = isMember
+    this.#routeClients()
     if (isMember) {
       this.#log('info', `${selfId} belongs to the group ${group} now`)
       this.#register()
@@ -429,6 +518,7 @@ class BrokerProcess implements RunningBroker {
     this.#term = term
     this.#leaderId = leaderId
     if (!changed) return
+    this.#routeClients()
     if (role === 'leader') this.#onElected()
     this.#metrics?.elections.onRole(role, leaderId, reason)
     if (role === 'leader' || role === 'follower') {
@@ -546,6 +636,7 @@ class BrokerProcess implements RunningBroker {
     // The core thread closes its ports, then tells the IO thread to close the store after the last
     // write.
     await this.#closeThread(this.#core)
+    this.#stopRouting()
     await this.#closeThread(this.#broker)
     await this.#networkWorkers.end()
     await ioEnded

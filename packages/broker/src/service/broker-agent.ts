@@ -143,6 +143,12 @@ export class BrokerAgent {
     this.context.liteClients.wakeAll()
   }
 
+  /** No message will come while this node has no leader, so waiting consumers are sent on. */
+  setLeaderless(isLeaderless: boolean): void {
+    this.#role.isLeaderless = isLeaderless
+    if (isLeaderless) this.context.held.wakeAll()
+  }
+
   /** From the store's dispatch. */
   onMessage(queue: QueueView, queueOffset: number, tagsCode: number): void {
     const { held, heldPops, liteClients } = this.context
@@ -208,6 +214,7 @@ export class BrokerAgent {
 
   #stopServing(): void {
     this.#role.serving = false
+    this.#role.ledUntilMs = this.context.clock.monotonicMs()
     this.#running = this.#followerServices
     for (const service of this.#services) service.stop?.()
   }

@@ -101,6 +101,7 @@ export class BrokerThread {
     if (command?.kind === 'standIns' && agent !== undefined) {
       agent.context.consumerWaker.isWanted = command.areGiven
     }
+    if (command?.kind === 'leaderless') agent?.setLeaderless(command.isLeaderless)
     if (command?.kind === 'cluster') agent?.onClusterAnswers(command.answers)
     if (command?.kind === 'groupsChanged') agent?.onGroupsChanged(command.id, command.answer)
     if (command?.kind === 'metrics') agent?.metrics.request(command.maxSeries)

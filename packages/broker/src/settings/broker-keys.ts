@@ -21,6 +21,7 @@ import {
 import { topicNameProblem } from '@ringledger/protocol'
 import { AccessSchema } from './access-keys.ts'
 import { DeliverySchema } from './delivery-keys.ts'
+import { checkGroupAddress } from './group-address.ts'
 import { MetricsSchema } from './metrics-keys.ts'
 import { checkPeers } from './peers.ts'
 import { RetentionSchema } from './retention-keys.ts'
@@ -70,6 +71,17 @@ class AddressSchema {
     doc: 'Local address of the ports for clients and members; 0.0.0.0 means all.',
     defaultValue: '0.0.0.0',
     check: checkBindAddress,
+  })
+  readonly groupAddress: Setting<string> = textSetting({
+    doc: 'host:port of a floating IP or load balancer that reaches any replica of the broker group; equal on all replicas. Routes name it as the master, so clients resume at once after a failover (docs/operate/failover.md). If the host is brokerIP1, the replicas run on one machine and share the port. RingLedger only.',
+    defaultValue: '',
+    check: checkGroupAddress,
+  })
+  readonly groupListenPort: Setting<number> = integerSetting({
+    doc: 'Local port for connections to groupAddress, where a load balancer maps ports or runs on this host. 0: the port of groupAddress. The port two below it is taken as well if it is free. RingLedger only.',
+    defaultValue: 0,
+    min: 0,
+    max: 65535,
   })
   readonly namesrvAddr: Setting<string> = textSetting({
     doc: 'Name servers, host:port;host:port. Default: the environment variable NAMESRV_ADDR. Clients cannot find a broker that has no name server.',

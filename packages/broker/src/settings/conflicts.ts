@@ -2,6 +2,7 @@
 
 import type { ConfigRemarks } from '@ringledger/base'
 import type { BrokerKeys } from './broker-keys.ts'
+import { groupListenPortOf } from './group-address.ts'
 import type { NodeSettings } from './node-settings.ts'
 import { isLoopback } from './value-checks.ts'
 
@@ -11,6 +12,7 @@ import { isLoopback } from './value-checks.ts'
 const ENTRY_OVERHEAD_BYTES = 64 * 1024
 /** `brokerId` of a Master in RocketMQ. */
 const MASTER_ID = 0
+const VIP_PORT_DISTANCE = 2
 const GROUP_OF_ONE = 'dLegerPeers=n0-127.0.0.1:40911 and dLegerSelfId=n0 make a group of one'
 
 type Say = (kind: 'problems' | 'warnings', key: string, message: string) => void
@@ -27,6 +29,7 @@ export function findConflicts(
   checkAccess(keys, settings, say)
   if (!keys.enableDLegerCommitLog) checkPlain(keys, settings, say)
   checkGroup(keys, settings, say)
+  checkGroupPort(settings, say)
   checkSizes(settings, say)
   checkPromises(keys, settings, say, lineOf)
   checkMetrics(keys, say)
@@ -126,6 +129,29 @@ function checkGroup(keys: BrokerKeys, settings: NodeSettings, say: Say): void {
   if (ids.length > 1 && ids.length % 2 === 0 && !settings.joinsGroup) {
     const message = `a group of ${ids.length} survives no more failures than one of ${ids.length - 1}`
     say('warnings', 'dLegerPeers', message)
+  }
+}
+
+function checkGroupPort(settings: NodeSettings, say: Say): void {
+  const { groupAddress, groupListenPort, listenPort, peers, dLegerSelfId } = settings
+  const group = groupListenPortOf(settings)
+  if (group === undefined) {
+    if (groupListenPort === 0) return
+    say('problems', 'groupListenPort', 'groupListenPort without groupAddress; set both or neither')
+    return
+  }
+  const key = groupListenPort === 0 ? 'groupAddress' : 'groupListenPort'
+  const peerPort = peers.find(({ id }) => id === dLegerSelfId)?.port
+  const taken = [listenPort, listenPort - VIP_PORT_DISTANCE, peerPort]
+  if (taken.includes(group.port) || taken.includes(group.port - VIP_PORT_DISTANCE)) {
+    const message = `${key}=${settings[key]}: the group address needs the ports ${group.port} and ${group.port - VIP_PORT_DISTANCE} for itself, apart from listenPort=${listenPort}, the port two below that, and the DLedger port; choose another one, or set groupListenPort`
+    say('problems', key, message)
+  }
+  const ownHost = peers.find(({ id }) => id === dLegerSelfId)?.host
+  const isElsewhere = peers.some(({ host }) => host !== ownHost && !isLoopback(host))
+  if (group.isShared && isElsewhere) {
+    const message = `groupAddress=${groupAddress} is on the address of this replica, which the replicas on other hosts cannot take over; name a floating IP or a load balancer, and set groupListenPort if that runs on this host`
+    say('problems', 'groupAddress', message)
   }
 }
 

@@ -2,5 +2,6 @@
 export { accessOf, SignerSchema, usersIn } from './access-keys.ts'
 export { type BrokerKeys, brokerSchema } from './broker-keys.ts'
 export { findConflicts } from './conflicts.ts'
+export { groupListenPortOf } from './group-address.ts'
 export { defaultMetricsHost, metricsOf } from './metrics-keys.ts'
 export { formatPeers, parsePeers } from './peers.ts'

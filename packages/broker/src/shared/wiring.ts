@@ -4,6 +4,7 @@
  */
 import type { LedgerShared, MemberView } from '@ringledger/engine/internal'
 import type { Recovered } from '@ringledger/io'
+import type { GroupRouting } from '@ringledger/network'
 import type { OldLog, PlainIoShared, PlainRecovered } from '@ringledger/plain-log'
 import type { CountersShared, HistogramShared } from 'sharedarraybuffer-ringbuffer'
 import type { SamplePiece } from '../metrics/samples.ts'
@@ -95,6 +96,8 @@ export type CoreNote =
   /** `port` of the clients, where this thread has them. */
   | { kind: 'joined'; peerPort: number; port: number | undefined }
   | { kind: 'role'; role: string; term: number; leaderId: string; reason: string }
+  /** A peer has connected. `greeting`: where it accepts forwarded connections, if it does. */
+  | { kind: 'greeting'; id: string; greeting: string | undefined }
   /** `isRecovering`: the store is a new disk that has no vote yet. */
   | { kind: 'standing'; isRecovering: boolean }
   /** `diskFailed`: because a write or sync failed; the reason names the file and the error. */
@@ -107,8 +110,15 @@ export type CoreNote =
   | { kind: 'closed' }
   | { kind: 'log'; level: 'info' | 'warn' | 'error'; line: string }
 
+/** Main thread to the threads with clients' sockets. */
+export type ClientPortCommand =
+  | { kind: 'routing'; routing: GroupRouting; isLeaderless: boolean }
+  /** This replica is cut off from a leader that the name servers know. */
+  | { kind: 'resetClients' }
+
 /** Main thread to core thread. */
 export type CoreCommand =
+  | ClientPortCommand
   | { kind: 'transfer' }
   | { kind: 'preferLeader'; id: string }
   | { kind: 'close' }
@@ -149,6 +159,8 @@ export type BrokerCommand =
   | { kind: 'orderTopics'; topics: readonly string[] }
   /** Name servers help clients to go on at once after a change of leader. */
   | { kind: 'standIns'; areGiven: boolean }
+  /** This replica has been without a leader for longer than an election takes. */
+  | { kind: 'leaderless'; isLeaderless: boolean }
   | { kind: 'cluster'; answers: ClusterAnswers }
   | { kind: 'groupsChanged'; id: number; answer: GroupChanged }
 
@@ -160,4 +172,4 @@ export type NetworkNote =
   | { kind: 'log'; level: 'info' | 'warn' | 'error'; line: string }
 
 /** Main thread to network worker. */
-export type NetworkCommand = { kind: 'close' } | { kind: 'end' }
+export type NetworkCommand = ClientPortCommand | { kind: 'close' } | { kind: 'end' }

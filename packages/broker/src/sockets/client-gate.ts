@@ -120,6 +120,11 @@ export class ClientGate implements ClientCommands, LeftFrames {
     this.#parts.relay.setLeader(address, relayed)
   }
 
+  /** No request waits in its socket, or for the leader's response. */
+  get isIdle(): boolean {
+    return this.#paused.size === 0 && this.#parts.relay.isIdle
+  }
+
   /** Hands nothing more on. Resolves when everything that was handed on is answered. */
   endRelay(): Promise<void> {
     return this.#parts.relay.close()

@@ -122,6 +122,11 @@ export class SendRelay {
     return this.#address !== '' && leads === isOfLeader(this.#relayed)
   }
 
+  /** No forwarded request waits for its response, apart from long polls. */
+  get isIdle(): boolean {
+    return this.#pending === 0
+  }
+
   /** This node leads, and no send is for its own log. */
   get takesEverySend(): boolean {
     return this.#address !== '' && this.#relayed === 'sends and members'

@@ -1,5 +1,6 @@
 /** Finds what two groups of one process cannot both have. */
 import type { NodeSettings } from '@ringledger/broker'
+import { groupListenPortOf } from '@ringledger/broker/settings'
 
 export interface GroupPlace {
   readonly file: string
@@ -7,9 +8,12 @@ export interface GroupPlace {
     NodeSettings,
     | 'bindAddress'
     | 'brokerClusterName'
+    | 'brokerIP1'
     | 'brokerName'
     | 'dLegerSelfId'
     | 'enableDLegerCommitLog'
+    | 'groupAddress'
+    | 'groupListenPort'
     | 'listenPort'
     | 'metrics'
     | 'peers'
@@ -78,6 +82,10 @@ function claimsOf({ settings }: GroupPlace): Claim[] {
   ]
   const vipText = `port ${vipPort}, the VIP port of listenPort=${listenPort},`
   if (vipPort > 0) claims.push({ ...port(vipPort, vipText), isVip: true })
+  const group = groupListenPortOf(settings)
+  if (group !== undefined) {
+    claims.push(port(group.port, `groupAddress=${settings.groupAddress} with port ${group.port}`))
+  }
   if (settings.enableDLegerCommitLog) {
     const own = settings.peers.find(({ id }) => id === settings.dLegerSelfId)
     if (own !== undefined) claims.push(port(own.port, `dLegerPeers with port ${own.port}`))

@@ -87,11 +87,18 @@ function readBroker(value: unknown): Broker {
   }
 }
 
-/** The route of a topic; undefined when no broker has the topic. */
-export async function findRoute(admin: Admin, topic: string): Promise<Route | undefined> {
+/**
+ * The route of a topic; undefined when no broker has the topic. `asRegistered`: with the leader's
+ * own address and every replica, where clients get the group address and no cut-off replica.
+ */
+export async function findRoute(
+  admin: Admin,
+  topic: string,
+  asRegistered = true,
+): Promise<Route | undefined> {
   const answer = await admin.askNameServer({
     code: RequestCode.GET_ROUTEINFO_BY_TOPIC,
-    ext: { topic, acceptStandardJsonOnly: true },
+    ext: { topic, acceptStandardJsonOnly: true, asRegistered },
     accept: [ResponseCode.TOPIC_NOT_EXIST],
   })
   if (answer.code === ResponseCode.TOPIC_NOT_EXIST) return undefined
@@ -115,8 +122,8 @@ function readQueue(value: unknown): QueueData {
 }
 
 /** The route of a topic. @throws AdminError when there is none. */
-export async function routeOf(admin: Admin, topic: string): Promise<Route> {
-  const route = await findRoute(admin, topic)
+export async function routeOf(admin: Admin, topic: string, asRegistered = true): Promise<Route> {
+  const route = await findRoute(admin, topic, asRegistered)
   if (route !== undefined) return route
   const missing = await missingBrokers(admin, await clusterBrokers(admin))
   if (missing.length > 0) {

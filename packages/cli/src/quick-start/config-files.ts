@@ -79,7 +79,6 @@ function nameServerConfig(layout: ClusterLayout): string {
     ['listenPort', String(layout.nameServer.port)],
     ['bindAddress', HOST],
     ['kvConfigPath', join(layout.directory, 'namesrv', 'kvConfig.json')],
-    ['standInEnable', 'true'],
   ])
 }
 
@@ -92,7 +91,7 @@ export function storeOf(layout: ClusterLayout, { id, nodes }: Member, groupName:
 function brokerConfig(
   layout: ClusterLayout,
   broker: Member,
-  { groupName, port }: GroupNode,
+  { groupName, port, groupPort }: GroupNode,
   restart: string,
 ): string {
   const peers = layout.brokers.map(({ id, nodes }) => {
@@ -106,6 +105,7 @@ function brokerConfig(
     ['brokerIP1', HOST],
     ['bindAddress', HOST],
     ['listenPort', String(port)],
+    ['groupAddress', `${HOST}:${groupPort}`],
     ['namesrvAddr', nameServerAddress(layout)],
     ['storePathRootDir', storeOf(layout, broker, groupName)],
     ['enableDLegerCommitLog', 'true'],

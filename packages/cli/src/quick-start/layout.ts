@@ -14,6 +14,8 @@ interface PortPlan {
   readonly brokerStep: number
   readonly peer: number
   readonly peerStep: number
+  /** Of the first broker group's group address. */
+  readonly groupAddress: number
   /** Between the ports of two groups on one node. */
   readonly groupStep: number
 }
@@ -24,6 +26,7 @@ const SAMPLE_PORTS: PortPlan = {
   brokerStep: 10,
   peer: 40_911 - DEFAULT_BASE_PORT,
   peerStep: 1,
+  groupAddress: 30_901 - DEFAULT_BASE_PORT,
   groupStep: 100,
 }
 /**
@@ -35,6 +38,7 @@ const PORTS_TOGETHER: PortPlan = {
   brokerStep: 10,
   peer: 15,
   peerStep: 10,
+  groupAddress: 6,
   groupStep: 30,
 }
 /** The proxy's port for gRPC. The next one speaks the protocol of the brokers. */
@@ -57,6 +61,8 @@ export interface GroupNode {
   readonly port: number
   /** DLedger port. */
   readonly peerPort: number
+  /** Port of the group address, which all replicas of the broker group share. */
+  readonly groupPort: number
   readonly configPath: string
 }
 
@@ -134,6 +140,7 @@ export function layoutOf(directory: string, choices: Choices): ClusterLayout {
         groupName,
         port: firstPort + plan.broker + index * plan.brokerStep,
         peerPort: firstPort + plan.peer + index * plan.peerStep,
+        groupPort: firstPort + plan.groupAddress,
         configPath: join(root, `broker-${id}${at === 0 ? '' : `-${groupName}`}.conf`),
       }
     })

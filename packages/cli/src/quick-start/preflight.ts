@@ -96,6 +96,10 @@ async function busyPorts(wanted: readonly Member[]): Promise<BusyPort[]> {
       { port: node.peerPort, use: `DLedger ${id}` },
     ])
   })
+  for (const { groupName, groupPort } of wanted.find(({ nodes }) => nodes.length > 0)?.nodes ??
+    []) {
+    uses.push({ port: groupPort, use: `group address of ${groupName}` })
+  }
   const free = await Promise.all(uses.map(({ port }) => isPortFree(HOST, port)))
   return uses.filter((_, index) => !free[index])
 }

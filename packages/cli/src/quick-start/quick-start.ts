@@ -25,6 +25,7 @@ Ports on 127.0.0.1     by default              with --base-port P
   proxy (gRPC)         9878                    P+2; the next one speaks the brokers' protocol
   brokers n0, n1, n2   30911, 30921, 30931     P+10, P+20, P+30
   their VIP ports      30909, 30919, 30929     P+8, P+18, P+28
+  group address, VIP   30901, 30899            P+6, P+4
   DLedger n0, n1, n2   40911, 40912, 40913     P+15, P+25, P+35
 With --groups, the next group of brokers has ports 100 above, or 30 with --base-port.
 <id> is n0, n1, n2 or namesrv; kill also takes "leader", and logs takes console and proxy.`

@@ -95,6 +95,8 @@ function sayPorts({ brokers }: ClusterLayout, say: Say): void {
   const peerPorts = nodes.map(({ peerPort }) => peerPort)
   const list = [ports, vipPorts, peerPorts].map((each) => each.join(', '))
   say.line(`    ports: clients ${list[0]}; VIP ${list[1]}; DLedger ${list[2]}`)
+  const addresses = (brokers[0]?.nodes ?? []).map(({ groupPort }) => `${HOST}:${groupPort}`)
+  say.line(`    group address, which always reaches the leader: ${addresses.join(', ')}`)
 }
 
 function notSecure({ directory }: ClusterLayout, say: Say): LedgerError {

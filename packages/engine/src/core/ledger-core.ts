@@ -108,6 +108,9 @@ export interface LedgerCoreHooks
     start: number,
     end: number,
   ): void
+  /** See `PeerHubHandlers`. */
+  greeting?(): string | undefined
+  onGreeting?(id: string, greeting: string | undefined): void
   /** The answer to `scrub`. */
   onScrubbed?(): void
   log: NetworkLog
@@ -548,6 +551,8 @@ export class LedgerCore {
         }
         if (isRoutine && !this.#isCalm()) this.#happens()
       },
+      greeting: () => this.#hooks.greeting?.(),
+      onGreeting: (id, greeting) => this.#hooks.onGreeting?.(id, greeting),
       identity: () => this.replica.raft.identity,
       checkIdentity: (id, identity) => {
         const conflict = identityConflict(this.replica.raft.identity, identity)

@@ -26,7 +26,7 @@ export const registerBroker: Handler = (request, context, requester) => {
       fields,
       'ignored a registration: another broker holds this id with a newer term',
     )
-    return SUCCESS
+    return registeredReply({}, undefined, registration.replica !== undefined)
   }
   if (outcome.kind === 'incremental-first') {
     return { code: ResponseCode.SYSTEM_ERROR, remark: 'register broker failed' }
@@ -35,7 +35,11 @@ export const registerBroker: Handler = (request, context, requester) => {
     context.log.info({ brokerName, brokerAddr, brokerId, before: known }, 'broker registered')
   }
   context.knownBrokers.registered(registration)
-  const reply = registeredReply(outcome, orderTopicTable(context))
+  const reply = registeredReply(
+    outcome,
+    orderTopicTable(context),
+    registration.replica !== undefined,
+  )
   return context.settings.current.standInEnable
     ? { ...reply, ext: { ...reply.ext, standIns: 'true' } }
     : reply
@@ -50,8 +54,9 @@ function orderTopicTable({ kv, settings }: Parameters<Handler>[1]): Buffer | und
 function registeredReply(
   master: { masterAddr?: string; haServerAddr?: string },
   body: Buffer | undefined,
+  isReplica: boolean,
 ): Reply {
-  const ext: Record<string, string> = {}
+  const ext: Record<string, string> = isReplica ? { replicaRouting: 'true' } : {}
   if (master.masterAddr !== undefined) ext.masterAddr = master.masterAddr
   if (master.haServerAddr !== undefined) ext.haServerAddr = master.haServerAddr
   return { code: ResponseCode.SUCCESS, ext, ...(body === undefined ? {} : { body }) }

@@ -54,6 +54,7 @@ export const routeByTopic: Handler = (request, context, requester) => {
   const zoned = extBool(request.ext, '__ZONE_MODE', false)
   const known = routeOf(context.routes, topic, {
     supportActingMaster: settings.supportActingMaster,
+    asRegistered: extBool(request.ext, 'asRegistered', false),
     zoneName: zoned ? request.ext.__ZONE_NAME?.trim() || undefined : undefined,
     orderTopicConf: settings.orderMessageEnable
       ? context.kv.get(ORDER_TOPIC_NAMESPACE, topic)

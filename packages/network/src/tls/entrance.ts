@@ -1,43 +1,60 @@
 /**
- * The first bytes of a connection, on a port that may speak TLS or stand behind a load balancer.
- * Owns the rule that no frame is read from a connection before it is known to be as the port wants
- * it.
+ * The first bytes of a connection, on a port that may speak TLS or stand behind a load balancer or
+ * a follower. Owns the rule that no frame is read from a connection before it is known to be as
+ * the port wants it.
  */
-import type { Socket } from 'node:net'
+import type { BlockList, Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
+import { ACCEPTED, readPreamble } from '../group/preamble.ts'
 import { TLS_HANDSHAKE, type TlsAcceptor } from './acceptor.ts'
-import { readProxyHeader } from './proxy-header.ts'
+import { isLoadBalancer, readProxyHeader } from './proxy-header.ts'
+
+/** Admits the connections that followers forward from the group address. */
+export interface ForwardedGate {
+  readonly key: string
+  /** False: this replica does not lead, or does not serve yet. */
+  isOpen(): boolean
+}
 
 export interface EntranceOptions {
   /** Absent: the port takes only clear text. */
   readonly acceptor: TlsAcceptor | undefined
-  /** Whether the other side is a load balancer, which may say for whom it speaks. */
-  readonly isProxied?: boolean
+  /** Load balancers, which may say for whom they speak. */
+  readonly balancers?: BlockList | undefined
+  /** Absent: no follower forwards connections to this port. */
+  readonly forwarded?: ForwardedGate | undefined
 }
 
 export interface EntranceEvents {
   /** The client speaks TLS, and its handshake is done. */
   onSecure(socket: TLSSocket): void
   onRefused(reason: string): void
-  /** The connection comes from this client, through a load balancer. */
+  /** The connection comes from this client, through a load balancer or a follower. */
   onClient?(address: string, port: number): void
+  /** A follower forwards the connection. If it is not accepted, the follower tries again. */
+  onForwarded?(isAccepted: boolean): void
 }
 
 export class Entrance {
   readonly #acceptor: TlsAcceptor | undefined
   readonly #socket: Socket
   readonly #events: EntranceEvents
+  readonly #balancers: BlockList | undefined
+  /** Until the first bytes have told whether they are a follower's preamble. */
+  #forwarded: ForwardedGate | undefined
   #mayHaveHeader: boolean
   /** The beginning of a header that has not arrived as a whole. */
   #held: Buffer | undefined
 
   constructor(
-    { acceptor, isProxied = false }: EntranceOptions,
+    { acceptor, balancers, forwarded }: EntranceOptions,
     socket: Socket,
     events: EntranceEvents,
   ) {
     this.#acceptor = acceptor
-    this.#mayHaveHeader = isProxied
+    this.#balancers = balancers
+    this.#forwarded = forwarded
+    this.#mayHaveHeader = isLoadBalancer(balancers, socket.remoteAddress)
     this.#socket = socket
     this.#events = events
   }
@@ -47,7 +64,10 @@ export class Entrance {
    * undefined: more have to come, or one of the events tells the outcome.
    */
   take(bytes: Buffer): Buffer | undefined {
-    const rest = this.#mayHaveHeader ? this.#withoutHeader(bytes) : bytes
+    let rest: Buffer | undefined = this.#held ? Buffer.concat([this.#held, bytes]) : bytes
+    this.#held = undefined
+    if (this.#forwarded !== undefined) rest = this.#withoutPreamble(rest, this.#forwarded)
+    if (rest !== undefined && this.#mayHaveHeader) rest = this.#withoutHeader(rest)
     if (rest === undefined || rest.length === 0) return undefined
     if (rest[0] === TLS_HANDSHAKE && this.#acceptor !== undefined) {
       this.#acceptor.begin(this.#socket, rest, this.#events)
@@ -58,8 +78,30 @@ export class Entrance {
     return undefined
   }
 
-  #withoutHeader(bytes: Buffer): Buffer | undefined {
-    const whole = this.#held === undefined ? bytes : Buffer.concat([this.#held, bytes])
+  #withoutPreamble(whole: Buffer, gate: ForwardedGate): Buffer | undefined {
+    const preamble = readPreamble(whole, gate.key)
+    if (preamble === 'more') {
+      this.#held = Buffer.from(whole)
+      return undefined
+    }
+    if (preamble === 'forged') {
+      this.#events.onRefused('it names a client address without the signature of a replica')
+      return undefined
+    }
+    this.#forwarded = undefined
+    if (preamble === 'none') return whole
+    const isAccepted = gate.isOpen()
+    this.#events.onForwarded?.(isAccepted)
+    if (!isAccepted) return undefined
+    const { address, port } = preamble.client
+    this.#events.onClient?.(address, port)
+    // The follower passes a load balancer's header on unread.
+    this.#mayHaveHeader = isLoadBalancer(this.#balancers, address)
+    this.#socket.write(ACCEPTED)
+    return whole.subarray(preamble.sizeBytes)
+  }
+
+  #withoutHeader(whole: Buffer): Buffer | undefined {
     const header = readProxyHeader(whole)
     if (header === 'more') {
       this.#held = Buffer.from(whole)
@@ -70,7 +112,6 @@ export class Entrance {
       return undefined
     }
     this.#mayHaveHeader = false
-    this.#held = undefined
     if (header === 'none') return whole
     if (header.client) this.#events.onClient?.(header.client.address, header.client.port)
     return whole.subarray(header.sizeBytes)

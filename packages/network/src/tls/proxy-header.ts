@@ -41,7 +41,8 @@ export function loadBalancers(addresses: readonly string[]): BlockList {
   return list
 }
 
-export function isLoadBalancer(list: BlockList, address: string | undefined): boolean {
+export function isLoadBalancer(list: BlockList | undefined, address: string | undefined): boolean {
+  if (list === undefined) return false
   const version = isIP(address ?? '')
   return version !== 0 && list.check(address!, version === 4 ? 'ipv4' : 'ipv6')
 }

@@ -11,6 +11,7 @@ import {
 } from '@ringledger/protocol'
 import { ownAddress } from '../../shared/own-host.ts'
 import type { Handler, Needs } from '../context/context.ts'
+import { oncePerClient } from '../context/once-per-client.ts'
 import { type Answer, RequestError } from '../context/request.ts'
 import { consumersOf } from '../groups/beginnings.ts'
 import type { Member } from '../groups/groups.ts'
@@ -59,7 +60,7 @@ export const handleConsumerConnections: Handler = ({ ext }, context) => {
     )
   }
   const { consumeFromWhere, consumeType, messageModel } = group ?? POPPED_ONLY
-  const members = [...(group?.members.values() ?? [])]
+  const members = oncePerClient(group?.members.values() ?? [], context.settings)
   const known = new Set(members.map(({ clientId }) => clientId))
   const others = (popped?.members ?? [])
     .filter(({ connectionId, clientId }) => {
@@ -86,7 +87,7 @@ export const handleConsumerConnections: Handler = ({ ext }, context) => {
   }
 }
 
-export const handleProducerConnections: Handler<'connections' | 'producers'> = (
+export const handleProducerConnections: Handler<'connections' | 'producers' | 'settings'> = (
   { ext },
   context,
 ) => {
@@ -95,19 +96,20 @@ export const handleProducerConnections: Handler<'connections' | 'producers'> = (
   if (producers === undefined) {
     throw new RequestError(ResponseCode.SYSTEM_ERROR, `the producer group[${group}] not exist`)
   }
+  const clients = oncePerClient(producers.values(), context.settings)
   return {
     code: ResponseCode.SUCCESS,
-    body: jsonBody({ connectionSet: connectionsOf(producers.values(), context) }),
+    body: jsonBody({ connectionSet: connectionsOf(clients, context) }),
   }
 }
 
-export const handleAllProducers: Handler<'clock' | 'connections' | 'producers'> = (
+export const handleAllProducers: Handler<'clock' | 'connections' | 'producers' | 'settings'> = (
   _request,
   context,
 ) => {
   const wallBehindMs = context.clock.wallMs() - context.clock.monotonicMs()
   const groups = Array.from(context.producers.all(), ([group, producers]) => {
-    const clients = Array.from(producers.values(), (producer) => ({
+    const clients = oncePerClient(producers.values(), context.settings).map((producer) => ({
       clientId: producer.clientId,
       language: producer.language,
       lastUpdateTimestamp: Math.round(producer.lastUpdateMs + wallBehindMs),

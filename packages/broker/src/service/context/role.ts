@@ -11,6 +11,10 @@ export interface RoleView {
   readonly serving: boolean
   /** Monotonic time at which this node last heard of another leader. */
   readonly changedMs: number
+  /** Monotonic time at which this node stopped serving as the leader. */
+  readonly ledUntilMs: number
+  /** No leader has been known for longer than an election takes. */
+  readonly isLeaderless: boolean
   /** Empty while the members are those of the configuration. */
   readonly members: readonly MemberView[]
   /** Undefined in plain mode, and until there is something to report. */
@@ -23,6 +27,8 @@ export class RoleState implements RoleView {
   leaderId = ''
   serving = false
   changedMs: number = Number.NEGATIVE_INFINITY
+  ledUntilMs: number = Number.NEGATIVE_INFINITY
+  isLeaderless = false
   members: readonly MemberView[] = []
   standing: ReplicaStanding | undefined
   /** Where the leader's own first entry ends. */
@@ -37,6 +43,11 @@ const FIRST_TERM = 1
 /** Whether clients may still have the route from before the last change of leader. */
 export function mayHaveOldRoute({ changedMs, term }: RoleView, nowMs: number): boolean {
   return term > FIRST_TERM && nowMs - changedMs <= OLD_ROUTE_MS
+}
+
+/** Whether clients may still have a route in which this node has broker id 0. */
+export function mayBeKnownAsLeader({ ledUntilMs }: RoleView, nowMs: number): boolean {
+  return nowMs - ledUntilMs <= OLD_ROUTE_MS
 }
 
 /** For answers to changes that only the leader can make. */

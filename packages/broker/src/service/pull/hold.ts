@@ -83,13 +83,13 @@ export class HeldPulls implements BrokerService {
   }
 
   onReplaced(): void {
-    this.#wakeAll()
+    this.wakeAll()
   }
 
   /** No pull may wait here from now on; with false, they may again. */
   drain(isDraining = true): void {
     this.#isDraining = isDraining
-    this.#wakeAll()
+    this.wakeAll()
   }
 
   onClosed(connectionId: number): void {
@@ -106,7 +106,7 @@ export class HeldPulls implements BrokerService {
     }
   }
 
-  #wakeAll(): void {
+  wakeAll(): void {
     for (const pulls of this.#byQueue.values()) for (const pull of pulls) this.#held.wake(pull)
   }
 

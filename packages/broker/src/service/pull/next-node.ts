@@ -6,7 +6,7 @@
 import { PullSysFlag } from '@ringledger/protocol'
 import { followerBrokerId, isAlone } from '../../settings/node-settings.ts'
 import type { Needs } from '../context/context.ts'
-import { mayHaveOldRoute } from '../context/role.ts'
+import { mayBeKnownAsLeader, mayHaveOldRoute } from '../context/role.ts'
 import type { CheckedPull } from './pull-request.ts'
 
 const LEADER = 0
@@ -32,6 +32,14 @@ function isNewcomer({ pull, connectionId }: CheckedPull, { role, groups }: Conte
   return (
     role.serving && pull.commitOffset <= 0 && joinedMs !== undefined && joinedMs > role.changedMs
   )
+}
+
+/** Where to go when this node has no leader, and the consumer has read all that it has. */
+export function nodeWithLeader({ settings, role, clock }: Context): number {
+  if (!mayBeKnownAsLeader(role, clock.monotonicMs())) return LEADER
+  const peers = role.members.length > 0 ? role.members : settings.peers
+  const other = peers.find(({ id }) => id !== settings.dLegerSelfId)
+  return other === undefined ? LEADER : followerBrokerId(other.id)
 }
 
 /** Where to go when this node closes its connections in a moment. `sysFlag` is that of the pull. */

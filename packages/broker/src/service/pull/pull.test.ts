@@ -254,6 +254,29 @@ test('a node that stops sends held pulls to another one, and holds no more', (t)
   assert.equal(pull(broker, { suspendTimeoutMillis: '0' })?.code, 19)
 })
 
+test('a leaderless node sends consumers elsewhere once they have read what it has', (t) => {
+  const broker = brokerWith(t, { dLegerSelfId: 'n0' })
+  send(broker, 'A')
+  const atEnd = () => broker.post({ code: 11, ext: pullExt({ queueOffset: '1' }) })
+  const next = (answer) => [answer?.code, answer?.ext.suggestWhichBrokerId]
+  const held = atEnd()
+  broker.run()
+  broker.port.deliver((events) => events.onRole('follower', 2, '', 0))
+  broker.run()
+  assert.equal(broker.answerTo(held), undefined, 'an election is no reason')
+  broker.agent.setLeaderless(true)
+  broker.run()
+  // In the route of its consumers, id 0 is still this node.
+  assert.deepEqual(next(broker.answerTo(held)), [19, '2'])
+  assert.equal(pull(broker)?.code, 0, 'what is there is still given')
+  broker.advance(60_001)
+  const later = atEnd()
+  broker.run()
+  assert.equal(broker.answerTo(later), undefined, 'consumers do not spin')
+  broker.advance(500)
+  assert.deepEqual(next(broker.answerTo(later)), [19, '0'])
+})
+
 test('a node without others lets consumers ask again later when it stops', (t) => {
   const broker = brokerWith(t, { peers: [{ id: 'n0', host: '127.0.0.1', port: 1 }] })
   broker.agent.drain()

@@ -14,7 +14,7 @@ import type { Answer, BrokerRequest, Ticket } from '../context/request.ts'
 import { isBatchOf, isOfQueue, readAhead, readInto } from '../messages/read-message.ts'
 import { StatName, WHOLE_BROKER } from '../stats/stats.ts'
 import { topicToRead } from '../topics/light-topics.ts'
-import { nextNode, nodeAfterThis } from './next-node.ts'
+import { nextNode, nodeAfterThis, nodeWithLeader } from './next-node.ts'
 import { readsByPriority } from './priority-order.ts'
 import { runFiltered } from './pull-filter.ts'
 import {
@@ -121,6 +121,9 @@ function commitOffset(
   context.offsets.update(pull.topic, pull.group, pull.queueId, pull.commitOffset, nowMs)
 }
 
+/** Not 0: consumers that find no other replica would pull again without a pause. */
+const LEADERLESS_HOLD_MS = 500
+
 const scan = new PullScan()
 
 function answerPull(
@@ -169,10 +172,11 @@ function limitsOf({ pull }: CheckedPull, { settings }: Needs<'settings'>): PullL
   }
 }
 
-function deadlineOf({ pull }: CheckedPull, context: Needs<'clock' | 'settings'>): number {
+function deadlineOf({ pull }: CheckedPull, context: Needs<'clock' | 'settings' | 'role'>): number {
   const { longPollingEnable, shortPollingTimeMills } = context.settings
   const holdMs = longPollingEnable ? pull.suspendTimeoutMs : shortPollingTimeMills
-  return context.clock.monotonicMs() + Math.min(holdMs, MAX_HOLD_MS)
+  const limitMs = context.role.isLeaderless ? LEADERLESS_HOLD_MS : MAX_HOLD_MS
+  return context.clock.monotonicMs() + Math.min(holdMs, limitMs)
 }
 
 /** True: the answer comes later. */
@@ -327,11 +331,12 @@ function pullAnswer(
   remark: string,
   nextBeginOffset: number,
 ): Answer {
+  const isStuck = context.role.isLeaderless && code === ResponseCode.PULL_NOT_FOUND
   return {
     code,
     remark,
     ext: {
-      suggestWhichBrokerId: String(nextNode(checked, context)),
+      suggestWhichBrokerId: String(isStuck ? nodeWithLeader(context) : nextNode(checked, context)),
       nextBeginOffset: String(nextBeginOffset),
       minOffset: String(scan.minOffset),
       maxOffset: String(scan.maxOffset),

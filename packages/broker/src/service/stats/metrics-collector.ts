@@ -7,6 +7,7 @@ import { MetricSamples, type SamplePiece } from '../../metrics/samples.ts'
 import { orWhenDamaged } from '../../store/log/log-files.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext } from '../context/context.ts'
+import { oncePerClient } from '../context/once-per-client.ts'
 import { lagSamples, StoreTimes } from './lag-samples.ts'
 import { STEP_ITEMS, versionText } from './sample-labels.ts'
 import { StatName, WHOLE_BROKER } from './stats.ts'
@@ -182,7 +183,8 @@ export class MetricsCollector implements BrokerService {
   *#clients(samples: MetricSamples): Generator<void> {
     const producers = new Map<string, number>()
     for (const [, members] of this.#context.producers.all()) {
-      for (const member of members.values()) count(producers, this.#labelsOf(member))
+      for (const member of oncePerClient(members.values(), this.#context.settings))
+        count(producers, this.#labelsOf(member))
       yield
     }
     for (const [key, connections] of producers) {
@@ -190,7 +192,8 @@ export class MetricsCollector implements BrokerService {
     }
     for (const { name, consumeType, members } of this.#context.groups.all()) {
       const consumers = new Map<string, number>()
-      for (const member of members.values()) count(consumers, this.#labelsOf(member))
+      for (const member of oncePerClient(members.values(), this.#context.settings))
+        count(consumers, this.#labelsOf(member))
       const mode = CONSUME_MODES[consumeType] ?? 'unknown'
       for (const [key, connections] of consumers) {
         const [language = '', version = '', protocol = ''] = key.split('\n')

@@ -88,7 +88,7 @@ export const topicRoute: AdminCommand<{ topic: string; list?: boolean }> = {
   ],
   example: 'topicRoute -t TopicTest',
   async run(admin, { topic }) {
-    const route = await routeOf(admin, topic)
+    const route = await routeOf(admin, topic, false)
     const rows = route.queues.flatMap((queue) => {
       const broker = route.brokers.find(({ name }) => name === queue.brokerName)
       return [...(broker?.addresses ?? [])].map(([id, address]) => [

@@ -1,0 +1,51 @@
+import assert from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import { ClientRouting } from './client-routing.ts'
+
+const ELECTING = { leaderId: '', leads: false, serving: false, isMember: true }
+
+function routingOf(t: TestContext) {
+  t.mock.timers.enable({ apis: ['setTimeout'] })
+  const seen = { action: undefined, leaderless: [] }
+  const routing = new ClientRouting({
+    electionTimeoutMs: 400,
+    publish: ({ action }) => {
+      seen.action = action
+    },
+    onLeaderless: (isLeaderless) => seen.leaderless.push(isLeaderless),
+  })
+  return { routing, seen }
+}
+
+test('connections are held until a leader serves, and forwarded only with its key', (t) => {
+  const { routing, seen } = routingOf(t)
+  routing.update({ ...ELECTING, leaderId: 'n0', leads: true })
+  assert.equal(seen.action, 'hold')
+  routing.update({ ...ELECTING, leaderId: 'n0', leads: true, serving: true })
+  assert.equal(seen.action, 'serve')
+  routing.onGreeting('n1', '10.0.0.2:10911 secret')
+  routing.update({ ...ELECTING, leaderId: 'n1' })
+  assert.deepEqual(seen.action, { host: '10.0.0.2', port: 10911, key: 'secret' })
+  routing.onGreeting('n1', undefined)
+  assert.equal(seen.action, 'serve', 'it was restarted with an older release')
+})
+
+test('repeated campaigns do not postpone shedding, and a leader ends it', (t) => {
+  const { routing, seen } = routingOf(t)
+  routing.update(ELECTING)
+  t.mock.timers.tick(1_499)
+  routing.update(ELECTING)
+  assert.deepEqual(seen, { action: 'hold', leaderless: [] })
+  t.mock.timers.tick(1)
+  assert.deepEqual(seen, { action: 'reject', leaderless: [true] })
+  routing.update({ ...ELECTING, leaderId: 'n1' })
+  routing.update(ELECTING)
+  assert.deepEqual(seen, { action: 'hold', leaderless: [true, false] })
+})
+
+test('a replica outside of the group rejects the group address, and keeps its own clients', (t) => {
+  const { routing, seen } = routingOf(t)
+  routing.update({ ...ELECTING, isMember: false })
+  t.mock.timers.tick(60_000)
+  assert.deepEqual(seen, { action: 'reject', leaderless: [] })
+})

@@ -1,0 +1,93 @@
+/**
+ * Decides on the main thread where this replica's clients belong: here, at the leader, or, once the
+ * replica has been without a leader for longer than an election takes, anywhere else. Invariant:
+ * every change is published, and a replica that knows a leader is never leaderless.
+ */
+import { parseHostPort } from '@ringledger/base/internal'
+import type { GroupRouting } from '@ringledger/network'
+
+/** Longer than an election takes, and as long as sends wait for one. */
+const LEADERLESS_MS = 1_500
+
+export interface Leadership {
+  /** Empty while no leader is known. */
+  readonly leaderId: string
+  readonly leads: boolean
+  readonly serving: boolean
+  readonly isMember: boolean
+}
+
+export interface ClientRoutingParts {
+  readonly electionTimeoutMs: number
+  publish(routing: GroupRouting, isLeaderless: boolean): void
+  onLeaderless(isLeaderless: boolean): void
+}
+
+export class ClientRouting {
+  readonly #parts: ClientRoutingParts
+  /** By replica id: `host:port key`, from the replicas that accept forwarded connections. */
+  readonly #greetings = new Map<string, string>()
+  #leadership: Leadership | undefined
+  #timer: NodeJS.Timeout | undefined
+  #isLeaderless = false
+  #published = ''
+
+  constructor(parts: ClientRoutingParts) {
+    this.#parts = parts
+  }
+
+  get isLeaderless(): boolean {
+    return this.#isLeaderless
+  }
+
+  onGreeting(id: string, greeting: string | undefined): void {
+    if (greeting === undefined) this.#greetings.delete(id)
+    else this.#greetings.set(id, greeting)
+    this.#publish()
+  }
+
+  update(leadership: Leadership): void {
+    this.#leadership = leadership
+    // A removed replica forwards its clients' requests until their routes have expired.
+    if (leadership.leaderId !== '' || !leadership.isMember) {
+      this.close()
+      this.#setLeaderless(false)
+    } else {
+      const limitMs = Math.max(LEADERLESS_MS, 2 * this.#parts.electionTimeoutMs)
+      this.#timer ??= setTimeout(() => this.#setLeaderless(true), limitMs).unref()
+      this.#publish()
+    }
+  }
+
+  close(): void {
+    clearTimeout(this.#timer)
+    this.#timer = undefined
+  }
+
+  #setLeaderless(isLeaderless: boolean): void {
+    const hasChanged = isLeaderless !== this.#isLeaderless
+    this.#isLeaderless = isLeaderless
+    this.#publish()
+    if (hasChanged) this.#parts.onLeaderless(isLeaderless)
+  }
+
+  #publish(): void {
+    if (this.#leadership === undefined) return
+    const { leaderId, leads } = this.#leadership
+    const routing = { leaderId, leads, action: this.#actionOf(this.#leadership) }
+    const text = JSON.stringify([routing, this.#isLeaderless])
+    if (text === this.#published) return
+    this.#published = text
+    this.#parts.publish(routing, this.#isLeaderless)
+  }
+
+  #actionOf({ leaderId, leads, serving, isMember }: Leadership): GroupRouting['action'] {
+    if (leads) return serving ? 'serve' : 'hold'
+    if (leaderId === '') return this.#isLeaderless || !isMember ? 'reject' : 'hold'
+    const [address = '', key] = this.#greetings.get(leaderId)?.split(' ') ?? []
+    const target = parseHostPort(address)
+    // A leader without the setting would take the client for this replica, and grant it this
+    // replica's permissions. So the client is served here, where its requests are forwarded singly.
+    return typeof target === 'string' || key === undefined ? 'serve' : { ...target, key }
+  }
+}

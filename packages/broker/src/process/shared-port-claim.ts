@@ -1,0 +1,55 @@
+/**
+ * Finds out whether a former leader on this host still listens on a shared group address: a paused
+ * process keeps its sockets, and would get connections that nobody serves. The leader holds the UDP
+ * port of the same number, which only one process can have. Invariant: a leader that has not got it
+ * after `GRACE_MS` reports the group address as blocked, until it gets it.
+ */
+import { createSocket, type Socket } from 'node:dgram'
+import { isIPv6 } from 'node:net'
+
+const RETRY_MS = 100
+/** A former leader that runs releases the port within milliseconds. */
+const GRACE_MS = 1_000
+
+export class SharedPortClaim {
+  readonly #address: { readonly address: string; readonly port: number }
+  readonly #onBlocked: (isBlocked: boolean) => void
+  #socket: Socket | undefined
+  #retry: NodeJS.Timeout | undefined
+  #isWanted = false
+  #isBlocked = false
+
+  constructor(host: string, port: number, onBlocked: (isBlocked: boolean) => void) {
+    this.#address = { address: host, port }
+    this.#onBlocked = onBlocked
+  }
+
+  update(leads: boolean): void {
+    if (leads === this.#isWanted) return
+    this.#isWanted = leads
+    clearTimeout(this.#retry)
+    this.#socket?.close()
+    this.#socket = undefined
+    if (leads) this.#claim(0)
+    else this.#report(false)
+  }
+
+  #claim(waitedMs: number): void {
+    const socket = createSocket(isIPv6(this.#address.address) ? 'udp6' : 'udp4').unref()
+    this.#socket = socket
+    socket.once('error', () => {
+      if (socket !== this.#socket) return
+      socket.close()
+      this.#socket = undefined
+      if (waitedMs >= GRACE_MS) this.#report(true)
+      this.#retry = setTimeout(() => this.#claim(waitedMs + RETRY_MS), RETRY_MS).unref()
+    })
+    socket.bind(this.#address, () => this.#report(false))
+  }
+
+  #report(isBlocked: boolean): void {
+    if (isBlocked === this.#isBlocked) return
+    this.#isBlocked = isBlocked
+    this.#onBlocked(isBlocked)
+  }
+}

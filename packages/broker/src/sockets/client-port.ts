@@ -1,0 +1,66 @@
+/**
+ * The ports of one thread with clients' sockets: the replica's own, and that of the group address.
+ * Owns what happens to connections when the main thread reports a change of leadership.
+ */
+import { GroupPort, RemotingListener, type RemotingListenerOptions } from '@ringledger/network'
+import { groupListenPortOf } from '../settings/group-address.ts'
+import type { NodeSettings } from '../settings/node-settings.ts'
+import { openVipPort, vipPortOf } from '../shared/vip-port.ts'
+import type { ClientPortCommand } from '../shared/wiring.ts'
+import type { ClientGate } from './client-gate.ts'
+
+type Options = RemotingListenerOptions & Required<Pick<RemotingListenerOptions, 'log'>>
+
+export class ClientPort {
+  readonly #gate: ClientGate
+  readonly #options: Options
+  readonly #listener: RemotingListener
+  readonly #group: GroupPort | undefined
+
+  constructor(gate: ClientGate, settings: NodeSettings, options: Options) {
+    this.#gate = gate
+    this.#options = options
+    this.#listener = new RemotingListener(gate, options)
+    const group = groupListenPortOf(settings)
+    const { forwardingKey: key } = settings
+    if (group === undefined || key === undefined) return
+    this.#group = new GroupPort(this.#listener, {
+      ...group,
+      host: options.host,
+      vipPort: vipPortOf({ listenPort: group.port }),
+      reusePort: options.reusePort === true,
+      key,
+      isIdle: () => gate.isIdle,
+      log: options.log,
+    })
+  }
+
+  /** The replica's own port; 0 until `listen` has resolved. */
+  get port(): number {
+    return this.#listener.port
+  }
+
+  /** @throws LedgerError PORT_BUSY, BAD_CONFIG */
+  async listen(vipPort: number): Promise<void> {
+    await this.#listener.listen()
+    await openVipPort(this.#listener, vipPort, (line) => this.#options.log('warn', line))
+    await this.#group?.listen()
+  }
+
+  onCommand(command: ClientPortCommand): void {
+    if (command.kind === 'resetClients') {
+      for (const connection of this.#listener.connections) connection.reset('cut off')
+      return
+    }
+    this.#group?.route(command.routing)
+    // A gRPC client tries the next address only when its connection fails.
+    this.#listener.rejectHttp2(command.isLeaderless)
+  }
+
+  /** Resolves when the forwarded requests have their responses and all connections are closed. */
+  async close(): Promise<void> {
+    await this.#gate.endRelay()
+    this.#group?.close()
+    await this.#listener.close()
+  }
+}

@@ -1,0 +1,113 @@
+/**
+ * A connection to the group address that this replica does not serve: it is held, and then spliced
+ * to the leader. The bytes are not interpreted, so TLS runs from the client to the leader.
+ * Invariants: nothing is read from the client until a leader has accepted the connection, so a
+ * failed attempt loses no request; a reset on one side is a reset on the other.
+ */
+import { connect, type Socket } from 'node:net'
+import { closeInOrder, reset, resetWhenKilled } from '../abrupt-end.ts'
+import { ACCEPTED, encodePreamble } from './preamble.ts'
+
+/** Where a leader accepts forwarded connections. */
+export interface ForwardTarget {
+  readonly host: string
+  readonly port: number
+  readonly key: string
+}
+
+/** A new leader rejects connections for the few milliseconds until it serves. */
+const FIRST_RETRY_MS = 2
+const MAX_RETRY_MS = 100
+/** Longer than the leader's idle limit, which closes the connection first if all is well. */
+const IDLE_MS = 180_000
+
+export class Detour {
+  readonly #client: Socket
+  readonly #onEnd: (detour: Detour) => void
+  readonly #holdLimit: NodeJS.Timeout
+  #leader: Socket | undefined
+  #retry: NodeJS.Timeout | undefined
+  #isSpliced = false
+
+  /** `client` must not have been read from. `onEnd` is called once, unless it is released. */
+  constructor(client: Socket, holdMs: number, onEnd: (detour: Detour) => void) {
+    this.#client = client
+    this.#onEnd = onEnd
+    this.#holdLimit = setTimeout(() => this.reset(), holdMs)
+    client.on('error', this.reset).once('close', this.#onClientClosed)
+    resetWhenKilled(client)
+  }
+
+  get isSpliced(): boolean {
+    return this.#isSpliced
+  }
+
+  /** Gives up the current attempt, and tries `target` if there is one. Only until it is spliced. */
+  forwardTo(target: ForwardTarget | undefined, retryMs: number = FIRST_RETRY_MS): void {
+    clearTimeout(this.#retry)
+    this.#leader?.destroy()
+    this.#leader = undefined
+    if (target === undefined) return
+    const { remoteAddress: address, remotePort: port } = this.#client
+    if (address === undefined || port === undefined) {
+      this.reset()
+      return
+    }
+    const leader = connect({ host: target.host, port: target.port, noDelay: true })
+    this.#leader = leader
+    leader.write(encodePreamble({ address, port }, target.key))
+    // 'close' follows.
+    leader.on('error', () => {})
+    leader.once('data', (bytes: Buffer) => {
+      if (bytes.equals(ACCEPTED)) this.#splice(leader)
+      else leader.destroy()
+    })
+    leader.once('close', () => {
+      if (this.#isSpliced || leader !== this.#leader) return
+      const nextMs = Math.min(2 * retryMs, MAX_RETRY_MS)
+      this.#retry = setTimeout(() => this.forwardTo(target, nextMs), retryMs)
+    })
+  }
+
+  /** Returns the unread socket, for this replica to serve. Only until it is spliced. */
+  release(): Socket {
+    this.forwardTo(undefined)
+    clearTimeout(this.#holdLimit)
+    return this.#client.off('error', this.reset).off('close', this.#onClientClosed)
+  }
+
+  readonly reset = (): void => {
+    if (!this.#isSpliced) this.forwardTo(undefined)
+    else if (this.#leader !== undefined) reset(this.#leader)
+    reset(this.#client)
+  }
+
+  #splice(leader: Socket): void {
+    const client = this.#client
+    this.#isSpliced = true
+    clearTimeout(this.#holdLimit)
+    resetWhenKilled(leader)
+    for (const socket of [client, leader]) {
+      socket.setTimeout(IDLE_MS, this.reset)
+      socket.once('end', () => {
+        closeInOrder(client)
+        closeInOrder(leader)
+      })
+    }
+    leader.on('error', this.reset)
+    client.pipe(leader).pipe(client)
+  }
+
+  readonly #onClientClosed = (): void => {
+    clearTimeout(this.#holdLimit)
+    const leader = this.#leader
+    if (!this.#isSpliced) this.forwardTo(undefined)
+    // The client's last bytes may be one-way messages, which still have to reach the leader.
+    if (!this.#isSpliced || leader === undefined || leader.destroyed) this.#onEnd(this)
+    else
+      leader
+        .once('close', () => this.#onEnd(this))
+        .resume()
+        .end()
+  }
+}
