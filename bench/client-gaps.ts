@@ -5,21 +5,33 @@
  *
  * `node bench/client-gaps.ts kill|follower|restart|handover|rolling|stand|return [--times 10]
  * [--clients 5.5.0,5.4.0,4.9.4] [--watch-seconds 12] [--stand-in false] [--groups 2] [--together]
- * [--set key=value] [--client-settings name=value,…]`. With two groups, each has the topic, and the
- * event is in one of them. With `--together` three groups share three processes, each leads one,
- * and each group has a topic and clients of its own; the event hits the process that leads the
+ * [--no-group-address] [--orderly] [--set key=value] [--client-settings name=value,…]`.
+ *
+ * The replicas share a group address as in the quick start. Clients are versions of the Java
+ * client, `go`, or `grpc-` and a language of `GRPC_CLIENTS`. With two groups, each has the topic,
+ * and the event is in one of them. With `--together` three groups share three processes, each leads
+ * one, and each group has a topic and clients of its own; the event hits the process that leads the
  * first. `return`: that process was lost, and comes back. `follower`: one is killed soon after a
  * change of leader.
  */
+import { mkdtempSync } from 'node:fs'
+import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { RequestCode } from '@ringledger/protocol'
-import type { Answer } from '../test/harness/client-driver.ts'
+import { type Answer, ClientDriver } from '../test/harness/client-driver.ts'
 import { newDriver, newName, type Owner, produce } from '../test/harness/client-test.ts'
 import { Cluster } from '../test/harness/cluster.ts'
 import { eventually } from '../test/harness/eventually.ts'
+import { GRPC_CLIENTS } from '../test/harness/grpc-clients.ts'
 import { ask, brokerIds, createTopic } from '../test/harness/name-server.ts'
-import { defaultJavaClient, JAVA_VERSIONS, type JavaVersion } from '../test/harness/tools.ts'
+import {
+  defaultJavaClient,
+  goClient,
+  JAVA_VERSIONS,
+  type JavaVersion,
+} from '../test/harness/tools.ts'
+import { startSteady } from './resilience/driver-gaps.ts'
 
 /**
  * The clients ask for routes every 30 s, so the next time is still far away when the leader goes.
@@ -27,7 +39,7 @@ import { defaultJavaClient, JAVA_VERSIONS, type JavaVersion } from '../test/harn
 const LEAST_AGE_MS = 2_000
 const MOST_AGE_MS = 6_000
 const WARM_TOPIC = 'Warm'
-const LANES = ['sync', 'async', 'oneWay', 'push'] as const
+const LANES = ['sync', 'async', 'keyed', 'oneWay', 'push'] as const
 type Lane = (typeof LANES)[number]
 
 /** Longest times in ms without a success. */
@@ -70,7 +82,7 @@ async function restart(cluster: Cluster, id: string): Promise<void> {
 const PLANNED: Bars = { send: 300, push: 2_000 }
 const EVENTS: Readonly<Record<string, Event>> = {
   kill: {
-    bars: { send: 500, push: 2_000 },
+    bars: { send: 500, push: 1_500 },
     happen: async (cluster) => cluster.kill(await cluster.leader(), 'SIGKILL'),
   },
   follower: {
@@ -124,6 +136,7 @@ const EVENTS: Readonly<Record<string, Event>> = {
 }
 
 interface Outcome {
+  /** NaN for a lane that the client's driver does not have. */
   readonly gaps: Readonly<Record<Lane, number>>
   readonly failures: Readonly<Record<Lane, readonly string[]>>
   readonly oneWayLost: number
@@ -146,7 +159,7 @@ function outcomeOf(answer: Answer, fromMs: number): Outcome {
   const perLane = <T>(value: (lane: Lane) => T): Record<Lane, T> =>
     Object.fromEntries(LANES.map((lane) => [lane, value(lane)])) as Record<Lane, T>
   const times = perLane((lane) =>
-    String(answer[lane])
+    String(answer[lane] ?? Number.NaN)
       .split(' ')
       .map(Number)
       .sort((left, right) => left - right),
@@ -154,7 +167,11 @@ function outcomeOf(answer: Answer, fromMs: number): Outcome {
   const endMs = times.sync.at(-1) ?? fromMs
   return {
     gaps: perLane((lane) => longestGap(times[lane], fromMs, endMs)),
-    failures: perLane((lane) => String(answer[`${lane}Failures`]).split(' | ').filter(Boolean)),
+    failures: perLane((lane) =>
+      String(answer[`${lane}Failures`] ?? '')
+        .split(' | ')
+        .filter(Boolean),
+    ),
     oneWayLost: Number(answer.oneWayLost),
     longestWaitMs: Number(answer.longestWaitMs),
   }
@@ -167,7 +184,8 @@ interface Round {
   /** Of the group whose clients these are; the first for that of the cluster. */
   readonly groups: readonly string[]
   /** Of each group. */
-  readonly clients: readonly JavaVersion[]
+  readonly clients: readonly string[]
+  readonly isOrderly: boolean
   readonly clientSettings: string
   readonly watchMs: number
 }
@@ -181,38 +199,62 @@ async function newTopic({ cluster, other }: Round, group: string): Promise<strin
   return topic
 }
 
+/** Resolves once messages flow, with the function that stops the client and reports. */
+async function startClient(
+  owner: Owner,
+  round: Round,
+  client: string,
+  topic: string,
+): Promise<() => Promise<Answer>> {
+  const { cluster, clientSettings: settings, isOrderly: orderly } = round
+  const place = { topic, group: newName('steady') }
+  const isGrpc = client.startsWith('grpc-')
+  if (isGrpc || client === 'go') {
+    const driver = isGrpc ? grpcDriver(owner, cluster, client) : newDriver(owner, cluster, goClient)
+    const stop = await startSteady(driver, isGrpc, place)
+    return () => stop().then(({ sync, push }) => ({ sync: sync.join(' '), push: push.join(' ') }))
+  }
+  const driver = newDriver(owner, cluster, (home) => defaultJavaClient(client as JavaVersion, home))
+  // Its first steps may take longer than it gives a request.
+  await produce(driver, { topic: WARM_TOPIC, mode: 'sync', count: 500 })
+  await driver.call('steady', { ...place, orderly, ...(settings === '' ? {} : { settings }) })
+  return () => driver.call('steadyEnd')
+}
+
+function grpcDriver(owner: Owner, cluster: Cluster, client: string): ClientDriver {
+  const program = GRPC_CLIENTS[client.slice('grpc-'.length)]
+  if (program === undefined) throw new Error(`there is no client ${client}`)
+  const home = mkdtempSync(join(cluster.directory, 'grpc-'))
+  const all = cluster.runningIds.map((id) => cluster.addressOf(id))
+  // The client for Node.js takes one address to begin with.
+  const own = client === 'grpc-nodejs' ? all.slice(0, 1) : all
+  const endpoints = values['group-address'] ? cluster.groupAddress : own.join(';')
+  const driver = new ClientDriver(program(home), endpoints, join(home, 'driver.log'))
+  owner.after(() => driver.kill())
+  return driver
+}
+
 /**
  * All clients see the same event.
  * @throws Error when one does not start, as happens on a busy machine
  */
 async function play(round: Round): Promise<Outcome[]> {
-  const { cluster, event, groups, clients, clientSettings, watchMs } = round
+  const { cluster, event, groups, clients, watchMs } = round
   const ends: (() => Promise<void>)[] = []
   const owner: Owner = { after: (end) => ends.push(end) }
-  const drivers = groups.flatMap((group) =>
-    clients.map((client) => {
-      const driver = newDriver(owner, cluster, (home) => defaultJavaClient(client, home))
-      return { group, driver }
-    }),
-  )
   try {
     await event.prepare?.(cluster, groups)
-    await Promise.all(
-      drivers.map(async ({ group, driver }) => {
-        const topic = await newTopic(round, group)
-        // Its first steps may take longer than it gives a request.
-        await produce(driver, { topic: WARM_TOPIC, mode: 'sync', count: 500 })
-        await driver.call('steady', {
-          topic,
-          group: newName('steady'),
-          ...(clientSettings === '' ? {} : { settings: clientSettings }),
-        })
-      }),
+    const stops = await Promise.all(
+      groups.flatMap((group) =>
+        clients.map(async (client) =>
+          startClient(owner, round, client, await newTopic(round, group)),
+        ),
+      ),
     )
     await setTimeout(LEAST_AGE_MS + Math.random() * (MOST_AGE_MS - LEAST_AGE_MS))
     const fromMs = Date.now()
     await Promise.all([event.happen(cluster), setTimeout(watchMs)])
-    const answers = await Promise.all(drivers.map(({ driver }) => driver.call('steadyEnd')))
+    const answers = await Promise.all(stops.map((stop) => stop()))
     return answers.map((answer) => outcomeOf(answer, fromMs))
   } finally {
     await Promise.all(ends.map((end) => end()))
@@ -229,38 +271,51 @@ async function repair(cluster: Cluster): Promise<void> {
 }
 
 function show(version: string, { gaps, failures, oneWayLost, longestWaitMs }: Outcome): void {
-  const figures = LANES.map((lane) => `${lane} ${gaps[lane]} ms, ${failures[lane].length} failed`)
-  const rest = `one-way lost ${oneWayLost}; consumed up to ${longestWaitMs} ms late`
-  process.stdout.write(`${version.padEnd(6)} ${figures.join('; ')}; ${rest}\n`)
+  const isJava = !Number.isNaN(oneWayLost)
+  const figures = LANES.filter((lane) => !Number.isNaN(gaps[lane])).map(
+    (lane) => `${lane} ${gaps[lane]} ms${isJava ? `, ${failures[lane].length} failed` : ''}`,
+  )
+  if (isJava) figures.push(`one-way lost ${oneWayLost}`, `consumed up to ${longestWaitMs} ms late`)
+  process.stdout.write(`${version.padEnd(6)} ${figures.join('; ')}\n`)
   const reasons = new Set(
-    [...failures.sync, ...failures.async].map((text) => text.replace(/^\d+ /, '').slice(0, 160)),
+    [...failures.sync, ...failures.async, ...failures.keyed].map((text) =>
+      text.replace(/^\d+ /, '').slice(0, 160),
+    ),
   )
   for (const reason of [...reasons].slice(0, 3)) process.stdout.write(`         ${reason}\n`)
 }
 
 function keepsBars({ gaps, failures }: Outcome, bars: Bars): boolean {
-  const isQuick = gaps.sync <= bars.send && gaps.async <= bars.send && gaps.push <= bars.push
-  return isQuick && failures.sync.length === 0
+  const isSlow = [gaps.sync, gaps.async, gaps.keyed].some((gap) => gap > bars.send)
+  return !isSlow && gaps.push <= bars.push && failures.sync.length === 0
 }
 
 function summary(outcomes: readonly Outcome[]): string {
-  const worst = LANES.map((lane) => {
+  const lanes = LANES.filter((lane) => outcomes.some(({ gaps }) => !Number.isNaN(gaps[lane])))
+  const worst = lanes.map((lane) => {
     const sorted = outcomes.map(({ gaps }) => gaps[lane]).sort((left, right) => left - right)
     return `${lane} ${sorted[Math.floor(sorted.length / 2)]} (${sorted.at(-1)}) ms`
   })
-  const failed = outcomes.reduce((sum, { failures }) => sum + failures.sync.length, 0)
+  const pauses = `median (worst) of ${outcomes.length}: ${worst.join(', ')}`
+  if (!lanes.includes('oneWay')) return pauses
+  const failed = (['sync', 'async', 'keyed'] as const).map(
+    (lane) => `${outcomes.flatMap(({ failures }) => failures[lane]).length} ${lane}`,
+  )
   const lost = outcomes.reduce((sum, { oneWayLost }) => sum + oneWayLost, 0)
-  return `median (worst): ${worst.join(', ')}; failed sync sends ${failed}; one-way lost ${lost}`
+  return `${pauses}; failed ${failed.join(', ')}; one-way lost ${lost}`
 }
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
+  allowNegative: true,
   options: {
     times: { type: 'string', default: '10' },
     clients: { type: 'string', default: JAVA_VERSIONS.join(',') },
     'watch-seconds': { type: 'string', default: '12' },
     'stand-in': { type: 'string', default: 'true' },
     groups: { type: 'string', default: '1' },
+    'group-address': { type: 'boolean', default: true },
+    orderly: { type: 'boolean', default: false },
     together: { type: 'boolean', default: false },
     'client-settings': { type: 'string', default: '' },
     set: { type: 'string', multiple: true, default: [] },
@@ -269,14 +324,19 @@ const { values, positionals } = parseArgs({
 const event = EVENTS[positionals[0] ?? '']
 if (event === undefined) throw new Error(`one of ${Object.keys(EVENTS).join(', ')} is needed`)
 const clientSettings = values['client-settings']
-const clients = values.clients.split(',') as JavaVersion[]
+const clients = values.clients.split(',')
 const settings = Object.fromEntries(values.set.map((pair) => pair.split('=')))
 const together = values.together ? TOGETHER : []
-const cluster = await Cluster.start({ nodes: 3, settings, together })
+const options = {
+  nodes: 3,
+  settings,
+  ...(values['group-address'] && { groupAddress: 'shared' as const }),
+} as const
+const cluster = await Cluster.start({ ...options, together })
 const groups = [cluster.name, ...together]
 const other =
   values.groups === '2'
-    ? await Cluster.start({ nodes: 3, settings, beside: { cluster, name: 'OtherGroup' } })
+    ? await Cluster.start({ ...options, beside: { cluster, name: 'OtherGroup' } })
     : undefined
 const body = Buffer.from(`standInEnable=${values['stand-in']}`)
 await ask(cluster.nameServer, { code: RequestCode.UPDATE_NAMESRV_CONFIG, body })
@@ -296,6 +356,7 @@ try {
         groups,
         clients,
         clientSettings,
+        isOrderly: values.orderly,
         watchMs,
       })
       for (const [at, outcome] of outcomes.entries()) {
@@ -312,6 +373,8 @@ try {
   await cluster.stop()
 }
 for (const [at, version] of shown.entries()) {
-  process.stdout.write(`Java ${version}: ${summary(all[at]!)}\n`)
+  process.stdout.write(`${version}: ${summary(all[at]!)}\n`)
 }
-process.exitCode = all.flat().every((outcome) => keepsBars(outcome, event.bars)) ? 0 : 1
+const outcomes = all.flat()
+const isKept = outcomes.every((outcome) => keepsBars(outcome, event.bars))
+process.exitCode = outcomes.length > 0 && isKept ? 0 : 1

@@ -11,7 +11,9 @@ import java.util.concurrent.atomic.LongAccumulator;
 import java.util.stream.Collectors;
 import org.apache.rocketmq.client.consumer.DefaultMQPushConsumer;
 import org.apache.rocketmq.client.consumer.listener.ConsumeConcurrentlyStatus;
+import org.apache.rocketmq.client.consumer.listener.ConsumeOrderlyStatus;
 import org.apache.rocketmq.client.consumer.listener.MessageListenerConcurrently;
+import org.apache.rocketmq.client.consumer.listener.MessageListenerOrderly;
 import org.apache.rocketmq.client.producer.DefaultMQProducer;
 import org.apache.rocketmq.client.producer.SendCallback;
 import org.apache.rocketmq.client.producer.SendResult;
@@ -22,7 +24,7 @@ import org.apache.rocketmq.common.message.MessageExt;
 
 /**
  * An application with the client's default settings, but for those given: it sends one message every 20 ms in each of
- * five threads, three of which wait for the answers, one sends asynchronously and one one-way, and
+ * six threads, three of which wait for the answers, one sends asynchronously, one by key and one one-way, and
  * a consumer group gets all of them. Notes when each was acknowledged or consumed.
  */
 final class Steady {
@@ -62,6 +64,7 @@ final class Steady {
   private final Properties settings = new Properties();
   private final Lane sync = new Lane();
   private final Lane async = new Lane();
+  private final Lane keyed = new Lane();
   private final Lane oneWay = new Lane();
   private final Lane push = new Lane();
   private final Set<String> sentOneWay = ConcurrentHashMap.newKeySet();
@@ -80,11 +83,13 @@ final class Steady {
   static Steady start(String nameServer, ClientDriver.Arguments arguments) throws Exception {
     Steady steady = new Steady(arguments.text("topic"));
     steady.settings.load(new StringReader(arguments.text("settings", "").replace(',', '\n')));
-    steady.consume(nameServer, arguments.text("group"));
+    boolean isOrderly = arguments.text("orderly", "false").equals("true");
+    steady.consume(nameServer, arguments.text("group"), isOrderly);
     DefaultMQProducer waiting = steady.producer(nameServer, "sync");
     for (int thread = 0; thread < SYNC_THREADS; thread++) {
       steady.run("sync" + thread, steady.sync, (message) -> steady.sync(waiting, message));
     }
+    steady.run("keyed", steady.keyed, (message) -> steady.keyed(waiting, message));
     DefaultMQProducer calledBack = steady.producer(nameServer, "async");
     steady.run("async", steady.async, (message) -> calledBack.send(message, steady.callback()));
     DefaultMQProducer silent = steady.producer(nameServer, "oneway");
@@ -136,6 +141,13 @@ final class Steady {
     sync.good();
   }
 
+  /** Clients never repeat a send with a selector. */
+  private void keyed(DefaultMQProducer producer, Message message) throws Exception {
+    int key = keyed.goodMs.size() + keyed.failures.size();
+    producer.send(message, (queues, sent, unused) -> queues.get(key % queues.size()), null);
+    keyed.good();
+  }
+
   private SendCallback callback() {
     return new SendCallback() {
       @Override
@@ -156,25 +168,34 @@ final class Steady {
     oneWay.good();
   }
 
-  private void consume(String nameServer, String group) throws Exception {
+  private void consume(String nameServer, String group, boolean isOrderly) throws Exception {
     DefaultMQPushConsumer consumer = new DefaultMQPushConsumer(group);
     MixAll.properties2Object(settings, consumer);
     consumer.setNamesrvAddr(nameServer);
     consumer.subscribe(topic, "*");
-    consumer.registerMessageListener(
-        (MessageListenerConcurrently)
-            (messages, context) -> {
-              for (MessageExt message : messages) {
-                String body = new String(message.getBody(), StandardCharsets.UTF_8);
-                if (!consumed.add(body)) continue;
-                push.good();
-                long storedMs = message.getStoreTimestamp();
-                if (storedMs < runsSinceMs) continue;
-                longestWaitMs.accumulate(System.currentTimeMillis() - storedMs);
-              }
-              return ConsumeConcurrentlyStatus.CONSUME_SUCCESS;
-            });
+    if (isOrderly) {
+      consumer.registerMessageListener(
+          (MessageListenerOrderly)
+              (messages, context) -> {
+                messages.forEach(this::note);
+                return ConsumeOrderlyStatus.SUCCESS;
+              });
+    } else {
+      consumer.registerMessageListener(
+          (MessageListenerConcurrently)
+              (messages, context) -> {
+                messages.forEach(this::note);
+                return ConsumeConcurrentlyStatus.CONSUME_SUCCESS;
+              });
+    }
     consumer.start();
+  }
+
+  private void note(MessageExt message) {
+    if (!consumed.add(new String(message.getBody(), StandardCharsets.UTF_8))) return;
+    push.good();
+    long storedMs = message.getStoreTimestamp();
+    if (storedMs >= runsSinceMs) longestWaitMs.accumulate(System.currentTimeMillis() - storedMs);
   }
 
   /** Times in ms are separated by blanks, failures by `|`. */
@@ -184,6 +205,7 @@ final class Steady {
     Thread.sleep(LAST_MS);
     sync.say("sync", answer);
     async.say("async", answer);
+    keyed.say("keyed", answer);
     oneWay.say("oneWay", answer);
     push.say("push", answer);
     sentOneWay.removeAll(consumed);
