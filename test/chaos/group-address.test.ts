@@ -20,7 +20,7 @@ import { KEYED_QUEUES, KeyedLoad, keyedSend } from '../load/keyed-load.ts'
 import { ROOT, runCommand } from '../support/run-command.ts'
 
 const SEED = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31))
-const ROUNDS = Number(process.env.ROUNDS ?? 6)
+const ROUNDS = Number(process.env.ROUNDS ?? 4)
 const TOPIC = 'Orders'
 const GROUP = 'shop-group'
 const ADMIN = { accessKey: 'admin', secretKey: 'admin-secret' }

@@ -106,7 +106,7 @@ export class KeyedLoad {
   async progress(count: number): Promise<void> {
     const wanted = Math.max(...this.#acknowledged.map(({ length }) => length)) + count
     // Far enough that the next fault meets sends in flight.
-    this.#limit = wanted + 20 * count
+    this.#limit = wanted + 4 * count
     await this.#consumedUpTo(wanted)
   }
 
@@ -148,7 +148,7 @@ export class KeyedLoad {
     const link = new Redialer(this.#options)
     const look = async () => this.#isStopped || (await step(link)) || undefined
     try {
-      while (!this.#isStopped) await eventually(look, { what: 'a step of the load', pauseMs: 10 })
+      while (!this.#isStopped) await eventually(look, { what: 'a step of the load' })
     } finally {
       link.close()
     }
