@@ -5,6 +5,7 @@
 import type { Clock, Random } from '@ringledger/base'
 import { isNoSpace } from '@ringledger/base/internal'
 import { openWorkModule } from '@ringledger/hot-path'
+import type { Disk } from '@ringledger/io/readers'
 import { Doorbell, Histogram, LogArena, SpscRing } from 'sharedarraybuffer-ringbuffer'
 import { hasLightQueues, isPlain } from '../settings/node-settings.ts'
 import { START_OVER_BYTES } from '../shared/core-port-frames.ts'
@@ -41,6 +42,9 @@ export interface BrokerSurroundings {
   readonly clock: Clock
   readonly random: Random
   readonly processId: number
+  readonly disk: Disk
+  /** Identifies this run of the machine. Absent: the kernel's id. */
+  readonly bootId?: string
   /** The thread sleeps on it, also while a ring is full. */
   readonly bell: Doorbell
   /** The next command of the main thread, if there is one. */
@@ -66,7 +70,7 @@ export class BrokerThread {
     this.#surroundings = surroundings
     this.#arena = new LogArena(data.shared.arena)
     this.port = this.#makePort()
-    const log = openBrokerLog(data, this.#arena, this.port)
+    const log = openBrokerLog(data, this.#arena, this.port, surroundings.disk)
     this.store = this.#openStore(log)
     // The core thread starts after this. Until then nobody empties the rings, so little may be
     // written.
@@ -160,7 +164,7 @@ export class BrokerThread {
 
   #openStore({ files, firstPosition }: BrokerLogFiles): BrokerStore {
     const { settings, shared, logEndPosition } = this.#data
-    const { note } = this.#surroundings
+    const { note, disk, clock, random, bootId } = this.#surroundings
     // The core thread, which starts later, writes here when the log begins at another position.
     const logStartWord = new BigInt64Array(shared.coreState, LOG_START_WORD_AT, 1)
     Atomics.store(logStartWord, 0, BigInt(firstPosition))
@@ -172,6 +176,10 @@ export class BrokerThread {
         arena: this.#arena,
         work: shared.workMemory && openWorkModule(shared.workMemory),
         files,
+        disk,
+        clock,
+        random,
+        ...(bootId !== undefined && { bootId }),
         logFirstPosition: firstPosition,
         logEndPosition,
         logStart: () => Number(Atomics.load(logStartWord, 0)),
@@ -198,7 +206,7 @@ export class BrokerThread {
 
   #makeAgent({ segments, directory }: BrokerLogFiles): BrokerAgent {
     const { settings, shared } = this.#data
-    const { clock, random, processId, note } = this.#surroundings
+    const { clock, random, processId, disk, note } = this.#surroundings
     const { port, store } = this
     const damagedWord = new Int32Array(shared.coreState, DAMAGED_WORD_AT, 1)
     const usersReadWord = new Int32Array(shared.coreState, USERS_READ_WORD_AT, 1)
@@ -210,13 +218,13 @@ export class BrokerThread {
       random,
       port,
       store,
-      takeOver: isPlain(settings) ? [] : readTakeOverRecords(settings.storePathRootDir, warn),
+      takeOver: isPlain(settings) ? [] : readTakeOverRecords(settings.storePathRootDir, warn, disk),
       processId,
       damagedEntries: () => Atomics.load(damagedWord, 0),
       segments,
       usedRatios: () => ({
-        log: usedRatioOf(directory),
-        rest: usedRatioOf(settings.storePathRootDir),
+        log: usedRatioOf(disk, directory),
+        rest: usedRatioOf(disk, settings.storePathRootDir),
       }),
       everyMemberReadsUsers: () => isPlain(settings) || Atomics.load(usersReadWord, 0) !== 0,
       fastSendTimes: new Histogram(shared.sendTimes),

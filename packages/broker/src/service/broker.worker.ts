@@ -5,6 +5,7 @@
 import { flushCompileCache } from 'node:module'
 import { parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads'
 import { assert, LedgerError, releaseStartMemory, systemClock } from '@ringledger/base'
+import { NodeDisk } from '@ringledger/io/readers'
 import { Doorbell } from 'sharedarraybuffer-ringbuffer'
 import type { BrokerCommand, BrokerWorkerData } from '../shared/wiring.ts'
 import { BrokerThread } from './broker-thread.ts'
@@ -20,6 +21,7 @@ const thread = new BrokerThread(data, {
   clock: systemClock,
   random: Math.random,
   processId: process.pid,
+  disk: new NodeDisk(),
   bell: new Doorbell(data.shared.brokerBell),
   receive: () => receiveMessageOnPort(mainPort)?.message as BrokerCommand | undefined,
   note: (note) => mainPort.postMessage(note),

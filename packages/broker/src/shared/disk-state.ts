@@ -1,5 +1,5 @@
 /** How full the disks of the store are; -1 if that cannot be found out, as in RocketMQ. */
-import type { DiskUsage } from '@ringledger/io'
+import type { Disk, DiskUsage } from '@ringledger/io'
 import { diskUsage } from '@ringledger/io/readers'
 
 export function diskUsageOf(directory: string): DiskUsage {
@@ -10,6 +10,10 @@ export function diskUsageOf(directory: string): DiskUsage {
   }
 }
 
-export function usedRatioOf(directory: string): number {
-  return diskUsageOf(directory).usedRatio
+export function usedRatioOf(disk: Disk, directory: string): number {
+  try {
+    return disk.usedRatio(directory)
+  } catch {
+    return -1
+  }
 }
