@@ -157,3 +157,43 @@ test('what could not be delivered yet can be taken back, and the thread rests', 
   broker.advance(FAR_MS)
   assert.deepEqual(delivered(broker), [])
 })
+
+/** The followers commit what is appended, and this replica shows it only after the returned call. */
+function slowDownDisk({ port }: TestBroker): () => void {
+  const { commit, arena } = port
+  const shownPosition = arena.committed
+  port.commit = () => {
+    commit.call(port)
+    arena.committed = shownPosition
+  }
+  return () => {
+    port.commit = commit
+    port.commit()
+  }
+}
+
+test('a recall finds an acknowledged message that the leader has not synced yet', (t) => {
+  const broker = leader(t, ON)
+  const sync = slowDownDisk(broker)
+  const opaque = broker.post(recallRequest(sentWithHandle(broker, 'a', 100)))
+  broker.run()
+  sync()
+  broker.run()
+  assert.equal(broker.answerTo(opaque)?.code, 0)
+  broker.advance(100_000)
+  assert.deepEqual(delivered(broker), [])
+})
+
+test('a recall fails if its message is delivered while it waits for the key index', (t) => {
+  const broker = leader(t, ON)
+  const handle = sentWithHandle(broker, 'a', 10)
+  const sync = slowDownDisk(broker)
+  sentWithHandle(broker, 'b', 100)
+  const opaque = broker.post(recallRequest(handle))
+  broker.run()
+  broker.advance(10_000)
+  sync()
+  broker.run()
+  assert.deepEqual(delivered(broker), ['a'])
+  assert.equal(broker.answerTo(opaque)?.code, 604)
+})

@@ -44,6 +44,8 @@ export class TimerRecalls implements BrokerService {
   readonly #underWay = new Set<number>()
   /** Recalls of such messages, which are the `targets`. */
   #held: { readonly recall: Recall; readonly targets: readonly number[] }[] = []
+  /** Messages that were delivered or moved while recalls waited, with the log's end at that time. */
+  readonly #released = new Map<number, { position: number; isDelivered: boolean }>()
 
   constructor(store: StoreView) {
     this.#store = store
@@ -61,6 +63,9 @@ export class TimerRecalls implements BrokerService {
 
   release(queueOffset: number, isDelivered = false): void {
     this.#underWay.delete(queueOffset)
+    if (this.#waiting.length > 0) {
+      this.#released.set(queueOffset, { position: this.#store.appendedPosition, isDelivered })
+    }
     if (this.#held.length === 0) return
     const held = this.#held
     this.#held = []
@@ -73,6 +78,7 @@ export class TimerRecalls implements BrokerService {
 
   stop(): void {
     this.#underWay.clear()
+    this.#released.clear()
     const recalls = [
       ...this.#waiting.map(({ recall }) => recall),
       ...this.#held.map(({ recall }) => recall),
@@ -88,28 +94,44 @@ export class TimerRecalls implements BrokerService {
     const next = this.#waiting.findIndex(({ position }) => position > dispatchedPosition)
     const ready = this.#waiting.splice(0, next < 0 ? this.#waiting.length : next)
     for (const { recall } of ready) this.#write(recall)
+    const oldestPosition = this.#waiting[0]?.position ?? Number.POSITIVE_INFINITY
+    for (const [queueOffset, { position }] of this.#released) {
+      if (position >= oldestPosition) break
+      this.#released.delete(queueOffset)
+    }
     return ready.length > 0
   }
 
   add(recall: Recall): void {
     const count = this.#waiting.length + this.#held.length
-    if (this.#store.undispatchedBytes === 0 && count === 0) this.#write(recall)
+    const { appendedPosition, dispatchedPosition } = this.#store
+    if (appendedPosition <= dispatchedPosition && count === 0) this.#write(recall)
     else if (count >= MAX_WAITING) recall.onDone({ ok: false, code: 'BUSY' })
     else this.#wait(recall)
   }
 
-  /** The other message is committed, but perhaps not in the key index yet. */
+  /**
+   * The other message may not be in the key index yet. The followers alone can commit it, so it may
+   * even lie behind what this replica has synced and shows as committed.
+   */
   #wait(recall: Recall): void {
-    const { dispatchedPosition, undispatchedBytes } = this.#store
-    this.#waiting.push({ position: dispatchedPosition + undispatchedBytes, recall })
+    this.#waiting.push({ position: this.#store.appendedPosition, recall })
   }
 
   #write(recall: Recall): void {
-    const found = orWhenDamaged(undefined, () => this.#find(recall.name))
-    if (found === undefined) {
-      recall.onDone({ ok: false, code: 'CORRUPT' })
+    const { timers, dispatchedPosition } = this.#store
+    const meant = orWhenDamaged(undefined, () => this.#find(recall.name))
+    const released = meant?.flatMap((queueOffset) => this.#released.get(queueOffset) ?? []) ?? []
+    if (meant === undefined || released.some(({ isDelivered }) => isDelivered)) {
+      recall.onDone({ ok: false, code: meant === undefined ? 'CORRUPT' : DELIVERED })
       return
     }
+    if (released.some(({ position }) => position > dispatchedPosition)) {
+      // It was moved, and its copy is not in the key index yet.
+      this.#wait(recall)
+      return
+    }
+    const found = meant.filter((queueOffset) => !timers.isDone(queueOffset))
     if (found.some((queueOffset) => this.#underWay.has(queueOffset))) {
       this.#held.push({ recall, targets: found })
       return
@@ -129,9 +151,9 @@ export class TimerRecalls implements BrokerService {
     }
   }
 
-  /** Queue offsets of the waiting messages that are meant. */
+  /** Queue offsets of the timer messages that are meant, done or not. */
   #find(name: string): number[] {
-    const { index, reader, timers } = this.#store
+    const { index, reader } = this.#store
     const { topic, key } = recallTargetOf(name)
     const offsets = index.query(SystemTopic.TIMER, key, MAX_SAME_KEY, 0, Number.MAX_SAFE_INTEGER)
     return offsets.flatMap((offset) => {
@@ -143,7 +165,7 @@ export class TimerRecalls implements BrokerService {
         isWaitingMark(message.preparedTransactionOffset) &&
         message.properties.get(PropertyName.UNIQ_KEY) === key &&
         message.properties.get(PropertyName.REAL_TOPIC) === topic
-      return isMeant && !timers.isDone(message.queueOffset) ? [message.queueOffset] : []
+      return isMeant ? [message.queueOffset] : []
     })
   }
 }

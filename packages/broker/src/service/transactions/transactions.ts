@@ -161,9 +161,8 @@ export class Transactions implements BrokerService {
   #mustWait({ physicalOffset }: EndRequest): boolean {
     if (this.#leading === undefined) return false
     if (!this.#leading.outcomes.isRead) return true
-    const { dispatchedPosition, undispatchedBytes, unsyncedBytes } = this.#context.store
-    const end = dispatchedPosition + undispatchedBytes + unsyncedBytes
-    return physicalOffset >= dispatchedPosition && physicalOffset < end
+    const { dispatchedPosition, appendedPosition } = this.#context.store
+    return physicalOffset >= dispatchedPosition && physicalOffset < appendedPosition
   }
 
   #wait(proceed: () => void): void {
