@@ -19,7 +19,7 @@ import {
 } from './suite/baseline.ts'
 import { catalogue, titleOf } from './suite/catalogue.ts'
 import { page, type Run } from './suite/page.ts'
-import { runMicro, runScenario } from './suite/run-child.ts'
+import { runMicro, runScenario, withLayout } from './suite/run-child.ts'
 import type { Outcome } from './suite/scenario.ts'
 import { tourHeadline, tourPicture } from './suite/tour-picture.ts'
 
@@ -39,9 +39,9 @@ const PICTURE = 'ringledger-bench.svg'
 async function tour(): Promise<number> {
   const host = machine()
   process.stdout.write(`A tour of about two minutes; --help has all benchmarks.\n`)
-  const { effort } = readArguments([])
+  const { effort, layouts } = readArguments([])
   const entries = catalogue().filter(({ name }) => name === 'scenario/tour')
-  const { outcomes } = await measureAll({ entries, effort })
+  const { outcomes } = await measureAll({ entries, effort, layouts })
   const [outcome] = outcomes
   if (outcome === undefined) return 1
   writeFileSync(PICTURE, tourPicture(outcome, host))
@@ -62,9 +62,13 @@ function sayWhatComes(entries: readonly unknown[], { load, cores }: Machine): vo
 }
 
 async function measureAll({
-  entries,
+  entries: chosen,
   effort,
-}: Pick<Arguments, 'entries' | 'effort'>): Promise<Run> {
+  layouts,
+}: Pick<Arguments, 'entries' | 'effort' | 'layouts'>): Promise<Run> {
+  const entries = chosen.flatMap((entry) =>
+    entry.kind === 'micro' ? [entry] : layouts.map((layout) => withLayout(entry, layout)),
+  )
   const startedAt = new Date()
   const host = machine()
   const measurements: Measurement[] = []

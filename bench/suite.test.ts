@@ -127,6 +127,9 @@ test('options with invalid numbers are refused', () => {
   })
   assert.equal(readArguments(['scenario', '--seconds', '2']).effort.seconds, 2)
   assert.equal(readArguments(['scenario', '--quick']).effort.quick, true)
+  assert.deepEqual(readArguments(['--threads', 'both']).layouts, ['folded', 'separate'])
+  assert.deepEqual(readArguments(['--threads', 'separate']).layouts, ['separate'])
+  assert.throws(() => readArguments(['--threads', 'auto']), UsageError)
 })
 
 test('the end of its name determines the unit of a figure', () => {

@@ -1,5 +1,7 @@
 /** Reads the command line of `npm run bench`. */
+
 import { parseArgs } from 'node:util'
+import { THREAD_LAYOUTS, type ThreadLayout } from '../../test/harness/thread-layout.ts'
 import { catalogue, choose, type Entry } from './catalogue.ts'
 import type { Effort } from './scenario.ts'
 
@@ -23,6 +25,8 @@ or 'scenario/rates' choose single ones.
   --rounds <n>            peers: number of rounds, of which the median counts (5)
   --warm <n>              peers: seconds to warm up a Java system in each round (60)
   --messages <n>          growth: number of messages in the longest log (1000000)
+  --threads <layout>      brokers run with threads=folded or separate; 'both' measures one
+                          after the other (the brokers' default for this machine)
   --json <file>           also writes the figures and the machine to a file
   --html <file>           writes a report with plots, in a single file
   --baseline <file>       compares ratios with an earlier run and ends with 1 when one has
@@ -42,6 +46,8 @@ export class UsageError extends Error {}
 export interface Arguments {
   readonly entries: readonly Entry[]
   readonly effort: Effort
+  /** Each scenario runs once with each; undefined is the brokers' default. */
+  readonly layouts: readonly (ThreadLayout | undefined)[]
   readonly json: string | undefined
   readonly html: string | undefined
   readonly baseline: string | undefined
@@ -57,6 +63,7 @@ const OPTIONS = {
   rounds: { type: 'string', default: '5' },
   warm: { type: 'string', default: '60' },
   messages: { type: 'string', default: '1000000' },
+  threads: { type: 'string' },
   json: { type: 'string' },
   html: { type: 'string' },
   baseline: { type: 'string' },
@@ -84,6 +91,7 @@ export function readArguments(args: readonly string[]): Arguments {
     return {
       entries: choose(catalogue(), positionals),
       effort: values.quick ? QUICK : asked,
+      layouts: layoutsOf(values.threads),
       json: values.json,
       html: values.html,
       baseline: values.baseline,
@@ -94,6 +102,13 @@ export function readArguments(args: readonly string[]): Arguments {
   } catch (error) {
     throw new UsageError(error instanceof Error ? error.message : String(error))
   }
+}
+
+function layoutsOf(text: string | undefined): Arguments['layouts'] {
+  if (text === undefined) return [undefined]
+  const layouts = THREAD_LAYOUTS.filter((layout) => text === 'both' || text === layout)
+  if (layouts.length > 0) return layouts
+  throw new Error(`--threads ${text}: it must be folded, separate or both`)
 }
 
 function number(name: string, text: string, lowest: number): number {

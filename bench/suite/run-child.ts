@@ -1,6 +1,8 @@
 /** Runs a benchmark in a process of its own and prints its results as they come. */
+
 import { fork } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
+import { LAYOUT_VARIABLE, type ThreadLayout } from '../../test/harness/thread-layout.ts'
 import type { ChildMessage } from '../child.ts'
 import type { Measurement } from '../measure.ts'
 import { tableRow } from '../report.ts'
@@ -41,8 +43,22 @@ export async function runMicro(entry: Entry, quick: boolean): Promise<Measuremen
   return ok ? measurements : undefined
 }
 
+/** A benchmark with the thread layout of its brokers; absent: their default. */
+export interface LaidOutEntry extends Entry {
+  readonly layout?: ThreadLayout
+}
+
+export function withLayout(entry: Entry, layout: ThreadLayout | undefined): LaidOutEntry {
+  return layout === undefined
+    ? entry
+    : { ...entry, layout, name: `${entry.name} threads=${layout}` }
+}
+
 /** Undefined when the benchmark failed; the reason is printed. */
-export async function runScenario(entry: Entry, effort: Effort): Promise<Outcome | undefined> {
+export async function runScenario(
+  entry: LaidOutEntry,
+  effort: Effort,
+): Promise<Outcome | undefined> {
   const points: Point[] = []
   const ratios: Record<string, number> = {}
   let title = ''
@@ -70,14 +86,15 @@ export async function runScenario(entry: Entry, effort: Effort): Promise<Outcome
  * Runs `program` in a child process. `onMessage` returns the reason if the benchmark has failed.
  */
 function runChild<Message>(
-  entry: Entry,
+  entry: LaidOutEntry,
   program: string,
   args: readonly string[],
   onMessage: (message: Message, progress: Progress) => string | undefined,
 ): Promise<boolean> {
   const progress = new Progress()
   let failure: string | undefined
-  const child = fork(program, args, { serialization: 'advanced' })
+  const env = { ...process.env, [LAYOUT_VARIABLE]: entry.layout ?? '' }
+  const child = fork(program, args, { serialization: 'advanced', env })
   process.stdout.write(`${entry.name}\n`)
   progress.show('  starting …')
   child.on('message', (message) => {

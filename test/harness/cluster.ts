@@ -4,7 +4,7 @@
  */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { after, afterEach, before } from 'node:test'
 import type { Credentials } from '@ringledger/protocol'
 import { freeBasePort } from '../support/ports.ts'
@@ -12,6 +12,7 @@ import { ROOT } from '../support/run-command.ts'
 import { eventually } from './eventually.ts'
 import { OwnProcess } from './line-process.ts'
 import { brokerIds, createTopic, leaderOf } from './name-server.ts'
+import { layoutOfFile } from './thread-layout.ts'
 
 export const CLUSTER_NAME = 'TestCluster'
 export const BROKER_NAME = 'TestGroup'
@@ -82,6 +83,8 @@ export class Cluster {
   /** In use only with the option `groupAddress`. */
   readonly groupAddress: string
   readonly #hasNameServer: boolean
+  /** The setting `threads`. */
+  readonly #threads: string
   readonly #nodes: readonly Broker[]
   readonly #environment: ClusterOptions['environment']
   readonly #checkout: NonNullable<ClusterOptions['checkout']>
@@ -93,6 +96,7 @@ export class Cluster {
   private constructor(directory: string, basePorts: readonly number[], options: ClusterOptions) {
     const [basePort = 0] = basePorts
     this.directory = directory
+    this.#threads = options.settings?.threads ?? layoutOfFile() ?? 'auto'
     this.#environment = options.environment
     this.#checkout = options.checkout ?? (() => ROOT)
     this.#mayEnd = options.mayEnd ?? []
@@ -138,6 +142,10 @@ export class Cluster {
       basePorts.push(await freeBasePort(portOffsets(count)))
     }
     const cluster = new Cluster(directory, basePorts, options)
+    // Not every test shows the logs when it fails.
+    if (process.env.NODE_TEST_CONTEXT !== undefined && cluster.#threads !== 'auto') {
+      process.stderr.write(`  ${basename(process.argv[1] ?? '')}: threads=${cluster.#threads}\n`)
+    }
     try {
       await cluster.#start()
     } catch (error) {
@@ -275,7 +283,8 @@ export class Cluster {
   /** The last lines of every log, to show when a test has failed. */
   logs(): string {
     const names = [...(this.#hasNameServer ? ['namesrv'] : []), ...this.ids]
-    return names.map((name) => `--- ${name}\n${tail(this.#logPath(name))}\n`).join('')
+    const tails = names.map((name) => `--- ${name}\n${tail(this.#logPath(name))}\n`)
+    return `--- threads=${this.#threads}\n${tails.join('')}`
   }
 
   /** Ends all processes and deletes their data, unless `keepData` is set. */
@@ -397,6 +406,7 @@ export class Cluster {
       enableDLegerCommitLog: 'true',
       dLegerGroup: this.name,
       mappedFileSizeCommitLog: String(SEGMENT_BYTES),
+      ...(this.#threads === 'auto' ? {} : { threads: this.#threads }),
     }
   }
 

@@ -3,12 +3,14 @@
  * disks lose what was not synced; some lose power again while they recover. Then the group must
  * serve again. Every promise is checked after each round, and in full at the end.
  */
+
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { inspect } from 'node:util'
 import { type Random, randomBetween, seededRandom } from '@ringledger/base'
 import { eventually } from '../harness/eventually.ts'
+import { layoutOfTurn } from '../harness/thread-layout.ts'
 import { PowerCluster, SEGMENT_BYTES, sumOf } from './power-cluster.ts'
 import { PowerLoad, prepareGroup } from './power-load.ts'
 import { type Loss, NO_LOSS } from './power-off.ts'
@@ -19,7 +21,7 @@ import { checkStores } from './store-check.ts'
 export interface CampaignOptions {
   readonly seed: number
   readonly rounds: number
-  /** The number of rounds with one group. After them come a full check and a new group. */
+  /** The number of rounds with one group. After them come a full check and a new group, in the other thread layout. */
   readonly freshEvery: number
   readonly syncMicros: number
   readonly senders: number
@@ -83,6 +85,7 @@ export class Campaign {
   readonly #findings = new Findings()
   readonly #roundMs: number[] = []
   readonly #refusals = new Map<string, number>()
+  #groups = 0
   #cuts = 0
   #allAtOnce = 0
   #cutsInRecovery = 0
@@ -125,7 +128,13 @@ export class Campaign {
   /** Runs the rounds of one group and its full check. */
   async #group(layers: string): Promise<{ failure?: string; kept?: string }> {
     const { syncMicros, lies = false } = this.#options
-    const group = await PowerCluster.start(layers, { random: this.#random, syncMicros, lies })
+    const threads = layoutOfTurn(this.#groups++)
+    const group = await PowerCluster.start(layers, {
+      threads,
+      random: this.#random,
+      syncMicros,
+      lies,
+    })
     const lostBefore = this.#lost
     let failure: string | undefined
     let load: PowerLoad | undefined
@@ -148,7 +157,8 @@ export class Campaign {
         this.#refusals.set(reason, (this.#refusals.get(reason) ?? 0) + count)
       }
     }
-    if (failure === undefined && this.#findings.wrong > 0) failure = this.#findings.texts.join('\n')
+    if (failure === undefined && this.#findings.wrong > 0)
+      failure = [`threads=${threads}`, ...this.#findings.texts].join('\n')
     await group.stop(failure !== undefined)
     return failure === undefined ? {} : { failure, kept: group.cluster.directory }
   }

@@ -2,10 +2,12 @@
  * A group of brokers on disks that lose power. Power is cut only after the process has ended, and
  * all nodes that lose power together are killed at the same moment.
  */
+
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { assert, type Random, randomBetween } from '@ringledger/base'
 import { Cluster } from '../harness/cluster.ts'
+import type { ThreadLayout } from '../harness/thread-layout.ts'
 import { buildDiskLayer, type Cut, LossyDisk } from './disk-layer.ts'
 import { type Loss, NO_LOSS } from './power-off.ts'
 
@@ -27,6 +29,7 @@ const SETTINGS: Readonly<Record<string, string>> = {
 export interface PowerClusterOptions {
   /** The number of nodes; three if absent. */
   readonly nodes?: 1 | 3
+  readonly threads: ThreadLayout
   readonly random: Random
   /** A sync takes up to twice this long. */
   readonly syncMicros: number
@@ -73,7 +76,11 @@ export class PowerCluster {
       }
       return disk.environment(dieAfter.get(id))
     }
-    const cluster = await Cluster.start({ nodes, settings: SETTINGS, environment })
+    const cluster = await Cluster.start({
+      nodes,
+      settings: { ...SETTINGS, threads: options.threads },
+      environment,
+    })
     return new PowerCluster(cluster, options, disks, dieAfter)
   }
 

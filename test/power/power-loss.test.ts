@@ -4,6 +4,7 @@
  * test/power/power-loss.ts runs long campaigns. RINGLEDGER_POWER_SEED repeats the choices of this
  * one.
  */
+
 import assert from 'node:assert/strict'
 import { createHash, randomInt } from 'node:crypto'
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
@@ -11,6 +12,7 @@ import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { seededRandom } from '@ringledger/base'
+import { layoutOfTurn } from '../harness/thread-layout.ts'
 import { missingTools } from '../support/external-tools.ts'
 import { Campaign, type CampaignOptions, type CampaignResult } from './campaign.ts'
 import { PowerCluster } from './power-cluster.ts'
@@ -32,7 +34,7 @@ async function campaign(
     ...LOAD,
     ...options,
     seed: SEED,
-    freshEvery: options.rounds,
+    freshEvery: ROUNDS / 2,
     onProgress: ({ round, victims }) => context.diagnostic(`${round}: ${victims}`),
   }).run()
   const { kept } = result
@@ -70,7 +72,12 @@ test(
   async () => {
     const layers = mkdtempSync(join(tmpdir(), 'power-layer-'))
     const random = seededRandom(SEED)
-    const group = await PowerCluster.start(layers, { random, nodes: 1, syncMicros: 0 })
+    const group = await PowerCluster.start(layers, {
+      threads: layoutOfTurn(1),
+      random,
+      nodes: 1,
+      syncMicros: 0,
+    })
     try {
       const { cluster } = group
       const [id] = cluster.ids as [string]
@@ -98,7 +105,12 @@ test(
   async () => {
     const layers = mkdtempSync(join(tmpdir(), 'power-layer-'))
     const random = seededRandom(SEED)
-    const group = await PowerCluster.start(layers, { random, nodes: 1, syncMicros: 0 })
+    const group = await PowerCluster.start(layers, {
+      threads: layoutOfTurn(0),
+      random,
+      nodes: 1,
+      syncMicros: 0,
+    })
     try {
       const { cluster } = group
       const [id] = cluster.ids as [string]
