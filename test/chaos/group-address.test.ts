@@ -5,7 +5,7 @@
  */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { readdirSync, utimesSync } from 'node:fs'
+import { readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
@@ -16,6 +16,7 @@ import { CLUSTER_NAME, Cluster, type ClusterOptions } from '../harness/cluster.t
 import { eventually } from '../harness/eventually.ts'
 import { startLoadBalancer } from '../harness/load-balancer.ts'
 import { ask, routeOf } from '../harness/name-server.ts'
+import { lacksRelease, releasedCheckout } from '../harness/released.ts'
 import { KEYED_QUEUES, KeyedLoad, keyedSend } from '../load/keyed-load.ts'
 import { ROOT, runCommand } from '../support/run-command.ts'
 
@@ -195,4 +196,35 @@ test('paused replicas block neither the group address nor the clients of the oth
   assert.equal((await failure)[0].code, 'ECONNRESET')
   for (const id of [other, leader]) await cluster.kill(id, 'SIGCONT')
   await hasRoute(cluster, whole)
+})
+
+test('routes name the group address once the last replica of 3057885 is upgraded', {
+  skip: lacksRelease(),
+}, async (t) => {
+  let upgrade: (() => void) | undefined
+  const cluster = await start(t, {
+    groupAddress: 'shared',
+    settings: { preferredLeaderId: 'n0' },
+    checkout: (id) => (id === 'n0' && upgrade !== undefined ? releasedCheckout() : ROOT),
+    prepare: (id, store) => {
+      if (id !== 'n0') return
+      const text = readFileSync(`${store}.conf`, 'utf8')
+      writeFileSync(`${store}.conf`, text.replace(/^groupAddress=.*$/m, ''))
+      upgrade = () => {
+        writeFileSync(`${store}.conf`, text)
+        upgrade = undefined
+      }
+    },
+  })
+  await cluster.leads('n0')
+  await cluster.createTopic(TOPIC, KEYED_QUEUES)
+  await hasRoute(cluster, { 0: cluster.addressOf('n0'), ...ownAddresses(cluster, ['n1', 'n2']) })
+  const load = new KeyedLoad({ address: cluster.groupAddress, topic: TOPIC, group: GROUP })
+  t.after(() => load.stop())
+  await load.progress(SOME)
+  upgrade?.()
+  await lose(cluster, load, 'n0', 'SIGTERM')
+  await hasRoute(cluster, { 0: cluster.groupAddress, ...ownAddresses(cluster, cluster.ids) })
+  await load.finish()
+  load.verify()
 })

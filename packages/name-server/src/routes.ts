@@ -353,7 +353,10 @@ export class Routes {
   sendTaker(brokerName: string): string | undefined {
     const { addresses } = this.#brokers.get(brokerName) ?? { addresses: new Map<number, string>() }
     const takers = [...addresses]
-      .filter(([, address]) => this.#live.get(liveKey(brokerName, address))?.takesSends)
+      .filter(([, address]) => {
+        const live = this.#live.get(liveKey(brokerName, address))
+        return live?.takesSends && !live.replica?.isLeaderless
+      })
       .sort(([left], [right]) => left - right)
     const [, address] = takers.find(([id]) => id !== MASTER_ID) ?? takers[0] ?? []
     return address

@@ -3,7 +3,7 @@
  * copy.
  */
 
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { formatProperties } from '@ringledger/base/internal'
 import { securitySettings } from './certificates.ts'
@@ -66,6 +66,14 @@ export function writeAddedBroker(
     const text = brokerConfig(layout, broker, node, command(`restart ${broker.id}`))
     writeFileSync(node.configPath, `${text}${joins}`, { mode: 0o600 })
   }
+}
+
+/** One for each broker group; none in a cluster from an earlier release. */
+export function groupAddressesOf({ brokers }: ClusterLayout): string[] {
+  return (brokers[0]?.nodes ?? []).flatMap(({ configPath }) => {
+    const text = existsSync(configPath) ? readFileSync(configPath, 'utf8') : ''
+    return /^groupAddress=(\S+)/m.exec(text)?.[1] ?? []
+  })
 }
 
 function writeMissing(path: string, text: string): void {

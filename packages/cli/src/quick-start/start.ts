@@ -9,7 +9,7 @@ import {
   TRY_TOPIC,
   waitForRegistrations,
 } from './cluster-view.ts'
-import { writeConfigFiles } from './config-files.ts'
+import { groupAddressesOf, writeConfigFiles } from './config-files.ts'
 import { type ClusterLayout, HOST, type Member, members, readChoices } from './layout.ts'
 import { checkChoices, checkPorts, checkWritable } from './preflight.ts'
 import { logTail, runningPid, type StartedProcess, startProcess } from './processes.ts'
@@ -88,14 +88,15 @@ export async function startMember(layout: ClusterLayout, member: Member): Promis
   return true
 }
 
-function sayPorts({ brokers }: ClusterLayout, say: Say): void {
-  const nodes = brokers.flatMap((broker) => broker.nodes)
+function sayPorts(layout: ClusterLayout, say: Say): void {
+  const nodes = layout.brokers.flatMap((broker) => broker.nodes)
   const ports = nodes.map(({ port }) => port)
   const vipPorts = ports.map((port) => port - VIP_PORT_DISTANCE)
   const peerPorts = nodes.map(({ peerPort }) => peerPort)
   const list = [ports, vipPorts, peerPorts].map((each) => each.join(', '))
   say.line(`    ports: clients ${list[0]}; VIP ${list[1]}; DLedger ${list[2]}`)
-  const addresses = (brokers[0]?.nodes ?? []).map(({ groupPort }) => `${HOST}:${groupPort}`)
+  const addresses = groupAddressesOf(layout)
+  if (addresses.length === 0) return
   say.line(`    group address, which always reaches the leader: ${addresses.join(', ')}`)
 }
 

@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs'
 import { LedgerError } from '@ringledger/base'
 import { clientOptions } from './certificates.ts'
 import { isComplete, registrations, TRY_TOPIC } from './cluster-view.ts'
+import { groupAddressesOf } from './config-files.ts'
 import { nodeLines, pythonLines } from './grpc-lines.ts'
 import {
   type ClusterLayout,
@@ -85,7 +86,8 @@ function sayWhatNext(layout: ClusterLayout, say: Say, page: string | undefined):
   for (const [command, doc] of commands) say.line(`  ${command.padEnd(width)}  ${doc}`)
   say.line(`Any RocketMQ client can connect: name server ${address}, topic ${TRY_TOPIC}.`)
   if (tls === undefined) {
-    const endpoints = layout.brokers.map(({ port }) => `${HOST}:${port}`).join(';')
+    const own = layout.brokers.map(({ port }) => `${HOST}:${port}`).join(';')
+    const [endpoints = own] = groupAddressesOf(layout)
     say.line(`Clients that speak gRPC: endpoints ${endpoints}`)
     const [endpoint = ''] = endpoints.split(';')
     say.line('A first message with the one for Node.js, and with the one for Python:')

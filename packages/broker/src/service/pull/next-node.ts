@@ -15,6 +15,8 @@ type Context = Needs<'settings' | 'role' | 'clock' | 'groups'>
 
 export function nextNode(checked: CheckedPull, context: Context): number {
   const { settings, role, clock } = context
+  // The group address is right in every route, and unlike this node's own it survives a failover.
+  if (settings.groupAddress !== '') return LEADER
   if (!mayHaveOldRoute(role, clock.monotonicMs()) || isAlone(settings)) return LEADER
   // Consumers commit offsets with a pull only at the node that they take for the leader.
   const isKnownAsLeader = (checked.pull.sysFlag & PullSysFlag.COMMIT_OFFSET) !== 0

@@ -297,6 +297,11 @@ test('consumers with a route from before a change of leader stay with a node tha
   assert.deepEqual([next(byFollowersId), next(byLeadersId)], ['0', '0'])
 })
 
+test('with a group address, consumers stay with it after a failover', (t) => {
+  const broker = brokerWith(t, { groupAddress: 'vip:9' }).lead(2)
+  assert.equal(pull(broker, { suspendTimeoutMillis: '0' })?.ext.suggestWhichBrokerId, '0')
+})
+
 test('a consumer that comes after a change of leader stays with the leader', (t) => {
   const broker = brokerWith(t)
   const beat = (groupName) => {
