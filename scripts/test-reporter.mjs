@@ -1,7 +1,7 @@
 /**
  * Reporter of node:test for a whole run: one line per file as soon as its process ends, with how
  * long its tests took; every failure in full, every skipped test with its reason. Leaves the counts
- * and the names of what failed in the file that RINGLEDGER_TEST_COUNTS names. A failure sets the
+ * and a summary of each failure in the file that RINGLEDGER_TEST_COUNTS names. A failure sets the
  * exit code.
  */
 import { writeFileSync } from 'node:fs'
@@ -13,6 +13,15 @@ function describeError(error) {
   const cause = error?.cause ?? error
   const text = cause?.stack ?? inspect(cause)
   return String(text).replace(/^/gm, '      ')
+}
+
+/** For the summary, which is often the only part of a long log that is kept. */
+function shorten(description) {
+  const lines = description.split('\n').filter((line) => line.trim() !== '')
+  const isFrame = (line) => /^\s+at /.test(line)
+  const message = lines.filter((line) => !isFrame(line)).slice(0, 10)
+  const frames = lines.filter((line) => isFrame(line) && !line.includes('node:')).slice(0, 3)
+  return [...message, ...frames].map((line) => line.slice(0, 200)).join('\n')
 }
 
 class Report {
@@ -58,8 +67,9 @@ class Report {
 
   #failure(text, error) {
     process.exitCode = 1
-    this.#failures.push(text)
-    return `  FAILED ${text}\n${describeError(error)}\n`
+    const description = describeError(error)
+    this.#failures.push(`${text}\n${shorten(description)}`)
+    return `  FAILED ${text}\n${description}\n`
   }
 
   passed({ name, file: path = '?', nesting, skip, todo, details }) {
