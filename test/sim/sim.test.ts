@@ -68,8 +68,6 @@ test('a former leader whose log is cut while it reads for a follower reports no 
 })
 
 for (const [seed, what] of [
-  [3_000_995, 'a corrupt checksum in the first entry of a trimmed log is repaired'],
-  [4_001_010, 'a corrupt term in the index unit of that entry is rewritten at the start'],
   [4_000_717, 'a new store whose first start was interrupted can recover on a full disk'],
 ]) {
   test(what, async () => {

@@ -36,6 +36,16 @@ export function crc32(bytes: Buffer, start: number, end: number, seed = 0): numb
   return crc32OfShort(bytes, start, end, seed)
 }
 
+/** The seed from which `bytes[start..end)` lead to `result`. For short ranges. */
+export function crc32Seed(bytes: Uint8Array, start: number, end: number, result: number): number {
+  let crc = ~result
+  for (let at = end - 1; at >= start; at--) {
+    for (let bit = 0; bit < 8; bit++) crc = crc < 0 ? ((crc ^ 0xedb88320) << 1) | 1 : crc << 1
+    crc ^= bytes[at] as number
+  }
+  return ~crc >>> 0
+}
+
 /** Like {@link crc32}, but always with tables: for ranges known to be short, such as headers. */
 export function crc32OfShort(bytes: Uint8Array, start: number, end: number, seed: number): number {
   let crc = ~seed

@@ -6,6 +6,8 @@
 import { join } from 'node:path'
 import { assert, LedgerError } from '@ringledger/base'
 import {
+  anchoredChainCrc,
+  type ChainAnchor,
   ENTRY_HEADER_BYTES,
   EntryScan,
   entryChainCrc,
@@ -16,6 +18,7 @@ import {
 } from '@ringledger/protocol'
 import { BLOCK_BYTES, type Disk, DiskError, type DiskFile, OpenMode } from '../disk/disk.ts'
 import { NodeDisk } from '../disk/disk-node.ts'
+import { readAnchor } from '../files/anchor-file.ts'
 import { type StoreConfig, storeLayout } from '../files/config.ts'
 import { IndexTable, type UnitSource } from '../files/index-table.ts'
 import { checkEntries } from './check-entries.ts'
@@ -153,6 +156,7 @@ export interface LogRange {
 }
 
 export class LogFileReader {
+  readonly #readAnchor: () => ChainAnchor | undefined
   readonly #data: SegmentView
   /** The same segments, read without the page cache. */
   readonly #blocks: SegmentView
@@ -185,6 +189,7 @@ export class LogFileReader {
     onDamage: (position: number) => void = () => {},
   ) {
     const layout = storeLayout(config)
+    this.#readAnchor = () => readAnchor(disk, layout)
     this.#onDamage = onDamage
     this.#segmentBytes = layout.segmentBytes
     this.#data = new SegmentView(disk, layout.dataDirectory, layout.segmentBytes)
@@ -268,7 +273,7 @@ export class LogFileReader {
   #check(from: number, to: number, entries: Buffer): void {
     const checked = checkEntries(entries, from, to, {
       segmentBytes: this.#segmentBytes,
-      previousChainCrc: this.#chainCrcBefore(from),
+      previousChainCrc: this.#chainCrcBefore(from, entries),
       lastIndex: to === this.#lastEnd ? this.#lastIndex : undefined,
     })
     if (checked.damagedAt >= 0) throw this.damaged(checked.damagedAt, checked.reason)
@@ -360,11 +365,15 @@ export class LogFileReader {
     this.forget(0)
   }
 
-  /** `UNKNOWN_CHAIN` if the entry before `from` was deleted or cannot be found. */
-  #chainCrcBefore(from: number): number {
+  /** `UNKNOWN_CHAIN` if neither the entry before `from` nor an anchor can be found. */
+  #chainCrcBefore(from: number, entries: Buffer): number {
     if (from === 0) return 0
     if (from === this.#checkedEnd) return this.#checkedChainCrc
-    if (!this.#places.byPosition(from - 1)) return UNKNOWN_CHAIN
+    if (!this.#places.byPosition(from - 1)) {
+      if (entries.length < ENTRY_HEADER_BYTES) return UNKNOWN_CHAIN
+      const first = new DataView(entries.buffer, entries.byteOffset, ENTRY_HEADER_BYTES)
+      return anchoredChainCrc(this.#readAnchor(), first, 0) ?? UNKNOWN_CHAIN
+    }
     const { index, position, sizeBytes } = this.#places.place
     if (position + sizeBytes !== from) return UNKNOWN_CHAIN
     const header = this.#header

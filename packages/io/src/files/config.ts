@@ -99,6 +99,7 @@ export interface StoreLayout {
   readonly markPath: string
   readonly lostPath: string
   readonly identityPath: string
+  readonly anchorPath: string
   readonly currentTermPath: string
   readonly checkpointPath: string
 }
@@ -163,6 +164,7 @@ export function storeLayout(config: StoreConfig): StoreLayout {
     markPath: join(directory, 'ringledger-durable'),
     lostPath: join(directory, 'ringledger-lost'),
     identityPath: join(directory, 'ringledger-identity'),
+    anchorPath: join(directory, 'ringledger-anchor'),
     currentTermPath: join(directory, 'currterm'),
     checkpointPath: join(directory, 'checkpoint'),
   }

@@ -4,6 +4,7 @@
  * next entry continues its chain.
  */
 import {
+  anchorOfEntry,
   type ChainEnd,
   checkEntry,
   entryChainCrc,
@@ -23,6 +24,11 @@ export function repairEntry(parts: RepairParts, hole: Hole, bytes: Buffer): stri
   if (refusal !== '') return refusal
   parts.data.writeAt(hole.position, bytes, 0, bytes.length)
   parts.data.sync()
+  if (hole.index > 0 && hole.index === parts.first().index) {
+    // The corrupt part may have been the checksum that the anchor took from the deleted entry.
+    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+    parts.saveAnchor(anchorOfEntry(bytes, view, 0))
+  }
   parts.scan.forget()
   const written = parts.scan.single(hole.position)
   if (written?.position !== hole.endPosition) return 'it could not be read back'

@@ -1,5 +1,5 @@
 /** The parts of a store that repairs and scrubs use. They belong to the IO thread. */
-import type { ChainEnd, EntryScan } from '@ringledger/protocol'
+import type { ChainAnchor, ChainEnd, EntryScan } from '@ringledger/protocol'
 import type { EntryPlaces } from '../entries/entry-places.ts'
 import type { HoleList } from '../entries/hole-list.ts'
 import type { IndexTable } from '../files/index-table.ts'
@@ -29,6 +29,7 @@ export interface RepairParts {
   end(): ChainEnd
   /** The first entry that was not deleted. */
   first(): { readonly position: number; readonly index: number }
+  saveAnchor(anchor: ChainAnchor): void
   /**
    * Rewrites damaged copies of term, vote and resume mark. Returns the paths of the files
    * concerned.

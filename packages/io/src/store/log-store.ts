@@ -7,7 +7,9 @@
  */
 import { assert, LedgerError, type ReplicaIdentity } from '@ringledger/base'
 import {
+  anchorOfEntry,
   BLANK_HEADER_BYTES,
+  type ChainAnchor,
   type ChainEnd,
   EntryScan,
   endBeforeFirst,
@@ -26,6 +28,7 @@ import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { type Disk, isNoSpace, type StoreLock } from '../disk/disk.ts'
 import { EntryPlaces, type FirstEntry, findFirst } from '../entries/entry-places.ts'
 import { HoleList } from '../entries/hole-list.ts'
+import { writeAnchor } from '../files/anchor-file.ts'
 import type { StoreLayout } from '../files/config.ts'
 import type { HardStateFile } from '../files/hard-state.ts'
 import type { IdentityFile } from '../files/identity-file.ts'
@@ -55,6 +58,7 @@ export interface StoreParts {
   readonly mark: MarkFile
   readonly lost: LostFile
   readonly identity: IdentityFile
+  readonly anchor: ChainAnchor | undefined
   readonly holes: readonly Hole[]
   /** Where the last entry before the first hole ends. */
   readonly sound: ChainEnd
@@ -122,6 +126,7 @@ export class LogStore {
     this.#identity = parts.identity
     this.holes = new HoleList(parts.holes, parts.sound)
     this.#repairParts = this.#makeRepairParts()
+    this.#repairParts.scan.anchor = parts.anchor
     this.scrub = new Scrub(this.#repairParts)
   }
 
@@ -149,6 +154,26 @@ export class LogStore {
     assert(this.#walked.position === to, 'a batch ends with an entry')
     this.#end = this.#walked
     this.#leftBehind = false
+    if (from === this.#firstPosition) this.anchorFirstEntry()
+  }
+
+  /**
+   * Saves an anchor for the first entry of a trimmed log, unless it has one. Without
+   * `previousChainCrc` the entry's header is trusted as it is.
+   */
+  anchorFirstEntry(previousChainCrc?: number): void {
+    const { scan } = this.#repairParts
+    if (this.#firstIndex === 0 || this.#end.index < this.#firstIndex) return
+    scan.forget()
+    if (scan.look({ position: this.#firstPosition }) !== 'ok') return
+    const found = anchorOfEntry(scan.window.bytes, scan.window.view, scan.offset)
+    if (found.position === scan.anchor?.position && found.chainCrc === scan.anchor.chainCrc) return
+    this.#saveAnchor({ ...found, previousChainCrc: previousChainCrc ?? found.previousChainCrc })
+  }
+
+  #saveAnchor(anchor: ChainAnchor): void {
+    this.#repairParts.scan.anchor = anchor
+    writeAnchor(this.#disk, this.layout, anchor)
   }
 
   /**
@@ -314,6 +339,7 @@ export class LogStore {
     // Do this before deleting anything, and in both copies: a mark must not point into a deleted
     // segment.
     this.#mark.replace(this.#markOf(MarkState.RUNNING, this.#markedEnd))
+    const lastDeleted = this.#lastEntryBelow(position)
     if (this.#data.removeBelow(position) > 0) {
       const start = this.#data.firstPosition
       const before = this.#table.indexAt(start - 1, this.#firstIndex)
@@ -322,8 +348,21 @@ export class LogStore {
       this.#firstPosition = start
       this.#index.removeBelow(this.#firstIndex * INDEX_UNIT_BYTES)
       this.holes.forget(Number.POSITIVE_INFINITY, start)
+      const precedes = lastDeleted?.index === this.#firstIndex - 1
+      this.anchorFirstEntry(precedes ? lastDeleted.chainCrc : undefined)
     }
     return { firstPosition: this.#firstPosition, firstIndex: this.#firstIndex }
+  }
+
+  /** The last entry of the segments that {@link removeBelow} deletes, if it is readable. */
+  #lastEntryBelow(position: number): ChainEnd | undefined {
+    const { segmentBytes, endPosition } = this.#data
+    const start = Math.min(position - (position % segmentBytes), endPosition - segmentBytes)
+    const { scan, places } = this.#repairParts
+    if (start <= this.#firstPosition || !places.byPosition(start - 1)) return undefined
+    if (this.holes.at(places.place.position) !== undefined) return undefined
+    scan.forget()
+    return scan.single(places.place.position)
   }
 
   /** Closes the store properly, so that the next start does not have to scan anything. */
@@ -394,6 +433,7 @@ export class LogStore {
       holes: this.holes,
       end: () => this.#end,
       first,
+      saveAnchor: (anchor) => this.#saveAnchor(anchor),
       mendSlots: () => this.#mendSlots(),
       found: (finding) => this.onFinding(finding),
     }

@@ -21,6 +21,7 @@ import type { Disk, StoreLock } from '../disk/disk.ts'
 import { NodeDisk } from '../disk/disk-node.ts'
 import { findHole } from '../entries/holes.ts'
 import { findSpans } from '../entries/term-spans.ts'
+import { readAnchor } from '../files/anchor-file.ts'
 import { type StoreConfig, type StoreLayout, storeLayout } from '../files/config.ts'
 import { HardStateFile } from '../files/hard-state.ts'
 import { IdentityFile } from '../files/identity-file.ts'
@@ -130,6 +131,7 @@ class Recovery {
     }
     this.#report.push(...this.#hardState.open())
     this.#lost.open()
+    this.#scan.anchor = readAnchor(this.#disk, this.#layout)
     this.#checkSegmentBytes(noted)
     this.#report.push(...this.#data.load(noted !== undefined), ...this.#index.load(true))
     const mark = this.#finishReset(noted)
@@ -160,6 +162,7 @@ class Recovery {
       mark: this.#markFile,
       lost: this.#lost,
       identity: this.#identity,
+      anchor: this.#scan.anchor,
       firstPosition: found.firstPosition,
       firstIndex: found.firstIndex,
       end,
@@ -169,6 +172,7 @@ class Recovery {
       committedPosition: committed.position,
       committedIndex: committed.index,
     })
+    store.anchorFirstEntry()
     return {
       store,
       recovered: { ...this.#recovered(found, spans, committed, untouched), identity },
@@ -455,7 +459,9 @@ class Recovery {
       data: this.#data,
       index: this.#index,
       table: this.#table,
-      scan: new EntryScan(this.#data, SINGLE_WINDOW_BYTES),
+      scan: Object.assign(new EntryScan(this.#data, SINGLE_WINDOW_BYTES), {
+        anchor: this.#scan.anchor,
+      }),
       firstIndex,
       firstPosition,
       end,

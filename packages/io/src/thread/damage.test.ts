@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { seededRandom } from '@ringledger/base'
 import { fileNameOfOffset, INDEX_UNIT_BYTES } from '@ringledger/protocol'
 import { FakeDisk } from '../disk/disk-fake.ts'
+import { LogFileReader } from '../entries/log-file-reader.ts'
 import type { StoreConfig } from '../files/config.ts'
 import type { Recovered } from '../files/recovered.ts'
 import type { Finding } from '../repair/store-parts.ts'
@@ -280,6 +281,63 @@ test('a damaged entry is no longer requested once retention has deleted it', () 
   assert.deepEqual(heard, { kind: 'removed', firstIndex: heard?.firstIndex, ...removed })
   assert.equal(store.holes.count, 0)
   assert.match(store.repair(0, logOf(files).subarray(0, endPosition)), /nothing is known/)
+})
+
+/** The sample without its first segment. `corrupt` runs before or after the deletion. */
+function trimmedSample(isBefore: boolean, corrupt: (disk: FakeDisk) => void) {
+  const { disk, io, files } = sample()
+  if (isBefore) corrupt(disk)
+  io.client.checkpoint(io.store.end.position, io.store.end.index)
+  io.client.removeBelow(1024)
+  io.settle()
+  if (!isBefore) corrupt(disk)
+  disk.kill()
+  return { disk, log: logOf(files), files: new Map([...files].slice(1)) }
+}
+
+const SECOND_SEGMENT = `${HOME}/data/${fileNameOfOffset(1024)}`
+
+test('corruption anywhere in the first header of a trimmed log is detected and repaired', async () => {
+  for (let at = 0; at < 2 * 48; at++) {
+    const flip = (disk: FakeDisk) => disk.flipBit(SECOND_SEGMENT, at >> 1, 0)
+    const { disk, log, files } = trimmedSample(at % 2 === 0, flip)
+    const { store } = openStore(CONFIG, disk)
+    const end = store.end.position
+    const reading = new LogFileReader(CONFIG, disk).readEntriesAsync(1024, end, Buffer.alloc(end))
+    await assert.rejects(reading, { code: 'CORRUPT' }, `byte ${at >> 1}`)
+    scrub(store)
+    fillHoles(store, store.holes.positions.toSorted(), log)
+    assert.deepEqual(scrub(store), [])
+    assertWhole(disk, files, `byte ${at >> 1}`)
+  }
+})
+
+test('a corrupt term in the index unit of that entry is not believed', () => {
+  const intact = openStore(CONFIG, trimmedSample(false, () => {}).disk).recovered.tail
+  const termAt = intact.firstIndex * INDEX_UNIT_BYTES + 31
+  for (let bit = 0; bit < 8; bit++) {
+    const flip = (disk: FakeDisk) =>
+      disk.flipBit(`${HOME}/index/${fileNameOfOffset(0)}`, termAt, bit)
+    const { disk, files } = trimmedSample(false, flip)
+    const { store, recovered } = openStore(CONFIG, disk)
+    assert.deepEqual(recovered.tail, intact)
+    scrub(store)
+    assertWhole(disk, files, `bit ${bit}`)
+  }
+})
+
+test('a trimmed log without a valid anchor gets one at its next start', () => {
+  const path = `${HOME}/ringledger-anchor`
+  const intact = trimmedSample(false, () => {}).disk.content(path)
+  const ways = [
+    (disk: FakeDisk) => disk.remove(path),
+    (disk: FakeDisk) => disk.flipBit(path, 13, 2),
+  ]
+  for (const corrupt of ways) {
+    const { disk } = trimmedSample(false, corrupt)
+    assert.deepEqual(scrub(openStore(CONFIG, disk).store), [])
+    assert.deepEqual(disk.content(path), intact)
+  }
 })
 
 test('if an entry and its index unit are damaged, the next entry shows where it was', () => {

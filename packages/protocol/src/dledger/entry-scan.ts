@@ -4,7 +4,9 @@
  */
 import { type ReadByPosition, ReadWindow } from '@ringledger/base'
 import {
+  anchoredChainCrc,
   BLANK_HEADER_BYTES,
+  type ChainAnchor,
   checkEntry,
   ENTRY_HEADER_BYTES,
   type EntryCheck,
@@ -39,6 +41,8 @@ export class EntryScan extends EntryChain {
   offset = 0
   /** Why `next` has found no entry; the entry would begin at `nextPosition`. */
   stop: ScanStop = 'unused'
+  /** Without it, the first header of a trimmed log is checked only for its place and size. */
+  anchor: ChainAnchor | undefined
   readonly #segmentBytes: number
 
   /** Reads `windowBytes` at a time. */
@@ -125,6 +129,10 @@ export class EntryScan extends EntryChain {
 
   #check(expected: ExpectedEntry, availableBytes: number): EntryCheck {
     const { bytes, view } = this.window
-    return checkEntry(bytes, view, this.offset, availableBytes, expected)
+    const found = checkEntry(bytes, view, this.offset, availableBytes, expected)
+    if (found !== 'ok' || expected.previousChainCrc !== undefined) return found
+    const previousChainCrc = anchoredChainCrc(this.anchor, view, this.offset)
+    if (previousChainCrc === undefined) return found
+    return checkEntry(bytes, view, this.offset, availableBytes, { ...expected, previousChainCrc })
   }
 }

@@ -7,7 +7,7 @@
  */
 import { LedgerError } from '@ringledger/base'
 import { getInt64, setInt64 } from '../bytes.ts'
-import { crc32, crc32OfShort } from '../crc32.ts'
+import { crc32, crc32OfShort, crc32Seed } from '../crc32.ts'
 
 export const ENTRY_HEADER_BYTES = 48
 export const BLANK_HEADER_BYTES = 8
@@ -95,6 +95,32 @@ export function entryBodyBytes(view: DataView, offset: number): number {
 function chainCrcOf(bytes: Buffer, offset: number, previousChainCrc: number): number {
   const first = crc32OfShort(bytes, offset, offset + CHAIN_CRC_AT, previousChainCrc)
   return crc32OfShort(bytes, offset + BODY_CRC_AT, offset + ENTRY_HEADER_BYTES, first)
+}
+
+/** What the header of an entry is checked against when the entry before it was deleted. */
+export interface ChainAnchor {
+  /** These two identify the entry. */
+  readonly position: number
+  readonly chainCrc: number
+  readonly previousChainCrc: number
+}
+
+/** The anchor under which this header is intact, so the header must come from a trusted source. */
+export function anchorOfEntry(bytes: Buffer, view: DataView, offset: number): ChainAnchor {
+  const chainCrc = entryChainCrc(view, offset)
+  const middle = crc32Seed(bytes, offset + BODY_CRC_AT, offset + ENTRY_HEADER_BYTES, chainCrc)
+  const previousChainCrc = crc32Seed(bytes, offset, offset + CHAIN_CRC_AT, middle)
+  return { position: entryPosition(view, offset), chainCrc, previousChainCrc }
+}
+
+/** The `chainCrc` before this entry; undefined if the anchor is for another entry. */
+export function anchoredChainCrc(
+  anchor: ChainAnchor | undefined,
+  view: DataView,
+  offset: number,
+): number | undefined {
+  if (anchor?.position !== entryPosition(view, offset)) return undefined
+  return anchor.chainCrc === entryChainCrc(view, offset) ? anchor.previousChainCrc : undefined
 }
 
 /**
