@@ -5,10 +5,10 @@
 import { LedgerError, type Random, randomBetween } from '@ringledger/base'
 import { DiskError, type FakeOperation } from '@ringledger/io'
 import { DiskFaults } from './disk-faults.ts'
-import { hasSynced } from './disk-record.ts'
 import { Ending } from './ending.ts'
 import type { Group } from './group.ts'
 import type { Machine } from './machine.ts'
+import { isLastCopy } from './operator.ts'
 import { rot } from './rot.ts'
 import { EventKind, TICK_SLOTS } from './scheduler.ts'
 import type { FaultWeights } from './settings.ts'
@@ -144,7 +144,8 @@ export class Nemesis implements Supervisor {
    */
   replaceReported(): void {
     for (const machine of this.#world.machines) {
-      const isBeyondRepair = machine.reports && (machine.flips >= 2 || this.#isLastCopy(machine))
+      const isBeyondRepair =
+        machine.reports && (machine.flips >= 2 || isLastCopy(this.#world, machine))
       if (!machine.refused && !isBeyondRepair && !this.#hasLeftHalfway(machine)) continue
       this.#world.counts.reported++
       machine.stop(Ending.kill, false)
@@ -152,17 +153,6 @@ export class Nemesis implements Supervisor {
       machine.replaceDisk()
       machine.start()
     }
-  }
-
-  #isLastCopy(machine: Machine): boolean {
-    const peers = this.#world.machines.filter(
-      (one) => one !== machine && machine.memberList.members.some(({ id }) => id === one.name),
-    )
-    const { flippedIndex: index } = machine
-    const chain = machine.log.chainOf(index)
-    return !peers.some(
-      (one) => one.firstIndex <= index && !one.damaged && hasSynced(one, index, chain),
-    )
   }
 
   #hasLeftHalfway({ name, damaged, process }: Machine): boolean {

@@ -5,6 +5,7 @@
  */
 import type { Random } from '@ringledger/base'
 import { forceNewGroup } from '@ringledger/io'
+import { hasSynced } from './disk-record.ts'
 import { ELECTION_TICKS } from './drills.ts'
 import { Ending } from './ending.ts'
 import { ensure } from './failure.ts'
@@ -15,16 +16,31 @@ import type { Machine } from './machine.ts'
 const CONNECT_TICKS = 20
 
 /** Whether a new disk leaves the most complete intact replica without a majority. */
-export function hasLostMajority({ machines }: Group): boolean {
+export function hasLostMajority(world: Group): boolean {
+  const { machines } = world
   const isUnadmitted = ({ process }: Machine): boolean =>
     process !== undefined && process.raft.identity.standing !== 'member'
   if (!machines.some((one) => one.isOnLaterDisk && isUnadmitted(one))) return false
+  // The lost disk had the only other copy of an entry that is corrupt.
+  if (machines.some((one) => one.damaged && one.reports && isLastCopy(world, one))) return true
   const intact = machines.filter((one) => one.process?.raft.status().healing === null)
   const members = intact.filter((one) => one.process?.raft.identity.standing !== 'new')
   const best = mostComplete(members)
   if (best === undefined || !best.voters.includes(best.name)) return true
   const { voters } = best
   return members.filter(({ name }) => voters.includes(name)).length * 2 <= voters.length
+}
+
+/** Whether no other member has an intact copy of the entry in which a bit flipped last. */
+export function isLastCopy({ machines }: Group, machine: Machine): boolean {
+  const peers = machines.filter(
+    (one) => one !== machine && machine.memberList.members.some(({ id }) => id === one.name),
+  )
+  const { flippedIndex: index } = machine
+  const chain = machine.log.chainOf(index)
+  return !peers.some(
+    (one) => one.firstIndex <= index && !one.damaged && hasSynced(one, index, chain),
+  )
 }
 
 export function mostComplete(machines: readonly Machine[]): Machine | undefined {
@@ -53,7 +69,8 @@ export async function forceGroup(world: Group, random: Random): Promise<void> {
   for (const one of founders) empty(one)
   const left = outdated.filter((one) => !founders.includes(one))
   // So many of them could make the survivor halt, or found a group with the empty ones.
-  if (asConfigured) for (const one of left) one.stop(Ending.kill, false)
+  const stopsAll = asConfigured || left.some(({ leads }) => leads)
+  if (stopsAll) for (const one of left) one.stop(Ending.kill, false)
   for (const one of machines) one.isOutcast = left.includes(one)
   survivor.start()
   world.beginAnew(survivor)

@@ -66,11 +66,3 @@ test('the text that each mutation replaces is there exactly once', () => {
 test('a former leader whose log is cut while it reads for a follower reports no damage', async () => {
   assert.equal((await resultOf(6319, new SimMemory())).failure, '')
 })
-
-for (const [seed, what] of [
-  [4_000_717, 'a new store whose first start was interrupted can recover on a full disk'],
-]) {
-  test(what, async () => {
-    assert.equal((await new World(settingsOf(seed, 10_000), new SimMemory()).run()).failure, '')
-  })
-}

@@ -231,3 +231,15 @@ test('a confirmed move keeps the vote, unless the copy has started or is of anot
     /store of n0, not of n1/,
   )
 })
+
+test('a new store whose first start was interrupted can begin to recover on a full disk', () => {
+  const empty = (seed: number) => new FakeDisk(seededRandom(seed))
+  for (const disk of powerLosses(empty, (one) => openStore(CONFIG, one))) {
+    const { store } = openStore(CONFIG, disk)
+    disk.capacityBytes = 0
+    store.learns({ untilPosition: 1, term: 1 })
+    disk.kill()
+    disk.capacityBytes = Number.POSITIVE_INFINITY
+    assert.deepEqual(start(disk).lost, { untilPosition: 1, term: 1 })
+  }
+})
