@@ -31,6 +31,8 @@ export interface Call {
 export interface CallHandler {
   /** The bytes are valid only during the call. */
   onMessage(call: Call, bytes: Buffer, start: number, end: number): void
+  /** The response, with its prefix, to a message above the limit; undefined: gRPC's own. */
+  onTooLong?(call: Call, reason: string): Buffer | undefined
   /** The client will send nothing more. */
   onLastMessage(call: Call): void
   /** The client gave up, or its connection is closed. Not after `end`. */

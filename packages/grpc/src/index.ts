@@ -13,5 +13,6 @@ export {
 } from './http2/connection.ts'
 export { type ByteSink, PREFACE } from './http2/frames.ts'
 export type { MemoryBudget } from './http2/message-reader.ts'
+export { Codec, type Decoded, type Draft, type Schema } from './protobuf/codec.ts'
 export { Fields } from './protobuf/fields.ts'
 export { MessageWriter } from './protobuf/message-writer.ts'

@@ -85,3 +85,19 @@ test('without a name server nothing is found out', async (t) => {
   const { routes, consumers } = await viewOf(t, [NOBODY]).ask({ routes: ['T'], consumers: ['T'] })
   assert.deepEqual([routes.size, consumers.size], [0, 0])
 })
+
+test('a broker that has a topic says its type, which is remembered while it does not', async (t) => {
+  const configs = [{ attributes: { 'message.type': 'PRIORITY' } }]
+  const broker = await serving(t, (code) => {
+    assert.equal(code, RequestCode.GET_TOPIC_CONFIG)
+    return configs.pop()
+  })
+  const view = viewOf(t, [await serving(t, () => route({ other: [4, broker] }))])
+  const typeOf = async () => {
+    const { routes } = await view.ask({ routes: ['T'], consumers: [] })
+    return routes.get('T')?.get('other')?.messageType
+  }
+  // A route does not wait long for it.
+  while ((await typeOf()) === undefined);
+  assert.deepEqual([configs, await typeOf()], [[], 'PRIORITY'])
+})

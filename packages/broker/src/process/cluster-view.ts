@@ -3,6 +3,7 @@
  * the main thread. Owns the rule that a question is answered even if nobody can be reached: the
  * answer then lacks what could not be found out.
  */
+import { setTimeout as sleep } from 'node:timers/promises'
 import { RemotingClient, type RequestInit, type TlsClientSettings } from '@ringledger/network'
 import {
   asJsonObject,
@@ -42,6 +43,9 @@ interface FoundRoute {
 }
 
 const TIMEOUT_MS = 3_000
+/** Clients wait for the route meanwhile. */
+const TYPES_WAIT_MS = 400
+const MAX_TYPES = 100_000
 const MAX_BROKERS = 10_000
 const MAX_GROUPS = 100_000
 const NOWHERE: FoundRoute = { queues: new Map(), others: [] }
@@ -50,6 +54,8 @@ export class ClusterView {
   readonly #options: ClusterViewOptions
   /** To the name server that answered last. */
   #nameServer: RemotingClient | undefined
+  /** The message type of other broker groups' topics, as it was last said. */
+  readonly #types = new Map<string, string>()
   #isClosed = false
 
   constructor(options: ClusterViewOptions) {
@@ -58,11 +64,14 @@ export class ClusterView {
 
   async ask({ routes, consumers }: ClusterQuestions): Promise<ClusterAnswers> {
     const found = await this.#routesOf([...new Set([...routes, ...consumers])])
+    await this.#askTypes(routes, found)
     return {
       routes: new Map(
         routes.flatMap((topic) => {
           const route = found.get(topic)
-          return route === undefined ? [] : [[topic, route.queues] as const]
+          return route === undefined
+            ? []
+            : [[topic, withType(route, this.#types.get(topic))] as const]
         }),
       ),
       consumers: consumers.length === 0 ? new Map() : await this.#consumersOf(consumers, found),
@@ -131,13 +140,46 @@ export class ClusterView {
   /** Undefined: the name server does not say. */
   async #routeOf(topic: string, client: RemotingClient): Promise<FoundRoute | undefined> {
     const ext = { topic, acceptStandardJsonOnly: true }
-    const answer = await this.#request(client, { code: RequestCode.GET_ROUTEINFO_BY_TOPIC, ext })
+    // Routes for Java and Go clients may have a failover alias, which is no broker group.
+    const code = RequestCode.GET_ROUTEINFO_BY_TOPIC
+    const answer = await this.#request(client, { code, ext, language: 'OTHER' })
     if (answer.code === ResponseCode.TOPIC_NOT_EXIST) return NOWHERE
     if (answer.code !== ResponseCode.SUCCESS) return undefined
     return readRoute(
       asJsonObject(parseJsonBody(answer.body), 'the route'),
       this.#options.brokerName,
     )
+  }
+
+  /** Name servers do not know the message type of a topic, so a broker that has it is asked. */
+  async #askTypes(
+    topics: readonly string[],
+    routes: ReadonlyMap<string, FoundRoute>,
+  ): Promise<void> {
+    if (this.#types.size >= MAX_TYPES) this.#types.clear()
+    const byBroker = Map.groupBy(topics, (topic) => {
+      const route = routes.get(topic)
+      return route?.queues.has(this.#options.brokerName) ? undefined : route?.others[0]
+    })
+    const asked = [...byBroker].flatMap(([address, there]) =>
+      address === undefined ? [] : [this.#typesAt(address, there)],
+    )
+    if (asked.length === 0) return
+    await Promise.race([Promise.allSettled(asked), sleep(TYPES_WAIT_MS, undefined, { ref: false })])
+  }
+
+  async #typesAt(address: string, topics: readonly string[]): Promise<void> {
+    const client = await this.#connect(address)
+    const asked = topics.map(async (topic) => {
+      const code = RequestCode.GET_TOPIC_CONFIG
+      const answer = await this.#request(client, { code, ext: { topic } })
+      if (answer.code !== ResponseCode.SUCCESS) return
+      const config = asJsonObject(parseJsonBody(answer.body), 'the topic')
+      const attributes = asJsonObject(memberOf(config, 'attributes') ?? {}, 'attributes')
+      this.#types.set(topic, String(attributes['message.type'] ?? ''))
+    })
+    await Promise.allSettled(asked)
+    await client.close()
   }
 
   /** Topics of which every other broker was asked. */
@@ -179,6 +221,11 @@ export class ClusterView {
       await client.close()
     }
   }
+}
+
+function withType({ queues }: FoundRoute, messageType: string | undefined): TopicRoute {
+  if (messageType === undefined) return queues
+  return new Map([...queues].map(([name, route]) => [name, { ...route, messageType }]))
 }
 
 function readRoute(route: JsonObject, ownName: string): FoundRoute {

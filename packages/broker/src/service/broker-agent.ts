@@ -63,7 +63,6 @@ export class BrokerAgent {
     this.#running = this.#followerServices
     this.handlers = requestHandlers(services)
     this.#router = new RequestRouter(this.context, this.handlers)
-    services.grpc.useHandlers((request, command) => this.#router.handle(request, command))
     this.#events = this.#coreEvents()
   }
 

@@ -48,7 +48,7 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
   const groupMembers = new GroupMembers(context)
   const relayTarget = new RelayTarget(context, report)
   const routeChange = new RouteChange(context, relayTarget)
-  const grpc = new GrpcService(context)
+  const grpc = new GrpcService(context, { pop, lite, transactions })
   const all = [
     ...(context.access === undefined ? [] : [context.access.grants]),
     context.changes,

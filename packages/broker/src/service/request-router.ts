@@ -53,13 +53,13 @@ export class RequestRouter {
     }
     requestTimes.handling(ticket)
     const from = { isRelayed: isRelayed(command), relayedFrom: relayedFrom(command) }
-    const answer = this.handle({ ticket, code, version, language, ext, body, ...from }, command)
+    const answer = this.#handle({ ticket, code, version, language, ext, body, ...from }, command)
     if (answer !== undefined) this.#context.answer(ticket, answer)
     requestTimes.handled()
   }
 
   /** Gives a request to its handler, if its user has the right to it. */
-  handle(request: BrokerRequest, command: ClientCommand): Answer | undefined {
+  #handle(request: BrokerRequest, command: ClientCommand): Answer | undefined {
     const { access } = this.#context
     try {
       if (access === undefined) return this.#answer(request)

@@ -164,6 +164,10 @@ class GroupSchema {
     doc: 'Followers hand sends on to their leader, and let them wait while there is none. false: they refuse them, so that producers wait for a new route. RingLedger only.',
     defaultValue: true,
   })
+  readonly grpcKeepClientEndpoints: Setting<boolean> = booleanSetting({
+    doc: 'Routes for gRPC clients always name the endpoints that the client was configured with, and brokers forward its calls to other broker groups. Set it when clients reach several broker groups only through a load balancer or a mapped port. RingLedger only.',
+    defaultValue: false,
+  })
   readonly stopGraceMs: Setting<number> = integerSetting({
     doc: 'A member that stops first hands leadership over, leaves the routes of clients, and then hands on for so long what they still send to it. With 31000 no client with default settings loses a one-way message, or notices the restart. RingLedger only.',
     unit: 'ms',

@@ -10,6 +10,8 @@ export interface BrokerRoute {
   readonly perm: number
   /** `host:port` of each member, the leader first. */
   readonly members: readonly string[]
+  /** The attribute `message.type`. Only for topics that the asking broker group does not have. */
+  readonly messageType?: string | undefined
 }
 
 /** By the brokers' names. */

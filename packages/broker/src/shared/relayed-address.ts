@@ -41,9 +41,9 @@ export function vouchedAddress(
 }
 
 function statement(address: string, ext: Ext) {
-  const fields = {
-    address: `relayed from ${address}`,
-    of: `${ext[ACCESS_KEY_FIELD] ?? ''} ${ext[SIGNATURE_FIELD] ?? ''}`,
-  }
+  const signature = `${ext[ACCESS_KEY_FIELD] ?? ''} ${ext[SIGNATURE_FIELD] ?? ''}`
+  // A gRPC call has its signature in `authorization`.
+  const of = ext.authorization === undefined ? signature : `${signature} ${ext.authorization}`
+  const fields = { address: `relayed from ${address}`, of }
   return { ext: fields, body: NO_BODY, version: 0 }
 }

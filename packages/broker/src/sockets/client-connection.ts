@@ -9,6 +9,8 @@ export interface ClientConnection {
   /** Address and port in the format of stored messages. */
   readonly remoteHost: Buffer
   readonly outbox: Pick<Outbox, 'bytes' | 'claim' | 'commit' | 'write'>
+  /** Its socket is closed, but requests are still made in its name. */
+  readonly lingers?: boolean
   /** Offers the frame again that was not taken, and reads on. */
   resume(): void
   close(reason: string): void

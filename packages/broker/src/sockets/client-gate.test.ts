@@ -180,3 +180,14 @@ test('a leader hands on what its clients send while they learn of its group, and
   gate.onRelay('', 'members')
   assert.ok(offer(RequestCode.GET_CONSUMER_LIST_BY_GROUP))
 })
+
+test('the broker hears late of a closed connection in whose name requests are still made', () => {
+  const { gate, client, connections, brokerReads } = setUp()
+  brokerReads()
+  Object.assign(client, { lingers: true })
+  gate.onClose(client)
+  assert.deepEqual([connections.size, brokerReads()], [1, 0])
+  Object.assign(client, { lingers: false })
+  gate.onClose(client)
+  assert.deepEqual([connections.size, brokerReads()], [0, 1])
+})

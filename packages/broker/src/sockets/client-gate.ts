@@ -58,8 +58,11 @@ export class ClientGate implements ClientCommands, LeftFrames {
   }
 
   onClose(connection: ClientConnection): void {
-    if (!this.#parts.connections.delete(connection.id)) return
-    this.#paused.delete(connection)
+    const known = this.#parts.connections.get(connection.id)
+    // One that lingers calls again.
+    if (known === undefined || known.lingers) return
+    this.#parts.connections.delete(connection.id)
+    this.#paused.delete(known)
     this.#parts.brokerPort.closed(connection.id)
     this.#parts.touch()
   }
@@ -120,14 +123,16 @@ export class ClientGate implements ClientCommands, LeftFrames {
     this.#parts.relay.setLeader(address, relayed)
   }
 
-  /** No request waits in its socket, or for the leader's response. */
+  /** No request waits in its socket, or for the response of a leader. */
   get isIdle(): boolean {
-    return this.#paused.size === 0 && this.#parts.relay.isIdle
+    const { relay, grpc } = this.#parts
+    return this.#paused.size === 0 && relay.isIdle && grpc.forwarder.isIdle
   }
 
   /** Hands nothing more on. Resolves when everything that was handed on is answered. */
-  endRelay(): Promise<void> {
-    return this.#parts.relay.close()
+  async endRelay(): Promise<void> {
+    await this.#parts.relay.close()
+    await this.#parts.grpc.forwarder.close()
   }
 
   onCloseRequest(connectionId: number): void {

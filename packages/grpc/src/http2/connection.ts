@@ -337,15 +337,17 @@ export class Http2Connection implements StreamOwner {
       handler.onMessage(stream, bytes, start + MESSAGE_PREFIX_BYTES, end)
       return
     }
-    stream.messages ??= new MessageReader()
+    stream.messages ??= new MessageReader(stream.header('grpc-encoding'))
     const problem = stream.messages.take(bytes, start, end, limits, (message, from, to) => {
       stream.hasMessage = true
       if (!stream.isOver) handler.onMessage(stream, message, from, to)
     })
-    if (problem === GrpcStatus.OK || stream.isOver) return
+    if (problem === undefined || stream.isOver) return
     handler.onCancel(stream)
-    const isTooLong = problem === GrpcStatus.RESOURCE_EXHAUSTED
-    stream.end(problem, isTooLong ? 'the message is too long' : 'the message is compressed')
+    const { status, reason, isTooLong } = problem
+    const response = isTooLong ? handler.onTooLong?.(stream, reason) : undefined
+    if (response === undefined) stream.end(status, reason)
+    else stream.answer(response, 0, response.length)
   }
 
   #onClientDone(stream: Stream): void {

@@ -67,6 +67,17 @@ export class Fields {
     return this.bytes.toString('utf8', this.start, this.end)
   }
 
+  /** Milliseconds in a Timestamp or a Duration of google.protobuf. */
+  time(): number {
+    const time = this.inside()
+    let milliseconds = 0
+    while (time.next()) {
+      if (time.number === 1) milliseconds += time.signed() * 1_000
+      else if (time.number === 2) milliseconds += Math.floor(time.signed() / 1_000_000)
+    }
+    return milliseconds
+  }
+
   /** A number that may be negative; those below -2^31 are not told apart. */
   signed(): number {
     return this.value >= 2 ** 63 ? this.#lowest | 0 : this.value

@@ -89,7 +89,11 @@ export class AccessGate implements RequestGate {
 
   demand(request: RequestOrigin, need: Need): void {
     const { caller, code } = request
-    const reason = this.#denial(caller, code, need)
+    const { authenticationEnabled, authenticationWhitelist } = this.#parts.settings
+    // A gRPC call is admitted under another code than that of what it does.
+    const lacksUser =
+      caller === undefined && authenticationEnabled && !authenticationWhitelist.includes(code)
+    const reason = lacksUser ? UNSIGNED : this.#denial(caller, code, need)
     if (reason === undefined) return
     this.#refusals.note(request, caller?.username ?? '', reason)
     throw refusal(reason)

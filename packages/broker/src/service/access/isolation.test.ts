@@ -192,7 +192,7 @@ const CALLS = {
   ForwardMessageToDeadLetterQueue: (writer, { topic, group, handle }) =>
     resource(resource(writer.text(3, handle), 2, topic), 1, group),
   EndTransaction: (writer, { topic, message }) => {
-    const id = `id:${message.queueOffset}:${message.physicalOffset}`
+    const id = `half:${message.queueOffset}:${message.physicalOffset}`
     resource(writer.int(4, 1).text(3, id), 1, topic)
   },
   RecallMessage: (writer, { topic, recallHandle }) =>

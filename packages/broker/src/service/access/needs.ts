@@ -68,14 +68,14 @@ function fields(names: Fields, ...actions: Action[]): Rule {
  * A consumer that cannot give a message back sends it to the retry topic of its group. The broker
  * acts on the records in its internal topics, which can name any topic.
  */
+export function sendNeeds(topic: string, clusterName: string): Need[] {
+  const need = topicNeed(topic, isRetryTopic(topic) ? ['Pub', 'Sub'] : ['Pub'])
+  const isInternal = topic.startsWith(SYSTEM_TOPIC_PREFIX) && !topic.startsWith(CLOUD_TRACE_PREFIX)
+  return isInternal ? [need, { type: 'Cluster', name: clusterName, actions: ['Update'] }] : [need]
+}
+
 function sendTo(field: string): Rule {
-  return (request, world) => {
-    const topic = request.ext[field] ?? ''
-    const need = topicNeed(topic, isRetryTopic(topic) ? ['Pub', 'Sub'] : ['Pub'])
-    const isInternal =
-      topic.startsWith(SYSTEM_TOPIC_PREFIX) && !topic.startsWith(CLOUD_TRACE_PREFIX)
-    return isInternal ? [need, ...cluster('Update')(request, world)] : [need]
-  }
+  return ({ ext }, { clusterName }) => sendNeeds(ext[field] ?? '', clusterName)
 }
 
 /** Replies are stored in the topic that they name. Every user may use the one made for them. */

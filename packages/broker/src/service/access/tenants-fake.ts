@@ -65,11 +65,11 @@ export class Tenants {
       this.plain.msgId.slice(0, 16) + givenUp.physicalOffset.toString(16).padStart(16, '0')
     this.dueMs = this.broker.clock.wallMs() + TIMER_DELAY_MS
     this.timer = this.send('bank', 'Vault', { UNIQ_KEY: 'id', TIMER_DELIVER_MS: `${this.dueMs}` })
-    this.half = this.send('bank', 'Vault', { TRAN_MSG: 'true', PGROUP: 'Vault' })
+    this.half = this.send('bank', 'Vault', { TRAN_MSG: 'true', PGROUP: 'Vault', UNIQ_KEY: 'half' })
     this.send('bank', 'Vault', { INNER_MULTI_DISPATCH: '%LMQ%Vault' })
     this.send('bank', 'VaultLite', { __LITE_TOPIC: 'a' })
     this.own = this.send('shop', 'Own', {})
-    this.ownHalf = this.send('shop', 'Own', { TRAN_MSG: 'true', PGROUP: 'Own' })
+    this.ownHalf = this.send('shop', 'Own', { TRAN_MSG: 'true', PGROUP: 'Own', UNIQ_KEY: 'half' })
     this.receipt = this.#consumeAsBank()
   }
 

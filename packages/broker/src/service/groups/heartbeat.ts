@@ -21,15 +21,10 @@ import {
   textMember,
 } from '@ringledger/protocol'
 import type { TopicConfig } from '../../state/configs.ts'
-import type { Handler, Needs } from '../context/context.ts'
+import type { RequestOrigin } from '../context/authorize.ts'
+import type { BrokerContext, Handler, Needs } from '../context/context.ts'
 import { failureAnswer, filtersDisabled } from '../context/failures.ts'
-import {
-  type Answer,
-  type BrokerRequest,
-  bodyObject,
-  RequestError,
-  SUCCESS,
-} from '../context/request.ts'
+import { type Answer, bodyObject, RequestError, SUCCESS } from '../context/request.ts'
 import type { GroupHeartbeat, HeartbeatOutcome, Member } from './groups.ts'
 import { retryTopicConfig } from './retry-topics.ts'
 import {
@@ -58,6 +53,28 @@ export const handleHeartbeat: Handler = (request, context) => {
   const withoutSubscriptions = booleanMember(body, 'withoutSub', false)
   const consumers = objectsMember(body, 'consumerDataSet', MAX_GROUPS_PER_CLIENT)
   const producers = objectsMember(body, 'producerDataSet', MAX_GROUPS_PER_CLIENT)
+  const groups = {
+    producers: producers.map((data) => () => textMember(data, 'groupName')),
+    consumers: consumers.map((data) => () => readConsumer(data, withoutSubscriptions)),
+  }
+  return joinGroups({ member, fingerprint, ...groups }, request, context)
+}
+
+/** Each group is read when its turn comes, so that a malformed one fails alone. */
+export interface Joining {
+  readonly member: Member
+  /** 0: the client has none. */
+  readonly fingerprint: number
+  readonly producers: readonly (() => string)[]
+  readonly consumers: readonly (() => GroupHeartbeat)[]
+}
+
+/** The caller has authorized the consumers. Returns the result, or gives it to the ticket later. */
+export function joinGroups(
+  { member, fingerprint, producers, consumers }: Joining,
+  request: RequestOrigin,
+  context: BrokerContext,
+): Answer | undefined {
   let failure: Answer | undefined
   const attempt = (join: () => void): void => {
     try {
@@ -68,15 +85,15 @@ export const handleHeartbeat: Handler = (request, context) => {
   }
   for (const producer of producers) {
     attempt(() => {
-      const group = textMember(producer, 'groupName')
-      if (!context.producers.register(group, { ...member, caller: request.caller })) throw busy()
+      if (!context.producers.register(producer(), { ...member, caller: request.caller }))
+        throw busy()
     })
   }
   let changed = fingerprint === 0
   const missing: TopicConfig[] = []
-  for (const data of consumers) {
+  for (const consumer of consumers) {
     attempt(() => {
-      const heartbeat = readConsumer(data, withoutSubscriptions)
+      const heartbeat = consumer()
       const config = context.subscriptionGroups.findOrCreate(heartbeat.name)
       // As with RocketMQ, the heartbeat succeeds, and pulls are told that there is no such group.
       if (config === undefined) return
@@ -115,7 +132,7 @@ function registerConsumer(
 /** Answers when the topics exist. One that cannot be created now is left to the next heartbeat. */
 function answerAfter(
   topics: readonly TopicConfig[],
-  request: BrokerRequest,
+  request: RequestOrigin,
   answer: Answer,
   context: Needs<'answer' | 'topics'>,
 ): Answer | undefined {
@@ -157,10 +174,22 @@ function readConsumer(data: JsonObject, withoutSubscriptions: boolean): GroupHea
 }
 
 export function readSubscription(data: JsonObject): Subscription {
-  const topic = textMember(data, 'topic')
-  const text = optionalTextMember(data, 'subString')
-  const subVersion = numberMember(data, 'subVersion', 0)
-  const expressionType = optionalTextMember(data, 'expressionType')
+  const subscription = subscriptionOf(
+    textMember(data, 'topic'),
+    optionalTextMember(data, 'subString'),
+    numberMember(data, 'subVersion', 0),
+    optionalTextMember(data, 'expressionType'),
+  )
+  return { ...subscription, classFilterMode: booleanMember(data, 'classFilterMode', false) }
+}
+
+/** @throws RequestError */
+export function subscriptionOf(
+  topic: string,
+  text: string | undefined,
+  subVersion: number,
+  expressionType: string | undefined,
+): Subscription {
   const parsed = isTagExpression(expressionType)
     ? tagSubscription(topic, text, subVersion)
     : filterSubscription(topic, text, subVersion, expressionType)
@@ -174,7 +203,6 @@ export function readSubscription(data: JsonObject): Subscription {
     ...parsed,
     subString: text ?? '*',
     expressionType: expressionType ?? EXPRESSION_TAG,
-    classFilterMode: booleanMember(data, 'classFilterMode', false),
   }
 }
 

@@ -4,7 +4,6 @@
  * Kept for those who ask who consumes. Owns the rule that an entry ends with its connection, or
  * when it has asked for nothing for a while.
  */
-import type { BrokerRequest } from '../context/request.ts'
 import type { Member } from './groups.ts'
 import type { Subscription } from './subscription.ts'
 
@@ -12,6 +11,8 @@ import type { Subscription } from './subscription.ts'
 const SILENT_MS = 180_000
 const MAX_MEMBERS = 100_000
 const MAX_TOPICS = 1_000
+
+export type PopClient = Pick<Member, 'connectionId' | 'clientId' | 'language' | 'version'>
 
 interface PopMember {
   readonly group: string
@@ -30,10 +31,10 @@ export class PopMembers {
   readonly #connections = new Map<number, Map<string, PopMember>>()
   #count = 0
 
-  note(request: BrokerRequest, group: string, subscription: Subscription, nowMs: number): void {
-    const key = `${group} ${request.ext.clientId ?? ''}`
-    const known = this.#connections.get(request.ticket.connectionId)?.get(key)
-    const one = known ?? this.#add(request, group, key)
+  note(client: PopClient, group: string, subscription: Subscription, nowMs: number): void {
+    const key = `${group} ${client.clientId}`
+    const known = this.#connections.get(client.connectionId)?.get(key)
+    const one = known ?? this.#add(client, group, key)
     if (one === undefined) return
     one.member.lastUpdateMs = nowMs
     const { subscriptions } = one
@@ -74,20 +75,10 @@ export class PopMembers {
     this.#connections.delete(connectionId)
   }
 
-  #add(
-    { ticket, language, version, ext }: BrokerRequest,
-    group: string,
-    key: string,
-  ): PopMember | undefined {
+  #add(client: PopClient, group: string, key: string): PopMember | undefined {
     if (this.#count >= MAX_MEMBERS) return undefined
-    const { connectionId } = ticket
-    const member = {
-      connectionId,
-      clientId: ext.clientId ?? '',
-      language,
-      version,
-      lastUpdateMs: 0,
-    }
+    const { connectionId } = client
+    const member = { ...client, lastUpdateMs: 0 }
     const added = { group, member, subscriptions: new Map() }
     const groups = this.#connections.get(connectionId)
     if (groups === undefined) this.#connections.set(connectionId, new Map([[key, added]]))

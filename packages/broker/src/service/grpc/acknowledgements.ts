@@ -1,203 +1,276 @@
-/** AckMessage, ChangeInvisibleDuration and ForwardMessageToDeadLetterQueue. */
-import { Fields } from '@ringledger/grpc'
+/**
+ * AckMessage, ChangeInvisibleDuration and ForwardMessageToDeadLetterQueue. Owns the rule that a
+ * consumer whose message has returned to the others is told so.
+ */
+import { Fields, MessageWriter } from '@ringledger/grpc'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
-import { nameIn, timeIn } from '../../shared/grpc/fields.ts'
-import { commonStatus, type Status, statusOf, writeStatus } from '../../shared/grpc/status.ts'
-import type { Answer } from '../context/request.ts'
-import { AckBatch } from './ack-batch.ts'
+import { Hop, RENEWED_MS } from '../../shared/grpc/call-header.ts'
+import { nameIn } from '../../shared/grpc/fields.ts'
+import { framed, proto } from '../../shared/grpc/schema.ts'
+import {
+  commonStatus,
+  GrpcCode,
+  GrpcError,
+  OK,
+  type Status,
+  statusOf,
+  writeStatus,
+} from '../../shared/grpc/status.ts'
+import { answerLater } from '../context/failures.ts'
+import { checkPopped, type PoppedMessage } from '../pop/ack-requests.ts'
+import { MAX_INVISIBLE_MS } from '../pop/pop-request.ts'
+import { inLiteTopic } from '../pop/popped-lite.ts'
+import { sendBack } from '../send/send-back.ts'
+import { boundTopicOf } from '../topics/lite-names.ts'
+import { type BrokerGroup, forwardToOwner, noSuchGroup, withBrokerGroups } from './broker-groups.ts'
 import type { GrpcCall } from './grpc-call.ts'
-import { type Handle, handleText, readHandle } from './receipts.ts'
+import { type Handle, HandleReader, handleText, noHandle, readHandle } from './receipts.ts'
 
-const TO_DEAD_LETTERS = '-1'
+const REQUEST = proto.numbers('AckMessageRequest')
+const ENTRY = proto.numbers('AckMessageEntry')
+const RESPONSE = proto.numbers('AckMessageResponse')
+const RESULT = proto.numbers('AckMessageResultEntry')
+const TO_DEAD_LETTERS = -1
 const MAX_ENTRIES = 1_024
-/** Each entry is read before the next one. */
+const INVALID = GrpcCode.INVALID_RECEIPT_HANDLE
+const EXPIRED: Status = {
+  code: INVALID,
+  text: 'the receipt has expired: the message was acknowledged, or is delivered again',
+}
+/** Each entry is read, and each response copied to its place, before the next one. */
 const entryFields = new Fields(Buffer.alloc(0), 0, 0)
+const writer = new MessageWriter()
+const OK_RESULT = Buffer.from(writeStatus(writer.begin(), OK, RESULT.status).finish())
 
-/** The same fields in three calls, though with other numbers. */
-interface Target {
-  group: string
-  topic: string
-}
-
-function liteExt(liteTopic: string): Record<string, string> {
-  return liteTopic === '' ? {} : { liteTopic }
-}
-
-function ackExt(group: string, handle: Handle, topic = handle.topic): Record<string, string> {
-  return {
-    consumerGroup: group,
-    topic,
-    queueId: String(handle.queueId),
-    offset: String(handle.offset),
-    extraInfo: handle.text,
-  }
-}
-
-/** Id and handle go back in the answer, so it is known where they lie. */
+/** Id and handle go back in the response, so it is known where they lie. */
 interface AckEntry {
   liteTopic: string
   idStart: number
   idEnd: number
   handleStart: number
   handleEnd: number
+  handle: Handle | undefined
+  /** Undefined: that of the record which says that the messages are done. */
+  status: Status | undefined
+}
+
+interface AckRequest {
+  readonly bytes: Buffer
+  readonly topic: string
+  readonly entries: readonly AckEntry[]
 }
 
 export function acknowledge(call: GrpcCall): void {
-  // The answer is written later.
+  // The response is written later.
   const bytes = Buffer.from(call.request.body)
   const fields = new Fields(bytes, 0, bytes.length)
-  const target: Target = { group: '', topic: '' }
+  let [group, topic] = ['', '']
   const entries: AckEntry[] = []
   while (fields.next()) {
-    if (fields.number === 1) target.group = nameIn(fields)
-    else if (fields.number === 2) target.topic = nameIn(fields)
-    else if (fields.number === 3 && entries.length < MAX_ENTRIES) {
-      entries.push(readEntry(entryFields.reuse(bytes, fields.start, fields.end)))
-    }
-  }
-  const results: Status[] = []
-  let waiting = entries.length
-  if (waiting === 0) call.reply(commonStatus([]))
-  const note = (places: readonly number[], status: Status): void => {
-    for (const place of places) results[place] = status
-    waiting -= places.length
-    if (waiting === 0) replyEntries(call, bytes, entries, results)
-  }
-  const batch = new AckBatch(target)
-  for (let place = 0; place < entries.length; place++) {
-    const { liteTopic, handleStart, handleEnd } = entries[place] as AckEntry
-    const isOneOfMany = entries.length > 1 && liteTopic === ''
-    if (isOneOfMany && batch.addAlike(bytes, handleStart, handleEnd, place)) continue
-    try {
-      const text = bytes.toString('utf8', handleStart, handleEnd)
-      const handle = readHandle(text, target.topic, target.group)
-      if (isOneOfMany && batch.add(handle, place)) continue
-      const ext = { ...ackExt(target.group, handle), ...liteExt(liteTopic) }
-      if (liteTopic !== '') ext.topic = target.topic
-      call.ask(RequestCode.ACK_MESSAGE, ext, (answer) => note([place], statusOf(answer)))
-    } catch (error) {
-      note(
-        [place],
-        (error as { status?: Status }).status ?? statusOf({ code: 1, remark: String(error) }),
+    if (fields.number === REQUEST.group) group = nameIn(fields)
+    else if (fields.number === REQUEST.topic) topic = nameIn(fields)
+    else if (fields.number === REQUEST.entries && entries.push(readEntry(fields)) > MAX_ENTRIES) {
+      throw new GrpcError(
+        GrpcCode.BAD_REQUEST,
+        `a call acknowledges ${MAX_ENTRIES} messages at most`,
       )
     }
   }
-  if (batch.places.length === 0) return
-  const onAnswer = (answer: Answer): void => note(batch.places, statusOf(answer))
-  call.ask(RequestCode.BATCH_ACK_MESSAGE, {}, onAnswer, batch.body())
+  call.authorizeConsumer(RequestCode.ACK_MESSAGE, group, topic)
+  const reader = new HandleReader(bytes, topic, group)
+  const { brokerName } = call.context.settings
+  let hasForeign = false
+  for (const entry of entries) {
+    const { handleStart, handleEnd } = entry
+    const handle = reader.read(handleStart, handleEnd)
+    entry.handle = handle
+    if (handle === undefined) entry.status = noHandle(bytes.subarray(handleStart, handleEnd)).status
+    else if (handle.brokerName !== brokerName) hasForeign = true
+  }
+  const request = { bytes, topic, entries }
+  if (call.request.ext.hop === Hop.FORWARDED) {
+    const own = entries.filter(({ handle }) => handle?.brokerName === brokerName)
+    acknowledgeOwn(call, { ...request, entries: own })
+  } else if (hasForeign) withBrokerGroups(call, topic, (groups) => divide(call, request, groups))
+  else acknowledgeOwn(call, request)
 }
 
-function readEntry(fields: Fields): AckEntry {
-  const entry = { liteTopic: '', idStart: 0, idEnd: 0, handleStart: 0, handleEnd: 0 }
+function readEntry({ bytes, start: from, end: to }: Fields): AckEntry {
+  const fields = entryFields.reuse(bytes, from, to)
+  const entry: AckEntry = {
+    liteTopic: '',
+    idStart: 0,
+    idEnd: 0,
+    handleStart: 0,
+    handleEnd: 0,
+    handle: undefined,
+    status: undefined,
+  }
   while (fields.next()) {
     const { number, start, end } = fields
-    if (number === 1) {
+    if (number === ENTRY.messageId) {
       entry.idStart = start
       entry.idEnd = end
-    } else if (number === 2) {
+    } else if (number === ENTRY.receiptHandle) {
       entry.handleStart = start
       entry.handleEnd = end
-    } else if (number === 3) entry.liteTopic = fields.text()
+    } else if (number === ENTRY.liteTopic) entry.liteTopic = fields.text()
   }
   return entry
 }
 
-function replyEntries(
-  call: GrpcCall,
-  bytes: Buffer,
-  entries: readonly AckEntry[],
-  results: readonly Status[],
-): void {
-  call.reply(commonStatus(results), (target) => {
-    for (let place = entries.length - 1; place >= 0; place--) {
-      const { idStart, idEnd, handleStart, handleEnd } = entries[place] as AckEntry
-      const from = target.sizeBytes
-      writeStatus(target, results[place] as Status, 3)
-      target.range(2, bytes, handleStart, handleEnd).range(1, bytes, idStart, idEnd).wrap(2, from)
+/** Each broker group answers for its own entries. */
+function divide(call: GrpcCall, request: AckRequest, groups: readonly BrokerGroup[]): void {
+  const owners = new Set<BrokerGroup>()
+  const entries = request.entries.filter((entry) => {
+    const name = entry.handle?.brokerName
+    if (name === undefined || name === call.context.settings.brokerName) return true
+    const owner = call.mayForward ? groups.find((group) => group.name === name) : undefined
+    if (owner === undefined) entry.status = noSuchGroup(INVALID, name, request.topic).status
+    else owners.add(owner)
+    return owner === undefined
+  })
+  const forwarding = { groups: [...owners].map(({ members }) => members) }
+  if (entries.length === 0) call.forward(forwarding)
+  else {
+    call.forwardToo(forwarding)
+    acknowledgeOwn(call, { ...request, entries })
+  }
+}
+
+function acknowledgeOwn(call: GrpcCall, request: AckRequest): void {
+  const open: AckEntry[] = []
+  const messages: PoppedMessage[] = []
+  for (const entry of request.entries) {
+    if (entry.handle === undefined || entry.status !== undefined) continue
+    try {
+      messages.push(messageOf(call, entry.handle, entry.liteTopic))
+      open.push(entry)
+    } catch (error) {
+      entry.status = call.statusOfError(error)
+    }
+  }
+  const { ticket } = call.origin(RequestCode.ACK_MESSAGE, (answer) => {
+    replyEntries(call, request, statusOf(answer))
+  })
+  if (messages.length === 0) replyEntries(call, request, OK)
+  else {
+    call.operations.pop.acknowledge(messages, ticket, (message) => {
+      const entry = open[messages.indexOf(message)] as AckEntry
+      entry.status = closedStatus(call, message, entry.liteTopic)
+    })
+  }
+}
+
+/** Within the time of its receipt, only an earlier acknowledgement can have closed a message. */
+function closedStatus(call: GrpcCall, message: PoppedMessage, lite: string): Status | undefined {
+  const { popTimeMs, invisibleMs } = message.receipt
+  if (call.context.clock.wallMs() >= popTimeMs + invisibleMs) return EXPIRED
+  try {
+    if (lite === '') checkPopped(message, call.context)
+    return undefined
+  } catch (error) {
+    return call.statusOfError(error)
+  }
+}
+
+/** Other consumers of a parent topic see the name of a lite topic too, and may repeat it. */
+function messageOf({ context }: GrpcCall, handle: Handle, liteTopic: string): PoppedMessage {
+  const isLite = liteTopic !== '' && boundTopicOf(context.subscriptionGroups.get(handle.group))
+  return isLite ? inLiteTopic(handle, liteTopic, context) : handle
+}
+
+function replyEntries(call: GrpcCall, { bytes, entries }: AckRequest, written: Status): void {
+  const statuses = entries.map(({ status }) => status ?? written)
+  writer.begin()
+  for (let place = entries.length - 1; place >= 0; place--) {
+    const { idStart, idEnd, handleStart, handleEnd } = entries[place] as AckEntry
+    const status = statuses[place] as Status
+    const from = writer.sizeBytes
+    if (status === OK) writer.raw(OK_RESULT)
+    else writeStatus(writer, status, RESULT.status)
+    writer.range(RESULT.receiptHandle, bytes, handleStart, handleEnd)
+    writer.range(RESULT.messageId, bytes, idStart, idEnd).wrap(RESPONSE.entries, from)
+  }
+  call.respond(writeStatus(writer, commonStatus(statuses)).prefix(0).finish())
+}
+
+/** @throws GrpcError */
+export function checkInvisibleDuration(invisibleMs: number, leastMs: number): number {
+  if (invisibleMs >= leastMs && invisibleMs <= MAX_INVISIBLE_MS) return invisibleMs
+  const text = `the invisible duration is ${invisibleMs} ms, and must be from ${leastMs} ms to 3 days`
+  throw new GrpcError(GrpcCode.ILLEGAL_INVISIBLE_TIME, text)
+}
+
+export function changeInvisibleTime(call: GrpcCall): void {
+  const request = call.decode('ChangeInvisibleDurationRequest')
+  const { group, topic, liteTopic } = request
+  const code = RequestCode.CHANGE_MESSAGE_INVISIBLETIME
+  call.authorizeConsumer(code, group.name, topic.name)
+  const change = {
+    invisibleMs: checkInvisibleDuration(request.invisibleDuration, 0),
+    isSuspended: request.suspend,
+    renewedMs: call.request.ext.isRenewal === undefined ? undefined : RENEWED_MS,
+  }
+  const handle = readHandle(request.receiptHandle, topic.name, group.name)
+  if (forwardToOwner(call, topic.name, handle.brokerName, INVALID)) return
+  const message = messageOf(call, handle, liteTopic)
+  const { ticket } = call.origin(code)
+  call.operations.pop.changeInvisibleTime(message, change, ticket, (receipt, wasOpen) => {
+    if (!wasOpen) call.reply(EXPIRED)
+    else {
+      const receiptHandle = handleText(handle, receipt)
+      call.respond(framed('ChangeInvisibleDurationResponse', { status: OK, receiptHandle }))
     }
   })
 }
 
-export function changeInvisibleTime(call: GrpcCall): void {
-  const { fields } = call
-  const target: Target = { group: '', topic: '' }
-  let given = ''
-  let invisibleMs = 0
-  let liteTopic = ''
-  let isSuspended = false
-  while (fields.next()) {
-    if (fields.number === 1) target.group = nameIn(fields)
-    else if (fields.number === 2) target.topic = nameIn(fields)
-    else if (fields.number === 3) given = fields.text()
-    else if (fields.number === 4) invisibleMs = timeIn(fields)
-    else if (fields.number === 6) liteTopic = fields.text()
-    else if (fields.number === 7) isSuspended = fields.value === 1
-  }
-  const handle = readHandle(given, target.topic, target.group)
-  const topic = liteTopic === '' ? handle.topic : target.topic
-  const ext = {
-    ...ackExt(target.group, handle, topic),
-    ...liteExt(liteTopic),
-    invisibleTime: String(invisibleMs),
-    suspend: String(isSuspended),
-  }
-  call.ask(RequestCode.CHANGE_MESSAGE_INVISIBLETIME, ext, (answer) => {
-    const { popTime, invisibleTime, reviveQid } = answer.ext ?? {}
-    call.reply(statusOf(answer), (writer) => {
-      if (answer.code !== ResponseCode.SUCCESS) return
-      const receipt = {
-        startOffset: handle.offset,
-        popTimeMs: Number(popTime),
-        invisibleMs: Number(invisibleTime),
-        reviveQueueId: Number(reviveQid),
-      }
-      writer.text(2, handleText(receipt, handle, call.context.settings.brokerName))
-    })
+/** Others may have the message at once. */
+export function giveBack(call: GrpcCall, message: PoppedMessage): void {
+  const { ticket } = call.origin(RequestCode.CHANGE_MESSAGE_INVISIBLETIME, () => {})
+  const change = { invisibleMs: 1, isSuspended: true }
+  answerLater(call.context, ticket, () => {
+    call.operations.pop.changeInvisibleTime(message, change, ticket, () => {})
   })
 }
 
-/** Others may have the message at once. */
-export function giveBack(call: GrpcCall, group: string, handle: Handle): void {
-  const ext = { ...ackExt(group, handle), invisibleTime: '1', suspend: 'true' }
-  call.ask(RequestCode.CHANGE_MESSAGE_INVISIBLETIME, ext, () => {})
-}
-
 export function forwardMessage(call: GrpcCall): void {
-  const { fields } = call
-  const target: Target = { group: '', topic: '' }
-  let given = ''
-  let messageId = ''
-  while (fields.next()) {
-    if (fields.number === 1) target.group = nameIn(fields)
-    else if (fields.number === 2) target.topic = nameIn(fields)
-    else if (fields.number === 3) given = fields.text()
-    else if (fields.number === 4) messageId = fields.text()
-  }
-  const handle = readHandle(given, target.topic, target.group)
-  forwardToDeadLetters(call, target.group, handle, messageId, (status) => call.reply(status))
+  const request = call.decode('ForwardMessageToDeadLetterQueueRequest')
+  const { group, topic, liteTopic } = request
+  const code = RequestCode.CONSUMER_SEND_MSG_BACK
+  call.authorizeConsumer(code, group.name, topic.name)
+  const handle = readHandle(request.receiptHandle, topic.name, group.name)
+  if (forwardToOwner(call, topic.name, handle.brokerName, INVALID)) return
+  const message = messageOf(call, handle, liteTopic)
+  call.operations.pop.whenRead(call.origin(code).ticket, ({ acks }) => {
+    const failure = acks.isOpen(message) ? undefined : closedStatus(call, message, liteTopic)
+    if (failure !== undefined) call.reply(failure)
+    else forwardToDeadLetters(call, message, (status) => call.reply(status))
+  })
 }
 
 /** Acknowledged only once it is among the dead letters. */
 export function forwardToDeadLetters(
   call: GrpcCall,
-  group: string,
-  handle: Handle,
-  messageId: string,
+  message: PoppedMessage,
   onDone: (status: Status) => void,
 ): void {
-  const ext = {
-    offset: String(handle.physicalOffset),
-    group,
-    delayLevel: TO_DEAD_LETTERS,
-    originMsgId: messageId,
-    originTopic: handle.topic,
-    maxReconsumeTimes: '0',
+  const { context, operations } = call
+  const { topic, group, queueId, offset } = message
+  // The queue is authorized, and says where the message is.
+  const unit = { physicalOffset: -1, sizeBytes: 0, tagsCode: 0 }
+  if (!context.store.queues.find(topic, queueId)?.unitAt(offset, unit)) {
+    onDone({ code: INVALID, text: `there is no message ${offset} in queue ${queueId}` })
+    return
   }
-  call.ask(RequestCode.CONSUMER_SEND_MSG_BACK, ext, (answer) => {
-    if (answer.code !== ResponseCode.SUCCESS) {
-      onDone(statusOf(answer))
-      return
-    }
-    call.ask(RequestCode.ACK_MESSAGE, ackExt(group, handle), () => onDone(statusOf(answer)))
+  const { ticket } = call.origin(RequestCode.CONSUMER_SEND_MSG_BACK, (answer) => {
+    if (answer.code !== ResponseCode.SUCCESS) onDone(statusOf(answer))
+    // Were the client told of a failure now, it would make a second dead letter.
+    else operations.pop.acknowledge([message], call.origin(ticket.code, () => onDone(OK)).ticket)
+  })
+  answerLater(context, ticket, () => {
+    const back = { offset: unit.physicalOffset, group, delayLevel: TO_DEAD_LETTERS, maxRetries: 0 }
+    const answer = sendBack(back, ticket, context)
+    if (answer !== undefined) context.answer(ticket, answer)
   })
 }

@@ -1,194 +1,265 @@
 /**
  * Telemetry, Heartbeat, NotifyClientTermination and SyncLiteSubscription. A gRPC client joins
- * groups as other clients do, by heartbeats; what it subscribed to is in its settings, which are
- * kept while it is connected. The clients of one process may share a connection.
+ * groups as other clients do, through the connection that has its telemetry stream. Owns the rule
+ * that a client is known by its user and id: behind a load balancer its calls come on any
+ * connection, and several clients share one.
  */
 import { RequestCode } from '@ringledger/protocol'
-import { nameIn } from '../../shared/grpc/fields.ts'
-import { OK, statusOf, writeStatus } from '../../shared/grpc/status.ts'
-import { authorize, groupNeed, topicNeed } from '../context/authorize.ts'
+import { FilterType, framed, type Proto, proto } from '../../shared/grpc/schema.ts'
+import { GrpcCode, GrpcError, OK, type Status, statusOf } from '../../shared/grpc/status.ts'
+import { groupNeed, topicNeed } from '../context/authorize.ts'
+import { requireServing } from '../context/change-answers.ts'
+import type { GroupHeartbeat } from '../groups/groups.ts'
+import { joinGroups, subscriptionOf } from '../groups/heartbeat.ts'
+import { ACTIONS, liteQueuesOf, type OffsetOption } from '../lite/lite-subscriptions.ts'
+import { checkId } from '../pop/pop-request.ts'
 import { answerIn } from './broker-commands.ts'
-import { type ClientSettings, readSettings, writeSettings } from './client-settings.ts'
-import { type GrpcCall, message } from './grpc-call.ts'
+import { withBrokerGroups } from './broker-groups.ts'
+import { agreedSettings } from './client-settings.ts'
+import type { GrpcCall } from './grpc-call.ts'
 
 const MAX_CLIENTS = 200_000
 const MAX_ON_CONNECTION = 1_000
+const MAX_TOPICS = 5_000
 const MAX_KNOWN = 10_000
-const SETTINGS = 2
 /** PUSH_CONSUMER and LITE_PUSH_CONSUMER. */
 const PUSHES: ReadonlySet<number> = new Set([2, 5])
+const NO_BODY = Buffer.alloc(0)
 
 /** What a client sends to or subscribed to. Thousands of clients may have the same. */
 interface Membership {
-  readonly isConsumer: boolean
-  /** Of a consumer, or the topics of a producer. */
-  readonly groups: readonly string[]
-  /** What its heartbeats say behind its id, in JSON. */
-  readonly heartbeat: string
+  /** A producer has no group: the producers of a topic are asked how its transactions ended. */
+  readonly topics: readonly string[]
+  readonly consumer: GroupHeartbeat | undefined
+}
+
+export interface Client {
+  readonly key: string
+  readonly id: string
+  readonly membership: Membership
+  readonly connectionId: number
 }
 
 export class GrpcClients {
-  /** By connection, and the client's id. */
-  readonly #members = new Map<number, Map<string, Membership>>()
-  /** By what their heartbeats say. */
+  /** By key. A client has a stream to each of its endpoints, and several may lead here. */
+  readonly #byKey = new Map<string, Client[]>()
+  /** By connection and key; the one that was heard of last is at the end. */
+  readonly #byConnection = new Map<number, Map<string, Client>>()
+  /** By their JSON. */
   readonly #known = new Map<string, Membership>()
   /** The connections of producers. */
   readonly producers: Set<number> = new Set()
 
   onClosed(connectionId: number): void {
-    this.#members.delete(connectionId)
-    this.producers.delete(connectionId)
+    const clients = this.#on(connectionId)
+    this.#byConnection.delete(connectionId)
+    for (const client of clients) this.#forget(client)
   }
 
   telemetry(call: GrpcCall): void {
-    const { fields } = call
-    while (fields.next()) {
-      if (fields.number !== SETTINGS) continue
-      const settings = readSettings(fields.inside())
-      authorizeSettings(call, settings)
-      const { connectionId } = call.request.ticket
-      const member = this.#memberOf(settings)
-      this.#keep(connectionId, call.clientId, member)
-      const answer = message((writer) => {
-        const from = writer.sizeBytes
-        writeSettings(writer, settings, call)
-        writeStatus(writer.wrap(SETTINGS, from), OK)
-      })
-      this.#join(call, member, () => call.replyAll([answer]))
+    const command = call.decode('TelemetryCommand')
+    const { connectionId } = call.request.ticket
+    const { settings } = command
+    if (settings === undefined) {
+      const answer = answerIn(command)
+      if (answer !== undefined) call.context.calls.onAnswer(connectionId, answer)
+      call.respond(NO_BODY)
       return
     }
-    const { connectionId } = call.request.ticket
-    const answer = answerIn(call.fields)
-    if (answer !== undefined) call.context.calls.onAnswer(connectionId, answer)
-    call.replyAll([])
-  }
-
-  #memberOf(settings: ClientSettings): Membership {
-    const heartbeat = heartbeatOf(settings)
-    const known = this.#known.get(heartbeat)
-    if (known !== undefined) return known
-    if (this.#known.size >= MAX_KNOWN) this.#known.clear()
-    const { isConsumer, group, topics } = settings
-    const member = { isConsumer, groups: isConsumer ? [group] : topics, heartbeat }
-    this.#known.set(heartbeat, member)
-    return member
-  }
-
-  #keep(connectionId: number, clientId: string, member: Membership): void {
-    const clients = this.#members.get(connectionId) ?? new Map<string, Membership>()
-    const isFull = this.#members.size >= MAX_CLIENTS || clients.size >= MAX_ON_CONNECTION
-    if (isFull && !clients.has(clientId)) return
-    this.#members.set(connectionId, clients.set(clientId, member))
-    if (!member.isConsumer) this.producers.add(connectionId)
-  }
-
-  /** Whether the client of the connection speaks gRPC. */
-  has(connectionId: number): boolean {
-    return this.#members.has(connectionId)
-  }
-
-  /** The id of a client that can answer for the transactions of a topic. */
-  producerOf(topic: string, connectionId: number): string {
-    const clients = [...(this.#members.get(connectionId) ?? [])]
-    const producers = clients.filter(([, { isConsumer }]) => !isConsumer)
-    const found = producers.find(([, { groups }]) => groups.includes(topic)) ?? producers[0]
-    return found?.[0] ?? ''
+    const membership = this.#membershipOf(settings)
+    // Before the client is kept, and before it learns how its consumer group is configured.
+    authorizeMembership(call, membership)
+    const id = checkId('the client id', call.clientId)
+    const client = { key: call.clientKey, id, membership, connectionId }
+    const agreed = { status: OK, settings: agreedSettings(settings, call) }
+    const response = framed('TelemetryCommand', agreed)
+    this.#join(call, client, () => call.respond(response))
   }
 
   heartbeat(call: GrpcCall): void {
-    const member = this.#members.get(call.request.ticket.connectionId)?.get(call.clientId)
-    // Its settings follow, with its subscriptions.
-    if (member === undefined) call.reply(OK)
-    else this.#join(call, member, (status) => call.reply(status))
+    const clients = this.#byKey.get(call.clientKey) ?? []
+    // Its settings follow, with its subscriptions, or are at another replica.
+    if (clients.length === 0) call.reply(OK)
+    for (const client of [...clients]) {
+      authorizeMembership(call, client.membership)
+      this.#join(call, client, (status) => call.reply(status))
+    }
   }
 
   terminate(call: GrpcCall): void {
-    const { connectionId } = call.request.ticket
-    const clients = this.#members.get(connectionId) ?? new Map<string, Membership>()
-    const member = clients.get(call.clientId)
-    clients.delete(call.clientId)
-    const others = [...clients.values()]
-    if (others.length === 0) this.#members.delete(connectionId)
-    if (others.every(({ isConsumer }) => isConsumer)) this.producers.delete(connectionId)
-    const field = member?.isConsumer ? 'consumerGroup' : 'producerGroup'
-    const kept = others
-      .filter(({ isConsumer }) => isConsumer === member?.isConsumer)
-      .flatMap(({ groups }) => groups)
-    for (const group of member?.groups ?? []) {
-      if (kept.includes(group)) continue
-      const ext = { clientID: call.clientId, [field]: group }
-      call.ask(RequestCode.UNREGISTER_CLIENT, ext, () => {})
+    const { groups, producers, memberNotifier } = call.context
+    for (const client of [...(this.#byKey.get(call.clientKey) ?? [])]) {
+      this.#forget(client)
+      const { connectionId, membership } = client
+      const others = this.#on(connectionId).map((other) => other.membership)
+      for (const topic of membership.topics) {
+        if (!others.some(({ topics }) => topics.includes(topic))) {
+          producers.unregister(connectionId, topic)
+        }
+      }
+      const name = membership.consumer?.name
+      if (name === undefined || others.some(({ consumer }) => consumer?.name === name)) continue
+      if (groups.unregister(connectionId, name)) memberNotifier.onMembersChanged(name)
     }
     call.reply(OK)
   }
 
-  #join(
-    call: GrpcCall,
-    { heartbeat }: Membership,
-    onDone: (status: ReturnType<typeof statusOf>) => void,
-  ): void {
-    const body = Buffer.from(`{"clientID":${JSON.stringify(call.clientId)},${heartbeat}`)
-    call.ask(RequestCode.HEART_BEAT, {}, (answer) => onDone(statusOf(answer)), body)
+  /** Whether the client of the connection speaks gRPC. */
+  has(connectionId: number): boolean {
+    return this.#byConnection.has(connectionId)
+  }
+
+  /** Of the clients on the connection that fit, the one that is most likely alive. */
+  find(connectionId: number, fits: (client: Client) => boolean): Client | undefined {
+    return this.#on(connectionId).findLast(fits)
+  }
+
+  #on(connectionId: number): Client[] {
+    return [...(this.#byConnection.get(connectionId)?.values() ?? [])]
+  }
+
+  #membershipOf({ clientType, publishing, subscription }: Proto<'Settings'>): Membership {
+    const count = (subscription?.subscriptions ?? publishing?.topics)?.length
+    if (count === undefined || count > MAX_TOPICS) {
+      const text = `settings name either topics or subscriptions, and ${MAX_TOPICS} at most`
+      throw new GrpcError(GrpcCode.BAD_REQUEST, text)
+    }
+    const text = JSON.stringify([clientType, subscription ?? publishing?.topics])
+    if (this.#known.size >= MAX_KNOWN) this.#known.clear()
+    const membership = this.#known.get(text) ?? {
+      topics: subscription ? [] : (publishing?.topics.map(({ name }) => name) ?? []),
+      consumer: subscription && consumerOf(clientType, subscription),
+    }
+    this.#known.set(text, membership)
+    return membership
+  }
+
+  #keep(client: Client): void {
+    const { key, connectionId } = client
+    const clients = this.#byConnection.get(connectionId) ?? new Map<string, Client>()
+    // The connection of a load balancer or of another broker group outlives its clients.
+    const isFull = clients.size >= MAX_ON_CONNECTION
+    const replaced = clients.get(key) ?? (isFull ? clients.values().next().value : undefined)
+    if (replaced !== undefined) this.#forget(replaced)
+    else if (this.#byKey.size >= MAX_CLIENTS) return
+    this.#byConnection.set(connectionId, clients.set(key, client))
+    this.#byKey.set(key, [...(this.#byKey.get(key) ?? []), client])
+    if (client.membership.consumer === undefined) this.producers.add(connectionId)
+  }
+
+  #forget(client: Client): void {
+    const { key, connectionId } = client
+    const rest = this.#byKey.get(key)?.filter((other) => other !== client) ?? []
+    if (rest.length === 0) this.#byKey.delete(key)
+    else this.#byKey.set(key, rest)
+    const clients = this.#byConnection.get(connectionId)
+    if (clients?.delete(key) && clients.size === 0) this.#byConnection.delete(connectionId)
+    if (!this.find(connectionId, ({ membership }) => membership.consumer === undefined)) {
+      this.producers.delete(connectionId)
+    }
+  }
+
+  #join(call: GrpcCall, client: Client, onDone: (status: Status) => void): void {
+    this.#keep(client)
+    const { context, request } = call
+    const { topics, consumer } = client.membership
+    const member = {
+      connectionId: client.connectionId,
+      clientId: client.id,
+      language: request.language,
+      version: request.version,
+      lastUpdateMs: context.clock.monotonicMs(),
+    }
+    const producers = topics.map((topic) => () => topic)
+    const consumers = consumer === undefined ? [] : [() => consumer]
+    const origin = call.origin(RequestCode.HEART_BEAT, (answer) => {
+      registerElsewhere(call, topics, () => onDone(statusOf(answer)))
+    })
+    const answer = joinGroups({ member, fingerprint: 0, producers, consumers }, origin, context)
+    if (answer !== undefined) context.answer(origin.ticket, answer)
   }
 }
 
-/** Before the client is kept, and before it learns how its consumer group is configured. */
-function authorizeSettings({ request, context }: GrpcCall, settings: ClientSettings): void {
-  const { isConsumer, group, topics, subscriptions } = settings
-  const needs = isConsumer
-    ? [groupNeed(group, ['Sub']), ...subscriptions.map(({ topic }) => topicNeed(topic, ['Sub']))]
-    : topics.map((topic) => topicNeed(topic, ['Pub']))
-  // White lists name the requests that a call stands for.
-  const code = isConsumer ? RequestCode.HEART_BEAT : RequestCode.SEND_MESSAGE
-  for (const need of needs) authorize({ ...request, code }, need, context)
-}
-
-/** A producer has no group: the producers of a topic are asked how its transactions ended. */
-function heartbeatOf(settings: ClientSettings): string {
-  const { isConsumer, topics, group, subscriptions } = settings
-  if (!isConsumer) {
-    return `"producerDataSet":${JSON.stringify(topics.map((groupName) => ({ groupName })))}}`
-  }
-  const subscriptionDataSet = subscriptions.map(({ topic, expression, isSql }) => ({
-    topic,
-    subString: expression,
-    expressionType: isSql ? 'SQL92' : 'TAG',
-    subVersion: 0,
-  }))
-  const consumer = {
-    groupName: group,
-    consumeType: PUSHES.has(settings.clientType) ? 'CONSUME_PASSIVELY' : 'CONSUME_ACTIVELY',
+function consumerOf(clientType: number, subscription: Proto<'Subscription'>): GroupHeartbeat {
+  return {
+    name: subscription.group.name,
+    consumeType: PUSHES.has(clientType) ? 'CONSUME_PASSIVELY' : 'CONSUME_ACTIVELY',
     messageModel: 'CLUSTERING',
     consumeFromWhere: 'CONSUME_FROM_LAST_OFFSET',
-    subscriptionDataSet,
+    subscriptions: subscription.subscriptions.map(({ topic, expression }) => {
+      const type = expression?.type === FilterType.SQL ? 'SQL92' : 'TAG'
+      return subscriptionOf(topic.name, expression?.expression, 0, type)
+    }),
   }
-  return `"consumerDataSet":${JSON.stringify([consumer])}}`
 }
 
-const ACTIONS = ['PARTIAL_ADD', 'PARTIAL_REMOVE', 'COMPLETE_ADD', 'COMPLETE_REMOVE'] as const
+function authorizeMembership(call: GrpcCall, { topics, consumer }: Membership): void {
+  call.authorize(RequestCode.SEND_MESSAGE, ...topics.map((topic) => topicNeed(topic, ['Pub'])))
+  if (consumer === undefined) return
+  const needs = (consumer.subscriptions ?? []).map(({ topic }) => topicNeed(topic, ['Sub']))
+  call.authorize(RequestCode.HEART_BEAT, groupNeed(consumer.name, ['Sub']), ...needs)
+}
 
+/**
+ * A producer that has one endpoint for all broker groups has a telemetry stream to one of them. The
+ * others ask about its transactions through that one.
+ */
+function registerElsewhere(call: GrpcCall, topics: readonly string[], proceed: () => void): void {
+  if (!call.context.settings.grpcKeepClientEndpoints || !call.mayForward || topics.length === 0) {
+    proceed()
+    return
+  }
+  const others = new Map<string, readonly string[]>()
+  let waiting = topics.length
+  for (const topic of topics) {
+    withBrokerGroups(call, topic, (groups) => {
+      for (const { name, isOwn, members } of groups) if (!isOwn) others.set(name, members)
+      waiting -= 1
+      if (waiting > 0) return
+      const settings = { publishing: { topics: topics.map((name) => ({ name })) } }
+      const registration = proto.encode('TelemetryCommand', { settings }).toString('base64')
+      call.forwardToo({ groups: [...others.values()], registration })
+      proceed()
+    })
+  }
+}
+
+/** Any broker group of the topic may have a lite topic, so all of them get the subscription. */
 export function syncLiteSubscription(call: GrpcCall): void {
-  const { fields } = call
-  let action = 0
-  let topic = ''
-  let group = ''
-  let version = 0
-  const liteTopicSet: string[] = []
-  while (fields.next()) {
-    if (fields.number === 1) action = fields.value
-    else if (fields.number === 2) topic = nameIn(fields)
-    else if (fields.number === 3) group = nameIn(fields)
-    else if (fields.number === 4) liteTopicSet.push(fields.text())
-    else if (fields.number === 5) version = fields.value
-  }
-  const subscription = {
-    action: ACTIONS[action],
-    clientId: call.clientId,
+  const request = call.decode('SyncLiteSubscriptionRequest')
+  const [group, parent] = [request.group.name, request.topic.name]
+  const code = RequestCode.LITE_SUBSCRIPTION_CTL
+  call.authorizeConsumer(code, group, parent)
+  const change = {
+    action: ACTIONS[request.action],
+    clientId: checkId('the client id', call.clientId),
     group,
-    topic,
-    liteTopicSet,
-    version,
+    parent,
+    queues: liteQueuesOf(parent, request.liteTopicSet),
+    from: request.offsetOption && offsetOptionOf(request.offsetOption),
   }
-  const body = Buffer.from(JSON.stringify({ subscriptionSet: [subscription] }))
-  call.ask(RequestCode.LITE_SUBSCRIPTION_CTL, {}, (answer) => call.reply(statusOf(answer)), body)
+  const apply = (): void => {
+    requireServing(call.context)
+    call.operations.lite.changeSubscriptions([change], call.origin(code))
+  }
+  if (!call.mayForward) {
+    apply()
+    return
+  }
+  withBrokerGroups(call, parent, (groups) => {
+    const others = groups.filter(({ isOwn }) => !isOwn).map(({ members }) => members)
+    if (others.length > 0 && others.length === groups.length) call.forward({ groups: others })
+    else {
+      call.forwardToo({ groups: others })
+      apply()
+    }
+  })
+}
+
+function offsetOptionOf(option: Proto<'OffsetOption'>): OffsetOption | undefined {
+  const { policy, offset, tailN, timestamp } = option
+  if (policy !== undefined) return { type: 'POLICY', value: policy }
+  if (offset !== undefined) return { type: 'OFFSET', value: offset }
+  if (tailN !== undefined) return { type: 'TAIL_N', value: tailN }
+  return timestamp === undefined ? undefined : { type: 'TIMESTAMP', value: timestamp }
 }

@@ -4,12 +4,11 @@
  * behind Docker's ports, a NodePort or NAT.
  */
 import { isIPv4, isIPv6 } from 'node:net'
-import type { Fields, MessageWriter } from '@ringledger/grpc'
+import type { ProtoDraft } from '../../shared/grpc/schema.ts'
 
 const IPV4 = 1
 const IPV6 = 2
 const DOMAIN_NAME = 3
-const MAX_ADDRESSES = 64
 
 export interface Address {
   readonly host: string
@@ -19,23 +18,6 @@ export interface Address {
 export function addressOf(text: string): Address {
   const at = text.lastIndexOf(':')
   return { host: text.slice(0, at).replace(/^\[|\]$/g, ''), port: Number(text.slice(at + 1)) }
-}
-
-/** The addresses in a message `Endpoints`. */
-export function readEndpoints(fields: Fields): Address[] {
-  const addresses: Address[] = []
-  while (fields.next()) {
-    if (fields.number !== 2 || addresses.length >= MAX_ADDRESSES) continue
-    const address = fields.inside()
-    let host = ''
-    let port = 0
-    while (address.next()) {
-      if (address.number === 1) host = address.text()
-      else if (address.number === 2) port = address.value
-    }
-    addresses.push({ host, port })
-  }
-  return addresses
 }
 
 /**
@@ -50,20 +32,10 @@ export function forNodeJs(addresses: readonly Address[]): readonly Address[] {
   return [{ host: `ipv4:${[...others, last.host].join(',')}`, port: last.port }]
 }
 
-export function writeEndpoints(
-  writer: MessageWriter,
-  field: number,
-  addresses: readonly Address[],
-): MessageWriter {
+export function endpointsOf(addresses: readonly Address[]): ProtoDraft<'Endpoints'> {
   const scheme = schemeOf(addresses)
   // Clients take one address if it is a name.
-  const told = scheme === DOMAIN_NAME ? addresses.slice(0, 1) : addresses
-  const from = writer.sizeBytes
-  for (const { host, port } of [...told].reverse()) {
-    const address = writer.sizeBytes
-    writer.int(2, port).text(1, host).wrap(2, address)
-  }
-  return writer.int(1, scheme).wrap(field, from)
+  return { scheme, addresses: scheme === DOMAIN_NAME ? addresses.slice(0, 1) : addresses }
 }
 
 function schemeOf(addresses: readonly Address[]): number {

@@ -1,52 +1,47 @@
 /**
- * A gRPC call as the broker thread gets it: a request whose body is the client's message. What it
- * needs is asked of the handlers that answer RocketMQ's other clients. Owns the rule that a call is
- * answered once.
+ * A gRPC call as the broker thread gets it: an admitted request whose body is the client's message.
+ * Its handler authorizes what the call touches, and uses the same typed operations as the handlers
+ * of remoting requests. Owns the rule that a call is answered once.
  */
-import { Fields, MessageWriter, prefixed } from '@ringledger/grpc'
-import { ResponseCode } from '@ringledger/protocol'
-import {
-  GrpcCode,
-  GrpcError,
-  OK,
-  type Status,
-  statusOf,
-  writeStatus,
-} from '../../shared/grpc/status.ts'
+import { groupNameProblem, ResponseCode, topicNameProblem } from '@ringledger/protocol'
+import { clientKeyOf, type Forwarding, Hop } from '../../shared/grpc/call-header.ts'
+import { framed, type MessageName, type Proto, proto } from '../../shared/grpc/schema.ts'
+import { GrpcCode, GrpcError, type Status, statusOf } from '../../shared/grpc/status.ts'
+import type { Need } from '../access/rights.ts'
+import { authorize, groupNeed, type RequestOrigin, topicNeed } from '../context/authorize.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { type Answer, type BrokerRequest, RequestError, type Ticket } from '../context/request.ts'
+import type { LiteService } from '../lite/lite-service.ts'
+import type { PopService } from '../pop/pop-service.ts'
+import type { Transactions } from '../transactions/transactions.ts'
 
-/**
- * Asks the handler of a request code, as if the client had sent the request. Returns the ticket of
- * that request.
- */
-export type AskHandler = (
-  of: BrokerRequest,
-  code: number,
-  ext: Readonly<Record<string, string>>,
-  body: Buffer,
-  onAnswer: (answer: Answer) => void,
-) => Ticket
+/** The operations that belong to a service; the others are functions of the context. */
+export interface Operations {
+  readonly pop: Pick<PopService, 'pop' | 'acknowledge' | 'changeInvisibleTime' | 'whenRead'>
+  readonly lite: Pick<LiteService, 'pop' | 'changeSubscriptions'>
+  readonly transactions: Pick<Transactions, 'endTransaction'>
+}
+
+type Ext = Readonly<Record<string, string>>
 
 const NO_BODY = Buffer.alloc(0)
-/** Shared by all calls: each message is copied before the next one begins. */
-const writer = new MessageWriter()
 
 export class GrpcCall {
   readonly context: BrokerContext
+  readonly operations: Operations
   readonly request: BrokerRequest
-  readonly #ask: AskHandler
   /** Nobody waits for the answer any more. */
   isCancelled = false
   onEnd: () => void = () => {}
-  /** What it asked last. */
-  asked: Ticket | undefined
+  /** Of the pop for which it waits. */
+  poll: Ticket | undefined
+  #forwarding: Forwarding | undefined
   #isAnswered = false
 
-  constructor(request: BrokerRequest, context: BrokerContext, ask: AskHandler) {
+  constructor(request: BrokerRequest, context: BrokerContext, operations: Operations) {
     this.request = request
     this.context = context
-    this.#ask = ask
+    this.operations = operations
   }
 
   get clientId(): string {
@@ -55,10 +50,8 @@ export class GrpcCall {
     throw new GrpcError(GrpcCode.CLIENT_ID_REQUIRED, 'the header x-mq-client-id is missing')
   }
 
-  /** The client's message. Valid only until the call's handler returns. */
-  get fields(): Fields {
-    const { body } = this.request
-    return new Fields(body, 0, body.length)
+  get clientKey(): string {
+    return clientKeyOf({ ...this.request.ext, clientId: this.clientId })
   }
 
   /** How long the client waits for the answer. */
@@ -66,37 +59,65 @@ export class GrpcCall {
     return Number(this.request.ext.timeoutMs ?? Number.POSITIVE_INFINITY)
   }
 
-  /** Calls back once, now or later; what is thrown there becomes the call's answer. */
-  ask(
+  get mayForward(): boolean {
+    return this.request.ext.hop === Hop.FIRST
+  }
+
+  /** Only before the call's handler returns; fields of the type `bytes` end with it. */
+  decode<Name extends MessageName>(name: Name): Proto<Name> {
+    return proto.decode(name, this.request.body)
+  }
+
+  /** `code`: the request that the call stands for, which white lists name. @throws RequestError */
+  authorize(code: number, ...needs: Need[]): void {
+    const { ticket, caller } = this.request
+    for (const need of needs) authorize({ code, ticket, caller }, need, this.context)
+  }
+
+  /** @throws GrpcError, RequestError */
+  authorizeConsumer(code: number, group: string, topic: string): void {
+    checkTopicName(topic)
+    const problem = groupNameProblem(group)
+    if (problem !== undefined) throw new GrpcError(GrpcCode.ILLEGAL_CONSUMER_GROUP, problem)
+    this.authorize(code, groupNeed(group, ['Sub']), topicNeed(topic, ['Sub']))
+  }
+
+  /** For an operation. What `onAnswer` throws becomes the call's answer. */
+  origin(
     code: number,
-    ext: Readonly<Record<string, string>>,
-    onAnswer: (answer: Answer) => void,
-    body: Buffer = NO_BODY,
-  ): void {
-    const onAnswered = (answer: Answer): void => this.attempt(() => onAnswer(answer))
-    this.asked = this.#ask(this.request, code, ext, body, onAnswered)
+    onAnswer: (answer: Answer) => void = (answer) => this.reply(statusOf(answer)),
+  ): RequestOrigin {
+    const { ticket, caller } = this.request
+    const guarded = (answer: Answer): void => this.attempt(() => onAnswer(answer))
+    const { connectionId } = ticket
+    const own = { connectionId, opaque: 0, oneWay: false, code, onAnswer: guarded }
+    return { code, caller, ticket: own }
   }
 
-  /** Answers with one message: a status, and what `write` adds. */
-  reply(
-    status: Status,
-    write?: (writer: MessageWriter) => void,
-    ext?: Readonly<Record<string, string>>,
-  ): void {
-    const answer = message((target) => {
-      write?.(target)
-      writeStatus(target, status)
-    })
-    this.replyAll([answer], ext)
+  /** The whole call is for other broker groups. */
+  forward(forwarding: Forwarding): void {
+    this.forwardToo(forwarding)
+    this.respond(NO_BODY)
   }
 
-  /** Answers with messages that {@link message} has made. */
-  replyAll(messages: readonly Buffer[], ext?: Readonly<Record<string, string>>): void {
+  /** Other broker groups have a part in the call, besides that of this one. */
+  forwardToo(forwarding: Forwarding): void {
+    if (forwarding.groups.length > 0) this.#forwarding = forwarding
+  }
+
+  /** Answers with a status alone, which every response has in the same field. */
+  reply(status: Status): void {
+    this.respond(framed('Response', { status }))
+  }
+
+  /** `body`: messages with their prefixes. */
+  respond(body: Buffer, ext?: Ext): void {
     if (this.#isAnswered) return
     this.#isAnswered = true
     this.onEnd()
-    const body = messages.length === 1 ? (messages[0] as Buffer) : Buffer.concat(messages)
-    const answer = { code: ResponseCode.SUCCESS, body, ...(ext === undefined ? {} : { ext }) }
+    const forwarding = this.#forwarding
+    const all = forwarding === undefined ? ext : { ...ext, forward: JSON.stringify(forwarding) }
+    const answer = { code: ResponseCode.SUCCESS, body, ...(all === undefined ? {} : { ext: all }) }
     this.context.answer(this.request.ticket, answer)
   }
 
@@ -104,11 +125,11 @@ export class GrpcCall {
     try {
       run()
     } catch (error) {
-      this.reply(this.#failure(error))
+      this.reply(this.statusOfError(error))
     }
   }
 
-  #failure(error: unknown): Status {
+  statusOfError(error: unknown): Status {
     if (error instanceof GrpcError) return error.status
     if (error instanceof RequestError) {
       return statusOf({ code: error.code, remark: error.message })
@@ -120,18 +141,8 @@ export class GrpcCall {
   }
 }
 
-/** A message of an answer, with its prefix. Fields are written last first. */
-export function message(write: (writer: MessageWriter) => void): Buffer {
-  write(writer.begin())
-  return prefixed(writer.finish())
-}
-
-/** A message that has only a status. */
-export function statusMessage(status: Status = OK): Buffer {
-  return message((target) => writeStatus(target, status))
-}
-
-export function writeResource(target: MessageWriter, field: number, name: string): MessageWriter {
-  const from = target.sizeBytes
-  return target.text(2, name).wrap(field, from)
+/** @throws GrpcError */
+export function checkTopicName(topic: string): void {
+  const problem = topicNameProblem(topic)
+  if (problem !== undefined) throw new GrpcError(GrpcCode.ILLEGAL_TOPIC, problem)
 }

@@ -239,7 +239,7 @@ test('calls that are wrong or unknown say so', (t) => {
     codeOf('SendMessage', () => {}),
     40_016,
   )
-  assert.equal(codeOf('SendMessage', oneMessage('x', { topic: '../x' })), 40_000)
+  assert.equal(codeOf('SendMessage', oneMessage('x', { topic: '../x' })), 40_002)
   assert.equal(
     codeOf('QueryRoute', (writer) => resource(writer, 1, 'Nowhere')),
     40_402,

@@ -1,29 +1,20 @@
 /**
  * Answers the calls of RocketMQ 5's clients, which speak gRPC. The thread with the client's socket
- * passes each call on as a request (`GRPC_CALL`); what it asks for is done by the handlers that
- * answer RocketMQ's other clients. Owns the rule that a call has the rights of the user who signed
- * it, and no others.
+ * passes each call on as a request (`GRPC_CALL`), and forwards it where the response names other
+ * broker groups. Owns the rule that a call has the rights of the user who signed it, and no others.
  */
-import { type RemotingCommand, RequestCode, ResponseCode } from '@ringledger/protocol'
+import { RequestCode } from '@ringledger/protocol'
 import { GrpcCode, OK } from '../../shared/grpc/status.ts'
-import { RELAYED_FLAG } from '../../shared/leader-requests.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext, Handler } from '../context/context.ts'
-import type { Answer, BrokerRequest, Ticket } from '../context/request.ts'
+import type { BrokerRequest } from '../context/request.ts'
 import { acknowledge, changeInvisibleTime, forwardMessage } from './acknowledgements.ts'
 import { asCommand } from './broker-commands.ts'
-import { signedExt } from './call-signature.ts'
 import { GrpcClients, syncLiteSubscription } from './clients.ts'
-import { type AskHandler, GrpcCall } from './grpc-call.ts'
+import { GrpcCall, type Operations } from './grpc-call.ts'
 import { receiveMessage } from './receives.ts'
 import { queryAssignment, queryRoute } from './routes.ts'
 import { endTransaction, recallMessage, sendMessage } from './sends.ts'
-
-/** Gives a request to its handler, behind the access gate. */
-export type HandleRequest = (
-  request: BrokerRequest,
-  command: Pick<RemotingCommand, 'flag' | 'remark' | 'ext'>,
-) => Answer | undefined
 
 type CallHandler = (call: GrpcCall, service: GrpcService) => void
 
@@ -34,7 +25,7 @@ export class GrpcService implements BrokerService {
   readonly #clients = new GrpcClients()
   /** Calls that wait for messages, by connection and the name that the client's node gave them. */
   readonly #receiving = new Map<number, Map<string, GrpcCall>>()
-  #handle: HandleRequest = () => ({ code: ResponseCode.SERVICE_NOT_AVAILABLE })
+  readonly #operations: Operations
   /** By method name. */
   static readonly calls: ReadonlyMap<string, CallHandler> = new Map<string, CallHandler>([
     ['QueryRoute', queryRoute],
@@ -58,23 +49,23 @@ export class GrpcService implements BrokerService {
     [RequestCode.GRPC_CALL_FOR_LEADER, (request) => this.#onCall(request)],
   ])
 
-  constructor(context: BrokerContext) {
+  constructor(context: BrokerContext, operations: Operations) {
     this.#context = context
+    this.#operations = operations
     context.calls.speaksGrpc = (connectionId) => this.#clients.has(connectionId)
     context.calls.forClient = (connectionId, request) => {
       if (!this.#clients.has(connectionId)) return request
-      return asCommand(request, (topic) => this.#clients.producerOf(topic, connectionId))
+      return asCommand(request, context.settings.brokerName, (to) =>
+        this.#clients.find(connectionId, ({ id, membership }) =>
+          'topic' in to ? membership.topics.includes(to.topic) : id === to.clientId,
+        ),
+      )
     }
   }
 
   /** Connections of producers that speak gRPC. */
   get producers(): ReadonlySet<number> {
     return this.#clients.producers
-  }
-
-  /** Called once, before the first call. */
-  useHandlers(handle: HandleRequest): void {
-    this.#handle = handle
   }
 
   duty(): boolean {
@@ -108,30 +99,20 @@ export class GrpcService implements BrokerService {
     const waiting = this.#receiving.get(ticket.connectionId)?.get(ext.callName ?? '')
     if (waiting !== undefined) {
       waiting.isCancelled = true
-      if (waiting.asked !== undefined && this.#context.heldPops.cancel(waiting.asked)) {
-        waiting.replyAll([])
+      if (waiting.poll !== undefined && this.#context.heldPops.cancel(waiting.poll)) {
+        waiting.respond(Buffer.alloc(0))
       }
     }
     call.reply(OK)
   }
 
   #onCall(request: BrokerRequest): undefined {
-    const call = new GrpcCall(request, this.#context, this.#ask)
+    const call = new GrpcCall(request, this.#context, this.#operations)
     const { method = '' } = request.ext
     const answer = GrpcService.calls.get(method)
     call.attempt(() => {
       if (answer !== undefined) answer(call, this)
       else call.reply({ code: GrpcCode.NOT_IMPLEMENTED, text: `there is no call ${method}` })
     })
-  }
-
-  readonly #ask: AskHandler = (of, code, ext, body, onAnswer) => {
-    const { connectionId } = of.ticket
-    const ticket: Ticket = { connectionId, opaque: 0, oneWay: false, code, onAnswer }
-    const signed = signedExt(of.ext, { ext, body, version: of.version }, this.#context)
-    const request = { ...of, ticket, code, ext: signed, body }
-    const answer = this.#handle(request, { flag: of.isRelayed ? RELAYED_FLAG : 0, ext: {} })
-    if (answer !== undefined) onAnswer(answer)
-    return ticket
   }
 }

@@ -19,6 +19,7 @@ import {
   msgStoreTimestamp,
   msgSysFlag,
   msgTopicRange,
+  offsetMessageIdOfHost,
   PropertyName,
   storeHostAt,
   storeHostBytes,
@@ -100,6 +101,7 @@ export class MessageView {
   readonly topic: ByteRange = new ByteRange()
   /** Of the user's own properties: where name and value begin and end, four numbers for each. */
   readonly own: number[] = []
+  #storeHostStart = 0
   readonly #properties = new ByteRange()
   readonly #starts = new Int32Array(NAMES.length)
   readonly #ends = new Int32Array(NAMES.length)
@@ -122,6 +124,7 @@ export class MessageView {
     this.storeTimestampMs = msgStoreTimestamp(bytes, start)
     this.bornHost = this.#bornHosts.of(bytes, start + BORN_HOST_AT, bornHostBytes(sysFlag))
     const storeHostStart = start + storeHostAt(sysFlag)
+    this.#storeHostStart = storeHostStart
     this.storeHost = this.#storeHosts.of(bytes, storeHostStart, storeHostBytes(sysFlag))
     msgBodyRange(bytes, start, this.body)
     msgTopicRange(bytes, start, this.topic)
@@ -132,6 +135,13 @@ export class MessageView {
   get topicName(): string {
     const { start, end } = this.topic
     return this.#topics.of(this.bytes, start, end - start)
+  }
+
+  /** The id that says where the message is stored. */
+  get offsetId(): string {
+    const start = this.#storeHostStart
+    const host = this.bytes.subarray(start, start + storeHostBytes(this.sysFlag))
+    return offsetMessageIdOfHost(host, this.physicalOffset)
   }
 
   has(property: number): boolean {

@@ -3,58 +3,109 @@
  * receipt of RocketMQ's other clients, and behind it where the message lies in the log, as
  * RocketMQ's proxy writes it. So a client may change between a proxy and a broker.
  */
-
 import { GrpcCode, GrpcError } from '../../shared/grpc/status.ts'
+import type { PoppedMessage } from '../pop/ack-requests.ts'
 import { markedTopic, type Receipt, receiptText } from '../pop/receipt.ts'
 
-export interface Handle {
-  /** Also the topic through which a message returned. */
-  readonly topic: string
-  readonly queueId: number
-  readonly offset: number
+/** Its topic may be one through which the message returned. */
+export interface Handle extends PoppedMessage {
+  readonly brokerName: string
+  /** Not to be trusted: the client can write anything there. */
   readonly physicalOffset: number
-  /** The receipt, which the handlers of acknowledgements want. */
-  readonly text: string
 }
 
-export function handleText(
-  receipt: Receipt,
-  place: Omit<Handle, 'text'>,
-  brokerName: string,
-): string {
-  const { topic, queueId, offset, physicalOffset } = place
+export function handleText(handle: Handle, receipt: Receipt): string {
+  const { topic, brokerName, queueId, offset, physicalOffset } = handle
   return `${receiptText(receipt, topic, brokerName, queueId, offset)} ${physicalOffset}`
 }
 
-/** Numbers, the mark, the name of the broker, and numbers again. */
-const FIELDS = 9
-const MARK = 4
-const NUMBERS = FIELDS - 3
+/** What the messages that one pop found in one queue have in common. */
+const BEGINNING = /^(\d{1,15}) (\d{1,15}) (\d{1,15}) (\d{1,9}) (\d) (\S+) (\d{1,9}) $/
 const SPACE = 0x20
+const ZERO = 0x30
+const MAX_DIGITS = 15
+const MAX_SHOWN_BYTES = 200
+
+/** Consumers give back thousands a second, so handles that begin alike share their `receipt`. */
+export class HandleReader {
+  readonly #bytes: Buffer
+  readonly #topic: string
+  readonly #group: string
+  #last: Handle | undefined
+  #lastStart = 0
+  #lastBytes = 0
+
+  constructor(bytes: Buffer, topic: string, group: string) {
+    this.#bytes = bytes
+    this.#topic = topic
+    this.#group = group
+  }
+
+  /** Undefined when `bytes[start..end)` is no handle. */
+  read(start: number, end: number): Handle | undefined {
+    const bytes = this.#bytes
+    const physicalAt = startOfNumber(bytes, start, end)
+    const offsetAt = startOfNumber(bytes, start, physicalAt - 1)
+    if (offsetAt < 0) return undefined
+    const like = this.#beginsLikeLast(start, offsetAt) ? this.#last : this.#begin(start, offsetAt)
+    if (like === undefined) return undefined
+    const { topic, group, queueId, receipt, brokerName } = like
+    const offset = numberIn(bytes, offsetAt, physicalAt - 1)
+    const physicalOffset = numberIn(bytes, physicalAt, end)
+    return { topic, group, queueId, offset, receipt, brokerName, physicalOffset }
+  }
+
+  #beginsLikeLast(start: number, end: number): boolean {
+    if (end - start !== this.#lastBytes) return false
+    const bytes = this.#bytes
+    const distance = this.#lastStart - start
+    for (let at = start; at < end; at++) if (bytes[at] !== bytes[at + distance]) return false
+    return true
+  }
+
+  #begin(start: number, end: number): Handle | undefined {
+    const found = BEGINNING.exec(this.#bytes.toString('utf8', start, end)) ?? []
+    const [, startOffset, popTimeMs, invisibleMs, reviveQueueId, mark = '', name, queueId] = found
+    const group = this.#group
+    const topic = markedTopic(this.#topic, group, mark)
+    if (topic === undefined || name === undefined) return undefined
+    const receipt = {
+      startOffset: Number(startOffset),
+      popTimeMs: Number(popTimeMs),
+      invisibleMs: Number(invisibleMs),
+      reviveQueueId: Number(reviveQueueId),
+    }
+    const place = { queueId: Number(queueId), offset: 0, physicalOffset: 0 }
+    this.#last = { topic, group, receipt, brokerName: name, ...place }
+    this.#lastStart = start
+    this.#lastBytes = end - start
+    return this.#last
+  }
+}
 
 /** @throws GrpcError when the text is no handle */
 export function readHandle(text: string, topic: string, group: string): Handle {
-  // Consumers give back thousands a second, so nothing is made but what is needed.
-  const numbers = [0, 0, 0]
-  let mark = ''
-  let field = 0
-  let isNumber = true
-  for (let at = 0; at < text.length; at++) {
-    const code = text.charCodeAt(at)
-    if (code === SPACE) field += 1
-    else if (field === MARK) mark += text[at]
-    else if (field >= NUMBERS && field < FIELDS) {
-      const digit = code - 0x30
-      if (digit < 0 || digit > 9) isNumber = false
-      const place = field - NUMBERS
-      numbers[place] = (numbers[place] as number) * 10 + digit
-    }
-  }
-  const realTopic = markedTopic(topic, group, mark)
-  const [queueId, offset, physicalOffset] = numbers as [number, number, number]
-  const isWhole = field === FIELDS - 1 && isNumber && numbers.every(Number.isSafeInteger)
-  if (realTopic === undefined || !isWhole) {
-    throw new GrpcError(GrpcCode.INVALID_RECEIPT_HANDLE, `'${text}' is no receipt of a message`)
-  }
-  return { topic: realTopic, queueId, offset, physicalOffset, text }
+  const bytes = Buffer.from(text)
+  const handle = new HandleReader(bytes, topic, group).read(0, bytes.length)
+  if (handle === undefined) throw noHandle(bytes)
+  return handle
+}
+
+export function noHandle(bytes: Buffer): GrpcError {
+  const text = bytes.toString('utf8', 0, MAX_SHOWN_BYTES)
+  return new GrpcError(GrpcCode.INVALID_RECEIPT_HANDLE, `'${text}' is no receipt of a message`)
+}
+
+/** Of the number that ends at `end` and follows a space; -1: there is none. */
+function startOfNumber(bytes: Buffer, start: number, end: number): number {
+  let at = end
+  while (at > start && ((bytes[at - 1] as number) - ZERO) >>> 0 < 10) at -= 1
+  const isNumber = at < end && end - at <= MAX_DIGITS && at > start && bytes[at - 1] === SPACE
+  return isNumber ? at : -1
+}
+
+function numberIn(bytes: Buffer, start: number, end: number): number {
+  let value = 0
+  for (let at = start; at < end; at++) value = value * 10 + (bytes[at] as number) - ZERO
+  return value
 }

@@ -1,177 +1,220 @@
 /**
  * SendMessage, RecallMessage and EndTransaction. The id of a transaction holds what its end needs,
- * so any node can end it, also after this one is gone.
+ * so any replica of any broker group can take that, also after this one is gone.
  */
-import type { MessageWriter } from '@ringledger/grpc'
-import {
-  formatProperties,
-  parseOffsetMessageId,
-  RequestCode,
-  ResponseCode,
-  SystemTopic,
-} from '@ringledger/protocol'
-import { nameIn } from '../../shared/grpc/fields.ts'
+import { PropertyName, parseOffsetMessageId, RequestCode, SystemTopic } from '@ringledger/protocol'
+import { framed, type ProtoDraft } from '../../shared/grpc/schema.ts'
 import { readMessage, type SentMessage } from '../../shared/grpc/sent-messages.ts'
 import {
   commonStatus,
   GrpcCode,
   GrpcError,
+  OK,
   type Status,
   statusOf,
-  writeStatus,
 } from '../../shared/grpc/status.ts'
+import { sendNeeds } from '../access/needs.ts'
+import { topicNeed } from '../context/authorize.ts'
+import { answerLater } from '../context/failures.ts'
 import type { Answer } from '../context/request.ts'
-import type { GrpcCall } from './grpc-call.ts'
-import { queueOfGroup } from './queue-choice.ts'
+import { sendMessage as send } from '../send/send.ts'
+import { recall } from '../timers/recall.ts'
+import { readRecallHandle } from '../timers/timer-message.ts'
+import { isLiteName } from '../topics/lite-names.ts'
+import {
+  type BrokerGroup,
+  consistentHash,
+  forwardToOwner,
+  queueOfKey,
+  takesSends,
+  withBrokerGroups,
+} from './broker-groups.ts'
+import { checkTopicName, type GrpcCall } from './grpc-call.ts'
 
 const ANY_QUEUE = -1
 const DEFAULT_QUEUES = 4
 const MAX_MESSAGES = 1_024
-const COMMIT = 8
-const ROLLBACK = 12
-const RESOLUTIONS: Readonly<Record<number, number>> = { 1: COMMIT, 2: ROLLBACK }
+const Resolution = { COMMIT: 1, ROLLBACK: 2 } as const
 const FROM_CHECK = 2
+/** Ids of 0.1 lack the broker group. */
+const TRANSACTION_ID = /^(.+?)(?:\|([^|]+))?:(\d+):(\d+)$/
 
-interface SendResult {
-  readonly status: Status
-  readonly id: string
-  readonly offset: number
-  readonly transactionId: string
-  readonly recallHandle: string
-}
+type SendResult = ProtoDraft<'SendResultEntry'> & { readonly status: Status }
 
 export function sendMessage(call: GrpcCall): void {
-  const { fields } = call
-  const messages: SentMessage[] = []
-  while (fields.next()) if (fields.number === 1) messages.push(readMessage(fields.inside()))
-  if (messages.length === 0 || messages.length > MAX_MESSAGES) {
+  let messages = readMessages(call)
+  const [first] = messages as [SentMessage]
+  const { topic } = first
+  const { settings, topics } = call.context
+  call.authorize(RequestCode.SEND_MESSAGE, ...sendNeeds(topic, settings.brokerClusterName))
+  if (!call.mayForward) {
+    const queueId = Number(call.request.ext.queueId)
+    const queues = topics.get(topic)?.writeQueueNums ?? 0
+    // The route of the broker group that chose the queue may be out of date.
+    store(call, messages, queueId >= 0 && queueId < queues ? queueId : undefined, queues)
+    return
+  }
+  let isRouted = false
+  withBrokerGroups(call, topic, (groups) => {
+    isRouted = true
+    route(call, messages, groups.filter(takesSends))
+  })
+  if (!isRouted) messages = messages.map((sent) => ({ ...sent, body: Buffer.from(sent.body) }))
+}
+
+function readMessages(call: GrpcCall): SentMessage[] {
+  const { messages } = call.decode('SendMessageRequest')
+  const topic = messages[0]?.topic.name
+  if (topic === undefined || messages.length > MAX_MESSAGES) {
     throw new GrpcError(GrpcCode.MESSAGE_CORRUPTED, `a call has 1 to ${MAX_MESSAGES} messages`)
   }
-  const results: SendResult[] = []
+  checkTopicName(topic)
+  const { settings, clock } = call.context
+  const { maxMessageSize, timerMaxDelaySec } = settings
+  return messages.map((message) => {
+    const { deliveryTimestamp = 0, liteTopic } = message.systemProperties
+    if (message.topic.name !== topic) {
+      throw new GrpcError(GrpcCode.MESSAGE_CORRUPTED, 'the messages of a call have one topic')
+    }
+    if (message.body.length > maxMessageSize) {
+      const text = `the body has ${message.body.length} bytes, maxMessageSize is ${maxMessageSize}`
+      throw new GrpcError(GrpcCode.MESSAGE_BODY_TOO_LARGE, text)
+    }
+    if (deliveryTimestamp - clock.wallMs() > timerMaxDelaySec * 1_000) {
+      const text = `the delay is longer than timerMaxDelaySec, which is ${timerMaxDelaySec} s`
+      throw new GrpcError(GrpcCode.ILLEGAL_DELIVERY_TIME, text)
+    }
+    if (liteTopic !== '' && !isLiteName(liteTopic)) {
+      const text = 'the name of a lite topic has only letters, digits, - and _'
+      throw new GrpcError(GrpcCode.ILLEGAL_LITE_TOPIC, text)
+    }
+    return readMessage(message)
+  })
+}
+
+/** Messages with the same key keep their order, so they need one queue. */
+function keyOf({ properties }: SentMessage): string | undefined {
+  return properties.get(PropertyName.LITE_TOPIC) ?? properties.get(PropertyName.SHARDING_KEY)
+}
+
+/** The messages of a call stay together. Without a key they stay here, if this group takes them. */
+function route(call: GrpcCall, messages: SentMessage[], open: readonly BrokerGroup[]): void {
+  const key = keyOf(messages[0] as SentMessage)
+  const own = open.find(({ isOwn }) => isOwn)
+  const keyed = key === undefined ? undefined : queueOfKey(key, open)
+  const target = keyed?.group ?? own ?? open[Math.floor(call.context.random() * open.length)]
+  if (target === undefined || target.isOwn) {
+    store(call, messages, keyed?.queueId, own?.writeQueueNums ?? 0)
+  } else call.forward({ groups: [target.members], queueId: keyed?.queueId })
+}
+
+/** `queueId`: for the key of the first message. `writeQueues`: of this group; 0: it is closed. */
+function store(
+  call: GrpcCall,
+  messages: readonly SentMessage[],
+  queueId: number | undefined,
+  writeQueues: number,
+): void {
+  const { context, request } = call
+  const firstKey = keyOf(messages[0] as SentMessage)
+  const entries: SendResult[] = []
   let waiting = messages.length
   for (const [place, sent] of messages.entries()) {
-    const { id } = sent
-    call.ask(
-      RequestCode.SEND_MESSAGE,
-      headerOf(sent, call),
-      (answer) => {
-        results[place] = resultOf(id, answer)
-        waiting -= 1
-        if (waiting === 0) replyResults(call, messages[0]?.topic ?? '', results)
-      },
-      sent.body,
-    )
+    const { topic, body, sysFlag } = sent
+    const origin = call.origin(RequestCode.SEND_MESSAGE, (answer) => {
+      entries[place] = resultOf(sent.id, answer, context.settings.brokerName)
+      waiting -= 1
+      if (waiting > 0) return
+      const status = commonStatus(entries.map((entry) => entry.status))
+      // For the thread with the client's socket, which can then do without this one.
+      const ext = status === OK ? { topic, writeQueues: String(writeQueues) } : undefined
+      call.respond(framed('SendMessageResponse', { status, entries }), ext)
+    })
+    const key = keyOf(sent)
+    const queues = context.topics.get(topic)?.writeQueueNums ?? DEFAULT_QUEUES
+    const chosen = key === firstKey ? queueId : undefined
+    const header = {
+      producerGroup: topic,
+      topic,
+      defaultTopic: SystemTopic.AUTO_CREATE_TOPIC_KEY,
+      defaultTopicQueueNums: DEFAULT_QUEUES,
+      queueId: key === undefined ? ANY_QUEUE : (chosen ?? consistentHash(key, queues)),
+      sysFlag,
+      bornTimestampMs: sent.bornMs || context.clock.wallMs(),
+      flag: 0,
+      reconsumeTimes: 0,
+      maxReconsumeTimes: undefined,
+      batch: false,
+    }
+    const { ticket } = origin
+    const properties = new Map(sent.properties)
+    const pending = { send: header, ticket, version: request.version, body, properties }
+    answerLater(context, ticket, () => {
+      const answer = send(pending, origin, context)
+      if (answer !== undefined) context.answer(ticket, answer)
+    })
   }
 }
 
-function headerOf(sent: SentMessage, call: GrpcCall): Record<string, string> {
-  const { topic, properties, sysFlag } = sent
-  const config = call.context.topics.get(topic)
-  const group = properties.get('__SHARDINGKEY')
-  const queueId =
-    group === undefined || config === undefined
-      ? ANY_QUEUE
-      : queueOfGroup(group, config.writeQueueNums)
-  return {
-    producerGroup: topic,
-    topic,
-    defaultTopic: SystemTopic.AUTO_CREATE_TOPIC_KEY,
-    defaultTopicQueueNums: String(DEFAULT_QUEUES),
-    queueId: String(queueId),
-    sysFlag: String(sysFlag),
-    bornTimestamp: String(sent.bornMs || call.context.clock.wallMs()),
-    flag: '0',
-    properties: formatProperties(properties),
-    reconsumeTimes: '0',
-    batch: 'false',
-  }
+function resultOf(messageId: string, answer: Answer, brokerName: string): SendResult {
+  const status = statusOf(answer)
+  if (status !== OK) return { status, messageId }
+  const { msgId = '', queueOffset = '0', recallHandle } = answer.ext ?? {}
+  const { physicalOffset } = parseOffsetMessageId(msgId)
+  const transactionId = transactionIdOf(messageId, brokerName, queueOffset, physicalOffset)
+  return { status, messageId, transactionId, offset: Number(queueOffset), recallHandle }
 }
 
-function resultOf(id: string, answer: Answer): SendResult {
-  const { ext = {} } = answer
-  const isStored = answer.code === ResponseCode.SUCCESS
-  const offset = Number(ext.queueOffset ?? 0)
-  return {
-    status: statusOf(answer),
-    id,
-    offset,
-    transactionId: isStored
-      ? transactionIdOf(id, offset, parseOffsetMessageId(ext.msgId ?? '').physicalOffset)
-      : '',
-    recallHandle: ext.recallHandle ?? '',
-  }
-}
-
-/** The unique key, and where the message is: in its queue, and in the log. */
+/** The unique key, and where the message is: at which broker group, in its queue, in the log. */
 export function transactionIdOf(
   id: string,
+  brokerName: string,
   queueOffset: string | number,
   physicalOffset: string | number,
 ): string {
-  return `${id}:${queueOffset}:${physicalOffset}`
-}
-
-/** For the thread with the client's socket, which can then do without this one. */
-function queuesExt({ context }: GrpcCall, topic: string): Record<string, string> {
-  return { topic, writeQueues: String(context.topics.get(topic)?.writeQueueNums ?? 0) }
-}
-
-function replyResults(call: GrpcCall, topic: string, results: readonly SendResult[]): void {
-  const status = commonStatus(results.map((result) => result.status))
-  const write = (writer: MessageWriter): void => {
-    for (const result of [...results].reverse()) {
-      const from = writer.sizeBytes
-      if (result.recallHandle !== '') writer.text(5, result.recallHandle)
-      writer.int(4, result.offset)
-      if (result.transactionId !== '') writer.text(3, result.transactionId)
-      writeStatus(writer.text(2, result.id), result.status).wrap(2, from)
-    }
-  }
-  // A rejected sender learns nothing about the topic.
-  const isStored = results[0]?.status.code === GrpcCode.OK
-  call.reply(status, write, isStored ? queuesExt(call, topic) : undefined)
+  return `${id}|${brokerName}:${queueOffset}:${physicalOffset}`
 }
 
 export function recallMessage(call: GrpcCall): void {
-  const { fields } = call
-  let topic = ''
-  let recallHandle = ''
-  while (fields.next()) {
-    if (fields.number === 1) topic = nameIn(fields)
-    else if (fields.number === 2) recallHandle = fields.text()
-  }
-  const ext = { producerGroup: topic, topic, recallHandle }
-  call.ask(RequestCode.RECALL_MESSAGE, ext, (answer) => {
-    call.reply(statusOf(answer), (writer) => writer.text(2, answer.ext?.msgId ?? ''))
+  const request = call.decode('RecallMessageRequest')
+  const [topic, handle] = [request.topic.name, request.recallHandle]
+  checkTopicName(topic)
+  call.authorize(RequestCode.RECALL_MESSAGE, topicNeed(topic, ['Pub']))
+  const owner = readRecallHandle(handle)?.brokerName
+  if (owner === undefined) throw new GrpcError(GrpcCode.BAD_REQUEST, 'recall handle is invalid')
+  if (forwardToOwner(call, topic, owner, GrpcCode.INTERNAL_SERVER_ERROR)) return
+  const { connectionId } = call.request.ticket
+  const wanted = { topic, handle, producerGroup: topic }
+  recall(wanted, connectionId, call.context, (failure, messageId) => {
+    if (failure !== undefined) call.reply(call.statusOfError(failure))
+    else call.respond(framed('RecallMessageResponse', { status: OK, messageId }))
   })
 }
 
 export function endTransaction(call: GrpcCall): void {
-  const { fields } = call
-  let topic = ''
-  let transactionId = ''
-  let resolution = 0
-  let source = 0
-  while (fields.next()) {
-    if (fields.number === 1) topic = nameIn(fields)
-    else if (fields.number === 3) transactionId = fields.text()
-    else if (fields.number === 4) resolution = fields.value
-    else if (fields.number === 5) source = fields.value
-  }
-  const [, key, halfOffset, physicalOffset] = /^(.+):(\d+):(\d+)$/.exec(transactionId) ?? []
-  if (key === undefined || halfOffset === undefined || physicalOffset === undefined) {
-    const reason = `'${transactionId}' is no transaction of this broker`
+  const { transactionId, resolution, source, ...request } = call.decode('EndTransactionRequest')
+  const topic = request.topic.name
+  checkTopicName(topic)
+  call.authorize(RequestCode.END_TRANSACTION, topicNeed(topic, ['Pub']))
+  const [, uniqueKey, owner, halfOffset, physicalOffset] = TRANSACTION_ID.exec(transactionId) ?? []
+  if (uniqueKey === undefined || !Number.isSafeInteger(Number(physicalOffset))) {
+    const reason = `'${transactionId}' is no transaction of this cluster`
     throw new GrpcError(GrpcCode.INVALID_TRANSACTION_ID, reason)
   }
-  const ext = {
-    producerGroup: topic,
-    topic,
-    tranStateTableOffset: halfOffset,
-    commitLogOffset: physicalOffset,
-    commitOrRollback: String(RESOLUTIONS[resolution] ?? 0),
-    fromTransactionCheck: String(source === FROM_CHECK),
-    msgId: key,
-    transactionId: key,
+  // The producer does not know yet. It will be asked.
+  if (resolution !== Resolution.COMMIT && resolution !== Resolution.ROLLBACK) {
+    call.reply(OK)
+    return
   }
-  call.ask(RequestCode.END_TRANSACTION, ext, (answer) => call.reply(statusOf(answer)))
+  const code = GrpcCode.INTERNAL_SERVER_ERROR
+  if (owner !== undefined && forwardToOwner(call, topic, owner, code)) return
+  call.operations.transactions.endTransaction({
+    origin: call.origin(RequestCode.END_TRANSACTION),
+    producerGroup: topic,
+    uniqueKey,
+    halfOffset: Number(halfOffset),
+    physicalOffset: Number(physicalOffset),
+    isCommit: resolution === Resolution.COMMIT,
+    fromCheck: source === FROM_CHECK,
+  })
 }

@@ -1,20 +1,36 @@
 /** Stored messages as gRPC clients get them. */
 import { hash } from 'node:crypto'
+import zlib, { crc32 } from 'node:zlib'
 import type { MessageWriter } from '@ringledger/grpc'
-import { MessageSysFlag, PropertyName } from '@ringledger/protocol'
+import {
+  ByteRange,
+  MessageSysFlag,
+  msgBodyRange,
+  msgSysFlag,
+  PropertyName,
+} from '@ringledger/protocol'
+import { writeResource } from '../../shared/grpc/fields.ts'
 import { MessageType } from '../../shared/grpc/message-types.ts'
-import { writeResource } from './grpc-call.ts'
+import { Encoding, proto } from '../../shared/grpc/schema.ts'
 import { type MessageView, systemProperty } from './message-view.ts'
 
-const IDENTITY = 1
-const GZIP = 2
-/** All clients write a SHA1 in the same way, which they do not with a CRC32. */
-const SHA1 = 3
+const MESSAGE = proto.numbers('Message')
+const PROPERTY = proto.numbers('Property')
+const SYSTEM = proto.numbers('SystemProperties')
+const DIGEST = proto.numbers('Digest')
+const DEAD_LETTER = proto.numbers('DeadLetterQueue')
+const DigestType = { CRC32: 1, SHA1: 3 } as const
+/** From here on a checksum has eight digits. */
+const LEAST_FULL_CRC = 0x1000_0000
+const GZIP_MAGIC = 0x1f8b
+/** With all else in a response, this fits a frame. */
+const DECOMPRESSION = { maxOutputLength: 8 * 1_024 * 1_024 }
 const SPACE = 0x20
 
 const TAGS = systemProperty(PropertyName.TAGS)
 const KEYS = systemProperty(PropertyName.KEYS)
 const ID = systemProperty(PropertyName.UNIQ_KEY)
+const ORIGIN_ID = systemProperty(PropertyName.ORIGIN_MESSAGE_ID)
 const DELIVER_MS = systemProperty(PropertyName.TIMER_DELIVER_MS)
 const DELAY = systemProperty(PropertyName.DELAY)
 const BORN_HOST = systemProperty(PropertyName.BORN_HOST)
@@ -36,29 +52,74 @@ export interface Delivery {
   readonly invisibleMs: number
   /** 1 for the first time. */
   readonly attempt: number
+  /** As the client calls its own. */
+  readonly language: string | undefined
 }
 
-/** Writes the fields of a `Message`. */
+/**
+ * Remoting producers compress with zlib or zstd, for which gRPC has no encoding. Returns the plain
+ * body of such a message; undefined for others, and if it is corrupt or too large.
+ */
+export function decompressed(bytes: Buffer, start: number): Buffer | undefined {
+  const sysFlag = msgSysFlag(bytes, start)
+  if ((sysFlag & MessageSysFlag.COMPRESSED) === 0) return undefined
+  const range = msgBodyRange(bytes, start, new ByteRange())
+  const body = bytes.subarray(range.start, range.end)
+  if (body.length < 2 || body.readUInt16BE(0) === GZIP_MAGIC) return undefined
+  const isZstd = (sysFlag & MessageSysFlag.COMPRESSION_MASK) === MessageSysFlag.COMPRESSION_ZSTD
+  try {
+    return (isZstd ? zlib.zstdDecompressSync : zlib.inflateSync)(body, DECOMPRESSION)
+  } catch {
+    // The client gets it as it is stored, and says what is wrong with it.
+    return undefined
+  }
+}
+
+/** Writes the fields of a `Message`. `plainBody`: from `decompressed`. */
 export function writeMessage(
   writer: MessageWriter,
   message: MessageView,
+  plainBody: Buffer | undefined,
   delivery: Delivery | undefined,
 ): void {
-  const { bytes, body, topic, own } = message
-  writer.range(4, bytes, body.start, body.end)
+  const { bytes, own, sysFlag } = message
+  const body = plainBody ?? bytes.subarray(message.body.start, message.body.end)
+  writer.blob(MESSAGE.body, body)
   const system = writer.sizeBytes
+  const isCompressed = plainBody === undefined && (sysFlag & MessageSysFlag.COMPRESSED) !== 0
+  writer.int(SYSTEM.bodyEncoding, isCompressed ? Encoding.GZIP : Encoding.IDENTITY)
+  writeDigest(writer, body, delivery?.language)
   writeSystemProperties(writer, message, delivery)
-  writer.wrap(3, system)
+  writer.wrap(MESSAGE.systemProperties, system)
   for (let at = own.length - 4; at >= 0; at -= 4) {
     const entry = writer.sizeBytes
-    writer.range(2, bytes, own[at + 2] as number, own[at + 3] as number)
-    writer.range(1, bytes, own[at] as number, own[at + 1] as number).wrap(2, entry)
+    writer.range(PROPERTY.value, bytes, own[at + 2] as number, own[at + 3] as number)
+    writer.range(PROPERTY.name, bytes, own[at] as number, own[at + 1] as number)
+    writer.wrap(MESSAGE.userProperties, entry)
   }
-  if (delivery !== undefined) writeResource(writer, 1, delivery.topic)
-  else {
-    const from = writer.sizeBytes
-    writer.range(2, bytes, topic.start, topic.end).wrap(1, from)
-  }
+  writeResource(writer, MESSAGE.topic, delivery?.topic ?? message.topicName)
+}
+
+/**
+ * All clients write a SHA-1 in the same way, which they do not with a CRC32. That costs less, and
+ * Java's is known: upper case, so that only leading zeros could differ.
+ */
+function writeDigest(writer: MessageWriter, body: Buffer, language: string | undefined): void {
+  const from = writer.sizeBytes
+  const crc = language === 'JAVA' ? crc32(body) : 0
+  const isCrc = crc >= LEAST_FULL_CRC
+  const checksum = isCrc ? hexOf(crc) : hash('sha1', body, 'hex').toUpperCase()
+  writer.text(DIGEST.checksum, checksum)
+  writer.int(DIGEST.type, isCrc ? DigestType.CRC32 : DigestType.SHA1).wrap(SYSTEM.bodyDigest, from)
+}
+
+const HEX: readonly string[] = Array.from({ length: 256 }, (_, byte) => {
+  return byte.toString(16).toUpperCase().padStart(2, '0')
+})
+
+/** `toString(16)` takes several times as long above 2^31. */
+function hexOf(crc: number): string {
+  return `${HEX[crc >>> 24]}${HEX[(crc >>> 16) & 255]}${HEX[(crc >>> 8) & 255]}${HEX[crc & 255]}`
 }
 
 function writeSystemProperties(
@@ -66,29 +127,28 @@ function writeSystemProperties(
   message: MessageView,
   delivery: Delivery | undefined,
 ): void {
-  const { bytes, body } = message
   writeDeadLetter(writer, message)
   const priority = Number(message.text(PRIORITY) ?? -1)
-  if (priority >= 0 && priority <= MAX_PRIORITY) writer.int(22, priority)
-  writeProperty(writer, 21, message, LITE_TOPIC)
-  writeProperty(writer, 18, message, TRACE_CONTEXT)
-  writeProperty(writer, 17, message, GROUP)
-  writer.int(16, delivery?.attempt ?? message.reconsumeTimes + 1)
-  if (delivery !== undefined) writer.time(15, delivery.invisibleMs)
-  writer.int(14, message.queueOffset).int(13, message.queueId)
-  if (delivery !== undefined) writer.text(12, delivery.handle)
+  if (priority >= 0 && priority <= MAX_PRIORITY) writer.int(SYSTEM.priority, priority)
+  writeProperty(writer, SYSTEM.liteTopic, message, LITE_TOPIC)
+  writeProperty(writer, SYSTEM.traceContext, message, TRACE_CONTEXT)
+  writeProperty(writer, SYSTEM.messageGroup, message, GROUP)
+  writer.int(SYSTEM.deliveryAttempt, delivery?.attempt ?? message.reconsumeTimes + 1)
+  if (delivery !== undefined) writer.time(SYSTEM.invisibleDuration, delivery.invisibleMs)
+  writer.int(SYSTEM.queueOffset, message.queueOffset).int(SYSTEM.queueId, message.queueId)
+  if (delivery !== undefined) writer.text(SYSTEM.receiptHandle, delivery.handle)
   const deliverAtMs = Number(message.text(DELIVER_MS) ?? 0)
-  if (deliverAtMs > 0) writer.time(11, deliverAtMs)
-  writer.text(10, message.storeHost).time(9, message.storeTimestampMs)
-  writer.text(8, message.text(BORN_HOST) ?? message.bornHost)
-  writer.time(7, message.bornTimestampMs).int(6, typeOf(message))
-  writer.int(5, (message.sysFlag & MessageSysFlag.COMPRESSED) === 0 ? IDENTITY : GZIP)
-  const digest = writer.sizeBytes
-  const checksum = hash('sha1', bytes.subarray(body.start, body.end), 'hex')
-  writer.text(2, checksum.toUpperCase()).int(1, SHA1).wrap(4, digest)
-  writeProperty(writer, 3, message, ID)
+  if (deliverAtMs > 0) writer.time(SYSTEM.deliveryTimestamp, deliverAtMs)
+  writer.text(SYSTEM.storeHost, message.storeHost)
+  writer.time(SYSTEM.storeTimestamp, message.storeTimestampMs)
+  writer.text(SYSTEM.bornHost, message.text(BORN_HOST) ?? message.bornHost)
+  writer.time(SYSTEM.bornTimestamp, message.bornTimestampMs)
+  writer.int(SYSTEM.messageType, typeOf(message))
+  if (message.has(ID)) writeProperty(writer, SYSTEM.messageId, message, ID)
+  // The Go client gives the messages of a batch no id. A retry keeps that of the first copy.
+  else writer.text(SYSTEM.messageId, message.text(ORIGIN_ID) ?? message.offsetId)
   writeKeys(writer, message)
-  writeProperty(writer, 1, message, TAGS)
+  writeProperty(writer, SYSTEM.tag, message, TAGS)
 }
 
 function writeProperty(
@@ -109,7 +169,7 @@ function writeKeys(writer: MessageWriter, message: MessageView): void {
   for (let at = end - 1; at >= start; at--) {
     if (at > start && bytes[at] !== SPACE) continue
     const key = bytes[at] === SPACE ? at + 1 : at
-    if (key < end) writer.range(2, bytes, key, end)
+    if (key < end) writer.range(SYSTEM.keys, bytes, key, end)
     end = at
   }
 }
@@ -117,9 +177,9 @@ function writeKeys(writer: MessageWriter, message: MessageView): void {
 function writeDeadLetter(writer: MessageWriter, message: MessageView): void {
   if (!message.has(DEAD_TOPIC) || !message.has(DEAD_ID)) return
   const from = writer.sizeBytes
-  writeProperty(writer, 2, message, DEAD_ID)
-  writeProperty(writer, 1, message, DEAD_TOPIC)
-  writer.wrap(20, from)
+  writeProperty(writer, DEAD_LETTER.messageId, message, DEAD_ID)
+  writeProperty(writer, DEAD_LETTER.topic, message, DEAD_TOPIC)
+  writer.wrap(SYSTEM.deadLetterQueue, from)
 }
 
 function typeOf(message: MessageView): MessageType {

@@ -9,16 +9,17 @@ import type { AppendResult } from '../../shared/core-port-api.ts'
 import { defaultTopicConfig } from '../../state/configs.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { answerLater, failureAnswer } from '../context/failures.ts'
-import type { Ticket } from '../context/request.ts'
+import type { Answer, Ticket } from '../context/request.ts'
 import { type Subscription, tagSubscription } from '../groups/subscription.ts'
 import { appendFailure } from '../messages/put-message.ts'
 import type { OrderedQueues } from '../pop/ordered-queues.ts'
+import type { Popped } from '../pop/pop-answer.ts'
 import type { PopRequest } from '../pop/pop-request.ts'
 import { type FoundQueue, PopScan } from '../pop/pop-scan.ts'
 import { ORDERED_QUEUE_ID } from '../pop/receipt.ts'
 import { takesWholeParent } from '../topics/lite-names.ts'
 import type { LiteClient } from './lite-clients.ts'
-import type { LitePop } from './lite-requests.ts'
+import type { LitePop, LitePopParameters } from './lite-requests.ts'
 
 const EVERYTHING = tagSubscription('', '*', 0) as Subscription
 
@@ -112,7 +113,7 @@ export class LiteDelivery {
         waiting -= 1
         if (waiting > 0) return
         deferred.release(sizeBytes)
-        if (given.length > 0) this.#answer(pop, popTimeMs, given, ticket)
+        if (given.length > 0) this.#answer(pop, popTimeMs, given)
         else this.#context.answer(ticket, failureAnswer(this.#context, appendFailure(failure)))
         this.#scan.release(found)
       }
@@ -120,19 +121,10 @@ export class LiteDelivery {
     }
   }
 
-  /** The client finds the offset of each message in its properties. */
-  #answer(pop: LitePop, popTimeMs: number, given: readonly Given[], ticket: Ticket): void {
-    const { answer, stats } = this.#context
+  #answer(pop: LitePop, popTimeMs: number, given: readonly Given[]): void {
+    const { stats } = this.#context
     const { parent, group } = pop
-    answer(ticket, {
-      code: ResponseCode.SUCCESS,
-      remark: 'FOUND',
-      ext: {
-        ...headOf(pop, popTimeMs),
-        orderCountInfo: given.flatMap(({ counts }) => counts).join(';'),
-      },
-      body: Buffer.concat(given.map(({ bytes }) => bytes)),
-    })
+    pop.onPopped({ popTimeMs, reviveQueueId: ORDERED_QUEUE_ID, restCount: 0, queues: given })
     for (const { offsets, bytes } of given) {
       stats.pulled(parent, group, offsets.length, bytes.length)
     }
@@ -189,7 +181,18 @@ function asOrdered(pop: LitePop, queueName: string, maxMessages: number): PopReq
   }
 }
 
-function headOf({ invisibleMs }: LitePop, popTimeMs: number): Record<string, string> {
+/** The client finds the offset of each message in its properties. */
+export function litePopAnswer(pop: LitePopParameters, { popTimeMs, queues }: Popped): Answer {
+  const orderCountInfo = queues.flatMap(({ counts = [] }) => counts).join(';')
+  return {
+    code: ResponseCode.SUCCESS,
+    remark: 'FOUND',
+    ext: { ...headOf(pop, popTimeMs), orderCountInfo },
+    body: Buffer.concat(queues.map(({ bytes }) => bytes)),
+  }
+}
+
+function headOf({ invisibleMs }: LitePopParameters, popTimeMs: number): Record<string, string> {
   return {
     popTime: String(popTimeMs),
     invisibleTime: String(invisibleMs),

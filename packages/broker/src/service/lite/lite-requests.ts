@@ -4,6 +4,7 @@ import { authorize, groupNeed, type RequestOrigin } from '../context/authorize.t
 import type { BrokerContext } from '../context/context.ts'
 import { type BrokerRequest, RequestError } from '../context/request.ts'
 import { appendFailure } from '../messages/put-message.ts'
+import type { OnPopped } from '../pop/pop-answer.ts'
 import {
   checkId,
   checkInvisibleTime,
@@ -15,33 +16,42 @@ import { checkLiteGroup, invalid } from '../pop/popped-lite.ts'
 import { topicMissing } from '../pull/pull-request.ts'
 import { isLiteParent } from '../topics/lite-names.ts'
 
-export interface LitePop
-  extends Pick<PopRequest, 'group' | 'maxMessages' | 'invisibleMs' | 'deadlineMs' | 'attemptId'> {
+export interface LitePopParameters
+  extends Pick<PopRequest, 'group' | 'maxMessages' | 'invisibleMs' | 'attemptId'> {
   readonly clientId: string
   readonly parent: string
+  readonly waitMs: number
 }
 
-export function readLitePop(request: BrokerRequest, context: BrokerContext): LitePop {
+export interface LitePop extends LitePopParameters {
+  readonly deadlineMs: number
+  /** Gets the messages. Every other outcome goes to the ticket. */
+  readonly onPopped: OnPopped
+}
+
+export function readLitePop(request: BrokerRequest, context: BrokerContext): LitePopParameters {
   const { ext } = request
-  const maxMessages = checkMaxMessages(extInt(ext, 'maxMsgNum'), context)
-  const invisibleMs = checkInvisibleTime(extLong(ext, 'invisibleTime'))
-  const waitMs = waitOf(request, context)
-  if (!context.role.serving) throw appendFailure('NOT_LEADER')
-  const parent = requireExt(ext, 'topic')
-  const group = requireExt(ext, 'consumerGroup')
-  checkLiteParent(parent, context)
-  checkLiteGroup(group, parent, context)
-  const clientId = checkId('clientId', requireExt(ext, 'clientId'))
-  authorizeClientId(request, clientId, context)
   return {
-    clientId,
-    group,
-    parent,
-    maxMessages,
-    invisibleMs,
-    deadlineMs: context.clock.monotonicMs() + waitMs,
+    maxMessages: checkMaxMessages(extInt(ext, 'maxMsgNum'), context),
+    invisibleMs: checkInvisibleTime(extLong(ext, 'invisibleTime')),
+    waitMs: waitOf(request, context),
+    parent: requireExt(ext, 'topic'),
+    group: requireExt(ext, 'consumerGroup'),
+    clientId: requireExt(ext, 'clientId'),
     attemptId: checkId('attemptId', ext.attemptId),
   }
+}
+
+/** @throws RequestError */
+export function checkLitePop(
+  { parent, group, clientId }: LitePopParameters,
+  origin: RequestOrigin,
+  context: BrokerContext,
+): void {
+  if (!context.role.serving) throw appendFailure('NOT_LEADER')
+  checkLiteParent(parent, context)
+  checkLiteGroup(group, parent, context)
+  authorizeClientId(origin, checkId('clientId', clientId), context)
 }
 
 /**

@@ -4,6 +4,7 @@
  */
 import type { ErrorCode } from '@ringledger/base'
 import { RequestCode } from '@ringledger/protocol'
+import type { RequestOrigin } from '../context/authorize.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import { requireServing } from '../context/change-answers.ts'
 import type { BrokerContext, Handler } from '../context/context.ts'
@@ -11,10 +12,16 @@ import { changeError, failureAnswer } from '../context/failures.ts'
 import { type BrokerRequest, SUCCESS, type Ticket } from '../context/request.ts'
 import { LaterRequests } from '../messages/later-requests.ts'
 import { appendFailure } from '../messages/put-message.ts'
+import type { OnPopped } from '../pop/pop-answer.ts'
 import type { PopService } from '../pop/pop-service.ts'
 import { LITE_ADMIN_HANDLERS } from './lite-admin.ts'
-import { LiteDelivery } from './lite-delivery.ts'
-import { authorizeClientId, readLitePop } from './lite-requests.ts'
+import { LiteDelivery, litePopAnswer } from './lite-delivery.ts'
+import {
+  authorizeClientId,
+  checkLitePop,
+  type LitePopParameters,
+  readLitePop,
+} from './lite-requests.ts'
 import { LiteSubscriptionLog } from './lite-subscription-log.ts'
 import { applyChange, readChanges, type SubscriptionChange } from './lite-subscriptions.ts'
 
@@ -67,16 +74,37 @@ export class LiteService implements BrokerService {
     return hasRead
   }
 
-  #onPop(request: BrokerRequest): undefined {
-    const pop = readLitePop(request, this.#context)
-    const { ticket } = request
+  /**
+   * Messages go to `onPopped`; an empty poll and failures go to the ticket. Here and below, the
+   * caller has authorized the consumer group and the topic. @throws RequestError
+   */
+  pop(wanted: LitePopParameters, origin: RequestOrigin, onPopped: OnPopped): void {
+    checkLitePop(wanted, origin, this.#context)
+    const { ticket } = origin
+    const pop = {
+      ...wanted,
+      deadlineMs: this.#context.clock.monotonicMs() + wanted.waitMs,
+      onPopped,
+    }
     this.#pop.whenRead(ticket, () => this.#leading?.delivery.pop(pop, ticket))
+  }
+
+  #onPop(request: BrokerRequest): undefined {
+    const { ticket } = request
+    const wanted = readLitePop(request, this.#context)
+    this.pop(wanted, request, (popped) =>
+      this.#context.answer(ticket, litePopAnswer(wanted, popped)),
+    )
   }
 
   #onRequest(request: BrokerRequest): undefined {
     requireServing(this.#context)
-    const changes = readChanges(request)
-    const { code, ticket, caller } = request
+    this.changeSubscriptions(readChanges(request), request)
+  }
+
+  /** @throws RequestError */
+  changeSubscriptions(changes: readonly SubscriptionChange[], origin: RequestOrigin): void {
+    const { code, ticket, caller } = origin
     const proceed = (): void => {
       if (this.#leading === undefined) throw appendFailure('NOT_LEADER')
       for (const { clientId } of changes) {

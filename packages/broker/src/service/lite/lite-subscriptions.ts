@@ -25,7 +25,7 @@ import { checkLiteParent } from './lite-requests.ts'
 
 const MAX_PER_REQUEST = 10_000
 /** Both in the order of Apache's enums. */
-const ACTIONS = ['PARTIAL_ADD', 'PARTIAL_REMOVE', 'COMPLETE_ADD', 'COMPLETE_REMOVE'] as const
+export const ACTIONS = ['PARTIAL_ADD', 'PARTIAL_REMOVE', 'COMPLETE_ADD', 'COMPLETE_REMOVE'] as const
 const OFFSET_TYPES = ['POLICY', 'OFFSET', 'TAIL_N', 'TIMESTAMP'] as const
 const FROM_FIRST = 1
 const FROM_END = 2
@@ -37,7 +37,13 @@ export interface SubscriptionChange {
   readonly group: string
   readonly parent: string
   readonly queues: readonly string[]
-  readonly from: JsonObject | undefined
+  readonly from: OffsetOption | undefined
+}
+
+/** Where a new subscription begins. */
+export interface OffsetOption {
+  readonly type: (typeof OFFSET_TYPES)[number] | undefined
+  readonly value: number
 }
 
 /** Where a group goes on in a lite topic. */
@@ -57,16 +63,29 @@ function readChange(data: JsonObject): SubscriptionChange {
   const parent = textMember(data, 'topic')
   const names = listMember(data, 'liteTopicSet', MAX_PER_REQUEST) as readonly string[]
   const from = memberOf(data, 'offsetOption')
-  const wrong = names.find((name) => typeof name !== 'string' || !isLiteName(name))
-  if (wrong !== undefined) throw invalid(`a lite topic cannot be called ${JSON.stringify(wrong)}`)
   return {
     action: choiceMember(data, 'action', ACTIONS, undefined),
     clientId: checkId('clientId', textMember(data, 'clientId')),
     group: textMember(data, 'group'),
     parent,
-    queues: names.map((name: string) => liteQueueOf(parent, name)),
-    from: from === undefined ? undefined : asJsonObject(from, 'offsetOption'),
+    queues: liteQueuesOf(parent, names),
+    from: from === undefined ? undefined : readOffsetOption(asJsonObject(from, 'offsetOption')),
   }
+}
+
+function readOffsetOption(option: JsonObject): OffsetOption {
+  const type = choiceMember(option, 'type', OFFSET_TYPES, undefined)
+  return { type, value: numberMember(option, 'value', -1) }
+}
+
+/** @throws RequestError when a name is illegal, or there are too many */
+export function liteQueuesOf(parent: string, names: readonly string[]): string[] {
+  if (names.length > MAX_PER_REQUEST) {
+    throw invalid(`a request names at most ${MAX_PER_REQUEST} lite topics`)
+  }
+  const wrong = names.find((name) => typeof name !== 'string' || !isLiteName(name))
+  if (wrong !== undefined) throw invalid(`a lite topic cannot be called ${JSON.stringify(wrong)}`)
+  return names.map((name) => liteQueueOf(parent, name))
 }
 
 /** Returns where the group goes on elsewhere. */
@@ -128,7 +147,7 @@ function subscribeToAll(client: LiteClient, action: SubscriptionChange['action']
 function add(
   client: LiteClient,
   queueName: string,
-  from: JsonObject | undefined,
+  from: OffsetOption | undefined,
   context: BrokerContext,
 ): Move[] {
   const { group } = client
@@ -179,13 +198,11 @@ function exclude(client: LiteClient, queueName: string, context: BrokerContext):
 
 /** Undefined: the group goes on where it is. Times are not supported, as in RocketMQ. */
 function offsetOf(
-  option: JsonObject,
+  { type, value }: OffsetOption,
   queueName: string,
   group: string,
   { store, offsets }: BrokerContext,
 ): number | undefined {
-  const type = choiceMember(option, 'type', OFFSET_TYPES, undefined)
-  const value = numberMember(option, 'value', -1)
   if (!Number.isSafeInteger(value) || value < 0) {
     throw invalid('the value of offsetOption is a number from 0 on')
   }

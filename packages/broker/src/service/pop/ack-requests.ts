@@ -54,7 +54,15 @@ export interface TimeChange {
   readonly invisibleMs: number
   /** The client puts off what it got, and has not tried it. */
   readonly isSuspended: boolean
+  /**
+   * Only for changes that the broker makes on a consumer's behalf: the time that these set. A
+   * message to which the consumer has given another one since is left alone.
+   */
+  readonly renewedMs?: number | undefined
 }
+
+/** `wasOpen` false: nothing changed, for the message was acknowledged or has returned. */
+export type OnChanged = (receipt: Receipt, wasOpen: boolean) => void
 
 /** About messages of one pop; it is written at the end of the turn. */
 interface OpenRecord {
@@ -65,9 +73,19 @@ interface OpenRecord {
 
 export type OnAnswer = (answer: Answer) => void
 
-export function readPopped({ ext }: BrokerRequest, context: BrokerContext): PoppedMessage {
-  const topic = requireExt(ext, 'topic')
-  const queueId = extInt(ext, 'queueId')
+export function readPopped({ ext }: BrokerRequest): PoppedMessage {
+  return {
+    topic: requireExt(ext, 'topic'),
+    group: requireExt(ext, 'consumerGroup'),
+    queueId: extInt(ext, 'queueId'),
+    offset: extLong(ext, 'offset'),
+    receipt: readReceipt(requireExt(ext, 'extraInfo')),
+  }
+}
+
+/** @throws RequestError when there is no such queue or offset */
+export function checkPopped(message: PoppedMessage, context: BrokerContext): PoppedMessage {
+  const { topic, queueId, offset } = message
   const config = context.topics.get(topic)
   if (config === undefined) throw topicMissing(topic)
   if (queueId < 0 || queueId >= config.readQueueNums) {
@@ -76,7 +94,6 @@ export function readPopped({ ext }: BrokerRequest, context: BrokerContext): Popp
       `queueId[${queueId}] is illegal, topic:[${topic}] topicConfig.readQueueNums:[${config.readQueueNums}]`,
     )
   }
-  const offset = extLong(ext, 'offset')
   const { queues } = context.store
   // What expired for readers after it was popped can still be acknowledged.
   const [min, max] = [queues.loggedMinOffset(topic, queueId), queues.maxOffset(topic, queueId)]
@@ -86,8 +103,7 @@ export function readPopped({ ext }: BrokerRequest, context: BrokerContext): Popp
       `offset is illegal, key:${topic}@${queueId}, commit:${offset}, store:${min}~${max}`,
     )
   }
-  const receipt = readReceipt(requireExt(ext, 'extraInfo'))
-  return { topic, group: requireExt(ext, 'consumerGroup'), queueId, offset, receipt }
+  return message
 }
 
 /**
@@ -159,8 +175,17 @@ export class AckRequests {
     this.#ordered = ordered
   }
 
-  /** One answer for all, once everything is in the log. */
-  acknowledge(messages: readonly PoppedMessage[], answer: OnAnswer): void {
+  /** Whether the receipt still stands for a message that is neither acknowledged nor returned. */
+  isOpen(message: PoppedMessage): boolean {
+    return (this.#find(message)?.openBit(message.offset) ?? 0) !== 0
+  }
+
+  /** One answer for all, once everything is in the log. `onClosed` hears of those not open. */
+  acknowledge<Message extends PoppedMessage>(
+    messages: readonly Message[],
+    answer: OnAnswer,
+    onClosed?: (message: Message) => void,
+  ): void {
     let waiting = 1
     let result: Answer = SUCCESS
     const onDone = (done?: AppendResult): void => {
@@ -171,6 +196,7 @@ export class AckRequests {
     let last: OpenRecord | undefined
     for (const message of messages) {
       if (last !== undefined && this.#acknowledgeToo(message, last)) continue
+      if (onClosed !== undefined && !this.isOpen(message)) onClosed(message)
       waiting += 1
       last = this.#acknowledgeOne(message, onDone) ?? last
     }
@@ -217,33 +243,37 @@ export class AckRequests {
     return true
   }
 
-  changeTime(message: PoppedMessage, change: TimeChange, answer: OnAnswer): void {
+  changeTime(
+    message: PoppedMessage,
+    change: TimeChange,
+    onChanged: OnChanged,
+    fail: OnAnswer,
+  ): void {
     const { invisibleMs, isSuspended } = change
     const { topic, group, queueId, offset, receipt } = message
     const old = this.#find(message)
-    const bit = old?.openBit(offset) ?? 0
+    const bit = old === undefined || isConsumers(old, change) ? 0 : old.openBit(offset)
     if (receipt.reviveQueueId === ORDERED_QUEUE_ID) {
-      this.#keepClosed(message, bit === 0 ? undefined : old, change, answer)
+      this.#keepClosed(message, bit === 0 ? undefined : old, change, onChanged, fail)
       return
     }
     const again: OnWritten = (result) => {
-      if (result.ok) this.changeTime(message, change, answer)
-      else answer(this.#failure(result.code))
+      if (result.ok) this.changeTime(message, change, onChanged, fail)
+      else fail(this.#failure(result.code))
     }
     if (old !== undefined && this.#log.awaitReplaced(old, again)) return
     // Later than the receipts that it had, so that all differ.
     const lastMs = Math.max(receipt.popTimeMs, old?.popTimeMs ?? 0)
     const popTimeMs = Math.max(this.#context.clock.wallMs(), lastMs + 1)
-    const changed = changedAnswer(popTimeMs, invisibleMs, receipt.reviveQueueId)
-    // It was acknowledged, or returned already.
+    const changed = { ...receipt, startOffset: offset, popTimeMs, invisibleMs }
     if (old === undefined || bit === 0) {
-      answer(changed)
+      onChanged(changed, false)
       return
     }
     // One of several messages gets a further check point: 32 for each pop would exceed any quota.
     const { quota } = this.#log
     if (old.openMask !== bit && quota.isFull(group)) {
-      answer({ code: ResponseCode.SYSTEM_BUSY, remark: quota.reject(group) })
+      fail({ code: ResponseCode.SYSTEM_BUSY, remark: quota.reject(group) })
       return
     }
     const { startOffset } = receipt
@@ -253,9 +283,10 @@ export class AckRequests {
     const checkPoint = new CheckPoint(messages, this.#context.clock.monotonicMs())
     checkPoint.isSuspended = isSuspended
     const isAccepted = this.#log.replace(old, bit, checkPoint, (result) => {
-      answer(result.ok ? changed : this.#failure(result.code))
+      if (result.ok) onChanged(changed, true)
+      else fail(this.#failure(result.code))
     })
-    if (!isAccepted) answer(this.#failure('BUSY'))
+    if (!isAccepted) fail(this.#failure('BUSY'))
   }
 
   /** The receipt stays as it is, but for the time. */
@@ -263,33 +294,35 @@ export class AckRequests {
     { topic, offset, receipt }: PoppedMessage,
     checkPoint: CheckPoint | undefined,
     { invisibleMs, isSuspended }: TimeChange,
-    answer: OnAnswer,
+    onChanged: OnChanged,
+    fail: OnAnswer,
   ): void {
-    const { popTimeMs, reviveQueueId } = receipt
     const { clock } = this.#context
-    const elapsedMs = Math.max(0, clock.wallMs() - popTimeMs)
-    const changed = changedAnswer(popTimeMs, elapsedMs + invisibleMs, reviveQueueId)
+    const elapsedMs = Math.max(0, clock.wallMs() - receipt.popTimeMs)
+    const changed = { ...receipt, invisibleMs: elapsedMs + invisibleMs }
     const untilMs = clock.monotonicMs() + invisibleMs
     if (checkPoint === undefined) {
-      answer(changed)
+      onChanged(changed, false)
       return
     }
     const onWritten: OnWritten = (result) => {
-      answer(result.ok ? changed : this.#failure(result.code))
+      if (result.ok) onChanged(changed, true)
+      else fail(this.#failure(result.code))
     }
     // In other queues RocketMQ looks at the time alone.
     const isAccepted =
       isSuspended && isLiteQueue(topic)
         ? this.#ordered.suspend(checkPoint, untilMs, onWritten)
         : this.#ordered.keepClosed(checkPoint, offset, untilMs, onWritten)
-    if (!isAccepted) answer(this.#failure('BUSY'))
+    if (!isAccepted) fail(this.#failure('BUSY'))
   }
 
   #failure(code: ErrorCode): Answer {
     return failureAnswer(this.#context, appendFailure(code))
   }
 
-  #find({ receipt, ...message }: PoppedMessage): CheckPoint | undefined {
+  #find(message: PoppedMessage): CheckPoint | undefined {
+    const { receipt } = message
     const { popTimeMs, reviveQueueId } = receipt
     if (reviveQueueId === ORDERED_QUEUE_ID) {
       return this.#ordered.find(message.topic, message.group, message.queueId, popTimeMs)
@@ -298,11 +331,14 @@ export class AckRequests {
   }
 }
 
-export function changedAnswer(
-  popTimeMs: number,
-  invisibleMs: number,
-  reviveQueueId: number,
-): Answer {
+/** Whether a renewal would undo what the consumer has asked for, perhaps at another replica. */
+function isConsumers(checkPoint: CheckPoint, { renewedMs }: TimeChange): boolean {
+  if (renewedMs === undefined) return false
+  const { former, invisibleMs, writtenOrder } = checkPoint
+  return writtenOrder?.isSuspended === true || (former !== undefined && invisibleMs !== renewedMs)
+}
+
+export function changedAnswer({ popTimeMs, invisibleMs, reviveQueueId }: Receipt): Answer {
   return {
     code: ResponseCode.SUCCESS,
     ext: {

@@ -10,7 +10,7 @@ import { tagSubscription } from '../groups/subscription.ts'
 import { MAX_MESSAGES_PER_POP } from './check-point.ts'
 import type { OrderedQueues } from './ordered-queues.ts'
 import type { PopPositions } from './pop-positions.ts'
-import { checkGroup, checkTopic, readWaitingRequest } from './pop-request.ts'
+import { checkGroup, checkPoll, checkTopic, readPoll } from './pop-request.ts'
 import { PopScan } from './pop-scan.ts'
 import { popRetryTopicsOf } from './receipt.ts'
 import { holdForMessages, type WaitingRequest } from './waiting.ts'
@@ -41,7 +41,7 @@ export class Looking {
   /** Answers when there is a message, or when the time is up. */
   notify(request: BrokerRequest): void {
     const { ext, ticket } = request
-    const waiting = readWaitingRequest(request, this.#context)
+    const waiting = checkPoll(readPoll(request, this.#context), this.#context)
     const isOrdered = extBool(ext, 'order', false)
     this.#notify({ ...waiting, isOrdered, attemptId: ext.attemptId }, ticket)
   }

@@ -9,7 +9,7 @@ import {
   ResponseCode,
 } from '@ringledger/protocol'
 import type { Answer } from '../context/request.ts'
-import type { PopRequest } from './pop-request.ts'
+import type { PopParameters, PopRequest } from './pop-request.ts'
 import type { FoundQueue } from './pop-scan.ts'
 import { type Receipt, receiptText, topicMark } from './receipt.ts'
 
@@ -22,9 +22,21 @@ export interface PopHead {
   readonly popTimeMs: number
   readonly reviveQueueId: number
   readonly restCount: number
-  /** Only for messages that are consumed in order: how often each was popped before. */
-  readonly orderCountInfo?: string | undefined
 }
+
+export interface GivenQueue extends FoundQueue {
+  /** How often each message was popped before, if they are consumed in order. */
+  readonly counts?: readonly number[] | undefined
+}
+
+/** The result of a pop. The bytes of its messages are valid only during the callback. */
+export interface Popped extends PopHead {
+  readonly queues: readonly GivenQueue[]
+}
+
+export type OnPopped = (popped: Popped) => void
+
+type Asked = Pick<PopParameters, 'topic' | 'invisibleMs' | 'isOrdered'>
 
 /** Each answer must be sent before the next one is made: their bodies share memory. */
 export class FoundAnswers {
@@ -37,21 +49,20 @@ export class FoundAnswers {
     this.#brokerName = brokerName
   }
 
-  make(pop: PopRequest, head: PopHead, queues: readonly FoundQueue[]): Answer {
-    const ext = foundExt(pop, head, queues)
+  make(pop: Asked, popped: Popped): Answer {
+    const ext = foundExt(pop, popped)
     return {
       code: ResponseCode.SUCCESS,
       remark: 'FOUND',
       ext,
-      body: this.#bodyOf(pop, head, queues),
+      body: this.#bodyOf(pop, popped),
     }
   }
 
-  #bodyOf(pop: PopRequest, head: PopHead, queues: readonly FoundQueue[]): Buffer {
-    const { topicName } = pop.topic
+  #bodyOf(pop: Asked, { queues, popTimeMs, reviveQueueId }: Popped): Buffer {
+    const topicName = pop.topic
     const [first] = queues
     if (queues.length === 1 && first?.topic === topicName) return first.bytes
-    const { popTimeMs, reviveQueueId } = head
     this.#bodyBytes = 0
     for (const queue of queues) {
       const startOffset = queue.offsets[0] as number
@@ -108,24 +119,34 @@ export function emptyAnswer(pop: PopRequest, head: PopHead, code: number): Answe
   return { code, remark: 'NO_MESSAGE_IN_QUEUE', ext }
 }
 
-function foundExt(
-  pop: PopRequest,
-  head: PopHead,
-  queues: readonly FoundQueue[],
-): Record<string, string> {
-  const ext = headExt(pop, head)
+function foundExt(pop: Asked, popped: Popped): Record<string, string> {
+  const { queues } = popped
+  const ext = headExt(pop, popped)
   ext.startOffsetInfo = queues
     .map(({ topic, queueId, offsets }) => `${topicMark(topic)} ${queueId} ${offsets[0]}`)
     .join(';')
   ext.msgOffsetInfo = queues
     .map(({ topic, queueId, offsets }) => `${topicMark(topic)} ${queueId} ${offsets.join(',')}`)
     .join(';')
-  if (head.orderCountInfo !== undefined) ext.orderCountInfo = head.orderCountInfo
+  if (pop.isOrdered) ext.orderCountInfo = countInfo(queues)
   return ext
 }
 
+/** A count for each message that was popped before, and the lowest one of each queue. */
+function countInfo(given: readonly GivenQueue[]): string {
+  const parts: string[] = []
+  for (const { topic, queueId, offsets, counts = [] } of given) {
+    const mark = topicMark(topic)
+    for (const [at, count] of counts.entries()) {
+      if (count > 0) parts.push(`${mark} qo${queueId}%${offsets[at]} ${count}`)
+    }
+    parts.push(`${mark} ${queueId} ${Math.min(...counts)}`)
+  }
+  return parts.join(';')
+}
+
 function headExt(
-  { invisibleMs }: PopRequest,
+  { invisibleMs }: Pick<Asked, 'invisibleMs'>,
   { popTimeMs, reviveQueueId, restCount }: PopHead,
 ): Record<string, string> {
   return {

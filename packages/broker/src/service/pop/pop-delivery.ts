@@ -12,11 +12,11 @@ import { appendFailure } from '../messages/put-message.ts'
 import { CheckPoint } from './check-point.ts'
 import type { CheckPointLog } from './check-point-log.ts'
 import type { OrderedQueues } from './ordered-queues.ts'
-import { emptyAnswer, FoundAnswers } from './pop-answer.ts'
+import { emptyAnswer, type GivenQueue, type OnPopped } from './pop-answer.ts'
 import type { PopPositions } from './pop-positions.ts'
 import type { PopRequest } from './pop-request.ts'
 import { type Found, type FoundQueue, PopScan } from './pop-scan.ts'
-import { ORDERED_QUEUE_ID, topicMark } from './receipt.ts'
+import { ORDERED_QUEUE_ID } from './receipt.ts'
 import type { OnWritten } from './revive-queue.ts'
 import { holdForMessages } from './waiting.ts'
 
@@ -24,26 +24,13 @@ import { holdForMessages } from './waiting.ts'
 const REVIVE_QUEUE_ID = 0
 const NOTHING: Found = { queues: [], restCount: 0, hasUnread: false }
 
-interface GivenQueue extends FoundQueue {
-  /** How often each message was popped before, if they are consumed in order. */
-  readonly counts?: readonly number[] | undefined
+export interface Pop extends PopRequest {
+  /** Gets the messages. Every other outcome goes to the ticket. */
+  readonly onPopped: OnPopped
 }
 
 function reviveQueueOf({ isOrdered }: PopRequest): number {
   return isOrdered ? ORDERED_QUEUE_ID : REVIVE_QUEUE_ID
-}
-
-/** A count for each message that was popped before, and the lowest one of each queue. */
-function countInfo(given: readonly GivenQueue[]): string {
-  const parts: string[] = []
-  for (const { topic, queueId, offsets, counts = [] } of given) {
-    const mark = topicMark(topic)
-    for (const [at, count] of counts.entries()) {
-      if (count > 0) parts.push(`${mark} qo${queueId}%${offsets[at]} ${count}`)
-    }
-    parts.push(`${mark} ${queueId} ${Math.min(...counts)}`)
-  }
-  return parts.join(';')
 }
 
 export class PopDelivery {
@@ -53,7 +40,6 @@ export class PopDelivery {
   readonly #ordered: OrderedQueues
   readonly #scan: PopScan
   readonly #orderedScan: PopScan
-  readonly #answers: FoundAnswers
 
   constructor(
     context: BrokerContext,
@@ -66,12 +52,11 @@ export class PopDelivery {
     this.#positions = positions
     this.#ordered = ordered
     this.#scan = new PopScan(context, positions)
-    this.#answers = new FoundAnswers(context.settings.brokerName)
     this.#orderedScan = new PopScan(context, ordered)
   }
 
   /** Answers now or later. */
-  pop(pop: PopRequest, ticket: Ticket): void {
+  pop(pop: Pop, ticket: Ticket): void {
     const { connections } = this.#context
     if (ticket.oneWay || !connections.has(ticket.connectionId)) return
     const isFull = this.#log.quota.isFull(pop.group)
@@ -94,7 +79,7 @@ export class PopDelivery {
     answer(ticket, { ...emptyAnswer(pop, head, ResponseCode.POLLING_FULL), remark })
   }
 
-  #wait(pop: PopRequest, ticket: Ticket, { restCount, hasUnread }: Found): void {
+  #wait(pop: Pop, ticket: Ticket, { restCount, hasUnread }: Found): void {
     const { held, heldPops, clock } = this.#context
     const isOver = clock.monotonicMs() >= pop.deadlineMs || held.isDraining
     const isHeld = !isOver && this.#hold(pop, ticket)
@@ -108,11 +93,11 @@ export class PopDelivery {
     this.#context.answer(ticket, emptyAnswer(pop, head, code))
   }
 
-  #hold(pop: PopRequest, ticket: Ticket): boolean {
+  #hold(pop: Pop, ticket: Ticket): boolean {
     return holdForMessages(this.#context, pop, ticket, () => this.#resume(pop, ticket))
   }
 
-  #resume(held: PopRequest, ticket: Ticket): void {
+  #resume(held: Pop, ticket: Ticket): void {
     const { role, topics, answer } = this.#context
     const topic = topics.get(held.topic.topicName)
     if (!role.serving || topic === undefined) {
@@ -123,7 +108,7 @@ export class PopDelivery {
     answerLater(this.#context, ticket, () => this.pop({ ...held, topic }, ticket))
   }
 
-  #give(pop: PopRequest, ticket: Ticket, found: Found): void {
+  #give(pop: Pop, ticket: Ticket, found: Found): void {
     const { clock, deferred, heldPops } = this.#context
     const scan = this.#scanOf(pop)
     const sizeBytes = found.queues.reduce((sum, { bytes }) => sum + bytes.length, 0)
@@ -141,7 +126,7 @@ export class PopDelivery {
       deferred.release(sizeBytes)
       if (given.length === 0) {
         this.#context.answer(ticket, failureAnswer(this.#context, appendFailure(failure)))
-      } else this.#answer(pop, ticket, popTimeMs, given, found.restCount)
+      } else this.#answer(pop, popTimeMs, given, found.restCount)
       scan.release(found.queues)
       const hasRest = found.restCount > 0 || given.length < found.queues.length
       if (hasRest) heldPops.wakeOne(pop.topic.topicName, pop.group, pop.queueId)
@@ -178,18 +163,9 @@ export class PopDelivery {
     if (!this.#log.write(checkPoint, record, onDone)) onDone({ ok: false, code: 'BUSY' })
   }
 
-  #answer(
-    pop: PopRequest,
-    ticket: Ticket,
-    popTimeMs: number,
-    given: readonly GivenQueue[],
-    restCount: number,
-  ): void {
-    const { stats, answer } = this.#context
-    const reviveQueueId = reviveQueueOf(pop)
-    const orderCountInfo = pop.isOrdered ? countInfo(given) : undefined
-    const head = { popTimeMs, reviveQueueId, restCount, orderCountInfo }
-    answer(ticket, this.#answers.make(pop, head, given))
+  #answer(pop: Pop, popTimeMs: number, given: readonly GivenQueue[], restCount: number): void {
+    const { stats } = this.#context
+    pop.onPopped({ popTimeMs, reviveQueueId: reviveQueueOf(pop), restCount, queues: given })
     for (const { topic, offsets, bytes } of given) {
       stats.pulled(topic, pop.group, offsets.length, bytes.length)
     }

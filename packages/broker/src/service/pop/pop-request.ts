@@ -12,6 +12,7 @@ import {
 import { isBatchTopic, type TopicConfig } from '../../state/configs.ts'
 import type { BrokerContext, Needs } from '../context/context.ts'
 import { type BrokerRequest, RequestError } from '../context/request.ts'
+import type { PopClient } from '../groups/pop-members.ts'
 import type { Subscription } from '../groups/subscription.ts'
 import { appendFailure } from '../messages/put-message.ts'
 import { namedSubscription, topicMissing } from '../pull/pull-request.ts'
@@ -22,7 +23,7 @@ const MAX_POLL_MS = 120_000
 /** A request that is this much older than its time to wait has no client any more. */
 const LATE_MS = 500
 /** Twelve hours are the most that RocketMQ's clients ask for. */
-const MAX_INVISIBLE_MS = 3 * 24 * 3_600_000
+export const MAX_INVISIBLE_MS: number = 3 * 24 * 3_600_000
 const FROM_FIRST = 0
 /** The broker keeps such names for thousands of queues. RocketMQ's clients use 36 characters. */
 const MAX_ID_LENGTH = 255
@@ -46,14 +47,28 @@ export interface PopRequest {
   readonly attemptId: string | undefined
 }
 
-export function readPopRequest(request: BrokerRequest, context: BrokerContext): PopRequest {
+/** What a consumer waits for, in whichever protocol it said so. */
+export interface PollParameters {
+  readonly group: string
+  readonly topic: string
+  /** -1: any queue. */
+  readonly queueId: number
+  readonly waitMs: number
+  readonly expression: string | undefined
+  readonly expressionType: string | undefined
+  readonly client: PopClient
+}
+
+export interface PopParameters
+  extends PollParameters,
+    Pick<PopRequest, 'maxMessages' | 'invisibleMs' | 'fromFirst' | 'isOrdered' | 'attemptId'> {}
+
+export function readPop(request: BrokerRequest, context: BrokerContext): PopParameters {
   const { ext } = request
-  const maxMessages = checkMaxMessages(extInt(ext, 'maxMsgNums'), context)
-  const invisibleMs = checkInvisibleTime(extLong(ext, 'invisibleTime'))
   return {
-    ...readWaitingRequest(request, context),
-    maxMessages,
-    invisibleMs,
+    maxMessages: checkMaxMessages(extInt(ext, 'maxMsgNums'), context),
+    invisibleMs: checkInvisibleTime(extLong(ext, 'invisibleTime')),
+    ...readPoll(request, context),
     fromFirst: extInt(ext, 'initMode', FROM_FIRST) === FROM_FIRST,
     isOrdered: extBool(ext, 'order', false),
     attemptId: checkId('attemptId', ext.attemptId),
@@ -87,32 +102,42 @@ export function checkInvisibleTime(invisibleMs: number, leastMs: 0 | 1 = 1): num
 }
 
 /** The fields of requests that wait for messages: pops and notifications. */
-export function readWaitingRequest(
-  request: BrokerRequest,
+export function readPoll(request: BrokerRequest, context: BrokerContext): PollParameters {
+  const { ext, ticket, language, version } = request
+  return {
+    group: requireExt(ext, 'consumerGroup'),
+    topic: requireExt(ext, 'topic'),
+    queueId: extInt(ext, 'queueId', -1),
+    waitMs: waitOf(request, context),
+    expression: ext.exp,
+    expressionType: ext.expType,
+    client: { connectionId: ticket.connectionId, clientId: ext.clientId ?? '', language, version },
+  }
+}
+
+/** Creates the consumer group if it is new. @throws RequestError */
+export function checkPoll(
+  poll: PollParameters,
   context: BrokerContext,
 ): Pick<PopRequest, 'group' | 'topic' | 'queueId' | 'deadlineMs' | 'subscription'> {
-  const { ext } = request
-  const group = requireExt(ext, 'consumerGroup')
-  const topicName = requireExt(ext, 'topic')
-  const queueId = extInt(ext, 'queueId', -1)
-  const waitMs = waitOf(request, context)
+  const { group, topic: topicName, queueId, waitMs, expression, expressionType, client } = poll
   if (!context.role.serving) throw appendFailure('NOT_LEADER')
   const topic = checkTopic(topicName, queueId, context)
   checkGroup(group, context)
   const subscription = namedSubscription(
     {
       topic: topicName,
-      subscriptionText: ext.exp === '' ? undefined : ext.exp,
+      subscriptionText: expression === '' ? undefined : expression,
       subVersion: 0,
-      expressionType: ext.expType,
+      expressionType,
     },
     WITH_FILTERS,
   )
   const nowMs = context.clock.monotonicMs()
-  const member = context.groups.get(group)?.members.get(request.ticket.connectionId)
+  const member = context.groups.get(group)?.members.get(client.connectionId)
   // Most are members by their heartbeats.
-  if (member === undefined || member.clientId !== ext.clientId) {
-    context.popMembers.note(request, group, subscription, nowMs)
+  if (member?.clientId !== client.clientId) {
+    context.popMembers.note(client, group, subscription, nowMs)
   }
   return { group, topic, queueId, subscription, deadlineMs: nowMs + waitMs }
 }

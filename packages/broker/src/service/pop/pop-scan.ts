@@ -3,7 +3,13 @@
  * priority, and in the topic through which messages return to the group, which has its turn first
  * now and then. Reads them, so that only what this node can read is handed out.
  */
-import { ResponseCode } from '@ringledger/protocol'
+import {
+  ByteRange,
+  findProperty,
+  msgPropertiesRange,
+  PropertyName,
+  ResponseCode,
+} from '@ringledger/protocol'
 import type { BrokerContext } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'
 import { beginsAtFirst } from '../groups/beginnings.ts'
@@ -18,6 +24,8 @@ import type { PopRequest } from './pop-request.ts'
 import { popRetryTopicsOf } from './receipt.ts'
 
 const MAX_STARTS = 2
+const TAGS = Buffer.from(PropertyName.TAGS)
+const range = new ByteRange()
 
 export interface FoundQueue {
   readonly topic: string
@@ -168,7 +176,7 @@ export class PopScan {
       queueOffset = scan.nextBeginOffset
     }
     if (scan.damagedOffset >= 0) this.#context.store.repairUnit(topic, queueId, scan.damagedOffset)
-    if (scan.code === ResponseCode.SUCCESS) return this.#readFound(pop, queue, from)
+    if (scan.code === ResponseCode.SUCCESS) return this.#readFound(pop, queue, from, subscription)
     if (scan.nextBeginOffset !== from) {
       this.#positions.skipTo(topic, pop.group, queueId, scan.nextBeginOffset)
       if (scan.nextBeginOffset < queue.maxOffset) this.#hasUnread = true
@@ -176,7 +184,12 @@ export class PopScan {
     return scan.nextBeginOffset
   }
 
-  #readFound({ group }: PopRequest, queue: QueueView, from: number): number {
+  #readFound(
+    { group }: PopRequest,
+    queue: QueueView,
+    from: number,
+    { tags }: Subscription,
+  ): number {
     const scan = this.#scan
     const { topic, queueId } = queue
     const offsets: number[] = []
@@ -197,6 +210,7 @@ export class PopScan {
         nextOffset = this.#behindMissing(queue, queueOffset, physicalOffset)
         break
       }
+      if (tags.length > 0 && !hasTag(buffer, sizeBytes, tags)) continue
       offsets.push(queueOffset)
       sizeBytes += messageBytes
     }
@@ -226,4 +240,11 @@ export class PopScan {
     }
     return queueOffset
   }
+}
+
+/** The consume queue has only the hash of a tag, and gRPC clients do not compare the text. */
+function hasTag(bytes: Buffer, messageAt: number, tags: readonly string[]): boolean {
+  const { start, end } = msgPropertiesRange(bytes, messageAt, range)
+  const tag = findProperty(bytes, start, end, TAGS, range)
+  return tag !== undefined && tags.includes(bytes.toString('utf8', tag.start, tag.end))
 }

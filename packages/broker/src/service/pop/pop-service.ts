@@ -12,15 +12,26 @@ import type { BrokerContext, Handler } from '../context/context.ts'
 import { type Answer, type BrokerRequest, RequestError, type Ticket } from '../context/request.ts'
 import { LaterRequests } from '../messages/later-requests.ts'
 import { appendFailure } from '../messages/put-message.ts'
-import { AckRequests, readBatch, readPopped, readTimeChange } from './ack-requests.ts'
+import {
+  AckRequests,
+  changedAnswer,
+  checkPopped,
+  type OnChanged,
+  type PoppedMessage,
+  readBatch,
+  readPopped,
+  readTimeChange,
+  type TimeChange,
+} from './ack-requests.ts'
 import { CheckPointLog } from './check-point-log.ts'
 import { FastAcks } from './fast-acks.ts'
 import { Looking } from './looking.ts'
 import { OrderedQueues } from './ordered-queues.ts'
+import { FoundAnswers, type OnPopped } from './pop-answer.ts'
 import { PopDelivery } from './pop-delivery.ts'
 import { PopPositions } from './pop-positions.ts'
-import { readPopRequest } from './pop-request.ts'
-import { readPoppedLite } from './popped-lite.ts'
+import { checkPoll, type PopParameters, readPop } from './pop-request.ts'
+import { inLiteTopic } from './popped-lite.ts'
 import { Revive } from './revive.ts'
 
 interface Leading {
@@ -38,6 +49,7 @@ interface Leading {
 export class PopService implements BrokerService {
   readonly runsOn = 'leader'
   readonly #context: BrokerContext
+  readonly #answers: FoundAnswers
   #leading: Leading | undefined
   readonly handlers: ReadonlyMap<number, Handler> = new Map<number, Handler>([
     [RequestCode.POP_MESSAGE, (request) => this.#onPop(request)],
@@ -51,6 +63,7 @@ export class PopService implements BrokerService {
 
   constructor(context: BrokerContext) {
     this.#context = context
+    this.#answers = new FoundAnswers(context.settings.brokerName)
     context.openWork.pops = () => this.#openPops
     context.openWork.popLimitedGroups = () => this.#limitedGroups
   }
@@ -159,34 +172,88 @@ export class PopService implements BrokerService {
     return leading?.log.isRead === true && leading.fastAcks.take(connectionId, frame, start, end)
   }
 
-  #onPop(request: BrokerRequest): undefined {
-    const pop = readPopRequest(request, this.#context)
-    const { ticket } = request
+  /**
+   * Messages go to `onPopped`; an empty poll and failures go to the ticket. Here and below, the
+   * caller has authorized the consumer group and the topic. @throws RequestError
+   */
+  pop(wanted: PopParameters, ticket: Ticket, onPopped: OnPopped): void {
+    const { maxMessages, invisibleMs, fromFirst, isOrdered, attemptId } = wanted
+    const { group, topic, queueId, subscription, deadlineMs } = checkPoll(wanted, this.#context)
+    const pop = {
+      group,
+      topic,
+      queueId,
+      subscription,
+      deadlineMs,
+      maxMessages,
+      invisibleMs,
+      fromFirst,
+      isOrdered,
+      attemptId,
+      onPopped,
+    }
     this.whenRead(ticket, ({ delivery }) => delivery.pop(pop, ticket))
   }
 
-  #onAck(request: BrokerRequest): undefined {
-    const message = readPoppedLite(request, this.#context) ?? readPopped(request, this.#context)
-    const { ticket } = request
-    this.whenRead(ticket, ({ acks }) => acks.acknowledge([message], this.#answerTo(ticket)))
+  /** `onClosed` hears of messages that were acknowledged before, or have returned. */
+  acknowledge<Message extends PoppedMessage>(
+    messages: readonly Message[],
+    ticket: Ticket,
+    onClosed?: (message: Message) => void,
+  ): void {
+    this.whenRead(ticket, ({ acks }) =>
+      acks.acknowledge(messages, this.#answerTo(ticket), onClosed),
+    )
   }
 
-  #onBatchAck(request: BrokerRequest): undefined {
-    const messages = readBatch(request)
-    const { ticket } = request
-    this.whenRead(ticket, ({ acks }) => acks.acknowledge(messages, this.#answerTo(ticket)))
-  }
-
-  #onChangeTime(request: BrokerRequest): undefined {
-    const message = readPoppedLite(request, this.#context) ?? readPopped(request, this.#context)
-    const change = readTimeChange(request)
-    const { ticket } = request
+  /** Failures go to the ticket. @throws RequestError */
+  changeInvisibleTime(
+    message: PoppedMessage,
+    change: TimeChange,
+    ticket: Ticket,
+    onChanged: OnChanged,
+  ): void {
     if (message.offset >= this.#context.store.queues.maxOffset(message.topic, message.queueId)) {
       throw new RequestError(ResponseCode.NO_MESSAGE, `there is no message ${message.offset}`)
     }
     this.whenRead(ticket, ({ acks }) => {
-      acks.changeTime(message, change, this.#answerTo(ticket))
+      acks.changeTime(message, change, onChanged, this.#answerTo(ticket))
     })
+  }
+
+  #onPop(request: BrokerRequest): undefined {
+    const { ticket } = request
+    const wanted = readPop(request, this.#context)
+    this.pop(wanted, ticket, (popped) => {
+      this.#context.answer(ticket, this.#answers.make(wanted, popped))
+    })
+  }
+
+  #onAck(request: BrokerRequest): undefined {
+    this.acknowledge([this.#messageIn(request)], request.ticket)
+  }
+
+  #onBatchAck(request: BrokerRequest): undefined {
+    this.acknowledge(readBatch(request), request.ticket)
+  }
+
+  #onChangeTime(request: BrokerRequest): undefined {
+    const { ticket } = request
+    this.changeInvisibleTime(
+      this.#messageIn(request),
+      readTimeChange(request),
+      ticket,
+      (receipt) => {
+        this.#context.answer(ticket, changedAnswer(receipt))
+      },
+    )
+  }
+
+  #messageIn(request: BrokerRequest): PoppedMessage {
+    const message = readPopped(request)
+    const { liteTopic } = request.ext
+    if (liteTopic) return inLiteTopic(message, liteTopic, this.#context)
+    return checkPopped(message, this.#context)
   }
 
   #onLook(what: 'notify' | 'peek' | 'countWaiting', request: BrokerRequest): undefined {

@@ -2,26 +2,22 @@
  * Acknowledgements (200051) and changes of the time (200053) that name a lite topic. Which lite
  * topics a group may have is checked here for all requests.
  */
-import { extInt, extLong, ResponseCode, requireExt } from '@ringledger/protocol'
+import { ResponseCode } from '@ringledger/protocol'
 import type { BrokerContext } from '../context/context.ts'
-import { type BrokerRequest, RequestError } from '../context/request.ts'
+import { RequestError } from '../context/request.ts'
 import { isLightTopic } from '../topics/light-topics.ts'
 import { boundTopicOf, isLiteName, liteQueueOf } from '../topics/lite-names.ts'
 import type { PoppedMessage } from './ack-requests.ts'
-import { ORDERED_QUEUE_ID, readReceipt } from './receipt.ts'
+import { ORDERED_QUEUE_ID } from './receipt.ts'
 
-/** Undefined: the request is about an ordinary message. */
-export function readPoppedLite(
-  { ext }: BrokerRequest,
+/** The same message as one of a lite topic below its topic. @throws RequestError */
+export function inLiteTopic(
+  { topic: parent, group, queueId, offset, receipt }: PoppedMessage,
+  liteTopic: string,
   context: BrokerContext,
-): PoppedMessage | undefined {
-  const { liteTopic } = ext
-  if (!liteTopic) return undefined
-  const parent = requireExt(ext, 'topic')
-  const group = requireExt(ext, 'consumerGroup')
+): PoppedMessage {
   checkLiteGroup(group, parent, context)
   const topic = isLiteName(liteTopic) ? liteQueueOf(parent, liteTopic) : ''
-  const offset = extLong(ext, 'offset')
   const max = context.store.queues.maxOffset(topic, 0)
   if (!isLightTopic(topic) || offset < 0 || offset >= max) {
     throw new RequestError(
@@ -29,8 +25,7 @@ export function readPoppedLite(
       `the lite topic ${liteTopic} of ${parent} has no message ${offset}`,
     )
   }
-  const receipt = readReceipt(requireExt(ext, 'extraInfo'))
-  if (extInt(ext, 'queueId') !== 0 || receipt.reviveQueueId !== ORDERED_QUEUE_ID) {
+  if (queueId !== 0 || receipt.reviveQueueId !== ORDERED_QUEUE_ID) {
     throw invalid(`the receipt is not that of a message of a lite topic`)
   }
   return { topic, group, queueId: 0, offset, receipt }

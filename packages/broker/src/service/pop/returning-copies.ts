@@ -11,6 +11,7 @@ import {
   MessageRewriter,
   MessageSysFlag,
   messageSize,
+  offsetMessageIdOfHost,
   PropertyName,
 } from '@ringledger/protocol'
 import { DamagedLogError } from '../../store/log/log-files.ts'
@@ -22,6 +23,7 @@ const KEPT_BYTES = 128 * 1024
 /** The copy is a message of its own. */
 const DROPPED_FLAGS: number = MessageSysFlag.TRANSACTION_MASK | MessageSysFlag.INNER_BATCH
 const FIRST_POP_TIME = Buffer.from(PropertyName.FIRST_POP_TIME)
+const UNIQ_KEY = Buffer.from(PropertyName.UNIQ_KEY)
 const STRUCTURE_ONLY = { verifyBodyCrc: false }
 const NOTHING = Buffer.alloc(0)
 
@@ -144,6 +146,10 @@ export class ReturningCopies {
   }
 
   #changed(copy: MessageParts): MessageParts {
+    const { properties, propertiesStart: start, propertiesEnd: end } = copy
+    const isKnown = findProperty(properties, start, end, FIRST_POP_TIME) !== undefined
+    const added = isKnown ? NOTHING : this.#firstProperties(copy)
+    copy.brokerProperties = end - start + 1 + added.length <= MAX_PROPERTIES_BYTES ? added : NOTHING
     copy.topic = this.#topic
     copy.topicStart = 0
     copy.topicEnd = this.#topic.length
@@ -152,10 +158,15 @@ export class ReturningCopies {
     copy.storeHost = this.#context.storeHost
     copy.reconsumeTimes += this.#attempts
     copy.preparedTransactionOffset = 0
-    const { properties, propertiesStart: start, propertiesEnd: end } = copy
-    const hasRoom = end - start + 1 + this.#firstPopTime.length <= MAX_PROPERTIES_BYTES
-    const isKnown = findProperty(properties, start, end, FIRST_POP_TIME) !== undefined
-    copy.brokerProperties = hasRoom && !isKnown ? this.#firstPopTime : NOTHING
     return copy
+  }
+
+  /** A message without an id is known by where it was stored first. */
+  #firstProperties(original: MessageParts): Buffer {
+    const { properties, propertiesStart: start, propertiesEnd: end } = original
+    if (findProperty(properties, start, end, UNIQ_KEY) !== undefined) return this.#firstPopTime
+    const id = offsetMessageIdOfHost(original.storeHost, original.physicalOffset)
+    const origin = Buffer.from(`${PropertyName.ORIGIN_MESSAGE_ID}\u0001${id}\u0002`)
+    return Buffer.concat([this.#firstPopTime, origin])
   }
 }

@@ -20,7 +20,7 @@ import {
 import { defaultTopicConfig, type GroupConfig } from '../../state/configs.ts'
 import type { BrokerContext, Handler, Needs } from '../context/context.ts'
 import { failureAnswer } from '../context/failures.ts'
-import { type Answer, type BrokerRequest, RequestError, SUCCESS } from '../context/request.ts'
+import { type Answer, RequestError, SUCCESS, type Ticket } from '../context/request.ts'
 import {
   appendFailure,
   appendMessage,
@@ -35,11 +35,35 @@ import { deadLetterTopic, withTopic } from './send-retry.ts'
 /** Delay level of the first retry; each further one waits a level longer. */
 const FIRST_RETRY_LEVEL = 3
 
-export const handleSendBack: Handler = (request, context) => {
-  const { ext, ticket } = request
-  const offset = extLong(ext, 'offset')
-  const group = requireExt(ext, 'group')
-  const wantedLevel = extInt(ext, 'delayLevel')
+export interface SendBack {
+  /** The physical offset of the message. */
+  readonly offset: number
+  readonly group: string
+  /** Below 0: to the dead letters; 0: by the number of attempts. */
+  readonly delayLevel: number
+  /** Below 0: as many as the consumer group allows. */
+  readonly maxRetries: number
+}
+
+export const handleSendBack: Handler = ({ ext, ticket, version }, context) => {
+  const back = {
+    offset: extLong(ext, 'offset'),
+    group: requireExt(ext, 'group'),
+    delayLevel: extInt(ext, 'delayLevel'),
+    maxRetries: version < RocketMqVersion.V3_4_9 ? -1 : extInt(ext, 'maxReconsumeTimes', -1),
+  }
+  return sendBack(back, ticket, context)
+}
+
+/**
+ * The caller has authorized the consumer group and the message. Returns the result, or gives it to
+ * the ticket later. @throws RequestError
+ */
+export function sendBack(
+  { offset, group, delayLevel: wantedLevel, maxRetries }: SendBack,
+  ticket: Ticket,
+  context: BrokerContext,
+): Answer | undefined {
   if (!context.role.serving) throw appendFailure('NOT_LEADER')
   const config = context.subscriptionGroups.findOrCreate(group)
   if (config === undefined) {
@@ -67,7 +91,7 @@ export const handleSendBack: Handler = (request, context) => {
       `the message at ${offset} is an inner batch, which cannot be given back as a whole`,
     )
   }
-  const limit = maxReconsumeTimes(request, config)
+  const limit = maxRetries < 0 ? config.retryMaxTimes : maxRetries
   const dead = wantedLevel < 0 || original.reconsumeTimes >= limit
   const level = wantedLevel > 0 ? wantedLevel : FIRST_RETRY_LEVEL + original.reconsumeTimes
   const message = dead
@@ -89,11 +113,6 @@ export const handleSendBack: Handler = (request, context) => {
 /** Clients then try to send the message to another broker. */
 function forbidden(place: string): RequestError {
   return new RequestError(ResponseCode.NO_PERMISSION, `${place} sending message is forbidden`)
-}
-
-function maxReconsumeTimes({ ext, version }: BrokerRequest, config: GroupConfig): number {
-  const wanted = version < RocketMqVersion.V3_4_9 ? -1 : extInt(ext, 'maxReconsumeTimes', -1)
-  return wanted < 0 ? config.retryMaxTimes : wanted
 }
 
 function retryMessage(
@@ -140,7 +159,7 @@ function copyOf(original: StoredMessage, topic: string, queueId: number): Outgoi
 
 function append(
   message: OutgoingMessage,
-  ticket: BrokerRequest['ticket'],
+  ticket: Ticket,
   statKey: string,
   dead: boolean,
   context: BrokerContext,

@@ -27,7 +27,7 @@ const HAS_LONG_NAMES: ReadonlySet<number> = new Set<number>([
 
 /** A send whose topic may still have to be created. */
 export interface PendingSend {
-  readonly send: SendRequest
+  readonly send: Omit<SendRequest, 'properties'>
   readonly ticket: Ticket
   readonly version: number
   readonly body: Buffer

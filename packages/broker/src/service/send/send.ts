@@ -17,9 +17,10 @@ import {
 } from '@ringledger/protocol'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import { storesOnce, type TopicConfig } from '../../state/configs.ts'
+import type { RequestOrigin } from '../context/authorize.ts'
 import type { BrokerContext, Handler, Needs } from '../context/context.ts'
 import { failureAnswer, topicText } from '../context/failures.ts'
-import { type Answer, type BrokerRequest, RequestError, type Ticket } from '../context/request.ts'
+import { type Answer, RequestError, type Ticket } from '../context/request.ts'
 import { nameLiteQueue } from '../lite/lite-sends.ts'
 import type { OutgoingMessage } from '../messages/put-message.ts'
 import {
@@ -52,24 +53,28 @@ const PREPARED = MessageSysFlag.TRANSACTION_PREPARED_TYPE
 
 export const handleSend: Handler = (request, context) => {
   try {
-    return trySend(request, context)
+    const { ticket, version, body } = request
+    const send = readSendRequest(request)
+    const properties = parseProperties(send.properties)
+    return sendMessage({ send, ticket, version, body, properties }, request, context)
   } catch (error) {
     return sendAnswer(context, failureAnswer(context, error))
   }
 }
 
-function trySend(request: BrokerRequest, context: BrokerContext): Answer | undefined {
-  const send = readSendRequest(request)
+/**
+ * Stores a message of any protocol; the caller has authorized its topic. Returns the result, or
+ * gives it to the ticket later. @throws RequestError
+ */
+export function sendMessage(
+  pending: PendingSend,
+  origin: RequestOrigin,
+  context: BrokerContext,
+): Answer | undefined {
+  const { send } = pending
   if (!context.role.serving) throw appendFailure('NOT_LEADER')
   checkTopic(send.topic, context)
-  const pending: PendingSend = {
-    send,
-    ticket: request.ticket,
-    version: request.version,
-    body: request.body,
-    properties: parseProperties(send.properties),
-  }
-  authorizeProperties(request, pending, context)
+  authorizeProperties(origin, pending, context)
   checkKind(pending, context)
   const config = context.topics.get(send.topic)
   if (config !== undefined) return sendTo(config, pending, context)
@@ -176,7 +181,8 @@ function sendAfterCreation(
   pending: PendingSend,
   context: BrokerContext,
 ): undefined {
-  const keptBytes = pending.body.length + pending.send.properties.length
+  let keptBytes = pending.body.length
+  for (const [name, value] of pending.properties) keptBytes += name.length + value.length
   withTopic(config, keptBytes, context, {
     ticket: pending.ticket,
     onError: (error) => sendAnswer(context, failureAnswer(context, error)),
@@ -241,7 +247,7 @@ function store(
 /** @throws RequestError when the topic does not have the queue that the client wants. */
 export function queueIdOf(
   config: TopicConfig,
-  send: SendRequest,
+  send: Pick<SendRequest, 'queueId'>,
   ticket: Ticket,
   context: Needs<'connections' | 'random'>,
 ): number {

@@ -13,29 +13,49 @@ import {
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import type { BrokerContext, Handler } from '../context/context.ts'
 import { failureAnswer } from '../context/failures.ts'
-import { type BrokerRequest, RequestError } from '../context/request.ts'
+import { type Answer, RequestError } from '../context/request.ts'
 import { appendFailure, encodeOutgoing, type OutgoingMessage } from '../messages/put-message.ts'
 import { type RecallHandle, readRecallHandle, routeTimer } from './timer-message.ts'
 import { DELIVERED } from './timer-recalls.ts'
 
 const RECALL_TAG = '_RECALL_TAG_'
 
-const handleRecall: Handler = (request, context) => {
+export interface Recall {
+  readonly topic: string
+  readonly handle: string
+  readonly producerGroup: string
+}
+
+const handleRecall: Handler = ({ ext, ticket }, context) => {
   const region = { MSG_REGION: context.settings.regionId }
+  const fail = (error: unknown): Answer => ({ ...failureAnswer(context, error), ext: region })
   try {
-    const handle = checkedHandle(request, context)
-    const message = recallMessage(request, handle, context)
-    routeTimer(message, context)
-    takeBack(context, message, (result) => {
-      const answer = result.ok
-        ? { code: ResponseCode.SUCCESS, ext: { ...region, msgId: handle.uniqueKey } }
-        : { ...failureAnswer(context, recallFailure(result.code)), ext: region }
-      context.answer(request.ticket, answer)
+    const topic = requireExt(ext, 'topic')
+    const handle = requireExt(ext, 'recallHandle')
+    const wanted = { topic, handle, producerGroup: ext.producerGroup ?? '' }
+    recall(wanted, ticket.connectionId, context, (failure, msgId) => {
+      const done = { code: ResponseCode.SUCCESS, ext: { ...region, msgId } }
+      context.answer(ticket, failure === undefined ? done : fail(failure))
     })
     return undefined
   } catch (error) {
-    return { ...failureAnswer(context, error), ext: region }
+    return fail(error)
   }
+}
+
+/** The caller has authorized the topic. @throws RequestError */
+export function recall(
+  wanted: Recall,
+  connectionId: number,
+  context: BrokerContext,
+  onDone: (failure: RequestError | undefined, messageId: string) => void,
+): void {
+  const handle = checkedHandle(wanted, context)
+  const message = recallMessage(wanted, connectionId, handle, context)
+  routeTimer(message, context)
+  takeBack(context, message, (result) => {
+    onDone(result.ok ? undefined : recallFailure(result.code), handle.uniqueKey)
+  })
 }
 
 /**
@@ -59,17 +79,16 @@ export function takeBack(
   })
 }
 
-function checkedHandle({ ext }: BrokerRequest, context: BrokerContext): RecallHandle {
+function checkedHandle({ topic, handle: text }: Recall, context: BrokerContext): RecallHandle {
   const { settings, role, topics, clock } = context
   if (!settings.recallMessageEnable) {
     throw refused(ResponseCode.NO_PERMISSION, 'operation is forbidden')
   }
   if (!role.serving) throw refused(ResponseCode.SLAVE_NOT_AVAILABLE, 'broker service not available')
-  const topic = requireExt(ext, 'topic')
   if (topics.get(topic) === undefined) {
     throw refused(ResponseCode.TOPIC_NOT_EXIST, `the topic[${topic}] not exist`)
   }
-  const handle = readRecallHandle(requireExt(ext, 'recallHandle'))
+  const handle = readRecallHandle(text)
   if (handle === undefined) {
     throw new RequestError(ResponseCode.ILLEGAL_OPERATION, 'recall handle is invalid')
   }
@@ -95,7 +114,8 @@ function refused(code: number, reason: string): RequestError {
 }
 
 function recallMessage(
-  { ext, ticket }: BrokerRequest,
+  { producerGroup }: Recall,
+  connectionId: number,
   handle: RecallHandle,
   { clock, connections }: BrokerContext,
 ): OutgoingMessage {
@@ -108,12 +128,12 @@ function recallMessage(
       [PropertyName.TIMER_DEL_UNIQKEY, `${handle.topic}+${handle.uniqueKey}`],
       [PropertyName.UNIQ_KEY, handle.uniqueKey],
       [PropertyName.TIMER_DELIVER_MS, String(handle.timeMs)],
-      [PropertyName.PRODUCER_GROUP, ext.producerGroup ?? ''],
+      [PropertyName.PRODUCER_GROUP, producerGroup],
     ]),
     flag: 0,
     sysFlag: 0,
     bornTimestampMs: clock.wallMs(),
-    bornHost: connections.hostOf(ticket.connectionId),
+    bornHost: connections.hostOf(connectionId),
     reconsumeTimes: 0,
   }
 }

@@ -24,6 +24,8 @@ interface WantedRoute {
   route: TopicRoute | undefined
   wantedAtMs: number
   askAtMs: number
+  /** Somebody has waited for it in vain. */
+  isLate?: boolean
 }
 
 interface Waiting {
@@ -55,8 +57,8 @@ export class ClusterRoutes implements BrokerService {
       onRoute(known.route)
       return
     }
-    const isFull = this.#waiting.length >= MAX_WAITING || this.#routes.size >= MAX_TOPICS
-    if (isFull && known === undefined) {
+    const isFull = known === undefined && this.#routes.size >= MAX_TOPICS
+    if (isFull || this.#waiting.length >= MAX_WAITING) {
       onRoute(undefined)
       return
     }
@@ -65,6 +67,15 @@ export class ClusterRoutes implements BrokerService {
     }
     this.#waiting.push({ topic, untilMs: nowMs + HOLD_MS, onRoute })
     this.#nextMs = Math.min(this.#nextMs, nowMs)
+  }
+
+  /** Like `find`, but only the first callers wait: sends must not while name servers are down. */
+  findQuickly(topic: string, onRoute: OnRoute): void {
+    const known = this.#routes.get(topic)
+    if (known?.isLate) {
+      known.wantedAtMs = this.#clock.monotonicMs()
+      onRoute(known.route)
+    } else this.find(topic, onRoute)
   }
 
   get nextMs(): number {
@@ -82,7 +93,14 @@ export class ClusterRoutes implements BrokerService {
       }
     }
     if (due.length > 0) this.#ask({ routes: due, consumers: [] })
-    this.#answer(({ untilMs }) => nowMs >= untilMs)
+    const late = new Set<string>()
+    for (const { topic, untilMs } of this.#waiting) if (nowMs >= untilMs) late.add(topic)
+    for (const topic of late) {
+      const wanted = this.#routes.get(topic)
+      if (wanted !== undefined) wanted.isLate = true
+    }
+    // All of a topic together, so that no later send overtakes one that waits.
+    this.#answer(({ topic }) => late.has(topic))
     const isIdle = this.#routes.size === 0
     const pauseMs = this.#waiting.length > 0 ? LOOK_MS : RETRY_MS
     this.#nextMs = isIdle ? Number.POSITIVE_INFINITY : nowMs + pauseMs

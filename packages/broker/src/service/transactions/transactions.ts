@@ -44,11 +44,13 @@ interface Leading {
   readonly waiting: (() => void)[]
 }
 
-interface EndRequest {
+export interface EndRequest {
   readonly origin: RequestOrigin
   readonly producerGroup: string
   readonly halfOffset: number
   readonly physicalOffset: number
+  /** Offsets alone could fit a transaction of another broker group. Absent: not compared. */
+  readonly uniqueKey?: string
   readonly isCommit: boolean
   /** The producer was asked for it. */
   readonly fromCheck: boolean
@@ -138,6 +140,13 @@ export class Transactions implements BrokerService {
     }
     // The producer does not know yet. It will be asked.
     if (outcome !== COMMIT && outcome !== ROLLBACK) return SUCCESS
+    this.endTransaction(end)
+    return undefined
+  }
+
+  /** Authorizes the topic of the half message. The result goes to the ticket. */
+  endTransaction(end: EndRequest): void {
+    const { ticket } = end.origin
     const answer = (failure: unknown): void => {
       const context = this.#context
       context.answer(ticket, failure === undefined ? SUCCESS : failureAnswer(context, failure))
@@ -151,7 +160,6 @@ export class Transactions implements BrokerService {
       }
     }
     proceed()
-    return undefined
   }
 
   /**
@@ -206,6 +214,10 @@ export class Transactions implements BrokerService {
     }
     if (half.queueOffset !== end.halfOffset) {
       throw refused('The transaction state table offset wrong')
+    }
+    const { uniqueKey } = end
+    if (uniqueKey !== undefined && uniqueKey !== half.properties.get(PropertyName.UNIQ_KEY)) {
+      throw refused('the transaction id belongs to another message')
     }
     if (!end.fromCheck && this.#isLate(half)) {
       throw new RequestError(

@@ -1,21 +1,17 @@
-/** Small messages that stand in many others. */
-import type { Fields } from '@ringledger/grpc'
+/** A `Resource`, for code that reads and writes messages field by field. */
+import type { Fields, MessageWriter } from '@ringledger/grpc'
+import { proto } from './schema.ts'
 
-/** The name in a `Resource`. */
+const RESOURCE = proto.numbers('Resource')
+
 export function nameIn(fields: Fields): string {
   const resource = fields.inside()
   let name = ''
-  while (resource.next()) if (resource.number === 2) name = resource.text()
+  while (resource.next()) if (resource.number === RESOURCE.name) name = resource.text()
   return name
 }
 
-/** Milliseconds in a Timestamp or a Duration. */
-export function timeIn(fields: Fields): number {
-  const time = fields.inside()
-  let milliseconds = 0
-  while (time.next()) {
-    if (time.number === 1) milliseconds += time.signed() * 1_000
-    else if (time.number === 2) milliseconds += Math.floor(time.signed() / 1_000_000)
-  }
-  return milliseconds
+export function writeResource(writer: MessageWriter, field: number, name: string): MessageWriter {
+  const from = writer.sizeBytes
+  return writer.text(RESOURCE.name, name).wrap(field, from)
 }

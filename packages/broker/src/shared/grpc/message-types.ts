@@ -1,5 +1,4 @@
 /** The kinds of messages that gRPC clients tell apart, and which ones a topic takes. */
-import type { TopicConfig } from '@ringledger/protocol'
 
 export type MessageType = (typeof MessageType)[keyof typeof MessageType]
 export const MessageType = {
@@ -28,7 +27,8 @@ const ANY: readonly MessageType[] = [
   MessageType.TRANSACTION,
 ]
 
-export function typesOf({ attributes }: Pick<TopicConfig, 'attributes'>): readonly MessageType[] {
-  const type = BY_ATTRIBUTE.get(attributes['message.type'] ?? '')
+/** By the topic's attribute `message.type`. */
+export function typesOf(attribute = ''): readonly MessageType[] {
+  const type = BY_ATTRIBUTE.get(attribute)
   return type === undefined ? ANY : [type]
 }

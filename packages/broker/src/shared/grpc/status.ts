@@ -2,6 +2,10 @@
 import type { MessageWriter } from '@ringledger/grpc'
 import { ResponseCode } from '@ringledger/protocol'
 import type { Answer } from '../answer-frames.ts'
+import { proto } from './schema.ts'
+
+const RESPONSE = proto.numbers('Response')
+const STATUS = proto.numbers('Status')
 
 export type GrpcCode = (typeof GrpcCode)[keyof typeof GrpcCode]
 export const GrpcCode = {
@@ -9,6 +13,7 @@ export const GrpcCode = {
   MULTIPLE_RESULTS: 30000,
   BAD_REQUEST: 40000,
   ILLEGAL_TOPIC: 40002,
+  ILLEGAL_CONSUMER_GROUP: 40003,
   ILLEGAL_MESSAGE_TAG: 40004,
   ILLEGAL_MESSAGE_KEY: 40005,
   ILLEGAL_MESSAGE_GROUP: 40006,
@@ -16,10 +21,13 @@ export const GrpcCode = {
   INVALID_TRANSACTION_ID: 40008,
   ILLEGAL_MESSAGE_ID: 40009,
   ILLEGAL_FILTER_EXPRESSION: 40010,
+  ILLEGAL_INVISIBLE_TIME: 40011,
+  ILLEGAL_DELIVERY_TIME: 40012,
   INVALID_RECEIPT_HANDLE: 40013,
   MESSAGE_PROPERTY_CONFLICT_WITH_TYPE: 40014,
   MESSAGE_CORRUPTED: 40016,
   CLIENT_ID_REQUIRED: 40017,
+  ILLEGAL_LITE_TOPIC: 40020,
   UNAUTHORIZED: 40100,
   FORBIDDEN: 40300,
   MESSAGE_NOT_FOUND: 40401,
@@ -28,9 +36,12 @@ export const GrpcCode = {
   MESSAGE_BODY_TOO_LARGE: 41301,
   TOO_MANY_REQUESTS: 42900,
   LITE_TOPIC_QUOTA_EXCEEDED: 42901,
+  LITE_SUBSCRIPTION_QUOTA_EXCEEDED: 42902,
+  MESSAGE_PROPERTIES_TOO_LARGE: 43101,
   INTERNAL_SERVER_ERROR: 50001,
   HA_NOT_AVAILABLE: 50002,
   NOT_IMPLEMENTED: 50100,
+  FAILED_TO_CONSUME_MESSAGE: 60000,
 } as const
 
 export interface Status {
@@ -64,6 +75,8 @@ const CODES: ReadonlyMap<number, GrpcCode> = new Map<number, GrpcCode>([
   [ResponseCode.NO_MESSAGE, GrpcCode.INVALID_RECEIPT_HANDLE],
   [ResponseCode.SERVICE_NOT_AVAILABLE, GrpcCode.HA_NOT_AVAILABLE],
   [ResponseCode.LMQ_QUOTA_EXCEEDED, GrpcCode.LITE_TOPIC_QUOTA_EXCEEDED],
+  [ResponseCode.LITE_SUBSCRIPTION_QUOTA_EXCEEDED, GrpcCode.LITE_SUBSCRIPTION_QUOTA_EXCEEDED],
+  [ResponseCode.SUBSCRIPTION_PARSE_FAILED, GrpcCode.ILLEGAL_FILTER_EXPRESSION],
 ])
 
 /** What an answer of the broker's handlers means to a gRPC client. */
@@ -75,10 +88,10 @@ export function statusOf({ code, remark }: Pick<Answer, 'code' | 'remark'>): Sta
 export function writeStatus(
   writer: MessageWriter,
   { code, text }: Status,
-  field = 1,
+  field: number = RESPONSE.status,
 ): MessageWriter {
   const from = writer.sizeBytes
-  return writer.text(2, text).int(1, code).wrap(field, from)
+  return writer.text(STATUS.text, text).int(STATUS.code, code).wrap(field, from)
 }
 
 /** One status for several results: theirs, if they agree. */

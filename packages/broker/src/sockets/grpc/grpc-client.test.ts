@@ -3,13 +3,14 @@ import { once } from 'node:events'
 import { connect } from 'node:http2'
 import { duplexPair } from 'node:stream'
 import { test } from 'node:test'
+import { gzipSync } from 'node:zlib'
 import { Fields, MessageWriter, prefixed } from '@ringledger/grpc'
-import { ReadBudget } from '@ringledger/network'
 import { decodeCommand, encodeCommand, RequestCode, versionName } from '@ringledger/protocol'
+import { proto } from '../../shared/grpc/schema.ts'
 import { FakeConnection } from '../connection-fake.ts'
 import { languageOf, versionOf } from './client-release.ts'
 import { GrpcClient } from './grpc-client.ts'
-import { PlainSends } from './plain-sends.ts'
+import { grpcLimits } from './grpc-limits.ts'
 
 const SERVICE = '/apache.rocketmq.v2.MessagingService/'
 
@@ -30,13 +31,7 @@ function setUp(t) {
       return end
     },
   }
-  const limits = {
-    maxMessageBytes: 1e6,
-    maxWaitingBytes: 1e6,
-    budget: new ReadBudget(1e6),
-    sends: new PlainSends(),
-    needsSignatures: false,
-  }
+  const limits = grpcLimits({ maxMessageSize: 1_000 })
   const client = new GrpcClient(connection, gate, limits)
   const flush = () => {
     const { outbox } = connection
@@ -52,18 +47,19 @@ function setUp(t) {
   })
   const session = connect('http://test', { createConnection: () => near })
   t.after(() => session.destroy())
-  const call = (method, message) => {
+  const call = (method, message, more = {}) => {
     const headers = { ':method': 'POST', ':path': `${SERVICE}${method}`, 'x-mq-client-id': 'me' }
-    const stream = session.request(headers)
+    const stream = session.request({ ...headers, ...more })
     stream.on('error', () => {})
-    stream.write(prefixed(message))
+    stream.write(prefixed(message).fill(Number('grpc-encoding' in more), 0, 1))
     return stream
   }
   const requestAt = async (place) => {
     while (requests.length <= place) await once(arrivals, 'request')
     return requests[place]
   }
-  return { client, call, requestAt, flush, limits }
+  const admit = ({ opaque }) => client.outbox.write(encodeCommand({ code: 0, opaque, flag: 1 }))
+  return { admit, client, call, requestAt, flush, limits }
 }
 
 function named(writer, field, name) {
@@ -99,54 +95,22 @@ test('what arrives for a call that the client gave up goes to others', async (t)
 })
 
 test('a client that has ended gets the answers for which it waits', async (t) => {
-  const { call, requestAt, flush } = setUp(t)
+  const { admit, call, requestAt, flush } = setUp(t)
   const stream = call('ReceiveMessage', named(new MessageWriter().begin(), 1, 'G').finish())
   const receive = await requestAt(0)
   call('NotifyClientTermination', new MessageWriter().begin().finish())
-  const cancel = await requestAt(1)
+  admit(await requestAt(1))
+  const cancel = await requestAt(2)
   assert.deepEqual([cancel.ext.method, cancel.ext.callName], ['Cancel', receive.ext.callName])
   flush()
   const [answer] = await once(stream, 'data')
   assert.equal(resultIn(answer).code, 40_401)
 })
 
-/** The answer to a receive with one message, which this node has to renew. */
-function oneRenewed(opaque) {
-  const renewed = JSON.stringify({ group: 'G', topic: 'T', handles: ['the handle'] })
-  return encodeCommand({ code: 0, opaque, flag: 1, ext: { renewed } })
-}
-
-for (const isAlive of [false, true]) {
-  const what = isAlive ? 'keeps its messages if it polls on' : 'has ended if it is silent then'
-  test(`a client that closes its telemetry ${what}`, async (t) => {
-    t.mock.timers.enable({ apis: ['setTimeout'] })
-    const { client, call, requestAt } = setUp(t)
-    const telemetry = call('Telemetry', new MessageWriter().begin().finish())
-    await requestAt(0)
-    const poll = () => {
-      call('ReceiveMessage', named(new MessageWriter().begin(), 1, 'G').finish())
-    }
-    poll()
-    client.outbox.write(oneRenewed((await requestAt(1)).opaque))
-    poll()
-    await requestAt(2)
-    telemetry.close()
-    assert.equal((await requestAt(3)).ext.method, 'Cancel')
-    if (isAlive) {
-      poll()
-      await requestAt(4)
-    }
-    t.mock.timers.tick(1_000)
-    if (isAlive) poll()
-    const next = await requestAt(isAlive ? 5 : 4)
-    assert.equal(next.ext.method, isAlive ? 'ReceiveMessage' : 'ChangeInvisibleDuration')
-  })
-}
-
 test('a client hears from the leader, through a follower, that it has lost a lite topic', async (t) => {
-  const { client, call, requestAt, flush } = setUp(t)
+  const { admit, client, call, requestAt, flush } = setUp(t)
   const stream = call('Telemetry', new MessageWriter().begin().finish())
-  await requestAt(0)
+  admit(await requestAt(0))
   const code = RequestCode.NOTIFY_UNSUBSCRIBE_LITE
   for (const clientId of ['another', 'me']) {
     client.onLeaderRequest({ code, ext: { clientId, liteTopic: `of ${clientId}` } })
@@ -213,4 +177,25 @@ test('after a refused send, the broker thread looks at the next one to that topi
   assert.equal(resultIn(answer).code, 40_402)
   call('SendMessage', sendRequest('two'))
   assert.equal((await requestAt(1)).ext.method, 'SendMessage')
+})
+
+test('a request may be compressed with gzip, up to the same size as others', async (t) => {
+  const { call, requestAt } = setUp(t)
+  const gzip = { 'grpc-encoding': 'gzip' }
+  call('SendMessage', gzipSync(sendRequest('one')), gzip)
+  assert.deepEqual((await requestAt(0)).body, sendRequest('one'))
+  const [tooLarge] = await once(call('SendMessage', gzipSync(Buffer.alloc(1e6)), gzip), 'data')
+  assert.equal(resultIn(tooLarge).code, 41_301)
+  const statusOf = async (stream) => (await once(stream, 'response'))[0]['grpc-status']
+  assert.equal(await statusOf(call('SendMessage', Buffer.from('no gzip'), gzip)), '13')
+  assert.equal(await statusOf(call('SendMessage', Buffer.of(1), { 'grpc-encoding': 'br' })), '12')
+})
+
+test('a body above the limit does not take the fast path, which has no status for it', async (t) => {
+  const { call, requestAt, limits } = setUp(t)
+  limits.sends.topics.set('T', 1)
+  const message = { topic: { name: 'T' }, systemProperties: { messageId: 'id' } }
+  const messages = [{ ...message, body: Buffer.alloc(1_001) }]
+  call('SendMessage', proto.encode('SendMessageRequest', { messages }))
+  assert.equal((await requestAt(0)).ext.method, 'SendMessage')
 })

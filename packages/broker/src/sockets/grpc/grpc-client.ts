@@ -1,8 +1,9 @@
 /**
- * A client that speaks gRPC, as the broker sees its others: its calls become requests that take the
- * way of all frames, also to the leader, and their answers become messages of gRPC. Owns these
- * invariants: a request that finds no room stays here, and nothing more is read until it has some;
- * each call is answered once.
+ * The connection of gRPC clients, as the broker sees its others: calls become requests that take
+ * the way of all frames, also to the leader, and on to other broker groups if the response says so.
+ * Owns these invariants: a request that finds no room stays here, and nothing more is read until it
+ * has some; each call is answered once; the broker hears that the connection has closed only when
+ * nothing is asked in its clients' name any more.
  */
 import { randomUUID } from 'node:crypto'
 import {
@@ -11,27 +12,35 @@ import {
   GrpcStatus,
   Http2Connection,
   type MemoryBudget,
-  MessageWriter,
-  prefixed,
   timeoutOf,
 } from '@ringledger/grpc'
 import type { Connection, Http2Taker } from '@ringledger/network'
 import {
   decodeCommand,
   encodeCommand,
+  FRAME_HEADER_AT,
+  frameHeaderBytes,
   isResponse,
   type RemotingCommand,
   RequestCode,
   ResponseCode,
 } from '@ringledger/protocol'
-import { unsubscribeLite } from '../../shared/grpc/lite-command.ts'
-import { missesNotFound, statusOf } from '../../shared/grpc/status.ts'
+import {
+  clientKeyOf,
+  type Forwarding,
+  Hop,
+  type ReceivedMessages,
+} from '../../shared/grpc/call-header.ts'
+import { GrpcCode, statusOf } from '../../shared/grpc/status.ts'
 import type { ClientConnection } from '../client-connection.ts'
 import { AnswerOutbox } from './answer-outbox.ts'
-import { groupIn, handlesIn, isTimeChanged, receivedHandles } from './call-handles.ts'
+import { handlesIn, receivedIn } from './call-handles.ts'
 import { languageOf, versionOf } from './client-release.ts'
+import type { ClientSession, ClientSessions, SessionConnection } from './client-sessions.ts'
+import type { CallResponse, ForwardedCall, GroupForwarder } from './group-forwarder.ts'
 import type { PlainSends, PlainTopic } from './plain-sends.ts'
-import { type ReceivedMessages, Renewals } from './renewals.ts'
+import { type OnRenewed, returnRequest } from './renewals.ts'
+import { bodyOf, merged, statusIn } from './responses.ts'
 import { StoredAnswer, sendResponse } from './stored-answer.ts'
 
 /** What takes the frames of all clients. */
@@ -39,13 +48,17 @@ export interface FrameGate {
   /** Takes frames from the front, and returns where the first one begins that it leaves. */
   onFrames(client: ClientConnection, frames: Buffer, start: number, end: number): number
   onFrame(client: ClientConnection, frame: Buffer, start: number, end: number): boolean
+  onClose(client: ClientConnection): void
 }
 
+/** What the connections of one thread share. */
 export interface GrpcLimits {
   readonly maxMessageBytes: number
   readonly maxWaitingBytes: number
   readonly budget: MemoryBudget
   readonly sends: PlainSends
+  readonly sessions: ClientSessions
+  readonly forwarder: Pick<GroupForwarder, 'forward' | 'isIdle' | 'close'>
   /** The broker thread looks at all sends then. */
   readonly needsSignatures: boolean
 }
@@ -55,29 +68,18 @@ const MAX_OPAQUE = 0x7fff_fffe
 const SERVICE = '/apache.rocketmq.v2.MessagingService/'
 const SEND_PATH = `${SERVICE}SendMessage`
 const TELEMETRY = 'Telemetry'
+const TERMINATION = 'NotifyClientTermination'
 /** Any node answers these. */
 const OF_ANY_NODE: ReadonlySet<string> = new Set([
   TELEMETRY,
   'Heartbeat',
-  'NotifyClientTermination',
+  TERMINATION,
   'QueryRoute',
   'QueryAssignment',
 ])
 const RECEIVE = 'ReceiveMessage'
-/**
- * The C++ client ends without a word, and its process goes on with the connection. What is left of
- * it is that it has closed its telemetry and calls nothing. Others that lost it poll at once.
- */
-const SILENT_MS = 500
 /** Properties and numbers beside the body. */
 const MESSAGE_ROOM_BYTES = 256 * 1_024
-const INTERNAL_SERVER_ERROR = 50_001
-/** Why a call got no answer of its handler: too many requests, no right, or the leader has gone. */
-const REFUSALS: ReadonlyMap<number, number> = new Map<number, number>([
-  [ResponseCode.SYSTEM_BUSY, 42_900],
-  [ResponseCode.NO_PERMISSION, 40_300],
-  [ResponseCode.POLLING_TIMEOUT, 40_401],
-])
 /** Differs from that of every other thread with clients, also of other nodes. */
 const NODE_NAME = randomUUID()
 const HEADERS = {
@@ -88,25 +90,34 @@ const HEADERS = {
   dateTime: 'x-mq-date-time',
 } as const
 
-/** A call that waits for messages. */
-interface Receive {
-  /** By which the leader knows it. */
-  readonly name: string
-  readonly group: string
+const HEADER_NAMES = Object.entries(HEADERS)
+const NO_BODY = Buffer.alloc(0)
+const ENDED: CallResponse = {
+  code: ResponseCode.POLLING_TIMEOUT,
+  remark: 'the client has ended',
+  ext: {},
+  body: NO_BODY,
+}
+/** Each answer is read and written before the next one. */
+const stored = new StoredAnswer()
+
+type Ext = Readonly<Record<string, string>>
+
+/** A request that waits for its response. */
+interface Pending {
+  readonly opaque: number
+  readonly method: string
+  readonly header: Ext
+  readonly frame: Buffer
+  /** Undefined: the client has given it up, or this replica has made the request. */
+  call: Call | undefined
+  readonly onResponse: ((response: CallResponse) => void) | undefined
+  /** The replicas of the broker group that has it now, if that is another one. */
+  replicas: readonly string[] | undefined
 }
 
-/** What an answer belongs to: a call, or a renewal that this node has begun. */
-type Pending =
-  | {
-      readonly call: Call
-      readonly method: string
-      readonly receive?: Receive | undefined
-    }
-  /** A receive that the client has given up: its messages go back. */
-  | { readonly givenUp: Receive }
-  | { readonly onAnswer: (isDone: boolean) => void }
-
-export class GrpcClient implements ClientConnection, CallHandler, Http2Taker {
+export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, SessionConnection {
+  readonly sessions: Set<ClientSession> = new Set()
   readonly outbox: AnswerOutbox = new AnswerOutbox((frames, start, end) => {
     this.#onFrame(frames, start, end)
   })
@@ -114,22 +125,16 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker {
   readonly #gate: FrameGate
   readonly #limits: GrpcLimits
   readonly #http2: Http2Connection
-  /** Only of clients that get messages. */
-  #renewals: Renewals | undefined
   /**
    * By the numbers of their requests, which are even. A send that takes the fast path has the
    * number of its call, which is odd, and needs no place here.
    */
   readonly #pending = new Map<number, Pending>()
   #lastOpaque = 0
-  /**
-   * On which clients hear what the broker asks, by their id: those of one process may share the
-   * connection.
-   */
-  readonly #telemetry = new Map<string, Call>()
-  /** Clients without telemetry, until they call or have been silent. */
-  readonly #silent = new Map<string, NodeJS.Timeout>()
-  #isClosed = false
+  /** Requests of this replica that wait for their response. */
+  #ownRequests = 0
+  /** `lingering`: the socket is closed, and the broker does not know yet. */
+  #state: 'open' | 'lingering' | 'gone' = 'open'
   /** Frames that found no room. */
   #frames: Buffer[] = []
 
@@ -165,12 +170,26 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker {
 
   /** Before the broker hears that the connection is closed. */
   closed(): void {
-    this.#isClosed = true
-    for (const timer of this.#silent.values()) clearTimeout(timer)
-    this.#renewals?.close()
     this.#http2.close()
+    for (const session of [...this.sessions]) session.onClosed(this)
     this.onReadEnd()
+    this.#state = this.#isNeeded ? 'lingering' : 'gone'
+    if (this.#state === 'gone') this.#frames = []
+  }
+
+  get lingers(): boolean {
+    return this.#state === 'lingering'
+  }
+
+  get #isNeeded(): boolean {
+    return this.sessions.size > 0 || this.#ownRequests > 0
+  }
+
+  onDetached(): void {
+    if (!this.lingers || this.#isNeeded) return
+    this.#state = 'gone'
     this.#frames = []
+    this.#gate.onClose(this)
   }
 
   close(reason: string): void {
@@ -182,9 +201,8 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker {
     if (this.#frames.length === 0) this.#connection.resume()
   }
 
-  onLeaderRequest({ code, ext }: RemotingCommand): void {
-    if (code !== RequestCode.NOTIFY_UNSUBSCRIBE_LITE) return
-    this.#telemetry.get(ext.clientId ?? '')?.write(unsubscribeLite(ext.liteTopic ?? ''))
+  onLeaderRequest(command: RemotingCommand): void {
+    this.#limits.sessions.tell(command, this)
   }
 
   onMessage(call: Call, bytes: Buffer, start: number, end: number): void {
@@ -199,91 +217,71 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker {
       call.end(GrpcStatus.UNIMPLEMENTED, `there is no ${path}`)
       return
     }
-    if (this.#silent.size > 0) this.#onSign(idOf(call), method)
-    if (method === TELEMETRY) this.#telemetry.set(idOf(call), call)
-    if (method === 'NotifyClientTermination') this.#onTermination(idOf(call))
-    const renewals = this.#renewals
-    if (renewals !== undefined) {
-      for (const handle of handlesOf(method, bytes, start, end)) renewals.done(handle)
-    }
-    const ext: Record<string, string> = { method }
-    for (const [field, name] of Object.entries(HEADERS)) {
-      const value = call.header(name)
-      if (value !== undefined) ext[field] = value
-    }
-    const timeoutMs = timeoutOf(call.header('grpc-timeout'))
-    if (timeoutMs < Number.MAX_SAFE_INTEGER) ext.timeoutMs = String(Math.floor(timeoutMs))
-    const receive =
-      method === RECEIVE
-        ? { name: `${NODE_NAME} ${this.id} ${call.id}`, group: groupIn(bytes, start, end) }
-        : undefined
-    if (receive !== undefined) ext.callName = receive.name
-    this.#send(method, ext, bytes.subarray(start, end), { call, method, receive })
+    const header = headerOf(call, method)
+    if (method === RECEIVE) header.callName = `${NODE_NAME} ${this.id} ${call.id}`
+    const request = bytes.subarray(start, end)
+    const session = this.#limits.sessions.find(header)
+    // The signature is not checked yet, but a receipt or the connection shows who calls.
+    if (session?.hasMessages) for (const one of handlesIn(method, request)) session.done(one)
+    if (session !== undefined && this.sessions.has(session)) session.onCall(method === RECEIVE)
+    this.#send(header, request, call)
+  }
+
+  onTooLong(call: Call, reason: string): Buffer | undefined {
+    const response = { ...ENDED, code: ResponseCode.MESSAGE_ILLEGAL, remark: reason }
+    return call.path === SEND_PATH ? bodyOf(response, undefined) : undefined
   }
 
   onLastMessage(call: Call): void {
     if (call.path !== `${SERVICE}${TELEMETRY}`) return
-    this.#forgetTelemetry(call)
+    this.#onTelemetryEnd(call)
     call.end()
   }
 
   onCancel(call: Call): void {
-    this.#forgetTelemetry(call)
-    for (const [opaque, pending] of this.#pending) {
-      if (!('call' in pending) || pending.call !== call) continue
-      this.#pending.delete(opaque)
-      if (pending.receive !== undefined) this.#giveUp(opaque, pending.receive)
-    }
+    if (call.path === `${SERVICE}${TELEMETRY}`) this.#onTelemetryEnd(call)
+    for (const pending of this.#pending.values()) if (pending.call === call) this.#giveUp(pending)
+  }
+
+  #onTelemetryEnd(call: Call): void {
+    const header = headerOf(call, TELEMETRY)
+    if (this.#limits.sessions.find(header)?.onTelemetryEnd(this, call)) this.#endReceives(header)
   }
 
   /** The client takes no more messages, though it may wait for the answers, to end its process. */
-  #onTermination(clientId: string): void {
-    this.#renewals?.leave(clientId)
-    this.#endReceives(clientId)
-  }
-
-  #endReceives(clientId: string): void {
-    for (const [opaque, pending] of this.#pending) {
-      if (!('call' in pending) || pending.receive === undefined) continue
-      if (idOf(pending.call) !== clientId) continue
-      this.#giveUp(opaque, pending.receive)
-      pending.call.write(
-        refusal(pending.call, ResponseCode.POLLING_TIMEOUT, 'the client has ended'),
-      )
-      pending.call.end()
+  #endReceives(client: Ext): void {
+    const key = clientKeyOf(client)
+    for (const pending of this.#pending.values()) {
+      const { call, method, header } = pending
+      if (call === undefined || method !== RECEIVE || clientKeyOf(header) !== key) continue
+      this.#giveUp(pending)
+      call.write(bodyOf(ENDED, header.language))
+      call.end()
     }
-  }
-
-  /** What it waits for would be given to nobody. It may be under way already. */
-  #giveUp(opaque: number, receive: Receive): void {
-    this.#pending.set(opaque, { givenUp: receive })
-    this.#send('Cancel', { method: 'Cancel', callName: receive.name }, NO_BODY, NOBODY)
-  }
-
-  #forgetTelemetry(call: Call): void {
-    const clientId = idOf(call)
-    if (this.#telemetry.get(clientId) !== call) return
-    this.#telemetry.delete(clientId)
-    if (this.#isClosed) return
-    this.#endReceives(clientId)
     this.onReadEnd()
-    const renewals = this.#renewals
-    if (renewals === undefined) return
-    const onSilent = (): void => {
-      this.#silent.delete(clientId)
-      renewals.leave(clientId)
-    }
-    this.#silent.set(clientId, setTimeout(onSilent, SILENT_MS).unref())
   }
 
-  /** A client that has ended may still acknowledge what it had. */
-  #onSign(clientId: string, method: string): void {
-    const timer = this.#silent.get(clientId)
-    if (method !== TELEMETRY && method !== RECEIVE) timer?.refresh()
-    else {
-      clearTimeout(timer)
-      this.#silent.delete(clientId)
-    }
+  /** What a receive waits for would be given to nobody. It may be under way already. */
+  #giveUp(pending: Pending): void {
+    const { method, header, replicas } = pending
+    pending.call = undefined
+    if (method !== RECEIVE) return
+    const cancel = { ...header, method: 'Cancel' }
+    if (replicas === undefined) this.#send(cancel, NO_BODY, undefined)
+    else void this.#forward(replicas, cancel, NO_BODY)
+  }
+
+  changeTime(client: Ext, request: Buffer, onDone: OnRenewed): void {
+    const header = { ...client, method: 'ChangeInvisibleDuration', isRenewal: 'true' }
+    this.#ownRequests += 1
+    this.#send(header, request, undefined, (response) => {
+      const { code } = statusIn(bodyOf(response, undefined))
+      const isClosed = code === GrpcCode.INVALID_RECEIPT_HANDLE
+      onDone(code === GrpcCode.OK ? 'renewed' : isClosed ? 'closed' : 'failed')
+      this.#ownRequests -= 1
+      this.onDetached()
+    })
+    this.onReadEnd()
   }
 
   /** Gives the broker all requests of one read together, as other connections do. */
@@ -293,6 +291,7 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker {
       const { bytes, usedBytes } = sends
       // Whatever happens meanwhile, they are this client's, and offered once.
       sends.clear()
+      sends.topics.expire(performance.now())
       const end = this.#offer(bytes, usedBytes)
       if (end < usedBytes) {
         this.#frames.unshift(Buffer.from(bytes.subarray(end, usedBytes)))
@@ -314,7 +313,7 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker {
       if (at === end) break
       const next = at + LENGTH_BYTES + frames.readInt32BE(at)
       if (!this.#gate.onFrame(this, frames, at, next)) {
-        this.#connection.pause()
+        if (this.#state === 'open') this.#connection.pause()
         return at
       }
       at = next
@@ -322,32 +321,36 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker {
     return end
   }
 
-  #send(method: string, ext: Record<string, string>, body: Buffer, pending: Pending): void {
+  #send(
+    header: Ext,
+    body: Buffer,
+    call: Call | undefined,
+    onResponse?: (response: CallResponse) => void,
+  ): void {
+    if (this.#state === 'gone') return
     const opaque = this.#takeOpaque()
-    this.#pending.set(opaque, pending)
-    const code = OF_ANY_NODE.has(method) ? RequestCode.GRPC_CALL : RequestCode.GRPC_CALL_FOR_LEADER
-    const language = languageOf(ext.language)
-    const version = versionOf(ext.clientVersion)
-    this.#frames.push(encodeCommand({ code, opaque, ext, body, language, version }))
+    const frame = encodeCommand({ ...requestOf(header, body), opaque })
+    const { method = '' } = header
+    this.#pending.set(opaque, {
+      opaque,
+      method,
+      header,
+      frame,
+      call,
+      onResponse,
+      replicas: undefined,
+    })
+    this.#frames.push(frame)
+  }
+
+  #forward(replicas: readonly string[], header: Ext, body: Buffer): Promise<CallResponse> {
+    const request = requestOf({ ...header, hop: Hop.FORWARDED }, body)
+    return this.#limits.forwarder.forward(replicas, request, this.remoteAddress)
   }
 
   #takeOpaque(): number {
     this.#lastOpaque = (this.#lastOpaque % MAX_OPAQUE) + 2
     return this.#lastOpaque
-  }
-
-  get #ownRenewals(): Renewals {
-    this.#renewals ??= new Renewals({
-      nowMs: () => performance.now(),
-      changeTime: (message, onAnswer) => this.#changeTime(message, onAnswer),
-    })
-    return this.#renewals
-  }
-
-  #changeTime(message: Buffer, onAnswer: (isDone: boolean) => void): void {
-    const method = 'ChangeInvisibleDuration'
-    this.#send(method, { method }, message, { onAnswer })
-    this.onReadEnd()
   }
 
   #onFrame(frames: Buffer, start: number, end: number): void {
@@ -371,64 +374,92 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker {
 
   #onOtherFrame(frame: Buffer): void {
     const command = decodeCommand(frame)
-    const { code, opaque, ext, remark, body } = command
+    const { code, opaque, ext } = command
+    const { sessions, sends } = this.#limits
     if (!isResponse(command)) {
-      if (code === RequestCode.GRPC_CALL) this.#telemetry.get(ext.clientId ?? '')?.write(body)
+      sessions.tell(command, code === RequestCode.GRPC_CALL ? this : undefined)
       return
     }
     const sent = opaque % 2 === 0 ? undefined : this.#http2.callOf(opaque)
     if (sent !== undefined) this.#onSent(sent, command)
+    if (ext.writeQueues !== undefined) sends.topics.set(ext.topic ?? '', Number(ext.writeQueues))
     const pending = this.#pending.get(opaque)
-    this.#pending.delete(opaque)
     if (pending === undefined) return
-    if ('givenUp' in pending) {
-      const { group } = pending.givenUp
-      if (code !== ResponseCode.SUCCESS) return
-      for (const given of receivedHandles(body)) this.#ownRenewals.giveBack({ group, ...given })
+    if (ext.forward === undefined) this.#finish(pending, command)
+    else this.#onForwarding(pending, command, JSON.parse(ext.forward) as Forwarding)
+  }
+
+  /** `own`: what this broker group has to say, if it has a part in the call. */
+  #onForwarding(pending: Pending, own: CallResponse, forwarding: Forwarding): void {
+    const { groups, queueId, registration } = forwarding
+    const { method, header, call } = pending
+    if (registration !== undefined) {
+      const body = Buffer.from(registration, 'base64')
+      for (const group of groups) void this.#forward(group, { ...header, method: TELEMETRY }, body)
+    }
+    if (registration !== undefined || (method === RECEIVE && call === undefined)) {
+      this.#finish(pending, own)
       return
     }
-    if (!('call' in pending)) {
-      pending.onAnswer(code === ResponseCode.SUCCESS && isTimeChanged(body))
+    const parts = own.body.length === 0 ? [] : [{ ...own, body: Buffer.from(own.body) }]
+    const routed = queueId === undefined ? header : { ...header, queueId: String(queueId) }
+    pending.replicas = groups[0]
+    const others = groups.map((group) => this.#forward(group, routed, requestIn(pending)))
+    Promise.all(others)
+      .then((more) => this.#finish(pending, merged(method, [...parts, ...more])))
+      .catch((error) => this.close(`another broker group's response is unreadable: ${error}`))
+  }
+
+  #finish(pending: Pending, response: CallResponse): void {
+    const { opaque, method, header, call } = pending
+    const isAdmitted = response.code === ResponseCode.SUCCESS
+    this.#pending.delete(opaque)
+    pending.onResponse?.(response)
+    if (call === undefined) {
+      if (method !== RECEIVE || !isAdmitted) return
+      for (const message of receivedIn(requestIn(pending), response.body)) {
+        this.changeTime(header, returnRequest(message), () => {})
+      }
       return
     }
-    const { call, method } = pending
-    if (code === ResponseCode.SUCCESS) call.write(body)
-    else call.write(refusal(call, code, remark ?? ''))
+    if (isAdmitted) this.#onAdmitted(pending, call, response.ext.renewed)
+    call.write(bodyOf(response, header.language))
     if (method !== TELEMETRY) call.end()
-    if (ext.writeQueues !== undefined) {
-      this.#limits.sends.topics.set(ext.topic ?? '', Number(ext.writeQueues))
-    }
-    if (ext.renewed !== undefined) {
-      this.#ownRenewals.add(JSON.parse(ext.renewed) as ReceivedMessages, idOf(call))
-    }
+  }
+
+  /** The signature of the call is right, so it may change the state of its client. */
+  #onAdmitted({ method, header }: Pending, call: Call, renewed: string | undefined): void {
+    const { sessions } = this.#limits
+    if (method === TELEMETRY) {
+      if (!call.isOver) sessions.obtain(header)?.onTelemetry(this, call)
+    } else if (method === TERMINATION) {
+      sessions.find(header)?.release()
+      this.#endReceives(header)
+    } else if (renewed !== undefined) {
+      sessions.obtain(header)?.onReceived(this, header, JSON.parse(renewed) as ReceivedMessages)
+    } else sessions.find(header)?.onCall(false)
   }
 }
 
-function idOf(call: Call): string {
-  return call.header(HEADERS.clientId) ?? ''
-}
-
-const NO_BODY = Buffer.alloc(0)
-const NOBODY: Pending = { onAnswer: () => {} }
-const writer = new MessageWriter()
-/** Each answer is read and written before the next one. */
-const stored = new StoredAnswer()
-
-/** Of the messages with which the client is done. */
-function handlesOf(method: string, bytes: Buffer, start: number, end: number): readonly string[] {
-  try {
-    return handlesIn(method, bytes, start, end)
-  } catch {
-    // The handler of the call says what is wrong with it.
-    return []
+function headerOf(call: Call, method: string): Record<string, string> {
+  const header: Record<string, string> = { method, hop: Hop.FIRST }
+  for (const [field, name] of HEADER_NAMES) {
+    const value = call.header(name)
+    if (value !== undefined) header[field] = value
   }
+  const timeoutMs = timeoutOf(call.header('grpc-timeout'))
+  if (timeoutMs < Number.MAX_SAFE_INTEGER) header.timeoutMs = String(Math.floor(timeoutMs))
+  return header
 }
 
-/** The answers to all calls begin with a status. */
-function refusal(call: Call, code: number, remark: string): Buffer {
-  const isMissed =
-    code === ResponseCode.POLLING_TIMEOUT && missesNotFound(call.header(HEADERS.language))
-  const status = (isMissed ? undefined : REFUSALS.get(code)) ?? INTERNAL_SERVER_ERROR
-  writer.begin().text(2, remark).int(1, status)
-  return prefixed(writer.wrap(1, 0).finish())
+function requestOf(ext: Ext, body: Buffer): ForwardedCall {
+  const isLocal = OF_ANY_NODE.has(ext.method ?? '')
+  const code = isLocal ? RequestCode.GRPC_CALL : RequestCode.GRPC_CALL_FOR_LEADER
+  const [language, version] = [languageOf(ext.language), versionOf(ext.clientVersion)]
+  return { code, ext, body, language, version }
+}
+
+/** The client's message. */
+function requestIn({ frame }: Pending): Buffer {
+  return frame.subarray(FRAME_HEADER_AT + frameHeaderBytes(frame, 0))
 }

@@ -1,6 +1,8 @@
-/** What gRPC clients may occupy, from the settings of the broker. */
+/** What the gRPC clients of a thread share and may occupy, from the settings of the broker. */
 import { ReadBudget } from '@ringledger/network'
 import type { NodeSettings } from '../../settings/node-settings.ts'
+import { ClientSessions } from './client-sessions.ts'
+import { GroupForwarder } from './group-forwarder.ts'
 import type { GrpcLimits } from './grpc-client.ts'
 import { PlainSends } from './plain-sends.ts'
 
@@ -9,12 +11,19 @@ const MAX_PARTIAL_BYTES = 128 * 1_024 * 1_024
 
 /** `threads`: how many share the clients. */
 export function grpcLimits(
-  { maxMessageSize, access }: Pick<NodeSettings, 'maxMessageSize' | 'access'>,
+  { maxMessageSize, access, tls }: Pick<NodeSettings, 'maxMessageSize' | 'access' | 'tls'>,
   threads = 1,
 ): GrpcLimits {
+  const sessions = new ClientSessions()
   return {
     maxMessageBytes: maxMessageSize,
-    sends: new PlainSends(),
+    sends: new PlainSends(maxMessageSize),
+    sessions,
+    forwarder: new GroupForwarder({
+      credentials: access?.innerCredentials,
+      tls: tls?.client,
+      onCommand: (command) => sessions.tell(command),
+    }),
     needsSignatures: access !== undefined,
     maxWaitingBytes: MAX_WAITING_BYTES,
     budget: new ReadBudget(MAX_PARTIAL_BYTES / threads),

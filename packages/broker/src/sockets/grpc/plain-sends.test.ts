@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Fields, MessageWriter } from '@ringledger/grpc'
+import { MessageWriter } from '@ringledger/grpc'
 import { decodeCommand, parseProperties } from '@ringledger/protocol'
 import fc from 'fast-check'
+import { proto } from '../../shared/grpc/schema.ts'
 import { readMessage } from '../../shared/grpc/sent-messages.ts'
 import { PlainSends } from './plain-sends.ts'
 
@@ -84,9 +85,7 @@ test('a message that takes the fast path is stored as the broker thread would st
       const bytes = request(message)
       if (!add(sends, bytes)) return
       taken += 1
-      const fields = new Fields(bytes, 0, bytes.length)
-      assert.ok(fields.next())
-      const expected = readMessage(fields.inside())
+      const expected = readMessage(proto.decode('SendMessageRequest', bytes).messages[0])
       const [{ ext, body }] = framesIn(sends) as [ReturnType<typeof decodeCommand>]
       const kept = [...expected.properties].filter(([, value]) => value !== '')
       assert.deepEqual(new Map(parseProperties(ext.i!)), new Map(kept))

@@ -16,8 +16,12 @@ import {
   SystemTopic,
 } from '@ringledger/protocol'
 import { MessageType } from '../../shared/grpc/message-types.ts'
+import { Encoding, proto } from '../../shared/grpc/schema.ts'
+import { MAX_SENT_PROPERTIES_BYTES } from '../../shared/grpc/sent-messages.ts'
 
 const MAX_TOPICS = 10_000
+/** So often the broker thread looks again whether this broker group takes the sends. */
+const KNOWN_MS = 15_000
 const FIRST_BYTES = 128 * 1_024
 const MAX_KEPT_BYTES = 1_024 * 1_024
 /** What a frame has besides the texts and the body of its message, at most. */
@@ -32,14 +36,13 @@ const SPACE = 0x20
 const NO_BYTES = Buffer.alloc(0)
 const DELETE = 0x7f
 const BAR = 0x7c
-const GZIP = 2
 const SYSTEM_PROPERTIES: ReadonlySet<string> = new Set(Object.values(PropertyName))
 
-/** Fields of a `Message`. */
-const TOPIC = 1
-const USER_PROPERTY = 2
-const SYSTEM = 3
-const BODY = 4
+const REQUEST = proto.numbers('SendMessageRequest')
+const MESSAGE = proto.numbers('Message')
+const RESOURCE = proto.numbers('Resource')
+const PROPERTY = proto.numbers('Property')
+const SYSTEM = proto.numbers('SystemProperties')
 
 /** A topic to which this thread may send by itself. */
 export interface PlainTopic {
@@ -57,6 +60,13 @@ export interface PlainTopic {
 /** The topics of one thread with clients' sockets. */
 export class PlainTopics {
   readonly #topics = new Map<string, PlainTopic>()
+  #expiresAtMs = performance.now() + KNOWN_MS
+
+  expire(nowMs: number): void {
+    if (nowMs < this.#expiresAtMs) return
+    this.#expiresAtMs = nowMs + KNOWN_MS
+    this.clear()
+  }
 
   set(name: string, queues: number): void {
     if (queues < 1 || this.#topics.get(name)?.queues === queues) return
@@ -130,6 +140,11 @@ export class PlainSends {
   readonly #message = new Fields(NO_BYTES, 0, 0)
   readonly #inner = new Fields(NO_BYTES, 0, 0)
   readonly #innermost = new Fields(NO_BYTES, 0, 0)
+  readonly #maxBodyBytes: number
+
+  constructor(maxBodyBytes: number = Number.POSITIVE_INFINITY) {
+    this.#maxBodyBytes = maxBodyBytes
+  }
 
   /**
    * Adds the frame for the `SendMessageRequest` in `request[start..end)`, whose number becomes
@@ -140,7 +155,7 @@ export class PlainSends {
     let topic: PlainTopic | undefined
     try {
       const fields = this.#request.reuse(request, start, end)
-      if (fields.next() && fields.number === 1 && fields.end === end) {
+      if (fields.next() && fields.number === REQUEST.messages && fields.end === end) {
         topic = this.#addMessage(request, fields.start, end, opaque)
       }
     } catch {
@@ -166,18 +181,19 @@ export class PlainSends {
     let hasProperties = false
     while (fields.next()) {
       const { number } = fields
-      if (number === TOPIC) topic = this.#topicIn(fields)
-      else if (number === USER_PROPERTY) hasProperties = true
-      else if (number === SYSTEM) {
+      if (number === MESSAGE.topic) topic = this.#topicIn(fields)
+      else if (number === MESSAGE.userProperties) hasProperties = true
+      else if (number === MESSAGE.systemProperties) {
         if (systemStart >= 0) return undefined
         systemStart = fields.start
         systemEnd = fields.end
-      } else if (number === BODY) {
+      } else if (number === MESSAGE.body) {
         bodyStart = fields.start
         bodyEnd = fields.end
       }
     }
     if (topic === undefined || systemStart < 0) return undefined
+    if (bodyEnd - bodyStart > this.#maxBodyBytes) return undefined
     const frameAt = this.usedBytes
     this.#makeRoom(topic.begin.length + topic.property.length + end - start + FRAME_ROOM_BYTES)
     this.#at = frameAt
@@ -188,6 +204,7 @@ export class PlainSends {
     if (!this.#systemProperties(fields.reuse(bytes, systemStart, systemEnd))) return undefined
     if (!this.#isAscii && !isUtf8(this.bytes.subarray(propertiesAt, this.#at))) return undefined
     this.#copy(topic.property, 0, topic.property.length)
+    if (this.#at - propertiesAt > MAX_SENT_PROPERTIES_BYTES) return undefined
     this.#endField(propertiesAt)
     topic.nextQueue = (topic.nextQueue + 1) % topic.queues
     this.#numberField('e', topic.nextQueue)
@@ -208,7 +225,7 @@ export class PlainSends {
     const resource = this.#inner.reuse(bytes, start, end)
     let topic: PlainTopic | undefined
     while (resource.next()) {
-      if (resource.number !== 2) continue
+      if (resource.number !== RESOURCE.name) continue
       const last = this.#lastTopic
       const isLast = last !== undefined && isText(bytes, resource.start, resource.end, last.name)
       topic = isLast && last.isKnown ? last : this.topics.get(resource.text())
@@ -232,14 +249,14 @@ export class PlainSends {
   #userProperties(fields: Fields): boolean {
     const { bytes } = fields
     while (fields.next()) {
-      if (fields.number !== USER_PROPERTY) continue
+      if (fields.number !== MESSAGE.userProperties) continue
       const entry = this.#inner.reuse(bytes, fields.start, fields.end)
       let [nameStart, nameEnd, valueStart, valueEnd] = [0, 0, 0, 0]
       while (entry.next()) {
-        if (entry.number === 1) {
+        if (entry.number === PROPERTY.name) {
           nameStart = entry.start
           nameEnd = entry.end
-        } else if (entry.number === 2) {
+        } else if (entry.number === PROPERTY.value) {
           valueStart = entry.start
           valueEnd = entry.end
         }
@@ -269,29 +286,28 @@ export class PlainSends {
   #systemProperty(fields: Fields): boolean {
     const { bytes, start, end, value } = fields
     switch (fields.number) {
-      case 1:
+      case SYSTEM.tag:
         return !hasBar(bytes, start, end) && this.#property(TAG_NAME, bytes, start, end)
-      case 2:
+      case SYSTEM.keys:
         return this.#key(bytes, start, end)
-      case 3:
+      case SYSTEM.messageId:
         this.#hasId = end > start
         return this.#property(ID_NAME, bytes, start, end)
-      case 5:
-        if (value === GZIP) this.#sysFlag = MessageSysFlag.COMPRESSED
+      case SYSTEM.bodyEncoding:
+        if (value === Encoding.GZIP) this.#sysFlag = MessageSysFlag.COMPRESSED
         return true
-      case 6:
+      case SYSTEM.messageType:
         return value !== MessageType.TRANSACTION
-      case 7:
+      case SYSTEM.bornTimestamp:
         this.#bornMs = this.#timeIn(fields)
         return true
-      case 18:
+      case SYSTEM.traceContext:
         return this.#property(TRACE_NAME, bytes, start, end)
-      // Delivery time, message group, orphaned transactions, lite topic, priority.
-      case 11:
-      case 17:
-      case 19:
-      case 21:
-      case 22:
+      case SYSTEM.deliveryTimestamp:
+      case SYSTEM.messageGroup:
+      case SYSTEM.orphanedTransactionRecoveryDuration:
+      case SYSTEM.liteTopic:
+      case SYSTEM.priority:
         return false
     }
     return true

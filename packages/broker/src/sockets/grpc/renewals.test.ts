@@ -1,19 +1,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Fields } from '@ringledger/grpc'
+import { proto } from '../../shared/grpc/schema.ts'
 import { Renewals } from './renewals.ts'
 
-/** Handle and seconds of a request for another time. */
+const FOR_EVER = Number.POSITIVE_INFINITY
+
+/** Seconds and handle of a request for another time. */
 function readChange(message) {
-  const fields = new Fields(message, 0, message.length)
-  const found = []
-  while (fields.next()) {
-    if (fields.number === 3) found.push(fields.text())
-    if (fields.number !== 4) continue
-    const time = fields.inside()
-    while (time.next()) found.push(time.value)
-  }
-  return found.sort().join(' ')
+  const request = proto.decode('ChangeInvisibleDurationRequest', message)
+  return `${Math.round(request.invisibleDuration / 1_000)} ${request.receiptHandle}`
 }
 
 function setUp(t) {
@@ -37,17 +32,17 @@ function setUp(t) {
 
 test('a message is renewed until the client is done with it or has gone', (t) => {
   const { renewals, asked, answers, pass } = setUp(t)
-  renewals.add({ group: 'G', topic: 'T', handles: ['a', 'b'] }, 'me')
+  renewals.add({ group: 'G', topic: 'T', handles: ['a', 'b'] }, FOR_EVER)
   pass(3_000)
   renewals.done('b')
   pass(1_000)
   assert.deepEqual(asked, ['60 a'])
-  answers[0](true)
+  answers[0]('renewed')
   pass(40_000)
   assert.deepEqual(asked, ['60 a', '60 a'], 'the leader knows the message by its first handle')
-  renewals.add({ group: 'G', topic: 'T', handles: ['c'] }, 'me')
+  renewals.add({ group: 'G', topic: 'T', handles: ['c'] }, FOR_EVER)
   renewals.done('a')
-  answers[1](true)
+  answers[1]('renewed')
   renewals.close()
   assert.deepEqual(asked.slice(2), ['1 c'])
   pass(90_000)
@@ -56,19 +51,19 @@ test('a message is renewed until the client is done with it or has gone', (t) =>
 
 test('a renewal that fails is repeated', (t) => {
   const { renewals, asked, answers, pass } = setUp(t)
-  renewals.add({ group: 'G', topic: 'T', handles: ['a'] }, 'me')
+  renewals.add({ group: 'G', topic: 'T', handles: ['a'] }, FOR_EVER)
   pass(4_000)
-  answers[0](false)
+  answers[0]('failed')
   pass(500)
   assert.deepEqual(asked, ['60 a', '60 a'])
 })
 
-test('a client that ends leaves its messages to others', (t) => {
-  const { renewals, asked, pass } = setUp(t)
-  renewals.add({ group: 'G', topic: 'T', handles: ['a', 'b'] }, 'me')
-  renewals.add({ group: 'G', topic: 'T', handles: ['c'] }, 'another')
-  renewals.leave('me')
-  assert.deepEqual(asked, ['1 a', '1 b'])
-  pass(4_000)
-  assert.deepEqual(asked.slice(2), ['60 c'])
+test('renewals end at their limit', (t) => {
+  const { renewals, asked, answers, pass } = setUp(t)
+  renewals.add({ group: 'G', topic: 'T', handles: ['a'] }, 30_000)
+  for (const ms of [4_000, 40_000, 40_000]) {
+    pass(ms)
+    answers.shift()?.('renewed')
+  }
+  assert.deepEqual([asked, renewals.size], [['60 a', '60 a'], 0])
 })

@@ -4,12 +4,12 @@
  * connection, so it also works where that node follows. Owns the rule that a renewal names the
  * handle that the client has: that one goes on standing for the message, also at the next leader.
  */
-import { MessageWriter } from '@ringledger/grpc'
+import { RENEWED_MS, type ReceivedMessages } from '../../shared/grpc/call-header.ts'
+import { proto } from '../../shared/grpc/schema.ts'
 
 /** A message that nobody renews returns 10 s after it was received. */
 const FIRST_AFTER_MS = 4_000
 const RENEW_AFTER_MS = 40_000
-const RENEWED_MS = 60_000
 /** After a renewal that has failed, as while there is no leader. */
 const RETRY_AFTER_MS = 500
 const MAX_FAILURES = 20
@@ -17,29 +17,26 @@ const MAX_FAILURES = 20
 const RETURN_MS = 1_000
 const MAX_MESSAGES = 100_000
 
-/** In the answer to a receive. */
-export interface ReceivedMessages {
-  readonly group: string
-  readonly topic: string
-  readonly handles: readonly string[]
-}
-
 export interface GivenMessage {
   readonly group: string
   readonly topic: string
   readonly handle: string
+  readonly liteTopic: string | undefined
 }
 
 interface Held extends GivenMessage {
-  readonly clientId: string
+  readonly untilMs: number
   dueMs: number
   failures: number
 }
 
+/** `closed`: the client is done with the message, and has said so at another replica. */
+export type OnRenewed = (outcome: 'renewed' | 'closed' | 'failed') => void
+
 export interface RenewalsParts {
   nowMs(): number
   /** Asks for another time for a message. */
-  changeTime(message: Buffer, onAnswer: (isDone: boolean) => void): void
+  changeTime(request: Buffer, onDone: OnRenewed): void
 }
 
 export class Renewals {
@@ -57,10 +54,17 @@ export class Renewals {
     this.#parts = parts
   }
 
-  add({ group, topic, handles }: ReceivedMessages, clientId: string): void {
-    for (const handle of handles) {
+  get size(): number {
+    return this.#held.size
+  }
+
+  /** `limitMs`: for so long at most they are renewed. */
+  add({ group, topic, handles, liteTopics }: ReceivedMessages, limitMs: number): void {
+    const untilMs = this.#parts.nowMs() + limitMs
+    for (const [place, handle] of handles.entries()) {
       if (this.#held.size >= MAX_MESSAGES) return
-      const held = { group, topic, handle, clientId, dueMs: 0, failures: 0 }
+      const liteTopic = liteTopics?.[place]
+      const held = { group, topic, handle, liteTopic, untilMs, dueMs: 0, failures: 0 }
       this.#held.set(handle, held)
       this.#schedule(held, FIRST_AFTER_MS)
     }
@@ -72,29 +76,12 @@ export class Renewals {
     if (held !== undefined) this.#forget(held)
   }
 
-  /**
-   * The client ends, while others may go on with the connection. What it still acknowledges counts;
-   * others get the rest.
-   */
-  leave(clientId: string): void {
-    for (const held of this.#held.values()) {
-      if (held.clientId !== clientId) continue
-      this.#forget(held)
-      this.giveBack(held)
-    }
-  }
-
-  /** The connection has ended: others get all of its messages. */
+  /** The client has gone: others get all of its messages. */
   close(): void {
     clearTimeout(this.#timer)
     for (const queue of this.#queues.values()) queue.clear()
-    for (const held of this.#held.values()) this.giveBack(held)
+    for (const held of this.#held.values()) this.#parts.changeTime(returnRequest(held), () => {})
     this.#held.clear()
-  }
-
-  /** No client has the message: others get it. */
-  giveBack(message: GivenMessage): void {
-    this.#parts.changeTime(changeRequest(message, RETURN_MS), () => {})
   }
 
   #schedule(held: Held, delayMs: number): void {
@@ -127,10 +114,12 @@ export class Renewals {
   }
 
   #renew(held: Held): void {
-    this.#parts.changeTime(changeRequest(held, RENEWED_MS), (isDone) => {
-      held.failures = isDone ? 0 : held.failures + 1
-      const isOver = this.#held.get(held.handle) !== held || held.failures >= MAX_FAILURES
-      if (!isOver) this.#schedule(held, isDone ? RENEW_AFTER_MS : RETRY_AFTER_MS)
+    this.#parts.changeTime(changeRequest(held, RENEWED_MS), (outcome) => {
+      if (this.#held.get(held.handle) !== held) return
+      held.failures = outcome === 'renewed' ? 0 : held.failures + 1
+      const isOver = held.failures >= MAX_FAILURES || held.dueMs >= held.untilMs
+      if (outcome === 'closed' || isOver) this.#forget(held)
+      else this.#schedule(held, outcome === 'renewed' ? RENEW_AFTER_MS : RETRY_AFTER_MS)
     })
   }
 
@@ -140,17 +129,17 @@ export class Renewals {
   }
 }
 
-const writer = new MessageWriter()
+/** For a message that no client has: others get it. */
+export function returnRequest(message: GivenMessage): Buffer {
+  return changeRequest(message, RETURN_MS)
+}
 
-/** A `ChangeInvisibleDurationRequest`. */
-function changeRequest({ group, topic, handle }: GivenMessage, invisibleMs: number): Buffer {
-  writer.begin().time(4, invisibleMs).text(3, handle)
-  for (const [field, name] of [
-    [2, topic],
-    [1, group],
-  ] as const) {
-    const from = writer.sizeBytes
-    writer.text(2, name).wrap(field, from)
-  }
-  return Buffer.from(writer.finish())
+function changeRequest(message: GivenMessage, invisibleDuration: number): Buffer {
+  const { group, topic, handle: receiptHandle, liteTopic } = message
+  const names = { group: { name: group }, topic: { name: topic }, liteTopic }
+  return proto.encode('ChangeInvisibleDurationRequest', {
+    ...names,
+    receiptHandle,
+    invisibleDuration,
+  })
 }

@@ -2,8 +2,9 @@
  * Turns the answer to a send into a `SendMessageResponse`. Nearly all answers say that the message
  * is stored, in the same words (`hot-path/assembly/answer.ts`); those are read where they lie.
  */
-import { MESSAGE_PREFIX_BYTES, MessageWriter, prefixed } from '@ringledger/grpc'
+import { MESSAGE_PREFIX_BYTES, MessageWriter } from '@ringledger/grpc'
 import { FRAME_HEADER_AT } from '@ringledger/protocol'
+import { framed, proto } from '../../shared/grpc/schema.ts'
 import { OK, type Status, writeStatus } from '../../shared/grpc/status.ts'
 
 const OPENING = Buffer.from('{"code":0,"flag":1,"language":"JAVA","opaque":')
@@ -18,9 +19,12 @@ const BACKSLASH = 0x5c
 const MAX_ID_BYTES = 90
 
 const STATUS = writeStatus(new MessageWriter().begin(), OK).finish()
-const ENTRY = 0x12
-const ID = 0x12
-const OFFSET = 0x20
+const RESULT = proto.numbers('SendResultEntry')
+/** A field's number, and below it the type of its value: a number is 0. */
+const SIZED = 2
+const ENTRY = (proto.numbers('SendMessageResponse').entries << 3) | SIZED
+const ID = (RESULT.messageId << 3) | SIZED
+const OFFSET = RESULT.offset << 3
 
 /** Reads answers one after the other. */
 export class StoredAnswer {
@@ -111,12 +115,8 @@ export class StoredAnswer {
   }
 }
 
-const writer = new MessageWriter()
-
 /** The same for any answer, also of a send that failed. */
-export function sendResponse(id: string, status: Status, queueOffset: number): Buffer {
-  writer.begin()
-  if (status === OK) writer.int(4, queueOffset)
-  writeStatus(writer.text(2, id), status).wrap(2, 0)
-  return prefixed(writeStatus(writer, status).finish())
+export function sendResponse(messageId: string, status: Status, queueOffset: number): Buffer {
+  const offset = status === OK ? queueOffset : undefined
+  return framed('SendMessageResponse', { status, entries: [{ status, messageId, offset }] })
 }

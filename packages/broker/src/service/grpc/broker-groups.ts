@@ -1,0 +1,107 @@
+/**
+ * Which broker groups have a topic, and which of them owns a key, a receipt or a transaction. Owns
+ * the rule that all replicas of a cluster put the groups into the same order, that of their names,
+ * so that a key leads to one queue wherever a message enters.
+ */
+import { isWriteable, javaHashCode } from '@ringledger/protocol'
+import type { BrokerRoute, TopicRoute } from '../../shared/cluster-questions.ts'
+import { type GrpcCode, GrpcError } from '../../shared/grpc/status.ts'
+import { ownAddress } from '../../shared/own-host.ts'
+import type { BrokerContext } from '../context/context.ts'
+import type { GrpcCall } from './grpc-call.ts'
+
+export interface BrokerGroup extends BrokerRoute {
+  readonly name: string
+  readonly isOwn: boolean
+}
+
+/** Calls back at once or soon. What `proceed` throws becomes the call's answer. */
+export function withBrokerGroups(
+  call: GrpcCall,
+  topic: string,
+  proceed: (groups: readonly BrokerGroup[]) => void,
+): void {
+  const { context } = call
+  const onRoute = (route: TopicRoute | undefined): void => {
+    call.attempt(() => proceed(groupsIn(route, topic, context)))
+  }
+  if (context.settings.nameServers.length === 0) onRoute(undefined)
+  else context.clusterRoutes.findQuickly(topic, onRoute)
+}
+
+function groupsIn(
+  route: TopicRoute | undefined,
+  topic: string,
+  { settings, topics }: BrokerContext,
+): BrokerGroup[] {
+  const { brokerName } = settings
+  const routes = new Map(route)
+  const config = topics.get(topic)
+  if (config !== undefined) {
+    // This replica knows its topic first, but `wipeWritePerm` changes the name servers alone.
+    const { members = [ownAddress(settings)], perm = config.perm } = routes.get(brokerName) ?? {}
+    const { readQueueNums, writeQueueNums, attributes } = config
+    const messageType = attributes['message.type'] ?? ''
+    const own = { readQueueNums, writeQueueNums, members, messageType }
+    routes.set(brokerName, { ...own, perm: perm & config.perm })
+  }
+  return [...routes]
+    .map(([name, one]) => ({ ...one, name, isOwn: name === brokerName }))
+    .sort((left, right) => (left.name < right.name ? -1 : 1))
+}
+
+/**
+ * Forwards a call that names another broker group. `unknown`: its status when that group cannot be
+ * found. False: the call is for this group.
+ */
+export function forwardToOwner(
+  call: GrpcCall,
+  topic: string,
+  brokerName: string,
+  unknown: GrpcCode,
+): boolean {
+  if (brokerName === call.context.settings.brokerName) return false
+  withBrokerGroups(call, topic, (groups) => {
+    const owner = groups.find(({ name }) => name === brokerName)
+    if (owner === undefined || !call.mayForward) throw noSuchGroup(unknown, brokerName, topic)
+    call.forward({ groups: [owner.members] })
+  })
+  return true
+}
+
+export function noSuchGroup(code: GrpcCode, brokerName: string, topic: string): GrpcError {
+  return new GrpcError(code, `found no route to the broker group ${brokerName} for ${topic}`)
+}
+
+export function takesSends({ perm, writeQueueNums }: BrokerRoute): boolean {
+  return isWriteable(perm) && writeQueueNums > 0
+}
+
+/** Among the queues of all `groups`, the one that RocketMQ's proxy chooses. */
+export function queueOfKey(
+  key: string,
+  groups: readonly BrokerGroup[],
+): { readonly group: BrokerGroup; readonly queueId: number } | undefined {
+  const queues = groups.reduce((sum, { writeQueueNums }) => sum + writeQueueNums, 0)
+  let queueId = consistentHash(key, queues)
+  for (const group of groups) {
+    if (queueId < group.writeQueueNums) return { group, queueId }
+    queueId -= group.writeQueueNums
+  }
+  return undefined
+}
+
+const MULTIPLIER = 2_862_933_555_777_941_757n
+
+/** Guava's function of that name. */
+export function consistentHash(key: string, buckets: number): number {
+  let state = BigInt.asUintN(64, BigInt(javaHashCode(key)))
+  let candidate = 0
+  for (;;) {
+    state = BigInt.asUintN(64, MULTIPLIER * state + 1n)
+    const random = (Number(state >> 33n) + 1) / 2 ** 31
+    const next = Math.trunc((candidate + 1) / random)
+    if (next < 0 || next >= buckets) return candidate
+    candidate = next
+  }
+}

@@ -1,0 +1,54 @@
+/**
+ * What travels with a gRPC call between the thread that has the client's socket and the broker
+ * thread that handles it, perhaps on another replica: the header fields of `GRPC_CALL`.
+ */
+
+/** `MQv2-HMAC-SHA1 Credential=key/region/…, SignedHeaders=x-mq-date-time, Signature=hex` */
+const AUTHORIZATION = /^MQv2-HMAC-SHA1\s+Credential=([^/,\s]*)[^,]*,.*\bSignature=([0-9a-fA-F]+)$/
+
+/** Both are empty when the header is absent or malformed. */
+export function readAuthorization(header = ''): { accessKey: string; signature: string } {
+  const [, accessKey = '', signature = ''] = AUTHORIZATION.exec(header) ?? []
+  return { accessKey, signature }
+}
+
+/**
+ * Names a client's state. The id is the client's own choice, so it counts only together with the
+ * user; the key may be trusted once the call's signature is verified.
+ */
+export function clientKeyOf(ext: Readonly<Record<string, string>>): string {
+  return `${readAuthorization(ext.authorization).accessKey} ${ext.clientId ?? ''}`
+}
+
+/** The request's field `hop`. Replicas that cannot forward to other broker groups send none. */
+export const Hop = {
+  /** The response may ask for forwarding. */
+  FIRST: 'first',
+  /** Another broker group has chosen this one, which therefore does its own part and no more. */
+  FORWARDED: 'forwarded',
+} as const
+
+/** In the response's field `forward`, as JSON: other broker groups have to get the call. */
+export interface Forwarding {
+  /** For each of them the addresses of its replicas, the leader first. */
+  readonly groups: readonly (readonly string[])[]
+  /** For a send, the queue that its key leads to. */
+  readonly queueId?: number | undefined
+  /** They get this `TelemetryCommand`, in base64, instead; the client does not wait for them. */
+  readonly registration?: string
+}
+
+/** In the response's field `renewed`, as JSON: messages that a push consumer has received. */
+export interface ReceivedMessages {
+  readonly group: string
+  readonly topic: string
+  readonly handles: readonly string[]
+  /** One for each handle, if the consumer group consumes lite topics. */
+  readonly liteTopics?: readonly string[] | undefined
+}
+
+/**
+ * For so long a renewal hides a message. No retry policy asks for this time, so a checkpoint with
+ * another one shows that the consumer has set it, and renewals leave that one alone.
+ */
+export const RENEWED_MS = 59_999

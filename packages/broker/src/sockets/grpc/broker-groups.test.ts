@@ -1,0 +1,180 @@
+/** Any broker group takes any gRPC call, with the client's user and address. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { RequestCode } from '@ringledger/protocol'
+import { MessageType } from '../../shared/grpc/message-types.ts'
+import { GrpcCode } from '../../shared/grpc/status.ts'
+import { App, bodiesOf, messagesOf } from './grpc-app-fake.ts'
+import { GrpcCluster } from './grpc-cluster-fake.ts'
+
+const { OK } = GrpcCode
+const READ_ONLY = 4
+
+function setUp(t, type = '', settings = {}) {
+  const cluster = new GrpcCluster(t, settings)
+  for (const group of cluster.groups) group.createTopic('T', type)
+  const { a, b } = cluster
+  return { cluster, a, b, atA: new App(cluster, a), atB: new App(cluster, b) }
+}
+
+test('a message group has one queue in the cluster, wherever its messages enter', async (t) => {
+  const { a, b, atA, atB } = setUp(t, 'FIFO')
+  const chosen = []
+  for (const messageGroup of ['a', 'order-17', 'order-18']) {
+    const before = [...a.stored('T'), ...b.stored('T')]
+    for (const app of [atA, atB]) await app.send('m', { messageGroup })
+    const after = [...a.stored('T'), ...b.stored('T')]
+    chosen.push(after.findIndex((count, at) => count === before[at] + 2))
+  }
+  // Guava's Hashing.consistentHash(group.hashCode(), 4), as in RocketMQ's proxy.
+  assert.deepEqual(chosen, [0, 3, 1])
+  const names = async (app) => (await app.route()).map(({ broker }) => broker.name)
+  assert.deepEqual(await names(atB), ['group-a', 'group-a', 'group-b', 'group-b'])
+  assert.deepEqual(await names(atA), await names(atB))
+})
+
+test('receipts of several broker groups are acknowledged in one call, at any of them', async (t) => {
+  const { cluster, atA, atB } = setUp(t)
+  await atA.send('at a')
+  await atB.send('at b')
+  const received = [...(await atA.receive()), ...(await atA.receive({ broker: 'group-b' }))]
+  assert.deepEqual(bodiesOf(received), ['at a', 'at b'])
+  const [{ status, entries }] = (await atB.ack(...received)).read('AckMessageResponse')
+  assert.equal(status.code, OK)
+  assert.deepEqual(entries.map(({ messageId }) => messageId).sort(), ['at a', 'at b'])
+  await cluster.pass(32_000)
+  assert.deepEqual([...(await atA.receive()), ...(await atB.receive())], [])
+})
+
+test('a receipt of an unknown broker group acknowledges nothing here', async (t) => {
+  const { cluster, atA } = setUp(t)
+  await atA.send('m')
+  const [message] = await atA.receive()
+  const { receiptHandle } = message.systemProperties
+  const foreign = { systemProperties: { receiptHandle: receiptHandle.replace('-a', '-c') } }
+  assert.equal((await atA.ack(foreign)).code, GrpcCode.INVALID_RECEIPT_HANDLE)
+  await cluster.pass(32_000)
+  assert.deepEqual(bodiesOf(await atA.receive()), ['m'])
+})
+
+test('a later time and a dead letter reach the broker group of the receipt', async (t) => {
+  const { cluster, b, atA, atB } = setUp(t)
+  await atB.send('m')
+  assert.equal((await atA.changeTime((await atB.receive())[0], 1_000)).code, OK)
+  await cluster.pass(3_000)
+  const [again] = await atB.receive()
+  assert.equal(again.systemProperties.deliveryAttempt, 2)
+  assert.equal((await atA.giveUp(again)).code, OK)
+  assert.deepEqual(b.stored('%DLQ%G', 1), [1])
+})
+
+test('a forwarded poll waits for messages, and takes none once it is cancelled', async (t) => {
+  const { cluster, atA, atB } = setUp(t)
+  const poll = () => atA.poll({ broker: 'group-b', longPollingTimeout: 10_000 })
+  const [cancelled, waiting] = [await poll(), await poll()]
+  atA.channel.cancel(cancelled)
+  await cluster.settle()
+  await atB.send('m')
+  const attempts = messagesOf(waiting).map((one) => one.systemProperties.deliveryAttempt)
+  assert.deepEqual([messagesOf(cancelled), attempts], [[], [1]])
+})
+
+test('a delayed message is recalled through another broker group', async (t) => {
+  const { cluster, b, atA, atB } = setUp(t, 'DELAY')
+  const deliveryTimestamp = b.broker.clock.wallMs() + 5_000
+  const { recallHandle } = await atB.send('recalled', { deliveryTimestamp })
+  await atB.send('kept', { deliveryTimestamp })
+  const request = { topic: { name: 'T' }, recallHandle }
+  assert.equal((await atA.call('RecallMessage', 'RecallMessageRequest', request)).code, OK)
+  await cluster.pass(7_000)
+  assert.deepEqual(bodiesOf(await atB.receive()), ['kept'])
+})
+
+test('a transaction ends at its own broker group, though another has one at the same offset', async (t) => {
+  const { atA, atB } = setUp(t)
+  const half = { messageType: MessageType.TRANSACTION }
+  await atA.send('at a', half)
+  const { transactionId } = await atB.send('at b', half)
+  const withoutGroup = transactionId.replace('|group-b', '')
+  assert.equal((await atA.commit(withoutGroup)).code, GrpcCode.INTERNAL_SERVER_ERROR)
+  assert.equal((await atA.commit(transactionId)).code, OK)
+  assert.deepEqual([await atA.receive(), bodiesOf(await atB.receive())], [[], ['at b']])
+  assert.equal((await atB.commit(withoutGroup)).code, OK, 'ids of earlier releases')
+})
+
+test('with one endpoint for all, any broker group can ask a producer about its transaction', async (t) => {
+  const checks = { transactionTimeOut: 1_000, transactionCheckInterval: 1_000 }
+  const { cluster, atA, atB } = setUp(t, '', { grpcKeepClientEndpoints: true, ...checks })
+  const hosts = (await atA.route('front')).map(({ broker }) => broker.endpoints.addresses[0].host)
+  assert.deepEqual(hosts, ['front', 'front', 'front', 'front'])
+  const telemetry = await atA.produce()
+  const { transactionId } = await atB.send('open', { messageType: MessageType.TRANSACTION })
+  await cluster.pass(3_000)
+  const asked = telemetry.read('TelemetryCommand').at(-1).recoverOrphanedTransactionCommand
+  assert.equal(asked?.transactionId, transactionId)
+})
+
+test('a lite topic stays at one broker group, and its subscription reaches that one', async (t) => {
+  const { cluster, a, atA, atB } = setUp(t, 'LITE')
+  const config = { groupName: 'G', attributes: { '+lite.bind.topic': 'T' } }
+  for (const group of cluster.groups) {
+    group.admin(RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, {}, config)
+  }
+  for (const [at, app] of [atA, atB, atA, atB].entries()) {
+    await app.send(`m${at}`, { liteTopic: 'order-17' })
+  }
+  assert.deepEqual(a.stored('T'), [0, 0])
+  assert.equal((await atA.subscribeLite('order-17')).code, OK)
+  assert.deepEqual(bodiesOf(await atA.receive({ broker: 'group-b' })), ['m0', 'm1', 'm2', 'm3'])
+})
+
+test('a topic of another broker group has its own type, and takes sends and receives', async (t) => {
+  const cluster = new GrpcCluster(t)
+  cluster.b.createTopic('T', 'PRIORITY')
+  const app = new App(cluster, cluster.a)
+  const types = (await app.route()).map(({ acceptMessageTypes }) => acceptMessageTypes)
+  assert.deepEqual(types, [[MessageType.PRIORITY], [MessageType.PRIORITY]])
+  await app.send('m', { priority: 1 })
+  assert.deepEqual(cluster.b.stored('T'), [0, 1])
+  assert.deepEqual(bodiesOf(await app.receive({ broker: '' })), ['m'])
+})
+
+test('a broker group whose writes are turned off at the name servers gets no message', async (t) => {
+  const { a, atA } = setUp(t)
+  a.permission = READ_ONLY
+  const [READ, READ_WRITE] = [2, 4]
+  const permissions = (await atA.route()).map(({ permission }) => permission)
+  assert.deepEqual(permissions, [READ, READ, READ_WRITE, READ_WRITE])
+  await atA.send('plain')
+  await atA.send('keyed', { messageGroup: 'a' })
+  assert.deepEqual(a.stored('T'), [0, 0])
+})
+
+test('the broker group that owns a queue decides who may use it', async (t) => {
+  const { a, b, atA } = setUp(t, 'FIFO')
+  const toB = { messageGroup: 'order-17' }
+  b.admin(RequestCode.AUTH_DELETE_ACL, { subject: 'User:shop' })
+  assert.equal((await atA.trySend('m', toB)).code, GrpcCode.FORBIDDEN)
+  atA.channel = a.connect('10.2.2.2')
+  assert.equal((await atA.trySend('m', { messageGroup: 'a' })).code, GrpcCode.FORBIDDEN)
+  assert.deepEqual([...a.stored('T'), ...b.stored('T')], [0, 0, 0, 0])
+})
+
+test('sends wait for the name servers only once', async (t) => {
+  const { a } = setUp(t)
+  const channel = a.connect()
+  const send = () => {
+    const message = {
+      topic: { name: 'T' },
+      systemProperties: { messageId: 'id', messageGroup: 'a' },
+    }
+    const messages = [{ ...message, body: Buffer.from('whole') }]
+    channel.open('SendMessage', 'SendMessageRequest', { messages })
+    a.broker.run()
+  }
+  send()
+  assert.deepEqual(a.stored('T'), [0, 0])
+  a.broker.advance(1_000)
+  send()
+  assert.deepEqual(a.stored('T'), [2, 0])
+})

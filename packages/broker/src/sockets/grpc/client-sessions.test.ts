@@ -1,0 +1,132 @@
+/** For how long a push consumer keeps its messages, with and without a load balancer. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { RequestCode } from '@ringledger/protocol'
+import { GrpcCode } from '../../shared/grpc/status.ts'
+import { App, bodiesOf } from './grpc-app-fake.ts'
+import { GrpcCluster } from './grpc-cluster-fake.ts'
+
+/** A push consumer at group A has one message of the broker group `owner`. */
+async function working(t, { isBalanced = false, owner = 'group-a', hasTelemetry = true } = {}) {
+  const cluster = new GrpcCluster(t)
+  for (const group of cluster.groups) group.createTopic('T')
+  const other = new App(cluster, owner === 'group-a' ? cluster.a : cluster.b, {
+    'x-mq-client-id': 'other',
+  })
+  await other.send('m')
+  const app = new App(cluster, cluster.a)
+  if (isBalanced) app.channel = undefined
+  const telemetry = hasTelemetry ? await app.subscribe() : undefined
+  const [message] = await app.receive({ autoRenew: true, broker: owner })
+  const after = async (durationMs) => {
+    await cluster.pass(durationMs)
+    return bodiesOf(await other.receive())
+  }
+  return { cluster, app, message, telemetry, after }
+}
+
+const terminate = (app) => app.call('NotifyClientTermination', 'Response', {})
+
+for (const owner of ['group-a', 'group-b']) {
+  for (const isBalanced of [false, true]) {
+    const way = `${owner}, ${isBalanced ? 'behind a load balancer' : 'connected directly'}`
+    test(`a message is renewed in its consumer's name until that ends: ${way}`, async (t) => {
+      const { app, after } = await working(t, { owner, isBalanced })
+      assert.deepEqual(await after(110_000), [])
+      await terminate(app)
+      assert.deepEqual(await after(3_000), ['m'])
+    })
+  }
+
+  test(`others get the messages of a consumer whose connection closes: ${owner}`, async (t) => {
+    const { cluster, app, after } = await working(t, { owner })
+    assert.deepEqual(await after(5_000), [])
+    app.channel.close()
+    assert.deepEqual(await after(3_000), ['m'])
+    assert.equal(cluster.a.connections.has(app.channel.client.id), false)
+    assert.equal(cluster.a.limits.sessions.size, 0)
+  })
+}
+
+test('a client that closes its telemetry keeps its messages only if it polls on', async (t) => {
+  const { app, telemetry, after } = await working(t)
+  app.channel.cancel(telemetry)
+  await app.receive({ autoRenew: true })
+  assert.deepEqual(await after(20_000), [])
+  app.channel.cancel(await app.subscribe())
+  assert.deepEqual(await after(3_000), ['m'])
+})
+
+test('a client whose telemetry is at another replica keeps its messages while it calls', async (t) => {
+  const { cluster, app, after } = await working(t, { isBalanced: true, hasTelemetry: false })
+  assert.deepEqual(await after(100_000), [])
+  await app.call('Heartbeat', 'Response', {})
+  assert.deepEqual(await after(100_000), [])
+  assert.deepEqual(await after(25_000), ['m'])
+  assert.equal(cluster.a.limits.sessions.size, 0)
+  assert.equal(cluster.a.connections.size, 2, 'those that the test has left open')
+})
+
+test('renewals leave a message alone that its consumer has put off at another replica', async (t) => {
+  const { cluster, app, message, after } = await working(t, { isBalanced: true })
+  cluster.a.newThread()
+  assert.equal((await app.changeTime(message, 8_000)).code, GrpcCode.OK)
+  assert.deepEqual(await after(7_000), [])
+  assert.deepEqual(await after(3_000), ['m'])
+})
+
+test('renewals end when the message is acknowledged at another replica', async (t) => {
+  const { cluster, app, message } = await working(t, { isBalanced: true })
+  const { sessions } = cluster.a.limits
+  const client = {
+    clientId: 'client',
+    authorization: 'MQv2-HMAC-SHA1 Credential=shop, Signature=0',
+  }
+  cluster.a.newThread()
+  await app.ack(message)
+  assert.equal(sessions.find(client).hasMessages, true)
+  await cluster.pass(5_000)
+  assert.equal(sessions.find(client).hasMessages, false)
+})
+
+test('renewals go on at the next leader', async (t) => {
+  const { cluster, after } = await working(t, { owner: 'group-b' })
+  assert.deepEqual(await after(43_000), [])
+  cluster.b.broker.follow(2)
+  await cluster.pass(2_000)
+  cluster.b.broker.lead(3)
+  assert.deepEqual(await after(60_000), [])
+})
+
+test('neither another user nor a wrong signature can end a client by its id', async (t) => {
+  const { cluster, after } = await working(t)
+  for (const user of ['other', 'shop:guessed'])
+    await terminate(new App(cluster, cluster.a, { user }))
+  assert.deepEqual(await after(20_000), [])
+  assert.deepEqual(cluster.a.broker.agent.context.groups.clientIds('G'), ['client'])
+})
+
+test('heartbeats on other connections keep a client in its group', async (t) => {
+  const { cluster, app } = await working(t, { isBalanced: true })
+  const { groups, clock } = cluster.a.broker.agent.context
+  await cluster.pass(10_000)
+  await app.call('Heartbeat', 'Response', {})
+  const heardAtMs = [...groups.get('G').members.values()].map(({ lastUpdateMs }) => lastUpdateMs)
+  assert.deepEqual(heardAtMs, [clock.monotonicMs()])
+  await terminate(app)
+  assert.equal(groups.get('G')?.members.size ?? 0, 0)
+})
+
+test('a message of a lite topic is renewed', async (t) => {
+  const cluster = new GrpcCluster(t)
+  cluster.a.createTopic('T', 'LITE')
+  const config = { groupName: 'G', attributes: { '+lite.bind.topic': 'T' } }
+  cluster.a.admin(RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, {}, config)
+  const app = new App(cluster, cluster.a)
+  await app.subscribe()
+  await app.subscribeLite('one')
+  await app.send('m', { liteTopic: 'one' })
+  assert.deepEqual(bodiesOf(await app.receive({ autoRenew: true })), ['m'])
+  await cluster.pass(30_000)
+  assert.deepEqual(await app.receive({ autoRenew: true }), [])
+})

@@ -1,0 +1,169 @@
+/**
+ * The gRPC clients of one thread with sockets, by user and client id: behind a load balancer the
+ * calls of one client come on any connection, and at other threads and replicas too. Owns the rule
+ * that a client keeps its messages while it is known or likely to be alive, and no longer.
+ */
+import type { Call } from '@ringledger/grpc'
+import { type RemotingCommand, RequestCode } from '@ringledger/protocol'
+import { clientKeyOf, type ReceivedMessages } from '../../shared/grpc/call-header.ts'
+import { framed } from '../../shared/grpc/schema.ts'
+import { type OnRenewed, Renewals } from './renewals.ts'
+
+type Ext = Readonly<Record<string, string>>
+
+/** A connection. It stays usable for `changeTime` while a session is attached to it. */
+export interface SessionConnection {
+  readonly sessions: Set<ClientSession>
+  /** Asks in the name of the client whose call had `header`. */
+  changeTime(header: Ext, request: Buffer, onDone: OnRenewed): void
+  onDetached(): void
+}
+
+/**
+ * The C++ client ends without a word, and its process goes on with the connection. What is left of
+ * it is that it has closed its telemetry and calls nothing. Others that lost it poll at once.
+ */
+const SILENT_MS = 500
+/** Behind a load balancer, which gives this thread only some of the client's calls. */
+const BALANCED_SILENT_MS = 120_000
+/** There a response can get lost while the client lives on, which then never acknowledges. */
+const BALANCED_RENEWAL_LIMIT_MS = 3 * 3_600_000
+const MAX_SESSIONS = 200_000
+
+export class ClientSessions {
+  readonly #sessions = new Map<string, ClientSession>()
+
+  get size(): number {
+    return this.#sessions.size
+  }
+
+  find(header: Ext): ClientSession | undefined {
+    return this.#sessions.size === 0 ? undefined : this.#sessions.get(clientKeyOf(header))
+  }
+
+  /** Only for a call whose signature the broker thread has accepted. Undefined: no capacity. */
+  obtain(header: Ext): ClientSession | undefined {
+    const key = clientKeyOf(header)
+    const known = this.#sessions.get(key)
+    if (known !== undefined || this.#sessions.size >= MAX_SESSIONS) return known
+    const session = new ClientSession(header.clientId ?? '', () => this.#sessions.delete(key))
+    this.#sessions.set(key, session)
+    return session
+  }
+
+  /** A broker says something to a client; on the connection `only`, or on any. */
+  tell({ code, ext, body }: RemotingCommand, only?: SessionConnection): void {
+    const { clientKey, clientId, liteTopic = '' } = ext
+    if (code === RequestCode.GRPC_CALL) this.#sessions.get(clientKey ?? '')?.write(body, only)
+    if (code !== RequestCode.NOTIFY_UNSUBSCRIBE_LITE) return
+    for (const session of only?.sessions ?? this.#sessions.values()) {
+      if (session.id !== clientId) continue
+      session.write(
+        framed('TelemetryCommand', { notifyUnsubscribeLiteCommand: { liteTopic } }),
+        only,
+      )
+    }
+  }
+}
+
+export class ClientSession {
+  readonly id: string
+  readonly #onEnded: () => void
+  readonly #telemetry = new Map<SessionConnection, Call>()
+  /** Only of clients that have received messages. */
+  #renewals: Renewals | undefined
+  /** Of its last receive. Renewals have its signature, and its address. */
+  #carrier: SessionConnection | undefined
+  #header: Ext = {}
+  /** The carrier has had its telemetry too, so the end of that connection is the client's. */
+  #isDirect = false
+  /** Runs while it has no telemetry stream here. */
+  #silence: NodeJS.Timeout | undefined
+  #silentMs = 0
+
+  constructor(id: string, onEnded: () => void) {
+    this.id = id
+    this.#onEnded = onEnded
+  }
+
+  write(command: Buffer, on: SessionConnection | undefined): void {
+    const call = on === undefined ? this.#telemetry.values().next().value : this.#telemetry.get(on)
+    call?.write(command)
+  }
+
+  onTelemetry(connection: SessionConnection, call: Call): void {
+    this.#telemetry.set(connection, call)
+    connection.sessions.add(this)
+    this.#watch(0)
+  }
+
+  /** False: this is not its stream. */
+  onTelemetryEnd(connection: SessionConnection, call: Call): boolean {
+    if (this.#telemetry.get(connection) !== call) return false
+    this.#telemetry.delete(connection)
+    if (connection !== this.#carrier) connection.sessions.delete(this)
+    this.#watch(this.#isDirect ? SILENT_MS : BALANCED_SILENT_MS)
+    return true
+  }
+
+  /** A client that has ended may still acknowledge what it had, but it does not poll. */
+  onCall(isPoll: boolean): void {
+    if (this.#silence !== undefined) this.#watch(isPoll ? BALANCED_SILENT_MS : this.#silentMs)
+  }
+
+  onReceived(connection: SessionConnection, header: Ext, received: ReceivedMessages): void {
+    const last = this.#carrier
+    this.#isDirect = this.#telemetry.has(connection) || (this.#isDirect && connection === last)
+    this.#carrier = connection
+    this.#header = header
+    connection.sessions.add(this)
+    if (last !== undefined && last !== connection) this.#detach(last)
+    this.#renewals ??= new Renewals({
+      nowMs: () => performance.now(),
+      changeTime: (request, onDone) => this.#carrier?.changeTime(this.#header, request, onDone),
+    })
+    const limitMs = this.#isDirect ? Number.POSITIVE_INFINITY : BALANCED_RENEWAL_LIMIT_MS
+    this.#renewals.add(received, limitMs)
+    if (this.#silence === undefined) this.#watch(BALANCED_SILENT_MS)
+  }
+
+  get hasMessages(): boolean {
+    return (this.#renewals?.size ?? 0) > 0
+  }
+
+  /** The client is done with the message. */
+  done(handle: string): void {
+    this.#renewals?.done(handle)
+  }
+
+  onClosed(connection: SessionConnection): void {
+    if (connection === this.#carrier && this.#isDirect) this.release()
+  }
+
+  /** Others get its messages. What it still acknowledges counts. */
+  release(): void {
+    const carrier = this.#carrier
+    this.#renewals?.close()
+    this.#renewals = undefined
+    this.#carrier = undefined
+    this.#isDirect = false
+    if (carrier !== undefined) this.#detach(carrier)
+    this.#watch(0)
+  }
+
+  #detach(connection: SessionConnection): void {
+    if (this.#telemetry.has(connection)) return
+    connection.sessions.delete(this)
+    connection.onDetached()
+  }
+
+  /** Without a telemetry stream it ends after `silentMs`, or at once if it has received nothing. */
+  #watch(silentMs: number): void {
+    clearTimeout(this.#silence)
+    this.#silence = undefined
+    this.#silentMs = silentMs
+    if (this.#telemetry.size > 0) return
+    if (this.#carrier === undefined) this.#onEnded()
+    else this.#silence = setTimeout(() => this.release(), silentMs).unref()
+  }
+}

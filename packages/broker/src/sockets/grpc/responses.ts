@@ -1,0 +1,43 @@
+/** What a gRPC client gets for a call that failed on its way, or that several groups answered. */
+import { MESSAGE_PREFIX_BYTES, prefixed } from '@ringledger/grpc'
+import { ResponseCode } from '@ringledger/protocol'
+import { framed, proto } from '../../shared/grpc/schema.ts'
+import { commonStatus, GrpcCode, missesNotFound, type Status } from '../../shared/grpc/status.ts'
+import type { CallResponse } from './group-forwarder.ts'
+
+/** Why a call got no response of its handler. */
+const REJECTIONS: ReadonlyMap<number, GrpcCode> = new Map<number, GrpcCode>([
+  [ResponseCode.SYSTEM_BUSY, GrpcCode.TOO_MANY_REQUESTS],
+  [ResponseCode.NO_PERMISSION, GrpcCode.FORBIDDEN],
+  [ResponseCode.POLLING_TIMEOUT, GrpcCode.MESSAGE_NOT_FOUND],
+  [ResponseCode.MESSAGE_ILLEGAL, GrpcCode.MESSAGE_BODY_TOO_LARGE],
+])
+
+/** The messages for the client, with their prefixes. */
+export function bodyOf({ code, remark, body }: CallResponse, language: string | undefined): Buffer {
+  if (code === ResponseCode.SUCCESS) return body
+  const isMissed = code === ResponseCode.POLLING_TIMEOUT && missesNotFound(language)
+  const known = isMissed ? undefined : REJECTIONS.get(code)
+  const status = { code: known ?? GrpcCode.INTERNAL_SERVER_ERROR, text: remark ?? '' }
+  return framed('Response', { status })
+}
+
+/** Of a response that is one message. */
+export function statusIn(body: Buffer): Status {
+  return proto.decode('Response', body.subarray(MESSAGE_PREFIX_BYTES)).status as Status
+}
+
+/** One response for the parts of several broker groups. */
+export function merged(method: string, parts: readonly CallResponse[]): CallResponse {
+  const [first] = parts
+  if (first !== undefined && parts.length === 1) return first
+  const bodies = parts.map((part) => bodyOf(part, undefined))
+  const statuses = bodies.map(statusIn)
+  // Only acknowledgements have a result for each entry.
+  const failed = statuses.find(({ code }) => code !== GrpcCode.OK)
+  const status = (method === 'AckMessage' ? undefined : failed) ?? commonStatus(statuses)
+  // Protobuf joins the lists of messages that follow each other, and the last status counts.
+  const messages = bodies.map((body) => body.subarray(MESSAGE_PREFIX_BYTES))
+  const body = prefixed(Buffer.concat([...messages, proto.encode('Response', { status })]))
+  return { code: ResponseCode.SUCCESS, ext: {}, body }
+}
