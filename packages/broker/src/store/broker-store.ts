@@ -67,6 +67,8 @@ export class BrokerStore {
   #stuck = false
   #waitsForRepair = false
   #lackedAtMs = 0
+  /** A lack of space interrupted the deletion of this topic: its files are still there. */
+  #halfDeleted: string | undefined
 
   /**
    * Recovers the store. It may read the log from the last saved tables on. Throws LedgerError
@@ -227,7 +229,8 @@ export class BrokerStore {
       this.#scrub.tick(nowMs, this.queues.logMinPosition, this.#dispatcher.position)
       this.#firstLook?.tick(nowMs, this.queues.logMinPosition)
     }
-    return this.#writeBack.tick(nowMs, idle)
+    // The first checkpoint without a topic must be a synced one: recovery removes its files.
+    return this.#halfDeleted === undefined && this.#writeBack.tick(nowMs, idle)
   }
 
   #goOn(): void {
@@ -334,7 +337,7 @@ export class BrokerStore {
   /** Writes and syncs everything. */
   close(): void {
     // Syncing many queues may outlast the time that a stop is given.
-    this.#writeBack.handOver()
+    if (this.#halfDeleted === undefined) this.#writeBack.handOver()
     this.#writeBack.settle()
     this.#keeper.saveNow()
     this.timers.save(this.#dispatcher.position)
@@ -441,6 +444,7 @@ export class BrokerStore {
     if (this.#dispatcher.position < position) {
       this.#keeper.logBeginsAt(position)
       this.queues.clear()
+      this.#halfDeleted = undefined
       this.index.clear()
       this.#dispatcher.beginAt(position)
       this.#writeBack.noteEmptied()
@@ -464,15 +468,13 @@ export class BrokerStore {
    * the totals it expects after a crash at any moment.
    */
   #deleteQueues(topic: string, endPosition: number): void {
-    if (!this.queues.hasTopic(topic)) return
+    if (!this.queues.hasTopic(topic) && this.#halfDeleted !== topic) return
     this.#writeBack.settle()
+    this.#halfDeleted = topic
     this.queues.forgetTopic(topic)
-    try {
-      this.#writeBack.settledBehindRecord(endPosition)
-    } finally {
-      // After a lack of space the record is applied again, but the topic is unknown then.
-      this.queues.removeFilesOf(topic)
-    }
+    this.#writeBack.settledBehindRecord(endPosition)
+    this.queues.removeFilesOf(topic)
+    this.#halfDeleted = undefined
   }
 
   #report(): void {

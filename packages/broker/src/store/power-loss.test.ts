@@ -1,7 +1,7 @@
 /**
  * The store on a disk that loses power, or whose process is killed, at any call: also during
- * recovery. After each start, queues, key index and tables must equal what the log says.
- * STORE_SEEDS=first-last runs other seeds.
+ * recovery, and while the disk is full. After each start, queues, key index and tables must
+ * equal what the log says. STORE_SEEDS=first-last runs other seeds.
  */
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
@@ -17,6 +17,8 @@ const ROOT = '/no-such-directory/store'
 const SEGMENT_BYTES = 16_384
 const TOPICS = ['A', 'B', 'C', 'D', 'E']
 const LIVES = 12
+/** The single ones reach rare moments of a full disk. */
+const SEEDS = '1-21,81,114,132'
 
 class Stopped extends Error {}
 
@@ -47,6 +49,8 @@ class Run {
   readonly random: () => number
   readonly disk: StoppingDisk
   readonly consumeQueueFileBytes: number
+  /** The disk is full now and then. */
+  readonly fills: boolean
   boots = 0
   hasStarted = false
 
@@ -55,6 +59,7 @@ class Run {
     this.disk = new StoppingDisk(seededRandom(seed + 1))
     this.disk.wallMs = () => this.clock.wallMs()
     this.consumeQueueFileBytes = this.pick([200, 1400, 20_000])
+    this.fills = seed % 3 === 0
     this.world.record({ kind: 'group', config: defaultGroupConfig('g') })
   }
 
@@ -94,8 +99,9 @@ class Run {
       for (let steps = this.below(80); steps > 0; steps--) this.step(store)
       if (this.below(3) === 0) store.close()
     } catch (error) {
-      if (!(error instanceof Stopped)) throw error
+      if (!(error instanceof Stopped) && error.code !== 'DISK_FULL') throw error
     }
+    disk.capacityBytes = Number.POSITIVE_INFINITY
     disk.changesLeft = Number.POSITIVE_INFINITY
     if (this.below(3) === 0) disk.kill()
     else {
@@ -108,6 +114,7 @@ class Run {
     const { world } = this
     const topic = this.pick(TOPICS)
     const dice = this.below(40)
+    if (this.fills && this.below(10) === 0) this.changeSpace()
     if (dice < 12) {
       const queueId = this.below(3)
       for (let left = this.below(this.pick([3, 40])); left > 0; left--) {
@@ -129,7 +136,14 @@ class Run {
     else this.trim(store)
   }
 
+  changeSpace(): void {
+    const { disk } = this
+    const isFull = disk.capacityBytes < Number.POSITIVE_INFINITY
+    disk.capacityBytes = isFull ? Number.POSITIVE_INFINITY : disk.usedBytes + this.below(2000)
+  }
+
   writeSnapshot(store: BrokerStore): void {
+    if (this.disk.capacityBytes < Number.POSITIVE_INFINITY || store.stuck) return
     drain(store)
     const queues: QueueRow[] = []
     store.queues.forEachEnd((...row) => queues.push(row))
@@ -179,9 +193,15 @@ class Run {
   }
 }
 
+function seedsOf(ranges: string): number[] {
+  return ranges.split(',').flatMap((range) => {
+    const [first = 1, last = first] = range.split('-').map(Number)
+    return Array.from({ length: last - first + 1 }, (_, at) => first + at)
+  })
+}
+
 test('after power losses and kills the store equals the log, without a rebuild', () => {
-  const [first = 1, last = first] = (process.env.STORE_SEEDS ?? '1-20').split('-').map(Number)
-  for (let seed = first; seed <= last; seed++) {
+  for (const seed of seedsOf(process.env.STORE_SEEDS ?? SEEDS)) {
     try {
       const run = new Run(seed)
       for (let life = 0; life < LIVES; life++) run.live()

@@ -93,8 +93,10 @@ function resume(
   const saved = queues.readList(mark.list)
   const isExact = position === mark.position
   const isLazy = isExact && mark.queueTotal > input.eagerQueues && !input.mayHaveStaleUnits
+  // A lack of space can stop dispatch inside the entry at `position`. The list counts its units.
+  const limit = saved !== undefined && isExact ? logEndPosition : position
   if (saved !== undefined && isLazy) queues.recoverLazily(saved, mark)
-  else queues.recover(position, sameBoot, saved)
+  else queues.recover(limit, sameBoot, saved)
   if (isExact) checkTotals(queues, mark)
   if (isExact && saved !== undefined && mark.list !== undefined) queues.continueList(mark.list)
   index.recover(mark.index, sameBoot)

@@ -443,14 +443,15 @@ export class ConsumeQueue {
     const storage = this.#storage
     const fileStart = storage.fileStartOf(queueOffset)
     const file = this.#file(fileStart, true)!
-    const position = queueOffset * CQ_UNIT_BYTES - fileStart
-    const sizeBytes = units * CQ_UNIT_BYTES
-    file.handle.writeAt(bytes, offset, sizeBytes, position)
-    storage.files.wrote(file, sizeBytes)
+    // Before the write: it may fail, and the file be closed before the next attempt.
     if (file.created) {
       file.created = false
       this.#madeFiles = true
     }
+    const position = queueOffset * CQ_UNIT_BYTES - fileStart
+    const sizeBytes = units * CQ_UNIT_BYTES
+    file.handle.writeAt(bytes, offset, sizeBytes, position)
+    storage.files.wrote(file, sizeBytes)
     this.#listUnsynced(fileStart)
   }
 

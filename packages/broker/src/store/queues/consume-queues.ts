@@ -332,8 +332,8 @@ export class ConsumeQueues {
 
   /** From now on `flushStep` writes the units that were appended before this call. */
   beginFlush(): void {
-    assert(this.#flushing.length === 0, 'one flush at a time')
-    this.#flushing = this.#storage.unwritten
+    // A lack of space may have interrupted `flush`.
+    this.#flushing = this.#flushing.concat(this.#storage.unwritten)
     this.#storage.unwritten = []
   }
 
@@ -351,8 +351,7 @@ export class ConsumeQueues {
 
   /** From now on `syncStep` syncs what was written before this call. */
   beginSync(): void {
-    assert(this.#syncing.length === 0, 'one sync at a time')
-    this.#syncing = this.#storage.unsynced
+    this.#syncing = this.#syncing.concat(this.#storage.unsynced)
     this.#storage.unsynced = []
   }
 
@@ -379,7 +378,6 @@ export class ConsumeQueues {
 
   /** Writes everything to the files. */
   flush(): void {
-    while (this.#flushing.length > 0) this.flushStep(1024)
     this.beginFlush()
     while (this.flushStep(1024));
   }
@@ -387,7 +385,6 @@ export class ConsumeQueues {
   /** Flushes, and waits until everything is on the disk. */
   sync(): void {
     this.flush()
-    while (this.syncStep());
     this.beginSync()
     while (this.syncStep());
   }

@@ -134,13 +134,16 @@ function openQueueFile(
   if (existing === undefined && !create) return undefined
   if (existing === undefined) disk.makeDirectoryUnsynced(dirname(path))
   const handle = existing ?? disk.open(path, OpenMode.CREATE)
-  let isWhole = false
+  let isShort: boolean
   try {
-    const isShort = handle.sizeBytes() < sizeBytes
+    isShort = handle.sizeBytes() < sizeBytes
     if (isShort && create) handle.setLength(sizeBytes)
-    isWhole = create || !isShort
-  } finally {
-    if (!isWhole) handle.close()
+  } catch (error) {
+    handle.close()
+    throw error
   }
-  return isWhole ? { handle, created: existing === undefined } : undefined
+  // A short file is new, too: an earlier attempt failed after creating it.
+  if (create || !isShort) return { handle, created: isShort }
+  handle.close()
+  return undefined
 }
