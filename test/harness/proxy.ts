@@ -41,6 +41,7 @@ export class RocketMqProxy {
   static async start(
     cluster: Cluster,
     jvmOptions: readonly string[] = SMALL_JVM,
+    settings: object = {},
   ): Promise<RocketMqProxy> {
     const home = join(cluster.directory, 'proxy')
     mkdirSync(join(home, 'conf'), { recursive: true })
@@ -57,6 +58,7 @@ export class RocketMqProxy {
         // How long it goes on asking a leader that is gone.
         topicRouteServiceCacheRefreshSeconds: 1,
         minInvisibleTimeMillsForRecv: 1_000,
+        ...settings,
       }),
     )
     const logPath = join(cluster.directory, 'logs', 'proxy.log')

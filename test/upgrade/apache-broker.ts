@@ -46,7 +46,9 @@ const LOGGING = `<configuration>
 `
 
 export interface ApacheStart {
-  readonly version: ApacheVersion
+  readonly version: ApacheVersion | '5.5.0'
+  /** Of a version that is not among `APACHE_VERSIONS`. */
+  readonly classPath?: string
   /**
    * The settings for its broker.conf. They include brokerName, brokerIP1, listenPort, namesrvAddr
    * and storePathRootDir.
@@ -57,13 +59,13 @@ export interface ApacheStart {
 }
 
 export class ApacheBroker {
-  readonly version: ApacheVersion
+  readonly version: ApacheStart['version']
   readonly address: string
   readonly settings: Settings
   readonly #process: OwnProcess
   readonly #logPath: string
 
-  private constructor({ version, settings, directory }: ApacheStart) {
+  private constructor({ version, classPath, settings, directory }: ApacheStart) {
     this.version = version
     this.settings = settings
     this.address = `${settings.brokerIP1}:${settings.listenPort}`
@@ -75,7 +77,8 @@ export class ApacheBroker {
     const lines = Object.entries(settings).map((pair) => pair.join('='))
     writeFileSync(configPath, `${lines.join('\n')}\n`)
     const main = 'org.apache.rocketmq.broker.BrokerStartup'
-    const options = [...JVM_OPTIONS, `-Duser.home=${home}`, '-cp', fetchBroker(version)]
+    const jars = classPath ?? fetchBroker(version as ApacheVersion)
+    const options = [...JVM_OPTIONS, `-Duser.home=${home}`, '-cp', jars]
     this.#process = new OwnProcess({
       command: 'java',
       args: [...options, main, '-c', configPath],
