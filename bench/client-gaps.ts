@@ -4,7 +4,7 @@
  * fetch their routes. Ends with 1 when a bar is missed.
  *
  * `node bench/client-gaps.ts kill|follower|restart|handover|rolling|stand|return [--times 10]
- * [--clients 5.5.0,5.4.0,4.9.4] [--watch-seconds 12] [--stand-in false] [--groups 2] [--together]
+ * [--clients 5.5.0,5.4.0,4.9.4] [--watch-seconds 12] [--stand-in true] [--groups 2] [--together]
  * [--no-group-address] [--orderly] [--set key=value] [--client-settings name=value,…]`.
  *
  * The replicas share a group address as in the quick start. Clients are versions of the Java
@@ -312,7 +312,7 @@ const { values, positionals } = parseArgs({
     times: { type: 'string', default: '10' },
     clients: { type: 'string', default: JAVA_VERSIONS.join(',') },
     'watch-seconds': { type: 'string', default: '12' },
-    'stand-in': { type: 'string', default: 'true' },
+    'stand-in': { type: 'string', default: 'false' },
     groups: { type: 'string', default: '1' },
     'group-address': { type: 'boolean', default: true },
     orderly: { type: 'boolean', default: false },

@@ -1,5 +1,5 @@
 /**
- * Kills the leader again and again while default clients of RocketMQ send, and then looks for
+ * Kills the leader again and again while RocketMQ's clients send, and then looks for
  * messages that are in a topic twice. With `store.once=true` there is none; a topic without it
  * shows how often producers sent again. Ends with 1 when a message is there twice, or was
  * acknowledged and is lost.
@@ -107,8 +107,7 @@ async function sendUntil(
   for (let round = 0; !isOver(); round++) {
     const mode = modes[round % modes.length] ?? 'sync'
     const prefix = `${topic}-${mode}-${round}`
-    // 30 s: when Java looks for new routes by default.
-    await driver.call('produce', { topic, mode, prefix, count: MESSAGES_AT_ONCE, pollMs: 30_000 })
+    await driver.call('produce', { topic, mode, prefix, count: MESSAGES_AT_ONCE })
   }
 }
 

@@ -64,12 +64,6 @@ async function storedReplies(): Promise<number> {
   return Number((await ask(address, { code: RequestCode.GET_MAX_OFFSET, ext })).ext.offset)
 }
 
-/** One reply in 64 goes to a follower, which delivers it, and says that it could not store it. */
-function deliveredOnly(): number {
-  const logs = cluster().ids.map((id) => cluster().logOf(id))
-  return logs.join('').split('a reply was not stored').length - 1
-}
-
 // Without a selector, 4.9.4 returns the request itself as soon as it is sent.
 for (const [name, driver, mode] of [
   ['5.4.0', newest, 'sync'],
@@ -80,13 +74,13 @@ for (const [name, driver, mode] of [
   }, async () => {
     const topic = await newTopic()
     const group = newName('repliers')
-    const before = (await storedReplies()) + deliveredOnly()
+    const before = await storedReplies()
     await driver().call('serve', { topic, group })
     assertReplies(await askFor(driver(), topic, 20, mode), 20)
     assertReplies(await askFor(driver(), topic, 20, 'async'), 20)
     const requests = driver().deliveries.filter(({ member }) => member === group)
     assert.equal(byKey(requests).size, 40)
-    assert.ok((await storedReplies()) + deliveredOnly() - before >= 40)
+    assert.ok((await storedReplies()) - before >= 40)
   })
 }
 

@@ -183,13 +183,6 @@ test('Go: messages that fail while a leader stands still come back', {
   await cluster().whole()
 })
 
-/** Returns the node that led. */
-async function stopLeader(): Promise<string> {
-  const leader = await cluster().leader()
-  await cluster().kill(leader, 'SIGKILL')
-  return leader
-}
-
 /** Hands leadership over, as `mqadmin electMaster` does. */
 async function handOver(driver: ClientDriver): Promise<void> {
   const leader = await cluster().leader()
@@ -212,31 +205,6 @@ test('Java 5.4.0: a producer that keeps its route for 30 s sees nothing of a han
   await driver.acknowledged(before + 1_000)
   await handOver(driver)
   assert.equal((await producing).length, 6_000, 'no send has failed')
-})
-
-/** Clients with it never ask for a route again by themselves. */
-const NEVER_MS = 3_600_000
-
-test('with stand-ins, clients go on that would never ask for another route', {
-  skip: noJava,
-}, async (context) => {
-  const topic = await newTopic()
-  const all = await Promise.all(
-    (['5.5.0', '4.9.4'] as const).map(async (version) => {
-      const driver = newDriver(context, cluster(), (home) => javaClient(version, home))
-      const members = await newMembers(driver, topic, { pollMs: NEVER_MS })
-      const values = { topic, mode: 'sync', pollMs: NEVER_MS }
-      const producer = new LiveProducer({ driver, values, round: 1_000 })
-      await producer.more(1_000)
-      return { members, producer }
-    }),
-  )
-  const leader = await stopLeader()
-  for (const { members, producer } of all) {
-    await producer.more(1_000)
-    await members.got(await producer.stop())
-  }
-  await cluster().restart(leader)
 })
 
 test('topics, groups, offsets and delayed messages are there at the next leader', {

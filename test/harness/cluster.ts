@@ -49,6 +49,8 @@ export interface ClusterOptions {
   readonly groupAddress?: 'shared' | 'balanced'
   /** Further settings for every broker.conf. */
   readonly settings?: Readonly<Record<string, string>>
+  /** Further settings for namesrv.conf. */
+  readonly nameServerSettings?: Readonly<Record<string, string>>
   /** Nodes that may end while they start, and then do not count as running. */
   readonly mayEnd?: readonly string[]
   /** Nodes that the test itself starts later. */
@@ -147,7 +149,7 @@ export class Cluster {
       process.stderr.write(`  ${basename(process.argv[1] ?? '')}: threads=${cluster.#threads}\n`)
     }
     try {
-      await cluster.#start()
+      await cluster.#start(options)
     } catch (error) {
       process.stderr.write(cluster.logs())
       await cluster.stop()
@@ -321,14 +323,13 @@ export class Cluster {
     }
   }
 
-  async #start(): Promise<void> {
+  async #start({ nameServerSettings }: ClusterOptions): Promise<void> {
     if (this.#hasNameServer) {
       writeConfig(join(this.directory, 'namesrv.conf'), {
         listenPort: this.nameServer.slice(HOST.length + 1),
         bindAddress: HOST,
         kvConfigPath: join(this.directory, 'kvConfig.json'),
-        // As in every new cluster.
-        standInEnable: 'true',
+        ...nameServerSettings,
       })
       await this.#startNameServer()
     }

@@ -48,6 +48,7 @@ const ROOMS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
       'service/stats',
       'service/context',
     ],
+    'service/failover-alias': ['service/groups', 'service/port', 'service/context'],
     'service/grpc': [
       'service/access',
       'service/send',

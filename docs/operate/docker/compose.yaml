@@ -25,7 +25,7 @@ services:
   namesrv:
     build: { context: ../../.., dockerfile: docs/operate/docker/Dockerfile }
     image: ringledger:0.1.0
-    command: [mqnamesrv, kvConfigPath=/data/kvConfig.json, standInEnable=true]
+    command: [mqnamesrv, kvConfigPath=/data/kvConfig.json]
     restart: on-failure
     ports: ["9876:9876"]
     volumes: ["namesrv:/data"]

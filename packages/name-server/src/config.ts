@@ -35,7 +35,7 @@ class LiveSchema {
   )
   readonly standInEnable: Setting<boolean> = flag(
     false,
-    'Help Java and Go clients to go on at once when a leader dies: producers find a follower under a second name of its group, and consumers ask for the next leader (docs/operate/three-servers.md). RingLedger only.',
+    'Deprecated: list a follower under a failover alias in the routes of Java and Go producers, and null addresses in those of Java consumers. Applications notice it (docs/operate/failover-alias.md). RingLedger only.',
   )
   readonly enableAllTopicList: Setting<boolean> = flag(true, 'Answer the list of all topics.')
   readonly enableTopicList: Setting<boolean> = flag(

@@ -24,13 +24,13 @@ import {
   ResponseCode,
   requestName,
 } from '@ringledger/protocol'
-import { Askers } from './askers.ts'
 import {
   liveSchema,
   NAME_SERVER_BLACK_LIST,
   type NameServerSettings,
   startSchema,
 } from './config.ts'
+import { ClientClassifier } from './failover-alias/client-classifier.ts'
 import type { HandlerContext, Reply } from './handlers/handler.ts'
 import { handlers } from './handlers/index.ts'
 import { KnownBrokers } from './known-brokers.ts'
@@ -96,7 +96,7 @@ class NameServer implements RunningNameServer {
   readonly #listener: RemotingListener
   readonly #connections = new Map<number, Connection>()
   readonly #waitingRoutes: WaitingRoutes
-  readonly #askers: Askers
+  readonly #classifier: ClientClassifier
   readonly #users: readonly Credentials[] | undefined
   readonly #pace: RefusalPace
   #cancelScan = (): void => {}
@@ -119,7 +119,7 @@ class NameServer implements RunningNameServer {
       log: this.#log,
       startedMs: clock.monotonicMs(),
     }
-    this.#askers = new Askers(this.#timers)
+    this.#classifier = new ClientClassifier(this.#timers)
     this.#waitingRoutes = new WaitingRoutes(this.#timers, (topic) =>
       this.#context.routes.awaitsLeader(topic, LEADER_WAIT_MS),
     )
@@ -141,13 +141,16 @@ class NameServer implements RunningNameServer {
     await this.#listener.listen()
     this.#armScan()
     this.#log.info({ port: this.port }, 'name server is listening')
+    if (this.#context.settings.current.standInEnable) {
+      this.#log.warn({}, 'standInEnable=true is deprecated; see docs/operate/failover-alias.md')
+    }
   }
 
   async close(): Promise<void> {
     this.#closing = true
     this.#cancelScan()
     this.#waitingRoutes.close()
-    this.#askers.close()
+    this.#classifier.close()
     await this.#listener.close()
   }
 
@@ -170,7 +173,7 @@ class NameServer implements RunningNameServer {
   #onClose(connection: Connection): void {
     this.#connections.delete(connection.id)
     this.#waitingRoutes.onClosed(connection.id)
-    this.#askers.onClosed(connection.id)
+    this.#classifier.onClosed(connection.id)
     if (this.#closing) return
     for (const { brokerName, brokerAddr } of this.#context.routes.connectionClosed(connection.id)) {
       this.#log.info({ brokerName, brokerAddr }, 'broker disconnected')
@@ -194,10 +197,10 @@ class NameServer implements RunningNameServer {
       return
     }
     if (isResponse(request)) {
-      this.#askers.onAnswer(connection.id, request)
+      this.#classifier.onAnswer(connection.id, request)
       return
     }
-    this.#askers.onRequest(connection.id, request.code)
+    this.#classifier.onRequest(connection.id, request.code)
     if (request.code === RequestCode.GET_ROUTEINFO_BY_TOPIC) {
       // The bytes of the frame are gone when it is answered later.
       this.#giveRoute({ ...request, body: NO_BODY }, connection)
@@ -211,7 +214,7 @@ class NameServer implements RunningNameServer {
     const reply = (): void => this.#reply(request, connection)
     const knowingWho = (): void => {
       const { standInEnable } = this.#context.settings.current
-      if (!standInEnable || !this.#askers.ask(connection, request, reply)) reply()
+      if (!standInEnable || !this.#classifier.ask(connection, request, reply)) reply()
     }
     if (!this.#waitingRoutes.hold(connection.id, request.ext.topic, knowingWho)) knowingWho()
   }
@@ -234,7 +237,11 @@ class NameServer implements RunningNameServer {
     const refusal = signatureProblem(request, this.#users)
     if (refusal !== undefined) return this.#refuse(request.code, remoteAddress, refusal)
     try {
-      return handler(request, this.#context, { connectionId, remoteAddress, askers: this.#askers })
+      return handler(request, this.#context, {
+        connectionId,
+        remoteAddress,
+        classifier: this.#classifier,
+      })
     } catch (error) {
       if (error instanceof InvariantError) throw error
       this.#tell(request.code, remoteAddress, reasonOf(error))

@@ -132,6 +132,9 @@ public final class ClientDriver {
         case "join":
           consuming.join(arguments);
           break;
+        case "retryRoute":
+          consuming.retryRoute(arguments, answer);
+          break;
         case "leave":
           consuming.leave(arguments);
           break;

@@ -13,12 +13,15 @@ import org.apache.rocketmq.client.consumer.listener.ConsumeOrderlyStatus;
 import org.apache.rocketmq.client.consumer.listener.MessageListenerConcurrently;
 import org.apache.rocketmq.client.consumer.listener.MessageListenerOrderly;
 import org.apache.rocketmq.client.exception.MQClientException;
+import org.apache.rocketmq.client.impl.factory.MQClientInstance;
 import org.apache.rocketmq.common.consumer.ConsumeFromWhere;
 import org.apache.rocketmq.common.message.MessageExt;
+import org.apache.rocketmq.remoting.exception.RemotingException;
 
 /** Push consumers; each member is a client of its own, with its own connections. */
 final class Consuming {
   private static final int PERSIST_MS = 200;
+  private static final int START_ATTEMPTS = 5;
 
   final String nameServer;
   private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
@@ -29,7 +32,44 @@ final class Consuming {
     this.nameServer = nameServer;
   }
 
+  /**
+   * The client does not repeat the route request of its start, which has 3 s. On a busy machine a
+   * new JVM needs longer.
+   */
   void join(ClientDriver.Arguments arguments) throws Exception {
+    for (int attempt = 1; ; attempt++) {
+      try {
+        start(arguments);
+        return;
+      } catch (IllegalStateException error) {
+        if (!(error.getCause() instanceof RemotingException)) throw error;
+        if (attempt == START_ATTEMPTS) throw error;
+        error.printStackTrace();
+      }
+    }
+  }
+
+  /** Fetches the route of a member's retry topic. No broker names: it could not be fetched. */
+  void retryRoute(ClientDriver.Arguments arguments, ClientDriver.Line answer) {
+    DefaultMQPushConsumer consumer = members.get(arguments.text("member"));
+    String topic = "%RETRY%" + consumer.getConsumerGroup();
+    MQClientInstance client = consumer.getDefaultMQPushConsumerImpl().getmQClientFactory();
+    try {
+      client.updateTopicRouteInfoFromNameServer(topic);
+    } catch (IllegalStateException error) {
+      error.printStackTrace();
+    }
+    StringBuilder names = new StringBuilder();
+    if (client.getAnExistTopicRouteData(topic) != null) {
+      client
+          .getAnExistTopicRouteData(topic)
+          .getBrokerDatas()
+          .forEach(broker -> names.append(broker.getBrokerName()).append(' '));
+    }
+    answer.put("names", names.toString());
+  }
+
+  private void start(ClientDriver.Arguments arguments) throws Exception {
     String member = arguments.text("member");
     DefaultMQPushConsumer consumer =
         new DefaultMQPushConsumer(arguments.text("group"), arguments.flag("trace"), null);
@@ -48,7 +88,7 @@ final class Consuming {
     }
     try {
       consumer.start();
-    } catch (MQClientException error) {
+    } catch (MQClientException | IllegalStateException error) {
       // It would go on in the background.
       consumer.shutdown();
       throw error;

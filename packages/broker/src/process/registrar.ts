@@ -45,8 +45,8 @@ export interface RegistrarOptions extends RegisteredAddresses {
   tls?: TlsClientSettings | undefined
   /** A name server lists these topics as ordered. */
   onOrderTopics?(topics: readonly string[]): void
-  /** Whether a name server helps clients to go on at once after a change of leader. */
-  onStandIns?(areGiven: boolean): void
+  /** Whether a name server lists the failover alias. */
+  onStandIns?(nameServer: string, areGiven: boolean): void
   log(level: 'info' | 'warn', line: string): void
 }
 
@@ -202,7 +202,7 @@ class NameServerLink {
       const timeoutMs = this.#timeoutMs + body.length / SLOWEST_BYTES_PER_MS
       const answer = await client.request(this.#signed(command), timeoutMs)
       if (answer.code !== 0) throw new Error(`code ${answer.code} ${answer.remark ?? ''}`)
-      this.#options.onStandIns?.(answer.ext.standIns === 'true')
+      this.#options.onStandIns?.(this.#address, answer.ext.standIns === 'true')
       this.#isPlainServer = answer.ext.replicaRouting !== 'true'
       master = answer.ext.masterAddr
       this.#ordered = orderTopicsIn(answer.body)

@@ -199,6 +199,7 @@ class BrokerProcess implements RunningBroker {
 
   #makeRegistrar(): Registrar {
     const settings = this.#settings
+    const withAlias = new Set<string>()
     return new Registrar({
       nameServers: settings.nameServers,
       clusterName: settings.brokerClusterName,
@@ -220,8 +221,10 @@ class BrokerProcess implements RunningBroker {
         this.#tell(this.#broker, { kind: 'orderTopics', topics })
         this.#brokerBell?.ring()
       },
-      onStandIns: (areGiven) => {
-        this.#tell(this.#broker, { kind: 'standIns', areGiven })
+      onStandIns: (nameServer, areGiven) => {
+        if (areGiven) withAlias.add(nameServer)
+        else withAlias.delete(nameServer)
+        this.#tell(this.#broker, { kind: 'standIns', areGiven: withAlias.size > 0 })
         this.#brokerBell?.ring()
       },
       log: this.#log,

@@ -104,6 +104,7 @@ export class BrokerThread {
     if (command?.kind === 'orderTopics') agent?.context.orderTopics.onListed(command.topics)
     if (command?.kind === 'standIns' && agent !== undefined) {
       agent.context.consumerWaker.isWanted = command.areGiven
+      agent.context.duplicateQueries.isWanted = command.areGiven
     }
     if (command?.kind === 'leaderless') agent?.setLeaderless(command.isLeaderless)
     if (command?.kind === 'cluster') agent?.onClusterAnswers(command.answers)

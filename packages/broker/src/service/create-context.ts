@@ -13,13 +13,13 @@ import { parseDelayLevels } from '../state/delay-levels.ts'
 import type { StateRecord } from '../state/records.ts'
 import { createAccess } from './access/create-access.ts'
 import { type BrokerContext, ByteBudget } from './context/context.ts'
-import { GivenAnswers } from './context/given-answers.ts'
 import { OpenWork } from './context/open-work.ts'
 import type { BrokerReport } from './context/report.ts'
 import type { RoleView } from './context/role.ts'
 import { StateChanges } from './context/state-changes.ts'
 import type { StoreView } from './context/store-view.ts'
-import { ConsumerWaker } from './groups/consumer-waker.ts'
+import { ConsumerWaker } from './failover-alias/consumer-waker.ts'
+import { DuplicateQueryFilter } from './failover-alias/duplicate-query-filter.ts'
 import { ConsumerGroups } from './groups/groups.ts'
 import { QueueLocks } from './groups/locks.ts'
 import { MemberNotifier } from './groups/member-notifier.ts'
@@ -132,7 +132,7 @@ export function createContext(parts: AgentParts, role: RoleView): BrokerContext 
     calls,
     memberNotifier: new MemberNotifier({ groups, subscriptionGroups, calls }),
     consumerWaker: new ConsumerWaker({ groups, calls, clock }),
-    givenAnswers: new GivenAnswers({ clock, connections }),
+    duplicateQueries: new DuplicateQueryFilter({ clock, connections }),
     ...counted,
     retention: new Retention({
       ...parts,

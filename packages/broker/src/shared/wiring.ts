@@ -157,7 +157,7 @@ export type BrokerCommand =
   | { kind: 'metrics'; maxSeries: number }
   /** A name server lists these topics as ordered. */
   | { kind: 'orderTopics'; topics: readonly string[] }
-  /** Name servers help clients to go on at once after a change of leader. */
+  /** Whether any name server lists the failover alias. */
   | { kind: 'standIns'; areGiven: boolean }
   /** This replica has been without a leader for longer than an election takes. */
   | { kind: 'leaderless'; isLeaderless: boolean }

@@ -42,7 +42,7 @@ test('every server finds itself in the same files, which need no remark', (conte
   const { options, warnings } = loadNameServerConfig(join(dir, 'namesrv.conf'))
   assert.deepEqual(warnings, [])
   assert.ok(options.users)
-  assert.equal(options.settings.standInEnable, true)
+  assert.equal(options.settings.standInEnable, false)
 })
 
 test('so do the pods of the manifest', (context) => {

@@ -77,7 +77,6 @@ function serverFiles(
   const nameServer = formatProperties([
     ['listenPort', String(NAME_SERVER_PORT)],
     ['kvConfigPath', join(DATA, 'namesrv/kvConfig.json')],
-    ['standInEnable', 'true'],
     ...users,
   ])
   const variables = [`PATH="$PATH:${COMMANDS}"`, `NAMESRV_ADDR='${nameServers}'`]

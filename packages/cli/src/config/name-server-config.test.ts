@@ -46,6 +46,11 @@ test('changes by mqadmin go to the file that the next start reads', (context) =>
   assert.match(warnings[0]!, /namesrv.conf:2: "serverWorkerThreads" is a RocketMQ setting/)
 })
 
+test('a file with the failover alias keeps it', (context) => {
+  const path = fileWith(context, 'listenPort=9876\nstandInEnable=true\n')
+  assert.equal(loadNameServerConfig(path, {}, environment).options.settings.standInEnable, true)
+})
+
 test('what is unknown or malformed is refused', (context) => {
   const path = fileWith(context, 'listenport=1\nbindAddress=here\n')
   assert.throws(

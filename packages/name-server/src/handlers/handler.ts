@@ -4,7 +4,7 @@
  */
 import type { Clock } from '@ringledger/base'
 import type { RemotingCommand } from '@ringledger/protocol'
-import type { Askers } from '../askers.ts'
+import type { ClientClassifier } from '../failover-alias/client-classifier.ts'
 import type { KnownBrokers } from '../known-brokers.ts'
 import type { KvConfig } from '../kv.ts'
 import type { Log } from '../log.ts'
@@ -25,7 +25,7 @@ export interface HandlerContext {
 export interface Requester {
   readonly connectionId: number
   readonly remoteAddress: string
-  readonly askers: Pick<Askers, 'isTool' | 'consumes' | 'onRoute' | 'brokerNamesOf'>
+  readonly classifier: Pick<ClientClassifier, 'isTool' | 'consumes' | 'onRoute' | 'brokerNamesOf'>
 }
 
 export interface Reply {

@@ -6,15 +6,14 @@ import { LedgerError } from '@ringledger/base'
 import {
   asJsonObject,
   extBool,
-  type Language,
   objectsMember,
   parseJsonBody,
   ResponseCode,
   requireExt,
-  type TopicRouteData,
   TopicSysFlag,
   textMember,
 } from '@ringledger/protocol'
+import { routeForClients, standInRoute } from '../failover-alias/alias-routes.ts'
 import { requireName } from '../fields.ts'
 import { ORDER_TOPIC_NAMESPACE } from '../kv.ts'
 import { isTopicName } from '../names.ts'
@@ -29,15 +28,7 @@ import {
   topicsByFlag,
   topicsOfCluster,
 } from '../route-view.ts'
-import type { Routes } from '../routes.ts'
-import { addDeadEnds, addStandIn, newRetryRoute, standInRoute } from '../stand-ins.ts'
-import {
-  type Handler,
-  type HandlerContext,
-  type Reply,
-  type Requester,
-  SUCCESS,
-} from './handler.ts'
+import { type Handler, type HandlerContext, type Reply, SUCCESS } from './handler.ts'
 
 const { UNIT, UNIT_SUBSCRIPTION } = TopicSysFlag
 const MAX_BROKERS = 10_000
@@ -72,30 +63,6 @@ export const routeByTopic: Handler = (request, context, requester) => {
   }
   const dialect = dialectOf(request.version, extBool(request.ext, 'acceptStandardJsonOnly', false))
   return { code: ResponseCode.SUCCESS, body: jsonBody(route, dialect) }
-}
-
-interface RouteAsker extends Requester {
-  readonly language: Language
-}
-
-/** Adds what helps clients over the loss of a leader; tools get the route as it is. */
-function routeForClients(
-  topic: string,
-  known: TopicRouteData | undefined,
-  routes: Routes,
-  { language, connectionId, askers }: RouteAsker,
-): TopicRouteData | undefined {
-  if (askers.isTool(connectionId)) return known
-  if (known !== undefined) askers.onRoute(connectionId, known)
-  const consumes = askers.consumes(connectionId, topic)
-  const route =
-    known === undefined && (consumes || language === 'GO')
-      ? newRetryRoute(topic, routes, askers.brokerNamesOf(connectionId))
-      : known
-  if (route === undefined) return undefined
-  addStandIn(topic, route, routes, language)
-  if (consumes) addDeadEnds(route)
-  return route
 }
 
 /** 106 GET_BROKER_CLUSTER_INFO */

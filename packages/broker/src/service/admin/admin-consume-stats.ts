@@ -130,7 +130,7 @@ export const handleConsumeTimeSpan: Handler = (request, context) => {
   if (config === undefined) {
     throw new RequestError(ResponseCode.TOPIC_NOT_EXIST, `topic[${topic}] not exist`)
   }
-  const length = context.givenAnswers.isRepeated(request) ? 0 : config.writeQueueNums
+  const length = context.duplicateQueries.isRepeated(request) ? 0 : config.writeQueueNums
   const consumeTimeSpanSet = Array.from({ length }, (_, queueId) =>
     timeSpan(topic, group, queueId, context),
   )

@@ -9,7 +9,8 @@ import type { NodeSettings } from '../../settings/node-settings.ts'
 import type { CorePort } from '../../shared/core-port-api.ts'
 import type { RequestGate } from '../access/access-gate.ts'
 import type { SendGrants } from '../access/send-grants.ts'
-import type { ConsumerWaker } from '../groups/consumer-waker.ts'
+import type { ConsumerWaker } from '../failover-alias/consumer-waker.ts'
+import type { DuplicateQueryFilter } from '../failover-alias/duplicate-query-filter.ts'
 import type { ConsumerGroups } from '../groups/groups.ts'
 import type { QueueLocks } from '../groups/locks.ts'
 import type { MemberNotifier } from '../groups/member-notifier.ts'
@@ -36,7 +37,6 @@ import type { TimerRecalls } from '../timers/timer-recalls.ts'
 import type { ClusterRoutes } from '../topics/cluster-routes.ts'
 import type { OrderTopics } from '../topics/order-topics.ts'
 import type { Topics } from '../topics/topics.ts'
-import type { GivenAnswers } from './given-answers.ts'
 import type { OpenWork } from './open-work.ts'
 import type { Answer, BrokerRequest, Ticket } from './request.ts'
 import type { RoleView } from './role.ts'
@@ -99,7 +99,7 @@ export interface BrokerContext {
   readonly calls: ClientCalls
   readonly memberNotifier: MemberNotifier
   readonly consumerWaker: ConsumerWaker
-  readonly givenAnswers: GivenAnswers
+  readonly duplicateQueries: DuplicateQueryFilter
   readonly stats: BrokerStats
   /** To be refreshed before `stats` are shown. */
   readonly putCounts: PutCounts

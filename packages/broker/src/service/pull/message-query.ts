@@ -34,12 +34,12 @@ export const handleViewMessage: Handler<'store' | 'clock'> = (request, context) 
   return { code: ResponseCode.SUCCESS, body }
 }
 
-export const handleQueryMessage: Handler<'store' | 'topics' | 'givenAnswers' | 'clock'> = (
+export const handleQueryMessage: Handler<'store' | 'topics' | 'duplicateQueries' | 'clock'> = (
   request,
   context,
 ) => {
   const { ext } = request
-  if (context.givenAnswers.isRepeated(request)) return NOT_FOUND
+  if (context.duplicateQueries.isRepeated(request)) return NOT_FOUND
   const topic = requireExt(ext, 'topic')
   const key = requireExt(ext, 'key')
   const byUniqueKey = extBool(ext, '_UNIQUE_KEY_QUERY', false)

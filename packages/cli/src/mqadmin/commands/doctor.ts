@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, count, separated } from '../command.ts'
+import { aliasHint } from '../doctor/alias-hint.ts'
 import { findEndingCertificates } from '../doctor/certificate-findings.ts'
 import {
   findDeadLetters,
@@ -99,6 +100,10 @@ export const doctor: AdminCommand<Options> = {
       return await waitForServers(admin, options, progress)
     }
     const { findings, answering } = await look(admin, options, SEARCHES)
+    // A silent name server would cost another timeout.
+    if (!findings.some(({ kind }) => kind === 'nameServerDown')) {
+      progress?.write(await aliasHint(admin))
+    }
     return viewOf(findings, `All is well: ${answering}.`)
   },
 }

@@ -1,11 +1,11 @@
 /**
- * The second name of a group, under which producers find a follower. A producer learns of a new
- * leader only when it asks for the route again, every 30 s in Java; until then it retries a failed
- * send at another *name*, if the route has one. Followers hand sends on to their leader.
+ * The deprecated failover alias (`standInEnable`): a second name of a broker group, under which
+ * producers find a follower. A Java producer fetches its route every 30 s; until then it retries a
+ * failed send under another *name*, if the route has one, and followers forward sends.
  *
  * Invariant: a producer that chooses a queue by `hash % queues` gets the same queue with and
- * without the second name, because all queues of the group are listed a whole number of times. They
- * are listed several times under the first name, so that few sends take the way round.
+ * without the alias, because all queues of the broker group are listed a whole number of times.
+ * They are listed several times under the real name, so that few sends take the detour.
  */
 import {
   type BrokerData,
@@ -17,8 +17,9 @@ import {
   TopicPerm,
   type TopicRouteData,
 } from '@ringledger/protocol'
-import { routeOf } from './route-view.ts'
-import { MASTER_ID, type Routes } from './routes.ts'
+import { routeOf } from '../route-view.ts'
+import { MASTER_ID, type Routes } from '../routes.ts'
+import type { ClientClassifier } from './client-classifier.ts'
 
 const SUFFIX = '~follower'
 const DEAD_END_SUFFIX = '~none'
@@ -32,7 +33,33 @@ const GO_DIRECT = 7
 const MAX_LISTED = 8_192
 const MAX_QUEUES = MAX_LISTED / (GO_DIRECT + 1)
 
-/** Adds the second name to the route of a topic, for producers that know what to do with it. */
+export interface RouteAsker {
+  readonly language: Language
+  readonly connectionId: number
+  readonly classifier: Pick<ClientClassifier, 'isTool' | 'consumes' | 'onRoute' | 'brokerNamesOf'>
+}
+
+/** The route with the alias and the null addresses; tools get the route as it is. */
+export function routeForClients(
+  topic: string,
+  known: TopicRouteData | undefined,
+  routes: Routes,
+  { language, connectionId, classifier }: RouteAsker,
+): TopicRouteData | undefined {
+  if (classifier.isTool(connectionId)) return known
+  if (known !== undefined) classifier.onRoute(connectionId, known)
+  const consumes = classifier.consumes(connectionId, topic)
+  const route =
+    known === undefined && (consumes || language === 'GO')
+      ? newRetryRoute(topic, routes, classifier.brokerNamesOf(connectionId))
+      : known
+  if (route === undefined) return undefined
+  addStandIn(topic, route, routes, language)
+  if (consumes) addDeadEnds(route)
+  return route
+}
+
+/** Adds the alias to the route of a topic, for producers that know what to do with it. */
 export function addStandIn(
   topic: string,
   route: TopicRouteData,
@@ -104,7 +131,7 @@ export function newRetryRoute(
 
 /**
  * RocketMQ's proxy asks for a route under the name of a broker, to end a transaction there: the
- * leader does that.
+ * leader does that. It also works with the alias off, for transactions that began with it.
  */
 export function standInRoute(name: string, routes: Routes): TopicRouteData | undefined {
   const broker = name.endsWith(SUFFIX)

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { defaultValues, FakeClock } from '@ringledger/base'
 import type { Language, TopicRouteData } from '@ringledger/protocol'
-import { liveSchema } from './config.ts'
-import type { Registration } from './registration.ts'
-import { routeOf } from './route-view.ts'
-import { Routes } from './routes.ts'
-import { addDeadEnds, addStandIn, newRetryRoute, standInRoute } from './stand-ins.ts'
+import { liveSchema } from '../config.ts'
+import type { Registration } from '../registration.ts'
+import { routeOf } from '../route-view.ts'
+import { Routes } from '../routes.ts'
+import { addDeadEnds, addStandIn, newRetryRoute, standInRoute } from './alias-routes.ts'
 
 const QUEUES = { readQueueNums: 4, writeQueueNums: 4, perm: 6, topicSysFlag: 0 }
 

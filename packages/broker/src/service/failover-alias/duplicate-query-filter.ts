@@ -1,13 +1,13 @@
 /**
- * Java and Go clients and tools ask a group for messages under each of its names and put the
- * answers together. The second name leads to a follower, which hands the question on. The leader
- * then gives one of the two an empty answer, or the client would have everything twice. Invariant:
- * who asks only the leader or only a follower always gets the whole answer.
+ * With the failover alias, Java and Go clients send a query to both names of a broker group and
+ * merge the responses. The alias leads to a follower, which forwards the query, so the leader gives
+ * one of the two an empty response. Invariant: a client that asks only the leader or only a
+ * follower always gets the whole response, and without the alias every client does.
  */
 import type { Clock } from '@ringledger/base'
 import { hostIn } from '../../shared/relayed-address.ts'
+import type { BrokerRequest } from '../context/request.ts'
 import type { Connections } from '../port/connections.ts'
-import type { BrokerRequest } from './request.ts'
 
 /** Clients ask all names at once. */
 const KEPT_MS = 3_000
@@ -21,24 +21,26 @@ interface Given {
   readonly givenMs: number
 }
 
-export interface GivenAnswersParts {
+export interface DuplicateQueryFilterParts {
   readonly clock: Clock
   readonly connections: Pick<Connections, 'addressOf'>
 }
 
-export class GivenAnswers {
-  readonly #parts: GivenAnswersParts
+export class DuplicateQueryFilter {
+  /** A name server lists the alias. */
+  isWanted = false
+  readonly #parts: DuplicateQueryFilterParts
   /** Whole answers, the oldest first. */
   readonly #given: Given[] = []
 
-  constructor(parts: GivenAnswersParts) {
+  constructor(parts: DuplicateQueryFilterParts) {
     this.#parts = parts
   }
 
   /** Whether the answer has to be empty. Ask once for each request. */
   isRepeated(request: BrokerRequest): boolean {
     const { code, language, ext, relayedFrom, isRelayed = false, ticket } = request
-    if (!LANGUAGES.has(language)) return false
+    if (!this.isWanted || !LANGUAGES.has(language)) return false
     const { clock, connections } = this.#parts
     const given = this.#given
     const nowMs = clock.monotonicMs()

@@ -8,8 +8,8 @@
 import type { Clock } from '@ringledger/base'
 import { RequestCode } from '@ringledger/protocol'
 import type { BrokerService } from '../context/broker-service.ts'
+import { BROADCASTING, type ConsumerGroups } from '../groups/groups.ts'
 import type { ClientCalls } from '../port/client-calls.ts'
-import { BROADCASTING, type ConsumerGroups } from './groups.ts'
 
 /** Java consumers before 5.0 share their queues each time, later ones once a second. */
 const INTERVAL_MS = 250

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { EventEmitter, once } from 'node:events'
 import { type TestContext, test } from 'node:test'
 import { encodeCommand, RequestCode, ResponseCode } from '@ringledger/protocol'
-import { RawClient } from './raw-client-fake.ts'
-import { runNameServer } from './server.ts'
-import type { Timers } from './timers.ts'
+import { RawClient } from '../raw-client-fake.ts'
+import { runNameServer } from '../server.ts'
+import type { Timers } from '../timers.ts'
 
 const QUEUES = { perm: 6, readQueueNums: 4, writeQueueNums: 4, topicSysFlag: 0 }
 const TOPICS = { orders: QUEUES, '%RETRY%readers': QUEUES }
@@ -36,12 +36,12 @@ async function register(broker: RawClient, brokerId: number): Promise<void> {
   assert.equal((await broker.request({ code: 103, ext, body })).code, 0)
 }
 
-async function start(t: TestContext) {
+async function start(t: TestContext, settings: object = { standInEnable: true }) {
   const timers = new ManualTimers()
   const server = await runNameServer({
     listenPort: 0,
     host: '127.0.0.1',
-    settings: { standInEnable: true },
+    settings,
     timers,
   })
   t.after(() => server.close())
@@ -97,4 +97,21 @@ test('who asks for more than routes sees the group as it is', async (t) => {
   await client.request({ code: RequestCode.GET_BROKER_CLUSTER_INFO })
   assert.deepEqual(brokersIn(await client.request(orders)), ['b'])
   assert.deepEqual(brokersIn(await client.request(RETRY)), ['b'])
+})
+
+test('by default routes have no alias, and consumers are asked nothing', async (t) => {
+  const { dial } = await start(t, {})
+  for (const language of ['JAVA', 'GO'] as const) {
+    const client = await dial()
+    for (const topic of Object.keys(TOPICS)) {
+      const { code, body } = await client.request({ code: ROUTE, language, ext: { topic } })
+      assert.equal(code, ResponseCode.SUCCESS)
+      const { brokerDatas, queueDatas, orderTopicConf } = JSON.parse(body.toString())
+      assert.deepEqual(
+        brokerDatas.map(({ brokerAddrs }) => brokerAddrs),
+        [{ 0: '127.0.0.1:30910', 2: '127.0.0.1:30912' }],
+      )
+      assert.deepEqual([queueDatas, orderTopicConf], [[{ brokerName: 'b', ...QUEUES }], undefined])
+    }
+  }
 })

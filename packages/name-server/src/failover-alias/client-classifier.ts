@@ -14,7 +14,7 @@ import {
   ResponseCode,
   type TopicRouteData,
 } from '@ringledger/protocol'
-import type { Timers } from './timers.ts'
+import type { Timers } from '../timers.ts'
 
 const ANSWER_LIMIT_MS = 500
 const MAX_GROUPS = 1_000
@@ -44,7 +44,7 @@ export interface AskerConnection {
 
 type RouteRequest = Pick<RemotingCommand, 'language' | 'ext'>
 
-export class Askers {
+export class ClientClassifier {
   readonly #timers: Timers
   readonly #askers = new Map<number, Asker>()
   #questions = 0
