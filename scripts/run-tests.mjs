@@ -150,12 +150,13 @@ function longestFirst(files) {
 }
 
 /** The simulation of these seeds, or of as many as a slow machine begins within `minutes`. */
-function simulation(name, seconds, { from, seeds, minutes }) {
+function simulation(name, seconds, { from, seeds, minutes }, runner = 'test/sim/run.ts') {
   const range = ['--from', String(from), '--seeds', String(seeds), '--minutes', String(minutes)]
-  const args = ['test/sim/run.ts', ...range, '--jobs', '2']
+  const args = [runner, ...range, '--jobs', '2']
   return check(name, seconds, NODE, args, minutes + 10)
 }
 
+const BROKER_SIM = 'test/sim/broker/run.ts'
 const LIMITS = { limitMinutes: 25, testMinutes: 15 }
 /** Loading the sources takes longer than most of these files. */
 const SMALL_FILES = { ...LIMITS, filesPerProcess: 10 }
@@ -174,6 +175,12 @@ function quickStages(toolsAreThere) {
     tests('house rules', 5, testFiles('test/house'), SMALL_FILES),
     unitTests(),
     simulation('a share of the simulation', 20, { from: 1, seeds: 60, minutes: 1 }),
+    simulation(
+      'whole brokers in the simulation',
+      15,
+      { from: 1, seeds: 12, minutes: 1 },
+      BROKER_SIM,
+    ),
     tests('promises of the README', 30, testFiles('test/promises'), {
       ...LIMITS,
       ready: toolsAreThere,
@@ -183,13 +190,20 @@ function quickStages(toolsAreThere) {
 
 /** What `npm test` leaves out. */
 function longStages(toolsAreThere) {
-  const mutations = ['test/sim/run.ts', '--mutate', 'all', '--jobs', '2']
+  const mutations = ['--mutate', 'all', '--jobs', '2']
   const isQuick = (path) => /^test\/(house|promises)\//.test(path)
   const files = longestFirst(testFiles('test').filter((path) => !isQuick(path)))
   return [
     check('WebAssembly module', 5, NODE, ['scripts/build-wasm.mjs', '--check']),
     simulation('the rest of the simulation', 100, { from: 61, seeds: 540, minutes: 5 }),
-    check('the simulation finds bugs', 100, NODE, mutations, 20),
+    check('the simulation finds bugs', 100, NODE, ['test/sim/run.ts', ...mutations], 20),
+    simulation(
+      'more brokers in the simulation',
+      25,
+      { from: 13, seeds: 28, minutes: 2 },
+      BROKER_SIM,
+    ),
+    check('the simulation finds bugs in brokers', 50, NODE, [BROKER_SIM, ...mutations], 20),
     check('exhaustive search', 70, NODE, ['test/search/run.ts', '--quick'], 15),
     tests('whole processes', 2000, files, {
       limitMinutes: 62,

@@ -15,7 +15,7 @@ const IS_NO_CODE = /^(\/[/*]|\*|[\s)\]},;]*$|\} (else|catch|finally)\b[^;]*\{$)/
 const IS_ASSERTION = /^(assert\(|unreachable\(|default:$)/
 
 /** Consecutive lines that never ran. */
-interface Gap {
+export interface Gap {
   readonly file: string
   readonly line: number
   /** The function around it; empty for a file that is never loaded. */
@@ -23,13 +23,43 @@ interface Gap {
   readonly lines: string[]
 }
 
-/** Resolves with true if every seed passes and every gap is explained. */
-export async function checkCoverage(options: SimArguments): Promise<boolean> {
+export interface FileCoverage {
+  readonly file: string
+  readonly codeLines: number
+  readonly gaps: Gap[]
+}
+
+/** What `run`, which must load the code itself, reaches of the sources in `folders`. */
+export async function measureCoverage(
+  folders: readonly string[],
+  run: () => Promise<void>,
+): Promise<FileCoverage[]> {
   const session = new Session()
   session.connect()
   await session.post('Profiler.enable')
   // Without counts, V8 would not optimize the code, and a seed would take much longer.
   await session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: true })
+  await run()
+  const { result } = await session.post('Profiler.takePreciseCoverage')
+  const scripts = new Map(result.map((script) => [script.url, script.functions]))
+  return folders.flatMap(sourcesIn).map((file) => ({
+    file,
+    codeLines: linesOf(file).filter(isCode).length,
+    gaps: gapsOf(file, scripts.get(new URL(file, ROOT).href)),
+  }))
+}
+
+/** Resolves with true if every seed passes and every gap is explained. */
+export async function checkCoverage(options: SimArguments): Promise<boolean> {
+  const files = await measureCoverage(FOLDERS, () => runSeeds(options))
+  const codeLines = files.reduce((sum, file) => sum + file.codeLines, 0)
+  return report(
+    files.flatMap(({ gaps }) => gaps),
+    codeLines,
+  )
+}
+
+async function runSeeds(options: SimArguments): Promise<void> {
   const { settingsOf } = await import('./settings.ts')
   const { SimMemory, World } = await import('./world.ts')
   const memory = new SimMemory()
@@ -39,12 +69,6 @@ export async function checkCoverage(options: SimArguments): Promise<boolean> {
     if (failure !== '') throw new Error(`seed ${seed} failed: ${failure}`)
     if (seed % 50 === 0) process.stderr.write(`seed ${seed}\n`)
   }
-  const { result } = await session.post('Profiler.takePreciseCoverage')
-  const scripts = new Map(result.map((script) => [script.url, script.functions]))
-  const files = FOLDERS.flatMap(sourcesIn)
-  const gaps = files.flatMap((file) => gapsOf(file, scripts.get(new URL(file, ROOT).href)))
-  const codeLines = files.reduce((sum, file) => sum + linesOf(file).filter(isCode).length, 0)
-  return report(gaps, codeLines)
 }
 
 function sourcesIn(folder: string): string[] {

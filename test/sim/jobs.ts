@@ -2,22 +2,34 @@
 import { Worker } from 'node:worker_threads'
 import type { SeedRange, SimWorkerData, WorkerReport } from './seed-range.ts'
 
-export interface JobOptions extends SimWorkerData {
+interface Ranges<Report> {
   readonly from: number
   readonly seeds: number
   readonly jobs: number
   /** Number of seeds that a thread gets at a time. */
   readonly rangeSeeds: number
   /** Returns false when no further range should begin. */
-  onReport(report: WorkerReport): boolean
+  onReport(report: Report): boolean
+}
+
+export type JobOptions = Ranges<WorkerReport> & SimWorkerData
+
+/** Runs seeds of the log's simulation. */
+export function runJobs(options: JobOptions): Promise<void> {
+  const { mutation, ticks, members } = options
+  const workerData: SimWorkerData = { mutation, ticks, members }
+  return runRanges(new URL('./sim.worker.ts', import.meta.url), workerData, options)
 }
 
 /** Resolves when all seeds were run, or when `onReport` ended it. */
-export async function runJobs(options: JobOptions): Promise<void> {
-  const { from, seeds, rangeSeeds, mutation, ticks, members } = options
+export async function runRanges<Report>(
+  url: URL,
+  workerData: unknown,
+  options: Ranges<Report>,
+): Promise<void> {
+  const { from, seeds, rangeSeeds } = options
   const end = from + seeds
   let next = from
-  const workerData: SimWorkerData = { mutation, ticks, members }
   const serve = (worker: Worker): Promise<void> =>
     new Promise((resolve, reject) => {
       const more = (): void => {
@@ -29,7 +41,7 @@ export async function runJobs(options: JobOptions): Promise<void> {
         worker.postMessage({ from: next, count } satisfies SeedRange)
         next += count
       }
-      worker.on('message', (report: WorkerReport) => {
+      worker.on('message', (report: Report) => {
         if (!options.onReport(report)) next = end
         more()
       })
@@ -37,7 +49,6 @@ export async function runJobs(options: JobOptions): Promise<void> {
       more()
     })
   const count = Math.max(1, Math.min(options.jobs, Math.ceil(seeds / rangeSeeds)))
-  const url = new URL('./sim.worker.ts', import.meta.url)
   await Promise.all(
     Array.from({ length: count }, () => serve(new Worker(url, { workerData, name: 'sim' }))),
   )

@@ -8,10 +8,10 @@ import { MUTATIONS, type Mutation } from './mutations.ts'
 
 const ROOT = new URL('../../', import.meta.url)
 
-export function mutationNamed(name: string): Mutation {
-  const mutation = MUTATIONS.find((one) => one.name === name)
+export function mutationNamed(name: string, all: readonly Mutation[] = MUTATIONS): Mutation {
+  const mutation = all.find((one) => one.name === name)
   if (mutation !== undefined) return mutation
-  const known = MUTATIONS.map((one) => one.name).join(', ')
+  const known = all.map((one) => one.name).join(', ')
   throw new Error(`there is no mutation "${name}"; there are ${known}`)
 }
 

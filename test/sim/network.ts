@@ -28,6 +28,11 @@ const REPEATED_TIMES = 3
 export const LONGEST_FLIGHT_SLOTS: number = (MAX_DELAY_SLOTS + OVERTAKEN_SLOTS) * REPEATED_TIMES
 const NO_PIECES: readonly LogPiece[] = []
 
+type NetworkSettings = Pick<
+  SimSettings,
+  'nodes' | 'rawNetwork' | 'lossRate' | 'duplicateRate' | 'maxDelaySlots'
+>
+
 /** One direction of a pair. */
 class Direction {
   blocked = false
@@ -60,7 +65,7 @@ export class SimNetwork {
   troubled = false
   readonly #scheduler: Scheduler
   readonly #random: Random
-  readonly #settings: SimSettings
+  readonly #settings: NetworkSettings
   readonly #counts: Counts
   readonly #listener: NetworkListener
   readonly #members: number
@@ -78,7 +83,7 @@ export class SimNetwork {
   constructor(
     scheduler: Scheduler,
     random: Random,
-    settings: SimSettings,
+    settings: NetworkSettings,
     counts: Counts,
     listener: NetworkListener,
   ) {

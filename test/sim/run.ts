@@ -6,6 +6,7 @@ import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 import { checkCoverage } from './coverage.ts'
 import { checkMutations } from './mutation-check.ts'
+import { wholeNumber } from './options.ts'
 import { replay, runSeeds, type SimArguments } from './seeds.ts'
 
 const HELP = `npm run sim -- [options]: whole groups of nodes in a world made from a seed
@@ -24,12 +25,6 @@ const HELP = `npm run sim -- [options]: whole groups of nodes in a world made fr
 
 A failure says how to replay it. docs/simulation.md says what is simulated.
 `
-
-function wholeNumber(name: string, text: string, low: number, high: number): number {
-  const value = Number(text)
-  if (Number.isSafeInteger(value) && value >= low && value <= high) return value
-  throw new Error(`--${name} is a whole number from ${low} to ${high}, not ${text}`)
-}
 
 async function main(): Promise<boolean> {
   const { values } = parseArgs({

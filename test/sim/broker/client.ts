@@ -1,0 +1,155 @@
+/**
+ * A client process. It asks the name server for the leader, and keeps a stale route for a while, as
+ * real clients do; while faults last it also turns to any replica. It never retries by itself.
+ */
+import { LedgerError, randomBetween } from '@ringledger/base'
+import { RemotingClient, type RequestInit } from '@ringledger/network'
+import {
+  type Credentials,
+  parseLenientJson,
+  type RemotingCommand,
+  RequestCode,
+  ResponseCode,
+  requestName,
+  signed,
+} from '@ringledger/protocol'
+import { Host, Thread } from './event-loop.ts'
+import { APPLICATION, addressOf, NAME_SERVER } from './settings.ts'
+import type { Surroundings } from './surroundings.ts'
+
+const VERSION = 493
+/** Besides the time for which a request asks to be held. */
+const TIMEOUT_MS = 700
+const PAUSE_MS = 100
+/** Responses of a broker that works, after which a client stays with it. */
+const USUAL: ReadonlySet<number> = new Set([
+  ResponseCode.SUCCESS,
+  ResponseCode.PULL_NOT_FOUND,
+  ResponseCode.PULL_RETRY_IMMEDIATELY,
+  ResponseCode.POLLING_TIMEOUT,
+])
+
+export interface Request {
+  readonly code: number
+  readonly ext?: Readonly<Record<string, string | number | boolean>>
+  readonly body?: string | Buffer | object
+}
+
+interface Route {
+  readonly brokerDatas: { brokerName: string; brokerAddrs: Record<string, string> }[]
+}
+
+export class SimClient {
+  readonly name: string
+  credentials: Credentials | undefined
+  /** Gets the requests of brokers. */
+  onRequest: (command: RemotingCommand) => void = () => {}
+  /** Sent first on each connection to a broker. */
+  heartbeat: Request | undefined
+  readonly #world: Surroundings
+  readonly #thread = new Thread(new Host('10.0.2.1'))
+  readonly #links = new Map<string, Promise<RemotingClient | undefined>>()
+  #address: string | undefined
+  #routeUntilMs = 0
+
+  constructor(world: Surroundings, name: string) {
+    this.#world = world
+    this.name = name
+    this.credentials = world.scenario.hasUsers ? APPLICATION : undefined
+  }
+
+  run(work: () => Promise<unknown>): void {
+    this.#world.loop.spawn(this.#thread, work)
+  }
+
+  /** Sleeps for `meanMs` on average. */
+  pause(meanMs: number): Promise<void> {
+    return this.#world.loop.pass(1 + this.#world.random() * 2 * meanMs)
+  }
+
+  /** True with this probability while faults last. */
+  misbehaves(probability: number): boolean {
+    return this.#world.phase === 'trouble' && this.#world.random() < probability
+  }
+
+  /** Undefined: no response, so the request may or may not take effect. */
+  async ask(request: Request, about = '', address?: string): Promise<RemotingCommand | undefined> {
+    const target = address ?? (await this.#target())
+    const response = target === undefined ? undefined : await this.#exchange(target, request)
+    const result =
+      response === undefined ? 'no response' : `${response.code} ${response.remark ?? ''}`
+    this.#world.say(this.name, `${target} ${requestName(request.code)} ${about}: ${result}`)
+    if (response === undefined || !USUAL.has(response.code)) {
+      if (!this.misbehaves(0.3)) this.#routeUntilMs = 0
+      await this.pause(PAUSE_MS)
+    }
+    return response
+  }
+
+  /** Repeats the request until it succeeds. */
+  async insist(request: Request, about = ''): Promise<RemotingCommand> {
+    for (;;) {
+      const response = await this.ask(request, about)
+      if (response?.code === ResponseCode.SUCCESS) return response
+    }
+  }
+
+  anyReplica(): string {
+    const { random, scenario } = this.#world
+    return `${addressOf(randomBetween(random, 0, scenario.nodes))}:10911`
+  }
+
+  async #target(): Promise<string | undefined> {
+    const { loop, random, scenario } = this.#world
+    if (this.misbehaves(scenario.strayRate)) return this.anyReplica()
+    if (loop.nowMs < this.#routeUntilMs) return this.#address
+    const request = { code: RequestCode.GET_ROUTEINFO_BY_TOPIC, ext: { topic: 'TBW102' } }
+    const response = await this.#exchange(NAME_SERVER, request)
+    if (response?.code === ResponseCode.SUCCESS) {
+      const { brokerDatas } = parseLenientJson(response.body.toString()) as unknown as Route
+      const own = brokerDatas.find(({ brokerName }) => brokerName === 'broker-a')
+      this.#address = own?.brokerAddrs[0] ?? this.#address
+    }
+    this.#routeUntilMs = loop.nowMs + 1_000 + random() * 5_000
+    return this.#address
+  }
+
+  async #exchange(address: string, request: Request): Promise<RemotingCommand | undefined> {
+    if (!this.#links.has(address)) this.#links.set(address, this.#connect(address))
+    const link = await this.#links.get(address)
+    const heldMs = Number(request.ext?.pollTime ?? request.ext?.suspendTimeoutMillis ?? 0)
+    try {
+      return await link?.request(this.#encode(request), TIMEOUT_MS + heldMs)
+    } catch (error) {
+      if (!(error instanceof LedgerError)) throw error
+      if (this.#world.random() < 0.3) void link?.close()
+      return undefined
+    }
+  }
+
+  async #connect(address: string): Promise<RemotingClient | undefined> {
+    const link = new RemotingClient({ connectTimeoutMs: 500 })
+    link.onClose = () => this.#links.delete(address)
+    link.onRequest = (command, reply) => {
+      reply({ code: ResponseCode.REQUEST_CODE_NOT_SUPPORTED })
+      this.onRequest(command)
+    }
+    try {
+      await link.connect(address)
+    } catch {
+      this.#links.delete(address)
+      return undefined
+    }
+    if (this.heartbeat !== undefined && address !== NAME_SERVER) {
+      link.oneway(this.#encode(this.heartbeat))
+    }
+    return link
+  }
+
+  #encode({ code, ext = {}, body = '' }: Request): RequestInit {
+    const fields = Object.fromEntries(Object.entries(ext).map(([name, text]) => [name, `${text}`]))
+    const isRaw = typeof body === 'string' || Buffer.isBuffer(body)
+    const bytes = Buffer.from(isRaw ? body : JSON.stringify(body))
+    return signed({ code, ext: fields, body: bytes, version: VERSION }, this.credentials)
+  }
+}

@@ -1,0 +1,44 @@
+/** Reports which lines of the store, the tables and the delivery services the seeds reach. */
+import { type FileCoverage, measureCoverage } from '../coverage.ts'
+import { loadWorld } from './loader.ts'
+
+const BROKER = 'packages/broker/src/'
+const SERVICES = ['send', 'pull', 'pop', 'lite', 'timers', 'transactions', 'locks', 'messages']
+const FOLDERS = ['store', 'state', ...[...SERVICES, 'retention'].map((name) => `service/${name}`)]
+const MIN_PERCENT = 80
+
+/** Resolves with true if every seed passes, and they reach enough of all those lines. */
+export async function checkCoverage(from: number, seeds: number): Promise<boolean> {
+  const folders = FOLDERS.map((folder) => BROKER + folder)
+  const files = await measureCoverage(folders, async () => {
+    const { World } = await loadWorld('')
+    for (let seed = from; seed < from + seeds; seed++) {
+      const { failure } = await new World(seed).run()
+      if (failure !== '') throw new Error(`seed ${seed} failed: ${failure}`)
+    }
+  })
+  for (const one of files.filter(({ gaps }) => gaps.length > 0)) {
+    const places = new Set(one.gaps.map(({ within }) => within || '(whole file)'))
+    console.log(`${lineOf(one.file.slice(BROKER.length), [one])}; gaps in ${[...places].join(' ')}`)
+  }
+  console.log('')
+  for (const folder of FOLDERS) {
+    const own = files.filter(({ file }) => file.startsWith(`${BROKER}${folder}/`))
+    console.log(lineOf(folder, own))
+  }
+  console.log(lineOf('all', files))
+  return percentOf(files) >= MIN_PERCENT
+}
+
+function linesOf(files: readonly FileCoverage[]): number {
+  return files.reduce((sum, { codeLines }) => sum + codeLines, 0)
+}
+
+function percentOf(files: readonly FileCoverage[]): number {
+  const missed = files.flatMap(({ gaps }) => gaps.flatMap(({ lines }) => lines)).length
+  return 100 * (1 - missed / linesOf(files))
+}
+
+function lineOf(name: string, files: readonly FileCoverage[]): string {
+  return `${name}: ${percentOf(files).toFixed(1)}% of ${linesOf(files)} lines`
+}

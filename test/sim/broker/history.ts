@@ -1,0 +1,195 @@
+/**
+ * What producers have sent, and what the replicas have stored. Every replica's consume queues are
+ * read after each of its duties, from the beginning after a restart. Owns the promises that an
+ * offset has one message for ever on all replicas, and that only what may be stored is stored.
+ */
+import { DiskError } from '@ringledger/io'
+import { decodeMessage, type StoredMessage, SystemTopic } from '@ringledger/protocol'
+import type { BrokerStore } from '../../../packages/broker/src/store/broker-store.ts'
+import type { ConsumeQueue } from '../../../packages/broker/src/store/queues/consume-queue.ts'
+import { ensure } from '../failure.ts'
+import type { Clocks } from './clocks.ts'
+import type { EventLoop } from './event-loop.ts'
+
+/** The topics that producers send to. */
+export const Topic = { MIXED: 'T', ONCE: 'Once', ORDERED: 'Fifo', LITE: 'Lite' } as const
+export const QUEUE_IDS: readonly number[] = [0, 1]
+/** Topics that an operator creates and deletes begin with it. Their offsets start again. */
+export const PASSING = 'Passing'
+/** Clocks are read in whole milliseconds, and at different moments of a slot. */
+export const TOLERANCE_MS = 10
+const SENT_TO: ReadonlySet<string> = new Set(Object.values(Topic))
+const ENDS_IN = /^(%RETRY%Pull|%DLQ%Pull|%LMQ%)/
+
+/** Where a response to a send says that the message is. */
+export interface Receipt {
+  readonly queueId: number
+  readonly queueOffset: number
+  readonly position: number
+}
+
+export interface Sent {
+  /** The first word of its body. */
+  readonly name: string
+  readonly kind: string
+  readonly topic: string
+  readonly body: string
+  readonly properties: Record<string, string>
+  readonly sentMs: number
+  /** It must not be in its queue before. */
+  dueMs: number
+  /** Attempts that the broker has not definitely rejected. */
+  attempts: number
+  readonly receipts: Receipt[]
+  readonly copies: Unit[]
+  /** Why it must never be in its queue. */
+  forbidden: string | undefined
+  /** Other topics in which it was found. */
+  readonly alsoIn: string[]
+}
+
+export interface Unit {
+  readonly queueId: number
+  readonly queueOffset: number
+  readonly position: number
+  readonly sizeBytes: number
+  readonly tagsCode: number
+  /** Absent in the broker's own topics. */
+  readonly sent: Sent | undefined
+}
+
+export function nameOf({ body }: { readonly body: Buffer }): string {
+  return body.toString('latin1').split(' ', 1)[0] as string
+}
+
+export class History {
+  readonly sent: Map<string, Sent> = new Map()
+  /** Retention has deleted the log below this position on some replica. */
+  deletedBelow = 0
+  readonly #queues = new Map<string, Unit[]>()
+  readonly #loop: EventLoop
+  readonly #clocks: Clocks
+
+  constructor(loop: EventLoop, clocks: Clocks) {
+    this.#loop = loop
+    this.#clocks = clocks
+  }
+
+  /** By offset. */
+  unitsOf(topic: string, queueId: number): Unit[] {
+    const key = `${topic} ${queueId}`
+    const units = this.#queues.get(key) ?? []
+    if (units.length === 0) this.#queues.set(key, units)
+    return units
+  }
+
+  isDeleted({ position }: { readonly position: number }): boolean {
+    return position < this.deletedBelow
+  }
+
+  /** What a consumer got must be what was sent. */
+  sentAs(message: StoredMessage): Sent {
+    const sent = this.sent.get(nameOf(message))
+    ensure(sent !== undefined, `nobody has sent ${nameOf(message)}`)
+    ensure(message.body.toString() === sent.body, `${sent.name} has another body`)
+    return sent
+  }
+
+  /** The first replica has put the message into a queue that consumers read. */
+  onStored(topic: string, unit: Unit, sent: Sent): void {
+    const { name, copies } = sent
+    if (!SENT_TO.has(topic)) {
+      sent.alsoIn.push(topic)
+      return
+    }
+    ensure(topic === sent.topic, `${name} is in ${topic}`)
+    ensure(sent.forbidden === undefined, `${name} is delivered although it ${sent.forbidden}`)
+    const isRepeated = topic === Topic.ONCE && copies.some((copy) => !this.isDeleted(copy))
+    ensure(!isRepeated, `${name} is stored twice despite store.once`)
+    copies.push(unit)
+    this.checkCount(sent)
+    const earlyMs = sent.dueMs - this.#loop.nowMs - this.#clocks.spreadMs(sent.sentMs)
+    ensure(earlyMs <= TOLERANCE_MS, `${name} is delivered ${Math.round(earlyMs)} ms early`)
+  }
+
+  checkCount({ name, copies, attempts }: Sent): void {
+    if (copies.length <= attempts) return
+    ensure(false, `${name} is stored ${copies.length} times after ${attempts} accepted sends`)
+  }
+}
+
+/** Reads the queues of one process. */
+export class QueueReader {
+  readonly #name: string
+  readonly #store: BrokerStore
+  readonly #history: History
+  readonly #nextOffsets = new Map<ConsumeQueue, number>()
+  #readPosition = -1
+
+  constructor(name: string, store: BrokerStore, history: History) {
+    this.#name = name
+    this.#store = store
+    this.#history = history
+  }
+
+  readNew(): void {
+    const store = this.#store
+    const history = this.#history
+    history.deletedBelow = Math.max(history.deletedBelow, store.logFirstPosition)
+    if (store.dispatchedPosition === this.#readPosition) return
+    this.#readPosition = store.dispatchedPosition
+    try {
+      store.queues.forEachQueue((queue) => this.#readQueue(queue))
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      this.#readPosition = -1
+    }
+  }
+
+  #readQueue(queue: ConsumeQueue): void {
+    const { topic, queueId, maxOffset } = queue
+    const readOffset = this.#nextOffsets.get(queue) ?? 0
+    if (readOffset >= maxOffset || topic.includes(PASSING)) return
+    const units = this.#history.unitsOf(topic, queueId)
+    let next = Math.max(readOffset, queue.minOffset)
+    const found: Omit<Unit, 'sent'>[] = []
+    queue.read(next, maxOffset - next, (queueOffset, position, sizeBytes, tagsCode) => {
+      return found.push({ queueId, queueOffset, position, sizeBytes, tagsCode }) > 0
+    })
+    const where = (): string => `offset ${next} of ${topic}/${queueId} on ${this.#name}`
+    if (found.length < maxOffset - next) ensure(false, `units are missing from ${where()}`)
+    for (const unit of found) {
+      const known = units[next] ?? this.#add(topic, unit, units)
+      if (known === undefined) {
+        this.#readPosition = -1
+        break
+      }
+      const isSame = known.position === unit.position && known.sizeBytes === unit.sizeBytes
+      if (!isSame || known.tagsCode !== unit.tagsCode) {
+        ensure(false, `${where()} is the message at ${unit.position}, and was ${known.position}`)
+      }
+      next++
+    }
+    this.#nextOffsets.set(queue, next)
+  }
+
+  /** Undefined: this replica cannot read the message now. */
+  #add(topic: string, found: Omit<Unit, 'sent'>, units: Unit[]): Unit | undefined {
+    const isOfClients =
+      SENT_TO.has(topic) || ENDS_IN.test(topic) || topic === SystemTopic.TRANS_CHECK_MAX_TIME
+    let sent: Sent | undefined
+    if (isOfClients) {
+      const bytes = Buffer.allocUnsafe(found.sizeBytes)
+      try {
+        if (!this.#store.reader.read(found.position, bytes.length, bytes, 0)) return undefined
+      } catch {
+        return undefined
+      }
+      sent = this.#history.sentAs(decodeMessage(bytes, 0))
+    }
+    const unit = { ...found, sent }
+    units[unit.queueOffset] = unit
+    if (sent !== undefined) this.#history.onStored(topic, unit, sent)
+    return unit
+  }
+}

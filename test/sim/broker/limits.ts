@@ -1,0 +1,85 @@
+/**
+ * Constants of the shipped code that each seed draws anew, mostly much smaller, so that a short run
+ * crosses them. They become variables while their files are loaded; the product has no switch.
+ */
+import { type Random, randomBetween } from '@ringledger/base'
+
+export interface Limit {
+  /** Below `packages/broker/src`. */
+  readonly file: string
+  readonly name: string
+  readonly values: readonly number[]
+}
+
+const KIB = 1024
+
+function limit(file: string, name: string, ...values: number[]): Limit {
+  return { file, name, values }
+}
+
+export const LIMITS: readonly Limit[] = [
+  limit('settings/ledger-settings.ts', 'ENTRY_EXTRA_BYTES', 8 * KIB, 8 * KIB, 128 * KIB),
+  limit('service/broker-agent.ts', 'DISPATCHED_PER_DUTY', 3, 32, 1_024),
+  limit('service/port/core-port.ts', 'MAX_PENDING_APPENDS', 40, 16_384, 16_384),
+  limit('service/pop/check-point-log.ts', 'MIN_RECORDS_BEHIND', 8, 16, 20_000),
+  limit('service/pop/check-point-log.ts', 'READ_PER_DUTY', 2, 512),
+  limit('service/pop/check-point-log.ts', 'MAX_MARKS_PER_RECORD', 1, 2_000),
+  limit('service/pop/pop-quota.ts', 'MIN_SHARE', 4),
+  limit('service/pop/revive.ts', 'MAX_UNDER_WAY', 2, 1_024),
+  limit('service/timers/schedule.ts', 'MAX_UNDER_WAY', 2, 512),
+  limit('service/timers/timer-delivery.ts', 'MAX_UNDER_WAY', 2, 8_192),
+  limit('service/timers/ready-timers.ts', 'MAX_MESSAGES', 2, 8_192),
+  limit('service/timers/timer-window.ts', 'MAX_IN_MEMORY', 8, 128 * KIB),
+  limit('service/transactions/endings.ts', 'MAX_UNDER_WAY', 2, 10_000),
+  limit('service/lite/lite-subscription-log.ts', 'MAX_RECORDS_BEHIND', 4, 20_000),
+  limit('service/lite/lite-subscription-log.ts', 'SAVE_MS', 1_000),
+  limit('service/lite/lite-expiry.ts', 'CHECK_MS', 2_000),
+  limit('service/locks/lock-log.ts', 'RELEASE_MS', 1_000),
+  limit('service/groups/offsets.ts', 'MAX_RECORDS_UNDER_WAY', 1, 4),
+  limit('service/groups/offsets.ts', 'ENTRIES_PER_RECORD', 2, 1_000),
+  // With the shipped share, the snapshots alone would keep most of so short a log.
+  limit('service/retention/snapshot-writer.ts', 'SHARE', 2),
+  // A part must fit into the smallest entry.
+  limit('state/snapshot.ts', 'PART_CHARACTERS', KIB, 4 * KIB),
+  limit('store/queues/queue-storage.ts', 'DEFAULT_MAX_OPEN_FILES', 4, 256),
+  limit('store/dispatch/state-keeper.ts', 'STATE_SAVE_MS', 300, 2_000),
+  limit('store/timers/waiting-timers.ts', 'SAVE_MS', 300, 2_000),
+]
+
+const setters = new Map<string, (value: number) => void>()
+
+/** Called by the shipped files as the loader has changed them. */
+export function offerLimit(file: string, name: string, set: (value: number) => void): void {
+  setters.set(`${file} ${name}`, set)
+}
+
+/** The source with its limits as variables. Offsets stay, which the coverage report relies on. */
+export function withLimits(file: string, source: string): string {
+  const own = LIMITS.filter((one) => one.file === file)
+  if (own.length === 0) return source
+  let changed = `${source}\nimport { offerLimit } from '${import.meta.url}'\n`
+  for (const { name } of own) {
+    const parts = changed.split(new RegExp(`\\bconst(?= ${name}\\b)`))
+    if (parts.length !== 2) throw new Error(`${file} does not define ${name} once`)
+    changed = `${parts.join('let  ')}offerLimit('${file}', '${name}', (v) => { ${name} = v })\n`
+  }
+  return changed
+}
+
+/** By file and name, with a space between them. */
+export type LimitValues = Readonly<Record<string, number>>
+
+export function drawLimits(random: Random): LimitValues {
+  const entries = LIMITS.map(({ file, name, values }) => {
+    return [`${file} ${name}`, values[randomBetween(random, 0, values.length)]]
+  })
+  return Object.fromEntries(entries)
+}
+
+export function setLimits(values: LimitValues): void {
+  for (const [limit, value] of Object.entries(values)) {
+    const set = setters.get(limit)
+    if (set === undefined) throw new Error(`${limit} was loaded before the simulation's loader`)
+    set(value)
+  }
+}

@@ -1,0 +1,33 @@
+/**
+ * Loads the simulation into this thread. The shipped code gets simulated sockets in place of those
+ * of Node.js, so it cannot reach a real one; its limits become variables; a deliberate bug is put
+ * in. Nothing of the broker may have been imported before.
+ */
+import { registerHooks } from 'node:module'
+import { withLimits } from './limits.ts'
+import { activateBug, withBugs } from './mutations.ts'
+
+const PACKAGES = new URL('../../../packages/', import.meta.url).href
+const BROKER = `${PACKAGES}broker/src/`
+const SOCKETS = new URL('./sockets.ts', import.meta.url).href
+
+/** With the name of a deliberate bug, the others can be activated later. */
+export async function loadWorld(mutation: string): Promise<typeof import('./world.ts')> {
+  if (mutation !== '') activateBug(mutation)
+  registerHooks({
+    resolve(specifier, context, nextResolve) {
+      const isSocket = specifier === 'node:net' || specifier.endsWith('/socket-reader.ts')
+      const isReplaced = isSocket && context.parentURL?.startsWith(PACKAGES)
+      return nextResolve(isReplaced ? SOCKETS : specifier, context)
+    },
+    load(url, context, nextLoad) {
+      const loaded = nextLoad(url, context)
+      if (!url.startsWith(BROKER)) return loaded
+      const source = Buffer.from(loaded.source as Uint8Array).toString('utf8')
+      const file = url.slice(BROKER.length)
+      const mutated = mutation === '' ? source : withBugs(`packages/broker/src/${file}`, source)
+      return { ...loaded, source: withLimits(file, mutated) }
+    },
+  })
+  return await import('./world.ts')
+}

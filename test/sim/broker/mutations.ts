@@ -1,0 +1,354 @@
+/**
+ * Deliberate bugs in the broker, each an expression in place of another. The loader puts all of
+ * them into the shipped code behind a switch, so that one warm thread can try one after another.
+ * The first ones were real defects of a release. The simulation must find each one.
+ */
+import { mutationNamed } from '../mutate.ts'
+import type { Mutation } from '../mutations.ts'
+import type { Fault, Scenario } from './settings.ts'
+
+/** Whether a seed has what a bug needs. The others are skipped, which saves most of the runs. */
+type Suits = (scenario: Scenario) => boolean
+
+export interface BrokerMutation extends Mutation {
+  readonly suits: Suits
+}
+
+/** Each is found within so many seeds that suit it. */
+const SEEDS = 40
+
+function bug(
+  name: string,
+  breaks: string,
+  path: string,
+  find: string,
+  replace: string,
+  suits: Suits = FAILOVERS,
+): BrokerMutation {
+  return { name, breaks, file: `packages/broker/src/${path}`, find, replace, seeds: SEEDS, suits }
+}
+
+/** Three replicas, and frequent faults of which most are of these kinds. */
+function mostly(...kinds: Fault[]): Suits {
+  const sum = (weights: number[]): number => weights.reduce((all, weight) => all + weight, 0)
+  return ({ faults, faultMs, nodes, members }) => {
+    const share = sum(kinds.map((kind) => faults[kind])) / sum(Object.values(faults))
+    return nodes === 3 && members === 3 && faultMs <= 600 && share > 0.7
+  }
+}
+
+/** No fault deletes messages, which would excuse their loss. */
+function keepsLog({ faults }: Scenario): boolean {
+  return faults.retention + faults.lagBehindRetention + faults.fullDisk === 0
+}
+
+const FAILOVERS: Suits = (seed) => mostly('transfer', 'kill')(seed) && keepsLog(seed)
+const CLOCK_STEPS: Suits = (seed) => mostly('clockStep')(seed) && keepsLog(seed)
+const RESTARTS: Suits = (seed) => mostly('kill', 'power', 'powerOfAll')(seed) && keepsLog(seed)
+const POWER_LOSSES: Suits = (seed) =>
+  mostly('power')(seed) &&
+  keepsLog(seed) &&
+  seed.syncMs < 1_000 &&
+  seed.flushMs < 1_000 &&
+  seed.broker.maxIndexNum === 1_024
+const ALONE: Suits = (seed) => seed.nodes === 1 && seed.faultMs > 600 && keepsLog(seed)
+
+const FORMER_DEFECTS: readonly BrokerMutation[] = [
+  bug(
+    'pop-identity-by-time',
+    'a message that was stored while the clock was ahead is never redelivered',
+    'service/pop/returning-copies.ts',
+    'physicalOffset < recordPosition',
+    'store.reader.storeTimestampAt(physicalOffset, sizeBytes) <= arguments[0].popTimeMs + 60_000',
+    CLOCK_STEPS,
+  ),
+  bug(
+    'check-back-by-store-time',
+    'a transaction that was opened while the clock was ahead is never checked back',
+    'service/transactions/check-back.ts',
+    'this.#ages.ageMs(half.queueOffset, half.storeTimestampMs, this.#halves.maxOffset)',
+    'this.#context.clock.wallMs() - half.storeTimestampMs',
+    CLOCK_STEPS,
+  ),
+  bug(
+    'once-by-id-alone',
+    'store.once acknowledges and drops another message with the same id',
+    'service/messages/same-message.ts',
+    'sent.body.equals(stored.body) &&\n    isSubset(sent.properties, stored.properties, ignored) &&\n    isSubset(stored.properties, sent.properties, ignored)',
+    'true',
+    ALONE,
+  ),
+  bug(
+    'once-reads-before-commit',
+    'store.once reads its keys before the commit position is known, and forgets them',
+    'service/messages/earlier-keys.ts',
+    'nowMs < this.nextMs',
+    '(this.#giveUpAtMs = 0) > 0',
+    RESTARTS,
+  ),
+  bug(
+    'open-pops-rewritten-for-ever',
+    'an idle leader with many open pops never stops writing',
+    'service/pop/check-point-log.ts',
+    'RECORDS_BEHIND_PER_OPEN * this.quota.size',
+    '0',
+    (seed) =>
+      ALONE(seed) &&
+      seed.hasStuckGroup &&
+      seed.limits['service/pop/check-point-log.ts MIN_RECORDS_BEHIND'] === 8,
+  ),
+  bug(
+    'timers-pin-the-log',
+    'a burst of timer messages in one segment stops all deletion',
+    'service/timers/timer-mover.ts',
+    'waitingBytes * share > endPosition - position',
+    'waitingBytes * share > endPosition - (blocked.endPositions[index - 1] ?? position)',
+    (seed) => ALONE(seed) && seed.farTimers > 10 && seed.broker.mappedFileSizeCommitLog === 16_384,
+  ),
+  bug(
+    'one-group-takes-all-pops',
+    'a consumer group that never acknowledges starves the others',
+    'service/pop/pop-quota.ts',
+    'this.countOf(group) >= Math.max(MIN_SHARE, maxOpenPops - this.#size)',
+    'this.#size >= maxOpenPops',
+    (seed) =>
+      ALONE(seed) && seed.hasStuckGroup && seed.broker.maxOpenPops === 20 && seed.troubleMs > 6_000,
+  ),
+  bug(
+    'open-transactions-deleted',
+    'retention deletes the half message of an open transaction',
+    'service/retention/retention.ts',
+    'batch.filter((end) => end <= openPosition)',
+    'batch',
+    (seed) =>
+      mostly('retention')(seed) &&
+      seed.faults.fullDisk === 0 &&
+      seed.farTimers === 0 &&
+      seed.broker.mappedFileSizeCommitLog === 16_384,
+  ),
+  bug(
+    'locks-not-restored',
+    'after a failover two consumers hold one queue',
+    'service/locks/lock-log.ts',
+    'this.#context.locks.restore(group, clientId, queues, mark.atMs)',
+    'undefined',
+  ),
+]
+
+const IN_DELIVERY: readonly BrokerMutation[] = [
+  bug(
+    'checkpoints-released-early',
+    'a new leader skips the oldest open checkpoint',
+    'service/pop/check-point-log.ts',
+    'this.#queue.release(next, nowMs)',
+    'this.#queue.release(Math.min(next + 1, end), nowMs)',
+    (seed) => FAILOVERS(seed) && seed.invisibleMs === 3_000 && seed.troubleMs > 6_000,
+  ),
+  bug(
+    'acks-not-restored',
+    'a new leader redelivers what was acknowledged',
+    'service/pop/check-point-log.ts',
+    "read?.kind === 'done'",
+    'false',
+  ),
+  bug(
+    'invisible-time-not-restored',
+    'a new leader redelivers at once',
+    'service/pop/check-point-log.ts',
+    'nowMs - Math.max(0, wallMs - record.messages.popTimeMs)',
+    'nowMs - record.messages.invisibleMs',
+  ),
+  bug(
+    'pop-offsets-not-restored',
+    'a new leader pops again what the saved consumer offset has not passed',
+    'service/pop/earlier-places.ts',
+    'nextOffset > knownOffset',
+    'false',
+  ),
+  bug(
+    'ordered-hold-not-restored',
+    'a new leader opens a queue that an ordered consumer holds',
+    'service/pop/ordered-queues.ts',
+    '!checkPoint.isDone',
+    'false',
+  ),
+  bug(
+    'ordered-offset-skips',
+    'one acknowledgement moves an ordered group past the whole pop',
+    'service/pop/ordered-queues.ts',
+    'this.skipTo(topic, group, queueId, nextOf(checkPoint))',
+    'this.skipTo(topic, group, queueId, (checkPoint.offsets.at(-1) as number) + 1)',
+    ALONE,
+  ),
+  bug(
+    'lite-offsets-from-zero',
+    'a new leader numbers the messages of a lite topic from 0 again',
+    'service/messages/light-queues.ts',
+    '{ next, stored: next, underWay: 0 }',
+    '{ next: 0, stored: 0, underWay: 0 }',
+  ),
+  bug(
+    'commit-not-looked-up',
+    'a transaction that is committed across a failover is delivered twice',
+    'service/transactions/endings.ts',
+    'mayBeDone && wasCommitted(this.#context, half)',
+    'false',
+    (seed) =>
+      FAILOVERS(seed) && seed.maxDelaySlots === 2 && seed.sendMs < 200 && seed.troubleMs > 6_000,
+  ),
+  bug(
+    'open-transactions-forgotten',
+    'the saved offset passes open transactions, so the next leader never checks them back',
+    'service/transactions/outcome-log.ts',
+    'offsets.update(SystemTopic.TRANS_HALF, GROUP, 0, floor, nowMs)',
+    'offsets.update(SystemTopic.TRANS_HALF, GROUP, 0, store.queues.maxOffset(SystemTopic.TRANS_HALF, 0), nowMs)',
+  ),
+  bug(
+    'timer-early',
+    'a timer message that was read ahead is delivered at once',
+    'service/timers/timer-delivery.ts',
+    'this.#ready.takeDue(nowMs)',
+    'this.#ready.takeDue(nowMs + READY_AHEAD_MS)',
+    ALONE,
+  ),
+  bug(
+    'recall-ignored',
+    'a timer message is delivered although it was recalled',
+    'service/timers/timer-delivery.ts',
+    'store.timers.isDone(queueOffset)',
+    'false',
+    ALONE,
+  ),
+  bug(
+    'recall-before-index',
+    'a recall is acknowledged without effect while the disk of the leader is slow',
+    'service/timers/timer-recalls.ts',
+    'appendedPosition <= dispatchedPosition',
+    'this.#store.undispatchedBytes === 0',
+    mostly('slowDisk'),
+  ),
+  bug(
+    'delay-progress-lost',
+    'a new leader delivers delayed messages again',
+    'state/delay-progress.ts',
+    'offset === progress',
+    'false',
+  ),
+  bug(
+    'once-ignores-uncommitted',
+    'store.once looks for a repetition before the first message is in the index',
+    'service/messages/sent-once.ts',
+    'position <= dispatchedPosition',
+    'true',
+    mostly('slowDisk'),
+  ),
+]
+
+const IN_STORE_AND_LEADERSHIP: readonly BrokerMutation[] = [
+  bug(
+    'serves-before-barrier',
+    'a leader serves before it has applied the entries of earlier leaders',
+    'service/broker-agent.ts',
+    'store.dispatchedPosition < role.barrierEnd',
+    'false',
+    mostly('slowDisk', 'transfer'),
+  ),
+  bug(
+    'forwarding-denies-effect',
+    'a follower reports a send as not stored although the leader may have stored it',
+    'sockets/send-relay.ts',
+    'isPoll ? NOTHING_CAME : PERHAPS_DONE',
+    '{ code: ResponseCode.SYSTEM_BUSY }',
+    (seed) =>
+      mostly('kill', 'power')(seed) &&
+      seed.strayRate > 0.1 &&
+      seed.sendMs < 200 &&
+      seed.maxDelaySlots === 2 &&
+      seed.broker.followersTakeSends === true,
+  ),
+  bug(
+    'grants-not-withdrawn',
+    'the fast path takes sends of a user whose permission was revoked',
+    'service/port/core-port.ts',
+    'Atomics.add(this.#accessChanges, 0, 1)',
+    'undefined',
+    (seed) => ALONE(seed) && seed.hasUsers && seed.usesWebAssembly,
+  ),
+  bug(
+    'page-cache-trusted',
+    'after a power loss, queues and index count as written although they were not synced',
+    'store/store-recovery.ts',
+    'checkpoint.bootId === bootId',
+    'true',
+    POWER_LOSSES,
+  ),
+  bug(
+    'waiting-timers-deleted',
+    'retention deletes timer messages that wait',
+    'store/broker-store.ts',
+    'Math.min(this.neededFromPosition, this.timers.oldestPosition)',
+    'this.neededFromPosition',
+    (seed) => ALONE(seed) && seed.farTimers > 0,
+  ),
+  bug(
+    'snapshot-without-offsets',
+    'a replica that starts from a snapshot forgets where empty queues end',
+    'store/broker-store.ts',
+    'this.queues.raise(...raised)',
+    'undefined',
+    (seed) =>
+      mostly('retention', 'lostDisk')(seed) &&
+      seed.faults.lostDisk > 30 &&
+      seed.faults.retention > 30 &&
+      seed.farTimers === 0,
+  ),
+  bug(
+    'tables-not-caught-up',
+    'a restart skips the state records between the saved tables and the checkpoint',
+    'store/broker-store.ts',
+    'this.#catchUpTables(Math.min(mark.position, mark.stateEnd))',
+    'undefined',
+    RESTARTS,
+  ),
+  bug(
+    'waiting-timers-not-caught-up',
+    'a restart forgets which timer messages were delivered since their last save',
+    'store/broker-store.ts',
+    'this.timers.catchUp(mark.position)',
+    'undefined',
+    RESTARTS,
+  ),
+]
+
+export const BROKER_MUTATIONS: readonly BrokerMutation[] = [
+  ...FORMER_DEFECTS,
+  ...IN_DELIVERY,
+  ...IN_STORE_AND_LEADERSHIP,
+]
+
+let activeBug = ''
+
+/** Switches this bug on and all others off. @throws Error for an unknown name */
+export function activateBug(name: string): void {
+  activeBug = mutationNamed(name, BROKER_MUTATIONS).name
+}
+
+/** Called by the shipped files as the loader has changed them. */
+export function isActiveBug(name: string): boolean {
+  return name === activeBug
+}
+
+/** The source with a switch at the place of each of its bugs. `file` is a path from the root. */
+export function withBugs(file: string, source: string): string {
+  const own = BROKER_MUTATIONS.filter((one) => one.file === file)
+  if (own.length === 0) return source
+  let changed = source
+  for (const { name, find, replace } of own) {
+    // No parenthesis in front: at the start of a line it would continue the line before.
+    const parts = changed.split(find)
+    if (parts.length !== 2) throw new Error(`${name}: its text is not there once`)
+    changed = parts.join(`either(isActiveBug('${name}') ? ${replace} : ${find})`)
+  }
+  const imported = `import { isActiveBug } from '${import.meta.url}'`
+  return `${changed}\n${imported}\nfunction either(value) { return value }\n`
+}

@@ -1,0 +1,237 @@
+/**
+ * Injects the faults, most of them at the leader, and ends all of them on request. Owns the rule
+ * that it stays within what the guarantees cover: only one replica of a run loses or corrupts data.
+ */
+import { dirname } from 'node:path'
+import { type Random, randomBetween } from '@ringledger/base'
+import type { FakeDisk, FakeOperation } from '@ringledger/io'
+import { Ending } from '../ending.ts'
+import type { Task } from './event-loop.ts'
+import type { SimNode } from './node.ts'
+import { type Fault, pick } from './settings.ts'
+import type { Surroundings } from './surroundings.ts'
+
+/** How full a disk must be for retention to delete expired segments, any segments, and be full. */
+export const UsedRatio = { EXPIRED: 0.8, FORCED: 0.87, FULL: 0.95 } as const
+const STEPS_MS = [400, 3_000, 120_000, 2 * 3_600_000]
+/** What a start must build again from the log if somebody has removed it. */
+const DERIVED_FILES = ['consumequeue', 'consumequeue/T/1', 'index', 'ringledger-dispatch']
+const OPERATIONS: readonly FakeOperation[] = ['write', 'write', 'fdatasync', 'open', 'rename']
+
+export interface Cluster extends Surroundings {
+  readonly nodes: readonly SimNode[]
+  restartNameServer(downMs: number): void
+}
+
+export class Nemesis {
+  /** A disk was full at some time. */
+  hasFilledDisk = false
+  readonly #world: Cluster
+  readonly #random: Random
+  readonly #cures = new Map<Task, () => void>()
+  readonly #victim: SimNode
+  #backup: FakeDisk | undefined
+  #hasLostDisk = false
+
+  constructor(world: Cluster) {
+    this.#world = world
+    this.#random = world.random
+    this.#victim = pick(world.random, world.nodes)
+  }
+
+  strike(): void {
+    const { nodes, scenario } = this.#world
+    const weights = Object.entries(scenario.faults) as [Fault, number][]
+    let dice = this.#random() * weights.reduce((sum, [, weight]) => sum + weight, 0)
+    const [fault] = weights.find(([, weight]) => (dice -= weight) < 0) ?? ['transfer' as const]
+    const leader = this.#random() < 0.7 ? nodes.find(({ isServing }) => isServing) : undefined
+    const node = leader ?? pick(this.#random, nodes)
+    const lastsMs = randomBetween(this.#random, 50, 2_500)
+    this.#world.say('nemesis', `${fault} at ${node.name} for ${lastsMs} ms`)
+    this.#world.count('faults')
+    this.#faults[fault](node, lastsMs)
+  }
+
+  healAll(): void {
+    const { nodes, network, clocks } = this.#world
+    for (const [task, cure] of this.#cures) {
+      task.cancel()
+      cure()
+    }
+    network.heal()
+    for (const node of nodes) {
+      node.calmDown()
+      clocks.set(node.host, 0)
+      node.start()
+    }
+  }
+
+  readonly #faults: Record<Fault, (node: SimNode, lastsMs: number) => void> = {
+    link: (node) => {
+      const peer = pick(this.#random, this.#others(node))
+      if (peer) this.#world.network.breakLink(node.number, peer.number, this.#random() < 0.3)
+    },
+    partition: (node, lastsMs) => this.#block(node, lastsMs, true, true),
+    oneWay: (node, lastsMs) => {
+      const isOutward = this.#random() < 0.5
+      this.#block(node, lastsMs, isOutward, !isOutward)
+    },
+    slowSocket: (node, lastsMs) => {
+      for (const peer of this.#others(node).slice(0, 1)) {
+        this.#toggle(lastsMs, (isOn) => {
+          this.#world.network.setSlowSocket(node.number, peer.number, isOn)
+        })
+      }
+    },
+    cutOff: (node, lastsMs) => {
+      this.#block(node, lastsMs, true, true)
+      this.#set(node.host, 'isCutOff', true, false, lastsMs)
+    },
+    stall: ({ process }, lastsMs) => {
+      const all = process?.allThreads ?? []
+      for (const thread of this.#random() < 0.4 ? all : all.filter(() => this.#random() < 0.3)) {
+        thread.stalledUntilMs = Math.max(thread.stalledUntilMs, this.#world.loop.nowMs + lastsMs)
+      }
+    },
+    stallInDuty: (node, lastsMs) => this.#stallInDuty(node, lastsMs),
+    skew: ({ host }, lastsMs) =>
+      this.#set(host, 'timerFactor', 0.7 + this.#random() * 0.6, 1, lastsMs),
+    clockStep: (node, lastsMs) => {
+      const offsetMs = pick(this.#random, STEPS_MS) * (this.#random() < 0.6 ? 1 : -1)
+      this.#toggle(lastsMs, (isOn) => this.#world.clocks.set(node.host, isOn ? offsetMs : 0))
+    },
+    kill: (node, lastsMs) => node.stop(Ending.kill, lastsMs),
+    power: (node, lastsMs) => node.stop(Ending.power, lastsMs),
+    powerOfAll: () => {
+      for (const node of this.#world.nodes) node.stop(Ending.power)
+    },
+    endInWrite: (node) => {
+      const ending = pick(this.#random, [Ending.kill, Ending.power])
+      if (this.#random() < 0.3) node.stop(ending, 50)
+      node.stopInChange(randomBetween(this.#random, 0, 60), ending)
+    },
+    stop: (node) => node.stopInOrder(),
+    diskError: (node) => {
+      const path = pick(this.#random, ['dledger-', 'consumequeue', '/store/index', '/store/'])
+      const after = randomBetween(this.#random, 0, 10)
+      node.hasDiskFault = true
+      node.disk.failOn({ operation: pick(this.#random, OPERATIONS), path, errno: 'EIO', after })
+    },
+    fullDisk: (node, lastsMs) => {
+      const { disk } = node
+      this.hasFilledDisk = node.hasDiskFault = true
+      this.#set(disk, 'shownUsedRatio', UsedRatio.FULL, 0, lastsMs)
+      if (this.#random() < 0.5) return
+      this.#set(disk, 'capacityBytes', disk.usedBytes + 2_048, Number.POSITIVE_INFINITY, lastsMs)
+    },
+    slowDisk: (node, lastsMs) => this.#set(node, 'slowDiskMs', lastsMs / 10, 0, lastsMs),
+    transfer: (node) => this.#transfer(node),
+    retention: (node, lastsMs) => {
+      for (const { disk } of this.#random() < 0.5 ? [node] : this.#world.nodes) {
+        this.#set(disk, 'shownUsedRatio', UsedRatio.FORCED, 0, lastsMs)
+      }
+    },
+    lagBehindRetention: () => {
+      const node = pick(this.#random, this.#world.nodes)
+      node.stop(Ending.kill, 5_000)
+      for (const { disk } of this.#others(node)) {
+        this.#set(disk, 'shownUsedRatio', UsedRatio.FORCED, 0, 5_000)
+      }
+    },
+    lostDisk: () => this.#loseDisk(this.#victim),
+    lostFiles: (node, lastsMs) => {
+      const path = `${node.settings.storePathRootDir}/${pick(this.#random, DERIVED_FILES)}`
+      node.stop(Ending.kill, lastsMs)
+      node.disk.removeAll(path)
+      if (node.disk.exists(dirname(path))) node.disk.syncDirectory(dirname(path))
+      this.#world.say(node.name, `loses ${path}`)
+    },
+    rot: () => this.#rot(this.#victim),
+    nameServer: (_node, lastsMs) => this.#world.restartNameServer(lastsMs),
+  }
+
+  #others(node: SimNode): SimNode[] {
+    return this.#world.nodes.filter((other) => other !== node)
+  }
+
+  #toggle(lastsMs: number, set: (isOn: boolean) => void): void {
+    const { loop } = this.#world
+    const task = loop.plan(loop.director, lastsMs, () => {
+      this.#cures.delete(task)
+      set(false)
+    })
+    this.#cures.set(task, () => set(false))
+    set(true)
+  }
+
+  #set<Owner, Key extends keyof Owner>(
+    owner: Owner,
+    key: Key,
+    faulty: Owner[Key],
+    healthy: Owner[Key],
+    lastsMs: number,
+  ): void {
+    this.#toggle(lastsMs, (isOn) => {
+      owner[key] = isOn ? faulty : healthy
+    })
+  }
+
+  #block(node: SimNode, lastsMs: number, isOutward: boolean, isInward: boolean): void {
+    const { network } = this.#world
+    const peers = this.#others(node).filter(() => this.#random() < 0.9)
+    this.#toggle(lastsMs, (isOn) => {
+      for (const peer of peers) {
+        if (isOutward) network.setBlocked(node.number, peer.number, isOn)
+        if (isInward) network.setBlocked(peer.number, node.number, isOn)
+      }
+    })
+  }
+
+  #transfer({ process }: SimNode): void {
+    if (!process?.isStarted || process.isClosing) return
+    this.#world.loop.plan(process.threads.core, 0, () => process.core?.transfer())
+  }
+
+  /** Meanwhile leadership leaves, and may come back. */
+  #stallInDuty(node: SimNode, lastsMs: number): void {
+    const { loop, nodes } = this.#world
+    if (!node.process?.isStarted) return
+    node.process.stallInDuty(lastsMs)
+    for (const share of [0.2, 0.5, 0.7]) {
+      loop.plan(loop.director, lastsMs * share, () => {
+        const leader = nodes.find(({ process }) => process?.registration?.role === 'leader')
+        if (leader !== undefined && (leader !== node || share === 0.2)) this.#transfer(leader)
+      })
+    }
+  }
+
+  /** The first time it may only take the backup that is put back the second time. */
+  #loseDisk(node: SimNode): void {
+    if (this.#hasLostDisk) return
+    if (this.#backup === undefined && this.#random() < 0.4) {
+      this.#backup = node.newDisk()
+      node.disk.copyTo(this.#backup)
+      return
+    }
+    this.#hasLostDisk = true
+    node.stop(Ending.power)
+    node.disk = this.#backup ?? node.newDisk()
+    this.#world.network.diskReplaced(node.number)
+    this.#world.count('lostDisks')
+  }
+
+  /** Flips a bit in a committed part of the log that a start cannot take for a torn write. */
+  #rot(node: SimNode): void {
+    const { process, store, settings, disk } = node
+    if (process?.log === undefined || store === undefined) return
+    const provenEnd = process.log.end.position - process.log.unsyncedIndexBytes
+    const end = Math.min(provenEnd, store.dispatchedPosition) - 2 * settings.maxMessageSize
+    if (end <= 0) return
+    const position = randomBetween(this.#random, 0, end)
+    const offset = position % settings.mappedFileSizeCommitLog
+    const path = `${settings.storePathDLedgerCommitLog}/${`${position - offset}`.padStart(20, '0')}`
+    disk.flipBit(path, offset, randomBetween(this.#random, 0, 8))
+    this.#world.say(node.name, `a bit flips at ${position}`)
+    this.#world.count('flips')
+  }
+}

@@ -1,0 +1,137 @@
+/**
+ * A replica of the simulated broker group: its host and disk, which outlive its processes, and the
+ * process that runs there now. Owns the rule that a process ends only for an injected fault.
+ */
+import { LedgerError, randomBetween, seededRandom } from '@ringledger/base'
+import { FakeDisk } from '@ringledger/io'
+import type { NodeSettings } from '../../../packages/broker/src/settings/node-settings.ts'
+import type { BrokerStore } from '../../../packages/broker/src/store/broker-store.ts'
+import { Ending } from '../ending.ts'
+import { ensure, SimFailure } from '../failure.ts'
+import { Host } from './event-loop.ts'
+import { type ProcessHost, SimProcess } from './process.ts'
+import { addressOf, nodeSettingsOf } from './settings.ts'
+import type { Surroundings } from './surroundings.ts'
+
+export class SimNode implements ProcessHost {
+  readonly world: Surroundings
+  readonly number: number
+  readonly name: string
+  readonly host: Host
+  readonly settings: NodeSettings
+  disk: FakeDisk
+  process: SimProcess | undefined
+  boots = 0
+  slowDiskMs = 0
+  /** Calls that have changed the disk. */
+  diskChanges = 0
+  /** A failure of the disk was injected since the last start, so the process may end. */
+  hasDiskFault = false
+  /** The process ends in the middle of a change of the disk, when so many more have been done. */
+  #changesLeft = Number.POSITIVE_INFINITY
+  #ending: Ending = Ending.kill
+
+  constructor(world: Surroundings, number: number) {
+    this.world = world
+    this.number = number
+    this.name = `n${number}`
+    this.host = new Host(addressOf(number))
+    this.settings = nodeSettingsOf(world.scenario, number)
+    this.disk = this.newDisk()
+  }
+
+  get store(): BrokerStore | undefined {
+    return this.process?.broker?.store
+  }
+
+  get isServing(): boolean {
+    return this.process?.registration?.isServing === true && !this.process.isClosing
+  }
+
+  /** Peers can connect to it now. */
+  get isReachable(): boolean {
+    const core = this.process?.handlers && this.process.threads.core
+    return core !== undefined && core.stalledUntilMs <= this.world.loop.nowMs && !core.backlog[0]
+  }
+
+  newDisk(): FakeDisk {
+    const disk = new FakeDisk(seededRandom(Math.floor(this.world.random() * 2 ** 31)))
+    disk.directBlockBytes = this.world.scenario.directBlockBytes
+    disk.wallMs = () => this.world.loop.wallMs(this.host)
+    disk.beforeChange = () => {
+      this.diskChanges++
+      if (--this.#changesLeft < 0) throw new Error('the process has ended')
+    }
+    return disk
+  }
+
+  start(): void {
+    if (this.process !== undefined) return
+    this.world.say(this.name, 'starts')
+    this.world.count('starts')
+    this.process = new SimProcess(this)
+  }
+
+  /** Ends the process at once, and starts the next one after `downMs`. */
+  stop(ending: Ending, downMs: number = randomBetween(this.world.random, 20, 1_500)): void {
+    const { loop, network, wires, random } = this.world
+    const isSilent = ending === Ending.power && random() < 0.5
+    this.world.say(this.name, `ends: ${ending}`)
+    this.process?.end()
+    this.process = undefined
+    this.calmDown()
+    this.hasDiskFault = this.disk.capacityBytes < Number.POSITIVE_INFINITY
+    if (ending === Ending.power) this.boots++
+    if (ending === Ending.power) this.disk.crash()
+    else this.disk.kill()
+    network.nodeGone(this.number, isSilent)
+    wires.closeAll(this.host, isSilent ? downMs : 0)
+    loop.plan(loop.director, downMs, () => this.start())
+  }
+
+  stopInOrder(): void {
+    const { process } = this
+    if (process === undefined || !process.isStarted || process.isClosing) return
+    this.world.loop.spawn(process.threads.main, async () => {
+      await process.close()
+      this.stop(this.world.random() < 0.5 ? Ending.kill : Ending.power)
+    })
+  }
+
+  /** Also meets the next process while it recovers, if there is none now. */
+  stopInChange(changes: number, ending: Ending): void {
+    this.#changesLeft = changes
+    this.#ending = ending
+  }
+
+  /** Cancels the faults that have not happened yet. */
+  calmDown(): void {
+    this.#changesLeft = Number.POSITIVE_INFINITY
+    this.disk.clearFaults()
+  }
+
+  guard(run: () => void): void {
+    try {
+      run()
+    } catch (error) {
+      if (this.#changesLeft >= 0) this.#onError(error)
+    }
+    if (this.#changesLeft < 0) this.stop(this.#ending)
+  }
+
+  onHalted(reason: string): void {
+    ensure(this.hasDiskFault, `${this.name} leaves its group without a fault: ${reason}`)
+    this.stop(Ending.kill)
+  }
+
+  onLog(level: string, line: string): void {
+    this.world.say(this.name, `${level}: ${line}`)
+  }
+
+  #onError(error: unknown): void {
+    const isOfDisk = error instanceof LedgerError && error.code.startsWith('DISK_')
+    if (error instanceof SimFailure || !isOfDisk || !this.hasDiskFault) throw error
+    this.onLog('error', error.message)
+    this.stop(Ending.kill)
+  }
+}

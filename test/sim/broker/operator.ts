@@ -1,0 +1,209 @@
+/**
+ * An administrator: creates what the clients need, then changes topics, consumer groups, users and
+ * the membership while faults last. Owns the promises that an acknowledged change is in the tables,
+ * and that a user has no permission that was never granted or has been revoked.
+ */
+import { formatProperties, RequestCode, ResponseCode } from '@ringledger/protocol'
+import { DOUBTED_SENDS } from '../../../packages/broker/src/core/granted-sends.ts'
+import type { ReplicatedState } from '../../../packages/broker/src/state/replicated-state.ts'
+import { ensure } from '../failure.ts'
+import { type Request, SimClient } from './client.ts'
+import { PASSING, Topic } from './history.ts'
+import { LITE_GROUP } from './ordered-consumers.ts'
+import { ADMIN, APPLICATION, addressOf, pick } from './settings.ts'
+import type { Model, Surroundings } from './surroundings.ts'
+
+const GROUPS = ['G', 'Pull', 'Stuck', 'Locking']
+const ATTRIBUTES: Readonly<Record<string, string>> = {
+  [Topic.ONCE]: '+store.once=true',
+  [Topic.LITE]: '+message.type=LITE',
+}
+/** Requests that only read. Their results are not modelled, but they must not harm the broker. */
+const QUERIES: readonly number[] = [
+  RequestCode.GET_MAX_OFFSET,
+  RequestCode.GET_MIN_OFFSET,
+  RequestCode.SEARCH_OFFSET_BY_TIMESTAMP,
+  RequestCode.GET_EARLIEST_MSG_STORETIME,
+  RequestCode.QUERY_MESSAGE,
+  RequestCode.VIEW_MESSAGE_BY_ID,
+  RequestCode.GET_CONSUME_STATS,
+  RequestCode.GET_TOPIC_STATS_INFO,
+  RequestCode.GET_BROKER_RUNTIME_INFO,
+  RequestCode.GET_BROKER_LITE_INFO,
+  RequestCode.GET_PARENT_TOPIC_INFO,
+  RequestCode.GET_LITE_TOPIC_INFO,
+  RequestCode.GET_LITE_CLIENT_INFO,
+  RequestCode.GET_LITE_GROUP_INFO,
+]
+
+export class Operator implements Model {
+  readonly #world: Surroundings
+  readonly #client: SimClient
+  /** Whether a topic or consumer group must exist. Absent: a request had an unknown outcome. */
+  readonly #exists = new Map<string, boolean>()
+  #working = 0
+
+  constructor(world: Surroundings) {
+    this.#world = world
+    this.#client = new SimClient(world, 'operator')
+    if (world.scenario.hasUsers) this.#client.credentials = ADMIN
+  }
+
+  async setUp(): Promise<void> {
+    const client = this.#client
+    if (this.#world.scenario.hasUsers) {
+      await this.#createUser(APPLICATION.accessKey)
+      await client.insist(grant(APPLICATION.accessKey, ['Topic:*', 'Group:*']))
+    }
+    await Promise.all([
+      ...Object.values(Topic).map((topic) => client.insist(createTopic(topic, ATTRIBUTES[topic]))),
+      ...GROUPS.map((groupName) => client.insist(createGroup(groupName))),
+    ])
+    await client.insist(createGroup(LITE_GROUP, { '+lite.bind.topic': Topic.LITE }))
+  }
+
+  start(): void {
+    const { scenario } = this.#world
+    this.#repeat(600, (round) => this.#useAndDelete(`${PASSING}${round}`))
+    this.#repeat(300, () => this.#query())
+    if (scenario.nodes > scenario.members) this.#repeat(1_000, () => this.#replaceMember())
+    if (scenario.hasUsers) this.#repeat(1_000, (round) => this.#grantAndRevoke(`guest${round}`))
+  }
+
+  missing(): string | undefined {
+    return this.#working > 0 ? 'the operator does not get its last response' : undefined
+  }
+
+  checkTables(replica: string, { topics, groups }: ReplicatedState): void {
+    for (const [name, exists] of this.#exists) {
+      const isThere = (name.endsWith('Group') ? groups : topics).has(name)
+      ensure(isThere === exists, `${name} ${exists ? 'is lost' : 'is back'} on ${replica}`)
+    }
+  }
+
+  #repeat(pauseMs: number, work: (round: number) => Promise<void>): void {
+    this.#working++
+    this.#client.run(async () => {
+      for (let round = 0; this.#world.phase === 'trouble'; round++) {
+        await work(round)
+        await this.#client.pause(pauseMs)
+      }
+      this.#working--
+    })
+  }
+
+  async #succeeds(request: Request, about: string): Promise<boolean> {
+    return (await this.#client.ask(request, about))?.code === ResponseCode.SUCCESS
+  }
+
+  async #useAndDelete(topic: string): Promise<void> {
+    const group = `${topic}Group`
+    const client = this.#client
+    if (await this.#succeeds(createGroup(group), group)) this.#exists.set(group, true)
+    if (!(await this.#succeeds(createTopic(topic), topic))) return
+    this.#exists.set(topic, true)
+    const queue = { consumerGroup: group, topic, queueId: 0 }
+    const pop = { ...queue, maxMsgNums: 1, invisibleTime: 500, initMode: 0, order: false }
+    const reset = { topic, group, timestamp: 0, isForce: true, queueId: 0, offset: 0 }
+    const uses = [
+      { code: RequestCode.SEND_MESSAGE_V2, ext: sendFields(topic), body: 'passing' },
+      { code: RequestCode.POP_MESSAGE, ext: pop },
+      { code: RequestCode.INVOKE_BROKER_TO_RESET_OFFSET, ext: reset },
+    ]
+    // A request that is still in flight could create what it names again.
+    for (const use of uses) if ((await client.ask(use, topic)) === undefined) return
+    if (this.#world.random() < 0.3) return
+    const wasCreated = this.#exists.delete(group)
+    this.#exists.delete(topic)
+    const topicDeletion = { code: RequestCode.DELETE_TOPIC_IN_BROKER, ext: { topic } }
+    const ext = { groupName: group, cleanOffset: true }
+    const groupDeletion = { code: RequestCode.DELETE_SUBSCRIPTIONGROUP, ext }
+    if (await this.#succeeds(topicDeletion, topic)) this.#exists.set(topic, false)
+    if ((await this.#succeeds(groupDeletion, group)) && wasCreated) this.#exists.set(group, false)
+  }
+
+  async #query(): Promise<void> {
+    const { random, loop, history } = this.#world
+    const code = pick(random, QUERIES)
+    const unit = pick(random, history.unitsOf(Topic.MIXED, 0))
+    const isLite = code >= RequestCode.GET_BROKER_LITE_INFO
+    const ext = {
+      ...{ topic: isLite ? Topic.LITE : Topic.MIXED, queueId: 0, consumerGroup: 'G' },
+      ...{ parentTopic: Topic.LITE, liteTopic: pick(random, ['a', '']), group: LITE_GROUP },
+      ...{ clientId: 'lite0', maxCount: 10, topK: 3, offset: unit?.position ?? 0 },
+      ...{ key: `key-${unit?.sent?.name}`, maxNum: 8, beginTimestamp: 0 },
+      ...{ endTimestamp: loop.wallMs(), timestamp: loop.wallMs() - 1_000 },
+    }
+    await this.#client.ask({ code, ext }, '', this.#client.anyReplica())
+  }
+
+  /** One step: adds the replica that is outside, promotes a learner, or removes a voter. */
+  async #replaceMember(): Promise<void> {
+    const { names, random } = this.#world
+    const response = await this.#client.ask({ code: RequestCode.GET_MEMBERS })
+    if (response?.code !== ResponseCode.SUCCESS) return
+    const { members } = JSON.parse(response.body.toString()) as {
+      members: { id: string; votes: boolean }[]
+    }
+    const outside = names.find((name) => !members.some(({ id }) => id === name))
+    const learner = members.find(({ votes }) => !votes)?.id
+    const id = outside ?? learner ?? pick(random, names)
+    const change = id === outside ? 'add' : id === learner ? 'promote' : 'remove'
+    const ext = { change, id, address: `${addressOf(names.indexOf(id))}:40911` }
+    const request = { code: RequestCode.CHANGE_MEMBERS, ext }
+    if (await this.#succeeds(request, `${change} ${id}`)) this.#world.count('memberChanges')
+  }
+
+  async #createUser(username: string): Promise<void> {
+    const body = { password: `${username}-password` }
+    const request = { code: RequestCode.AUTH_CREATE_USER, ext: { username }, body }
+    // An earlier attempt may have created it.
+    const found = { code: RequestCode.AUTH_GET_USER, ext: { username } }
+    while (!(await this.#succeeds(request, username))) {
+      if (((await this.#client.ask(found))?.body.length ?? 0) > 0) return
+    }
+  }
+
+  async #grantAndRevoke(username: string): Promise<void> {
+    const topic = `${PASSING}For${username}`
+    const guest = new SimClient(this.#world, username)
+    const sends = async (to: string): Promise<boolean> => {
+      const request = { code: RequestCode.SEND_MESSAGE_V2, ext: sendFields(to), body: 'guest' }
+      return (await guest.ask(request, to))?.code === ResponseCode.SUCCESS
+    }
+    guest.credentials = { accessKey: username, secretKey: `${username}-password` }
+    await this.#createUser(username)
+    if (!(await this.#succeeds(createTopic(topic), topic))) return
+    if (!(await this.#succeeds(grant(username, [`Topic:${topic}`]), username))) return
+    // A connection whose first send had no grant yet reaches the fast path only after so many.
+    const count = username === 'guest0' ? DOUBTED_SENDS + 1 : 1
+    await sends(topic)
+    await Promise.all(Array.from({ length: count }, () => sends(topic)))
+    const revocation = { code: RequestCode.AUTH_DELETE_ACL, ext: { subject: `User:${username}` } }
+    if (!(await this.#succeeds(revocation, username))) return
+    ensure(!(await sends(topic)), `${username} sends after its permission was revoked`)
+    ensure(!(await sends(Topic.MIXED)), `${username} sends without a permission`)
+    await this.#client.ask({ code: RequestCode.AUTH_DELETE_USER, ext: { username } })
+  }
+}
+
+function createTopic(topic: string, attributes = ''): Request {
+  const ext = { topic, readQueueNums: 2, writeQueueNums: 2, perm: 6, attributes }
+  return { code: RequestCode.UPDATE_AND_CREATE_TOPIC, ext }
+}
+
+function createGroup(groupName: string, attributes: object = {}): Request {
+  return { code: RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, body: { groupName, attributes } }
+}
+
+function grant(username: string, resources: readonly string[]): Request {
+  const entries = resources.map((resource) => ({ resource, actions: ['All'], decision: 'Allow' }))
+  const body = { policies: [{ policyType: 'Custom', entries }] }
+  return { code: RequestCode.AUTH_CREATE_ACL, ext: { subject: `User:${username}` }, body }
+}
+
+/** With a default topic that creates nothing. */
+function sendFields(topic: string): Request['ext'] {
+  const i = formatProperties(new Map([['UNIQ_KEY', topic]]))
+  return { a: 'Operator', b: topic, c: 'none', d: 2, e: 0, f: 0, g: 1, h: 0, i }
+}

@@ -1,0 +1,206 @@
+/**
+ * Consumers that need order: by ordered pops, from lite topics, and with queue locks. Owns the
+ * promises that nobody gets a message before all earlier ones of its queue were acknowledged, and
+ * that two consumers never hold one queue.
+ */
+import { type RemotingCommand, RequestCode, ResponseCode } from '@ringledger/protocol'
+import * as lite from '../../../packages/broker/src/service/lite/lite-client-fake.ts'
+import * as pop from '../../../packages/broker/src/service/pop/pop-client-fake.ts'
+import { liteQueueOf } from '../../../packages/broker/src/service/topics/lite-names.ts'
+import { ensure } from '../failure.ts'
+import { type Request, SimClient } from './client.ts'
+import { QUEUE_IDS, TOLERANCE_MS, Topic, type Unit } from './history.ts'
+import { LITE_TOPICS } from './producers.ts'
+import { pick } from './settings.ts'
+import type { Model, Surroundings } from './surroundings.ts'
+
+export const LITE_GROUP = 'LiteReaders'
+const RESUBSCRIBE_MS = 3_000
+
+interface Delivery {
+  readonly units: Unit[]
+  readonly unit: Unit
+  readonly ack: Request
+}
+
+/** What one pop has got of a queue. */
+interface Hold {
+  readonly attemptId: string
+  readonly askedMs: number
+  readonly receivedMs: number
+  readonly units: Unit[]
+}
+
+export class OrderedConsumers implements Model {
+  readonly #world: Surroundings
+  /** Their acknowledgement was sent, and may have taken effect. */
+  readonly #consumed = new Set<Unit>()
+  readonly #holds = new Map<Unit[], Hold>()
+  #attempts = 0
+
+  constructor(world: Surroundings) {
+    this.#world = world
+    for (const number of [0, 1]) {
+      const ordered = new SimClient(world, `ordered${number}`)
+      const reader = new SimClient(world, `lite${number}`)
+      ordered.run(() => this.#consume(ordered, (id) => this.#popOrdered(ordered, id)))
+      reader.run(() => this.#consume(reader, (id) => this.#popLite(reader, id)))
+      reader.run(() => this.#subscribe(reader, LITE_TOPICS.slice(number, number + 2)))
+    }
+  }
+
+  missing(): string | undefined {
+    const { history } = this.#world
+    const lost = [
+      ...QUEUE_IDS.flatMap((queueId) => history.unitsOf(Topic.ORDERED, queueId)),
+      ...LITE_TOPICS.flatMap((name) => history.unitsOf(liteQueueOf(Topic.LITE, name), 0)),
+    ].find((unit) => this.#isOpen(unit))
+    if (lost !== undefined) return `${lost.sent?.name} is never popped in order`
+    const unlisted = QUEUE_IDS.flatMap((queueId) => history.unitsOf(Topic.LITE, queueId)).find(
+      ({ sent }) => sent?.alsoIn.length !== sent?.copies.length,
+    )
+    return unlisted && `${unlisted.sent?.name} is not in its lite topic`
+  }
+
+  #isOpen(unit: Unit): boolean {
+    return !this.#consumed.has(unit) && !this.#world.history.isDeleted(unit)
+  }
+
+  async #consume(client: SimClient, take: (id: string) => Promise<Delivery[] | undefined>) {
+    const world = this.#world
+    let attemptId = `${++this.#attempts}`
+    while (world.phase !== 'idle') {
+      await client.pause(world.phase === 'calm' ? 50 : 200)
+      const askedMs = world.loop.nowMs
+      const deliveries = await take(attemptId)
+      if (deliveries === undefined) continue
+      const receivedMs = world.loop.nowMs
+      for (const [queue, some] of Map.groupBy(deliveries, ({ units }) => units)) {
+        this.#check(queue, { attemptId, askedMs, receivedMs, units: some.map(({ unit }) => unit) })
+      }
+      attemptId = `${++this.#attempts}`
+      for (const { unit, ack } of deliveries) {
+        if (client.misbehaves(0.2)) break
+        if (client.misbehaves(0.1)) {
+          const ext = { ...ack.ext, invisibleTime: world.scenario.invisibleMs }
+          await client.ask({ code: RequestCode.CHANGE_MESSAGE_INVISIBLETIME, ext }, unit.sent?.name)
+        }
+        this.#consumed.add(unit)
+        await client.ask(ack, unit.sent?.name)
+      }
+    }
+  }
+
+  #check(queue: Unit[], hold: Hold): void {
+    const { loop, clocks, scenario } = this.#world
+    const last = hold.units.at(-1) as Unit
+    const name = last.sent?.name
+    this.#world.say('ordered', `gets ${hold.units.map(({ sent }) => sent?.name).join(' ')}`)
+    const passed = queue
+      .slice(0, last.queueOffset)
+      .find((unit) => this.#isOpen(unit) && !hold.units.includes(unit))
+    ensure(passed === undefined, `${name} is popped before ${passed?.sent?.name} is acknowledged`)
+    const other = this.#holds.get(queue)
+    if (other !== undefined && hold.askedMs < other.receivedMs) return
+    this.#holds.set(queue, hold)
+    if (other === undefined || !other.units.some((unit) => this.#isOpen(unit))) return
+    const untilMs = other.askedMs + scenario.invisibleMs - clocks.spreadMs(other.askedMs)
+    ensure(loop.nowMs + TOLERANCE_MS >= untilMs, `${name} is popped while its queue is held`)
+  }
+
+  #popFields(attemptId: string): Record<string, string> {
+    const { random, scenario } = this.#world
+    const pollTime = pick(random, ['0', '1200'])
+    return { attemptId, invisibleTime: `${scenario.invisibleMs}`, pollTime }
+  }
+
+  async #popOrdered(client: SimClient, attemptId: string): Promise<Delivery[] | undefined> {
+    const fields = { topic: Topic.ORDERED, order: 'true', maxMsgNums: '4' }
+    const response = await client.ask(pop.popRequest({ ...fields, ...this.#popFields(attemptId) }))
+    if (response?.code !== ResponseCode.SUCCESS) return response && []
+    return pop.poppedIn(response, Topic.ORDERED).map((popped) => {
+      const { queueId, queueOffset } = popped.message
+      const units = this.#world.history.unitsOf(Topic.ORDERED, queueId)
+      return { units, unit: unitOf(units, queueOffset, popped.text), ack: pop.ackRequest(popped) }
+    })
+  }
+
+  async #popLite(client: SimClient, attemptId: string): Promise<Delivery[] | undefined> {
+    const names = { consumerGroup: LITE_GROUP, topic: Topic.LITE }
+    const request = lite.popRequest(client.name, { ...names, ...this.#popFields(attemptId) })
+    const response = await client.ask(request)
+    if (response?.code !== ResponseCode.SUCCESS) return response && []
+    return lite.got(response).map(({ text, liteTopic, receipt }) => {
+      const units = this.#world.history.unitsOf(liteQueueOf(Topic.LITE, liteTopic), 0)
+      const ack = { code: RequestCode.ACK_MESSAGE, ext: { ...receipt, ...names } }
+      return { units, unit: unitOf(units, Number(receipt.offset), text), ack }
+    })
+  }
+
+  async #subscribe(client: SimClient, names: readonly string[]): Promise<void> {
+    const change = (action: string, liteTopicSet: readonly string[]): Request => {
+      const whose = { clientId: client.name, group: LITE_GROUP, topic: Topic.LITE }
+      const subscriptionSet = [{ ...whose, action, liteTopicSet }]
+      return { code: RequestCode.LITE_SUBSCRIPTION_CTL, body: { subscriptionSet } }
+    }
+    while (this.#world.phase !== 'idle') {
+      await client.insist(change('COMPLETE_ADD', names))
+      if (client.misbehaves(0.3)) {
+        await client.ask(change('PARTIAL_REMOVE', names.slice(1)))
+        await client.ask(change('PARTIAL_ADD', names.slice(1)))
+      }
+      await this.#world.loop.pass(RESUBSCRIBE_MS)
+    }
+  }
+}
+
+function unitOf(units: readonly Unit[], queueOffset: number, body: string): Unit {
+  const unit = units[queueOffset]
+  ensure(unit?.sent?.body === body, `${body.split(' ')[0]} is popped as offset ${queueOffset}`)
+  return unit
+}
+
+/** Two consumers that compete for the lock of one queue. A run is shorter than a lock lasts. */
+export class LockingConsumers implements Model {
+  readonly #world: Surroundings
+  #holder: SimClient | undefined
+  #working = 2
+
+  constructor(world: Surroundings) {
+    this.#world = world
+    for (const number of [0, 1]) {
+      const client = new SimClient(world, `locker${number}`)
+      client.run(() => this.#compete(client))
+    }
+  }
+
+  missing(): string | undefined {
+    return this.#working > 0 ? 'a consumer cannot release its lock' : undefined
+  }
+
+  async #compete(client: SimClient): Promise<void> {
+    const mqSet = [{ topic: Topic.ORDERED, brokerName: 'broker-a', queueId: 0 }]
+    const body = { consumerGroup: 'Locking', clientId: client.name, mqSet }
+    const unlock = { code: RequestCode.UNLOCK_BATCH_MQ, body }
+    /** An unlock without a response may still take effect, after any later lock. */
+    let mayLoseLock = false
+    while (this.#world.phase === 'trouble') {
+      await client.pause(400)
+      if (!isGranted(await client.ask({ code: RequestCode.LOCK_BATCH_MQ, body }))) continue
+      const holder = this.#holder ?? client
+      ensure(holder === client, `${client.name} gets the lock that ${holder.name} holds`)
+      if (!mayLoseLock) this.#holder = client
+      if (this.#world.random() < 0.8) continue
+      this.#holder = undefined
+      if ((await client.ask(unlock))?.code !== ResponseCode.SUCCESS) mayLoseLock = true
+    }
+    if (this.#holder === client) this.#holder = undefined
+    await client.insist(unlock)
+    this.#working--
+  }
+}
+
+function isGranted(response: RemotingCommand | undefined): boolean {
+  if (response?.code !== ResponseCode.SUCCESS) return false
+  return JSON.parse(response.body.toString()).lockOKMQSet.length > 0
+}

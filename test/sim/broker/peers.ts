@@ -1,0 +1,55 @@
+/** Connects the replicas to the network of the log's simulation. */
+import { seededRandom } from '@ringledger/base'
+import type { PeerMessage } from '@ringledger/consensus'
+import type { PeerHubHandlers } from '@ringledger/network'
+import { noCounts } from '../counts.ts'
+import { decodeFrame, type Frame, payloadStartOf } from '../frames.ts'
+import { SimNetwork } from '../network.ts'
+import { EventKind, type Scheduler } from '../scheduler.ts'
+import type { EventLoop } from './event-loop.ts'
+import type { SimNode } from './node.ts'
+import type { Scenario } from './settings.ts'
+
+export function connectPeers(
+  scheduler: Scheduler,
+  loop: EventLoop,
+  scenario: Scenario,
+  nodeAt: (number: number) => SimNode,
+): SimNetwork {
+  const names = Array.from({ length: scenario.nodes }, (_, at) => `n${at}`)
+  const tell = (node: number, what: (handlers: PeerHubHandlers<PeerMessage>) => void): void => {
+    const { process } = nodeAt(node)
+    const handlers = process?.handlers
+    if (process && handlers) loop.enter(process.threads.core, () => what(handlers))
+  }
+  const random = seededRandom(Math.imul(scenario.seed, 0xc2b2ae35))
+  const network = new SimNetwork(scheduler, random, scenario, noCounts(), {
+    reachable: (node) => nodeAt(node).isReachable,
+    identity: (node) => nodeAt(node).process?.handlers?.identity?.(),
+    admits: (node, peer, identity) => {
+      return nodeAt(node).process?.handlers?.checkIdentity?.(`n${peer}`, identity) === undefined
+    },
+    connected: (node, peer, identity) => tell(node, (to) => to.onConnected(`n${peer}`, identity)),
+    disconnected: (node, peer) => tell(node, (to) => to.onDisconnected(`n${peer}`)),
+  })
+  const deliver = (frame: Frame): void => {
+    if (network.arrives(frame)) {
+      const start = payloadStartOf(frame)
+      const message = decodeFrame(frame, start, names) as PeerMessage
+      const { handlers } = nodeAt(frame.to).process ?? {}
+      handlers?.onMessage(message.from, message, frame.bytes, start, frame.sizeBytes)
+    }
+    network.pool.give(frame)
+  }
+  loop.onNetworkEvent = (kind, node, stamp, item) => {
+    const core = nodeAt(node).process?.threads.core ?? loop.director
+    const peer = item as number
+    const run = (work: () => void): void => void loop.plan(loop.director, 0, work)
+    if (kind === EventKind.deliver) loop.plan(core, 0, () => deliver(item as Frame))
+    else if (kind === EventKind.told) loop.plan(core, 0, () => network.onTold(node, peer, stamp))
+    else if (kind === EventKind.reconnect) run(() => network.onReconnect(node, peer))
+    else if (kind === EventKind.silence) run(() => network.onSilence(node, peer, stamp))
+    else run(() => network.flush(node, peer))
+  }
+  return network
+}

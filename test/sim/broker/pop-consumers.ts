@@ -1,0 +1,161 @@
+/**
+ * A consumer group that pops, and one that pops and never acknowledges. Owns the promises of POP: a
+ * message is invisible for its time, does not return after a timely acknowledgement, and returns
+ * until it is acknowledged, whatever the other group does.
+ */
+import { RequestCode, ResponseCode } from '@ringledger/protocol'
+import {
+  ackRequest,
+  changeTimeRequest,
+  type Popped,
+  poppedIn,
+  popRequest,
+} from '../../../packages/broker/src/service/pop/pop-client-fake.ts'
+import { ensure } from '../failure.ts'
+import { type Request, SimClient } from './client.ts'
+import { QUEUE_IDS, type Sent, TOLERANCE_MS, Topic } from './history.ts'
+import { pick } from './settings.ts'
+import type { Model, Surroundings } from './surroundings.ts'
+
+const CONSUMERS = 2
+const STUCK_POPS = 40
+const STUCK_INVISIBLE_MS = 2 * 24 * 3_600_000
+
+/** The first delivery of a message. Later ones may overlap: a failover can return it twice. */
+interface Lease {
+  readonly askedMs: number
+  hiddenUntilMs: number
+  isSettled: boolean
+}
+
+export class PopConsumers implements Model {
+  readonly #world: Surroundings
+  readonly #leases = new Map<Sent, Lease | undefined>()
+  readonly #consumed = new Set<Sent>()
+
+  constructor(world: Surroundings) {
+    this.#world = world
+    for (let number = 0; number < CONSUMERS; number++) {
+      const client = new SimClient(world, `pop${number}`)
+      client.run(() => this.#consume(client))
+    }
+    const stuck = new SimClient(world, 'stuck')
+    if (world.scenario.hasStuckGroup) stuck.run(() => this.#hoard(stuck))
+  }
+
+  missing(): string | undefined {
+    const { history } = this.#world
+    const lost = QUEUE_IDS.flatMap((queueId) => history.unitsOf(Topic.MIXED, queueId)).find(
+      (unit) => !this.#consumed.has(unit.sent as Sent) && !history.isDeleted(unit),
+    )
+    if (lost === undefined) return undefined
+    const what = this.#leases.has(lost.sent as Sent) ? 'never returns' : 'is never popped'
+    return `${lost.sent?.name} at offset ${lost.queueOffset} of queue ${lost.queueId} ${what}`
+  }
+
+  async #hoard(client: SimClient): Promise<void> {
+    const more = { consumerGroup: 'Stuck', maxMsgNums: '1', invisibleTime: `${STUCK_INVISIBLE_MS}` }
+    for (let popped = 0; popped < STUCK_POPS && this.#world.phase === 'trouble'; ) {
+      const response = await client.ask(popRequest(more))
+      if (response?.code === ResponseCode.SUCCESS) popped++
+      else await client.pause(40)
+    }
+  }
+
+  async #consume(client: SimClient): Promise<void> {
+    const world = this.#world
+    const { loop, random, scenario } = world
+    while (world.phase !== 'idle') {
+      await client.pause(world.phase === 'calm' ? 20 : 120)
+      if (client.misbehaves(0.1)) await this.#look(client)
+      const askedMs = loop.nowMs
+      const response = await client.ask(
+        popRequest({
+          invisibleTime: `${scenario.invisibleMs}`,
+          maxMsgNums: pick(random, ['2', '8', '32']),
+          pollTime: pick(random, ['0', '1200']),
+          bornTime: `${random() < 0.3 ? loop.wallMs() : 0}`,
+        }),
+      )
+      if (response?.code !== ResponseCode.SUCCESS) continue
+      const messages = poppedIn(response)
+      const leases = messages.map((popped) => this.#onPopped(client, popped, askedMs))
+      await Promise.all(messages.map((popped, at) => this.#handle(client, popped, leases[at])))
+    }
+  }
+
+  /** Requests that show messages and change nothing. */
+  async #look(client: SimClient): Promise<void> {
+    const { NOTIFICATION, PEEK_MESSAGE, POLLING_INFO } = RequestCode
+    const code = pick(this.#world.random, [NOTIFICATION, PEEK_MESSAGE, POLLING_INFO])
+    const times = { pollTime: '700', bornTime: `${this.#world.loop.wallMs()}` }
+    await client.ask({ ...popRequest(times), code })
+  }
+
+  #onPopped(client: SimClient, { message, topic, receipt }: Popped, askedMs: number) {
+    const { history, loop, clocks, scenario } = this.#world
+    const sent = history.sentAs(message)
+    const earlier = sent.copies.length === 1 ? this.#leases.get(sent) : undefined
+    this.#world.say(client.name, `pops ${sent.name}: ${receipt}`)
+    if (earlier !== undefined) {
+      ensure(!earlier.isSettled, `${sent.name} returns after a timely acknowledgement`)
+      const earlyMs = earlier.hiddenUntilMs - loop.nowMs - clocks.spreadMs(earlier.askedMs)
+      ensure(earlyMs <= TOLERANCE_MS, `${sent.name} returns ${Math.round(earlyMs)} ms early`)
+    }
+    if (this.#leases.has(sent)) {
+      this.#world.count('redelivered')
+      this.#leases.set(sent, undefined)
+      return undefined
+    }
+    const lease = { askedMs, hiddenUntilMs: askedMs + scenario.invisibleMs, isSettled: false }
+    this.#leases.set(sent, topic === Topic.MIXED ? lease : undefined)
+    return lease
+  }
+
+  async #handle(client: SimClient, first: Popped, lease: Lease | undefined): Promise<void> {
+    const { history, random } = this.#world
+    const sent = history.sentAs(first.message)
+    const popped = client.misbehaves(0.1) ? await this.#extend(client, first, lease) : first
+    if (client.misbehaves(0.2)) return
+    if (client.misbehaves(0.1)) await client.pause(500)
+    this.#consumed.add(sent)
+    const request = random() < 0.2 ? batchAckRequest(popped) : ackRequest(popped)
+    for (let attempt = 0; attempt < 2; attempt++) {
+      const response = await client.ask(request, sent.name)
+      if (response?.code !== ResponseCode.SUCCESS) continue
+      if (lease !== undefined && this.#holds(lease)) lease.isSettled = true
+      return
+    }
+  }
+
+  async #extend(client: SimClient, popped: Popped, lease: Lease | undefined): Promise<Popped> {
+    const { loop, scenario } = this.#world
+    await client.pause(100)
+    const askedMs = loop.nowMs
+    const request = changeTimeRequest(popped, scenario.invisibleMs)
+    const response = await client.ask(request, popped.receipt)
+    if (response?.code !== ResponseCode.SUCCESS) return popped
+    if (lease !== undefined && this.#holds(lease)) {
+      lease.hiddenUntilMs = askedMs + scenario.invisibleMs
+    }
+    const { popTime, invisibleTime, reviveQid } = response.ext
+    const head = [popped.message.queueOffset, popTime, invisibleTime, reviveQid]
+    return { ...popped, receipt: [...head, ...popped.receipt.split(' ').slice(4)].join(' ') }
+  }
+
+  /** No broker can think that its time is over. */
+  #holds({ askedMs, hiddenUntilMs }: Lease): boolean {
+    const { loop, clocks } = this.#world
+    return loop.nowMs + clocks.spreadMs(askedMs) + TOLERANCE_MS < hiddenUntilMs
+  }
+}
+
+function batchAckRequest({ receipt, message }: Popped): Request {
+  const [so, pt, it, rq, r] = receipt.split(' ')
+  const bit = message.queueOffset - Number(so)
+  const bits = Buffer.alloc((bit >> 3) + 1)
+  bits[bit >> 3] = 1 << (bit & 7)
+  const b = bits.toString('base64')
+  const acks = [{ c: 'G', t: Topic.MIXED, r, so, q: message.queueId, rq, pt, it, b }]
+  return { code: RequestCode.BATCH_ACK_MESSAGE, body: { brokerName: 'broker-a', acks } }
+}

@@ -1,0 +1,273 @@
+/**
+ * One process of a broker: the shipped IO, broker, core and network threads, joined by their real
+ * rings, on a simulated disk and network. This file only starts, connects and stops them.
+ */
+import { type Clock, seededRandom } from '@ringledger/base'
+import type { PeerMessage } from '@ringledger/consensus'
+import type { LedgerHub } from '@ringledger/engine/internal'
+import { type FakeDisk, IoAgent, type LogStore, openStore, type Recovered } from '@ringledger/io'
+import type { PeerHubHandlers } from '@ringledger/network'
+import { Doorbell, LogArena } from 'sharedarraybuffer-ringbuffer'
+import { CoreThread } from '../../../packages/broker/src/core/core-thread.ts'
+import { NetworkThread } from '../../../packages/broker/src/network/network-thread.ts'
+import { allocateShared } from '../../../packages/broker/src/process/allocate-shared.ts'
+import { BrokerThread } from '../../../packages/broker/src/service/broker-thread.ts'
+import { ledgerSettingsOf } from '../../../packages/broker/src/settings/ledger-settings.ts'
+import type { NodeSettings } from '../../../packages/broker/src/settings/node-settings.ts'
+import type {
+  BrokerCommand,
+  BrokerNote,
+  CoreNote,
+  SharedParts,
+} from '../../../packages/broker/src/shared/wiring.ts'
+import { NO_OLD_LOG } from '../../../packages/plain-log/src/index.ts'
+import { SLOT_MS } from '../scheduler.ts'
+import { SimBell } from './bell.ts'
+import { type Host, Thread } from './event-loop.ts'
+import { QueueReader } from './history.ts'
+import { Registration } from './registration.ts'
+import type { Surroundings } from './surroundings.ts'
+
+/** What a process uses of its node, and what it reports to it. */
+export interface ProcessHost {
+  readonly world: Surroundings
+  readonly number: number
+  readonly name: string
+  readonly host: Host
+  readonly settings: NodeSettings
+  readonly disk: FakeDisk
+  /** How often the machine has lost power. */
+  readonly boots: number
+  /** Additional time that a step of the IO thread takes. */
+  readonly slowDiskMs: number
+  /** Runs one event of any thread. */
+  guard(run: () => void): void
+  onHalted(reason: string): void
+  onLog(level: string, line: string): void
+}
+
+export class SimProcess {
+  readonly threads: Readonly<Record<'main' | 'io' | 'broker' | 'core', Thread>>
+  readonly allThreads: Thread[] = []
+  registration: Registration | undefined
+  log: LogStore | undefined
+  broker: BrokerThread | undefined
+  core: CoreThread | undefined
+  /** Set while peers can connect. */
+  handlers: PeerHubHandlers<PeerMessage> | undefined
+  isStarted = false
+  isClosing = false
+  readonly #node: ProcessHost
+  readonly #settings: NodeSettings
+  readonly #shared: SharedParts
+  readonly #clock: Clock
+  readonly #networks: { readonly thread: Thread; readonly network: NetworkThread }[] = []
+  readonly #commands: BrokerCommand[] = []
+  #io: IoAgent | undefined
+  /** The rest of a duty that a stall has interrupted. */
+  #restOfDuty: (() => void) | undefined
+  #isBrokerClosed = false
+
+  constructor(node: ProcessHost) {
+    this.#node = node
+    this.#settings = { ...node.settings, memberCount: new SharedArrayBuffer(4) }
+    this.#shared = allocateShared(node.settings)
+    this.#clock = node.world.loop.clockOf(node.host)
+    const thread = (): Thread => this.#newThread()
+    this.threads = { main: thread(), io: thread(), broker: thread(), core: thread() }
+    node.world.loop.spawn(this.threads.main, () => this.#start())
+  }
+
+  end(): void {
+    const { sleepers } = this.#node.world.loop
+    const { ioPort, brokerBell, coreBell, networkWorkers } = this.#shared
+    for (const thread of this.allThreads) thread.isDead = true
+    for (const bell of [ioPort.doorbell, brokerBell, coreBell]) sleepers.delete(bell)
+    for (const { bell } of networkWorkers) sleepers.delete(bell)
+  }
+
+  /** An orderly stop, in the steps of the shipped main thread. Call it on the main thread. */
+  async close(): Promise<void> {
+    const { loop } = this.#node.world
+    const core = this.core as CoreThread
+    this.isClosing = true
+    if (this.registration?.role === 'leader') {
+      await loop.call(this.threads.core, () => core.transfer())
+      await loop.pass(100)
+    }
+    await this.registration?.close()
+    this.#tell({ kind: 'drain' })
+    await loop.pass(10)
+    for (const { thread, network } of this.#networks) await loop.call(thread, () => network.close())
+    await loop.call(this.threads.core, () => core.close())
+    this.#tell({ kind: 'close' })
+    while (!this.#isBrokerClosed || !this.#io?.closed) await loop.pass(10)
+  }
+
+  /**
+   * Stalls the broker thread in its next duty that has work: after it has synced its files, and
+   * before it publishes what it has decided.
+   */
+  stallInDuty(stallMs: number): void {
+    const { port, store } = this.broker as BrokerThread
+    const { loop } = this.#node.world
+    const { append } = port
+    port.append = (...values) => {
+      Reflect.deleteProperty(port, 'append')
+      port.flush = () => {}
+      this.threads.broker.stalledUntilMs = loop.nowMs + stallMs
+      this.#restOfDuty = () => {
+        Reflect.deleteProperty(port, 'flush')
+        port.flush()
+        // As after a stall that begins between applying the log and reading requests.
+        store.duty = () => Reflect.deleteProperty(store, 'duty')
+      }
+      return append.apply(port, values)
+    }
+  }
+
+  #newThread(): Thread {
+    const thread = new Thread(this.#node.host)
+    thread.guard = (run) => this.#node.guard(run)
+    this.allThreads.push(thread)
+    return thread
+  }
+
+  /** The work of a step of the start runs inside its event, where the node sees its errors. */
+  #startStep(thread: Thread, work: () => Promise<void> | undefined): Promise<void> {
+    const { loop } = this.#node.world
+    return new Promise((resolve) => {
+      loop.plan(thread, SLOT_MS, () => {
+        const started = work() ?? Promise.resolve()
+        started.then(
+          () => loop.plan(this.threads.main, 0, resolve),
+          (error) => loop.fail(error),
+        )
+      })
+    })
+  }
+
+  async #start(): Promise<void> {
+    const { io, broker, core } = this.threads
+    const data = { settings: this.#settings, shared: this.#shared }
+    let recovered!: Recovered
+    this.registration = new Registration(data.settings, (command) => this.#tell(command))
+    await this.#startStep(io, () => {
+      recovered = this.#startIo()
+    })
+    await this.#startStep(broker, () => void this.#startBroker(recovered))
+    await this.#startStep(core, () => {
+      this.core = new CoreThread({ ...data, recovered }, (note) => this.#onNote(note), {
+        clock: this.#clock,
+        disk: this.#node.disk,
+        random: seededRandom(Math.floor(this.#node.world.random() * 2 ** 31)),
+        makeHub: (handlers) => this.#hub(handlers),
+      })
+      return this.core.start()
+    })
+    for (const number of data.shared.networkWorkers.keys()) {
+      const thread = this.#newThread()
+      await this.#startStep(thread, () => {
+        const port = data.settings.listenPort
+        const network = new NetworkThread({ ...data, number, port, vipPort: 0 }, () => {})
+        this.#networks.push({ thread, network })
+        return network.start()
+      })
+    }
+    this.isStarted = true
+  }
+
+  #startIo(): Recovered {
+    const node = this.#node
+    const { loop, random } = node.world
+    const { arena, ioPort: port, coreBell: coreDoorbell } = this.#shared
+    const config = { ...ledgerSettingsOf(this.#settings).store, indexSegmentBytes: 32 * 256 }
+    const { store, recovered } = openStore(config, node.disk)
+    const clock = this.#clock
+    const agent = new IoAgent({ store, port, arena: new LogArena(arena), coreDoorbell, clock })
+    const bell = new SimBell(port.doorbell, loop, this.threads.io)
+    this.log = store
+    this.#io = agent
+    bell.delayMs = () => (random() < 0.5 ? 0 : SLOT_MS + node.slowDiskMs)
+    bell.repeat(() => {
+      if (agent.closed) this.threads.io.isDead = true
+      else if (!agent.duty()) bell.wait(agent.sleepMs, agent.hasWork)
+    })
+    for (const line of recovered.report) node.onLog('info', line)
+    return recovered
+  }
+
+  #startBroker({ tail }: Recovered): void {
+    const { world, name, disk } = this.#node
+    const bell = new SimBell(this.#shared.brokerBell, world.loop, this.threads.broker)
+    const data = { settings: this.#settings, shared: this.#shared, oldLog: NO_OLD_LOG }
+    const broker = new BrokerThread(
+      { ...data, logFirstPosition: tail.firstPosition, logEndPosition: tail.endPosition },
+      {
+        clock: this.#clock,
+        random: world.random,
+        processId: 1,
+        disk,
+        bootId: `boot ${this.#node.boots}`,
+        bell,
+        receive: () => this.#commands.shift(),
+        note: (note) => this.#onNote(note),
+      },
+    )
+    const reader = new QueueReader(name, broker.store, world.history)
+    this.broker = broker
+    bell.repeat(() => {
+      const rest = this.#restOfDuty
+      this.#restOfDuty = undefined
+      rest?.()
+      if (broker.takeCommand()) {
+        broker.close()
+        this.#isBrokerClosed = this.threads.broker.isDead = true
+        return
+      }
+      broker.step()
+      reader.readNew()
+    })
+  }
+
+  #tell(command: BrokerCommand): void {
+    this.#commands.push(command)
+    new Doorbell(this.#shared.brokerBell).ring()
+  }
+
+  #onNote(note: CoreNote | BrokerNote): void {
+    const node = this.#node
+    if (note.kind === 'log') node.onLog(note.level, note.line)
+    if (note.kind === 'role')
+      node.onLog('info', `${note.role} in term ${note.term}: ${note.reason}`)
+    if (note.kind === 'serving') node.world.count('leaders')
+    node.world.loop.plan(this.threads.main, 0, () => {
+      if (note.kind === 'halted') node.onHalted(note.reason)
+      else if (!this.isClosing) this.registration?.onNote(note)
+    })
+  }
+
+  #hub(handlers: PeerHubHandlers<PeerMessage>): LedgerHub {
+    const { world, number } = this.#node
+    const { network } = world
+    const peer = (id = ''): number => Number(id.slice(1))
+    return {
+      port: 1,
+      listen: async () => {
+        this.handlers = handlers
+      },
+      close: async () => {
+        this.handlers = undefined
+        network.nodeGone(number, false)
+      },
+      send: (to, message, pieces) => {
+        return !this.threads.core.isDead && network.send(number, peer(to), message, pieces)
+      },
+      queuedBytes: (id) => network.queuedBytes(number, peer(id)),
+      unflushedPosition: (id) => network.unflushedPosition(number, peer(id)),
+      drop: (id) => {
+        if (!this.threads.core.isDead) network.drop(number, peer(id))
+      },
+    }
+  }
+}

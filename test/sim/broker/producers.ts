@@ -1,0 +1,298 @@
+/**
+ * Producers of every kind of message. Owns the promises about sends: a rejected one is not stored,
+ * an acknowledged one is where its response says, and one that waits for a time or for its
+ * transaction reaches its queue in the end.
+ */
+import { randomBetween } from '@ringledger/base'
+import {
+  decodeMessage,
+  formatProperties,
+  parseOffsetMessageId,
+  type RemotingCommand,
+  RequestCode,
+  ResponseCode,
+  SystemTopic,
+} from '@ringledger/protocol'
+import { ensure } from '../failure.ts'
+import { type Request, SimClient } from './client.ts'
+import { EPOCH_MS } from './event-loop.ts'
+import { QUEUE_IDS, type Sent, Topic } from './history.ts'
+import { DELAY_LEVELS_MS, pick } from './settings.ts'
+import type { Model, Surroundings } from './surroundings.ts'
+
+export const LITE_TOPICS: readonly string[] = ['a', 'b', 'c']
+/** The delay of timer messages that outlive the retention period. */
+export const FAR_MS: number = 29 * 24 * 3_600_000
+const PRODUCERS = 3
+const MAX_IN_FLIGHT = 6
+const COMMIT = 8
+const ROLLBACK = 12
+const PREPARED_FLAG = 4
+const KINDS = [
+  ...['plain', 'plain', 'batch', 'delayed', 'timer', 'recalled', 'commit', 'rollback'],
+  ...['once', 'once', 'ordered', 'lite'],
+]
+const TOPICS: Readonly<Record<string, string>> = {
+  once: Topic.ONCE,
+  ordered: Topic.ORDERED,
+  lite: Topic.LITE,
+}
+/** Kinds whose response names their offset in the queue that consumers read. */
+const DIRECT: ReadonlySet<string> = new Set(['plain', 'batch', 'once', 'ordered', 'lite'])
+
+export class Producers implements Model {
+  /** Retention on a full disk may have dropped open transactions. */
+  mayLoseTransactions = false
+  readonly #world: Surroundings
+  readonly #sentOnce: Sent[] = []
+  /** Recalls that may have taken effect. */
+  readonly #recalled = new Set<Sent>()
+  /** Transactions whose commit was acknowledged. */
+  readonly #committed = new Set<Sent>()
+  /** Transactions whose end was sent. */
+  readonly #ended = new Set<Sent>()
+  /** Transactions whose outcome the producer knows only after the faults. */
+  readonly #undecided = new Set<Sent>()
+  #working = PRODUCERS
+
+  constructor(world: Surroundings) {
+    this.#world = world
+    for (let number = 0; number < PRODUCERS; number++) {
+      const client = new SimClient(world, `producer${number}`)
+      const body = { clientID: client.name, producerDataSet: [{ groupName: 'P' }] }
+      client.heartbeat = { code: RequestCode.HEART_BEAT, body }
+      client.onRequest = (command) => this.#onCheck(client, command)
+      client.run(() => this.#produce(client, number === 0))
+    }
+  }
+
+  missing(): string | undefined {
+    if (this.#working > 0) return 'a producer does not get its last response'
+    for (const sent of this.#world.history.sent.values()) {
+      const problem = sent.receipts.length === 0 ? undefined : this.#problemOf(sent)
+      if (problem !== undefined) return `${sent.name} was acknowledged, but ${problem}`
+    }
+    return undefined
+  }
+
+  #problemOf(sent: Sent): string | undefined {
+    const { history, scenario } = this.#world
+    const { kind, receipts, copies } = sent
+    if (DIRECT.has(kind)) {
+      const lost = receipts.find(({ queueId, queueOffset, position }) => {
+        const unit = history.unitsOf(sent.topic, queueId)[queueOffset]
+        return unit?.sent !== sent || unit.position !== position
+      })
+      return lost && `is not at offset ${lost.queueOffset} of queue ${lost.queueId}`
+    }
+    if (copies.length > 0 || kind === 'far') return undefined
+    if (kind === 'rollback' && this.#ended.has(sent)) return undefined
+    if (this.#recalled.has(sent)) return undefined
+    const isDeleted = receipts.some((receipt) => history.isDeleted(receipt))
+    if (kind === 'delayed' && isDeleted) return undefined
+    if (isTransaction(sent) && !this.#committed.has(sent)) {
+      const { faults, broker } = scenario
+      const mayBeGivenUp =
+        broker.transactionCheckMax === 3 ||
+        faults.retention + faults.lagBehindRetention + faults.fullDisk > 0
+      if (mayBeGivenUp && sent.alsoIn.includes(SystemTopic.TRANS_CHECK_MAX_TIME)) return undefined
+      if (isDeleted && this.mayLoseTransactions) return undefined
+    }
+    return kind === 'rollback' ? 'is never checked back' : 'never reaches its queue'
+  }
+
+  async #produce(client: SimClient, sendsBurst: boolean): Promise<void> {
+    const world = this.#world
+    const { random, scenario } = world
+    const kinds = KINDS.filter(() => random() < 0.9).concat('plain')
+    let inFlight = 0
+    if (sendsBurst) {
+      const burst = Array.from({ length: scenario.farTimers }, () => this.#create('far'))
+      await Promise.all(burst.map((sent) => this.#send(client, [sent])))
+    }
+    while (world.phase === 'trouble') {
+      const count = random() < 0.1 ? 4 : 1
+      // Sends do not wait for each other, so that some are in flight when a fault comes.
+      for (let left = count; left > 0 && inFlight < MAX_IN_FLIGHT; left--) {
+        inFlight++
+        client.run(() => this.#sendOne(client, pick(random, kinds)).then(() => inFlight--))
+      }
+      await client.pause(scenario.sendMs)
+    }
+    while (inFlight > 0) await client.pause(50)
+    this.#working--
+    // Brokers ask only producers that are connected to them.
+    while (world.phase === 'calm') {
+      await client.ask(client.heartbeat as Request)
+      await client.pause(1_000)
+    }
+  }
+
+  async #sendOne(client: SimClient, kind: string): Promise<void> {
+    const { random } = this.#world
+    if (kind === 'once') return await this.#sendOnce(client)
+    const isBatch = kind === 'batch' || (kind === 'ordered' && random() < 0.5)
+    const count = isBatch ? randomBetween(random, 2, 5) : 1
+    const messages = Array.from({ length: count }, () => this.#create(kind))
+    const [sent] = messages as [Sent]
+    let response = await this.#send(client, messages)
+    if (response === undefined && DIRECT.has(kind)) response = await this.#send(client, messages)
+    if (response === undefined) return
+    if (kind === 'recalled') await this.#recall(client, sent, response)
+    if (!isTransaction(sent)) return
+    if (random() < 0.2) this.#undecided.add(sent)
+    else if (random() < 0.6) {
+      const { queueOffset, position } = sent.receipts[0] as Sent['receipts'][number]
+      await this.#end(client, sent, {
+        tranStateTableOffset: queueOffset,
+        commitLogOffset: position,
+      })
+    }
+  }
+
+  /** A new message, an earlier one again, or a new one with the id of an earlier one. */
+  async #sendOnce(client: SimClient): Promise<void> {
+    const { random } = this.#world
+    const earlier = random() < 0.5 ? pick(random, this.#sentOnce) : undefined
+    const sent = earlier !== undefined && random() < 0.7 ? earlier : this.#create('once')
+    if (sent !== earlier) this.#sentOnce.push(sent)
+    if (earlier !== undefined) sent.properties.UNIQ_KEY = earlier.properties.UNIQ_KEY as string
+    // As after a timeout, while the first attempt is still in flight.
+    if (random() < 0.2) client.run(() => this.#send(client, [sent]))
+    for (let attempt = 0; attempt < 3; attempt++) {
+      if ((await this.#send(client, [sent])) !== undefined) return
+    }
+  }
+
+  #create(kind: string): Sent {
+    const { history, random, loop } = this.#world
+    const number = history.sent.size
+    const name = `${kind}-${number}`
+    const sizeBytes = kind === 'far' ? 400 : pick(random, [0, 0, 20, 100, 100, 1_200])
+    const sent: Sent = {
+      name,
+      kind,
+      topic: TOPICS[kind] ?? Topic.MIXED,
+      body: `${name} ${'x'.repeat(sizeBytes)}`,
+      properties: { UNIQ_KEY: name, TAGS: pick(random, ['A', 'B']), rank: `${number % 10}` },
+      sentMs: loop.nowMs,
+      dueMs: 0,
+      attempts: 0,
+      receipts: [],
+      copies: [],
+      forbidden: kind === 'rollback' ? 'was rolled back' : undefined,
+      alsoIn: [],
+    }
+    this.#addProperties(sent)
+    history.sent.set(name, sent)
+    this.#world.count('messages')
+    return sent
+  }
+
+  #addProperties(sent: Sent): void {
+    const { random } = this.#world
+    const { kind, properties } = sent
+    if (random() < 0.3) properties.KEYS = `key-${sent.name}`
+    if (kind === 'lite') properties.__LITE_TOPIC = pick(random, LITE_TOPICS)
+    if (isTransaction(sent)) {
+      Object.assign(properties, { TRAN_MSG: 'true', PGROUP: 'P' })
+    } else if (kind === 'delayed') {
+      const level = randomBetween(random, 0, DELAY_LEVELS_MS.length)
+      properties.DELAY = `${level + 1}`
+      sent.dueMs = sent.sentMs + (DELAY_LEVELS_MS[level] as number)
+    } else if (kind === 'timer' || kind === 'recalled' || kind === 'far') {
+      const delayMs = kind === 'far' ? FAR_MS : randomBetween(random, 100, 4_000)
+      sent.dueMs = Math.floor(sent.sentMs) + delayMs
+      properties.TIMER_DELIVER_MS = `${EPOCH_MS + sent.dueMs}`
+    }
+  }
+
+  /** Returns the response if it acknowledges the messages. */
+  async #send(client: SimClient, messages: Sent[]): Promise<RemotingCommand | undefined> {
+    const { history, random, loop } = this.#world
+    const [first] = messages as [Sent]
+    const isBatch = messages.length > 1
+    const ext = {
+      ...{ a: 'P', b: first.topic, c: 'TBW102', d: 2, e: pick(random, QUEUE_IDS), h: 0 },
+      f: isTransaction(first) ? PREPARED_FLAG : 0,
+      g: loop.wallMs(),
+      i: isBatch ? '' : propertiesOf(first),
+      m: isBatch,
+    }
+    const code = isBatch ? RequestCode.SEND_BATCH_MESSAGE : RequestCode.SEND_MESSAGE_V2
+    const body = isBatch ? Buffer.concat(messages.map(batchEntryOf)) : first.body
+    for (const sent of messages) sent.attempts++
+    const response = await client.ask({ code, ext, body }, first.name)
+    if (response === undefined || mayBeStored(response)) return undefined
+    const ids = response.ext.msgId?.split(',') ?? []
+    for (const [at, sent] of messages.entries()) {
+      if (response.code !== ResponseCode.SUCCESS) {
+        sent.attempts--
+        history.checkCount(sent)
+        continue
+      }
+      sent.receipts.push({
+        queueId: Number(response.ext.queueId),
+        queueOffset: Number(response.ext.queueOffset) + at,
+        position: parseOffsetMessageId(ids[at] as string).physicalOffset,
+      })
+      this.#world.count('acknowledged')
+    }
+    return response.code === ResponseCode.SUCCESS ? response : undefined
+  }
+
+  async #recall(client: SimClient, sent: Sent, { ext: { recallHandle } }: RemotingCommand) {
+    const { loop, clocks } = this.#world
+    if (recallHandle === undefined) return
+    await client.pause(100)
+    this.#recalled.add(sent)
+    const ext = { producerGroup: 'P', topic: sent.topic, recallHandle }
+    const response = await client.ask({ code: RequestCode.RECALL_MESSAGE, ext }, sent.name)
+    const isInTime = loop.nowMs + clocks.spreadMs(sent.sentMs) < sent.dueMs
+    if (response?.code === ResponseCode.SUCCESS && isInTime) sent.forbidden = 'was recalled'
+  }
+
+  #onCheck(client: SimClient, { code, ext, body }: RemotingCommand): void {
+    if (code !== RequestCode.CHECK_TRANSACTION_STATE || client.misbehaves(0.3)) return
+    const sent = this.#world.history.sentAs(decodeMessage(body, 0))
+    const { tranStateTableOffset = '', commitLogOffset = '' } = ext
+    this.#world.count('checkBacks')
+    if (this.#undecided.has(sent) && this.#world.phase === 'trouble') return
+    const half = { tranStateTableOffset, commitLogOffset, fromTransactionCheck: true }
+    client.run(() => this.#end(client, sent, half))
+  }
+
+  async #end(client: SimClient, sent: Sent, half: Request['ext']): Promise<void> {
+    const commitOrRollback = sent.kind === 'commit' ? COMMIT : ROLLBACK
+    const ext = { producerGroup: 'P', msgId: sent.name, commitOrRollback, ...half }
+    ensure(isTransaction(sent), `${sent.name} is taken for a transaction`)
+    this.#ended.add(sent)
+    const response = await client.ask({ code: RequestCode.END_TRANSACTION, ext }, sent.name)
+    if (response?.code === ResponseCode.SUCCESS) this.#committed.add(sent)
+  }
+}
+
+/** The failures of a send after which docs/reference/remoting.md says "perhaps". */
+function mayBeStored({ code, remark = '' }: RemotingCommand): boolean {
+  if (code === ResponseCode.SERVICE_NOT_AVAILABLE) return remark.includes('LEADERSHIP_LOST')
+  return code === ResponseCode.SYSTEM_ERROR
+}
+
+function isTransaction({ kind }: Sent): boolean {
+  return kind === 'commit' || kind === 'rollback'
+}
+
+function propertiesOf({ properties }: Sent): string {
+  return formatProperties(new Map(Object.entries(properties)))
+}
+
+function batchEntryOf(sent: Sent): Buffer {
+  const properties = propertiesOf(sent)
+  const entry = Buffer.alloc(22 + sent.body.length + properties.length)
+  entry.writeInt32BE(entry.length, 0)
+  entry.writeInt32BE(sent.body.length, 16)
+  entry.write(sent.body, 20)
+  entry.writeInt16BE(properties.length, 20 + sent.body.length)
+  entry.write(properties, 22 + sent.body.length)
+  return entry
+}

@@ -1,0 +1,154 @@
+/**
+ * Consumers that pull from any replica, with and without filters, and commit offsets. Owns the
+ * promises that a pull leaves out no offset that retention has kept, that a stored offset was
+ * committed by its consumer, and that a message which is sent back reaches the retry topic.
+ */
+import {
+  decodeMessage,
+  type RemotingCommand,
+  RequestCode,
+  ResponseCode,
+} from '@ringledger/protocol'
+import { ensure } from '../failure.ts'
+import { SimClient } from './client.ts'
+import { QUEUE_IDS, type Sent, Topic, type Unit } from './history.ts'
+import { pick } from './settings.ts'
+import type { Model, Surroundings } from './surroundings.ts'
+
+const SUSPEND_FLAG = 2
+const SUBSCRIPTION_FLAG = 4
+
+interface Filter {
+  readonly subscription: string
+  readonly expressionType: string
+  passes(sent: Sent): boolean
+}
+
+const FILTERS: readonly Filter[] = [
+  { subscription: '*', expressionType: 'TAG', passes: () => true },
+  { subscription: 'A', expressionType: 'TAG', passes: (sent) => sent.properties.TAGS === 'A' },
+  {
+    subscription: "rank > 4 AND TAGS IN ('A', 'B')",
+    expressionType: 'SQL92',
+    passes: (sent) => Number(sent.properties.rank) > 4,
+  },
+]
+
+export function startPullConsumers(world: Surroundings): PullConsumer[] {
+  return QUEUE_IDS.map((queueId) => new PullConsumer(world, queueId))
+}
+
+export class PullConsumer implements Model {
+  readonly queueId: number
+  /** The last offset whose commit was acknowledged after the faults had ended. */
+  committedOffset = -1
+  readonly #world: Surroundings
+  readonly #client: SimClient
+  readonly #filter: Filter
+  readonly #queue: { consumerGroup: string; topic: string; queueId: number }
+  /** Offsets that a broker may have stored. */
+  readonly #offered = new Set<number>([0])
+  readonly #sentBack: Unit[] = []
+  #offset = 0
+
+  constructor(world: Surroundings, queueId: number) {
+    this.#world = world
+    this.queueId = queueId
+    this.#client = new SimClient(world, `pull${queueId}`)
+    this.#filter = pick(world.random, FILTERS)
+    this.#queue = { consumerGroup: 'Pull', topic: Topic.MIXED, queueId }
+    this.#client.run(() => this.#consume())
+  }
+
+  get #units(): Unit[] {
+    return this.#world.history.unitsOf(Topic.MIXED, this.queueId)
+  }
+
+  missing(): string | undefined {
+    const { history } = this.#world
+    if (this.committedOffset < this.#units.length) {
+      return `${this.#client.name} stays at offset ${this.#offset} of ${this.#units.length}`
+    }
+    const lost = this.#sentBack.find((unit) => {
+      return !history.isDeleted(unit) && !unit.sent?.alsoIn.some((topic) => topic.endsWith('%Pull'))
+    })
+    return lost && `${lost.sent?.name} was sent back, but never reaches the retry topic`
+  }
+
+  async #consume(): Promise<void> {
+    const client = this.#client
+    const world = this.#world
+    while (world.phase !== 'idle') {
+      await this.#pull()
+      if (client.misbehaves(0.05)) await this.#queryOffset()
+      const isCalm = world.phase !== 'trouble'
+      if (isCalm ? this.committedOffset !== this.#offset : world.random() < 0.3) {
+        const commitOffset = this.#offset
+        const ext = { ...this.#queue, commitOffset }
+        this.#offered.add(commitOffset)
+        const request = { code: RequestCode.UPDATE_CONSUMER_OFFSET, ext }
+        const response = await client.ask(request, `${commitOffset}`)
+        if (isCalm && response?.code === ResponseCode.SUCCESS) this.committedOffset = commitOffset
+      }
+      await client.pause(100)
+    }
+  }
+
+  async #pull(): Promise<void> {
+    const client = this.#client
+    const { subscription, expressionType } = this.#filter
+    const ext = {
+      ...{ ...this.#queue, queueOffset: this.#offset, maxMsgNums: 16, commitOffset: 0 },
+      ...{ subscription, expressionType, subVersion: 0, suspendTimeoutMillis: 800 },
+      sysFlag: SUBSCRIPTION_FLAG | SUSPEND_FLAG,
+    }
+    const address = client.misbehaves(0.3) ? client.anyReplica() : undefined
+    const request = { code: RequestCode.PULL_MESSAGE, ext }
+    const response = await client.ask(request, `${this.#offset}`, address)
+    if (response?.ext.nextBeginOffset === undefined) return
+    const units = this.#check(response)
+    const unit = units[0]
+    if (unit === undefined || !client.misbehaves(0.15)) return
+    const back = { offset: unit.position, group: 'Pull', delayLevel: pick(Math.random, [1, -1]) }
+    const result = await client.ask({ code: RequestCode.CONSUMER_SEND_MSG_BACK, ext: back })
+    if (result?.code === ResponseCode.SUCCESS) this.#sentBack.push(unit)
+  }
+
+  #check({ code, ext, body }: RemotingCommand): Unit[] {
+    const { history } = this.#world
+    const { name } = this.#client
+    const next = Number(ext.nextBeginOffset)
+    const got: Unit[] = []
+    for (let at = 0; at < body.length; at += body.readInt32BE(at)) {
+      const message = decodeMessage(body, at)
+      const sent = history.sentAs(message)
+      const unit = this.#units[message.queueOffset]
+      ensure(unit?.sent === sent, `${name} gets ${sent.name} at offset ${message.queueOffset}`)
+      ensure(this.#filter.passes(sent), `${name} gets ${sent.name} despite its filter`)
+      const after = got.at(-1)?.queueOffset ?? this.#offset - 1
+      ensure(unit.queueOffset > after && unit.queueOffset < next, `${name} gets a wrong offset`)
+      got.push(unit)
+    }
+    // A leader that was deposed without knowing it may be behind, and sends the consumer back.
+    const mayGoBack = code === ResponseCode.PULL_OFFSET_MOVED
+    ensure(next >= this.#offset || mayGoBack, `${name} is sent back to offset ${next}`)
+    for (let offset = this.#offset; offset < next; offset++) {
+      const unit = this.#units[offset]
+      ensure(unit?.sent !== undefined, `${name} is sent beyond the end of its queue`)
+      const isSkipped = !got.includes(unit) && this.#filter.passes(unit.sent)
+      ensure(!isSkipped || history.isDeleted(unit), `${name} misses ${unit.sent.name}`)
+    }
+    this.#offset = next
+    return got
+  }
+
+  /** As a consumer that starts again. */
+  async #queryOffset(): Promise<void> {
+    const ext = { ...this.#queue, setZeroIfNotFound: false }
+    const response = await this.#client.ask({ code: RequestCode.QUERY_CONSUMER_OFFSET, ext })
+    if (response?.code !== ResponseCode.SUCCESS) return
+    const offset = Number(response.ext.offset)
+    ensure(this.#offered.has(offset), `${this.#client.name} has never committed offset ${offset}`)
+    this.#offset = offset
+  }
+}

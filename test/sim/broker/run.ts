@@ -1,0 +1,148 @@
+/**
+ * `npm run sim:broker`: runs whole brokers over many seeds, or one seed with its trace, or checks
+ * that deliberate bugs are found. Exit code 0: all promises held (or all bugs were found).
+ */
+import { availableParallelism } from 'node:os'
+import { parseArgs } from 'node:util'
+import { runRanges } from '../jobs.ts'
+import { wholeNumber } from '../options.ts'
+import { checkCoverage } from './coverage.ts'
+import { loadWorld } from './loader.ts'
+import { activateBug, BROKER_MUTATIONS, type BrokerMutation } from './mutations.ts'
+import type { RunResult } from './world.ts'
+
+const HELP = `npm run sim:broker -- [options]: whole brokers and their clients, from a seed
+
+  --seeds N      seeds to run (100)
+  --from S       the first of them (1)
+  --minutes M    begins no more of them after this time (60000)
+  --seed S       one seed, with a trace of requests, faults and log lines
+  --jobs J       threads (as many as there are cores)
+  --json         with --seed: only the result, as JSON
+  --mutate NAME  with this deliberate bug; "all": that each one is found within its seeds
+  --coverage     the lines of store, state and delivery services that these seeds reach
+  --help
+
+A failure says how to replay it. docs/simulation.md says what is simulated.
+`
+const WORKER = new URL('./broker-sim.worker.ts', import.meta.url)
+/** Enough to see whether there is one bug or several. */
+const MAX_FAILURES = 10
+
+type Loaded = Awaited<ReturnType<typeof loadWorld>>
+
+interface Options {
+  readonly from: number
+  readonly seeds: number
+  readonly minutes: number
+  readonly jobs: number
+  readonly mutation: string
+}
+
+async function replay({ from, mutation }: Options, asJson: boolean): Promise<boolean> {
+  const { World } = await loadWorld(mutation)
+  const result = await new World(from, asJson ? undefined : console.log).run()
+  if (asJson) console.log(JSON.stringify(result))
+  else {
+    console.log(`${summaryOf(result.counts)}\ndigest ${result.digest}`)
+    if (result.failure !== '') console.log(failureOf(result))
+  }
+  return result.failure === ''
+}
+
+async function runSeeds(options: Options): Promise<boolean> {
+  const { mutation, minutes, seeds } = options
+  const startMs = performance.now()
+  const counts: Record<string, number> = {}
+  let failures = 0
+  const onReport = (result: RunResult): boolean => {
+    for (const [name, count] of Object.entries(result.counts)) {
+      counts[name] = (counts[name] ?? 0) + count
+    }
+    if (result.failure !== '') {
+      const bug = mutation === '' ? '' : ` --mutate ${mutation}`
+      failures++
+      console.log(
+        `${failureOf(result)}\n  replay: npm run sim:broker -- --seed ${result.seed}${bug}`,
+      )
+    }
+    return failures < MAX_FAILURES && performance.now() - startMs < minutes * 60_000
+  }
+  await runRanges(WORKER, mutation, { ...options, rangeSeeds: 1, onReport })
+  const { user, system } = process.cpuUsage()
+  const cpu = `${((user + system) / 1e6).toFixed(1)} s of CPU time`
+  console.log(
+    `${summaryOf(counts)}\n${counts.runs} of ${seeds} seeds in ${cpu}, ${failures} failed`,
+  )
+  return failures === 0
+}
+
+async function hunt(mutation: BrokerMutation, { World, scenarioOf }: Loaded): Promise<boolean> {
+  const { name, seeds, breaks, suits } = mutation
+  activateBug(name)
+  for (let seed = 1, runs = 0; runs < seeds; seed++) {
+    if (!suits(scenarioOf(seed))) continue
+    const { failure } = await new World(seed).run()
+    runs++
+    if (failure === '') continue
+    console.log(`found ${name} in run ${runs}, seed ${seed}: ${failure.split('\n', 1)[0]}`)
+    return true
+  }
+  console.log(`MISSED ${name} within ${seeds} seeds: ${breaks}`)
+  return false
+}
+
+/** In one thread: loading and compiling the broker costs as much as several seeds. */
+async function huntAll(): Promise<boolean> {
+  const loaded = await loadWorld((BROKER_MUTATIONS[0] as BrokerMutation).name)
+  let found = 0
+  for (const mutation of BROKER_MUTATIONS) if (await hunt(mutation, loaded)) found++
+  console.log(`${found} of ${BROKER_MUTATIONS.length} found`)
+  return found === BROKER_MUTATIONS.length
+}
+
+function failureOf({ seed, atMs, failure }: RunResult): string {
+  return `FAILED seed ${seed} at ${(atMs / 1000).toFixed(3)} s: ${failure}`
+}
+
+function summaryOf(counts: Record<string, number>): string {
+  const parts = Object.entries(counts).map(([name, count]) => `${name} ${count}`)
+  return parts.join(', ')
+}
+
+async function main(): Promise<boolean> {
+  const { values } = parseArgs({
+    options: {
+      seeds: { type: 'string', default: '100' },
+      from: { type: 'string', default: '1' },
+      minutes: { type: 'string', default: '60000' },
+      seed: { type: 'string' },
+      jobs: { type: 'string', default: String(availableParallelism()) },
+      json: { type: 'boolean', default: false },
+      mutate: { type: 'string', default: '' },
+      coverage: { type: 'boolean', default: false },
+      help: { type: 'boolean', default: false },
+    },
+  })
+  if (values.help) {
+    process.stdout.write(HELP)
+    return true
+  }
+  const options: Options = {
+    from: wholeNumber('from', values.seed ?? values.from, 0, 2 ** 31),
+    seeds: wholeNumber('seeds', values.seeds, 1, 2 ** 31),
+    minutes: wholeNumber('minutes', values.minutes, 1, 60_000),
+    jobs: wholeNumber('jobs', values.jobs, 1, 256),
+    mutation: values.mutate,
+  }
+  if (values.seed !== undefined) return replay(options, values.json)
+  if (values.coverage) return checkCoverage(options.from, options.seeds)
+  return values.mutate === 'all' ? huntAll() : runSeeds(options)
+}
+
+try {
+  process.exitCode = (await main()) ? 0 : 1
+} catch (error) {
+  process.stderr.write(`${error instanceof Error ? error.message : error}\n`)
+  process.exitCode = 2
+}

@@ -1,0 +1,189 @@
+/** What a seed decides before a run begins: the broker group, its settings, and the faults. */
+import { type Random, randomBetween, seededRandom } from '@ringledger/base'
+import type { Credentials } from '@ringledger/protocol'
+import type { NodeSettings } from '../../../packages/broker/src/settings/node-settings.ts'
+import { testSettings } from '../../../packages/broker/src/settings/settings-fake.ts'
+import { drawLimits, type LimitValues } from './limits.ts'
+
+export const NAME_SERVER = '10.0.1.1:9876'
+export const ADMIN: Credentials = { accessKey: 'admin', secretKey: 'admin-password' }
+/** The user of producers and consumers. */
+export const APPLICATION: Credentials = { accessKey: 'app', secretKey: 'app-password' }
+export const DELAY_LEVELS_MS: readonly number[] = [1_000, 2_000]
+const KIB = 1024
+
+const FAULT_WEIGHTS = {
+  link: 1,
+  partition: 2,
+  oneWay: 1,
+  slowSocket: 0.5,
+  cutOff: 1,
+  stall: 2,
+  stallInDuty: 2,
+  skew: 0.5,
+  clockStep: 3,
+  kill: 2,
+  power: 2,
+  powerOfAll: 1,
+  endInWrite: 2,
+  stop: 1,
+  diskError: 1,
+  fullDisk: 1,
+  slowDisk: 1,
+  transfer: 3,
+  retention: 3,
+  lagBehindRetention: 1,
+  lostDisk: 1,
+  lostFiles: 1,
+  rot: 2,
+  nameServer: 0.5,
+} as const
+export type Fault = keyof typeof FAULT_WEIGHTS
+
+export interface Scenario {
+  readonly seed: number
+  readonly members: number
+  /** With one that may be added. */
+  readonly nodes: number
+  readonly troubleMs: number
+  /** Mean pause between two faults. */
+  readonly faultMs: number
+  readonly faults: Readonly<Record<Fault, number>>
+  /** Mean pause between two sends of a producer. */
+  readonly sendMs: number
+  readonly invisibleMs: number
+  /** The share of requests that go to any replica while faults last, whatever the route says. */
+  readonly strayRate: number
+  /** Timer messages, sent at once, that outlive the retention period. */
+  readonly farTimers: number
+  /** A consumer group pops and never acknowledges. */
+  readonly hasStuckGroup: boolean
+  readonly hasUsers: boolean
+  /** False: the fast paths run in JavaScript. */
+  readonly usesWebAssembly: boolean
+  readonly rawNetwork: boolean
+  readonly lossRate: number
+  readonly duplicateRate: number
+  readonly maxDelaySlots: number
+  readonly directBlockBytes: number
+  readonly flushMs: number
+  readonly syncMs: number
+  readonly broker: Partial<NodeSettings>
+  readonly limits: LimitValues
+}
+
+export function pick<Value>(random: Random, values: readonly Value[]): Value {
+  return values[randomBetween(random, 0, values.length)] as Value
+}
+
+export function addressOf(node: number): string {
+  return `10.0.0.${node + 1}`
+}
+
+export function scenarioOf(seed: number): Scenario {
+  const random = seededRandom(Math.imul(seed, 0x85ebca6b) ^ 0x5ce7a)
+  const members = pick(random, [3, 3, 3, 3, 3, 3, 3, 1, 2, 5])
+  const nodes = members + (members < 5 && random() < 0.25 ? 1 : 0)
+  const rawNetwork = random() < 0.15
+  const hasUsers = random() < 0.2
+  return {
+    seed,
+    members,
+    nodes,
+    troubleMs: pick(random, [4_000, 6_000, 8_000]),
+    faultMs: pick(random, [300, 600, 1_200]),
+    faults: faultsOf(random, members >= 3 && nodes === members),
+    sendMs: pick(random, [120, 240]),
+    invisibleMs: pick(random, [500, 1_500, 3_000]),
+    farTimers: pick(random, [0, 0, 3, 14]),
+    hasStuckGroup: random() < 0.5,
+    hasUsers,
+    usesWebAssembly: random() < 0.8,
+    rawNetwork,
+    lossRate: rawNetwork ? random() * 0.05 : 0,
+    duplicateRate: rawNetwork ? random() * 0.05 : 0,
+    maxDelaySlots: pick(random, [0, 1, 2]),
+    directBlockBytes: pick(random, [0, 0, 512, 4096]),
+    flushMs: pick(random, [200, 1_000]),
+    syncMs: pick(random, [700, 2_000]),
+    broker: brokerSettingsOf(random),
+    limits: drawLimits(random),
+    strayRate: pick(random, [0.04, 0.04, 0.4]),
+  }
+}
+
+/** Some runs have few kinds of faults, to find bugs that others hide or that need repetition. */
+function faultsOf(random: Random, mayLoseDisk: boolean): Record<Fault, number> {
+  const offRate = pick(random, [0.3, 0.6, 0.85])
+  const entries = Object.entries(FAULT_WEIGHTS).map(([name, weight]) => {
+    return [name, random() < offRate ? 0 : Math.ceil(random() * weight * 100)]
+  })
+  const faults = Object.fromEntries(entries) as Record<Fault, number>
+  const rots = mayLoseDisk && random() < 0.25
+  if (!mayLoseDisk) faults.lostDisk = 0
+  if (!rots) faults.rot = 0
+  // Corruption is beyond repair once the other replicas have deleted the entry.
+  if (rots || random() < 0.3) faults.retention = faults.lagBehindRetention = faults.fullDisk = 0
+  faults.transfer += 1
+  return faults
+}
+
+function brokerSettingsOf(random: Random): Partial<NodeSettings> {
+  return {
+    threads: pick(random, ['folded', 'folded', 'separate'] as const),
+    networkThreads: pick(random, [1, 2]),
+    followersTakeSends: random() < 0.85,
+    mappedFileSizeCommitLog: pick(random, [16, 32, 64]) * KIB,
+    mappedFileSizeConsumeQueue: pick(random, [400, 2_000]),
+    maxHashSlotNum: pick(random, [8, 256]),
+    maxIndexNum: pick(random, [64, 1_024]),
+    maxOpenPops: pick(random, [20, 400_000]),
+    enableRetryTopicV2: random() < 0.3,
+    transactionCheckMax: pick(random, [3, 1_000]),
+    maxTransferCountOnMessageInMemory: pick(random, [3, 32]),
+    deleteFileBatchMax: pick(random, [2, 10]),
+  }
+}
+
+export function nodeSettingsOf(scenario: Scenario, node: number): NodeSettings {
+  const id = `n${node}`
+  const joinsGroup = node >= scenario.members
+  const known = joinsGroup ? [node] : Array.from({ length: scenario.members }, (_, at) => at)
+  const access = {
+    authenticationEnabled: true,
+    authorizationEnabled: true,
+    authenticationWhitelist: [],
+    authorizationWhitelist: [],
+    firstUsers: [ADMIN],
+    innerCredentials: ADMIN,
+  }
+  return testSettings({
+    dLegerSelfId: id,
+    dLegerGroup: 'sim',
+    brokerIP1: addressOf(node),
+    peers: known.map((at) => ({ id: `n${at}`, host: addressOf(at), port: 40_911 })),
+    joinsGroup,
+    foundingWaitMs: -1,
+    nameServers: [NAME_SERVER],
+    storePathRootDir: '/store',
+    storePathDLedgerCommitLog: `/store/dledger-${id}/data`,
+    logArenaSizeBytes: 64 * KIB,
+    maxMessageSize: 4 * KIB,
+    minimumFreeDiskBytes: 1,
+    // Segments are deleted only when a disk fills up, which the nemesis decides.
+    deleteWhen: '',
+    cleanResourceInterval: 250,
+    deleteCommitLogFilesInterval: 10,
+    deleteConsumeQueueFilesInterval: 0,
+    messageDelayLevel: DELAY_LEVELS_MS.map((delayMs) => `${delayMs / 1000}s`).join(' '),
+    transactionTimeOut: 500,
+    transactionCheckInterval: 700,
+    timerMaxDelaySec: 40 * 24 * 3_600,
+    recallMessageEnable: true,
+    enablePropertyFilter: true,
+    enableLmq: true,
+    enableMultiDispatch: true,
+    ...(scenario.hasUsers ? { access } : {}),
+    ...scenario.broker,
+  })
+}

@@ -1,0 +1,205 @@
+/**
+ * TCP in memory, for clients, forwarded requests and name servers. The loader gives it to the
+ * shipped code in place of `node:net` and `socket-reader.ts`. Bytes arrive in order, late and in
+ * arbitrary pieces; between hosts that are cut off they wait.
+ */
+import { EventEmitter } from 'node:events'
+import { randomBetween } from '@ringledger/base'
+import type { ByteTaker, DialTarget } from '../../../packages/network/src/socket-reader.ts'
+import type { EventLoop, Host, Thread } from './event-loop.ts'
+
+export { BlockList, isIP, isIPv4, isIPv6 } from 'node:net'
+
+const RETRANSMIT_MS = 100
+/** In place of bytes: the other end has closed the connection. */
+const END = Buffer.alloc(0)
+
+let wires: Wires
+
+/** All sockets of a run. */
+export class Wires {
+  readonly loop: EventLoop
+  readonly servers: Set<Server> = new Set()
+  readonly sockets: Set<Socket> = new Set()
+  lastPort = 40_000
+  readonly #isBlocked: (from: Host, to: Host) => boolean
+
+  constructor(loop: EventLoop, isBlocked: (from: Host, to: Host) => boolean) {
+    this.loop = loop
+    this.#isBlocked = isBlocked
+    wires = this
+  }
+
+  passes(from: Host, to: Host): boolean {
+    return !from.isCutOff && !to.isCutOff && !this.#isBlocked(from, to)
+  }
+
+  latencyMs(): number {
+    const dice = this.loop.random()
+    return dice < 0.5 ? 0 : dice < 0.98 ? 5 : 40
+  }
+
+  /** The process on `host` has ended. The other ends learn that after `noticeMs`. */
+  closeAll(host: Host, noticeMs: number): void {
+    for (const server of this.servers) if (server.thread.host === host) this.servers.delete(server)
+    for (const socket of this.sockets) if (socket.thread.host === host) socket.abort(noticeMs)
+  }
+}
+
+class Server extends EventEmitter {
+  readonly thread: Thread = wires.loop.current
+  readonly accept: (socket: Socket) => void
+  port = 0
+
+  constructor(accept: (socket: Socket) => void) {
+    super()
+    this.accept = accept
+  }
+
+  listen({ port }: { port: number }, onListening: () => void): void {
+    this.port = port
+    wires.servers.add(this)
+    wires.loop.plan(this.thread, 0, onListening)
+  }
+
+  address(): { port: number } {
+    return { port: this.port }
+  }
+
+  close(onClosed: () => void): void {
+    wires.servers.delete(this)
+    wires.loop.plan(this.thread, 0, onClosed)
+  }
+}
+
+export class Socket extends EventEmitter {
+  readonly thread: Thread
+  readonly writableLength = 0
+  readonly writableHighWaterMark = 65_536
+  readonly writableEnded = false
+  destroyed = false
+  remoteAddress = ''
+  remotePort = 0
+  taker: ByteTaker | undefined
+  #peer: Socket | undefined
+  /** Sent to this socket and not yet read; the first `#arrived` of them are here. */
+  readonly #incoming: Buffer[] = []
+  #arrived = 0
+  #isPaused = false
+
+  constructor(thread: Thread) {
+    super()
+    this.thread = thread
+    wires.sockets.add(this)
+  }
+
+  dial({ host, port }: DialTarget, onOpen: () => void): void {
+    const { loop, servers } = wires
+    if (this.destroyed) return
+    const found = [...servers].filter(
+      (one) => one.port === port && one.thread.host.address === host,
+    )
+    const server = found[randomBetween(loop.random, 0, found.length)]
+    if (server === undefined) {
+      this.destroy(new Error('connect ECONNREFUSED'))
+    } else if (!wires.passes(this.thread.host, server.thread.host)) {
+      loop.plan(this.thread, RETRANSMIT_MS, () => this.dial({ host, port }, onOpen))
+    } else {
+      const accepted = new Socket(server.thread)
+      accepted.remoteAddress = this.thread.host.address
+      accepted.remotePort = 40_000 + (++wires.lastPort % 20_000)
+      accepted.#peer = this
+      this.#peer = accepted
+      loop.plan(server.thread, 0, () => {
+        if (servers.has(server)) server.accept(accepted)
+        else accepted.destroy()
+      })
+      onOpen()
+    }
+  }
+
+  write(bytes: Uint8Array): void {
+    const { random } = wires.loop
+    const copy = Buffer.from(bytes)
+    const cut = random() < 0.05 ? randomBetween(random, 0, copy.length) : 0
+    if (cut > 0) this.#send(copy.subarray(0, cut), wires.latencyMs())
+    this.#send(copy.subarray(cut), wires.latencyMs())
+  }
+
+  setNoDelay(): void {}
+
+  pause(): void {
+    this.#isPaused = true
+  }
+
+  resume(): void {
+    this.#isPaused = false
+    wires.loop.plan(this.thread, 0, () => this.#read())
+  }
+
+  destroy(error?: Error): void {
+    if (this.destroyed) return
+    this.abort(wires.latencyMs())
+    wires.loop.plan(this.thread, 0, () => {
+      if (error !== undefined) this.emit('error', error)
+      this.emit('close')
+    })
+  }
+
+  abort(noticeMs: number): void {
+    this.#send(END, noticeMs)
+    this.destroyed = true
+    wires.sockets.delete(this)
+  }
+
+  #send(chunk: Buffer, delayMs: number): void {
+    const peer = this.#peer
+    if (peer === undefined || peer.destroyed || this.destroyed) return
+    peer.#incoming.push(chunk)
+    const arrive = (): void => {
+      if (peer.destroyed) return
+      if (wires.passes(this.thread.host, peer.thread.host)) {
+        peer.#arrived++
+        peer.#read()
+      } else wires.loop.plan(peer.thread, RETRANSMIT_MS, arrive)
+    }
+    wires.loop.plan(peer.thread, delayMs, arrive)
+  }
+
+  #read(): void {
+    while (this.#arrived > 0 && !this.#isPaused && !this.destroyed) {
+      const chunk = this.#incoming.shift() as Buffer
+      this.#arrived--
+      if (chunk === END) this.destroy()
+      else if (this.taker?.feed(chunk) === false) this.#isPaused = true
+    }
+  }
+}
+
+export function createServer(_options: object, accept: (socket: Socket) => void): Server {
+  return new Server(accept)
+}
+
+export function connect(): never {
+  throw new Error('the simulation has sockets only for listeners and clients of remoting')
+}
+
+export async function takeoverWorks(): Promise<boolean> {
+  return true
+}
+
+export function readByEvents(socket: Socket, taker: ByteTaker): void {
+  socket.taker = taker
+}
+
+export function readAccepted(socket: Socket, taker: ByteTaker): Socket {
+  socket.taker = taker
+  return socket
+}
+
+export function dialSocket(taker: ByteTaker, target: DialTarget, onOpen: () => void): Socket {
+  const socket = new Socket(wires.loop.current)
+  socket.taker = taker
+  wires.loop.plan(socket.thread, 5, () => socket.dial(target, onOpen))
+  return socket
+}

@@ -1,0 +1,7 @@
+/** Options on the command lines of the simulations. */
+
+export function wholeNumber(name: string, text: string, low: number, high: number): number {
+  const value = Number(text)
+  if (Number.isSafeInteger(value) && value >= low && value <= high) return value
+  throw new Error(`--${name} is a whole number from ${low} to ${high}, not ${text}`)
+}
