@@ -2,25 +2,57 @@
  * A client on a server of its own that reads commands line by line. As `load <name servers>
  * <topic>` it writes from the start; `more <count>` waits for `count` more acknowledgements, `end`
  * stops and audits. As `send <address> <topic>` it sends to that broker only, until it gets an
- * answer.
+ * answer. `patient` and `impatient` are `load` with a long or short timeout, but first write the
+ * master in the topic's route and never connect to another address.
  */
 import { createInterface } from 'node:readline'
 import { RemotingClient } from '@ringledger/network'
+import { parseJsonBody, RequestCode, type TopicRouteData } from '@ringledger/protocol'
+import { eventually } from '../harness/eventually.ts'
+import { ask } from '../harness/name-server.ts'
 import { audit } from '../load/audit.ts'
+import { leaderAddress } from '../load/leader-link.ts'
 import { loadBody, newRun, sendRequest } from '../load/load-message.ts'
-import { Soak } from '../load/soak.ts'
+import { readTopic } from '../load/read-topic.ts'
+import { Soak, type SoakOptions } from '../load/soak.ts'
 
 const SEND_TIMEOUT_MS = 60_000
 
-async function load(nameServer: string, topic: string): Promise<void> {
-  const soak = new Soak({ nameServer, topic })
+async function load(options: SoakOptions): Promise<void> {
+  const { nameServer, topic } = options
+  const soak = new Soak(options)
   for await (const line of createInterface(process.stdin)) {
     if (line === 'end') break
     await soak.record.more(Number(line.replace('more ', '')))
     say({ done: line })
   }
   const record = await soak.end()
-  say({ summary: record.summary(), audit: await audit(nameServer, record) })
+  const bornHosts = new Set<string>()
+  // A name server that was cut off may name the former leader for a moment longer.
+  const result = await eventually(
+    async () => {
+      await readTopic(await leaderAddress(nameServer), topic, ({ bornHost }) => {
+        bornHosts.add(bornHost.subarray(0, 4).join('.'))
+      })
+      return await audit(nameServer, record)
+    },
+    { what: 'reading the topic' },
+  )
+  say({ summary: record.summary(), audit: result, bornHosts: [...bornHosts] })
+}
+
+async function loadWithOneRoute(options: SoakOptions): Promise<void> {
+  const [first = ''] = options.nameServer.split(';')
+  const request = { code: RequestCode.GET_ROUTEINFO_BY_TOPIC, ext: { topic: options.topic } }
+  const master = await eventually(
+    async () => {
+      const route = parseJsonBody((await ask(first, request)).body) as TopicRouteData
+      return route.brokerDatas[0]?.brokerAddrs['0']
+    },
+    { what: 'a route' },
+  )
+  say({ master })
+  await load({ ...options, address: master })
 }
 
 async function send(address: string, topic: string): Promise<void> {
@@ -37,4 +69,6 @@ function say(what: unknown): void {
 }
 
 const [verb, target = '', topic = ''] = process.argv.slice(2)
-await (verb === 'load' ? load(target, topic) : send(target, topic))
+if (verb === 'send') await send(target, topic)
+else if (verb === 'load') await load({ nameServer: target, topic })
+else await loadWithOneRoute({ nameServer: target, topic, patient: verb === 'patient' })

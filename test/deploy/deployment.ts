@@ -3,54 +3,87 @@ import assert from 'node:assert/strict'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { TestContext } from 'node:test'
+import type { Owner } from '../harness/client-test.ts'
+import { eventually } from '../harness/eventually.ts'
 import { OwnProcess } from '../harness/line-process.ts'
 import { ROOT, runCommand } from '../support/run-command.ts'
 import { Network, type Server } from './namespaces.ts'
 import { ServerProcess } from './server-process.ts'
 
-const CLIENT = join(ROOT, 'test/deploy/client.ts')
-const CLIENT_NAME = 'client'
+const CLIENT_PROGRAM = join(ROOT, 'test/deploy/client.ts')
 const ATTEMPTS = 200
+const ADDRESSES = ['10.0.0.11', '10.0.0.12', '10.0.0.13']
+export const CLIENT: Server = { name: 'client', address: '10.0.0.21' }
 export const NAME_SERVERS = '10.0.0.11:9876;10.0.0.12:9876;10.0.0.13:9876'
+/** The floating IP, or the host of the load balancer. */
+export const GROUP_HOST = '10.0.0.10'
+
+/** What provides the group address. */
+export type Front = 'keepalived' | 'haproxy'
+const FRONT_OPTIONS = { keepalived: '--floating-ip', haproxy: '--load-balancer' } as const
 
 export class Deployment {
   readonly servers: readonly Server[]
-  readonly network: Network
-  readonly #directory: string
+  readonly network: Network = new Network()
+  readonly #directory: string = mkdtempSync(join(tmpdir(), 'three-servers-'))
+  readonly #front: Front | undefined
+  /** By server and command. */
+  readonly #processes = new Map<string, ServerProcess>()
 
-  private constructor(network: Network, directory: string) {
-    this.network = network
-    this.#directory = directory
-    this.servers = [0, 1, 2].map((index) => network.join(`n${index}`, `10.0.0.1${index + 1}`))
-    network.join(CLIENT_NAME, '10.0.0.21')
+  private constructor(front: Front | undefined) {
+    this.#front = front
+    this.servers = ADDRESSES.map((address, at) => this.network.join(`n${at}`, address))
+    this.network.join(CLIENT.name, CLIENT.address)
   }
 
-  /** Resolves when all three brokers serve. Everything ends with the test. */
-  static async start(context: TestContext): Promise<Deployment> {
-    const directory = mkdtempSync(join(tmpdir(), 'three-servers-'))
-    const network = new Network()
-    const started: ServerProcess[] = []
-    context.after(async () => {
-      await Promise.all(started.map((process) => process.stop('SIGKILL')))
-      network.remove()
-      rmSync(directory, { recursive: true, force: true })
-    })
-    const deployment = new Deployment(network, directory)
-    const start = (name: string, command: string, config: string): ServerProcess => {
-      const line = [...network.on(name), join(ROOT, 'bin', command), '-c', config]
-      const server = new ServerProcess('ip', line)
-      started.push(server)
-      return server
-    }
-    const files = await Promise.all(
-      deployment.servers.map(({ name }) => configure(directory, name)),
+  /** Resolves when all three brokers serve. Everything ends with the owner. */
+  static async start(owner: Owner, front?: Front): Promise<Deployment> {
+    const deployment = new Deployment(front)
+    owner.after(() => deployment.#end())
+    const names = deployment.servers.map(({ name }) => name)
+    await Promise.all(names.map((name) => deployment.#configure(name)))
+    await Promise.all(
+      names.map((name) => deployment.#run(name, 'mqnamesrv', 'namesrv.conf').reached('listening')),
     )
-    const nameServers = files.map(({ nameServer }, at) => start(`n${at}`, 'mqnamesrv', nameServer))
-    await Promise.all(nameServers.map((server) => server.reached('listening')))
-    const brokers = files.map(({ broker }, at) => start(`n${at}`, 'mqbroker', broker))
-    await Promise.all(brokers.map((server) => server.reached('serving')))
+    await Promise.all(names.map((name) => deployment.startBroker(name)))
+    if (front === 'keepalived') for (const name of names) deployment.#startKeepalived(name)
+    if (front === 'haproxy') deployment.#startHaproxy()
     return deployment
+  }
+
+  async startBroker(name: string): Promise<void> {
+    await this.#run(name, 'mqbroker', 'broker.conf').reached('serving')
+  }
+
+  async killBroker(name: string): Promise<void> {
+    await this.#processes.get(`${name} mqbroker`)?.stop('SIGKILL')
+  }
+
+  /**
+   * Resolves with the leader's server once all replicas are ready, and the group address leads
+   * there without a detour.
+   */
+  settled(): Promise<Server> {
+    const look = async (): Promise<Server | undefined> => {
+      let leader: Server | undefined
+      for (const server of this.servers) {
+        if (!(await this.#probe(server, 'ready'))) return undefined
+        if (await this.#probe(server, 'leader')) leader = server
+      }
+      return leader !== undefined && (await this.#isFronted(leader)) ? leader : undefined
+    }
+    return eventually(look, { what: 'the group address at the leader', pauseMs: 200 })
+  }
+
+  /** Waits for all name servers first: one that was cut off learns of the leader later. */
+  async createTopic(topic: string): Promise<void> {
+    const { address } = await this.settled()
+    const leads = new RegExp(`broker-a\\s+0\\s+${address}:`)
+    for (const nameServer of NAME_SERVERS.split(';')) {
+      const look = async () => leads.test(await this.#admin(nameServer, 'clusterList')) || undefined
+      await eventually(look, { what: `the leader at ${nameServer}` })
+    }
+    await this.admin('updateTopic', '-c', 'DefaultCluster', '-t', topic)
   }
 
   /** Broker ids by address. Asks again until `accept` returns true, a limited number of times. */
@@ -66,26 +99,102 @@ export class Deployment {
   }
 
   /** `mqadmin` on the client's server. */
-  async admin(...args: string[]): Promise<string> {
+  admin(...args: string[]): Promise<string> {
+    return this.#admin(NAME_SERVERS, ...args)
+  }
+
+  async #admin(nameServers: string, ...args: string[]): Promise<string> {
     const admin = join(ROOT, 'bin/mqadmin')
-    const line = [...this.network.on(CLIENT_NAME), admin, ...args, '-n', NAME_SERVERS]
+    const line = [...this.network.on(CLIENT.name), admin, ...args, '-n', nameServers]
     const { code, stdout, stderr } = await runCommand('ip', line)
     assert.equal(code, 0, stderr)
     return stdout
   }
 
   /** `client.ts` on a server. */
-  client(context: TestContext, on: string, ...args: string[]): DrivenClient {
+  client(context: Owner, on: string, ...args: string[]): DrivenClient {
     const client = new DrivenClient(
-      [...this.network.on(on), process.execPath, CLIENT, ...args],
+      [...this.network.on(on), process.execPath, CLIENT_PROGRAM, ...args],
       join(this.#directory, `client-${on}.log`),
     )
     context.after(() => client.end())
     return client
   }
 
-  load(context: TestContext, topic: string): DrivenClient {
-    return this.client(context, CLIENT_NAME, 'load', NAME_SERVERS, topic)
+  load(context: Owner, topic: string): DrivenClient {
+    return this.client(context, CLIENT.name, 'load', NAME_SERVERS, topic)
+  }
+
+  /** The files of a server, with another data directory. */
+  async #configure(name: string): Promise<void> {
+    const own = join(this.#directory, name)
+    const front = this.#front === undefined ? [] : [FRONT_OPTIONS[this.#front], GROUP_HOST]
+    const words = ['configure', ...ADDRESSES, ...front, '--open', '--dir', own]
+    const line = [...this.network.on(name), join(ROOT, 'bin/ringledger'), ...words]
+    const { code, stderr } = await runCommand('ip', line)
+    assert.equal(code, 0, stderr)
+    for (const file of readdirSync(own)) {
+      const path = join(own, file)
+      writeFileSync(path, readFileSync(path, 'utf8').replaceAll('/var/lib/ringledger', own))
+    }
+  }
+
+  #run(name: string, command: string, file: string): ServerProcess {
+    const config = join(this.#directory, name, file)
+    return this.#spawn(name, command, [join(ROOT, 'bin', command), '-c', config])
+  }
+
+  #startKeepalived(name: string): void {
+    const own = (file: string): string => join(this.#directory, name, file)
+    const files = ['-f', own('keepalived.conf'), '-p', own('main.pid'), '-r', own('vrrp.pid')]
+    const flags = ['--dont-fork', '--vrrp', '--log-console', '--no-syslog']
+    this.#spawn(name, 'keepalived', ['keepalived', ...flags, ...files])
+  }
+
+  #startHaproxy(): void {
+    const { name } = this.network.join('balancer', GROUP_HOST)
+    this.#spawn(name, 'haproxy', ['haproxy', '-db', '-f', join(this.#directory, 'n0/haproxy.cfg')])
+  }
+
+  #spawn(name: string, command: string, line: readonly string[]): ServerProcess {
+    const started = new ServerProcess('ip', [...this.network.on(name), ...line])
+    this.#processes.set(`${name} ${command}`, started)
+    return started
+  }
+
+  async #probe({ name }: Server, path: string): Promise<boolean> {
+    const curl = ['curl', '-qsf', '--noproxy', '*', `http://127.0.0.1:5557/-/${path}`]
+    return (await runCommand('ip', [...this.network.on(name), ...curl])).code === 0
+  }
+
+  async #isFronted(leader: Server): Promise<boolean> {
+    for (const [at, server] of this.servers.entries()) {
+      const isLeader = server === leader
+      if (this.#front === 'keepalived') {
+        const { stdout } = await runCommand('ip', [
+          ...this.network.on(server.name),
+          'ip',
+          'address',
+        ])
+        if (stdout.includes(`${GROUP_HOST}/`) !== isLeader) return false
+      } else {
+        const log = this.#processes.get('balancer haproxy')?.log ?? ''
+        const states = log.match(new RegExp(`/n${at} is (UP|DOWN)`, 'g')) ?? []
+        // HAProxy begins with all servers up.
+        if ((states.at(-1)?.endsWith('UP') ?? true) !== isLeader) return false
+      }
+    }
+    return true
+  }
+
+  async #end(): Promise<void> {
+    // A killed keepalived would leave its child to end later, in a directory that is gone.
+    const stops = Array.from(this.#processes, ([key, process]) => {
+      return process.stop(key.endsWith('keepalived') ? 'SIGTERM' : 'SIGKILL')
+    })
+    await Promise.all(stops)
+    this.network.remove()
+    rmSync(this.#directory, { recursive: true, force: true })
   }
 }
 
@@ -124,21 +233,4 @@ export class DrivenClient {
 
 export function leaderOf(ids: ReadonlyMap<string, number>): string | undefined {
   return [...ids].find(([, id]) => id === 0)?.[0]
-}
-
-/** The files of a server, with another data directory. */
-async function configure(
-  directory: string,
-  name: string,
-): Promise<{ broker: string; nameServer: string }> {
-  const own = join(directory, name)
-  const addresses = ['10.0.0.11', '10.0.0.12', '10.0.0.13']
-  const line = ['configure', ...addresses, '--open', '--dir', own]
-  const { code, stderr } = await runCommand('bin/ringledger', line)
-  assert.equal(code, 0, stderr)
-  for (const file of readdirSync(own)) {
-    const path = join(own, file)
-    writeFileSync(path, readFileSync(path, 'utf8').replaceAll('/var/lib/ringledger', own))
-  }
-  return { broker: join(own, 'broker.conf'), nameServer: join(own, 'namesrv.conf') }
 }

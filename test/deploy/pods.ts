@@ -29,7 +29,9 @@ export function commandOf(set: string): string[] {
   const found = manifest.find(({ kind, metadata }) => {
     return kind === 'StatefulSet' && metadata.name === set
   })
-  return found.spec.template.spec.containers[0].command
+  return found.spec.template.spec.containers[0].command.map((word: string) =>
+    word.replace('$(POD_NAMESPACE)', 'default'),
+  )
 }
 
 export class Pods {

@@ -48,12 +48,28 @@ test('the manifest is valid', async () => {
   const documents = parseAllDocuments(operate('kubernetes/ringledger.yaml')).map((one) =>
     one.toJS(),
   )
-  assert.equal(documents.length, 9)
+  assert.equal(documents.length, 10)
   assert.equal(await problemsOf(documents), '')
   const brokers = documents.find(({ kind }) => kind === 'StatefulSet')
   const [container] = brokers.spec.template.spec.containers
   container.livenessprobe = container.livenessProbe
   assert.match(await problemsOf(documents), /livenessprobe\S* does not exist/)
+})
+
+test('the group address of the manifest is a Service that reaches the ready brokers', () => {
+  const documents = parseAllDocuments(operate('kubernetes/ringledger.yaml')).map((one) =>
+    one.toJS(),
+  )
+  const { template } = documents.find(({ kind }) => kind === 'StatefulSet').spec
+  const [{ command, ports }] = template.spec.containers
+  const [, name, port] = /groupAddress=([\w-]+)\.\S+:(\d+)/.exec(command.join(' '))
+  const { spec } = documents.find((one) => one.kind === 'Service' && one.metadata.name === name)
+  assert.deepEqual(spec.selector, template.metadata.labels)
+  assert.deepEqual([spec.clusterIP, spec.publishNotReadyAddresses], [undefined, undefined])
+  const { targetPort } = spec.ports.find((one) => one.port === Number(port))
+  assert.equal(ports.find((one) => one.name === targetPort).containerPort, Number(port))
+  const [open] = documents.find(({ kind }) => kind === 'NetworkPolicy').spec.ingress
+  assert.ok(open.ports.some((one) => one.port === Number(port)))
 })
 
 /** What the profile asks of each pod: its check is part of the server, which is not here. */

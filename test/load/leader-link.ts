@@ -18,12 +18,15 @@ const RETRY_MS = 20
 
 export class LeaderLink {
   #nameServers: string
+  readonly #address: string | undefined
   #client: Promise<RemotingClient> | undefined
   /** Connections that were given up. Several senders may report the same one. */
   readonly #doubted: WeakSet<RemotingClient> = new WeakSet()
   #closed = false
 
-  constructor(nameServers: string) {
+  /** With `address`, every search ends there. */
+  constructor(nameServers: string, address?: string) {
+    this.#address = address
     this.#nameServers = nameServers
   }
 
@@ -71,7 +74,7 @@ export class LeaderLink {
     while (!this.#closed) {
       const client = new RemotingClient({ connectTimeoutMs: CONNECT_TIMEOUT_MS })
       try {
-        await client.connect(await leaderAddress(this.#nameServers))
+        await client.connect(this.#address ?? (await leaderAddress(this.#nameServers)))
         return client
       } catch {
         // A name server that was cut off together with a broker may go on naming that broker.

@@ -10,6 +10,8 @@ import { LoadRecord } from './record.ts'
 export interface SoakOptions {
   readonly nameServer: string
   readonly topic: string
+  /** Connect only here, as a client that keeps its route does. */
+  readonly address?: string
   readonly senders?: number
   readonly bodyBytes?: number
   /** Each sender sends at most one message in this time. */
@@ -39,7 +41,7 @@ export class Soak {
     const { nameServer, topic, senders = 8, paceMs = 5 } = options
     this.#options = options
     this.record = new LoadRecord(newRun(), topic)
-    this.#link = new LeaderLink(nameServer)
+    this.#link = new LeaderLink(nameServer, options.address)
     this.#pacer = setInterval(() => this.#tick(), paceMs)
     this.#senders = Array.from({ length: senders }, (_, at) => this.#send(at % QUEUES))
   }

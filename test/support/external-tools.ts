@@ -16,10 +16,13 @@ export type ExternalTool =
   | 'mount'
   | 'chromium'
   | 'promtool'
+  | 'keepalived'
+  | 'haproxy'
+  | 'curl'
   | 'systemd-nspawn'
 
 /** Set by scripts/run-tests.mjs: whatever a test needs must be there. */
-export const NEEDS_EVERYTHING = process.env.RINGLEDGER_TESTS_NEED === 'everything'
+export const NEEDS_EVERYTHING: boolean = process.env.RINGLEDGER_TESTS_NEED === 'everything'
 
 const HOW: Readonly<Record<ExternalTool, { args: string[]; install: string }>> = {
   java: { args: ['-version'], install: 'a JDK (11 or newer)' },
@@ -32,6 +35,9 @@ const HOW: Readonly<Record<ExternalTool, { args: string[]; install: string }>> =
   chromium: { args: ['--version'], install: 'Chromium' },
   'systemd-nspawn': { args: ['--version'], install: 'systemd-container' },
   promtool: { args: ['--version'], install: 'Prometheus' },
+  keepalived: { args: ['--version'], install: 'keepalived' },
+  haproxy: { args: ['-v'], install: 'HAProxy' },
+  curl: { args: ['--version'], install: 'curl' },
   gcc: { args: ['--version'], install: 'gcc and the headers of libc' },
 }
 

@@ -30,6 +30,13 @@ services:
     ports: ["9876:9876"]
     volumes: ["namesrv:/data"]
 
+  # The group address: routes name it as the master, and it always reaches the leader.
+  group:
+    image: haproxy:3.0-alpine
+    restart: on-failure
+    ports: ["10901:10901"]
+    volumes: ["./haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro"]
+
   broker-0:
     <<: *broker
     command:
@@ -40,6 +47,8 @@ services:
       - dLegerSelfId=n0
       - brokerIP1=${HOST_IP:?is the address of this machine}
       - listenPort=10911
+      - groupAddress=${HOST_IP}:10901
+      - groupListenPort=10901
       - namesrvAddr=namesrv:9876
       - storePathRootDir=/data
       - metricsPromExporterHost=0.0.0.0
@@ -56,6 +65,8 @@ services:
       - dLegerSelfId=n1
       - brokerIP1=${HOST_IP:?is the address of this machine}
       - listenPort=10921
+      - groupAddress=${HOST_IP}:10901
+      - groupListenPort=10901
       - namesrvAddr=namesrv:9876
       - storePathRootDir=/data
       - metricsPromExporterHost=0.0.0.0
@@ -72,6 +83,8 @@ services:
       - dLegerSelfId=n2
       - brokerIP1=${HOST_IP:?is the address of this machine}
       - listenPort=10931
+      - groupAddress=${HOST_IP}:10901
+      - groupListenPort=10901
       - namesrvAddr=namesrv:9876
       - storePathRootDir=/data
       - metricsPromExporterHost=0.0.0.0

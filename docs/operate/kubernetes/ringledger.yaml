@@ -17,6 +17,16 @@ spec:
     - { name: members, port: 40911 }
     - { name: metrics, port: 5557 }
 ---
+# The group address, which routes name as the master. Every ready replica forwards its connections to the leader.
+apiVersion: v1
+kind: Service
+metadata:
+  name: ringledger-group
+spec:
+  selector: { app: ringledger }
+  ports:
+    - { name: group, port: 10901, targetPort: group }
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -62,6 +72,10 @@ spec:
             - storePathRootDir=/data
             - metricsPromExporterHost=0.0.0.0
             - metricsPromExporterPort=5557
+            - groupAddress=ringledger-group.$(POD_NAMESPACE).svc:10901
+          env:
+            - name: POD_NAMESPACE
+              valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
           securityContext:
             {
               allowPrivilegeEscalation: false,
@@ -70,6 +84,7 @@ spec:
             }
           ports:
             - { name: clients, containerPort: 10911 }
+            - { name: group, containerPort: 10901 }
             - { name: members, containerPort: 40911 }
             - { name: metrics, containerPort: 5557 }
           # The process is alive. It answers from the first second on, also while it recovers a large store.
@@ -82,7 +97,9 @@ spec:
           # member of a rolling update would wait for ever.
           readinessProbe:
             httpGet: { path: /-/ready, port: metrics }
-            periodSeconds: 5
+            # A replica without a leader leaves the group address after 3 s, which outlasts an election.
+            periodSeconds: 1
+            failureThreshold: 3
             timeoutSeconds: 5
           resources:
             requests: { cpu: "1", memory: 1Gi }
@@ -122,6 +139,7 @@ spec:
   policyTypes: [Ingress]
   ingress:
     - ports:
+        - { port: 10901 }
         - { port: 10911 }
         - { port: 5557 }
     - ports:

@@ -2,6 +2,8 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { parseProperties } from '@ringledger/base/internal'
+import { planGroups } from '../commands/configure/group-plan.ts'
+import { haproxyConfig } from '../commands/configure/haproxy.ts'
 import { readBrokerConfig } from './broker-config.ts'
 import { systemEnvironment } from './environment.ts'
 
@@ -23,7 +25,8 @@ function checkGroup(configs: readonly string[]): void {
     members.map(({ dLegerSelfId }) => dLegerSelfId),
     ['n0', 'n1', 'n2'],
   )
-  for (const { peers, nameServers } of members) {
+  for (const { peers, nameServers, groupAddress } of members) {
+    assert.equal(groupAddress, '192.168.1.10:10901')
     assert.equal(peers.length, 3)
     assert.ok(nameServers.length > 0)
   }
@@ -34,7 +37,17 @@ test('the brokers of the compose file start with its settings', () => {
   checkGroup(
     commands.map((text) => {
       const settings = [...text.matchAll(/^ {6}- (\w+=.*)$/gm)].map(([, setting]) => setting)
-      return `${settings.join('\n').replace(/\$\{HOST_IP.*\}/, '192.168.1.10')}\n`
+      return `${settings.join('\n').replace(/\$\{HOST_IP.*\}/g, '192.168.1.10')}\n`
     }),
   )
+})
+
+test('the HAProxy of the compose file has the timeouts and probes that configure writes', () => {
+  const groups = planGroups([], { group: 'broker-a', loadBalancer: 'group' })
+  const generated = haproxyConfig(groups, ['broker-0', 'broker-1', 'broker-2'], undefined)
+  const compose = readDoc('docker/haproxy.cfg')
+  const lines = generated.slice(generated.indexOf('defaults')).split('\n')
+  const missing = lines.filter((line) => !line.includes('#') && !compose.includes(line))
+  // The compose file publishes no ports for Java clients up to 4.4.0.
+  assert.deepEqual(missing, ['  bind :10899'])
 })

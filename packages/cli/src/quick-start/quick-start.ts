@@ -1,7 +1,11 @@
 /** `fast-try.sh` and `ringledger`: run a whole cluster on this machine. */
 import { LedgerError, releaseText } from '@ringledger/base'
 import { Command, InvalidArgumentError, Option } from 'commander'
-import { type ConfigureOptions, configureCommand, runConfigure } from '../commands/configure.ts'
+import {
+  type ConfigureOptions,
+  configureCommand,
+  runConfigure,
+} from '../commands/configure/configure.ts'
 import { type ConsoleOptions, consoleCommand, runConsole } from '../commands/console.ts'
 import { sayFailure } from '../commands/lifecycle.ts'
 import { add as addBroker, remove as removeBroker } from './group-verbs.ts'

@@ -1,0 +1,180 @@
+import assert from 'node:assert/strict'
+import {
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { loadBrokerConfig } from '../../config/broker-config.ts'
+import { systemEnvironment } from '../../config/environment.ts'
+import { loadGroupConfigs } from '../../config/group-configs.ts'
+import { loadNameServerConfig } from '../../config/name-server-config.ts'
+import { runConfigure } from './configure.ts'
+
+const SERVERS = ['10.0.0.11', '10.0.0.12', '10.0.0.13']
+const PODS = ['ringledger-0', 'ringledger-1', 'ringledger-2']
+const MANIFEST = new URL('../../../../../docs/operate/kubernetes/ringledger.yaml', import.meta.url)
+
+function configure(context, servers, more = {}) {
+  const parent = mkdtempSync(join(tmpdir(), 'configure-'))
+  context.after(() => rmSync(parent, { recursive: true }))
+  const options = {
+    dir: join(parent, 'etc'),
+    cluster: 'DefaultCluster',
+    group: 'broker-a',
+    ...more,
+  }
+  assert.equal(runConfigure(servers, options), 0)
+  return options
+}
+
+test('every server finds itself in the same files, which need no remark', (context) => {
+  const { dir } = configure(context, SERVERS)
+  const ids = SERVERS.map((address) => {
+    const here = {
+      ...systemEnvironment(),
+      address: '172.17.0.1',
+      addresses: ['172.17.0.1', address],
+    }
+    const { settings, warnings } = loadBrokerConfig(join(dir, 'broker.conf'), {}, here)
+    assert.deepEqual(warnings, [])
+    assert.equal(settings.brokerIP1, address)
+    return settings.dLegerSelfId
+  })
+  assert.deepEqual(ids, ['n0', 'n1', 'n2'])
+  const { options, warnings } = loadNameServerConfig(join(dir, 'namesrv.conf'))
+  assert.deepEqual(warnings, [])
+  assert.ok(options.users)
+  assert.equal(options.settings.standInEnable, false)
+})
+
+test('so do the pods of the manifest', (context) => {
+  const { dir } = configure(
+    context,
+    PODS.map((pod) => `${pod}.ringledger`),
+  )
+  const [, command = ''] = /- mqbroker\n((?: +- .*\n)+)/.exec(readFileSync(MANIFEST, 'utf8')) ?? []
+  const settings = Object.fromEntries(
+    [...command.matchAll(/- (\w+)=(.*)/g)].map(([, key, value]) => [
+      key,
+      value.replace('$(POD_NAMESPACE)', 'shop'),
+    ]),
+  )
+  const ids = PODS.map((hostName) => {
+    const here = { ...systemEnvironment(), hostName, address: '10.1.1.1', addresses: ['10.1.1.1'] }
+    const config = loadBrokerConfig(join(dir, 'broker.conf'), settings, here)
+    assert.deepEqual(config.warnings, [])
+    assert.equal(config.settings.storePathRootDir, '/data')
+    assert.equal(config.settings.groupAddress, 'ringledger-group.shop.svc:10901')
+    return config.settings.dLegerSelfId
+  })
+  assert.deepEqual(ids, ['n0', 'n1', 'n2'])
+})
+
+test('secrets are new each time, for their owner alone, and stay when it is called again', (context) => {
+  const first = configure(context, SERVERS)
+  const second = configure(context, SERVERS)
+  const textOf = ({ dir }) => readFileSync(join(dir, 'broker.conf'), 'utf8')
+  const before = textOf(first)
+  assert.notEqual(before, textOf(second))
+  for (const name of readdirSync(first.dir)) {
+    assert.equal(statSync(join(first.dir, name)).mode & 0o077, 0, name)
+  }
+  assert.equal(runConfigure(SERVERS, first), 1)
+  assert.equal(textOf(first), before)
+})
+
+test('an open group has no users', (context) => {
+  const { dir } = configure(context, SERVERS, { open: true })
+  for (const name of readdirSync(dir)) {
+    assert.doesNotMatch(readFileSync(join(dir, name), 'utf8'), /auth|SECRET/i)
+  }
+})
+
+/** The broker groups that the first server runs with these files. */
+function groupsIn(dir: string) {
+  const path = join(dir, 'broker.conf')
+  writeFileSync(path, readFileSync(path, 'utf8').replaceAll('/etc/ringledger', dir))
+  const here = { ...systemEnvironment(), address: SERVERS[0], addresses: [SERVERS[0]] }
+  return loadGroupConfigs([path], {}, here).map(({ settings, warnings }) => {
+    assert.deepEqual(warnings, [])
+    return settings
+  })
+}
+
+test('three broker groups fit into one process, and prefer different leaders', (context) => {
+  const names = {
+    'broker-a': ['broker-a', 'broker-b', 'broker-c'],
+    RaftNode08: ['RaftNode08', 'RaftNode09', 'RaftNode10'],
+    shop: ['shop-a', 'shop-b', 'shop-c'],
+  }
+  for (const [group, expected] of Object.entries(names)) {
+    const groups = groupsIn(configure(context, SERVERS, { group, groups: 3 }).dir)
+    assert.deepEqual(
+      groups.map(({ brokerName }) => brokerName),
+      expected,
+    )
+    assert.equal(new Set(groups.flatMap(({ preferredLeaderIds }) => preferredLeaderIds)).size, 3)
+  }
+})
+
+test('each broker group gets its own floating IP, probe and VRRP router', (context) => {
+  const floatingIp = ['10.0.0.9', '10.0.1.9']
+  const { dir } = configure(context, SERVERS, { groups: 2, floatingIp, interface: 'ens3' })
+  const addresses = groupsIn(dir).map(({ groupAddress }) => groupAddress)
+  assert.deepEqual(addresses, ['10.0.0.9:10901', '10.0.1.9:11001'])
+  const text = readFileSync(join(dir, 'keepalived.conf'), 'utf8')
+  assert.deepEqual(text.match(/(?<=virtual_router_id )\d+/g), ['9', '10'])
+  assert.deepEqual(text.match(/\d+(?=\/-\/leader)/g), ['5557', '5558'])
+})
+
+test('a load balancer sends the PROXY header only if brokers accept it', (context) => {
+  for (const [loadBalancer, isProxied] of [
+    ['10.0.0.10', true],
+    ['mq.example', false],
+  ]) {
+    const { dir } = configure(context, SERVERS, { groups: 9, loadBalancer })
+    assert.equal(groupsIn(dir)[1].groupAddress, `${loadBalancer}:11001`)
+    const has = (name, word) => readFileSync(join(dir, name), 'utf8').includes(word)
+    assert.ok(has('haproxy.cfg', 'server n2 10.0.0.13:11001 port 5558'))
+    assert.equal(has('haproxy.cfg', 'send-proxy'), isProxied)
+    assert.equal(has('broker-b.conf', 'proxyProtocolFrom'), isProxied)
+  }
+})
+
+test('without a group address the alternatives are named', (context) => {
+  const write = context.mock.method(process.stdout, 'write', () => true)
+  configure(context, SERVERS)
+  write.mock.restore()
+  const said = write.mock.calls.map((call) => call.arguments[0]).join('')
+  assert.match(said, /up to 30 s.*--floating-ip or --load-balancer.*--groups 3/s)
+})
+
+test('options that cannot work are rejected before anything is written', (context) => {
+  const { dir: parent, ...options } = configure(context, SERVERS)
+  const dir = join(parent, 'more')
+  const write = context.mock.method(process.stderr, 'write', () => true)
+  for (const [more, reason] of [
+    [{ groups: Number.NaN }, /from 1 to 9/],
+    [{ group: '../a', groups: 2 }, /use letters/],
+    [{ floatingIp: ['10.0.0.10'], loadBalancer: '10.0.0.9' }, /not both/],
+    [{ floatingIp: ['10.0.0.10/24'] }, /no IPv4 address/],
+    [{ floatingIp: [SERVERS[1]] }, /belongs to a server/],
+    [{ floatingIp: ['10.0.0.10'], groups: 3 }, /give 3 different ones/],
+    [{ floatingIp: ['10.0.0.10'], interface: 'a b' }, /no network interface's name/],
+    [{ floatingIp: ['240.0.0.10'] }, /with --interface/],
+    [{ interface: 'eth0' }, /needs --floating-ip/],
+    [{ loadBalancer: '10.0.0.10:80' }, /give no port/],
+    [{ loadBalancer: SERVERS[0] }, /would fail with it/],
+  ]) {
+    assert.equal(runConfigure(SERVERS, { ...options, dir, ...more }), 1)
+    assert.match(write.mock.calls.at(-1).arguments[0], reason)
+    assert.equal(existsSync(dir), false)
+  }
+})

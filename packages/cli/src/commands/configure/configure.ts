@@ -1,0 +1,223 @@
+/**
+ * `ringledger configure`: writes the configuration of broker groups on several servers. All servers
+ * get the same files. Owns the rule that such a cluster is protected from its first start unless
+ * the operator wants it open, and that secrets are in files for their owner alone.
+ */
+import { randomBytes } from 'node:crypto'
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
+import { isIPv4 } from 'node:net'
+import { join, resolve } from 'node:path'
+import { LedgerError } from '@ringledger/base'
+import { formatProperties } from '@ringledger/base/internal'
+import { parsePeers } from '@ringledger/broker/settings'
+import type { Command } from 'commander'
+import { CONFIG_PATHS_KEY } from '../../config/group-configs.ts'
+import { sayFailure } from '../lifecycle.ts'
+import { type GroupPlan, MAX_GROUPS, type PlanOptions, planGroups } from './group-plan.ts'
+import { haproxyConfig } from './haproxy.ts'
+import { keepalivedConfig } from './keepalived.ts'
+
+const DEFAULT_DIRECTORY = '/etc/ringledger'
+/** Where the units of systemd expect the package. */
+const COMMANDS = '/opt/ringledger/bin'
+const DATA = '/var/lib/ringledger'
+const NAME_SERVER_PORT = 9876
+const SECRET_BYTES = 18
+
+type Settings = (readonly [string, string])[]
+
+export interface ConfigureOptions extends PlanOptions {
+  readonly dir: string
+  readonly cluster: string
+  readonly nameServers?: readonly string[]
+  readonly open?: boolean
+  readonly interface?: string
+}
+
+export function configureCommand(command: Command): Command {
+  return command
+    .description('write the configuration of broker groups on other servers, for all of them alike')
+    .argument('<server...>', 'addresses or host names of the servers, one, three or five')
+    .option('--dir <directory>', 'where to write it', DEFAULT_DIRECTORY)
+    .option('--cluster <name>', 'name of the cluster', 'DefaultCluster')
+    .option('--group <name>', 'name of the first broker group', 'broker-a')
+    .option('--groups <n>', `broker groups, 1 to ${MAX_GROUPS}, each on all servers`, Number)
+    .option(
+      '--floating-ip <ip,...>',
+      'an unused address as the group address, one per broker group; writes keepalived.conf',
+      (text) => text.split(','),
+    )
+    .option('--interface <name>', 'network interface for the floating IP, if not as on this host')
+    .option('--load-balancer <host>', 'a load balancer as the group address; writes haproxy.cfg')
+    .option('--name-servers <host...>', 'where name servers run, if not on the servers themselves')
+    .option('--open', 'without users: everybody who reaches the ports may do everything')
+}
+
+/** Returns the exit code. */
+export function runConfigure(servers: readonly string[], options: ConfigureOptions): number {
+  try {
+    const groups = planGroups(servers, options)
+    const files = new Map([
+      ...serverFiles(servers, groups, options),
+      ...groupAddressFiles(servers, groups, options),
+    ])
+    const directory = resolve(options.dir)
+    writeNew(directory, files)
+    const names = [...files.keys()].join(', ')
+    const target = groups.length > 1 ? `${DEFAULT_DIRECTORY} of every server` : 'every server'
+    process.stdout.write(`Wrote ${names} to ${directory}. Copy the folder to ${target}.\n`)
+    process.stdout.write(failoverAdvice(servers, groups, options))
+    return 0
+  } catch (error) {
+    return sayFailure('configure', error)
+  }
+}
+
+/** The text of each file by its name. */
+function serverFiles(
+  servers: readonly string[],
+  groups: readonly GroupPlan[],
+  options: ConfigureOptions,
+): Map<string, string> {
+  const { cluster, nameServers: hosts = servers, open = false } = options
+  const nameServers = hosts.map((host) => `${host}:${NAME_SERVER_PORT}`).join(';')
+  const admin = { name: 'admin', secret: newSecret() }
+  const users = open ? [] : userSettings(admin)
+  const isOnly = groups.length === 1
+  const files = new Map<string, string>()
+  for (const group of groups) {
+    const settings = formatProperties([
+      ['brokerClusterName', cluster],
+      ['brokerName', group.name],
+      ['namesrvAddr', nameServers],
+      ['dLegerPeers', peersOf(servers, group)],
+      ['foundingWaitMs', '-1'],
+      ['storePathRootDir', join(DATA, isOnly ? 'store' : `store-${group.name}`)],
+      ...portSettings(group, isOnly),
+      ...users,
+      ...(open ? [] : [['authorizationEnabled', 'true'] as const]),
+    ])
+    const head = '# Equal on all servers: each finds itself in dLegerPeers.\n'
+    const text = `${head}${settings}${loadBalancerSettings(options.loadBalancer)}`
+    files.set(isOnly ? 'broker.conf' : `${group.name}.conf`, text)
+  }
+  if (!isOnly) {
+    const paths = [...files.keys()].map((name) => join(DEFAULT_DIRECTORY, name)).join(':')
+    const list = formatProperties([[CONFIG_PATHS_KEY, paths]])
+    files.set('broker.conf', `# One process runs a replica of each of these.\n${list}`)
+  }
+  const nameServer = formatProperties([
+    ['listenPort', String(NAME_SERVER_PORT)],
+    ['kvConfigPath', join(DATA, 'namesrv/kvConfig.json')],
+    ...users,
+  ])
+  const variables = [`PATH="$PATH:${COMMANDS}"`, `NAMESRV_ADDR='${nameServers}'`]
+  if (!open) {
+    variables.push(`ROCKETMQ_ACCESS_KEY=${admin.name}`, `ROCKETMQ_SECRET_KEY=${admin.secret}`)
+  }
+  return files
+    .set('namesrv.conf', `# Equal on all servers.\n${nameServer}`)
+    .set('admin.env', `# For the shell of an administrator.\nexport ${variables.join(' ')}\n`)
+}
+
+function peersOf(servers: readonly string[], { peerPort }: GroupPlan): string {
+  const peers = servers.map((server, at) => `n${at}-${server}:${peerPort}`).join(';')
+  const read = parsePeers(peers)
+  if (typeof read === 'string') throw new LedgerError('BAD_CONFIG', read)
+  return peers
+}
+
+function portSettings(group: GroupPlan, isOnly: boolean): Settings {
+  const settings: Settings = isOnly ? [] : [['listenPort', String(group.listenPort)]]
+  if (group.groupHost === undefined) return settings
+  return [
+    ...settings,
+    ['groupAddress', `${group.groupHost}:${group.groupPort}`],
+    // Left at its default, the port would move away from the probes when it is taken.
+    ['metricsPromExporterPort', String(group.probePort)],
+  ]
+}
+
+function loadBalancerSettings(host: string | undefined): string {
+  if (host === undefined) return ''
+  const probes = '# The load balancer probes /-/leader.\nmetricsPromExporterHost=0.0.0.0\n'
+  if (!isIPv4(host)) return probes
+  const warning = '# Remove this if it sends no PROXY header: clients could then forge one.\n'
+  return `${probes}${warning}proxyProtocolFrom=${host}\n`
+}
+
+function groupAddressFiles(
+  servers: readonly string[],
+  groups: readonly GroupPlan[],
+  { floatingIp, loadBalancer, interface: device }: ConfigureOptions,
+): [string, string][] {
+  if (floatingIp !== undefined) return [['keepalived.conf', keepalivedConfig(groups, device)]]
+  if (device !== undefined) throw new LedgerError('BAD_CONFIG', '--interface needs --floating-ip')
+  if (loadBalancer === undefined) return []
+  const proxyFrom = isIPv4(loadBalancer) ? loadBalancer : undefined
+  return [['haproxy.cfg', haproxyConfig(groups, servers, proxyFrom)]]
+}
+
+/** What is left to do for the group address, or what a failover costs without one. */
+function failoverAdvice(
+  servers: readonly string[],
+  groups: readonly GroupPlan[],
+  { floatingIp, loadBalancer }: ConfigureOptions,
+): string {
+  const page = 'docs/operate/three-servers.md'
+  if (floatingIp !== undefined) {
+    return `Clients need the floating IP: run keepalived with keepalived.conf on every server (${page}).\n`
+  }
+  if (loadBalancer !== undefined) {
+    const hidden =
+      "Brokers will see its address instead of the clients', since it is a host name.\n"
+    return `Clients need the load balancer: run HAProxy with haproxy.cfg on ${loadBalancer} (${page}).\n${isIPv4(loadBalancer) ? '' : hidden}`
+  }
+  if (servers.length === 1) return ''
+  const several = groups.length > 1
+  return [
+    several
+      ? 'After a failover, unkeyed sends move to another broker group at once; keyed ones fail for up to 30 s.'
+      : 'After a failover, Java and Go clients wait up to 30 s for a new route, as with Apache RocketMQ.',
+    `To shorten that (${page}; the Kubernetes manifest already does):`,
+    '  --floating-ip or --load-balancer   a group address, for every kind of send',
+    ...(several
+      ? []
+      : [
+          '  --groups 3                         unkeyed sends move to another broker group at once',
+        ]),
+    '',
+  ].join('\n')
+}
+
+/** `admin` is for people; as `node` the servers sign what they ask of one another. */
+function userSettings(admin: { name: string; secret: string }): [string, string][] {
+  const first = { username: admin.name, password: admin.secret }
+  const inner = { accessKey: 'node', secretKey: newSecret() }
+  return [
+    ['authenticationEnabled', 'true'],
+    ['initAuthenticationUser', JSON.stringify(first)],
+    ['innerClientAuthenticationCredentials', JSON.stringify(inner)],
+  ]
+}
+
+function newSecret(): string {
+  return randomBytes(SECRET_BYTES).toString('base64url')
+}
+
+/** Never over existing files: the group's secrets may be in them. */
+function writeNew(directory: string, files: ReadonlyMap<string, string>): void {
+  const there = [...files.keys()].find((name) => existsSync(join(directory, name)))
+  if (there !== undefined) {
+    const message = `${join(directory, there)} exists; remove it, or name another folder with --dir`
+    throw new LedgerError('BAD_CONFIG', message)
+  }
+  try {
+    mkdirSync(directory, { recursive: true })
+    for (const [name, text] of files) writeFileSync(join(directory, name), text, { mode: 0o600 })
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException
+    const message = `cannot write to ${directory} (${code}); name another folder with --dir`
+    throw new LedgerError('BAD_CONFIG', message, { cause: error })
+  }
+}

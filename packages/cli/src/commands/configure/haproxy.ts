@@ -1,0 +1,43 @@
+/** The haproxy.cfg that sends each broker group's connections to its leader. */
+import { VIP_PORT_DISTANCE } from '../../config/group-clashes.ts'
+import type { GroupPlan } from './group-plan.ts'
+
+const DEFAULTS = `global
+  user haproxy
+  group haproxy
+
+defaults
+  mode tcp
+  # These retries hold a new connection during an election.
+  timeout connect 250ms
+  retries 12
+  option redispatch 1
+  timeout check 1s
+  # Brokers close idle connections after 120 s.
+  timeout client 150s
+  timeout server 150s
+  # A vanished host sends no reset, so its connections are closed here.
+  default-server check inter 100ms rise 1 fall 8 on-marked-down shutdown-sessions
+`
+
+/** `proxyFrom`: the address from which brokers accept the PROXY protocol; undefined: none. */
+export function haproxyConfig(
+  groups: readonly GroupPlan[],
+  servers: readonly string[],
+  proxyFrom: string | undefined,
+): string {
+  const sections = groups.map(({ name, groupPort, probePort }) => {
+    const options = `port ${probePort}${proxyFrom === undefined ? '' : ' send-proxy-v2'}`
+    const lines = [
+      `listen ${name}`,
+      `bind :${groupPort}`,
+      '# For Java clients up to 4.4.0.',
+      `bind :${groupPort - VIP_PORT_DISTANCE}`,
+      ...(proxyFrom === undefined ? [] : [`source ${proxyFrom}`]),
+      'option httpchk GET /-/leader',
+      ...servers.map((host, at) => `server n${at} ${host}:${groupPort} ${options}`),
+    ]
+    return `\n${lines.join('\n  ')}\n`
+  })
+  return `# For the load balancer. It belongs into /etc/haproxy.\n${DEFAULTS}${sections.join('')}`
+}

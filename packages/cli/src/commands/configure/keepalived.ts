@@ -1,0 +1,89 @@
+/**
+ * The keepalived.conf that keeps each floating IP on the host of its broker group's leader. It is
+ * the same on all hosts: probes alone set the priorities.
+ */
+import { BlockList } from 'node:net'
+import { networkInterfaces } from 'node:os'
+import { LedgerError } from '@ringledger/base'
+import type { GroupPlan } from './group-plan.ts'
+
+const MAX_ROUTER_ID = 255
+
+/**
+ * `device` undefined: the network interface of this host that is in the floating IP's subnet.
+ * @throws LedgerError BAD_CONFIG
+ */
+export function keepalivedConfig(groups: readonly GroupPlan[], device: string | undefined): string {
+  if (device !== undefined && !/^[\w.-]{1,15}$/.test(device)) {
+    throw new LedgerError('BAD_CONFIG', `--interface "${device}" is no network interface's name`)
+  }
+  const routerIds = new Set<number>()
+  const instances = groups.map((group) => {
+    const ip = group.groupHost ?? ''
+    // Clusters that share a subnet differ in this byte, so their VRRP routers do not collide.
+    let routerId = Number(ip.split('.')[3]) || MAX_ROUTER_ID
+    while (routerIds.has(routerId)) routerId = (routerId % MAX_ROUTER_ID) + 1
+    routerIds.add(routerId)
+    return instance(group, device ?? deviceFor(ip), routerId)
+  })
+  return `# Equal on all servers. It belongs into /etc/keepalived, and needs curl.
+global_defs {
+  vrrp_version 3
+  enable_script_security
+  script_user nobody
+}
+${instances.join('')}`
+}
+
+function instance(group: GroupPlan, device: string, routerId: number): string {
+  const { name, groupHost, probePort } = group
+  const probe = (path: string): string =>
+    `"/usr/bin/curl -q -sf -o /dev/null --noproxy 127.0.0.1 http://127.0.0.1:${probePort}/-/${path}"`
+  return `
+# A host without a broker gives the address up. /-/ready would take it from all during an election.
+vrrp_script ${name}-alive {
+  script ${probe('healthy')}
+  interval 1
+  timeout 3
+}
+
+# The address follows the leader. Until then, the replica that has it forwards connections.
+vrrp_script ${name}-leader {
+  script ${probe('leader')}
+  interval 1
+  timeout 3
+  weight 100
+}
+
+vrrp_instance ${name} {
+  interface ${device}
+  # No other VRRP router in this network may have this id.
+  virtual_router_id ${routerId}
+  priority 100
+  # Three of these outlast an election and a probe, so the address moves once, to the new leader.
+  advert_int 0.5
+  virtual_ipaddress {
+    ${groupHost}
+  }
+  track_script {
+    ${name}-alive
+    ${name}-leader
+  }
+}
+`
+}
+
+function deviceFor(ip: string): string {
+  for (const [device, addresses = []] of Object.entries(networkInterfaces())) {
+    for (const { family, address, cidr, internal } of addresses) {
+      if (family !== 'IPv4' || cidr === null || internal) continue
+      const subnet = new BlockList()
+      subnet.addSubnet(address, Number(cidr.split('/')[1]))
+      if (subnet.check(ip)) return device
+    }
+  }
+  throw new LedgerError(
+    'BAD_CONFIG',
+    `no network interface of this host is in the subnet of ${ip}; name that of the servers with --interface`,
+  )
+}
