@@ -19,6 +19,10 @@ export const UNREACHED: readonly Unreached[] = [
     ],
   },
   {
+    reason: 'a file whose time cannot be set, because it belongs to another user',
+    places: ['io/src/files/segment-files.ts repairAt'],
+  },
+  {
     reason: 'commands that use the real file system; the simulation copies a FakeDisk instead',
     places: ['io/src/backup/'],
   },

@@ -8,7 +8,7 @@
 import { join } from 'node:path'
 import { assert, LedgerError } from '@ringledger/base'
 import { fileNameOfOffset, offsetOfFileName } from '@ringledger/protocol'
-import { type Disk, type DiskFile, OpenMode } from '../disk/disk.ts'
+import { type Disk, DiskError, type DiskFile, OpenMode } from '../disk/disk.ts'
 import { DirectSegments, ZEROS } from './direct-segments.ts'
 
 /** How many files are kept open at most, in addition to those that must be synced. */
@@ -112,6 +112,22 @@ export class SegmentFiles {
       this.#markUnsynced(base)
       this.#file(base).writeAt(bytes, offset + done, part, at - base)
       done += part
+    }
+  }
+
+  /**
+   * Like {@link writeAt}, for corrupt bytes within one file. The file keeps its time: retention
+   * goes by it, and would otherwise keep this file and all later ones for another period.
+   */
+  repairAt(position: number, bytes: Uint8Array, sizeBytes: number): void {
+    const path = this.pathOf(position)
+    const before = this.#disk.stat(path)
+    this.writeAt(position, bytes, 0, sizeBytes)
+    try {
+      if (before !== undefined) this.#disk.setModifiedMs(path, before.modifiedMs)
+    } catch (error) {
+      // Only a file's owner may set its time. The repair itself has succeeded.
+      if (!(error instanceof DiskError)) throw error
     }
   }
 

@@ -43,7 +43,7 @@ export class BlankMender {
     if (to === undefined || this.#isWhole(from, to)) return false
     for (let at = from; at < to; at += this.#expected.length) {
       const sizeBytes = this.#expect(at, from, to)
-      this.#data.writeAt(at, this.#expected, 0, sizeBytes)
+      this.#data.repairAt(at, this.#expected, sizeBytes)
     }
     this.#data.sync()
     return true

@@ -22,7 +22,7 @@ import type { RepairParts } from './store-parts.ts'
 export function repairEntry(parts: RepairParts, hole: Hole, bytes: Buffer): string {
   const refusal = refuseEntry(parts, hole, bytes)
   if (refusal !== '') return refusal
-  parts.data.writeAt(hole.position, bytes, 0, bytes.length)
+  parts.data.repairAt(hole.position, bytes, bytes.length)
   parts.data.sync()
   if (hole.index > 0 && hole.index === parts.first().index) {
     // The corrupt part may have been the checksum that the anchor took from the deleted entry.
