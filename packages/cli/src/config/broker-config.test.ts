@@ -146,6 +146,23 @@ test('sizes that cannot work are refused', () => {
   assert.match(problems('storePathDLedgerCommitLog=/a,/b')[0]!, /more than one path/)
 })
 
+test('a group address that cannot work is refused', () => {
+  const group =
+    'brokerIP1=10.0.0.1\ndLegerSelfId=n0\ndLegerPeers=n0-10.0.0.1:40911;n1-10.0.0.2:40911'
+  for (const [lines, reason] of [
+    ['groupAddress=10.0.0.9', /is not host:port/],
+    ['groupAddress=0.0.0.0:10901', /an address that clients can reach/],
+    ['groupAddress=10.0.0.9:10911', /needs the ports 10911 and 10909 for itself/],
+    ['groupAddress=10.0.0.9:10913', /needs the ports 10913 and 10911 for itself/],
+    ['groupListenPort=10901', /groupListenPort without groupAddress/],
+    [`${group}\ngroupAddress=10.0.0.1:10901`, /replicas on other hosts cannot take over/],
+  ]) {
+    assert.match(problems(lines).join(), reason, lines)
+  }
+  const mapped = `${group}\ngroupAddress=10.0.0.1:10911\ngroupListenPort=10901`
+  assert.equal(read(mapped).settings.groupListenPort, 10901)
+})
+
 test('host names, IPv6 and hosts with dashes may stand in the member list', () => {
   const text =
     'dLegerPeers=n0-[fd00::1]:40911;n1-broker-0.broker.svc:40911;n2-10.0.0.3:40911\ndLegerSelfId=n1'
