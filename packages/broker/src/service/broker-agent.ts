@@ -144,7 +144,7 @@ export class BrokerAgent {
 
   /** No message will come while this node has no leader, so waiting consumers are sent on. */
   setLeaderless(isLeaderless: boolean): void {
-    this.#role.isLeaderless = isLeaderless
+    this.#role.leaderlessSinceMs = isLeaderless ? this.context.clock.monotonicMs() : undefined
     if (isLeaderless) this.context.held.wakeAll()
   }
 
@@ -213,7 +213,6 @@ export class BrokerAgent {
 
   #stopServing(): void {
     this.#role.serving = false
-    this.#role.ledUntilMs = this.context.clock.monotonicMs()
     this.#running = this.#followerServices
     for (const service of this.#services) service.stop?.()
   }

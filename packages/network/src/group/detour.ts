@@ -17,7 +17,7 @@ export interface ForwardTarget {
 
 /** A new leader rejects connections for the few milliseconds until it serves. */
 const FIRST_RETRY_MS = 2
-const MAX_RETRY_MS = 100
+const MAX_RETRY_MS = 20
 /** Longer than the leader's idle limit, which closes the connection first if all is well. */
 const IDLE_MS = 180_000
 

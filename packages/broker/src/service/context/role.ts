@@ -11,10 +11,8 @@ export interface RoleView {
   readonly serving: boolean
   /** Monotonic time at which this node last heard of another leader. */
   readonly changedMs: number
-  /** Monotonic time at which this node stopped serving as the leader. */
-  readonly ledUntilMs: number
-  /** No leader has been known for longer than an election takes. */
-  readonly isLeaderless: boolean
+  /** Monotonic time since which it sheds its clients for lack of a leader, if it does. */
+  readonly leaderlessSinceMs?: number | undefined
   /** Empty while the members are those of the configuration. */
   readonly members: readonly MemberView[]
   /** Undefined in plain mode, and until there is something to report. */
@@ -27,8 +25,7 @@ export class RoleState implements RoleView {
   leaderId = ''
   serving = false
   changedMs: number = Number.NEGATIVE_INFINITY
-  ledUntilMs: number = Number.NEGATIVE_INFINITY
-  isLeaderless = false
+  leaderlessSinceMs: number | undefined
   members: readonly MemberView[] = []
   standing: ReplicaStanding | undefined
   /** Where the leader's own first entry ends. */
@@ -43,11 +40,6 @@ const FIRST_TERM = 1
 /** Whether clients may still have the route from before the last change of leader. */
 export function mayHaveOldRoute({ changedMs, term }: RoleView, nowMs: number): boolean {
   return term > FIRST_TERM && nowMs - changedMs <= OLD_ROUTE_MS
-}
-
-/** Whether clients may still have a route in which this node has broker id 0. */
-export function mayBeKnownAsLeader({ ledUntilMs }: RoleView, nowMs: number): boolean {
-  return nowMs - ledUntilMs <= OLD_ROUTE_MS
 }
 
 /** For answers to changes that only the leader can make. */

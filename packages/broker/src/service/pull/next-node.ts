@@ -6,10 +6,12 @@
 import { PullSysFlag } from '@ringledger/protocol'
 import { followerBrokerId, isAlone } from '../../settings/node-settings.ts'
 import type { Needs } from '../context/context.ts'
-import { mayBeKnownAsLeader, mayHaveOldRoute } from '../context/role.ts'
+import { mayHaveOldRoute } from '../context/role.ts'
 import type { CheckedPull } from './pull-request.ts'
 
 const LEADER = 0
+/** Not 0: consumers that find no other replica would pull again without a pause. */
+export const LEADERLESS_HOLD_MS = 500
 
 type Context = Needs<'settings' | 'role' | 'clock' | 'groups'>
 
@@ -36,12 +38,21 @@ function isNewcomer({ pull, connectionId }: CheckedPull, { role, groups }: Conte
   )
 }
 
-/** Where to go when this node has no leader, and the consumer has read all that it has. */
-export function nodeWithLeader({ settings, role, clock }: Context): number {
-  if (!mayBeKnownAsLeader(role, clock.monotonicMs())) return LEADER
+/**
+ * Where to go when this node has no leader, and nothing more for the consumer. Depending on the age
+ * of its route any id may lead back here, so each further pull gets the next one.
+ */
+export function nodeWithLeader(sysFlag: number, { settings, role, clock }: Context): number {
   const peers = role.members.length > 0 ? role.members : settings.peers
-  const other = peers.find(({ id }) => id !== settings.dLegerSelfId)
-  return other === undefined ? LEADER : followerBrokerId(other.id)
+  const others = peers.filter(({ id }) => id !== settings.dLegerSelfId)
+  const isKnownAsLeader = (sysFlag & PullSysFlag.COMMIT_OFFSET) !== 0
+  const ids = [
+    ...(isKnownAsLeader ? [] : [LEADER]),
+    ...others.map(({ id }) => followerBrokerId(id)),
+  ]
+  const nowMs = clock.monotonicMs()
+  const turn = Math.floor((nowMs - (role.leaderlessSinceMs ?? nowMs)) / LEADERLESS_HOLD_MS)
+  return ids[turn % ids.length] ?? LEADER
 }
 
 /** Where to go when this node closes its connections in a moment. `sysFlag` is that of the pull. */

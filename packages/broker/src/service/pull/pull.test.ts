@@ -266,15 +266,18 @@ test('a leaderless node sends consumers elsewhere once they have read what it ha
   assert.equal(broker.answerTo(held), undefined, 'an election is no reason')
   broker.agent.setLeaderless(true)
   broker.run()
-  // In the route of its consumers, id 0 is still this node.
-  assert.deepEqual(next(broker.answerTo(held)), [19, '2'])
+  assert.deepEqual(next(broker.answerTo(held)), [19, '0'])
   assert.equal(pull(broker)?.code, 0, 'what is there is still given')
-  broker.advance(60_001)
-  const later = atEnd()
-  broker.run()
-  assert.equal(broker.answerTo(later), undefined, 'consumers do not spin')
-  broker.advance(500)
-  assert.deepEqual(next(broker.answerTo(later)), [19, '0'])
+  const afterHold = (opaque) => {
+    broker.run()
+    assert.equal(broker.answerTo(opaque), undefined, 'consumers do not spin')
+    broker.advance(500)
+    return broker.answerTo(opaque)
+  }
+  assert.deepEqual(next(afterHold(atEnd())), [19, '2'], 'id 0 has led back here')
+  // Its heartbeat went with the connection that was reset.
+  const unknown = afterHold(broker.post({ code: 11, ext: pullExt({ sysFlag: '2' }) }))
+  assert.deepEqual([...next(unknown), unknown?.ext.nextBeginOffset], [20, '3', '0'])
 })
 
 test('a node without others lets consumers ask again later when it stops', (t) => {

@@ -10,11 +10,12 @@ import { BodyAnswer } from '../../shared/answer-frames.ts'
 import type { TopicConfig } from '../../state/configs.ts'
 import type { BrokerContext, Handler, Needs } from '../context/context.ts'
 import { answerLater, failureAnswer } from '../context/failures.ts'
-import type { Answer, BrokerRequest, Ticket } from '../context/request.ts'
+import { type Answer, type BrokerRequest, RequestError, type Ticket } from '../context/request.ts'
+import { type Subscription, tagSubscription } from '../groups/subscription.ts'
 import { isBatchOf, isOfQueue, readAhead, readInto } from '../messages/read-message.ts'
 import { StatName, WHOLE_BROKER } from '../stats/stats.ts'
 import { topicToRead } from '../topics/light-topics.ts'
-import { nextNode, nodeAfterThis, nodeWithLeader } from './next-node.ts'
+import { LEADERLESS_HOLD_MS, nextNode, nodeAfterThis, nodeWithLeader } from './next-node.ts'
 import { readsByPriority } from './priority-order.ts'
 import { runFiltered } from './pull-filter.ts'
 import {
@@ -22,6 +23,7 @@ import {
   checkPull,
   currentSubscription,
   PullForbidden,
+  readPullRequest,
   topicMissing,
 } from './pull-request.ts'
 import { type PullLimits, PullScan } from './pull-scan.ts'
@@ -43,6 +45,10 @@ export const handlePull: Handler = (request, context) => {
   try {
     checked = checkPull(request, context)
   } catch (error) {
+    const isUnknown =
+      error instanceof RequestError && error.code === ResponseCode.SUBSCRIPTION_NOT_EXIST
+    if (isUnknown && context.role.leaderlessSinceMs !== undefined && sendOn(request, context))
+      return undefined
     if (!(error instanceof PullForbidden)) throw error
     return {
       code: error.code,
@@ -60,6 +66,32 @@ export const handlePull: Handler = (request, context) => {
   context.priorityOrder.note(readerOf(checked), queueId, queueOffset, nowMs)
   const deadlineMs = waiting === 'allowed' ? deadlineOf(checked, context) : nowMs
   return answerInTurn(checked, request.ticket, context, waiting, deadlineMs)
+}
+
+/**
+ * A leaderless node has reset its connections, and so lost the subscriptions. An error would keep
+ * the consumer here until its next heartbeat. False: the pull cannot be held.
+ */
+function sendOn(request: BrokerRequest, context: BrokerContext): boolean {
+  const { ticket } = request
+  const { topic, queueId, queueOffset, sysFlag } = readPullRequest(request)
+  const queue = context.store.queues.obtain(topic, queueId)
+  const resume = (): void => {
+    const ext = {
+      suggestWhichBrokerId: String(nodeWithLeader(sysFlag, context)),
+      nextBeginOffset: String(queueOffset),
+      minOffset: String(queue.minOffset),
+      maxOffset: String(queue.maxOffset),
+    }
+    const remark = 'this replica has no leader'
+    context.answer(ticket, { code: ResponseCode.PULL_RETRY_IMMEDIATELY, remark, ext })
+  }
+  const deadlineMs = context.clock.monotonicMs() + LEADERLESS_HOLD_MS
+  const subscription = tagSubscription(topic, undefined, 0) as Subscription
+  // No message ends this wait.
+  const never = { queueOffset: Number.POSITIVE_INFINITY, subscription }
+  const pull = { ticket, queue, ...never, deadlineMs, heapIndex: -1, resume }
+  return !ticket.oneWay && !context.held.isDraining && context.held.hold(pull)
 }
 
 function readerOf({ topic, pull }: CheckedPull): { topic: TopicConfig; group: string } {
@@ -121,9 +153,6 @@ function commitOffset(
   context.offsets.update(pull.topic, pull.group, pull.queueId, pull.commitOffset, nowMs)
 }
 
-/** Not 0: consumers that find no other replica would pull again without a pause. */
-const LEADERLESS_HOLD_MS = 500
-
 const scan = new PullScan()
 
 function answerPull(
@@ -175,7 +204,7 @@ function limitsOf({ pull }: CheckedPull, { settings }: Needs<'settings'>): PullL
 function deadlineOf({ pull }: CheckedPull, context: Needs<'clock' | 'settings' | 'role'>): number {
   const { longPollingEnable, shortPollingTimeMills } = context.settings
   const holdMs = longPollingEnable ? pull.suspendTimeoutMs : shortPollingTimeMills
-  const limitMs = context.role.isLeaderless ? LEADERLESS_HOLD_MS : MAX_HOLD_MS
+  const limitMs = context.role.leaderlessSinceMs === undefined ? MAX_HOLD_MS : LEADERLESS_HOLD_MS
   return context.clock.monotonicMs() + Math.min(holdMs, limitMs)
 }
 
@@ -331,12 +360,14 @@ function pullAnswer(
   remark: string,
   nextBeginOffset: number,
 ): Answer {
-  const isStuck = context.role.isLeaderless && code === ResponseCode.PULL_NOT_FOUND
+  const isStuck =
+    context.role.leaderlessSinceMs !== undefined && code === ResponseCode.PULL_NOT_FOUND
+  const next = isStuck ? nodeWithLeader(checked.pull.sysFlag, context) : nextNode(checked, context)
   return {
     code,
     remark,
     ext: {
-      suggestWhichBrokerId: String(isStuck ? nodeWithLeader(context) : nextNode(checked, context)),
+      suggestWhichBrokerId: String(next),
       nextBeginOffset: String(nextBeginOffset),
       minOffset: String(scan.minOffset),
       maxOffset: String(scan.maxOffset),
