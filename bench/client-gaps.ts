@@ -164,7 +164,9 @@ function outcomeOf(answer: Answer, fromMs: number): Outcome {
       .map(Number)
       .sort((left, right) => left - right),
   )
-  const endMs = times.sync.at(-1) ?? fromMs
+  // A lane that never resumes must not end the measurement.
+  const lastMs = [times.sync, times.async, times.keyed].map((lane) => lane.at(-1) || fromMs)
+  const endMs = Math.max(fromMs, ...lastMs)
   return {
     gaps: perLane((lane) => longestGap(times[lane], fromMs, endMs)),
     failures: perLane((lane) =>

@@ -259,7 +259,7 @@ class BrokerProcess implements RunningBroker {
 
   #onLeaderless(isLeaderless: boolean): void {
     this.#hasResetClients = false
-    if (isLeaderless) this.#log('warn', 'no leader is known: clients are sent to other replicas')
+    if (isLeaderless) this.#log('info', 'no leader is known: clients are sent to other replicas')
     this.#tell(this.#broker, { kind: 'leaderless', isLeaderless })
     this.#brokerBell?.ring()
     if (!this.#closing) this.#registrar.setLeaderless(isLeaderless)
