@@ -11,7 +11,13 @@ export type ThreadLayout = (typeof THREAD_LAYOUTS)[number]
 export const LAYOUT_VARIABLE = 'RINGLEDGER_TEST_THREADS'
 
 /** The other test files of these two folders run folded. */
-export const SEPARATE_FILES: readonly string[] = []
+export const SEPARATE_FILES: readonly string[] = [
+  'test/chaos/bad-disk.test.ts',
+  'test/chaos/leader-loss.test.ts',
+  'test/chaos/nemesis.test.ts',
+  'test/clients/go.test.ts',
+  'test/clients/tls.test.ts',
+]
 
 /** For tests that alternate between cases or replicas: even turns are separate. */
 export function layoutOfTurn(turn: number): ThreadLayout {

@@ -2,9 +2,11 @@
  * The processes of one group, with a member on each server of a lab. The history gets the line
  * about a new process after the old one has ended and before the new one is there.
  */
+
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { OwnProcess } from '../harness/line-process.ts'
+import { layoutOfTurn, type ThreadLayout } from '../harness/thread-layout.ts'
 import { ROOT } from '../support/run-command.ts'
 import type { ClientsConfig } from './clients.ts'
 import type { Lab, LabNode } from './lab.ts'
@@ -29,6 +31,11 @@ export interface MembersOptions {
   readonly onStart: (nodeId: string) => void
   /** Called when a process ended by itself or reported something wrong. */
   readonly onTrouble: (text: string) => void
+}
+
+/** Brokers of both layouts are in one group, and the faults move leadership between them. */
+export function layoutOf(lab: Lab, id: string): ThreadLayout {
+  return layoutOfTurn(lab.nodes.findIndex((node) => node.id === id))
 }
 
 export class Members {
@@ -117,6 +124,7 @@ export class Members {
       dLegerPeers: lab.nodes.map((node) => `${node.id}-${node.peerHost}:${peers}`).join(';'),
       dLegerSelfId: id,
       mappedFileSizeCommitLog: BROKER_SEGMENT_BYTES,
+      threads: layoutOf(lab, id),
     }
     const path = join(directory, `${id}.conf`)
     const lines = Object.entries(settings).map((pair) => pair.join('='))

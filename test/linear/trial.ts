@@ -12,7 +12,7 @@ import { type Finding, HistoryCheck } from './checker.ts'
 import type { ClientsConfig } from './clients.ts'
 import { CHANGES, type Line, nowNs, type OperationLine, type Outcome } from './history.ts'
 import { CLIENT, Lab } from './lab.ts'
-import { Members, type Target } from './members.ts'
+import { layoutOf, Members, type Target } from './members.ts'
 import { type FaultKind, Nemesis } from './nemesis.ts'
 
 export interface TrialOptions {
@@ -42,6 +42,8 @@ export interface TargetResult {
 
 export interface TrialResult {
   readonly seed: number
+  /** The setting `threads` of each broker. */
+  readonly threads: Readonly<Record<string, string>>
   readonly elapsedMs: number
   readonly faults: Record<FaultKind, number>
   readonly faultsByName: Record<string, number>
@@ -273,6 +275,7 @@ class Trial {
     const clean = targets.every(({ findings }) => findings.every(isFine))
     return {
       seed: this.#options.seed,
+      threads: Object.fromEntries(NODE_IDS.map((id) => [id, layoutOf(this.#lab, id)])),
       elapsedMs: Math.round(performance.now() - this.#beganMs),
       faults: this.#faults,
       faultsByName: this.#faultsByName,
