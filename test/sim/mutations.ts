@@ -158,9 +158,9 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: 'tail-without-checksum',
     file: 'packages/protocol/src/dledger/entry-scan.ts',
-    find: 'return checkEntry(bytes, view, this.offset, availableBytes, expected)',
-    replace: `const found = checkEntry(bytes, view, this.offset, availableBytes, expected)
-    return found === 'bodyCrc' || found === 'chainCrc' ? 'ok' : found`,
+    find: "if (found !== 'ok' || expected.previousChainCrc !== undefined) return found",
+    replace: `if (found === 'bodyCrc' || found === 'chainCrc') return 'ok'
+    if (found !== 'ok' || expected.previousChainCrc !== undefined) return found`,
     breaks: 'a torn entry in the tail is taken for whole',
     seeds: 300,
   },
