@@ -486,4 +486,13 @@ export const MUTATIONS: readonly Mutation[] = [
     seeds: 200,
     from: 58,
   },
+  {
+    name: 'reset-keeps-repairs',
+    file: 'packages/engine/src/core/ledger-core.ts',
+    find: 'forget(truncated.endPosition, replica.raft.status().firstPosition)',
+    replace: 'forget(truncated.endPosition)',
+    breaks: 'a replica asks for ever for a corrupt entry that a reset of its log has deleted',
+    seeds: 200,
+    from: 6_003_145,
+  },
 ]

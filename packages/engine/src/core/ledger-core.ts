@@ -680,7 +680,8 @@ export class LedgerCore {
       onHardStateSaved: (id) => replica.onHardStateSaved(id),
       onTruncated: (truncated) => {
         this.files.forget(truncated.endPosition)
-        this.#repairer.forget(truncated.endPosition)
+        // A reset is reported as a truncation too, and deletes everything before its position.
+        this.#repairer.forget(truncated.endPosition, replica.raft.status().firstPosition)
         hooks.onCut?.(truncated.endPosition, truncated.lastIndex)
         replica.onTruncated(truncated.id, truncated)
       },
