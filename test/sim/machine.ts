@@ -532,6 +532,8 @@ export class Machine implements Witness, Host {
       world.scheduler.plan(randomBetween(this.random, 0, 2), EventKind.turn, this.number, this.life)
     }
     if (process.agent.closed) {
+      // Closing writes what a tick has appended since the last turn.
+      this.look()
       world.nemesis.onClosed(this.number)
       return
     }
