@@ -79,7 +79,8 @@ export async function forceGroup(world: Group, random: Random): Promise<void> {
 }
 
 function holdsNothing({ process, log, damaged }: Machine): boolean {
-  return log.last < 0 && !damaged && process?.raft.identity.groupId === ''
+  const hasConfiguration = (process?.raft.memberList.firstPosition ?? -1) >= 0
+  return log.last < 0 && !damaged && !hasConfiguration && process?.raft.identity.groupId === ''
 }
 
 /** No store has an entry that could be saved. */

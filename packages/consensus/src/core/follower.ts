@@ -7,7 +7,7 @@
 import { Standing } from '@ringledger/base'
 import { beginRecovery, endRecoveryAt, endRecoveryUnderOlderLeader } from './admission.ts'
 import { adoptGroupId, isFounding } from './founding.ts'
-import { changeIdentity, isRecovering } from './identity.ts'
+import { changeIdentity, counts, isRecovering } from './identity.ts'
 import { applyLists, hasMember, takeLists } from './members.ts'
 import {
   type Admit,
@@ -83,6 +83,8 @@ export function onMembers(state: RaftState, message: Members): void {
 export function onRemoved(state: RaftState, { from, committed }: Removed): void {
   const { lists } = state
   if (committed.firstPosition <= lists.committed.firstPosition) return
+  // A replica on a new disk may have its configuration from a group that was forced anew since.
+  if (!counts(state, from)) return
   // A leader finds out by itself, because no majority answers it.
   if (state.role === Role.leader || hasMember(committed, state.config.selfId)) return
   const isOlder = lists.latest !== null && lists.latest.firstPosition <= committed.firstPosition

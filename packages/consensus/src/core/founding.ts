@@ -9,6 +9,7 @@ import { type ReplicaIdentity, Standing } from '@ringledger/base'
 import { beginRecovery } from './admission.ts'
 import type { NodeId } from './config.ts'
 import { changeIdentity, counts, isRecovering } from './identity.ts'
+import { CONFIGURED } from './members.ts'
 import { NO_TERM } from './messages.ts'
 import { majorityOf } from './quorum.ts'
 import type { RaftState } from './state.ts'
@@ -91,7 +92,10 @@ export function becomeFounder(state: RaftState, continuesLog: boolean, groupId =
 
 /** A recovering replica that holds nothing yet may start again in a group that an operator forced. */
 export function mayJoinRestored(state: RaftState, candidate: NodeId): boolean {
-  const isEmpty = state.log.lastTerm === NO_TERM && state.identity.groupId === ''
+  // A configuration of the former group would outrank that of the forced one.
+  const hasConfiguration = state.list.firstPosition !== CONFIGURED
+  const isEmpty =
+    state.log.lastTerm === NO_TERM && state.identity.groupId === '' && !hasConfiguration
   const theirs = state.identities.get(candidate)
   const isForced = theirs?.restored === true && theirs.standing !== Standing.member
   return isEmpty && isRecovering(state.healing) && isForced

@@ -436,3 +436,17 @@ test('a leader does not rest while a connected peer lacks entries', () => {
   raft.step({ type: 'peerDisconnected', id: 'n2' })
   assert.equal(raft.restTicks, 4)
 })
+
+test('only a member, not a replica on a new disk, can report that this one was removed', () => {
+  const members = PEERS.map((id) => ({ id, address: `${id}:1`, votes: true }))
+  const committed = { firstPosition: 500, term: 1, members }
+  const votersAfter = (standing) => {
+    const raft = start({ terms: [1] })
+    const identity = { diskId: 'd1', standing, groupId: '', groupCommitted: false, restored: false }
+    raft.step({ type: 'peerConnected', id: 'n1', readsLists: true, identity })
+    raft.step({ type: 'removed', from: 'n1', to: 'n0', term: 1, committed })
+    return raft.memberList.members.map(({ id }) => id).sort()
+  }
+  assert.deepEqual(votersAfter('member'), PEERS)
+  assert.deepEqual(votersAfter('recovering'), ['n0', ...PEERS])
+})
