@@ -154,6 +154,8 @@ export class SimNetwork {
     if (peer >= this.#members) return
     if ((this.#sends[node * this.#members + peer] as number) < 0) return
     this.breakLink(node, peer, false)
+    // Also if the link broke earlier: a closed socket sends nothing that it still held.
+    this.#forget(this.#direction(node, peer))
   }
 
   /** A slow socket has taken what it held. */
@@ -211,6 +213,7 @@ export class SimNetwork {
     for (let peer = 0; peer < this.#members; peer++) {
       if (peer === node) continue
       this.breakLink(node, peer, silently)
+      this.#forget(this.#direction(node, peer))
       this.#sends[node * this.#members + peer] = -1
       this.#told[node * this.#members + peer] = 0
     }
