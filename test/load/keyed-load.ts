@@ -73,8 +73,8 @@ export function keyedSend(topic: string, key: number, sequence: number): Request
 }
 
 export class KeyedLoad {
-  /** Where the consumed messages say that they came from. */
-  readonly bornHosts: Set<string> = new Set()
+  /** Where each consumed message says that it came from. */
+  readonly bornHosts: string[] = []
   /** Remarks of responses that denied a permission. */
   readonly denials: Set<string> = new Set()
   readonly #options: KeyedLoadOptions
@@ -180,7 +180,7 @@ export class KeyedLoad {
       const [key = -1, sequence = -1] = message.body.toString().split(' ', 2).map(Number)
       const placed = { key, sequence, queueOffset: message.queueOffset }
       this.#consumed[queueId]!.set(message.queueOffset, placed)
-      this.bornHosts.add(hostText(message.bornHost).replace(/:\d+$/, ''))
+      this.bornHosts.push(hostText(message.bornHost).replace(/:\d+$/, ''))
     }
     this.#nextOffsets[queueId] = Number(ext.nextBeginOffset)
     return true
