@@ -10,7 +10,8 @@ import { queueEnds } from '../../test/load/read-topic.ts'
 export const TOPIC = 'Resilience'
 const START_ATTEMPTS = 5
 
-export interface GroupOptions extends Pick<ClusterOptions, 'checkout' | 'groupAddress' | 'together'> {
+export interface GroupOptions
+  extends Pick<ClusterOptions, 'checkout' | 'groupAddress' | 'together'> {
   readonly nodes: 1 | 3
   /** Lines for every broker.conf. */
   readonly settings: Readonly<Record<string, string>>

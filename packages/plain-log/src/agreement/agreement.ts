@@ -231,10 +231,7 @@ export class OldLogAgreement {
     const path = join(root, 'config', TAKEN_OVER_FILE)
     if (existsSync(path)) return
     const known = others.map((tables) => tables[TAKEN_OVER_FILE]).find((text) => text !== undefined)
-    writeTableText(
-      path,
-      known ?? this.#broker.joinTables([readTableTexts(root), ...others]),
-    )
+    writeTableText(path, known ?? this.#broker.joinTables([readTableTexts(root), ...others]))
   }
 
   /** A group that has begun without this file has its tables in the log already. */
