@@ -1,6 +1,6 @@
 /**
  * The ports of one thread with clients' sockets: the replica's own, and that of the group address.
- * Owns what happens to connections when the main thread reports a change of leadership.
+ * Routes their connections when the main thread reports a change of leadership.
  */
 import { GroupPort, RemotingListener, type RemotingListenerOptions } from '@ringledger/network'
 import { groupListenPortOf } from '../settings/group-address.ts'

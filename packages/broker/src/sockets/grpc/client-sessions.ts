@@ -20,8 +20,8 @@ export interface SessionConnection {
 }
 
 /**
- * The C++ client ends without a word, and its process goes on with the connection. What is left of
- * it is that it has closed its telemetry and calls nothing. Others that lost it poll at once.
+ * The C++ client shuts down without a notification and keeps its connection open. It only closes
+ * its telemetry stream and stops calling. Other clients that lose that stream poll at once.
  */
 const SILENT_MS = 500
 /** Behind a load balancer, which gives this thread only some of the client's calls. */
