@@ -53,7 +53,7 @@ export type StateRecord =
    * `begin` empties the tables.
    */
   | { kind: 'takeOver'; step: 'begin' | 'end' }
-  /** Releases up to 0.1.0 stop at these, so the first one waits until every member reads them. */
+  /** 0.1.0+f644394 stops at these, so the first one waits until every member reads them. */
   | AccessRecord
 
 export const MAX_OFFSETS_PER_RECORD = 4096

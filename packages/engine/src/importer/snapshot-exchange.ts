@@ -22,7 +22,7 @@ interface Part extends ForeignMessage {
   readonly totalBytes: number
   /** Why there is no snapshot; empty if there is one. */
   readonly refusal: string
-  /** The snapshot of this fetch is no longer held. 0.1.0 does not send or read this field. */
+  /** The snapshot of this fetch is no longer held. 0.1.0+3057885 does not know this field. */
   readonly isGone?: boolean
 }
 

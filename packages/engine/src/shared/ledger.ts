@@ -379,7 +379,7 @@ export interface Ledger {
   /**
    * The same barrier on every member: a follower asks its leader. When it resolves, reads here see
    * everything that was acknowledged anywhere before the call. While the group has no leader it
-   * waits, until `signal` fires. Leaders of releases up to 0.1.0 do not answer.
+   * waits, until `signal` fires. Leaders up to 0.1.0+a89bdad do not respond.
    * @throws AppendError `ABORTED`, `HALTED`, `CLOSED`
    */
   catchUp(options?: { readonly signal?: AbortSignal }): Promise<LogPoint>

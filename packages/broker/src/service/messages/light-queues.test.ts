@@ -106,7 +106,7 @@ test('a damaged unit of a light queue is repaired from the log', (t) => {
   assert.deepEqual(shown(broker, '%LMQ%a'), before)
 })
 
-test('a node that 0.1.0 ran before gets the light queues that it left out', (t) => {
+test('a node that 0.1.0+f644394 ran before gets the light queues that it left out', (t) => {
   const broker = leader(t)
   for (const body of ['m0', 'm1']) send(broker, body, { [NAMES]: '%LMQ%a' })
   const before = shown(broker, '%LMQ%a')

@@ -43,7 +43,7 @@ export interface Checkpoint {
   bootId: string
   handedOver: DispatchMark
   synced: DispatchMark
-  /** Messages are in their light queues. Nodes of 0.1.0 left those out, and do not write this. */
+  /** Messages are in their light queues. 0.1.0+f644394 left those out, and omits this. */
   hasLightQueues?: boolean
 }
 
