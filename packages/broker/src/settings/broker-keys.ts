@@ -124,7 +124,7 @@ class AddressSchema {
 
 class GroupSchema {
   readonly enableDLegerCommitLog: Setting<boolean> = booleanSetting({
-    doc: "true: the log is replicated by Raft, also in a group of one. false: plain mode, one node without Raft on the commit log of RocketMQ's Master, which can take its store back at any time (docs/operate/upgrade.md). RocketMQ's default: false.",
+    doc: "true: the log is replicated by Raft, also in a group of one. false: plain mode, one node without Raft on the commit log of RocketMQ's Master, which can take its store back at any time (docs/operate/migrate.md). RocketMQ's default: false.",
     defaultValue: true,
   })
   readonly brokerRole: Setting<'ASYNC_MASTER' | 'SYNC_MASTER' | 'SLAVE'> = choiceSetting({
@@ -142,7 +142,7 @@ class GroupSchema {
     check: checkName,
   })
   readonly dLegerPeers: Setting<string> = textSetting({
-    doc: 'The members with which the group begins, n0-host:port;n1-host:port;…, written alike on each of them. IPv6 addresses need brackets. Once members were added or removed (docs/operate/three-servers.md#other-servers), the log knows better. Default: a group of one, n0.',
+    doc: 'The members with which the group begins, n0-host:port;n1-host:port;…, written alike on each of them. IPv6 addresses need brackets. Once members were added or removed (docs/operate/three-servers.md#membership-changes), the log knows better. Default: a group of one, n0.',
     defaultValue: '',
     check: checkPeers,
   })
