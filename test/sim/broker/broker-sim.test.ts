@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { promisify } from 'node:util'
 import { occurrences } from '../mutate.ts'
 import { loadWorld } from './loader.ts'
-import { BROKER_MUTATIONS } from './mutations.ts'
+import { BROKER_MUTATIONS, CHANGES } from './mutations.ts'
 
 const RUN = new URL('./run.ts', import.meta.url).pathname
 const run = promisify(execFile)
@@ -29,7 +29,7 @@ test('a failure names its seed and the command that replays it', async () => {
 
 test('the text that each deliberate bug replaces is there exactly once', () => {
   assert.ok(BROKER_MUTATIONS.length >= 25)
-  for (const mutation of BROKER_MUTATIONS) {
+  for (const mutation of CHANGES) {
     assert.equal(occurrences(mutation), 1, `${mutation.name} in ${mutation.file}`)
   }
 })

@@ -5,6 +5,9 @@ import { loadWorld } from './loader.ts'
 
 const { World } = await loadWorld(workerData as string)
 
+// Errors are frequent here, and their stacks cost time. The replay of a seed shows them.
+Error.stackTraceLimit = 1
+
 parentPort?.on('message', async ({ from }: SeedRange) => {
   parentPort?.postMessage(await new World(from).run())
 })

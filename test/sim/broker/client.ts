@@ -131,7 +131,8 @@ export class SimClient {
     const link = new RemotingClient({ connectTimeoutMs: 500 })
     link.onClose = () => this.#links.delete(address)
     link.onRequest = (command, reply) => {
-      reply({ code: ResponseCode.REQUEST_CODE_NOT_SUPPORTED })
+      const isReply = command.code === RequestCode.PUSH_REPLY_MESSAGE_TO_CLIENT
+      reply({ code: isReply ? ResponseCode.SUCCESS : ResponseCode.REQUEST_CODE_NOT_SUPPORTED })
       this.onRequest(command)
     }
     try {

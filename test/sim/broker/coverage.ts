@@ -5,29 +5,34 @@ import { loadWorld } from './loader.ts'
 const BROKER = 'packages/broker/src/'
 const SERVICES = ['send', 'pull', 'pop', 'lite', 'timers', 'transactions', 'locks', 'messages']
 const FOLDERS = ['store', 'state', ...[...SERVICES, 'retention'].map((name) => `service/${name}`)]
+/** They unpack sample stores for unit tests, and no shipped code imports them. */
+const FIXTURES = ['store/sample-store.ts', 'store/found/plain-sample.ts']
 const MIN_PERCENT = 80
 
-/** Resolves with true if every seed passes, and they reach enough of all those lines. */
+/** Resolves with true if every seed passes, and they reach enough lines of each folder. */
 export async function checkCoverage(from: number, seeds: number): Promise<boolean> {
   const folders = FOLDERS.map((folder) => BROKER + folder)
-  const files = await measureCoverage(folders, async () => {
+  const measured = await measureCoverage(folders, async () => {
     const { World } = await loadWorld('')
     for (let seed = from; seed < from + seeds; seed++) {
       const { failure } = await new World(seed).run()
       if (failure !== '') throw new Error(`seed ${seed} failed: ${failure}`)
     }
   })
+  const files = measured.filter(({ file }) => !FIXTURES.includes(file.slice(BROKER.length)))
   for (const one of files.filter(({ gaps }) => gaps.length > 0)) {
     const places = new Set(one.gaps.map(({ within }) => within || '(whole file)'))
     console.log(`${lineOf(one.file.slice(BROKER.length), [one])}; gaps in ${[...places].join(' ')}`)
   }
   console.log('')
+  let lowestPercent = 100
   for (const folder of FOLDERS) {
     const own = files.filter(({ file }) => file.startsWith(`${BROKER}${folder}/`))
     console.log(lineOf(folder, own))
+    lowestPercent = Math.min(lowestPercent, percentOf(own))
   }
   console.log(lineOf('all', files))
-  return percentOf(files) >= MIN_PERCENT
+  return lowestPercent >= MIN_PERCENT
 }
 
 function linesOf(files: readonly FileCoverage[]): number {

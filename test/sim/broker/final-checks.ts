@@ -1,7 +1,7 @@
 /** What must hold on every replica once all have applied the same log. */
 import type { BrokerStore } from '../../../packages/broker/src/store/broker-store.ts'
 import { ensure } from '../failure.ts'
-import { type History, QUEUE_IDS, Topic } from './history.ts'
+import { type History, QUEUE_IDS, Topic, type Unit } from './history.ts'
 
 /** Tables and ends of queues as lines, which must be the same on all replicas. */
 function linesOf({ state, queues }: BrokerStore): string[] {
@@ -22,6 +22,21 @@ export function checkSameState(stores: ReadonlyMap<string, BrokerStore>): void {
       ensure(line === undefined, `${one.name} has ${line}, and ${other.name} has not`)
     }
   }
+}
+
+/** Names a corrupt unit that the replica has not repaired yet. */
+export function unrepairedIn(
+  store: BrokerStore,
+  history: History,
+  corrupt: ReadonlySet<Unit>,
+): string | undefined {
+  const found = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
+  const wrong = history.allUnits().find(({ topic, unit }) => {
+    if (!corrupt.has(unit)) return false
+    if (!store.queues.find(topic, unit.queueId)?.unitAt(unit.queueOffset, found)) return true
+    return found.physicalOffset !== unit.position || found.sizeBytes !== unit.sizeBytes
+  })
+  return wrong && `offset ${wrong.unit.queueOffset} of ${wrong.topic} is never repaired`
 }
 
 /** Every message that the replica has is found by its unique key and by its keys. */

@@ -40,6 +40,10 @@ export interface Sent {
   dueMs: number
   /** Attempts that the broker has not definitely rejected. */
   attempts: number
+  /** When the last attempt got its response. Infinity: one has got none, and may be in flight. */
+  settledMs: number
+  /** The messages that are sent together with it, itself included. */
+  batch: readonly Sent[]
   readonly receipts: Receipt[]
   readonly copies: Unit[]
   /** Why it must never be in its queue. */
@@ -69,8 +73,10 @@ export class History {
   readonly #queues = new Map<string, Unit[]>()
   readonly #loop: EventLoop
   readonly #clocks: Clocks
+  readonly #windowKeys: number
 
-  constructor(loop: EventLoop, clocks: Clocks) {
+  constructor(loop: EventLoop, clocks: Clocks, windowKeys: number) {
+    this.#windowKeys = windowKeys
     this.#loop = loop
     this.#clocks = clocks
   }
@@ -81,6 +87,12 @@ export class History {
     const units = this.#queues.get(key) ?? []
     if (units.length === 0) this.#queues.set(key, units)
     return units
+  }
+
+  allUnits(): { readonly topic: string; readonly unit: Unit }[] {
+    return [...this.#queues].flatMap(([key, units]) => {
+      return units.flatMap((unit) => ({ topic: key.split(' ', 1)[0] as string, unit }))
+    })
   }
 
   isDeleted({ position }: { readonly position: number }): boolean {
@@ -104,12 +116,22 @@ export class History {
     }
     ensure(topic === sent.topic, `${name} is in ${topic}`)
     ensure(sent.forbidden === undefined, `${name} is delivered although it ${sent.forbidden}`)
-    const isRepeated = topic === Topic.ONCE && copies.some((copy) => !this.isDeleted(copy))
+    const isRepeated = topic === Topic.ONCE && this.#mustBeRemembered(sent)
     ensure(!isRepeated, `${name} is stored twice despite store.once`)
     copies.push(unit)
     this.checkCount(sent)
     const earlyMs = sent.dueMs - this.#loop.nowMs - this.#clocks.spreadMs(sent.sentMs)
     ensure(earlyMs <= TOLERANCE_MS, `${name} is delivered ${Math.round(earlyMs)} ms early`)
+  }
+
+  /** A batch is compared as a whole, by the key of its first message. */
+  #mustBeRemembered(sent: Sent): boolean {
+    const isKept = ({ copies }: Sent): boolean => copies.some((copy) => !this.isDeleted(copy))
+    if (sent !== sent.batch[0] || !sent.batch.every(isKept)) return false
+    const since = [...this.sent.values()].filter((other) => {
+      return other.topic === Topic.ONCE && other !== sent && other.settledMs >= sent.sentMs
+    })
+    return since.length < this.#windowKeys
   }
 
   checkCount({ name, copies, attempts }: Sent): void {
@@ -123,13 +145,24 @@ export class QueueReader {
   readonly #name: string
   readonly #store: BrokerStore
   readonly #history: History
-  readonly #nextOffsets = new Map<ConsumeQueue, number>()
+  readonly #corruptUnits: ReadonlySet<Unit>
+  /** By topic, then by queue id. */
+  readonly #nextOffsets = new Map<string, number[]>()
   #readPosition = -1
 
-  constructor(name: string, store: BrokerStore, history: History) {
+  constructor(name: string, store: BrokerStore, history: History, corruptUnits: ReadonlySet<Unit>) {
+    this.#corruptUnits = corruptUnits
     this.#name = name
     this.#store = store
     this.#history = history
+  }
+
+  /** Leaves the queues that a start has not opened to their first use by the broker. */
+  skipKnown(): void {
+    this.#store.queues.forEachEnd((topic, queueId, maxOffset) => {
+      const known = this.#history.unitsOf(topic, queueId).length
+      this.#nextOffsetsOf(topic)[queueId] = Math.min(known, maxOffset)
+    })
   }
 
   readNew(): void {
@@ -139,17 +172,25 @@ export class QueueReader {
     if (store.dispatchedPosition === this.#readPosition) return
     this.#readPosition = store.dispatchedPosition
     try {
-      store.queues.forEachQueue((queue) => this.#readQueue(queue))
+      store.queues.forEachEnd(this.#readIfLonger)
     } catch (error) {
-      if (!(error instanceof DiskError)) throw error
+      if (!(error instanceof DiskError) && error !== store.queues.corruption) throw error
       this.#readPosition = -1
     }
   }
 
-  #readQueue(queue: ConsumeQueue): void {
-    const { topic, queueId, maxOffset } = queue
-    const readOffset = this.#nextOffsets.get(queue) ?? 0
+  #nextOffsetsOf(topic: string): number[] {
+    return this.#nextOffsets.getOrInsertComputed(topic, () => [])
+  }
+
+  readonly #readIfLonger = (topic: string, queueId: number, maxOffset: number): void => {
+    const readOffset = this.#nextOffsetsOf(topic)[queueId] ?? 0
     if (readOffset >= maxOffset || topic.includes(PASSING)) return
+    this.#readQueue(this.#store.queues.find(topic, queueId) as ConsumeQueue, readOffset)
+  }
+
+  #readQueue(queue: ConsumeQueue, readOffset: number): void {
+    const { topic, queueId, maxOffset } = queue
     const units = this.#history.unitsOf(topic, queueId)
     let next = Math.max(readOffset, queue.minOffset)
     const found: Omit<Unit, 'sent'>[] = []
@@ -165,12 +206,12 @@ export class QueueReader {
         break
       }
       const isSame = known.position === unit.position && known.sizeBytes === unit.sizeBytes
-      if (!isSame || known.tagsCode !== unit.tagsCode) {
+      if ((!isSame && !this.#corruptUnits.has(known)) || known.tagsCode !== unit.tagsCode) {
         ensure(false, `${where()} is the message at ${unit.position}, and was ${known.position}`)
       }
       next++
     }
-    this.#nextOffsets.set(queue, next)
+    this.#nextOffsetsOf(topic)[queueId] = next
   }
 
   /** Undefined: this replica cannot read the message now. */

@@ -5,13 +5,22 @@
 import { type Random, randomBetween } from '@ringledger/base'
 
 export interface Limit {
-  /** Below `packages/broker/src`. */
+  /** Relative to `packages/broker/src`. */
   readonly file: string
   readonly name: string
   readonly values: readonly number[]
 }
 
 const KIB = 1024
+const MIB = 1024 * KIB
+const HOUR_MS = 3_600_000
+/** The deduplication window in keys, as shipped and as compiled into the WebAssembly module. */
+export const SHIPPED_WINDOW: number = 2 ** 20
+export const WINDOW = '../../hot-path/src/layout.ts SEEN_KEYS_LIMIT'
+export const EAGER_QUEUES = 'store/broker-store.ts DEFAULT_EAGER_QUEUES'
+export const SCRUB_REST = 'store/repair/queue-scrub.ts REST_MS'
+/** A reserve that leaves 8 KiB of a request ring for requests. */
+const NEARLY_ALL_OF_RING = 7 * MIB - 136 * KIB
 
 function limit(file: string, name: string, ...values: number[]): Limit {
   return { file, name, values }
@@ -44,6 +53,19 @@ export const LIMITS: readonly Limit[] = [
   limit('store/queues/queue-storage.ts', 'DEFAULT_MAX_OPEN_FILES', 4, 256),
   limit('store/dispatch/state-keeper.ts', 'STATE_SAVE_MS', 300, 2_000),
   limit('store/timers/waiting-timers.ts', 'SAVE_MS', 300, 2_000),
+  limit('store/broker-store.ts', 'DEFAULT_EAGER_QUEUES', 2, 1_000),
+  limit('store/repair/queue-scrub.ts', 'REST_MS', HOUR_MS),
+  limit('../../hot-path/src/layout.ts', 'SEEN_KEYS_LIMIT', 6, SHIPPED_WINDOW, SHIPPED_WINDOW),
+  limit('shared/broker-port.ts', 'CONNECTIONS_BYTES', NEARLY_ALL_OF_RING, 512 * KIB, 512 * KIB),
+  limit('../../io/src/files/config.ts', 'DEFAULT_INDEX_SEGMENT_BYTES', 8 * KIB),
+  limit('store/queues/queue-list.ts', 'DEFAULT_SLACK_BYTES', KIB, 256 * KIB),
+  // At their shipped sizes, these buffers cost more garbage collection than all the rest.
+  limit('store/index/index-batch.ts', 'BATCH_ITEMS', 24, 1_024),
+  limit('store/index/index-batch.ts', 'CHAINS', 4, 256),
+  limit('store/index/index-appender.ts', 'MAX_PAGE_BYTES', 16 * KIB),
+  limit('store/index/index-appender.ts', 'ENTRIES_PER_STEP', 8, 1_024),
+  limit('store/index/index-recovery.ts', 'CHUNK_ENTRIES', 16, 1_024),
+  limit('store/entries/log-walk.ts', 'WINDOW_BYTES', 2 * KIB, 64 * KIB),
 ]
 
 const setters = new Map<string, (value: number) => void>()

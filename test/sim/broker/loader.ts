@@ -4,6 +4,7 @@
  * in. Nothing of the broker may have been imported before.
  */
 import { registerHooks } from 'node:module'
+import { posix } from 'node:path'
 import { withLimits } from './limits.ts'
 import { activateBug, withBugs } from './mutations.ts'
 
@@ -22,9 +23,9 @@ export async function loadWorld(mutation: string): Promise<typeof import('./worl
     },
     load(url, context, nextLoad) {
       const loaded = nextLoad(url, context)
-      if (!url.startsWith(BROKER)) return loaded
+      if (!url.startsWith(PACKAGES)) return loaded
       const source = Buffer.from(loaded.source as Uint8Array).toString('utf8')
-      const file = url.slice(BROKER.length)
+      const file = posix.relative(BROKER, url)
       const mutated = mutation === '' ? source : withBugs(`packages/broker/src/${file}`, source)
       return { ...loaded, source: withLimits(file, mutated) }
     },

@@ -5,13 +5,18 @@
  */
 import { mutationNamed } from '../mutate.ts'
 import type { Mutation } from '../mutations.ts'
+import { SHIPPED_WINDOW, WINDOW } from './limits.ts'
 import type { Fault, Scenario } from './settings.ts'
 
 /** Whether a seed has what a bug needs. The others are skipped, which saves most of the runs. */
 type Suits = (scenario: Scenario) => boolean
 
+type Change = Pick<Mutation, 'file' | 'find' | 'replace'>
+
 export interface BrokerMutation extends Mutation {
   readonly suits: Suits
+  /** The second change of a bug that needs two. */
+  readonly second?: Change
 }
 
 /** Each is found within so many seeds that suit it. */
@@ -53,7 +58,7 @@ const POWER_LOSSES: Suits = (seed) =>
   seed.broker.maxIndexNum === 1_024
 const ALONE: Suits = (seed) => seed.nodes === 1 && seed.faultMs > 600 && keepsLog(seed)
 
-const FORMER_DEFECTS: readonly BrokerMutation[] = [
+export const FORMER_DEFECTS: readonly BrokerMutation[] = [
   bug(
     'pop-identity-by-time',
     'a message that was stored while the clock was ahead is never redelivered',
@@ -70,6 +75,21 @@ const FORMER_DEFECTS: readonly BrokerMutation[] = [
     'this.#context.clock.wallMs() - half.storeTimestampMs',
     CLOCK_STEPS,
   ),
+  {
+    ...bug(
+      'delays-after-clock-set-back',
+      'store times stay ahead of a corrected clock, so delayed messages are delivered at once',
+      'service/timers/schedule.ts',
+      'delayMs - ages.ageMs(next, tagsCode - delayMs, queue.maxOffset)',
+      '(tagsCode > Date.now() + delayMs ? 0 : tagsCode - Date.now())',
+      CLOCK_STEPS,
+    ),
+    second: {
+      file: 'packages/broker/src/core/log-appender.ts',
+      find: 'this.#nowMs - wallMs > MAX_HELD_MS',
+      replace: 'false',
+    },
+  },
   bug(
     'once-by-id-alone',
     'store.once acknowledges and drops another message with the same id',
@@ -113,6 +133,14 @@ const FORMER_DEFECTS: readonly BrokerMutation[] = [
     'this.#size >= maxOpenPops',
     (seed) =>
       ALONE(seed) && seed.hasStuckGroup && seed.broker.maxOpenPops === 20 && seed.troubleMs > 6_000,
+  ),
+  bug(
+    'lite-topics-outlive-log',
+    'a lite topic never expires once retention has deleted its last message',
+    'service/lite/lite-expiry.ts',
+    'logBeginsMs < 0 ? queue.writtenAtMs : Math.min(queue.writtenAtMs, logBeginsMs)',
+    'Infinity',
+    ALONE,
   ),
   bug(
     'open-transactions-deleted',
@@ -186,6 +214,26 @@ const IN_DELIVERY: readonly BrokerMutation[] = [
     'service/messages/light-queues.ts',
     '{ next, stored: next, underWay: 0 }',
     '{ next: 0, stored: 0, underWay: 0 }',
+  ),
+  bug(
+    'lite-counters-stale',
+    'a leader that returns gives offsets in lite topics that another leader has given',
+    'service/messages/light-queues.ts',
+    'this.#counters = new Map()',
+    'undefined',
+    (seed) => FAILOVERS(seed) && seed.favouriteKind === 'lite' && seed.faults.kill === 0,
+  ),
+  bug(
+    'once-window-halved',
+    'store.once forgets keys before the end of its window',
+    'store/index/seen-keys.ts',
+    'this.#older.has(keyHash)',
+    'false',
+    (seed) =>
+      ALONE(seed) &&
+      seed.favouriteKind === 'once' &&
+      !seed.usesWebAssembly &&
+      seed.limits[WINDOW] !== SHIPPED_WINDOW,
   ),
   bug(
     'commit-not-looked-up',
@@ -283,6 +331,24 @@ const IN_STORE_AND_LEADERSHIP: readonly BrokerMutation[] = [
     POWER_LOSSES,
   ),
   bug(
+    'index-not-synced',
+    'the checkpoint counts index entries as synced that are not',
+    'store/dispatch/write-back.ts',
+    'queues.syncStep() || index.syncStep()',
+    'queues.syncStep()',
+    (seed) =>
+      POWER_LOSSES(seed) &&
+      seed.faults.lostFiles + seed.faults.unitRot + seed.faults.indexRot === 0,
+  ),
+  bug(
+    'units-not-scrubbed',
+    'a corrupt unit that no consumer reads is never repaired',
+    'store/repair/queue-repair.ts',
+    'this.repairUnit(queue, at, end)',
+    'undefined',
+    mostly('unitRot'),
+  ),
+  bug(
     'waiting-timers-deleted',
     'retention deletes timer messages that wait',
     'store/broker-store.ts',
@@ -326,11 +392,20 @@ export const BROKER_MUTATIONS: readonly BrokerMutation[] = [
   ...IN_STORE_AND_LEADERSHIP,
 ]
 
+/** Every change, under the name of its bug. */
+export const CHANGES: readonly BrokerMutation[] = BROKER_MUTATIONS.flatMap((one) => {
+  return one.second === undefined ? [one] : [one, { ...one, ...one.second }]
+})
+
 let activeBug = ''
 
 /** Switches this bug on and all others off. @throws Error for an unknown name */
 export function activateBug(name: string): void {
   activeBug = mutationNamed(name, BROKER_MUTATIONS).name
+}
+
+export function deactivateBugs(): void {
+  activeBug = ''
 }
 
 /** Called by the shipped files as the loader has changed them. */
@@ -340,7 +415,7 @@ export function isActiveBug(name: string): boolean {
 
 /** The source with a switch at the place of each of its bugs. `file` is a path from the root. */
 export function withBugs(file: string, source: string): string {
-  const own = BROKER_MUTATIONS.filter((one) => one.file === file)
+  const own = CHANGES.filter((one) => one.file === file)
   if (own.length === 0) return source
   let changed = source
   for (const { name, find, replace } of own) {

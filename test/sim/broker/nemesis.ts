@@ -5,6 +5,13 @@
 import { dirname } from 'node:path'
 import { type Random, randomBetween } from '@ringledger/base'
 import type { FakeDisk, FakeOperation } from '@ringledger/io'
+import {
+  CQ_UNIT_BYTES,
+  fileNameOfOffset,
+  KEY_INDEX_ENTRY_BYTES,
+  keyIndexEntryAt,
+  keyIndexSlotAt,
+} from '@ringledger/protocol'
 import { Ending } from '../ending.ts'
 import type { Task } from './event-loop.ts'
 import type { SimNode } from './node.ts'
@@ -16,6 +23,7 @@ export const UsedRatio = { EXPIRED: 0.8, FORCED: 0.87, FULL: 0.95 } as const
 const STEPS_MS = [400, 3_000, 120_000, 2 * 3_600_000]
 /** What a start must build again from the log if somebody has removed it. */
 const DERIVED_FILES = ['consumequeue', 'consumequeue/T/1', 'index', 'ringledger-dispatch']
+const LAG_MS = 7_000
 const OPERATIONS: readonly FakeOperation[] = ['write', 'write', 'fdatasync', 'open', 'rename']
 
 export interface Cluster extends Surroundings {
@@ -32,6 +40,7 @@ export class Nemesis {
   readonly #victim: SimNode
   #backup: FakeDisk | undefined
   #hasLostDisk = false
+  #lagsUntilMs = 0
 
   constructor(world: Cluster) {
     this.#world = world
@@ -132,21 +141,27 @@ export class Nemesis {
       }
     },
     lagBehindRetention: () => {
-      const node = pick(this.#random, this.#world.nodes)
-      node.stop(Ending.kill, 5_000)
+      const { loop, nodes } = this.#world
+      if (loop.nowMs < this.#lagsUntilMs) return
+      const node = pick(this.#random, nodes)
+      this.#lagsUntilMs = loop.nowMs + LAG_MS
+      node.stop(Ending.kill, LAG_MS)
       for (const { disk } of this.#others(node)) {
-        this.#set(disk, 'shownUsedRatio', UsedRatio.FORCED, 0, 5_000)
+        this.#set(disk, 'shownUsedRatio', UsedRatio.FORCED, 0, LAG_MS)
       }
     },
     lostDisk: () => this.#loseDisk(this.#victim),
     lostFiles: (node, lastsMs) => {
       const path = `${node.settings.storePathRootDir}/${pick(this.#random, DERIVED_FILES)}`
       node.stop(Ending.kill, lastsMs)
+      node.hasBadDerivedFiles = true
       node.disk.removeAll(path)
       if (node.disk.exists(dirname(path))) node.disk.syncDirectory(dirname(path))
       this.#world.say(node.name, `loses ${path}`)
     },
     rot: () => this.#rot(this.#victim),
+    unitRot: (node, lastsMs) => this.#rotUnit(node, lastsMs),
+    indexRot: (node, lastsMs) => this.#rotIndex(node, lastsMs),
     nameServer: (_node, lastsMs) => this.#world.restartNameServer(lastsMs),
   }
 
@@ -233,5 +248,39 @@ export class Nemesis {
     disk.flipBit(path, offset, randomBetween(this.#random, 0, 8))
     this.#world.say(node.name, `a bit flips at ${position}`)
     this.#world.count('flips')
+  }
+
+  /** Flips a bit in the position or size of a consume queue's unit, while the process is down. */
+  #rotUnit(node: SimNode, downMs: number): void {
+    const { storePathRootDir, mappedFileSizeConsumeQueue } = node.settings
+    const known = pick(this.#random, this.#world.history.allUnits())
+    if (known === undefined) return
+    const { topic, unit } = known
+    const position = unit.queueOffset * CQ_UNIT_BYTES
+    const offset = position % mappedFileSizeConsumeQueue
+    const file = `${topic}/${unit.queueId}/${fileNameOfOffset(position - offset)}`
+    node.stop(Ending.kill, downMs / 4)
+    node.corruptUnits.add(unit)
+    const byte = offset + randomBetween(this.#random, 4, 12)
+    this.#flipDerived(node, `${storePathRootDir}/consumequeue/${file}`, byte)
+  }
+
+  /** Flips a bit in a slot or link of the newest index file. A power loss has it checked. */
+  #rotIndex(node: SimNode, downMs: number): void {
+    const { storePathRootDir, maxHashSlotNum } = node.settings
+    const number = randomBetween(this.#random, 1, 20)
+    const link = keyIndexEntryAt(number, maxHashSlotNum) + KEY_INDEX_ENTRY_BYTES - 4
+    const word = pick(this.#random, [link, keyIndexSlotAt(number, maxHashSlotNum)])
+    const directory = `${storePathRootDir}/index`
+    node.stop(Ending.power, downMs / 4)
+    this.#flipDerived(node, `${directory}/${node.disk.list(directory).at(-1)}`, word + 3)
+  }
+
+  #flipDerived(node: SimNode, path: string, position: number): void {
+    if (position >= (node.disk.stat(path)?.sizeBytes ?? 0)) return
+    node.hasBadDerivedFiles = true
+    node.disk.flipBit(path, position, randomBetween(this.#random, 0, 8))
+    this.#world.say(node.name, `a bit flips at ${position} of ${path}`)
+    this.#world.count('derivedFlips')
   }
 }

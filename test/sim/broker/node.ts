@@ -7,11 +7,15 @@ import { FakeDisk } from '@ringledger/io'
 import type { NodeSettings } from '../../../packages/broker/src/settings/node-settings.ts'
 import type { BrokerStore } from '../../../packages/broker/src/store/broker-store.ts'
 import { Ending } from '../ending.ts'
-import { ensure, SimFailure } from '../failure.ts'
+import { ensure } from '../failure.ts'
 import { Host } from './event-loop.ts'
+import type { Unit } from './history.ts'
 import { type ProcessHost, SimProcess } from './process.ts'
 import { addressOf, nodeSettingsOf } from './settings.ts'
 import type { Surroundings } from './surroundings.ts'
+
+/** The log line of a start that gives up queues and index, unless a reset of the log forces it. */
+const REBUILD = /built again from the log: (?!the log begins behind them)/
 
 export class SimNode implements ProcessHost {
   readonly world: Surroundings
@@ -27,6 +31,9 @@ export class SimNode implements ProcessHost {
   diskChanges = 0
   /** A failure of the disk was injected since the last start, so the process may end. */
   hasDiskFault = false
+  /** Files of queues or index were removed or corrupted. Nothing else may cost their rebuild. */
+  hasBadDerivedFiles = false
+  readonly corruptUnits: Set<Unit> = new Set()
   /** The process ends in the middle of a change of the disk, when so many more have been done. */
   #changesLeft = Number.POSITIVE_INFINITY
   #ending: Ending = Ending.kill
@@ -126,11 +133,15 @@ export class SimNode implements ProcessHost {
 
   onLog(level: string, line: string): void {
     this.world.say(this.name, `${level}: ${line}`)
+    ensure(this.hasBadDerivedFiles || !REBUILD.test(line), `${this.name} has lost files: ${line}`)
   }
 
   #onError(error: unknown): void {
-    const isOfDisk = error instanceof LedgerError && error.code.startsWith('DISK_')
-    if (error instanceof SimFailure || !isOfDisk || !this.hasDiskFault) throw error
+    if (!(error instanceof LedgerError)) throw error
+    const isOfDisk = error.code.startsWith('DISK_') && this.hasDiskFault
+    // A queue that a start has not opened shows only at its first use that it lacks units.
+    const isOfQueue = this.hasBadDerivedFiles && this.store?.queues.corruption !== undefined
+    if (!isOfDisk && !(isOfQueue && error.code === 'CORRUPT')) throw error
     this.onLog('error', error.message)
     this.stop(Ending.kill)
   }

@@ -3,7 +3,7 @@
  * the membership while faults last. Owns the promises that an acknowledged change is in the tables,
  * and that a user has no permission that was never granted or has been revoked.
  */
-import { formatProperties, RequestCode, ResponseCode } from '@ringledger/protocol'
+import { decodeMessage, formatProperties, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { DOUBTED_SENDS } from '../../../packages/broker/src/core/granted-sends.ts'
 import type { ReplicatedState } from '../../../packages/broker/src/state/replicated-state.ts'
 import { ensure } from '../failure.ts'
@@ -16,9 +16,9 @@ import type { Model, Surroundings } from './surroundings.ts'
 const GROUPS = ['G', 'Pull', 'Stuck', 'Locking']
 const ATTRIBUTES: Readonly<Record<string, string>> = {
   [Topic.ONCE]: '+store.once=true',
-  [Topic.LITE]: '+message.type=LITE',
+  [Topic.LITE]: '+message.type=LITE,+lite.topic.expiration=1440',
 }
-/** Requests that only read. Their results are not modelled, but they must not harm the broker. */
+/** Requests that only read. Messages that they return are checked; none may harm the broker. */
 const QUERIES: readonly number[] = [
   RequestCode.GET_MAX_OFFSET,
   RequestCode.GET_MIN_OFFSET,
@@ -100,7 +100,13 @@ export class Operator implements Model {
     const group = `${topic}Group`
     const client = this.#client
     if (await this.#succeeds(createGroup(group), group)) this.#exists.set(group, true)
-    if (!(await this.#succeeds(createTopic(topic), topic))) return
+    const firstSend = {
+      code: RequestCode.SEND_MESSAGE_V2,
+      ext: { ...sendFields(topic), c: 'TBW102' },
+      body: 'first',
+    }
+    const creation = pick(this.#world.random, [createTopic(topic), firstSend])
+    if (!(await this.#succeeds(creation, topic))) return
     this.#exists.set(topic, true)
     const queue = { consumerGroup: group, topic, queueId: 0 }
     const pop = { ...queue, maxMsgNums: 1, invisibleTime: 500, initMode: 0, order: false }
@@ -134,7 +140,13 @@ export class Operator implements Model {
       ...{ key: `key-${unit?.sent?.name}`, maxNum: 8, beginTimestamp: 0 },
       ...{ endTimestamp: loop.wallMs(), timestamp: loop.wallMs() - 1_000 },
     }
-    await this.#client.ask({ code, ext }, '', this.#client.anyReplica())
+    const response = await this.#client.ask({ code, ext }, '', this.#client.anyReplica())
+    if (response?.code !== ResponseCode.SUCCESS || unit === undefined) return
+    if (code !== RequestCode.QUERY_MESSAGE && code !== RequestCode.VIEW_MESSAGE_BY_ID) return
+    for (let at = 0; at < response.body.length; at += response.body.readInt32BE(at)) {
+      const found = history.sentAs(decodeMessage(response.body, at))
+      ensure(found === unit.sent, `a query for ${unit.sent?.name} finds ${found.name}`)
+    }
   }
 
   /** One step: adds the replica that is outside, promotes a learner, or removes a voter. */

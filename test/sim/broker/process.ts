@@ -20,11 +20,13 @@ import type {
   CoreNote,
   SharedParts,
 } from '../../../packages/broker/src/shared/wiring.ts'
+import { SEEN_COUNT } from '../../../packages/hot-path/src/layout.ts'
 import { NO_OLD_LOG } from '../../../packages/plain-log/src/index.ts'
 import { SLOT_MS } from '../scheduler.ts'
 import { SimBell } from './bell.ts'
 import { type Host, Thread } from './event-loop.ts'
-import { QueueReader } from './history.ts'
+import { QueueReader, type Unit } from './history.ts'
+import { EAGER_QUEUES, SHIPPED_WINDOW, WINDOW } from './limits.ts'
 import { Registration } from './registration.ts'
 import type { Surroundings } from './surroundings.ts'
 
@@ -40,6 +42,8 @@ export interface ProcessHost {
   readonly boots: number
   /** Additional time that a step of the IO thread takes. */
   readonly slowDiskMs: number
+  /** Their copies in the files of this node may be wrong until they are repaired. */
+  readonly corruptUnits: ReadonlySet<Unit>
   /** Runs one event of any thread. */
   guard(run: () => void): void
   onHalted(reason: string): void
@@ -181,8 +185,7 @@ export class SimProcess {
     const node = this.#node
     const { loop, random } = node.world
     const { arena, ioPort: port, coreBell: coreDoorbell } = this.#shared
-    const config = { ...ledgerSettingsOf(this.#settings).store, indexSegmentBytes: 32 * 256 }
-    const { store, recovered } = openStore(config, node.disk)
+    const { store, recovered } = openStore(ledgerSettingsOf(this.#settings).store, node.disk)
     const clock = this.#clock
     const agent = new IoAgent({ store, port, arena: new LogArena(arena), coreDoorbell, clock })
     const bell = new SimBell(port.doorbell, loop, this.threads.io)
@@ -214,7 +217,9 @@ export class SimProcess {
         note: (note) => this.#onNote(note),
       },
     )
-    const reader = new QueueReader(name, broker.store, world.history)
+    const reader = new QueueReader(name, broker.store, world.history, this.#node.corruptUnits)
+    const narrowWindow = this.#windowNarrower()
+    if (world.scenario.limits[EAGER_QUEUES] !== 1_000) reader.skipKnown()
     this.broker = broker
     bell.repeat(() => {
       const rest = this.#restOfDuty
@@ -225,9 +230,25 @@ export class SimProcess {
         this.#isBrokerClosed = this.threads.broker.isDead = true
         return
       }
+      narrowWindow()
       broker.step()
       reader.readNew()
     })
+  }
+
+  /**
+   * The WebAssembly module has the deduplication window compiled in. The returned function counts
+   * all but the seed's window as used, whenever the module has begun a new table of keys.
+   */
+  #windowNarrower(): () => void {
+    const unusedKeys = SHIPPED_WINDOW - (this.#node.world.scenario.limits[WINDOW] as number)
+    const memory = this.#shared.workMemory
+    if (memory === undefined || unusedKeys === 0) return () => {}
+    const count = new Uint32Array(memory.buffer, SEEN_COUNT, 1)
+    return () => {
+      const keys = count[0] as number
+      if (keys < unusedKeys) count[0] = Math.min(keys + unusedKeys, SHIPPED_WINDOW - 1)
+    }
   }
 
   #tell(command: BrokerCommand): void {

@@ -7,6 +7,7 @@ import { randomBetween } from '@ringledger/base'
 import {
   decodeMessage,
   formatProperties,
+  MessageSysFlag,
   parseOffsetMessageId,
   type RemotingCommand,
   RequestCode,
@@ -16,7 +17,7 @@ import {
 import { ensure } from '../failure.ts'
 import { type Request, SimClient } from './client.ts'
 import { EPOCH_MS } from './event-loop.ts'
-import { QUEUE_IDS, type Sent, Topic } from './history.ts'
+import { nameOf, QUEUE_IDS, type Sent, Topic } from './history.ts'
 import { DELAY_LEVELS_MS, pick } from './settings.ts'
 import type { Model, Surroundings } from './surroundings.ts'
 
@@ -30,12 +31,25 @@ const ROLLBACK = 12
 const PREPARED_FLAG = 4
 const KINDS = [
   ...['plain', 'plain', 'batch', 'delayed', 'timer', 'recalled', 'commit', 'rollback'],
-  ...['once', 'once', 'ordered', 'lite'],
+  ...['once', 'once', 'ordered', 'lite', 'reply', 'illegal'],
+]
+/** Each makes a send one that must be rejected. */
+const ILLEGAL_FIELDS: readonly Request['ext'][] = [
+  { e: QUEUE_IDS.length },
+  { f: COMMIT },
+  { f: MessageSysFlag.INNER_BATCH },
+  { b: SystemTopic.SCHEDULE },
+  { b: '%LMQ%own' },
+  { b: 'Unknown', c: 'none' },
 ]
 const TOPICS: Readonly<Record<string, string>> = {
   once: Topic.ONCE,
   ordered: Topic.ORDERED,
   lite: Topic.LITE,
+}
+const FORBIDDEN: Readonly<Record<string, string>> = {
+  rollback: 'was rolled back',
+  illegal: 'is illegal',
 }
 /** Kinds whose response names their offset in the queue that consumers read. */
 const DIRECT: ReadonlySet<string> = new Set(['plain', 'batch', 'once', 'ordered', 'lite'])
@@ -45,6 +59,8 @@ export class Producers implements Model {
   mayLoseTransactions = false
   readonly #world: Surroundings
   readonly #sentOnce: Sent[] = []
+  /** Replies that have reached the client which they name. */
+  readonly #pushed = new Set<string>()
   /** Recalls that may have taken effect. */
   readonly #recalled = new Set<Sent>()
   /** Transactions whose commit was acknowledged. */
@@ -53,6 +69,8 @@ export class Producers implements Model {
   readonly #ended = new Set<Sent>()
   /** Transactions whose outcome the producer knows only after the faults. */
   readonly #undecided = new Set<Sent>()
+  /** Attempts whose outcome is not known, by the first message. */
+  readonly #unsettled = new Map<Sent, number>()
   #working = PRODUCERS
 
   constructor(world: Surroundings) {
@@ -61,7 +79,12 @@ export class Producers implements Model {
       const client = new SimClient(world, `producer${number}`)
       const body = { clientID: client.name, producerDataSet: [{ groupName: 'P' }] }
       client.heartbeat = { code: RequestCode.HEART_BEAT, body }
-      client.onRequest = (command) => this.#onCheck(client, command)
+      client.onRequest = (command) => {
+        if (command.code === RequestCode.CHECK_TRANSACTION_STATE) this.#onCheck(client, command)
+        if (command.code === RequestCode.PUSH_REPLY_MESSAGE_TO_CLIENT) {
+          this.#pushed.add(`${nameOf(command)} to ${client.name}`)
+        }
+      }
       client.run(() => this.#produce(client, number === 0))
     }
   }
@@ -78,7 +101,7 @@ export class Producers implements Model {
   #problemOf(sent: Sent): string | undefined {
     const { history, scenario } = this.#world
     const { kind, receipts, copies } = sent
-    if (DIRECT.has(kind)) {
+    if (DIRECT.has(kind) || kind === 'reply') {
       const lost = receipts.find(({ queueId, queueOffset, position }) => {
         const unit = history.unitsOf(sent.topic, queueId)[queueOffset]
         return unit?.sent !== sent || unit.position !== position
@@ -105,6 +128,7 @@ export class Producers implements Model {
     const world = this.#world
     const { random, scenario } = world
     const kinds = KINDS.filter(() => random() < 0.9).concat('plain')
+    if (scenario.favouriteKind !== '') kinds.push(...kinds.map(() => scenario.favouriteKind))
     let inFlight = 0
     if (sendsBurst) {
       const burst = Array.from({ length: scenario.farTimers }, () => this.#create('far'))
@@ -132,12 +156,15 @@ export class Producers implements Model {
     const { random } = this.#world
     if (kind === 'once') return await this.#sendOnce(client)
     const isBatch = kind === 'batch' || (kind === 'ordered' && random() < 0.5)
-    const count = isBatch ? randomBetween(random, 2, 5) : 1
-    const messages = Array.from({ length: count }, () => this.#create(kind))
+    const messages = this.#createSome(kind, isBatch)
     const [sent] = messages as [Sent]
     let response = await this.#send(client, messages)
     if (response === undefined && DIRECT.has(kind)) response = await this.#send(client, messages)
     if (response === undefined) return
+    if (kind === 'reply') {
+      const push = `${sent.name} to ${sent.properties.REPLY_TO_CLIENT}`
+      ensure(this.#pushed.has(push), `the reply ${push} is acknowledged, but was not delivered`)
+    }
     if (kind === 'recalled') await this.#recall(client, sent, response)
     if (!isTransaction(sent)) return
     if (random() < 0.2) this.#undecided.add(sent)
@@ -154,14 +181,23 @@ export class Producers implements Model {
   async #sendOnce(client: SimClient): Promise<void> {
     const { random } = this.#world
     const earlier = random() < 0.5 ? pick(random, this.#sentOnce) : undefined
-    const sent = earlier !== undefined && random() < 0.7 ? earlier : this.#create('once')
+    const isRepetition = earlier !== undefined && random() < 0.7
+    const messages = isRepetition ? earlier.batch : this.#createSome('once', random() < 0.15)
+    const [sent] = messages as [Sent]
     if (sent !== earlier) this.#sentOnce.push(sent)
     if (earlier !== undefined) sent.properties.UNIQ_KEY = earlier.properties.UNIQ_KEY as string
     // As after a timeout, while the first attempt is still in flight.
-    if (random() < 0.2) client.run(() => this.#send(client, [sent]))
+    if (random() < 0.2) client.run(() => this.#send(client, messages))
     for (let attempt = 0; attempt < 3; attempt++) {
-      if ((await this.#send(client, [sent])) !== undefined) return
+      if ((await this.#send(client, messages)) !== undefined) return
     }
+  }
+
+  #createSome(kind: string, isBatch: boolean): Sent[] {
+    const count = isBatch ? randomBetween(this.#world.random, 2, 5) : 1
+    const batch = Array.from({ length: count }, () => this.#create(kind))
+    for (const sent of batch) sent.batch = batch
+    return batch
   }
 
   #create(kind: string): Sent {
@@ -178,9 +214,11 @@ export class Producers implements Model {
       sentMs: loop.nowMs,
       dueMs: 0,
       attempts: 0,
+      settledMs: 0,
+      batch: [],
       receipts: [],
       copies: [],
-      forbidden: kind === 'rollback' ? 'was rolled back' : undefined,
+      forbidden: FORBIDDEN[kind],
       alsoIn: [],
     }
     this.#addProperties(sent)
@@ -194,6 +232,9 @@ export class Producers implements Model {
     const { kind, properties } = sent
     if (random() < 0.3) properties.KEYS = `key-${sent.name}`
     if (kind === 'lite') properties.__LITE_TOPIC = pick(random, LITE_TOPICS)
+    if (kind === 'plain' && random() < 0.1) properties._SYS_MSG_PRIORITY_ = '1'
+    if (kind === 'reply')
+      properties.REPLY_TO_CLIENT = `producer${randomBetween(random, 0, PRODUCERS)}`
     if (isTransaction(sent)) {
       Object.assign(properties, { TRAN_MSG: 'true', PGROUP: 'P' })
     } else if (kind === 'delayed') {
@@ -208,7 +249,7 @@ export class Producers implements Model {
   }
 
   /** Returns the response if it acknowledges the messages. */
-  async #send(client: SimClient, messages: Sent[]): Promise<RemotingCommand | undefined> {
+  async #send(client: SimClient, messages: readonly Sent[]): Promise<RemotingCommand | undefined> {
     const { history, random, loop } = this.#world
     const [first] = messages as [Sent]
     const isBatch = messages.length > 1
@@ -218,12 +259,14 @@ export class Producers implements Model {
       g: loop.wallMs(),
       i: isBatch ? '' : propertiesOf(first),
       m: isBatch,
+      ...(first.kind === 'illegal' && pick(random, ILLEGAL_FIELDS)),
     }
-    const code = isBatch ? RequestCode.SEND_BATCH_MESSAGE : RequestCode.SEND_MESSAGE_V2
     const body = isBatch ? Buffer.concat(messages.map(batchEntryOf)) : first.body
     for (const sent of messages) sent.attempts++
-    const response = await client.ask({ code, ext, body }, first.name)
+    const response = await this.#ask(client, messages, { code: codeOf(first), ext, body })
     if (response === undefined || mayBeStored(response)) return undefined
+    // Only the message id says that a delivered reply is also stored.
+    if (response.ext.msgId === '0') return response
     const ids = response.ext.msgId?.split(',') ?? []
     for (const [at, sent] of messages.entries()) {
       if (response.code !== ResponseCode.SUCCESS) {
@@ -231,6 +274,7 @@ export class Producers implements Model {
         history.checkCount(sent)
         continue
       }
+      ensure(sent.kind !== 'illegal', `${sent.name} is acknowledged`)
       sent.receipts.push({
         queueId: Number(response.ext.queueId),
         queueOffset: Number(response.ext.queueOffset) + at,
@@ -239,6 +283,19 @@ export class Producers implements Model {
       this.#world.count('acknowledged')
     }
     return response.code === ResponseCode.SUCCESS ? response : undefined
+  }
+
+  /** Keeps `settledMs` of the messages. */
+  async #ask(client: SimClient, messages: readonly Sent[], request: Request) {
+    const [first] = messages as [Sent]
+    this.#unsettled.set(first, (this.#unsettled.get(first) ?? 0) + 1)
+    for (const sent of messages) sent.settledMs = Number.POSITIVE_INFINITY
+    const response = await client.ask(request, first.name)
+    if (response === undefined || mayBeStored(response)) return response
+    const left = (this.#unsettled.get(first) as number) - 1
+    this.#unsettled.set(first, left)
+    if (left === 0) for (const sent of messages) sent.settledMs = this.#world.loop.nowMs
+    return response
   }
 
   async #recall(client: SimClient, sent: Sent, { ext: { recallHandle } }: RemotingCommand) {
@@ -252,8 +309,8 @@ export class Producers implements Model {
     if (response?.code === ResponseCode.SUCCESS && isInTime) sent.forbidden = 'was recalled'
   }
 
-  #onCheck(client: SimClient, { code, ext, body }: RemotingCommand): void {
-    if (code !== RequestCode.CHECK_TRANSACTION_STATE || client.misbehaves(0.3)) return
+  #onCheck(client: SimClient, { ext, body }: RemotingCommand): void {
+    if (client.misbehaves(0.3)) return
     const sent = this.#world.history.sentAs(decodeMessage(body, 0))
     const { tranStateTableOffset = '', commitLogOffset = '' } = ext
     this.#world.count('checkBacks')
@@ -276,6 +333,11 @@ export class Producers implements Model {
 function mayBeStored({ code, remark = '' }: RemotingCommand): boolean {
   if (code === ResponseCode.SERVICE_NOT_AVAILABLE) return remark.includes('LEADERSHIP_LOST')
   return code === ResponseCode.SYSTEM_ERROR
+}
+
+function codeOf({ kind, batch }: Sent): number {
+  if (kind === 'reply') return RequestCode.SEND_REPLY_MESSAGE_V2
+  return batch.length > 1 ? RequestCode.SEND_BATCH_MESSAGE : RequestCode.SEND_MESSAGE_V2
 }
 
 function isTransaction({ kind }: Sent): boolean {

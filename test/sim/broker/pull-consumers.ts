@@ -5,12 +5,13 @@
  */
 import {
   decodeMessage,
+  formatProperties,
   type RemotingCommand,
   RequestCode,
   ResponseCode,
 } from '@ringledger/protocol'
 import { ensure } from '../failure.ts'
-import { SimClient } from './client.ts'
+import { type Request, SimClient } from './client.ts'
 import { QUEUE_IDS, type Sent, Topic, type Unit } from './history.ts'
 import { pick } from './settings.ts'
 import type { Model, Surroundings } from './surroundings.ts'
@@ -109,9 +110,23 @@ export class PullConsumer implements Model {
     const units = this.#check(response)
     const unit = units[0]
     if (unit === undefined || !client.misbehaves(0.15)) return
-    const back = { offset: unit.position, group: 'Pull', delayLevel: pick(Math.random, [1, -1]) }
-    const result = await client.ask({ code: RequestCode.CONSUMER_SEND_MSG_BACK, ext: back })
+    const result = await client.ask(this.#sendBackOf(unit))
     if (result?.code === ResponseCode.SUCCESS) this.#sentBack.push(unit)
+  }
+
+  /** To the retry topic or the dead letters, by position or, as after a failure of that, whole. */
+  #sendBackOf({ position, sent }: Unit): Request {
+    const { random } = this.#world
+    const isDead = random() < 0.5
+    if (random() < 0.7) {
+      const ext = { offset: position, group: 'Pull', delayLevel: isDead ? -1 : 1 }
+      return { code: RequestCode.CONSUMER_SEND_MSG_BACK, ext }
+    }
+    const ext = {
+      ...{ a: 'P', b: '%RETRY%Pull', c: 'TBW102', d: 1, e: 0, f: 0, g: 1, h: 0 },
+      ...{ i: formatProperties(new Map([['DELAY', '1']])), j: isDead ? 3 : 1, l: 2 },
+    }
+    return { code: RequestCode.SEND_MESSAGE_V2, ext, body: (sent as Sent).body }
   }
 
   #check({ code, ext, body }: RemotingCommand): Unit[] {

@@ -8,7 +8,13 @@ import { runRanges } from '../jobs.ts'
 import { wholeNumber } from '../options.ts'
 import { checkCoverage } from './coverage.ts'
 import { loadWorld } from './loader.ts'
-import { activateBug, BROKER_MUTATIONS, type BrokerMutation } from './mutations.ts'
+import {
+  activateBug,
+  BROKER_MUTATIONS,
+  type BrokerMutation,
+  deactivateBugs,
+  FORMER_DEFECTS,
+} from './mutations.ts'
 import type { RunResult } from './world.ts'
 
 const HELP = `npm run sim:broker -- [options]: whole brokers and their clients, from a seed
@@ -77,7 +83,8 @@ async function runSeeds(options: Options): Promise<boolean> {
   return failures === 0
 }
 
-async function hunt(mutation: BrokerMutation, { World, scenarioOf }: Loaded): Promise<boolean> {
+async function hunt(mutation: BrokerMutation, loaded: Loaded): Promise<boolean> {
+  const { World, scenarioOf } = loaded
   const { name, seeds, breaks, suits } = mutation
   activateBug(name)
   for (let seed = 1, runs = 0; runs < seeds; seed++) {
@@ -86,10 +93,18 @@ async function hunt(mutation: BrokerMutation, { World, scenarioOf }: Loaded): Pr
     runs++
     if (failure === '') continue
     console.log(`found ${name} in run ${runs}, seed ${seed}: ${failure.split('\n', 1)[0]}`)
-    return true
+    return !FORMER_DEFECTS.includes(mutation) || (await passesUnchanged(seed, loaded))
   }
   console.log(`MISSED ${name} within ${seeds} seeds: ${breaks}`)
   return false
+}
+
+/** The seed that shows a former defect is its regression test: the shipped code must pass it. */
+async function passesUnchanged(seed: number, { World }: Loaded): Promise<boolean> {
+  deactivateBugs()
+  const result = await new World(seed).run()
+  if (result.failure !== '') console.log(`without a deliberate bug: ${failureOf(result)}`)
+  return result.failure === ''
 }
 
 /** In one thread: loading and compiling the broker costs as much as several seeds. */

@@ -3,7 +3,7 @@ import { type Random, randomBetween, seededRandom } from '@ringledger/base'
 import type { Credentials } from '@ringledger/protocol'
 import type { NodeSettings } from '../../../packages/broker/src/settings/node-settings.ts'
 import { testSettings } from '../../../packages/broker/src/settings/settings-fake.ts'
-import { drawLimits, type LimitValues } from './limits.ts'
+import { drawLimits, type LimitValues, SCRUB_REST } from './limits.ts'
 
 export const NAME_SERVER = '10.0.1.1:9876'
 export const ADMIN: Credentials = { accessKey: 'admin', secretKey: 'admin-password' }
@@ -36,9 +36,13 @@ const FAULT_WEIGHTS = {
   lostDisk: 1,
   lostFiles: 1,
   rot: 2,
+  unitRot: 2,
+  indexRot: 0.5,
   nameServer: 0.5,
 } as const
 export type Fault = keyof typeof FAULT_WEIGHTS
+
+const FAVOURITE_KINDS = ['', '', '', 'once', 'once', 'lite', 'commit', 'delayed', 'timer'] as const
 
 export interface Scenario {
   readonly seed: number
@@ -51,6 +55,8 @@ export interface Scenario {
   readonly faults: Readonly<Record<Fault, number>>
   /** Mean pause between two sends of a producer. */
   readonly sendMs: number
+  /** Half of the sends are of this kind, so that they meet each other and the faults. */
+  readonly favouriteKind: (typeof FAVOURITE_KINDS)[number]
   readonly invisibleMs: number
   /** The share of requests that go to any replica while faults last, whatever the route says. */
   readonly strayRate: number
@@ -86,14 +92,20 @@ export function scenarioOf(seed: number): Scenario {
   const nodes = members + (members < 5 && random() < 0.25 ? 1 : 0)
   const rawNetwork = random() < 0.15
   const hasUsers = random() < 0.2
+  const faults = faultsOf(random, members >= 3 && nodes === members)
+  const broker = brokerSettingsOf(random)
+  // A replica falls behind retention only if the others fill and delete segments while it is down.
+  const hasStraggler = members >= 3 && faults.lagBehindRetention > 0 && random() < 0.5
+  if (hasStraggler) faults.lagBehindRetention += 500
   return {
     seed,
     members,
     nodes,
-    troubleMs: pick(random, [4_000, 6_000, 8_000]),
+    troubleMs: hasStraggler ? 8_000 : pick(random, [4_000, 6_000, 8_000]),
     faultMs: pick(random, [300, 600, 1_200]),
-    faults: faultsOf(random, members >= 3 && nodes === members),
+    faults,
     sendMs: pick(random, [120, 240]),
+    favouriteKind: pick(random, FAVOURITE_KINDS),
     invisibleMs: pick(random, [500, 1_500, 3_000]),
     farTimers: pick(random, [0, 0, 3, 14]),
     hasStuckGroup: random() < 0.5,
@@ -106,8 +118,8 @@ export function scenarioOf(seed: number): Scenario {
     directBlockBytes: pick(random, [0, 0, 512, 4096]),
     flushMs: pick(random, [200, 1_000]),
     syncMs: pick(random, [700, 2_000]),
-    broker: brokerSettingsOf(random),
-    limits: drawLimits(random),
+    broker: hasStraggler ? { ...broker, mappedFileSizeCommitLog: 16 * KIB } : broker,
+    limits: { ...drawLimits(random), ...(faults.unitRot > 0 && { [SCRUB_REST]: 3_000 }) },
     strayRate: pick(random, [0.04, 0.04, 0.4]),
   }
 }
@@ -124,6 +136,8 @@ function faultsOf(random: Random, mayLoseDisk: boolean): Record<Fault, number> {
   if (!rots) faults.rot = 0
   // Corruption is beyond repair once the other replicas have deleted the entry.
   if (rots || random() < 0.3) faults.retention = faults.lagBehindRetention = faults.fullDisk = 0
+  // A unit that points into the deleted part of the log looks like that of a deleted message.
+  if (faults.retention + faults.lagBehindRetention + faults.fullDisk > 0) faults.unitRot = 0
   faults.transfer += 1
   return faults
 }

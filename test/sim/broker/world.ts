@@ -4,6 +4,7 @@
  * disks when the retention period has passed.
  */
 import { type Random, seededRandom } from '@ringledger/base'
+import { liteQueueOf } from '../../../packages/broker/src/service/topics/lite-names.ts'
 import type { BrokerStore } from '../../../packages/broker/src/store/broker-store.ts'
 import { DEFAULT_INTERVALS } from '../../../packages/broker/src/store/dispatch/write-back.ts'
 import { runNameServer } from '../../../packages/name-server/src/index.ts'
@@ -13,16 +14,16 @@ import { Scheduler } from '../scheduler.ts'
 import { Trace } from '../trace.ts'
 import { Clocks } from './clocks.ts'
 import { EventLoop, Host, Thread } from './event-loop.ts'
-import { checkIndex, checkSameState } from './final-checks.ts'
-import { History, Topic } from './history.ts'
-import { setLimits } from './limits.ts'
+import { checkIndex, checkSameState, unrepairedIn } from './final-checks.ts'
+import { History, QueueReader, Topic } from './history.ts'
+import { setLimits, WINDOW } from './limits.ts'
 import { type Cluster, Nemesis, UsedRatio } from './nemesis.ts'
 import { SimNode } from './node.ts'
 import { Operator } from './operator.ts'
 import { LockingConsumers, OrderedConsumers } from './ordered-consumers.ts'
 import { connectPeers } from './peers.ts'
 import { PopConsumers } from './pop-consumers.ts'
-import { FAR_MS, Producers } from './producers.ts'
+import { FAR_MS, LITE_TOPICS, Producers } from './producers.ts'
 import { type PullConsumer, startPullConsumers } from './pull-consumers.ts'
 import { NAME_SERVER, type Scenario, scenarioOf } from './settings.ts'
 import { Wires } from './sockets.ts'
@@ -83,7 +84,7 @@ export class World implements Cluster {
     DEFAULT_INTERVALS.syncMs = this.scenario.syncMs
     this.loop = new EventLoop(scheduler, this.random)
     this.clocks = new Clocks(this.loop)
-    this.history = new History(this.loop, this.clocks)
+    this.history = new History(this.loop, this.clocks, this.scenario.limits[WINDOW] as number)
     this.network = connectPeers(scheduler, this.loop, this.scenario, (at) => this.nodes[at]!)
     this.wires = new Wires(this.loop, (from, to) => {
       const [one, other] = [from, to].map((end) => this.nodes.find(({ host }) => host === end))
@@ -154,6 +155,7 @@ export class World implements Cluster {
     await this.loop.pass(SILENCE_MS)
     await this.#await(() => this.#lagging() ?? models.map((one) => one.missing()).find(Boolean))
     this.#enter('idle')
+    await this.#await(() => this.#unrepaired())
     await this.#awaitSilence()
     this.#checkReplicas(operator, pulls)
     await this.#expire()
@@ -218,6 +220,15 @@ export class World implements Cluster {
     })
   }
 
+  #unrepaired(): string | undefined {
+    for (const { name, store, corruptUnits } of this.#members) {
+      if (corruptUnits.size === 0) continue
+      const problem = store ? unrepairedIn(store, this.history, corruptUnits) : 'no process runs'
+      if (problem !== undefined) return `${problem} on ${name}`
+    }
+    return undefined
+  }
+
   #behind(): string | undefined {
     const positions = this.#members.map(({ store }) => store?.dispatchedPosition)
     return new Set(positions).size > 1 ? `replicas have applied ${positions.join(', ')}` : undefined
@@ -228,6 +239,7 @@ export class World implements Cluster {
     checkSameState(stores)
     for (const [name, store] of stores) {
       operator.checkTables(name, store.state)
+      new QueueReader(name, store, this.history, new Set()).readNew()
       checkIndex(name, store, this.history)
       for (const { queueId, committedOffset } of pulls) {
         const isKept = [...store.state.content().offsets].some((row) => {
@@ -238,7 +250,7 @@ export class World implements Cluster {
     }
   }
 
-  /** Days pass. The log goes, except for timer messages, which are delivered weeks later. */
+  /** Days pass. The log and lite topics go; timer messages stay, and are delivered weeks later. */
   async #expire(): Promise<void> {
     const timers = [...this.history.sent.values()].filter(({ kind }) => kind === 'far')
     const timerBytes = timers.reduce((sum, { body }) => sum + body.length + TIMER_OVERHEAD_BYTES, 0)
@@ -262,6 +274,11 @@ export class World implements Cluster {
     await this.#await(() => {
       const lost = timers.find(({ receipts, copies }) => copies.length < receipts.length)
       return lost && `${lost.name} is never delivered`
+    })
+    await this.#await(() => {
+      const queues = this.#members[0]?.store?.queues
+      const kept = LITE_TOPICS.find((name) => queues?.maxOffset(liteQueueOf(Topic.LITE, name), 0))
+      return kept && `the lite topic ${kept} never expires`
     })
     await this.#awaitSilence()
   }
