@@ -15,27 +15,31 @@ import {
   UNANSWERED_REQUESTS,
 } from '../packages/protocol/src/index.ts'
 
-const HIGHEST_CODE = 250_000
 /** Handlers that only say why not; what they answer is asked of them. */
 const REFUSING: readonly number[] = [RequestCode.GET_BROKER_HA_STATUS]
 const NOTES: ReadonlyMap<number, string> = new Map<number, string>([
   [
     RequestCode.UPDATE_BROKER_CONFIG,
-    'those marked ↻ in `docs/operate/settings.md`. Code 10: changed, but only until the next start',
+    'the settings marked ↻ in `docs/operate/settings.md`. Code 10: changed, but not persisted',
   ],
   [
     RequestCode.CLEAN_EXPIRED_CONSUMEQUEUE,
-    'deletes files at the node that is asked; next offsets stay',
+    'deletes files on the replica that receives it; maximum offsets are kept',
   ],
   [RequestCode.CLEAN_UNUSED_TOPIC, 'success: there is nothing to clean'],
-  [RequestCode.DELETE_EXPIRED_COMMITLOG, 'at the node that is asked'],
-  [RequestCode.QUERY_TOPIC_CONSUME_BY_WHO, 'without `topic`: the groups of every topic'],
-  [RequestCode.GET_CONSUMER_RUNNING_INFO, 'passed on to the client'],
-  [RequestCode.CONSUME_MESSAGE_DIRECTLY, 'passed on to the client'],
-  [RequestCode.CONTROLLER_ELECT_MASTER, 'at the leader; hands leadership to a follower'],
-  [RequestCode.CONTROLLER_GET_METADATA_INFO, 'at the leader; names itself as the controller'],
+  [RequestCode.DELETE_EXPIRED_COMMITLOG, 'on the replica that receives it'],
+  [RequestCode.QUERY_TOPIC_CONSUME_BY_WHO, 'without `topic`: the consumer groups of every topic'],
+  [RequestCode.GET_CONSUMER_RUNNING_INFO, 'forwarded to the client'],
+  [RequestCode.CONSUME_MESSAGE_DIRECTLY, 'forwarded to the client'],
+  [RequestCode.CONTROLLER_ELECT_MASTER, 'on the leader; transfers leadership to a follower'],
+  [RequestCode.CONTROLLER_GET_METADATA_INFO, 'on the leader, which names itself as the controller'],
   [RequestCode.RECALL_MESSAGE, '16 `NO_PERMISSION` unless `recallMessageEnable=true`'],
-  [RequestCode.SET_MESSAGE_REQUEST_MODE, 'mode PULL; 3 for another'],
+  [RequestCode.SET_MESSAGE_REQUEST_MODE, 'PULL or POP'],
+  [RequestCode.GRPC_CALL, 'RingLedger only: a gRPC call that any replica serves'],
+  [RequestCode.GRPC_CALL_FOR_LEADER, 'RingLedger only: a gRPC call that only the leader serves'],
+  [RequestCode.GET_MEMBERS, 'RingLedger only: the membership configuration'],
+  [RequestCode.CHANGE_MEMBERS, 'RingLedger only: one step of a membership change'],
+  [RequestCode.SETTLE_ROUTES, 'RingLedger only: defers rebalancing during `spread` and `drain`'],
 ])
 const BEGIN = (name: string) => `<!-- ${name}: made by npm run docs -->\n`
 const END = (name: string) => `<!-- end of ${name} -->`
@@ -58,19 +62,19 @@ export function withTables(document: string): string {
 }
 
 function tables(): Record<string, string> {
-  const byBroker = codesOf((code) => brokerHandlers.has(code))
-  const byNameServer = codesOf((code) => nameServerHandlers.has(code))
+  const byBroker = codesOf(brokerHandlers)
+  const byNameServer = codesOf(nameServerHandlers)
   return {
     broker: table(
-      ['code', 'name', 'thread', 'note'],
+      ['Code', 'Name', 'Thread', 'Note'],
       byBroker.map((code) => [String(code), named(code), threadOf(code), noteOf(code)]),
     ),
     'name server': table(
-      ['code', 'name'],
+      ['Code', 'Name'],
       byNameServer.map((code) => [String(code), named(code)]),
     ),
     unanswered: table(
-      ['requests', 'why'],
+      ['Requests', 'Reason'],
       UNANSWERED_REQUESTS.map(([why, names]) => [requestList(names), why]),
     ),
   }
@@ -94,10 +98,8 @@ function handlersOfBroker(): TestBroker['agent']['handlers'] {
   return broker.agent.handlers
 }
 
-function codesOf(isAnswered: (code: number) => boolean): number[] {
-  const codes: number[] = []
-  for (let code = 0; code <= HIGHEST_CODE; code++) if (isAnswered(code)) codes.push(code)
-  return codes
+function codesOf(handlers: ReadonlyMap<number, unknown>): number[] {
+  return [...handlers.keys()].sort((left, right) => left - right)
 }
 
 function named(code: number): string {
@@ -128,7 +130,7 @@ function refusalOf(code: number): number {
 /** Asks the core thread's look at what sockets bring. */
 function threadOf(code: number): string {
   const frame = encodeCommand({ code, opaque: 1 })
-  return isLikelySend(frame, 0, frame.length) ? 'core if fast, else broker' : 'broker'
+  return isLikelySend(frame, 0, frame.length) ? 'core on the fast path, else broker' : 'broker'
 }
 
 function table(head: readonly string[], rows: readonly (readonly string[])[]): string {

@@ -1,5 +1,9 @@
-/** Writes docs/operate/settings.md from the schema of broker.conf (`npm run docs`). */
+/** Writes the pages on broker.conf and namesrv.conf from their schemas (`npm run docs`). */
 import { writeFileSync } from 'node:fs'
-import { settingsDoc } from '../packages/cli/src/config/settings-doc.ts'
+import { nameServerSettingsDoc, settingsDoc } from '../packages/cli/src/config/settings-doc.ts'
 
 writeFileSync(new URL('../docs/operate/settings.md', import.meta.url), settingsDoc())
+writeFileSync(
+  new URL('../docs/reference/name-server-settings.md', import.meta.url),
+  nameServerSettingsDoc(),
+)

@@ -1,4 +1,4 @@
-# Rules for Prometheus: what an operator of RingLedger wants to be woken for, and what can wait.
+# Prometheus alerting rules for RingLedger. Page on severity critical; warnings can wait.
 groups:
   - name: ringledger
     rules:
@@ -7,9 +7,9 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "No member of {{ $labels.node_id }} takes writes"
+          summary: "No replica of {{ $labels.node_id }} accepts writes"
           description: 'Producers get errors. "mqadmin doctor" says why.'
-      # When all members of a group are gone, no series is left to compare with 0. It is missed for a day.
+      # When all replicas are down, no series is left to compare with 0. This alert fires for a day.
       - alert: BrokerGroupDown
         expr: >-
           group by (cluster, node_id) (last_over_time(ringledger_takes_writes[1d]))
@@ -17,14 +17,14 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "No member of {{ $labels.node_id }} gives figures any more"
+          summary: "No replica of {{ $labels.node_id }} reports metrics any more"
           description: 'All are down, or Prometheus does not reach them. "mqadmin doctor" says which.'
       - alert: NoBroker
         expr: absent(ringledger_takes_writes)
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "Prometheus gets no figures of any broker"
+          summary: "Prometheus gets no metrics from any broker"
           description: "All are down, or its scrape_configs do not name them."
       - alert: BrokerMemberDown
         expr: ringledger_peer_connected == 0
@@ -32,7 +32,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.peer }} of {{ $labels.node_id }} is not connected"
-          description: "In a group of three the next failure stops writes."
+          description: "With three replicas, the next failure stops writes."
       - alert: BrokerMemberBehind
         expr: ringledger_peer_behind_bytes > 256 * 1024 * 1024
         for: 15m
@@ -44,7 +44,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The disk of {{ $labels.node_id }} {{ $labels.member }} is full"
-          description: "This member refuses new messages until there is space."
+          description: "This replica rejects sends until space is freed."
       - alert: BrokerDiskAlmostFull
         expr: ringledger_disk_used_ratio > 0.85
         for: 15m
@@ -56,22 +56,22 @@ groups:
         for: 10m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.node_id }} {{ $labels.member }} has damaged entries that are not repaired"
-          description: "The other members have them. Check the disk of this one."
+          summary: "{{ $labels.node_id }} {{ $labels.member }} has corrupt entries that are not repaired"
+          description: "Check that the other replicas are reachable, and check the disk of this one."
       - alert: BrokerDamageFound
-        # increase() is 0 for a series that begins with damage: it was found at the start.
+        # increase() is 0 for a series that starts above 0, when corruption is found at the start.
         expr: >-
           increase(ringledger_damage_found_total[1d]) > 0
           or (ringledger_damage_found_total unless ringledger_damage_found_total offset 1d) > 0
         labels: { severity: warning }
         annotations:
-          summary: "Damage was found on the disk of {{ $labels.node_id }} {{ $labels.member }}"
+          summary: "Corruption was found on the disk of {{ $labels.node_id }} {{ $labels.member }}"
       - alert: BrokerElections
         expr: sum by (cluster, node_id) (increase(ringledger_elections_total[15m])) > 5
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.node_id }} elects leaders again and again"
-          description: "Slow disks, a full processor or a bad network; electionTimeoutMs may be too low."
+          summary: "{{ $labels.node_id }} has frequent leader elections"
+          description: "Slow disks, CPU saturation or an unstable network; electionTimeoutMs may be too low."
       - alert: BrokerSlowDisk
         expr: >-
           histogram_quantile(0.99,
@@ -87,14 +87,14 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "Producers of {{ $labels.node_id }} wait {{ $value | humanizeDuration }} for an answer"
-          description: "See the time of durable writes, the members that are behind, and the load of the threads."
+          summary: "Producers of {{ $labels.node_id }} wait {{ $value | humanizeDuration }} for a response"
+          description: "Check disk sync latency, replication lag and CPU usage."
       - alert: BrokerRefusesSends
         expr: sum by (cluster, node_id) (rate(ringledger_refused_sends_total{reason="busy"}[5m])) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.node_id }} is too busy for some sends"
+          summary: "{{ $labels.node_id }} rejects sends because it is overloaded"
       - alert: ConsumerLag
         expr: >-
           max by (cluster, consumer_group, topic)
@@ -104,12 +104,12 @@ groups:
         annotations:
           summary: "{{ $labels.consumer_group }} is {{ $value | humanizeDuration }} behind on {{ $labels.topic }}"
       - alert: DeadLetters
-        # The first dead letters of a group begin a series, whose increase() is 0.
+        # The first dead letters of a consumer group start a series, whose increase() is 0.
         expr: >-
           sum by (cluster, consumer_group) (
           increase(rocketmq_send_to_dlq_messages_total[10m]) > 0
           or (rocketmq_send_to_dlq_messages_total unless rocketmq_send_to_dlq_messages_total offset 10m)) > 0
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.consumer_group }} gave up on messages"
+          summary: "{{ $labels.consumer_group }} has new dead letters"
           description: "They are in the topic %DLQ%{{ $labels.consumer_group }}."

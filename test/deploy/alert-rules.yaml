@@ -20,7 +20,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, cluster: C, node_id: b }
             exp_annotations:
-              summary: No member of b gives figures any more
+              summary: No replica of b reports metrics any more
               description: All are down, or Prometheus does not reach them. "mqadmin doctor" says which.
       - { alertname: NoBroker, eval_time: 25m }
 
@@ -36,7 +36,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical }
             exp_annotations:
-              summary: Prometheus gets no figures of any broker
+              summary: Prometheus gets no metrics from any broker
               description: All are down, or its scrape_configs do not name them.
 
   - name: a group without a majority
@@ -54,7 +54,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, cluster: C, node_id: a }
             exp_annotations:
-              summary: No member of a takes writes
+              summary: No replica of a accepts writes
               description: Producers get errors. "mqadmin doctor" says why.
 
   - name: the first dead letters of one group, more of another, and old ones
@@ -73,11 +73,11 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, cluster: C, consumer_group: first }
             exp_annotations:
-              summary: first gave up on messages
+              summary: first has new dead letters
               description: They are in the topic %DLQ%first.
           - exp_labels: { severity: warning, cluster: C, consumer_group: more }
             exp_annotations:
-              summary: more gave up on messages
+              summary: more has new dead letters
               description: They are in the topic %DLQ%more.
       - { alertname: DeadLetters, eval_time: 45m }
 
@@ -94,7 +94,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, node_id: a, member: n0 }
             exp_annotations:
-              summary: Damage was found on the disk of a n0
+              summary: Corruption was found on the disk of a n0
       - { alertname: BrokerDamageFound, eval_time: 26h }
 
   - name: a group that is behind

@@ -34,8 +34,8 @@ Try it:
   ledger append "hello"
   ledger tail
 
-Name the members with --peers or LEDGER_PEERS; the default is n0-localhost:20911. Exit statuses:
-0 done, 1 failed and nothing was written, 2 a write may be in the log or not, 3 damage found,
+Name the replicas with --peers or LEDGER_PEERS; the default is n0-localhost:20911. Exit statuses:
+0 done, 1 failed and nothing was written, 2 the outcome of a write is unknown, 3 corruption found,
 64 invalid command line.`
 
 /** Runs one command; `argv` begins with its name. Resolves with the exit code. */
@@ -43,7 +43,7 @@ export async function ledgerMain(argv: readonly string[], io: CommandIo): Promis
   let code: number = ExitCode.DONE
   const program = new Command('ledger')
     .version(releaseText())
-    .description('A replicated log: run it, append to it, read it, check its files.')
+    .description('Run a Raft-replicated log, append to it, read it, and verify its files.')
     .exitOverride()
     .configureOutput({
       writeOut: (text) => io.stdout.write(text),

@@ -19,35 +19,38 @@ const flag = (defaultValue: boolean, doc: string): Setting<boolean> =>
 class LiveSchema {
   readonly orderMessageEnable: Setting<boolean> = flag(
     false,
-    'Put the order configuration of a topic into its route.',
+    'Include the order configuration of a topic (mqadmin updateOrderConf) in its route.',
   )
   readonly returnOrderTopicConfigToBroker: Setting<boolean> = flag(
     true,
-    'Answer registrations with the order topics.',
+    'Include the ordered topics in the response to a registration.',
   )
   readonly deleteTopicWithBrokerRegistration: Setting<boolean> = flag(
     false,
-    'A topic that a full registration no longer names loses its queues on that broker.',
+    "Remove a broker's queues of a topic that its full registration no longer lists.",
   )
   readonly supportActingMaster: Setting<boolean> = flag(
     false,
-    'While a group has no master and allows an acting one, report its smallest id as 0.',
+    'While a broker group has no master and allows an acting master, report its smallest broker id as 0.',
   )
   readonly standInEnable: Setting<boolean> = flag(
     false,
-    'Deprecated: list a follower under a failover alias in the routes of Java and Go producers, and null addresses in those of Java consumers. Applications notice it (docs/operate/failover-alias.md). RingLedger only.',
+    'Deprecated: list a follower under a failover alias in the routes of Java and Go producers, and null addresses in those of Java consumers. It has side effects (docs/operate/failover-alias.md). RingLedger only.',
   )
-  readonly enableAllTopicList: Setting<boolean> = flag(true, 'Answer the list of all topics.')
+  readonly enableAllTopicList: Setting<boolean> = flag(
+    true,
+    'Serve requests for the list of all topics.',
+  )
   readonly enableTopicList: Setting<boolean> = flag(
     true,
-    'Answer the lists of topics by cluster, unit and system.',
+    'Serve requests for topic lists by cluster, unit and system.',
   )
   readonly needWaitForService: Setting<boolean> = flag(
     false,
-    'Refuse routes for a while after the start, so that brokers have time to register.',
+    'Reject route requests for waitSecondsForService after the start, so that brokers can register first.',
   )
   readonly waitSecondsForService: Setting<number> = integerSetting({
-    doc: 'How long routes are refused when needWaitForService is set.',
+    doc: 'How long route requests are rejected with needWaitForService.',
     unit: 'seconds',
     defaultValue: 45,
     min: 0,
@@ -55,7 +58,7 @@ class LiveSchema {
     takesNearest: true,
   })
   readonly scanNotActiveBrokerInterval: Setting<number> = integerSetting({
-    doc: 'Pause between two searches for silent brokers.',
+    doc: 'Interval between checks for brokers whose heartbeat has expired.',
     unit: 'ms',
     defaultValue: 5_000,
     min: 10,
@@ -67,7 +70,7 @@ class LiveSchema {
 /** What is read at start only. */
 class StartSchema {
   readonly listenPort: Setting<number> = integerSetting({
-    doc: 'Port.',
+    doc: 'Port for clients and brokers.',
     defaultValue: 9876,
     min: 1,
     max: 65535,
@@ -78,7 +81,7 @@ class StartSchema {
     check: checkBindAddress,
   })
   readonly serverChannelMaxIdleTimeSeconds: Setting<number> = integerSetting({
-    doc: 'A connection without traffic is closed after this time.',
+    doc: 'An idle connection is closed after this time.',
     unit: 'seconds',
     defaultValue: 120,
     min: 1,

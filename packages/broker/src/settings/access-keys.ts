@@ -31,16 +31,16 @@ type FieldNames = readonly [name: string, secret: string]
 /** What a name server has of them: the users who may change something. */
 export class SignerSchema {
   readonly authenticationEnabled: Setting<boolean> = booleanSetting({
-    doc: 'Answer only requests that a user has signed (docs/operate/security.md).',
+    doc: 'Require every request to be signed by a user (docs/operate/security.md).',
     defaultValue: false,
   })
   readonly initAuthenticationUser: Setting<string> = secretSetting({
-    doc: 'The first super user, `{"username":"…","password":"…"}`.',
+    doc: 'The initial super user, `{"username":"…","password":"…"}`.',
     defaultValue: '',
     check: (text) => problemOf(text, USER_FIELDS),
   })
   readonly innerClientAuthenticationCredentials: Setting<string> = secretSetting({
-    doc: 'The super user as whom the nodes sign what they ask of one another and of name servers, `{"accessKey":"…","secretKey":"…"}`; equal on all nodes.',
+    doc: 'The super user with which brokers sign requests to each other and to name servers, `{"accessKey":"…","secretKey":"…"}`; equal on all brokers and name servers.',
     defaultValue: '',
     check: (text) => problemOf(text, CREDENTIAL_FIELDS),
   })
@@ -48,21 +48,21 @@ export class SignerSchema {
 
 export class AccessSchema extends SignerSchema {
   readonly authorizationEnabled: Setting<boolean> = booleanSetting({
-    doc: 'Users need a right to what they do. It needs authenticationEnabled=true.',
+    doc: 'Check every request against the ACLs. Requires authenticationEnabled=true.',
     defaultValue: false,
   })
   readonly authenticationWhitelist: Setting<string> = textSetting({
-    doc: 'Codes of requests that need no signature, separated by commas.',
+    doc: 'Request codes that need no signature, separated by commas.',
     defaultValue: '',
     check: checkCodes,
   })
   readonly authorizationWhitelist: Setting<string> = textSetting({
-    doc: 'Codes of requests that need no right, separated by commas.',
+    doc: 'Request codes that need no permission, separated by commas.',
     defaultValue: '',
     check: checkCodes,
   })
   readonly aclEnable: Setting<boolean> = booleanSetting({
-    doc: 'Accounts may do what `conf/plain_acl.yml` and `conf/acl/*.yml` below `rocketmqHome` say, as in RocketMQ 4 (docs/operate/security.md).',
+    doc: 'Use the ACL files of RocketMQ 4, `conf/plain_acl.yml` and `conf/acl/*.yml` below `rocketmqHome` (docs/operate/security.md).',
     defaultValue: false,
   })
 }

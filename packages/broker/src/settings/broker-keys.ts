@@ -46,29 +46,29 @@ class AddressSchema {
     check: checkName,
   })
   readonly brokerName: Setting<string> = textSetting({
-    doc: 'Name by which clients know the group; equal on all members. Default: the host name.',
+    doc: 'Name of the broker group, as clients see it; equal on all replicas. Default: the host name.',
     defaultValue: '',
     check: checkName,
   })
   readonly brokerIP1: Setting<string> = textSetting({
-    doc: 'IPv4 address or host name at which clients reach the broker. The broker looks a name up, also while it runs: clients and message ids get the address. Default: the first address of this machine that is not a loopback address.',
+    doc: 'IPv4 address or host name that the broker advertises to clients. A name is resolved at the start and while running, and clients and message ids get the address. Default: the first non-loopback address of this host.',
     defaultValue: '',
     check: checkAdvertised,
   })
   readonly brokerId: Setting<number> = integerSetting({
-    doc: 'Has no effect in a group: the leader has id 0, and a follower nK has id K + 1. With enableDLegerCommitLog=false it must be 0.',
+    doc: 'Has no effect with Raft: the leader has id 0, and follower nK has id K + 1. With enableDLegerCommitLog=false it must be 0.',
     defaultValue: 0,
     min: -1,
     max: MAX_INT,
   })
   readonly listenPort: Setting<number> = integerSetting({
-    doc: 'Port for clients. It must differ from the ports in dLegerPeers. The port two below it is taken as well if it is free, for Java clients up to 4.4.0.',
+    doc: 'Client port, for remoting and gRPC. It must differ from the ports in dLegerPeers. If it is free, the port 2 below is also opened, as the VIP channel of Java clients up to 4.4.0.',
     defaultValue: 10911,
     min: 1,
     max: 65535,
   })
   readonly bindAddress: Setting<string> = textSetting({
-    doc: 'Local address of the ports for clients and members; 0.0.0.0 means all.',
+    doc: 'Local address of the client and replication ports; 0.0.0.0 means all.',
     defaultValue: '0.0.0.0',
     check: checkBindAddress,
   })
@@ -78,7 +78,7 @@ class AddressSchema {
     check: checkGroupAddress,
   })
   readonly groupListenPort: Setting<number> = integerSetting({
-    doc: 'Local port for connections to groupAddress, where a load balancer maps ports or runs on this host. 0: the port of groupAddress. The port two below it is taken as well if it is free. RingLedger only.',
+    doc: 'Local port for connections to groupAddress, if a load balancer maps ports or runs on this host. 0: the port of groupAddress. If it is free, the port 2 below is also opened. RingLedger only.',
     defaultValue: 0,
     min: 0,
     max: 65535,
@@ -89,7 +89,7 @@ class AddressSchema {
     check: checkAddressList,
   })
   readonly registerNameServerPeriod: Setting<number> = integerSetting({
-    doc: 'Time between two registrations at the name servers.',
+    doc: 'Interval between registrations with the name servers.',
     unit: 'ms',
     defaultValue: 30_000,
     min: 10_000,
@@ -97,18 +97,18 @@ class AddressSchema {
     takesNearest: true,
   })
   readonly enableSplitRegistration: Setting<boolean> = booleanSetting({
-    doc: 'Register many topics with several requests. Name servers with deleteTopicWithBrokerRegistration=true would keep only those of the last one.',
+    doc: 'Split the registration of many topics into several requests. Name servers with deleteTopicWithBrokerRegistration=true would keep only the topics of the last request.',
     defaultValue: false,
   })
   readonly splitRegistrationSize: Setting<number> = integerSetting({
-    doc: 'Highest number of topics in one of these requests.',
+    doc: 'Maximum number of topics in one request of a split registration.',
     defaultValue: 800,
     min: 2,
     max: MAX_INT,
     takesNearest: true,
   })
   readonly channelExpiredTimeout: Setting<number> = integerSetting({
-    doc: 'A client is dropped when it has sent no heartbeat for this long.',
+    doc: 'A client is removed when it has sent no heartbeat for this long.',
     unit: 'ms',
     defaultValue: 120_000,
     min: 1_000,
@@ -124,44 +124,44 @@ class AddressSchema {
 
 class GroupSchema {
   readonly enableDLegerCommitLog: Setting<boolean> = booleanSetting({
-    doc: "true: the log is replicated by Raft, also in a group of one. false: plain mode, one node without Raft on the commit log of RocketMQ's Master, which can take its store back at any time (docs/operate/migrate.md). RocketMQ's default: false.",
+    doc: "true: the log is replicated by Raft, even with a single replica. false: plain mode, a single broker without Raft on the commit log of a RocketMQ Master, which can reopen the store at any time (docs/operate/migrate.md). RocketMQ's default: false.",
     defaultValue: true,
   })
   readonly brokerRole: Setting<'ASYNC_MASTER' | 'SYNC_MASTER' | 'SLAVE'> = choiceSetting({
-    doc: 'Has no effect in a group. With enableDLegerCommitLog=false the broker is a Master without Slaves, and SLAVE is refused.',
+    doc: 'Has no effect with Raft. With enableDLegerCommitLog=false the broker is a Master without Slaves, and SLAVE is rejected.',
     defaultValue: 'ASYNC_MASTER',
     choices: ['ASYNC_MASTER', 'SYNC_MASTER', 'SLAVE'],
   })
   readonly enableControllerMode: Setting<boolean> = booleanSetting({
-    doc: "RocketMQ's other kind of replication. true is refused.",
+    doc: "RocketMQ's controller mode is not supported, so true is rejected.",
     defaultValue: false,
   })
   readonly dLegerGroup: Setting<string> = textSetting({
-    doc: 'Name of the Raft group; equal on all members. Default: brokerName.',
+    doc: 'Name of the Raft group; equal on all replicas. Default: brokerName.',
     defaultValue: '',
     check: checkName,
   })
   readonly dLegerPeers: Setting<string> = textSetting({
-    doc: 'The members with which the group begins, n0-host:port;n1-host:port;…, written alike on each of them. IPv6 addresses need brackets. Once members were added or removed (docs/operate/three-servers.md#membership-changes), the log knows better. Default: a group of one, n0.',
+    doc: 'Initial replicas of the broker group, n0-host:port;n1-host:port;…, identical on all of them. IPv6 addresses need brackets. After a membership change (docs/operate/three-servers.md#membership-changes), the membership configuration in the log takes precedence. Default: a single replica, n0.',
     defaultValue: '',
     check: checkPeers,
   })
   readonly dLegerSelfId: Setting<string> = textSetting({
-    doc: 'Id of this node in dLegerPeers: a letter and a number. Default: that of the only member with an address, or the host name, of this machine. Clients then get that address, too, unless brokerIP1 is set. RocketMQ needs this setting.',
+    doc: 'Id of this replica in dLegerPeers: a letter and a number. Default: the only entry with an address or the name of this host; that address is then advertised to clients too, unless brokerIP1 is set. RocketMQ requires this setting.',
     defaultValue: '',
     check: checkNodeId,
   })
   readonly joinsGroup: Setting<boolean> = booleanSetting({
-    doc: 'true: this node is to be added to a group that runs, and waits for mqadmin addMember. It may stay true afterwards. RingLedger only.',
+    doc: 'true: this replica joins a running broker group, and waits for mqadmin addMember. It may stay true afterwards. RingLedger only.',
     defaultValue: false,
   })
   readonly preferredLeaderId: Setting<string> = textSetting({
-    doc: 'Members that should lead when they can, separated by ";"; the most wanted one first.',
+    doc: 'Replicas that lead whenever they can, separated by ";", in order of preference.',
     defaultValue: '',
     check: checkIdList,
   })
   readonly followersTakeSends: Setting<boolean> = booleanSetting({
-    doc: 'Followers hand sends on to their leader, and let them wait while there is none. false: they refuse them, so that producers wait for a new route. RingLedger only.',
+    doc: 'Followers forward sends to the leader, and queue them briefly during an election. false: followers reject sends, and producers wait for a new route. RingLedger only.',
     defaultValue: true,
   })
   readonly grpcKeepClientEndpoints: Setting<boolean> = booleanSetting({
@@ -169,7 +169,7 @@ class GroupSchema {
     defaultValue: false,
   })
   readonly stopGraceMs: Setting<number> = integerSetting({
-    doc: 'A member that stops first hands leadership over, leaves the routes of clients, and then hands on for so long what they still send to it. With 31000 no client with default settings loses a one-way message, or notices the restart. RingLedger only.',
+    doc: 'Graceful shutdown: a stopping replica transfers leadership, removes itself from the routes, and forwards client requests for this long. With 31000, clients with default settings lose no one-way message and do not notice a restart. RingLedger only.',
     unit: 'ms',
     defaultValue: 0,
     min: 0,
@@ -183,33 +183,33 @@ class GroupSchema {
     max: 86_400_000,
   })
   readonly electionTimeoutMs: Setting<number> = integerSetting({
-    doc: 'A follower starts an election when it has not heard from the leader for this long, or up to half as long again. A low value causes needless elections under load. RingLedger only.',
+    doc: 'A follower starts an election when it has not heard from the leader for 1 to 1.5 times this long. A low value causes needless elections under load. RingLedger only.',
     unit: 'ms',
     defaultValue: 400,
     min: 100,
     max: 60_000,
   })
   readonly heartbeatIntervalMs: Setting<number> = integerSetting({
-    doc: 'Time between two heartbeats of a leader that has nothing to send; at most a third of electionTimeoutMs. When nothing has happened for a while, they come every 100 ms, if that is longer and a quarter of electionTimeoutMs allows it. RingLedger only.',
+    doc: 'Interval between the heartbeats of a leader that has nothing to replicate; at most a third of electionTimeoutMs. An idle leader slows down to 100 ms, if that is longer and at most a quarter of electionTimeoutMs. RingLedger only.',
     unit: 'ms',
     defaultValue: 50,
     min: 25,
     max: 20_000,
   })
   readonly threads: Setting<'auto' | 'folded' | 'separate'> = choiceSetting({
-    doc: 'folded: clients, members and consensus share one thread. separate: clients have threads of their own. auto: separate on machines with four cores or more. RingLedger only.',
+    doc: 'Thread layout. folded: client I/O, replication and consensus share one thread. separate: client I/O has its own threads. auto: separate with 4 CPU cores or more. RingLedger only.',
     defaultValue: 'auto',
     choices: ['auto', 'folded', 'separate'],
   })
   readonly sendMessageThreadPoolNums: Setting<number> = integerSetting({
-    doc: 'Number of threads for clients with threads=separate; at most 8, and half the number of cores. 0 means 2.',
+    doc: 'Number of client I/O threads with threads=separate; at most 8, and at most half the CPU cores. 0 means 2.',
     defaultValue: 0,
     min: 0,
     max: 1024,
     takesNearest: true,
   })
   readonly logArenaSizeBytes: Setting<number> = integerSetting({
-    doc: 'Shared memory for the newest part of the log; a power of two. With a small one, slow followers and consumers are served from files more often. RingLedger only.',
+    doc: 'Size of the shared-memory cache for the newest part of the log; a power of two. With a small one, lagging followers and consumers are served from disk more often. RingLedger only.',
     unit: 'bytes',
     defaultValue: 32 * MIB,
     min: MIB,
@@ -219,29 +219,29 @@ class GroupSchema {
 
 class StoreSchema {
   readonly storePathRootDir: Setting<string> = textSetting({
-    doc: 'Directory of the store. In all paths ~/, ${user.home} and variables of the environment, such as $HOME or ${ROCKETMQ_HOME}, are replaced.',
+    doc: 'Data directory. In all paths, ~/, ${user.home} and environment variables such as $HOME or ${ROCKETMQ_HOME} are expanded.',
     defaultValue: '${user.home}/store',
   })
   readonly storePathCommitLog: Setting<string> = textSetting({
-    doc: 'Directory of a commit log from before DLedger; several are separated by commas. Default: <storePathRootDir>/commitlog.',
+    doc: 'Directory of a commit log from before DLedger mode; separate several with commas. Default: <storePathRootDir>/commitlog.',
     defaultValue: '',
   })
   readonly oldCommitLogWithout: Setting<string> = textSetting({
-    doc: 'Members, n1;n2, for whose old commit log the first start of a group does not wait. Messages that only they have are then missing. By default it waits for all members. RingLedger only.',
+    doc: 'Replicas, n1;n2, for whose old commit log the first start does not wait. Messages that only they have are then missing. Default: wait for all replicas. RingLedger only.',
     defaultValue: '',
     check: checkIdList,
   })
   readonly storePathDLedgerCommitLog: Setting<string> = textSetting({
-    doc: "Directory of the log's segments; only one. Default: <storePathRootDir>/dledger-<dLegerSelfId>/data.",
+    doc: 'Directory of the log segments; only one. Default: <storePathRootDir>/dledger-<dLegerSelfId>/data.',
     defaultValue: '',
   })
   readonly flushDiskType: Setting<'SYNC_FLUSH' | 'ASYNC_FLUSH'> = choiceSetting({
-    doc: "Where an acknowledged message is. SYNC_FLUSH: on the disks of a majority. ASYNC_FLUSH: in the memory of a majority; it is lost when they all lose power. RocketMQ's default: ASYNC_FLUSH.",
+    doc: "Durability of an acknowledged message. SYNC_FLUSH: synced (fsync) to the disks of a majority. ASYNC_FLUSH: in the memory of a majority, and lost if all of them lose power. RocketMQ's default: ASYNC_FLUSH.",
     defaultValue: 'SYNC_FLUSH',
     choices: ['SYNC_FLUSH', 'ASYNC_FLUSH'],
   })
   readonly mappedFileSizeCommitLog: Setting<number> = integerSetting({
-    doc: 'Size of a log segment. It must be equal on all members and never change.',
+    doc: 'Size of a log segment. It must be equal on all replicas and never change.',
     unit: 'bytes',
     defaultValue: 1024 * MIB,
     min: 64 * 1024,
@@ -267,28 +267,28 @@ class StoreSchema {
     max: 100_000_000,
   })
   readonly minimumFreeDiskBytes: Setting<number> = integerSetting({
-    doc: "When the log's disk has less free space, new messages are refused with code 14, and a follower with more space leads. Accepted messages are still written; queues, index and tables need some of the space. RingLedger only.",
+    doc: "With less free space on the log's disk, sends are rejected with code 14 and leadership moves to a follower with more space. Accepted messages are still written; consume queues, the key index and metadata use part of the reserve. RingLedger only.",
     unit: 'bytes',
     defaultValue: 256 * MIB,
     min: 0,
     max: 1024 * 1024 * MIB,
   })
   readonly scrubBytesPerSecond: Setting<number> = integerSetting({
-    doc: "How fast the log's files are searched for damage, which is repaired from the other members. 1.5 MiB/s takes a thousandth of a core. 0: only what is read is checked. RingLedger only.",
+    doc: 'Speed of the background scrub, which finds corruption in the log and repairs it from other replicas. 1.5 MiB/s takes 0.1% of a core. 0: entries are verified only when read. RingLedger only.',
     unit: 'bytes',
     defaultValue: 1.5 * MIB,
     min: 0,
     max: 1024 * MIB,
   })
   readonly directLogWrites: Setting<boolean> = booleanSetting({
-    doc: 'Write the log past the page cache (O_DIRECT) where the file system can. It takes less processor time per message; readers of messages that are no longer in logArenaSizeBytes wait for the disk. RingLedger only.',
+    doc: 'Write the log with O_DIRECT, bypassing the page cache, where the file system supports it. This saves CPU time per message, but reads beyond logArenaSizeBytes wait for the disk. RingLedger only.',
     defaultValue: true,
   })
 }
 
 class MessageSchema {
   readonly maxMessageSize: Setting<number> = integerSetting({
-    doc: 'Longest message body; equal on all members. A frame of 16 MiB, the longest that clients accept, carries at most the highest value. Above 5 MiB a node needs several hundred MiB more memory while many long messages arrive.',
+    doc: 'Maximum size of a message body; equal on all replicas. The upper limit is what fits into a 16 MiB frame, the largest that clients accept. Above 5 MiB, a replica needs several hundred MiB more memory while many large messages arrive.',
     unit: 'bytes',
     defaultValue: 4 * MIB,
     min: 1024,
@@ -306,14 +306,14 @@ class MessageSchema {
     isLive: true,
   })
   readonly defaultTopicQueueNums: Setting<number> = integerSetting({
-    doc: 'Highest number of queues of a topic that its first message creates.',
+    doc: 'Maximum number of queues of an automatically created topic.',
     defaultValue: 8,
     min: 1,
     max: 1024,
     takesNearest: true,
   })
   readonly brokerPermission: Setting<number> = integerSetting({
-    doc: 'What clients may do: 6 read and write, 4 read, 2 write.',
+    doc: 'Client permissions on the broker: 6 read and write, 4 read, 2 write.',
     defaultValue: 6,
     min: 0,
     max: 7,
@@ -324,7 +324,7 @@ class MessageSchema {
     check: checkDelayLevels,
   })
   readonly longPollingEnable: Setting<boolean> = booleanSetting({
-    doc: 'Let a pull that finds no message wait for as long as its client asks.',
+    doc: 'Long polling: a pull that finds no message waits for as long as the client asks.',
     defaultValue: true,
     isLive: true,
   })
@@ -343,7 +343,7 @@ class MessageSchema {
     isLive: true,
   })
   readonly enablePropertyFilter: Setting<boolean> = booleanSetting({
-    doc: 'Let consumers choose messages by their properties, with SQL92 expressions.',
+    doc: 'Allow consumers to filter messages by their properties, with SQL92 expressions.',
     defaultValue: false,
     isLive: true,
   })
@@ -353,7 +353,7 @@ class MessageSchema {
     isLive: true,
   })
   readonly maxTransferCountOnMessageInMemory: Setting<number> = integerSetting({
-    doc: 'Highest number of messages in the answer to a pull.',
+    doc: 'Maximum number of messages in a pull response.',
     defaultValue: 32,
     min: 1,
     max: 10_000,
@@ -361,7 +361,7 @@ class MessageSchema {
     isLive: true,
   })
   readonly maxTransferBytesOnMessageInMemory: Setting<number> = integerSetting({
-    doc: 'Highest number of bytes in the answer to a pull. A single longer message is still sent.',
+    doc: 'Maximum size of a pull response. A single larger message is still sent.',
     unit: 'bytes',
     defaultValue: 256 * 1024,
     min: 1024,
@@ -370,7 +370,7 @@ class MessageSchema {
     isLive: true,
   })
   readonly accessMessageInMemoryMaxRatio: Setting<number> = integerSetting({
-    doc: "How much of the machine's memory the newest messages may fill and still count as new. A new consumer group reads a queue from its beginning if all of its messages are new.",
+    doc: "Messages within this share of the host's memory from the end of the log count as recent. A new consumer group reads a queue from its beginning if all of its messages are recent.",
     unit: 'percent',
     defaultValue: 40,
     min: 1,
@@ -392,7 +392,7 @@ class MessageSchema {
     defaultValue: true,
   })
   readonly regionId: Setting<string> = textSetting({
-    doc: 'Name of the region, sent to clients with every answer.',
+    doc: 'Name of the region, sent to clients in every send response.',
     defaultValue: 'DefaultRegion',
     check: checkName,
   })

@@ -6,12 +6,12 @@ const MAX_INT = 2_147_483_647
 
 export class DeliverySchema {
   readonly rejectTransactionMessage: Setting<boolean> = booleanSetting({
-    doc: 'Refuse messages that begin a transaction.',
+    doc: 'Reject transactional (half) messages.',
     defaultValue: false,
     isLive: true,
   })
   readonly transactionTimeOut: Setting<number> = integerSetting({
-    doc: 'When a transaction has been open for so long, its producer is asked how it ended. A message can have a time of its own, `CHECK_IMMUNITY_TIME_IN_SECONDS`.',
+    doc: 'Age of an open transaction at which the broker starts to check back with its producer. The message property `CHECK_IMMUNITY_TIME_IN_SECONDS` overrides it.',
     unit: 'ms',
     defaultValue: 6_000,
     min: 0,
@@ -19,7 +19,7 @@ export class DeliverySchema {
     isLive: true,
   })
   readonly transactionCheckMax: Setting<number> = integerSetting({
-    doc: 'How often a producer is asked about one transaction. Then its message is moved to `TRANS_CHECK_MAX_TIME_TOPIC`.',
+    doc: 'Maximum number of check-backs for one transaction. Its message is then moved to `TRANS_CHECK_MAX_TIME_TOPIC`.',
     defaultValue: 15,
     min: 1,
     max: 65_000,
@@ -27,7 +27,7 @@ export class DeliverySchema {
     isLive: true,
   })
   readonly transactionCheckInterval: Setting<number> = integerSetting({
-    doc: 'Time between two rounds of asking producers about open transactions.',
+    doc: 'Interval between rounds of transaction check-backs.',
     unit: 'ms',
     defaultValue: 30_000,
     min: 10,
@@ -36,12 +36,12 @@ export class DeliverySchema {
     isLive: true,
   })
   readonly timerWheelEnable: Setting<boolean> = booleanSetting({
-    doc: 'Take messages that are to be delivered at a certain time.',
+    doc: 'Accept timer messages, which are scheduled for a given delivery time.',
     defaultValue: true,
     isLive: true,
   })
   readonly timerMaxDelaySec: Setting<number> = integerSetting({
-    doc: 'How far away that time may be.',
+    doc: 'Maximum delay of a timer message.',
     unit: 's',
     defaultValue: 259_200,
     min: 1,
@@ -50,12 +50,12 @@ export class DeliverySchema {
     isLive: true,
   })
   readonly recallMessageEnable: Setting<boolean> = booleanSetting({
-    doc: 'Let producers take back a message before its time of delivery.',
+    doc: 'Allow producers to recall a timer message before its delivery time.',
     defaultValue: false,
     isLive: true,
   })
   readonly enableLmq: Setting<boolean> = booleanSetting({
-    doc: 'With enableMultiDispatch: messages are also in the light queues (%LMQ%…) that they name.',
+    doc: 'With enableMultiDispatch: also dispatch messages to the light queues (%LMQ%…) that they name.',
     defaultValue: false,
   })
   readonly enableMultiDispatch: Setting<boolean> = booleanSetting({
@@ -63,7 +63,7 @@ export class DeliverySchema {
     defaultValue: false,
   })
   readonly maxLmqConsumeQueueNum: Setting<number> = integerSetting({
-    doc: 'How many light queues there may be.',
+    doc: 'Maximum number of light queues.',
     defaultValue: 20_000,
     min: 0,
     max: 1_000_000,
@@ -71,19 +71,19 @@ export class DeliverySchema {
     isLive: true,
   })
   readonly enableRetryTopicV2: Setting<boolean> = booleanSetting({
-    doc: 'Popped messages that nobody acknowledged return through %RETRY%<group>+<topic>, and not %RETRY%<group>_<topic>. Consumers get those of both.',
+    doc: 'Redeliver unacknowledged POP messages through %RETRY%<group>+<topic> instead of %RETRY%<group>_<topic>. Consumers read both.',
     defaultValue: false,
     isLive: true,
   })
   readonly maxOpenPops: Setting<number> = integerSetting({
-    doc: 'Pops with unacknowledged messages that a leader keeps in memory. One consumer group gets at most half of what the others leave.',
+    doc: 'Maximum number of POP requests with unacknowledged messages that the leader tracks. One consumer group gets at most half of what the others leave.',
     defaultValue: 400_000,
     min: 1_000,
     max: 4_000_000,
     isLive: true,
   })
   readonly popFromRetryProbability: Setting<number> = integerSetting({
-    doc: 'How often a pop looks first for messages that return because nobody acknowledged them.',
+    doc: 'Share of POP requests that read redelivered messages first.',
     unit: '%',
     defaultValue: 20,
     min: 0,
@@ -92,7 +92,7 @@ export class DeliverySchema {
     isLive: true,
   })
   readonly popFromRetryProbabilityForPriority: Setting<number> = integerSetting({
-    doc: 'The same for topics with priorities (`message.type=PRIORITY`).',
+    doc: 'Like popFromRetryProbability, for topics with `message.type=PRIORITY`.',
     unit: '%',
     defaultValue: 0,
     min: 0,
@@ -101,7 +101,7 @@ export class DeliverySchema {
     isLive: true,
   })
   readonly priorityOrderAsc: Setting<boolean> = booleanSetting({
-    doc: 'Of messages with priorities, those with the highest number come first. `false`: the lowest.',
+    doc: 'true: the highest priority number is delivered first. false: the lowest.',
     defaultValue: true,
     isLive: true,
   })

@@ -49,35 +49,35 @@ const HEADER_NAME = /^[a-zA-Z0-9_.-]+$/
 
 export class MetricsSchema {
   readonly metricsExporterType: Setting<'PROM' | 'DISABLE' | 'OTLP_GRPC' | 'LOG'> = choiceSetting({
-    doc: "PROM: Prometheus can fetch the broker's metrics (docs/operate/metrics.md). OTLP_GRPC: the broker also sends them to a collector of OpenTelemetry. LOG: it also writes them to its log. DISABLE: none, and no port. RocketMQ's default: DISABLE.",
+    doc: "PROM: serve metrics to Prometheus (docs/operate/metrics.md). OTLP_GRPC: also push them to an OpenTelemetry collector. LOG: also write them to the log. DISABLE: no metrics and no port. RocketMQ's default: DISABLE.",
     defaultValue: 'PROM',
     choices: ['PROM', 'DISABLE', 'OTLP_GRPC', 'LOG'],
   })
   readonly metricsPromExporterPort: Setting<number> = integerSetting({
-    doc: 'Port for Prometheus and probes. If it is taken, a broker whose file names it does not start; one that only has the default takes the next free one and says so in its log.',
+    doc: 'Port for Prometheus and health checks. If it is set explicitly and in use, the broker does not start. If the default is in use, the broker takes the next free port and logs it.',
     defaultValue: 5557,
     min: 1,
     max: 65535,
   })
   readonly metricsPromExporterHost: Setting<string> = textSetting({
-    doc: 'Local address of that port; 0.0.0.0 means all. Default: 127.0.0.1, or bindAddress if the file has metricsExporterType=PROM, because RocketMQ is then reached from other machines, too.',
+    doc: 'Local address of the metrics port; 0.0.0.0 means all. Default: 127.0.0.1, or, as in RocketMQ, reachable at bindAddress if metricsExporterType=PROM is set explicitly.',
     defaultValue: '',
     check: checkBindAddress,
   })
   readonly metricsLabel: Setting<string> = pairsSetting(
-    'Labels that every metric gets: name:value,name:value.',
+    'Labels added to every metric: name:value,name:value.',
     LABEL_NAME,
     'a label: letters, digits and _',
   )
   readonly metricsOtelCardinalityLimit: Setting<number> = integerSetting({
-    doc: "Highest number of time series of one metric; those of further topics and groups are joined in one. RocketMQ's default: 50000.",
+    doc: "Maximum number of time series of one metric; further ones are merged into one. RocketMQ's default: 50000.",
     defaultValue: 10_000,
     min: 1,
     max: 1_000_000,
     takesNearest: true,
   })
   readonly metricsGrpcExporterTarget: Setting<string> = textSetting({
-    doc: 'With metricsExporterType=OTLP_GRPC: where the collector listens. http://host:4317 is in clear text, host:4317 with TLS.',
+    doc: 'Address of the collector for metricsExporterType=OTLP_GRPC: http://host:4317 for plaintext, host:4317 for TLS.',
     defaultValue: '',
     check: (text) => {
       const url = text === '' || URL.canParse(text.startsWith('http') ? text : `https://${text}`)
@@ -86,7 +86,7 @@ export class MetricsSchema {
   })
   // A collector knows its clients by a token in a header.
   readonly metricsGrpcExporterHeader: Setting<string> = secretSetting({
-    doc: 'Headers that the collector asks for: name:value,name:value.',
+    doc: 'Headers sent to the collector: name:value,name:value.',
     defaultValue: '',
     check: (text) =>
       typeof parsePairs(text, HEADER_NAME, 'a header') === 'string'
@@ -94,35 +94,35 @@ export class MetricsSchema {
         : undefined,
   })
   readonly metricGrpcExporterTimeOutInMills: Setting<number> = integerSetting({
-    doc: 'How long the collector may take for its answer, in ms.',
+    doc: 'Timeout of an export to the collector, in ms.',
     defaultValue: 3_000,
     min: 1,
     max: 600_000,
     takesNearest: true,
   })
   readonly metricGrpcExporterIntervalInMills: Setting<number> = integerSetting({
-    doc: 'Time between two messages to the collector, in ms.',
+    doc: 'Interval between exports to the collector, in ms.',
     defaultValue: 60_000,
     min: 100,
     max: 86_400_000,
     takesNearest: true,
   })
   readonly metricLoggingExporterIntervalInMills: Setting<number> = integerSetting({
-    doc: 'With metricsExporterType=LOG: time between two entries of the log, in ms.',
+    doc: 'Interval between log lines with metricsExporterType=LOG, in ms.',
     defaultValue: 10_000,
     min: 100,
     max: 86_400_000,
     takesNearest: true,
   })
   readonly metricsExportBatchMaxDataPoints: Setting<number> = integerSetting({
-    doc: 'Highest number of time series in one message; more are sent in several.',
+    doc: 'Maximum number of time series in one export request; more are sent in several.',
     defaultValue: 1_000,
     min: 1,
     max: 1_000_000,
     takesNearest: true,
   })
   readonly metricsInDelta: Setting<boolean> = booleanSetting({
-    doc: 'What a broker sends by itself says how much has been counted since its last message, not since its start. Prometheus always gets the latter.',
+    doc: 'Use delta temporality for pushed and logged metrics: counts since the last export. Prometheus always gets cumulative values.',
     defaultValue: false,
   })
 }

@@ -7,7 +7,7 @@ const MAX_INT = 2_147_483_647
 
 export class RetentionSchema {
   readonly fileReservedTime: Setting<number> = integerSetting({
-    doc: 'A log segment expires this long after its last write, which is the time of its file. The newest segments always stay.',
+    doc: 'Retention period: a log segment expires this long after its last write (the modification time of its file). The newest segments are never deleted.',
     unit: 'hours',
     defaultValue: 72,
     min: 0,
@@ -21,7 +21,7 @@ export class RetentionSchema {
     isLive: true,
   })
   readonly diskMaxUsedSpaceRatio: Setting<number> = integerSetting({
-    doc: 'When more of the disk is in use, expired segments are deleted at any hour.',
+    doc: 'Above this disk usage, expired segments are deleted at any hour.',
     unit: 'percent',
     defaultValue: 75,
     min: 10,
@@ -30,7 +30,7 @@ export class RetentionSchema {
     isLive: true,
   })
   readonly diskSpaceCleanForciblyRatio: Setting<number> = integerSetting({
-    doc: 'When more of the disk is in use, the oldest segments are deleted, expired and consumed or not. A node that was full accepts messages again at this value.',
+    doc: 'Above this disk usage, the oldest segments are deleted even if they are neither expired nor consumed. A replica whose disk was full accepts sends again at this value.',
     unit: 'percent',
     defaultValue: 85,
     min: 30,
@@ -38,7 +38,7 @@ export class RetentionSchema {
     takesNearest: true,
   })
   readonly diskSpaceWarningLevelRatio: Setting<number> = integerSetting({
-    doc: 'When more of the disk is in use, new messages are refused with code 14, and a follower with more space leads.',
+    doc: 'Above this disk usage, sends are rejected with code 14 and leadership moves to a follower with more space.',
     unit: 'percent',
     defaultValue: 90,
     min: 35,
@@ -51,7 +51,7 @@ export class RetentionSchema {
     isLive: true,
   })
   readonly cleanResourceInterval: Setting<number> = integerSetting({
-    doc: 'Time between two searches for files to delete. The first one comes after six times as long.',
+    doc: 'Interval between retention checks. The first check runs 6 intervals after the start.',
     unit: 'ms',
     defaultValue: 10_000,
     min: 100,
@@ -78,7 +78,7 @@ export class RetentionSchema {
     isLive: true,
   })
   readonly deleteFileBatchMax: Setting<number> = integerSetting({
-    doc: 'Highest number of log segments that one search deletes.',
+    doc: 'Maximum number of log segments that one retention check deletes.',
     defaultValue: 10,
     min: 1,
     max: 1_000_000,

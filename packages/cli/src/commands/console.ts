@@ -30,14 +30,20 @@ export interface ConsoleOptions {
 export function consoleCommand(command: Command): Command {
   const about = `name server, several as a:9876;b:9876 (default: NAMESRV_ADDR, else ${DEFAULT_NAME_SERVER})`
   return command
-    .description('serve a web page that shows and changes a cluster')
+    .description('serve the web console for monitoring and managing a cluster')
     .option('-n, --namesrvAddr <addresses>', about)
-    .option('--port <port>', 'port of the page', readPort, DEFAULT_CONSOLE_PORT)
-    .option('--host <address>', 'address to listen on; 0.0.0.0: all', HOST)
-    .option('--name <host...>', 'host name under which people open it, if it is not this one')
-    .option('--read-only', 'show only, change nothing')
-    .option('--credentials <file>', 'sign with accessKey and secretKey of this tools.yml')
-    .option('--tls', 'speak TLS with the cluster, as with JAVA_OPT=-Dtls.enable=true')
+    .option('--port <port>', 'HTTP port', readPort, DEFAULT_CONSOLE_PORT)
+    .option('--host <address>', 'address to listen on; 0.0.0.0 for all', HOST)
+    .option(
+      '--name <host...>',
+      "host name in the console's URL, if different, as behind a reverse proxy",
+    )
+    .option('--read-only', 'disable all changes')
+    .option(
+      '--credentials <file>',
+      'sign requests with the accessKey and secretKey in this tools.yml',
+    )
+    .option('--tls', 'use TLS to the cluster, like JAVA_OPT=-Dtls.enable=true')
 }
 
 /** Resolves with the exit code once it cannot start, else when the process gets a signal. */

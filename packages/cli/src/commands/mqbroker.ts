@@ -13,11 +13,11 @@ import { readArguments, serverCommand } from './server-arguments.ts'
 export async function mqbrokerMain(argv: readonly string[]): Promise<number | undefined> {
   const command = serverCommand(
     'mqbroker',
-    'Runs one node of a broker group, whose log is replicated by Raft; of several groups with several -c.',
-    'Settings: docs/operate/settings.md. Logs go to stdout; kill -USR2 logs a line of status.',
+    'Run one replica of a Raft-replicated broker group. Repeat -c for several broker groups.',
+    'Settings: docs/operate/settings.md. Logs go to stdout; kill -USR2 logs a status line.',
   )
     .option('-m, --printImportantConfig', 'print the most important settings and exit')
-    .option('--enable-proxy', 'accepted for start scripts of RocketMQ; there is no proxy here')
+    .option('--enable-proxy', "accepted for RocketMQ's start scripts; starts no proxy")
     .addOption(new Option('--proxyConfigPath <file>').hideHelp())
     .addOption(new Option('--proxyMode <mode>').hideHelp())
   try {

@@ -13,8 +13,8 @@ import { readArguments, serverCommand } from './server-arguments.ts'
 export async function mqnamesrvMain(argv: readonly string[]): Promise<number | undefined> {
   const command = serverCommand(
     'mqnamesrv',
-    'Runs a RocketMQ name server: brokers register here, clients ask it for routes.',
-    'Logs go to stdout; RINGLEDGER_LOG=json gives JSON lines.',
+    'Run a RocketMQ name server: brokers register with it, and clients query it for routes.',
+    'Settings: docs/reference/name-server-settings.md.\nLogs go to stdout; RINGLEDGER_LOG=json gives JSON lines.',
   )
   try {
     const { configFile, settings, print } = readArguments(command, argv)

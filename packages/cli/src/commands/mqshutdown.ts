@@ -18,7 +18,7 @@ const LOOK_MS = 50
 export async function mqshutdownMain(argv: readonly string[]): Promise<number> {
   const command = new Command('mqshutdown')
     .version(releaseText())
-    .description('Ends the brokers or the name servers of this installation on this machine.')
+    .description('Stop the brokers or name servers of this installation on this host.')
     .argument('<server>', 'broker or namesrv')
     .option('-c, --configFile <file>', 'only the one that was started with this file')
   command.parse([...argv], { from: 'user' })

@@ -28,17 +28,20 @@ const schema = {
   ...new SignerSchema(),
   ...startSchema,
   kvConfigPath: textSetting({
-    doc: 'File of the KV configuration.',
+    doc: 'File of the KV configuration, which also records the brokers that have registered.',
     defaultValue: '${user.home}/namesrv/kvConfig.json',
   }),
   configStorePath: textSetting({
-    doc: 'Has no effect: mqadmin updateNamesrvConfig writes into the file of -c.',
+    doc: 'Has no effect: mqadmin updateNamesrvConfig writes to the file named by -c.',
     defaultValue: '',
   }),
-  rocketmqHome: textSetting({ doc: 'Stands for ${ROCKETMQ_HOME} in paths.', defaultValue: '' }),
+  rocketmqHome: textSetting({ doc: 'Replaces ${ROCKETMQ_HOME} in paths.', defaultValue: '' }),
   ...liveSchema,
 }
 type NameServerKeys = SettingValues<typeof schema>
+
+/** Every setting of a namesrv.conf except those of TLS. */
+export const nameServerSchema: object = schema
 
 const OUR_KEYS: ReadonlySet<string> = new Set(Object.keys(schema))
 

@@ -1,27 +1,60 @@
-/** Writes docs/operate/settings.md from the schema of the settings, so that they always agree. */
+/**
+ * Generates docs/operate/settings.md and docs/reference/name-server-settings.md from the schemas of
+ * the settings, so that pages and code always agree.
+ */
 
 import type { Setting } from '@ringledger/base'
 import { brokerSchema } from '@ringledger/broker/settings'
+import { liveSchema } from '@ringledger/name-server'
+import { nameServerSchema } from './name-server-config.ts'
 import { tlsSchema } from './tls/tls-keys.ts'
 
-const TABLE_HEAD = `| key | default | range | unit | meaning |
+type Row = readonly [key: string, setting: Setting<unknown>]
+
+/** The two pages link to each other's folder. */
+const OPERATE = '../operate'
+const REFERENCE = '../reference'
+
+const TABLE_HEAD = `| Key | Default | Range | Unit | Meaning |
 |---|---|---|---|---|
 `
 
-const HEAD = `# Settings of a broker
+const HEAD = `# Broker settings
 
-What a \`broker.conf\` may hold, in Apache RocketMQ's format and spelling (\`dLeger\` lacks a d
-there too). This page is made by \`npm run docs\`; \`mqbroker -c broker.conf -p\` prints the values
-in effect.
+\`broker.conf\` uses Apache RocketMQ's format and spelling, including \`dLeger\` without a second d.
+\`mqbroker -c broker.conf -p\` prints the effective configuration, and \`key=value\` arguments
+override the file. \`npm run docs\` generates this page. The name server has
+[its own settings](${REFERENCE}/name-server-settings.md).
 
-- A setting that some release of RocketMQ from 4.0 to 5.5 knows and that is not listed here is
-  accepted with a warning.
-- Old spellings and empty values, quotes and comments around a value, and ratios, periods or limits
-  outside of their range are accepted with a warning that says what is used.
-- Any other key, a value that makes no sense and settings that contradict each other are refused at
-  start, all at once, with file and line.
-- Settings marked *RingLedger only* would be ignored by RocketMQ.
-- Those marked ↻ can be [changed while the broker runs](#change-a-running-broker).
+- A setting of RocketMQ 4.0 to 5.5 that is not listed here is ignored with a warning. If ignoring it
+  would remove a protection, it is rejected instead.
+- Old spellings, empty values, quotes or comments around a value, and out-of-range ratios, periods
+  and limits are accepted with a warning that names the value used.
+- Unknown keys, invalid values and contradictory settings prevent the start. All of them are
+  reported at once, with file and line.
+- Apache RocketMQ ignores the settings marked *RingLedger only*.
+- Settings marked ↻ can be [changed without a restart](#change-a-running-broker).
+`
+
+/** The heading of each section, by the first key of the schema that belongs to it. */
+const SECTIONS: Readonly<Record<string, string>> = {
+  brokerClusterName: 'Identity and network',
+  enableDLegerCommitLog: 'Replication and failover',
+  threads: 'Threads and memory',
+  storePathRootDir: 'Storage and durability',
+  fileReservedTime: 'Retention and disk usage',
+  maxMessageSize: 'Topics, producers and consumers',
+  rejectTransactionMessage: 'Transactions, timers, light queues and POP',
+  authenticationEnabled: 'Authentication and authorization',
+  metricsExporterType: 'Metrics',
+}
+
+const TLS_HEAD = `
+## TLS
+
+[TLS encryption](tls.md) explains these settings. They are read from these sources, in order of
+precedence: \`broker.conf\` or \`namesrv.conf\`; \`/etc/rocketmq/tls.properties\` or the file
+named by \`tls.config.file\`; \`-Dkey=value\` in \`JAVA_OPT\`.
 
 ${TABLE_HEAD}`
 
@@ -33,37 +66,65 @@ mqadmin updateBrokerConfig -b 10.0.0.1:10911 -k fileReservedTime -v 48
 mqadmin updateBrokerConfig -c DefaultCluster -k fileReservedTime -v 48
 \`\`\`
 
-\`-b\` changes one broker, \`-c\` all of a cluster. A value is accepted, changed or refused as in
-the file. The broker also writes it there and leaves the rest of the file as it is, so the next
-start has it, too. If it cannot, as with a ConfigMap of Kubernetes or without a file, the value
-counts until the broker restarts. The answer says so, with code 10.
+\`-b\` changes one broker, and \`-c\` all brokers of a cluster. The value is validated as in the
+file. The broker also writes it to its configuration file and leaves the other lines unchanged. If
+it has no writable file, as with a Kubernetes ConfigMap, the value applies only until the next
+restart, and the response has code 10.
 
-RocketMQ's own \`mqadmin\` shows that answer as an exception. With \`-c\` it changes the leaders
-only.
+Apache's \`mqadmin\` shows that response as an exception, and with \`-c\` it changes only
+the leaders.
 `
-const TLS_HEAD = `
-## TLS
 
-[tls.md](tls.md) says how to use these. They may stand in the \`broker.conf\` or \`namesrv.conf\`,
-in \`/etc/rocketmq/tls.properties\` or the file that \`tls.config.file\` names, and in \`JAVA_OPT\`
-as \`-Dkey=value\`. The first of these places counts most.
+const NAME_SERVER_HEAD = `# Name server settings
+
+\`mqnamesrv -c namesrv.conf\` reads these settings by the same rules as a
+[broker](${OPERATE}/settings.md), and \`-p\` prints the effective configuration. The name server
+also takes the [TLS settings](${OPERATE}/settings.md#tls) and \`proxyProtocolFrom\`.
+\`npm run docs\` generates this page.
+
+Settings marked ↻ can be changed without a restart. The name server also writes the new value to
+its configuration file:
+
+\`\`\`
+mqadmin updateNamesrvConfig -k orderMessageEnable -v true
+\`\`\`
 
 ${TABLE_HEAD}`
 
-export function settingsDoc(): string {
-  return HEAD + rowsOf(brokerSchema) + LIVE + TLS_HEAD + rowsOf(tlsSchema)
+/** The name server shares these settings with the broker, but they mean less there. */
+const NAME_SERVER_MEANINGS: Readonly<Record<string, string>> = {
+  authenticationEnabled:
+    'Accept registrations and other changes only from the two users below. Everybody may read routes (docs/operate/security.md#name-servers). RingLedger only.',
+  initAuthenticationUser: 'The administrator, `{"username":"…","password":"…"}`.',
 }
 
-function rowsOf(schema: object): string {
-  const rows = (Object.entries(schema) as [string, Setting<unknown>][]).map(([key, setting]) => {
-    const value = setting.format(setting.defaultValue)
-    const shown = value === '' ? '' : `\`${value}\``
-    const doc = setting.doc
-      .replace(/ ?RingLedger only\./, ' *RingLedger only.*')
-      .replaceAll('|', '\\|')
-      .replace(/<(\w+)>/g, '&lt;$1&gt;')
-    const live = setting.isLive ? ' ↻' : ''
-    return `| \`${key}\`${live} | ${shown} | ${setting.range ?? ''} | ${setting.unit ?? ''} | ${doc} |\n`
+export function settingsDoc(): string {
+  const rows = rowsOf(brokerSchema).map((row) => {
+    const heading = SECTIONS[row[0]]
+    return `${heading === undefined ? '' : `\n## ${heading}\n\n${TABLE_HEAD}`}${line(row)}`
   })
-  return rows.join('')
+  return HEAD + rows.join('') + TLS_HEAD + rowsOf(tlsSchema).map(line).join('') + LIVE
+}
+
+export function nameServerSettingsDoc(): string {
+  const rows = rowsOf(nameServerSchema).map(([key, setting]) => {
+    const doc = NAME_SERVER_MEANINGS[key] ?? setting.doc
+    return line([key, { ...setting, doc, isLive: key in liveSchema }])
+  })
+  return NAME_SERVER_HEAD + rows.join('')
+}
+
+function rowsOf(schema: object): Row[] {
+  return Object.entries(schema)
+}
+
+function line([key, setting]: Row): string {
+  const value = setting.format(setting.defaultValue)
+  const shown = value === '' ? '' : `\`${value}\``
+  const doc = setting.doc
+    .replace(/ ?RingLedger only\./, ' *RingLedger only.*')
+    .replaceAll('|', '\\|')
+    .replace(/<(\w+)>/g, '&lt;$1&gt;')
+  const live = setting.isLive ? ' ↻' : ''
+  return `| \`${key}\`${live} | ${shown} | ${setting.range ?? ''} | ${setting.unit ?? ''} | ${doc} |\n`
 }

@@ -61,8 +61,11 @@ export function brokerOrCluster(options: { brokerAddr?: string; clusterName?: st
 
 /** The options that `brokerOrCluster` checks, for commands that change something. */
 export const ON_BROKERS: readonly OptionSpec[] = [
-  { flags: '-b, --brokerAddr <address>', description: 'on one broker, host:port of its leader' },
-  { flags: '-c, --clusterName <cluster>', description: 'on every broker of the cluster' },
+  {
+    flags: '-b, --brokerAddr <address>',
+    description: 'one broker group, as host:port of its leader',
+  },
+  { flags: '-c, --clusterName <cluster>', description: 'all broker groups of this cluster' },
 ]
 
 export const OPTION: Record<'topic' | 'group', OptionSpec> = {

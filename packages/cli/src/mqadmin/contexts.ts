@@ -79,7 +79,9 @@ function contextOf(contexts: Contexts['contexts'], name: string): Connection {
 export function addContexts(program: Command, io: AdminIo, environment: Environment): void {
   const context = program
     .command('context')
-    .description('Save clusters with their name servers, user and TLS, and choose one by its name.')
+    .description(
+      'Save the name servers, credentials and TLS option of clusters, and select one by name.',
+    )
   const change = (to: (before: Contexts) => Contexts, said: string): void => {
     const path = fileOf(environment)
     const text = `${JSON.stringify(to(load(environment)), null, 2)}\n`
@@ -89,10 +91,13 @@ export function addContexts(program: Command, io: AdminIo, environment: Environm
   }
   context
     .command('save <name>')
-    .description('Save a cluster, or change it.')
+    .description('Save or update a context.')
     .requiredOption('-n, --namesrvAddr <addresses>', 'its name servers, as a:9876;b:9876')
-    .option('--credentials <file>', 'sign with accessKey and secretKey of this tools.yml')
-    .option('--tls', 'speak TLS')
+    .option(
+      '--credentials <file>',
+      'sign requests with the accessKey and secretKey in this tools.yml',
+    )
+    .option('--tls', 'use TLS')
     .action((name: string, { namesrvAddr, credentials, tls }: Connection) => {
       nameServersFrom(namesrvAddr, {})
       const saved = {
@@ -108,7 +113,7 @@ export function addContexts(program: Command, io: AdminIo, environment: Environm
     })
   context
     .command('use [name]')
-    .description('Use this cluster from now on; without a name none.')
+    .description('Select the default context; without a name, select none.')
     .action((name?: string) => {
       if (name !== undefined) contextOf(load(environment).contexts, name)
       change(
@@ -118,7 +123,7 @@ export function addContexts(program: Command, io: AdminIo, environment: Environm
     })
   context
     .command('delete <name>')
-    .description('Forget a cluster.')
+    .description('Delete a context.')
     .action((name: string) => {
       contextOf(load(environment).contexts, name)
       change(({ current, contexts }) => {
@@ -134,7 +139,7 @@ export function addContexts(program: Command, io: AdminIo, environment: Environm
 function addList(context: Command, io: AdminIo, environment: Environment): void {
   context
     .command('list')
-    .description('List the saved clusters.')
+    .description('List the saved contexts.')
     .option('--json', 'print one JSON document')
     .action(({ json }: { json?: boolean }) => {
       const all = load(environment)

@@ -35,17 +35,10 @@ export async function mqadminMain(
   io: AdminIo,
   environment: Environment = process.env,
 ): Promise<number> {
-  const program = newProgram(io)
   let exitCode: number = ExitCode.OK
-  const exitWith = (code: number): void => {
+  const program = mqadminProgram(io, environment, (code) => {
     exitCode = code
-  }
-  for (const command of commands) addCommand(program, command, { ...io, exitWith }, environment)
-  addReplaced(program)
-  addUpgrade(program, io, exitWith)
-  addStore(program, io)
-  addContexts(program, io, environment)
-  addCompletion(program, io.stdout)
+  })
   if (argv.length === 0) {
     io.stderr.write(program.helpInformation())
     return ExitCode.USAGE
@@ -58,6 +51,22 @@ export async function mqadminMain(
   }
 }
 
+/** All commands, before a command line is parsed. */
+export function mqadminProgram(
+  io: AdminIo,
+  environment: Environment,
+  exitWith: (code: number) => void,
+): Command {
+  const program = newProgram(io)
+  for (const command of commands) addCommand(program, command, { ...io, exitWith }, environment)
+  addReplaced(program)
+  addUpgrade(program, io, exitWith)
+  addStore(program, io)
+  addContexts(program, io, environment)
+  addCompletion(program, io.stdout)
+  return program
+}
+
 /** Apache's mqadmin has one option with two letters after a single dash. */
 function withLongName(argument: string): string {
   return argument === '-bn' ? '--brokerName' : argument
@@ -66,7 +75,7 @@ function withLongName(argument: string): string {
 function newProgram(io: AdminIo): Command {
   return new Command('mqadmin')
     .version(releaseText())
-    .description('Shows and changes a RocketMQ cluster.')
+    .description('Inspect and manage a RingLedger or Apache RocketMQ cluster.')
     .exitOverride()
     .configureOutput({
       writeOut: (text) => io.stdout.write(text),
@@ -88,10 +97,13 @@ function addCommand(
   const command = program.command(name).description(summary)
   const about = `name server, several as a:9876;b:9876 (default: NAMESRV_ADDR, else ${DEFAULT_NAME_SERVER})`
   command.option('-n, --namesrvAddr <addresses>', about)
-  command.option('--context <name>', 'a cluster that mqadmin context has saved')
+  command.option('--context <name>', 'use a cluster saved with mqadmin context')
   command.option('--json', 'print one JSON document')
-  command.option('--credentials <file>', 'sign with accessKey and secretKey of this tools.yml')
-  command.option('--tls', 'speak TLS, as with JAVA_OPT=-Dtls.enable=true')
+  command.option(
+    '--credentials <file>',
+    'sign requests with the accessKey and secretKey in this tools.yml',
+  )
+  command.option('--tls', 'use TLS, like JAVA_OPT=-Dtls.enable=true')
   for (const option of options) addOption(command, option)
   command.addHelpText('after', `\nExample:\n  mqadmin ${example}`)
   command.allowExcessArguments(false)

@@ -26,12 +26,12 @@ const PORT_HELP = `
 Ports on 127.0.0.1     by default              with --base-port P
   name server          9876                    P
   console (web page)   9877                    P+1
-  proxy (gRPC)         9878                    P+2; the next one speaks the brokers' protocol
+  proxy (gRPC)         9878                    P+2; the next port serves remoting
   brokers n0, n1, n2   30911, 30921, 30931     P+10, P+20, P+30
   their VIP ports      30909, 30919, 30929     P+8, P+18, P+28
   group address, VIP   30901, 30899            P+6, P+4
   DLedger n0, n1, n2   40911, 40912, 40913     P+15, P+25, P+35
-With --groups, the next group of brokers has ports 100 above, or 30 with --base-port.
+With --groups, each further broker group has ports 100 above, or 30 with --base-port.
 <id> is n0, n1, n2 or namesrv; kill also takes "leader", and logs takes console and proxy.`
 
 interface Options {
@@ -50,7 +50,7 @@ type Verb = (layout: ClusterLayout, say: Say, id: string, options: Options) => P
 export async function quickStartMain(argv: readonly string[]): Promise<number> {
   let exitCode = 0
   const program = new Command(callerOf().name)
-    .description('Runs a RocketMQ-compatible cluster on this machine, to try it out.')
+    .description('Run a RocketMQ-compatible trial cluster on this machine.')
     .version(releaseText())
     .addHelpText('after', PORT_HELP)
     .helpCommand(false)
@@ -69,31 +69,31 @@ export async function quickStartMain(argv: readonly string[]): Promise<number> {
     'start the cluster, and show it once it accepts messages',
     (layout, say, _, options) => start(layout, say, options),
   )
-    .addOption(new Option('--nodes <n>', 'number of nodes, 1 or 3').argParser(parseNodes))
+    .addOption(new Option('--nodes <n>', 'number of replicas, 1 or 3').argParser(parseNodes))
     .addOption(
       new Option(
         '--groups <n>',
-        `number of groups, 1 to ${MAX_GROUPS}; every process has a node of each`,
+        `number of broker groups, 1 to ${MAX_GROUPS}; every process has a replica of each`,
       ).argParser(parseGroups),
     )
     .option('--base-port <port>', 'port of the name server; the others follow', parsePort)
-    .option('--secure', 'make certificates, and demand them on every port')
+    .option('--secure', 'create certificates, and require them on every port')
     .option(
       '--proxy [release]',
       "also start RocketMQ's proxy, for gRPC clients. Needs Java, and the folder of RocketMQ's release (here or in ROCKETMQ_HOME) or Maven",
     )
     .addHelpText('after', PORT_HELP)
-  add('status', 'show which processes are running and which node leads', (layout, say) =>
+  add('status', 'show which processes are running and which replica is the leader', (layout, say) =>
     status(layout, say),
   )
   add('kill <id>', 'kill one process with kill -9', (layout, say, id) => kill(layout, id, say))
   add('restart <id>', 'stop one process if it is running, and start it', (layout, say, id) =>
     restart(layout, id, say),
   )
-  add('add', 'add one more broker to the running group', (layout, say) => addBroker(layout, say))
+  add('add', 'add a replica to the running broker group', (layout, say) => addBroker(layout, say))
   add(
     'remove <id>',
-    'remove a broker from the running group, and delete its data',
+    'remove a replica from the running broker group, and delete its data',
     (layout, say, id) => removeBroker(layout, id, say),
   )
   add('logs <id>', 'print the end of its log', (layout, _, id, { follow }) => {

@@ -41,7 +41,7 @@ repeat the write.`
 
 export const addAppend: AddCommand = (program, io, ended) => {
   withClientOptions(program.command('append'))
-    .description('Append entries; each is committed on a majority before it is reported.')
+    .description('Append entries. Each is committed on a majority before it is acknowledged.')
     .argument('[texts...]', 'one entry each')
     .option('-d, --data <text>', "one more entry (DLedger's option)")
     .option('-c, --count <n>', 'append the texts this many times', count(1), 1)
@@ -49,13 +49,13 @@ export const addAppend: AddCommand = (program, io, ended) => {
     .option('--lines', 'every line of --file or of standard input is one entry')
     .option(
       '--batch <n>',
-      'append this many entries at a time, with no others between them',
+      'append this many entries at a time, as one contiguous batch',
       count(1),
       1,
     )
     .option(
       '--retry-unsure',
-      'also repeat writes that may have succeeded: entries can be in the log twice',
+      'also retry writes whose outcome is unknown: entries may be duplicated',
     )
     .addHelpText('after', EXAMPLES)
     .action(async (texts: string[], options: Options, command: Command) => {

@@ -61,16 +61,16 @@ export function count(lowest: number): (text: string) => number {
 /** Adds `-g`, `-p`, `--clients`, `--timeout`, `--json` and the options for TLS. */
 export function withClientOptions(command: Command): Command {
   const named = command
-    .option('-g, --group <name>', 'the group', 'default')
+    .option('-g, --group <name>', 'name of the Raft group', 'default')
     .addOption(
-      new Option('-p, --peers <list>', 'the members, in the form that the servers take').env(
+      new Option('-p, --peers <list>', 'the replicas, as given to ledger server').env(
         'LEDGER_PEERS',
       ),
     )
     .addOption(
       new Option(
         '--clients <list>',
-        'where clients reach members (default: ports 1000 above --peers)',
+        'client addresses of the replicas (default: ports 1000 above --peers)',
       ).env('LEDGER_CLIENTS'),
     )
     .option('--timeout <ms>', 'how long to look for a leader and retry', count(1), 10_000)

@@ -53,24 +53,24 @@ Examples:
   ledger restore ./n1 --id n1 --from /backup/monday --as replica
 
 The replica must be stopped.
-  --as replica     it rejoins the running group from which the backup was taken
+  --as replica     it rejoins the running Raft group from which the backup was taken
   --as new-group   it starts a new group with the --peers of its server, each of which must be
-                   restored in the same way or be empty. It never contacts the original group.
+                   restored likewise or be empty. It never contacts the original group.
 After an interruption the server does not start until the command has been repeated.`
 
 const FORCE_HELP = `
 Examples:
   ledger force-new-group ./n0 --voters n0-localhost:20911
 
-Only for a group whose majority is lost permanently: acknowledged entries that this replica lacks
-are lost. The replica must be stopped. The command shows what may be lost, and asks.`
+Only for a Raft group whose majority is lost permanently: acknowledged entries that this replica
+lacks are lost. The replica must be stopped. The command shows what may be lost, and asks.`
 
 const MOVED_HELP = `
 Examples:
   ledger confirm-moved /mnt/new-disk/n0
 
 A replica whose files were copied does not vote until a leader has admitted it. Run this command
-before the first start at the new place, and only if the files are the newest that the replica had.
+before its first start at the new location, and only if the files are the replica's newest.
 With an older copy, acknowledged entries can be lost.`
 
 export const addDisasterRecovery: AddCommand = (program, io, ended) => {
@@ -97,22 +97,22 @@ export const addDisasterRecovery: AddCommand = (program, io, ended) => {
     .requiredOption('--to <dir>', 'a directory that is empty or does not exist')
     .option('-q, --quiet', 'do not show progress')
   add('restore', RESTORE_HELP, restore)
-    .description('Restore a backup, as a replica of its group or as a new group.')
+    .description('Restore a backup, as a replica of its Raft group or as a new Raft group.')
     .argument('<dir>', 'the --store-dir of the server')
-    .requiredOption('--from <dir>', 'the backup')
+    .requiredOption('--from <dir>', 'backup directory')
     .requiredOption('-i, --id <id>', 'the --id of the server')
     .addOption(
-      new Option('--as <mode>', 'what the store becomes')
+      new Option('--as <mode>', 'role of the restored store')
         .choices(['replica', 'new-group'])
         .makeOptionMandatory(),
     )
     .option('--replace', 'delete the existing store, after the backup has been verified')
     .option('-q, --quiet', 'do not show progress')
   add('force-new-group', FORCE_HELP, force)
-    .description('Start a new group from a surviving replica.')
+    .description('Force a new Raft group from a surviving replica.')
     .argument('<dir>', STORE)
-    .requiredOption('--voters <list>', 'the voters of the new group, in the form of --peers')
-    .option('-y, --yes', 'do not ask')
+    .requiredOption('--voters <list>', 'the voters of the new Raft group, in the form of --peers')
+    .option('-y, --yes', 'do not ask for confirmation')
   add('confirm-moved', MOVED_HELP, moved)
     .description('Declare that a store was moved, not rolled back, so that it keeps its vote.')
     .argument('<dir>', STORE)

@@ -20,14 +20,14 @@ Examples:
   ledger dump ./n0 --from 1000 --to 1010 --body hex
   ledger dump ./n0 --json | jq .text
 
-The node must be stopped. Every intact entry is printed, committed or not. Damage is reported on
-standard error, and the exit status is then 3.`
+The replica must be stopped. Every intact entry is printed, committed or not. Corruption is reported
+on standard error, and the exit status is then 3.`
 
 export const addDump: AddCommand = (program, io, ended) => {
   program
     .command('dump')
     .description('Print the entries of a stopped store with their headers.')
-    .argument('<dir>', "the store directory, or the node's directory in it (dledger-n0)")
+    .argument('<dir>', "the store directory, or the replica's directory in it (dledger-n0)")
     .option('--data-dir <path>', 'where the data files are, if not in data/')
     .option('--from <index>', 'first index', count(0), 0)
     .option('--to <index>', 'last index', count(0))

@@ -13,14 +13,14 @@ import {
 } from './command.ts'
 
 const GOES_ON = `
-A new member copies the log first, and then gets its vote. If this command is interrupted, run it
-again: it goes on where it ended.`
+A new replica catches up first, and then becomes a voter. If this command is interrupted, run it
+again and it resumes.`
 
 export const addAdd: AddCommand = (program, io, ended) => {
   withClientOptions(program.command('add'))
-    .description('Add a member to the running group. Start it with: ledger server --join.')
+    .description('Add a replica to the running Raft group. Start it with: ledger server --join.')
     .argument('<member>', 'id-host:port, as in --peers')
-    .option('--learner', 'it stays a copy without a vote')
+    .option('--learner', 'keep it as a learner, without a vote')
     .addHelpText('after', `\nExamples:\n  ledger add n3-10.0.0.4:20911\n${GOES_ON}`)
     .action((member: string, options: ClientOptions & { readonly learner?: boolean }) => {
       const learner = options.learner === true
@@ -30,8 +30,10 @@ export const addAdd: AddCommand = (program, io, ended) => {
 
 export const addRemove: AddCommand = (program, io, ended) => {
   withClientOptions(program.command('remove'))
-    .description('Remove a member from the running group. A leader hands leadership over first.')
-    .argument('<id>', 'the member')
+    .description(
+      'Remove a replica from the running Raft group. A leader transfers leadership first.',
+    )
+    .argument('<id>', 'id of the replica')
     .addHelpText('after', '\nExamples:\n  ledger remove n2\n\nStop its server afterwards.')
     .action((memberId: string, options: ClientOptions, _command: Command) =>
       change(() => ({ change: 'remove', memberId }), options, io, ended),
@@ -40,9 +42,9 @@ export const addRemove: AddCommand = (program, io, ended) => {
 
 export const addReplace: AddCommand = (program, io, ended) => {
   withClientOptions(program.command('replace'))
-    .description('Put one member in the place of another while the group runs.')
-    .argument('<id>', 'the member that leaves; it may be dead')
-    .argument('<member>', 'the new one, id-host:port as in --peers')
+    .description('Replace one replica of the running Raft group with another.')
+    .argument('<id>', 'id of the replica to remove; it may be down')
+    .argument('<member>', 'the new replica, id-host:port as in --peers')
     .addHelpText('after', `\nExamples:\n  ledger replace n2 n3-10.0.0.4:20911\n${GOES_ON}`)
     .action((oldId: string, member: string, options: ClientOptions) =>
       change(() => ({ change: 'replace', oldId, ...placeOf(member) }), options, io, ended),

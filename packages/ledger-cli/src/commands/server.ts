@@ -42,38 +42,41 @@ Examples:
   ledger server --id n0 --group g1 --store-dir ./n0 \\
     --peers "n0-localhost:20911;n1-localhost:20912;n2-localhost:20913"
 
-Give all members the same --peers. They talk to each other on its ports, in a protocol of their own.
+Give all replicas the same --peers. They replicate on those ports, with RingLedger's own protocol.
 Clients (also DLedger's command line) use ports 1000 above, or those in --clients. The log is in
-<store-dir>/dledger-<id>. SIGTERM hands leadership over and closes the log.`
+<store-dir>/dledger-<id>. SIGTERM transfers leadership and closes the log.`
 
 export const addServer: AddCommand = (program, io, ended) => {
   const command = program
     .command('server')
-    .description('Run one member of a group.')
-    .option('-i, --id <id>', 'which member of --peers this is', 'n0')
-    .option('-g, --group <name>', 'the group, the same on all members', 'default')
+    .description('Run one replica of a Raft group.')
+    .option('-i, --id <id>', 'id of this replica in --peers', 'n0')
+    .option('-g, --group <name>', 'name of the Raft group, equal on all replicas', 'default')
     .option(
       '-p, --peers <list>',
-      'all members, n0-host:port;n1-host:port (default: a group of one)',
+      'all replicas, n0-host:port;n1-host:port (default: a single replica)',
     )
-    .option('--join', 'wait to be added to a group that runs (ledger add)')
+    .option('--join', 'wait to be added to a running Raft group (ledger add)')
     .option(
       '--clients <list>',
-      'where clients reach each member (default: ports 1000 above --peers)',
+      'client address of each replica (default: ports 1000 above --peers)',
     )
     .option('-s, --store-dir <path>', 'where the log is stored (required)')
     .addOption(new Option('--store-base-dir <path>', "DLedger's name for --store-dir").hideHelp())
     .option('--bind <address>', 'local address of both ports (default: the host in --peers)')
   withServerTls(command)
     .addOption(
-      new Option('--peer-tls <mode>', 'TLS among the members; permissive also takes clear text')
+      new Option('--peer-tls <mode>', 'TLS between replicas; permissive also accepts plaintext')
         .choices(['disabled', 'permissive', 'enforcing'])
         .default('disabled'),
     )
-    .option('--peer-cert <file>', 'certificate that this member shows to the others (PEM)')
+    .option('--peer-cert <file>', 'certificate that this replica presents to the others (PEM)')
     .option('--peer-key <file>', 'key of that certificate')
-    .option('--peer-trust <file>', 'authority of the members (default: all have --peer-cert)')
-    .option('--preferred-leader-id <id>', 'the member that should lead whenever it can')
+    .option(
+      '--peer-trust <file>',
+      'CA certificate of the replicas (default: all share --peer-cert)',
+    )
+    .option('--preferred-leader-id <id>', 'the replica that leads whenever possible')
     .addOption(
       new Option(
         '--durability <when>',
@@ -83,19 +86,14 @@ export const addServer: AddCommand = (program, io, ended) => {
         .default('sync'),
     )
     .option('--segment-bytes <n>', 'size of a data file (default: 64 MiB)', count(4096))
-    .option(
-      '--max-entry-bytes <n>',
-      'size of the longest possible entry',
-      count(64),
-      DEFAULT_MAX_ENTRY_BYTES,
-    )
+    .option('--max-entry-bytes <n>', 'maximum size of an entry', count(64), DEFAULT_MAX_ENTRY_BYTES)
     .option('--minimum-free-bytes <n>', 'space to leave on the disk (default: 256 MiB)', count(0))
     .option(
       '--election-timeout <ms>',
-      'silence after which a follower starts an election',
+      'time without a heartbeat after which a follower starts an election',
       count(200),
     )
-    .option('--heartbeat <ms>', 'how often a leader sends to its followers', count(25))
+    .option('--heartbeat <ms>', "interval between the leader's heartbeats", count(25))
     .option('--json', 'log JSON, one document per line')
     .addHelpText('after', EXAMPLES)
     .action(async (options: Options) => {

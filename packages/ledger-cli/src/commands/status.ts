@@ -31,7 +31,7 @@ interface MemberView {
 
 export const addStatus: AddCommand = (program, io, ended) => {
   withClientOptions(program.command('status'))
-    .description('Show the members with their role, term, ends of the log and failures.')
+    .description("Show each replica's role, term, log range, replication lag and failures.")
     .addHelpText('after', EXAMPLES)
     .action(async (options: ClientOptions) => {
       try {

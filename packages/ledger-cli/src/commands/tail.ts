@@ -40,7 +40,7 @@ export const addTail: AddCommand = (program, io, ended) => {
     .option('-f, --follow', 'also print new entries as they are committed')
     .option('--from <index>', 'begin at this index', count(0))
     .option('-n, --number <n>', 'begin this many indexes before the end', count(0), 10)
-    .option('--max <n>', 'end after this many entries', count(1))
+    .option('--max <n>', 'exit after this many entries', count(1))
     .addOption(bodyOption())
     .addHelpText('after', EXAMPLES)
     .action(async (options: Options) => {

@@ -27,13 +27,13 @@ export interface ClientTlsOptions extends TlsFileOptions {
 export function withServerTls(command: Command): Command {
   return command
     .addOption(
-      new Option('--tls <mode>', 'TLS with clients; permissive also takes clear text')
+      new Option('--tls <mode>', 'TLS for clients; permissive also accepts plaintext')
         .choices(TLS_MODES)
         .default('permissive'),
     )
-    .option('--tls-cert <file>', 'certificate that clients see (PEM; default: one that is made)')
+    .option('--tls-cert <file>', 'server certificate (PEM; default: a generated one)')
     .option('--tls-key <file>', 'key of that certificate')
-    .option('--tls-trust <file>', 'admit only clients with a certificate of this authority')
+    .option('--tls-trust <file>', 'admit only clients with a certificate from this CA')
 }
 
 /** Adds `--tls`, `--tls-trust`, `--tls-cert` and `--tls-key`. */
@@ -41,7 +41,7 @@ export function withClientTls(command: Command): Command {
   const file = (flags: string, what: string, variable: string): Option =>
     new Option(flags, what).env(variable)
   return command
-    .option('--tls', 'speak TLS with the servers, also without their authority')
+    .option('--tls', 'use TLS to the servers, even without a CA certificate to verify them')
     .addOption(file('--tls-trust <file>', 'authority of the servers (PEM)', 'LEDGER_TLS_TRUST'))
     .addOption(file('--tls-cert <file>', 'certificate to show, if asked', 'LEDGER_TLS_CERT'))
     .addOption(file('--tls-key <file>', 'key of that certificate', 'LEDGER_TLS_KEY'))

@@ -17,12 +17,12 @@ Examples:
   ledger transfer n2
   ledger transfer          to the follower with the longest log
 
-Use it before you stop a leader. Writes during the transfer wait, or are refused and can be
-repeated.`
+Use it before you stop a leader. Writes during the transfer wait, or are rejected and can be
+retried.`
 
 export const addTransfer: AddCommand = (program, io, ended) => {
   withClientOptions(program.command('transfer'))
-    .description('Hand leadership to another member.')
+    .description('Transfer leadership to another replica.')
     .argument('[target]', 'the id of the new leader')
     .option('-t, --transfereeId <id>', "the target (DLedger's option)")
     .addHelpText('after', EXAMPLES)

@@ -16,17 +16,17 @@ Examples:
   ledger verify ./n0
   ledger verify /var/lib/ledger/dledger-n0 --json
 
-The node must be stopped. The command checks the place, the checksums and the link to the entry
-before of each entry, then the index, term and vote, and the mark from which recovery starts. The
-exit status is 0 when all is intact and 3 when something is damaged. Leftovers of a crash after the
-last acknowledged entry are no damage. A running member replaces damaged entries with copies from
-the other members. If it cannot start, move its directory away and start it with an empty one.`
+The replica must be stopped. The command checks each entry's position, checksum and chained
+checksum, then the index, term and vote, and the recovery checkpoint. The exit status is 0 when all
+is intact and 3 when something is corrupt. A torn write after the last acknowledged entry is not
+corruption. A running replica repairs corrupt entries from the others. If it cannot start, move its
+directory away and start it with an empty one.`
 
 export const addVerify: AddCommand = (program, io, ended) => {
   program
     .command('verify')
-    .description('Check every checksum of a stopped store and list the damage.')
-    .argument('<dir>', "the store directory, or the node's directory in it (dledger-n0)")
+    .description('Verify every checksum of a stopped store, and list any corruption.')
+    .argument('<dir>', "the store directory, or the replica's directory in it (dledger-n0)")
     .option('--data-dir <path>', 'where the data files are, if not in data/')
     .option('--json', 'print one JSON document')
     .option('-q, --quiet', 'do not show progress')

@@ -11,7 +11,7 @@ export const UNANSWERED_REQUESTS: readonly (readonly [
   names: readonly RequestName[],
 ])[] = [
   [
-    'brokers send them to clients, not the other way round',
+    'only brokers send these, to clients',
     [
       'CHECK_TRANSACTION_STATE',
       'NOTIFY_CONSUMER_IDS_CHANGED',
@@ -24,11 +24,11 @@ export const UNANSWERED_REQUESTS: readonly (readonly [
     ['RESET_CONSUMER_CLIENT_OFFSET'],
   ],
   [
-    'offsets in the memory of a consumer cannot be asked for; 307 has them',
+    'use GET_CONSUMER_RUNNING_INFO (307), which returns the offsets in the memory of a consumer',
     ['GET_CONSUMER_STATUS_FROM_CLIENT', 'INVOKE_BROKER_TO_GET_CONSUMER_STATUS'],
   ],
   [
-    'plain_acl.yml is read, but not written: change it on every node, or take it over with `mqadmin importAcl`, and then use createUser and createAcl',
+    'plain_acl.yml is read, but not written: change it on every replica, or import it with `mqadmin importAcl`, and then use createUser and createAcl',
     [
       'UPDATE_AND_CREATE_ACL_CONFIG',
       'DELETE_ACL_CONFIG',
@@ -38,7 +38,7 @@ export const UNANSWERED_REQUESTS: readonly (readonly [
     ],
   ],
   [
-    "RocketMQ's slaves copy tables by them; here the tables are in the replicated log",
+    "RocketMQ's slaves replicate metadata with these; here the metadata is in the replicated log",
     ['GET_TIMER_CHECK_POINT', 'GET_TIMER_METRICS', 'GET_ALL_MESSAGE_REQUEST_MODE'],
   ],
   [
@@ -61,7 +61,7 @@ export const UNANSWERED_REQUESTS: readonly (readonly [
     ],
   ],
   [
-    'a group is stopped by `updateSubGroup -s false`, a topic by its permission',
+    'disable a consumer group with `updateSubGroup -s false`, and a topic with its permission',
     ['UPDATE_AND_GET_GROUP_FORBIDDEN'],
   ],
   [
@@ -69,7 +69,7 @@ export const UNANSWERED_REQUESTS: readonly (readonly [
     ['CHECK_ROCKSDB_CQ_WRITE_PROGRESS', 'EXPORT_ROCKSDB_CONFIG_TO_JSON', 'SWITCH_TIMER_ENGINE'],
   ],
   [
-    'reads of old messages are not slowed down, and have one mode',
+    'there is no flow control for cold data, and only one read mode',
     [
       'UPDATE_COLD_DATA_FLOW_CTR_CONFIG',
       'REMOVE_COLD_DATA_FLOW_CTR_CONFIG',
@@ -77,12 +77,9 @@ export const UNANSWERED_REQUESTS: readonly (readonly [
       'SET_COMMITLOG_READ_MODE',
     ],
   ],
+  ['there is only one store for POP state, so there is nothing to roll back', ['POP_ROLLBACK']],
   [
-    'there is one store of popped messages, so there is nothing to move back to another',
-    ['POP_ROLLBACK'],
-  ],
-  [
-    "RocketMQ's own servers do not answer them either",
+    "RocketMQ's own servers do not support them either",
     [
       'ACK_LITE_MESSAGE',
       'QUERY_BROKER_OFFSET',

@@ -36,21 +36,28 @@ export interface ConfigureOptions extends PlanOptions {
 
 export function configureCommand(command: Command): Command {
   return command
-    .description('write the configuration of broker groups on other servers, for all of them alike')
-    .argument('<server...>', 'addresses or host names of the servers, one, three or five')
-    .option('--dir <directory>', 'where to write it', DEFAULT_DIRECTORY)
+    .description('generate the configuration files for a cluster; all hosts use the same files')
+    .argument('<server...>', 'addresses or host names of the hosts: 1, 3 or 5')
+    .option('--dir <directory>', 'output directory', DEFAULT_DIRECTORY)
     .option('--cluster <name>', 'name of the cluster', 'DefaultCluster')
     .option('--group <name>', 'name of the first broker group', 'broker-a')
-    .option('--groups <n>', `broker groups, 1 to ${MAX_GROUPS}, each on all servers`, Number)
+    .option(
+      '--groups <n>',
+      `number of broker groups, 1 to ${MAX_GROUPS}, each with a replica on every host`,
+      Number,
+    )
     .option(
       '--floating-ip <ip,...>',
       'an unused address as the group address, one per broker group; writes keepalived.conf',
       (text) => text.split(','),
     )
-    .option('--interface <name>', 'network interface for the floating IP, if not as on this host')
+    .option(
+      '--interface <name>',
+      'network interface for the floating IP (default: detected on this host)',
+    )
     .option('--load-balancer <host>', 'a load balancer as the group address; writes haproxy.cfg')
-    .option('--name-servers <host...>', 'where name servers run, if not on the servers themselves')
-    .option('--open', 'without users: everybody who reaches the ports may do everything')
+    .option('--name-servers <host...>', 'hosts of the name servers (default: the broker hosts)')
+    .option('--open', 'disable authentication: everybody who reaches the ports has all permissions')
 }
 
 /** Returns the exit code. */

@@ -24,62 +24,66 @@ const yesOrNo = (doc: string): Setting<'' | 'true' | 'false'> => ({
 
 class TlsSchema {
   readonly proxyProtocolFrom: Setting<string> = textSetting({
-    doc: 'Load balancers that may say for which client they speak, by the PROXY protocol: 10.0.0.5;10.1.0.0/16. RingLedger only; RocketMQ believes everybody.',
+    doc: 'Load balancers whose PROXY protocol header is trusted: 10.0.0.5;10.1.0.0/16. RocketMQ trusts it from any address. RingLedger only.',
     defaultValue: '',
     check: checkLoadBalancers,
   })
   readonly 'tls.server.mode': Setting<TlsMode> = choiceSetting({
-    doc: 'permissive: clients may speak TLS or clear text; enforcing: only TLS; disabled: only clear text.',
+    doc: 'permissive: accept TLS and plaintext; enforcing: only TLS; disabled: only plaintext.',
     defaultValue: 'permissive',
     choices: TLS_MODES,
   })
   readonly 'tls.test.mode.enable': Setting<'' | 'true' | 'false'> = yesOrNo(
-    'Use a certificate that is made at start and that no client can check. Default: true if there is no tls.server.certPath.',
+    'Use a self-signed certificate that is generated at the start and that no client can verify. Default: true without tls.server.certPath.',
   )
   readonly 'tls.server.certPath': Setting<string> = path(
-    'The certificate of the port, with those between it and its authority.',
+    'Server certificate, followed by any intermediate certificates.',
   )
-  readonly 'tls.server.keyPath': Setting<string> = path('The key of the certificate.')
-  readonly 'tls.server.keyPassword': Setting<string> = path('The password of the key.')
+  readonly 'tls.server.keyPath': Setting<string> = path('Private key of the server certificate.')
+  readonly 'tls.server.keyPassword': Setting<string> = path('Password of the server key.')
   readonly 'tls.server.need.client.auth': Setting<'none' | 'optional' | 'require'> = choiceSetting({
-    doc: 'Whether clients must have a certificate, may have one, or are not asked for it.',
+    doc: 'Whether a client certificate is required, optional or not requested.',
     defaultValue: 'none',
     choices: ['none', 'optional', 'require'] as const,
   })
   readonly 'tls.server.authClient': Setting<boolean> = booleanSetting({
-    doc: "Take only clients' certificates that an authority in tls.server.trustCertPath has signed. Otherwise any certificate will do.",
+    doc: 'Accept only client certificates signed by a CA in tls.server.trustCertPath. Otherwise any certificate is accepted.',
     defaultValue: false,
   })
-  readonly 'tls.server.trustCertPath': Setting<string> = path('Authorities of clients.')
+  readonly 'tls.server.trustCertPath': Setting<string> = path(
+    'CA certificates for verifying clients.',
+  )
   readonly 'tls.enable': Setting<'' | 'true' | 'false'> = yesOrNo(
-    'Speak TLS with name servers and with the leader of the group. Default: true if tls.server.mode is enforcing.',
+    'Use TLS for connections to name servers and to the leader. Default: true if tls.server.mode is enforcing.',
   )
   readonly 'tls.client.certPath': Setting<string> = path(
-    'The certificate that this process shows to servers.',
+    'Client certificate that this process presents to servers.',
   )
-  readonly 'tls.client.keyPath': Setting<string> = path('The key of that certificate.')
-  readonly 'tls.client.keyPassword': Setting<string> = path('The password of that key.')
+  readonly 'tls.client.keyPath': Setting<string> = path('Private key of the client certificate.')
+  readonly 'tls.client.keyPassword': Setting<string> = path('Password of the client key.')
   readonly 'tls.client.authServer': Setting<boolean> = booleanSetting({
-    doc: 'Take only servers with a certificate that an authority in tls.client.trustCertPath has signed.',
+    doc: 'Accept only server certificates signed by a CA in tls.client.trustCertPath.',
     defaultValue: false,
   })
-  readonly 'tls.client.trustCertPath': Setting<string> = path('Authorities of servers.')
+  readonly 'tls.client.trustCertPath': Setting<string> = path(
+    'CA certificates for verifying servers.',
+  )
   readonly 'tls.peer.mode': Setting<TlsMode> = choiceSetting({
-    doc: 'How the members of a group speak with each other. permissive: TLS if both understand it; enforcing: only TLS. RingLedger only.',
+    doc: 'TLS between replicas. permissive: if both support it; enforcing: always. RingLedger only.',
     defaultValue: 'disabled',
     choices: TLS_MODES,
   })
   readonly 'tls.peer.certPath': Setting<string> = path(
-    'The certificate that this member shows to the others. RingLedger only.',
+    'Certificate that this replica presents to the others. RingLedger only.',
   )
   readonly 'tls.peer.keyPath': Setting<string> = path(
-    'The key of that certificate. RingLedger only.',
+    'Private key of the peer certificate. RingLedger only.',
   )
   readonly 'tls.peer.keyPassword': Setting<string> = path(
-    'The password of that key. RingLedger only.',
+    'Password of the peer key. RingLedger only.',
   )
   readonly 'tls.peer.trustCertPath': Setting<string> = path(
-    'Authorities of the members. Default: all members have the certificate in tls.peer.certPath. RingLedger only.',
+    'CA certificates for verifying replicas. Default: all replicas share the certificate in tls.peer.certPath. RingLedger only.',
   )
 }
 

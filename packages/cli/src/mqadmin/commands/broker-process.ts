@@ -16,12 +16,12 @@ interface AddOptions {
 
 export const addBroker: AdminCommand<AddOptions> = {
   name: 'addBroker',
-  summary: 'Start one more group in a process that runs, from a file on its server.',
+  summary: 'Start another broker in a running process, from a configuration file on its host.',
   options: [
     PROCESS,
     {
       flags: '-b, --brokerConfigPath <path>',
-      description: 'configuration file on that server',
+      description: 'configuration file on that host',
       required: true,
     },
   ],
@@ -51,7 +51,7 @@ interface RemoveOptions {
 
 export const removeBroker: AdminCommand<RemoveOptions> = {
   name: 'removeBroker',
-  summary: 'End one group in a process that runs; with its last group the process ends.',
+  summary: 'Stop one broker of a running process. The process exits with its last broker.',
   options: [
     PROCESS,
     {

@@ -18,7 +18,7 @@ const WHICH = [
 
 export const brokerStatus: AdminCommand<Options> = {
   name: 'brokerStatus',
-  summary: "Show a broker's runtime figures.",
+  summary: "Show a broker's runtime statistics.",
   options: WHICH,
   example: 'brokerStatus -b 127.0.0.1:30911',
   run: (admin, options) => fieldsOfEach(admin, options, runtimeInfo),
@@ -26,7 +26,7 @@ export const brokerStatus: AdminCommand<Options> = {
 
 export const getBrokerConfig: AdminCommand<Options> = {
   name: 'getBrokerConfig',
-  summary: 'Show the configuration that a broker is using.',
+  summary: "Show a broker's effective configuration.",
   options: WHICH,
   example: 'getBrokerConfig -c RaftCluster',
   run: (admin, options) => fieldsOfEach(admin, options, brokerConfig),
@@ -42,11 +42,15 @@ interface ChangeOptions extends Options {
 
 export const updateBrokerConfig: AdminCommand<ChangeOptions> = {
   name: 'updateBrokerConfig',
-  summary: 'Change a setting of running brokers, and in their files.',
+  summary: 'Change a setting of running brokers, and write it to their configuration files.',
   options: [
     ...WHICH,
-    { flags: '-k, --key <setting>', description: 'as in broker.conf', required: true },
-    { flags: '-v, --value <value>', description: 'its new value', required: true },
+    {
+      flags: '-k, --key <setting>',
+      description: 'name of the setting, as in broker.conf',
+      required: true,
+    },
+    { flags: '-v, --value <value>', description: 'new value', required: true },
     {
       flags: '-a, --updateAllBroker <flag>',
       description: 'has no effect: -c always changes every broker',

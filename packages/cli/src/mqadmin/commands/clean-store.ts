@@ -13,7 +13,7 @@ interface Options {
 
 export const deleteExpiredCommitLog: AdminCommand<Options> = command(
   'deleteExpiredCommitLog',
-  'Delete the parts of the log that are older than fileReservedTime now.',
+  'Delete the log segments that are older than fileReservedTime now.',
   RequestCode.DELETE_EXPIRED_COMMITLOG,
 )
 

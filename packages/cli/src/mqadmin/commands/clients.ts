@@ -14,7 +14,7 @@ import { columns, type Section, type View } from '../view.ts'
 
 export const producerConnection: AdminCommand<{ producerGroup: string; topic: string }> = {
   name: 'producerConnection',
-  summary: 'Show the members of a producer group that are connected to the brokers of a topic.',
+  summary: 'Show the producers of a producer group that are connected to the brokers of a topic.',
   options: [
     { flags: '-g, --producerGroup <group>', description: 'producer group name', required: true },
     OPTION.topic,
@@ -123,12 +123,12 @@ interface QueueStatus {
 
 export const consumerStatus: AdminCommand<StatusOptions> = {
   name: 'consumerStatus',
-  summary: 'Ask the members of a consumer group what they read and how far they are.',
+  summary: 'Query the consumers of a consumer group for their queues and offsets.',
   options: [
     { flags: '-g, --consumerGroup <group>', description: 'consumer group name', required: true },
-    { flags: '-i, --clientId <id>', description: 'only this member' },
-    { flags: '-b, --brokerAddr <address>', description: 'ask through this broker, host:port' },
-    { flags: '-s, --jstack', description: 'also show what the threads of Java clients do' },
+    { flags: '-i, --clientId <id>', description: 'only this consumer' },
+    { flags: '-b, --brokerAddr <address>', description: 'query through this broker, host:port' },
+    { flags: '-s, --jstack', description: 'also show the thread stacks of Java clients' },
   ],
   example: 'consumerStatus -g my_group',
   async run(admin, { consumerGroup, clientId, brokerAddr, jstack }) {

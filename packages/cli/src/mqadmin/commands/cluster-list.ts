@@ -18,11 +18,11 @@ const HOUR_MS = 3_600_000
 
 export const clusterList: AdminCommand<Options> = {
   name: 'clusterList',
-  summary: 'List clusters and their brokers with version, load, disk and role.',
+  summary: 'List clusters and their brokers with version, throughput, disk usage and role.',
   options: [
     { flags: '-c, --clusterName <cluster>', description: 'only this cluster' },
-    { flags: '-m, --moreStats', description: 'messages in and out by day instead' },
-    { flags: '--missing', description: 'also members that are down, with the id -1' },
+    { flags: '-m, --moreStats', description: 'show daily message counts instead' },
+    { flags: '--missing', description: 'also list replicas that are down, with the id -1' },
   ],
   example: 'clusterList -n 127.0.0.1:9876',
   async run(admin, { clusterName, moreStats, missing }) {

@@ -34,19 +34,19 @@ interface ProgressOptions {
 
 export const consumerProgress: AdminCommand<ProgressOptions> = {
   name: 'consumerProgress',
-  summary: 'Show how many messages wait for each consumer group, or for each queue of one group.',
+  summary: 'Show the consumer lag (backlog) of each consumer group, or of one per queue.',
   options: [
-    { flags: '-g, --groupName <group>', description: 'one group, queue by queue' },
+    { flags: '-g, --groupName <group>', description: 'show this consumer group per queue' },
     {
       flags: '--groups <groups>',
-      description: 'a line for each of these groups, separated by commas',
+      description: 'one line for each of these consumer groups, separated by commas',
       parse: separated,
     },
     { flags: '-t, --topicName <topic>', description: 'only this topic' },
-    { flags: '-c, --cluster <cluster>', description: 'ask the brokers of this cluster' },
+    { flags: '-c, --cluster <cluster>', description: 'query the brokers of this cluster' },
     {
       flags: '-s, --showClientIP <flag>',
-      description: 'true: show which member reads a queue',
+      description: 'true: show the consumer of each queue',
       parse: trueOrFalse,
     },
   ],
@@ -191,10 +191,10 @@ interface ConnectionOptions {
 
 export const consumerConnection: AdminCommand<ConnectionOptions> = {
   name: 'consumerConnection',
-  summary: 'Show the members of a consumer group and what they subscribe to.',
+  summary: 'Show the consumers of a consumer group and their subscriptions.',
   options: [
     { flags: '-g, --consumerGroup <group>', description: 'consumer group name', required: true },
-    { flags: '-b, --brokerAddr <address>', description: 'ask this broker only, host:port' },
+    { flags: '-b, --brokerAddr <address>', description: 'query only this broker, host:port' },
   ],
   example: 'consumerConnection -g please_rename_unique_group_name',
   async run(admin, { consumerGroup, brokerAddr }) {

@@ -28,10 +28,14 @@ const NOT_KEPT: readonly string[] = [
 
 export const resendDeadLetter: AdminCommand<Options> = {
   name: 'resendDeadLetter',
-  summary: 'Give a dead letter back to its consumer group, which gets it as if it was new.',
+  summary: 'Resend a dead letter to its consumer group as a new message.',
   options: [
     { flags: '-g, --group <group>', description: 'consumer group name', required: true },
-    { flags: '-i, --msgId <id>', description: 'offset message id of the letter', required: true },
+    {
+      flags: '-i, --msgId <id>',
+      description: 'offset message id of the dead letter',
+      required: true,
+    },
   ],
   example: 'resendDeadLetter -g please_rename_unique_group_name -i 7F0000010000…',
   async run(admin, { group, msgId }) {

@@ -80,17 +80,17 @@ interface Options {
 
 export const doctor: AdminCommand<Options> = {
   name: 'doctor',
-  summary: 'Say what is wrong with the cluster and what to do; exit code 1 if anything is.',
+  summary: 'Check the health of the cluster and print remedies; exit code 1 if there is a problem.',
   options: [
     { flags: '-c, --clusterName <cluster>', description: 'only this cluster' },
     {
       flags: '--expect <brokers>',
-      description: 'broker names that must be there, separated by commas',
+      description: 'broker names that must exist, separated by commas',
       parse: separated,
     },
     {
       flags: '--wait <seconds>',
-      description: 'look only at the servers, until each is there and has caught up',
+      description: 'check only brokers and name servers, and wait until all run and have caught up',
       parse: count(0),
     },
   ],

@@ -41,14 +41,15 @@ const STOP_LIMIT_MS = 90_000
 
 export const drain: AdminCommand<Options> = {
   name: 'drain',
-  summary: 'Empty a group of brokers: new messages go to the others, and all that waits is read.',
+  summary:
+    'Scale in: route new messages to other broker groups, and wait until the backlog is consumed.',
   options: [
-    { flags: '-b, --brokerName <name>', description: 'name of the group', required: true },
-    { flags: '--stop', description: 'then switch it off, on all of its servers' },
-    { flags: '-o, --ordered', description: 'also ordered topics, while nobody writes to them' },
+    { flags: '-b, --brokerName <name>', description: 'name of the broker group', required: true },
+    { flags: '--stop', description: 'then stop all of its replicas' },
+    { flags: '-o, --ordered', description: 'include ordered topics; stop their producers first' },
     {
       flags: '--skip <groups>',
-      description: 'give up what waits for these consumer groups: a,b',
+      description: 'abandon the backlog of these consumer groups: a,b',
       parse: separated,
     },
   ],

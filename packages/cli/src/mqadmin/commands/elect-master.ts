@@ -15,23 +15,23 @@ interface Options {
 
 export const electMaster: AdminCommand<Options> = {
   name: 'electMaster',
-  summary: 'Hand the leadership of a broker group to one of its followers.',
+  summary: 'Transfer the leadership of a broker group to one of its followers.',
   options: [
     {
       flags: '-a, --controllerAddress <address>',
-      description: 'the leading broker, host:port (default: the name server is asked)',
+      description: 'the current leader, host:port (default: from the name server)',
     },
     {
       flags: '-b, --brokerId <id>',
-      description: 'the id of the new leader, as shown by clusterList',
+      description: 'broker id of the new leader, as shown by clusterList',
       required: true,
       parse: count(1),
     },
     {
       flags: '--brokerName <name>',
-      description: 'the group, if there are several (also -bn)',
+      description: 'the broker group, if there are several (also -bn)',
     },
-    { flags: '-c, --clusterName <cluster>', description: 'the cluster of the group' },
+    { flags: '-c, --clusterName <cluster>', description: 'the cluster of the broker group' },
   ],
   example: 'electMaster -b 2',
   async run(admin, options) {

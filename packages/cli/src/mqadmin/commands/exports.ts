@@ -23,7 +23,7 @@ import { brokerConfig } from './broker-status.ts'
 const DEFAULT_DIRECTORY = '/tmp/rocketmq/export'
 const DIRECTORY: OptionSpec = {
   flags: '-f, --filePath <directory>',
-  description: `write into this directory (${DEFAULT_DIRECTORY})`,
+  description: `output directory (default: ${DEFAULT_DIRECTORY})`,
 }
 
 type Table = Record<string, Record<string, unknown>>

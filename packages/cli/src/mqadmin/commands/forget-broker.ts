@@ -8,7 +8,7 @@ import { knownBrokers } from '../known-brokers.ts'
 
 export const forgetBroker: AdminCommand<{ brokerName: string }> = {
   name: 'forgetBroker',
-  summary: 'Let name servers forget a broker that was removed for good, so that none misses it.',
+  summary: "Delete the name servers' record of a broker group that was removed permanently.",
   options: [{ flags: '-b, --brokerName <name>', description: 'broker name', required: true }],
   example: 'forgetBroker -b broker-a',
   async run(admin, { brokerName }) {

@@ -45,9 +45,9 @@ interface Kind {
 function fromFile({ name, what, code, list, nameField, fields }: Kind): AdminCommand<Options> {
   return {
     name,
-    summary: `Create or change the ${what} that a file lists: ${fields}`,
+    summary: `Create or update the ${what} that a file lists: ${fields}`,
     options: [
-      { flags: '-f, --filename <path>', description: 'the file, as JSON', required: true },
+      { flags: '-f, --filename <path>', description: 'JSON file', required: true },
       ...ON_BROKERS,
     ],
     example: `${name} -c RaftCluster -f ${what.replace(/ .*/, '')}.json`,

@@ -37,18 +37,18 @@ interface GroupOptions {
 
 export const updateSubGroup: AdminCommand<GroupOptions> = {
   name: 'updateSubGroup',
-  summary: 'Create or change a consumer group; settings without an option stay as they are.',
+  summary: 'Create or update a consumer group. Settings without an option are unchanged.',
   options: [
     OPTION.group,
     ...ON_BROKERS,
-    flag('-s, --consumeEnable <flag>', 'false: the group gets no messages'),
-    flag('-m, --consumeFromMinEnable <flag>', 'a new group starts at the first message'),
-    flag('-d, --consumeBroadcastEnable <flag>', 'members may consume as broadcast'),
-    flag('-o, --consumeMessageOrderly <flag>', 'deliver the messages of a queue one after another'),
+    flag('-s, --consumeEnable <flag>', 'false: the consumer group gets no messages'),
+    flag('-m, --consumeFromMinEnable <flag>', 'a new consumer group starts at the first message'),
+    flag('-d, --consumeBroadcastEnable <flag>', 'allow broadcast consumption'),
+    flag('-o, --consumeMessageOrderly <flag>', 'deliver the messages of a queue in order (FIFO)'),
     number('-q, --retryQueueNums <count>', 'queues of the retry topic'),
     {
       flags: '-r, --retryMaxTimes <count>',
-      description: 'retries before a message goes to the dead letters; -1: no end',
+      description: 'retries before a message goes to the dead-letter queue; -1: unlimited',
       parse: count(-1),
     },
     number('-i, --brokerId <id>', 'consume from this broker id'),
@@ -56,7 +56,10 @@ export const updateSubGroup: AdminCommand<GroupOptions> = {
       '-w, --whichBrokerWhenConsumeSlowly <id>',
       'consume from this broker id when far behind',
     ),
-    flag('-a, --notifyConsumerIdsChanged <flag>', 'notify members when others join or leave'),
+    flag(
+      '-a, --notifyConsumerIdsChanged <flag>',
+      'notify consumers to rebalance when one joins or leaves',
+    ),
     {
       flags: '-p, --groupRetryPolicy <json>',
       description: '{"type":"EXPONENTIAL",…} or {"type":"CUSTOMIZED",…}',
@@ -165,13 +168,13 @@ const NONE = -1
 
 export const resetOffsetByTime: AdminCommand<ResetOptions> = {
   name: 'resetOffsetByTime',
-  summary: 'Move a consumer group to the messages stored from a point in time on.',
+  summary: 'Reset the offsets of a consumer group to a point in time, to replay or skip messages.',
   options: [
     { flags: '-g, --group <group>', description: 'consumer group name', required: true },
     OPTION.topic,
     {
       flags: '-s, --timestamp <time>',
-      description: 'now (skip waiting messages), milliseconds, or yyyy-MM-dd#HH:mm:ss:SSS',
+      description: 'now (skips the backlog), milliseconds since 1970, or yyyy-MM-dd#HH:mm:ss:SSS',
       required: true,
       parse: (text) => (text === 'now' || text === String(NONE) ? NONE : parseTime(text)),
     },

@@ -18,7 +18,7 @@ import { allTopics } from './topic-list.ts'
 
 export const groupList: AdminCommand = {
   name: 'groupList',
-  summary: 'List the consumer groups, also those that have had no consumer yet.',
+  summary: 'List the consumer groups, including those that never had a consumer.',
   options: [],
   example: 'groupList',
   async run(admin) {

@@ -14,10 +14,10 @@ interface CloneOptions {
 
 export const cloneGroupOffset: AdminCommand<CloneOptions> = {
   name: 'cloneGroupOffset',
-  summary: 'Let a consumer group go on where another one is. Its members should not run meanwhile.',
+  summary: "Copy the offsets of one consumer group to another. Stop the target's consumers first.",
   options: [
-    { flags: '-s, --srcGroup <group>', description: 'the group that is there', required: true },
-    { flags: '-d, --destGroup <group>', description: 'the group that follows', required: true },
+    { flags: '-s, --srcGroup <group>', description: 'source consumer group', required: true },
+    { flags: '-d, --destGroup <group>', description: 'target consumer group', required: true },
     OPTION.topic,
     { flags: '-o, --offline <flag>', description: 'has no effect', parse: trueOrFalse },
   ],
@@ -44,7 +44,7 @@ interface ModeOptions {
 
 export const setConsumeMode: AdminCommand<ModeOptions> = {
   name: 'setConsumeMode',
-  summary: 'Let the push consumers of a group pull from queues of their own, or pop from all.',
+  summary: 'Switch the push consumers of a consumer group between pull mode and POP mode.',
   options: [
     { flags: '-t, --topicName <topic>', description: 'topic name', required: true },
     OPTION.group,
@@ -56,7 +56,7 @@ export const setConsumeMode: AdminCommand<ModeOptions> = {
     },
     {
       flags: '-q, --popShareQueueNum <count>',
-      description: 'for POP: members that share a queue; 0: all members share all (0)',
+      description: 'for POP: consumers that share a queue; 0: all share all queues (default: 0)',
       parse: count(0),
     },
     ...ON_BROKERS,

@@ -14,13 +14,13 @@ interface DeleteOptions {
 
 export const deleteSubGroup: AdminCommand<DeleteOptions> = {
   name: 'deleteSubGroup',
-  summary: 'Delete a consumer group; with -c also its retry topic and its dead letters.',
+  summary: 'Delete a consumer group; with -c also its retry topic and dead-letter queue.',
   options: [
     OPTION.group,
     ...ON_BROKERS,
     {
       flags: '-r, --removeOffset <flag>',
-      description: 'true: forget also how far it has read (false)',
+      description: 'true: also delete its offsets (default: false)',
       parse: trueOrFalse,
     },
   ],
@@ -53,7 +53,7 @@ interface SkipOptions {
 
 export const skipAccumulatedMessage: AdminCommand<SkipOptions> = {
   name: 'skipAccumulatedMessage',
-  summary: 'Let a consumer group skip all messages that wait for it now.',
+  summary: 'Skip the current backlog of a consumer group.',
   options: [
     { flags: '-g, --group <group>', description: 'consumer group name', required: true },
     OPTION.topic,

@@ -23,15 +23,14 @@ interface Change {
 
 export const importAcl: AdminCommand<ImportOptions> = {
   name: 'importAcl',
-  summary:
-    "Take over users and rights from RocketMQ 4's plain_acl.yml. Without --yes only show them.",
+  summary: "Import users and ACLs from RocketMQ 4's plain_acl.yml. Without --yes, only show them.",
   options: [
     {
       flags: '-f, --file <path>',
       description: 'plain_acl.yml, or a directory with such files',
       required: true,
     },
-    { flags: '--yes', description: 'make the changes' },
+    { flags: '--yes', description: 'apply the changes' },
     ...ON_BROKERS,
   ],
   example: 'importAcl -c RaftCluster -f conf/plain_acl.yml',

@@ -46,7 +46,7 @@ const QUESTIONS = {
   },
   getParentTopicInfo: {
     name: 'getParentTopicInfo',
-    summary: 'Show the groups and the number of lite topics of a parent topic.',
+    summary: 'Show the consumer groups and the number of lite topics of a parent topic.',
     code: RequestCode.GET_PARENT_TOPIC_INFO,
     options: [PARENT],
     example: 'getParentTopicInfo -p chats',
@@ -79,7 +79,7 @@ const QUESTIONS = {
   },
   getLiteGroupInfo: {
     name: 'getLiteGroupInfo',
-    summary: 'Show how many messages of lite topics wait for a group, and where most do.',
+    summary: "Show a consumer group's backlog in lite topics, and the lite topics with the most.",
     code: RequestCode.GET_LITE_GROUP_INFO,
     options: [
       PARENT,
@@ -87,7 +87,7 @@ const QUESTIONS = {
       { flags: '-l, --liteTopic <topic>', description: 'only this lite topic' },
       {
         flags: '-k, --topK <count>',
-        description: `show so many (${MOST_GROUPS})`,
+        description: `number of lite topics to show (default: ${MOST_GROUPS})`,
         parse: count(1),
       },
     ],
@@ -96,7 +96,7 @@ const QUESTIONS = {
   },
   triggerLiteDispatch: {
     name: 'triggerLiteDispatch',
-    summary: 'Look at once for messages of lite topics that a group has not got.',
+    summary: 'Dispatch the undelivered messages of lite topics to a consumer group now.',
     code: RequestCode.TRIGGER_LITE_DISPATCH,
     options: [
       PARENT,

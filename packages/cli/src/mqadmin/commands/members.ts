@@ -31,15 +31,15 @@ interface MemberOptions extends GroupOptions {
 const WHICH_GROUP: readonly OptionSpec[] = [
   {
     flags: '-b, --brokerAddr <address>',
-    description: 'any member of the group, host:port (default: the name server is asked)',
+    description: 'any replica of the broker group, host:port (default: from the name server)',
   },
-  { flags: '--brokerName <name>', description: 'the group, if there are several' },
-  { flags: '-c, --clusterName <cluster>', description: 'the cluster of the group' },
+  { flags: '--brokerName <name>', description: 'the broker group, if there are several' },
+  { flags: '-c, --clusterName <cluster>', description: 'the cluster of the broker group' },
 ]
 
 const ADDRESS: OptionSpec = {
   flags: '-m, --memberAddress <address>',
-  description: 'where the other members reach the new one, host:port as in dLegerPeers',
+  description: 'replication address of the new replica, host:port as in dLegerPeers',
   required: true,
   parse: (text) => {
     // The members write IPv6 addresses without brackets.
@@ -50,11 +50,11 @@ const ADDRESS: OptionSpec = {
 
 export const addMember: AdminCommand<MemberOptions & { readonly learner?: boolean }> = {
   name: 'addMember',
-  summary: 'Add a server to a broker group while it runs. Start it with joinsGroup=true.',
+  summary: 'Add a replica to a running broker group. Start it with joinsGroup=true.',
   options: [
     memberId('-i, --memberId <id>', 'its dLegerSelfId, such as n3'),
     ADDRESS,
-    { flags: '--learner', description: 'it stays a copy without a vote' },
+    { flags: '--learner', description: 'keep it as a learner, without a vote' },
     ...WHICH_GROUP,
   ],
   example: 'addMember -i n3 -m 10.0.0.4:40911',
@@ -66,7 +66,7 @@ export const addMember: AdminCommand<MemberOptions & { readonly learner?: boolea
 
 export const removeMember: AdminCommand<GroupOptions & { readonly memberId: string }> = {
   name: 'removeMember',
-  summary: 'Remove a server from a broker group while it runs. A leader hands over first.',
+  summary: 'Remove a replica from a running broker group. A leader transfers leadership first.',
   options: [memberId('-i, --memberId <id>', 'its dLegerSelfId, such as n2'), ...WHICH_GROUP],
   example: 'removeMember -i n2',
   run: (admin, options, progress) =>
@@ -75,10 +75,13 @@ export const removeMember: AdminCommand<GroupOptions & { readonly memberId: stri
 
 export const replaceMember: AdminCommand<MemberOptions & { readonly oldId: string }> = {
   name: 'replaceMember',
-  summary: 'Put one server in the place of another while the group runs.',
+  summary: 'Replace one replica of a running broker group with another.',
   options: [
-    memberId('-o, --oldId <id>', 'the server that leaves'),
-    memberId('-i, --memberId <id>', 'dLegerSelfId of the new one; start it with joinsGroup=true'),
+    memberId('-o, --oldId <id>', 'id of the replica to remove'),
+    memberId(
+      '-i, --memberId <id>',
+      'dLegerSelfId of the new replica; start it with joinsGroup=true',
+    ),
     ADDRESS,
     ...WHICH_GROUP,
   ],

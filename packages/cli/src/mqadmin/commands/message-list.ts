@@ -17,7 +17,7 @@ const PAGE_MESSAGES = 50
 
 export const queryMsgByTime: AdminCommand<Options> = {
   name: 'queryMsgByTime',
-  summary: 'List the messages of a topic from all of its queues, the newest first.',
+  summary: 'List the messages of all queues of a topic, newest first.',
   options: [
     OPTION.topic,
     {
@@ -30,10 +30,14 @@ export const queryMsgByTime: AdminCommand<Options> = {
       description: 'stored at this time or before',
       parse: parseTime,
     },
-    { flags: '-m, --maxNum <count>', description: `at most (${PAGE_MESSAGES})`, parse: count(1) },
+    {
+      flags: '-m, --maxNum <count>',
+      description: `maximum number of messages (default: ${PAGE_MESSAGES})`,
+      parse: count(1),
+    },
     {
       flags: '--skip <count>',
-      description: 'so many of those stored at the end time are on the page before',
+      description: 'for paging: number of messages at the end time that the previous page showed',
       parse: count(0),
     },
   ],

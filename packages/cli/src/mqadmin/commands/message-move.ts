@@ -29,14 +29,14 @@ export const sendMessage: AdminCommand<SendOptions> = {
   summary: 'Send one message.',
   options: [
     OPTION.topic,
-    { flags: '-p, --body <text>', description: 'the message', required: true },
-    { flags: '-k, --key <keys>', description: 'keys, separated by blanks' },
+    { flags: '-p, --body <text>', description: 'message body', required: true },
+    { flags: '-k, --key <keys>', description: 'keys, separated by spaces' },
     { flags: '-c, --tags <tag>', description: 'tag' },
     { flags: '-b, --broker <name>', description: 'to this broker name' },
     { flags: '-i, --qid <id>', description: 'to this queue (with -b)', parse: count(0) },
     {
       flags: '-m, --msgTraceEnable <flag>',
-      description: 'only false is possible: no trace is written',
+      description: 'only false is supported: no trace is written',
       parse: trueOrFalse,
     },
   ],
@@ -134,7 +134,7 @@ const DEFAULT_MESSAGES = 128
 
 export const consumeMessage: AdminCommand<ConsumeOptions> = {
   name: 'consumeMessage',
-  summary: 'Read messages of a topic without moving any consumer group.',
+  summary: 'Read messages of a topic without changing any consumer offset.',
   options: [
     OPTION.topic,
     { flags: '-b, --brokerName <name>', description: 'only from this broker name' },
@@ -142,10 +142,13 @@ export const consumeMessage: AdminCommand<ConsumeOptions> = {
     { flags: '-o, --offset <offset>', description: 'from this offset (with -i)', parse: count(0) },
     {
       flags: '-c, --MessageNumber <count>',
-      description: `at most (${DEFAULT_MESSAGES})`,
+      description: `maximum number of messages (default: ${DEFAULT_MESSAGES})`,
       parse: count(1),
     },
-    { flags: '-g, --consumerGroup <group>', description: `read as this group (${READER_GROUP})` },
+    {
+      flags: '-g, --consumerGroup <group>',
+      description: `read as this consumer group (default: ${READER_GROUP})`,
+    },
     {
       flags: '-s, --beginTimestamp <time>',
       description: 'stored at this time or later',

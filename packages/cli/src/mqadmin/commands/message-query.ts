@@ -98,10 +98,10 @@ interface KeyOptions {
 
 export const queryMsgByKey: AdminCommand<KeyOptions> = {
   name: 'queryMsgByKey',
-  summary: 'List the newest messages of a topic that carry a key.',
+  summary: 'List the newest messages of a topic that have a key.',
   options: [
     OPTION.topic,
-    { flags: '-k, --msgKey <key>', description: 'the key', required: true },
+    { flags: '-k, --msgKey <key>', description: 'message key', required: true },
     {
       flags: '-b, --beginTimestamp <ms>',
       description: 'stored at this time or later',
@@ -112,13 +112,17 @@ export const queryMsgByKey: AdminCommand<KeyOptions> = {
       description: 'stored at this time or before',
       parse: count(0),
     },
-    { flags: '-m, --maxNum <count>', description: `at most (${KEY_LIMIT})`, parse: count(1) },
+    {
+      flags: '-m, --maxNum <count>',
+      description: `maximum number of messages (default: ${KEY_LIMIT})`,
+      parse: count(1),
+    },
     {
       flags: '-p, --keyType <type>',
-      description: 'K keys, T tags (K)',
+      description: 'K: search keys, T: search tags (default: K)',
       parse: oneOf('K', 'T'),
     },
-    { flags: '-l, --lastKey <key>', description: 'the last key of the page before' },
+    { flags: '-l, --lastKey <key>', description: 'for paging: the last key of the previous page' },
     CLUSTER,
   ],
   example: 'queryMsgByKey -t TopicTest -k order-17',
@@ -152,7 +156,7 @@ interface UniqueKeyOptions {
 
 export const queryMsgByUniqueKey: AdminCommand<UniqueKeyOptions> = {
   name: 'queryMsgByUniqueKey',
-  summary: 'Show the message with the unique id that its producer gave it.',
+  summary: 'Show the message with a unique id, the msgId that producers report.',
   options: [
     { flags: '-i, --msgId <id>', description: 'unique message id', required: true },
     OPTION.topic,

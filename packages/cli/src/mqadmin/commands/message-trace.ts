@@ -57,12 +57,12 @@ interface TraceOptions {
 
 export const queryMsgTraceById: AdminCommand<TraceOptions> = {
   name: 'queryMsgTraceById',
-  summary: 'List who sent and who consumed a message, as clients with message trace report it.',
+  summary: 'Show the trace of a message: which clients with message trace on sent and consumed it.',
   options: [
     { flags: '-i, --msgId <id>', description: 'unique message id', required: true },
     {
       flags: '-t, --traceTopic <topic>',
-      description: `where clients report (${SystemTopic.TRACE})`,
+      description: `trace topic (default: ${SystemTopic.TRACE})`,
     },
     {
       flags: '-b, --beginTimestamp <ms>',
@@ -76,7 +76,7 @@ export const queryMsgTraceById: AdminCommand<TraceOptions> = {
     },
     {
       flags: '-c, --maxNum <count>',
-      description: `look at so many messages of the topic at most (${REPORT_LIMIT})`,
+      description: `maximum number of trace messages to search (default: ${REPORT_LIMIT})`,
       parse: count(1),
     },
   ],

@@ -42,8 +42,8 @@ interface Pair {
   readonly value: string
 }
 
-const KEY: OptionSpec = { flags: '-k, --key <key>', description: 'its name', required: true }
-const VALUE: OptionSpec = { flags: '-v, --value <value>', description: 'its value', required: true }
+const KEY: OptionSpec = { flags: '-k, --key <key>', description: 'key', required: true }
+const VALUE: OptionSpec = { flags: '-v, --value <value>', description: 'value', required: true }
 
 export const updateNamesrvConfig: AdminCommand<Pair> = {
   name: 'updateNamesrvConfig',
@@ -68,7 +68,7 @@ export const updateNamesrvConfig: AdminCommand<Pair> = {
 
 const NAMESPACE: OptionSpec = {
   flags: '-s, --namespace <namespace>',
-  description: 'its namespace',
+  description: 'namespace of the key',
   required: true,
 }
 
@@ -104,7 +104,7 @@ interface OrderOptions {
 
 export const updateOrderConf: AdminCommand<OrderOptions> = {
   name: 'updateOrderConf',
-  summary: 'Fix how many queues of an ordered topic each broker has, or show or delete that.',
+  summary: 'Set, show or delete the number of queues that each broker has for an ordered topic.',
   options: [
     OPTION.topic,
     {

@@ -14,7 +14,7 @@ interface TopicOptions {
 
 export const updateTopicPerm: AdminCommand<TopicOptions> = {
   name: 'updateTopicPerm',
-  summary: 'Allow or forbid writing or reading a topic; its queues stay as they are.',
+  summary: 'Change the read and write permission of a topic. Its queues are unchanged.',
   options: [
     OPTION.topic,
     ...ON_BROKERS,
@@ -71,14 +71,14 @@ export const updateTopicPerm: AdminCommand<TopicOptions> = {
 
 export const wipeWritePerm: AdminCommand<{ brokerName: string }> = brokerWrites(
   'wipeWritePerm',
-  'Send no new messages to a broker, for example before maintenance; they can still be read.',
+  'Make a broker group read-only in the routes, for example before maintenance.',
   RequestCode.WIPE_WRITE_PERM_OF_BROKER,
   'gets no new messages once clients have the new route',
 )
 
 export const addWritePerm: AdminCommand<{ brokerName: string }> = brokerWrites(
   'addWritePerm',
-  'Send new messages to a broker again, after wipeWritePerm.',
+  'Make a broker group writable again after wipeWritePerm.',
   RequestCode.ADD_WRITE_PERM_OF_BROKER,
   'gets new messages again once clients have the new route',
 )

@@ -32,8 +32,13 @@ export const queryMsgByOffset: AdminCommand<OffsetOptions> = {
   options: [
     OPTION.topic,
     { flags: '-b, --brokerName <name>', description: 'broker name', required: true },
-    { flags: '-i, --queueId <id>', description: 'queue', required: true, parse: count(0) },
-    { flags: '-o, --offset <offset>', description: 'offset', required: true, parse: count(0) },
+    { flags: '-i, --queueId <id>', description: 'queue id', required: true, parse: count(0) },
+    {
+      flags: '-o, --offset <offset>',
+      description: 'queue offset',
+      required: true,
+      parse: count(0),
+    },
     { flags: '-f, --bodyFormat <format>', description: 'has no effect: the body is shown as text' },
     { flags: '-r, --routeTopic <topic>', description: 'accepted but not needed' },
   ],
@@ -74,7 +79,7 @@ interface PrintOptions {
 const PRINT_OPTIONS: readonly OptionSpec[] = [
   {
     flags: '-c, --charsetName <charset>',
-    description: 'of the bodies: UTF-8, GBK, … (UTF-8)',
+    description: 'character set of the bodies: UTF-8, GBK, … (default: UTF-8)',
     parse: decoderOf,
   },
   { flags: '-s, --subExpression <tags>', description: 'only these tags: TagA || TagB' },
@@ -84,7 +89,7 @@ const PRINT_OPTIONS: readonly OptionSpec[] = [
     parse: parseTime,
   },
   { flags: '-e, --endTimestamp <time>', description: 'stored before this time', parse: parseTime },
-  { flags: '-d, --printBody <flag>', description: 'false: without bodies', parse: trueOrFalse },
+  { flags: '-d, --printBody <flag>', description: 'false: omit the bodies', parse: trueOrFalse },
 ]
 
 export const printMsg: AdminCommand<PrintOptions> = {
@@ -105,9 +110,9 @@ export const printMsgByQueue: AdminCommand<PrintOptions> = {
   options: [
     OPTION.topic,
     { flags: '-a, --brokerName <name>', description: 'broker name', required: true },
-    { flags: '-i, --queueId <id>', description: 'queue', required: true, parse: count(0) },
+    { flags: '-i, --queueId <id>', description: 'queue id', required: true, parse: count(0) },
     ...PRINT_OPTIONS,
-    { flags: '-p, --print <flag>', description: 'false: no messages', parse: trueOrFalse },
+    { flags: '-p, --print <flag>', description: 'false: omit the messages', parse: trueOrFalse },
     { flags: '-f, --calculate <flag>', description: 'true: count by tag', parse: trueOrFalse },
   ],
   example: 'printMsgByQueue -t TopicTest -a RaftNode00 -i 0 -f true',
@@ -184,14 +189,29 @@ const DEFAULT_UNITS = 10
 
 export const queryCq: AdminCommand<UnitOptions> = {
   name: 'queryCq',
-  summary: 'Show where the messages of a queue lie in the log.',
+  summary: 'Show consume queue entries: the physical offsets of the messages of a queue.',
   options: [
     OPTION.topic,
-    { flags: '-q, --queue <id>', description: 'queue', required: true, parse: count(0) },
-    { flags: '-i, --index <offset>', description: 'from here', required: true, parse: count(0) },
-    { flags: '-c, --count <count>', description: `at most (${DEFAULT_UNITS})`, parse: count(1) },
-    { flags: '-b, --broker <address>', description: 'host:port (the first broker of the topic)' },
-    { flags: '-g, --consumer <group>', description: 'which of them this group gets' },
+    { flags: '-q, --queue <id>', description: 'queue id', required: true, parse: count(0) },
+    {
+      flags: '-i, --index <offset>',
+      description: 'first queue offset',
+      required: true,
+      parse: count(0),
+    },
+    {
+      flags: '-c, --count <count>',
+      description: `maximum number of entries (default: ${DEFAULT_UNITS})`,
+      parse: count(1),
+    },
+    {
+      flags: '-b, --broker <address>',
+      description: 'host:port (default: the first broker of the topic)',
+    },
+    {
+      flags: '-g, --consumer <group>',
+      description: 'also show which messages pass the filter of this consumer group',
+    },
   ],
   example: 'queryCq -t TopicTest -q 0 -i 0',
   async run(admin, { topic, queue, index, count: most, broker, consumer }) {

@@ -4,10 +4,11 @@
  */
 
 const RAFT =
-  'a group elects its leader by itself, without a controller. See its members with: mqadmin clusterList'
-const FILES =
-  'RingLedger keeps its tables in files and not in RocksDB. Write them out with: mqadmin exportMetadata'
-const COLD = 'reads of old messages are not slowed down for single groups'
+  'a broker group elects its leader by Raft, without a controller. List its replicas with: mqadmin clusterList'
+const FILES = 'RingLedger does not use RocksDB. Export its metadata with: mqadmin exportMetadata'
+const COLD = 'there is no flow control for reads of cold data'
+const STATIC =
+  "this tool does not manage static topics. Apache's tool can create one on a single broker group, but not remap it. Add queues with: mqadmin updateTopic"
 
 export const replaced: Readonly<Record<string, string>> = {
   getSyncStateSet: RAFT,
@@ -16,24 +17,25 @@ export const replaced: Readonly<Record<string, string>> = {
   getControllerConfig: RAFT,
   updateControllerConfig: RAFT,
   cleanBrokerMetadata:
-    'there is no controller. A broker that is gone for good is forgotten with: mqadmin forgetBroker',
-  haStatus: 'members copy the log by Raft. See how far each is with: mqadmin clusterList',
+    'there is no controller. Delete the record of a removed broker group with: mqadmin forgetBroker',
+  haStatus: 'replication uses Raft. Show the state of each replica with: mqadmin clusterList',
   resetMasterFlushOffset:
-    'members repair their logs by themselves. See whether they did with: mqadmin doctor',
-  startMonitoring: 'ask once with mqadmin doctor, or let Prometheus watch: docs/operate/metrics.md',
+    'replicas repair their logs automatically. Check them with: mqadmin doctor',
+  startMonitoring:
+    'check once with mqadmin doctor, or monitor with Prometheus: docs/operate/metrics.md',
   exportMetrics:
-    'every broker has its figures for Prometheus (docs/operate/metrics.md); for people: mqadmin statsAll',
+    'every broker serves metrics to Prometheus (docs/operate/metrics.md). For a summary: mqadmin statsAll',
   exportMetadataInRocksDB: FILES,
   rocksDBConfigToJson: FILES,
   checkRocksdbCqWriteProgress: FILES,
   exportPopRecord:
-    'what consumers popped is in the log and not in RocksDB. See what waits with: mqadmin consumerProgress',
+    'POP state is in the log, not in RocksDB. Show the backlog with: mqadmin consumerProgress',
   switchTimerEngine: 'there is one store for timer messages, in the log',
   dumpCompactionLog: 'there are no compacted topics',
-  updateStaticTopic: 'there are no static topics. Add queues with: mqadmin updateTopic',
-  remappingStaticTopic: 'there are no static topics. Add queues with: mqadmin updateTopic',
+  updateStaticTopic: STATIC,
+  remappingStaticTopic: STATIC,
   getColdDataFlowCtrInfo: COLD,
   updateColdDataFlowCtrGroupConfig: COLD,
   removeColdDataFlowCtrGroupConfig: COLD,
-  setCommitLogReadAheadMode: 'the broker reads ahead by itself',
+  setCommitLogReadAheadMode: 'the broker reads ahead automatically',
 }

@@ -16,7 +16,7 @@ interface RightsOptions extends OnBrokers {
 
 const subject: OptionSpec = {
   flags: '-s, --subject <user>',
-  description: 'whose rights, User:name',
+  description: 'the user, as User:name',
   required: true,
 }
 const RIGHTS: readonly OptionSpec[] = [
@@ -67,21 +67,21 @@ function change(name: string, summary: string, code: number): AdminCommand<Right
 
 export const createAcl: AdminCommand<RightsOptions> = change(
   'createAcl',
-  'Give a user rights; those to the same resources are replaced.',
+  'Grant permissions to a user, replacing those on the same resources.',
   RequestCode.AUTH_CREATE_ACL,
 )
 export const updateAcl: AdminCommand<RightsOptions> = change(
   'updateAcl',
-  'Does the same as createAcl.',
+  'Same as createAcl.',
   RequestCode.AUTH_UPDATE_ACL,
 )
 
 export const deleteAcl: AdminCommand<OnBrokers & { subject: string; resources?: string }> = {
   name: 'deleteAcl',
-  summary: 'Take rights from a user.',
+  summary: 'Revoke permissions from a user.',
   options: [
     subject,
-    { flags: '-r, --resources <resource>', description: 'only those to this resource' },
+    { flags: '-r, --resources <resource>', description: 'only those on this resource' },
     ...ON_BROKERS,
   ],
   example: 'deleteAcl -c RaftCluster -s User:shop -r Topic:orders',
@@ -156,7 +156,7 @@ async function showRights(
 
 export const getAcl: AdminCommand<OnBrokers & { readonly subject: string }> = {
   name: 'getAcl',
-  summary: 'Show the rights of a user.',
+  summary: 'Show the ACL of a user.',
   options: [subject, ...ON_BROKERS],
   example: 'getAcl -c RaftCluster -s User:shop',
   run: (admin, options) => showRights(admin, options, {}, (acl) => acl.subject === options.subject),
@@ -164,10 +164,10 @@ export const getAcl: AdminCommand<OnBrokers & { readonly subject: string }> = {
 
 export const listAcl: AdminCommand<OnBrokers & { subject?: string; resource?: string }> = {
   name: 'listAcl',
-  summary: 'Show the rights of all users.',
+  summary: 'List the ACLs of all users.',
   options: [
-    { flags: '-s, --subject <text>', description: 'part of the user, User:name' },
-    { flags: '-r, --resource <text>', description: 'part of the resource' },
+    { flags: '-s, --subject <text>', description: 'filter by a part of the user, User:name' },
+    { flags: '-r, --resource <text>', description: 'filter by a part of the resource' },
     ...ON_BROKERS,
   ],
   example: 'listAcl -c RaftCluster -r Topic:orders',
@@ -186,10 +186,14 @@ interface CopyOptions {
 
 export const copyAcl: AdminCommand<CopyOptions> = {
   name: 'copyAcl',
-  summary: 'Copy rights to another broker that has the same users.',
+  summary: 'Copy ACLs to another broker that has the same users.',
   options: [
-    { flags: '-f, --fromBroker <address>', description: 'from here, host:port', required: true },
-    { flags: '-t, --toBroker <address>', description: 'to this one, host:port', required: true },
+    {
+      flags: '-f, --fromBroker <address>',
+      description: 'source broker, host:port',
+      required: true,
+    },
+    { flags: '-t, --toBroker <address>', description: 'target broker, host:port', required: true },
     { flags: '-s, --subjects <users>', description: 'only these, User:a,User:b' },
   ],
   example: 'copyAcl -f 10.0.0.1:10911 -t 10.0.0.9:10911',

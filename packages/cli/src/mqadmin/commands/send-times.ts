@@ -32,16 +32,20 @@ interface Load {
 }
 
 function amountOption(flags: string, most: number): OptionSpec {
-  return { flags, description: `so many messages (${most})`, parse: count(1) }
+  return { flags, description: `number of messages (default: ${most})`, parse: count(1) }
 }
 
 function sizeOption(flags: string): OptionSpec {
-  return { flags, description: `so many bytes each (${MESSAGE_BYTES})`, parse: count(1) }
+  return {
+    flags,
+    description: `message size in bytes (default: ${MESSAGE_BYTES})`,
+    parse: count(1),
+  }
 }
 
 export const checkMsgSendRT: AdminCommand<{ topic: string; amount?: number; size?: number }> = {
   name: 'checkMsgSendRT',
-  summary: 'Send messages to a topic, and show how long each takes.',
+  summary: 'Send test messages to a topic, and show the latency of each.',
   options: [
     OPTION.topic,
     amountOption('-a, --amount <count>', MESSAGES),
@@ -59,7 +63,7 @@ export const sendMsgStatus: AdminCommand<{
   count?: number
 }> = {
   name: 'sendMsgStatus',
-  summary: 'Send messages to a broker, into the topic of its name, and show how long each takes.',
+  summary: 'Send test messages to the topic named after a broker, and show the latency of each.',
   options: [
     { flags: '-b, --brokerName <name>', description: 'broker name', required: true },
     sizeOption('-s, --messageSize <bytes>'),
@@ -80,14 +84,14 @@ interface ClusterOptions {
 
 export const clusterRT: AdminCommand<ClusterOptions> = {
   name: 'clusterRT',
-  summary: 'Send messages to every broker, and show how long they take on average.',
+  summary: 'Send test messages to every broker, and show the average latency.',
   options: [
     amountOption('-a, --amount <count>', MESSAGES),
     sizeOption('-s, --size <bytes>'),
     { flags: '-c, --cluster <cluster>', description: 'only this cluster' },
-    { flags: '-p, --print <flag>', description: 'has no effect: --json prints for programs' },
+    { flags: '-p, --print <flag>', description: 'has no effect: use --json for scripts' },
     { flags: '-m, --machine <room>', description: 'has no effect' },
-    { flags: '-i, --interval <seconds>', description: 'has no effect: it looks once' },
+    { flags: '-i, --interval <seconds>', description: 'has no effect: the command measures once' },
   ],
   example: 'clusterRT -c RaftCluster -a 20',
   async run(admin, { amount = MESSAGES, size = MESSAGE_BYTES, cluster }) {

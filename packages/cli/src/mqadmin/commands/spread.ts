@@ -39,13 +39,19 @@ const SHOWN_NAMES = 10
 
 export const spread: AdminCommand<Options> = {
   name: 'spread',
-  summary: 'Let a new group of brokers take its share: it gets topics, groups, users and rights.',
+  summary:
+    'Scale out: copy topics, consumer groups, users and ACLs to a new broker group, and route traffic to it.',
   options: [
-    { flags: '-b, --brokerName <name>', description: 'name of the new group', required: true },
-    { flags: '-o, --ordered', description: 'also ordered topics, while nobody writes to them' },
+    {
+      flags: '-b, --brokerName <name>',
+      description: 'name of the new broker group',
+      required: true,
+    },
+    { flags: '-o, --ordered', description: 'include ordered topics; stop their producers first' },
     {
       flags: '--now',
-      description: 'do not wait until consumers know the group: first messages may wait for 30 s',
+      description:
+        'do not wait for consumers to refresh routes: the first messages may be delayed by 30 s',
     },
   ],
   example: 'spread -b broker-b',

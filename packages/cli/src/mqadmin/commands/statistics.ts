@@ -35,7 +35,8 @@ interface Flow {
 
 export const statsAll: AdminCommand<{ activeTopic?: boolean; topic?: string }> = {
   name: 'statsAll',
-  summary: 'Show for each topic and group how much comes in, goes out and waits.',
+  summary:
+    'Show inbound and outbound throughput and the backlog for each topic and consumer group.',
   options: [
     { flags: '-a, --activeTopic', description: 'only topics with messages in the last 24 hours' },
     { flags: '-t, --topic <topic>', description: 'only this topic' },
@@ -144,13 +145,17 @@ interface StatsOptions {
 
 export const brokerConsumeStats: AdminCommand<StatsOptions> = {
   name: 'brokerConsumeStats',
-  summary: 'Show how far every consumer group is in every queue of a broker.',
+  summary: 'Show the offsets and lag of every consumer group in every queue of a broker.',
   options: [
     { flags: '-b, --brokerAddr <address>', description: 'host:port', required: true },
-    { flags: '-t, --timeoutMillis <ms>', description: 'wait so long (50000)', parse: count(1) },
+    {
+      flags: '-t, --timeoutMillis <ms>',
+      description: 'timeout in ms (default: 50000)',
+      parse: count(1),
+    },
     {
       flags: '-l, --level <messages>',
-      description: 'only queues where so many wait (0)',
+      description: 'only queues with at least this backlog (default: 0)',
       parse: count(0),
     },
     {

@@ -32,20 +32,28 @@ const DEFAULT_PERMISSION = '6'
 
 export const updateTopic: AdminCommand<UpdateOptions> = {
   name: 'updateTopic',
-  summary: 'Create a topic or change it.',
+  summary: 'Create or update a topic.',
   options: [
     OPTION.topic,
     ...ON_BROKERS,
-    { flags: '-r, --readQueueNums <count>', description: 'read queues (8)', parse: count(1) },
-    { flags: '-w, --writeQueueNums <count>', description: 'write queues (8)', parse: count(1) },
+    {
+      flags: '-r, --readQueueNums <count>',
+      description: 'number of read queues (default: 8)',
+      parse: count(1),
+    },
+    {
+      flags: '-w, --writeQueueNums <count>',
+      description: 'number of write queues (default: 8)',
+      parse: count(1),
+    },
     {
       flags: '-p, --perm <permission>',
-      description: '2 write, 4 read, 6 both (6)',
+      description: '2 write, 4 read, 6 both (default: 6)',
       parse: oneOf('2', '4', '6'),
     },
     {
       flags: '-o, --order <flag>',
-      description: 'true: list it as an ordered topic',
+      description: 'true: mark it as an ordered topic',
       parse: trueOrFalse,
     },
     { flags: '-u, --unit <flag>', description: 'true: unit topic', parse: trueOrFalse },
@@ -129,7 +137,7 @@ async function putOrderList(
 
 export const deleteTopic: AdminCommand<{ topic: string; clusterName: string }> = {
   name: 'deleteTopic',
-  summary: 'Delete a topic from a cluster; its messages cannot be read any more.',
+  summary: 'Delete a topic from a cluster. Its messages become unreadable.',
   options: [
     OPTION.topic,
     { flags: '-c, --clusterName <cluster>', description: 'from this cluster', required: true },

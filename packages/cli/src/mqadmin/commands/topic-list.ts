@@ -30,7 +30,7 @@ export const topicList: AdminCommand<{ clusterModel?: boolean; user?: boolean }>
     { flags: '-c, --clusterModel', description: 'with cluster and consumer groups' },
     {
       flags: '-u, --user',
-      description: "without RocketMQ's own topics, retries and dead letters",
+      description: 'omit system, retry and dead-letter topics',
     },
   ],
   example: 'topicList -c',
@@ -113,10 +113,10 @@ function permissionText(perm: number): string {
 
 export const topicStatus: AdminCommand<{ topic: string; cluster?: string }> = {
   name: 'topicStatus',
-  summary: 'Show the first and next offset of each queue of a topic.',
+  summary: 'Show the minimum and maximum offset of each queue of a topic.',
   options: [
     OPTION.topic,
-    { flags: '-c, --cluster <cluster>', description: 'ask the brokers of this cluster' },
+    { flags: '-c, --cluster <cluster>', description: 'query the brokers of this cluster' },
   ],
   example: 'topicStatus -t TopicTest',
   async run(admin, { topic, cluster }) {

@@ -18,12 +18,12 @@ export const topicClusterList: AdminCommand<{ topic: string }> = {
 
 export const allocateMQ: AdminCommand<{ topic: string; ipList: readonly string[] }> = {
   name: 'allocateMQ',
-  summary: 'Show how consumers on these servers would divide the queues of a topic.',
+  summary: 'Show how the queues of a topic would be assigned to consumers on these hosts.',
   options: [
     OPTION.topic,
     {
       flags: '-i, --ipList <addresses>',
-      description: 'of the consumers, separated by commas',
+      description: 'addresses of the consumers, separated by commas',
       required: true,
       parse: separated,
     },
@@ -68,7 +68,7 @@ interface CleanOptions {
 
 export const cleanUnusedTopic: AdminCommand<CleanOptions> = {
   name: 'cleanUnusedTopic',
-  summary: "Delete what is left of deleted topics. RingLedger's brokers leave nothing.",
+  summary: "Delete the remains of deleted topics. RingLedger's brokers leave none.",
   options: [
     { flags: '-b, --brokerAddr <address>', description: 'one broker, host:port' },
     { flags: '-c, --cluster <cluster>', description: 'every broker of the cluster' },

@@ -19,16 +19,16 @@ interface UserOptions extends OnBrokers {
 
 const username: OptionSpec = {
   flags: '-u, --username <name>',
-  description: 'name of the user, its access key',
+  description: 'user name, which is the access key',
   required: true,
 }
 const password: OptionSpec = {
   flags: '-p, --password <secret>',
-  description: 'secret with which the user signs',
+  description: 'password, which is the secret key',
 }
 const userType: OptionSpec = {
   flags: '-t, --userType <type>',
-  description: 'Normal, or Super: may do everything',
+  description: 'Normal, or Super with all permissions',
   parse: oneOf('Normal', 'Super'),
 }
 
@@ -56,7 +56,7 @@ export async function changeAt(
 
 export const createUser: AdminCommand<UserOptions> = {
   name: 'createUser',
-  summary: 'Create a user who may sign requests.',
+  summary: 'Create a user.',
   options: [username, { ...password, required: true }, userType, ...ON_BROKERS],
   example: 'createUser -c RaftCluster -u shop -p secret',
   run: (admin, options) =>
@@ -69,14 +69,14 @@ export const createUser: AdminCommand<UserOptions> = {
 
 export const updateUser: AdminCommand<UserOptions> = {
   name: 'updateUser',
-  summary: 'Change the secret, type or status of a user.',
+  summary: 'Change the password, type or status of a user.',
   options: [
     username,
     password,
     userType,
     {
       flags: '-s, --userStatus <status>',
-      description: 'enable, or disable: requests are refused',
+      description: "enable, or disable to reject the user's requests",
       parse: oneOf('enable', 'disable'),
     },
     ...ON_BROKERS,
@@ -92,7 +92,7 @@ export const updateUser: AdminCommand<UserOptions> = {
 
 export const deleteUser: AdminCommand<UserOptions> = {
   name: 'deleteUser',
-  summary: 'Delete a user with all rights.',
+  summary: 'Delete a user and its ACL.',
   options: [username, ...ON_BROKERS],
   example: 'deleteUser -c RaftCluster -u shop',
   run: (admin, options) =>
@@ -156,8 +156,11 @@ export const getUser: AdminCommand<UserOptions> = {
 
 export const listUser: AdminCommand<OnBrokers & { readonly filter?: string }> = {
   name: 'listUser',
-  summary: 'Show all users.',
-  options: [{ flags: '-f, --filter <text>', description: 'part of their names' }, ...ON_BROKERS],
+  summary: 'List all users.',
+  options: [
+    { flags: '-f, --filter <text>', description: 'filter by a part of the name' },
+    ...ON_BROKERS,
+  ],
   example: 'listUser -c RaftCluster',
   run: (admin, options) => showUsers(admin, options),
 }
@@ -170,10 +173,14 @@ interface CopyOptions {
 
 export const copyUser: AdminCommand<CopyOptions> = {
   name: 'copyUser',
-  summary: 'Copy users to another broker that has the same inner credentials.',
+  summary: 'Copy users to another broker that has the same innerClientAuthenticationCredentials.',
   options: [
-    { flags: '-f, --fromBroker <address>', description: 'from here, host:port', required: true },
-    { flags: '-t, --toBroker <address>', description: 'to this one, host:port', required: true },
+    {
+      flags: '-f, --fromBroker <address>',
+      description: 'source broker, host:port',
+      required: true,
+    },
+    { flags: '-t, --toBroker <address>', description: 'target broker, host:port', required: true },
     { flags: '-u, --usernames <names>', description: 'only these, separated by commas' },
   ],
   example: 'copyUser -f 10.0.0.1:10911 -t 10.0.0.9:10911',

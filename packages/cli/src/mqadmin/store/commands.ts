@@ -47,24 +47,24 @@ Example:
 
 const RESTORE_HELP = `
 The broker must be stopped. Its id and addresses are those of the configuration file.
-  --as replica     it rejoins the running group from which the backup was taken
-  --as new-group   it starts a new group with the replicas in dLegerPeers, each of which must be
-                   restored in the same way or be empty. It never contacts the original group.
+  --as replica     it rejoins the running broker group from which the backup was taken
+  --as new-group   it starts a new broker group with the replicas in dLegerPeers, each of which must
+                   be restored likewise or be empty. It never contacts the original.
 After an interruption the broker does not start until the command has been repeated.
 
 Example:
   mqadmin store restore -c /etc/ringledger/broker.conf --from /backup/monday --as new-group`
 
 const FORCE_HELP = `
-Only for a group whose majority is lost permanently: acknowledged messages that this replica lacks
-are lost. The broker must be stopped. The command shows what may be lost, and asks.
+Only for a broker group whose majority is lost permanently: acknowledged messages that this replica
+lacks are lost. The broker must be stopped. The command shows what may be lost, and asks.
 
 Example:
   mqadmin store force-new-group -c /etc/ringledger/broker.conf`
 
 const MOVED_HELP = `
 A replica whose files were copied does not vote until a leader has admitted it. Run this command
-before the first start at the new place, and only if the files are the newest that the replica had.
+before its first start at the new location, and only if the files are the replica's newest.
 With an older copy, acknowledged messages can be lost.
 
 Example:
@@ -96,18 +96,18 @@ export function addStore(program: Command, io: AdminIo): void {
     .description('Write a consistent, verified backup of a running or stopped replica.')
     .requiredOption('--to <directory>', 'a directory that is empty or does not exist')
   add('restore', RESTORE_HELP, restore)
-    .description('Restore a backup, as a replica of its group or as a new group.')
-    .requiredOption('--from <directory>', 'the backup')
+    .description('Restore a backup, as a replica of its broker group or as a new broker group.')
+    .requiredOption('--from <directory>', 'backup directory')
     .addOption(
-      new Option('--as <mode>', 'what the store becomes')
+      new Option('--as <mode>', 'role of the restored store')
         .choices(['replica', 'new-group'])
         .makeOptionMandatory(),
     )
     .option('--replace', 'delete the existing store, after the backup has been verified')
   add('force-new-group', FORCE_HELP, force)
-    .description('Start a new group from a surviving replica.')
+    .description('Force a new broker group from a surviving replica.')
     .option('--voters <list>', 'as in dLegerPeers (default: this replica alone)')
-    .option('-y, --yes', 'do not ask')
+    .option('-y, --yes', 'do not ask for confirmation')
   add('confirm-moved', MOVED_HELP, confirmMoved).description(
     'Declare that a store was moved, not rolled back, so that its replica keeps its vote.',
   )

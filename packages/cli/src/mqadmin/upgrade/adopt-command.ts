@@ -21,8 +21,8 @@ changed. No RingLedger broker starts on the store until the command has finished
 killed, run it again to finish, or use --cancel to undo it while nothing has been replaced yet.
 
 Exit code:
-  0  the store has the other member's old log
-  3  refused, and nothing was changed; the message says why
+  0  the store has the other replica's commit log
+  3  rejected, and nothing was changed; the message says why
   1  failed, 64 invalid command line
 
 Example:
@@ -31,13 +31,16 @@ Example:
 export function addAdopt(upgrade: Command, io: AdminIo, exit: (code: number) => void): void {
   upgrade
     .command('adopt')
-    .argument('<store>', 'storePathRootDir of the stopped broker whose old log is to be replaced')
-    .option('--from <directory>', "another member's storePathRootDir, mounted or copied here")
+    .argument('<store>', 'storePathRootDir of the stopped broker whose commit log is replaced')
+    .option(
+      '--from <directory>',
+      "another replica's storePathRootDir, mounted or copied to this host",
+    )
     .option('--commitlog <directory>', 'storePathCommitLog, if it is not in the store')
-    .option('--cancel', 'undo a run that was killed while it was copying')
+    .option('--cancel', 'undo a run that was interrupted while copying')
     .option('--json', 'print one JSON document')
     .description(
-      "Replace the old commit log of a store with another member's, and keep the replaced files.",
+      "Replace the commit log of a store with another replica's, and keep the replaced files.",
     )
     .addHelpText('after', HELP)
     .action(async (store: string, options: AdoptArguments) => {

@@ -64,15 +64,16 @@ export function addApply(upgrade: Command, io: AdminIo, exit: (code: number) => 
     .requiredOption('--group <name>', 'dLegerGroup; usually the same as brokerName')
     .requiredOption(
       '--peers <members>',
-      'dLegerPeers, n0-host:port;n1-host:port;…, the same for all',
+      'dLegerPeers, n0-host:port;n1-host:port;…, equal on all replicas',
     )
     .requiredOption('--self <id>', 'dLegerSelfId: which of the peers this broker is')
-    .option('--preferred-leader <ids>', 'preferredLeaderId: who should lead whenever possible')
-    .option('--write', 'write the file; the old one is kept')
-    .option('--json', 'print one JSON document')
-    .description(
-      "Turn the configuration of a Master or Slave into that of a group member, with Apache's keys.",
+    .option(
+      '--preferred-leader <ids>',
+      'preferredLeaderId: the replica that leads whenever possible',
     )
+    .option('--write', 'write the file and keep a backup of the old one')
+    .option('--json', 'print one JSON document')
+    .description('Convert the configuration of a Master or Slave into that of a Raft replica.')
     .addHelpText('after', HELP)
     .action((path: string, options: ApplyArguments) => {
       const applied = apply(path, options, io, exit)

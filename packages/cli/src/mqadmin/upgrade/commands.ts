@@ -32,9 +32,9 @@ interface ScanOptions {
 
 const EXIT_CODES = `
 Exit code:
-  0  the group can be started
-  2  a copy is incomplete; its member gets the missing parts when it starts
-  3  copies differ, or a store has a problem that must be solved first
+  0  the broker group can be started
+  2  a store is incomplete; its replica fetches the rest when it starts
+  3  stores diverge, or a store has a problem that must be solved first
   4  the reports are not enough; the message says which digest is missing
   1  failed, 64 invalid command line`
 
@@ -43,10 +43,10 @@ export function addUpgrade(program: Command, io: AdminIo, exit: (code: number) =
   const upgrade = program
     .command('upgrade')
     .description(
-      'Turn Master/Slave brokers into a Raft group: check, compare, adopt, apply; and back: rollback.',
+      'Migrate from Apache RocketMQ: check, compare, adopt, apply; and rollback to return.',
     )
   scanOptions(upgrade.command('check').argument('<store>', 'storePathRootDir of a stopped broker'))
-    .description('Check one store: its files, the end of its data, its digests and its problems.')
+    .description('Check the files of one store, and report its end offset, digests and problems.')
     .option('-o, --output <file>', 'write the report to this file, for compare on another machine')
     .addHelpText(
       'after',
@@ -65,7 +65,7 @@ export function addUpgrade(program: Command, io: AdminIo, exit: (code: number) =
       .argument('<reports...>', 'reports of check, or stores on this machine'),
   )
     .description(
-      'Compare the copies of a group: equal, incomplete, or different from which message on.',
+      'Compare the stores of a broker group: equal, incomplete, or divergent from which message.',
     )
     .addHelpText(
       'after',
@@ -83,8 +83,8 @@ export function addUpgrade(program: Command, io: AdminIo, exit: (code: number) =
 function scanOptions(command: Command): Command {
   return command
     .option('--commitlog <directory>', 'storePathCommitLog, if it is not in the store')
-    .option('--digest-at <offsets>', 'also digest up to these offsets, a,b,…', offsets)
-    .option('-j, --jobs <n>', 'files read at a time (default: one per processor)', count(1))
+    .option('--digest-at <offsets>', 'also compute digests up to these offsets: a,b,…', offsets)
+    .option('-j, --jobs <n>', 'files read in parallel (default: one per CPU core)', count(1))
     .option('--json', 'print one JSON document')
 }
 

@@ -52,7 +52,7 @@ const MAX_REMARKS = 20
 export function addRollback(upgrade: Command, io: AdminIo, exit: (code: number) => void): void {
   upgrade
     .command('rollback')
-    .argument('<store>', 'storePathRootDir of a stopped member')
+    .argument('<store>', 'storePathRootDir of a stopped replica')
     .requiredOption('--to <directory>', 'directory for the plain store, which must not exist yet')
     .option('--commitlog <directory>', 'storePathCommitLog, if it is not in the store')
     .option(
@@ -68,7 +68,7 @@ export function addRollback(upgrade: Command, io: AdminIo, exit: (code: number) 
       'continue although there are timer messages, which are then never delivered',
     )
     .option('--json', 'print one JSON document')
-    .description('Write a plain store with every message, for brokers that do not use DLedger.')
+    .description("Convert a replica's store into a plain store for brokers without DLedger.")
     .addHelpText('after', HELP)
     .action(async (store: string, options: RollbackArguments) => {
       const report = await run(store, options, io, exit)

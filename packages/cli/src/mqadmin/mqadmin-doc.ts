@@ -1,0 +1,110 @@
+/** Generates docs/reference/mqadmin.md from the commands' own help, so that the two always agree. */
+import type { Command, Option } from 'commander'
+import { commands } from './commands/index.ts'
+import { replaced } from './commands/replaced.ts'
+import { mqadminProgram } from './main.ts'
+
+/** Relative to the generated page. */
+const OPERATE = '../operate'
+
+const HEAD = `# \`mqadmin\` reference
+
+\`mqadmin\` manages a RingLedger or Apache RocketMQ cluster from the command line. It has the
+command names and option letters of RocketMQ 5.5's \`mqadmin\`, and needs no Java.
+\`mqadmin <command> --help\` prints the same text as this page, which \`npm run docs\` generates.
+
+The exit code is 0 for success, 1 for a failure and 64 for an invalid command line; \`upgrade\` has
+further ones. Scripts should use \`--json\` and exit codes, because texts can change between
+releases. A switch also accepts \`true\` or \`false\`, as Apache's does.
+
+Commands of Apache's \`mqadmin\` that are missing here are listed under
+[Unsupported commands](#unsupported-commands).
+`
+
+const COMMON_HEAD = `
+## Common options
+
+Every command has these, except \`upgrade\`, \`store\`, \`context\` and \`completion\`, which
+connect to no server. For credentials see [Security](${OPERATE}/security.md#clients).
+`
+
+export function mqadminDoc(): string {
+  let written = ''
+  const sink = { write: (text: string) => (written += text) }
+  const program = mqadminProgram({ stdout: sink, stderr: sink }, {}, () => {})
+  /** Commander has no getter for the text that `addHelpText` appends. */
+  const notesOf = (command: Command): string => {
+    written = ''
+    command.outputHelp()
+    return written.slice(command.helpInformation().length).trim()
+  }
+  const all = withSubcommands(program).filter((command) => !(command.name() in replaced))
+  const remote = all.filter(({ parent }) => parent === program).filter(connectsToCluster)
+  const isCommon = ({ flags }: Option): boolean =>
+    remote.every(({ options }) => options.some((option) => option.flags === flags))
+  const sections = all.map((command) => {
+    const own = command.options.filter((option) => !(remote.includes(command) && isCommon(option)))
+    return section(command, own, notesOf(command))
+  })
+  const index = all.map((command) => {
+    const name = fullName(command)
+    return [
+      `[\`${name}\`](#${name.toLowerCase().replaceAll(' ', '-')})`,
+      prose(command.description()),
+    ]
+  })
+  const unsupported = Object.entries(replaced).map(([name, why]) => [`\`${name}\``, prose(why)])
+  return [
+    HEAD,
+    table(['Command', 'Purpose'], index),
+    COMMON_HEAD,
+    table(['Option', 'Meaning'], (remote[0]?.options ?? []).filter(isCommon).map(optionRow)),
+    '\n## Commands\n',
+    ...sections,
+    '\n## Unsupported commands\n\nEach of these exits with 1 and prints the alternative.\n',
+    table(['Command', 'Reason and alternative'], unsupported),
+  ].join('')
+}
+
+function connectsToCluster(command: Command): boolean {
+  return commands.some(({ name }) => name === command.name())
+}
+
+function withSubcommands(parent: Command): Command[] {
+  return parent.commands.flatMap((command) => [command, ...withSubcommands(command)])
+}
+
+function fullName(command: Command): string {
+  const { parent } = command
+  return parent?.parent ? `${fullName(parent)} ${command.name()}` : command.name()
+}
+
+function section(command: Command, options: readonly Option[], notes: string): string {
+  const argumentRows = command.registeredArguments.map((argument) => {
+    const name = `${argument.name()}${argument.variadic ? '...' : ''}`
+    return [argument.required ? `\`<${name}>\`` : `\`[${name}]\``, prose(argument.description)]
+  })
+  const rows = [...argumentRows, ...options.filter(({ hidden }) => !hidden).map(optionRow)]
+  return [
+    `\n### ${fullName(command)}\n\n${prose(command.description())}\n`,
+    rows.length === 0 ? '' : table(['Option', 'Meaning'], rows),
+    notes === '' ? '' : `\n\`\`\`\n${notes}\n\`\`\`\n`,
+  ].join('')
+}
+
+function optionRow({ flags, description, mandatory, argChoices }: Option): string[] {
+  const choices = argChoices === undefined ? '' : `: ${argChoices.join(' or ')}`
+  const meaning = `${prose(description)}${choices}${mandatory ? ' (**required**)' : ''}`
+  return [`\`${flags.replace(' [true|false]', '')}\``, meaning]
+}
+
+/** Help is plain text, in which Markdown would take `*` and `<` for markup. */
+function prose(text: string): string {
+  return text.replace(/[*<]/g, '\\$&')
+}
+
+function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
+  const line = (cells: readonly string[]): string =>
+    `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |\n`
+  return `\n${line(head)}|${'---|'.repeat(head.length)}\n${rows.map(line).join('')}`
+}
