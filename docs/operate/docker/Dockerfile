@@ -15,6 +15,6 @@ RUN npm install --global /tmp/ringledger.tgz \
   && install --directory --owner=node /data
 USER node
 VOLUME /data
-# Name server, console, group address, clients, members of the group, Prometheus and probes.
+# Name server, console, group address, clients, replication, Prometheus and probes.
 EXPOSE 9876 9877 10901 10911 40911 5557
 CMD ["mqbroker", "storePathRootDir=/data"]

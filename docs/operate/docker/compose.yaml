@@ -1,4 +1,4 @@
-# A name server and a group of three brokers on one machine, to develop with. HOST_IP is the address at which clients
+# A name server and a broker group of three replicas, for development. HOST_IP is the address at which clients
 # and containers reach this machine, not 127.0.0.1:
 #   HOST_IP=192.168.1.10 docker compose -f docs/operate/docker/compose.yaml up
 # Clients then use the name server $HOST_IP:9876. A Prometheus in this file finds metrics at broker-0:5557, broker-1:5557

@@ -1,4 +1,4 @@
-# Two name servers, a group of three brokers, and the console. containers.md says how to make the Secret that this needs.
+# Two name servers, a broker group of three replicas, and the console. containers.md says how to make the Secret that this needs.
 # Clients in the same namespace use the name servers
 # ringledger-namesrv-0.ringledger-namesrv:9876;ringledger-namesrv-1.ringledger-namesrv:9876.
 # Change: image, storage, resources. containers.md says how to change the number of brokers.
@@ -9,7 +9,7 @@ metadata:
   labels: { app: ringledger }
 spec:
   clusterIP: None
-  # The members find each other before they are ready.
+  # The replicas find each other before they are ready.
   publishNotReadyAddresses: true
   selector: { app: ringledger }
   ports:
@@ -34,7 +34,7 @@ metadata:
 spec:
   serviceName: ringledger
   replicas: 3
-  # The first start of a group waits for all members.
+  # The first start of a broker group waits for all replicas.
   podManagementPolicy: Parallel
   selector:
     matchLabels: { app: ringledger }
@@ -53,7 +53,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       affinity:
         podAntiAffinity:
-          # Two members on one machine are lost together, but a pod that finds no machine is lost already.
+          # Two replicas on one node fail together, but a pod that cannot be scheduled has failed already.
           preferredDuringSchedulingIgnoredDuringExecution:
             - weight: 100
               podAffinityTerm:
@@ -64,7 +64,7 @@ spec:
         - name: broker
           image: ringledger:0.2.0
           imagePullPolicy: IfNotPresent
-          # A member finds itself in dLegerPeers by the name of its pod.
+          # A replica finds itself in dLegerPeers by the name of its pod.
           command:
             - mqbroker
             - -c
@@ -87,14 +87,14 @@ spec:
             - { name: group, containerPort: 10901 }
             - { name: members, containerPort: 40911 }
             - { name: metrics, containerPort: 5557 }
-          # The process is alive. It answers from the first second on, also while it recovers a large store.
+          # The process is alive. It responds from the start, also while it recovers a large store.
           livenessProbe:
             httpGet: { path: /-/healthy, port: metrics }
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # It leads, or follows a leader. /-/writable is true for the leader only, so it is no readiness: the next
-          # member of a rolling update would wait for ever.
+          # The replica leads or follows a leader. /-/writable succeeds only on the leader, so as a readiness
+          # probe it would block a rolling update.
           readinessProbe:
             httpGet: { path: /-/ready, port: metrics }
             # A replica without a leader leaves the group address after 3 s, which outlasts an election.
@@ -118,7 +118,7 @@ spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 100Gi } }
 ---
-# Writes need two of three members.
+# Writes need two of three replicas.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -128,7 +128,7 @@ spec:
   selector:
     matchLabels: { app: ringledger }
 ---
-# The members copy the log through port 40911, so nobody else may reach it.
+# Port 40911 carries replication, so only brokers may reach it.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -221,7 +221,7 @@ spec:
   selector:
     matchLabels: { app: ringledger-namesrv }
 ---
-# The web page. It keeps nothing, and asks its visitors for the keys of a user.
+# The web console. It is stateless, and visitors sign in with a user's keys.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -61,6 +61,13 @@ metrics to the log, as one line of JSON. In both modes the Prometheus port stays
 
 Apache's \`rocketmq-exporter\` works too, both when it queries brokers and as a collector.
 
+## Logs
+
+Brokers and name servers log to standard output, one line per event with a UTC timestamp. Log
+rotation is left to journald or the container runtime. With the environment variable
+\`RINGLEDGER_LOG=json\`, each line is a JSON object. There is no log level setting. Log texts can
+change between releases, so alert on metrics.
+
 ## Metric reference
 
 Every series has the labels \`cluster\`, \`node_type\`, \`node_id\` (\`brokerName\`) and \`member\`

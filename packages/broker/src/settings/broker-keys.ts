@@ -176,7 +176,7 @@ class GroupSchema {
     max: 600_000,
   })
   readonly foundingWaitMs: Setting<number> = integerSetting({
-    doc: 'Replicas with empty stores found a broker group at once if all of dLegerPeers run. If only a majority does, they wait this long for the others, which may have the log of an existing group. -1: they always wait for all, so that lost disks can never lead to a second group; configure writes that. RingLedger only.',
+    doc: 'Replicas with empty stores found a broker group at once if all of dLegerPeers run. If only a majority does, they wait this long for the others, which may have the log of an existing broker group. -1: they always wait for all, so that lost disks can never lead to a second broker group; configure writes that. RingLedger only.',
     unit: 'ms',
     defaultValue: 7000,
     min: -1,
