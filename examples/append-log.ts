@@ -1,6 +1,6 @@
 /**
- * A log on one node: append entries, read them, follow new ones, and restart. See `node
- * append-log.ts --help`.
+ * A log with one replica: append entries, read them, follow new ones, and restart.
+ * See `node append-log.ts --help`.
  */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -14,7 +14,7 @@ const { values } = parseArgs({
 if (values.help) {
   console.log(`Usage: node append-log.ts [--directory <directory>]
 
-Appends to a log on one node, reads it, follows new entries, and opens the log again.
+Appends to a log with one replica, reads it, follows new entries, and opens the log again.
   -d, --directory  directory for the log, kept afterwards (default: a temporary one, deleted)`)
 } else {
   const directory = values.directory ?? mkdtempSync(join(tmpdir(), 'append-log-'))
@@ -29,13 +29,13 @@ async function run(directory: string): Promise<void> {
   const ledger = await openLedger({ directory })
   const following = follow(ledger, 5)
 
-  // Resolves when the entry is on disk (fdatasync); in a larger group, on the disks of a majority.
+  // Resolves when the entry is on disk (fdatasync); with more replicas, on the disks of a majority.
   const first = await ledger.append(Buffer.from('the first entry'))
   console.log(`appended at index ${first.index}, term ${first.term}, position ${first.position}`)
 
   const batch = ['two', 'three', 'four'].map((text) => Buffer.from(text))
-  const places = await ledger.appendBatch(batch)
-  console.log(`a batch has the indexes ${places.map(({ index }) => index).join(', ')}`)
+  const appended = await ledger.appendBatch(batch)
+  console.log(`a batch has the indexes ${appended.map(({ index }) => index).join(', ')}`)
 
   // Appends made at the same time share one write and one sync.
   const started = performance.now()

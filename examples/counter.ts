@@ -1,5 +1,5 @@
 /**
- * A counter whose log does not grow without end. From time to time it saves its state as a snapshot
+ * A counter whose log stays bounded (log compaction). It periodically saves its state as a snapshot
  * and deletes the entries that the snapshot covers. A restart loads the snapshot and applies the
  * entries after it. See `node counter.ts --help`.
  */
@@ -60,8 +60,8 @@ class Counter {
   }
 
   async add(amounts: readonly number[]): Promise<void> {
-    const places = await this.#ledger.appendBatch(amounts.map((n) => Buffer.from(String(n))))
-    await this.#applyUntil(places.at(-1)?.index ?? -1)
+    const appended = await this.#ledger.appendBatch(amounts.map((n) => Buffer.from(String(n))))
+    await this.#applyUntil(appended.at(-1)?.index ?? -1)
     if (this.#appliedIndex - this.#snapshotIndex >= SNAPSHOT_EVERY) await this.#snapshot()
   }
 

@@ -1,7 +1,7 @@
 /**
- * A replicated register (a map of keys to values) on three members in one process. Writes go
- * through the log, reads are linearizable, and both go on after the loss of the leader. See `node
- * register.ts --help`.
+ * A replicated register (a map of keys to values) on three replicas in one process. Writes go
+ * through the log, reads are linearizable, and both survive a failover.
+ * See `node register.ts --help`.
  */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { createServer } from 'node:net'
@@ -25,7 +25,7 @@ const RETRYABLE: ReadonlySet<ErrorCode> = new Set([
   'TIMEOUT',
 ])
 
-/** One member's copy of the register, built from its committed log. */
+/** One replica's copy of the register, built from its committed log. */
 class Register {
   readonly ledger: Ledger
   readonly #values = new Map<string, string>()
@@ -48,7 +48,7 @@ class Register {
     return this.#values.get(key)
   }
 
-  /** Works on any member, but may return an old value. */
+  /** Works on any replica, but may return an old value. */
   async readHere(key: string): Promise<string | undefined> {
     await this.#applyUntil(this.ledger.status().committed.index)
     return this.#values.get(key)
@@ -76,8 +76,8 @@ const { values } = parseArgs({ options: { help: { type: 'boolean', short: 'h' } 
 if (values.help) {
   console.log(`Usage: node register.ts
 
-Three members in one process: writes and linearizable reads, a planned change of leader, and the
-loss of a leader. Files are in a temporary directory that is removed at the end.`)
+Three replicas in one process: writes and linearizable reads, a leadership transfer and a
+failover. Files are in a temporary directory that is removed at the end.`)
 } else {
   const directory = mkdtempSync(join(tmpdir(), 'register-'))
   try {
@@ -125,7 +125,7 @@ async function run(directory: string): Promise<void> {
       `${nameOf(leader)} is closed, leader ${nameOf(next)}: read ${await next.read('colour')}`,
     )
     await next.write('shape', 'ring')
-    // On the other members this may return an old value for a moment.
+    // On the other replicas this may return an old value for a moment.
     console.log(
       `${nameOf(next)} without asking a majority: shape = ${await next.readHere('shape')}`,
     )
@@ -137,7 +137,7 @@ function nameOf(register: Register): string {
   return register.ledger.status().selfId
 }
 
-/** Resolves with the register of the leader once all members follow it. */
+/** Resolves with the register of the leader once all replicas follow it. */
 function leaderOf(registers: readonly Register[]): Promise<Register> {
   return new Promise((resolve) => {
     const look = (): void => {
@@ -173,7 +173,7 @@ async function atLeader<Value>(
   }
 }
 
-/** Addresses of members on free local ports. */
+/** Addresses of replicas on free local ports. */
 async function localMembers(count: number): Promise<LedgerMember[]> {
   const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'))
   await Promise.all(servers.map((server) => new Promise((done) => server.once('listening', done))))

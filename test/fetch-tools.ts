@@ -4,6 +4,7 @@
  * What cannot be fetched here is fetched by the test that needs it, which then says what went
  * wrong.
  */
+import { goExample, JAVA_EXAMPLES, javaExample } from './examples/client-examples.ts'
 import { GRPC_CLIENTS } from './harness/grpc-clients.ts'
 import { grpcClient, jarsOf, liteClient } from './harness/proxy.ts'
 import { FIXED_MEMBERS_RELEASE, lacksRelease, releasedCheckout } from './harness/released.ts'
@@ -43,11 +44,13 @@ function fetchJava(): void {
   jarsOf('proxy')
   grpcClient(HOME)
   liteClient(HOME)
+  for (const name of JAVA_EXAMPLES) javaExample(name, HOME)
 }
 
 function fetchGo(): void {
   if (missingTools('go') !== false) return
   goClient()
+  goExample()
   h2spec()
   checkerProgram()
 }

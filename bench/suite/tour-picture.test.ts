@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { machine } from '../report.ts'
 import type { Outcome } from './scenario.ts'
-import { ratesOf, tourPicture } from './tour-picture.ts'
+import { comparisonChart, ratesOf, tourPicture } from './tour-picture.ts'
 
 test('the picture has this machine, and every system of the page of figures', () => {
   const page = readFileSync(new URL('../../docs/performance.md', import.meta.url), 'utf8')
@@ -19,4 +19,12 @@ test('the picture has this machine, and every system of the page of figures', ()
   const picture = tourPicture(outcome, machine(), page)
   assert.match(picture, /123,456 messages a second.*0\.50 ms.*60 ms/s)
   for (const { name } of rates) assert.ok(picture.includes(`>${name}<`), name)
+})
+
+test("the README's chart and headline show the results of the page (npm run docs)", () => {
+  const read = (path) => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8')
+  assert.equal(read('docs/images/throughput.svg'), comparisonChart())
+  for (const { perSecond } of ratesOf(read('docs/performance.md')).slice(0, 2)) {
+    assert.ok(read('README.md').includes(` ${perSecond.toLocaleString('en-US')}`), `${perSecond}`)
+  }
 })

@@ -20,6 +20,8 @@ const FIRST_BAR = 130
 const BAR_STEP = 44
 const OURS = '#0b5fa5'
 const OTHERS = '#b8bec6'
+const SYNC_NOTE =
+  'RingLedger and "synced" acknowledge from the disks of a majority, the others from memory.'
 
 /** The rates at 4 × 64, as the page has them. @throws Error when its table is not there */
 export function ratesOf(page: string): Bar[] {
@@ -58,11 +60,54 @@ export function tourPicture(
     perSecond: tourFigure(outcome, 'messagesPerSecond'),
   }
   const bars = [here, ...ratesOf(page)]
-  const most = Math.max(...bars.map(({ perSecond }) => perSecond))
   const p50 = tourFigure(outcome, 'p50Ms').toFixed(2)
   const gap = Math.round(tourFigure(outcome, 'withoutAnswerMs'))
   const height = FIRST_BAR + bars.length * BAR_STEP + 60
-  const drawn = bars.flatMap(({ name, perSecond }, at) => {
+  return [
+    ...canvas(height, tourHeadline(outcome)),
+    text(
+      30,
+      76,
+      `One message takes ${p50} ms. When the leader is killed, answers pause for ${gap} ms.`,
+      16,
+    ),
+    text(30, 104, 'Messages of 1 KiB a second, three nodes on one machine:', 14),
+    ...drawBars(bars),
+    text(30, height - 34, `This machine: ${machineLine(host)}`, 11),
+    text(30, height - 16, 'Grey: measured on the machine that docs/performance.md describes.', 11),
+    '</svg>',
+    '',
+  ].join('\n')
+}
+
+/** The README's chart, docs/images/throughput.svg: only the results of the page. */
+export function comparisonChart(page: string = readFileSync(PAGE, 'utf8')): string {
+  const bars = ratesOf(page)
+  const height = FIRST_BAR + bars.length * BAR_STEP + 40
+  return [
+    ...canvas(height, 'Send throughput, in messages per second'),
+    text(30, 76, 'Three replicas, 1 KiB messages, 4 connections with 64 in flight each.', 16),
+    text(30, 104, 'Replicas and load generator share two cores. RocketMQ is in DLedger mode.', 16),
+    ...drawBars(bars),
+    text(30, height - 20, SYNC_NOTE, 13),
+    '</svg>',
+    '',
+  ].join('\n')
+}
+
+function canvas(height: number, title: string): string[] {
+  return [
+    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${height}" font-family="system-ui, sans-serif">`,
+    `<title>${escapeText(title)}</title>`,
+    `<rect width="${WIDTH}" height="${height}" fill="#ffffff"/>`,
+    text(30, 46, title, 26),
+  ]
+}
+
+/** The first bar is highlighted. */
+function drawBars(bars: readonly Bar[]): string[] {
+  const most = Math.max(...bars.map(({ perSecond }) => perSecond))
+  return bars.flatMap(({ name, perSecond }, at) => {
     const y = FIRST_BAR + at * BAR_STEP
     const width = Math.max(1, Math.round(((BAR_RIGHT - BAR_LEFT) * perSecond) / most))
     const rate = Math.round(perSecond).toLocaleString('en-US')
@@ -72,23 +117,6 @@ export function tourPicture(
       text(BAR_LEFT + width + 8, y + 20, rate, 15),
     ]
   })
-  return [
-    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${height}" font-family="system-ui, sans-serif">`,
-    `<rect width="${WIDTH}" height="${height}" fill="#ffffff"/>`,
-    text(30, 46, tourHeadline(outcome), 26),
-    text(
-      30,
-      76,
-      `One message takes ${p50} ms. When the leader is killed, answers pause for ${gap} ms.`,
-      16,
-    ),
-    text(30, 104, 'Messages of 1 KiB a second, three nodes on one machine:', 14),
-    ...drawn,
-    text(30, height - 34, `This machine: ${machineLine(host)}`, 11),
-    text(30, height - 16, 'Grey: measured on the machine that docs/performance.md describes.', 11),
-    '</svg>',
-    '',
-  ].join('\n')
 }
 
 function text(x: number, y: number, content: string, size: number, anchor = 'start'): string {

@@ -1,0 +1,68 @@
+/** Runs the mqadmin commands and the program of each guide in docs/develop, on one cluster. */
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, test } from 'node:test'
+import { STEADY_LEADER, useCluster } from '../harness/cluster.ts'
+import { OwnProcess } from '../harness/line-process.ts'
+import { missingTools } from '../support/external-tools.ts'
+import { ROOT, runCommand } from '../support/run-command.ts'
+import { exampleDirectory, goExample, JAVA_EXAMPLES, javaExample } from './client-examples.ts'
+
+const ORDERED = ['received created', 'received paid', 'received shipped']
+const UNORDERED = ['hello', 'flaky', 'delayed', 'committed'].map((body) => `received ${body}`)
+
+const cluster = useCluster({
+  nodes: 1,
+  settings: {
+    ...STEADY_LEADER,
+    // The quick start's name, which the guides use.
+    brokerClusterName: 'RaftCluster',
+    // The first retry would take 10 s.
+    messageDelayLevel: '1s 1s 1s 1s',
+  },
+})
+
+async function runAdminCommands(name, env) {
+  const guide = readFileSync(join(ROOT, 'docs', 'develop', `${name}.md`), 'utf8')
+  for (const [command] of guide.matchAll(/^bin\/mqadmin .*$/gm)) {
+    const { code, stdout, stderr } = await runCommand('sh', ['-c', command], { env })
+    assert.equal(code, 0, `${command}: ${stdout}${stderr}`)
+  }
+}
+
+async function checkGuide(context, name, program) {
+  const { nameServer, directory } = cluster()
+  const endpoint = cluster().addressOf('n0')
+  const env = { ...process.env, NAMESRV_ADDR: nameServer, ROCKETMQ_ENDPOINTS: endpoint }
+  await runAdminCommands(name, env)
+
+  const lines = []
+  const logPath = join(directory, 'logs', `example-${name}.log`)
+  const start = { ...program, env, cwd: exampleDirectory(name), logPath }
+  const example = new OwnProcess(start, (line) => lines.push(line))
+  context.after(() => example.end('SIGKILL'))
+  await example.closed()
+
+  const output = `${lines.join('\n')}\n${readFileSync(logPath, 'utf8')}`
+  assert.equal(example.exitCode, 0, output)
+  const received = lines.filter((line) => line.startsWith('received '))
+  assert.deepEqual(received.toSorted(), [...ORDERED, ...UNORDERED].sort(), output)
+  assert.deepEqual(
+    received.filter((line) => ORDERED.includes(line)),
+    ORDERED,
+  )
+  assert.ok(lines.includes('failed flaky'), output)
+}
+
+// Each program mostly waits for its delayed message and its retry.
+describe('ordered, delayed, committed and retried messages arrive', { concurrency: 2 }, () => {
+  for (const name of JAVA_EXAMPLES) {
+    test(`${name} guide`, { skip: missingTools('java', 'mvn') }, (context) =>
+      checkGuide(context, name, javaExample(name, cluster().directory)),
+    )
+  }
+  test('go guide', { skip: missingTools('go') }, (context) =>
+    checkGuide(context, 'go', goExample()),
+  )
+})
