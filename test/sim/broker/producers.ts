@@ -299,14 +299,17 @@ export class Producers implements Model {
   }
 
   async #recall(client: SimClient, sent: Sent, { ext: { recallHandle } }: RemotingCommand) {
-    const { loop, clocks } = this.#world
+    const { history } = this.#world
     if (recallHandle === undefined) return
     await client.pause(100)
     this.#recalled.add(sent)
     const ext = { producerGroup: 'P', topic: sent.topic, recallHandle }
     const response = await client.ask({ code: RequestCode.RECALL_MESSAGE, ext }, sent.name)
-    const isInTime = loop.nowMs + clocks.spreadMs(sent.sentMs) < sent.dueMs
-    if (response?.code === ResponseCode.SUCCESS && isInTime) sent.forbidden = 'was recalled'
+    if (response?.code !== ResponseCode.SUCCESS) return
+    // A broker cannot know about a delivery that retention has deleted.
+    const isKnown = sent.copies.some((copy) => !history.isDeleted(copy))
+    ensure(!isKnown, `the recall of ${sent.name} is acknowledged after its delivery`)
+    sent.forbidden = 'was recalled'
   }
 
   #onCheck(client: SimClient, { ext, body }: RemotingCommand): void {

@@ -70,6 +70,22 @@ test('a message with an unknown unique key is recalled with success, as by Rocke
   assert.deepEqual(delivered(broker), ['a'])
 })
 
+test('a recall fails if a clock that was ahead has delivered its message early', (t) => {
+  const broker = leader(t, ON)
+  const early = sentWithHandle(broker, 'early', 100)
+  const recalled = sentWithHandle(broker, 'recalled', 100)
+  assert.equal(recall(broker, recalled)?.code, 0)
+  broker.clock.jump(120_000)
+  broker.advance(2_000)
+  assert.deepEqual(delivered(broker), ['early'])
+  broker.clock.jump(-120_000)
+  assert.equal(recall(broker, early)?.code, 604)
+  broker.restart(false)
+  broker.lead(2)
+  assert.equal(recall(broker, early)?.code, 604)
+  assert.equal(recall(broker, recalled)?.code, 0, 'a repeated recall')
+})
+
 test('a message that was sent twice is recalled twice', (t) => {
   const broker = leader(t, ON)
   sentWithHandle(broker, 'a', 100)

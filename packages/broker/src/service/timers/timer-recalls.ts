@@ -3,9 +3,9 @@
  * message which it takes back is done. Owns the rule: a message whose recall was answered with
  * success is never delivered.
  */
-import { decodeMessage, PropertyName, SystemTopic } from '@ringledger/protocol'
+import { decodeMessage, PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
 import type { AppendResult } from '../../shared/core-port-api.ts'
-import { isWaitingMark, timerMark } from '../../state/timer-marks.ts'
+import { doneOffsetOfMark, isWaitingMark, timerMark } from '../../state/timer-marks.ts'
 import { orWhenDamaged } from '../../store/log/log-files.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { StoreView } from '../context/store-view.ts'
@@ -15,7 +15,7 @@ const MAX_SAME_KEY = 64
 /** Recalls that wait until dispatch has come as far as the log was. */
 const MAX_WAITING = 10_000
 
-/** The message came to its topic while it was to be taken back. */
+/** The message was delivered before the recall could take effect. */
 export const DELIVERED = 'BAD_REQUEST'
 
 type OnDone = (result: AppendResult) => void
@@ -136,6 +136,12 @@ export class TimerRecalls implements BrokerService {
       this.#held.push({ recall, targets: found })
       return
     }
+    // The time in the handle does not rule this out: a leader whose clock was ahead delivers early.
+    const isLate = found.length === 0 && orWhenDamaged(true, () => this.#wasDelivered(recall))
+    if (isLate) {
+      recall.onDone({ ok: false, code: DELIVERED })
+      return
+    }
     const targets = found.length > 0 ? found : [-1]
     let left = targets.length
     let answer: AppendResult | undefined
@@ -153,19 +159,31 @@ export class TimerRecalls implements BrokerService {
 
   /** Queue offsets of the timer messages that are meant, done or not. */
   #find(name: string): number[] {
-    const { index, reader } = this.#store
     const { topic, key } = recallTargetOf(name)
-    const offsets = index.query(SystemTopic.TIMER, key, MAX_SAME_KEY, 0, Number.MAX_SAFE_INTEGER)
+    const isMeant = ({ preparedTransactionOffset, properties }: StoredMessage): boolean =>
+      isWaitingMark(preparedTransactionOffset) && properties.get(PropertyName.REAL_TOPIC) === topic
+    return this.#withKey(SystemTopic.TIMER, key)
+      .filter(isMeant)
+      .map(({ queueOffset }) => queueOffset)
+  }
+
+  /** A delivered copy carries the mark of the timer message that it ends. */
+  #wasDelivered({ name }: Recall): boolean {
+    const { topic, key } = recallTargetOf(name)
+    return this.#withKey(topic, key).some(
+      ({ preparedTransactionOffset }) => doneOffsetOfMark(preparedTransactionOffset) >= 0,
+    )
+  }
+
+  #withKey(topic: string, uniqueKey: string): StoredMessage[] {
+    const { index, reader } = this.#store
+    const offsets = index.query(topic, uniqueKey, MAX_SAME_KEY, 0, Number.MAX_SAFE_INTEGER)
     return offsets.flatMap((offset) => {
       const bytes = Buffer.allocUnsafe(Math.max(0, reader.sizeAt(offset)))
       if (!reader.read(offset, bytes.length, bytes, 0)) return []
       const message = decodeMessage(bytes, 0)
-      const isMeant =
-        message.topic === SystemTopic.TIMER &&
-        isWaitingMark(message.preparedTransactionOffset) &&
-        message.properties.get(PropertyName.UNIQ_KEY) === key &&
-        message.properties.get(PropertyName.REAL_TOPIC) === topic
-      return isMeant ? [message.queueOffset] : []
+      const hasKey = message.properties.get(PropertyName.UNIQ_KEY) === uniqueKey
+      return hasKey && message.topic === topic ? [message] : []
     })
   }
 }
