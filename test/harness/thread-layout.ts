@@ -14,7 +14,6 @@ export const LAYOUT_VARIABLE = 'RINGLEDGER_TEST_THREADS'
 export const SEPARATE_FILES: readonly string[] = [
   'test/chaos/bad-disk.test.ts',
   'test/chaos/leader-loss.test.ts',
-  'test/chaos/nemesis.test.ts',
   'test/clients/go.test.ts',
   'test/clients/tls.test.ts',
 ]
