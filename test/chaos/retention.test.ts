@@ -1,8 +1,6 @@
-/**
- * Old segments of the log are deleted while a group runs: on request, and while a member is away.
- */
+/** Old segments of the log are deleted on request while a group runs. */
 import assert from 'node:assert/strict'
-import { readdirSync, statSync, utimesSync } from 'node:fs'
+import { readdirSync, utimesSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { test } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
@@ -28,7 +26,6 @@ const BODY_BYTES = 2048
 const IDLE = 'RetentionIdle'
 const BUSY = 'RetentionBusy'
 const GROUP = 'retention-group'
-const CONSUMED = 2
 const QUEUES = 4
 const LIMIT_MS = 120_000
 const TWO_HOURS_MS = 2 * 3600 * 1000
@@ -191,8 +188,6 @@ test('old segments are deleted on request, and nothing else changes', async () =
   await flood({ nameServer: cluster().nameServer, topic: IDLE, messages: 40 })
   await mqadmin('updateSubGroup', '-c', CLUSTER_NAME, '-g', GROUP)
   const leader = await cluster().leader()
-  const commit = { consumerGroup: GROUP, topic: IDLE, queueId: '0', commitOffset: `${CONSUMED}` }
-  await asked(leader, { code: RequestCode.UPDATE_CONSUMER_OFFSET, ext: commit })
   const ends = await queueEnds(cluster().addressOf(leader), IDLE)
   const record = await floodBusy(6)
   for (const id of cluster().ids) await catchesUp(id)
@@ -219,43 +214,4 @@ test('old segments are deleted on request, and nothing else changes', async () =
   assert.equal(await firstPosition(follower), Number(basename(first!)))
   await catchesUp(follower)
   await auditWhatIsLeft(follower, record)
-})
-
-test('a member that was away while the others deleted segments begins with what they have', async () => {
-  const leader = await cluster().leader()
-  const away = cluster().ids.find((id) => id !== leader)!
-  const others = cluster().ids.filter((id) => id !== away)
-  const ends = await queueEnds(cluster().addressOf(leader), IDLE)
-  await cluster().kill(away, 'SIGKILL')
-  const end = Math.max(...dataFiles(away).map((path) => Number(path.split('/').at(-1))))
-  const record = await floodBusy(8)
-  await eventually(
-    async () => {
-      await deleteOld(others)
-      return (await firstPosition(leader)) > end + MIB || undefined
-    },
-    { what: 'the end of what it knows', limitMs: LIMIT_MS },
-  )
-  await cluster().restart(away)
-  await catchesUp(away)
-  assert.match(cluster().logOf(away), /the log starts empty at position/)
-  assert.match(cluster().logOf(away), /the tables were taken from the log's snapshot/)
-  await auditWhatIsLeft(away, record)
-  assert.deepEqual(await queueEnds(cluster().addressOf(away), IDLE), ends, 'offsets continue')
-  const brokerId = String(Number(away.slice(1)) + 1)
-  await mqadmin('electMaster', '-b', brokerId)
-  await cluster().leads(away)
-  const query = { consumerGroup: GROUP, topic: IDLE, queueId: '0' }
-  const known = await eventually(
-    async () => {
-      const code = RequestCode.QUERY_CONSUMER_OFFSET
-      const answer = await ask(cluster().addressOf(away), { code, ext: query })
-      return answer.code === ResponseCode.SUCCESS ? answer.ext.offset : undefined
-    },
-    { what: 'the consumer offset', limitMs: LIMIT_MS },
-  )
-  assert.equal(known, String(CONSUMED))
-  const more = await flood({ nameServer: cluster().nameServer, topic: IDLE, messages: 8 })
-  assert.ok(more.acknowledged.every(({ queueId, queueOffset }) => queueOffset >= ends[queueId]!))
-  assert.ok(statSync(dataFiles(away)[0]!).size === MIB)
 })

@@ -43,7 +43,7 @@ export interface PoppedResult {
 }
 
 /** @throws Error when the messages do not come in five minutes */
-export async function popAndLeave(
+async function popAndLeave(
   cluster: Cluster,
   { messages, invisibleMs }: PoppedOptions,
 ): Promise<PoppedResult> {

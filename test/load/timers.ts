@@ -47,7 +47,7 @@ const PROGRESS_MS = 30_000
 const SCATTER = 7_919
 
 /** @throws Error when a send is refused, or not all messages arrive. */
-export async function timerLoad(
+async function timerLoad(
   cluster: Cluster,
   load: TimerLoad,
   progress: (line: string) => void,
