@@ -7,14 +7,9 @@ import { parseArgs } from 'node:util'
 import { runRanges } from '../jobs.ts'
 import { wholeNumber } from '../options.ts'
 import { checkCoverage } from './coverage.ts'
+import type { HuntResult } from './hunt.ts'
 import { loadWorld } from './loader.ts'
-import {
-  activateBug,
-  BROKER_MUTATIONS,
-  type BrokerMutation,
-  deactivateBugs,
-  FORMER_DEFECTS,
-} from './mutations.ts'
+import { BROKER_MUTATIONS } from './mutations.ts'
 import type { RunResult } from './world.ts'
 
 const HELP = `npm run sim:broker -- [options]: whole brokers and their clients, from a seed
@@ -34,8 +29,6 @@ A failure says how to replay it. docs/simulation.md says what is simulated.
 const WORKER = new URL('./broker-sim.worker.ts', import.meta.url)
 /** Enough to see whether there is one bug or several. */
 const MAX_FAILURES = 10
-
-type Loaded = Awaited<ReturnType<typeof loadWorld>>
 
 interface Options {
   readonly from: number
@@ -83,37 +76,17 @@ async function runSeeds(options: Options): Promise<boolean> {
   return failures === 0
 }
 
-async function hunt(mutation: BrokerMutation, loaded: Loaded): Promise<boolean> {
-  const { World, scenarioOf } = loaded
-  const { name, seeds, breaks, suits } = mutation
-  activateBug(name)
-  for (let seed = 1, runs = 0; runs < seeds; seed++) {
-    if (!suits(scenarioOf(seed))) continue
-    const { failure } = await new World(seed).run()
-    runs++
-    if (failure === '') continue
-    console.log(`found ${name} in run ${runs}, seed ${seed}: ${failure.split('\n', 1)[0]}`)
-    return !FORMER_DEFECTS.includes(mutation) || (await passesUnchanged(seed, loaded))
-  }
-  console.log(`MISSED ${name} within ${seeds} seeds: ${breaks}`)
-  return false
-}
-
-/** The seed that shows a former defect is its regression test: the shipped code must pass it. */
-async function passesUnchanged(seed: number, { World }: Loaded): Promise<boolean> {
-  deactivateBugs()
-  const result = await new World(seed).run()
-  if (result.failure !== '') console.log(`without a deliberate bug: ${failureOf(result)}`)
-  return result.failure === ''
-}
-
-/** In one thread: loading and compiling the broker costs as much as several seeds. */
-async function huntAll(): Promise<boolean> {
-  const loaded = await loadWorld((BROKER_MUTATIONS[0] as BrokerMutation).name)
+async function huntAll({ jobs }: Options): Promise<boolean> {
+  const seeds = BROKER_MUTATIONS.length
   let found = 0
-  for (const mutation of BROKER_MUTATIONS) if (await hunt(mutation, loaded)) found++
-  console.log(`${found} of ${BROKER_MUTATIONS.length} found`)
-  return found === BROKER_MUTATIONS.length
+  const onReport = ({ isFound, line }: HuntResult): boolean => {
+    console.log(line)
+    if (isFound) found++
+    return true
+  }
+  await runRanges(WORKER, 'all', { from: 0, seeds, jobs, rangeSeeds: 1, onReport })
+  console.log(`${found} of ${seeds} found`)
+  return found === seeds
 }
 
 function failureOf({ seed, atMs, failure }: RunResult): string {
@@ -152,7 +125,7 @@ async function main(): Promise<boolean> {
   }
   if (values.seed !== undefined) return replay(options, values.json)
   if (values.coverage) return checkCoverage(options.from, options.seeds)
-  return values.mutate === 'all' ? huntAll() : runSeeds(options)
+  return values.mutate === 'all' ? huntAll(options) : runSeeds(options)
 }
 
 try {

@@ -1,0 +1,28 @@
+/** Checks that the simulation finds a deliberate bug within the seeds that suit it. */
+import { activateBug, type BrokerMutation, deactivateBugs, FORMER_DEFECTS } from './mutations.ts'
+
+export interface HuntResult {
+  readonly isFound: boolean
+  readonly line: string
+}
+
+export async function hunt(
+  mutation: BrokerMutation,
+  { World, scenarioOf }: typeof import('./world.ts'),
+): Promise<HuntResult> {
+  const { name, seeds, breaks, suits } = mutation
+  activateBug(name)
+  for (let seed = 1, runs = 0; runs < seeds; seed++) {
+    if (!suits(scenarioOf(seed))) continue
+    const { failure } = await new World(seed).run()
+    runs++
+    if (failure === '') continue
+    // The seed that shows a former defect is its regression test: the shipped code must pass it.
+    deactivateBugs()
+    const own = FORMER_DEFECTS.includes(mutation) ? (await new World(seed).run()).failure : ''
+    if (own !== '') return { isFound: false, line: `FAILED seed ${seed} without a bug: ${own}` }
+    const line = `found ${name} in run ${runs}, seed ${seed}: ${failure.split('\n', 1)[0]}`
+    return { isFound: true, line }
+  }
+  return { isFound: false, line: `MISSED ${name} within ${seeds} seeds: ${breaks}` }
+}
