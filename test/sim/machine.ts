@@ -106,11 +106,10 @@ export class Machine implements Witness, Host {
   flips = 0
   /** The entry that the last of them hit. */
   flippedIndex = -1
-  /**
-   * Since the last start, a bit was flipped in one copy of term and vote, or of the durable
-   * position.
-   */
+  /** Since the last start, a bit was flipped in one copy of a record in a slot file. */
   slotRotten = false
+  /** The path of that file if its other copy was not synced, so that a power loss can tear it. */
+  endangeredSlotPath: string | undefined
   /** The oldest entry kept. */
   firstIndex = 0
   readonly #scrubbing = new Scrubbing()
@@ -750,6 +749,7 @@ export class Machine implements Witness, Host {
     this.log.cut(tail.lastIndex)
     this.firstIndex = tail.firstIndex
     this.slotRotten = false
+    this.endangeredSlotPath = undefined
     this.world.history.onRecovered(this, committedPosition, tail.firstPosition)
   }
 

@@ -245,7 +245,9 @@ export class Nemesis implements Supervisor {
       this.#restart(machine)
       return
     }
-    if (!machine.damaged || !(error instanceof LedgerError) || error.code !== 'CORRUPT') throw error
+    const path = machine.endangeredSlotPath
+    const hasCause = machine.damaged || (path !== undefined && text.includes(path))
+    if (!hasCause || !(error instanceof LedgerError) || error.code !== 'CORRUPT') throw error
     counts.refusedStarts++
     machine.refused = true
     machine.stop(Ending.kill, false)

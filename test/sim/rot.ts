@@ -74,11 +74,18 @@ function rotSlot(machine: Machine, random: Random): boolean {
   if (isTorn(machine, name)) return false
   if (!flip(machine, name, at, random)) return false
   machine.slotRotten = true
+  const path = pathOf(machine, name)
+  if (machine.disk.hasUnsyncedWrites(path)) machine.endangeredSlotPath = path
   return true
 }
 
-function isTorn({ storeConfig, name: id, disk }: Machine, name: string): boolean {
-  const path = `${storeConfig.rootDirectory}/dledger-${id}/${name}`
+function pathOf({ storeConfig, name: id }: Machine, name: string): string {
+  return `${storeConfig.rootDirectory}/dledger-${id}/${name}`
+}
+
+function isTorn(machine: Machine, name: string): boolean {
+  const { disk } = machine
+  const path = pathOf(machine, name)
   if (!disk.exists(path)) return false
   const content = disk.content(path)
   const slots = [0, SLOT_DISTANCE].map((at) => content.subarray(at, at + SLOT_DISTANCE))
@@ -86,7 +93,7 @@ function isTorn({ storeConfig, name: id, disk }: Machine, name: string): boolean
 }
 
 function flip(machine: Machine, name: string, position: number, random: Random): boolean {
-  const path = `${machine.storeConfig.rootDirectory}/dledger-${machine.name}/${name}`
+  const path = pathOf(machine, name)
   if (!machine.disk.exists(path)) return false
   if (position >= machine.disk.content(path).length) return false
   machine.disk.flipBit(path, position, randomBetween(random, 0, 8))

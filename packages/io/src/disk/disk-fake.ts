@@ -125,6 +125,11 @@ export class FakeDisk implements Disk {
     inode.durable[position]! ^= 1 << bit
   }
 
+  /** Whether a crash can still tear a write to this file. */
+  hasUnsyncedWrites(path: string): boolean {
+    return this.#inode(path).unsynced.size > 0
+  }
+
   /** A copy of the file's content as programs see it. */
   content(path: string): Buffer {
     return Buffer.from(this.#inode(path).now)
