@@ -2,11 +2,11 @@
  * Turns stored messages into text for an operator. Bytes from a broker are checked before they are
  * decoded.
  */
-import { inflateSync, zstdDecompressSync } from 'node:zlib'
 import type { Cell } from '@ringledger/base'
 import {
   checkMessage,
   decodeMessage,
+  decompressBody,
   hostText,
   MessageSysFlag,
   msgTotalSize,
@@ -42,7 +42,7 @@ export interface MessageFacts {
   bodyBytes: number
   /** The body as text when it is UTF-8. */
   body: string | undefined
-  /** The body when it is not UTF-8, or compressed with an algorithm that is not supported here. */
+  /** The body when it is not UTF-8, or cannot be decompressed. */
   bodyBase64: string | undefined
   properties: Record<string, string>
 }
@@ -90,22 +90,10 @@ function factsOf(message: StoredMessage): MessageFacts {
   }
 }
 
-/**
- * The body after decompression; undefined for an algorithm that is not supported here, such as LZ4.
- */
-function readableBody(message: StoredMessage): Buffer | undefined {
-  if ((message.sysFlag & MessageSysFlag.COMPRESSED) === 0) return message.body
-  const type = message.sysFlag & MessageSysFlag.COMPRESSION_MASK
-  const limit = { maxOutputLength: MAX_BODY_BYTES }
-  try {
-    if (type === 0 || type === MessageSysFlag.COMPRESSION_ZLIB) {
-      return inflateSync(message.body, limit)
-    }
-    if (type === MessageSysFlag.COMPRESSION_ZSTD) return zstdDecompressSync(message.body, limit)
-  } catch {
-    return undefined
-  }
-  return undefined
+/** The body after decompression; undefined if that fails. */
+function readableBody({ body, sysFlag }: StoredMessage): Buffer | undefined {
+  if ((sysFlag & MessageSysFlag.COMPRESSED) === 0) return body
+  return decompressBody(body, sysFlag, MAX_BODY_BYTES)
 }
 
 function asText(body: Buffer): string | undefined {

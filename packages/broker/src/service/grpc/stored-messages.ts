@@ -1,9 +1,10 @@
 /** Stored messages as gRPC clients get them. */
 import { hash } from 'node:crypto'
-import zlib, { crc32 } from 'node:zlib'
+import { crc32 } from 'node:zlib'
 import type { MessageWriter } from '@ringledger/grpc'
 import {
   ByteRange,
+  decompressBody,
   MessageSysFlag,
   msgBodyRange,
   msgSysFlag,
@@ -24,7 +25,7 @@ const DigestType = { CRC32: 1, SHA1: 3 } as const
 const LEAST_FULL_CRC = 0x1000_0000
 const GZIP_MAGIC = 0x1f8b
 /** With all else in a response, this fits a frame. */
-const DECOMPRESSION = { maxOutputLength: 8 * 1_024 * 1_024 }
+const MAX_PLAIN_BODY_BYTES = 8 * 1_024 * 1_024
 const SPACE = 0x20
 
 const TAGS = systemProperty(PropertyName.TAGS)
@@ -57,8 +58,8 @@ export interface Delivery {
 }
 
 /**
- * Remoting producers compress with zlib or zstd, for which gRPC has no encoding. Returns the plain
- * body of such a message; undefined for others, and if it is corrupt or too large.
+ * Remoting producers compress with zlib, zstd or LZ4, for which gRPC has no encoding. Returns the
+ * plain body of such a message; undefined for others, and if it is corrupt or too large.
  */
 export function decompressed(bytes: Buffer, start: number): Buffer | undefined {
   const sysFlag = msgSysFlag(bytes, start)
@@ -66,13 +67,7 @@ export function decompressed(bytes: Buffer, start: number): Buffer | undefined {
   const range = msgBodyRange(bytes, start, new ByteRange())
   const body = bytes.subarray(range.start, range.end)
   if (body.length < 2 || body.readUInt16BE(0) === GZIP_MAGIC) return undefined
-  const isZstd = (sysFlag & MessageSysFlag.COMPRESSION_MASK) === MessageSysFlag.COMPRESSION_ZSTD
-  try {
-    return (isZstd ? zlib.zstdDecompressSync : zlib.inflateSync)(body, DECOMPRESSION)
-  } catch {
-    // The client gets it as it is stored, and says what is wrong with it.
-    return undefined
-  }
+  return decompressBody(body, sysFlag, MAX_PLAIN_BODY_BYTES)
 }
 
 /** Writes the fields of a `Message`. `plainBody`: from `decompressed`. */

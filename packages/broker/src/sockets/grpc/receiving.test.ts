@@ -136,16 +136,18 @@ test('messages of a batch without ids get their own, and keep them when they ret
 
 test('only gzip is labelled gzip, and a digest covers the body as it is delivered', async (t) => {
   const { app, sendRemoting } = setUp(t)
-  const { COMPRESSED, COMPRESSION_ZLIB, COMPRESSION_ZSTD } = MessageSysFlag
+  const { COMPRESSED, COMPRESSION_LZ4, COMPRESSION_ZLIB, COMPRESSION_ZSTD } = MessageSysFlag
   const text = Buffer.from('text')
   sendRemoting(deflateSync(text), COMPRESSED)
   sendRemoting(deflateSync(text), COMPRESSED | COMPRESSION_ZLIB)
   sendRemoting(zstdCompressSync(text), COMPRESSED | COMPRESSION_ZSTD)
+  const lz4 = Buffer.from(`04224d1860408204000080${text.toString('hex')}00000000`, 'hex')
+  sendRemoting(lz4, COMPRESSED | COMPRESSION_LZ4)
   sendRemoting(gzipSync(text), COMPRESSED)
   const messages = await app.receive()
   assert.deepEqual(
     messages.map(({ body, systemProperties }) => [body, systemProperties.bodyEncoding]),
-    [...Array(3).fill([text, Encoding.IDENTITY]), [gzipSync(text), Encoding.GZIP]],
+    [...Array(4).fill([text, Encoding.IDENTITY]), [gzipSync(text), Encoding.GZIP]],
   )
   for (const { body, systemProperties } of messages) {
     const expected = createHash('sha1').update(body).digest('hex').toUpperCase()
