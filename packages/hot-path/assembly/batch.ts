@@ -35,7 +35,8 @@ let fixedEntryBytes: u32 = 0
  */
 export function readBatch(start: usize, end: usize, topicBytes: u32): u64 {
   if (<i32>keyBytes > BATCH_KEY_BYTES || !isPlainKey()) return 0
-  const hasUsers = cell(NEEDS_SIGNATURES) !== 0
+  // A grant covers one topic, and dispatch of a plain log follows any queue offsets that it finds.
+  const checksQueues = cell(NEEDS_SIGNATURES) !== 0 || headerBytes === 0
   let logBytes: u64 = 0
   batchMessages = 0
   fixedEntryBytes = headerBytes + fixedMessageBytes + topicBytes
@@ -50,7 +51,7 @@ export function readBatch(start: usize, end: usize, topicBytes: u32): u64 {
     if (propertiesBytes > MAX_PROPERTIES_BYTES) return 0
     if (elementBytes !== ELEMENT_BYTES + bodyBytes + propertiesBytes) return 0
     const next = at + elementBytes
-    if (hasUsers && mayNameOtherQueues(next - propertiesBytes, next)) return 0
+    if (checksQueues && mayNameOtherQueues(next - propertiesBytes, next)) return 0
     const entryBytes = fixedEntryBytes + bodyBytes + propertiesBytes
     if (!mayBeEntry(entryBytes)) return 0
     logBytes += entryBytes
@@ -84,7 +85,7 @@ export function takeBatch(start: usize, end: usize, queueSlot: u32, pendingSlot:
   return firstOffset
 }
 
-/** A grant covers one topic, so the broker thread must look at properties that reach others. */
+/** The broker thread must look at properties that reach other queues. */
 function mayNameOtherQueues(start: usize, end: usize): bool {
   for (let block = start; block < end; block += 16) {
     const letters = i8x16.eq(v128.load(block), i8x16.splat(0x52))

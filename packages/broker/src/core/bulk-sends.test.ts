@@ -7,6 +7,7 @@ import {
   decodeCommand,
   decodeMessage,
   ENTRY_HEADER_BYTES,
+  encodeBatch,
   encodeCommand,
   type RemotingCommand,
   ResponseCode,
@@ -235,4 +236,17 @@ test('a topic that stores a message once leaves repetitions to the broker thread
   assert.equal(world.left.length, 2)
   // Without a key nothing can be compared.
   assert.deepEqual([send(undefined), send(undefined)], [1, 1])
+})
+
+test('in plain mode a batch cannot bring its own offsets in light queues', (t) => {
+  const { module, broker } = ways(t, { isPlain: true })
+  const properties = Buffer.from(
+    'INNER_MULTI_DISPATCH\u0001%LMQ%a\u0002INNER_MULTI_QUEUE_OFFSET\u00017\u0002',
+  )
+  const body = encodeBatch([{ flag: 0, body: Buffer.from('x'), properties }])
+  const ext = { a: 'P', b: 'orders', c: 'TBW102', d: '4', e: '0', f: '0', g: '1', h: '0' }
+  const batch = encodeCommand({ code: 320, opaque: 1, ext, body })
+  module.receive(CONNECTION, batch)
+  assert.deepEqual(module.left, [batch])
+  assert.equal(broker.receive(CONNECTION, batch)[0]?.code, ResponseCode.SUCCESS)
 })
