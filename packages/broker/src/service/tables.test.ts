@@ -5,7 +5,7 @@ import { decodeCommand, javaHashCode, type RemotingCommand } from '@ringledger/p
 import { LogLimiter } from '../shared/log-limiter.ts'
 import { ConsumerGroups, type Member } from './groups/groups.ts'
 import { LOCK_EXPIRY_MS, QueueLocks } from './groups/locks.ts'
-import { Producers } from './groups/producers.ts'
+import { ID_RESERVATION_MS, Producers } from './groups/producers.ts'
 import { passesTags, tagSubscription } from './groups/subscription.ts'
 import { ClientCalls } from './port/client-calls.ts'
 import { BrokerStats, SAMPLE_MS, StatName } from './stats/stats.ts'
@@ -98,6 +98,21 @@ test('a client is found at its newest connection and under its newest id', () =>
   assert.deepEqual([producers.connectionOf('a'), producers.connectionOf('b')], [undefined, 2])
   producers.dropConnection(2)
   assert.equal(producers.connectionOf('b'), undefined)
+})
+
+test('a client id stays with its user while that one is disconnected, for a limited time', () => {
+  const producers = new Producers()
+  const claim = (connectionId: number, username: string, nowMs: number) => {
+    const caller = { username, isSuper: false, host: undefined }
+    producers.register('P', { ...member(connectionId, nowMs), clientId: 'a', caller })
+    return producers.connectionOf('a')
+  }
+  assert.deepEqual([claim(1, 'bank', 0), claim(2, 'shop', 1)], [1, 1])
+  producers.dropConnection(1)
+  assert.deepEqual([claim(2, 'shop', 2), claim(3, 'bank', 3)], [undefined, 3])
+  producers.dropConnection(3)
+  assert.equal(claim(2, 'shop', ID_RESERVATION_MS + 2), undefined)
+  assert.equal(claim(2, 'shop', ID_RESERVATION_MS + 3), 2)
 })
 
 test('a queue never has two unexpired owners', () => {

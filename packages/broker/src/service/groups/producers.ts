@@ -1,12 +1,16 @@
 /**
  * The connections of each producer group and of each client, known from heartbeats; in the memory
- * of this node only. Owns the invariants: a closed connection is in no group and no client's; the
- * client id stays with its user while that one is connected; the number of entries is bounded.
+ * of this node only. Owns the invariants: a closed connection is in no group and no client's; a
+ * client id stays with its user while that one is connected, and for a while after its last
+ * heartbeat; the number of entries is bounded.
  */
+import { hash } from 'node:crypto'
 import type { Caller } from '../context/request.ts'
 import type { Member } from './groups.ts'
 
 const MAX_PRODUCERS = 200_000
+/** Outlasts a reconnect or a restart, and lets a client that keeps its id change its user. */
+export const ID_RESERVATION_MS: number = 10 * 60_000
 
 export interface Producer extends Member {
   /** Who signed its newest heartbeat. */
@@ -20,11 +24,18 @@ interface Client {
   readonly groups: Set<string>
 }
 
+interface Reservation {
+  readonly username: string
+  readonly untilMs: number
+}
+
 export class Producers {
   readonly #groups = new Map<string, Map<number, Producer>>()
   readonly #clients = new Map<number, Client>()
   /** By client id: the connection of the client's newest heartbeat. */
   readonly #connectionOfClient = new Map<string, number>()
+  /** By the hash of a client id, which may be long. The first one expires first. */
+  readonly #reservations = new Map<string, Reservation>()
   #count = 0
 
   get size(): number {
@@ -89,7 +100,7 @@ export class Producers {
     return this.#connectionOfClient.get(clientId)
   }
 
-  #joinClient(group: string, { connectionId, clientId, caller }: Producer): void {
+  #joinClient(group: string, { connectionId, clientId, caller, lastUpdateMs }: Producer): void {
     const username = caller?.username
     const client = this.#clients.get(connectionId)
     if (client === undefined) {
@@ -103,7 +114,24 @@ export class Producers {
     // Replies are addressed by client id, which every consumer of the request can read.
     const holder = this.#connectionOfClient.get(clientId)
     if (holder !== undefined && this.#clients.get(holder)?.username !== username) return
+    if (username !== undefined && !this.#reserve(clientId, username, lastUpdateMs)) return
     this.#connectionOfClient.set(clientId, connectionId)
+  }
+
+  /** False: the id is reserved for another user. */
+  #reserve(clientId: string, username: string, nowMs: number): boolean {
+    const reservations = this.#reservations
+    for (const [key, { untilMs }] of reservations) {
+      if (untilMs > nowMs) break
+      reservations.delete(key)
+    }
+    const key = hash('sha256', clientId, 'base64')
+    if ((reservations.get(key)?.username ?? username) !== username) return false
+    // A full table keeps what it has, so that a flood of ids displaces nobody.
+    if (reservations.delete(key) || reservations.size < MAX_PRODUCERS) {
+      reservations.set(key, { username, untilMs: nowMs + ID_RESERVATION_MS })
+    }
+    return true
   }
 
   #forgetId(clientId: string, connectionId: number): void {
