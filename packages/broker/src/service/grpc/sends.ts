@@ -2,7 +2,7 @@
  * SendMessage, RecallMessage and EndTransaction. The id of a transaction holds what its end needs,
  * so any replica of any broker group can take that, also after this one is gone.
  */
-import { PropertyName, parseOffsetMessageId, RequestCode, SystemTopic } from '@ringledger/protocol'
+import { PropertyName, RequestCode, SystemTopic } from '@ringledger/protocol'
 import { framed, type ProtoDraft } from '../../shared/grpc/schema.ts'
 import { readMessage, type SentMessage } from '../../shared/grpc/sent-messages.ts'
 import {
@@ -16,8 +16,8 @@ import {
 import { sendNeeds } from '../access/needs.ts'
 import { topicNeed } from '../context/authorize.ts'
 import { answerLater } from '../context/failures.ts'
-import type { Answer } from '../context/request.ts'
 import { sendMessage as send } from '../send/send.ts'
+import type { StoredSend } from '../send/stored-send.ts'
 import { recall } from '../timers/recall.ts'
 import { readRecallHandle } from '../timers/timer-message.ts'
 import { isLiteName } from '../topics/lite-names.ts'
@@ -116,20 +116,27 @@ function store(
   writeQueues: number,
 ): void {
   const { context, request } = call
-  const firstKey = keyOf(messages[0] as SentMessage)
+  const first = messages[0] as SentMessage
+  const [topic, firstKey] = [first.topic, keyOf(first)]
   const entries: SendResult[] = []
   let waiting = messages.length
+  const finish = (place: number, result: SendResult): void => {
+    entries[place] = result
+    waiting -= 1
+    if (waiting > 0) return
+    const status = commonStatus(entries.map((entry) => entry.status))
+    // For the thread with the client's socket, which can then do without this one.
+    const ext = status === OK ? { topic, writeQueues: String(writeQueues) } : undefined
+    call.respond(framed('SendMessageResponse', { status, entries }), ext)
+  }
   for (const [place, sent] of messages.entries()) {
-    const { topic, body, sysFlag } = sent
-    const origin = call.origin(RequestCode.SEND_MESSAGE, (answer) => {
-      entries[place] = resultOf(sent.id, answer, context.settings.brokerName)
-      waiting -= 1
-      if (waiting > 0) return
-      const status = commonStatus(entries.map((entry) => entry.status))
-      // For the thread with the client's socket, which can then do without this one.
-      const ext = status === OK ? { topic, writeQueues: String(writeQueues) } : undefined
-      call.respond(framed('SendMessageResponse', { status, entries }), ext)
+    const { id, body, sysFlag } = sent
+    const origin = call.origin(RequestCode.SEND_MESSAGE, (failure) => {
+      finish(place, { status: statusOf(failure), messageId: id })
     })
+    const onStored = (stored: StoredSend): void => {
+      call.attempt(() => finish(place, resultOf(id, stored, context.settings.brokerName)))
+    }
     const key = keyOf(sent)
     const queues = context.topics.get(topic)?.writeQueueNums ?? DEFAULT_QUEUES
     const chosen = key === firstKey ? queueId : undefined
@@ -148,21 +155,16 @@ function store(
     }
     const { ticket } = origin
     const properties = new Map(sent.properties)
-    const pending = { send: header, ticket, version: request.version, body, properties }
-    answerLater(context, ticket, () => {
-      const answer = send(pending, origin, context)
-      if (answer !== undefined) context.answer(ticket, answer)
-    })
+    const pending = { send: header, ticket, version: request.version, body, properties, onStored }
+    answerLater(context, ticket, () => send(pending, origin, context))
   }
 }
 
-function resultOf(messageId: string, answer: Answer, brokerName: string): SendResult {
-  const status = statusOf(answer)
-  if (status !== OK) return { status, messageId }
-  const { msgId = '', queueOffset = '0', recallHandle } = answer.ext ?? {}
-  const { physicalOffset } = parseOffsetMessageId(msgId)
+function resultOf(messageId: string, stored: StoredSend, brokerName: string): SendResult {
+  const { queueOffset, physicalOffsets, recallHandle } = stored
+  const physicalOffset = physicalOffsets[0] as number
   const transactionId = transactionIdOf(messageId, brokerName, queueOffset, physicalOffset)
-  return { status, messageId, transactionId, offset: Number(queueOffset), recallHandle }
+  return { status: OK, messageId, transactionId, offset: queueOffset, recallHandle }
 }
 
 /** The unique key, and where the message is: at which broker group, in its queue, in the log. */

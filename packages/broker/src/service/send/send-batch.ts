@@ -15,13 +15,12 @@ import {
   parseProperties,
   ResponseCode,
 } from '@ringledger/protocol'
-import type { AppendResult } from '../../shared/core-port-api.ts'
 import type { TopicConfig } from '../../state/configs.ts'
 import type { BrokerContext, Needs } from '../context/context.ts'
 import { failureAnswer } from '../context/failures.ts'
-import { type Answer, RequestError } from '../context/request.ts'
+import { RequestError } from '../context/request.ts'
 import { appendFailure } from '../messages/put-message.ts'
-import { sendAnswer, sentMessageId } from '../messages/send-answer.ts'
+import { sendAnswer } from '../messages/send-answer.ts'
 import type { PendingSend } from './send-request.ts'
 
 /** Messages of one batch; the answer lists an id for each. */
@@ -33,8 +32,8 @@ export function sendBatch(
   queueId: number,
   pending: PendingSend,
   context: BrokerContext,
-): Answer | undefined {
-  const { body, ticket, properties } = pending
+): undefined {
+  const { body, ticket, properties, onStored } = pending
   if (isRetryTopic(config.topicName)) throw illegal('batch request does not support retry group')
   if (body.length > context.settings.maxMessageSize) {
     throw illegal(`the batch is ${body.length} bytes, more than ${context.settings.maxMessageSize}`)
@@ -48,7 +47,20 @@ export function sendBatch(
   const slot = context.topics.slotOf(config.topicName, queueId)
   if (slot < 0) throw appendFailure('CLOSED')
   const isAccepted = context.port.appendBatch(slot, messages, (results) => {
-    context.answer(ticket, sendAnswer(context, batchAnswer(context, queueId, uniqueKey, results)))
+    const physicalOffsets: number[] = []
+    let queueOffset = Number.POSITIVE_INFINITY
+    for (const result of results) {
+      if (!result.ok) {
+        context.answer(
+          ticket,
+          sendAnswer(context, failureAnswer(context, appendFailure(result.code))),
+        )
+        return
+      }
+      physicalOffsets.push(result.physicalOffset)
+      queueOffset = Math.min(queueOffset, result.queueOffset)
+    }
+    onStored({ queueId, queueOffset, physicalOffsets, uniqueKey })
   })
   if (!isAccepted) throw appendFailure('BUSY')
   return undefined
@@ -115,30 +127,6 @@ function withoutQueueOffsets(bytes: Buffer): Buffer | undefined {
   const properties = parseProperties(bytes.toString())
   if (!properties.delete(PropertyName.INNER_MULTI_QUEUE_OFFSET)) return undefined
   return Buffer.from(formatProperties(properties))
-}
-
-function batchAnswer(
-  context: Needs<'log' | 'storeHost'>,
-  queueId: number,
-  uniqueKey: string | undefined,
-  results: readonly AppendResult[],
-): Answer {
-  const ids: string[] = []
-  let firstOffset = Number.POSITIVE_INFINITY
-  for (const result of results) {
-    if (!result.ok) return failureAnswer(context, appendFailure(result.code))
-    ids.push(sentMessageId(context, result.physicalOffset))
-    firstOffset = Math.min(firstOffset, result.queueOffset)
-  }
-  return {
-    code: ResponseCode.SUCCESS,
-    ext: {
-      msgId: ids.join(','),
-      queueId: String(queueId),
-      queueOffset: String(firstOffset),
-      ...(uniqueKey === undefined ? {} : { transactionId: uniqueKey }),
-    },
-  }
 }
 
 function illegal(reason: string): RequestError {

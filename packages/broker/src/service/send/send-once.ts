@@ -8,7 +8,6 @@ import {
   forEachBatchElement,
   PropertyName,
   parseProperties,
-  ResponseCode,
   type StoredMessage,
 } from '@ringledger/protocol'
 import type { TopicConfig } from '../../state/configs.ts'
@@ -18,18 +17,15 @@ import type { Answer, Ticket } from '../context/request.ts'
 import { appendFailure, delayLevelOf } from '../messages/put-message.ts'
 import { readStoredMessage } from '../messages/read-message.ts'
 import { isSameMessage, type MessageContent } from '../messages/same-message.ts'
-import { sendAnswer, sentMessageId } from '../messages/send-answer.ts'
+import { sendAnswer } from '../messages/send-answer.ts'
 import type { MessageKey } from '../messages/sent-once.ts'
 import { isTakingBack, isTimerMessage, recallHandleOf } from '../timers/timer-message.ts'
 import { isLiteParent, liteQueueOf } from '../topics/lite-names.ts'
 import { queueOfPriority } from './priority.ts'
 import type { PendingSend } from './send-request.ts'
+import type { StoredSend } from './stored-send.ts'
 
-type Store = (
-  config: TopicConfig,
-  pending: PendingSend,
-  context: BrokerContext,
-) => Answer | undefined
+type Store = (config: TopicConfig, pending: PendingSend, context: BrokerContext) => undefined
 
 /** `store` writes the message, and answers. */
 export function sendOnce(
@@ -37,7 +33,7 @@ export function sendOnce(
   pending: PendingSend,
   context: BrokerContext,
   store: Store,
-): Answer | undefined {
+): undefined {
   const key = keyOf(pending)
   if (key === undefined) return store(config, pending, context)
   let { body } = pending
@@ -47,7 +43,7 @@ export function sendOnce(
     isDelayed: isDelayed(pending),
     repeats: (stored) => repeats(config, { ...pending, body }, stored, context),
   }
-  const { ticket } = pending
+  const { ticket, onStored } = pending
   const { deferred, sentOnce } = context
   const answer = (given: Answer): void => context.answer(ticket, given)
   const first: Ticket = {
@@ -56,6 +52,10 @@ export function sendOnce(
       sentOnce.release(wanted)
       answer(given)
     },
+  }
+  const onFirstStored = (stored: StoredSend): void => {
+    sentOnce.release(wanted)
+    onStored(stored)
   }
   const keptBytes = pending.body.length
   if (!deferred.reserve(keptBytes)) throw appendFailure('BUSY')
@@ -68,12 +68,11 @@ export function sendOnce(
     write: () => {
       goOn()
       if (!context.role.serving) throw appendFailure('NOT_LEADER')
-      const given = store(config, { ...pending, body, ticket: first }, context)
-      if (given !== undefined) context.answer(first, given)
+      store(config, { ...pending, body, ticket: first, onStored: onFirstStored }, context)
     },
     onStored: (message) => {
       goOn()
-      answer(sendAnswer(context, answerFor(message, { ...pending, body }, context)))
+      onStored(resultFor(message, { ...pending, body }, context))
     },
     onFailure: (error) => {
       if (isWaiting) goOn()
@@ -160,41 +159,34 @@ function firstOf(batch: Buffer): ReadonlyMap<string, string> {
   return first ?? new Map()
 }
 
-function answerFor(
+function resultFor(
   stored: StoredMessage,
   { send, body, properties: sent }: PendingSend,
   context: BrokerContext,
-): Answer {
+): StoredSend {
   const { physicalOffset, queueOffset, properties } = stored
-  const ids = send.batch
-    ? idsFrom(stored, countBatchElements(body, 0, body.length), context)
-    : sentMessageId(context, physicalOffset)
-  const queueId = properties.get(PropertyName.REAL_QUEUE_ID) ?? String(stored.queueId)
-  const transactionId = sent.get(PropertyName.UNIQ_KEY)
-  const recallHandle = recallHandleOf(stored, context)
   return {
-    code: ResponseCode.SUCCESS,
-    ext: {
-      msgId: ids,
-      queueId,
-      queueOffset: String(queueOffset),
-      ...(transactionId === undefined ? {} : { transactionId }),
-      ...(recallHandle === undefined ? {} : { recallHandle }),
-    },
+    queueId: Number(properties.get(PropertyName.REAL_QUEUE_ID) ?? stored.queueId),
+    queueOffset,
+    physicalOffsets: send.batch
+      ? physicalOffsetsFrom(stored, countBatchElements(body, 0, body.length), context)
+      : [physicalOffset],
+    uniqueKey: sent.get(PropertyName.UNIQ_KEY),
+    recallHandle: recallHandleOf(stored, context),
   }
 }
 
 /** Of `count` messages that follow one another in their queue. */
-function idsFrom(
+function physicalOffsetsFrom(
   { topic, queueId, queueOffset }: StoredMessage,
   count: number,
-  context: Needs<'storeHost' | 'store'>,
-): string {
+  context: Needs<'store'>,
+): number[] {
   const queue = context.store.queues.find(topic, queueId)
   const unit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
-  const ids: string[] = []
+  const offsets: number[] = []
   for (let at = queueOffset; at < queueOffset + count; at++) {
-    if (queue?.unitAt(at, unit)) ids.push(sentMessageId(context, unit.physicalOffset))
+    if (queue?.unitAt(at, unit)) offsets.push(unit.physicalOffset)
   }
-  return ids.join(',')
+  return offsets
 }

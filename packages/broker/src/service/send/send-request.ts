@@ -1,6 +1,7 @@
 /** The header of a send or a reply, with whole field names (10, 324) or with letters. */
 import { extBool, extInt, extLong, RequestCode, requireExt } from '@ringledger/protocol'
 import type { BrokerRequest, Ticket } from '../context/request.ts'
+import type { StoredSend } from './stored-send.ts'
 
 export interface SendRequest {
   readonly producerGroup: string
@@ -32,6 +33,8 @@ export interface PendingSend {
   readonly version: number
   readonly body: Buffer
   readonly properties: Map<string, string>
+  /** Gets the result. A failure goes to the ticket. */
+  readonly onStored: (stored: StoredSend) => void
 }
 
 interface FieldNames {

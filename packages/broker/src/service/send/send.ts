@@ -20,7 +20,7 @@ import { storesOnce, type TopicConfig } from '../../state/configs.ts'
 import type { RequestOrigin } from '../context/authorize.ts'
 import type { BrokerContext, Handler, Needs } from '../context/context.ts'
 import { failureAnswer, topicText } from '../context/failures.ts'
-import { type Answer, RequestError, type Ticket } from '../context/request.ts'
+import { RequestError, type Ticket } from '../context/request.ts'
 import { nameLiteQueue } from '../lite/lite-sends.ts'
 import type { OutgoingMessage } from '../messages/put-message.ts'
 import {
@@ -30,7 +30,7 @@ import {
   encodeOutgoing,
   routeDelayed,
 } from '../messages/put-message.ts'
-import { sendAnswer, sentMessageId } from '../messages/send-answer.ts'
+import { sendAnswer } from '../messages/send-answer.ts'
 import { takeBack } from '../timers/recall.ts'
 import {
   dropTimerProperties,
@@ -47,6 +47,7 @@ import { sendBatch } from './send-batch.ts'
 import { sendOnce } from './send-once.ts'
 import { type PendingSend, readSendRequest, type SendRequest } from './send-request.ts'
 import { deadLetterOf, withTopic } from './send-retry.ts'
+import { type StoredSend, storedAnswer } from './stored-send.ts'
 
 const MULTI_TAGS = MessageSysFlag.MULTI_TAGS
 const PREPARED = MessageSysFlag.TRANSACTION_PREPARED_TYPE
@@ -56,21 +57,22 @@ export const handleSend: Handler = (request, context) => {
     const { ticket, version, body } = request
     const send = readSendRequest(request)
     const properties = parseProperties(send.properties)
-    return sendMessage({ send, ticket, version, body, properties }, request, context)
+    const onStored = (stored: StoredSend): void => {
+      context.answer(ticket, storedAnswer(context, stored))
+    }
+    sendMessage({ send, ticket, version, body, properties, onStored }, request, context)
+    return undefined
   } catch (error) {
     return sendAnswer(context, failureAnswer(context, error))
   }
 }
 
-/**
- * Stores a message of any protocol; the caller has authorized its topic. Returns the result, or
- * gives it to the ticket later. @throws RequestError
- */
+/** Stores a message of any protocol; the caller has authorized its topic. @throws RequestError */
 export function sendMessage(
   pending: PendingSend,
   origin: RequestOrigin,
   context: BrokerContext,
-): Answer | undefined {
+): undefined {
   const { send } = pending
   if (!context.role.serving) throw appendFailure('NOT_LEADER')
   checkTopic(send.topic, context)
@@ -191,22 +193,15 @@ function sendAfterCreation(
   })
 }
 
-function sendTo(
-  config: TopicConfig,
-  pending: PendingSend,
-  context: BrokerContext,
-): Answer | undefined {
+function sendTo(config: TopicConfig, pending: PendingSend, context: BrokerContext): undefined {
   // A transaction is looked at when it ends: only then its message is in the topic.
   if (!storesOnce(config) || isHalf(pending)) return store(config, pending, context)
   return sendOnce(config, pending, context, store)
 }
 
-function store(
-  config: TopicConfig,
-  pending: PendingSend,
-  context: BrokerContext,
-): Answer | undefined {
-  const { send, ticket } = pending
+function store(config: TopicConfig, pending: PendingSend, context: BrokerContext): undefined {
+  const { send, ticket, onStored } = pending
+  const receiver = { ticket, onStored }
   const wantedQueueId = queueIdOf(config, send, ticket, context)
   nameLiteQueue(config, send.batch, pending.properties, context)
   if (send.batch) return sendBatch(config, wantedQueueId, pending, context)
@@ -224,12 +219,12 @@ function store(
   }
   stampProperties(message.properties, context)
   if (isHalf(pending)) {
-    return append(toHalfMessage(message, send.producerGroup), queueId, ticket, context)
+    return append(toHalfMessage(message, send.producerGroup), queueId, receiver, context)
   }
   const deadLetter = isRetryTopic(config.topicName)
     ? deadLetterOf(config.topicName, pending, context)
     : undefined
-  if (deadLetter === undefined) return append(message, queueId, ticket, context)
+  if (deadLetter === undefined) return append(message, queueId, receiver, context)
   message.properties.delete(PropertyName.DELAY)
   // The light queues have the original, and the consumer may have no permission to write to them.
   message.properties.delete(PropertyName.INNER_MULTI_DISPATCH)
@@ -239,7 +234,7 @@ function store(
     ticket,
     onError: (error) => sendAnswer(context, failureAnswer(context, error)),
     body: message.body,
-    proceed: (_, body) => append({ ...message, body }, queueId, ticket, context),
+    proceed: (_, body) => append({ ...message, body }, queueId, receiver, context),
   })
   return undefined
 }
@@ -279,10 +274,11 @@ function stampProperties(
   properties.set(PropertyName.CLUSTER, brokerClusterName)
 }
 
+/** `queueId`: the one that the producer is told, also if the message waits elsewhere. */
 function append(
   message: OutgoingMessage,
-  answeredQueueId: number,
-  ticket: Ticket,
+  queueId: number,
+  { ticket, onStored }: Pick<PendingSend, 'ticket' | 'onStored'>,
   context: BrokerContext,
 ): undefined {
   const uniqueKey = message.properties.get(PropertyName.UNIQ_KEY)
@@ -294,19 +290,14 @@ function append(
   const bytes = encodeOutgoing(context, message, context.lightQueues.laterBytes(message))
   const onDone = (result: AppendResult): void => {
     places?.settle(result.ok)
-    const answer: Answer = result.ok
-      ? {
-          code: ResponseCode.SUCCESS,
-          ext: {
-            msgId: sentMessageId(context, result.physicalOffset),
-            queueId: String(answeredQueueId),
-            queueOffset: String(result.queueOffset),
-            ...(uniqueKey === undefined ? {} : { transactionId: uniqueKey }),
-            ...(recallHandle === undefined ? {} : { recallHandle }),
-          },
-        }
-      : failureAnswer(context, appendFailure(result.code))
-    context.answer(ticket, sendAnswer(context, answer))
+    if (result.ok) {
+      const { queueOffset, physicalOffset } = result
+      onStored({ queueId, queueOffset, physicalOffsets: [physicalOffset], uniqueKey, recallHandle })
+    } else
+      context.answer(
+        ticket,
+        sendAnswer(context, failureAnswer(context, appendFailure(result.code))),
+      )
   }
   const isRecall = message.topic === SystemTopic.TIMER && isTakingBack(message.properties)
   if (isRecall) takeBack(context, message, onDone)
