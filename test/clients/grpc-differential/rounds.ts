@@ -72,6 +72,7 @@ export class Rounds {
     const system = { messageId, tag, keys, traceContext, ...kind }
     const sent = await send(this.#side, topic, system, { userProperties, body })
     this.#note(`send to ${topic}`, sent)
+    if (sent.messages.length === 0) return false
     if (topic !== 'Paid') return topic !== 'Tagged' || WANTED_TAGS.includes(tag)
     const [entry] = proto.decode('SendMessageResponse', sent.messages[0] as Buffer).entries
     const resolution = this.#pick([1, ROLLBACK])

@@ -41,7 +41,9 @@ export class Side {
     this.name = name
     this.brokerNames = brokerNames
     this.#endpoint = endpoint
-    this.#session = connect(`http://${endpoint}`)
+    // Node.js keeps counting the unsent bytes of a body that the server has rejected early, and
+    // fails all calls once they exceed this limit.
+    this.#session = connect(`http://${endpoint}`, { maxSessionMemory: Number.MAX_SAFE_INTEGER })
   }
 
   topic(topic: string): { name: string } {
@@ -79,21 +81,25 @@ export class Side {
     const stream = this.#open(clientId, method, { 'grpc-timeout': '30S' })
     const parts: Buffer[] = []
     let grpcStatus: unknown
+    let cause = ''
     stream.on('data', (part: Buffer) => parts.push(part))
     for (const event of ['response', 'trailers']) {
       stream.on(event, (headers) => {
         grpcStatus = headers['grpc-status']
+        cause = headers['grpc-message'] ?? ''
       })
     }
     // A server that rejects a call early resets the stream behind its response.
-    stream.on('error', () => {})
+    stream.on('error', (error) => {
+      cause ||= error.message
+    })
     await new Promise((resolve) => stream.on('close', resolve).end(framed(name, request)))
     const messages = split(Buffer.concat(parts))
     const statuses = messages.map((bytes) => proto.decode('Response', bytes).status)
     const status = statuses.find(({ code }) => code !== 0)
     return {
       code: String(status?.code ?? `grpc ${grpcStatus}`),
-      text: status?.text ?? '',
+      text: status?.text ?? cause,
       messages,
     }
   }
