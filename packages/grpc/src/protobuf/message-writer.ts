@@ -16,6 +16,7 @@ const MAX_KEPT_BYTES = 1_024 * 1_024
 const SHORT_BYTES = 64
 const SHORT_TEXT = 24
 const PREFIX_BYTES = 5
+const DIGITS = Buffer.from('0123456789ABCDEF')
 
 export class MessageWriter {
   #bytes = Buffer.allocUnsafeSlow(FIRST_BYTES)
@@ -112,12 +113,29 @@ export class MessageWriter {
     return this
   }
 
+  /** The digits of a whole number from 0 on, as part of a text that {@link wrap} completes. */
+  digits(value: number, radix: 10 | 16): this {
+    this.#makeRoom(MOST_NUMBER_BYTES)
+    const bytes = this.#bytes
+    let at = this.#at
+    let rest = value
+    do {
+      const higher = Math.floor(rest / radix)
+      bytes[--at] = DIGITS[rest - higher * radix] as number
+      rest = higher
+    } while (rest > 0)
+    this.#at = at
+    return this
+  }
+
   /** A Timestamp or a Duration of google.protobuf. */
   time(number: number, milliseconds: number): this {
     const from = this.sizeBytes
-    const rest = milliseconds % 1_000
+    // The remainder operator would call the C library for a number of this size.
+    const seconds = Math.trunc(milliseconds / 1_000)
+    const rest = milliseconds - seconds * 1_000
     if (rest !== 0) this.int(2, rest * 1_000_000)
-    return this.int(1, (milliseconds - rest) / 1_000).wrap(number, from)
+    return this.int(1, seconds).wrap(number, from)
   }
 
   #head(number: number, sizeBytes: number): this {

@@ -52,3 +52,16 @@ test('a number takes a byte for every seven bits', () => {
     }
   }
 })
+
+test('digits make the same text as a number does', () => {
+  const writer = new MessageWriter()
+  const radix = fc.constantFrom(10, 16)
+  fc.assert(
+    fc.property(fc.maxSafeNat(), radix, (value, radix) => {
+      const text = value.toString(radix).toUpperCase()
+      const expected = Buffer.from(writer.begin().text(1, text).finish())
+      assert.deepEqual(writer.begin().digits(value, radix).wrap(1, 0).finish(), expected)
+    }),
+    { examples: [[0, 10]] },
+  )
+})

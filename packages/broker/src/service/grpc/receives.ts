@@ -5,6 +5,7 @@
 import { MessageWriter } from '@ringledger/grpc'
 import {
   isReadable,
+  msgPhysicalOffset,
   msgReconsumeTimes,
   msgTotalSize,
   RequestCode,
@@ -68,7 +69,7 @@ interface Found extends PoppedMessage {
   readonly bytes: Buffer
   readonly start: number
   /** How the handles of its queue begin. */
-  readonly handleStart: string
+  readonly handleStart: Buffer
   /** 1 for the first time. */
   readonly attempt: number
   /** Instead of the stored one. */
@@ -187,10 +188,10 @@ function foundIn(call: GrpcCall, group: string, popped: Popped, invisibleMs: num
   return found
 }
 
-function handleStartOf({ topic, queueId }: GivenQueue, receipt: Receipt, broker: string): string {
+function handleStartOf({ topic, queueId }: GivenQueue, receipt: Receipt, broker: string): Buffer {
   const { startOffset, popTimeMs, invisibleMs, reviveQueueId } = receipt
   const times = `${popTimeMs} ${invisibleMs} ${reviveQueueId}`
-  return `${startOffset} ${times} ${topicMark(topic)} ${broker} ${queueId} `
+  return Buffer.from(`${startOffset} ${times} ${topicMark(topic)} ${broker} ${queueId} `)
 }
 
 function deliver(call: GrpcCall, wanted: ReceiveRequest, found: readonly Found[]): void {
@@ -200,32 +201,32 @@ function deliver(call: GrpcCall, wanted: ReceiveRequest, found: readonly Found[]
   const isDead = ({ attempt }: Found): boolean => retries >= 0 && attempt > retries + 1
   const alive = found.filter((one) => !isDead(one)).reverse()
   const { language } = call.request.ext
-  const handles: string[] = []
   writer.begin().time(RESPONSE.deliveryTimestamp, clock.wallMs()).prefix(0)
   for (const { bytes, start, handleStart, offset, receipt, attempt, body } of alive) {
-    const message = view.read(bytes, start)
-    const handle = `${handleStart}${offset} ${message.physicalOffset}`
     const { invisibleMs } = receipt
     const from = writer.sizeBytes
-    writeMessage(writer, message, body, { topic, handle, invisibleMs, attempt, language })
+    const delivery = { topic, handleStart, offset, invisibleMs, attempt, language }
+    writeMessage(writer, view.read(bytes, start), body, delivery)
     writer.wrap(RESPONSE.message, from).prefix(from)
-    handles.push(handle)
   }
   if (alive.length === 0) call.reply(emptyStatus(call, wanted))
   else {
     const from = writer.sizeBytes
     const response = writeStatus(writer, OK).prefix(from).finish()
-    const renewed = wanted.autoRenew ? renewedText({ group, topic, handles }, alive) : undefined
+    const renewed = wanted.autoRenew ? renewedText(group, topic, alive) : undefined
     call.respond(response, renewed === undefined ? undefined : { renewed })
   }
   for (const one of found) if (isDead(one)) forwardToDeadLetters(call, one, () => {})
 }
 
 /** For the replica with the client's connection, which renews them. */
-function renewedText(received: ReceivedMessages, found: readonly Found[]): string {
-  const isLite = namesIn(found[0]?.topic ?? '')?.parent === received.topic
-  const liteTopics = isLite ? found.map(({ topic }) => namesIn(topic)?.liteTopic ?? '') : undefined
-  return JSON.stringify({ ...received, liteTopics })
+function renewedText(group: string, topic: string, found: readonly Found[]): string {
+  const handles = found.map(({ handleStart, offset, bytes, start }) => {
+    return `${handleStart.toString()}${offset} ${msgPhysicalOffset(bytes, start)}`
+  })
+  const isLite = namesIn(found[0]?.topic ?? '')?.parent === topic
+  const liteTopics = isLite ? found.map((one) => namesIn(one.topic)?.liteTopic ?? '') : undefined
+  return JSON.stringify({ group, topic, handles, liteTopics } satisfies ReceivedMessages)
 }
 
 /** After OK a client asks again without a pause, so the poll must have taken a while. */

@@ -27,6 +27,7 @@ const GZIP_MAGIC = 0x1f8b
 /** With all else in a response, this fits a frame. */
 const MAX_PLAIN_BODY_BYTES = 8 * 1_024 * 1_024
 const SPACE = 0x20
+const ONE_SPACE = Buffer.of(SPACE)
 
 const TAGS = systemProperty(PropertyName.TAGS)
 const KEYS = systemProperty(PropertyName.KEYS)
@@ -49,7 +50,9 @@ const MAX_PRIORITY = 2_147_483_647
 export interface Delivery {
   /** The topic that the client asked for. */
   readonly topic: string
-  readonly handle: string
+  /** The handle without the message's offsets in its queue and in the log. */
+  readonly handleStart: Uint8Array
+  readonly offset: number
   readonly invisibleMs: number
   /** 1 for the first time. */
   readonly attempt: number
@@ -103,18 +106,9 @@ function writeDigest(writer: MessageWriter, body: Buffer, language: string | und
   const from = writer.sizeBytes
   const crc = language === 'JAVA' ? crc32(body) : 0
   const isCrc = crc >= LEAST_FULL_CRC
-  const checksum = isCrc ? hexOf(crc) : hash('sha1', body, 'hex').toUpperCase()
-  writer.text(DIGEST.checksum, checksum)
+  if (isCrc) writer.digits(crc, 16).wrap(DIGEST.checksum, from)
+  else writer.text(DIGEST.checksum, hash('sha1', body, 'hex').toUpperCase())
   writer.int(DIGEST.type, isCrc ? DigestType.CRC32 : DigestType.SHA1).wrap(SYSTEM.bodyDigest, from)
-}
-
-const HEX: readonly string[] = Array.from({ length: 256 }, (_, byte) => {
-  return byte.toString(16).toUpperCase().padStart(2, '0')
-})
-
-/** `toString(16)` takes several times as long above 2^31. */
-function hexOf(crc: number): string {
-  return `${HEX[crc >>> 24]}${HEX[(crc >>> 16) & 255]}${HEX[(crc >>> 8) & 255]}${HEX[crc & 255]}`
 }
 
 function writeSystemProperties(
@@ -131,7 +125,7 @@ function writeSystemProperties(
   writer.int(SYSTEM.deliveryAttempt, delivery?.attempt ?? message.reconsumeTimes + 1)
   if (delivery !== undefined) writer.time(SYSTEM.invisibleDuration, delivery.invisibleMs)
   writer.int(SYSTEM.queueOffset, message.queueOffset).int(SYSTEM.queueId, message.queueId)
-  if (delivery !== undefined) writer.text(SYSTEM.receiptHandle, delivery.handle)
+  if (delivery !== undefined) writeHandle(writer, delivery, message.physicalOffset)
   const deliverAtMs = Number(message.text(DELIVER_MS) ?? 0)
   if (deliverAtMs > 0) writer.time(SYSTEM.deliveryTimestamp, deliverAtMs)
   writer.text(SYSTEM.storeHost, message.storeHost)
@@ -144,6 +138,13 @@ function writeSystemProperties(
   else writer.text(SYSTEM.messageId, message.text(ORIGIN_ID) ?? message.offsetId)
   writeKeys(writer, message)
   writeProperty(writer, SYSTEM.tag, message, TAGS)
+}
+
+/** Without a string, whose making and encoding would be the largest part of a delivery. */
+function writeHandle(writer: MessageWriter, delivery: Delivery, physicalOffset: number): void {
+  const from = writer.sizeBytes
+  writer.digits(physicalOffset, 10).raw(ONE_SPACE).digits(delivery.offset, 10)
+  writer.raw(delivery.handleStart).wrap(SYSTEM.receiptHandle, from)
 }
 
 function writeProperty(
