@@ -43,6 +43,8 @@ export class StateChanges implements BrokerService {
   /** Written, but perhaps not applied here; in log order, as appends complete in that order. */
   #written: WrittenChange[] = []
   #underWay = 0
+  /** One element for each deletion of a topic that is in flight. */
+  readonly #deletions = new Set<{ readonly topic: string }>()
 
   constructor(parts: StateChangesParts) {
     this.#parts = parts
@@ -58,11 +60,27 @@ export class StateChanges implements BrokerService {
     return this.#underWay
   }
 
+  /** Topics whose deletion is on its way into the log, or not applied here yet. */
+  topicsBeingDeleted(): Set<string> {
+    return new Set(Array.from(this.#deletions, ({ topic }) => topic))
+  }
+
   /**
    * A failure that is returned means that nothing was written and `onDone` will not be called.
    * Otherwise `onDone` is called once, during a later duty.
    */
   propose(record: StateRecord, onDone: OnChange): ChangeFailure {
+    if (record.kind !== 'deleteTopic') return this.#propose(record, onDone)
+    const deletion = { topic: record.topic }
+    const refusal = this.#propose(record, (failure) => {
+      this.#deletions.delete(deletion)
+      onDone(failure)
+    })
+    if (refusal === undefined) this.#deletions.add(deletion)
+    return refusal
+  }
+
+  #propose(record: StateRecord, onDone: OnChange): ChangeFailure {
     const { port, clock, storeHost, applyHere } = this.#parts
     const refusal = this.#refusal(record)
     if (refusal !== undefined) return refusal

@@ -2,9 +2,11 @@
  * Writes a leader's snapshots of the tables into the log, one for each segment. So every node may
  * delete all segments but the newest ones when its own clock or disk asks for it. Owns their pace:
  * only a few parts are on their way at once, and snapshots never take more than a small part of the
- * log.
+ * log. Also owns the rule that no part names a queue as it was before a deletion of its topic that
+ * precedes the part in the log: replicas would bring that queue back, with its former end.
  */
 import type { Clock } from '@ringledger/base'
+import type { StateRecord } from '../../state/records.ts'
 import { type QueueRow, type SnapshotPart, snapshotParts } from '../../state/snapshot.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { RoleView } from '../context/role.ts'
@@ -21,7 +23,7 @@ export interface SnapshotWriterParts {
     StoreView,
     'state' | 'queues' | 'dispatchedPosition' | 'lacksState' | 'logFirstPosition'
   >
-  readonly changes: Pick<StateChanges, 'propose'>
+  readonly changes: Pick<StateChanges, 'propose' | 'topicsBeingDeleted'>
   readonly role: RoleView
   readonly clock: Clock
   /** mappedFileSizeCommitLog */
@@ -36,6 +38,8 @@ export class SnapshotWriter implements BrokerService {
   #rows: Generator<SnapshotPart> | undefined
   /** A part that was refused for now. It is offered again. */
   #next: SnapshotPart | undefined
+  /** Topics that were deleted since this snapshot was begun. */
+  readonly #deleted = new Set<string>()
   #underWay = 0
   /** The position of the last snapshot that this node wrote. */
   #position = -1
@@ -50,6 +54,10 @@ export class SnapshotWriter implements BrokerService {
   stop(): void {
     this.#rows = undefined
     this.#next = undefined
+  }
+
+  onRecord(record: StateRecord): void {
+    if (record.kind === 'deleteTopic' && this.#rows !== undefined) this.#deleted.add(record.topic)
   }
 
   duty(nowMs: number): boolean {
@@ -74,6 +82,7 @@ export class SnapshotWriter implements BrokerService {
     const { store, role } = this.#parts
     this.#position = store.dispatchedPosition
     this.#sizeBytes = 0
+    this.#deleted.clear()
     const head = { position: this.#position, term: role.term }
     this.#rows = snapshotParts(head, store.state.content(), queueRows(store))
   }
@@ -81,9 +90,9 @@ export class SnapshotWriter implements BrokerService {
   #writeSome(nowMs: number): boolean {
     let wrote = false
     while (this.#underWay < MAX_PARTS_UNDER_WAY) {
-      const part = this.#next ?? this.#rows?.next().value
+      this.#next ??= this.#rows?.next().value
+      const part = this.#next && this.#withoutDeleted(this.#next)
       if (part === undefined) break
-      this.#next = part
       if (this.#parts.changes.propose(part, (failure) => this.#onDone(failure)) !== undefined) {
         return wrote
       }
@@ -96,6 +105,14 @@ export class SnapshotWriter implements BrokerService {
       this.#notBeforeMs = nowMs + RETRY_MS
     }
     return wrote
+  }
+
+  /** Undefined: the part has to wait for the outcome of a deletion. */
+  #withoutDeleted(part: SnapshotPart): SnapshotPart | undefined {
+    if (part.queues === undefined) return part
+    const deleting = this.#parts.changes.topicsBeingDeleted()
+    const queues = part.queues.filter(([topic]) => !this.#deleted.has(topic))
+    return queues.some(([topic]) => deleting.has(topic)) ? undefined : { ...part, queues }
   }
 
   /** When a part is lost the others are worthless, so a new snapshot is begun a little later. */
