@@ -369,10 +369,22 @@ const IN_STORE_AND_LEADERSHIP: readonly BrokerMutation[] = [
       seed.farTimers === 0,
   ),
   bug(
+    'snapshot-revives-queue',
+    'a snapshot that is written while a topic is deleted brings its queue back',
+    'service/retention/snapshot-writer.ts',
+    'part.queues === undefined',
+    'true',
+    (seed) =>
+      FAILOVERS(seed) &&
+      seed.broker.mappedFileSizeCommitLog === 16_384 &&
+      seed.maxDelaySlots === 2 &&
+      seed.limits['state/snapshot.ts PART_CHARACTERS'] === 1_024,
+  ),
+  bug(
     'tables-not-caught-up',
     'a restart skips the state records between the saved tables and the checkpoint',
     'store/broker-store.ts',
-    'this.#catchUpTables(Math.min(mark.position, mark.stateEnd))',
+    'this.#keeper.catchUp(this.logFirstPosition, Math.min(mark.position, mark.stateEnd))',
     'undefined',
     RESTARTS,
   ),

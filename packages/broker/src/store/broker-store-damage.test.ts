@@ -1,11 +1,89 @@
 /** Flipped bits in what the store derives from the log. */
 import assert from 'node:assert/strict'
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
+import { SystemTopic } from '@ringledger/protocol'
 import fc from 'fast-check'
 import { defaultTopicConfig } from '../state/configs.ts'
+import { timerMark } from '../state/timer-marks.ts'
+import type { BrokerStore } from './broker-store.ts'
 import { assertSame, drain, inDirectory, openStore, World } from './store-world-fake.ts'
+
+/** Two timer messages, of which the second is done. Returns the position of the mark. */
+function addTimers(world: World): number {
+  const properties = 'TIMER_OUT_MS\u00011900000000000'
+  const waiting = {
+    topic: SystemTopic.TIMER,
+    properties,
+    preparedTransactionOffset: timerMark(true, -1),
+  }
+  for (const queueOffset of [0, 1]) world.log.append({ ...waiting, queueOffset })
+  return world.log.append({
+    topic: 'A',
+    queueOffset: 0,
+    preparedTransactionOffset: timerMark(false, 1),
+  })
+}
+
+/** Leaves queues that have the whole log, and neither saved tables nor saved timers. */
+function dispatchWithoutTables(
+  directory: string,
+  world: World,
+  change: (store: BrokerStore) => void = () => {},
+): void {
+  const { store } = openStore(directory, world)
+  drain(store)
+  change(store)
+  store.close()
+  rmSync(join(directory, 'config'), { recursive: true })
+  world.log = world.log.restarted()
+}
+
+describe('a start that reads the log again', () => {
+  for (const needs of ['tables', 'timers']) {
+    test(`waits for the repair of a corrupt entry that the ${needs} need`, () => {
+      inDirectory((directory) => {
+        const world = new World()
+        world.record({ kind: 'topic', config: defaultTopicConfig('A', 1) })
+        const markAt = addTimers(world)
+        const corruptAt = (needs === 'tables' ? 48 : markAt) + 28
+        dispatchWithoutTables(directory, world)
+        world.log.damage(corruptAt)
+        const waiting = openStore(directory, world).store
+        assert.equal(waiting.duty(), false)
+        assert.ok(waiting.stuck)
+        waiting.close()
+        const { store, seen } = openStore(directory, world)
+        world.log.damage(corruptAt)
+        drain(store)
+        assert.deepEqual(
+          [store.state.topics.has('A'), store.timers.size, seen.replaced],
+          [true, 1, 1],
+        )
+        store.close()
+      })
+    })
+  }
+
+  for (const flip of [1, 2 ** 30]) {
+    test(`repairs the unit of a timer message whose position is wrong by ${flip}`, () => {
+      inDirectory((directory) => {
+        const world = new World()
+        addTimers(world)
+        dispatchWithoutTables(directory, world, ({ queues }) => {
+          const queue = queues.find(SystemTopic.TIMER, 0)
+          const unit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
+          queue?.unitAt(0, unit)
+          queue?.rewriteUnit(0, unit.physicalOffset ^ flip, unit.sizeBytes, unit.tagsCode)
+        })
+        const { store } = openStore(directory, world)
+        assert.deepEqual([store.timers.size, store.timers.oldestPosition], [1, 48])
+        store.close()
+      })
+    })
+  }
+})
 
 describe('a damaged broker store', () => {
   test('one flipped bit in any consume queue is repaired, at the start or by the scrub', () => {

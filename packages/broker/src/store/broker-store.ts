@@ -16,7 +16,7 @@ import type { DelayProgress } from '../state/delay-progress.ts'
 import type { StateRecord } from '../state/records.ts'
 import type { ReplicatedState } from '../state/replicated-state.ts'
 import { ApacheMarks } from './dispatch/apache-marks.ts'
-import { CheckpointFile, readBootId } from './dispatch/checkpoint-file.ts'
+import { CheckpointFile, type DispatchMark, readBootId } from './dispatch/checkpoint-file.ts'
 import type { DispatchListener } from './dispatch/dispatch-listener.ts'
 import { Dispatcher } from './dispatch/dispatcher.ts'
 import { StateKeeper } from './dispatch/state-keeper.ts'
@@ -24,7 +24,7 @@ import { DEFAULT_INTERVALS, WriteBack } from './dispatch/write-back.ts'
 import { findLeftQueues } from './found/found-store.ts'
 import { KeyIndex } from './index/key-index.ts'
 import { LocalSeenKeys, type SeenKeys } from './index/seen-keys.ts'
-import { DamagedLogError } from './log/log-files.ts'
+import { DamagedLogError, orWhenDamaged } from './log/log-files.ts'
 import { MessageReader } from './log/message-reader.ts'
 import { ConsumeQueues } from './queues/consume-queues.ts'
 import { FirstLook, noteUnread } from './repair/first-look.ts'
@@ -69,6 +69,8 @@ export class BrokerStore {
   #lackedAtMs = 0
   /** A lack of space interrupted the deletion of this topic: its files are still there. */
   #halfDeleted: string | undefined
+  /** Tables and timers have not read the log up to this mark yet: it is corrupt on the way. */
+  #unreplayed: DispatchMark | undefined
 
   /**
    * Recovers the store. It may read the log from the last saved tables on. Throws LedgerError
@@ -116,9 +118,11 @@ export class BrokerStore {
       seenKeys: this.seenKeys,
       log,
     })
-    this.#catchUpTables(Math.min(mark.position, mark.stateEnd))
-    this.timers = new WaitingTimers({ ...options, queues, reader: this.reader, log })
-    this.timers.catchUp(mark.position)
+    const repair = new QueueRepair({ files, queues, delayLevelsMs, log })
+    this.#repair = repair
+    this.timers = new WaitingTimers({ ...options, queues, reader: this.reader, repair, log })
+    // Only a replica that runs gets a corrupt entry repaired, so `duty` continues from there.
+    orWhenDamaged(undefined, () => this.#replayTo(mark))
     this.#writeBack = new WriteBack({
       arena,
       clock,
@@ -132,14 +136,13 @@ export class BrokerStore {
       synced: recovered.synced ?? mark,
       intervals: options.intervals ?? DEFAULT_INTERVALS,
     })
-    this.#repair = new QueueRepair({ files, queues, delayLevelsMs, log })
     this.#scrub = new QueueScrub(this.#repair, logFirstPosition, log)
     if (recovered.unread) noteUnread(disk, rootDirectory)
     this.#firstLook = this.#makeFirstLook(log)
     // What a killed process left unsynced is synced later, between other work.
     if (recovered.synced === undefined) this.#writeBack.settle()
     else this.#writeBack.handOver()
-    this.#keeper.takeSnapshot(mark.position)
+    if (!this.#unreplayed) orWhenDamaged(undefined, () => this.#keeper.takeSnapshot(mark.position))
     this.#reportAt = mark.position + PROGRESS_STEP_BYTES
   }
 
@@ -151,6 +154,10 @@ export class BrokerStore {
     if (!this.#followLogStart() || this.#stuck) return false
     const before = this.#dispatcher.position
     try {
+      if (this.#unreplayed !== undefined) {
+        this.#replayTo(this.#unreplayed)
+        this.#listener.onReplaced()
+      }
       this.#keeper.takeSnapshot(before)
       if (!this.#dispatcher.duty(maxEntries)) return false
       this.#keeper.takeSnapshot(this.#dispatcher.position)
@@ -379,9 +386,13 @@ export class BrokerStore {
     })
   }
 
-  #catchUpTables(to: number): void {
-    this.#keeper.catchUp(to)
+  /** Brings tables and timers from their files to the checkpoint. May be repeated. */
+  #replayTo(mark: DispatchMark): void {
+    this.#unreplayed = mark
+    this.#keeper.catchUp(this.logFirstPosition, Math.min(mark.position, mark.stateEnd))
     this.queues.followTopics()
+    this.timers.catchUp(mark.position)
+    this.#unreplayed = undefined
   }
 
   #tellAttributes(): void {
@@ -440,6 +451,7 @@ export class BrokerStore {
     this.logFirstPosition = position
     // The old files do not reach up to the new log any more.
     this.#options.files.plain?.removeBelow(position)
+    if (this.#unreplayed !== undefined) this.#keeper.logBeginsAt(position)
     // If dispatch was further already, the same entries come again.
     if (this.#dispatcher.position < position) {
       this.#keeper.logBeginsAt(position)

@@ -98,13 +98,17 @@ export class EarlierKeys {
   }
 
   /** False: the log should have the message, but it cannot be read. */
-  #read({ queue, physicalOffset }: Unread): boolean {
+  #read(unread: Unread): boolean {
+    const { queue, offset, physicalOffset } = unread
     const { store, messageAt } = this.#parts
     if (queue.deleted || physicalOffset < store.logFirstPosition) return true
     const message = messageAt(physicalOffset)
     const key = message?.properties.get(PropertyName.UNIQ_KEY)
     if (key !== undefined) store.seenKeys.meet(keyIndexHash(keyIndexKey(queue.topic, key)))
-    return message !== undefined
+    if (message !== undefined) return true
+    if (!store.repairUnit(queue.topic, queue.queueId, offset)) return false
+    unread.offset += 1
+    return goBack(unread) && this.#read(unread)
   }
 
   #awaitsRepair(nowMs: number): boolean {

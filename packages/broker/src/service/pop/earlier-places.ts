@@ -132,13 +132,10 @@ export class EarlierPlaces {
   #hadMessage({ topic, queueId }: PoppedQueue, offset: number, notedAt: number): boolean {
     const queue = this.#context.store.queues.find(topic, queueId)
     if (queue === undefined || queue.maxOffset <= offset) return false
-    let isOlder = true
-    // The queue may have it no more, and gives the next one.
-    queue.read(offset, 1, (found, physicalOffset) => {
-      isOlder = found !== offset || physicalOffset < notedAt
-      return true
-    })
-    return isOlder
+    const unit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
+    // Retention may have deleted the unit.
+    const isOlder = (): boolean => !queue.unitAt(offset, unit) || unit.physicalOffset < notedAt
+    return isOlder() || (this.#context.store.repairUnit(topic, queueId, offset) && isOlder())
   }
 }
 

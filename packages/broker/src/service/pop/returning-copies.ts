@@ -6,6 +6,7 @@ import {
   checkMessage,
   encodeMessage,
   findProperty,
+  MAX_FRAME_BYTES,
   MAX_PROPERTIES_BYTES,
   type MessageParts,
   MessageRewriter,
@@ -43,6 +44,8 @@ export class ReturningCopies {
   readonly #physicalOffsets = new Float64Array(MAX_MESSAGES_PER_POP)
   readonly #sizesBytes = new Int32Array(MAX_MESSAGES_PER_POP)
   readonly #bits = new Uint32Array(MAX_MESSAGES_PER_POP)
+  readonly #queueOffsets = new Float64Array(MAX_MESSAGES_PER_POP)
+  #queue: CheckPoint['queue'] | undefined
   #count = 0
   #at = 0
 
@@ -59,7 +62,9 @@ export class ReturningCopies {
     this.#attempts = isSuspended ? 0 : 1
     this.#topic = Buffer.from(retryTopic)
     this.#firstPopTime = Buffer.from(`${PropertyName.FIRST_POP_TIME}\u0001${popTimeMs}\u0002`)
-    this.#find(checkPoint, recordPosition)
+    this.#queue = checkPoint.queue
+    const repaired = this.#find(checkPoint, recordPosition).filter((at) => this.#repairUnit(at))
+    if (repaired.length > 0) this.#find(checkPoint, recordPosition)
     readAhead(this.#physicalOffsets, this.#sizesBytes, this.#count, this.#context)
   }
 
@@ -92,12 +97,14 @@ export class ReturningCopies {
     return end === 0 ? undefined : written.subarray(0, end)
   }
 
+  /** Returns the offsets of open messages that count as gone, unless their unit is corrupt. */
   #find(
     { queue: { topic, queueId }, offsets, openMask }: CheckPoint,
     recordPosition: number,
-  ): void {
+  ): number[] {
     const { store } = this.#context
     const queue = store.queues.find(topic, queueId)
+    const doubted: number[] = []
     this.goneMask = openMask
     this.#count = 0
     this.#at = 0
@@ -109,16 +116,25 @@ export class ReturningCopies {
         if (index >= end) return false
         const bit = bitAt(index)
         const isThere = physicalOffset >= store.logFirstPosition && physicalOffset < recordPosition
-        if ((openMask & bit) !== 0 && isThere) this.#add(bit, physicalOffset, sizeBytes)
+        if ((openMask & bit) === 0) return true
+        if (isThere) this.#add(bit, offset, physicalOffset, sizeBytes)
+        else doubted.push(offset)
         return true
       })
     }
+    return doubted.filter((offset) => offset >= (queue?.loggedMinOffset ?? 0))
   }
 
-  #add(bit: number, physicalOffset: number, sizeBytes: number): void {
+  #repairUnit(queueOffset: number): boolean {
+    const { topic, queueId } = this.#queue as CheckPoint['queue']
+    return this.#context.store.repairUnit(topic, queueId, queueOffset)
+  }
+
+  #add(bit: number, queueOffset: number, physicalOffset: number, sizeBytes: number): void {
     const at = this.#count++
     this.goneMask &= ~bit
     this.#bits[at] = bit
+    this.#queueOffsets[at] = queueOffset
     this.#physicalOffsets[at] = physicalOffset
     this.#sizesBytes[at] = sizeBytes
   }
@@ -126,8 +142,12 @@ export class ReturningCopies {
   #copyOf(at: number): MessageParts | undefined {
     const sizeBytes = this.#sizesBytes[at] as number
     const kept = (this.#kept as { read: Buffer }).read
-    const bytes = sizeBytes > KEPT_BYTES ? Buffer.allocUnsafe(sizeBytes) : kept
-    if (!this.#read(this.#physicalOffsets[at] as number, sizeBytes, bytes)) return undefined
+    const isLong = sizeBytes > KEPT_BYTES && sizeBytes <= MAX_FRAME_BYTES
+    const bytes = isLong ? Buffer.allocUnsafe(sizeBytes) : kept
+    if (!this.#read(this.#physicalOffsets[at] as number, sizeBytes, bytes)) {
+      this.#repairUnit(this.#queueOffsets[at] as number)
+      return undefined
+    }
     if (checkMessage(bytes, 0, sizeBytes, STRUCTURE_ONLY) !== 'ok') {
       this.goneMask |= this.#bits[at] as number
       return undefined

@@ -3,6 +3,7 @@
  * rule that a new leader reads from the first record that still counts. Where that is, is the
  * offset of a consumer group, as in RocketMQ.
  */
+import { MAX_FRAME_BYTES } from '@ringledger/protocol'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import { orWhenDamaged } from '../../store/log/log-files.ts'
 import type { BrokerContext } from '../context/context.ts'
@@ -67,15 +68,20 @@ export class ReviveQueue {
     const start = this.#readTo
     const count = Math.min(limit, this.#readEnd - start)
     this.#readTo = start + count
+    let failedOffset = -1
     queue?.read(start, count, (offset, physicalOffset, sizeBytes) => {
-      const bytes = Buffer.allocUnsafe(sizeBytes)
+      // A corrupt unit may name any size.
+      const bytes = Buffer.allocUnsafe(
+        sizeBytes > 0 && sizeBytes <= MAX_FRAME_BYTES ? sizeBytes : 0,
+      )
       if (readInto(physicalOffset, sizeBytes, bytes, 0, this.#context)) visit(offset, bytes)
       else if (this.#isAwaited(offset, physicalOffset)) {
-        this.#readTo = offset
+        this.#readTo = failedOffset = offset
         return false
       }
       return true
     })
+    if (failedOffset >= 0) this.#context.store.repairUnit(this.#topic, this.#queueId, failedOffset)
     return this.#readTo > start
   }
 

@@ -4,7 +4,6 @@
  */
 import {
   countBatchElements,
-  decodeMessage,
   forEachBatchElement,
   PropertyName,
   parseProperties,
@@ -15,10 +14,10 @@ import type { BrokerContext, Needs } from '../context/context.ts'
 import { failureAnswer } from '../context/failures.ts'
 import type { Answer, Ticket } from '../context/request.ts'
 import { appendFailure, delayLevelOf } from '../messages/put-message.ts'
-import { readStoredMessage } from '../messages/read-message.ts'
 import { isSameMessage, type MessageContent } from '../messages/same-message.ts'
 import { sendAnswer } from '../messages/send-answer.ts'
 import type { MessageKey } from '../messages/sent-once.ts'
+import { readWaiting } from '../messages/waiting-message.ts'
 import { isTakingBack, isTimerMessage, recallHandleOf } from '../timers/timer-message.ts'
 import { isLiteParent, liteQueueOf } from '../topics/lite-names.ts'
 import { queueOfPriority } from './priority.ts'
@@ -98,7 +97,7 @@ function repeats(
   config: TopicConfig,
   pending: PendingSend,
   stored: StoredMessage,
-  context: Needs<'delayLevelsMs' | 'store'>,
+  context: Needs<'delayLevelsMs' | 'log' | 'settings' | 'store'>,
 ): boolean {
   if (pending.send.batch) return repeatsBatch(pending, stored, context)
   return isSameMessage(contentOf(config, pending, context), stored, isDelayed(pending))
@@ -125,16 +124,13 @@ function contentOf(
 function repeatsBatch(
   { send, body }: PendingSend,
   first: StoredMessage,
-  context: Needs<'store'>,
+  context: Needs<'log' | 'settings' | 'store'>,
 ): boolean {
-  const queue = context.store.queues.find(first.topic, first.queueId)
-  const unit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
   let queueOffset = first.queueOffset
   let isSame = true
   forEachBatchElement(body, 0, body.length, (flag, bodyStart, bodyEnd, start, end) => {
-    const isThere = isSame && queue?.unitAt(queueOffset++, unit)
-    const bytes = isThere ? readStoredMessage(context, unit.physicalOffset) : undefined
-    if (bytes === undefined) {
+    const stored = isSame ? readWaiting(context, first.topic, first.queueId, queueOffset++) : 'gone'
+    if (typeof stored === 'string') {
       isSame = false
       return
     }
@@ -144,7 +140,7 @@ function repeatsBatch(
       reconsumeTimes: send.reconsumeTimes,
       properties: parseProperties(body.toString('utf8', start, end)),
     }
-    isSame = isSameMessage(sent, decodeMessage(bytes, 0))
+    isSame = isSameMessage(sent, stored)
   })
   return isSame
 }

@@ -17,7 +17,7 @@ import type { OutcomeLog } from './outcome-log.ts'
 import {
   ASKED_BYTES_PER_MS,
   askProducer,
-  HalfReader,
+  halfAt,
   MAX_BYTES_AT_ONCE,
   producersToAsk,
 } from './producer-questions.ts'
@@ -39,7 +39,6 @@ export class CheckBack {
   readonly #outcomes: OutcomeLog
   readonly #endings: Endings
   readonly #halves: QueueView
-  readonly #reader: HalfReader
   readonly #ages: MessageAges
   /** The round that is under way ends there; -1 between rounds. */
   #roundEnd = -1
@@ -57,7 +56,6 @@ export class CheckBack {
     this.#outcomes = outcomes
     this.#endings = endings
     this.#halves = context.store.queues.obtain(SystemTopic.TRANS_HALF, 0)
-    this.#reader = new HalfReader(context, this.#halves)
     this.#ages = new MessageAges(context.clock)
     this.#dueMs = context.clock.monotonicMs() + context.settings.transactionCheckInterval
   }
@@ -131,7 +129,9 @@ export class CheckBack {
     for (let count = 0; count < MAX_PER_DUTY && sizeBytes < MAX_BYTES_AT_ONCE; count++) {
       this.#next = this.#outcomes.table.nextOpen(this.#next, this.#roundEnd)
       if (this.#next >= this.#roundEnd) return true
-      const half = this.#endings.isEnding(this.#next) ? undefined : this.#reader.read(this.#next)
+      const half = this.#endings.isEnding(this.#next)
+        ? undefined
+        : halfAt(this.#context, this.#next)
       if (half !== undefined && !this.#look(half)) return false
       sizeBytes += half?.totalSize ?? 0
       this.#next += 1

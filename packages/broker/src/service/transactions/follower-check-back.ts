@@ -14,7 +14,7 @@ import { OutcomeLog } from './outcome-log.ts'
 import {
   ASKED_BYTES_PER_MS,
   askProducer,
-  HalfReader,
+  halfAt,
   MAX_BYTES_AT_ONCE,
   producersToAsk,
 } from './producer-questions.ts'
@@ -23,7 +23,6 @@ const MAX_PER_DUTY = 64
 
 interface Round {
   readonly outcomes: OutcomeLog
-  readonly reader: HalfReader
   next: number
 }
 
@@ -82,12 +81,12 @@ export class FollowerCheckBack implements BrokerService {
     if (halves === undefined) return undefined
     const outcomes = new OutcomeLog(this.#context)
     const next = Math.max(outcomes.table.floor, halves.minOffset)
-    return { outcomes, reader: new HalfReader(this.#context, halves), next }
+    return { outcomes, next }
   }
 
   /** False: the round is over. */
   #goOn(round: Round, nowMs: number): boolean {
-    const { outcomes, reader } = round
+    const { outcomes } = round
     if (!outcomes.isRead) {
       outcomes.duty(nowMs)
       if (!outcomes.isRead) this.#dueMs = Math.max(nowMs, outcomes.nextMs)
@@ -101,7 +100,7 @@ export class FollowerCheckBack implements BrokerService {
       round.next = outcomes.table.nextOpen(round.next, end)
       if (round.next >= end) return false
       try {
-        const half = reader.read(round.next)
+        const half = halfAt(this.#context, round.next)
         if (half !== undefined) askedBytes += this.#look(half, outcomes.table.checksOf(round.next))
         sizeBytes += half?.totalSize ?? 0
       } catch (error) {

@@ -1,6 +1,5 @@
 /** Asks a producer how its transaction ended (39). */
 import {
-  decodeMessage,
   offsetMessageIdOfHost,
   PropertyName,
   RequestCode,
@@ -9,37 +8,18 @@ import {
 } from '@ringledger/protocol'
 import { topicNeed } from '../context/authorize.ts'
 import type { BrokerContext, Needs } from '../context/context.ts'
-import type { QueueView } from '../context/store-view.ts'
 import { encodeAgain } from '../messages/put-message.ts'
-import { readInto } from '../messages/read-message.ts'
+import { readWaiting } from '../messages/waiting-message.ts'
 
 /** A producer that gets more than it can read loses its connection. */
 export const ASKED_BYTES_PER_MS: number = 10 * 1024
 /** Half messages that are read at a time. */
 export const MAX_BYTES_AT_ONCE: number = 1024 * 1024
 
-/** Reads half messages by their offset in the half topic. */
-export class HalfReader {
-  readonly #context: BrokerContext
-  readonly #halves: QueueView
-  readonly #unit: { physicalOffset: number; sizeBytes: number; tagsCode: number } = {
-    physicalOffset: 0,
-    sizeBytes: 0,
-    tagsCode: 0,
-  }
-
-  constructor(context: BrokerContext, halves: QueueView) {
-    this.#context = context
-    this.#halves = halves
-  }
-
-  read(offset: number): StoredMessage | undefined {
-    const unit = this.#unit
-    if (!this.#halves.unitAt(offset, unit)) return undefined
-    const bytes = Buffer.allocUnsafe(unit.sizeBytes)
-    const isRead = readInto(unit.physicalOffset, unit.sizeBytes, bytes, 0, this.#context)
-    return isRead ? decodeMessage(bytes, 0) : undefined
-  }
+/** The half message at this offset of the half topic; undefined when it cannot be read now. */
+export function halfAt(context: BrokerContext, offset: number): StoredMessage | undefined {
+  const half = readWaiting(context, SystemTopic.TRANS_HALF, 0, offset)
+  return typeof half === 'string' ? undefined : half
 }
 
 /**

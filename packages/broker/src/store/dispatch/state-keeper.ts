@@ -90,8 +90,8 @@ export class StateKeeper {
   }
 
   /** Applies the records between the tables' files and the position where dispatch continues. */
-  catchUp(to: number): void {
-    const from = Math.max(this.state.appliedPosition, this.#options.logFirstPosition)
+  catchUp(logFirstPosition: number, to: number): void {
+    const from = Math.max(this.state.appliedPosition, logFirstPosition)
     if (from < to) this.#replay(from, to, Replay.ALL)
   }
 

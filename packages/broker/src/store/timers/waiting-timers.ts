@@ -28,6 +28,7 @@ import { type LogFiles, orWhenDamaged } from '../log/log-files.ts'
 import type { MessageReader } from '../log/message-reader.ts'
 import type { ConsumeQueue } from '../queues/consume-queue.ts'
 import type { ConsumeQueues } from '../queues/consume-queues.ts'
+import type { QueueRepair } from '../repair/queue-repair.ts'
 import { DoneOffsets } from './done-offsets.ts'
 
 const SAVE_MS = 5_000
@@ -50,6 +51,7 @@ export interface WaitingTimersParts {
   readonly files: LogFiles
   readonly queues: ConsumeQueues
   readonly reader: MessageReader
+  readonly repair: QueueRepair
   readonly logEndPosition: number
   log(line: string): void
 }
@@ -70,6 +72,8 @@ export class WaitingTimers {
   /** Marks below this position are in the file. */
   #savedPosition = 0
   #isChanged = false
+  /** Until then marks are missing, and nothing may be saved. */
+  #hasCaughtUp = false
   #savedMs = 0
   #pauseMs = 0
 
@@ -94,19 +98,39 @@ export class WaitingTimers {
     return this.#done.countMissing(this.maxOffset)
   }
 
-  /** Reads the marks between the file and the position where dispatch continues. */
+  /**
+   * Reads the marks between the file and the position where dispatch continues. May be repeated
+   * after a DamagedLogError.
+   */
   catchUp(to: number): void {
-    const { files, queues, log } = this.#parts
+    const { files, queues, log, logEndPosition } = this.#parts
     const plan = new EntryPlan(queues, [])
     const walk = new LogWalk(files, plan, log)
+    /** Puts the message into `plan`. False: the log does not have it, or the unit is wrong. */
+    const look = (queueOffset: number): boolean => {
+      if (!this.#timerQueue()?.unitAt(queueOffset, this.#unit)) return false
+      const position = this.#entryAt(this.#unit.physicalOffset)
+      if (position < queues.logMinPosition) return false
+      walk.look(position, logEndPosition, false)
+      return plan.kind === PlanKind.MESSAGE && plan.message.queueOffset === queueOffset
+    }
+    const lookOrRepair = (queueOffset: number): boolean => {
+      if (orWhenDamaged(false, () => look(queueOffset))) return true
+      const queue = this.#timerQueue()
+      const isLogged =
+        queue && queueOffset >= queue.loggedMinOffset && queueOffset < queue.maxOffset
+      if (isLogged) this.#parts.repair.repairUnit(queue, queueOffset, to)
+      return look(queueOffset)
+    }
     if (this.#savedPosition === 0) {
-      const isOurs = (position: number): boolean => {
-        walk.look(position, to, true)
-        return plan.message.preparedTransactionOffset !== 0
+      const isOurs = (queueOffset: number): boolean => {
+        return lookOrRepair(queueOffset) && plan.message.preparedTransactionOffset !== 0
       }
       this.#done.raiseFloor(this.#firstOfOurs(isOurs))
     }
     this.#settle()
+    // The search begins where the unit of the oldest waiting message points.
+    if (this.oldestPosition > this.#savedPosition) lookOrRepair(this.floor)
     const oldest = this.oldestPosition
     let position = this.#savedPosition
     if (oldest > position) position = this.#entryAt(oldest)
@@ -119,6 +143,7 @@ export class WaitingTimers {
       const done = doneOffsetOfMark(preparedTransactionOffset)
       if (done >= 0) this.add(done)
     }
+    this.#hasCaughtUp = true
   }
 
   /** The log says that this message is done. */
@@ -177,7 +202,7 @@ export class WaitingTimers {
   }
 
   save(position: number): void {
-    if (!this.#isChanged && this.floor >= this.maxOffset) return
+    if (!this.#hasCaughtUp || (!this.#isChanged && this.floor >= this.maxOffset)) return
     const { disk, clock } = this.#parts
     const startedMs = clock.monotonicMs()
     replaceText(disk, this.#path, formatChecksummed({ position, ...this.#done.saved() }))
@@ -190,18 +215,13 @@ export class WaitingTimers {
    * A store of another broker may have millions of messages in this topic, and none of those waits
    * here. They all come before ours, so the first of ours is found without reading each one.
    */
-  #firstOfOurs(isOurs: (position: number) => boolean): number {
+  #firstOfOurs(isOurs: (queueOffset: number) => boolean): number {
     const queue = this.#timerQueue()
     if (queue === undefined) return 0
-    const unit = this.#unit
     const isBehind = (queueOffset: number): boolean => {
       // A client may have put something else between ours.
       const end = Math.min(queueOffset + NEIGHBOURS, queue.maxOffset)
-      for (let at = queueOffset; at < end; at++) {
-        if (!queue.unitAt(at, unit)) continue
-        const position = this.#entryAt(unit.physicalOffset)
-        if (position >= this.#parts.queues.logMinPosition && isOurs(position)) return true
-      }
+      for (let at = queueOffset; at < end; at++) if (isOurs(at)) return true
       return false
     }
     let low = queue.firstStoredOffset
