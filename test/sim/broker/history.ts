@@ -70,6 +70,10 @@ export class History {
   readonly sent: Map<string, Sent> = new Map()
   /** Retention has deleted the log below this position on some replica. */
   deletedBelow = 0
+  /** Some replica has applied the log up to here. */
+  appliedPosition = 0
+  /** On a full disk, retention drops open transactions, and locks are granted without a record. */
+  hasFilledDisk = false
   readonly #queues = new Map<string, Unit[]>()
   readonly #loop: EventLoop
   readonly #clocks: Clocks
@@ -171,6 +175,7 @@ export class QueueReader {
     history.deletedBelow = Math.max(history.deletedBelow, store.logFirstPosition)
     if (store.dispatchedPosition === this.#readPosition) return
     this.#readPosition = store.dispatchedPosition
+    history.appliedPosition = Math.max(history.appliedPosition, store.dispatchedPosition)
     try {
       store.queues.forEachEnd(this.#readIfLonger)
     } catch (error) {

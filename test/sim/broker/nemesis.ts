@@ -32,8 +32,6 @@ export interface Cluster extends Surroundings {
 }
 
 export class Nemesis {
-  /** A disk was full at some time. */
-  hasFilledDisk = false
   readonly #world: Cluster
   readonly #random: Random
   readonly #cures = new Map<Task, () => void>()
@@ -128,7 +126,7 @@ export class Nemesis {
     },
     fullDisk: (node, lastsMs) => {
       const { disk } = node
-      this.hasFilledDisk = node.hasDiskFault = true
+      this.#world.history.hasFilledDisk = node.hasDiskFault = true
       this.#set(disk, 'shownUsedRatio', UsedRatio.FULL, 0, lastsMs)
       if (this.#random() < 0.5) return
       this.#set(disk, 'capacityBytes', disk.usedBytes + 2_048, Number.POSITIVE_INFINITY, lastsMs)

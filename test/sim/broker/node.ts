@@ -140,7 +140,7 @@ export class SimNode implements ProcessHost {
     if (!(error instanceof LedgerError)) throw error
     const isOfDisk = error.code.startsWith('DISK_') && this.hasDiskFault
     // A queue that a start has not opened shows only at its first use that it lacks units.
-    const isOfQueue = this.hasBadDerivedFiles && this.store?.queues.corruption !== undefined
+    const isOfQueue = this.hasBadDerivedFiles && error.message.startsWith('/store/consumequeue/')
     if (!isOfDisk && !(isOfQueue && error.code === 'CORRUPT')) throw error
     this.onLog('error', error.message)
     this.stop(Ending.kill)

@@ -5,7 +5,7 @@
  */
 import { decodeMessage, formatProperties, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { DOUBTED_SENDS } from '../../../packages/broker/src/core/granted-sends.ts'
-import type { ReplicatedState } from '../../../packages/broker/src/state/replicated-state.ts'
+import type { BrokerStore } from '../../../packages/broker/src/store/broker-store.ts'
 import { ensure } from '../failure.ts'
 import { type Request, SimClient } from './client.ts'
 import { PASSING, Topic } from './history.ts'
@@ -74,10 +74,14 @@ export class Operator implements Model {
     return this.#working > 0 ? 'the operator does not get its last response' : undefined
   }
 
-  checkTables(replica: string, { topics, groups }: ReplicatedState): void {
+  checkTables(replica: string, { state: { topics, groups }, queues }: BrokerStore): void {
     for (const [name, exists] of this.#exists) {
       const isThere = (name.endsWith('Group') ? groups : topics).has(name)
       ensure(isThere === exists, `${name} ${exists ? 'is lost' : 'is back'} on ${replica}`)
+      ensure(
+        exists || queues.maxOffset(name, 0) === 0,
+        `the queue of ${name} is back on ${replica}`,
+      )
     }
   }
 

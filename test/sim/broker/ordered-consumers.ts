@@ -92,10 +92,15 @@ export class OrderedConsumers implements Model {
   }
 
   #check(queue: Unit[], hold: Hold): void {
-    const { loop, clocks, scenario } = this.#world
+    const { loop, clocks, scenario, history } = this.#world
     const last = hold.units.at(-1) as Unit
     const name = last.sent?.name
     this.#world.say('ordered', `gets ${hold.units.map(({ sent }) => sent?.name).join(' ')}`)
+    // A lite consumer group that finds a queue's first message deleted begins at the newest one.
+    const isLate =
+      last.sent?.kind === 'lite' && !this.#holds.has(queue) && history.isDeleted(queue[0] as Unit)
+    if (isLate)
+      for (const unit of queue.slice(0, hold.units[0]?.queueOffset)) this.#consumed.add(unit)
     const passed = queue
       .slice(0, last.queueOffset)
       .find((unit) => this.#isOpen(unit) && !hold.units.includes(unit))
@@ -164,6 +169,8 @@ function unitOf(units: readonly Unit[], queueOffset: number, body: string): Unit
 export class LockingConsumers implements Model {
   readonly #world: Surroundings
   #holder: SimClient | undefined
+  /** The record of the holder's last grant lies behind this position. */
+  #grantedFrom = 0
   #working = 2
 
   constructor(world: Surroundings) {
@@ -179,6 +186,7 @@ export class LockingConsumers implements Model {
   }
 
   async #compete(client: SimClient): Promise<void> {
+    const { history } = this.#world
     const mqSet = [{ topic: Topic.ORDERED, brokerName: 'broker-a', queueId: 0 }]
     const body = { consumerGroup: 'Locking', clientId: client.name, mqSet }
     const unlock = { code: RequestCode.UNLOCK_BATCH_MQ, body }
@@ -186,10 +194,13 @@ export class LockingConsumers implements Model {
     let mayLoseLock = false
     while (this.#world.phase === 'trouble') {
       await client.pause(400)
+      const { appliedPosition } = history
       if (!isGranted(await client.ask({ code: RequestCode.LOCK_BATCH_MQ, body }))) continue
-      const holder = this.#holder ?? client
+      const mayLackRecord = history.hasFilledDisk || history.deletedBelow > this.#grantedFrom
+      const holder = mayLackRecord ? client : (this.#holder ?? client)
       ensure(holder === client, `${client.name} gets the lock that ${holder.name} holds`)
-      if (!mayLoseLock) this.#holder = client
+      this.#holder = mayLoseLock ? undefined : client
+      this.#grantedFrom = appliedPosition
       if (this.#world.random() < 0.8) continue
       this.#holder = undefined
       if ((await client.ask(unlock))?.code !== ResponseCode.SUCCESS) mayLoseLock = true

@@ -55,8 +55,6 @@ const FORBIDDEN: Readonly<Record<string, string>> = {
 const DIRECT: ReadonlySet<string> = new Set(['plain', 'batch', 'once', 'ordered', 'lite'])
 
 export class Producers implements Model {
-  /** Retention on a full disk may have dropped open transactions. */
-  mayLoseTransactions = false
   readonly #world: Surroundings
   readonly #sentOnce: Sent[] = []
   /** Replies that have reached the client which they name. */
@@ -119,7 +117,7 @@ export class Producers implements Model {
         broker.transactionCheckMax === 3 ||
         faults.retention + faults.lagBehindRetention + faults.fullDisk > 0
       if (mayBeGivenUp && sent.alsoIn.includes(SystemTopic.TRANS_CHECK_MAX_TIME)) return undefined
-      if (isDeleted && this.mayLoseTransactions) return undefined
+      if (isDeleted && history.hasFilledDisk) return undefined
     }
     return kind === 'rollback' ? 'is never checked back' : 'never reaches its queue'
   }

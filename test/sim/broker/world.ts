@@ -150,7 +150,6 @@ export class World implements Cluster {
     await this.loop.pass(this.random() * 1_000)
     this.#enter('calm')
     nemesis.healAll()
-    producers.mayLoseTransactions = nemesis.hasFilledDisk
     // Until the last stall has ended, a request without a response can still take effect.
     await this.loop.pass(SILENCE_MS)
     await this.#await(() => this.#lagging() ?? models.map((one) => one.missing()).find(Boolean))
@@ -238,7 +237,7 @@ export class World implements Cluster {
     const stores = new Map(this.#members.map(({ name, store }) => [name, store as BrokerStore]))
     checkSameState(stores)
     for (const [name, store] of stores) {
-      operator.checkTables(name, store.state)
+      operator.checkTables(name, store)
       new QueueReader(name, store, this.history, new Set()).readNew()
       checkIndex(name, store, this.history)
       for (const { queueId, committedOffset } of pulls) {
