@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { LedgerError } from '@ringledger/base'
 import { blankNeeded, ENTRY_HEADER_BYTES } from '@ringledger/protocol'
 import { ClaimRefusal } from './entry-writer.ts'
 import {
@@ -320,6 +321,39 @@ test('a peer that is far behind gets a limited amount per tick while clients wri
   assert.equal(await serve(), 0)
   node.replica.tick()
   assert.ok((await serve()) > 0)
+})
+
+test('a leader with a corrupt entry steps down only when it can commit nothing', async () => {
+  const node = new TestReplica()
+  node.elect()
+  while (node.replica.endPosition < 2 * ARENA_BYTES) {
+    node.append(2000)
+    node.settle()
+  }
+  const { term } = node.replica
+  const failReadsForN2 = async (inEachTick: () => void): Promise<void> => {
+    for (let ticks = 0; ticks < 200 && node.replica.leading; ticks++) {
+      node.accept('n2', 0)
+      inEachTick()
+      node.replica.tick()
+      node.replica.endTurn()
+      await eventsHandled()
+      for (const read of node.reader.reads.splice(0)) read.finish(new LedgerError('CORRUPT', 'crc'))
+      await eventsHandled()
+    }
+  }
+  await failReadsForN2(() => {})
+  await failReadsForN2(() => {
+    node.settle()
+    node.append(100)
+  })
+  assert.ok(node.replica.leading, 'neither an idle leader nor one that commits with n1')
+  await failReadsForN2(() => {})
+  const { role, lastElectionReason, ...status } = node.replica.raft.status()
+  assert.deepEqual([role, status.term], ['follower', term])
+  assert.match(lastElectionReason, /corrupt here/)
+  for (let ticks = 0; ticks < 60; ticks++) node.replica.tick()
+  assert.equal(node.replica.raft.role, 'follower', 'it leaves the election to the others')
 })
 
 test('entries whose read ends in a later term are not sent', async () => {

@@ -199,6 +199,7 @@ export class Replica {
     if (this.#halted) return
     this.#ticks++
     if (this.#leading) this.#publish()
+    if (this.#leading && this.#replicator.isStalled) this.raft.step({ type: 'stalled' })
     this.raft.tick(isLast)
     // The commit position is normally sent with the next entries. Only peers that get none receive
     // it alone, and not at once: a separate message for each commit would slow down the next answer

@@ -19,6 +19,8 @@ const MAX_QUEUED_BYTES = 8 * 1024 * 1024
  * A peer that needs a damaged entry is tried again after this time, even if no repair was reported.
  */
 const DAMAGE_RETRY_TICKS = 40
+/** Long enough to ask every peer for a copy of a corrupt entry. */
+const STALL_TICKS = 2 * DAMAGE_RETRY_TICKS
 
 export interface ReplicatorOptions {
   raft: Raft
@@ -34,6 +36,8 @@ export interface ReplicatorOptions {
 export class Replicator {
   /** Whether there may be entries to send to some peer. */
   dirty = false
+  /** A peer has waited for a corrupt entry for `STALL_TICKS`, and nothing could be committed. */
+  isStalled = false
   readonly #options: ReplicatorOptions
   /** Everyone who may have got entries, also those who are no members any more. */
   readonly #served: string[]
@@ -42,6 +46,7 @@ export class Replicator {
   readonly #reading = new Set<string>()
   /** Peers that need a damaged entry, with the tick at which they are tried again in any case. */
   readonly #blocked = new Map<string, number>()
+  #stall: { readonly commitPosition: number; readonly sinceTick: number } | undefined
   #ticks = 0
   #pace = new CatchUpPace(0)
   /** Peers that get no more until the next tick, because of the limit for reading old entries. */
@@ -58,6 +63,7 @@ export class Replicator {
     this.#leading = leading
     this.#pace = new CatchUpPace(this.#options.raft.endPosition)
     this.#paced.clear()
+    this.#endStall()
     this.dirty = leading
   }
 
@@ -77,6 +83,7 @@ export class Replicator {
 
   /** A damaged entry was replaced: serves the peers that were waiting for it. */
   damageMended(): void {
+    this.#endStall()
     if (this.#blocked.size === 0) return
     this.#blocked.clear()
     this.dirty = true
@@ -219,9 +226,20 @@ export class Replicator {
 
   /** The entries that the peer needs are damaged in the files: the peer waits for their repair. */
   #waitForRepair(plan: AppendPlan, reason: string): void {
-    const { hooks } = this.#options
+    const { hooks, raft } = this.#options
     if (this.#blocked.size === 0) hooks.log('error', `cannot serve ${plan.to}: ${reason}`)
     this.#blocked.set(plan.to, this.#ticks + DAMAGE_RETRY_TICKS)
+    const { commitPosition, endPosition } = raft
+    if (commitPosition === endPosition) return
+    if (this.#stall?.commitPosition !== commitPosition) {
+      this.#stall = { commitPosition, sinceTick: this.#ticks }
+    }
+    this.isStalled = this.#ticks - this.#stall.sinceTick >= STALL_TICKS
+  }
+
+  #endStall(): void {
+    this.#stall = undefined
+    this.isStalled = false
   }
 
   async #readAndSend(plan: AppendPlan): Promise<void> {

@@ -16,6 +16,20 @@ import type { Healing } from './messages.ts'
 import type { RaftState } from './state.ts'
 import { Role } from './status.ts'
 
+/** How many election timeouts a stalled leader leaves to the others. */
+const YIELDED_TIMEOUTS = 4
+
+/**
+ * The leader may have the only copy of its corrupt entry. Then the entry is not committed, and a
+ * successor replaces it. Otherwise no replica without it wins, so stepping down is always safe.
+ */
+export function onStalled(state: RaftState): void {
+  if (state.role !== Role.leader) return
+  state.becomeFollower(state.term, null, 'followers need an entry that is corrupt here')
+  state.elapsedTicks = 0
+  state.timeoutTicks = YIELDED_TIMEOUTS * state.config.electionTicksMax
+}
+
 /** Damaged entries were replaced by intact ones. */
 export function onMended(state: RaftState, soundPosition: number): void {
   if (state.healing === null) return

@@ -266,6 +266,8 @@ export type LocalMessage =
   | { readonly type: 'trimmed'; readonly firstPosition: number; readonly firstIndex: number }
   /** Damaged entries were replaced. For `soundPosition` see `Healing`. */
   | { readonly type: 'mended'; readonly soundPosition: number }
+  /** Leader: nothing is committed, because followers need an entry that is corrupt here. */
+  | { readonly type: 'stalled' }
   /** The disk has no space for more of the log (true), or has some again (false). */
   | { readonly type: 'diskFull'; readonly full: boolean }
   /** A write or sync has failed: this node must never answer again. */

@@ -30,7 +30,7 @@ import {
   onTruncated,
 } from './follower.ts'
 import { isFounding, tickFounding } from './founding.ts'
-import { onCutWhileHealing, onMended, tryLeaveHealing } from './healing.ts'
+import { onCutWhileHealing, onMended, onStalled, tryLeaveHealing } from './healing.ts'
 import {
   announce,
   askUnsettled,
@@ -325,6 +325,9 @@ export class Raft {
         break
       case 'mended':
         onMended(state, message.soundPosition)
+        break
+      case 'stalled':
+        onStalled(state)
         break
       case 'diskFull':
         onDiskFull(state, message.full)
