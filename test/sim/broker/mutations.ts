@@ -363,9 +363,11 @@ const IN_STORE_AND_LEADERSHIP: readonly BrokerMutation[] = [
     'this.queues.raise(...raised)',
     'undefined',
     (seed) =>
-      mostly('retention', 'lostDisk')(seed) &&
-      seed.faults.lostDisk > 30 &&
-      seed.faults.retention > 30 &&
+      seed.faults.lagBehindRetention > 500 &&
+      seed.nodes === 3 &&
+      seed.faultMs > 600 &&
+      seed.favouriteKind === 'timer' &&
+      seed.sendMs > 200 &&
       seed.farTimers === 0,
   ),
   bug(
@@ -386,7 +388,11 @@ const IN_STORE_AND_LEADERSHIP: readonly BrokerMutation[] = [
     'store/broker-store.ts',
     'this.#keeper.catchUp(this.logFirstPosition, Math.min(mark.position, mark.stateEnd))',
     'undefined',
-    RESTARTS,
+    (seed) =>
+      mostly('kill')(seed) &&
+      keepsLog(seed) &&
+      seed.flushMs < 1_000 &&
+      seed.limits['store/dispatch/state-keeper.ts STATE_SAVE_MS'] === 2_000,
   ),
   bug(
     'waiting-timers-not-caught-up',

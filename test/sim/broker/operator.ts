@@ -136,6 +136,7 @@ export class Operator implements Model {
     const { random, loop, history } = this.#world
     const code = pick(random, QUERIES)
     const unit = pick(random, history.unitsOf(Topic.MIXED, 0))
+    const isByTag = code === RequestCode.QUERY_MESSAGE && random() < 0.5
     const isLite = code >= RequestCode.GET_BROKER_LITE_INFO
     const ext = {
       ...{ topic: isLite ? Topic.LITE : Topic.MIXED, queueId: 0, consumerGroup: 'G' },
@@ -143,13 +144,15 @@ export class Operator implements Model {
       ...{ clientId: 'lite0', maxCount: 10, topK: 3, offset: unit?.position ?? 0 },
       ...{ key: `key-${unit?.sent?.name}`, maxNum: 8, beginTimestamp: 0 },
       ...{ endTimestamp: loop.wallMs(), timestamp: loop.wallMs() - 1_000 },
+      ...(isByTag && { indexType: 'T', key: 'A' }),
     }
     const response = await this.#client.ask({ code, ext }, '', this.#client.anyReplica())
     if (response?.code !== ResponseCode.SUCCESS || unit === undefined) return
     if (code !== RequestCode.QUERY_MESSAGE && code !== RequestCode.VIEW_MESSAGE_BY_ID) return
     for (let at = 0; at < response.body.length; at += response.body.readInt32BE(at)) {
       const found = history.sentAs(decodeMessage(response.body, at))
-      ensure(found === unit.sent, `a query for ${unit.sent?.name} finds ${found.name}`)
+      const isWanted = isByTag ? found.properties.TAGS === 'A' : found === unit.sent
+      ensure(isWanted, `a query for ${isByTag ? 'tag A' : unit.sent?.name} finds ${found.name}`)
     }
   }
 
