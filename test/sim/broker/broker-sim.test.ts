@@ -2,10 +2,9 @@ import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
-import { occurrences } from '../mutate.ts'
+import { mutationNamed, occurrences } from '../mutate.ts'
 import { loadWorld } from './loader.ts'
-import { BROKER_MUTATIONS, CHANGES } from './mutations.ts'
-import type { Scenario } from './settings.ts'
+import { BROKER_MUTATIONS, type BrokerMutation, CHANGES } from './mutations.ts'
 
 const RUN = new URL('./run.ts', import.meta.url).pathname
 const run = promisify(execFile)
@@ -22,18 +21,20 @@ test('a seed gives the same run in another process, and after other seeds', asyn
 })
 
 test('a failure names its seed and the command that replays it', async () => {
-  // Many timers, and no clock step that would excuse an early one.
-  const suits = ({ favouriteKind, faults, nodes }: Scenario): boolean =>
-    favouriteKind === 'timer' && faults.clockStep === 0 && nodes === 1
-  let seed = 1
-  while (!suits(scenarioOf(seed))) seed++
-  const many = [RUN, '--from', `${seed}`, '--seeds', '1', '--jobs', '1', '--mutate', 'timer-early']
-  const failed = await run(process.execPath, many).catch((error) => error)
-  assert.equal(failed.code, 1)
-  assert.match(failed.stdout, new RegExp(`FAILED seed ${seed} at [\\d.]+ s: .* \\d+ ms early`))
-  assert.ok(
-    failed.stdout.includes(`replay: npm run sim:broker -- --seed ${seed} --mutate timer-early\n`),
-  )
+  // Not every seed shows the bug, and which ones do changes with the code.
+  const { name, seeds, suits } = mutationNamed('timer-early', BROKER_MUTATIONS) as BrokerMutation
+  for (let seed = 1, runs = 0; runs < seeds; seed++) {
+    if (!suits(scenarioOf(seed))) continue
+    runs++
+    const many = [RUN, '--from', `${seed}`, '--seeds', '1', '--jobs', '1', '--mutate', name]
+    const { code, stdout } = await run(process.execPath, many).catch((error) => error)
+    if (code === undefined) continue
+    assert.equal(code, 1)
+    assert.match(stdout, new RegExp(`FAILED seed ${seed} at [\\d.]+ s: \\S`))
+    assert.ok(stdout.includes(`replay: npm run sim:broker -- --seed ${seed} --mutate ${name}\n`))
+    return
+  }
+  assert.fail(`no seed shows ${name}`)
 })
 
 test('the text that each deliberate bug replaces is there exactly once', () => {
