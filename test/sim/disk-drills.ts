@@ -11,7 +11,7 @@ import { ensure } from './failure.ts'
 import type { Group } from './group.ts'
 import { FOREIGN_GROUP_ID, type Machine } from './machine.ts'
 import { ask, CHANGE_TICKS, separate } from './member-drills.ts'
-import { awaitNewGroup, mostComplete } from './operator.ts'
+import { awaitNewGroup, forceGroup, mostComplete } from './operator.ts'
 import { TICK_SLOTS } from './scheduler.ts'
 
 /** Enough to connect, also after a rejection. */
@@ -210,6 +210,10 @@ async function restoreAll(world: Group, random: Random): Promise<void> {
   world.beginAnew(mostComplete(voters) as Machine)
   const others = world.machines.filter((one) => !voters.includes(one))
   for (const one of others) one.isOutcast = true
-  await awaitNewGroup(world, others)
+  // A store that was copied before its admission was durable does not vote. The replicas then ask
+  // for force-new-group.
+  const isOneUnadmitted = voters.some((one) => one.process?.raft.identity.standing === 'recovering')
+  const needsForce = isOneUnadmitted && !forces && !relocates
+  await awaitNewGroup(world, others, needsForce ? () => forceGroup(world, random) : undefined)
   ensure(world.leader?.process?.core.groupId !== groupId, 'a restored group has kept its id')
 }

@@ -95,8 +95,15 @@ function empty(machine: Machine): void {
   machine.replaceDisk()
 }
 
-/** `outcasts` have stores of the former group. They are emptied one by one, once it has a leader. */
-export async function awaitNewGroup(world: Group, outcasts: readonly Machine[]): Promise<void> {
+/**
+ * `outcasts` have stores of the former group. They are emptied one by one, once it has a leader.
+ * Without `ifBlocked` it must elect one by itself.
+ */
+export async function awaitNewGroup(
+  world: Group,
+  outcasts: readonly Machine[],
+  ifBlocked?: () => Promise<void>,
+): Promise<void> {
   // The first leader may die while only its own disk has the whole log.
   await world.pass(2 * ELECTION_TICKS, () => world.machines.some(({ leads }) => leads))
   const first = world.machines.find(({ leads }) => leads)
@@ -106,6 +113,7 @@ export async function awaitNewGroup(world: Group, outcasts: readonly Machine[]):
     first.start()
   }
   const isFounded = await world.pass(2 * ELECTION_TICKS, () => world.leader !== undefined)
+  if (!isFounded && ifBlocked !== undefined) return await ifBlocked()
   ensure(isFounded, 'the new group elects no leader')
   await world.pass(CONNECT_TICKS)
   for (const one of outcasts) {
