@@ -301,6 +301,20 @@ describe('routes', () => {
     assert.equal(routes.changeWritePermission('unknown', true), 0)
   })
 
+  it('keeps a wiped write bit until the topic is registered alone, or the leader changes', () => {
+    const topics = { A: {}, B: {}, C: { perm: 4 } }
+    routes.register(registration({ topics }), 1)
+    for (let count = 0; count < 2; count++) routes.changeWritePermission('b', false)
+    for (const counter of [2, 3]) {
+      routes.register(registration({ topics: { ...topics, C: {}, D: {} }, counter }), 1)
+      assert.deepEqual(['A', 'B', 'C', 'D'].map(permOf), [4, 4, 6, 6])
+    }
+    routes.register(registration({ topics: ['A'], counter: 4 }), 1)
+    assert.deepEqual([permOf('A'), permOf('B')], [6, 4])
+    routes.register(registration({ topics, brokerAddr: '10.0.0.2:1', term: 1 }), 2)
+    assert.equal(permOf('B'), 6)
+  })
+
   it('deletes a topic everywhere or in one cluster', () => {
     routes.register(registration({}), 1)
     const other = { brokerName: 'd', brokerAddr: '10.0.0.9:1', clusterName: 'D' }

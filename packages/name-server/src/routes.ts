@@ -65,6 +65,8 @@ export class Routes {
   readonly #settings: NameServerSettings
   readonly #limits: RouteLimits
   readonly #topics = new Map<string, Map<string, TopicQueues>>()
+  /** Entries of `#topics` that were writable until `wipeWritePerm`. */
+  readonly #wiped = new WeakSet<TopicQueues>()
   readonly #brokers = new Map<string, BrokerEntry>()
   readonly #clusters = new Map<string, Set<string>>()
   readonly #live = new Map<string, LiveBroker>()
@@ -106,7 +108,10 @@ export class Routes {
       registration.enableActingMaster !== undefined && brokerId === smallestId(broker)
     if (brokerId === MASTER_ID || speaksForGroup) {
       const isReadOnly = brokerId !== MASTER_ID && broker.enableActingMaster
-      this.#enterTopics(registration, versionChanged || holder === undefined, isReadOnly)
+      // The data version also changes with topics that were registered individually.
+      const keepsWiped = holder === brokerAddr && registration.topics.size > 1
+      const isChanged = versionChanged || holder === undefined
+      this.#enterTopics(registration, isChanged, isReadOnly, keepsWiped)
     }
     this.#putLive(registration, connectionId)
     return this.#registeredOutcome(broker, brokerId)
@@ -196,13 +201,21 @@ export class Routes {
     if (names?.size === 0) this.#clusters.delete(broker.cluster)
   }
 
-  #enterTopics(registration: Registration, changed: boolean, readOnly: boolean): void {
+  #enterTopics(
+    registration: Registration,
+    changed: boolean,
+    readOnly: boolean,
+    keepsWiped: boolean,
+  ): void {
     const { brokerName, topics } = registration
     for (const [topic, queues] of topics) {
-      const byBroker = this.#topics.get(topic)
-      if (!changed && byBroker?.has(brokerName)) continue
-      const perm = readOnly ? queues.perm & ~TopicPerm.WRITE : queues.perm
-      this.#setQueues(topic, brokerName, { ...queues, perm })
+      const known = this.#topics.get(topic)?.get(brokerName)
+      if (!changed && known !== undefined) continue
+      const isWiped = keepsWiped && known !== undefined && this.#wiped.has(known)
+      const perm = readOnly || isWiped ? queues.perm & ~TopicPerm.WRITE : queues.perm
+      const entry = { ...queues, perm }
+      if (isWiped) this.#wiped.add(entry)
+      this.#setQueues(topic, brokerName, entry)
     }
     if (this.#settings.deleteTopicWithBrokerRegistration && topics.size > 1) {
       for (const topic of [...this.#topics.keys()]) {
@@ -366,13 +379,17 @@ export class Routes {
    * Sets or clears the write bit of every topic on a broker name; returns how many topics it has.
    */
   changeWritePermission(brokerName: string, writable: boolean): number {
+    const hasMaster = this.#brokers.get(brokerName)?.addresses.has(MASTER_ID)
     let topicCount = 0
     for (const byBroker of this.#topics.values()) {
       const queues = byBroker.get(brokerName)
       if (queues === undefined) continue
-      const perm = writable ? queues.perm | TopicPerm.WRITE : queues.perm & ~TopicPerm.WRITE
-      byBroker.set(brokerName, { ...queues, perm })
       topicCount++
+      const perm = writable ? queues.perm | TopicPerm.WRITE : queues.perm & ~TopicPerm.WRITE
+      if (perm === queues.perm) continue
+      const entry = { ...queues, perm }
+      if (!writable && hasMaster) this.#wiped.add(entry)
+      byBroker.set(brokerName, entry)
     }
     return topicCount
   }

@@ -154,7 +154,7 @@ async function close(
     }))
     await putTopics(admin, address, closed)
   }
-  // For the topic from which new ones are made. The next registration may open it again.
+  // For the topic from which new ones are made. A failover may open it again.
   const ext = { brokerName: group.name }
   await admin.askEveryNameServer({ code: RequestCode.WIPE_WRITE_PERM_OF_BROKER, ext })
 }
