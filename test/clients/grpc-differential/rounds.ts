@@ -46,6 +46,7 @@ export class Rounds {
   }
 
   async play(): Promise<void> {
+    await this.#side.heartbeats()
     for (let count = 0; count < CASES_A_ROUND; count++) {
       const [what, run] = this.#pick(Object.entries(CASES))
       this.#note(what, await run(this.#side))
@@ -113,7 +114,8 @@ export class Rounds {
     const call = async (what: string, method: Parameters<typeof withReceipt>[2]) => {
       const result = await withReceipt(this.#side, topic, method, { messageId, receiptHandle })
       observations.push({ what, outcome: result.code, text: result.text })
-      return result.messages[0] as Buffer
+      if (result.messages[0] !== undefined) return result.messages[0]
+      throw new Error(`${this.#side.name}: ${what} got no response: ${result.code} ${result.text}`)
     }
     if (random() < 0.3) {
       const response = await call('new duration', 'ChangeInvisibleDuration')

@@ -71,6 +71,13 @@ export class Side {
     }
   }
 
+  /** A broker closes the connection of a client that has sent no heartbeat for 2 minutes. */
+  async heartbeats(): Promise<void> {
+    for (const clientId of ['producer', ...Object.keys(TOPICS)]) {
+      await this.call(clientId, 'Heartbeat', 'Response', {})
+    }
+  }
+
   async call<Name extends MessageName>(
     clientId: string,
     method: string,
