@@ -214,8 +214,11 @@ export class Nemesis implements Supervisor {
     const others = this.#world.machines.filter(({ process }) => {
       return process !== undefined && ![groupId, ''].includes(process.core.groupId)
     })
-    const isListed = ({ memberList }: Machine): boolean =>
-      memberList.members.some(({ id }) => id === machine.name)
+    const entryAt = ({ memberList }: Machine) =>
+      memberList.members.find(({ id }) => id === machine.name)
+    // A learner that does not know itself as one was removed and added again.
+    const isListed = (one: Machine): boolean =>
+      entryAt(one) !== undefined && (entryAt(one)?.votes || entryAt(machine)?.votes === false)
     if (others.every(isListed)) return false
     this.#after(0, () => {
       machine.stop(Ending.kill, false)
