@@ -73,8 +73,12 @@ export class Side {
 
   /** A broker closes the connection of a client that has sent no heartbeat for 2 minutes. */
   async heartbeats(): Promise<void> {
-    for (const clientId of ['producer', ...Object.keys(TOPICS)]) {
-      await this.call(clientId, 'Heartbeat', 'Response', {})
+    await this.call('producer', 'Heartbeat', 'Response', {})
+    // The proxy needs the consumer group, which a heartbeat has in the same field as an ack.
+    for (const topic of Object.keys(TOPICS) as Topic[]) {
+      const request = { group: this.group(topic) }
+      const { code, text } = await this.call(topic, 'Heartbeat', 'AckMessageRequest', request)
+      if (code !== '20000') throw new Error(`${this.name} rejects a heartbeat: ${code} ${text}`)
     }
   }
 
