@@ -226,3 +226,21 @@ test('many open transactions are asked for in one round, at a pace, none twice',
   broker.advance(1_000)
   assert.deepEqual(questions(broker), [])
 })
+
+test('a commit that arrives while its transaction is being given up is delivered, once', (t) => {
+  const broker = transactionLeader(t, SETTINGS)
+  connectProducer(broker, 1)
+  sendHalf(broker, 'creates the topic of given-up messages')
+  for (let second = 0; second < 15; second++) broker.advance(1_000)
+  assert.equal(messagesOf(broker, GIVEN_UP).length, 1)
+  const half = sendHalf(broker, 'late')
+  broker.port.autoCommit = false
+  for (let second = 0; second < 15; second++) broker.advance(1_000)
+  end(broker, half, COMMIT)
+  end(broker, half, COMMIT)
+  broker.port.autoCommit = true
+  broker.port.commit()
+  broker.run()
+  assert.equal(messagesOf(broker, GIVEN_UP).length, 2)
+  assert.deepEqual(delivered(broker), ['late'])
+})

@@ -3,7 +3,7 @@
  * the rules that one transaction is ended once, however often that is asked, and that the op
  * message is written only after the message itself has committed.
  */
-import { PropertyName, type StoredMessage } from '@ringledger/protocol'
+import { PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import { storesOnce } from '../../state/configs.ts'
 import type { BrokerContext } from '../context/context.ts'
@@ -36,6 +36,8 @@ export class Endings {
   #underWayBytes = 0
   /** Committed after they were given up. */
   readonly #late = new Set<number>()
+  /** Given up by this leader, with the log position from which the key index shows that. */
+  readonly #givenUp = new Map<number, number>()
   /** Their messages are written, but no op message yet. */
   #owed: number[] = []
   #retryAtMs = Number.POSITIVE_INFINITY
@@ -63,7 +65,11 @@ export class Endings {
     const waiters = this.#underWay.get(queueOffset)
     if (waiters !== undefined) {
       if (waiters.length >= MAX_WAITERS) throw appendFailure('BUSY')
-      waiters.push(onEnded)
+      waiters.push((failure) => {
+        const isOvertaken = result !== undefined && this.#givenUp.has(queueOffset)
+        if (failure === undefined && isOvertaken) this.#endLate(half, result, onEnded)
+        else onEnded(failure)
+      })
       return
     }
     const isFull = this.#underWayBytes > MAX_UNDER_WAY_BYTES
@@ -80,7 +86,13 @@ export class Endings {
     const mayBeDone = queueOffset < this.#outcomes.ownFrom || isCopy(half)
     const isDone = mayBeDone && wasCommitted(this.#context, half)
     if (result !== undefined && !isDone) {
-      this.#write(queueOffset, result, () => this.#writeOp(queueOffset))
+      this.#write(queueOffset, result, () => {
+        if (this.#givenUp.size >= 2 * MAX_UNDER_WAY)
+          this.#givenUp.delete(this.#givenUp.keys().next().value as number)
+        if (result.topic === SystemTopic.TRANS_CHECK_MAX_TIME)
+          this.#givenUp.set(queueOffset, this.#context.store.appendedPosition)
+        this.#writeOp(queueOffset)
+      })
     }
     this.#underWay.set(queueOffset, [onEnded])
     if (result === undefined || isDone) this.#writeOp(queueOffset)
@@ -104,16 +116,29 @@ export class Endings {
     }
   }
 
+  /** A commit that arrived while the transaction was being given up has had no effect yet. */
+  #endLate(half: StoredMessage, result: OutgoingMessage, onEnded: OnEnded): void {
+    try {
+      this.end(half, result, onEnded)
+    } catch (error) {
+      onEnded(error as Error)
+    }
+  }
+
   /** As with RocketMQ, a producer may still commit what was given up. */
   #isGivenUp(half: StoredMessage): boolean {
     if (this.#late.has(half.queueOffset)) return false
-    return wasGivenUp(half, this.#context) && !wasCommitted(this.#context, half)
+    const indexedAt = this.#givenUp.get(half.queueOffset) ?? 0
+    const isGivenUp =
+      this.#context.store.dispatchedPosition < indexedAt || wasGivenUp(half, this.#context)
+    return isGivenUp && !wasCommitted(this.#context, half)
   }
 
   #finishLate(halfOffset: number): void {
     // Older ones are in the key index by now.
     if (this.#late.size >= MAX_LATE) this.#late.clear()
     this.#late.add(halfOffset)
+    this.#givenUp.delete(halfOffset)
     this.#finish(halfOffset, undefined)
   }
 
