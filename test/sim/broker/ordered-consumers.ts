@@ -92,15 +92,10 @@ export class OrderedConsumers implements Model {
   }
 
   #check(queue: Unit[], hold: Hold): void {
-    const { loop, clocks, scenario, history } = this.#world
+    const { loop, clocks, scenario } = this.#world
     const last = hold.units.at(-1) as Unit
     const name = last.sent?.name
     this.#world.say('ordered', `gets ${hold.units.map(({ sent }) => sent?.name).join(' ')}`)
-    // A lite consumer group that finds a queue's first message deleted begins at the newest one.
-    const isLate =
-      last.sent?.kind === 'lite' && !this.#holds.has(queue) && history.isDeleted(queue[0] as Unit)
-    if (isLate)
-      for (const unit of queue.slice(0, hold.units[0]?.queueOffset)) this.#consumed.add(unit)
     const passed = queue
       .slice(0, last.queueOffset)
       .find((unit) => this.#isOpen(unit) && !hold.units.includes(unit))

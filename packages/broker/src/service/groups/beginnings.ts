@@ -17,6 +17,7 @@ import type { StateRecord } from '../../state/records.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext, Needs } from '../context/context.ts'
 import type { BrokerReport } from '../context/report.ts'
+import { isLiteQueue } from '../topics/lite-names.ts'
 import { BROADCASTING } from './groups.ts'
 
 /** What a leader that fails has not finished, the next one does if it is not older. */
@@ -48,7 +49,11 @@ export function consumersOf(topic: string, context: Needs<'groups' | 'store'>): 
   return found
 }
 
-/** Of the queue's first message; undefined when that is gone, or there was none. */
+/**
+ * Of the queue's first message; undefined when that is gone, or there was none. For a lite topic the
+ * oldest kept message counts: its consumer group may have popped the earlier ones, and lost both
+ * its first offset in a failover and its checkpoint to retention.
+ */
 function firstPositionOf(
   topic: string,
   queueId: number,
@@ -56,8 +61,8 @@ function firstPositionOf(
 ): number | undefined {
   const queue = store.queues.find(topic, queueId)
   const first = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
-  const isThere = queue !== undefined && queue.minOffset === 0 && queue.unitAt(0, first)
-  return isThere ? first.physicalOffset : undefined
+  if (queue === undefined || (queue.minOffset > 0 && !isLiteQueue(topic))) return undefined
+  return queue.unitAt(queue.minOffset, first) ? first.physicalOffset : undefined
 }
 
 /** Queues that a topic got. */

@@ -42,6 +42,15 @@ function trimLog(broker): void {
   broker.store.logFirstPosition = endPosition
 }
 
+test('a consumer group without an offset gets all that retention has kept of a lite topic', (t) => {
+  const broker = leader(t)
+  send(broker, 'x', 'deleted')
+  trimLog(broker)
+  for (const body of ['x1', 'x2']) send(broker, 'x', body)
+  subscribe(broker, 'c1', ['x'])
+  assert.deepEqual(texts(got(broker.request(popRequest('c1')))), ['x1', 'x2'])
+})
+
 test('a lite topic expires on time although retention has deleted its messages', (t) => {
   const broker = leader(t, { topic: ',+lite.topic.expiration=600' })
   send(broker, 'x', 'old')
