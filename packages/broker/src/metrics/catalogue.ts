@@ -249,7 +249,7 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
     'consumer_group',
   ),
   ringledger_pop_limit_reached: gauge(
-    'On the leader: 1 while the consumer group has reached its share of maxOpenPops and its POP requests are rejected.',
+    'On the leader: 1 while the consumer group has reached its limit of open pops and its POP requests are rejected.',
     'consumer_group',
   ),
   ringledger_denied_requests_total: counter(

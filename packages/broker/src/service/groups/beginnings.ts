@@ -50,9 +50,9 @@ export function consumersOf(topic: string, context: Needs<'groups' | 'store'>): 
 }
 
 /**
- * Of the queue's first message; undefined when that is gone, or there was none. For a lite topic the
- * oldest kept message counts: its consumer group may have popped the earlier ones, and lost both
- * its first offset in a failover and its checkpoint to retention.
+ * Of the queue's first message; undefined when that is gone, or there was none. For a lite topic
+ * the oldest kept message counts: its consumer group may have popped the earlier ones, and lost
+ * both its first offset in a failover and its checkpoint to retention.
  */
 function firstPositionOf(
   topic: string,
