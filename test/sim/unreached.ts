@@ -128,6 +128,14 @@ export const UNREACHED: readonly Unreached[] = [
     ],
   },
   {
+    reason: 'a bit flip in an entry that only the leader has, which few seeds hit',
+    places: [
+      'consensus/src/core/healing.ts onStalled',
+      'consensus/src/core/raft.ts #stepLocal',
+      'consensus/src/replicator.ts #waitForRepair',
+    ],
+  },
+  {
     reason: 'a log start inside of a segment; leaders trim whole segments',
     places: ['io/src/store/log-reset.ts resetLog'],
   },
