@@ -19,7 +19,7 @@ import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { RequestCode } from '@ringledger/protocol'
-import { type Answer, ClientDriver } from '../test/harness/client-driver.ts'
+import { ClientDriver, type Response } from '../test/harness/client-driver.ts'
 import { newDriver, newName, type Owner, produce } from '../test/harness/client-test.ts'
 import { Cluster } from '../test/harness/cluster.ts'
 import { eventually } from '../test/harness/eventually.ts'
@@ -155,11 +155,11 @@ function longestGap(timesMs: readonly number[], fromMs: number, toMs: number): n
   return gap
 }
 
-function outcomeOf(answer: Answer, fromMs: number): Outcome {
+function outcomeOf(response: Response, fromMs: number): Outcome {
   const perLane = <T>(value: (lane: Lane) => T): Record<Lane, T> =>
     Object.fromEntries(LANES.map((lane) => [lane, value(lane)])) as Record<Lane, T>
   const times = perLane((lane) =>
-    String(answer[lane] ?? Number.NaN)
+    String(response[lane] ?? Number.NaN)
       .split(' ')
       .map(Number)
       .sort((left, right) => left - right),
@@ -170,12 +170,12 @@ function outcomeOf(answer: Answer, fromMs: number): Outcome {
   return {
     gaps: perLane((lane) => longestGap(times[lane], fromMs, endMs)),
     failures: perLane((lane) =>
-      String(answer[`${lane}Failures`] ?? '')
+      String(response[`${lane}Failures`] ?? '')
         .split(' | ')
         .filter(Boolean),
     ),
-    oneWayLost: Number(answer.oneWayLost),
-    longestWaitMs: Number(answer.longestWaitMs),
+    oneWayLost: Number(response.oneWayLost),
+    longestWaitMs: Number(response.longestWaitMs),
   }
 }
 
@@ -207,7 +207,7 @@ async function startClient(
   round: Round,
   client: string,
   topic: string,
-): Promise<() => Promise<Answer>> {
+): Promise<() => Promise<Response>> {
   const { cluster, clientSettings: settings, isOrderly: orderly } = round
   const place = { topic, group: newName('steady') }
   const isGrpc = client.startsWith('grpc-')
@@ -256,8 +256,8 @@ async function play(round: Round): Promise<Outcome[]> {
     await setTimeout(LEAST_AGE_MS + Math.random() * (MOST_AGE_MS - LEAST_AGE_MS))
     const fromMs = Date.now()
     await Promise.all([event.happen(cluster), setTimeout(watchMs)])
-    const answers = await Promise.all(stops.map((stop) => stop()))
-    return answers.map((answer) => outcomeOf(answer, fromMs))
+    const responses = await Promise.all(stops.map((stop) => stop()))
+    return responses.map((response) => outcomeOf(response, fromMs))
   } finally {
     await Promise.all(ends.map((end) => end()))
   }

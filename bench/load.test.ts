@@ -102,7 +102,7 @@ after(() => {
 })
 
 /** A broker that passes every request to `onSend`, which can answer it at any time. */
-async function broker(onSend: (answer: (code: number) => void) => void): Promise<string> {
+async function broker(onSend: (response: (code: number) => void) => void): Promise<string> {
   const server = createServer((socket) => {
     let unread: Buffer = Buffer.alloc(0)
     socket.on('error', () => socket.destroy())
@@ -112,7 +112,7 @@ async function broker(onSend: (answer: (code: number) => void) => void): Promise
         const end = 4 + unread.readInt32BE(0)
         const { opaque } = decodeCommand(Buffer.from(unread.subarray(0, end)))
         unread = unread.subarray(end)
-        onSend((code) => answerTo(socket, opaque, code))
+        onSend((code) => responseTo(socket, opaque, code))
       }
     })
   })
@@ -123,7 +123,7 @@ async function broker(onSend: (answer: (code: number) => void) => void): Promise
   return `127.0.0.1:${(server.address() as { port: number }).port}`
 }
 
-function answerTo(socket: Socket, opaque: number, code: number): void {
+function responseTo(socket: Socket, opaque: number, code: number): void {
   const remark = code === 0 ? {} : { remark: `busy ${opaque}` }
   socket.write(encodeCommand({ code, opaque, flag: RESPONSE_FLAG, ...remark }))
 }
@@ -142,8 +142,8 @@ test('an unanswered message counts with the time that it has waited', async () =
 
 test('a pause of the server counts for all messages that were due during it', async () => {
   const held: (() => void)[] = []
-  const address = await broker((answer) => {
-    held.push(() => answer(0))
+  const address = await broker((response) => {
+    held.push(() => response(0))
     if (held.length >= 100) for (const release of held.splice(0)) release()
   })
   const result = await sendLoad({ ...LOAD, address, rate: 1000, seconds: 0.2, drainMs: 20 })
@@ -157,7 +157,7 @@ test('a pause of the server counts for all messages that were due during it', as
 
 test('refusals are counted by kind and are not acknowledgements', async () => {
   let requests = 0
-  const address = await broker((answer) => answer(++requests % 4 === 0 ? 2 : 0))
+  const address = await broker((response) => response(++requests % 4 === 0 ? 2 : 0))
   const result = await sendLoad({ ...LOAD, address, rate: 2000, seconds: 0.2 })
   assert.ok(result.due > 0)
   assert.deepEqual([...result.failures.keys()], ['code 2 busy #'])
@@ -170,11 +170,11 @@ test('refusals are counted by kind and are not acknowledgements', async () => {
 test('a closed loop never has more unanswered messages than its windows allow', async () => {
   let open = 0
   let most = 0
-  const address = await broker((answer) => {
+  const address = await broker((response) => {
     most = Math.max(most, ++open)
     setImmediate(() => {
       open--
-      answer(0)
+      response(0)
     })
   })
   const result = await sendLoad({ ...LOAD, address, window: 3, seconds: 0.1 })

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { measurePeers, type Peer, ratiosOf, SHAPES } from './peers/peer.ts'
 import { median } from './suite/median.ts'
-import type { Context, Figures, Point } from './suite/scenario.ts'
+import type { Context, MetricsSnapshot, Point } from './suite/scenario.ts'
 
 test('the median is the middle value, or the mean of the two in the middle', () => {
   assert.equal(median([3, 1, 2]), 2)
@@ -11,7 +11,7 @@ test('the median is the middle value, or the mean of the two in the middle', () 
 })
 
 test('systems are compared within a round, so that a slow phase of the machine does not matter', () => {
-  const send = (rates: number[]): Map<string, Figures[]> =>
+  const send = (rates: number[]): Map<string, MetricsSnapshot[]> =>
     new Map([['4 × 64', rates.map((acknowledgedPerSecond) => ({ acknowledgedPerSecond }))]])
   const rounds = new Map([
     ['ours', send([1000, 100, 1000])],
@@ -22,7 +22,8 @@ test('systems are compared within a round, so that a slow phase of the machine d
 })
 
 test('ratios of latencies are inverted, so that higher is better there too', () => {
-  const one = (p50Ms: number): Map<string, Figures[]> => new Map([['one in flight', [{ p50Ms }]]])
+  const one = (p50Ms: number): Map<string, MetricsSnapshot[]> =>
+    new Map([['one in flight', [{ p50Ms }]]])
   const rounds = new Map([
     ['ours', one(0.5)],
     ['theirs', one(1.5)],

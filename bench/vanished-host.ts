@@ -12,7 +12,7 @@ import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { CLIENT, Deployment, NAME_SERVERS } from '../test/deploy/deployment.ts'
-import { type Answer, ClientDriver } from '../test/harness/client-driver.ts'
+import { ClientDriver, type Response } from '../test/harness/client-driver.ts'
 import { newName, produce } from '../test/harness/client-test.ts'
 import { defaultJavaClient, type JavaVersion } from '../test/harness/tools.ts'
 
@@ -55,16 +55,16 @@ function startDriver(deployment: Deployment, version: JavaVersion): ClientDriver
 }
 
 /** The longest time without a success, in each lane. */
-function gapsOf(answer: Answer, fromMs: number, toMs: number): Gaps {
+function gapsOf(response: Response, fromMs: number, toMs: number): Gaps {
   const gaps: Gaps = {}
   for (const lane of LANES) {
-    const times = String(answer[lane]).split(' ').map(Number)
+    const times = String(response[lane]).split(' ').map(Number)
     const within = times.filter((time) => time > fromMs && time < toMs).sort((a, b) => a - b)
     const edges = [fromMs, ...within, toMs]
     gaps[lane] = Math.max(...edges.slice(1).map((time, at) => time - (edges[at] ?? time)))
   }
   // A one-way send also succeeds on a dead connection.
-  gaps.oneWay = Math.max(gaps.oneWay ?? 0, Number(answer.oneWayLost) * ONE_WAY_PACE_MS)
+  gaps.oneWay = Math.max(gaps.oneWay ?? 0, Number(response.oneWayLost) * ONE_WAY_PACE_MS)
   return gaps
 }
 
@@ -86,10 +86,10 @@ async function play(deployment: Deployment, event: string): Promise<Gaps[]> {
     else await deployment.killBroker(name)
     await setTimeout(watchMs)
     const toMs = Date.now()
-    const answers = await Promise.all(drivers.map((driver) => driver.call('steadyEnd')))
+    const responses = await Promise.all(drivers.map((driver) => driver.call('steadyEnd')))
     if (event === 'vanish') deployment.network.heal(name)
     else await deployment.startBroker(name)
-    return answers.map((answer) => gapsOf(answer, fromMs, toMs))
+    return responses.map((response) => gapsOf(response, fromMs, toMs))
   } finally {
     await Promise.all(drivers.map((driver) => driver.kill()))
   }

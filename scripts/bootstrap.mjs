@@ -24,7 +24,7 @@ const FAILED = 'the install failed'
 const ONE_SHORT_TRY = ['--fetch-retries=0', '--fetch-timeout=10000']
 
 /** An error that the user can solve, printed without a stack. */
-class Refusal extends Error {}
+class Rejection extends Error {}
 
 /** A text that changes whenever an install would fetch or link something else. */
 function wantedStamp() {
@@ -48,7 +48,7 @@ function checkMachine() {
   const major = Number(process.versions.node.split('.')[0])
   if (major < MIN_NODE_MAJOR) {
     const way = 'install a newer one from https://nodejs.org or with your package manager'
-    throw new Refusal(
+    throw new Rejection(
       `Node ${process.versions.node} is too old, ${MIN_NODE_MAJOR} or newer is needed: ${way}`,
     )
   }
@@ -59,7 +59,7 @@ function checkMachine() {
       accessSync(directory, constants.W_OK)
     } catch {
       const way = 'change its owner (chown) or clone RingLedger to a directory of your own'
-      throw new Refusal(`cannot write to ${directory}, permission denied: ${way}`)
+      throw new Rejection(`cannot write to ${directory}, permission denied: ${way}`)
     }
   }
 }
@@ -116,7 +116,7 @@ function call(command, args, onOutput = () => {}) {
         error.code === 'ENOENT'
           ? `${command} was not found: install npm, which comes with Node`
           : ''
-      reject(new Refusal(missing || String(error)))
+      reject(new Rejection(missing || String(error)))
     })
     child.on('close', (code, signal) => {
       clearTimeout(limit)
@@ -131,7 +131,7 @@ function call(command, args, onOutput = () => {}) {
 
 function refuse({ why, output }) {
   const tail = output.trim().split('\n').slice(-12).join('\n    ')
-  throw new Refusal(`${why}\n    ${tail}`)
+  throw new Rejection(`${why}\n    ${tail}`)
 }
 
 /**
@@ -162,7 +162,7 @@ export async function bootstrap({ isStart = false } = {}) {
   if (installed === wanted) return
   if (isStart && installed !== undefined) {
     const way = 'run this once, which may fetch packages:\n    node scripts/bootstrap.mjs'
-    throw new Refusal(`${ROOT} needs other packages since it was updated; ${way}`)
+    throw new Rejection(`${ROOT} needs other packages since it was updated; ${way}`)
   }
   checkMachine()
   const manifest = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
@@ -173,7 +173,7 @@ export async function bootstrap({ isStart = false } = {}) {
   rmSync(STAMP, { force: true })
   await install(manifest.packageManager)
   if (!existsSync(NODE)) {
-    throw new Refusal(`${NODE} is missing after the install: remove node_modules and try again`)
+    throw new Rejection(`${NODE} is missing after the install: remove node_modules and try again`)
   }
   writeFileSync(STAMP, wanted)
   process.stderr.write(`  installed in ${((Date.now() - startMs) / 1000).toFixed(0)} s\n`)
@@ -181,7 +181,7 @@ export async function bootstrap({ isStart = false } = {}) {
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   bootstrap({ isStart: process.argv[2] === '--start' }).catch((error) => {
-    const text = error instanceof Refusal ? error.message : error.stack
+    const text = error instanceof Rejection ? error.message : error.stack
     process.stderr.write(`RingLedger: cannot install: ${text}\n`)
     process.exitCode = 1
   })

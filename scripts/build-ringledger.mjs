@@ -98,7 +98,7 @@ function writeCommands(out) {
 }
 
 /** The console's page is TypeScript, which browsers do not run. */
-function blankTypes(page) {
+function paddingTypes(page) {
   rmSync(join(page, 'tsconfig.json'))
   for (const name of readdirSync(page).filter((file) => file.endsWith('.ts'))) {
     const path = join(page, name)
@@ -133,7 +133,7 @@ export async function buildRingledger(options = {}) {
     for (const name of COPIED) {
       cpSync(join(ROOT, 'packages', name), join(out, name), { recursive: true })
     }
-    blankTypes(join(out, 'cli/page'))
+    paddingTypes(join(out, 'cli/page'))
     checkWhole(out)
     const threads = workers.map((name) => join(out, name.replace(/ts$/, 'js')))
     await joinThreads(out, threads)

@@ -82,10 +82,10 @@ function tables(): Record<string, string> {
 
 /** Requests whose row in the tables has to be written or deleted by hand, and where. */
 export function handProblems(
-  isAnswered: (code: number) => boolean = (code) =>
+  isResponded: (code: number) => boolean = (code) =>
     brokerHandlers.has(code) || nameServerHandlers.has(code),
 ): string[] {
-  return disagreements(isAnswered)
+  return disagreements(isResponded)
 }
 
 function requestList(names: readonly (keyof typeof RequestCode)[]): string {
@@ -108,13 +108,13 @@ function named(code: number): string {
 
 function noteOf(code: number): string {
   if (!REFUSING.includes(code)) return NOTES.get(code) ?? ''
-  const answer = refusalOf(code)
-  const name = Object.entries(ResponseCode).find(([, value]) => value === answer)?.[0]
-  return `always ${answer} \`${name}\``
+  const response = rejectionOf(code)
+  const name = Object.entries(ResponseCode).find(([, value]) => value === response)?.[0]
+  return `always ${response} \`${name}\``
 }
 
 /** The code that a handler throws whatever it is asked. @throws Error when it answers now. */
-function refusalOf(code: number): number {
+function rejectionOf(code: number): number {
   const ticket = { connectionId: 1, opaque: 1, oneWay: false, code }
   const request = { ticket, code, version: 0, language: 'JAVA', ext: {}, body: Buffer.alloc(0) }
   const role = { role: 'follower', term: 1, leaderId: 'n0' }
@@ -139,17 +139,17 @@ function table(head: readonly string[], rows: readonly (readonly string[])[]): s
 }
 
 /** Where the lists disagree with the handlers, and what to change. */
-function disagreements(isAnswered: (code: number) => boolean): string[] {
+function disagreements(isResponded: (code: number) => boolean): string[] {
   const listed = new Set(UNANSWERED_REQUESTS.flatMap(([, names]) => names))
   const problems: string[] = []
   for (const [name, code] of Object.entries(RequestCode) as [RequestName, number][]) {
     const request = `${code} ${name}`
-    if (isAnswered(code) && listed.has(name)) {
+    if (isResponded(code) && listed.has(name)) {
       problems.push(
         `${request} is answered now: delete it from packages/protocol/src/remoting/unanswered.ts, then npm run docs`,
       )
     }
-    if (!isAnswered(code) && !listed.has(name)) {
+    if (!isResponded(code) && !listed.has(name)) {
       problems.push(
         `${request} has no handler: say why in packages/protocol/src/remoting/unanswered.ts, then npm run docs`,
       )

@@ -6,7 +6,7 @@ import type { Cluster } from '../../test/harness/cluster.ts'
 import { residentBytes } from '../../test/load/process-memory.ts'
 import { sendLoad } from '../load/send-load.ts'
 import type { SendTemplate } from '../resilience/send-connection.ts'
-import type { Context, Figures, Plot } from '../suite/scenario.ts'
+import type { Context, MetricsSnapshot, Plot } from '../suite/scenario.ts'
 
 const CONNECTIONS = 4
 const WINDOW = 64
@@ -26,7 +26,7 @@ export async function measureCost(
   cluster: Cluster,
   templates: readonly SendTemplate[],
   context: Context,
-): Promise<Figures> {
+): Promise<MetricsSnapshot> {
   const [id = ''] = cluster.ids
   const load = { address: cluster.addressOf(id), templates, connections: CONNECTIONS }
   const { seconds } = context

@@ -9,7 +9,7 @@ import { anonymousBytes } from '../../test/load/process-memory.ts'
 import { freeBasePort } from '../../test/support/ports.ts'
 import { processorUs } from '../load/processor-time.ts'
 import { pause } from '../resilience/group.ts'
-import type { Figures, Scenario } from '../suite/scenario.ts'
+import type { MetricsSnapshot, Scenario } from '../suite/scenario.ts'
 
 const GROUPS: readonly number[] = [1, 2, 3]
 /** Until nobody works on the start of a group any more. */
@@ -27,7 +27,7 @@ export const scenario: Scenario = {
   run: async (context) => {
     const cluster = await Cluster.start({ nodes: 3 })
     try {
-      let last: Figures | undefined
+      let last: MetricsSnapshot | undefined
       for (const count of context.quick ? [1, 2] : GROUPS) {
         context.show(`${count} groups`)
         if (count > 1) await addGroup(cluster, `Quiet${count}`)
@@ -49,7 +49,7 @@ export const scenario: Scenario = {
 }
 
 /** The mean of the nodes. */
-async function measure(cluster: Cluster, seconds: number): Promise<Figures> {
+async function measure(cluster: Cluster, seconds: number): Promise<MetricsSnapshot> {
   const pids = cluster.ids.map((id) => cluster.pidOf(id))
   const before = pids.map(processorUs)
   const startedMs = performance.now()

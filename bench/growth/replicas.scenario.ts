@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { appendLoad, openGroup } from '../load/append-load.ts'
-import type { Context, Figures, Scenario } from '../suite/scenario.ts'
+import type { Context, MetricsSnapshot, Scenario } from '../suite/scenario.ts'
 
 const BODY_BYTES = 1024
 const IN_FLIGHT = 256
@@ -23,7 +23,7 @@ export const scenario: Scenario = {
   },
 }
 
-async function measureMembers(members: number, context: Context): Promise<Figures> {
+async function measureMembers(members: number, context: Context): Promise<MetricsSnapshot> {
   const directory = mkdtempSync(join(tmpdir(), 'ringledger-bench-'))
   const remove = (): void => rmSync(directory, { recursive: true, force: true })
   process.once('exit', remove)

@@ -89,23 +89,23 @@ export class PopConsumer {
         return
       }
       if (bytes.length - at < frameBytes) break
-      this.#onAnswer(bytes.subarray(at, at + frameBytes))
+      this.#onResponse(bytes.subarray(at, at + frameBytes))
       at += frameBytes
     }
     this.#unread = bytes.subarray(at)
   }
 
-  #onAnswer(frame: Buffer): void {
+  #onResponse(frame: Buffer): void {
     const header = frame.subarray(
       HEADER_AT,
       HEADER_AT + (frame.readInt32BE(LENGTH_BYTES) & 0xffffff),
     )
     if (header.includes(POPPED)) this.#onPopped(frame)
     else if (header.includes(SUCCESS)) this.#onAck()
-    else this.#refused(frame)
+    else this.#rejected(frame)
   }
 
-  #refused(frame: Buffer): void {
+  #rejected(frame: Buffer): void {
     const { code, remark } = decodeCommand(frame)
     this.#finish(new Error(`code ${code}: ${remark ?? ''}`))
   }
@@ -124,7 +124,7 @@ export class PopConsumer {
     if (code !== ResponseCode.SUCCESS) {
       const isEmpty = code === ResponseCode.POLLING_TIMEOUT || code === ResponseCode.POLLING_FULL
       if (isEmpty) this.#socket.write(this.#pop())
-      else this.#refused(frame)
+      else this.#rejected(frame)
       return
     }
     const places: Place[] = []

@@ -160,9 +160,9 @@ async function startsOf(client: RemotingClient, options: PullOptions): Promise<n
 
 async function endOf(client: RemotingClient, topic: string, queueId: number): Promise<number> {
   const ext = { topic, queueId: String(queueId) }
-  const answer = await client.request({ code: RequestCode.GET_MAX_OFFSET, ext }, TIMEOUT_MS)
-  if (answer.code === ResponseCode.SUCCESS) return Number(answer.ext.offset)
-  throw new Error(`the end of queue ${queueId}: code ${answer.code} ${answer.remark ?? ''}`)
+  const response = await client.request({ code: RequestCode.GET_MAX_OFFSET, ext }, TIMEOUT_MS)
+  if (response.code === ResponseCode.SUCCESS) return Number(response.ext.offset)
+  throw new Error(`the end of queue ${queueId}: code ${response.code} ${response.remark ?? ''}`)
 }
 
 async function pull(
@@ -186,8 +186,8 @@ async function pull(
     expressionType: filter === undefined ? 'TAG' : 'SQL92',
   }
   const request = { code: RequestCode.PULL_MESSAGE, ext }
-  const { code, remark, body, ext: answer } = await client.request(request, TIMEOUT_MS)
-  const next = Number(answer.nextBeginOffset)
+  const { code, remark, body, ext: response } = await client.request(request, TIMEOUT_MS)
+  const next = Number(response.nextBeginOffset)
   if (code === ResponseCode.SUCCESS) {
     let messages = 0
     for (let at = 0; at < body.length; at += msgTotalSize(body, at)) messages++

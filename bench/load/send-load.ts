@@ -48,7 +48,7 @@ export interface SendResult {
 
 const CONNECT_TIMEOUT_MS = 5000
 const DRAIN_MS = 5000
-const FIRST_ANSWER_MS = 30_000
+const FIRST_RESPONSE_MS = 30_000
 const MAX_LANES = 65_536
 const MAX_UNANSWERED_BYTES = 256 * 1024 * 1024
 const CONNECTS_AT_A_TIME = 64
@@ -120,7 +120,7 @@ class SendLoad {
     const { address, templates } = this.#options
     const handlers = {
       onAnswer: (lane: number, code: number, remark: string) =>
-        this.#onAnswer(number, lane, code, remark),
+        this.#onResponse(number, lane, code, remark),
       onClosed: () => this.#fail('the broker has closed a connection of the load'),
     }
     const first = number % templates.length
@@ -141,8 +141,8 @@ class SendLoad {
   #startClosed(): void {
     const { window = 1 } = this.#options
     this.#drainTimer = setTimeout(
-      () => this.#fail(`the broker sent no answer within ${FIRST_ANSWER_MS} ms`),
-      FIRST_ANSWER_MS,
+      () => this.#fail(`the broker sent no answer within ${FIRST_RESPONSE_MS} ms`),
+      FIRST_RESPONSE_MS,
     )
     for (const connection of this.#connections) {
       for (let at = 0; at < window; at++) {
@@ -151,7 +151,7 @@ class SendLoad {
     }
   }
 
-  #onFirstAnswer(nowMs: number): void {
+  #onFirstResponse(nowMs: number): void {
     const { warmupSeconds, seconds } = this.#options
     this.#setTimes(nowMs)
     clearTimeout(this.#drainTimer)
@@ -198,10 +198,10 @@ class SendLoad {
     }
   }
 
-  #onAnswer(connection: number, lane: number, code: number, remark: string): void {
+  #onResponse(connection: number, lane: number, code: number, remark: string): void {
     if (this.#over) return
     const nowMs = performance.now()
-    if (this.#measuredToMs === Number.POSITIVE_INFINITY) this.#onFirstAnswer(nowMs)
+    if (this.#measuredToMs === Number.POSITIVE_INFINITY) this.#onFirstResponse(nowMs)
     const intendedMs = this.#lanes.release(lane)
     const measured = this.#isMeasured(intendedMs)
     if (code === 0) this.#acknowledged++

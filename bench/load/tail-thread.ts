@@ -30,9 +30,9 @@ export class TailThread {
   }
 
   async #ask(what: 'counts' | 'end'): Promise<number[]> {
-    const answer = once(this.#worker, 'message')
+    const response = once(this.#worker, 'message')
     this.#worker.postMessage(what)
-    const [counts] = (await answer) as [number[]]
+    const [counts] = (await response) as [number[]]
     return counts
   }
 }

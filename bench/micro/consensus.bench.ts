@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict'
 import { type Raft, Role } from '@ringledger/consensus'
 import type { MicroBench, Operation } from '../micro-bench.ts'
-import { acceptedReply, answerOf, FOLLOWERS, Leader, newRaft } from './leader.ts'
+import { acceptedReply, FOLLOWERS, Leader, newRaft, responseOf } from './leader.ts'
 
 const ENTRIES_PER_TURN = 64
 const ENTRY_BYTES = 1024
@@ -22,8 +22,8 @@ function elect(raft: Raft): void {
         raft.step({ type: 'hardStateSaved', id: effects.persist.id })
       }
       for (const message of effects.send) {
-        const answer = answerOf(message)
-        if (answer !== undefined) raft.step(answer)
+        const response = responseOf(message)
+        if (response !== undefined) raft.step(response)
       }
       if (effects.send.length === 0 && effects.persist === undefined) break
     }

@@ -17,7 +17,7 @@ import { BulkSends } from '../../packages/broker/src/core/bulk-sends.ts'
 import { LogAppender } from '../../packages/broker/src/core/log-appender.ts'
 import { topicMirror } from '../../packages/broker/src/core/make-bulk-sends.ts'
 import { PendingSends } from '../../packages/broker/src/core/pending-sends.ts'
-import { SendAnswers } from '../../packages/broker/src/core/send-answers.ts'
+import { SendResponses } from '../../packages/broker/src/core/send-responses.ts'
 import { TopicTable } from '../../packages/broker/src/core/topic-table.ts'
 import { BrokerPort } from '../../packages/broker/src/shared/broker-port.ts'
 import { openWorkModule, SendWork, waitingSendArrays } from '../../packages/hot-path/src/index.ts'
@@ -55,7 +55,7 @@ class FakeOutbox {
 interface CoreThread {
   readonly leader: Leader
   readonly bulk: BulkSends
-  readonly answers: SendAnswers
+  readonly answers: SendResponses
   readonly appender: LogAppender
   readonly connection: Connection
   readonly outbox: FakeOutbox
@@ -107,7 +107,7 @@ function coreThread(): CoreThread {
   })
   const connections = new Map([[1, connection]])
   const bulk = new BulkSends({ work, log: replica, appender, connections })
-  const answers = new SendAnswers({ pending, brokerPort, bulk, connections, ext, onRefused() {} })
+  const answers = new SendResponses({ pending, brokerPort, bulk, connections, ext, onRefused() {} })
   appender.serving = true
   return { leader, appender, bulk, answers, connection, outbox }
 }
@@ -135,14 +135,14 @@ function sends(perTurn: number): Operation {
     check: () => {
       turn()
       assert.deepEqual(
-        answersIn(outbox),
+        responsesIn(outbox),
         frames.map((_, at) => ({ opaque: at, code: 0, queueId: String(at % QUEUES) })),
       )
     },
   }
 }
 
-function answersIn(outbox: FakeOutbox): { opaque: number; code: number; queueId: string }[] {
+function responsesIn(outbox: FakeOutbox): { opaque: number; code: number; queueId: string }[] {
   const { bytes, usedBytes } = outbox
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   const found: { opaque: number; code: number; queueId: string }[] = []

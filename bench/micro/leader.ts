@@ -46,7 +46,7 @@ export function newRaft(): Raft {
 }
 
 /** The answer of a follower that agrees; undefined when the message needs none. */
-export function answerOf(message: PeerMessage): PeerMessage | undefined {
+export function responseOf(message: PeerMessage): PeerMessage | undefined {
   const { to: from, from: to, term } = message
   if (message.type === 'preVote') {
     const { nextTerm, askedTick } = message
@@ -120,16 +120,16 @@ export class Leader {
     const { replica, arena } = this
     replica.endTurn()
     while (this.#sent.length > 0 || arena.durable < this.#writeTo || this.#hardStateId > 0) {
-      this.#answerDisk()
+      this.#responseDisk()
       for (let message = this.#sent.shift(); message !== undefined; message = this.#sent.shift()) {
-        const answer = answerOf(message)
-        if (answer !== undefined) replica.onPeerMessage(message.to, answer, NO_BYTES, 0, 0)
+        const response = responseOf(message)
+        if (response !== undefined) replica.onPeerMessage(message.to, response, NO_BYTES, 0, 0)
       }
       replica.endTurn()
     }
   }
 
-  #answerDisk(): void {
+  #responseDisk(): void {
     if (this.#hardStateId > 0) {
       const id = this.#hardStateId
       this.#hardStateId = 0

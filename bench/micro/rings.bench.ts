@@ -104,11 +104,11 @@ async function roundTrip(): Promise<{ operation: Operation; stop(): void }> {
   const input = new SpscRing(workerData.toMain)
   const workerBell = new Doorbell(workerData.workerBell)
   const mainBell = new Doorbell(workerData.mainBell)
-  const hasAnswer = (): boolean => input.pending
-  let answer = 0
+  const hasResponse = (): boolean => input.pending
+  let response = 0
   let next = 0
   const onFrame = (_type: number, offset: number): void => {
-    answer = input.view.getInt32(offset)
+    response = input.view.getInt32(offset)
   }
   const send = (type: number): void => {
     output.view.setInt32(output.claim(8, type), ++next)
@@ -119,13 +119,13 @@ async function roundTrip(): Promise<{ operation: Operation; stop(): void }> {
   const run = (count: number): void => {
     for (let index = 0; index < count; index++) {
       send(FRAME_TYPE)
-      while (!input.pending) mainBell.wait(MAX_WAIT_MS, hasAnswer)
+      while (!input.pending) mainBell.wait(MAX_WAIT_MS, hasResponse)
       input.drain(onFrame)
     }
   }
   const check = (): void => {
     run(1)
-    assert.equal(answer, next)
+    assert.equal(response, next)
   }
   const name = 'frame to a sleeping thread and back'
   return { operation: { name, batch: 1, run, check }, stop: () => send(ECHO_STOP_TYPE) }

@@ -7,7 +7,7 @@ import { fill } from '../load/fill.ts'
 import { FILTER, pricedTemplates } from '../load/filtered.ts'
 import { type PullOptions, pullAll, readable } from '../load/pull-load.ts'
 import { median } from '../suite/median.ts'
-import type { Context, Figures, Scenario } from '../suite/scenario.ts'
+import type { Context, MetricsSnapshot, Scenario } from '../suite/scenario.ts'
 import { apache } from './apache.ts'
 import type { Peer } from './peer.ts'
 import { QUEUES } from './remoting-peer.ts'
@@ -71,8 +71,8 @@ async function fastest(
   options: PullOptions,
   written: number,
   onReading: (reading: number) => void,
-): Promise<Figures> {
-  let best: Figures = { scannedPerSecond: 0 }
+): Promise<MetricsSnapshot> {
+  let best: MetricsSnapshot = { scannedPerSecond: 0 }
   for (let reading = 1; reading <= READINGS; reading++) {
     onReading(reading)
     const { messages, seconds } = await pullAll(options)

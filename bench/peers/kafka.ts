@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { eventually } from '../../test/harness/eventually.ts'
 import { OwnProcess } from '../../test/harness/line-process.ts'
 import { freeBasePort } from '../../test/support/ports.ts'
-import type { Figures } from '../suite/scenario.ts'
+import type { MetricsSnapshot } from '../suite/scenario.ts'
 import type { Peer, RunningPeer, Shape } from './peer.ts'
 import { kafkaClassPath } from './program-cache.ts'
 import { QUEUES } from './remoting-peer.ts'
@@ -54,7 +54,7 @@ async function start(): Promise<RunningPeer> {
 /** The load takes a number of records, so the rate of the last run says how many fill the time. */
 function loadOn(kafka: KafkaGroup): Pick<RunningPeer, 'warm' | 'send'> {
   let perSecond = FIRST_RECORDS
-  const send = async (bodyBytes: number, seconds: number): Promise<Figures> => {
+  const send = async (bodyBytes: number, seconds: number): Promise<MetricsSnapshot> => {
     const records = Math.max(1000, Math.round(perSecond * seconds))
     const figures = await kafka.load(bodyBytes, records)
     perSecond = figures.acknowledgedPerSecond ?? perSecond
@@ -104,7 +104,7 @@ class KafkaGroup {
   }
 
   /** Sends as many records again before, which are not measured. */
-  async load(bodyBytes: number, records: number): Promise<Figures> {
+  async load(bodyBytes: number, records: number): Promise<MetricsSnapshot> {
     const numbers = ['--num-records', String(2 * records), '--warmup-records', String(records)]
     const shape = ['--topic', TOPIC, '--record-size', String(bodyBytes), '--throughput', '-1']
     const properties = ['acks=all', `batch.size=${BATCH_BYTES}`, 'linger.ms=5']

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { OwnProcess } from '../../test/harness/line-process.ts'
 import { freeBasePort } from '../../test/support/ports.ts'
-import type { Figures } from '../suite/scenario.ts'
+import type { MetricsSnapshot } from '../suite/scenario.ts'
 import type { Peer, RunningPeer, Shape } from './peer.ts'
 import { natsProgram } from './program-cache.ts'
 
@@ -49,7 +49,7 @@ async function start(syncAlways: boolean): Promise<RunningPeer> {
     await stop()
     throw error
   }
-  const send = (shape: Shape, warmSeconds: number, seconds: number): Promise<Figures> =>
+  const send = (shape: Shape, warmSeconds: number, seconds: number): Promise<MetricsSnapshot> =>
     runLoad(program, loadArgs(addresses, shape, warmSeconds, seconds), directory)
   return {
     warm: async (seconds) => {
@@ -113,11 +113,11 @@ async function runLoad(
   command: string,
   args: readonly string[],
   directory: string,
-): Promise<Figures> {
+): Promise<MetricsSnapshot> {
   const logPath = join(directory, 'load.log')
   const lines: string[] = []
   const load = new OwnProcess({ command, args, logPath }, (line) => lines.push(line))
   await load.closed()
-  if (load.exitCode === 0 && lines[0] !== undefined) return JSON.parse(lines[0]) as Figures
+  if (load.exitCode === 0 && lines[0] !== undefined) return JSON.parse(lines[0]) as MetricsSnapshot
   throw new Error(`the load on NATS failed: ${readFileSync(logPath, 'utf8')}`)
 }

@@ -4,7 +4,7 @@
  * would depend on other work of the machine.
  */
 import { median } from '../suite/median.ts'
-import type { Context, Figures } from '../suite/scenario.ts'
+import type { Context, MetricsSnapshot } from '../suite/scenario.ts'
 
 /** The shape of a load, the same for every system. */
 export interface Shape {
@@ -33,9 +33,9 @@ export const BATCHES: Shape = {
 export interface RunningPeer {
   /** Runs a load that is not measured, so that a JIT compiler has compiled the code. */
   warm(seconds: number): Promise<void>
-  send(shape: Shape, seconds: number): Promise<Figures>
+  send(shape: Shape, seconds: number): Promise<MetricsSnapshot>
   /** Reads the newest messages back, 32 per request. Undefined when the protocol has no pulls. */
-  pull: (() => Promise<Figures>) | undefined
+  pull: (() => Promise<MetricsSnapshot>) | undefined
   /** Where systems that speak RocketMQ's protocol take messages, for loads of a special kind. */
   readonly remoting?: { readonly address: string; readonly topic: string }
   stop(): Promise<void>
@@ -70,7 +70,7 @@ const COMPARED_FIGURES: readonly ComparedFigure[] = [
 ]
 
 /** The figures of each round, by system and shape. */
-export type Rounds = ReadonlyMap<string, ReadonlyMap<string, readonly Figures[]>>
+export type Rounds = ReadonlyMap<string, ReadonlyMap<string, readonly MetricsSnapshot[]>>
 
 /** Measures all systems. The first one is compared with each of the others. */
 export async function measurePeers(
@@ -78,12 +78,12 @@ export async function measurePeers(
   context: Context,
   shapes: readonly Shape[] = SHAPES,
 ): Promise<void> {
-  const rounds = new Map<string, Map<string, Figures[]>>()
+  const rounds = new Map<string, Map<string, MetricsSnapshot[]>>()
   for (let round = 0; round < context.rounds; round++) {
     for (const [at, peer] of peers.entries()) {
       const place = `round ${round + 1} of ${context.rounds}, ${peer.name}`
       const measured = await measureOnce(peer, place, context, shapes)
-      const byShape = rounds.get(peer.name) ?? new Map<string, Figures[]>()
+      const byShape = rounds.get(peer.name) ?? new Map<string, MetricsSnapshot[]>()
       for (const [shape, figures] of measured) {
         byShape.set(shape, [...(byShape.get(shape) ?? []), figures])
         context.point({ group: shape, at: at + 1, label: `${round + 1}: ${peer.name}`, figures })
@@ -102,8 +102,8 @@ async function measureOnce(
   place: string,
   context: Context,
   shapes: readonly Shape[],
-): Promise<Map<string, Figures>> {
-  const measured = new Map<string, Figures>()
+): Promise<Map<string, MetricsSnapshot>> {
+  const measured = new Map<string, MetricsSnapshot>()
   context.show(`${place}: starting`)
   const running = await peer.start()
   try {

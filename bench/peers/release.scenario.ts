@@ -8,7 +8,7 @@ import { releasedCheckout } from '../../test/harness/released.ts'
 import { TOPIC, withBrokers } from '../resilience/group.ts'
 import { QUEUES, target } from '../scenario/measure-send.ts'
 import { measureWithNodes, pairRatios } from '../scenario/pairs.ts'
-import type { Context, Figures, Scenario } from '../suite/scenario.ts'
+import type { Context, MetricsSnapshot, Scenario } from '../suite/scenario.ts'
 
 type Load = readonly [connections: number, window: number]
 
@@ -59,7 +59,7 @@ async function measure(
   [connections, window]: Load,
   pair: number,
   context: Context,
-): Promise<Figures> {
+): Promise<MetricsSnapshot> {
   const to = { ...target(cluster.addressOf(await cluster.leader()), TOPIC), connections }
   const figures = await measureWithNodes(cluster, to, window, context)
   const load = `${connections} x ${window}`

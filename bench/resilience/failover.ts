@@ -1,6 +1,6 @@
 /** Kills the leader repeatedly and measures for how long no message is acknowledged. */
 import type { Cluster } from '../../test/harness/cluster.ts'
-import { addresses, caughtUp, idOf, TOPIC, withGroup, within } from './group.ts'
+import { addresses, caughtUp, idOf, TOPIC, withBrokerGroup, within } from './group.ts'
 import { Load } from './load.ts'
 import { gapReport, type Report, type Settings, type Show } from './outcome.ts'
 
@@ -13,7 +13,7 @@ const CATCH_UP_LIMIT_MS = 60_000
 const GOALS = { p50: 250, p99: 800 }
 
 export function measureFailover(settings: Settings, show: Show): Promise<Report> {
-  return withGroup(settings.brokerSettings, (cluster) => run(cluster, settings, show))
+  return withBrokerGroup(settings.brokerSettings, (cluster) => run(cluster, settings, show))
 }
 
 async function run(cluster: Cluster, settings: Settings, show: Show): Promise<Report> {

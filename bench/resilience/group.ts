@@ -22,7 +22,7 @@ export interface GroupOptions
   readonly credentials?: Credentials
 }
 
-export function withGroup<T>(
+export function withBrokerGroup<T>(
   settings: Readonly<Record<string, string>>,
   run: (cluster: Cluster) => Promise<T>,
 ): Promise<T> {

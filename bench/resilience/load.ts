@@ -20,7 +20,7 @@ export interface LoadOptions {
 }
 
 const CONNECT_TIMEOUT_MS = 500
-const ANSWER_TIMEOUT_MS = 1500
+const RESPONSE_TIMEOUT_MS = 1500
 const ROUND_PAUSE_MS = 5
 const PACE_MS = 2
 /** After a pause, at most this much of the missed time is made up for. */
@@ -113,7 +113,7 @@ export class Load {
         else this.acknowledgements.addError(error)
         resolve(error === undefined)
       }
-      const timer = setTimeout(() => done('no answer in time'), ANSWER_TIMEOUT_MS)
+      const timer = setTimeout(() => done('no answer in time'), RESPONSE_TIMEOUT_MS)
       const handlers = {
         onAnswer: (_lane: number, code: number, remark: string) =>
           done(code === 0 ? undefined : errorText(code, remark)),
@@ -138,7 +138,7 @@ export class Load {
     const opened = Array.from({ length: connections }, async (_, number) => {
       const handlers = {
         onAnswer: (lane: number, code: number, remark: string) =>
-          this.#onAnswer(epoch, lane, code, remark),
+          this.#onResponse(epoch, lane, code, remark),
         onClosed: () => this.#onFailure(epoch, 'connection closed'),
       }
       const connection = await SendConnection.open(
@@ -154,7 +154,7 @@ export class Load {
     await Promise.all(opened).catch(() => this.#onFailure(epoch, 'not connected'))
   }
 
-  #onAnswer(epoch: number, lane: number, code: number, remark: string): void {
+  #onResponse(epoch: number, lane: number, code: number, remark: string): void {
     if (code === 0) {
       this.acknowledgements.add(performance.now())
       if (epoch === this.#epoch) this.#sendNext(lane)

@@ -2,7 +2,7 @@
 import { RequestCode } from '@ringledger/protocol'
 import type { Cluster } from '../../test/harness/cluster.ts'
 import { ask } from '../../test/harness/name-server.ts'
-import { addresses, caughtUp, pause, TOPIC, withGroup, within } from './group.ts'
+import { addresses, caughtUp, pause, TOPIC, withBrokerGroup, within } from './group.ts'
 import { Load } from './load.ts'
 import { gapReport, type Report, type Settings, type Show } from './outcome.ts'
 
@@ -15,7 +15,7 @@ const CATCH_UP_LIMIT_MS = 30_000
 const GOALS = { p99: 100 }
 
 export function measureTransfer(settings: Settings, show: Show): Promise<Report> {
-  return withGroup(settings.brokerSettings, (cluster) => run(cluster, settings, show))
+  return withBrokerGroup(settings.brokerSettings, (cluster) => run(cluster, settings, show))
 }
 
 async function run(cluster: Cluster, settings: Settings, show: Show): Promise<Report> {

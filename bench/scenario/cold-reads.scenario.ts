@@ -6,7 +6,7 @@ import { writeFileSync } from 'node:fs'
 import { fill } from '../load/fill.ts'
 import { type PullResult, pullAll, readable } from '../load/pull-load.ts'
 import { TOPIC, withBrokers } from '../resilience/group.ts'
-import type { Context, Figures, Scenario } from '../suite/scenario.ts'
+import type { Context, MetricsSnapshot, Scenario } from '../suite/scenario.ts'
 import { CONNECTIONS, QUEUES, target } from './measure-send.ts'
 
 const SMALL_ARENA = String(16 * 2 ** 20)
@@ -55,7 +55,7 @@ function readBack(
   })
 }
 
-export function pullFigures({ messages, bytes, seconds }: PullResult): Figures {
+export function pullFigures({ messages, bytes, seconds }: PullResult): MetricsSnapshot {
   return { messages, readPerSecond: messages / seconds, megabytesPerSecond: bytes / seconds / 1e6 }
 }
 

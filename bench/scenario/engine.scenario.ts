@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { appendLoad, openGroup, readAll } from '../load/append-load.ts'
-import type { Context, Figures, Scenario } from '../suite/scenario.ts'
+import type { Context, MetricsSnapshot, Scenario } from '../suite/scenario.ts'
 
 const BODY_BYTES = 1024
 const IN_FLIGHT: readonly number[] = [1, 16, 256, 1024]
@@ -49,7 +49,13 @@ async function measureGroup(members: number, context: Context): Promise<number> 
       const result = await appendLoad(leader, body, inFlight, context.seconds)
       const { appendedPerSecond, latency, processorPerAppendUs } = result
       const { p50Ms, p99Ms, p999Ms } = latency
-      const figures: Figures = { appendedPerSecond, p50Ms, p99Ms, p999Ms, processorPerAppendUs }
+      const figures: MetricsSnapshot = {
+        appendedPerSecond,
+        p50Ms,
+        p99Ms,
+        p999Ms,
+        processorPerAppendUs,
+      }
       context.point({ group, at: inFlight, label: `${inFlight} unanswered`, figures })
       last = appendedPerSecond
     }

@@ -2,7 +2,7 @@
 import { measureFailover } from '../resilience/failover.ts'
 import type { Quantiles } from '../resilience/gaps.ts'
 import type { Settings } from '../resilience/outcome.ts'
-import type { Figures, Scenario } from '../suite/scenario.ts'
+import type { MetricsSnapshot, Scenario } from '../suite/scenario.ts'
 
 const TIMES = 5
 
@@ -28,6 +28,6 @@ export const scenario: Scenario = {
   },
 }
 
-function gapFigures({ count, p50, max }: Quantiles): Figures {
+function gapFigures({ count, p50, max }: Quantiles): MetricsSnapshot {
   return { times: count, p50Ms: p50, maxMs: max }
 }

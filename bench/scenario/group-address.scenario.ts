@@ -5,7 +5,7 @@
  */
 import type { Cluster } from '../../test/harness/cluster.ts'
 import { TOPIC, withBrokers } from '../resilience/group.ts'
-import type { Context, Figures, Scenario } from '../suite/scenario.ts'
+import type { Context, MetricsSnapshot, Scenario } from '../suite/scenario.ts'
 import { measureClosed, measureRate, QUEUES, target } from './measure-send.ts'
 import { comparePairs } from './pairs.ts'
 
@@ -46,7 +46,7 @@ async function measure(
   group: string,
   pair: number,
   context: Context,
-): Promise<Figures> {
+): Promise<MetricsSnapshot> {
   const to = target(address, TOPIC)
   const { acknowledgedPerSecond } = await measureClosed(to, WINDOW, context)
   const { p50Ms, p99Ms } = (await measureRate(to, RATE, context)).latency

@@ -7,7 +7,7 @@ import type { Credentials } from '@ringledger/protocol'
 import { type SendResult, sendLoad } from '../load/send-load.ts'
 import type { SendTemplate } from '../resilience/send-connection.ts'
 import { sendTemplates } from '../resilience/send-connection.ts'
-import type { Context, Figures } from '../suite/scenario.ts'
+import type { Context, MetricsSnapshot } from '../suite/scenario.ts'
 
 export const QUEUES = 8
 export const BODY_BYTES = 1024
@@ -53,14 +53,14 @@ export function measureRate(to: Target, rate: number, context: Context): Promise
   return sendLoad({ ...to, rate: Math.max(1, rate), ...times(context) })
 }
 
-export function closedFigures(result: SendResult): Figures {
+export function closedFigures(result: SendResult): MetricsSnapshot {
   const { p50Ms, p99Ms, p999Ms, maxMs } = result.latency
   const { acknowledgedPerSecond, processorPerMessageUs: loadProcessorUs } = result
   const failed = failedOf(result)
   return { acknowledgedPerSecond, p50Ms, p99Ms, p999Ms, maxMs, loadProcessorUs, failed }
 }
 
-export function openFigures(rate: number, result: SendResult): Figures {
+export function openFigures(rate: number, result: SendResult): MetricsSnapshot {
   const { acknowledgedPerSecond, latency, senderDelay, unanswered } = result
   const { p50Ms, p99Ms, p999Ms, maxMs } = latency
   return {

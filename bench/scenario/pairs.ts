@@ -2,13 +2,13 @@
 import type { Cluster } from '../../test/harness/cluster.ts'
 import { processorUs } from '../load/processor-time.ts'
 import { median } from '../suite/median.ts'
-import type { Context, Figures } from '../suite/scenario.ts'
+import type { Context, MetricsSnapshot } from '../suite/scenario.ts'
 import { closedFigures, measureClosed, type Target } from './measure-send.ts'
 
 const WINDOW = 64
 
 /** A rate, or several figures by name, of which higher is better. */
-type Measure = (pair: number) => Promise<number | Figures>
+type Measure = (pair: number) => Promise<number | MetricsSnapshot>
 
 /** Reports the results of {@link pairRatios}. */
 export async function comparePairs(
@@ -33,7 +33,7 @@ export async function pairRatios(
   if (first === undefined || second === undefined) throw new Error('a pair has two measures')
   const ratios = new Map<string, number[]>()
   for (let pair = 0; pair <= context.rounds; pair++) {
-    const results: Record<string, Figures> = {}
+    const results: Record<string, MetricsSnapshot> = {}
     for (const name of pair % 2 === 1 ? [first, second] : [second, first]) {
       context.show(`${name}, pair ${pair} of ${context.rounds}`)
       const result = (await measures[name]?.(pair)) ?? 0
@@ -66,7 +66,7 @@ export async function measureWithNodes(
   to: Target,
   window: number,
   context: Context,
-): Promise<Figures> {
+): Promise<MetricsSnapshot> {
   const processor = () => cluster.ids.reduce((sum, id) => sum + processorUs(cluster.pidOf(id)), 0)
   const before = processor()
   const result = await measureClosed(to, window, context)

@@ -44,8 +44,8 @@ async function scrape(cluster: Cluster): Promise<void> {
   for (const id of cluster.ids) {
     const [, url] = /metrics at (\S+)/.exec(cluster.logOf(id)) ?? []
     if (url === undefined) throw new Error(`${id} has no metrics`)
-    const answer = await fetch(url)
-    await answer.text()
-    if (!answer.ok) throw new Error(`${url}: ${answer.status}`)
+    const response = await fetch(url)
+    await response.text()
+    if (!response.ok) throw new Error(`${url}: ${response.status}`)
   }
 }

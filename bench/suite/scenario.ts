@@ -7,7 +7,7 @@
  * Figures by name, such as `p99Ms`, `acknowledgedPerSecond` or `residentBytes`. NaN means that
  * there is no value.
  */
-export type Figures = Readonly<Record<string, number>>
+export type MetricsSnapshot = Readonly<Record<string, number>>
 
 /** One row of a table, and one point of every plot. */
 export interface Point {
@@ -17,7 +17,7 @@ export interface Point {
   readonly at: number
   /** The same value as a text for the table. */
   readonly label: string
-  readonly figures: Figures
+  readonly figures: MetricsSnapshot
 }
 
 /** A plot with one curve for each group and figure. */
@@ -38,7 +38,7 @@ export interface Outcome {
   readonly plots: readonly Plot[]
   readonly points: readonly Point[]
   /** Ratios of two figures of this run, which can be compared between days. Higher is better. */
-  readonly ratios: Figures
+  readonly ratios: MetricsSnapshot
 }
 
 export interface Effort {

@@ -7,7 +7,7 @@ export interface BadInput {
   readonly bytes: Buffer
 }
 
-export interface RefusedRequest extends BadInput {
+export interface RejectedRequest extends BadInput {
   readonly code: number
 }
 
@@ -44,7 +44,7 @@ export const NO_FRAMES: readonly BadInput[] = [
   },
 ]
 
-export const UNKNOWN_CODE: RefusedRequest = {
+export const UNKNOWN_CODE: RejectedRequest = {
   name: 'an unknown code',
   bytes: frame(header(31_999)),
   code: ResponseCode.REQUEST_CODE_NOT_SUPPORTED,
@@ -59,55 +59,55 @@ function send(fields: Record<string, unknown>, body: Buffer = ONE_BYTE, code: nu
   return frame(header(code, sendExt(fields)), { body })
 }
 
-function refused(name: string, bytes: Buffer, code: number): RefusedRequest {
+function rejected(name: string, bytes: Buffer, code: number): RejectedRequest {
   return { name, bytes, code }
 }
 
 /** Complete frames with requests that a broker must refuse. */
-export const REFUSED_REQUESTS: readonly RefusedRequest[] = [
+export const REJECTED_REQUESTS: readonly RejectedRequest[] = [
   UNKNOWN_CODE,
-  refused('a send without fields', frame(header(SEND)), ResponseCode.SYSTEM_ERROR),
-  refused('a queue id that is text', send({ e: 'y' }), ResponseCode.SYSTEM_ERROR),
-  refused('a flag that is an object', send({ h: {} }), ResponseCode.SYSTEM_ERROR),
-  refused(
+  rejected('a send without fields', frame(header(SEND)), ResponseCode.SYSTEM_ERROR),
+  rejected('a queue id that is text', send({ e: 'y' }), ResponseCode.SYSTEM_ERROR),
+  rejected('a flag that is an object', send({ h: {} }), ResponseCode.SYSTEM_ERROR),
+  rejected(
     'a pull without fields',
     frame(header(RequestCode.PULL_MESSAGE)),
     ResponseCode.SYSTEM_ERROR,
   ),
-  refused('a topic with a slash', send({ b: 'bad/topic' }), ResponseCode.INVALID_PARAMETER),
-  refused('a topic of 200 letters', send({ b: 't'.repeat(200) }), ResponseCode.INVALID_PARAMETER),
-  refused(
+  rejected('a topic with a slash', send({ b: 'bad/topic' }), ResponseCode.INVALID_PARAMETER),
+  rejected('a topic of 200 letters', send({ b: 't'.repeat(200) }), ResponseCode.INVALID_PARAMETER),
+  rejected(
     "the group's own topic",
     send({ b: 'rmq_sys_RINGLEDGER_STATE' }),
     ResponseCode.NO_PERMISSION,
   ),
-  refused('a queue that is not there', send({ e: '99' }), ResponseCode.INVALID_PARAMETER),
-  refused(
+  rejected('a queue that is not there', send({ e: '99' }), ResponseCode.INVALID_PARAMETER),
+  rejected(
     'a body over the limit',
     send({}, Buffer.alloc(5 * 1024 * 1024)),
     ResponseCode.MESSAGE_ILLEGAL,
   ),
-  refused(
+  rejected(
     'properties over the limit',
     send({ i: `k\u0001${'v'.repeat(40_000)}` }),
     ResponseCode.MESSAGE_ILLEGAL,
   ),
-  refused(
+  rejected(
     'a batch of nonsense',
     send({ m: 'true' }, hex('ffffffff0011223344'), BATCH),
     ResponseCode.MESSAGE_ILLEGAL,
   ),
-  refused(
+  rejected(
     'a heartbeat that is no JSON',
     frame(header(RequestCode.HEART_BEAT), { body: Buffer.from('{{{') }),
     ResponseCode.SYSTEM_ERROR,
   ),
-  refused(
+  rejected(
     'a heartbeat nested 100,000 deep',
     frame(header(RequestCode.HEART_BEAT), { body: Buffer.from('['.repeat(100_000)) }),
     ResponseCode.SYSTEM_ERROR,
   ),
-  refused(
+  rejected(
     'a lock request that is a list',
     frame(header(RequestCode.LOCK_BATCH_MQ), { body: Buffer.from('[]') }),
     ResponseCode.SYSTEM_ERROR,

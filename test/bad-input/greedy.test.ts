@@ -73,10 +73,10 @@ test('a client that never reads its answers blocks only itself', LIMITS, async (
   const hundred = Buffer.concat(Array.from({ length: 100 }, () => pull))
   // Ends when the broker takes no more requests or has closed; what was not sent stays in this
   // process.
-  const refused = once(socket, 'close').then(() => true)
+  const rejected = once(socket, 'close').then(() => true)
   while (socket.write(hundred)) {
     const written = new Promise<boolean>((resolve) => socket.write('', () => resolve(false)))
-    if (await Promise.race([refused, written])) break
+    if (await Promise.race([rejected, written])) break
   }
   await leader.end(128 * MIB)
   socket.destroy()

@@ -4,7 +4,7 @@ import { STEADY_LEADER, useCluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import { audit, NOTHING_WRONG } from '../load/audit.ts'
 import { Soak } from '../load/soak.ts'
-import { NO_FRAMES, REFUSED_REQUESTS, UNKNOWN_CODE } from './frames.ts'
+import { NO_FRAMES, REJECTED_REQUESTS, UNKNOWN_CODE } from './frames.ts'
 import { exchange } from './raw.ts'
 
 const cluster = useCluster({ nodes: 3, settings: STEADY_LEADER })
@@ -38,7 +38,7 @@ test('bytes that are no frame close the connection and give one line in the log'
 
 test("a request that cannot be served is answered with RocketMQ's response code", async () => {
   const leader = cluster().addressOf(await cluster().leader())
-  for (const { name, bytes, code } of REFUSED_REQUESTS) {
+  for (const { name, bytes, code } of REJECTED_REQUESTS) {
     const { answer } = await exchange(leader, bytes)
     assert.equal(answer?.code, code, `${name}: ${answer?.remark}`)
     assert.notEqual(answer?.remark, '', name)
@@ -51,7 +51,7 @@ test('other clients are not affected', async (context) => {
   const { nameServer } = cluster()
   const leader = await cluster().leader()
   const soak = new Soak({ nameServer, topic: 'Unaffected', patient: true })
-  const inputs = [...NO_FRAMES, ...REFUSED_REQUESTS]
+  const inputs = [...NO_FRAMES, ...REJECTED_REQUESTS]
   await soak.record.more(100)
   for (const { bytes } of inputs) await exchange(cluster().addressOf(leader), bytes)
   for (const { bytes } of inputs) await exchange(nameServer, bytes)

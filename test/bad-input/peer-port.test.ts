@@ -15,7 +15,7 @@ const TIMES = 4
 const cluster = useCluster({ nodes: 3, settings: STEADY_LEADER })
 
 /** Starts a node that connects to `target`, and resolves with what its log says about it. */
-async function refusalOf(context: TestContext, group: string, target: string): Promise<string> {
+async function rejectionOf(context: TestContext, group: string, target: string): Promise<string> {
   const [host = '', port = ''] = cluster().peerAddressOf(target).split(':')
   let said: (line: string) => void
   const line = new Promise<string>((resolve) => {
@@ -62,8 +62,8 @@ test('garbage closes the connection and gives one line in the log for each kind'
 
 test('a node of another group, or one that the group does not know, is refused', async (context) => {
   const leader = await cluster().leader()
-  assert.match(await refusalOf(context, 'Other', leader), /group Other|belongs to group/)
-  assert.match(await refusalOf(context, BROKER_NAME, leader), /n9 is not among/)
+  assert.match(await rejectionOf(context, 'Other', leader), /group Other|belongs to group/)
+  assert.match(await rejectionOf(context, BROKER_NAME, leader), /n9 is not among/)
 })
 
 test('a node finds its group while strangers keep connections to its ports', async (context) => {

@@ -65,7 +65,7 @@ async function running(context: TestContext, store: string): Promise<[Node, OwnP
   return [settings, broker]
 }
 
-function assertRefused({ code, stderr }: CommandResult, reason: RegExp): void {
+function assertRejected({ code, stderr }: CommandResult, reason: RegExp): void {
   assert.equal(code, 1, stderr)
   assert.match(stderr, reason)
   assert.equal(stderr.trimEnd().split('\n').length, 1, `one line, not\n${stderr}`)
@@ -77,32 +77,32 @@ for (const which of ['listenPort', 'peerPort'] as const) {
     const holder = createServer()
     context.after(() => holder.close())
     await new Promise<void>((resolve) => holder.listen(broken[which], '127.0.0.1', resolve))
-    assertRefused(await start(broken), new RegExp(`port ${broken[which]} on 127.0.0.1 is in use`))
+    assertRejected(await start(broken), new RegExp(`port ${broken[which]} on 127.0.0.1 is in use`))
   })
 }
 
 test('a store can be used by one process only', async (context) => {
   const [first] = await running(context, 'shared')
   const second = { ...(await node('other')), store: first.store }
-  assertRefused(await start(second), /the store is in use: .* is held by process \d+/)
+  assertRejected(await start(second), /the store is in use: .* is held by process \d+/)
 })
 
 test('a directory that cannot be created is named', async () => {
   const file = join(directory, 'a-file')
   writeFileSync(file, '')
-  assertRefused(await start(await node('a-file/store')), /a-file\/store.* failed: ENOTDIR/)
+  assertRejected(await start(await node('a-file/store')), /a-file\/store.* failed: ENOTDIR/)
 })
 
 test('a node without a readable term and vote does not start', async (context) => {
   const [good, broker] = await running(context, 'good')
   await broker.end('SIGTERM')
-  for (const [name, damage] of [
+  for (const [name, corruption] of [
     ['garbage', 'x'.repeat(9000)],
     ['empty', ''],
   ] as const) {
     const broken = await node(name)
     cpSync(good.store, broken.store, { recursive: true })
-    writeFileSync(join(broken.store, 'dledger-n0/ringledger-hardstate'), damage)
-    assertRefused(await start(broken), /neither copy of the term and vote in .* is readable/)
+    writeFileSync(join(broken.store, 'dledger-n0/ringledger-hardstate'), corruption)
+    assertRejected(await start(broken), /neither copy of the term and vote in .* is readable/)
   }
 })

@@ -15,7 +15,7 @@ const SOME = 200
 const MIB = 1024 * 1024
 const DISK_BYTES = 128 * MIB
 const MINIMUM_FREE_BYTES = 16 * MIB
-const REFUSAL = 'code 14 service not available now, the disk is full'
+const REJECTION = 'code 14 service not available now, the disk is full'
 const OPTIONS = { skip: cannotMount() }
 
 const disks = new SmallDisks(DISK_BYTES)
@@ -38,14 +38,14 @@ const cluster = useCluster({
  * What its last run left in its files decides whether it needs more. It is not running afterwards.
  */
 async function startsOrSaysWhatItNeeds(id: string): Promise<void> {
-  const refusal = await cluster()
+  const rejection = await cluster()
     .restart(id)
     .then(
       () => undefined,
       (error: Error) => error,
     )
-  if (refusal !== undefined) {
-    assert.match(refusal.message, /the disk of \S+ is full, .*: free them and start/)
+  if (rejection !== undefined) {
+    assert.match(rejection.message, /the disk of \S+ is full, .*: free them and start/)
     return
   }
   await saysFull(id, true)
@@ -57,8 +57,8 @@ function diskOf(id: string): string {
 }
 
 async function runtimeInfo(id: string): Promise<Record<string, string>> {
-  const answer = await ask(cluster().addressOf(id), { code: RequestCode.GET_BROKER_RUNTIME_INFO })
-  return (parseJsonBody(answer.body) as { table: Record<string, string> }).table
+  const response = await ask(cluster().addressOf(id), { code: RequestCode.GET_BROKER_RUNTIME_INFO })
+  return (parseJsonBody(response.body) as { table: Record<string, string> }).table
 }
 
 /** Resolves when the node itself reports it. */
@@ -164,7 +164,7 @@ test(
     const soak = await startSoak('AllFull', context)
     for (const id of cluster().ids) disks.fill(diskOf(id), MINIMUM_FREE_BYTES / 2)
     for (const id of cluster().ids) await saysFull(id, true)
-    await eventually(async () => soak.record.failures.has(REFUSAL) || undefined, {
+    await eventually(async () => soak.record.failures.has(REJECTION) || undefined, {
       what: 'a refusal that names the cause',
     })
     assert.deepEqual(await audit(cluster().nameServer, written), NOTHING_WRONG, 'reads go on')

@@ -10,7 +10,7 @@ import { Soak } from '../load/soak.ts'
 
 /** Acknowledgements that show that the group works. */
 const SOME = 200
-const ANSWER_LIMIT_MS = 60_000
+const RESPONSE_LIMIT_MS = 60_000
 const cluster = useCluster({ nodes: 3 })
 
 function startSoak(topic: string): Soak {
@@ -29,11 +29,11 @@ async function sendSome(
   topic: string,
   run: number = newRun(),
 ): Promise<number[]> {
-  const answers = Array.from({ length: SOME }, (_, sequence) => {
+  const responses = Array.from({ length: SOME }, (_, sequence) => {
     const body = loadBody(run, sequence, 256)
-    return client.request(sendRequest(topic, sequence % 4, body), ANSWER_LIMIT_MS)
+    return client.request(sendRequest(topic, sequence % 4, body), RESPONSE_LIMIT_MS)
   })
-  return (await Promise.all(answers)).map(({ code }) => code)
+  return (await Promise.all(responses)).map(({ code }) => code)
 }
 
 test('kill -9 of the leader, and of the next one, loses nothing', async (context) => {
@@ -58,12 +58,12 @@ test('a leader that was stopped acknowledges only what the next one has stored',
   await cluster().kill(leader, 'SIGSTOP')
   await soak.record.more(SOME)
   const run = newRun()
-  const answers = sendSome(loyal, 'StopLeader', run)
+  const responses = sendSome(loyal, 'StopLeader', run)
   // Writes of the next term are acknowledged now. The stopped leader will find its own in its
   // socket.
   await soak.record.more(SOME)
   await cluster().kill(leader, 'SIGCONT')
-  const codes = await answers
+  const codes = await responses
   await cluster().whole()
   await loyal.close()
   const stored = new Set<number | undefined>()

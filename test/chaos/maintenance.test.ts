@@ -93,10 +93,10 @@ test('a leader that stops answers its waiting pulls first', async () => {
   // Answered behind the pulls, on the same connection.
   await client.request({ code: RequestCode.GET_BROKER_RUNTIME_INFO }, 10_000)
   await cluster().kill(leader, 'SIGTERM')
-  const answers = await Promise.all(pulls)
+  const responses = await Promise.all(pulls)
   const again = ResponseCode.PULL_RETRY_IMMEDIATELY
   assert.deepEqual(
-    answers.map((answer) => answer.code),
+    responses.map((response) => response.code),
     [again, again, again],
   )
   client.close()

@@ -54,8 +54,8 @@ function asked(id: string, request: Parameters<typeof ask>[1]): Promise<Remoting
 }
 
 async function runtimeInfo(id: string): Promise<Record<string, string>> {
-  const answer = await asked(id, { code: RequestCode.GET_BROKER_RUNTIME_INFO })
-  return (parseJsonBody(answer.body) as { table: Record<string, string> }).table
+  const response = await asked(id, { code: RequestCode.GET_BROKER_RUNTIME_INFO })
+  return (parseJsonBody(response.body) as { table: Record<string, string> }).table
 }
 
 async function firstPosition(id: string): Promise<number> {

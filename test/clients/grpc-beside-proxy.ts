@@ -28,7 +28,7 @@ const CONNECTIONS = 4
 const UNANSWERED = 256
 const CONSUMERS = 64
 const BODY = Buffer.alloc(1_024, 'x')
-const ANSWER_BYTES = 64 * 1_024
+const RESPONSE_BYTES = 64 * 1_024
 const EMPTY_POLL_MS = 1_000
 /** Messages that are there at once, and more, so that nobody waits for the last one. */
 const PORTION = 20_000
@@ -36,7 +36,7 @@ const REST = 480
 const BROKERS_WARM_SECONDS = 5
 const PROXY_JVM = ['-Xms1g', '-Xmx1g']
 
-interface Figures {
+interface MetricsSnapshot {
   readonly perSecond: number
   readonly processorUs: number
 }
@@ -51,13 +51,13 @@ function costOf({ pids }: Way): number {
   return pids.reduce((sum, pid) => sum + processorUs(pid), 0)
 }
 
-function say(way: Way, what: string, { perSecond, processorUs }: Figures): void {
+function say(way: Way, what: string, { perSecond, processorUs }: MetricsSnapshot): void {
   const cost = `${processorUs.toFixed(1)} µs of processor each`
   process.stdout.write(`${way.name}: ${Math.round(perSecond)} ${what} a second, ${cost}\n`)
 }
 
 /** Sends for so long, each answer starting the next message. */
-async function send(way: Way, seconds: number): Promise<Figures> {
+async function send(way: Way, seconds: number): Promise<MetricsSnapshot> {
   const clients = await Promise.all(
     Array.from({ length: CONNECTIONS }, async (_, at) => {
       const client = await GrpcLoadClient.open(way.endpoint, `sender-${at}`)
@@ -116,7 +116,7 @@ async function consume(
   let consumed: Consumed | undefined
   await Promise.all(
     clients.map(async (client) => {
-      const room = Buffer.allocUnsafeSlow(ANSWER_BYTES)
+      const room = Buffer.allocUnsafeSlow(RESPONSE_BYTES)
       while (consumed === undefined) {
         const messages = messagesIn(await client.call('ReceiveMessage', request, room))
         if (messages.length === 0) continue
@@ -132,7 +132,7 @@ async function consume(
 }
 
 /** In portions that the brokers have in memory, as for consumers that keep up. */
-async function receive(way: Way, broker: Way, messages: number): Promise<Figures> {
+async function receive(way: Way, broker: Way, messages: number): Promise<MetricsSnapshot> {
   const group = `group-${way.name}`
   const clients = await join(way, group)
   const portions = Math.ceil(messages / PORTION)
@@ -153,7 +153,7 @@ async function receive(way: Way, broker: Way, messages: number): Promise<Figures
   }
 }
 
-function compare(what: string, their: Figures, our: Figures): void {
+function compare(what: string, their: MetricsSnapshot, our: MetricsSnapshot): void {
   const [rate, cost] = [our.perSecond / their.perSecond, their.processorUs / our.processorUs]
   process.stdout.write(
     `${what}: ${rate.toFixed(1)} times the rate, 1/${cost.toFixed(1)} of the processor time\n`,
@@ -177,13 +177,16 @@ async function measure({ seconds, warmSeconds, messages, only }: Options): Promi
     const brokers = cluster.ids.map((id) => cluster.pidOf(id))
     const theirs = { name: 'proxy', endpoint: proxy.endpoint, pids: [proxy.pid, ...brokers] }
     const ours = { name: 'brokers', endpoint: leader, pids: brokers }
-    const both = async (what: string, run: (way: Way) => Promise<Figures>): Promise<void> => {
-      const figures: Figures[] = []
+    const both = async (
+      what: string,
+      run: (way: Way) => Promise<MetricsSnapshot>,
+    ): Promise<void> => {
+      const figures: MetricsSnapshot[] = []
       for (const way of [theirs, ours]) {
         figures.push(await run(way))
-        say(way, what, figures.at(-1) as Figures)
+        say(way, what, figures.at(-1) as MetricsSnapshot)
       }
-      compare(what, ...(figures as [Figures, Figures]))
+      compare(what, ...(figures as [MetricsSnapshot, MetricsSnapshot]))
     }
     if (only !== 'receives') {
       await both('messages sent', async (way) => {

@@ -249,8 +249,8 @@ test("Apache's mqadmin and ours say the same", { skip }, async (context) => {
 
   for (const [command, look, expected] of CHANGES) {
     await context.test(command, async () => {
-      const answer = await theirs(...wordsOf(command, 'Theirs'))
-      assert.doesNotMatch(answer, /Exception/)
+      const response = await theirs(...wordsOf(command, 'Theirs'))
+      assert.doesNotMatch(response, /Exception/)
       assert.doesNotMatch(await own(...wordsOf(command, 'Ours')), /exit/)
       const shown: string[] = []
       for (const name of ['Theirs', 'Ours']) {

@@ -55,9 +55,9 @@ test('an open group becomes protected node by node, and its clients go on', asyn
   await assert.rejects(send(), /code 16/)
   await send(SHOP)
   const question = { code: RequestCode.GET_MAX_OFFSET, ext: { topic: TOPIC, queueId: '0' } }
-  const answer = await ask(cluster().addressOf(await cluster().leader()), signed(question, ADMIN))
+  const response = await ask(cluster().addressOf(await cluster().leader()), signed(question, ADMIN))
   // A send whose answer was lost is repeated.
-  assert.ok(Number(answer.ext.offset) >= 3 + 2 * cluster().ids.length)
+  assert.ok(Number(response.ext.offset) >= 3 + 2 * cluster().ids.length)
   // From the second send on, the thread with the socket decides by itself.
   for (let count = 0; count < 5; count++) await send(SHOP)
   await assert.rejects(send({ ...SHOP, secretKey: 'guess' }), /code 16/)

@@ -113,7 +113,7 @@ function questions(topic: string, group: string): Question[] {
 }
 
 /** Why the broker refuses it; empty when the request came to its handler, whatever that says. */
-async function refusal(question: Question, credentials?: Credentials): Promise<string> {
+async function rejection(question: Question, credentials?: Credentials): Promise<string> {
   const body = Buffer.from(question.body ?? '')
   const address = cluster().addressOf('n0')
   try {
@@ -140,8 +140,8 @@ async function own(...words: string[]): Promise<string> {
 
 async function stored(topic: string): Promise<number> {
   const request = { code: RequestCode.GET_MAX_OFFSET, ext: { topic, queueId: '0' } }
-  const answer = await ask(cluster().addressOf('n0'), signed(request, BOSS))
-  return Number(answer.ext.offset)
+  const response = await ask(cluster().addressOf('n0'), signed(request, BOSS))
+  return Number(response.ext.offset)
 }
 
 /** Which of two missing rights is told first depends on the order of Java's tables. */
@@ -155,7 +155,7 @@ test("every question gets the answer of RocketMQ's own access control", { skip }
       const { code, ext, body } = question
       const asked = { ...ext, code, ...(body && { body }), ...(user && secret && { user, secret }) }
       const { reason } = await oldAcl().call('check', asked)
-      const ours = withoutName(await refusal(question, credentials))
+      const ours = withoutName(await rejection(question, credentials))
       const what = `${user} asks ${code} about ${topic} and ${group}`
       assert.equal(ours, withoutName(String(reason)), what)
       reasons.push(ours)
@@ -171,8 +171,8 @@ test("every question gets the answer of RocketMQ's own access control", { skip }
       await Promise.all(asked)
     }
   }
-  const refused = reasons.filter((reason) => reason !== '').length
-  assert.ok(refused > 200 && reasons.length - refused > 200, `${refused} of ${reasons.length}`)
+  const rejected = reasons.filter((reason) => reason !== '').length
+  assert.ok(rejected > 200 && reasons.length - rejected > 200, `${rejected} of ${reasons.length}`)
 })
 
 test('a client of RocketMQ 4 may do what its account may, also after the change to users', {

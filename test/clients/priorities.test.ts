@@ -33,11 +33,11 @@ test('a push consumer gets waiting messages of a high priority first', {
         .map(([name, value]) => `${name}\u0001${value}\u0002`)
         .join('')
       const ext = { a: 'P', b: topic, c: 'TBW102', d: '4', e: '0', f: '0', g: '1', h: '0', i }
-      const answer = await client.request(
+      const response = await client.request(
         { code: RequestCode.SEND_MESSAGE_V2, ext, body: Buffer.from(`key-${number}`) },
         10_000,
       )
-      assert.equal(answer.code, ResponseCode.SUCCESS, answer.remark)
+      assert.equal(response.code, ResponseCode.SUCCESS, response.remark)
     }
   })
   await driver().call('join', { topic, group: newName('group'), member: 'one' })

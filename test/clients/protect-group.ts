@@ -25,7 +25,7 @@ const FIRST_USERS: Settings = {
   }),
   innerClientAuthenticationCredentials: JSON.stringify(NODE),
 }
-const RIGHTS: Settings = { authenticationEnabled: 'true', authorizationEnabled: 'true' }
+const PERMISSIONS: Settings = { authenticationEnabled: 'true', authorizationEnabled: 'true' }
 const ONLY_TLS: Settings = { 'tls.server.mode': 'enforcing' }
 const TOPIC = 'Orders'
 const GROUP = 'shop-group'
@@ -74,10 +74,10 @@ export async function protectGroup(
     load.speakTls()
     await load.more(BETWEEN)
     if (inSteps) {
-      await restart('signatures and rights', RIGHTS)
+      await restart('signatures and rights', PERMISSIONS)
       await restart('only TLS', ONLY_TLS)
     } else {
-      await restart('everything', { ...RIGHTS, ...ONLY_TLS })
+      await restart('everything', { ...PERMISSIONS, ...ONLY_TLS })
     }
     await check(cluster.addressOf(await cluster.leader()))
     return { steps, ...(await load.stop()) }

@@ -59,8 +59,8 @@ async function hasMessages(address) {
     async () => {
       const queues = Array.from({ length: QUEUES }, (_, id) => ({ topic: TOPIC, queueId: `${id}` }))
       const code = RequestCode.GET_MAX_OFFSET
-      const answers = await Promise.all(queues.map((ext) => ask(address, { code, ext })))
-      return answers.some(({ ext }) => Number(ext.offset) > 0) || undefined
+      const responses = await Promise.all(queues.map((ext) => ask(address, { code, ext })))
+      return responses.some(({ ext }) => Number(ext.offset) > 0) || undefined
     },
     { what: 'messages on the second group' },
   )

@@ -129,10 +129,10 @@ export class SignedLoad {
   }
 
   async #ask(link: RemotingClient, request: Request): Promise<RemotingCommand> {
-    const answer = await link.request(signed(request, this.#options.credentials), TIMEOUT_MS)
-    const isDone = answer.code === ResponseCode.SUCCESS
-    if (isDone || answer.code === ResponseCode.PULL_NOT_FOUND) return answer
-    throw new Error(`code ${answer.code} ${answer.remark ?? ''}`)
+    const response = await link.request(signed(request, this.#options.credentials), TIMEOUT_MS)
+    const isDone = response.code === ResponseCode.SUCCESS
+    if (isDone || response.code === ResponseCode.PULL_NOT_FOUND) return response
+    throw new Error(`code ${response.code} ${response.remark ?? ''}`)
   }
 
   async #read(link: RemotingClient, queueId: number, missing: Set<string>): Promise<void> {

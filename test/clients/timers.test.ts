@@ -34,8 +34,8 @@ async function recall(
   { prefix, sent }: { prefix: string; sent: Timed[] },
   every: number,
 ): Promise<Timed[]> {
-  const answer = await java().call('recall', { topic, prefix, every })
-  assert.equal(answer.recalled, Math.ceil(sent.length / every))
+  const response = await java().call('recall', { topic, prefix, every })
+  assert.equal(response.recalled, Math.ceil(sent.length / every))
   return sent.filter((_, index) => index % every !== 0)
 }
 

@@ -111,10 +111,10 @@ test('brokers demand certificates one by one, and one is killed, while a client 
   const program = join(ROOT, 'packages/cli/bin/mqadmin.mjs')
   const status = ['brokerStatus', '-b', cluster().addressOf(next)]
   const env = { ...process.env, JAVA_OPT: `-Dtls.enable=true ${ownConnections.join(' ')}` }
-  const answered = await runCommand(process.execPath, [program, ...status], { env })
-  assert.equal(answered.code, 0, answered.stderr)
-  const refused = await runCommand(process.execPath, [program, ...status])
-  assert.match(refused.stderr, /perhaps it demands TLS/)
+  const responded = await runCommand(process.execPath, [program, ...status], { env })
+  assert.equal(responded.code, 0, responded.stderr)
+  const rejected = await runCommand(process.execPath, [program, ...status])
+  assert.match(rejected.stderr, /perhaps it demands TLS/)
   const stranger = newDriver(context, cluster(), (home) => secureClient(home, 'stranger'))
   const trying = produce(stranger, { topic, mode: 'sync', count: 1 }).catch(() => 'ended')
   await eventually(

@@ -86,20 +86,20 @@ test('users of a protected group', { skip }, async (t) => {
     const user = ['-u', SHOP.user, '-p', SHOP.secret, '-t', 'Normal']
     const created = await real('createUser', ...onCluster, ...user)
     assert.equal(created.match(/create user to \S+ success/g)?.length, 3, created)
-    const rights = ['-a', 'Pub,Sub', '-d', 'Allow', '-s', `User:${SHOP.user}`]
+    const permissions = ['-a', 'Pub,Sub', '-d', 'Allow', '-s', `User:${SHOP.user}`]
     const granted = await real(
       'createAcl',
       ...onCluster,
       ...['-r', `Topic:${TOPIC},Group:${GROUP}`],
-      ...rights,
+      ...permissions,
     )
     assert.match(granted, /create acl to \S+ success/)
     assert.match(await real('listUser', ...onCluster), /shop +\S+ +Normal +enable/)
     const [from = '', to = ''] = cluster().ids.map((id) => cluster().addressOf(id))
     const copied = await real('copyUser', '-f', from, '-t', to, '-u', SHOP.user)
     assert.match(copied, /copy user of shop from \S+ to \S+ success/)
-    const copiedRights = await real('copyAcl', '-f', from, '-t', to, '-s', `User:${SHOP.user}`)
-    assert.match(copiedRights, /copy acl of User:shop from \S+ to \S+ success/)
+    const copiedPermissions = await real('copyAcl', '-f', from, '-t', to, '-s', `User:${SHOP.user}`)
+    assert.match(copiedPermissions, /copy acl of User:shop from \S+ to \S+ success/)
     const shown = await own('listAcl', ...onCluster)
     assert.match(shown, /User:shop +Topic:Orders +Pub,Sub +Allow/)
     assert.doesNotMatch(await own('listUser', ...onCluster, '--json'), /secret/)

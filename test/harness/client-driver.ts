@@ -11,7 +11,7 @@ import type { Delivery, Sent } from './messages.ts'
 const LIMIT_MS = 240_000
 
 export type Arguments = Readonly<Record<string, string | number | boolean>>
-export type Answer = Readonly<Record<string, string | number>>
+export type Response = Readonly<Record<string, string | number>>
 
 export interface Program {
   readonly command: string
@@ -20,11 +20,11 @@ export interface Program {
 }
 
 interface Call {
-  resolve(answer: Answer): void
+  resolve(response: Response): void
   reject(error: Error): void
 }
 
-type Line = Answer & { readonly event?: string; readonly id?: string; readonly error?: string }
+type Line = Response & { readonly event?: string; readonly id?: string; readonly error?: string }
 
 export class ClientDriver {
   /** Every message that a consumer of this process got, in the order in which it was reported. */
@@ -51,7 +51,7 @@ export class ClientDriver {
    * Resolves with the answer.
    * @throws Error with the client's message
    */
-  call(command: string, values: Arguments = {}): Promise<Answer> {
+  call(command: string, values: Arguments = {}): Promise<Response> {
     return this.say(
       command,
       Object.entries(values).map(([name, value]) => `${name}=${value}`),
@@ -59,7 +59,7 @@ export class ClientDriver {
   }
 
   /** Like call, with arguments of any form that have no blanks in them. */
-  say(command: string, words: readonly string[]): Promise<Answer> {
+  say(command: string, words: readonly string[]): Promise<Response> {
     const id = String(++this.#lastId)
     return this.#limited(`${command} ${words.join(' ')}`, (resolve, reject) => {
       this.#calls.set(id, { resolve, reject })
@@ -125,7 +125,7 @@ export class ClientDriver {
     const line = JSON.parse(text) as Line
     if (line.event === 'got') this.deliveries.push(line as unknown as Delivery)
     else if (line.event === 'sent') this.#onSent(line as unknown as Sent)
-    else if (line.id !== undefined) this.#onAnswer(line.id, line)
+    else if (line.id !== undefined) this.#onResponse(line.id, line)
     const looks = this.#looks
     this.#looks = []
     for (const look of looks) look()
@@ -138,7 +138,7 @@ export class ClientDriver {
     this.#lastSentMs = nowMs
   }
 
-  #onAnswer(id: string, line: Line): void {
+  #onResponse(id: string, line: Line): void {
     const call = this.#calls.get(id)
     this.#calls.delete(id)
     if (line.error === undefined) call?.resolve(line)

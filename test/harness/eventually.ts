@@ -28,11 +28,11 @@ export function eventually<T>(
   return new Promise((resolve, reject) => {
     const again = async (): Promise<void> => {
       let last: unknown
-      const answer = await look().catch((error: unknown) => {
+      const response = await look().catch((error: unknown) => {
         last = error
         return undefined
       })
-      if (answer !== undefined) resolve(answer)
+      if (response !== undefined) resolve(response)
       else if (performance.now() > endMs) {
         reject(new Error(`${what}: not after ${limitMs} ms`, { cause: last }))
       } else setTimeout(again, pauseMs)

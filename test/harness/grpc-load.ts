@@ -43,7 +43,7 @@ interface Repeated {
 }
 
 interface Waiting {
-  readonly resolve: (answer: Buffer) => void
+  readonly resolve: (response: Buffer) => void
   readonly reject: (error: Error) => void
   bytes: Buffer
   sizeBytes: number
@@ -264,8 +264,8 @@ export class GrpcLoadClient {
     else if (type === FrameType.RST_STREAM) waiting?.reject(new Error('the call was reset'))
     else if (type === FrameType.SETTINGS || type === FrameType.PING) {
       if ((flags & FrameFlag.ACK) !== 0) return
-      const answer = type === FrameType.PING ? payload : NO_BYTES
-      this.#write(frame(type, FrameFlag.ACK, 0, Buffer.from(answer)))
+      const response = type === FrameType.PING ? payload : NO_BYTES
+      this.#write(frame(type, FrameFlag.ACK, 0, Buffer.from(response)))
     }
     const carriesEnd = type === FrameType.DATA || type === FrameType.HEADERS
     if (!carriesEnd || (flags & FrameFlag.END_STREAM) === 0) return
@@ -287,11 +287,11 @@ export class GrpcLoadClient {
   }
 }
 
-function append(answer: Waiting, part: Buffer): void {
-  const { bytes, sizeBytes } = answer
+function append(response: Waiting, part: Buffer): void {
+  const { bytes, sizeBytes } = response
   if (sizeBytes + part.length <= bytes.length) part.copy(bytes, sizeBytes)
-  else answer.bytes = Buffer.concat([bytes.subarray(0, sizeBytes), part])
-  answer.sizeBytes += part.length
+  else response.bytes = Buffer.concat([bytes.subarray(0, sizeBytes), part])
+  response.sizeBytes += part.length
 }
 
 const sharedWriter = new MessageWriter()
@@ -371,8 +371,8 @@ export function ackRequest(topic: string, group: string, messages: readonly Got[
 }
 
 /** The status of an answer. */
-export function codeOf(answer: Buffer, start = 0, end: number = answer.length): number {
-  const fields = new Fields(answer, start + 5, end)
+export function codeOf(response: Buffer, start = 0, end: number = response.length): number {
+  const fields = new Fields(response, start + 5, end)
   while (fields.next()) {
     if (fields.number !== 1) continue
     const status = fields.inside()
@@ -382,12 +382,12 @@ export function codeOf(answer: Buffer, start = 0, end: number = answer.length): 
 }
 
 /** The messages in the answer to a receive. */
-export function messagesIn(answer: Buffer): Got[] {
+export function messagesIn(response: Buffer): Got[] {
   const found: Got[] = []
-  for (let at = 0; at < answer.length; ) {
+  for (let at = 0; at < response.length; ) {
     const start = at + 5
-    at = start + answer.readUInt32BE(at + 1)
-    const fields = new Fields(answer, start, at)
+    at = start + response.readUInt32BE(at + 1)
+    const fields = new Fields(response, start, at)
     while (fields.next()) if (fields.number === 2) found.push(gotIn(fields.inside()))
   }
   return found

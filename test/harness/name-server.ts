@@ -27,9 +27,9 @@ export async function ask(
   const client = new RemotingClient({ connectTimeoutMs: CONNECT_TIMEOUT_MS })
   await client.connect(address)
   try {
-    const answer = await client.request(request, TIMEOUT_MS)
-    if (answer.code === ResponseCode.SUCCESS) return answer
-    throw new Error(`${address}: code ${answer.code} ${answer.remark ?? ''}`)
+    const response = await client.request(request, TIMEOUT_MS)
+    if (response.code === ResponseCode.SUCCESS) return response
+    throw new Error(`${address}: code ${response.code} ${response.remark ?? ''}`)
   } finally {
     client.close()
   }
@@ -69,8 +69,8 @@ export async function brokerIds(
   nameServer: string,
   brokerName: string,
 ): Promise<Map<number, string>> {
-  const answer = await ask(nameServer, { code: RequestCode.GET_BROKER_CLUSTER_INFO })
-  const info = parseJsonBody(answer.body) as Partial<ClusterInfo>
+  const response = await ask(nameServer, { code: RequestCode.GET_BROKER_CLUSTER_INFO })
+  const info = parseJsonBody(response.body) as Partial<ClusterInfo>
   const addresses = info.brokerAddrTable?.[brokerName]?.brokerAddrs ?? {}
   return new Map(Object.entries(addresses).map(([id, address]) => [Number(id), String(address)]))
 }
@@ -81,18 +81,21 @@ export async function routeOf(
   topic: string,
   brokerName: string,
 ): Promise<Record<string, string>> {
-  const answer = await ask(nameServer, { code: RequestCode.GET_ROUTEINFO_BY_TOPIC, ext: { topic } })
-  const { brokerDatas } = parseJsonBody(answer.body) as TopicRouteData
+  const response = await ask(nameServer, {
+    code: RequestCode.GET_ROUTEINFO_BY_TOPIC,
+    ext: { topic },
+  })
+  const { brokerDatas } = parseJsonBody(response.body) as TopicRouteData
   return brokerDatas.find((broker) => broker.brokerName === brokerName)?.brokerAddrs ?? {}
 }
 
 /** The leader according to the route of a topic; undefined while there is none. */
 export async function leaderOf(nameServer: string, topic: string): Promise<string | undefined> {
-  const answer = await ask(nameServer, {
+  const response = await ask(nameServer, {
     code: RequestCode.GET_ROUTEINFO_BY_TOPIC,
     ext: { topic, asRegistered: true },
   })
-  const route = parseJsonBody(answer.body) as {
+  const route = parseJsonBody(response.body) as {
     brokerDatas?: { brokerAddrs: Record<string, string> }[]
   }
   return route.brokerDatas?.[0]?.brokerAddrs['0']

@@ -26,15 +26,15 @@ export async function queueOffset(
   queueId: number,
 ): Promise<number> {
   const ext = { topic, queueId: String(queueId) }
-  const answer = await client.request({ code, ext }, TIMEOUT_MS)
-  if (answer.code === ResponseCode.SUCCESS) return Number(answer.ext.offset)
-  throw new Error(`code ${code} was answered with ${answer.code} ${answer.remark ?? ''}`)
+  const response = await client.request({ code, ext }, TIMEOUT_MS)
+  if (response.code === ResponseCode.SUCCESS) return Number(response.ext.offset)
+  throw new Error(`code ${code} was answered with ${response.code} ${response.remark ?? ''}`)
 }
 
 /** The stored bytes of the messages. @throws Error when there are none, or the broker refuses */
 export async function pullMessages(client: RemotingClient, place: PullPlace): Promise<Buffer> {
-  const answer = await client.request(pullRequest(place), TIMEOUT_MS)
-  if (answer.code === ResponseCode.SUCCESS) return answer.body
+  const response = await client.request(pullRequest(place), TIMEOUT_MS)
+  if (response.code === ResponseCode.SUCCESS) return response.body
   const { topic, queueId, queueOffset: offset } = place
-  throw new Error(`pull of ${topic}/${queueId} at ${offset}: ${answer.code} ${answer.remark}`)
+  throw new Error(`pull of ${topic}/${queueId} at ${offset}: ${response.code} ${response.remark}`)
 }

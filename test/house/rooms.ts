@@ -28,7 +28,7 @@ const ROOMS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
     shared: [],
   },
   'plain-log': {
-    'take-over': ['agreement', 'plain-mode', 'files'],
+    migration: ['agreement', 'plain-mode', 'files'],
     agreement: ['files'],
     'plain-mode': ['files'],
     files: [],
@@ -127,7 +127,7 @@ const ROOMS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
     store: ['state', 'shared', 'settings', 'metrics'],
     'store/dispatch': ['store/entries', 'store/queues', 'store/index', 'store/log'],
     'store/repair': ['store/entries', 'store/queues', 'store/log'],
-    'store/found': ['store/entries', 'store/queues', 'store/index', 'store/log'],
+    'store/legacy': ['store/entries', 'store/queues', 'store/index', 'store/log'],
     'store/rollback': ['store/entries', 'store/queues', 'store/index'],
     'store/entries': ['store/queues', 'store/index', 'store/log'],
     'store/queues': ['store/index'],

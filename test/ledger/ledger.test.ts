@@ -126,9 +126,9 @@ test('damage is found in a stopped store, and repaired by the other members in a
   const at = bytes.indexOf(text)
   bytes[at] = bytes[at]! ^ 0x20
   writeFileSync(segment, bytes)
-  const damaged = await ledger('verify', preferred.storeDirectory, '--json')
-  assert.equal(damaged.code, 3)
-  const [found] = (JSON.parse(damaged.stdout) as { damage: { index: number; reason: string }[] })
+  const corrupt = await ledger('verify', preferred.storeDirectory, '--json')
+  assert.equal(corrupt.code, 3)
+  const [found] = (JSON.parse(corrupt.stdout) as { damage: { index: number; reason: string }[] })
     .damage
   assert.deepEqual([found?.index, found?.reason], [index, 'its body fails its checksum'])
 

@@ -11,7 +11,7 @@ import {
   type OperationName,
   type Outcome,
 } from './history.ts'
-import type { NodeAnswer } from './line-link.ts'
+import type { NodeResponse } from './line-link.ts'
 
 export interface Operation {
   readonly object: string
@@ -27,7 +27,11 @@ export interface Operation {
  * Asks one node. The answer has `outcome` and the fields of a history's line, and `leader` where it
  * tells which node carried the operation out.
  */
-export type Perform = (nodeId: string, operation: Operation, limitMs: number) => Promise<NodeAnswer>
+export type Perform = (
+  nodeId: string,
+  operation: Operation,
+  limitMs: number,
+) => Promise<NodeResponse>
 
 export interface ActorOptions {
   readonly number: number
@@ -50,7 +54,7 @@ const LIMIT_MS = 600
 const TO_LEADER = 0.65
 /** Reads that only a leader can answer. */
 const LED: ReadonlySet<OperationName> = new Set(['read', 'last', 'all'])
-const ANSWER_FIELDS = [
+const RESPONSE_FIELDS = [
   'position',
   'length',
   'result',
@@ -86,16 +90,16 @@ export class Actor {
     // ones.
     const limitMs = number % 3 === 0 ? PATIENT_LIMIT_MS : LIMIT_MS
     const call = nowNs()
-    const answer = await perform(nodeId, operation, limitMs)
+    const response = await perform(nodeId, operation, limitMs)
     const { count: _, ...asked } = operation
-    const outcome = answer.outcome as Outcome
+    const outcome = response.outcome as Outcome
     const line: OperationLine = {
       kind: 'op',
       client: number,
       // A follower may have handed the operation on.
-      node: answer.leader ?? nodeId,
+      node: response.leader ?? nodeId,
       ...asked,
-      ...(outcome === 'ok' ? fieldsOf(answer) : {}),
+      ...(outcome === 'ok' ? fieldsOf(response) : {}),
       outcome,
       call,
       return: nowNs(),
@@ -117,9 +121,9 @@ export class Actor {
   }
 }
 
-function fieldsOf(answer: NodeAnswer): Partial<OperationLine> {
-  const known = ANSWER_FIELDS.filter((name) => answer[name] !== undefined)
-  return Object.fromEntries(known.map((name) => [name, answer[name]]))
+function fieldsOf(response: NodeResponse): Partial<OperationLine> {
+  const known = RESPONSE_FIELDS.filter((name) => response[name] !== undefined)
+  return Object.fromEntries(known.map((name) => [name, response[name]]))
 }
 
 export function oneOf<Value>(values: readonly Value[], random: Random): Value {

@@ -14,7 +14,7 @@ import {
 import { pullRequest } from '../harness/pull-request.ts'
 import { sendRequest } from '../load/load-message.ts'
 import type { Operation } from './actor.ts'
-import type { NodeAnswer } from './line-link.ts'
+import type { NodeResponse } from './line-link.ts'
 
 export const TOPIC = 'Linear'
 export const QUEUES = 4
@@ -30,7 +30,7 @@ const NOTHING_THERE: ReadonlySet<number> = new Set([
   ResponseCode.PULL_OFFSET_MOVED,
 ])
 /** Response codes that mean that nothing was written. */
-const REFUSED: ReadonlySet<number> = new Set([
+const REJECTED: ReadonlySet<number> = new Set([
   ResponseCode.SERVICE_NOT_AVAILABLE,
   ResponseCode.SYSTEM_BUSY,
   ResponseCode.TOPIC_NOT_EXIST,
@@ -47,7 +47,7 @@ export class BrokerLink {
     this.#nodeIdOf = nodeIdOf
   }
 
-  async request(operation: Operation, limitMs: number): Promise<NodeAnswer> {
+  async request(operation: Operation, limitMs: number): Promise<NodeResponse> {
     const client = await this.#connected()
     if (client === undefined) return { outcome: 'failed' }
     try {
@@ -64,14 +64,14 @@ export class BrokerLink {
     await this.#client?.close()
   }
 
-  #sent({ code, remark, ext }: RemotingCommand): NodeAnswer {
+  #sent({ code, remark, ext }: RemotingCommand): NodeResponse {
     if (code === ResponseCode.SUCCESS) {
       const { address, port } = parseOffsetMessageId(ext.msgId ?? '')
       const leader = this.#nodeIdOf.get(`${address}:${port}`) ?? `stranger ${address}:${port}`
       return { outcome: 'ok', position: Number(ext.queueOffset), leader }
     }
-    const refused = REFUSED.has(code) && !MAYBE_STORED.test(remark ?? '')
-    return { outcome: refused ? 'failed' : 'unknown' }
+    const rejected = REJECTED.has(code) && !MAYBE_STORED.test(remark ?? '')
+    return { outcome: rejected ? 'failed' : 'unknown' }
   }
 
   async #connected(): Promise<RemotingClient | undefined> {
@@ -106,7 +106,7 @@ function pull(operation: Operation): ReturnType<typeof pullRequest> {
 }
 
 /** The values from the requested place on; 0 where a message is missing, misplaced or damaged. */
-function pulled({ code, body }: RemotingCommand, asked: number): NodeAnswer {
+function pulled({ code, body }: RemotingCommand, asked: number): NodeResponse {
   if (NOTHING_THERE.has(code)) return { outcome: 'ok', values: [] }
   if (code !== ResponseCode.SUCCESS) return { outcome: 'failed' }
   const values: number[] = []

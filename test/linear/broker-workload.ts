@@ -8,7 +8,7 @@ import type { Line, OperationLine } from './history.ts'
 import { pause } from './pause.ts'
 
 const THINK_MS = 40
-const REFUSED_THINK_MS = 60
+const REJECTED_THINK_MS = 60
 const PULLED_AT_ONCE = 32
 const FINAL_ATTEMPTS = 400
 
@@ -48,7 +48,7 @@ export class BrokerWorkload {
   async #act(actor: Actor, at: number): Promise<void> {
     while (!this.#ending) {
       const line = await this.#one(actor, at)
-      const thinkMs = line.outcome === 'failed' ? REFUSED_THINK_MS : THINK_MS
+      const thinkMs = line.outcome === 'failed' ? REJECTED_THINK_MS : THINK_MS
       await pause(thinkMs * (0.3 + 1.4 * actor.random()))
     }
   }
@@ -93,7 +93,7 @@ export class BrokerWorkload {
       position += line.values?.length ?? 0
       if ((line.values?.length ?? 0) > 0) continue
       attempt += 1
-      await pause(REFUSED_THINK_MS)
+      await pause(REJECTED_THINK_MS)
     }
     return false
   }

@@ -11,7 +11,7 @@ const ROUND_MS = 4000
 const REGISTERS = 5
 const LOGS = 3
 const THINK_MS = 40
-const REFUSED_THINK_MS = 60
+const REJECTED_THINK_MS = 60
 /** Number of recent places in the group's log among which clients choose one to look up again. */
 const REMEMBERED = 5000
 const SWEEP_COUNT = 100
@@ -72,7 +72,7 @@ export class EngineWorkload {
       const line = await this.#one(actor, at, round)
       round.busy -= 1
       this.#note(line)
-      const thinkMs = line.outcome === 'failed' ? REFUSED_THINK_MS : THINK_MS
+      const thinkMs = line.outcome === 'failed' ? REJECTED_THINK_MS : THINK_MS
       await pause(thinkMs * (0.3 + 1.4 * actor.random()))
     }
   }
@@ -162,7 +162,7 @@ export class EngineWorkload {
       for (let attempt = 0; attempt < FINAL_ATTEMPTS; attempt++) {
         const { outcome } = await this.#auditor.do({ object, op })
         if (outcome === 'ok') break
-        await pause(REFUSED_THINK_MS)
+        await pause(REJECTED_THINK_MS)
       }
       this.#values.delete(object)
       this.#say({ kind: 'close', object })
@@ -184,7 +184,7 @@ export class EngineWorkload {
       if (line.outcome === 'ok' && line.values?.length === 0) return true
       if (line.outcome === 'ok') continue
       attempt += 1
-      await pause(REFUSED_THINK_MS)
+      await pause(REJECTED_THINK_MS)
     }
     return false
   }

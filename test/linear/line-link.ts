@@ -8,12 +8,12 @@ import { createInterface } from 'node:readline'
 
 const CONNECT_LIMIT_MS = 500
 
-export type NodeAnswer = Readonly<Record<string, unknown>> & { readonly leader?: string }
+export type NodeResponse = Readonly<Record<string, unknown>> & { readonly leader?: string }
 
 export class LineLink {
   readonly #host: string
   readonly #port: number
-  readonly #waiting = new Map<number, (answer: NodeAnswer) => void>()
+  readonly #waiting = new Map<number, (response: NodeResponse) => void>()
   #socket: Socket | undefined
   #nextId = 1
 
@@ -23,16 +23,16 @@ export class LineLink {
   }
 
   /** The answer has `outcome`. If the node sent none, it says what is known. */
-  async request(body: object, limitMs: number): Promise<NodeAnswer> {
+  async request(body: object, limitMs: number): Promise<NodeResponse> {
     const socket = this.#socket ?? (await this.#connect().catch(() => undefined))
     if (socket === undefined) return { outcome: 'failed' }
     const id = this.#nextId++
     return await new Promise((resolve) => {
       const limit = setTimeout(() => settle({ outcome: 'unknown' }), limitMs)
-      const settle = (answer: NodeAnswer): void => {
+      const settle = (response: NodeResponse): void => {
         clearTimeout(limit)
         this.#waiting.delete(id)
-        resolve(answer)
+        resolve(response)
       }
       this.#waiting.set(id, settle)
       socket.write(`${JSON.stringify({ id, ...body })}\n`)
@@ -58,15 +58,15 @@ export class LineLink {
         this.#lost(socket)
       })
       const lines = createInterface(socket)
-      lines.on('line', (line) => this.#answered(line))
+      lines.on('line', (line) => this.#responded(line))
       // The reader reports an error of the socket a second time.
       lines.on('error', () => {})
     })
   }
 
-  #answered(line: string): void {
-    const answer = JSON.parse(line) as NodeAnswer & { id: number }
-    this.#waiting.get(answer.id)?.(answer)
+  #responded(line: string): void {
+    const response = JSON.parse(line) as NodeResponse & { id: number }
+    this.#waiting.get(response.id)?.(response)
   }
 
   #lost(socket: Socket): void {

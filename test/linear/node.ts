@@ -178,17 +178,17 @@ function serve(node: Node, socket: Socket): void {
   lines.on('line', (line) => {
     const request = JSON.parse(line) as Request
     node.answer(request).then(
-      (fields) => answer(socket, { id: request.id, outcome: 'ok', ...fields }),
-      (error: unknown) => answer(socket, { id: request.id, ...refusal(error) }),
+      (fields) => response(socket, { id: request.id, outcome: 'ok', ...fields }),
+      (error: unknown) => response(socket, { id: request.id, ...rejection(error) }),
     )
   })
 }
 
-function answer(socket: Socket, fields: object): void {
+function response(socket: Socket, fields: object): void {
   if (socket.writable) socket.write(`${JSON.stringify(fields)}\n`)
 }
 
-function refusal(error: unknown): object {
+function rejection(error: unknown): object {
   const known = error instanceof AppendError
   return { outcome: known && !error.mayCommit ? 'failed' : 'unknown', error: String(error) }
 }

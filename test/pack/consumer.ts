@@ -51,9 +51,9 @@ async function useGroup(): Promise<void> {
   const appended: Appended = await leader.append(Buffer.from('from a tarball'))
   const batch = await leader.appendBatch([Buffer.from('a'), new Uint8Array([98])])
   assert.equal(batch[0]?.index, appended.index + 1)
-  const refused = await follower.append(Buffer.from('x')).catch((error: unknown) => error)
-  assert.ok(refused instanceof AppendError && refused instanceof LedgerError)
-  assert.deepEqual([refused.code, refused.mayCommit], ['NOT_LEADER', false])
+  const rejected = await follower.append(Buffer.from('x')).catch((error: unknown) => error)
+  assert.ok(rejected instanceof AppendError && rejected instanceof LedgerError)
+  assert.deepEqual([rejected.code, rejected.mayCommit], ['NOT_LEADER', false])
   const end = await leader.readIndex()
   const bodies: string[] = []
   for await (const entry of leader.read({ index: 0 }, { untilIndex: end.index })) {

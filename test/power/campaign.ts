@@ -84,7 +84,7 @@ export class Campaign {
   readonly #random: Random
   readonly #findings = new Findings()
   readonly #roundMs: number[] = []
-  readonly #refusals = new Map<string, number>()
+  readonly #rejections = new Map<string, number>()
   #groups = 0
   #cuts = 0
   #allAtOnce = 0
@@ -120,7 +120,7 @@ export class Campaign {
       failure,
       kept,
       lost: this.#lost,
-      refusals: this.#refusals,
+      refusals: this.#rejections,
       roundMs: this.#roundMs,
     }
   }
@@ -154,7 +154,7 @@ export class Campaign {
       this.#lost = sumOf(lostBefore, group.lost)
       this.#acknowledged += load?.book.acknowledged ?? 0
       for (const [reason, count] of load?.book.failures ?? []) {
-        this.#refusals.set(reason, (this.#refusals.get(reason) ?? 0) + count)
+        this.#rejections.set(reason, (this.#rejections.get(reason) ?? 0) + count)
       }
     }
     if (failure === undefined && this.#findings.wrong > 0)

@@ -50,7 +50,7 @@ export function loseContent(
     if (left < count) lost++
   }
   for (const record of records.toReversed()) {
-    if (record.kind === Kind.WRITE) takeBack(descriptor, record, versions, kept, settled)
+    if (record.kind === Kind.WRITE) cancelTimer(descriptor, record, versions, kept, settled)
   }
   ftruncateSync(descriptor, lengthLeft(records, share, random))
   return { sectors: lost, keptSectors: versions.size - lost }
@@ -95,7 +95,7 @@ function keptVersions(count: number, share: KeptShare, random: Random): number {
 }
 
 /** Restores what the record overwrote, in the sectors that do not keep it. */
-function takeBack(
+function cancelTimer(
   descriptor: number,
   record: JournalRecord,
   versions: Map<number, number>,

@@ -188,11 +188,11 @@ export async function checkOffsets(
     for (const [queueId, known] of offsets.entries()) {
       const atLeast = known.acknowledged
       const ext = { consumerGroup: CONSUMER_GROUP, topic, queueId: String(queueId) }
-      const { code, ext: answer } = await client.request(
+      const { code, ext: response } = await client.request(
         { code: RequestCode.QUERY_CONSUMER_OFFSET, ext },
         TIMEOUT_MS,
       )
-      const offset = code === ResponseCode.SUCCESS ? Number(answer.offset) : -1
+      const offset = code === ResponseCode.SUCCESS ? Number(response.offset) : -1
       if (offset >= atLeast && offset <= known.sent()) continue
       if (atLeast === 0 && offset <= 0) continue
       const range = `${atLeast} to ${known.sent()}`
@@ -212,11 +212,12 @@ export async function checkKeys(
   await withClient(node.address, async (client) => {
     for (const [key, position] of keys) {
       const ext = { topic, key, maxNum: '32', beginTimestamp: '0', endTimestamp: FAR_FUTURE }
-      const answer = await client.request(
+      const response = await client.request(
         { code: RequestCode.QUERY_MESSAGE, ext, language: 'OTHER' },
         TIMEOUT_MS,
       )
-      if (answer.code === ResponseCode.SUCCESS && positionsIn(answer.body).has(position)) continue
+      if (response.code === ResponseCode.SUCCESS && positionsIn(response.body).has(position))
+        continue
       findings.note('other', `${node.id}: key ${key} does not find the message at ${position}`)
     }
   })

@@ -3,7 +3,7 @@
  * notation of scenarios and histories.
  */
 import { identityConflict } from '../../packages/consensus/src/core/identity.ts'
-import type { MemberChange } from '../../packages/consensus/src/core/messages.ts'
+import type { MembershipChange } from '../../packages/consensus/src/core/messages.ts'
 import { KINDS, type Kind } from './budget.ts'
 import type { Driver } from './driver.ts'
 import type { Input } from './replicas.ts'
@@ -58,7 +58,7 @@ function requestEvents(world: World, at: number): Event[] {
     ...othersOf(world, at).flatMap((other) => {
       const id = ids[other]
       const changes = (['add', 'promote', 'remove'] as const).map((kind) => {
-        const change: MemberChange = kind === 'add' ? { kind, id, address: '' } : { kind, id }
+        const change: MembershipChange = kind === 'add' ? { kind, id, address: '' } : { kind, id }
         const apply = (one: Driver): void => one.step({ type: 'changeMembers', change })
         return local(`${kind} ${id} at`, 'change', leads, apply)
       })

@@ -2,7 +2,7 @@
  * What must hold in every state, judged by an observer that remembers every leader and every
  * committed entry. The observer's memory is part of the state.
  */
-import type { MemberList } from '@ringledger/protocol'
+import type { Membership } from '@ringledger/protocol'
 import type { FakeEntry } from '../../packages/consensus/src/core/driver-fake.ts'
 import { describeList } from '../../packages/consensus/src/core/message-text.ts'
 import { Numbering } from './objects.ts'
@@ -12,7 +12,7 @@ export class Violation extends Error {}
 /** `value` names the disk of the leader that wrote the entry, so equal text means equal entry. */
 export interface Entry extends FakeEntry {
   /** The membership configuration that begins with this entry. */
-  readonly list?: MemberList
+  readonly list?: Membership
 }
 
 /** What the invariants need to know of one replica. */
@@ -24,7 +24,7 @@ export interface View {
   readonly commitPosition: number
   readonly firstIndex: number
   readonly log: readonly Entry[]
-  readonly list: MemberList
+  readonly list: Membership
 }
 
 export interface History {

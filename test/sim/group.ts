@@ -1,8 +1,8 @@
 /** The nodes of a simulated group and the world around them, as faults and drills use them. */
 import type { Machine } from './machine.ts'
-import type { Surroundings } from './surroundings.ts'
+import type { Environment } from './surroundings.ts'
 
-export interface Group extends Surroundings {
+export interface Group extends Environment {
   readonly machines: readonly Machine[]
   /** The leader that may serve, if there is one. */
   readonly leader: Machine | undefined

@@ -11,7 +11,7 @@ import {
   seededRandom,
   UNKNOWN_LOSS,
 } from '@ringledger/base'
-import { type MemberChange, type PeerMessage, Role } from '@ringledger/consensus'
+import { type MembershipChange, type PeerMessage, Role } from '@ringledger/consensus'
 import {
   type IoPort,
   type LogStore,
@@ -20,7 +20,7 @@ import {
   type StoreConfig,
   storeLayout,
 } from '@ringledger/io'
-import type { MemberList } from '@ringledger/protocol'
+import type { Membership } from '@ringledger/protocol'
 import type { LogArenaShared } from 'sharedarraybuffer-ringbuffer'
 import { type DiskRecord, mayHaveVotedFor } from './disk-record.ts'
 import { Ending, Stopped } from './ending.ts'
@@ -34,11 +34,11 @@ import { Scrubbing } from './scrubbing.ts'
 import type { SimSettings } from './settings.ts'
 import { clearShared, type SharedMemory } from './shared-memory.ts'
 import { SimDisk } from './sim-disk.ts'
-import type { Surroundings } from './surroundings.ts'
+import type { Environment } from './surroundings.ts'
 
 /** As `Doorbell.listen` says it. A ring changes it. */
 const CORE_SLEEPS = 1
-const NOBODY: MemberList = { firstPosition: -1, term: -1, members: [] }
+const NOBODY: Membership = { firstPosition: -1, term: -1, members: [] }
 
 export const FOREIGN_GROUP_ID = 'foreign-group'
 
@@ -56,7 +56,7 @@ interface LogStart {
 }
 
 export class Machine implements Witness, Host {
-  readonly world: Surroundings
+  readonly world: Environment
   readonly number: number
   readonly name: string
   readonly names: readonly string[]
@@ -101,7 +101,7 @@ export class Machine implements Witness, Host {
   /** The node refused to start because of damage that the simulation did to it. */
   refused = false
   /** When it was last up. */
-  #memberList: MemberList | undefined
+  #memberList: Membership | undefined
   /** Number of bits flipped in its log and index since they were last whole. */
   flips = 0
   /** The entry that the last of them hit. */
@@ -135,7 +135,7 @@ export class Machine implements Witness, Host {
   /** Reads from files that wait for the disk. */
   readonly #readers: (() => void)[] = []
 
-  constructor(world: Surroundings, number: number, shared: SharedMemory) {
+  constructor(world: Environment, number: number, shared: SharedMemory) {
     const { settings } = world
     this.world = world
     this.number = number
@@ -176,7 +176,7 @@ export class Machine implements Witness, Host {
   }
 
   /** The members as the node knows them, or knew them when it was last up. */
-  get memberList(): MemberList {
+  get memberList(): Membership {
     return this.process?.raft.memberList ?? this.#memberList ?? NOBODY
   }
 
@@ -644,10 +644,10 @@ export class Machine implements Witness, Host {
     if (done) this.world.counts.transfers++
   }
 
-  onChangeEnded({ kind, id }: MemberChange, refusal: string): void {
+  onChangeEnded({ kind, id }: MembershipChange, rejection: string): void {
     const { trace, counts } = this.world
-    trace.print && trace.line(this.number, `${kind} ${id}: ${refusal || 'done'}`)
-    if (refusal === '') counts.memberChanges++
+    trace.print && trace.line(this.number, `${kind} ${id}: ${rejection || 'done'}`)
+    if (rejection === '') counts.memberChanges++
     else counts.refusedChanges++
   }
 
@@ -783,6 +783,6 @@ export class Machine implements Witness, Host {
   }
 }
 
-function votersOf({ members }: MemberList): string[] {
+function votersOf({ members }: Membership): string[] {
   return members.filter(({ votes }) => votes).map(({ id }) => id)
 }

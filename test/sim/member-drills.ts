@@ -3,7 +3,7 @@
  * or not enough. Chance brings these about too seldom.
  */
 import type { Random } from '@ringledger/base'
-import type { MemberChange } from '@ringledger/consensus'
+import type { MembershipChange } from '@ringledger/consensus'
 import { type Drill, ELECTION_TICKS, isSettled, loseLeader } from './drills.ts'
 import { Ending } from './ending.ts'
 import type { Group } from './group.ts'
@@ -23,7 +23,7 @@ export function memberDrillOf(random: Random, world: Group): Drill | undefined {
   return dice < 0.3 && isThree ? emptyMember : undefined
 }
 
-export function ask(machine: Machine, change: MemberChange): void {
+export function ask(machine: Machine, change: MembershipChange): void {
   machine.process?.changeMembers(change)
   machine.touch()
 }

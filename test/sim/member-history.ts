@@ -3,12 +3,12 @@
  * Checked: a node that campaigns or leads goes by the newest list in its log, or by a newer one
  * that is committed.
  */
-import type { MemberList } from '@ringledger/protocol'
+import type { Membership } from '@ringledger/protocol'
 import { ensure } from './failure.ts'
 import type { NodeLog } from './node-log.ts'
 
 interface Written {
-  readonly list: MemberList
+  readonly list: Membership
   readonly index: number
   readonly chain: number
 }
@@ -16,7 +16,7 @@ interface Written {
 export interface Elector {
   readonly name: string
   readonly log: NodeLog
-  readonly memberList: MemberList
+  readonly memberList: Membership
 }
 
 export class MemberHistory {
@@ -48,7 +48,7 @@ export class MemberHistory {
     )
   }
 
-  #find({ firstPosition, term }: MemberList): Written | undefined {
+  #find({ firstPosition, term }: Membership): Written | undefined {
     return this.#written.find(
       ({ list }) => list.firstPosition === firstPosition && list.term === term,
     )

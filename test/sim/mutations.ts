@@ -241,7 +241,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: 'learner-counts',
-    file: `${CORE}members.ts`,
+    file: `${CORE}membership.ts`,
     find: 'state.peers.filter(({ id }) => isVoter.get(id) === true)',
     replace: 'state.peers',
     breaks: 'an entry is committed because learners have it',
@@ -249,7 +249,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: 'two-changes-at-once',
-    file: `${CORE}member-change.ts`,
+    file: `${CORE}membership-change.ts`,
     find: "  if (state.lists.latest !== null) return 'another change is under way'\n",
     replace: '',
     breaks: 'members change again before the last change is committed',
@@ -257,7 +257,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: 'change-before-own-entry',
-    file: `${CORE}member-change.ts`,
+    file: `${CORE}membership-change.ts`,
     find: 'if (state.commitPosition <= state.termStartPosition) {',
     replace: 'if (state.commitPosition < 0) {',
     breaks: 'two leaders make changes that the other does not know (the correction of 2015)',
@@ -266,7 +266,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: 'list-outlives-its-entry',
-    file: `${CORE}members.ts`,
+    file: `${CORE}membership.ts`,
     find: 'latest !== null && holdsList(state.log, latest) ? latest : committed',
     replace: 'latest ?? committed',
     breaks: 'a list of members still counts when its entry was cut off',
@@ -274,7 +274,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: 'list-of-another-entry',
-    file: `${CORE}members.ts`,
+    file: `${CORE}membership.ts`,
     find: '  return log.termAt(firstPosition + 1) === term\n',
     replace: '  return log.termAt(firstPosition + 1) >= 0\n',
     breaks: 'a list counts because some other entry is in the place of its own',
@@ -308,7 +308,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: 'list-counts-when-committed',
-    file: `${CORE}members.ts`,
+    file: `${CORE}membership.ts`,
     find: 'latest !== null && holdsList(state.log, latest) ? latest : committed',
     replace: 'latest !== null && state.now < 0 ? latest : committed',
     breaks: 'the old members commit and elect while the new ones do so, too',
@@ -316,7 +316,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: 'removed-leader-counts-itself',
-    file: `${CORE}member-change.ts`,
+    file: `${CORE}membership-change.ts`,
     find: "  if (kind === 'remove' && id === selfId) return `${id} leads: hand leadership over first`\n  if (progress === undefined) return",
     replace:
       "  if (kind === 'remove' && id === selfId) return ''\n  if (progress === undefined) return",
@@ -341,7 +341,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: 'follower-rests-too-long',
-    file: `${CORE}rest.ts`,
+    file: `${CORE}quiescence.ts`,
     find: '? Math.floor(electionTicksMin / 2)',
     replace: '? 40 * electionTicksMin',
     breaks: 'an idle follower sleeps through the loss of its leader',
@@ -349,7 +349,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: 'leader-rests-too-long',
-    file: `${CORE}rest.ts`,
+    file: `${CORE}quiescence.ts`,
     find: 'Math.min(quietHeartbeatTicks, Math.floor(electionTicksMin / 4))',
     replace: '2 * electionTicksMin',
     breaks: 'an idle leader sends heartbeats so rarely that it loses its office',

@@ -7,7 +7,7 @@
 import { type Clock, type Random, seededRandom } from '@ringledger/base'
 import {
   type LogPiece,
-  type MemberChange,
+  type MembershipChange,
   type PeerMessage,
   type Raft,
   type Replica,
@@ -29,7 +29,7 @@ import {
   type StoreConfig,
 } from '@ringledger/io'
 import { type PeerHubHandlers, Turn } from '@ringledger/network'
-import type { MemberList } from '@ringledger/protocol'
+import type { Membership } from '@ringledger/protocol'
 import { LogArena, type LogArenaShared } from 'sharedarraybuffer-ringbuffer'
 import type { SimSettings } from './settings.ts'
 import type { SimDisk } from './sim-disk.ts'
@@ -68,7 +68,7 @@ export interface Host extends TimerHost {
   onRole(role: Role, term: number, reason: string): void
   onRead(floor: number, position: number): void
   onTransferred(done: boolean): void
-  onChangeEnded(change: MemberChange, refusal: string): void
+  onChangeEnded(change: MembershipChange, rejection: string): void
   onHalted(reason: string): void
   onFound(repaired: boolean): void
   onScrubbed(): void
@@ -107,7 +107,7 @@ export class SimProcess {
   /** Raft has begun an empty log, and the arena has not yet. */
   isResetting = false
   /** The members that it led at the last check. */
-  seenMembers: MemberList | undefined
+  seenMembers: Membership | undefined
   pending: Pending[] = []
   /** Reads under way, each with the lowest position that it may return. */
   readonly reads: Map<number, number> = new Map()
@@ -187,9 +187,9 @@ export class SimProcess {
     return count
   }
 
-  changeMembers(change: MemberChange): void {
-    this.core.changeMembers(change, (refusal) => {
-      if (!this.ended) this.#machine.onChangeEnded(change, refusal)
+  changeMembers(change: MembershipChange): void {
+    this.core.changeMembers(change, (rejection) => {
+      if (!this.ended) this.#machine.onChangeEnded(change, rejection)
     })
     // Only a leader's lists are noted, and this one may lose its office before its turn ends.
     this.#machine.look()

@@ -1,10 +1,10 @@
 /** The timer of a simulated process. It goes by its machine's clock, which may be fast or slow. */
 import { TICK_MS, type TickTimer } from '@ringledger/engine/internal'
 import { EventKind } from './scheduler.ts'
-import type { Surroundings } from './surroundings.ts'
+import type { Environment } from './surroundings.ts'
 
 export interface TimerHost {
-  readonly world: Surroundings
+  readonly world: Environment
   readonly number: number
   readonly life: number
   /** How long a tick takes here. */

@@ -22,7 +22,7 @@ export interface Supervisor {
   onRefusedStart(node: number, error: unknown): void
 }
 
-export interface Surroundings {
+export interface Environment {
   readonly settings: SimSettings
   readonly names: readonly string[]
   readonly scheduler: Scheduler

@@ -30,7 +30,7 @@ export const UNREACHED: readonly Unreached[] = [
     reason: 'rejects wrong settings and arguments, which the simulation does not give',
     places: [
       'consensus/src/core/config.ts',
-      'consensus/src/core/member-change.ts refusalOfMember',
+      'consensus/src/core/membership-change.ts refusalOfMember',
       'consensus/src/entry-writer.ts claim',
       'io/src/files/config.ts',
       'io/src/store/new-group.ts',
@@ -46,7 +46,7 @@ export const UNREACHED: readonly Unreached[] = [
     reason: 'rejects malformed messages; the simulated network does not change bytes',
     places: [
       'consensus/src/payload-check.ts refuse',
-      'consensus/src/refusal-lines.ts',
+      'consensus/src/rejection-lines.ts',
       'consensus/src/replica.ts onPeerMessage #onPayload',
     ],
   },
@@ -71,7 +71,7 @@ export const UNREACHED: readonly Unreached[] = [
   {
     reason: 'stores and peers of Apache or of a89bdad, which test/upgrade runs',
     places: [
-      'consensus/src/core/member-change.ts refusalOf',
+      'consensus/src/core/membership-change.ts rejectionOf',
       'io/src/files/hard-state.ts open',
       'engine/src/core/ledger-core.ts onConnected',
     ],
@@ -103,15 +103,15 @@ export const UNREACHED: readonly Unreached[] = [
     places: [
       'consensus/src/repairer.ts onRepaired',
       'io/src/entries/check-entries.ts checkEntries',
-      'io/src/entries/entry-places.ts byIndex #walkTo #startBefore #step findFirst',
+      'io/src/entries/entry-locator.ts byIndex #walkTo #startBefore #step findFirst',
       'io/src/entries/hole-list.ts endingAt remove',
       'io/src/entries/holes.ts findHole holeBefore',
       'io/src/entries/log-file-reader.ts range',
       'io/src/files/index-table.ts firstOfTerm namesAnyFrom',
       'io/src/files/lost-file.ts open',
-      'io/src/files/recovered.ts refuseDamage',
+      'io/src/files/recovered.ts rejectCorruption',
       'io/src/files/segment-files.ts load #checkLengths #refuse',
-      'io/src/files/slot-file.ts refuseLost',
+      'io/src/files/slot-file.ts rejectLost',
       'io/src/repair/entry-repair.ts judgeByNextEntry',
       'io/src/repair/scrub.ts #goodEntryBefore #nextKnownEntry #tail',
       'io/src/store/log-store.ts #endAt',
@@ -122,7 +122,7 @@ export const UNREACHED: readonly Unreached[] = [
   {
     reason: 'a bit flip in padding or in the first header of a log, which few seeds hit',
     places: [
-      'io/src/repair/blank-mender.ts fill',
+      'io/src/repair/padding-repair.ts fill',
       'io/src/repair/scrub.ts #reportBlank #damaged',
       'io/src/store/recovery.ts #firstEntry',
     ],

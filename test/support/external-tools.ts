@@ -56,11 +56,11 @@ export function missingTools(...tools: readonly ExternalTool[]): string | false 
 const known = new Map<ExternalTool, boolean>()
 
 function runs(tool: ExternalTool): boolean {
-  let answer = known.get(tool)
-  if (answer === undefined) {
+  let response = known.get(tool)
+  if (response === undefined) {
     const { error, status } = spawnSync(tool, HOW[tool].args, { stdio: 'ignore' })
-    answer = error === undefined && status === 0
-    known.set(tool, answer)
+    response = error === undefined && status === 0
+    known.set(tool, response)
   }
-  return answer
+  return response
 }

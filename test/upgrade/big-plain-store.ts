@@ -29,7 +29,7 @@ export const BIG_TOPICS = 8
 export const BIG_QUEUES = 8
 const SHAPES = 64
 const CHUNK_BYTES = 32 * 1024 * 1024
-const BLANK_BYTES = 8
+const PADDING_BYTES = 8
 const KEY_START = '7F000001000018B4AAC2'
 const KEY_DIGITS = 12
 const MESSAGES_A_MS = 20
@@ -155,11 +155,11 @@ class Maker {
 
   #makeRoom(sizeBytes: number): void {
     const leftInFile = BIG_SEGMENT_BYTES - (this.#end % BIG_SEGMENT_BYTES)
-    if (sizeBytes + BLANK_BYTES > leftInFile) {
+    if (sizeBytes + PADDING_BYTES > leftInFile) {
       const next = this.#end + leftInFile
-      this.#flushIfFull(BLANK_BYTES)
+      this.#flushIfFull(PADDING_BYTES)
       writePlainLogBlank(this.#chunk, this.#filled, leftInFile)
-      this.#filled += BLANK_BYTES
+      this.#filled += PADDING_BYTES
       this.#flush()
       this.#beginFile(next)
     }

@@ -110,9 +110,13 @@ export class ContentReader {
       endTimestamp: String(Number.MAX_SAFE_INTEGER),
       ...(unique ? { _UNIQUE_KEY_QUERY: 'true' } : {}),
     }
-    const answer = await this.#request({ code: RequestCode.QUERY_MESSAGE, ext, language: 'OTHER' })
-    if (answer.code !== ResponseCode.SUCCESS) return []
-    return physicalOffsets(answer.body)
+    const response = await this.#request({
+      code: RequestCode.QUERY_MESSAGE,
+      ext,
+      language: 'OTHER',
+    })
+    if (response.code !== ResponseCode.SUCCESS) return []
+    return physicalOffsets(response.body)
   }
 
   /** The first queue offset that was stored at that time or later. */
@@ -140,12 +144,12 @@ export class ContentReader {
     const end = await this.#number({ code: RequestCode.GET_MAX_OFFSET, ext }, 'offset')
     const messages: Content[] = []
     for (let next = first; next < end; ) {
-      const answer = await this.#pull(topic, queueId, next)
-      if (answer.code === ResponseCode.SUCCESS) messages.push(...contents(answer.body))
-      const after = Number(answer.ext.nextBeginOffset)
+      const response = await this.#pull(topic, queueId, next)
+      if (response.code === ResponseCode.SUCCESS) messages.push(...contents(response.body))
+      const after = Number(response.ext.nextBeginOffset)
       assert.ok(
         after > next,
-        `${this.#address}: ${topic}/${queueId} ends at ${next} of ${end}: ${answer.code}`,
+        `${this.#address}: ${topic}/${queueId} ends at ${next} of ${end}: ${response.code}`,
       )
       next = after
     }
@@ -166,10 +170,10 @@ export class ContentReader {
   }
 
   async #ask(request: RequestInit): Promise<RemotingCommand> {
-    const answer = await this.#request(request)
-    if (answer.code === ResponseCode.SUCCESS) return answer
+    const response = await this.#request(request)
+    if (response.code === ResponseCode.SUCCESS) return response
     const what = `code ${request.code} ${JSON.stringify(request.ext ?? {})}`
-    throw new Error(`${this.#address}: ${what}: code ${answer.code} ${answer.remark ?? ''}`)
+    throw new Error(`${this.#address}: ${what}: code ${response.code} ${response.remark ?? ''}`)
   }
 }
 

@@ -62,9 +62,9 @@ export class BrokerReader {
       reconsumeTimes: '0',
       batch: 'false',
     }
-    const answer = await this.#ask(RequestCode.SEND_MESSAGE, ext, Buffer.from(body))
-    const physicalOffset = parseOffsetMessageId(answer.ext.msgId as string).physicalOffset
-    return { topic, queueId, queueOffset: Number(answer.ext.queueOffset), physicalOffset }
+    const response = await this.#ask(RequestCode.SEND_MESSAGE, ext, Buffer.from(body))
+    const physicalOffset = parseOffsetMessageId(response.ext.msgId as string).physicalOffset
+    return { topic, queueId, queueOffset: Number(response.ext.queueOffset), physicalOffset }
   }
 
   /** Every message of a queue, from its minimum to its maximum. */
@@ -74,13 +74,13 @@ export class BrokerReader {
     let next = await this.#number(RequestCode.GET_MIN_OFFSET, place)
     const messages: StoredMessage[] = []
     while (next < end) {
-      const answer = await this.#pull(topic, queueId, next)
-      const { body } = answer
+      const response = await this.#pull(topic, queueId, next)
+      const { body } = response
       for (let at = 0; at < body.length; at += msgTotalSize(body, at)) {
         messages.push(decodeMessage(body, at))
       }
       const before = next
-      next = Number(answer.ext.nextBeginOffset)
+      next = Number(response.ext.nextBeginOffset)
       assert.ok(next > before, `${topic}/${queueId} stands at ${before} of ${end}`)
     }
     return messages
@@ -147,8 +147,8 @@ export class BrokerReader {
   async #assertById(message: SampleMessage): Promise<void> {
     const { physicalOffset } = parseOffsetMessageId(message.offsetMsgId)
     const ext = { offset: String(physicalOffset) }
-    const answer = await this.#ask(RequestCode.VIEW_MESSAGE_BY_ID, ext)
-    assertSame(decodeMessage(answer.body, 0), message)
+    const response = await this.#ask(RequestCode.VIEW_MESSAGE_BY_ID, ext)
+    assertSame(decodeMessage(response.body, 0), message)
   }
 
   async #assertByKey(message: SampleMessage): Promise<void> {
@@ -182,12 +182,12 @@ export class BrokerReader {
 
   async #pull(topic: string, queueId: number, offset: number): Promise<RemotingCommand> {
     const place = { group: GROUP, topic, queueId, queueOffset: offset, maxMessages: 32 }
-    const answer = await this.#client.request(pullRequest(place), TIMEOUT_MS)
+    const response = await this.#client.request(pullRequest(place), TIMEOUT_MS)
     const isFine = [ResponseCode.SUCCESS, ResponseCode.PULL_RETRY_IMMEDIATELY].includes(
-      answer.code as never,
+      response.code as never,
     )
-    assert.ok(isFine, `${topic}/${queueId} ${offset}: ${answer.code} ${answer.remark}`)
-    return answer
+    assert.ok(isFine, `${topic}/${queueId} ${offset}: ${response.code} ${response.remark}`)
+    return response
   }
 
   async #number(code: number, ext: Record<string, string>): Promise<number> {
@@ -196,13 +196,13 @@ export class BrokerReader {
 
   async #ask(code: number, ext: Record<string, string>, body?: Buffer): Promise<RemotingCommand> {
     const request = body === undefined ? { code, ext } : { code, ext, body }
-    const answer = await this.#client.request(request, TIMEOUT_MS)
+    const response = await this.#client.request(request, TIMEOUT_MS)
     assert.equal(
-      answer.code,
+      response.code,
       ResponseCode.SUCCESS,
-      `${code} ${JSON.stringify(ext)}: ${answer.remark}`,
+      `${code} ${JSON.stringify(ext)}: ${response.remark}`,
     )
-    return answer
+    return response
   }
 }
 

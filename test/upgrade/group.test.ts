@@ -113,7 +113,7 @@ describe('one copy lacks the end, one server is empty', () => {
 })
 
 describe('one copy of three differs', () => {
-  const damaged = sample.messages[200]!
+  const corrupt = sample.messages[200]!
   const cluster = useCluster({
     nodes: 3,
     settings: sample.settings,
@@ -121,16 +121,16 @@ describe('one copy of three differs', () => {
     prepare: (id, store) => {
       unpackStore(sample.name, store)
       if (id !== 'n2') return
-      const start = damaged.physicalOffset - (damaged.physicalOffset % sample.segmentBytes)
+      const start = corrupt.physicalOffset - (corrupt.physicalOffset % sample.segmentBytes)
       const path = join(store, 'commitlog', String(start).padStart(20, '0'))
       const bytes = readFileSync(path)
-      bytes[damaged.physicalOffset - start + 88]! ^= 1
+      bytes[corrupt.physicalOffset - start + 88]! ^= 1
       writeFileSync(path, bytes)
     },
   })
 
   test('it refuses to join and reports the first message that differs; the others go on', async () => {
-    const { topic, queueId, queueOffset } = damaged
+    const { topic, queueId, queueOffset } = corrupt
     const words = `from this message on: topic ${topic}, queue ${queueId}, offset ${queueOffset},`
     assert.ok(cluster().logOf('n2').includes(words), cluster().logOf('n2'))
     assert.deepEqual(cluster().runningIds, ['n0', 'n1'])

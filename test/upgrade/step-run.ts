@@ -9,7 +9,7 @@ import {
 } from '../../packages/broker/src/internal.ts'
 import { BrokerStore } from '../../packages/broker/src/store/broker-store.ts'
 import { emptyArena, SAMPLE_SIZES } from '../../packages/broker/src/store/sample-store.ts'
-import { JoinedLog, PlainLogReader, takeOverOldLog } from '../../packages/plain-log/src/index.ts'
+import { JoinedLog, migrateOldLog, PlainLogReader } from '../../packages/plain-log/src/index.ts'
 import { adoptLog, rollbackStore } from '../../packages/upgrade/src/index.ts'
 
 const SIZES = { consumeQueueFileBytes: 2000, indexSlots: 100, indexEntries: 400 }
@@ -27,7 +27,7 @@ const [what, from = '', to = ''] = process.argv.slice(2)
  */
 function recover(root: string, segmentBytes: number): void {
   const config = { rootDirectory: root, selfId: 'n0', segmentBytes }
-  const old = takeOverOldLog(join(root, 'commitlog'), config, () => {})
+  const old = migrateOldLog(join(root, 'commitlog'), config, () => {})
   const plain = new PlainLogReader(old.files, old.raftFirstPosition)
   const store = BrokerStore.open(
     {

@@ -19,7 +19,7 @@ export {
   keepChange,
   liveKeys,
   readChange,
-  refusal,
+  rejection,
 } from './config/live-change.ts'
 export { meantValue } from './config/meant-value.ts'
 export {

@@ -7,5 +7,9 @@ export {
   startBroker,
 } from './process/start-broker.ts'
 export type { NodeSettings } from './settings/node-settings.ts'
-export type { ChangeGroups, GroupChange, GroupChanged } from './shared/group-changes.ts'
+export type {
+  BrokerGroupChange,
+  BrokerGroupChanged,
+  ChangeBrokerGroups,
+} from './shared/broker-group-changes.ts'
 export type { TellProgress, TellProgress as TellWork } from './shared/start-progress.ts'

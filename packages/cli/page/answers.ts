@@ -1,10 +1,10 @@
 /** Answers of the cluster in components: asked for when shown, and again from time to time. */
 import { useCallback, useEffect, useState } from 'preact/hooks'
-import { type Options, type Refusal, read } from './cluster-client.ts'
+import { type Options, type Rejection, read } from './cluster-client.ts'
 
-export interface Answered<Answer> {
-  readonly value: Answer | undefined
-  readonly error: Refusal | undefined
+export interface Responded<Response> {
+  readonly value: Response | undefined
+  readonly error: Rejection | undefined
   /** Asks again now. */
   again(): void
 }
@@ -13,12 +13,14 @@ export interface Answered<Answer> {
  * `everyMs`: how long after an answer it asks again; absent: once. Without a command it asks
  * nothing.
  */
-export function useAnswer<Answer>(
+export function useResponse<Response>(
   command: string | undefined,
   options: Options = {},
   everyMs?: number,
-): Answered<Answer> {
-  const [state, setState] = useState<{ value?: Answer; error?: Refusal; of: string }>({ of: '' })
+): Responded<Response> {
+  const [state, setState] = useState<{ value?: Response; error?: Rejection; of: string }>({
+    of: '',
+  })
   const [turn, setTurn] = useState(0)
   const key = `${command} ${JSON.stringify(options)}`
   useEffect(() => {
@@ -27,10 +29,10 @@ export function useAnswer<Answer>(
     const ask = async (): Promise<void> => {
       if (command === undefined) return
       try {
-        const value = await read<Answer>(command, options)
+        const value = await read<Response>(command, options)
         if (isShown) setState({ value, of: key })
       } catch (error) {
-        if (isShown) setState((before) => ({ ...kept(before, key), error: error as Refusal }))
+        if (isShown) setState((before) => ({ ...kept(before, key), error: error as Rejection }))
       }
       if (isShown && everyMs !== undefined) timer = setTimeout(ask, everyMs)
     }

@@ -5,19 +5,19 @@ export type Options = Readonly<Record<string, string | number | boolean | undefi
  * `unsigned`: the cluster has users, and this visitor is none yet; `forbidden`: the user may not do
  * or see that.
  */
-export type RefusalKind = 'unsigned' | 'forbidden' | 'failed'
+export type RejectionKind = 'unsigned' | 'forbidden' | 'failed'
 
 /** Why something did not work, in words for the user. */
-export class Refusal extends Error {
-  readonly kind: RefusalKind
+export class Rejection extends Error {
+  readonly kind: RejectionKind
 
-  constructor(message: string, kind: RefusalKind = 'failed') {
+  constructor(message: string, kind: RejectionKind = 'failed') {
     super(message)
     this.kind = kind
   }
 }
 
-const KINDS: Readonly<Record<number, RefusalKind>> = { 401: 'unsigned', 403: 'forbidden' }
+const KINDS: Readonly<Record<number, RejectionKind>> = { 401: 'unsigned', 403: 'forbidden' }
 
 export interface About {
   readonly nameServers: readonly string[]
@@ -59,13 +59,13 @@ async function ask(path: string, init?: RequestInit): Promise<unknown> {
   try {
     response = await fetch(path, init)
   } catch {
-    throw new Refusal('The console is not running any more. Start it again: ringledger console')
+    throw new Rejection('The console is not running any more. Start it again: ringledger console')
   }
   const answer = (await response.json()) as { error?: string; hint?: string }
   if (response.ok) return answer
   const text = [answer.error, answer.hint].filter(Boolean).join('\n')
-  const refusal = new Refusal(text, KINDS[response.status])
+  const rejection = new Rejection(text, KINDS[response.status])
   // Whatever was asked: the page shows the form to sign in.
-  if (refusal.kind === 'unsigned') dispatchEvent(new Event('unsigned'))
-  throw refusal
+  if (rejection.kind === 'unsigned') dispatchEvent(new Event('unsigned'))
+  throw rejection
 }

@@ -3,7 +3,7 @@ import type { ComponentChild } from 'preact'
 import { askToChange } from './dialogs.ts'
 import { Findings } from './findings.ts'
 import { html } from './html.ts'
-import { answered, failure, table } from './parts.ts'
+import { failure, responded, table } from './parts.ts'
 import { Plot } from './plot.ts'
 import { type BrokerNode, useCluster } from './rates.ts'
 import { clock, since, size, tenths, whole } from './texts.ts'
@@ -11,7 +11,7 @@ import { clock, since, size, tenths, whole } from './texts.ts'
 export function ClusterView({ isReadOnly }: { isReadOnly: boolean }): ComponentChild {
   const { nodes, error, rates, atSeconds } = useCluster()
   const [times, puts, gots, sends] = rates
-  if (nodes === undefined) return answered({ value: nodes, error }, () => undefined)
+  if (nodes === undefined) return responded({ value: nodes, error }, () => undefined)
   const groups = Map.groupBy(nodes, ({ cluster, broker }) => `${cluster} / ${broker}`)
   const missing = nodes.filter(({ answers, refusal }) => !answers && refusal === undefined)
   const trouble = [...missing, ...leaderless(groups)].map(({ name }) => name).join()

@@ -1,10 +1,10 @@
 /** What `mqadmin doctor` says, with ways out that the page has itself. */
 import type { ComponentChild } from 'preact'
 import { useEffect } from 'preact/hooks'
-import { useAnswer } from './answers.ts'
+import { useResponse } from './answers.ts'
 import { askToChange } from './dialogs.ts'
 import { html } from './html.ts'
-import { answered } from './parts.ts'
+import { responded } from './parts.ts'
 
 interface Finding {
   readonly kind: string
@@ -23,8 +23,8 @@ interface Props {
 }
 
 export function Findings({ trouble, isReadOnly }: Props): ComponentChild {
-  const answer = useAnswer<Finding[]>('doctor', {}, 15_000)
-  const { value, again } = answer
+  const response = useResponse<Finding[]>('doctor', {}, 15_000)
+  const { value, again } = response
   // The doctor looks again when something has changed.
   useEffect(again, [trouble])
   if (value?.length === 0) {
@@ -32,7 +32,7 @@ export function Findings({ trouble, isReadOnly }: Props): ComponentChild {
       ? html`<p class="good">All is well.</p>`
       : html`<p class="bad">Something is missing; looking what to do …</p>`
   }
-  return answered(answer, (found) => {
+  return responded(response, (found) => {
     const entries = found.map(
       (finding) =>
         html`<p><b class="bad">${finding.problem}</b><br />${wayOut(finding)}

@@ -1,9 +1,9 @@
 /** Consumer groups: how much waits for each, who its members are, and its dead letters. */
 import type { ComponentChild } from 'preact'
-import { useAnswer } from './answers.ts'
+import { useResponse } from './answers.ts'
 import { askToChange, type Field } from './dialogs.ts'
 import { html } from './html.ts'
-import { answered, body, failure, head, Names, table } from './parts.ts'
+import { body, failure, head, Names, responded, table } from './parts.ts'
 import { useCluster } from './rates.ts'
 import { time, whole } from './texts.ts'
 
@@ -35,7 +35,7 @@ interface Connections {
   readonly subscriptions?: readonly { readonly topic: string; readonly expression: string }[]
 }
 
-interface GroupConfig {
+interface ConsumerGroupConfig {
   readonly retryMaxTimes: number
   readonly consumeMessageOrderly: boolean
   readonly consumeEnable: boolean
@@ -44,20 +44,20 @@ interface GroupConfig {
 /** The settings on one broker. */
 interface Settings {
   readonly cluster: string
-  readonly config: GroupConfig
+  readonly config: ConsumerGroupConfig
 }
 
 export function GroupsView({ isReadOnly }: { isReadOnly: boolean }): ComponentChild {
-  const answer = useAnswer<string[]>('groupList', {}, 10_000)
+  const response = useResponse<string[]>('groupList', {}, 10_000)
   const { nodes = [] } = useCluster()
   const clusters = [...new Set(nodes.map(({ cluster }) => cluster))]
   return html`
     <div class="row">
       <h1>Consumer groups</h1>
-      ${!isReadOnly && html`<button class="main" onClick=${() => create(clusters, answer.again)}>New group</button>`}
+      ${!isReadOnly && html`<button class="main" onClick=${() => create(clusters, response.again)}>New group</button>`}
     </div>
-    ${answered(
-      answer,
+    ${responded(
+      response,
       (names) =>
         html`<${Names} names=${names} what="group" columns=${COLUMNS} Rows=${GroupRows} />`,
     )}`
@@ -66,7 +66,7 @@ export function GroupsView({ isReadOnly }: { isReadOnly: boolean }): ComponentCh
 const IN_ORDER = 'one after another, in order'
 
 /** Filled with the settings that the group has, or else with RocketMQ's. */
-function settingFields(config?: GroupConfig): readonly Field[] {
+function settingFields(config?: ConsumerGroupConfig): readonly Field[] {
   return [
     {
       name: 'retryMaxTimes',
@@ -123,7 +123,7 @@ export function Readers({ names }: { names: readonly string[] }): ComponentChild
 
 /** Only what is on the screen is asked for: a cluster may have thousands of groups. */
 function GroupRows({ names }: { names: readonly string[] }): ComponentChild {
-  const { value } = useAnswer<Summary[]>('consumerProgress', { groups: names.join(',') }, 10_000)
+  const { value } = useResponse<Summary[]>('consumerProgress', { groups: names.join(',') }, 10_000)
   const rows = names.map((group, at) => [
     html`<a href=${`#/groups/${encodeURIComponent(group)}`}>${group}</a>`,
     value?.[at]?.members ?? '–',
@@ -143,16 +143,20 @@ const QUEUE_COLUMNS = [
 ]
 const MEMBER_COLUMNS = ['~Client', 'Address', 'Language', 'Version']
 
-export function GroupView({
+export function RaftGroupView({
   group,
   isReadOnly,
 }: {
   group: string
   isReadOnly: boolean
 }): ComponentChild {
-  const progress = useAnswer<Progress>('consumerProgress', { groupName: group }, 3_000)
-  const connections = useAnswer<Connections>('consumerConnection', { consumerGroup: group }, 3_000)
-  const settings = useAnswer<Settings[]>('getConsumerConfig', { groupName: group })
+  const progress = useResponse<Progress>('consumerProgress', { groupName: group }, 3_000)
+  const connections = useResponse<Connections>(
+    'consumerConnection',
+    { consumerGroup: group },
+    3_000,
+  )
+  const settings = useResponse<Settings[]>('getConsumerConfig', { groupName: group })
   const [current] = settings.value ?? []
   const topics = topicsOf(progress.value?.queues ?? [])
   const letters = `#/messages?topic=${encodeURIComponent(`%DLQ%${group}`)}`
@@ -165,8 +169,8 @@ export function GroupView({
       ${!isReadOnly && current && settingButtons(group, current, settings.again)}
     </div>
     ${settings.error?.kind === 'failed' && failure(settings.error)}
-    <section class="card">${answered(progress, waiting)}</section>
-    <section class="card"><h2>Members</h2>${answered(connections, members)}</section>`
+    <section class="card">${responded(progress, waiting)}</section>
+    <section class="card"><h2>Members</h2>${responded(connections, members)}</section>`
 }
 
 function waiting({ diffTotal, queues }: Progress): ComponentChild {

@@ -3,7 +3,7 @@ import { type ComponentChild, render } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { type About, about, signOut } from './cluster-client.ts'
 import { ClusterView } from './cluster-view.ts'
-import { GroupsView, GroupView } from './groups-view.ts'
+import { GroupsView, RaftGroupView } from './groups-view.ts'
 import { html } from './html.ts'
 import { MessagesView } from './messages-view.ts'
 import { watch } from './rates.ts'
@@ -71,7 +71,7 @@ function show({ view, name, query }: Place, { isReadOnly }: About): ComponentChi
   if (view === 'groups') {
     return name === ''
       ? html`<${GroupsView} isReadOnly=${isReadOnly} />`
-      : html`<${GroupView} key=${name} group=${name} isReadOnly=${isReadOnly} />`
+      : html`<${RaftGroupView} key=${name} group=${name} isReadOnly=${isReadOnly} />`
   }
   if (view === 'messages') {
     return html`<${MessagesView} key=${String(query)} query=${query} isReadOnly=${isReadOnly} />`

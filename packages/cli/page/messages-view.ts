@@ -4,11 +4,11 @@
  */
 import type { ComponentChild } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { useAnswer } from './answers.ts'
+import { useResponse } from './answers.ts'
 import type { Options } from './cluster-client.ts'
 import { askToChange } from './dialogs.ts'
 import { html } from './html.ts'
-import { answered, table } from './parts.ts'
+import { responded, table } from './parts.ts'
 import { readable, time } from './texts.ts'
 
 interface Message {
@@ -77,7 +77,7 @@ export function MessagesView({ query, isReadOnly }: Props): ComponentChild {
       ${way === 'time' ? span(query) : valueField(way, query)}
       <button class="main">Find</button>
     </form>
-    ${topic !== '' && html`<${Found} query=${query} isReadOnly=${isReadOnly} />`}`
+    ${topic !== '' && html`<${PopScanResult} query=${query} isReadOnly=${isReadOnly} />`}`
 }
 
 /** Times are local in the form, and the same for everybody in the address. */
@@ -125,24 +125,24 @@ function questionOf(query: URLSearchParams): [command: string, options: Options]
   return ['queryMsgByTime', { topic, beginTimestamp: timeOf('from'), endTimestamp, skip }]
 }
 
-function pageOf(answer: Page | Message | readonly Message[]): Page {
-  if ('messages' in answer) return answer
-  return { messages: [answer].flat() as Message[] }
+function pageOf(response: Page | Message | readonly Message[]): Page {
+  if ('messages' in response) return response
+  return { messages: [response].flat() as Message[] }
 }
 
 /** What is in front tells messages apart, also on a phone. */
 const COLUMNS = ['', '~Body', '~Keys', '~Tag', 'Stored', 'Queue / offset']
 
-function Found({ query, isReadOnly }: Props): ComponentChild {
+function PopScanResult({ query, isReadOnly }: Props): ComponentChild {
   const [command, options] = questionOf(query)
-  const first = useAnswer<Page | Message | Message[]>(command, options)
+  const first = useResponse<Page | Message | Message[]>(command, options)
   // Ids of clients may look like those of brokers.
   const isOther = command === 'queryMsgById' && first.error !== undefined
-  const other = useAnswer<Message[]>(isOther ? 'queryMsgByUniqueKey' : undefined, options)
+  const other = useResponse<Message[]>(isOther ? 'queryMsgByUniqueKey' : undefined, options)
   const [shown, setShown] = useState<Message>()
-  const answer = isOther ? other : first
-  useSearchAgain(answer.again)
-  return answered(answer, (value) => {
+  const response = isOther ? other : first
+  useSearchAgain(response.again)
+  return responded(response, (value) => {
     const { messages, next } = pageOf(value)
     const rows = messages.map((message) => [
       html`<button onClick=${() => setShown(message)}>Show</button>`,
@@ -227,8 +227,8 @@ interface Reader {
 
 /** What became of the message. */
 function Readers(options: { topic: string; msgId: string }): ComponentChild {
-  const answer = useAnswer<{ readers: readonly Reader[] }>('queryMsgById', { ...options })
-  return answered(answer, ({ readers }) => {
+  const response = useResponse<{ readers: readonly Reader[] }>('queryMsgById', { ...options })
+  return responded(response, ({ readers }) => {
     const rows = readers.map(({ group, state }) => [group, READ_STATES[state] ?? state])
     return table(['Consumer group', '~This message'], rows, 'No consumer group reads this topic.')
   })

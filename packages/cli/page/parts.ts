@@ -1,8 +1,8 @@
 /** Parts that several views use: tables, errors, and lists that show a part at a time. */
 import type { ComponentChild } from 'preact'
 import { useState } from 'preact/hooks'
-import type { Answered } from './answers.ts'
-import type { Refusal } from './cluster-client.ts'
+import type { Responded } from './answers.ts'
+import type { Rejection } from './cluster-client.ts'
 import { html } from './html.ts'
 
 /** Columns that begin with > have numbers, those with ~ long text that goes over several lines. */
@@ -35,15 +35,15 @@ export function body(
 const STYLES: Readonly<Record<string, string>> = { '>': 'number', '~': 'text' }
 
 /** Draws an answer. Until there is one, only why: no page states a fact that nobody told it. */
-export function answered<Answer>(
-  { value, error }: Pick<Answered<Answer>, 'value' | 'error'>,
-  draw: (value: Answer) => ComponentChild,
+export function responded<Response>(
+  { value, error }: Pick<Responded<Response>, 'value' | 'error'>,
+  draw: (value: Response) => ComponentChild,
 ): ComponentChild {
   const waits = error === undefined && html`<p class="quiet">Asking …</p>`
   return html`${failure(error)}${value === undefined ? waits : draw(value)}`
 }
 
-export function failure(error: Refusal | undefined): ComponentChild {
+export function failure(error: Rejection | undefined): ComponentChild {
   // Who has to sign in sees the form for it.
   if (error === undefined || error.kind === 'unsigned') return undefined
   if (error.kind === 'forbidden') {

@@ -3,7 +3,7 @@
  * open, also when another view is shown.
  */
 import { useEffect, useState } from 'preact/hooks'
-import { type Refusal, read } from './cluster-client.ts'
+import { type Rejection, read } from './cluster-client.ts'
 
 export interface BrokerNode {
   readonly cluster: string
@@ -25,7 +25,7 @@ export interface Watched {
   readonly nodes?: readonly BrokerNode[]
   /** When `nodes` was told, in seconds since 1970. */
   readonly atSeconds?: number
-  readonly error?: Refusal
+  readonly error?: Rejection
   /** Times in seconds, then messages in and out a second, and how long sends take. */
   readonly rates: readonly [number[], (number | null)[], (number | null)[], (number | null)[]]
 }
@@ -61,7 +61,7 @@ async function look(): Promise<void> {
     watched = { nodes, atSeconds: Date.now() / 1_000, rates: watched.rates }
   } catch (error) {
     before = undefined
-    watched = { ...watched, error: error as Refusal }
+    watched = { ...watched, error: error as Rejection }
   }
   for (const listener of listeners) listener(watched)
 }

@@ -1,11 +1,11 @@
 /** All topics, and one of them with its queues and readers. */
 import type { ComponentChild } from 'preact'
 import { useState } from 'preact/hooks'
-import { useAnswer } from './answers.ts'
+import { useResponse } from './answers.ts'
 import { askToChange, type Field } from './dialogs.ts'
 import { Readers } from './groups-view.ts'
 import { html } from './html.ts'
-import { answered, body, Names, table } from './parts.ts'
+import { body, Names, responded, table } from './parts.ts'
 import { useCluster } from './rates.ts'
 import { time, whole } from './texts.ts'
 
@@ -15,7 +15,7 @@ const LIST_EVERY_MS = 5_000
 export function TopicsView({ isReadOnly }: { isReadOnly: boolean }): ComponentChild {
   const [withSystem, setWithSystem] = useState(false)
   const options = withSystem ? {} : { user: 'true' }
-  const answer = useAnswer<string[]>('topicList', options, LIST_EVERY_MS)
+  const response = useResponse<string[]>('topicList', options, LIST_EVERY_MS)
   const { nodes = [] } = useCluster()
   const clusters = [...new Set(nodes.map(({ cluster }) => cluster))]
   const onSystem = (event: Event): void => setWithSystem((event.target as HTMLInputElement).checked)
@@ -23,10 +23,10 @@ export function TopicsView({ isReadOnly }: { isReadOnly: boolean }): ComponentCh
     <div class="row">
       <h1>Topics</h1>
       <label><input type="checkbox" onChange=${onSystem} /> also those of RocketMQ</label>
-      ${!isReadOnly && html`<button class="main" onClick=${() => create(clusters, answer.again)}>New topic</button>`}
+      ${!isReadOnly && html`<button class="main" onClick=${() => create(clusters, response.again)}>New topic</button>`}
     </div>
-    ${answered(
-      answer,
+    ${responded(
+      response,
       (names) => html`<${Names} names=${names} what="topic" columns=${NAME} Rows=${TopicRows} />`,
     )}`
 }
@@ -121,10 +121,11 @@ export function TopicView({
   topic: string
   isReadOnly: boolean
 }): ComponentChild {
-  const answer = useAnswer<TopicStatus>('topicStatus', { topic }, 5_000)
-  const { value: route, again: readRoute } = useAnswer<Route>('topicRoute', { topic })
+  const response = useResponse<TopicStatus>('topicStatus', { topic }, 5_000)
+  const { value: route, again: readRoute } = useResponse<Route>('topicRoute', { topic })
+  const attributes = response.value?.attributes ?? {}
   const changed = (): void => {
-    answer.again()
+    response.again()
     readRoute()
   }
   return html`
@@ -132,10 +133,10 @@ export function TopicView({
     <div class="row">
       <h1>${topic}</h1>
       <a href=${`#/messages?topic=${encodeURIComponent(topic)}`}>Messages</a>
-      ${!isReadOnly && route && topicButtons(topic, route, answer.value?.attributes ?? {}, changed)}
+      ${!isReadOnly && route && topicButtons(topic, route, attributes, changed)}
     </div>
-    ${attributesText(answer.value?.attributes)}
-    ${answered(answer, topicStatus)}`
+    ${attributesText(response.value?.attributes)}
+    ${responded(response, topicStatus)}`
 }
 
 function attributesText(attributes: Attributes = {}): ComponentChild {

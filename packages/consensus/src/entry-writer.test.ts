@@ -90,9 +90,9 @@ test('one flipped bit anywhere in a payload is refused', () => {
   const payload = bytesOf(arena, 0, writer.endPosition)
   assert.ok(check(payload, 0, 0).ok)
   for (let bit = 0; bit < payload.length * 8; bit += 7) {
-    const damaged = Buffer.from(payload)
-    damaged[bit >> 3] = (damaged[bit >> 3] as number) ^ (1 << (bit & 7))
-    const run = check(damaged, 0, 0)
+    const corrupt = Buffer.from(payload)
+    corrupt[bit >> 3] = (corrupt[bit >> 3] as number) ^ (1 << (bit & 7))
+    const run = check(corrupt, 0, 0)
     assert.ok(!run.ok, `bit ${bit} went unnoticed`)
   }
 })

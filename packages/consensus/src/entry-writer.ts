@@ -91,7 +91,7 @@ export class EntryWriter {
     }
     const end = this.#end.endPosition
     const blank = blankNeeded(end % this.#segmentBytes, entryBytes, this.#segmentBytes)
-    if (blank > 0 && !this.#writeBlank(end, blank)) return ClaimRefusal.BUSY
+    if (blank > 0 && !this.#writePadding(end, blank)) return ClaimRefusal.BUSY
     const position = end + blank
     const offset = this.#arena.claim(position, entryBytes)
     if (offset < 0) return ClaimRefusal.BUSY
@@ -215,7 +215,7 @@ export class EntryWriter {
     this.#arena.truncate(end.endPosition)
   }
 
-  #writeBlank(position: number, sizeBytes: number): boolean {
+  #writePadding(position: number, sizeBytes: number): boolean {
     const offset = this.#arena.claim(position, sizeBytes)
     if (offset < 0) return false
     writeBlank(this.#arena.bytes, this.#arena.view, offset, sizeBytes)

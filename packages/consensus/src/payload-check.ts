@@ -123,9 +123,9 @@ function checkEachEntry(
     const at = start + position - place.fromPosition
     const available = Math.min(chain.segmentRest, end - at)
     const step = chain.take(checkEntry(bytes, view, at, available, chain.expected), view, at)
-    if (step !== 'entry' && step !== 'blank') return refuse(run, PROBLEMS[step] ?? step)
+    if (step !== 'entry' && step !== 'blank') return reject(run, PROBLEMS[step] ?? step)
     const room = place.maxPieceBytes + (step === 'blank' ? BLANK_HEADER_BYTES : 0)
-    if (chain.nextPosition - position > room) return refuse(run, TOO_LONG)
+    if (chain.nextPosition - position > room) return reject(run, TOO_LONG)
     pieces.add(position, chain.nextPosition)
     if (step === 'blank') continue
     if (chain.term !== run.lastTerm) {
@@ -137,7 +137,7 @@ function checkEachEntry(
     run.lastTerm = chain.term
     run.lastChainCrc = chain.chainCrc
   }
-  if (run.endPosition < endPosition) return refuse(run, 'a blank without an entry after it')
+  if (run.endPosition < endPosition) return reject(run, 'a blank without an entry after it')
   pieces.finish()
   return run
 }
@@ -184,7 +184,7 @@ class PieceCutter {
   }
 }
 
-function refuse(run: PayloadRun, problem: string): PayloadRun {
+function reject(run: PayloadRun, problem: string): PayloadRun {
   run.ok = false
   run.problem = `${problem} at position ${run.endPosition}`
   return run

@@ -21,11 +21,11 @@ export interface RepairAsk extends RepairFields {
  * The bytes of the entry follow the message. There are none if the sender does not have the entry,
  * or if it is damaged there, too.
  */
-export interface RepairAnswer extends RepairFields {
+export interface RepairResponse extends RepairFields {
   readonly type: 'repairAnswer'
 }
 
-export type RepairMessage = RepairAsk | RepairAnswer
+export type RepairMessage = RepairAsk | RepairResponse
 
 export function isRepairMessage(value: unknown): value is RepairMessage {
   if (typeof value !== 'object' || value === null) return false

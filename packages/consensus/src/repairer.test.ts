@@ -59,9 +59,9 @@ function start(peerIds: readonly string[] = ['n1', 'n2']) {
     } as const
     repairer.onMessage(from, message, bytes, 0, bytes.length)
   }
-  const said = (position: number, refusal: string): void => {
+  const said = (position: number, rejection: string): void => {
     storage.repairing = false
-    repairer.onRepaired(position, refusal)
+    repairer.onRepaired(position, rejection)
   }
   return { repairer, sent, given, log, files, connected, answer, said }
 }
@@ -112,14 +112,14 @@ test('a peer that connects is asked at once', () => {
 test('a peer that asks gets an intact entry or nothing', async () => {
   const { repairer, sent, files } = start()
   const ask = { ...ENTRY, type: 'repairAsk', from: 'n1', to: 'n0', term: 0 } as const
-  const answered = async (): Promise<number> => {
+  const responded = async (): Promise<number> => {
     repairer.onMessage('n1', ask, Buffer.alloc(0), 0, 0)
     await new Promise((resolve) => setImmediate(resolve))
     return sent.at(-1)?.bytes ?? -1
   }
-  assert.equal(await answered(), 100)
+  assert.equal(await responded(), 100)
   files.entry[60]! ^= 1
-  assert.equal(await answered(), 0)
+  assert.equal(await responded(), 0)
   repairer.onMessage('n1', { ...ask, endPosition: 2 ** 40 }, Buffer.alloc(0), 0, 0)
   assert.equal(sent.at(-1)?.bytes, 0, 'beyond the end')
 })

@@ -8,10 +8,10 @@
 import { checkEntry, ENTRY_HEADER_BYTES, entrySize } from '@ringledger/protocol'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import type { LogPiece } from './ports.ts'
-import type { RepairAnswer, RepairAsk, RepairMessage } from './repair-messages.ts'
+import type { RepairAsk, RepairMessage, RepairResponse } from './repair-messages.ts'
 
 /** After this time without an answer, the next peer is asked. */
-const ANSWER_TICKS = 80
+const RESPONSE_TICKS = 80
 /** If no peer has the entry, all are asked again after this time. */
 const PAUSE_TICKS = 80
 /** How many entries may be read for peers at the same time. */
@@ -63,9 +63,9 @@ export class Repairer {
   #asked: { position: number; peer: string; untilTick: number } | undefined
   #served = 0
 
-  constructor(options: RepairerOptions, damaged: readonly DamagedEntry[] = []) {
+  constructor(options: RepairerOptions, corrupt: readonly DamagedEntry[] = []) {
     this.#options = options
-    for (const entry of damaged) this.damaged(entry)
+    for (const entry of corrupt) this.damaged(entry)
   }
 
   /** The number of damaged entries. */
@@ -83,9 +83,9 @@ export class Repairer {
    * The store's answer to the last copy that it was given: why it was refused, or '' if the entry
    * is repaired.
    */
-  onRepaired(position: number, refusal: string): void {
+  onRepaired(position: number, rejection: string): void {
     const wanted = this.#wanted.get(position)
-    if (refusal === '') {
+    if (rejection === '') {
       this.#wanted.delete(position)
       if (wanted !== undefined) {
         this.#options.log('info', `entry ${wanted.index} at position ${position} is repaired`)
@@ -94,7 +94,7 @@ export class Repairer {
       const from = this.#asked?.peer ?? 'memory'
       this.#options.log(
         'warn',
-        `the copy of entry ${wanted.index} from ${from} was refused: ${refusal}`,
+        `the copy of entry ${wanted.index} from ${from} was refused: ${rejection}`,
       )
       wanted.tried.add(from)
     }
@@ -111,7 +111,7 @@ export class Repairer {
 
   tick(): void {
     this.#ticks++
-    if (this.#asked !== undefined && this.#ticks >= this.#asked.untilTick) this.#noAnswer()
+    if (this.#asked !== undefined && this.#ticks >= this.#asked.untilTick) this.#noResponse()
     this.#next()
   }
 
@@ -124,7 +124,7 @@ export class Repairer {
   }
 
   onPeerDisconnected(id: string): void {
-    if (this.#asked?.peer === id && !this.#options.storage.repairing) this.#noAnswer()
+    if (this.#asked?.peer === id && !this.#options.storage.repairing) this.#noResponse()
   }
 
   /** `payload` contains the entry of an answer. It is valid only during the call. */
@@ -136,10 +136,10 @@ export class Repairer {
     end: number,
   ): void {
     if (message.type === 'repairAsk') this.#serve(from, message)
-    else this.#onAnswer(from, message, payload.subarray(start, end))
+    else this.#onResponse(from, message, payload.subarray(start, end))
   }
 
-  #noAnswer(): void {
+  #noResponse(): void {
     const asked = this.#asked
     this.#asked = undefined
     if (asked !== undefined) this.#wanted.get(asked.position)?.tried.add(asked.peer)
@@ -173,7 +173,7 @@ export class Repairer {
     const ids = typeof peerIds === 'function' ? peerIds() : peerIds
     const peer = ids.find((id) => !tried.has(id) && canAsk(id))
     if (peer === undefined) return false
-    this.#asked = { position, peer, untilTick: this.#ticks + ANSWER_TICKS }
+    this.#asked = { position, peer, untilTick: this.#ticks + RESPONSE_TICKS }
     this.#options.send(peer, {
       type: 'repairAsk',
       from: selfId,
@@ -186,11 +186,11 @@ export class Repairer {
   }
 
   #giveUpForNow(wanted: Wanted): void {
-    const pauseTicks = wanted.tried.size > 0 ? PAUSE_TICKS : ANSWER_TICKS
+    const pauseTicks = wanted.tried.size > 0 ? PAUSE_TICKS : RESPONSE_TICKS
     wanted.nextTick = this.#ticks + pauseTicks
     wanted.tried.clear()
     // After a start it takes a moment until the peers are connected.
-    if (wanted.isLogged || this.#ticks < ANSWER_TICKS) return
+    if (wanted.isLogged || this.#ticks < RESPONSE_TICKS) return
     wanted.isLogged = true
     const { index, position } = wanted
     this.#options.log(
@@ -201,14 +201,14 @@ export class Repairer {
     )
   }
 
-  #onAnswer(from: string, message: RepairAnswer, bytes: Buffer): void {
+  #onResponse(from: string, message: RepairResponse, bytes: Buffer): void {
     const { storage } = this.#options
     const asked = this.#asked
     if (asked?.peer !== from || asked.position !== message.position || storage.repairing) return
     const wanted = this.#wanted.get(asked.position)
     const wantedBytes = wanted === undefined ? 0 : wanted.endPosition - wanted.position
     if (bytes.length === 0 || bytes.length !== wantedBytes) {
-      this.#noAnswer()
+      this.#noResponse()
       this.#next()
       return
     }
@@ -226,7 +226,7 @@ export class Repairer {
       sizeBytes <= arena.maxEntryBytes &&
       endPosition <= arena.durable
     if (!isPossible || this.#served >= MAX_SERVED) {
-      this.#answer(from, ask, undefined)
+      this.#response(from, ask, undefined)
       return
     }
     this.#served++
@@ -234,11 +234,11 @@ export class Repairer {
     this.#read(position, endPosition, buffer).then(
       (isWhole) => {
         this.#served--
-        this.#answer(from, ask, isWhole ? buffer : undefined)
+        this.#response(from, ask, isWhole ? buffer : undefined)
       },
       () => {
         this.#served--
-        this.#answer(from, ask, undefined)
+        this.#response(from, ask, undefined)
       },
     )
   }
@@ -257,13 +257,13 @@ export class Repairer {
     return isEntry && entrySize(view, 0) === buffer.length
   }
 
-  #answer(to: string, { position, endPosition }: RepairAsk, buffer: Buffer | undefined): void {
+  #response(to: string, { position, endPosition }: RepairAsk, buffer: Buffer | undefined): void {
     const { selfId } = this.#options
     const pieces: LogPiece[] = []
     if (buffer !== undefined) {
       pieces.push({ buffer, offset: 0, sizeBytes: buffer.length, position, pinned: false })
     }
-    const message: RepairAnswer = {
+    const message: RepairResponse = {
       type: 'repairAnswer',
       from: selfId,
       to,

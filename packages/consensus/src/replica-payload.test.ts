@@ -9,14 +9,14 @@ import {
   TestReplica,
 } from './replica-fake.ts'
 
-interface Refused {
+interface Rejected {
   readonly name: string
   readonly reason: RegExp
   /** Changes the Append of the second entry. The node already has the first one. */
   spoil(message: Append, bytes: Buffer): { message: Append; bytes: Buffer }
 }
 
-const REFUSED: readonly Refused[] = [
+const REJECTED: readonly Rejected[] = [
   {
     name: 'a flipped bit in a body',
     reason: /bodyCrc/,
@@ -79,7 +79,7 @@ const REFUSED: readonly Refused[] = [
   },
 ]
 
-for (const { name, reason, spoil } of REFUSED) {
+for (const { name, reason, spoil } of REJECTED) {
   test(`the entries of an Append are refused as a whole: ${name}`, () => {
     const node = new TestReplica()
     const other = new OtherLog()
@@ -107,12 +107,12 @@ test('entries that are refused again and again are logged once in a while, with 
   const node = new TestReplica()
   const other = new OtherLog()
   const end = other.append(3, 100)
-  const refuse = (): void => node.receive(other.message('n1', 3, 0, end), Buffer.alloc(end))
+  const reject = (): void => node.receive(other.message('n1', 3, 0, end), Buffer.alloc(end))
   const lines = (): string[] => node.log.filter((line) => line.startsWith('refused entries'))
-  for (let times = 0; times < 5; times++) refuse()
+  for (let times = 0; times < 5; times++) reject()
   assert.equal(lines().length, 1)
   for (let ticks = 0; ticks < 400; ticks++) node.replica.tick()
-  refuse()
+  reject()
   assert.equal(lines().length, 2)
   assert.match(lines().at(-1) ?? '', /\(5 times since the last such line\)$/)
 })

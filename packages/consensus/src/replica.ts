@@ -16,7 +16,7 @@ import {
   type Append,
   type Effects,
   isPeerMessage,
-  type MemberChange,
+  type MembershipChange,
   type Message,
   type PeerMessage,
   type Raft,
@@ -24,7 +24,7 @@ import {
 } from './core/index.ts'
 import { ClaimRefusal, EntryWriter, type LogEnd } from './entry-writer.ts'
 import { checkPayload } from './payload-check.ts'
-import { RefusalLines } from './refusal-lines.ts'
+import { RejectionLines } from './rejection-lines.ts'
 import type { ReplicaOptions } from './replica-options.ts'
 import { Replicator } from './replicator.ts'
 
@@ -56,7 +56,7 @@ export class Replica {
   #truncating = false
   #halted = false
   #ticks = 0
-  readonly #refusals: RefusalLines
+  readonly #rejections: RejectionLines
 
   constructor(options: ReplicaOptions) {
     const { arena, segmentBytes, end, entrySeal } = options
@@ -70,7 +70,7 @@ export class Replica {
     this.#soundPosition = options.soundPosition ?? Number.POSITIVE_INFINITY
     this.#visible = Math.min(options.committedPosition, this.#soundPosition)
     this.#replicator = new Replicator(options)
-    this.#refusals = new RefusalLines((line) => options.hooks.log('error', line))
+    this.#rejections = new RejectionLines((line) => options.hooks.log('error', line))
   }
 
   get leading(): boolean {
@@ -168,7 +168,7 @@ export class Replica {
   /**
    * Leader: adds a learner, gives it a vote, or removes a member. `onChangeEnded` is the answer.
    */
-  changeMembers(change: MemberChange): void {
+  changeMembers(change: MembershipChange): void {
     if (this.#halted) return
     this.#step({ type: 'changeMembers', change })
     this.#act()
@@ -376,7 +376,7 @@ export class Replica {
       run.spans.every((span, at) => span.term === message.spans[at]?.term)
     if (!agrees) {
       const problem = run.problem || 'the message and its bytes disagree'
-      this.#refusals.add(this.#ticks, message.from, problem)
+      this.#rejections.add(this.#ticks, message.from, problem)
       this.#options.peers.drop(message.from, problem)
       return
     }

@@ -18,9 +18,9 @@ const MAX_QUEUED_BYTES = 8 * 1024 * 1024
 /**
  * A peer that needs a damaged entry is tried again after this time, even if no repair was reported.
  */
-const DAMAGE_RETRY_TICKS = 40
+const CORRUPTION_RETRY_TICKS = 40
 /** Long enough to ask every peer for a copy of a corrupt entry. */
-const STALL_TICKS = 2 * DAMAGE_RETRY_TICKS
+const STALL_TICKS = 2 * CORRUPTION_RETRY_TICKS
 
 export interface ReplicatorOptions {
   raft: Raft
@@ -177,11 +177,11 @@ export class Replicator {
     while (position < plan.limitPosition) {
       const offset = arena.offsetOf(position)
       const unitBytes = entrySize(view, offset)
-      const isBlank = entryMagic(view, offset) === MAGIC_BLANK
+      const isPadding = entryMagic(view, offset) === MAGIC_BLANK
       const end = position + unitBytes
       if (range !== undefined && end - plan.prevPosition > plan.maxBytes) break
       position = end
-      if (!isBlank) range = { endPosition: end, lastIndex: entryIndex(view, offset) }
+      if (!isPadding) range = { endPosition: end, lastIndex: entryIndex(view, offset) }
     }
     assert(range !== undefined, 'a plan covers at least one entry')
     return range
@@ -211,7 +211,7 @@ export class Replicator {
           done()
           return
         }
-        if (isDamage(error)) {
+        if (isCorruption(error)) {
           this.#waitForRepair(plan, reason)
           this.#reading.delete(plan.to)
           return
@@ -228,7 +228,7 @@ export class Replicator {
   #waitForRepair(plan: AppendPlan, reason: string): void {
     const { hooks, raft } = this.#options
     if (this.#blocked.size === 0) hooks.log('error', `cannot serve ${plan.to}: ${reason}`)
-    this.#blocked.set(plan.to, this.#ticks + DAMAGE_RETRY_TICKS)
+    this.#blocked.set(plan.to, this.#ticks + CORRUPTION_RETRY_TICKS)
     const { commitPosition, endPosition } = raft
     if (commitPosition === endPosition) return
     if (this.#stall?.commitPosition !== commitPosition) {
@@ -271,6 +271,6 @@ export class Replicator {
 }
 
 /** Whether the bytes in the file are not those that were written. */
-function isDamage(error: unknown): boolean {
+function isCorruption(error: unknown): boolean {
   return error instanceof LedgerError && error.code === 'CORRUPT'
 }

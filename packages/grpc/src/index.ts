@@ -9,7 +9,7 @@ export {
 export {
   type ConnectionLimits,
   Http2Connection,
-  type Http2ConnectionParts,
+  type Http2ConnectionDependencies,
 } from './http2/connection.ts'
 export { type ByteSink, PREFACE } from './http2/frames.ts'
 export type { MemoryBudget } from './http2/message-reader.ts'

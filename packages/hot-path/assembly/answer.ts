@@ -3,12 +3,6 @@
  * that they say what the broker thread would. It can answer all that `takeSends` takes.
  */
 import {
-  ANSWER_BYTES,
-  ANSWER_TEXT_BYTES,
-  ANSWER_TEXTS,
-  ANSWERED_CONNECTION,
-  ANSWERS,
-  ANSWERS_BYTES,
   ARENA,
   ARENA_BYTES,
   BATCH_KEY_BYTES,
@@ -25,6 +19,12 @@ import {
   PENDING_QUEUE_OFFSET,
   PENDING_SENDS,
   PENDING_SEQUENCE,
+  RESPONDED_CONNECTION,
+  RESPONSE_BYTES,
+  RESPONSE_TEXT_BYTES,
+  RESPONSE_TEXTS,
+  RESPONSES,
+  RESPONSES_BYTES,
 } from '../src/layout'
 import { cell, copyOver, readInt32, setCell, writeInt32 } from './bytes'
 import { writeDecimal, writeHex, writeSignedDecimal } from './digits'
@@ -33,8 +33,8 @@ import { ENTRY_HEADER_BYTES } from './entry'
 const CLIENT_WAITS = 0
 const NOBODY_WAITS = 1
 const BATCH_CLIENT_WAITS = 3
-const ENTRY_BLANK_MAGIC: u32 = 0xffffffff
-const PLAIN_BLANK_MAGIC: u32 = 0xcbd43194
+const ENTRY_PADDING_MAGIC: u32 = 0xffffffff
+const PLAIN_PADDING_MAGIC: u32 = 0xcbd43194
 const FRAME_HEADER_BYTES: usize = 8
 /** More than the longest answer has beside its key. */
 const MAX_REST_BYTES: u32 = 1024
@@ -56,7 +56,7 @@ const MESSAGE_ID_BYTES: u32 = 57
  */
 export function answerSends(first: u32, count: u32, committed: f64): u32 {
   let done: u32 = 0
-  let at: usize = ANSWERS
+  let at: usize = RESPONSES
   let connectionId = -1
   for (; done < count; done++) {
     const slot = (first + done) & (PENDING_SENDS - 1)
@@ -69,20 +69,20 @@ export function answerSends(first: u32, count: u32, committed: f64): u32 {
       (connectionId !== -1 && connectionId !== waiting)
     )
       break
-    const end = writeAnswer(at, slot)
+    const end = writeResponse(at, slot)
     if (end === 0) break
     connectionId = waiting
     at = end
   }
-  setCell(ANSWER_BYTES, at - ANSWERS)
-  store<f64>(ANSWERED_CONNECTION, connectionId)
+  setCell(RESPONSE_BYTES, at - RESPONSES)
+  store<f64>(RESPONDED_CONNECTION, connectionId)
   return done
 }
 
 /** The answer to the send in `slot`; returns its end, 0 when there is no room for it now. */
-function writeAnswer(start: usize, slot: u32): usize {
+function writeResponse(start: usize, slot: u32): usize {
   const keyBytes = load<u32>(PENDING_KEY_BYTES + (slot << 2))
-  const areaEnd: usize = ANSWERS + ANSWERS_BYTES
+  const areaEnd: usize = RESPONSES + RESPONSES_BYTES
   const isBatch = load<u8>(PENDING_KIND + slot) === BATCH_CLIENT_WAITS
   const messages = isBatch ? <u32>cell(PENDING_SEQUENCE + (slot << 3)) : 1
   const mostBytes = keyBytes + messages * MESSAGE_ID_BYTES + MAX_REST_BYTES
@@ -142,13 +142,13 @@ function nextMessage(position: u64): u64 {
   const at = addressOf(position)
   const first = readInt32(at)
   const second = readInt32(at + 4)
-  if (cell(IS_PLAIN) !== 0) return second === PLAIN_BLANK_MAGIC ? position + first : position
-  return position + ENTRY_HEADER_BYTES + (first === ENTRY_BLANK_MAGIC ? second : 0)
+  if (cell(IS_PLAIN) !== 0) return second === PLAIN_PADDING_MAGIC ? position + first : position
+  return position + ENTRY_HEADER_BYTES + (first === ENTRY_PADDING_MAGIC ? second : 0)
 }
 
 /** Each text is its length in two bytes, then its letters. */
 function writeText(target: usize, text: u32): usize {
-  const known = ANSWER_TEXTS + text * ANSWER_TEXT_BYTES
+  const known = RESPONSE_TEXTS + text * RESPONSE_TEXT_BYTES
   const sizeBytes = load<u16>(known)
   copyOver(target, known + 2, sizeBytes)
   return target + sizeBytes

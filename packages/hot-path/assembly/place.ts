@@ -34,8 +34,8 @@ const STORE_HOST_IS_IPV6 = 0x20
 const VALUE_END = 2
 /** Magic and size; in plain mode they stand the other way round, and the magic is another one. */
 const BLANK_HEADER_BYTES: u32 = 8
-const ENTRY_BLANK_MAGIC: u32 = 0xffffffff
-const PLAIN_BLANK_MAGIC: u32 = 0xcbd43194
+const ENTRY_PADDING_MAGIC: u32 = 0xffffffff
+const PLAIN_PADDING_MAGIC: u32 = 0xcbd43194
 
 /** Where the next entry begins. */
 export let logEnd: u64 = 0
@@ -74,8 +74,8 @@ function nextMultiple(sizeBytes: u64): u64 {
 
 /** Whether an entry of `entryBytes` is short enough for a segment, and for all who read it. */
 export function mayBeEntry(entryBytes: u32): bool {
-  const withBlank = <u64>entryBytes + BLANK_HEADER_BYTES
-  return <u64>entryBytes <= cell(MAX_ENTRY_BYTES) && withBlank <= cell(SEGMENT_BYTES)
+  const withPadding = <u64>entryBytes + BLANK_HEADER_BYTES
+  return <u64>entryBytes <= cell(MAX_ENTRY_BYTES) && withPadding <= cell(SEGMENT_BYTES)
 }
 
 /** Whether so many entries of together `sizeBytes` end within what was claimed. */
@@ -103,16 +103,16 @@ export function takeQueueOffset(queueSlot: u32): u64 {
  * segment that is too short for it is filled.
  */
 export function beginEntry(entryBytes: u32): u64 {
-  if (logEnd + entryBytes + BLANK_HEADER_BYTES > segmentEnd) layBlank()
+  if (logEnd + entryBytes + BLANK_HEADER_BYTES > segmentEnd) layPadding()
   return logEnd + headerBytes
 }
 
-function layBlank(): void {
+function layPadding(): void {
   const sizeBytes = <u32>(segmentEnd - logEnd)
   const blank = addressOfEnd()
   const isPlain = headerBytes === 0
-  writeInt32(blank, isPlain ? sizeBytes : ENTRY_BLANK_MAGIC)
-  writeInt32(blank + 4, isPlain ? PLAIN_BLANK_MAGIC : sizeBytes)
+  writeInt32(blank, isPlain ? sizeBytes : ENTRY_PADDING_MAGIC)
+  writeInt32(blank + 4, isPlain ? PLAIN_PADDING_MAGIC : sizeBytes)
   memory.fill(blank + BLANK_HEADER_BYTES, 0, sizeBytes - BLANK_HEADER_BYTES)
   moveEnd(sizeBytes)
   segmentEnd += cell(SEGMENT_BYTES)

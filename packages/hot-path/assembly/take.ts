@@ -13,6 +13,7 @@ import {
   MAX_BODY_BYTES,
   MAX_PROPERTIES_BYTES,
   NEEDS_SIGNATURES,
+  PENDING_CAPACITY,
   PENDING_CONNECTION_ID,
   PENDING_END_POSITION,
   PENDING_KEY_BYTES,
@@ -23,7 +24,6 @@ import {
   PENDING_PHYSICAL_OFFSET,
   PENDING_QUEUE_ID,
   PENDING_QUEUE_OFFSET,
-  PENDING_ROOM,
   PENDING_SENDS,
   PENDING_SEQUENCE,
   SEEN_UNPUBLISHED,
@@ -106,7 +106,7 @@ let pendingRoom: u32 = 0
 export function takeSends(start: usize, end: usize): usize {
   openRun()
   pendingNext = <u32>cell(PENDING_NEXT)
-  pendingRoom = <u32>cell(PENDING_ROOM)
+  pendingRoom = <u32>cell(PENDING_CAPACITY)
   const mostLeft = <u32>cell(LEFT_COUNT)
   let left: u32 = 0
   // On an open broker nothing has to be signed.
@@ -130,7 +130,7 @@ export function takeSends(start: usize, end: usize): usize {
   }
   closeRun()
   setCell(PENDING_NEXT, pendingNext)
-  setCell(PENDING_ROOM, pendingRoom)
+  setCell(PENDING_CAPACITY, pendingRoom)
   setCell(LEFT_COUNT, left)
   return at
 }
@@ -207,8 +207,8 @@ function takeOne(
     keyStart === 0
       ? messageBytes - 1 - UNIQUE_ID_BYTES
       : messageBytes - addedBytes - separatorBytes - propertiesBytes + keyStart
-  const answeredKeyBytes = keyStart === 0 ? UNIQUE_ID_BYTES : keyBytes
-  notePending(CLIENT, physicalOffset, queueOffset, keyAt, answeredKeyBytes)
+  const respondedKeyBytes = keyStart === 0 ? UNIQUE_ID_BYTES : keyBytes
+  notePending(CLIENT, physicalOffset, queueOffset, keyAt, respondedKeyBytes)
   return TAKEN
 }
 
@@ -244,7 +244,7 @@ function notePending(
   physicalOffset: u64,
   queueOffset: u64,
   keyAt: u32,
-  answeredKeyBytes: u32,
+  respondedKeyBytes: u32,
 ): void {
   const slot = pendingNext & (PENDING_SENDS - 1)
   setCell(PENDING_END_POSITION + (slot << 3), logEnd)
@@ -254,7 +254,7 @@ function notePending(
   store<u32>(PENDING_OPAQUE + (slot << 2), opaque)
   store<u32>(PENDING_QUEUE_ID + (slot << 2), queueId)
   store<u32>(PENDING_KEY_START + (slot << 2), keyAt)
-  store<u32>(PENDING_KEY_BYTES + (slot << 2), answeredKeyBytes)
+  store<u32>(PENDING_KEY_BYTES + (slot << 2), respondedKeyBytes)
   store<u8>(PENDING_KIND + slot, flag & ONE_WAY_FLAG ? NOBODY : kind)
   pendingNext++
   pendingRoom--

@@ -32,8 +32,8 @@ export class FilterProgram {
   #end = NODES_AT
   readonly #properties: string[] = []
 
-  constant(answer: number): FilterNode {
-    return this.#node(CONSTANT, answer)
+  constant(response: number): FilterNode {
+    return this.#node(CONSTANT, response)
   }
 
   not(operand: FilterNode): FilterNode {

@@ -13,7 +13,7 @@ export { SharedSeenKeys } from './seen-keys.ts'
 export {
   type ClaimedRun,
   type LogRun,
-  type SendRoom,
+  type SendCapacity,
   SendWork,
   type SendWorkOptions,
 } from './send-work.ts'

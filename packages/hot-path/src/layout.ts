@@ -42,7 +42,7 @@ export const CHAIN_CRC = 0x1030
 export const NEEDED_BYTES = 0x1038
 /** Of the sends that wait: the place for the next one, and how many more there is room for. */
 export const PENDING_NEXT = 0x1040
-export const PENDING_ROOM = 0x1048
+export const PENDING_CAPACITY = 0x1048
 /** The connection whose bytes are taken. */
 export const CONNECTION_ID = 0x1050
 /** Where the entry ends that crossed the end of a lap; 0: none did. */
@@ -56,9 +56,9 @@ export const BROKER_PROPERTIES_BYTES = 0x1080
 export const UNIQUE_ID_COUNT = 0x1088
 export const ARENA_BYTES = 0x1090
 /** What `answerSends` has written. */
-export const ANSWER_BYTES = 0x1098
+export const RESPONSE_BYTES = 0x1098
 /** Whose answers those are. */
-export const ANSWERED_CONNECTION = 0x10c8
+export const RESPONDED_CONNECTION = 0x10c8
 /** Of the entries that `verifyEntries` found right: where they end, and the last one's values. */
 export const CHECKED_POSITION = 0x10a0
 export const CHECKED_INDEX = 0x10a8
@@ -103,9 +103,9 @@ export const CRC_POWERS = 0x8000
 export const CRC_SCRATCH = 0x8f00
 
 /** Texts of an answer: each its length in two bytes, then its letters; the last one may be long. */
-export const ANSWER_TEXTS = 0x9000
-export const ANSWER_TEXT_BYTES = 64
-export const MAX_ANSWER_TAIL_BYTES = 640
+export const RESPONSE_TEXTS = 0x9000
+export const RESPONSE_TEXT_BYTES = 64
+export const MAX_RESPONSE_TAIL_BYTES = 640
 /** Names of a send's fields, a to m: each its length in a byte, then its letters. */
 export const SEND_FIELD_NAMES = 0x9600
 export const SEND_FIELD_NAME_BYTES = 32
@@ -142,8 +142,8 @@ export const PENDING_KEY_START = 0x1dc0000
 export const PENDING_KEY_BYTES = 0x1de0000
 export const PENDING_KIND = 0x1e00000
 
-export const ANSWERS = 0x1e20000
-export const ANSWERS_BYTES = 0x20000
+export const RESPONSES = 0x1e20000
+export const RESPONSES_BYTES = 0x20000
 /** Answers list an id for each message of a batch. */
 export const MAX_BATCH_MESSAGES = 2048
 

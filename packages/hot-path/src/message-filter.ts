@@ -81,9 +81,9 @@ export class MessageFilterWork {
 
   /** Undefined where JavaScript must decide. */
   passes(message: number): boolean | undefined {
-    const answer = this.#integers[message * INTEGERS + 6]
-    if (answer === TRUE) return true
-    return answer === FALSE || answer === NULL ? false : undefined
+    const response = this.#integers[message * INTEGERS + 6]
+    if (response === TRUE) return true
+    return response === FALSE || response === NULL ? false : undefined
   }
 
   #put(

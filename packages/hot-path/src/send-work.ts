@@ -6,11 +6,6 @@
 import { assert } from '@ringledger/base'
 import { GrantCells } from './grant-cells.ts'
 import {
-  ANSWER_BYTES,
-  ANSWER_TEXT_BYTES,
-  ANSWER_TEXTS,
-  ANSWERED_CONNECTION,
-  ANSWERS,
   ARENA_BYTES,
   BORN_HOST,
   BORN_HOST_BYTES,
@@ -26,18 +21,23 @@ import {
   LEFT_FRAMES,
   LIMIT,
   LOG_END,
-  MAX_ANSWER_TAIL_BYTES,
   MAX_BODY_BYTES,
   MAX_BROKER_PROPERTIES_BYTES,
   MAX_ENTRY_BYTES,
   MAX_LEFT_FRAMES,
   MAX_QUEUES,
+  MAX_RESPONSE_TAIL_BYTES,
   NEEDED_BYTES,
   NEXT_INDEX,
   NOW_MS,
+  PENDING_CAPACITY,
   PENDING_NEXT,
-  PENDING_ROOM,
   QUEUE_OFFSETS,
+  RESPONDED_CONNECTION,
+  RESPONSE_BYTES,
+  RESPONSE_TEXT_BYTES,
+  RESPONSE_TEXTS,
+  RESPONSES,
   SEEN_UNPUBLISHED,
   SEGMENT_BYTES,
   SEND_FIELD_NAME_BYTES,
@@ -94,7 +94,7 @@ export interface SendWorkOptions {
 }
 
 /** What the caller has made room for. */
-export interface SendRoom {
+export interface SendCapacity {
   /** Of the arena, behind the log's end. */
   readonly roomBytes: number
   /** How many more sends may wait for their commit, and the place of the next one. */
@@ -106,7 +106,7 @@ export interface SendRoom {
 
 /**
  * A part of the arena that was claimed for entries.
- * @deprecated see `SendRoom`
+ * @deprecated see `SendCapacity`
  */
 export interface ClaimedRun {
   readonly offset: number
@@ -136,7 +136,7 @@ export class SendWork {
     const { brokerProperties, answerTail } = options
     const addedBytes = brokerProperties.length + UNIQUE_KEY_NAME.length + UNIQUE_ID_BYTES + 1
     const fits =
-      addedBytes < MAX_BROKER_PROPERTIES_BYTES && answerTail.length < MAX_ANSWER_TAIL_BYTES
+      addedBytes < MAX_BROKER_PROPERTIES_BYTES && answerTail.length < MAX_RESPONSE_TAIL_BYTES
     return fits ? new SendWork(module, options) : undefined
   }
 
@@ -188,7 +188,7 @@ export class SendWork {
     end: number,
     connection: { readonly id: number; readonly remoteHost: Buffer },
     log: LogRun,
-    { roomBytes, sends, nextAt, mayLeave }: SendRoom,
+    { roomBytes, sends, nextAt, mayLeave }: SendCapacity,
   ): number {
     const { run, bytes, cells } = this.#module
     const sizeBytes = Math.min(end - start, STAGING_BYTES)
@@ -203,7 +203,7 @@ export class SendWork {
     cells[TERM / 8] = log.term
     cells[LIMIT / 8] = log.endPosition + roomBytes - RUN_SLACK_BYTES
     cells[PENDING_NEXT / 8] = nextAt
-    cells[PENDING_ROOM / 8] = sends
+    cells[PENDING_CAPACITY / 8] = sends
     cells[LEFT_COUNT / 8] = mayLeave ? MAX_LEFT_FRAMES : 0
     cells[IS_DENIED / 8] = 0
     const stoppedAt = run.takeSends(STAGING, STAGING + sizeBytes)
@@ -256,13 +256,13 @@ export class SendWork {
 
   /** Whose answers they are. */
   get answeredConnection(): number {
-    return this.#module.cells[ANSWERED_CONNECTION / 8] as number
+    return this.#module.cells[RESPONDED_CONNECTION / 8] as number
   }
 
   /** What `answer` has written, valid until its next call. */
   get answers(): Buffer {
-    const sizeBytes = this.#module.cells[ANSWER_BYTES / 8] as number
-    return this.#module.bytes.subarray(ANSWERS, ANSWERS + sizeBytes)
+    const sizeBytes = this.#module.cells[RESPONSE_BYTES / 8] as number
+    return this.#module.bytes.subarray(RESPONSES, RESPONSES + sizeBytes)
   }
 
   #writeBrokerProperties(): void {
@@ -307,7 +307,7 @@ export class SendWork {
       answerTail,
     ]
     for (const [number, text] of texts.entries()) {
-      const at = ANSWER_TEXTS + number * ANSWER_TEXT_BYTES
+      const at = RESPONSE_TEXTS + number * RESPONSE_TEXT_BYTES
       view.setUint16(at, text.length, true)
       Buffer.from(text).copy(bytes, at + 2)
     }

@@ -56,7 +56,7 @@ export {
   soundPositionOf,
 } from './files/recovered.ts'
 export { sequenceOfSlot } from './files/slot-file.ts'
-export type { Finding } from './repair/store-parts.ts'
+export type { Finding } from './repair/repair-dependencies.ts'
 export { LogStore } from './store/log-store.ts'
 export { confirmMovedStore, forceNewGroup, readIdentity } from './store/new-group.ts'
 export { openStore } from './store/recovery.ts'

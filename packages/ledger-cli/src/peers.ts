@@ -33,7 +33,7 @@ export function parsePeers(text: string, option: string): MemberAddress[] {
     }
     return { id: match[1]!, ...parseAddress(match[2]!, option) }
   })
-  refuseTwice(members, option)
+  rejectTwice(members, option)
   return members
 }
 
@@ -47,7 +47,7 @@ export function parseClients(text: string, option: string): MemberAddress[] {
     if (part.includes('-')) return parsePeers(part, option)
     return [{ id: '', ...parseAddress(part, option) }]
   })
-  refuseTwice(members, option)
+  rejectTwice(members, option)
   return members
 }
 
@@ -84,7 +84,7 @@ function parseAddress(text: string, option: string): { host: string; port: numbe
   return { host: (match[1] ?? match[2])!, port }
 }
 
-function refuseTwice(members: readonly MemberAddress[], option: string): void {
+function rejectTwice(members: readonly MemberAddress[], option: string): void {
   const ids = members.map(({ id }) => id).filter((id) => id !== '')
   const twice = ids.find((id, at) => ids.indexOf(id) !== at)
   if (twice !== undefined) throw new LedgerError('BAD_CONFIG', `${option} names ${twice} twice`)

@@ -21,7 +21,7 @@ function request(body: Buffer, ext: Record<string, string> = {}): RemotingComman
 /**
  * The registration, or undefined when it was refused with a LedgerError. Any other error is a bug.
  */
-function readOrRefuse(command: RemotingCommand): Registration | undefined {
+function readOrReject(command: RemotingCommand): Registration | undefined {
   try {
     return readRegistration(command)
   } catch (error) {
@@ -80,7 +80,7 @@ test('any bytes as the body are read or refused with a LedgerError', () => {
   fc.assert(
     fc.property(bytes, fc.boolean(), fc.boolean(), (content, compressed, packed) => {
       const body = packed ? deflateSync(content) : Buffer.from(content)
-      readOrRefuse(request(body, { compressed: String(compressed) }))
+      readOrReject(request(body, { compressed: String(compressed) }))
     }),
   )
 })
@@ -95,7 +95,7 @@ test('any JSON as the body is read or refused with a LedgerError', () => {
       }),
     ),
   )
-  fc.assert(fc.property(shapes, (text) => void readOrRefuse(request(Buffer.from(text)))))
+  fc.assert(fc.property(shapes, (text) => void readOrReject(request(Buffer.from(text)))))
 })
 
 test('any header fields are read or refused with a LedgerError', () => {
@@ -103,7 +103,7 @@ test('any header fields are read or refused with a LedgerError', () => {
   const field = fc.tuple(fc.constantFrom(...names), fc.string({ unit: 'binary' }))
   fc.assert(
     fc.property(fc.array(field, { maxLength: 4 }), (fields) => {
-      const registration = readOrRefuse(request(Buffer.alloc(0), Object.fromEntries(fields)))
+      const registration = readOrReject(request(Buffer.alloc(0), Object.fromEntries(fields)))
       if (registration === undefined) return
       assert.ok(Number.isSafeInteger(registration.brokerId) && registration.brokerId >= 0)
       assert.ok(registration.timeoutMs > 0)

@@ -205,12 +205,12 @@ class PartReader {
 
 class TopicCollector {
   readonly #topics = new Map<string, TopicQueues>()
-  #refused = 0
+  #rejected = 0
 
   add(name: string, config: unknown): void {
     const queues = isTopicName(name) ? readQueues(config) : undefined
     if (queues === undefined) {
-      this.#refused++
+      this.#rejected++
       return
     }
     if (this.#topics.size >= MAX_TOPICS_PER_BODY) {
@@ -229,7 +229,7 @@ class TopicCollector {
   }
 
   result(): { topics: Map<string, TopicQueues>; refusedTopics: number } {
-    return { topics: this.#topics, refusedTopics: this.#refused }
+    return { topics: this.#topics, refusedTopics: this.#rejected }
   }
 }
 

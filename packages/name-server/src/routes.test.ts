@@ -360,12 +360,12 @@ describe('routes', () => {
     const limits = { maxBrokerNames: 1, maxReplicas: 2, maxTopics: 3 }
     routes = new Routes(clock, settings, limits)
     routes.register(registration({}), 1)
-    const refused = (given: Given) =>
+    const rejected = (given: Given) =>
       assert.throws(() => routes.register(registration(given), 9), isBusy)
-    refused({ brokerName: 'z' })
-    refused({ topics: ['C', 'D'] })
+    rejected({ brokerName: 'z' })
+    rejected({ topics: ['C', 'D'] })
     routes.register(registration({ brokerId: 1, brokerAddr: '10.0.0.2:1' }), 2)
-    refused({ brokerId: 2, brokerAddr: '10.0.0.3:1' })
+    rejected({ brokerId: 2, brokerAddr: '10.0.0.3:1' })
     assert.deepEqual(addresses(), { 0: '10.0.0.1:1', 1: '10.0.0.2:1' })
     assert.deepEqual([...routes.topics.keys()], ['A', 'B'])
   })

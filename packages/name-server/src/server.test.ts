@@ -70,8 +70,8 @@ function register(
 }
 
 async function topicsOf(client: RawClient): Promise<string[]> {
-  const answer = await client.request({ code: 206 })
-  return (JSON.parse(answer.body.toString()) as { topicList: string[] }).topicList.sort()
+  const response = await client.request({ code: 206 })
+  return (JSON.parse(response.body.toString()) as { topicList: string[] }).topicList.sort()
 }
 
 /** Emits each log message as an event of that name. */
@@ -120,8 +120,8 @@ describe('registration over the wire', () => {
   it('refuses a body that does not match its checksum, unless that is 0', async (t) => {
     const client = await dial(t, await start(t))
     const body = jsonBody(['A', 'B'])
-    const refused = await register(client, body, { bodyCrc32: (crc32(body) & 0x7fff_ffff) ^ 1 })
-    assert.deepEqual([refused.code, refused.remark], [1, 'crc32 not match'])
+    const rejected = await register(client, body, { bodyCrc32: (crc32(body) & 0x7fff_ffff) ^ 1 })
+    assert.deepEqual([rejected.code, rejected.remark], [1, 'crc32 not match'])
     assert.deepEqual(await topicsOf(client), [])
     assert.equal((await register(client, body, { bodyCrc32: 0 })).code, 0)
   })
@@ -194,9 +194,9 @@ describe('registration over the wire', () => {
     const client = await dial(t, await start(t))
     await register(client, jsonBody(['A', 'B']), { clusterName: 'Köln' })
     const route = async (version: number) => {
-      const answer = await client.request({ code: 105, ext: { topic: 'A' }, version })
-      assert.equal(JSON.parse(answer.body.toString()).brokerDatas[0].cluster, 'Köln')
-      return answer.body.toString()
+      const response = await client.request({ code: 105, ext: { topic: 'A' }, version })
+      assert.equal(JSON.parse(response.body.toString()).brokerDatas[0].cluster, 'Köln')
+      return response.body.toString()
     }
     assert.match(await route(493), /K\\u00F6ln/)
     assert.match(await route(317), /Köln/)

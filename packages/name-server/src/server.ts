@@ -7,7 +7,7 @@ import { type Clock, defaultValues, InvariantError, systemClock } from '@ringled
 import type { ConfigOrigin } from '@ringledger/base/internal'
 import {
   type Connection,
-  RefusalPace,
+  RejectionPace,
   RemotingListener,
   type RemotingListenerOptions,
   type TlsServerSettings,
@@ -98,7 +98,7 @@ class NameServer implements RunningNameServer {
   readonly #waitingRoutes: WaitingRoutes
   readonly #classifier: ClientClassifier
   readonly #users: readonly Credentials[] | undefined
-  readonly #pace: RefusalPace
+  readonly #pace: RejectionPace
   #cancelScan = (): void => {}
   #closing = false
 
@@ -108,7 +108,7 @@ class NameServer implements RunningNameServer {
     this.#log = options.log ?? silentLog
     this.#users = options.users
     this.#timers = options.timers ?? systemTimers
-    this.#pace = new RefusalPace(clock)
+    this.#pace = new RejectionPace(clock)
     const kv = KvConfig.open(options.kvConfigPath)
     this.#context = {
       routes: new Routes(clock, settings, options.limits ?? DEFAULT_ROUTE_LIMITS),
@@ -220,22 +220,22 @@ class NameServer implements RunningNameServer {
   }
 
   #reply(request: RemotingCommand, connection: Connection): void {
-    const reply = this.#answer(request, connection)
+    const reply = this.#response(request, connection)
     if (isOneway(request)) return
     connection.outbox.write(
       encodeCommand({ ...reply, opaque: request.opaque, flag: RESPONSE_FLAG }),
     )
   }
 
-  #answer(request: RemotingCommand, connection: Connection): Reply {
+  #response(request: RemotingCommand, connection: Connection): Reply {
     const handler = handlers.get(request.code)
     if (handler === undefined) {
       const remark = ` request type ${request.code} not supported`
       return { code: ResponseCode.REQUEST_CODE_NOT_SUPPORTED, remark }
     }
     const { id: connectionId, remoteAddress } = connection
-    const refusal = signatureProblem(request, this.#users)
-    if (refusal !== undefined) return this.#refuse(request.code, remoteAddress, refusal)
+    const rejection = signatureProblem(request, this.#users)
+    if (rejection !== undefined) return this.#reject(request.code, remoteAddress, rejection)
     try {
       return handler(request, this.#context, {
         connectionId,
@@ -249,7 +249,7 @@ class NameServer implements RunningNameServer {
     }
   }
 
-  #refuse(code: number, remote: string, remark: string): Reply {
+  #reject(code: number, remote: string, remark: string): Reply {
     this.#tell(code, remote, remark)
     return { code: ResponseCode.NO_PERMISSION, remark }
   }

@@ -5,7 +5,7 @@ import {
   type ConfigOrigin,
   keepChange,
   readChange,
-  refusal,
+  rejection,
 } from '@ringledger/base/internal'
 import {
   liveSchema,
@@ -55,7 +55,7 @@ export class SettingsStore {
     const ignored = wanted.filter(({ key }) => NAME_SERVER_IGNORED_KEYS.includes(key))
     const others = wanted.filter((entry) => !ignored.includes(entry))
     const { values, texts, problems, warnings } = readChange<NameServerSettings>(liveSchema, others)
-    if (problems.length > 0) return refusal(problems)
+    if (problems.length > 0) return rejection(problems)
     Object.assign(this.current, values)
     for (const { key, value } of ignored) this.#ignored.set(key, value)
     const pairs = ignored.map(({ key, value }) => [key, value] as const)

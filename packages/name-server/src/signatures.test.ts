@@ -34,8 +34,8 @@ test('a protected name server takes changes only from its users, and tells every
     const unsigned = await client.request({ code })
     assert.equal(unsigned.code !== 16, isOpen, `request ${code}`)
     for (const credentials of [stranger, { ...NODE, secretKey: 'wrong-secret' }]) {
-      const refused = await client.request(signed({ code }, credentials))
-      assert.equal(refused.code !== 16, isOpen, `request ${code}`)
+      const rejected = await client.request(signed({ code }, credentials))
+      assert.equal(rejected.code !== 16, isOpen, `request ${code}`)
     }
   }
   assert.notEqual((await client.request({ code: 106 })).body.includes('127.0.0.1:1'), true)

@@ -13,7 +13,7 @@ import { RemotingClient } from './client.ts'
 import type { Connection } from './connection.ts'
 import type { RemotingListener } from './listener.ts'
 import { listening, signal } from './testing.ts'
-import { serverSettings, TestAuthority } from './tls/certificates-fake.ts'
+import { serverSettings, TestCa } from './tls/certificates-fake.ts'
 import { NO_TLS_FILES } from './tls/settings.ts'
 
 type OnCommand = (connection: Connection, command: RemotingCommand) => void
@@ -51,11 +51,11 @@ test('responses are matched with their requests by opaque, in any order', async 
     for (const [to, request] of waiting.reverse()) answer(to, request, request.ext.topic!)
   })
   const client = await connected(t, listener)
-  const answers = await Promise.all(
+  const responses = await Promise.all(
     ['a', 'b', 'c'].map((topic) => client.request({ code: 105, ext: { topic } }, 30_000)),
   )
   assert.deepEqual(
-    answers.map(({ remark }) => remark),
+    responses.map(({ remark }) => remark),
     ['a', 'b', 'c'],
   )
 })
@@ -89,15 +89,15 @@ test('waiting requests end when the server closes the connection, and the client
 })
 
 test('requests from the server are answered once, with their opaque', async (t) => {
-  const answered = signal<RemotingCommand>()
+  const responded = signal<RemotingCommand>()
   const listener = await server(t, (connection, command) => {
     if (command.code === 34) connection.outbox.write(encodeCommand({ code: 40, opaque: 77 }))
-    else answered.call(command)
+    else responded.call(command)
   })
   const client = await connected(t, listener)
   client.onRequest = (command, reply) => reply({ code: 0, remark: `to ${command.code}` })
   client.oneway({ code: 34 })
-  const response = await answered.promise
+  const response = await responded.promise
   assert.equal(response.opaque, 77)
   assert.equal(response.remark, 'to 40')
   assert.equal(response.flag, RESPONSE_FLAG)
@@ -135,7 +135,7 @@ test('requests beyond the limit of waiting ones are refused and not sent', async
 })
 
 test('a client speaks TLS, and checks the server if it is told so', async (t) => {
-  const authority = new TestAuthority(t)
+  const authority = new TestCa(t)
   const files = authority.sign('broker')
   const listener = await listening(
     t,
@@ -159,7 +159,7 @@ test('a client speaks TLS, and checks the server if it is told so', async (t) =>
     )
     assert.equal(client.certificateEndsAtMs, Date.parse(new X509Certificate(certificate).validTo))
   }
-  const trustCertPath = new TestAuthority(t, 'Other CA').certPath
+  const trustCertPath = new TestCa(t, 'Other CA').certPath
   const careful = { ...NO_TLS_FILES, trustCertPath, verifiesServer: true }
   const stranger = new RemotingClient({ tls: careful })
   await assert.rejects(stranger.connect(address), /no connection with .*: .*certificate/)

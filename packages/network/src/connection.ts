@@ -17,7 +17,7 @@ import { type ByteTaker, readByEvents } from './socket-reader.ts'
 import { TLS_HANDSHAKE, type TlsAcceptor } from './tls/acceptor.ts'
 import { Entrance, type ForwardedGate } from './tls/entrance.ts'
 import { isLoadBalancer } from './tls/proxy-header.ts'
-import type { Refusals } from './tls/refusals.ts'
+import type { Rejections } from './tls/rejections.ts'
 import type { Turn } from './turn.ts'
 
 const LENGTH_BYTES = 4
@@ -105,7 +105,7 @@ export interface ConnectionContext {
   /** For log lines that clients can cause. */
   readonly lines: LineLimiter
   /** For those that the clients of a port with TLS can cause before they may send frames. */
-  readonly refusals: Refusals
+  readonly refusals: Rejections
   /** The number of the current check for idle connections. */
   readonly sweep: { count: number }
   /** Unread responses of all connections together. Small amounts are not counted. */

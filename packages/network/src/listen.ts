@@ -28,7 +28,7 @@ export async function listenOn(server: Server, address: ListenAddress): Promise<
     const error = await tryListen(server, address)
     if (error === undefined) return (server.address() as AddressInfo).port
     const mayPass = error.code === 'EADDRINUSE' && performance.now() < endMs
-    if (!mayPass || (await isAnswered(address))) throw explain(error, address)
+    if (!mayPass || (await isResponded(address))) throw explain(error, address)
     await new Promise((resolve) => setTimeout(resolve, PASSING_RETRY_MS))
   }
 }
@@ -48,7 +48,7 @@ function tryListen(
 }
 
 /** Whether a process listens there. The port may also be used by an outgoing connection. */
-function isAnswered({ host, port }: ListenAddress): Promise<boolean> {
+function isResponded({ host, port }: ListenAddress): Promise<boolean> {
   return new Promise((resolve) => {
     const target = host === '0.0.0.0' || host === '::' ? 'localhost' : host
     const socket = connect({ host: target, port }, () => {

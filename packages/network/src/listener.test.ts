@@ -106,14 +106,14 @@ test('bytes that are not a frame close their connection, and no other, with one 
 
 test('a refused frame is kept and offered again after resume', async (t) => {
   const seen: string[] = []
-  const refused = signal<Connection>()
+  const rejected = signal<Connection>()
   const all = signal()
-  let refuse = true
+  let reject = true
   const listener = await listening(t, {
     onFrame(connection, buffer, start, end) {
       const text = buffer.toString('latin1', start + 8, end)
-      if (text === 'b' && refuse) {
-        refused.call(connection)
+      if (text === 'b' && reject) {
+        rejected.call(connection)
         return false
       }
       seen.push(text)
@@ -123,12 +123,12 @@ test('a refused frame is kept and offered again after resume', async (t) => {
   })
   const socket = await dial(t, listener.port)
   socket.write(Buffer.concat(['a', 'b', 'c'].map(frame)))
-  const connection = await refused.promise
+  const connection = await rejected.promise
   socket.write(frame('d'))
   assert.deepEqual(seen, ['a'])
   connection.resume()
   assert.deepEqual(seen, ['a'])
-  refuse = false
+  reject = false
   connection.resume()
   assert.deepEqual(seen, ['a', 'b', 'c'])
   await all.promise
@@ -165,7 +165,7 @@ async function fillUntilPaused(socket: Socket, request: Buffer): Promise<void> {
 }
 
 test('if a client does not read its responses, its requests are not read and memory stays limited', async (t) => {
-  const answer = Buffer.alloc(256 * 1024, 7)
+  const response = Buffer.alloc(256 * 1024, 7)
   const opened = signal<Connection>()
   let requests = 0
   const listener = await listening(
@@ -174,7 +174,7 @@ test('if a client does not read its responses, its requests are not read and mem
       onOpen: opened.call,
       onFrame(connection) {
         requests++
-        connection.outbox.write(answer)
+        connection.outbox.write(response)
       },
     },
     { outboxHighWaterBytes: 1024 * 1024 },
@@ -190,7 +190,7 @@ test('if a client does not read its responses, its requests are not read and mem
   const received = receiving(socket)
   socket.resume()
   await more
-  await received.take(answer.length * (atPause + 1))
+  await received.take(response.length * (atPause + 1))
   assert.ok(requests > atPause)
 })
 
@@ -345,8 +345,8 @@ test('clients leave the process files of its own, and the start says how many ca
   const listener = await listening(t, echo, { openFileLimit: 12, ownFiles: 10, log })
   assert.match(lines.join(), /may open 12 files, so at most 6 clients can connect; allow more/)
   for (let count = 0; count < 6; count++) await spoken(t, listener.port)
-  const refused = await dial(t, listener.port)
-  await once(refused.resume(), 'close')
+  const rejected = await dial(t, listener.port)
+  await once(rejected.resume(), 'close')
   assert.equal(listener.connections.size, 6)
 })
 
@@ -357,8 +357,8 @@ test('listeners that share the clients share the files, and one of them says so'
     const shared = { connectionIds: { first, step: 2 }, openFileLimit: 8, ownFiles: 4, log }
     const listener = await listening(t, echo, shared)
     for (let count = 0; count < 2; count++) await spoken(t, listener.port)
-    const refused = await dial(t, listener.port)
-    await once(refused.resume(), 'close')
+    const rejected = await dial(t, listener.port)
+    await once(rejected.resume(), 'close')
   }
   assert.equal(lines.filter((line) => line.includes('at most 4 clients')).length, 1)
 })
@@ -373,8 +373,8 @@ test('connections beyond the limit are refused, with one log line, until another
   )
   const [first] = await Promise.all([spoken(t, listener.port), spoken(t, listener.port)])
   for (let count = 0; count < 3; count++) {
-    const refused = await dial(t, listener.port)
-    await once(refused.resume(), 'close')
+    const rejected = await dial(t, listener.port)
+    await once(rejected.resume(), 'close')
   }
   assert.equal(lines.length, 1)
   first.destroy()

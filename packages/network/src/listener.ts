@@ -22,7 +22,7 @@ import { readAccepted, takeoverWorks } from './socket-reader.ts'
 import { TlsAcceptor, type TlsAcceptorOptions } from './tls/acceptor.ts'
 import type { ForwardedGate } from './tls/entrance.ts'
 import { loadBalancers } from './tls/proxy-header.ts'
-import { Refusals } from './tls/refusals.ts'
+import { Rejections } from './tls/rejections.ts'
 import type { TlsServerSettings } from './tls/settings.ts'
 import { Turn } from './turn.ts'
 
@@ -103,7 +103,7 @@ export class RemotingListener {
       tls: makeAcceptor(options, this.#log, handlers.onHttp2 !== undefined),
       balancers: options.tls?.loadBalancers && loadBalancers(options.tls.loadBalancers),
       lines,
-      refusals: new Refusals(lines),
+      refusals: new Rejections(lines),
       sweep: { count: 0 },
       backlog: { totalBytes: 0 },
       buffers: READS_AT_ONCE

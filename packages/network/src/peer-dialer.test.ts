@@ -18,11 +18,11 @@ const OPTIONS = {
 test('a name is looked up for every attempt, so that a peer that moves is found', async (t) => {
   const names: string[] = []
   const failed = Promise.withResolvers<void>()
-  type Answer = (error: Error | null, addresses?: { address: string; family: number }[]) => void
-  t.mock.method(dns, 'lookup', (name: string, _options: object, answer: Answer) => {
+  type Response = (error: Error | null, addresses?: { address: string; family: number }[]) => void
+  t.mock.method(dns, 'lookup', (name: string, _options: object, response: Response) => {
     names.push(name)
-    if (names.length === 1) answer(new Error('not known yet'))
-    else answer(null, [{ address: '127.0.0.1', family: 4 }])
+    if (names.length === 1) response(new Error('not known yet'))
+    else response(null, [{ address: '127.0.0.1', family: 4 }])
   })
   const server = createServer().listen(0)
   await once(server, 'listening')

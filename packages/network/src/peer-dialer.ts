@@ -102,7 +102,7 @@ export class PeerDialer {
   }
 
   /** Dials again after a wait. Call it when the link of the last attempt is gone. */
-  retry(refused: boolean): void {
+  retry(rejected: boolean): void {
     if (this.#stopped) return
     this.#isBusy = false
     if (this.#inVain && this.#options.tls?.isOptional) this.#inClearText = !this.#inClearText
@@ -110,7 +110,7 @@ export class PeerDialer {
     const { minBackoffMs, maxBackoffMs, refusedBackoffMs, random } = this.#options
     const ceilingMs = Math.min(maxBackoffMs, minBackoffMs * 2 ** this.#attempts)
     this.#attempts = Math.min(this.#attempts + 1, 16)
-    const waitMs = refused ? refusedBackoffMs : ceilingMs * (0.5 + random() / 2)
+    const waitMs = rejected ? refusedBackoffMs : ceilingMs * (0.5 + random() / 2)
     this.#wait(waitMs)
   }
 

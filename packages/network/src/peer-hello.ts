@@ -58,7 +58,7 @@ export interface Hello {
 }
 
 const MAX_NAME_CHARACTERS = 255
-const MAX_REFUSAL_CHARACTERS = 300
+const MAX_REJECTION_CHARACTERS = 300
 
 /** Names are used in log lines, so they must be short and without line breaks. */
 function isName(value: unknown): value is string {
@@ -98,7 +98,7 @@ export function asHello(value: unknown): Hello | undefined {
     ...(identity === undefined ? {} : { identity }),
   }
   if (typeof refusal !== 'string') return hello
-  return { ...hello, refusal: refusal.slice(0, MAX_REFUSAL_CHARACTERS).replace(/\p{Cc}/gu, ' ') }
+  return { ...hello, refusal: refusal.slice(0, MAX_REJECTION_CHARACTERS).replace(/\p{Cc}/gu, ' ') }
 }
 
 /** Why the nodes do not belong together, as text for an operator; undefined if they do. */

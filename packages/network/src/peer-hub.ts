@@ -111,7 +111,7 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
   /** Links on which both HELLOs are not yet checked. */
   readonly #greeting = new Set<PeerLink>()
   readonly #loggedReasons = new Set<string>()
-  readonly #refused = new WeakSet<PeerLink>()
+  readonly #rejected = new WeakSet<PeerLink>()
   readonly #readersOfUsers = new Set<string>()
   readonly #tls: PeerTls | undefined
   readonly #run: string = randomUUID()
@@ -271,14 +271,14 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
 
   onHello(link: PeerLink, hello: Hello): void {
     const dialled = link.peerId !== ''
-    const refusal = this.#refusal(link, hello)
+    const refusal = this.#rejection(link, hello)
     if (!dialled) {
       const id = hello.selfId
       link.sendHello(refusal ? { ...this.#hello(id), refusal } : this.#helloWithGreeting(id))
     }
     if (refusal) {
       this.#logOnce(link, 'warn', refusal)
-      this.#refused.add(link)
+      this.#rejected.add(link)
       link.closeAfterFlush(refusal)
       return
     }
@@ -318,15 +318,15 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
       this.#links.delete(link.peerId)
       this.#log('info', `peer ${link.peerId} disconnected (${link.address}): ${reason}`)
       this.#handlers.onDisconnected(link.peerId)
-    } else if (!link.wasUp && !this.#refused.has(link)) {
+    } else if (!link.wasUp && !this.#rejected.has(link)) {
       this.#logOnce(link, link.peerId === '' ? 'warn' : 'info', reason)
     }
     const dialer = this.#dialers.get(link.peerId)
-    if (dialer?.owns(link)) dialer.retry(this.#refused.has(link))
+    if (dialer?.owns(link)) dialer.retry(this.#rejected.has(link))
     else if (link.wasUp) dialer?.lost()
   }
 
-  #refusal(link: PeerLink, hello: Hello): string | undefined {
+  #rejection(link: PeerLink, hello: Hello): string | undefined {
     const ours = this.#hello(link.peerId)
     // Both sides must learn of a foreign store, so this comes before the peer's own rejection.
     const { refusal: _, ...offer } = hello

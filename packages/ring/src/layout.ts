@@ -77,7 +77,7 @@ export const ARENA_LAP_END_SLOTS = 4
 /**
  * A blank, which fills the end of a segment file, may be this much longer than the longest entry.
  */
-export const ARENA_BLANK_EXTRA_BYTES = 8
+export const ARENA_PADDING_EXTRA_BYTES = 8
 
 /** Rounds up to a multiple of `step`, which is a power of two. Both are below 2^31. */
 export function alignUp(value: number, step: number): number {

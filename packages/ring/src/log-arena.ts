@@ -11,7 +11,6 @@
 import { assert } from '@ringledger/base'
 import {
   ARENA_APPENDED,
-  ARENA_BLANK_EXTRA_BYTES,
   ARENA_COMMITTED,
   ARENA_DISPATCHED,
   ARENA_DURABLE,
@@ -19,6 +18,7 @@ import {
   ARENA_LAP_END_SLOTS,
   ARENA_LAP_END_STRIDE,
   ARENA_OLDEST,
+  ARENA_PADDING_EXTRA_BYTES,
   PAGE_BYTES,
 } from './layout.ts'
 import { allocateRegion, regionBuffer } from './region.ts'
@@ -75,7 +75,7 @@ export class LogArena {
     const { sizeBytes, maxEntryBytes, within } = options
     assert(sizeBytes > 0 && sizeBytes % PAGE_BYTES === 0, 'an arena is a whole number of pages')
     assert(
-      maxEntryBytes > 0 && sizeBytes >= 4 * (maxEntryBytes + ARENA_BLANK_EXTRA_BYTES),
+      maxEntryBytes > 0 && sizeBytes >= 4 * (maxEntryBytes + ARENA_PADDING_EXTRA_BYTES),
       'an arena holds at least four of the longest entries',
     )
     const dataBytes = LogArena.dataBytes(sizeBytes, maxEntryBytes)
@@ -94,7 +94,7 @@ export class LogArena {
 
   /** Memory that an arena takes: `sizeBytes`, and slack for the entry that crosses its end. */
   static dataBytes(sizeBytes: number, maxEntryBytes: number): number {
-    return sizeBytes + maxEntryBytes + ARENA_BLANK_EXTRA_BYTES
+    return sizeBytes + maxEntryBytes + ARENA_PADDING_EXTRA_BYTES
   }
 
   constructor(shared: LogArenaShared) {
@@ -194,7 +194,7 @@ export class LogArena {
    */
   claim(position: number, sizeBytes: number): number {
     assert(
-      sizeBytes > 0 && sizeBytes <= this.maxEntryBytes + ARENA_BLANK_EXTRA_BYTES,
+      sizeBytes > 0 && sizeBytes <= this.maxEntryBytes + ARENA_PADDING_EXTRA_BYTES,
       'a claim is at most one entry long',
     )
     return this.#claim(position, position + sizeBytes)
@@ -306,7 +306,7 @@ export class LogArena {
     const lapStart = lap * this.sizeBytes
     const end = loadPosition(this.#words, this.#lapEndIndex(lap))
     if (end < lapStart) return lapStart
-    return Math.min(end, lapStart + this.maxEntryBytes + ARENA_BLANK_EXTRA_BYTES)
+    return Math.min(end, lapStart + this.maxEntryBytes + ARENA_PADDING_EXTRA_BYTES)
   }
 
   #lapEndIndex(lap: number): number {

@@ -9,7 +9,7 @@ import { assert } from '@ringledger/base'
 import { PlainScan } from '@ringledger/protocol'
 import type { XXHash } from 'xxhash-wasm'
 import { type MessageTally, newTally, noteMessage, tallyMessage } from './message-tally.ts'
-import type { DamageNote, FileReport, Mark } from './report.ts'
+import type { CorruptionNote, FileReport, Mark } from './report.ts'
 
 /** There is a digest at every multiple of this, so that a difference can be narrowed down. */
 export const MARK_EVERY_BYTES: number = 16 * 1024 * 1024
@@ -57,7 +57,7 @@ class Scan {
   #isHashing = false
   readonly #wanted: number[]
   readonly #marks: Mark[] = []
-  readonly #damage: DamageNote[] = []
+  readonly #corruption: CorruptionNote[] = []
   readonly #tally = newTally()
   /** For each mark, where the message begins that reaches it. */
   readonly #boundaries = new Map<number, number>()
@@ -98,7 +98,7 @@ class Scan {
       } else if (scan.kind === 'blank' || at + scan.sizeBytes === this.#end) break
       else {
         const resumesAt = at + scan.sizeBytes
-        this.#damage.push({ offset: at, reason: scan.reason, resumesAt })
+        this.#corruption.push({ offset: at, reason: scan.reason, resumesAt })
       }
       at += scan.sizeBytes
     }
@@ -120,7 +120,7 @@ class Scan {
     if (kind === 'blank') return 'blank'
     if (reason === 'unused') return 'unused'
     if (reason === 'magic' || reason === 'offset') return 'leftover'
-    this.#damage.push({ offset: at, reason })
+    this.#corruption.push({ offset: at, reason })
     return 'damaged'
   }
 
@@ -135,7 +135,7 @@ class Scan {
       digest: hex(this.#hash.digest()),
       marks: this.#marks,
       messages: this.#tally.messages,
-      damage: this.#damage,
+      damage: this.#corruption,
     }
   }
 

@@ -13,7 +13,7 @@ export {
 export { type Difference, findDifference, firstDifference } from './first-difference.ts'
 export { reportsOfGroup } from './offsets-beyond.ts'
 export { parseReport, readReport } from './read-report.ts'
-export { AdoptRefused, RollbackRefused, UpgradeRefused } from './refused.ts'
+export { AdoptRejected, RollbackRejected, UpgradeRejected } from './rejected.ts'
 export * from './report.ts'
 export { rollbackStore } from './rollback/rollback.ts'
 export * from './rollback/rollback-types.ts'

@@ -9,7 +9,7 @@ export function findProblems(report: Unjudged): Problem[] {
   return [
     ...logProblems(report),
     ...fileProblems(report),
-    ...damageProblems(report),
+    ...corruptionProblems(report),
     ...tableProblems(report),
   ]
 }
@@ -104,7 +104,7 @@ function fileProblems(report: Unjudged): Problem[] {
   return problems
 }
 
-function damageProblems(report: Unjudged): Problem[] {
+function corruptionProblems(report: Unjudged): Problem[] {
   const problems: Problem[] = []
   for (const file of report.files) {
     for (const { offset, reason, resumesAt } of file.damage) {

@@ -27,7 +27,7 @@ export interface Mark {
 }
 
 /** Bytes in the middle of the log that are no message. */
-export interface DamageNote {
+export interface CorruptionNote {
   readonly offset: number
   /** The result of the check of these bytes. */
   readonly reason: string
@@ -52,7 +52,7 @@ export interface FileReport {
    */
   readonly marks: readonly Mark[]
   readonly messages: number
-  readonly damage: readonly DamageNote[]
+  readonly damage: readonly CorruptionNote[]
   /**
    * Only for the last file with data: a digest of each message from the last mark but one on. With
    * these a copy that ends a little earlier can be compared message by message.

@@ -44,7 +44,7 @@ async function send(values: Arguments, options: ClientOptions): Promise<{ count:
   } catch (error) {
     throw new Error(textOf(reason ?? error))
   } finally {
-    await producer.close().catch(refusedToo)
+    await producer.close().catch(rejectedToo)
   }
 }
 
@@ -70,12 +70,12 @@ async function listen(values: Arguments, options: ClientOptions): Promise<{ coun
   try {
     return await ended.promise
   } finally {
-    await consumer.close().catch(refusedToo)
+    await consumer.close().catch(rejectedToo)
   }
 }
 
 /** Who may do nothing may not say goodbye either. */
-function refusedToo(error: unknown): void {
+function rejectedToo(error: unknown): void {
   if (codeOf(error) === undefined) throw error
 }
 

@@ -13,9 +13,9 @@ import {
   requestName,
   signed,
 } from '@ringledger/protocol'
+import type { Environment } from './environment.ts'
 import { Host, Thread } from './event-loop.ts'
 import { APPLICATION, addressOf, NAME_SERVER } from './settings.ts'
-import type { Surroundings } from './surroundings.ts'
 
 const VERSION = 493
 /** Besides the time for which a request asks to be held. */
@@ -46,13 +46,13 @@ export class SimClient {
   onRequest: (command: RemotingCommand) => void = () => {}
   /** Sent first on each connection to a broker. */
   heartbeat: Request | undefined
-  readonly #world: Surroundings
+  readonly #world: Environment
   readonly #thread = new Thread(new Host('10.0.2.1'))
   readonly #links = new Map<string, Promise<RemotingClient | undefined>>()
   #address: string | undefined
   #routeUntilMs = 0
 
-  constructor(world: Surroundings, name: string) {
+  constructor(world: Environment, name: string) {
     this.#world = world
     this.name = name
     this.credentials = world.scenario.hasUsers ? APPLICATION : undefined

@@ -6,7 +6,7 @@ const BROKER = 'packages/broker/src/'
 const SERVICES = ['send', 'pull', 'pop', 'lite', 'timers', 'transactions', 'locks', 'messages']
 const FOLDERS = ['store', 'state', ...[...SERVICES, 'retention'].map((name) => `service/${name}`)]
 /** They unpack sample stores for unit tests, and no shipped code imports them. */
-const FIXTURES = ['store/sample-store.ts', 'store/found/plain-sample.ts']
+const FIXTURES = ['store/sample-store.ts', 'store/legacy/plain-sample.ts']
 const MIN_PERCENT = 80
 
 /** Resolves with true if every seed passes, and they reach enough lines of each folder. */

@@ -62,7 +62,7 @@ export const FORMER_DEFECTS: readonly BrokerMutation[] = [
   bug(
     'pop-identity-by-time',
     'a message that was stored while the clock was ahead is never redelivered',
-    'service/pop/returning-copies.ts',
+    'service/pop/redelivery.ts',
     'physicalOffset < recordPosition',
     'store.reader.storeTimestampAt(physicalOffset, sizeBytes) <= arguments[0].popTimeMs + 60_000',
     CLOCK_STEPS,
@@ -101,7 +101,7 @@ export const FORMER_DEFECTS: readonly BrokerMutation[] = [
   bug(
     'once-reads-before-commit',
     'store.once reads its keys before the commit position is known, and forgets them',
-    'service/messages/earlier-keys.ts',
+    'service/messages/stored-keys.ts',
     'nowMs < this.nextMs',
     '(this.#giveUpAtMs = 0) > 0',
     RESTARTS,
@@ -109,13 +109,13 @@ export const FORMER_DEFECTS: readonly BrokerMutation[] = [
   bug(
     'open-pops-rewritten-for-ever',
     'an idle leader with many open pops never stops writing',
-    'service/pop/check-point-log.ts',
+    'service/pop/checkpoint-log.ts',
     'RECORDS_BEHIND_PER_OPEN * this.quota.size',
     '0',
     (seed) =>
       ALONE(seed) &&
       seed.hasStuckGroup &&
-      seed.limits['service/pop/check-point-log.ts MIN_RECORDS_BEHIND'] === 8,
+      seed.limits['service/pop/checkpoint-log.ts MIN_RECORDS_BEHIND'] === 8,
   ),
   bug(
     'timers-pin-the-log',
@@ -128,7 +128,7 @@ export const FORMER_DEFECTS: readonly BrokerMutation[] = [
   bug(
     'one-group-takes-all-pops',
     'a consumer group that never acknowledges starves the others',
-    'service/pop/pop-quota.ts',
+    'service/pop/checkpoint.ts',
     'this.countOf(group) >= Math.max(MIN_SHARE, maxOpenPops - this.#size)',
     'this.#size >= maxOpenPops',
     (seed) =>
@@ -167,7 +167,7 @@ const IN_DELIVERY: readonly BrokerMutation[] = [
   bug(
     'checkpoints-released-early',
     'a new leader skips the oldest open checkpoint',
-    'service/pop/check-point-log.ts',
+    'service/pop/checkpoint-log.ts',
     'this.#queue.release(next, nowMs)',
     'this.#queue.release(Math.min(next + 1, end), nowMs)',
     (seed) => FAILOVERS(seed) && seed.invisibleMs === 3_000 && seed.troubleMs > 6_000,
@@ -175,21 +175,21 @@ const IN_DELIVERY: readonly BrokerMutation[] = [
   bug(
     'acks-not-restored',
     'a new leader redelivers what was acknowledged',
-    'service/pop/check-point-log.ts',
+    'service/pop/checkpoint-log.ts',
     "read?.kind === 'done'",
     'false',
   ),
   bug(
     'invisible-time-not-restored',
     'a new leader redelivers at once',
-    'service/pop/check-point-log.ts',
+    'service/pop/checkpoint-log.ts',
     'nowMs - Math.max(0, wallMs - record.messages.popTimeMs)',
     'nowMs - record.messages.invisibleMs',
   ),
   bug(
     'pop-offsets-not-restored',
     'a new leader pops again what the saved consumer offset has not passed',
-    'service/pop/earlier-places.ts',
+    'service/pop/checkpoint-log.ts',
     'nextOffset > knownOffset',
     'false',
   ),
@@ -197,15 +197,15 @@ const IN_DELIVERY: readonly BrokerMutation[] = [
     'ordered-hold-not-restored',
     'a new leader opens a queue that an ordered consumer holds',
     'service/pop/ordered-queues.ts',
-    '!checkPoint.isDone',
+    '!checkpoint.isDone',
     'false',
   ),
   bug(
     'ordered-offset-skips',
     'one acknowledgement moves an ordered group past the whole pop',
     'service/pop/ordered-queues.ts',
-    'this.skipTo(topic, group, queueId, nextOf(checkPoint))',
-    'this.skipTo(topic, group, queueId, (checkPoint.offsets.at(-1) as number) + 1)',
+    'this.skipTo(topic, group, queueId, nextOf(checkpoint))',
+    'this.skipTo(topic, group, queueId, (checkpoint.offsets.at(-1) as number) + 1)',
     ALONE,
   ),
   bug(
@@ -238,7 +238,7 @@ const IN_DELIVERY: readonly BrokerMutation[] = [
   bug(
     'commit-not-looked-up',
     'a transaction that is committed across a failover is delivered twice',
-    'service/transactions/endings.ts',
+    'service/transactions/completions.ts',
     'mayBeDone && wasCommitted(this.#context, half)',
     'false',
     (seed) =>
@@ -285,7 +285,7 @@ const IN_DELIVERY: readonly BrokerMutation[] = [
   bug(
     'once-ignores-uncommitted',
     'store.once looks for a repetition before the first message is in the index',
-    'service/messages/sent-once.ts',
+    'service/messages/deduplicator.ts',
     'position <= dispatchedPosition',
     'true',
     mostly('slowDisk'),
@@ -304,7 +304,7 @@ const IN_STORE_AND_LEADERSHIP: readonly BrokerMutation[] = [
   bug(
     'forwarding-denies-effect',
     'a follower reports a send as not stored although the leader may have stored it',
-    'sockets/send-relay.ts',
+    'sockets/request-forwarder.ts',
     'isPoll ? NOTHING_CAME : PERHAPS_DONE',
     '{ code: ResponseCode.SYSTEM_BUSY }',
     (seed) =>

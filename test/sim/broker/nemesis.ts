@@ -13,10 +13,10 @@ import {
   keyIndexSlotAt,
 } from '@ringledger/protocol'
 import { Ending } from '../ending.ts'
+import type { Environment } from './environment.ts'
 import type { Task } from './event-loop.ts'
 import type { SimNode } from './node.ts'
 import { type Fault, pick } from './settings.ts'
-import type { Surroundings } from './surroundings.ts'
 
 /** How full a disk must be for retention to delete expired segments, any segments, and be full. */
 export const UsedRatio = { EXPIRED: 0.8, FORCED: 0.87, FULL: 0.95 } as const
@@ -26,7 +26,7 @@ const DERIVED_FILES = ['consumequeue', 'consumequeue/T/1', 'index', 'ringledger-
 const LAG_MS = 7_000
 const OPERATIONS: readonly FakeOperation[] = ['write', 'write', 'fdatasync', 'open', 'rename']
 
-export interface Cluster extends Surroundings {
+export interface Cluster extends Environment {
   readonly nodes: readonly SimNode[]
   restartNameServer(downMs: number): void
 }

@@ -8,17 +8,17 @@ import type { NodeSettings } from '../../../packages/broker/src/settings/node-se
 import type { BrokerStore } from '../../../packages/broker/src/store/broker-store.ts'
 import { Ending } from '../ending.ts'
 import { ensure } from '../failure.ts'
+import type { Environment } from './environment.ts'
 import { Host } from './event-loop.ts'
 import type { Unit } from './history.ts'
 import { type ProcessHost, SimProcess } from './process.ts'
 import { addressOf, nodeSettingsOf } from './settings.ts'
-import type { Surroundings } from './surroundings.ts'
 
 /** The log line of a start that gives up queues and index, unless a reset of the log forces it. */
 const REBUILD = /built again from the log: (?!the log begins behind them)/
 
 export class SimNode implements ProcessHost {
-  readonly world: Surroundings
+  readonly world: Environment
   readonly number: number
   readonly name: string
   readonly host: Host
@@ -38,7 +38,7 @@ export class SimNode implements ProcessHost {
   #changesLeft = Number.POSITIVE_INFINITY
   #ending: Ending = Ending.kill
 
-  constructor(world: Surroundings, number: number) {
+  constructor(world: Environment, number: number) {
     this.world = world
     this.number = number
     this.name = `n${number}`

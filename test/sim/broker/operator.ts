@@ -8,10 +8,10 @@ import { DOUBTED_SENDS } from '../../../packages/broker/src/core/granted-sends.t
 import type { BrokerStore } from '../../../packages/broker/src/store/broker-store.ts'
 import { ensure } from '../failure.ts'
 import { type Request, SimClient } from './client.ts'
+import type { Environment, Model } from './environment.ts'
 import { PASSING, Topic } from './history.ts'
 import { LITE_GROUP } from './ordered-consumers.ts'
 import { ADMIN, APPLICATION, addressOf, pick } from './settings.ts'
-import type { Model, Surroundings } from './surroundings.ts'
 
 const GROUPS = ['G', 'Pull', 'Stuck', 'Locking']
 const ATTRIBUTES: Readonly<Record<string, string>> = {
@@ -37,13 +37,13 @@ const QUERIES: readonly number[] = [
 ]
 
 export class Operator implements Model {
-  readonly #world: Surroundings
+  readonly #world: Environment
   readonly #client: SimClient
   /** Whether a topic or consumer group must exist. Absent: a request had an unknown outcome. */
   readonly #exists = new Map<string, boolean>()
   #working = 0
 
-  constructor(world: Surroundings) {
+  constructor(world: Environment) {
     this.#world = world
     this.#client = new SimClient(world, 'operator')
     if (world.scenario.hasUsers) this.#client.credentials = ADMIN

@@ -9,10 +9,10 @@ import * as pop from '../../../packages/broker/src/service/pop/pop-client-fake.t
 import { liteQueueOf } from '../../../packages/broker/src/service/topics/lite-names.ts'
 import { ensure } from '../failure.ts'
 import { type Request, SimClient } from './client.ts'
+import type { Environment, Model } from './environment.ts'
 import { QUEUE_IDS, TOLERANCE_MS, Topic, type Unit } from './history.ts'
 import { LITE_TOPICS } from './producers.ts'
 import { pick } from './settings.ts'
-import type { Model, Surroundings } from './surroundings.ts'
 
 export const LITE_GROUP = 'LiteReaders'
 const RESUBSCRIBE_MS = 3_000
@@ -32,13 +32,13 @@ interface Hold {
 }
 
 export class OrderedConsumers implements Model {
-  readonly #world: Surroundings
+  readonly #world: Environment
   /** Their acknowledgement was sent, and may have taken effect. */
   readonly #consumed = new Set<Unit>()
   readonly #holds = new Map<Unit[], Hold>()
   #attempts = 0
 
-  constructor(world: Surroundings) {
+  constructor(world: Environment) {
     this.#world = world
     for (const number of [0, 1]) {
       const ordered = new SimClient(world, `ordered${number}`)
@@ -162,13 +162,13 @@ function unitOf(units: readonly Unit[], queueOffset: number, body: string): Unit
 
 /** Two consumers that compete for the lock of one queue. A run is shorter than a lock lasts. */
 export class LockingConsumers implements Model {
-  readonly #world: Surroundings
+  readonly #world: Environment
   #holder: SimClient | undefined
   /** The record of the holder's last grant lies behind this position. */
   #grantedFrom = 0
   #working = 2
 
-  constructor(world: Surroundings) {
+  constructor(world: Environment) {
     this.#world = world
     for (const number of [0, 1]) {
       const client = new SimClient(world, `locker${number}`)

@@ -13,9 +13,9 @@ import {
 } from '../../../packages/broker/src/service/pop/pop-client-fake.ts'
 import { ensure } from '../failure.ts'
 import { type Request, SimClient } from './client.ts'
+import type { Environment, Model } from './environment.ts'
 import { QUEUE_IDS, type Sent, TOLERANCE_MS, Topic } from './history.ts'
 import { pick } from './settings.ts'
-import type { Model, Surroundings } from './surroundings.ts'
 
 const CONSUMERS = 2
 const STUCK_POPS = 40
@@ -29,11 +29,11 @@ interface Lease {
 }
 
 export class PopConsumers implements Model {
-  readonly #world: Surroundings
+  readonly #world: Environment
   readonly #leases = new Map<Sent, Lease | undefined>()
   readonly #consumed = new Set<Sent>()
 
-  constructor(world: Surroundings) {
+  constructor(world: Environment) {
     this.#world = world
     for (let number = 0; number < CONSUMERS; number++) {
       const client = new SimClient(world, `pop${number}`)

@@ -24,15 +24,15 @@ import { SEEN_COUNT } from '../../../packages/hot-path/src/layout.ts'
 import { NO_OLD_LOG } from '../../../packages/plain-log/src/index.ts'
 import { SLOT_MS } from '../scheduler.ts'
 import { SimBell } from './bell.ts'
+import type { Environment } from './environment.ts'
 import { type Host, Thread } from './event-loop.ts'
 import { QueueReader, type Unit } from './history.ts'
 import { EAGER_QUEUES, SHIPPED_WINDOW, WINDOW } from './limits.ts'
 import { Registration } from './registration.ts'
-import type { Surroundings } from './surroundings.ts'
 
 /** What a process uses of its node, and what it reports to it. */
 export interface ProcessHost {
-  readonly world: Surroundings
+  readonly world: Environment
   readonly number: number
   readonly name: string
   readonly host: Host

@@ -16,10 +16,10 @@ import {
 } from '@ringledger/protocol'
 import { ensure } from '../failure.ts'
 import { type Request, SimClient } from './client.ts'
+import type { Environment, Model } from './environment.ts'
 import { EPOCH_MS } from './event-loop.ts'
 import { nameOf, QUEUE_IDS, type Sent, Topic } from './history.ts'
 import { DELAY_LEVELS_MS, pick } from './settings.ts'
-import type { Model, Surroundings } from './surroundings.ts'
 
 export const LITE_TOPICS: readonly string[] = ['a', 'b', 'c']
 /** The delay of timer messages that outlive the retention period. */
@@ -55,8 +55,8 @@ const FORBIDDEN: Readonly<Record<string, string>> = {
 const DIRECT: ReadonlySet<string> = new Set(['plain', 'batch', 'once', 'ordered', 'lite'])
 
 export class Producers implements Model {
-  readonly #world: Surroundings
-  readonly #sentOnce: Sent[] = []
+  readonly #world: Environment
+  readonly #deduplicator: Sent[] = []
   /** Replies that have reached the client which they name. */
   readonly #pushed = new Set<string>()
   /** Recalls that may have taken effect. */
@@ -71,7 +71,7 @@ export class Producers implements Model {
   readonly #unsettled = new Map<Sent, number>()
   #working = PRODUCERS
 
-  constructor(world: Surroundings) {
+  constructor(world: Environment) {
     this.#world = world
     for (let number = 0; number < PRODUCERS; number++) {
       const client = new SimClient(world, `producer${number}`)
@@ -178,11 +178,11 @@ export class Producers implements Model {
   /** A new message, an earlier one again, or a new one with the id of an earlier one. */
   async #sendOnce(client: SimClient): Promise<void> {
     const { random } = this.#world
-    const earlier = random() < 0.5 ? pick(random, this.#sentOnce) : undefined
+    const earlier = random() < 0.5 ? pick(random, this.#deduplicator) : undefined
     const isRepetition = earlier !== undefined && random() < 0.7
     const messages = isRepetition ? earlier.batch : this.#createSome('once', random() < 0.15)
     const [sent] = messages as [Sent]
-    if (sent !== earlier) this.#sentOnce.push(sent)
+    if (sent !== earlier) this.#deduplicator.push(sent)
     if (earlier !== undefined) sent.properties.UNIQ_KEY = earlier.properties.UNIQ_KEY as string
     // As after a timeout, while the first attempt is still in flight.
     if (random() < 0.2) client.run(() => this.#send(client, messages))

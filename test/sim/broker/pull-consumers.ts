@@ -12,9 +12,9 @@ import {
 } from '@ringledger/protocol'
 import { ensure } from '../failure.ts'
 import { type Request, SimClient } from './client.ts'
+import type { Environment, Model } from './environment.ts'
 import { QUEUE_IDS, type Sent, Topic, type Unit } from './history.ts'
 import { pick } from './settings.ts'
-import type { Model, Surroundings } from './surroundings.ts'
 
 const SUSPEND_FLAG = 2
 const SUBSCRIPTION_FLAG = 4
@@ -35,7 +35,7 @@ const FILTERS: readonly Filter[] = [
   },
 ]
 
-export function startPullConsumers(world: Surroundings): PullConsumer[] {
+export function startPullConsumers(world: Environment): PullConsumer[] {
   return QUEUE_IDS.map((queueId) => new PullConsumer(world, queueId))
 }
 
@@ -43,7 +43,7 @@ export class PullConsumer implements Model {
   readonly queueId: number
   /** The last offset whose commit was acknowledged after the faults had ended. */
   committedOffset = -1
-  readonly #world: Surroundings
+  readonly #world: Environment
   readonly #client: SimClient
   readonly #filter: Filter
   readonly #queue: { consumerGroup: string; topic: string; queueId: number }
@@ -52,7 +52,7 @@ export class PullConsumer implements Model {
   readonly #sentBack: Unit[] = []
   #offset = 0
 
-  constructor(world: Surroundings, queueId: number) {
+  constructor(world: Environment, queueId: number) {
     this.#world = world
     this.queueId = queueId
     this.#client = new SimClient(world, `pull${queueId}`)

@@ -13,6 +13,7 @@ import type { SimNetwork } from '../network.ts'
 import { Scheduler } from '../scheduler.ts'
 import { Trace } from '../trace.ts'
 import { Clocks } from './clocks.ts'
+import type { Phase } from './environment.ts'
 import { EventLoop, Host, Thread } from './event-loop.ts'
 import { checkIndex, checkSameState, unrepairedIn } from './final-checks.ts'
 import { History, QueueReader, Topic } from './history.ts'
@@ -27,7 +28,6 @@ import { FAR_MS, LITE_TOPICS, Producers } from './producers.ts'
 import { type PullConsumer, startPullConsumers } from './pull-consumers.ts'
 import { NAME_SERVER, type Scenario, scenarioOf } from './settings.ts'
 import { Wires } from './sockets.ts'
-import type { Phase } from './surroundings.ts'
 
 /** The longest wait for anything that must happen in a healthy group. */
 const PATIENCE_MS = 45_000

@@ -59,7 +59,7 @@ export function readChange<T extends object>(
   }
 }
 
-export function refusal(problems: readonly ConfigRemark[]): Change {
+export function rejection(problems: readonly ConfigRemark[]): Change {
   return { result: 'refused', text: problems.map(({ message }) => message).join('; ') }
 }
 

@@ -29,7 +29,7 @@ const SIMPLE_ESCAPES: Readonly<Record<string, string>> = { t: '\t', n: '\n', r: 
 /** A value with a line end would be two lines. */
 const CONTROL = /\p{Cc}/gu
 /** The first three are blanks in Java, too. Text copied from web pages brings the others. */
-const BLANKS = ' \t\f\u00a0\u3000\u200b\ufeff'
+const PADDINGS = ' \t\f\u00a0\u3000\u200b\ufeff'
 
 /** Parses a whole file. */
 export function parseProperties(bytes: Uint8Array): PropertiesFile {
@@ -47,7 +47,7 @@ function logicalLines(lines: readonly ConfigLine[], say: Say): ConfigLine[] {
   const result: ConfigLine[] = []
   let open: ConfigLine | undefined
   for (const line of lines) {
-    const stripped = line.text.slice(skipBlanks(line.text, 0))
+    const stripped = line.text.slice(skipPaddings(line.text, 0))
     if (open === undefined) {
       if (stripped === '' || stripped[0] === '#' || stripped[0] === '!') continue
     } else if (/^(?:[#!]|[A-Za-z][\w.]*\s*=)/.test(stripped)) {
@@ -90,17 +90,17 @@ function readEntry({ text, number: line, isText }: ConfigLine, say: Say): Config
 /** Splits a line into key and value. The value keeps the blanks before it: a comment may follow. */
 function splitEntry(text: string): [string, string] {
   let end = 0
-  while (end < text.length && !'=:'.includes(text[end]!) && !BLANKS.includes(text[end]!)) {
+  while (end < text.length && !'=:'.includes(text[end]!) && !PADDINGS.includes(text[end]!)) {
     end += text[end] === '\\' ? 2 : 1
   }
-  const separator = skipBlanks(text, end)
+  const separator = skipPaddings(text, end)
   const isWritten = separator < text.length && '=:'.includes(text[separator]!)
   return [text.slice(0, end), text.slice(isWritten ? separator + 1 : end)]
 }
 
-function skipBlanks(text: string, from: number): number {
+function skipPaddings(text: string, from: number): number {
   let at = from
-  while (at < text.length && BLANKS.includes(text[at]!)) at++
+  while (at < text.length && PADDINGS.includes(text[at]!)) at++
   return at
 }
 
@@ -156,7 +156,7 @@ function replaceValue(parts: string[], at: number, key: string, value: string): 
   let end = at
   while (isContinued(parts[end]!) && end + 2 < parts.length) end += 2
   const line = parts[at]!
-  const start = skipBlanks(line, 0)
+  const start = skipPaddings(line, 0)
   const [, rawValue] = splitEntry(line.slice(start))
   const { text: old } = meantValue(rawValue)
   const from = line.length - rawValue.length + rawValue.indexOf(old)

@@ -14,7 +14,7 @@ import {
   type StoredMessage,
 } from '@ringledger/protocol'
 import { topicPrefixHash } from '../store/index/key-hash.ts'
-import { BrokerWay, type WayOptions } from './broker-way-fake.ts'
+import { BrokerThreadPath, type BrokerThreadPathOptions } from './broker-thread-path-fake.ts'
 import { SEGMENT_BYTES, SendWorld, TOPICS, topicOf, UNIQUE_ID } from './bulk-world-fake.ts'
 import { NOW_MS, randomBatch, randomSend, send } from './sends-fake.ts'
 
@@ -23,33 +23,36 @@ const CONNECTION = 3
 const WRITTEN_BYTES = 4 * SEGMENT_BYTES
 
 /** The two ways of a send: the module's, and the broker thread's. */
-function ways(t: TestContext, options: WayOptions = {}): { module: SendWorld; broker: BrokerWay } {
-  const broker = new BrokerWay(options)
+function ways(
+  t: TestContext,
+  options: BrokerThreadPathOptions = {},
+): { module: SendWorld; broker: BrokerThreadPath } {
+  const broker = new BrokerThreadPath(options)
   t.after(() => broker.close())
   return { module: broker.world(options.isPlain === true), broker }
 }
 
 /** Answers that the module has written since the last call. */
-function takeAnswers(world: SendWorld): RemotingCommand[] {
+function takeResponses(world: SendWorld): RemotingCommand[] {
   const outbox = world.outboxes.get(CONNECTION)!
-  const answers: RemotingCommand[] = []
+  const responses: RemotingCommand[] = []
   for (let at = 0; at < outbox.used; ) {
     const end = at + 4 + outbox.bytes.readUInt32BE(at)
-    answers.push(decodeCommand(Buffer.from(outbox.bytes.subarray(at, end))))
+    responses.push(decodeCommand(Buffer.from(outbox.bytes.subarray(at, end))))
     at = end
   }
   outbox.used = 0
-  return answers
+  return responses
 }
 
 /** Gives frames to the module, and those that it takes to the broker thread, too. */
-function receive(module: SendWorld, broker: BrokerWay, frames: readonly Buffer[]): void {
+function receive(module: SendWorld, broker: BrokerThreadPath, frames: readonly Buffer[]): void {
   module.receive(CONNECTION, Buffer.concat(frames))
   module.commit()
   const left = module.left.splice(0)
   const taken = frames.filter((one) => !left.some((other) => other.equals(one)))
   const expected = taken.flatMap((one) => broker.receive(CONNECTION, one))
-  assert.deepEqual(takeAnswers(module), expected)
+  assert.deepEqual(takeResponses(module), expected)
 }
 
 function assertSameLog(one: SendWorld, other: SendWorld): void {
@@ -62,7 +65,7 @@ function assertSameLog(one: SendWorld, other: SendWorld): void {
   })
 }
 
-const LAYOUTS: Readonly<Record<string, WayOptions>> = {
+const LAYOUTS: Readonly<Record<string, BrokerThreadPathOptions>> = {
   'in a group': {},
   'with IPv6 addresses': { address: '2001:db8::17' },
   'in plain mode': { isPlain: true },
@@ -100,7 +103,7 @@ test('a message without a key of its own gets one', (t) => {
     module.commit()
     const [stored] = messagesFrom(module, start)
     const key = stored?.properties.get('UNIQ_KEY')
-    for (const { ext } of takeAnswers(module)) assert.equal(ext.transactionId, key)
+    for (const { ext } of takeResponses(module)) assert.equal(ext.transactionId, key)
     keys.add(key)
   }
   assert.ok(keys.size === 60 && !keys.has(undefined))
@@ -122,18 +125,18 @@ function messagesFrom({ arena, log }: SendWorld, start: number): StoredMessage[]
 }
 
 /** Compares what became of one frame where the logs may differ in length. */
-function assertSameMeaning(module: SendWorld, broker: BrokerWay, bytes: Buffer): boolean {
+function assertSameMeaning(module: SendWorld, broker: BrokerThreadPath, bytes: Buffer): boolean {
   const start = module.log.endPosition
   const otherStart = broker.log.log.endPosition
   module.receive(CONNECTION, bytes)
   module.commit()
   if (module.left.splice(0).length > 0) return false
-  const meaningOf = (answer: RemotingCommand) => {
-    const { msgId, transactionId, ...ext } = answer.ext
-    return { ...answer, ext: { ...ext, transactionId: keyOf(transactionId) } }
+  const meaningOf = (response: RemotingCommand) => {
+    const { msgId, transactionId, ...ext } = response.ext
+    return { ...response, ext: { ...ext, transactionId: keyOf(transactionId) } }
   }
-  const answers = broker.receive(CONNECTION, bytes).map(meaningOf)
-  assert.deepEqual(takeAnswers(module).map(meaningOf), answers)
+  const responses = broker.receive(CONNECTION, bytes).map(meaningOf)
+  assert.deepEqual(takeResponses(module).map(meaningOf), responses)
   const stored = messagesFrom(module, start).map(withoutPlace)
   assert.ok(stored.length > 0)
   assert.deepEqual(stored, messagesFrom(broker.log, otherStart).map(withoutPlace))
@@ -171,10 +174,10 @@ test('a client whose send has not committed when leadership is lost hears so', (
   const world = new SendWorld({ nowMs: NOW_MS })
   world.receive(CONNECTION, randomSend(seededRandom(6), 0).frame)
   world.lose()
-  const [answer] = takeAnswers(world)
-  assert.equal(answer?.code, ResponseCode.SYSTEM_ERROR)
-  assert.match(answer.remark ?? '', /may or may not be stored/)
-  assert.equal(answer.ext.MSG_REGION, 'DefaultRegion')
+  const [response] = takeResponses(world)
+  assert.equal(response?.code, ResponseCode.SYSTEM_ERROR)
+  assert.match(response.remark ?? '', /may or may not be stored/)
+  assert.equal(response.ext.MSG_REGION, 'DefaultRegion')
 })
 
 test('the recorded sends of real clients mean the same both ways', (t) => {

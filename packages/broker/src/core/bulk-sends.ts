@@ -13,7 +13,7 @@ import type { RunLog } from './core-log.ts'
 import type { GrantedSends } from './granted-sends.ts'
 import type { LogAppender } from './log-appender.ts'
 
-export interface BulkSendsParts {
+export interface BulkSendsDependencies {
   /** Absent where the module cannot work: the broker thread then takes every send. */
   work: SendWork | undefined
   log: RunLog
@@ -32,9 +32,9 @@ const LENGTH_BYTES = 4
 export class BulkSends implements FastSends {
   /** Sends that find no room in the log are refused, and do not wait. */
   readonly isFull = false
-  readonly #parts: BulkSendsParts
+  readonly #parts: BulkSendsDependencies
 
-  constructor(parts: BulkSendsParts) {
+  constructor(parts: BulkSendsDependencies) {
     this.#parts = parts
   }
 

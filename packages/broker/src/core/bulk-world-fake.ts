@@ -24,7 +24,7 @@ import { GrantedSends } from './granted-sends.ts'
 import { type AppendableLog, LogAppender } from './log-appender.ts'
 import { grantMirror, topicMirror } from './make-bulk-sends.ts'
 import { PendingSends } from './pending-sends.ts'
-import { SendAnswers } from './send-answers.ts'
+import { SendResponses } from './send-responses.ts'
 import { TopicTable } from './topic-table.ts'
 
 const STORE_HOST = encodeHost('127.0.0.1', 10911)
@@ -101,7 +101,7 @@ export class SendWorld implements LeftFrames {
   readonly #options: WorldOptions
   readonly #plain: PlainCore | undefined
   readonly #connections = new Map<number, ClientConnection>()
-  readonly #answers: SendAnswers
+  readonly #responses: SendResponses
 
   constructor(options: WorldOptions) {
     this.#options = options
@@ -151,7 +151,14 @@ export class SendWorld implements LeftFrames {
       brokerBell: new Doorbell(Doorbell.allocate()),
     })
     const { bulk } = this
-    this.#answers = new SendAnswers({ pending, brokerPort, bulk, connections, ext, onRefused() {} })
+    this.#responses = new SendResponses({
+      pending,
+      brokerPort,
+      bulk,
+      connections,
+      ext,
+      onRefused() {},
+    })
     this.appender.serving = true
     this.appender.beginTurn()
   }
@@ -202,12 +209,12 @@ export class SendWorld implements LeftFrames {
     this.arena.appended = this.log.endPosition
     this.arena.durable = this.log.endPosition
     this.#plain?.pollStorage()
-    this.#answers.complete(position)
+    this.#responses.complete(position)
   }
 
   /** Leadership is lost before what was laid has committed. */
   lose(): void {
-    this.#answers.failAll('LEADERSHIP_LOST')
+    this.#responses.failAll('LEADERSHIP_LOST')
   }
 
   #hostOf(connectionId: number): Buffer {

@@ -5,8 +5,8 @@
  * write per socket. Invariant: entries are handed to disk and peers before answers are written.
  */
 import { assert } from '@ringledger/base'
-import { ClaimRefusal, type MemberChange, Role } from '@ringledger/consensus'
-import type { GroupView } from '@ringledger/engine/internal'
+import { ClaimRefusal, type MembershipChange, Role } from '@ringledger/consensus'
+import type { RaftGroupView } from '@ringledger/engine/internal'
 import type { Turn } from '@ringledger/network'
 import type {
   BrokerPort,
@@ -20,7 +20,7 @@ import type { SendHold } from '../sockets/send-hold.ts'
 import type { CoreReplica } from './core-log.ts'
 import type { GrantedSends } from './granted-sends.ts'
 import type { LogAppender } from './log-appender.ts'
-import type { SendAnswers } from './send-answers.ts'
+import type { SendResponses } from './send-responses.ts'
 import type { SendTimes } from './send-times.ts'
 
 /** Where clients' sends come from: sockets of this thread, or network workers. */
@@ -34,11 +34,11 @@ export interface CoreClients {
   flush(): void
 }
 
-export interface CoreAgentParts {
+export interface CoreAgentDependencies {
   replica: Omit<CoreReplica, 'committedBoundary'>
   brokerPort: BrokerPort
   appender: LogAppender
-  answers: SendAnswers
+  answers: SendResponses
   sendTimes: SendTimes
   clients: CoreClients
   /** Undefined where sends need no signature. */
@@ -52,7 +52,7 @@ export interface CoreAgentParts {
   /** Hands leadership to the follower with this broker id, -1: to any. See `onTransferEnded`. */
   transfer(brokerId: number): void
   /** See `CorePort.askMembers`. */
-  askMembers(question: number, change: MemberChange | undefined): void
+  askMembers(question: number, change: MembershipChange | undefined): void
   /** Deletes whole segments below `position`, which the broker thread has applied. */
   trim(position: number): void
   /** Ends the log's turn: entries go to disk and peers, segments are deleted. */
@@ -64,14 +64,14 @@ export interface CoreAgentParts {
 }
 
 export class CoreAgent implements LogCommands {
-  readonly #parts: CoreAgentParts
+  readonly #parts: CoreAgentDependencies
   readonly #receivers: BrokerPortReceivers
   #commitAdvanced = false
   #inTurn = false
   /** The latest term whose barrier the broker thread has applied. */
   #caughtUpTerm = -1
 
-  constructor(parts: CoreAgentParts) {
+  constructor(parts: CoreAgentDependencies) {
     this.#parts = parts
     this.#receivers = { clients: parts.sockets, log: this }
     parts.turn.onEnd(() => this.endTurn())
@@ -140,16 +140,16 @@ export class CoreAgent implements LogCommands {
     end: number,
     isAsOne: boolean,
   ): void {
-    const refusal = this.#appendAll(sequence, queueSlot, bytes, start, end, isAsOne)
-    if (refusal === undefined) return
-    if (queueSlot >= 0) this.#parts.onRefused(refusal)
+    const rejection = this.#appendAll(sequence, queueSlot, bytes, start, end, isAsOne)
+    if (rejection === undefined) return
+    if (queueSlot >= 0) this.#parts.onRefused(rejection)
     if (isAsOne) {
-      this.#parts.brokerPort.appendFailed(sequence, refusal)
+      this.#parts.brokerPort.appendFailed(sequence, rejection)
       return
     }
     let failed = sequence
     for (let at = start; at < end; at += bytes.readInt32BE(at)) {
-      this.#parts.brokerPort.appendFailed(failed++, refusal)
+      this.#parts.brokerPort.appendFailed(failed++, rejection)
     }
   }
 
@@ -157,13 +157,13 @@ export class CoreAgent implements LogCommands {
     this.#parts.transfer(brokerId)
   }
 
-  onAskMembers(question: number, change: MemberChange | undefined): void {
+  onAskMembers(question: number, change: MembershipChange | undefined): void {
     this.#parts.askMembers(question, change)
   }
 
   /** The answer to it. */
-  onMembers(question: number, refusal: string, view: GroupView): void {
-    this.#parts.brokerPort.members(question, refusal, view)
+  onMembers(question: number, rejection: string, view: RaftGroupView): void {
+    this.#parts.brokerPort.members(question, rejection, view)
     this.touch()
   }
 

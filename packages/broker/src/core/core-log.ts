@@ -4,8 +4,8 @@
  */
 
 import type { ReplicaIdentity } from '@ringledger/base'
-import type { CommittedBoundary, LogEnd, MemberChange } from '@ringledger/consensus'
-import type { ForeignMessage, GroupView } from '@ringledger/engine/internal'
+import type { CommittedBoundary, LogEnd, MembershipChange } from '@ringledger/consensus'
+import type { ForeignMessage, RaftGroupView } from '@ringledger/engine/internal'
 import type { PeerPiece } from '@ringledger/network'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import type { AppendableLog } from './log-appender.ts'
@@ -45,19 +45,19 @@ export interface RunLog {
 }
 
 /** Only the Raft log has peers, and deletes its own files. */
-export interface GroupLog extends CoreLog {
+export interface RaftLog extends CoreLog {
   preferLeader(id: string): void
   /** The port for peers; 0 when none is open. */
   readonly peerPort: number
   readonly damagedEntries: number
   /** Every member has said so at its newest connection. */
   readonly everyMemberReadsUsers: boolean
-  readonly groupView: GroupView
+  readonly groupView: RaftGroupView
   readonly groupId: string
   readonly blocked: string
   readonly replica: CoreReplica & { readonly raft: { readonly identity: ReplicaIdentity } }
   /** See `LedgerCore`. */
-  changeMembers(change: MemberChange, ended: (refusal: string) => void): void
+  changeMembers(change: MembershipChange, ended: (rejection: string) => void): void
   trim(position: number, committed: CommittedBoundary): void
   sendForeign(to: string, message: ForeignMessage, pieces: readonly PeerPiece[]): boolean
 }

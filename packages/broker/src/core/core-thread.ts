@@ -5,7 +5,7 @@
  */
 import { type Clock, releaseStartMemory, systemClock } from '@ringledger/base'
 import { formatHostPort } from '@ringledger/base/internal'
-import type { MemberChange } from '@ringledger/consensus'
+import type { MembershipChange } from '@ringledger/consensus'
 import {
   LedgerCore,
   type LedgerCoreHooks,
@@ -16,10 +16,10 @@ import { Turn } from '@ringledger/network'
 import { type OldLogExchange, openOldLogExchange, PlainCore } from '@ringledger/plain-log'
 import { ENTRY_HEADER_BYTES, patchMessage, sendExtConstants } from '@ringledger/protocol'
 import { Counters, Doorbell, Histogram, SpscRing } from 'sharedarraybuffer-ringbuffer'
-import { CoreCounters, type REFUSAL_NAMES } from '../metrics/core-counters.ts'
+import { CoreCounters, type REJECTION_NAMES } from '../metrics/core-counters.ts'
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
 import {
-  countMembers,
+  countReplicas,
   followerBrokerId,
   isPlain,
   type NodeSettings,
@@ -32,9 +32,9 @@ import { ownAddress, ownHost } from '../shared/own-host.ts'
 import { vipPortOf } from '../shared/vip-port.ts'
 import {
   type ClientPortCommand,
+  CORRUPT_WORD_AT,
   type CoreNote,
   type CoreWorkerData,
-  DAMAGED_WORD_AT,
   DISK_FULL_WORD_AT,
   LOG_RESETTING,
   LOG_START_WORD_AT,
@@ -47,24 +47,24 @@ import { ClientGate } from '../sockets/client-gate.ts'
 import { clientLimits } from '../sockets/client-limits.ts'
 import { ClientPort } from '../sockets/client-port.ts'
 import { grpcLimits } from '../sockets/grpc/grpc-limits.ts'
+import { RequestForwarder } from '../sockets/request-forwarder.ts'
 import { SendHold } from '../sockets/send-hold.ts'
-import { SendRelay } from '../sockets/send-relay.ts'
 import { encodeStateMessage } from '../state/records.ts'
 import { BulkSends } from './bulk-sends.ts'
 import { CoreAgent, type CoreClients } from './core-agent.ts'
-import type { CoreLog, GroupLog } from './core-log.ts'
+import type { CoreLog, RaftLog } from './core-log.ts'
 import { LogAppender } from './log-appender.ts'
 import { makeGrants, makeSendWork, topicMirror } from './make-bulk-sends.ts'
 import { NetworkWorkerPort } from './network-worker-port.ts'
 import { PendingSends } from './pending-sends.ts'
-import { SendAnswers } from './send-answers.ts'
+import { SendResponses } from './send-responses.ts'
 import { SendTimes } from './send-times.ts'
 import { TopicTable } from './topic-table.ts'
 import { WorkerConnections } from './worker-connections.ts'
 import { WorkerSends } from './worker-sends.ts'
 
 /** What a simulation replaces. Empty in production. */
-export interface CoreSurroundings extends LedgerSurroundings {
+export interface CoreEnvironment extends LedgerSurroundings {
   readonly clock?: Clock
 }
 
@@ -77,7 +77,7 @@ interface Clients {
 type MakeBulk = (connections: ConnectionFinder) => BulkSends
 
 /** How metrics call it. */
-const REFUSALS: Readonly<Record<AppendError, (typeof REFUSAL_NAMES)[number]>> = {
+const REJECTIONS: Readonly<Record<AppendError, (typeof REJECTION_NAMES)[number]>> = {
   NOT_LEADER: 'not_serving',
   NOT_SERVING: 'not_serving',
   LEADERSHIP_LOST: 'leadership_lost',
@@ -98,14 +98,14 @@ export class CoreThread {
   readonly #turn = new Turn()
   readonly #ledger: CoreLog
   /** The same log, unless in plain mode. */
-  #group: GroupLog | undefined
+  #group: RaftLog | undefined
   /** Only when the clients' sockets belong to this thread. */
   #clientPort: ClientPort | undefined
   #gate: ClientGate | undefined
   readonly #agent: CoreAgent
   readonly #bell: { close(): void }
   readonly #diskFullWord: Int32Array
-  readonly #damagedWord: Int32Array
+  readonly #corruptWord: Int32Array
   readonly #usersReadWord: Int32Array
   readonly #logStartWord: BigInt64Array
   readonly #counters: CoreCounters
@@ -118,18 +118,18 @@ export class CoreThread {
   constructor(
     data: CoreWorkerData,
     note: (note: CoreNote) => void,
-    surroundings: CoreSurroundings = {},
+    environment: CoreEnvironment = {},
   ) {
     const { settings, shared } = data
     this.#settings = settings
     this.#diskFullWord = new Int32Array(shared.coreState, DISK_FULL_WORD_AT, 1)
-    this.#damagedWord = new Int32Array(shared.coreState, DAMAGED_WORD_AT, 1)
+    this.#corruptWord = new Int32Array(shared.coreState, CORRUPT_WORD_AT, 1)
     this.#usersReadWord = new Int32Array(shared.coreState, USERS_READ_WORD_AT, 1)
     this.#logStartWord = new BigInt64Array(shared.coreState, LOG_START_WORD_AT, 1)
     this.#counters = new CoreCounters(shared.coreCounters)
     this.#note = note
-    this.#clock = surroundings.clock ?? systemClock
-    this.#ledger = this.#makeLog(data, surroundings)
+    this.#clock = environment.clock ?? systemClock
+    this.#ledger = this.#makeLog(data, environment)
     this.#agent = this.#makeAgent(shared)
     // A group's log has a tick that does the same as the bell's own safety net.
     const recheckMs = this.#group === undefined ? undefined : 0
@@ -177,15 +177,15 @@ export class CoreThread {
     else this.#agent.onTransferEnded(false, `no member of the group has the broker id ${brokerId}`)
   }
 
-  #askMembers(question: number, change: MemberChange | undefined): void {
+  #askMembers(question: number, change: MembershipChange | undefined): void {
     const group = this.#group
-    const answer = (refusal: string): void => {
+    const response = (rejection: string): void => {
       const nobody = { leaderId: '', leads: false, changing: false, members: [] }
-      this.#agent.onMembers(question, refusal, group?.groupView ?? nobody)
+      this.#agent.onMembers(question, rejection, group?.groupView ?? nobody)
     }
-    if (group === undefined) answer('this broker runs without DLedger, so it has no group')
-    else if (change === undefined) answer('')
-    else group.changeMembers(change, answer)
+    if (group === undefined) response('this broker runs without DLedger, so it has no group')
+    else if (change === undefined) response('')
+    else group.changeMembers(change, response)
   }
 
   /**
@@ -204,7 +204,7 @@ export class CoreThread {
     this.#note({ kind: 'closed' })
   }
 
-  #makeLog({ shared, recovered }: CoreWorkerData, surroundings: CoreSurroundings): CoreLog {
+  #makeLog({ shared, recovered }: CoreWorkerData, environment: CoreEnvironment): CoreLog {
     const settings = this.#settings
     const ledger = ledgerSettingsOf(settings)
     const { syncBeforeAck, segmentBytes } = ledger
@@ -215,7 +215,7 @@ export class CoreThread {
       onGreeting: (id, greeting) => this.#note({ kind: 'greeting', id, greeting }),
     }
     if ('tail' in recovered) {
-      this.#group = new LedgerCore(ledger, shared, recovered, this.#turn, hooks, surroundings)
+      this.#group = new LedgerCore(ledger, shared, recovered, this.#turn, hooks, environment)
       return this.#group
     }
     return new PlainCore({
@@ -253,7 +253,7 @@ export class CoreThread {
       onForeign: (from, message, payload, start, end) => {
         // The bytes are only valid during this call.
         const kept = Buffer.from(payload.subarray(start, end))
-        this.#oldLogs ??= this.#answerOldLogs()
+        this.#oldLogs ??= this.#responseOldLogs()
         void this.#oldLogs.then((exchange) =>
           exchange.onMessage(from, message, kept, 0, kept.length),
         )
@@ -261,7 +261,7 @@ export class CoreThread {
       onMembers: () => {
         // Others have the log of a node that has left, too.
         const ids = new Set(this.#group?.groupView.members.map(({ id }) => id))
-        countMembers(settings, ids.add(nodeId).size)
+        countReplicas(settings, ids.add(nodeId).size)
         this.#showMembers()
         this.#askMembers(MEMBERS_CHANGED, undefined)
       },
@@ -276,8 +276,8 @@ export class CoreThread {
       },
       onTick: () => this.#onTick(),
       onFirstRest: releaseStartMemory,
-      onFound: ({ repaired }) => this.#counters.countDamage(true, repaired),
-      onRepaired: () => this.#counters.countDamage(false, true),
+      onFound: ({ repaired }) => this.#counters.countCorruption(true, repaired),
+      onRepaired: () => this.#counters.countCorruption(false, true),
       onResetBegins: () => Atomics.store(this.#logStartWord, 0, BigInt(LOG_RESETTING)),
       onLogReset: (firstPosition) => {
         Atomics.store(this.#logStartWord, 0, BigInt(firstPosition))
@@ -294,7 +294,7 @@ export class CoreThread {
     }
   }
 
-  #answerOldLogs(): Promise<OldLogExchange> {
+  #responseOldLogs(): Promise<OldLogExchange> {
     const settings = this.#settings
     return openOldLogExchange(
       settings.dLegerSelfId,
@@ -303,14 +303,14 @@ export class CoreThread {
     )
   }
 
-  #reportDamage(): void {
+  #reportCorruption(): void {
     const entries = this.#group?.damagedEntries ?? 0
-    if (Atomics.exchange(this.#damagedWord, 0, entries) === entries) return
+    if (Atomics.exchange(this.#corruptWord, 0, entries) === entries) return
     this.#note({ kind: 'damaged', entries })
   }
 
   #onTick(): void {
-    this.#reportDamage()
+    this.#reportCorruption()
     this.#reportStanding()
     const areRead = this.#group?.everyMemberReadsUsers ?? true
     Atomics.store(this.#usersReadWord, 0, areRead ? 1 : 0)
@@ -376,14 +376,14 @@ export class CoreThread {
       shared.networkWorkers.length === 0
         ? this.#ownClients(brokerPort, makeBulk)
         : this.#workers(appender, shared, work !== undefined, makeBulk)
-    const refusals = new Counters(shared.refusals)
-    const onRefused = (reason: AppendError) => refusals.add(refusals.slot(REFUSALS[reason]))
+    const rejections = new Counters(shared.refusals)
+    const onRefused = (reason: AppendError) => rejections.add(rejections.slot(REJECTIONS[reason]))
     const ext = sendExtConstants(settings.regionId, settings.traceOn)
     return new CoreAgent({
       replica,
       brokerPort,
       appender,
-      answers: new SendAnswers({ pending, brokerPort, bulk, connections, ext, onRefused }),
+      answers: new SendResponses({ pending, brokerPort, bulk, connections, ext, onRefused }),
       sendTimes: new SendTimes(pending, new Histogram(shared.sendTimes), this.#clock),
       clients,
       grants,
@@ -408,7 +408,7 @@ export class CoreThread {
     const settings = this.#settings
     const connections = new Map<number, ClientConnection>()
     const bulk = makeBulk(connections)
-    const relay = new SendRelay({
+    const relay = new RequestForwarder({
       connections,
       credentials: settings.access?.innerCredentials,
       tls: settings.tls?.client,

@@ -27,7 +27,7 @@ export interface AppendableLog {
   readonly view: DataView
 }
 
-export interface LogAppenderParts {
+export interface LogAppenderDependencies {
   log: AppendableLog
   headerBytes: number
   topics: TopicTable
@@ -50,7 +50,7 @@ export class LogAppender {
   readonly #clock: Clock
   #nowMs = 0
 
-  constructor({ log, headerBytes, topics, pending, clock }: LogAppenderParts) {
+  constructor({ log, headerBytes, topics, pending, clock }: LogAppenderDependencies) {
     this.log = log
     this.headerBytes = headerBytes
     this.topics = topics
@@ -115,8 +115,8 @@ export class LogAppender {
     for (let at = start; at < end; count++) {
       const sizeBytes = bytes.readInt32BE(at)
       assert(sizeBytes > 0 && at + sizeBytes <= end, 'messages lie back to back')
-      const isAnswered = !isAsOne || at + sizeBytes === end
-      const kind = isAnswered ? PendingKind.BROKER : PendingKind.ONE_WAY
+      const isResponded = !isAsOne || at + sizeBytes === end
+      const kind = isResponded ? PendingKind.BROKER : PendingKind.ONE_WAY
       const pendingAt = this.append(kind, queueSlot, bytes, at, at + sizeBytes)
       if (pendingAt < 0) {
         log.takeBack(endBefore)

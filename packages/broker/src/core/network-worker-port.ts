@@ -22,7 +22,7 @@ export interface SocketRead {
   readonly end: number
 }
 
-export interface NetworkWorkerPortParts {
+export interface NetworkWorkerPortDependencies {
   readonly reads: SpscRing
   readonly toClients: SpscRing
   readonly bell: Doorbell
@@ -47,7 +47,7 @@ export class NetworkWorkerPort implements LeftFrames {
   /** For clients; what finds no room in the ring. */
   #waiting: WaitingBytes[] = []
 
-  constructor({ reads, toClients, bell }: NetworkWorkerPortParts) {
+  constructor({ reads, toClients, bell }: NetworkWorkerPortDependencies) {
     this.#reads = reads
     this.#toClients = toClients
     this.#bell = bell

@@ -9,7 +9,7 @@ import {
   SerializeType,
   signatureOf,
 } from '@ringledger/protocol'
-import { RELAYED_FLAG } from '../shared/leader-requests.ts'
+import { FORWARDED_FLAG } from '../shared/leader-requests.ts'
 import { SendWorld } from './bulk-world-fake.ts'
 import { DOUBTED_SENDS } from './granted-sends.ts'
 import { frame, NOW_MS, randomSend, send } from './sends-fake.ts'
@@ -99,12 +99,12 @@ test('what is not signed by a user who may send there is left to the broker thre
   const changedBody = Buffer.from(signed)
   changedBody[changedBody.length - 1]! ^= 1
   const lastLetter = ext.Signature!.at(-2)!
-  const refused: Record<string, Buffer> = {
+  const rejected: Record<string, Buffer> = {
     unsigned: sound,
     'a wrong secret': sign(sound, random, { secretKey: 'wrong' }),
     'an unknown user': sign(sound, random, { username: 'k' }),
     'another body': changedBody,
-    'handed on by another node': sign(sound, random, { flag: RELAYED_FLAG }),
+    'handed on by another node': sign(sound, random, { flag: FORWARDED_FLAG }),
     'a signature of the same bits': withSignature(
       ext.Signature!.replace(/.=$/, `${String.fromCharCode(lastLetter.charCodeAt(0) + 1)}=`),
     ),
@@ -112,7 +112,7 @@ test('what is not signed by a user who may send there is left to the broker thre
     'no base64': withSignature(`${'!'.repeat(27)}=`),
   }
   const world = protectedWorld()
-  for (const [at, [what, bytes]] of Object.entries(refused).entries()) {
+  for (const [at, [what, bytes]] of Object.entries(rejected).entries()) {
     world.grant(at, 'shop', SECRETS.shop!)
     world.receive(at, bytes)
     assert.equal(world.left.splice(0).length, 1, what)

@@ -12,7 +12,7 @@ import type { WorkerConnections } from './worker-connections.ts'
 
 const LENGTH_BYTES = 4
 
-export interface WorkerSendsParts {
+export interface WorkerSendsDependencies {
   readonly ports: readonly NetworkWorkerPort[]
   readonly bulk: BulkSends
   readonly appender: LogAppender
@@ -26,11 +26,11 @@ export interface WorkerSendsParts {
 }
 
 export class WorkerSends implements CoreClients {
-  readonly #parts: WorkerSendsParts
+  readonly #parts: WorkerSendsDependencies
   #shownState = 0
   #moreWaits = false
 
-  constructor(parts: WorkerSendsParts) {
+  constructor(parts: WorkerSendsDependencies) {
     this.#parts = parts
   }
 

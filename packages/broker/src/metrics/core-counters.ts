@@ -5,7 +5,7 @@
 import { Counters, type CountersShared } from 'sharedarraybuffer-ringbuffer'
 
 /** Why messages found no place in the log; the label of a metric. */
-export const REFUSAL_NAMES = [
+export const REJECTION_NAMES = [
   'busy',
   'illegal',
   'disk_full',
@@ -15,15 +15,15 @@ export const REFUSAL_NAMES = [
   'leadership_lost',
 ] as const
 
-const DAMAGE_FOUND = 'damageFound'
-const DAMAGE_REPAIRED = 'damageRepaired'
+const CORRUPTION_FOUND = 'corruptionFound'
+const CORRUPTION_REPAIRED = 'corruptionRepaired'
 
-export function allocateRefusals(): CountersShared {
-  return Counters.allocate(REFUSAL_NAMES)
+export function allocateRejections(): CountersShared {
+  return Counters.allocate(REJECTION_NAMES)
 }
 
 export function allocateCoreCounters(): CountersShared {
-  return Counters.allocate([DAMAGE_FOUND, DAMAGE_REPAIRED])
+  return Counters.allocate([CORRUPTION_FOUND, CORRUPTION_REPAIRED])
 }
 
 export class CoreCounters {
@@ -34,17 +34,17 @@ export class CoreCounters {
   }
 
   /** Only the core thread calls this. */
-  countDamage(isFound: boolean, isRepaired: boolean): void {
+  countCorruption(isFound: boolean, isRepaired: boolean): void {
     const counters = this.#counters
-    if (isFound) counters.add(counters.slot(DAMAGE_FOUND))
-    if (isRepaired) counters.add(counters.slot(DAMAGE_REPAIRED))
+    if (isFound) counters.add(counters.slot(CORRUPTION_FOUND))
+    if (isRepaired) counters.add(counters.slot(CORRUPTION_REPAIRED))
   }
 
-  get damageFound(): number {
-    return this.#counters.get(this.#counters.slot(DAMAGE_FOUND))
+  get corruptionFound(): number {
+    return this.#counters.get(this.#counters.slot(CORRUPTION_FOUND))
   }
 
-  get damageRepaired(): number {
-    return this.#counters.get(this.#counters.slot(DAMAGE_REPAIRED))
+  get corruptionRepaired(): number {
+    return this.#counters.get(this.#counters.slot(CORRUPTION_REPAIRED))
   }
 }

@@ -22,14 +22,14 @@ async function listening(t: TestContext): Promise<string> {
 test('Prometheus gets the text, packed or not, and probes get their answer', async (t) => {
   const url = await listening(t)
   for (const encoding of ['gzip', 'identity']) {
-    const answer = await fetch(`${url}/metrics`, { headers: { 'accept-encoding': encoding } })
-    assert.equal(answer.headers.get('content-encoding') ?? 'identity', encoding)
-    assert.match(answer.headers.get('content-type') ?? '', /^text\/plain; version=0\.0\.4/)
-    assert.equal(await answer.text(), 'a 1\nb 2\n')
+    const response = await fetch(`${url}/metrics`, { headers: { 'accept-encoding': encoding } })
+    assert.equal(response.headers.get('content-encoding') ?? 'identity', encoding)
+    assert.match(response.headers.get('content-type') ?? '', /^text\/plain; version=0\.0\.4/)
+    assert.equal(await response.text(), 'a 1\nb 2\n')
   }
   const states = ['/-/healthy', '/-/ready', '/-/writable', '/etc/passwd'].map(async (path) => {
-    const answer = await fetch(url + path)
-    return [answer.status, (await answer.text()).trim()]
+    const response = await fetch(url + path)
+    return [response.status, (await response.text()).trim()]
   })
   const [healthy, ready, writable, other] = await Promise.all(states)
   assert.deepEqual(

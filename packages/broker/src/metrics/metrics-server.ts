@@ -11,7 +11,7 @@ import { pipeline } from 'node:stream/promises'
 import { createGunzip } from 'node:zlib'
 import { LedgerError, systemClock } from '@ringledger/base'
 import { CONTENT_TYPE } from './exposition.ts'
-import { ScrapeAnswer, type ScrapeText } from './scrape-answer.ts'
+import { ScrapeResponse, type ScrapeText } from './scrape-response.ts'
 
 /** An import would also load Node's WebSocket client, a tenth of the start of every command. */
 const { createServer } = process.getBuiltinModule('node:http')
@@ -45,11 +45,11 @@ export interface MetricsSource {
 export class MetricsServer {
   readonly #source: MetricsSource
   readonly #server: Server
-  readonly #answer: ScrapeAnswer
+  readonly #response: ScrapeResponse
 
   constructor(source: MetricsSource) {
     this.#source = source
-    this.#answer = new ScrapeAnswer(() => source.metrics(), systemClock, workedMs)
+    this.#response = new ScrapeResponse(() => source.metrics(), systemClock, workedMs)
     this.#server = createServer({ requestTimeout: REQUEST_LIMIT_MS }, (request, response) => {
       this.#respond(request, response).catch(() => response.destroy())
     })
@@ -110,7 +110,7 @@ export class MetricsServer {
       response.end()
       return
     }
-    const packed = await this.#answer.get()
+    const packed = await this.#response.get()
     if (/\bgzip\b/.test(String(headers['accept-encoding'] ?? ''))) {
       response.setHeader('content-encoding', 'gzip')
       response.end(packed)

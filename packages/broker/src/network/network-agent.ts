@@ -8,7 +8,7 @@ import type { BrokerPort } from '../shared/broker-port.ts'
 import type { ClientGate } from '../sockets/client-gate.ts'
 import type { SocketReads } from './socket-reads.ts'
 
-export interface NetworkAgentParts {
+export interface NetworkAgentDependencies {
   brokerPort: BrokerPort
   reads: SocketReads
   gate: ClientGate
@@ -18,10 +18,10 @@ export interface NetworkAgentParts {
 }
 
 export class NetworkAgent {
-  readonly #parts: NetworkAgentParts
+  readonly #parts: NetworkAgentDependencies
   #inTurn = false
 
-  constructor(parts: NetworkAgentParts) {
+  constructor(parts: NetworkAgentDependencies) {
     this.#parts = parts
     parts.turn.onEnd(() => this.endTurn())
   }

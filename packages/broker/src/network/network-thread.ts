@@ -18,7 +18,7 @@ import { ClientGate } from '../sockets/client-gate.ts'
 import { clientLimits } from '../sockets/client-limits.ts'
 import { ClientPort } from '../sockets/client-port.ts'
 import { grpcLimits } from '../sockets/grpc/grpc-limits.ts'
-import { SendRelay } from '../sockets/send-relay.ts'
+import { RequestForwarder } from '../sockets/request-forwarder.ts'
 import { NetworkAgent } from './network-agent.ts'
 import { SocketReads } from './socket-reads.ts'
 
@@ -101,7 +101,7 @@ export class NetworkThread {
     const gate: ClientGate = new ClientGate({
       brokerPort,
       sends: reads,
-      relay: new SendRelay({
+      relay: new RequestForwarder({
         connections,
         credentials: settings.access?.innerCredentials,
         tls: settings.tls?.client,

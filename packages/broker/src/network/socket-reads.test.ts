@@ -120,8 +120,8 @@ test('what is for the broker thread comes back, and the others are answered', ()
   assert.equal(pair.receive(1, bytes), bytes.length)
   pair.turn()
   assert.deepEqual(pair.passed, [delayed(2)])
-  const answered = pair.clients.get(1)!.outbox.frames.map(({ opaque }) => opaque)
-  assert.deepEqual(answered, [1, 3])
+  const responded = pair.clients.get(1)!.outbox.frames.map(({ opaque }) => opaque)
+  assert.deepEqual(responded, [1, 3])
 })
 
 test('a frame that finds no room is offered until it is taken, and causes no more of them', () => {

@@ -18,7 +18,7 @@ import type { ClientConnection, ConnectionFinder } from '../sockets/client-conne
 import type { FastSends } from '../sockets/fast-sends.ts'
 import { likelySendsEnd } from '../sockets/likely-sends.ts'
 
-export interface SocketReadsParts {
+export interface SocketReadsDependencies {
   readonly reads: SpscRing
   readonly toClients: SpscRing
   readonly coreBell: Doorbell
@@ -36,11 +36,11 @@ interface LeftFrame {
 
 export class SocketReads implements FastSends {
   isFull = false
-  readonly #parts: SocketReadsParts
+  readonly #parts: SocketReadsDependencies
   /** Frames that found no room. */
   #left: LeftFrame[] = []
 
-  constructor(parts: SocketReadsParts) {
+  constructor(parts: SocketReadsDependencies) {
     this.#parts = parts
   }
 

@@ -3,12 +3,12 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { refuseHalfAdopted } from './adopt-guard.ts'
+import { rejectHalfAdopted } from './adopt-guard.ts'
 
 test('no broker starts on a store whose old commit log is being replaced', (t) => {
   const root = mkdtempSync(join(tmpdir(), 'adopt-guard-'))
   t.after(() => rmSync(root, { recursive: true }))
-  refuseHalfAdopted(root)
+  rejectHalfAdopted(root)
   writeFileSync(join(root, 'upgrade-adopt.json'), '{}')
-  assert.throws(() => refuseHalfAdopted(root), { code: 'BAD_CONFIG', message: /Run it again/ })
+  assert.throws(() => rejectHalfAdopted(root), { code: 'BAD_CONFIG', message: /Run it again/ })
 })

@@ -9,7 +9,7 @@ import { LedgerError } from '@ringledger/base'
 const MARKER = 'upgrade-adopt.json'
 
 /** @throws LedgerError BAD_CONFIG */
-export function refuseHalfAdopted(rootDirectory: string): void {
+export function rejectHalfAdopted(rootDirectory: string): void {
   const path = join(rootDirectory, MARKER)
   if (!existsSync(path)) return
   throw new LedgerError(

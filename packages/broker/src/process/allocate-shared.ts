@@ -3,10 +3,14 @@ import { allocateLedgerShared } from '@ringledger/engine/internal'
 import { PlainIoWords } from '@ringledger/plain-log'
 import { Doorbell, Histogram, SpscRing } from 'sharedarraybuffer-ringbuffer'
 import { SEND_TIME_BOUNDS_MS } from '../metrics/bounds.ts'
-import { allocateCoreCounters, allocateRefusals } from '../metrics/core-counters.ts'
+import { allocateCoreCounters, allocateRejections } from '../metrics/core-counters.ts'
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
 import type { NodeSettings } from '../settings/node-settings.ts'
-import { ANSWER_RING_BYTES, PORT_RING_BYTES, requestRingBytes } from '../shared/core-port-frames.ts'
+import {
+  PORT_RING_BYTES,
+  RESPONSE_RING_BYTES,
+  requestRingBytes,
+} from '../shared/core-port-frames.ts'
 import { CLIENT_RING_BYTES, READ_RING_BYTES } from '../shared/read-frames.ts'
 import { CORE_STATE_BYTES, type NetworkWorkerShared, type SharedParts } from '../shared/wiring.ts'
 
@@ -23,7 +27,7 @@ export function allocateShared(settings: NodeSettings): SharedParts {
     networkWorkers: Array.from({ length: workers }, () => allocateNetworkWorker(settings)),
     coreState: new SharedArrayBuffer(CORE_STATE_BYTES),
     coreCounters: allocateCoreCounters(),
-    refusals: allocateRefusals(),
+    refusals: allocateRejections(),
     sendTimes: Histogram.allocate(SEND_TIME_BOUNDS_MS),
     plainIo: PlainIoWords.allocate(),
   }
@@ -40,6 +44,6 @@ function allocateNetworkWorker(settings: NodeSettings): NetworkWorkerShared {
     reads: SpscRing.allocate(READ_RING_BYTES),
     toClients: SpscRing.allocate(CLIENT_RING_BYTES),
     toBroker: SpscRing.allocate(requestRingBytes(settings)),
-    fromBroker: SpscRing.allocate(ANSWER_RING_BYTES),
+    fromBroker: SpscRing.allocate(RESPONSE_RING_BYTES),
   }
 }

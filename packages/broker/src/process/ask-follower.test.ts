@@ -26,16 +26,22 @@ for (const threads of ['folded', 'separate'] as const) {
     const back = { offset: String(message.physicalOffset), group: 'readers', delayLevel: '1' }
     for (const { remoting } of followers) {
       const code = RequestCode.CONSUMER_SEND_MSG_BACK
-      const answer = await remoting.request({ code, ext: back, language: 'GO' }, REQUEST_TIMEOUT_MS)
-      assert.equal(answer.code, ResponseCode.SUCCESS, answer.remark)
+      const response = await remoting.request(
+        { code, ext: back, language: 'GO' },
+        REQUEST_TIMEOUT_MS,
+      )
+      assert.equal(response.code, ResponseCode.SUCCESS, response.remark)
     }
     assert.deepEqual(await atLeader.readQueue('%RETRY%readers', 0, 2), ['fails', 'fails'])
 
     // As RocketMQ's tools delete a topic: at every broker of the cluster.
     for (const { remoting } of [...followers, atLeader]) {
       const code = RequestCode.DELETE_TOPIC_IN_BROKER
-      const answer = await remoting.request({ code, ext: { topic: 'orders' } }, REQUEST_TIMEOUT_MS)
-      assert.equal(answer.code, ResponseCode.SUCCESS, answer.remark)
+      const response = await remoting.request(
+        { code, ext: { topic: 'orders' } },
+        REQUEST_TIMEOUT_MS,
+      )
+      assert.equal(response.code, ResponseCode.SUCCESS, response.remark)
     }
     const code = RequestCode.GET_TOPIC_CONFIG
     const gone = await atLeader.remoting.request(

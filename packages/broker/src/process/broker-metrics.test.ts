@@ -65,8 +65,8 @@ test('an operator sees messages, lag and the state of the group', async (t) => {
   assert.equal(follower.get('ringledger_role{role="follower"}'), 1)
   assert.equal(follower.get('ringledger_takes_writes{}'), 0)
   const states = ['ready', 'writable'].map(async (probe) => {
-    const answers = [port, followerPort].map((each) => fetch(`http://${HOST}:${each}/-/${probe}`))
-    return (await Promise.all(answers)).map(({ status }) => status)
+    const responses = [port, followerPort].map((each) => fetch(`http://${HOST}:${each}/-/${probe}`))
+    return (await Promise.all(responses)).map(({ status }) => status)
   })
   assert.deepEqual(await Promise.all(states), [
     [200, 200],

@@ -5,19 +5,19 @@
 import { exposition } from '../metrics/exposition.ts'
 import { MetricsServer } from '../metrics/metrics-server.ts'
 import { joinPieces, MetricSamples, type SamplePiece } from '../metrics/samples.ts'
-import type { ScrapeText } from '../metrics/scrape-answer.ts'
+import type { ScrapeText } from '../metrics/scrape-response.ts'
 import type { MetricsSettings } from '../settings/metrics-keys.ts'
 import type { NodeSettings } from '../settings/node-settings.ts'
 import type { SharedParts } from '../shared/wiring.ts'
 import { ElectionCounts } from './election-counts.ts'
-import { commonLabels, type Figures, MetricsPush } from './metrics-push.ts'
+import { commonLabels, MetricsPush, type MetricsSnapshot } from './metrics-push.ts'
 import { addNodeSamples } from './node-samples.ts'
 import type { NodeState } from './node-state.ts'
 
 /** After that the last figures of the broker thread are shown. */
 const BROKER_THREAD_LIMIT_MS = 4_000
 
-export interface BrokerMetricsParts {
+export interface BrokerMetricsDependencies {
   readonly settings: NodeSettings
   readonly metrics: MetricsSettings
   /** 1 for the first broker of the process. */
@@ -30,7 +30,7 @@ export interface BrokerMetricsParts {
 
 export class BrokerMetrics {
   readonly elections: ElectionCounts = new ElectionCounts()
-  readonly #parts: BrokerMetricsParts
+  readonly #parts: BrokerMetricsDependencies
   readonly #server: MetricsServer
   #shared: SharedParts | undefined
   #push: MetricsPush | undefined
@@ -38,9 +38,9 @@ export class BrokerMetrics {
   #last: SamplePiece = new Map()
   #workMs = 0
   #asked: Promise<void> | undefined
-  #onAnswered: () => void = () => {}
+  #onResponded: () => void = () => {}
 
-  constructor(parts: BrokerMetricsParts) {
+  constructor(parts: BrokerMetricsDependencies) {
     this.#parts = parts
     this.#server = new MetricsServer({
       metrics: () => this.#text(),
@@ -74,7 +74,7 @@ export class BrokerMetrics {
     this.#last = joinPieces(this.#pieces)
     this.#pieces = []
     this.#asked = undefined
-    this.#onAnswered()
+    this.#onResponded()
   }
 
   async close(): Promise<void> {
@@ -87,7 +87,7 @@ export class BrokerMetrics {
     return { pieces: exposition(samples, common), workMs: this.#workMs }
   }
 
-  async #figures(): Promise<Figures> {
+  async #figures(): Promise<MetricsSnapshot> {
     const { settings, metrics, place, status } = this.#parts
     const samples = new MetricSamples(metrics.maxSeries)
     const shared = this.#shared
@@ -113,19 +113,19 @@ export class BrokerMetrics {
   /** False: the broker thread did not answer in time. */
   #refresh(): Promise<boolean> {
     this.#asked ??= new Promise((resolve) => {
-      this.#onAnswered = resolve
+      this.#onResponded = resolve
       this.#parts.ask(this.#parts.metrics.maxSeries)
     })
-    const answered = this.#asked.then(() => true)
+    const responded = this.#asked.then(() => true)
     return new Promise((resolve) => {
       const limit = setTimeout(() => {
         // A thread that had not begun yet did not hear it, so it is asked again.
         this.#asked = undefined
         resolve(false)
       }, BROKER_THREAD_LIMIT_MS)
-      void answered.then((isAnswered) => {
+      void responded.then((isResponded) => {
         clearTimeout(limit)
-        resolve(isAnswered)
+        resolve(isResponded)
       })
     })
   }

@@ -17,14 +17,14 @@ export interface Leadership {
   readonly isMember: boolean
 }
 
-export interface ClientRoutingParts {
+export interface ClientRoutingDependencies {
   readonly electionTimeoutMs: number
   publish(routing: GroupRouting, isLeaderless: boolean): void
   onLeaderless(isLeaderless: boolean): void
 }
 
 export class ClientRouting {
-  readonly #parts: ClientRoutingParts
+  readonly #parts: ClientRoutingDependencies
   /** By replica id: `host:port key`, from the replicas that accept forwarded connections. */
   readonly #greetings = new Map<string, string>()
   #leadership: Leadership | undefined
@@ -32,7 +32,7 @@ export class ClientRouting {
   #isLeaderless = false
   #published = ''
 
-  constructor(parts: ClientRoutingParts) {
+  constructor(parts: ClientRoutingDependencies) {
     this.#parts = parts
   }
 

@@ -9,12 +9,12 @@ const { GET_ROUTEINFO_BY_TOPIC, QUERY_TOPIC_CONSUME_BY_WHO } = RequestCode
 const NOBODY = '127.0.0.1:1'
 
 /** A server that answers each request with what `answer` says, or with code 17. Its address. */
-async function serving(t, answer: (code: number, topic: string) => object | undefined) {
+async function serving(t, response: (code: number, topic: string) => object | undefined) {
   const listener = new RemotingListener(
     {
       onFrame: (connection: Connection, bytes: Buffer, start: number, end: number) => {
         const { code, opaque, ext } = decodeCommand(bytes.subarray(start, end))
-        const found = answer(code, ext.topic ?? '')
+        const found = response(code, ext.topic ?? '')
         const body = Buffer.from(JSON.stringify(found ?? {}))
         const result = { code: found === undefined ? 17 : 0, opaque, flag: RESPONSE_FLAG, body }
         connection.outbox.write(encodeCommand(result))

@@ -22,8 +22,8 @@ import {
 } from '@ringledger/protocol'
 import type {
   BrokerRoute,
-  ClusterAnswers,
   ClusterQuestions,
+  ClusterResponses,
   TopicRoute,
 } from '../shared/cluster-questions.ts'
 
@@ -62,7 +62,7 @@ export class ClusterView {
     this.#options = options
   }
 
-  async ask({ routes, consumers }: ClusterQuestions): Promise<ClusterAnswers> {
+  async ask({ routes, consumers }: ClusterQuestions): Promise<ClusterResponses> {
     const found = await this.#routesOf([...new Set([...routes, ...consumers])])
     await this.#askTypes(routes, found)
     return {
@@ -142,11 +142,11 @@ export class ClusterView {
     const ext = { topic, acceptStandardJsonOnly: true }
     // Routes for Java and Go clients may have a failover alias, which is no broker group.
     const code = RequestCode.GET_ROUTEINFO_BY_TOPIC
-    const answer = await this.#request(client, { code, ext, language: 'OTHER' })
-    if (answer.code === ResponseCode.TOPIC_NOT_EXIST) return NOWHERE
-    if (answer.code !== ResponseCode.SUCCESS) return undefined
+    const response = await this.#request(client, { code, ext, language: 'OTHER' })
+    if (response.code === ResponseCode.TOPIC_NOT_EXIST) return NOWHERE
+    if (response.code !== ResponseCode.SUCCESS) return undefined
     return readRoute(
-      asJsonObject(parseJsonBody(answer.body), 'the route'),
+      asJsonObject(parseJsonBody(response.body), 'the route'),
       this.#options.brokerName,
     )
   }
@@ -172,9 +172,9 @@ export class ClusterView {
     const client = await this.#connect(address)
     const asked = topics.map(async (topic) => {
       const code = RequestCode.GET_TOPIC_CONFIG
-      const answer = await this.#request(client, { code, ext: { topic } })
-      if (answer.code !== ResponseCode.SUCCESS) return
-      const config = asJsonObject(parseJsonBody(answer.body), 'the topic')
+      const response = await this.#request(client, { code, ext: { topic } })
+      if (response.code !== ResponseCode.SUCCESS) return
+      const config = asJsonObject(parseJsonBody(response.body), 'the topic')
       const attributes = asJsonObject(memberOf(config, 'attributes') ?? {}, 'attributes')
       this.#types.set(topic, String(attributes['message.type'] ?? ''))
     })
@@ -211,9 +211,9 @@ export class ClusterView {
     try {
       const found = topics.map(async (topic) => {
         const code = RequestCode.QUERY_TOPIC_CONSUME_BY_WHO
-        const answer = await this.#request(client, { code, ext: { topic } })
-        if (answer.code !== ResponseCode.SUCCESS) throw new Error(answer.remark)
-        const body = asJsonObject(parseJsonBody(answer.body), 'the groups')
+        const response = await this.#request(client, { code, ext: { topic } })
+        if (response.code !== ResponseCode.SUCCESS) throw new Error(response.remark)
+        const body = asJsonObject(parseJsonBody(response.body), 'the groups')
         return [topic, listMember(body, 'groupList', MAX_GROUPS).map(String)] as const
       })
       return new Map(await Promise.all(found))

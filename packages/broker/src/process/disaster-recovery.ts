@@ -22,7 +22,7 @@ import { isPlain, type NodeSettings } from '../settings/node-settings.ts'
 import type { PeerAddress } from '../settings/peers.ts'
 import { DISPATCH_NOTE, QUEUE_LIST } from '../settings/plain-log-settings.ts'
 import { readTableSnapshot } from '../state/table-snapshot.ts'
-import { refuseHalfAdopted } from './adopt-guard.ts'
+import { rejectHalfAdopted } from './adopt-guard.ts'
 
 const PLAIN_LOCK = 'ringledger-lock'
 /** Below storePathRootDir. They describe the log that a restore replaces. */
@@ -93,7 +93,7 @@ function storeOf(settings: NodeSettings): StoreConfig {
       'this broker runs in plain mode and has no Raft log; stop it and copy its store instead',
     )
   }
-  refuseHalfAdopted(settings.storePathRootDir)
+  rejectHalfAdopted(settings.storePathRootDir)
   return ledgerSettingsOf(settings).store
 }
 

@@ -21,8 +21,8 @@ async function sendNumbered(client: TestClient, number: number): Promise<void> {
     ext: { ...ext, i: `number\u0001${number}\u0002` },
     body: Buffer.from('x'),
   }
-  const answer = await client.remoting.request(request, REQUEST_TIMEOUT_MS)
-  assert.equal(answer.code, ResponseCode.SUCCESS, answer.remark ?? '')
+  const response = await client.remoting.request(request, REQUEST_TIMEOUT_MS)
+  assert.equal(response.code, ResponseCode.SUCCESS, response.remark ?? '')
 }
 
 /** Asks as Java's push consumer does: the filter is the one of the group. */
@@ -56,10 +56,10 @@ function numbersIn({ body }: RemotingCommand): (string | undefined)[] {
 async function found(client: TestClient, queueOffset: number): Promise<RemotingCommand> {
   let offset = queueOffset
   for (;;) {
-    const answer = await pull(client, offset)
-    if (answer.code === ResponseCode.SUCCESS) return answer
-    assert.equal(answer.code, ResponseCode.PULL_RETRY_IMMEDIATELY, answer.remark ?? '')
-    offset = Number(answer.ext.nextBeginOffset)
+    const response = await pull(client, offset)
+    if (response.code === ResponseCode.SUCCESS) return response
+    assert.equal(response.code, ResponseCode.PULL_RETRY_IMMEDIATELY, response.remark ?? '')
+    offset = Number(response.ext.nextBeginOffset)
   }
 }
 
@@ -86,9 +86,9 @@ test('a consumer that wants one message in a thousand gets each, old and new', a
   const numbers: (string | undefined)[] = []
   let offset = 0
   while (offset < MESSAGES) {
-    const answer = await found(client, offset)
-    numbers.push(...numbersIn(answer))
-    offset = Number(answer.ext.nextBeginOffset)
+    const response = await found(client, offset)
+    numbers.push(...numbersIn(response))
+    offset = Number(response.ext.nextBeginOffset)
   }
   assert.deepEqual(numbers, ['999', '1999', '2999'])
 

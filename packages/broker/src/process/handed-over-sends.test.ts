@@ -18,7 +18,7 @@ for (const threads of ['folded', 'separate'] as const) {
     const clients = await Promise.all(group.nodes.map((node) => group.client(node)))
     await clients[group.nodes.indexOf(await group.leader())]!.createTopic('moved')
     const stored: { queueId: number; queueOffset: number; body: string }[] = []
-    const refused: string[] = []
+    const rejected: string[] = []
     let isOver = false
     const produce = async (number: number): Promise<void> => {
       const client = clients[number % clients.length]!
@@ -27,7 +27,7 @@ for (const threads of ['folded', 'separate'] as const) {
         const body = `${number}:${at}`
         const { code, remark, ext } = await client.send('moved', queueId, body)
         if (code === 0) stored.push({ queueId, queueOffset: Number(ext.queueOffset), body })
-        else if (!REPEATED.includes(code)) refused.push(`${code} ${remark}`)
+        else if (!REPEATED.includes(code)) rejected.push(`${code} ${remark}`)
       }
     }
     const producers = Array.from({ length: clients.length * WINDOW }, (_, at) => produce(at))
@@ -42,7 +42,7 @@ for (const threads of ['folded', 'separate'] as const) {
     isOver = true
     // Rejects when a send gets no answer.
     await Promise.all(producers)
-    assert.deepEqual(refused, [])
+    assert.deepEqual(rejected, [])
     const reader = await group.client(await group.leader())
     for (let queueId = 0; queueId < QUEUES; queueId++) {
       const mine = stored.filter((one) => one.queueId === queueId)

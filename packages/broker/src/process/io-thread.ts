@@ -14,7 +14,7 @@ import {
   type PlainIoWorkerData,
   type PlainRecovered,
   prepareOldLog,
-  refuseRaftLog,
+  rejectRaftLog,
 } from '@ringledger/plain-log'
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
 import type { NodeSettings } from '../settings/node-settings.ts'
@@ -118,7 +118,7 @@ async function startPlainIo(
   log: Log,
 ): Promise<OpenedLog> {
   const paths = logPathsOf(settings)
-  refuseRaftLog(paths)
+  rejectRaftLog(paths)
   const data: PlainIoWorkerData = {
     root: paths.root,
     notes: paths.notes,

@@ -3,23 +3,23 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { type MemberControl, type MemberGoal, reachGoal } from '@ringledger/engine/internal'
+import { type MembershipControl, type MembershipGoal, reachGoal } from '@ringledger/engine/internal'
 import { makeSelfSigned, NO_TLS_FILES } from '@ringledger/network'
 import { type RemotingCommand, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { REQUEST_TIMEOUT_MS, type TestNode, TestNodes } from './node-fake.ts'
 
 /** Takes the steps of a change as `mqadmin` does: with requests to the broker that leads. */
-async function change(group: TestNodes, goal: MemberGoal): Promise<void> {
+async function change(group: TestNodes, goal: MembershipGoal): Promise<void> {
   const ask = async (code: number, ext = {}): Promise<RemotingCommand> => {
     const client = await group.client(await group.leader())
     return await client.remoting.request({ code, ext }, REQUEST_TIMEOUT_MS)
   }
-  const refusalIn = ({ code, remark }: RemotingCommand) => (code === 0 ? '' : `${code} ${remark}`)
-  const control: MemberControl = {
+  const rejectionIn = ({ code, remark }: RemotingCommand) => (code === 0 ? '' : `${code} ${remark}`)
+  const control: MembershipControl = {
     view: async () => JSON.parse((await ask(RequestCode.GET_MEMBERS)).body.toString()),
     change: async ({ kind, ...member }) =>
-      refusalIn(await ask(RequestCode.CHANGE_MEMBERS, { change: kind, ...member })),
-    handOver: async () => refusalIn(await ask(RequestCode.CONTROLLER_ELECT_MASTER)),
+      rejectionIn(await ask(RequestCode.CHANGE_MEMBERS, { change: kind, ...member })),
+    handOver: async () => rejectionIn(await ask(RequestCode.CONTROLLER_ELECT_MASTER)),
     pause: async () => void (await ask(RequestCode.GET_MEMBERS)),
   }
   await reachGoal(goal, control, () => {})

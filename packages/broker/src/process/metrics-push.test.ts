@@ -34,10 +34,10 @@ async function collector(t: TestContext): Promise<{ port: number; next(): Promis
     {
       export: (
         call: { metadata: { getMap(): object }; request: Buffer },
-        answer: (error: null, bytes: Buffer) => void,
+        response: (error: null, bytes: Buffer) => void,
       ) => {
         exports.push({ headers: { ...call.metadata.getMap() }, bytes: call.request })
-        answer(null, Buffer.alloc(0))
+        response(null, Buffer.alloc(0))
         events.dispatchEvent(new Event('export'))
       },
     },

@@ -12,15 +12,15 @@ import type { MetricsSettings, PushSettings } from '../settings/metrics-keys.ts'
 /** For the last message, while the broker closes. */
 const LAST_LIMIT_MS = 1_000
 
-export interface Figures {
+export interface MetricsSnapshot {
   readonly samples: SamplePiece
   /** Labels of every series. */
   readonly common: Readonly<Record<string, string>>
 }
 
-export interface MetricsPushParts {
+export interface MetricsPushDependencies {
   readonly push: PushSettings
-  readonly figures: () => Promise<Figures>
+  readonly figures: () => Promise<MetricsSnapshot>
   readonly log: (level: 'info' | 'warn', line: string) => void
 }
 
@@ -30,13 +30,13 @@ interface Open {
 }
 
 export class MetricsPush {
-  readonly #parts: MetricsPushParts
+  readonly #parts: MetricsPushDependencies
   readonly #open: Promise<Open>
   readonly #timer: NodeJS.Timeout
   #isLost = false
   #underWay: Promise<void> | undefined
 
-  constructor(parts: MetricsPushParts) {
+  constructor(parts: MetricsPushDependencies) {
     this.#parts = parts
     this.#open = openExporter(parts)
     // Whoever sends says so.
@@ -85,7 +85,7 @@ export class MetricsPush {
 }
 
 /** The libraries take their time to load, and most brokers need none of them. */
-async function openExporter({ push, log }: MetricsPushParts): Promise<Open> {
+async function openExporter({ push, log }: MetricsPushDependencies): Promise<Open> {
   const [{ openCollector, writeLines }, { OtlpMessages }] = await Promise.all([
     import('../metrics/otlp-export.ts'),
     import('../metrics/otlp.ts'),

@@ -167,8 +167,8 @@ export class TestClient {
       order: 'false',
     }
     const code = RequestCode.UPDATE_AND_CREATE_TOPIC
-    const answer = await this.remoting.request({ code, ext }, REQUEST_TIMEOUT_MS)
-    assert(answer.code === ResponseCode.SUCCESS, `topic: ${answer.code} ${answer.remark}`)
+    const response = await this.remoting.request({ code, ext }, REQUEST_TIMEOUT_MS)
+    assert(response.code === ResponseCode.SUCCESS, `topic: ${response.code} ${response.remark}`)
   }
 
   send(topic: string, queueId: number, body: string | Buffer): Promise<RemotingCommand> {
@@ -192,11 +192,11 @@ export class TestClient {
 
   /** @throws LedgerError BUSY with the remark when the message was not stored. */
   async store(topic: string, queueId: number, body: string | Buffer): Promise<Stored> {
-    const answer = await this.send(topic, queueId, body)
-    if (answer.code !== ResponseCode.SUCCESS) {
-      throw new LedgerError('BUSY', `${answer.code} ${answer.remark}`)
+    const response = await this.send(topic, queueId, body)
+    if (response.code !== ResponseCode.SUCCESS) {
+      throw new LedgerError('BUSY', `${response.code} ${response.remark}`)
     }
-    return { queueId: Number(answer.ext.queueId), queueOffset: Number(answer.ext.queueOffset) }
+    return { queueId: Number(response.ext.queueId), queueOffset: Number(response.ext.queueOffset) }
   }
 
   /** The message at that offset, once it is there. */
@@ -229,12 +229,12 @@ export class TestClient {
       expressionType: 'TAG',
     }
     const code = RequestCode.PULL_MESSAGE
-    const answer = await this.remoting.request({ code, ext }, REQUEST_TIMEOUT_MS)
-    if (NO_MESSAGE_CODES.includes(answer.code)) return []
-    assert(answer.code === ResponseCode.SUCCESS, `pull: ${answer.code} ${answer.remark}`)
+    const response = await this.remoting.request({ code, ext }, REQUEST_TIMEOUT_MS)
+    if (NO_MESSAGE_CODES.includes(response.code)) return []
+    assert(response.code === ResponseCode.SUCCESS, `pull: ${response.code} ${response.remark}`)
     const messages: StoredMessage[] = []
-    for (let at = 0; at < answer.body.length; at += answer.body.readInt32BE(at)) {
-      messages.push(decodeMessage(answer.body, at))
+    for (let at = 0; at < response.body.length; at += response.body.readInt32BE(at)) {
+      messages.push(decodeMessage(response.body, at))
     }
     return messages
   }

@@ -1,7 +1,7 @@
 /** The figures of a node that the main thread finds without asking another thread. */
 import { release } from '@ringledger/base'
 import { Counters, Histogram, LogArena } from 'sharedarraybuffer-ringbuffer'
-import { CoreCounters, REFUSAL_NAMES } from '../metrics/core-counters.ts'
+import { CoreCounters, REJECTION_NAMES } from '../metrics/core-counters.ts'
 import type { MetricSamples } from '../metrics/samples.ts'
 import { threadSeconds } from '../metrics/thread-times.ts'
 import type { NodeSettings } from '../settings/node-settings.ts'
@@ -13,7 +13,7 @@ import type { NodeState } from './node-state.ts'
 
 const ROLES = ['leader', 'follower', 'candidate'] as const
 
-export interface NodeFigures {
+export interface NodeMetrics {
   readonly settings: NodeSettings
   readonly shared: SharedParts
   /** 1 for the first broker of the process. */
@@ -22,14 +22,14 @@ export interface NodeFigures {
   readonly elections: ElectionCounts
 }
 
-export function addNodeSamples(samples: MetricSamples, figures: NodeFigures): void {
+export function addNodeSamples(samples: MetricSamples, figures: NodeMetrics): void {
   const { settings, shared } = figures
   if (!isPlain(settings)) addGroup(samples, figures)
   addLog(samples, figures)
   addDisk(samples, figures)
-  const refusals = new Counters(shared.refusals)
-  for (const [slot, reason] of REFUSAL_NAMES.entries()) {
-    samples.add('ringledger_refused_sends_total', refusals.get(slot), reason)
+  const rejections = new Counters(shared.refusals)
+  for (const [slot, reason] of REJECTION_NAMES.entries()) {
+    samples.add('ringledger_refused_sends_total', rejections.get(slot), reason)
   }
   for (const [thread, seconds] of threadSeconds(figures.place)) {
     samples.add('ringledger_thread_seconds_total', seconds, thread)
@@ -40,7 +40,7 @@ export function addNodeSamples(samples: MetricSamples, figures: NodeFigures): vo
   samples.add('process_start_time_seconds', performance.timeOrigin / 1000)
 }
 
-function addGroup(samples: MetricSamples, figures: NodeFigures): void {
+function addGroup(samples: MetricSamples, figures: NodeMetrics): void {
   const { settings, status, elections } = figures
   const { role, term, leaderId } = status
   const shown = role === 'preCandidate' ? 'candidate' : role
@@ -60,7 +60,7 @@ function addGroup(samples: MetricSamples, figures: NodeFigures): void {
   }
 }
 
-function addLog(samples: MetricSamples, { settings, shared, status }: NodeFigures): void {
+function addLog(samples: MetricSamples, { settings, shared, status }: NodeMetrics): void {
   const arena = new LogArena(shared.arena)
   const { appended, committed, oldest, sizeBytes } = arena
   samples.add('ringledger_takes_writes', Number(status.serving && !status.diskFull))
@@ -72,7 +72,7 @@ function addLog(samples: MetricSamples, { settings, shared, status }: NodeFigure
   samples.addHistogram('ringledger_durable_write_seconds', times.counts(), times.sum / 1000)
 }
 
-function addDisk(samples: MetricSamples, { settings, shared, status }: NodeFigures): void {
+function addDisk(samples: MetricSamples, { settings, shared, status }: NodeMetrics): void {
   const log = diskUsageOf(settings.storePathDLedgerCommitLog)
   const rest = diskUsageOf(settings.storePathRootDir)
   const usedBytes = log.totalBytes - log.freeBytes
@@ -82,6 +82,6 @@ function addDisk(samples: MetricSamples, { settings, shared, status }: NodeFigur
   samples.add('ringledger_disk_full', Number(status.diskFull))
   const counters = new CoreCounters(shared.coreCounters)
   samples.add('ringledger_damaged_entries', status.damagedEntries)
-  samples.add('ringledger_damage_found_total', counters.damageFound)
-  samples.add('ringledger_damage_repaired_total', counters.damageRepaired)
+  samples.add('ringledger_damage_found_total', counters.corruptionFound)
+  samples.add('ringledger_damage_repaired_total', counters.corruptionRepaired)
 }

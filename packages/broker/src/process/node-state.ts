@@ -1,5 +1,5 @@
 /** What the main thread knows of its node. */
-import type { MemberView } from '@ringledger/engine/internal'
+import type { ReplicaView } from '@ringledger/engine/internal'
 
 export interface NodeState {
   role: string
@@ -18,7 +18,7 @@ export interface NodeState {
   /** Entries of the log that are damaged on this node and not repaired yet. They are not served. */
   damagedEntries: number
   /** Of its group. Only a leader says how far they are. */
-  members: readonly MemberView[]
+  members: readonly ReplicaView[]
   /** Why this node left its group or is stopping; empty while all is well. */
   failure: string
 }

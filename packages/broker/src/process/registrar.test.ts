@@ -24,7 +24,7 @@ const REGISTRATION = {
 }
 
 /** Answers every request of the connection; the registrations here fit one chunk each. */
-function answerAll(socket: Socket): void {
+function responseAll(socket: Socket): void {
   socket.on('data', (chunk: Buffer) => {
     const { opaque } = decodeCommand(chunk)
     socket.write(encodeCommand({ code: 0, opaque, flag: RESPONSE_FLAG }))
@@ -43,7 +43,7 @@ test('a node that moves is registered at its new address at once', async (t) => 
       seen.push(decodeCommand(chunk).ext.brokerAddr)
       if (seen.length === 2) both.resolve()
     })
-    answerAll(socket)
+    responseAll(socket)
   })
   const registrar = new Registrar({
     nameServers: [`127.0.0.1:${port}`],
@@ -72,7 +72,7 @@ test('name servers are told zone and id, and that the topics of a follower count
   const seen = Promise.withResolvers<Readonly<Record<string, string>>>()
   server.on('connection', (socket) => {
     socket.on('data', (chunk: Buffer) => seen.resolve(decodeCommand(chunk).ext))
-    answerAll(socket)
+    responseAll(socket)
   })
   const registrar = new Registrar({
     nameServers: [`127.0.0.1:${port}`],
@@ -117,7 +117,7 @@ test('a dead connection is replaced by a new one', async (t) => {
   registrar.register(REGISTRATION)
   const [first] = (await dead) as [Socket]
   first.resume()
-  server.on('connection', answerAll)
+  server.on('connection', responseAll)
   await registered.promise
   assert.match(lines[0] ?? '', /does not take the registration: no response from/)
   assert.equal(lines.length, 2)
@@ -135,7 +135,7 @@ function topicsIn({ body }: RemotingCommand): RegisteredTopics {
 /** A name server; `onRequest` decides when a request is answered. */
 async function nameServer(
   t: TestContext,
-  onRequest: (request: RemotingCommand, answer: (code?: number) => void) => void,
+  onRequest: (request: RemotingCommand, response: (code?: number) => void) => void,
 ): Promise<string> {
   const onFrame = (connection: Connection, buffer: Buffer, start: number, end: number): true => {
     const request = decodeCommand(Buffer.from(buffer.subarray(start, end)))
@@ -166,9 +166,9 @@ const OPTIONS = {
 
 test('a name server has more time for the registration of ten thousand topics', async (t) => {
   const arrived = Promise.withResolvers<() => void>()
-  const address = await nameServer(t, ({ code }, answer) => {
-    if (code === RequestCode.REGISTER_BROKER) arrived.resolve(answer)
-    else answer()
+  const address = await nameServer(t, ({ code }, response) => {
+    if (code === RequestCode.REGISTER_BROKER) arrived.resolve(response)
+    else response()
   })
   t.mock.timers.enable({ apis: ['setTimeout'] })
   const said = Promise.withResolvers<string>()
@@ -176,17 +176,17 @@ test('a name server has more time for the registration of ten thousand topics', 
   const registrar = new Registrar({ ...OPTIONS, nameServers: [address], log })
   t.after(() => registrar.close(0))
   registrar.register({ ...REGISTRATION, topics: manyTopics(10_000) })
-  const answer = await arrived.promise
+  const response = await arrived.promise
   t.mock.timers.tick(5_000)
-  answer()
+  response()
   assert.match(await said.promise, /^registered at/)
 })
 
 test('topics are registered by parts, each with a version of its own', async (t) => {
   const parts: RegisteredTopics[] = []
-  const address = await nameServer(t, (request, answer) => {
+  const address = await nameServer(t, (request, response) => {
     if (request.code === RequestCode.REGISTER_BROKER) parts.push(topicsIn(request))
-    answer()
+    response()
   })
   const registered = Promise.withResolvers<void>()
   const options = { ...OPTIONS, nameServers: [address], maxTopicsPerRequest: 4 }
@@ -211,18 +211,18 @@ for (const isOld of [false, true]) {
     /** The topics that were told each by itself, with their permission and number of queues. */
     const single: (readonly [topic: string, perm: number, queues: number])[] = []
     let onRegistered = (): void => {}
-    const address = await nameServer(t, (request, answer) => {
+    const address = await nameServer(t, (request, response) => {
       if (request.code === RequestCode.REGISTER_BROKER) {
         known = Object.keys(topicsIn(request).topicConfigTable)
       } else if (request.code === RequestCode.REGISTER_TOPIC_IN_NAMESRV) {
-        if (isOld) return answer(ResponseCode.REQUEST_CODE_NOT_SUPPORTED)
+        if (isOld) return response(ResponseCode.REQUEST_CODE_NOT_SUPPORTED)
         const { queueDatas } = JSON.parse(String(request.body))
         const [{ perm, writeQueueNums }] = queueDatas
         single.push([request.ext.topic ?? '', perm, writeQueueNums])
         known.push(request.ext.topic ?? '')
       }
       onRegistered()
-      answer()
+      response()
     })
     const hears = async (isRight: () => boolean): Promise<void> => {
       while (!isRight()) await new Promise<void>((resolve) => (onRegistered = resolve))

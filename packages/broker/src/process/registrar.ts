@@ -200,12 +200,12 @@ class NameServerLink {
       if (this.#closed) return
       const command = registerCommand(ownId, body, this.#options)
       const timeoutMs = this.#timeoutMs + body.length / SLOWEST_BYTES_PER_MS
-      const answer = await client.request(this.#signed(command), timeoutMs)
-      if (answer.code !== 0) throw new Error(`code ${answer.code} ${answer.remark ?? ''}`)
-      this.#options.onStandIns?.(this.#address, answer.ext.standIns === 'true')
-      this.#isPlainServer = answer.ext.replicaRouting !== 'true'
-      master = answer.ext.masterAddr
-      this.#ordered = orderTopicsIn(answer.body)
+      const response = await client.request(this.#signed(command), timeoutMs)
+      if (response.code !== 0) throw new Error(`code ${response.code} ${response.remark ?? ''}`)
+      this.#options.onStandIns?.(this.#address, response.ext.standIns === 'true')
+      this.#isPlainServer = response.ext.replicaRouting !== 'true'
+      master = response.ext.masterAddr
+      this.#ordered = orderTopicsIn(response.body)
       if (this.#ordered.length > 0) this.#options.onOrderTopics?.(this.#ordered)
     }
     if (this.#client === client) this.#registered = registration
@@ -236,13 +236,13 @@ class NameServerLink {
     for (const topic of topics) this.#changed.delete(topic)
     // A topic that was deleted since is told with all others.
     const left = topics.filter((topic) => registration.topics.has(topic))
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       left.map((topic) => {
         const command = topicCommand(topic, registration, this.#options.brokerName)
         return client.request(this.#signed(command), this.#timeoutMs)
       }),
     )
-    if (answers.every(({ code }) => code === 0)) return
+    if (responses.every(({ code }) => code === 0)) return
     // A name server of an old release. It gets all topics each time.
     this.#takesSingleTopics = false
     this.#wanted ??= registration
@@ -370,8 +370,8 @@ export class Registrar {
 function orderTopicsIn(body: Buffer): string[] {
   if (body.length === 0) return []
   try {
-    const answer = parseLenientJson(body.toString('utf8')) as { table?: unknown } | null
-    const table = answer?.table
+    const response = parseLenientJson(body.toString('utf8')) as { table?: unknown } | null
+    const table = response?.table
     return typeof table === 'object' && table !== null ? Object.keys(table) : []
   } catch {
     return []

@@ -39,10 +39,10 @@ for (const threads of ['folded', 'separate'] as const) {
       const ext = { a: 'P', b: TOPIC, c: 'TBW102', d: '4', e: '0', f: '0', g: '1', h: '0', i: '' }
       const body = Buffer.from('order')
       const request = signed({ code: RequestCode.SEND_MESSAGE_V2, ext, body }, by)
-      const answers = clients.flatMap(({ remoting }) =>
+      const responses = clients.flatMap(({ remoting }) =>
         Array.from({ length: 10 }, () => remoting.request(request, REQUEST_TIMEOUT_MS)),
       )
-      return [...new Set((await Promise.all(answers)).map(({ code }) => code))]
+      return [...new Set((await Promise.all(responses)).map(({ code }) => code))]
     }
     await change(RequestCode.AUTH_CREATE_USER, { username: 'shop' }, { password: SHOP.secretKey })
     assert.deepEqual(await send(SHOP), [16])

@@ -47,10 +47,10 @@ for (const threads of ['folded', 'separate'] as const) {
     // Its second port is the other broker's first one.
     const listenPort = settings.listenPort + 2
     await other.start(1, { threads, networkThreads: 2, listenPort })
-    const refused = new RegExp(
+    const rejected = new RegExp(
       `warn Java clients up to 4.4.0 .* port ${settings.listenPort} .* in use`,
     )
-    assert.equal(other.lines.filter((line) => refused.test(line)).length, 1)
+    assert.equal(other.lines.filter((line) => rejected.test(line)).length, 1)
     await (await other.client(await other.leader())).store('orders', 0, 'c')
   })
 }
@@ -71,8 +71,8 @@ for (const threads of ['folded', 'separate'] as const) {
       const message = await client.message('long', 0, queueOffset)
       assert.ok(message.body.equals(body))
     }
-    const refused = await client.send('long', 0, Buffer.alloc(LARGEST_BYTES + 1))
-    assert.equal(refused.code, ResponseCode.MESSAGE_ILLEGAL)
+    const rejected = await client.send('long', 0, Buffer.alloc(LARGEST_BYTES + 1))
+    assert.equal(rejected.code, ResponseCode.MESSAGE_ILLEGAL)
   })
 }
 
@@ -126,9 +126,9 @@ for (const networkThreads of [1, 2]) {
     await group.start(3, { threads: 'separate', networkThreads }, async ({ listenPort }) => {
       const client = await connected(`127.0.0.1:${listenPort}`, t)
       const request = { code: RequestCode.GET_BROKER_RUNTIME_INFO }
-      const answer = await client.request(request, REQUEST_TIMEOUT_MS)
-      assert.equal(answer.code, ResponseCode.SERVICE_NOT_AVAILABLE)
-      remarks.push(answer.remark)
+      const response = await client.request(request, REQUEST_TIMEOUT_MS)
+      assert.equal(response.code, ResponseCode.SERVICE_NOT_AVAILABLE)
+      remarks.push(response.remark)
       await client.close()
     })
     assert.match(remarks[0] ?? '', /waits for n1, n2$/)

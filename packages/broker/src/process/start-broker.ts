@@ -8,12 +8,12 @@ import { randomBytes } from 'node:crypto'
 import { flushCompileCache } from 'node:module'
 import type { Worker } from 'node:worker_threads'
 import { LedgerError, whenEnded, workerUrl } from '@ringledger/base'
-import type { MemberView } from '@ringledger/engine/internal'
+import type { ReplicaView } from '@ringledger/engine/internal'
 import { ResponseCode } from '@ringledger/protocol'
 import { Doorbell } from 'sharedarraybuffer-ringbuffer'
 import { groupListenPortOf } from '../settings/group-address.ts'
 import { followerBrokerId, isAlone, isPlain, type NodeSettings } from '../settings/node-settings.ts'
-import type { ChangeGroups, GroupChange } from '../shared/group-changes.ts'
+import type { BrokerGroupChange, ChangeBrokerGroups } from '../shared/broker-group-changes.ts'
 import { moveOwnHost, withSharedHost } from '../shared/own-host.ts'
 import type { TellProgress } from '../shared/start-progress.ts'
 import type {
@@ -25,7 +25,7 @@ import type {
   CoreNote,
   CoreWorkerData,
 } from '../shared/wiring.ts'
-import { refuseHalfAdopted } from './adopt-guard.ts'
+import { rejectHalfAdopted } from './adopt-guard.ts'
 import { allocateShared } from './allocate-shared.ts'
 import { BrokerMetrics } from './broker-metrics.ts'
 import { BrokerThreads } from './broker-threads.ts'
@@ -87,25 +87,25 @@ export async function startBroker(
   log: BrokerLog,
   tellProgress: TellProgress = () => {},
   onWaits: () => void = () => {},
-  changeGroups: ChangeGroups = refuseChange,
+  changeGroups: ChangeBrokerGroups = rejectChange,
 ): Promise<RunningBroker> {
   const broker = new BrokerProcess(settings, log, { tellProgress, changeGroups })
   await broker.start(onWaits)
   return broker
 }
 
-async function refuseChange(): ReturnType<ChangeGroups> {
+async function rejectChange(): ReturnType<ChangeBrokerGroups> {
   const remark = 'the program that runs this broker runs no other one'
   return { code: ResponseCode.REQUEST_CODE_NOT_SUPPORTED, remark }
 }
 
 interface Program {
   readonly tellProgress: TellProgress
-  readonly changeGroups: ChangeGroups
+  readonly changeGroups: ChangeBrokerGroups
 }
 
 /** How long a node that has to end may take to give its clients their last answers. */
-const LAST_ANSWERS_LIMIT_MS = 1_000
+const LAST_RESPONSES_LIMIT_MS = 1_000
 
 /** In this process, so that their threads can be told apart. */
 let brokersStarted = 0
@@ -143,10 +143,10 @@ class BrokerProcess implements RunningBroker {
   #closing = false
   #failure = ''
   #diskFull = false
-  #members: readonly MemberView[] = []
+  #members: readonly ReplicaView[] = []
   /** Whether it belongs to its group, as far as this thread knows. */
   #isMember: boolean
-  #damagedEntries = 0
+  #corruptEntries = 0
   #work = ''
   #role = 'follower'
   #term = 0
@@ -327,7 +327,7 @@ class BrokerProcess implements RunningBroker {
 
   async #startThreads(onWaits: () => void): Promise<void> {
     const settings = this.#settings
-    refuseHalfAdopted(settings.storePathRootDir)
+    rejectHalfAdopted(settings.storePathRootDir)
     await waitForStore(settings, this.#log, this.#program.tellProgress)
     const oldLog = await findOldLog(settings, this.#log, this.#program.tellProgress, () => {
       if (!settings.joinsGroup) this.#announce()
@@ -386,7 +386,7 @@ class BrokerProcess implements RunningBroker {
     this.#failure = reason
     this.#log('error', `${reason}; this process stops`)
     const fail = (): void => this.#onFailed(new LedgerError(code, reason))
-    const limit = setTimeout(fail, LAST_ANSWERS_LIMIT_MS)
+    const limit = setTimeout(fail, LAST_RESPONSES_LIMIT_MS)
     void this.#closeClients().then(() => {
       clearTimeout(limit)
       fail()
@@ -428,7 +428,7 @@ class BrokerProcess implements RunningBroker {
         this.#diskFull = note.full
         break
       case 'damaged':
-        this.#damagedEntries = note.entries
+        this.#corruptEntries = note.entries
         break
       case 'members':
         this.#onMembers(note.members)
@@ -486,13 +486,13 @@ class BrokerProcess implements RunningBroker {
     }
   }
 
-  async #changeGroups(id: number, change: GroupChange): Promise<void> {
+  async #changeGroups(id: number, change: BrokerGroupChange): Promise<void> {
     const answer = await this.#program.changeGroups(change)
     this.#tell(this.#broker, { kind: 'groupsChanged', id, answer })
     this.#brokerBell?.ring()
   }
 
-  #onMembers(members: readonly MemberView[]): void {
+  #onMembers(members: readonly ReplicaView[]): void {
     const settings = this.#settings
     const { dLegerSelfId: selfId, dLegerGroup: group } = settings
     this.#members = members
@@ -607,7 +607,7 @@ class BrokerProcess implements RunningBroker {
       peerPort: this.#ports.peer,
       work: this.#work,
       diskFull: this.#diskFull,
-      damagedEntries: this.#damagedEntries,
+      damagedEntries: this.#corruptEntries,
       members: this.#members,
       failure: this.#failure,
     }

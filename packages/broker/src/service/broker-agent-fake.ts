@@ -17,9 +17,9 @@ import { SEND_TIME_BOUNDS_MS } from '../metrics/bounds.ts'
 import type { SamplePiece } from '../metrics/samples.ts'
 import { hasLightQueues, type NodeSettings } from '../settings/node-settings.ts'
 import { testSettings } from '../settings/settings-fake.ts'
+import type { BrokerGroupChange } from '../shared/broker-group-changes.ts'
 import type { ClusterQuestions } from '../shared/cluster-questions.ts'
-import type { GroupChange } from '../shared/group-changes.ts'
-import { RELAYED_FLAG } from '../shared/leader-requests.ts'
+import { FORWARDED_FLAG } from '../shared/leader-requests.ts'
 import { parseDelayLevels } from '../state/delay-levels.ts'
 import { encodeStateMessage, type StateRecord } from '../state/records.ts'
 import { BrokerStore } from '../store/broker-store.ts'
@@ -36,7 +36,7 @@ export interface TestRequest {
   readonly connectionId?: number
   readonly oneWay?: boolean
   /** A follower has handed it on for a client on this host. */
-  readonly relayedFrom?: string
+  readonly forwardedFrom?: string
   readonly version?: number
   readonly language?: Language
 }
@@ -53,7 +53,7 @@ export class TestBroker {
   readonly metricPieces: SamplePiece[] = []
   metricsDone = 0
   readonly clusterQuestions: ClusterQuestions[] = []
-  readonly groupChanges: { id: number; change: GroupChange }[] = []
+  readonly groupChanges: { id: number; change: BrokerGroupChange }[] = []
   diskFull = false
   everyMemberReadsUsers = true
   segments: LogSegment[] = []
@@ -241,8 +241,8 @@ export class TestBroker {
     const frame = encodeCommand({
       code: request.code,
       opaque,
-      flag: (request.oneWay ? 2 : 0) | (request.relayedFrom === undefined ? 0 : RELAYED_FLAG),
-      remark: request.relayedFrom,
+      flag: (request.oneWay ? 2 : 0) | (request.forwardedFrom === undefined ? 0 : FORWARDED_FLAG),
+      remark: request.forwardedFrom,
       ext: request.ext,
       body: typeof request.body === 'string' ? Buffer.from(request.body) : request.body,
       language: request.language ?? 'JAVA',
@@ -253,7 +253,7 @@ export class TestBroker {
   }
 
   /** A client answers a request of the broker. */
-  answerCall(connectionId: number, opaque: number, body: Buffer): void {
+  respondToCall(connectionId: number, opaque: number, body: Buffer): void {
     this.deliver(encodeCommand({ code: 0, opaque, flag: 1, body }), connectionId)
     this.run()
   }

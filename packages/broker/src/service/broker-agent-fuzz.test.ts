@@ -85,8 +85,8 @@ test('any request with any fields and body is answered at most once and never th
         broker.frames()
         const opaque = broker.post({ code, ext: fields, body: data, oneWay })
         broker.run()
-        const answers = broker.frames().filter(({ command }) => command.opaque === opaque)
-        const own = answers.filter(({ command }) => (command.flag & 1) === 1)
+        const responses = broker.frames().filter(({ command }) => command.opaque === opaque)
+        const own = responses.filter(({ command }) => (command.flag & 1) === 1)
         assert.ok(own.length <= (oneWay ? 0 : 1))
       },
     ),
@@ -109,7 +109,7 @@ test('the answer names a required field that is missing or not a number', (t) =>
 test('random, cut and damaged frames end in an answer or a closed connection', (t) => {
   const broker = new TestBroker().lead()
   t.after(() => broker.close())
-  const damaged = fc
+  const corrupt = fc
     .tuple(fc.constantFrom(...frames), fc.nat(), fc.nat({ max: 255 }), fc.nat())
     .map(([frame, at, byte, keep]) => {
       const copy = Buffer.from(frame.subarray(0, Math.max(1, keep % (frame.length + 1))))
@@ -118,7 +118,7 @@ test('random, cut and damaged frames end in an answer or a closed connection', (
     })
   const random = fc.uint8Array({ maxLength: 100 }).map((bytes) => Buffer.from(bytes))
   fc.assert(
-    fc.property(fc.oneof(random, damaged), (frame) => {
+    fc.property(fc.oneof(random, corrupt), (frame) => {
       if (!broker.agent.context.connections.has(1)) broker.connect(1)
       broker.deliver(frame)
       broker.run()
@@ -136,9 +136,9 @@ test('when a handler fails, the answer is code 1 and one line is logged', (t) =>
   broker.store.reader.sizeAt = () => {
     throw new TypeError('a bug')
   }
-  const answer = broker.request({ code: 33, ext: { offset: '48' } })
-  assert.equal(answer?.code, 1)
-  assert.match(answer?.remark ?? '', /a bug/)
+  const response = broker.request({ code: 33, ext: { offset: '48' } })
+  assert.equal(response?.code, 1)
+  assert.match(response?.remark ?? '', /a bug/)
   assert.equal(broker.logLines.length, 1)
 })
 

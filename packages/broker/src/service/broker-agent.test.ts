@@ -26,17 +26,17 @@ test('a leader serves when it has applied its first entry, and creates the syste
 test('an unknown code is answered as RocketMQ does', (t) => {
   const broker = new TestBroker().lead()
   t.after(() => broker.close())
-  const answer = broker.request({ code: 99_999 })
-  assert.equal(answer?.code, ResponseCode.REQUEST_CODE_NOT_SUPPORTED)
-  assert.equal(answer?.remark, ' request type 99999 not supported')
+  const response = broker.request({ code: 99_999 })
+  assert.equal(response?.code, ResponseCode.REQUEST_CODE_NOT_SUPPORTED)
+  assert.equal(response?.remark, ' request type 99999 not supported')
 })
 
 test('a code that is known but not answered gets the reason, too', (t) => {
   const broker = new TestBroker().lead()
   t.after(() => broker.close())
-  const answer = broker.request({ code: RequestCode.CONTROLLER_REGISTER_BROKER })
-  assert.equal(answer?.code, ResponseCode.REQUEST_CODE_NOT_SUPPORTED)
-  assert.match(answer?.remark ?? '', /^ request type 1003 not supported: .*Raft does their work$/)
+  const response = broker.request({ code: RequestCode.CONTROLLER_REGISTER_BROKER })
+  assert.equal(response?.code, ResponseCode.REQUEST_CODE_NOT_SUPPORTED)
+  assert.match(response?.remark ?? '', /^ request type 1003 not supported: .*Raft does their work$/)
 })
 
 test('a one-way request is never answered, not even with an error', (t) => {

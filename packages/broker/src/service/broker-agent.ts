@@ -3,21 +3,21 @@
  * every service work. Owns the node's role: it serves only after everything up to the leader's own
  * first entry has been applied here.
  */
-import type { MemberView } from '@ringledger/engine/internal'
-import type { ClusterAnswers } from '../shared/cluster-questions.ts'
+import type { ReplicaView } from '@ringledger/engine/internal'
+import type { BrokerGroupChanged } from '../shared/broker-group-changes.ts'
+import type { ClusterResponses } from '../shared/cluster-questions.ts'
 import { type CoreEvents, MEMBERS_CHANGED, type RoleName } from '../shared/core-port-api.ts'
-import type { GroupChanged } from '../shared/group-changes.ts'
 import type { StateRecord } from '../state/records.ts'
 import { brokerServices } from './broker-services.ts'
 import type { BrokerService } from './context/broker-service.ts'
 import type { BrokerContext, Handler } from './context/context.ts'
 import { RoleState } from './context/role.ts'
 import type { QueueView } from './context/store-view.ts'
-import { type AgentParts, createContext } from './create-context.ts'
+import { type AgentDependencies, createContext } from './create-context.ts'
+import { MigrationRecords } from './migration-records.ts'
 import { requestHandlers } from './registry.ts'
 import { RequestRouter } from './request-router.ts'
 import { MetricsCollector } from './stats/metrics-collector.ts'
-import { TakeOverRecords } from './take-over-records.ts'
 
 /** Entries applied in one duty before requests are looked at again. */
 const DISPATCHED_PER_DUTY = 1_024
@@ -32,7 +32,7 @@ export class BrokerAgent {
   readonly handlers: ReadonlyMap<number, Handler>
   readonly metrics: MetricsCollector
   readonly #role = new RoleState()
-  readonly #takeOver: TakeOverRecords
+  readonly #takeOver: MigrationRecords
   readonly #router: RequestRouter
   readonly #services: readonly BrokerService[]
   readonly #followerServices: readonly BrokerService[]
@@ -45,9 +45,9 @@ export class BrokerAgent {
   #hasLeft = false
   #caughtUpTerm = -1
 
-  constructor(parts: AgentParts) {
+  constructor(parts: AgentDependencies) {
     this.context = createContext(parts, this.#role)
-    this.#takeOver = new TakeOverRecords({
+    this.#takeOver = new MigrationRecords({
       records: parts.takeOver ?? [],
       port: parts.port,
       clock: parts.clock,
@@ -87,10 +87,10 @@ export class BrokerAgent {
       onTransferEnded: (done, reason) => {
         for (const service of this.#services) service.onTransferEnded?.(done, reason)
       },
-      onMembers: (question, refusal, view) => {
+      onMembers: (question, rejection, view) => {
         if (view.standing !== undefined) this.#role.standing = view.standing
         if (question === MEMBERS_CHANGED) this.#onMembers(view.members)
-        for (const service of this.#services) service.onMembers?.(question, refusal, view)
+        for (const service of this.#services) service.onMembers?.(question, rejection, view)
       },
     }
   }
@@ -129,16 +129,17 @@ export class BrokerAgent {
    * Requests that come meanwhile are answered after that.
    */
   get mayNap(): boolean {
-    const { held, heldPops, liteClients, changes, sentOnce, role } = this.context
+    const { held, popLongPolls, liteClients, changes, deduplicator, role } = this.context
     const isBecomingLeader = role.role === 'leader' && !role.serving
-    const waiting = held.size + heldPops.size + liteClients.heldCount + sentOnce.waitingCount
+    const waiting =
+      held.size + popLongPolls.size + liteClients.heldCount + deduplicator.waitingCount
     return waiting === 0 && changes.size === 0 && !isBecomingLeader
   }
 
   /** Connections are about to close: from the next duty on no client waits for an answer. */
   drain(): void {
     this.context.held.drain()
-    this.context.heldPops.wakeAll()
+    this.context.popLongPolls.wakeAll()
     this.context.liteClients.wakeAll()
   }
 
@@ -150,9 +151,9 @@ export class BrokerAgent {
 
   /** From the store's dispatch. */
   onMessage(queue: QueueView, queueOffset: number, tagsCode: number): void {
-    const { held, heldPops, liteClients } = this.context
+    const { held, popLongPolls, liteClients } = this.context
     held.onMessage(queue, queueOffset, tagsCode)
-    if (heldPops.size > 0) heldPops.onMessage(queue, tagsCode)
+    if (popLongPolls.size > 0) popLongPolls.onMessage(queue, tagsCode)
     if (liteClients.watchesQueues) liteClients.onMessage(queue)
   }
 
@@ -162,12 +163,12 @@ export class BrokerAgent {
   }
 
   /** From the main thread. */
-  onGroupsChanged(id: number, answer: GroupChanged): void {
-    for (const service of this.#services) service.onGroupsChanged?.(id, answer)
+  onGroupsChanged(id: number, response: BrokerGroupChanged): void {
+    for (const service of this.#services) service.onGroupsChanged?.(id, response)
   }
 
-  onClusterAnswers(answers: ClusterAnswers): void {
-    for (const service of this.#services) service.onClusterAnswers?.(answers)
+  onClusterResponses(responses: ClusterResponses): void {
+    for (const service of this.#services) service.onClusterResponses?.(responses)
   }
 
   /** From the store: its tables and queues were replaced as a whole. */
@@ -176,7 +177,7 @@ export class BrokerAgent {
   }
 
   /** One that has left gets no new messages, so consumers are sent on as by one that stops. */
-  #onMembers(members: readonly MemberView[]): void {
+  #onMembers(members: readonly ReplicaView[]): void {
     const { held, settings } = this.context
     const hadLeft = this.#hasLeft
     this.#role.members = members

@@ -6,35 +6,35 @@
 import { isPlain } from '../settings/node-settings.ts'
 import { AclFileGate } from './access/files/acl-file-gate.ts'
 import { FirstUsers } from './access/first-users.ts'
-import { GroupRequests } from './admin/group-requests.ts'
+import { BrokerContainerRequests } from './admin/broker-container-requests.ts'
 import { ClientExpiry } from './client-expiry.ts'
 import type { BrokerService } from './context/broker-service.ts'
 import type { BrokerContext } from './context/context.ts'
 import type { BrokerReport } from './context/report.ts'
-import { Beginnings } from './groups/beginnings.ts'
+import { InitialOffsets } from './groups/initial-offsets.ts'
 import { RetryTopics } from './groups/retry-topics.ts'
 import { GrpcService } from './grpc/grpc-service.ts'
-import { GroupMembers } from './leadership/group-members.ts'
+import { ForwardingTarget } from './leadership/forwarding-target.ts'
 import { LeaderTransfer } from './leadership/leader-transfer.ts'
-import { RelayTarget } from './leadership/relay-target.ts'
+import { MembershipRequests } from './leadership/membership-requests.ts'
 import { RouteChange } from './leadership/route-change.ts'
 import { LiteExpiry } from './lite/lite-expiry.ts'
 import { LiteService } from './lite/lite-service.ts'
 import { LockService } from './locks/lock-service.ts'
 import { PopService } from './pop/pop-service.ts'
-import type { AnsweringServices } from './registry.ts'
+import type { RespondingServices } from './registry.ts'
 import { SnapshotWriter } from './retention/snapshot-writer.ts'
 import { TopicRetention } from './retention/topic-retention.ts'
 import { StatsSampler } from './stats/stats-sampler.ts'
 import { DelaySchedule } from './timers/schedule.ts'
 import { TimerDelivery } from './timers/timer-delivery.ts'
+import { TimerMigration } from './timers/timer-migration.ts'
 import { TimerMover } from './timers/timer-mover.ts'
-import { TimerTakeOver } from './timers/timer-takeover.ts'
 import { SystemTopicWriter } from './topics/system-topic-writer.ts'
 import { FollowerCheckBack } from './transactions/follower-check-back.ts'
 import { Transactions } from './transactions/transactions.ts'
 
-export interface BrokerServices extends AnsweringServices {
+export interface BrokerServices extends RespondingServices {
   readonly all: readonly BrokerService[]
 }
 
@@ -44,9 +44,9 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
   const locks = new LockService(context)
   const transactions = new Transactions(context)
   const leaderTransfer = new LeaderTransfer(context)
-  const groupRequests = new GroupRequests(context, report)
-  const groupMembers = new GroupMembers(context)
-  const relayTarget = new RelayTarget(context, report)
+  const groupRequests = new BrokerContainerRequests(context, report)
+  const groupMembers = new MembershipRequests(context)
+  const relayTarget = new ForwardingTarget(context, report)
   const routeChange = new RouteChange(context, relayTarget)
   const grpc = new GrpcService(context, { pop, lite, transactions })
   const all = [
@@ -56,7 +56,7 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     ...(context.access?.gate instanceof AclFileGate ? [context.access.gate] : []),
     new SystemTopicWriter(context, report),
     context.held,
-    context.heldPops,
+    context.popLongPolls,
     context.liteClients,
     context.calls,
     leaderTransfer,
@@ -66,19 +66,19 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     relayTarget,
     routeChange,
     context.consumerWaker,
-    new Beginnings(context, report),
+    new InitialOffsets(context, report),
     context.offsets,
     new RetryTopics(context),
     pop,
     lite,
     new LiteExpiry(context),
     context.lightQueues,
-    context.sentOnce,
+    context.deduplicator,
     new DelaySchedule(context),
     transactions,
     new FollowerCheckBack(context, grpc.producers),
     context.recalls,
-    new TimerTakeOver(context),
+    new TimerMigration(context),
     new TimerDelivery(context),
     new TimerMover(context),
     ...snapshotWriter(context),
@@ -88,13 +88,13 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     locks,
     new StatsSampler(context),
     new ClientExpiry(context),
-    context.memberNotifier,
+    context.rebalanceNotifier,
     context.orderTopics,
     context.clusterRoutes,
     context.topics,
   ]
-  const answering = { pop, lite, transactions, leaderTransfer, groupRequests, groupMembers, grpc }
-  return { all, ...answering, routeChange, locks }
+  const responding = { pop, lite, transactions, leaderTransfer, groupRequests, groupMembers, grpc }
+  return { all, ...responding, routeChange, locks }
 }
 
 /** A plain log has no state records, so no snapshots of them either. */

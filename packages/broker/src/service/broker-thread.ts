@@ -16,7 +16,7 @@ import {
   type BrokerCommand,
   type BrokerNote,
   type BrokerWorkerData,
-  DAMAGED_WORD_AT,
+  CORRUPT_WORD_AT,
   DISK_FULL_WORD_AT,
   LOG_START_WORD_AT,
   USERS_READ_WORD_AT,
@@ -24,9 +24,9 @@ import {
 import { parseDelayLevels } from '../state/delay-levels.ts'
 import { BrokerStore } from '../store/broker-store.ts'
 import { BrokerAgent } from './broker-agent.ts'
+import { readMigrationRecords } from './migration-records.ts'
 import { RingCorePort } from './port/core-port.ts'
 import { type BrokerLogFiles, openBrokerLog } from './retention/broker-log.ts'
-import { readTakeOverRecords } from './take-over-records.ts'
 import { topicsNote } from './topics/topics-note.ts'
 
 /** Longest time for which committed entries wait to be applied, while nobody waits for them. */
@@ -38,7 +38,7 @@ const LITTLE_BYTES: number = 64 * 1024
 const PAUSE_MS = 1
 
 /** What the thread gets from its process, or from a simulation. */
-export interface BrokerSurroundings {
+export interface BrokerEnvironment {
   readonly clock: Clock
   readonly random: Random
   readonly processId: number
@@ -57,7 +57,7 @@ export class BrokerThread {
   readonly store: BrokerStore
   readonly agent: BrokerAgent
   readonly #data: BrokerWorkerData
-  readonly #surroundings: BrokerSurroundings
+  readonly #environment: BrokerEnvironment
   readonly #arena: LogArena
   /** The same agent. The store reports records while it is opened, before there is one. */
   readonly #listener: BrokerAgent | undefined
@@ -65,16 +65,16 @@ export class BrokerThread {
   #isClosing = false
   #isDraining = false
 
-  constructor(data: BrokerWorkerData, surroundings: BrokerSurroundings) {
+  constructor(data: BrokerWorkerData, environment: BrokerEnvironment) {
     this.#data = data
-    this.#surroundings = surroundings
+    this.#environment = environment
     this.#arena = new LogArena(data.shared.arena)
     this.port = this.#makePort()
-    const log = openBrokerLog(data, this.#arena, this.port, surroundings.disk)
+    const log = openBrokerLog(data, this.#arena, this.port, environment.disk)
     this.store = this.#openStore(log)
     // The core thread starts after this. Until then nobody empties the rings, so little may be
     // written.
-    surroundings.note({ kind: 'ready' })
+    environment.note({ kind: 'ready' })
     this.agent = this.#makeAgent(log)
     this.#listener = this.agent
   }
@@ -89,7 +89,7 @@ export class BrokerThread {
     if (agent.duty()) return true
     if (this.#isDraining) {
       this.#isDraining = false
-      this.#surroundings.note({ kind: 'drained' })
+      this.#environment.note({ kind: 'drained' })
     }
     const waitMs = agent.waitMs()
     this.#sleep(agent.mayNap, agent.hasUnwritten ? Math.min(waitMs, PAUSE_MS) : waitMs)
@@ -98,7 +98,7 @@ export class BrokerThread {
 
   /** Looks for a command of the main thread. True once this thread is to close. */
   takeCommand(): boolean {
-    const command = this.#surroundings.receive()
+    const command = this.#environment.receive()
     const agent = this.#listener
     this.#isClosing ||= command?.kind === 'close'
     if (command?.kind === 'orderTopics') agent?.context.orderTopics.onListed(command.topics)
@@ -107,7 +107,7 @@ export class BrokerThread {
       agent.context.duplicateQueries.isWanted = command.areGiven
     }
     if (command?.kind === 'leaderless') agent?.setLeaderless(command.isLeaderless)
-    if (command?.kind === 'cluster') agent?.onClusterAnswers(command.answers)
+    if (command?.kind === 'cluster') agent?.onClusterResponses(command.answers)
     if (command?.kind === 'groupsChanged') agent?.onGroupsChanged(command.id, command.answer)
     if (command?.kind === 'metrics') agent?.metrics.request(command.maxSeries)
     if (command?.kind === 'drain') {
@@ -126,12 +126,12 @@ export class BrokerThread {
       this.store.abandon()
       this.#log('warn', `closed without space: ${String(error)}`)
     }
-    this.#surroundings.note({ kind: 'closed' })
+    this.#environment.note({ kind: 'closed' })
   }
 
   /** While commits stream in, the thread wakes once per nap, not once per commit. */
   #sleep(mayNap: boolean, waitMs: number): void {
-    const { bell } = this.#surroundings
+    const { bell } = this.#environment
     const dispatchedBytes = this.#arena.dispatched - this.#dispatchedBefore
     this.#dispatchedBefore = this.#arena.dispatched
     const napMs = dispatchedBytes < LITTLE_BYTES ? LONG_NAP_MS : NAP_MS
@@ -157,7 +157,7 @@ export class BrokerThread {
         fromBroker: new SpscRing(worker.fromBroker),
         bell: new Doorbell(worker.bell),
       })),
-      ownBell: this.#surroundings.bell,
+      ownBell: this.#environment.bell,
       accessChanges: new Int32Array(shared.coreState, ACCESS_CHANGES_WORD_AT, 1),
       closed: () => this.takeCommand(),
     })
@@ -165,7 +165,7 @@ export class BrokerThread {
 
   #openStore({ files, firstPosition }: BrokerLogFiles): BrokerStore {
     const { settings, shared, logEndPosition } = this.#data
-    const { note, disk, clock, random, bootId } = this.#surroundings
+    const { note, disk, clock, random, bootId } = this.#environment
     // The core thread, which starts later, writes here when the log begins at another position.
     const logStartWord = new BigInt64Array(shared.coreState, LOG_START_WORD_AT, 1)
     Atomics.store(logStartWord, 0, BigInt(firstPosition))
@@ -207,9 +207,9 @@ export class BrokerThread {
 
   #makeAgent({ segments, directory }: BrokerLogFiles): BrokerAgent {
     const { settings, shared } = this.#data
-    const { clock, random, processId, disk, note } = this.#surroundings
+    const { clock, random, processId, disk, note } = this.#environment
     const { port, store } = this
-    const damagedWord = new Int32Array(shared.coreState, DAMAGED_WORD_AT, 1)
+    const corruptWord = new Int32Array(shared.coreState, CORRUPT_WORD_AT, 1)
     const usersReadWord = new Int32Array(shared.coreState, USERS_READ_WORD_AT, 1)
     const diskFullWord = new Int32Array(shared.coreState, DISK_FULL_WORD_AT, 1)
     const warn = (line: string): void => this.#log('warn', line)
@@ -219,9 +219,11 @@ export class BrokerThread {
       random,
       port,
       store,
-      takeOver: isPlain(settings) ? [] : readTakeOverRecords(settings.storePathRootDir, warn, disk),
+      takeOver: isPlain(settings)
+        ? []
+        : readMigrationRecords(settings.storePathRootDir, warn, disk),
       processId,
-      damagedEntries: () => Atomics.load(damagedWord, 0),
+      damagedEntries: () => Atomics.load(corruptWord, 0),
       segments,
       usedRatios: () => ({
         log: usedRatioOf(disk, directory),
@@ -242,6 +244,6 @@ export class BrokerThread {
   }
 
   #log(level: 'info' | 'warn' | 'error', line: string): void {
-    this.#surroundings.note({ kind: 'log', level, line })
+    this.#environment.note({ kind: 'log', level, line })
   }
 }

@@ -19,8 +19,8 @@ export class ClientExpiry implements BrokerService {
   duty(nowMs: number): boolean {
     if (nowMs < this.nextMs) return false
     this.nextMs = nowMs + SCAN_MS
-    const { groups, popMembers, producers, port, settings } = this.#context
-    popMembers.expire(nowMs)
+    const { groups, popConsumers, producers, port, settings } = this.#context
+    popConsumers.expire(nowMs)
     const beforeMs = nowMs - settings.channelExpiredTimeout
     const silent = new Set([...groups.silentSince(beforeMs), ...producers.silentSince(beforeMs)])
     // `onClosed` follows for each.
@@ -29,9 +29,10 @@ export class ClientExpiry implements BrokerService {
   }
 
   onClosed(connectionId: number): void {
-    const { groups, popMembers, producers, memberNotifier } = this.#context
-    popMembers.dropConnection(connectionId)
+    const { groups, popConsumers, producers, rebalanceNotifier } = this.#context
+    popConsumers.dropConnection(connectionId)
     producers.dropConnection(connectionId)
-    for (const group of groups.dropConnection(connectionId)) memberNotifier.onMembersChanged(group)
+    for (const group of groups.dropConnection(connectionId))
+      rebalanceNotifier.onMembersChanged(group)
   }
 }

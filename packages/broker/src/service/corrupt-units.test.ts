@@ -4,7 +4,7 @@ import { describe, test } from 'node:test'
 import { SystemTopic } from '@ringledger/protocol'
 import type { TestBroker } from './broker-agent-fake.ts'
 import { pop, popLeader, send, texts } from './pop/pop-client-fake.ts'
-import { reviveTopicOf } from './pop/revive-records.ts'
+import { reviveTopicOf } from './pop/revive-queue.ts'
 import {
   connectProducer,
   questions,

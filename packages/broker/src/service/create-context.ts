@@ -4,10 +4,10 @@ import { UniqueIds } from '@ringledger/protocol'
 import type { Histogram } from 'sharedarraybuffer-ringbuffer'
 import { LiveSettings } from '../settings/live-settings.ts'
 import { isPlain, type NodeSettings } from '../settings/node-settings.ts'
-import { type Answer, type Ticket, writeAnswer } from '../shared/answer-frames.ts'
 import type { CorePort } from '../shared/core-port-api.ts'
 import { LogLimiter } from '../shared/log-limiter.ts'
 import { ownHost } from '../shared/own-host.ts'
+import { type Response, type Ticket, writeResponse } from '../shared/response-frames.ts'
 import { isAccessRecord } from '../state/access-tables.ts'
 import { parseDelayLevels } from '../state/delay-levels.ts'
 import type { StateRecord } from '../state/records.ts'
@@ -20,22 +20,22 @@ import { StateChanges } from './context/state-changes.ts'
 import type { StoreView } from './context/store-view.ts'
 import { ConsumerWaker } from './failover-alias/consumer-waker.ts'
 import { DuplicateQueryFilter } from './failover-alias/duplicate-query-filter.ts'
-import { ConsumerGroups } from './groups/groups.ts'
+import { ConsumerGroups } from './groups/consumer-groups.ts'
 import { QueueLocks } from './groups/locks.ts'
-import { MemberNotifier } from './groups/member-notifier.ts'
 import { ConsumerOffsets } from './groups/offsets.ts'
-import { PopMembers } from './groups/pop-members.ts'
+import { PopConsumers } from './groups/pop-consumers.ts'
 import { Producers } from './groups/producers.ts'
+import { RebalanceNotifier } from './groups/rebalance-notifier.ts'
 import { SubscriptionGroups } from './groups/subscription-groups.ts'
 import { LiteClients } from './lite/lite-clients.ts'
+import { Deduplicator } from './messages/deduplicator.ts'
 import { LightQueues } from './messages/light-queues.ts'
 import { sentMessages } from './messages/sent-messages.ts'
-import { SentOnce } from './messages/sent-once.ts'
-import { HeldPops } from './pop/held-pops.ts'
+import { PopLongPolls } from './pop/long-polling.ts'
 import { ClientCalls } from './port/client-calls.ts'
 import { Connections } from './port/connections.ts'
-import { HeldPulls } from './pull/hold.ts'
 import { PriorityOrder } from './pull/priority-order.ts'
+import { PullLongPolls } from './pull/pull-long-polls.ts'
 import type { LogSegments } from './retention/log-segments.ts'
 import { Retention } from './retention/retention.ts'
 import { createStats } from './stats/create-stats.ts'
@@ -47,16 +47,16 @@ import { Topics } from './topics/topics.ts'
 import { openTransactionPosition } from './transactions/outcome-log.ts'
 
 /** Pulls that wait at once; more are answered as if there were no message. */
-const MAX_HELD_PULLS = 50_000
+const MAX_PULL_LONG_POLLS = 50_000
 /** Bodies that wait for a topic's creation. */
 const MAX_DEFERRED_BYTES = 64 * 1024 * 1024
 /** The largest body of an answer: what a frame may hold, less room for its header. */
-const MAX_ANSWER_BODY_BYTES = 16 * 1024 * 1024 - 128 * 1024
+const MAX_RESPONSE_BODY_BYTES = 16 * 1024 * 1024 - 128 * 1024
 const SUCCESS = 0
 const SYSTEM_ERROR = 1
 const SYSTEM_BUSY = 2
 
-export interface AgentParts {
+export interface AgentDependencies {
   readonly settings: NodeSettings
   readonly clock: Clock
   readonly random: Random
@@ -80,7 +80,7 @@ export interface AgentParts {
   readonly fastSendTimes: Histogram
 }
 
-export function createContext(parts: AgentParts, role: RoleView): BrokerContext {
+export function createContext(parts: AgentDependencies, role: RoleView): BrokerContext {
   const { settings, clock, random, port, store, report } = parts
   const storeHost = ownHost(settings)
   const changes = new StateChanges({
@@ -91,7 +91,7 @@ export function createContext(parts: AgentParts, role: RoleView): BrokerContext 
     applyHere: isPlain(settings) ? (record) => store.applyHere(record) : undefined,
     dispatchedPosition: () => store.dispatchedPosition,
   })
-  const { topics, sentOnce } = createTopics(parts, changes)
+  const { topics, deduplicator } = createTopics(parts, changes)
   const table = store.state.groups
   const subscriptionGroups = new SubscriptionGroups({ table, changes, settings, role })
   const groups = new ConsumerGroups()
@@ -116,21 +116,21 @@ export function createContext(parts: AgentParts, role: RoleView): BrokerContext 
     clusterRoutes: new ClusterRoutes({ clock, ask: (questions) => report.askCluster(questions) }),
     subscriptionGroups,
     groups,
-    popMembers: new PopMembers(),
+    popConsumers: new PopConsumers(),
     producers: new Producers(),
     lightQueues: new LightQueues({ settings, store, topics }),
-    sentOnce,
+    deduplicator,
     recalls: new TimerRecalls(store),
     offsets: new ConsumerOffsets(store.state, changes),
     openWork: new OpenWork(),
     locks: new QueueLocks(),
-    held: new HeldPulls(MAX_HELD_PULLS),
+    held: new PullLongPolls(MAX_PULL_LONG_POLLS),
     priorityOrder: new PriorityOrder(),
-    heldPops: new HeldPops(MAX_HELD_PULLS),
+    popLongPolls: new PopLongPolls(MAX_PULL_LONG_POLLS),
     liteClients: new LiteClients({ store, clock }),
     connections,
     calls,
-    memberNotifier: new MemberNotifier({ groups, subscriptionGroups, calls }),
+    rebalanceNotifier: new RebalanceNotifier({ groups, subscriptionGroups, calls }),
     consumerWaker: new ConsumerWaker({ groups, calls, clock }),
     duplicateQueries: new DuplicateQueryFilter({ clock, connections }),
     ...counted,
@@ -152,21 +152,21 @@ export function createContext(parts: AgentParts, role: RoleView): BrokerContext 
 
 /** Each of the two asks the other. */
 function createTopics(
-  { store, port, settings, report }: AgentParts,
+  { store, port, settings, report }: AgentDependencies,
   changes: StateChanges,
-): Pick<BrokerContext, 'topics' | 'sentOnce'> {
+): Pick<BrokerContext, 'topics' | 'deduplicator'> {
   const warn = (line: string): void => report.log('warn', line)
-  const sentOnce = new SentOnce(sentMessages(store, () => topics.onSentKeys(), warn))
+  const deduplicator = new Deduplicator(sentMessages(store, () => topics.onSentKeys(), warn))
   const topics: Topics = new Topics({
     table: store.state.topics,
     changes,
     port,
     settings,
     report,
-    knowsSentKeys: () => sentOnce.knowsEarlier,
+    knowsSentKeys: () => deduplicator.knowsEarlier,
     maxOffset: (topic, queueId) => store.queues.maxOffset(topic, queueId),
   })
-  return { topics, sentOnce }
+  return { topics, deduplicator }
 }
 
 /** Sends answers to clients that want them. */
@@ -175,21 +175,24 @@ function answerer(
   limiter: LogLimiter,
 ): BrokerContext['answer'] {
   const { port, connections, stats, requestTimes } = parts
-  return (ticket, answer) => {
+  return (ticket, response) => {
     if (ticket.onAnswer !== undefined) {
-      ticket.onAnswer(answer)
+      ticket.onAnswer(response)
       return
     }
-    if (answer.code === SYSTEM_BUSY) stats.add(StatName.BUSY_ANSWERS, WHOLE_BROKER, 1)
-    requestTimes.answered(ticket, answer.code)
+    if (response.code === SYSTEM_BUSY) stats.add(StatName.BUSY_ANSWERS, WHOLE_BROKER, 1)
+    requestTimes.answered(ticket, response.code)
     if (ticket.oneWay || !connections.has(ticket.connectionId)) return
-    if (answer.code === SUCCESS || !ticket.ignoresFailure) sendAnswer(port, ticket, answer)
-    else limiter.log(unansweredText(ticket, answer, connections))
+    if (response.code === SUCCESS || !ticket.ignoresFailure) sendResponse(port, ticket, response)
+    else limiter.log(unansweredText(ticket, response, connections))
   }
 }
 
 /** An older node would stop at a record of users, and what stands in the log has to be read. */
-function checkChange(record: StateRecord, { store, everyMemberReadsUsers }: AgentParts): void {
+function checkChange(
+  record: StateRecord,
+  { store, everyMemberReadsUsers }: AgentDependencies,
+): void {
   const { accessVersion } = store.state
   if (!isAccessRecord(record) || accessVersion.counter > 0 || everyMemberReadsUsers()) {
     store.state.check(record)
@@ -202,20 +205,20 @@ function checkChange(record: StateRecord, { store, everyMemberReadsUsers }: Agen
 
 function unansweredText(
   { connectionId, code }: Ticket,
-  answer: Answer,
+  response: Response,
   connections: Connections,
 ): string {
   const client = connections.addressOf(connectionId)
-  const reason = answer.remark ?? `code ${answer.code}`
+  const reason = response.remark ?? `code ${response.code}`
   return `${client}: request ${code} failed and is not answered, the client would not see it: ${reason}`
 }
 
-function sendAnswer(port: CorePort, ticket: Ticket, answer: Answer): void {
-  const bodyBytes = answer.body?.length ?? 0
-  if (bodyBytes <= MAX_ANSWER_BODY_BYTES) {
-    writeAnswer(port, ticket, answer)
+function sendResponse(port: CorePort, ticket: Ticket, response: Response): void {
+  const bodyBytes = response.body?.length ?? 0
+  if (bodyBytes <= MAX_RESPONSE_BODY_BYTES) {
+    writeResponse(port, ticket, response)
     return
   }
   const remark = `the answer of ${bodyBytes} bytes is larger than a frame`
-  writeAnswer(port, ticket, { code: SYSTEM_ERROR, remark })
+  writeResponse(port, ticket, { code: SYSTEM_ERROR, remark })
 }

@@ -76,11 +76,11 @@ export function replayAndCompare(
   const { response } = recorded(name)
   assert.ok(answer, `${name} is answered`)
   assert.ok(response, `${name} has a recorded answer`)
-  compareAnswers(name, answer, response, options)
+  compareResponses(name, answer, response, options)
   return answer
 }
 
-export function compareAnswers(
+export function compareResponses(
   name: string,
   ours: RemotingCommand,
   theirs: RemotingCommand,

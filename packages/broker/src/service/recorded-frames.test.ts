@@ -49,8 +49,10 @@ test('sends are answered as recorded', (t) => {
     'br-320-send-batch-go',
     'br-320-send-batch-binary-4.9.4',
   ]) {
-    const answer = replayAndCompare(broker, name, { anyValue: ['msgId', 'queueOffset', 'queueId'] })
-    const ids = (answer.ext.msgId ?? '').split(',')
+    const response = replayAndCompare(broker, name, {
+      anyValue: ['msgId', 'queueOffset', 'queueId'],
+    })
+    const ids = (response.ext.msgId ?? '').split(',')
     assert.equal(ids.length, (recorded(name).response?.ext.msgId ?? '').split(',').length, name)
     for (const id of ids) assert.match(id, /^7F000001000051AF[0-9A-F]{16}$/, name)
   }
@@ -97,9 +99,9 @@ test('a pull without messages is held until its time is over', (t) => {
   const opaque = decodeCommand(recorded('br-11-pull-not-found-after-suspend').request).opaque
   assert.equal(broker.answerTo(opaque), undefined)
   broker.advance(1)
-  const answer = broker.answerTo(opaque)
-  assert.equal(answer?.code, 19)
-  assert.deepEqual(answer?.ext, recorded('br-11-pull-not-found-after-suspend').response?.ext)
+  const response = broker.answerTo(opaque)
+  assert.equal(response?.code, 19)
+  assert.deepEqual(response?.ext, recorded('br-11-pull-not-found-after-suspend').response?.ext)
 })
 
 test('a message given back returns through the retry topic as recorded', (t) => {
@@ -111,12 +113,12 @@ test('a message given back returns through the retry topic as recorded', (t) => 
   const unit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
   broker.store.queues.find(ext.b ?? '', Number(ext.e))?.unitAt(0, unit)
   const back = decodeCommand(recorded('br-36-consumer-send-back').request)
-  const answer = broker.request({
+  const response = broker.request({
     code: back.code,
     ext: { ...back.ext, offset: String(unit.physicalOffset) },
   })
-  assert.equal(answer?.code, 0)
-  assert.deepEqual(answer?.ext, {})
+  assert.equal(response?.code, 0)
+  assert.deepEqual(response?.ext, {})
   broker.advance(10_000)
   replayAndCompare(broker, 'br-11-pull-redelivered-from-retry-topic', { remark: true })
 })

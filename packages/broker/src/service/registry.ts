@@ -1,13 +1,13 @@
 /** Which handler answers which request code: one list for each subject, and no code in two. */
 import { assert } from '@ringledger/base'
 import { ACCESS_HANDLERS } from './access/handlers.ts'
-import type { GroupRequests } from './admin/group-requests.ts'
+import type { BrokerContainerRequests } from './admin/broker-container-requests.ts'
 import { ADMIN_HANDLERS } from './admin/handlers.ts'
 import type { Handler } from './context/context.ts'
-import { GROUP_HANDLERS } from './groups/handlers.ts'
+import { CONSUMER_GROUP_HANDLERS } from './groups/handlers.ts'
 import type { GrpcService } from './grpc/grpc-service.ts'
-import type { GroupMembers } from './leadership/group-members.ts'
 import type { LeaderTransfer } from './leadership/leader-transfer.ts'
+import type { MembershipRequests } from './leadership/membership-requests.ts'
 import type { RouteChange } from './leadership/route-change.ts'
 import type { LiteService } from './lite/lite-service.ts'
 import type { LockService } from './locks/lock-service.ts'
@@ -18,26 +18,26 @@ import { RECALL_HANDLERS } from './timers/recall.ts'
 import type { Transactions } from './transactions/transactions.ts'
 
 /** Services that answer requests with what they keep themselves. */
-export interface AnsweringServices {
+export interface RespondingServices {
   readonly pop: PopService
   readonly lite: LiteService
   readonly locks: LockService
   readonly transactions: Transactions
   readonly leaderTransfer: LeaderTransfer
-  readonly groupRequests: GroupRequests
-  readonly groupMembers: GroupMembers
+  readonly groupRequests: BrokerContainerRequests
+  readonly groupMembers: MembershipRequests
   readonly routeChange: RouteChange
   readonly grpc: GrpcService
 }
 
-export function requestHandlers(services: AnsweringServices): ReadonlyMap<number, Handler> {
+export function requestHandlers(services: RespondingServices): ReadonlyMap<number, Handler> {
   const { pop, lite, transactions, leaderTransfer, groupRequests, groupMembers, grpc } = services
   const subjects = [
     SEND_HANDLERS,
     PULL_HANDLERS,
     pop.handlers,
     lite.handlers,
-    GROUP_HANDLERS,
+    CONSUMER_GROUP_HANDLERS,
     services.locks.handlers,
     transactions.handlers,
     RECALL_HANDLERS,

@@ -14,10 +14,10 @@ import {
 } from '@ringledger/protocol'
 import { ignoresFailure, isGrpcCall } from '../shared/leader-requests.ts'
 import type { ClientCommand } from './access/access-gate.ts'
-import { isRelayed, relayedFrom } from './access/client-host.ts'
+import { forwardedFrom, isForwarded } from './access/client-host.ts'
 import type { BrokerContext, Handler } from './context/context.ts'
-import { failureAnswer } from './context/failures.ts'
-import type { Answer, BrokerRequest } from './context/request.ts'
+import { failureResponse } from './context/failures.ts'
+import type { BrokerRequest, Response } from './context/request.ts'
 import { withSignature } from './grpc/call-signature.ts'
 
 export class RequestRouter {
@@ -52,25 +52,25 @@ export class RequestRouter {
       receivedMs: clock.monotonicMs(),
     }
     requestTimes.handling(ticket)
-    const from = { isRelayed: isRelayed(command), relayedFrom: relayedFrom(command) }
-    const answer = this.#handle({ ticket, code, version, language, ext, body, ...from }, command)
-    if (answer !== undefined) this.#context.answer(ticket, answer)
+    const from = { isForwarded: isForwarded(command), forwardedFrom: forwardedFrom(command) }
+    const response = this.#handle({ ticket, code, version, language, ext, body, ...from }, command)
+    if (response !== undefined) this.#context.answer(ticket, response)
     requestTimes.handled()
   }
 
   /** Gives a request to its handler, if its user has the right to it. */
-  #handle(request: BrokerRequest, command: ClientCommand): Answer | undefined {
+  #handle(request: BrokerRequest, command: ClientCommand): Response | undefined {
     const { access } = this.#context
     try {
-      if (access === undefined) return this.#answer(request)
+      if (access === undefined) return this.#response(request)
       const signed = isGrpcCall(request.code) ? withSignature(request, this.#context) : request
-      return this.#answer({ ...signed, caller: access.gate.admit(signed, command) })
+      return this.#response({ ...signed, caller: access.gate.admit(signed, command) })
     } catch (error) {
-      return failureAnswer(this.#context, error)
+      return failureResponse(this.#context, error)
     }
   }
 
-  #answer(request: BrokerRequest): Answer | undefined {
+  #response(request: BrokerRequest): Response | undefined {
     const handler = this.#handlers.get(request.code)
     if (handler !== undefined) return handler(request, this.#context)
     const remark = notSupportedRemark(request.code)

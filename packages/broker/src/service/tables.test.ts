@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { FakeClock, randomBetween, seededRandom } from '@ringledger/base'
 import { decodeCommand, javaHashCode, type RemotingCommand } from '@ringledger/protocol'
 import { LogLimiter } from '../shared/log-limiter.ts'
-import { ConsumerGroups, type Member } from './groups/groups.ts'
+import { ConsumerGroups, type Member } from './groups/consumer-groups.ts'
 import { LOCK_EXPIRY_MS, QueueLocks } from './groups/locks.ts'
 import { ID_RESERVATION_MS, Producers } from './groups/producers.ts'
 import { passesTags, tagSubscription } from './groups/subscription.ts'
@@ -180,11 +180,12 @@ test('a call to a client ends once: by its answer, its deadline or its connectio
   const startMs = new FakeClock().monotonicMs()
   const ended: string[] = []
   const call = (connectionId: number, name: string, timeoutMs: number): number => {
-    const onAnswer = (answer?: RemotingCommand) => ended.push(`${name}:${answer?.code ?? 'none'}`)
-    assert.ok(calls.call(connectionId, { code: 307, ext: {}, timeoutMs }, onAnswer))
+    const onResponse = (response?: RemotingCommand) =>
+      ended.push(`${name}:${response?.code ?? 'none'}`)
+    assert.ok(calls.call(connectionId, { code: 307, ext: {}, timeoutMs }, onResponse))
     return opaques.at(-1) as number
   }
-  const answer = (opaque: number) => ({
+  const response = (opaque: number) => ({
     code: 0,
     language: 'JAVA' as const,
     version: 493,
@@ -198,9 +199,9 @@ test('a call to a client ends once: by its answer, its deadline or its connectio
   call(1, 'second', 50)
   call(2, 'third', 100)
   assert.equal(new Set(opaques).size, 3)
-  calls.onAnswer(2, answer(first))
-  calls.onAnswer(1, answer(first))
-  calls.onAnswer(1, answer(first))
+  calls.onAnswer(2, response(first))
+  calls.onAnswer(1, response(first))
+  calls.onAnswer(1, response(first))
   assert.equal(calls.nextMs, startMs + 50)
   calls.duty(startMs + 60)
   calls.onClosed(2)

@@ -1,6 +1,6 @@
 /** The settings of a running broker, as administrators see them (26) and change them (25). */
 import type { Clock, ConfigEntry, ConfigRemark } from '@ringledger/base'
-import { type Change, keepChange, liveKeys, readChange, refusal } from '@ringledger/base/internal'
+import { type Change, keepChange, liveKeys, readChange, rejection } from '@ringledger/base/internal'
 import type { DataVersion } from '@ringledger/protocol'
 import { type BrokerKeys, brokerSchema } from './broker-keys.ts'
 import { findConflicts } from './conflicts.ts'
@@ -46,7 +46,7 @@ export class LiveSettings {
     if (entries.length === 0) return { result: 'kept', text: 'nothing is different' }
     const change = readChange<BrokerKeys>(this.#schema, entries)
     const problems = [...change.problems, ...this.#newConflicts(change.values)]
-    if (problems.length > 0) return refusal(problems)
+    if (problems.length > 0) return rejection(problems)
     Object.assign(this.#settings, change.values)
     for (const [key, text] of change.texts) this.#shown.set(key, text)
     const { counter, stateVersion } = this.#version

@@ -11,7 +11,7 @@ import type { MetricsSettings } from './metrics-keys.ts'
 import type { PeerAddress } from './peers.ts'
 
 /** Where RocketMQ 4's access control files are; either may be missing. */
-export interface AclPlaces {
+export interface AclPaths {
   readonly directory: string
   readonly file: string
 }
@@ -35,7 +35,7 @@ interface OtherForms {
   /** Absent: everybody may do everything. */
   readonly access?: AccessSettings
   /** Present: accounts in these files may do what the files say, others what `access` says. */
-  readonly aclFiles?: AclPlaces
+  readonly aclFiles?: AclPaths
   /** Absent: none. */
   readonly metrics?: MetricsSettings
 }
@@ -68,7 +68,7 @@ export function isAlone(settings: GroupSettings): boolean {
 }
 
 /** The members have changed: tells all threads that have these settings. */
-export function countMembers({ memberCount }: GroupSettings, count: number): void {
+export function countReplicas({ memberCount }: GroupSettings, count: number): void {
   if (memberCount !== undefined) Atomics.store(new Int32Array(memberCount), 0, count)
 }
 

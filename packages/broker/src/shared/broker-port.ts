@@ -3,8 +3,8 @@
  * waits: a request that does not fit is refused, and the caller pauses the connection it came from.
  */
 import { assert } from '@ringledger/base'
-import type { MemberChange } from '@ringledger/consensus'
-import type { GroupView } from '@ringledger/engine/internal'
+import type { MembershipChange } from '@ringledger/consensus'
+import type { RaftGroupView } from '@ringledger/engine/internal'
 import {
   type Doorbell,
   type FrameShape,
@@ -15,8 +15,8 @@ import {
 } from 'sharedarraybuffer-ringbuffer'
 import type { CountedGrant, PublishedTopic, RoleName } from './core-port-api.ts'
 import { type AppendError, FromBroker, ToBroker } from './core-port-frames.ts'
-import { type FrameWriter, itemRoomBytes, PartJoiner, writeItem } from './frame-parts.ts'
-import type { Relayed } from './leader-requests.ts'
+import { type FrameWriter, itemCapacityBytes, PartJoiner, writeItem } from './frame-parts.ts'
+import type { ForwardedKinds } from './leader-requests.ts'
 
 /** What the broker thread tells a thread that has clients' sockets. */
 export interface ClientCommands {
@@ -24,7 +24,7 @@ export interface ClientCommands {
   onAnswer(connectionId: number, bytes: Buffer, start: number, end: number): void
   onCloseRequest(connectionId: number): void
   /** The leader to which these requests are to be handed on; empty: to nobody. */
-  onRelay(address: string, relayed: Relayed): void
+  onForwardingTarget(address: string, relayed: ForwardedKinds): void
 }
 
 /** What the broker thread tells the core thread, which alone writes the log. */
@@ -44,7 +44,7 @@ export interface LogCommands {
   onCaughtUp(term: number): void
   onServing(term: number): void
   onTransfer(brokerId: number): void
-  onAskMembers(question: number, change: MemberChange | undefined): void
+  onAskMembers(question: number, change: MembershipChange | undefined): void
   /** All threads with clients' sockets know where the leader takes clients. */
   onLeaderKnown(): void
   onTrim(position: number): void
@@ -105,7 +105,7 @@ export class BrokerPort {
 
   /** False: no room now; offer the same frame again once `canRetry` says so. */
   request(connectionId: number, frame: Buffer, start: number, end: number): boolean {
-    const neededBytes = itemRoomBytes(end - start) + RESERVED_BYTES + CONNECTIONS_BYTES
+    const neededBytes = itemCapacityBytes(end - start) + RESERVED_BYTES + CONNECTIONS_BYTES
     if (this.#out.freeBytes < neededBytes) {
       this.#wantedBytes = Math.min(this.#wantedBytes, neededBytes)
       return false
@@ -116,7 +116,7 @@ export class BrokerPort {
 
   /** Whether requests of together `sizeBytes` find room now, however short they are. */
   hasRoomFor(sizeBytes: number): boolean {
-    const neededBytes = itemRoomBytes(SHORT_REQUEST_GROWTH * sizeBytes)
+    const neededBytes = itemCapacityBytes(SHORT_REQUEST_GROWTH * sizeBytes)
     return this.#out.freeBytes >= neededBytes + RESERVED_BYTES + CONNECTIONS_BYTES
   }
 
@@ -171,7 +171,7 @@ export class BrokerPort {
     this.#write(ToBroker.TRANSFER_ENDED, { done, reason })
   }
 
-  members(question: number, refusal: string, view: GroupView): void {
+  members(question: number, refusal: string, view: RaftGroupView): void {
     this.#write(ToBroker.MEMBERS, { question, refusal, json: JSON.stringify(view) })
   }
 
@@ -205,7 +205,7 @@ export class BrokerPort {
     switch (type) {
       case FromBroker.RELAY.type: {
         const { address, relayed } = readFrame(this.#in, FromBroker.RELAY, offset)
-        clients?.onRelay(address, relayed as Relayed)
+        clients?.onForwardingTarget(address, relayed as ForwardedKinds)
         if (address !== '') log?.onLeaderKnown()
         return
       }
@@ -226,8 +226,8 @@ export class BrokerPort {
       return
     }
     const joiner = this.#joiner
-    const answer = joiner.add(offset, sizeBytes)
-    if (answer !== undefined) clients.onAnswer(joiner.id, answer, joiner.start, joiner.end)
+    const response = joiner.add(offset, sizeBytes)
+    if (response !== undefined) clients.onAnswer(joiner.id, response, joiner.start, joiner.end)
   }
 
   #onLogFrame(type: number, offset: number, sizeBytes: number, log: LogCommands): void {

@@ -26,7 +26,7 @@ export interface ClusterQuestions {
 }
 
 /** By topic. What could not be found out is missing. */
-export interface ClusterAnswers {
+export interface ClusterResponses {
   readonly routes: ReadonlyMap<string, TopicRoute>
   readonly consumers: ReadonlyMap<string, readonly string[]>
 }

@@ -4,9 +4,9 @@
  * every call is synchronous, and none waits for the network or the disk.
  */
 import type { ErrorCode } from '@ringledger/base'
-import type { MemberChange } from '@ringledger/consensus'
-import type { GroupView } from '@ringledger/engine/internal'
-import type { Relayed } from './leader-requests.ts'
+import type { MembershipChange } from '@ringledger/consensus'
+import type { RaftGroupView } from '@ringledger/engine/internal'
+import type { ForwardedKinds } from './leader-requests.ts'
 
 export type RoleName = 'leader' | 'follower' | 'candidate'
 
@@ -41,7 +41,7 @@ export interface CoreEvents {
    * The answer to `askMembers`, or news with the question `MEMBERS_CHANGED`. `refusal` is empty if
    * there was nothing to refuse.
    */
-  onMembers(question: number, refusal: string, view: GroupView): void
+  onMembers(question: number, rejection: string, view: RaftGroupView): void
 }
 
 /** What the core thread needs to know of a topic. */
@@ -81,7 +81,7 @@ export interface CountedGrant extends SendGrant {
   readonly changes: number
 }
 
-export interface AnswerClaim {
+export interface ResponseClaim {
   readonly bytes: Buffer
   readonly view: DataView
   readonly offset: number
@@ -94,9 +94,9 @@ export interface CorePort {
    * Hands on what has arrived: requests, role changes, results of appends. True if there was any.
    */
   poll(events: CoreEvents): boolean
-  /** Room for one or more complete answer frames. Fill all of it, then call `commitAnswer`. */
-  claimAnswer(connectionId: number, sizeBytes: number): AnswerClaim
-  commitAnswer(): void
+  /** Room for one or more complete answer frames. Fill all of it, then call `commitResponse`. */
+  claimResponse(connectionId: number, sizeBytes: number): ResponseClaim
+  commitResponse(): void
   /** Sends a complete frame: an answer, or a request to the client. */
   send(connectionId: number, frame: Buffer): void
   close(connectionId: number): void
@@ -131,7 +131,7 @@ export interface CorePort {
     nextOffsets: Iterable<readonly [slot: number, nextQueueOffset: number]>,
   ): void
   /** `host:port` of the leader to which these requests are to be handed on; empty: none. */
-  relayTo(address: string, relayed: Relayed): void
+  forwardTo(address: string, forwarded: ForwardedKinds): void
   /**
    * Hands leadership to the follower with this broker id, -1: to any. `onTransferEnded` follows.
    */
@@ -140,7 +140,7 @@ export interface CorePort {
    * Has the group's members changed, or without `change` only asks for them. `onMembers` follows,
    * with the same `question`, once the change is committed or refused.
    */
-  askMembers(question: number, change?: MemberChange): void
+  askMembers(question: number, change?: MembershipChange): void
   /** Deletes whole segments of the log below `position`, which this thread must have applied. */
   trim(position: number): void
   /** Publishes what was sent and appended since the last flush. */

@@ -18,7 +18,7 @@ export const ToBroker = {
   ROLE: { type: 6, role: 'text', term: 'f64', leaderId: 'text', barrierEnd: 'f64' },
   /** `done`: leadership moved. */
   TRANSFER_ENDED: { type: 7, done: 'flag', reason: 'text' },
-  /** `refusal`: why the members were not changed, or empty. `json`: a `GroupView`. */
+  /** `refusal`: why the members were not changed, or empty. `json`: a `RaftGroupView`. */
   MEMBERS: { type: 8, question: 'f64', refusal: 'text', json: 'text' },
 } as const
 
@@ -52,7 +52,7 @@ export const FromBroker = {
   GRANT: { type: 11, json: 'text' },
   /** Like `APPEND`, but the last message answers for all. */
   APPEND_AS_ONE: 12,
-  /** JSON of a `MemberChange`; empty: only how the members are. The answer repeats `question`. */
+  /** JSON of a `MembershipChange`; empty: only how the members are. The answer repeats `question`. */
   ASK_MEMBERS: { type: 13, question: 'f64', json: 'text' },
   /** The barrier of `term` is applied: state records after this frame are based on that state. */
   CAUGHT_UP: { type: 14, term: 'f64' },
@@ -63,7 +63,7 @@ export const PORT_RING_BYTES: number = 8 * 1024 * 1024
 /** The core thread mostly keeps up, so this much of its ring is enough. */
 export const START_OVER_BYTES: number = 2 * 1024 * 1024
 /** Size of the ring from the broker thread to a network worker. Longer answers pass it in parts. */
-export const ANSWER_RING_BYTES: number = 4 * 1024 * 1024
+export const RESPONSE_RING_BYTES: number = 4 * 1024 * 1024
 /** Enough for everything in a request except the message's body. */
 const REQUEST_EXTRA_BYTES = 1024 * 1024
 /** What a ring must hold in addition to the longest request: the reserve of `broker-port.ts`. */

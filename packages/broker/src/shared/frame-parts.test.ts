@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { SpscRing } from 'sharedarraybuffer-ringbuffer'
-import { itemRoomBytes, PART_BYTES, PartJoiner, writeItem } from './frame-parts.ts'
+import { itemCapacityBytes, PART_BYTES, PartJoiner, writeItem } from './frame-parts.ts'
 
 test('items around the length of a part are split and joined again', () => {
   const ring = new SpscRing(SpscRing.allocate(1024 * 1024))
@@ -13,7 +13,7 @@ test('items around the length of a part are split and joined again', () => {
     const freeBefore = ring.freeBytes
     writeItem({ ring, claim }, 1, id, 2 ** 40 + id, bytes, 10, 10 + length)
     assert.ok(
-      freeBefore - ring.freeBytes <= itemRoomBytes(length),
+      freeBefore - ring.freeBytes <= itemCapacityBytes(length),
       'it takes no more than reckoned',
     )
     ring.publish()

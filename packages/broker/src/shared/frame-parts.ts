@@ -27,7 +27,7 @@ export interface FrameWriter {
 }
 
 /** An item of this length fits when the ring has this much room, wherever its free bytes lie. */
-export function itemRoomBytes(sizeBytes: number): number {
+export function itemCapacityBytes(sizeBytes: number): number {
   const parts = Math.ceil(sizeBytes / PART_BYTES)
   return sizeBytes + parts * (HEAD_BYTES + FRAME_OVERHEAD_BYTES) + PART_BYTES
 }

@@ -6,9 +6,9 @@
 import { type RemotingCommand, RequestCode } from '@ringledger/protocol'
 
 /** Marks a request that was handed on, in its flag. RocketMQ uses bits 0 and 1. */
-export const RELAYED_FLAG: number = 1 << 8
+export const FORWARDED_FLAG: number = 1 << 8
 /** Marks it as well if a second node handed it on: leadership had moved when it arrived. */
-export const RELAYED_TWICE_FLAG: number = 1 << 9
+export const FORWARDED_TWICE_FLAG: number = 1 << 9
 
 const SENDS: ReadonlySet<number> = new Set<number>([
   RequestCode.SEND_MESSAGE,
@@ -82,16 +82,16 @@ export function waitsForMessages({ code, ext }: Pick<RemotingCommand, 'code' | '
  * leader of a group that clients only begin to know: sends, the ends of their transactions and
  * questions for the members of a consumer group, and then those questions alone.
  */
-export type Relayed = 'all' | 'all but sends' | 'sends and members' | 'members'
+export type ForwardedKinds = 'all' | 'all but sends' | 'sends and members' | 'members'
 
-export function isRelayed(
+export function shouldForward(
   { code, ext }: Pick<RemotingCommand, 'code' | 'ext'>,
-  relayed: Relayed,
+  forwarded: ForwardedKinds,
 ): boolean {
-  if (relayed === 'all') return needsLeader(code)
-  if (relayed === 'all but sends') return needsLeader(code) && !isSend(code)
+  if (forwarded === 'all') return needsLeader(code)
+  if (forwarded === 'all but sends') return needsLeader(code) && !isSend(code)
   if (code === RequestCode.GET_CONSUMER_LIST_BY_GROUP) return true
-  if (relayed === 'members') return false
+  if (forwarded === 'members') return false
   if (code === RequestCode.GRPC_CALL_FOR_LEADER) return GRPC_SENDS.has(ext.method ?? '')
   return isSend(code) || code === RequestCode.END_TRANSACTION
 }
@@ -99,8 +99,8 @@ export function isRelayed(
 const GRPC_SENDS: ReadonlySet<string> = new Set(['SendMessage', 'EndTransaction'])
 
 /** Whether a node hands these on while it leads. */
-export function isOfLeader(relayed: Relayed): boolean {
-  return relayed === 'sends and members' || relayed === 'members'
+export function isOfLeader(forwarded: ForwardedKinds): boolean {
+  return forwarded === 'sends and members' || forwarded === 'members'
 }
 
 export function isSend(code: number): boolean {
@@ -114,18 +114,18 @@ export function needsLeader(code: number): boolean {
 
 type Flagged = Pick<RemotingCommand, 'flag'>
 
-export function wasHandedOn({ flag }: Flagged): boolean {
-  return (flag & RELAYED_FLAG) !== 0
+export function wasForwarded({ flag }: Flagged): boolean {
+  return (flag & FORWARDED_FLAG) !== 0
 }
 
 /** False: two nodes have done so already. */
-export function mayHandOn({ flag }: Flagged): boolean {
-  return (flag & RELAYED_TWICE_FLAG) === 0
+export function mayForward({ flag }: Flagged): boolean {
+  return (flag & FORWARDED_TWICE_FLAG) === 0
 }
 
 /** The flag with which the next node gets a request. */
-export function handedOnFlag(flag: number): number {
-  return flag | (wasHandedOn({ flag }) ? RELAYED_TWICE_FLAG : RELAYED_FLAG)
+export function forwardedFlag(flag: number): number {
+  return flag | (wasForwarded({ flag }) ? FORWARDED_TWICE_FLAG : FORWARDED_FLAG)
 }
 
 /**
@@ -137,5 +137,5 @@ export function ignoresFailure({
   language,
   flag,
 }: Pick<RemotingCommand, 'code' | 'language' | 'flag'>): boolean {
-  return language === 'GO' && !wasHandedOn({ flag }) && IGNORED_BY_GO.has(code)
+  return language === 'GO' && !wasForwarded({ flag }) && IGNORED_BY_GO.has(code)
 }

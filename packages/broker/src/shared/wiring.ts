@@ -2,15 +2,15 @@
  * What the threads of one broker process are given: shared memory and settings. Plain data, it
  * travels in workerData.
  */
-import type { LedgerShared, MemberView } from '@ringledger/engine/internal'
+import type { LedgerShared, ReplicaView } from '@ringledger/engine/internal'
 import type { Recovered } from '@ringledger/io'
 import type { GroupRouting } from '@ringledger/network'
 import type { OldLog, PlainIoShared, PlainRecovered } from '@ringledger/plain-log'
 import type { CountersShared, HistogramShared } from 'sharedarraybuffer-ringbuffer'
 import type { SamplePiece } from '../metrics/samples.ts'
 import type { NodeSettings } from '../settings/node-settings.ts'
-import type { ClusterAnswers, ClusterQuestions } from './cluster-questions.ts'
-import type { GroupChange, GroupChanged } from './group-changes.ts'
+import type { BrokerGroupChange, BrokerGroupChanged } from './broker-group-changes.ts'
+import type { ClusterQuestions, ClusterResponses } from './cluster-questions.ts'
 
 /** Memory between one network worker and the core and broker threads. */
 export interface NetworkWorkerShared {
@@ -78,7 +78,7 @@ export const CORE_STATE_BYTES = 128
 /** Byte offset in `coreState` of a word that is 1 while this node's disk is full. */
 export const DISK_FULL_WORD_AT = 64
 /** Byte offset in `coreState` of the number of damaged entries that are not repaired yet. */
-export const DAMAGED_WORD_AT = 68
+export const CORRUPT_WORD_AT = 68
 /**
  * Byte offset in `coreState` of a 64-bit word for the broker thread: the position at which the log
  * begins, since it was dropped and begun again elsewhere; before that, its first position at the
@@ -106,7 +106,7 @@ export type CoreNote =
   /** Entries of the log that are damaged here and not repaired yet. */
   | { kind: 'damaged'; entries: number }
   | { kind: 'transferred'; done: boolean; reason: string }
-  | { kind: 'members'; members: readonly MemberView[]; leads: boolean }
+  | { kind: 'members'; members: readonly ReplicaView[]; leads: boolean }
   | { kind: 'closed' }
   | { kind: 'log'; level: 'info' | 'warn' | 'error'; line: string }
 
@@ -143,7 +143,7 @@ export type BrokerNote =
   | { kind: 'metrics'; piece: SamplePiece; isLast: boolean; workMs: number }
   | { kind: 'askCluster'; questions: ClusterQuestions }
   /** For the program that started the process. */
-  | { kind: 'changeGroups'; id: number; change: GroupChange }
+  | { kind: 'changeGroups'; id: number; change: BrokerGroupChange }
   /** Nobody waits for an answer that may never come. */
   | { kind: 'drained' }
   | { kind: 'closed' }
@@ -161,8 +161,8 @@ export type BrokerCommand =
   | { kind: 'standIns'; areGiven: boolean }
   /** This replica has been without a leader for longer than an election takes. */
   | { kind: 'leaderless'; isLeaderless: boolean }
-  | { kind: 'cluster'; answers: ClusterAnswers }
-  | { kind: 'groupsChanged'; id: number; answer: GroupChanged }
+  | { kind: 'cluster'; answers: ClusterResponses }
+  | { kind: 'groupsChanged'; id: number; answer: BrokerGroupChanged }
 
 /** Network worker to main thread. */
 export type NetworkNote =

@@ -7,7 +7,7 @@ import { PORT_RING_BYTES, requestLimitBytes } from '../shared/core-port-frames.t
 import type { ClientConnection } from './client-connection.ts'
 import { ClientGate } from './client-gate.ts'
 import { FakeConnection } from './connection-fake.ts'
-import { SendRelay } from './send-relay.ts'
+import { RequestForwarder } from './request-forwarder.ts'
 
 const LIMIT_BYTES = requestLimitBytes({ maxMessageSize: 4 * 1024 * 1024 })
 
@@ -29,7 +29,7 @@ function setUp() {
   const gate = new ClientGate({
     brokerPort,
     sends,
-    relay: new SendRelay({ connections, touch: () => {} }),
+    relay: new RequestForwarder({ connections, touch: () => {} }),
     connections,
     requestLimitBytes: LIMIT_BYTES,
     touch: () => {},
@@ -111,11 +111,11 @@ test('a send waits in its socket until the leader is reached, or another one is 
   const frame = encodeCommand({ code: RequestCode.SEND_MESSAGE_V2, opaque: 1 })
   const offer = (): boolean => gate.onFrame(client, frame, 0, frame.length)
   // Nobody is there.
-  gate.onRelay('127.0.0.1:1', 'all')
+  gate.onForwardingTarget('127.0.0.1:1', 'all')
   assert.equal(offer(), false)
   gate.flush()
   assert.equal(client.resumed, 0)
-  gate.onRelay('', 'all')
+  gate.onForwardingTarget('', 'all')
   gate.flush()
   assert.equal(client.resumed, 1)
   assert.ok(offer())
@@ -166,7 +166,7 @@ test('a leader hands on what its clients send while they learn of its group, and
   const isTaken = (): boolean => gate.onFrames(client, send, 0, send.length) === send.length
   assert.ok(isTaken())
   // Nobody is there, so what is to be handed on waits.
-  gate.onRelay('127.0.0.1:1', 'sends and members')
+  gate.onForwardingTarget('127.0.0.1:1', 'sends and members')
   assert.ok(!isTaken())
   assert.ok(!offer(RequestCode.SEND_MESSAGE_V2))
   assert.ok(!offer(RequestCode.END_TRANSACTION))
@@ -174,10 +174,10 @@ test('a leader hands on what its clients send while they learn of its group, and
   assert.ok(!offer(RequestCode.GET_CONSUMER_LIST_BY_GROUP))
   assert.ok(offer(RequestCode.GRPC_CALL_FOR_LEADER, 'ReceiveMessage'))
   assert.ok(offer(RequestCode.CONSUMER_SEND_MSG_BACK))
-  gate.onRelay('127.0.0.1:1', 'members')
+  gate.onForwardingTarget('127.0.0.1:1', 'members')
   assert.ok(isTaken())
   assert.ok(!offer(RequestCode.GET_CONSUMER_LIST_BY_GROUP))
-  gate.onRelay('', 'members')
+  gate.onForwardingTarget('', 'members')
   assert.ok(offer(RequestCode.GET_CONSUMER_LIST_BY_GROUP))
 })
 

@@ -8,17 +8,17 @@ import { assert } from '@ringledger/base'
 import type { Connection } from '@ringledger/network'
 import { decodeCommand, encodeCommand, isOneway, ResponseCode } from '@ringledger/protocol'
 import type { BrokerPort, ClientCommands } from '../shared/broker-port.ts'
-import type { Relayed } from '../shared/leader-requests.ts'
+import type { ForwardedKinds } from '../shared/leader-requests.ts'
 import type { ClientConnection } from './client-connection.ts'
 import type { FastSends, LeftFrames } from './fast-sends.ts'
 import { GrpcClient, type GrpcLimits } from './grpc/grpc-client.ts'
 import { isLikelySend } from './likely-sends.ts'
-import { HandedOn, isForLeader, type SendRelay } from './send-relay.ts'
+import { ForwardResult, isForLeader, type RequestForwarder } from './request-forwarder.ts'
 
-export interface ClientGateParts {
+export interface ClientGateDependencies {
   brokerPort: BrokerPort
   sends: FastSends
-  relay: SendRelay
+  relay: RequestForwarder
   connections: Map<number, ClientConnection>
   /** For clients that speak gRPC. */
   grpc: GrpcLimits
@@ -30,11 +30,11 @@ export interface ClientGateParts {
 }
 
 export class ClientGate implements ClientCommands, LeftFrames {
-  readonly #parts: ClientGateParts
+  readonly #parts: ClientGateDependencies
   /** Connections that stopped reading because of a full ring. */
   readonly #paused = new Set<ClientConnection>()
 
-  constructor(parts: ClientGateParts) {
+  constructor(parts: ClientGateDependencies) {
     this.#parts = parts
   }
 
@@ -94,11 +94,11 @@ export class ClientGate implements ClientCommands, LeftFrames {
     const { sends, relay, brokerPort, requestLimitBytes } = this.#parts
     const handedOn = relay.worksFor(sends.serving)
       ? relay.take(connection, frame, start, end)
-      : HandedOn.NO
-    if (handedOn !== HandedOn.NO) return handedOn === HandedOn.YES
+      : ForwardResult.NO
+    if (handedOn !== ForwardResult.NO) return handedOn === ForwardResult.YES
     if (end - start <= requestLimitBytes)
       return brokerPort.request(connection.id, frame, start, end)
-    this.#refuseLarge(connection, frame, start, end)
+    this.#rejectLarge(connection, frame, start, end)
     return true
   }
 
@@ -119,8 +119,8 @@ export class ClientGate implements ClientCommands, LeftFrames {
     outbox.commit(end - start)
   }
 
-  onRelay(address: string, relayed: Relayed): void {
-    this.#parts.relay.setLeader(address, relayed)
+  onForwardingTarget(address: string, forwarded: ForwardedKinds): void {
+    this.#parts.relay.setLeader(address, forwarded)
   }
 
   /** No request waits in its socket, or for the response of a leader. */
@@ -130,7 +130,7 @@ export class ClientGate implements ClientCommands, LeftFrames {
   }
 
   /** Hands nothing more on. Resolves when everything that was handed on is answered. */
-  async endRelay(): Promise<void> {
+  async endForwarding(): Promise<void> {
     await this.#parts.relay.close()
     await this.#parts.grpc.forwarder.close()
   }
@@ -149,7 +149,7 @@ export class ClientGate implements ClientCommands, LeftFrames {
     for (const connection of waiting) connection.resume()
   }
 
-  #refuseLarge(connection: ClientConnection, frame: Buffer, start: number, end: number): void {
+  #rejectLarge(connection: ClientConnection, frame: Buffer, start: number, end: number): void {
     const opaque = opaqueOf(frame, start, end)
     const limitBytes = this.#parts.requestLimitBytes
     const remark = `a request of ${end - start} bytes is over the limit of ${limitBytes}`

@@ -9,7 +9,7 @@ import { requestLimitBytes } from '../shared/core-port-frames.ts'
 const MIB = 1024 * 1024
 const USUAL_REQUEST_BYTES = 6 * MIB
 /** Of one connection. */
-const UNREAD_ANSWER_BYTES = 32 * MIB
+const UNREAD_RESPONSE_BYTES = 32 * MIB
 /** Of all connections of a process together. */
 const ALL_BYTES = 128 * MIB
 /** A listener can always take a few of the longest frames. */
@@ -31,7 +31,7 @@ export function clientLimits(
   const shareBytes = factor * Math.max(MIN_SHARE_BYTES, ALL_BYTES / listeners)
   return {
     ownFiles: OWN_FILES,
-    outboxMaxBytes: factor * UNREAD_ANSWER_BYTES,
+    outboxMaxBytes: factor * UNREAD_RESPONSE_BYTES,
     backlogMaxBytes: shareBytes,
     maxLargeFrameBytes: shareBytes,
   }

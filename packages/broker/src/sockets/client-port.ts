@@ -59,7 +59,7 @@ export class ClientPort {
 
   /** Resolves when the forwarded requests have their responses and all connections are closed. */
   async close(): Promise<void> {
-    await this.#gate.endRelay()
+    await this.#gate.endForwarding()
     this.#group?.close()
     await this.#listener.close()
   }

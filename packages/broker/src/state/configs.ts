@@ -12,7 +12,7 @@ import type {
 import { UNIT_MS } from './delay-levels.ts'
 
 export type { DataVersion, TopicConfig } from '@ringledger/protocol'
-export type GroupConfig = SubscriptionGroupConfig
+export type ConsumerGroupConfig = SubscriptionGroupConfig
 
 /** Every node keeps something for each queue, so their number is limited. */
 export const MAX_QUEUES_PER_TOPIC = 16_384
@@ -44,7 +44,7 @@ export function isBatchTopic(config: TopicConfig | undefined): boolean {
 }
 
 /** Its attribute `store.once`: a message that is sent again is not stored again. */
-export function storesOnce(config: Pick<TopicConfig, 'attributes'> | undefined): boolean {
+export function isDeduplicated(config: Pick<TopicConfig, 'attributes'> | undefined): boolean {
   return config?.attributes['store.once'] === 'true'
 }
 
@@ -62,7 +62,7 @@ export function retentionMs(
   return text === undefined ? undefined : parseRetention(text)
 }
 
-export function defaultGroupConfig(groupName: string): GroupConfig {
+export function defaultConsumerGroupConfig(groupName: string): ConsumerGroupConfig {
   return {
     groupName,
     consumeEnable: true,
@@ -119,11 +119,11 @@ export function readTopicConfig(value: unknown): TopicConfig | string {
 }
 
 /** The same for a subscription group. */
-export function readGroupConfig(value: unknown): GroupConfig | string {
+export function readConsumerGroupConfig(value: unknown): ConsumerGroupConfig | string {
   if (!isObject(value)) return 'a group is an object'
   const { groupName } = value
   if (typeof groupName !== 'string' || groupName === '') return 'a group has a name'
-  const config = overlay(defaultGroupConfig(groupName), value)
+  const config = overlay(defaultConsumerGroupConfig(groupName), value)
   if (typeof config === 'string') return `group ${groupName}: ${config}`
   if (!isCount(config.retryQueueNums, MAX_RETRY_QUEUES)) {
     return `group ${groupName}: retryQueueNums is 0 to ${MAX_RETRY_QUEUES}`

@@ -14,10 +14,10 @@ import {
 } from '@ringledger/protocol'
 import { ACCESS_KINDS, type AccessRecord, readAccessRecord } from './access-tables.ts'
 import {
-  type GroupConfig,
+  type ConsumerGroupConfig,
   isCount,
   isObject,
-  readGroupConfig,
+  readConsumerGroupConfig,
   readTopicConfig,
   type TopicConfig,
 } from './configs.ts'
@@ -30,7 +30,7 @@ export type StateRecord =
   | { kind: 'barrier'; term: number; nodeId: string; address?: string }
   | { kind: 'topic'; config: TopicConfig }
   | { kind: 'deleteTopic'; topic: string }
-  | { kind: 'group'; config: GroupConfig }
+  | { kind: 'group'; config: ConsumerGroupConfig }
   | { kind: 'deleteGroup'; group: string; cleanOffset: boolean }
   /** Committed offsets; at most MAX_OFFSETS_PER_RECORD entries. */
   | { kind: 'offsets'; entries: [topic: string, group: string, queueId: number, offset: number][] }
@@ -118,7 +118,7 @@ export function readRecord(value: unknown): StateRecord | string {
         ? { kind: 'deleteTopic', topic: value.topic }
         : 'a deleted topic has a name'
     case 'group': {
-      const config = readGroupConfig(value.config)
+      const config = readConsumerGroupConfig(value.config)
       return typeof config === 'string' ? config : { kind: 'group', config }
     }
     case 'deleteGroup':

@@ -19,7 +19,7 @@ import { describe, test } from 'node:test'
 import { checkMessage, decodeMessage, MessageSysFlag, parseLenientJson } from '@ringledger/protocol'
 import fc from 'fast-check'
 import { ACCESS_RECORDS } from './access-records-fake.ts'
-import { defaultGroupConfig, defaultTopicConfig } from './configs.ts'
+import { defaultConsumerGroupConfig, defaultTopicConfig } from './configs.ts'
 import {
   decodeStateRecord,
   encodeStateMessage,
@@ -50,7 +50,7 @@ const record: fc.Arbitrary<StateRecord> = fc.oneof(
     kind: fc.constant('group' as const),
     config: fc
       .tuple(name, count)
-      .map(([group, retryMaxTimes]) => ({ ...defaultGroupConfig(group), retryMaxTimes })),
+      .map(([group, retryMaxTimes]) => ({ ...defaultConsumerGroupConfig(group), retryMaxTimes })),
   }),
   fc.record({
     kind: fc.constant('deleteGroup' as const),
@@ -301,11 +301,14 @@ describe('the replicated state', () => {
     state.check(topic('A'))
     state.apply(topic('A'), 0, 1)
     state.check(topic('A'))
-    const refused = (one: StateRecord, message: RegExp): void =>
+    const rejected = (one: StateRecord, message: RegExp): void =>
       assert.throws(() => state.check(one), { code: 'BAD_REQUEST', message })
-    refused(topic('B'), /there are 1 topics already/)
-    refused({ kind: 'topic', config: { ...defaultTopicConfig('A'), writeQueueNums: 1e6 } }, /queue/)
-    refused({ kind: 'group', config: defaultGroupConfig('bad name') }, /may hold only/)
+    rejected(topic('B'), /there are 1 topics already/)
+    rejected(
+      { kind: 'topic', config: { ...defaultTopicConfig('A'), writeQueueNums: 1e6 } },
+      /queue/,
+    )
+    rejected({ kind: 'group', config: defaultConsumerGroupConfig('bad name') }, /may hold only/)
     state.apply(
       {
         kind: 'offsets',
@@ -318,7 +321,7 @@ describe('the replicated state', () => {
       2,
     )
     state.check({ kind: 'offsets', entries: [['A', 'g', 1, 9]] })
-    refused({ kind: 'offsets', entries: [['A', 'g', 2, 9]] }, /consumer offsets already/)
+    rejected({ kind: 'offsets', entries: [['A', 'g', 2, 9]] }, /consumer offsets already/)
   })
 })
 
@@ -328,7 +331,7 @@ describe('config files', () => {
       const state = new ReplicatedState()
       applyAll(state, [
         { kind: 'topic', config: defaultTopicConfig('A') },
-        { kind: 'group', config: defaultGroupConfig('g') },
+        { kind: 'group', config: defaultConsumerGroupConfig('g') },
         {
           kind: 'offsets',
           entries: [
@@ -352,7 +355,7 @@ describe('config files', () => {
       })
       assert.ok('A' in (read('topics.json') as { topicConfigTable: object }).topicConfigTable)
       const groups = read('subscriptionGroup.json') as { subscriptionGroupTable: object }
-      assert.deepEqual(groups.subscriptionGroupTable, { g: defaultGroupConfig('g') })
+      assert.deepEqual(groups.subscriptionGroupTable, { g: defaultConsumerGroupConfig('g') })
     })
   })
 

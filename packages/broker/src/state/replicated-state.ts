@@ -7,7 +7,7 @@
 import { LedgerError } from '@ringledger/base'
 import { groupNameProblem, isRetryTopic, topicNameProblem } from '@ringledger/protocol'
 import { AccessTables, isAccessRecord } from './access-tables.ts'
-import type { DataVersion, GroupConfig, TopicConfig } from './configs.ts'
+import type { ConsumerGroupConfig, DataVersion, TopicConfig } from './configs.ts'
 import { OffsetTable, type PairOffsets } from './offset-table.ts'
 import { readRecord, type StateRecord } from './records.ts'
 import { type SnapshotPart, SnapshotTracker } from './snapshot.ts'
@@ -31,7 +31,7 @@ type TableName = 'topics' | 'groups' | 'offsets' | 'delayOffsets'
 export class ReplicatedState {
   readonly access: AccessTables = new AccessTables()
   readonly #topics = new Map<string, TopicConfig>()
-  readonly #groups = new Map<string, GroupConfig>()
+  readonly #groups = new Map<string, ConsumerGroupConfig>()
   readonly #offsets = new OffsetTable()
   readonly #delayOffsets = new Map<number, number>()
   readonly #limits: StateLimits
@@ -61,7 +61,7 @@ export class ReplicatedState {
     return this.#topics
   }
 
-  get groups(): ReadonlyMap<string, GroupConfig> {
+  get groups(): ReadonlyMap<string, ConsumerGroupConfig> {
     return this.#groups
   }
 

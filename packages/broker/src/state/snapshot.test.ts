@@ -6,7 +6,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
 import { ACCESS_RECORDS } from './access-records-fake.ts'
-import { defaultGroupConfig, defaultTopicConfig } from './configs.ts'
+import { defaultConsumerGroupConfig, defaultTopicConfig } from './configs.ts'
 import { decodeStateRecord, type StateRecord } from './records.ts'
 import { ReplicatedState } from './replicated-state.ts'
 import { type SnapshotPart, SnapshotTracker, snapshotParts } from './snapshot.ts'
@@ -17,7 +17,7 @@ const record: fc.Arbitrary<StateRecord> = fc.oneof(
   fc.constantFrom(...ACCESS_RECORDS),
   fc.record({ kind: fc.constant('topic' as const), config: name.map((topic) => big(topic)) }),
   fc.record({ kind: fc.constant('deleteTopic' as const), topic: name }),
-  fc.record({ kind: fc.constant('group' as const), config: name.map(defaultGroupConfig) }),
+  fc.record({ kind: fc.constant('group' as const), config: name.map(defaultConsumerGroupConfig) }),
   fc.record({
     kind: fc.constant('deleteGroup' as const),
     group: name,

@@ -6,8 +6,14 @@
  * counts.
  */
 import { type AclRow, readAcl, readUser, type UserRow } from './access-rows.ts'
-import type { DataVersion, GroupConfig, TopicConfig } from './configs.ts'
-import { isCount, isObject, readDataVersion, readGroupConfig, readTopicConfig } from './configs.ts'
+import type { ConsumerGroupConfig, DataVersion, TopicConfig } from './configs.ts'
+import {
+  isCount,
+  isObject,
+  readConsumerGroupConfig,
+  readDataVersion,
+  readTopicConfig,
+} from './configs.ts'
 import type { StateContent } from './state-content.ts'
 
 export type OffsetRow = [topic: string, group: string, queueId: number, offset: number]
@@ -16,7 +22,7 @@ export type DelayRow = [level: number, offset: number]
 
 export interface SnapshotRows {
   readonly topics: TopicConfig[]
-  readonly groups: GroupConfig[]
+  readonly groups: ConsumerGroupConfig[]
   readonly offsets: OffsetRow[]
   readonly delay: DelayRow[]
   /** The next offset of each consume queue. */
@@ -148,7 +154,7 @@ export function readSnapshotPart(value: Record<string, unknown>): SnapshotPart |
 
 const READERS: Readonly<Record<keyof SnapshotRows, (row: unknown) => unknown>> = {
   topics: readTopicConfig,
-  groups: readGroupConfig,
+  groups: readConsumerGroupConfig,
   offsets: (row) => rowOf(row, ['name', 'name', 'count', 'count']),
   delay: (row) => rowOf(row, ['count', 'count']),
   queues: (row) => rowOf(row, ['name', 'count', 'count']),

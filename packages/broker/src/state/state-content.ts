@@ -1,6 +1,6 @@
 /** Everything that the replicated tables hold, as it goes into files and snapshots. */
 import type { AccessContent } from './access-tables.ts'
-import type { DataVersion, GroupConfig, TopicConfig } from './configs.ts'
+import type { ConsumerGroupConfig, DataVersion, TopicConfig } from './configs.ts'
 
 export interface StateContent extends AccessContent {
   /** Records that end here or below are in it. */
@@ -15,7 +15,7 @@ export interface StateContent extends AccessContent {
   offsetsVersion: DataVersion
   delayVersion: DataVersion
   topics: Iterable<TopicConfig>
-  groups: Iterable<GroupConfig>
+  groups: Iterable<ConsumerGroupConfig>
   offsets: Iterable<[topic: string, group: string, queueId: number, offset: number]>
   delayOffsets: Iterable<[level: number, offset: number]>
   /** The tables that the brokers before this group left are in the log. */

@@ -12,12 +12,12 @@ import { TABLES_NOTE } from '../settings/plain-log-settings.ts'
 import { type AccessContent, readAccessFile } from './access-tables.ts'
 import { formatChecksummed, verifyChecksummed } from './checksummed-json.ts'
 import {
+  type ConsumerGroupConfig,
   type DataVersion,
-  type GroupConfig,
   isCount,
   isObject,
+  readConsumerGroupConfig,
   readDataVersion,
-  readGroupConfig,
   readTopicConfig,
   type TopicConfig,
 } from './configs.ts'
@@ -168,7 +168,7 @@ export class StateFiles {
 /** What the table files hold. */
 export interface TableContent extends Versions, Omit<AccessContent, 'accessVersion'> {
   readonly topics: TopicConfig[]
-  readonly groups: GroupConfig[]
+  readonly groups: ConsumerGroupConfig[]
   readonly offsets: [topic: string, group: string, queueId: number, offset: number][]
   readonly delayOffsets: [level: number, offset: number][]
 }
@@ -187,7 +187,7 @@ export function readTables(read: (name: string) => Fields | undefined): TableCon
     offsetsVersion: readDataVersion(offsets?.dataVersion),
     delayVersion: readDataVersion(delay?.dataVersion),
     topics: readTable(TOPICS, topics?.topicConfigTable, readTopicConfig),
-    groups: readTable(GROUPS, groups?.subscriptionGroupTable, readGroupConfig),
+    groups: readTable(GROUPS, groups?.subscriptionGroupTable, readConsumerGroupConfig),
     offsets: readOffsets(offsets?.offsetTable),
     delayOffsets: readDelayOffsets(delay?.offsetTable),
     ...readAccessFile(read(USERS) ?? {}),

@@ -7,7 +7,7 @@ import { existsSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { LOG_RESETTING } from '../shared/wiring.ts'
-import { defaultGroupConfig, defaultTopicConfig } from '../state/configs.ts'
+import { defaultConsumerGroupConfig, defaultTopicConfig } from '../state/configs.ts'
 import { type QueueRow, snapshotParts } from '../state/snapshot.ts'
 import type { BrokerStore } from './broker-store.ts'
 import { drain, inDirectory, openStore, World } from './store-world-fake.ts'
@@ -63,7 +63,7 @@ function begin(world: World): void {
   for (const topic of ['Busy', 'Idle', 'Gone']) {
     world.record({ kind: 'topic', config: defaultTopicConfig(topic) })
   }
-  world.record({ kind: 'group', config: defaultGroupConfig('g') })
+  world.record({ kind: 'group', config: defaultConsumerGroupConfig('g') })
   for (let n = 0; n < 37; n++) world.send('Idle', 3, 100)
   for (let n = 0; n < 5; n++) world.send('Gone', 0, 100)
   world.record({ kind: 'offsets', entries: [['Idle', 'g', 3, 20]] })

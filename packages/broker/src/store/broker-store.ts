@@ -10,7 +10,7 @@ import { EntryPlans, MessageFilterWork, SharedSeenKeys } from '@ringledger/hot-p
 import { isNoSpace, NodeDisk } from '@ringledger/io/readers'
 import { DISPATCH_NOTE, QUEUE_LIST } from '../settings/plain-log-settings.ts'
 import { LOG_RESETTING } from '../shared/wiring.ts'
-import { isBatchTopic, storesOnce } from '../state/configs.ts'
+import { isBatchTopic, isDeduplicated } from '../state/configs.ts'
 import { DEFAULT_DELAY_LEVELS_MS } from '../state/delay-levels.ts'
 import type { DelayProgress } from '../state/delay-progress.ts'
 import type { StateRecord } from '../state/records.ts'
@@ -21,13 +21,13 @@ import type { DispatchListener } from './dispatch/dispatch-listener.ts'
 import { Dispatcher } from './dispatch/dispatcher.ts'
 import { StateKeeper } from './dispatch/state-keeper.ts'
 import { DEFAULT_INTERVALS, WriteBack } from './dispatch/write-back.ts'
-import { findLeftQueues } from './found/found-store.ts'
 import { KeyIndex } from './index/key-index.ts'
 import { LocalSeenKeys, type SeenKeys } from './index/seen-keys.ts'
-import { DamagedLogError, orWhenDamaged } from './log/log-files.ts'
+import { findLeftQueues } from './legacy/legacy-store.ts'
+import { CorruptLogError, orWhenCorrupt } from './log/log-files.ts'
 import { MessageReader } from './log/message-reader.ts'
 import { ConsumeQueues } from './queues/consume-queues.ts'
-import { FirstLook, noteUnread } from './repair/first-look.ts'
+import { LegacyLogScan, noteUnread } from './repair/legacy-log-scan.ts'
 import { QueueRepair } from './repair/queue-repair.ts'
 import { QueueScrub } from './repair/queue-scrub.ts'
 import type { BrokerStoreOptions, ResolvedStoreOptions, StoreListener } from './store-options.ts'
@@ -59,7 +59,7 @@ export class BrokerStore {
   readonly #writeBack: WriteBack
   readonly #repair: QueueRepair
   readonly #scrub: QueueScrub
-  readonly #firstLook: FirstLook | undefined
+  readonly #firstLook: LegacyLogScan | undefined
   #logStart: number
   #reportAt: number
   /** The last write found no space. */
@@ -122,7 +122,7 @@ export class BrokerStore {
     this.#repair = repair
     this.timers = new WaitingTimers({ ...options, queues, reader: this.reader, repair, log })
     // Only a replica that runs gets a corrupt entry repaired, so `duty` continues from there.
-    orWhenDamaged(undefined, () => this.#replayTo(mark))
+    orWhenCorrupt(undefined, () => this.#replayTo(mark))
     this.#writeBack = new WriteBack({
       arena,
       clock,
@@ -142,7 +142,7 @@ export class BrokerStore {
     // What a killed process left unsynced is synced later, between other work.
     if (recovered.synced === undefined) this.#writeBack.settle()
     else this.#writeBack.handOver()
-    if (!this.#unreplayed) orWhenDamaged(undefined, () => this.#keeper.takeSnapshot(mark.position))
+    if (!this.#unreplayed) orWhenCorrupt(undefined, () => this.#keeper.takeSnapshot(mark.position))
     this.#reportAt = mark.position + PROGRESS_STEP_BYTES
   }
 
@@ -254,7 +254,7 @@ export class BrokerStore {
    * group repairs. Meanwhile it goes on in memory, which is limited.
    */
   #waitForSpace(error: unknown): void {
-    if (error instanceof DamagedLogError) {
+    if (error instanceof CorruptLogError) {
       if (!this.#lacksSpace) this.#options.log?.(`dispatch waits for a repair: ${error.message}`)
       this.#lacksSpace = true
       this.#waitsForRepair = true
@@ -398,17 +398,25 @@ export class BrokerStore {
   #tellAttributes(): void {
     const { queues, state } = this
     queues.isBatchTopic = (topic) => isBatchTopic(state.topics.get(topic))
-    queues.storesOnce = (topic) => storesOnce(state.topics.get(topic))
+    queues.storesOnce = (topic) => isDeduplicated(state.topics.get(topic))
   }
 
-  #makeFirstLook(log: (line: string) => void): FirstLook | undefined {
+  #makeFirstLook(log: (line: string) => void): LegacyLogScan | undefined {
     const { plain } = this.#options.files
     if (plain === undefined) return undefined
     // In plain mode the log grows on. What comes from now on is dispatched by this store.
     const { firstPosition, endPosition } = plain
     const { rootDirectory, disk, clock } = this.#options
     const repair = this.#repair
-    return new FirstLook({ rootDirectory, disk, clock, repair, firstPosition, endPosition, log })
+    return new LegacyLogScan({
+      rootDirectory,
+      disk,
+      clock,
+      repair,
+      firstPosition,
+      endPosition,
+      log,
+    })
   }
 
   #makeKeeper(log: (line: string) => void): StateKeeper {

@@ -8,7 +8,7 @@ import { existsSync } from 'node:fs'
 import { test } from 'node:test'
 import { FakeClock, randomBetween, seededRandom } from '@ringledger/base'
 import { FakeDisk } from '@ringledger/io'
-import { defaultGroupConfig, defaultTopicConfig } from '../state/configs.ts'
+import { defaultConsumerGroupConfig, defaultTopicConfig } from '../state/configs.ts'
 import { type QueueRow, snapshotParts } from '../state/snapshot.ts'
 import type { BrokerStore } from './broker-store.ts'
 import { describeUnit, drain, openStore, World } from './store-world-fake.ts'
@@ -60,7 +60,7 @@ class Run {
     this.disk.wallMs = () => this.clock.wallMs()
     this.consumeQueueFileBytes = this.pick([200, 1400, 20_000])
     this.fills = seed % 3 === 0
-    this.world.record({ kind: 'group', config: defaultGroupConfig('g') })
+    this.world.record({ kind: 'group', config: defaultConsumerGroupConfig('g') })
   }
 
   below(limit: number): number {

@@ -5,8 +5,8 @@
  */
 import { LedgerError } from '@ringledger/base'
 import type { Checkpoint, DispatchMark } from './dispatch/checkpoint-file.ts'
-import type { FoundPart } from './found/found-store.ts'
 import type { KeyIndex } from './index/key-index.ts'
+import type { LegacyPart } from './legacy/legacy-store.ts'
 import type { ConsumeQueues } from './queues/consume-queues.ts'
 import type { EndVisitor, SavedQueues } from './queues/saved-queues.ts'
 
@@ -29,7 +29,7 @@ export interface RecoveryInput {
   eagerQueues: number
   log: (line: string) => void
   /** What another broker may have left. */
-  found: FoundPart | undefined
+  found: LegacyPart | undefined
 }
 
 /** Queues and key index have everything below `mark.position`, and nothing from there on. */

@@ -3,14 +3,14 @@ import { test } from 'node:test'
 import type { Logger } from '../log.ts'
 import { AdvertisedHost, lookUpIpv4 } from './advertised-host.ts'
 
-function host(name: string, answers: (string[] | Error)[]) {
+function host(name: string, responses: (string[] | Error)[]) {
   const lines: string[] = []
   const say = (_fields: object, line: string) => lines.push(line)
   const log = { info: say, warn: say } as unknown as Logger
   const found = new AdvertisedHost(name, '10.9.9.9', log, async () => {
-    const answer = answers.shift()!
-    if (answer instanceof Error) throw answer
-    return answer
+    const response = responses.shift()!
+    if (response instanceof Error) throw response
+    return response
   })
   return { found, lines }
 }

@@ -1,9 +1,9 @@
 /** One group of a process, as its configuration file says: its start, its failure and its end. */
 import { chmodSync, existsSync } from 'node:fs'
-import type { ChangeGroups, NodeSettings, RunningBroker } from '@ringledger/broker'
+import type { ChangeBrokerGroups, NodeSettings, RunningBroker } from '@ringledger/broker'
 import type { BrokerConfig } from '../config/broker-config.ts'
+import { withPreferredLeader } from '../config/broker-group-configs.ts'
 import { firstAddress } from '../config/environment.ts'
-import { withPreferredLeader } from '../config/group-configs.ts'
 import { sayTls } from '../config/tls/tls-config.ts'
 import type { Logger } from '../log.ts'
 import { AdvertisedHost } from './advertised-host.ts'
@@ -42,7 +42,7 @@ export class BrokerGroup {
    * `changeGroups` when an administrator asks this one for a change of the process.
    * @throws LedgerError as `startBroker` does
    */
-  async start(onWaits: () => void, changeGroups: ChangeGroups): Promise<RunningBroker> {
+  async start(onWaits: () => void, changeGroups: ChangeBrokerGroups): Promise<RunningBroker> {
     const { settings } = this.config
     keepToOwner(settings)
     const host = new AdvertisedHost(settings.brokerIP1, firstAddress(), this.#log)

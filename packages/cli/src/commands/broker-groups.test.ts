@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { LedgerError } from '@ringledger/base'
-import type { ChangeGroups, RunningBroker } from '@ringledger/broker'
+import type { ChangeBrokerGroups, RunningBroker } from '@ringledger/broker'
 import { pino } from 'pino'
-import { loadGroupConfigs } from '../config/group-configs.ts'
+import { loadBrokerGroupConfigs } from '../config/broker-group-configs.ts'
 import type { StartBroker } from './broker-group.ts'
 import { BrokerGroups } from './broker-groups.ts'
 
@@ -14,7 +14,7 @@ const MINUTE_MS = 60_000
 
 interface FakeBroker {
   readonly name: string
-  readonly change: ChangeGroups
+  readonly change: ChangeBrokerGroups
   isClosed: boolean
   preferred?: string
   fail(code?: 'CLOSED' | 'DISK_FAILED'): void
@@ -49,7 +49,7 @@ class TestProcess {
   }
 
   async start(...names: string[]): Promise<void> {
-    await this.#groups.start(loadGroupConfigs(names.map((name) => this.file(name))))
+    await this.#groups.start(loadBrokerGroupConfigs(names.map((name) => this.file(name))))
   }
 
   file(name: string, more = ''): string {
@@ -68,7 +68,7 @@ class TestProcess {
     return found
   }
 
-  #start(name: string, change: ChangeGroups): RunningBroker {
+  #start(name: string, change: ChangeBrokerGroups): RunningBroker {
     if (this.broken.has(name)) throw new LedgerError('PORT_BUSY', `${name} has no port`)
     const failed = Promise.withResolvers<never>()
     failed.promise.catch(() => {})

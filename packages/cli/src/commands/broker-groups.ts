@@ -4,10 +4,14 @@
  */
 import { resolve } from 'node:path'
 import { LedgerError } from '@ringledger/base'
-import type { GroupChange, GroupChanged, RunningBroker } from '@ringledger/broker'
+import type { BrokerGroupChange, BrokerGroupChanged, RunningBroker } from '@ringledger/broker'
 import { ResponseCode } from '@ringledger/protocol'
 import type { BrokerConfig } from '../config/broker-config.ts'
-import { loadGroupConfigs, refuseClashes, withPreferredLeader } from '../config/group-configs.ts'
+import {
+  loadBrokerGroupConfigs,
+  rejectClashes,
+  withPreferredLeader,
+} from '../config/broker-group-configs.ts'
 import type { Logger } from '../log.ts'
 import { BrokerGroup, type StartBroker } from './broker-group.ts'
 import type { Closeable } from './lifecycle.ts'
@@ -20,8 +24,8 @@ const DISK_FAILED = 74
 const FIRST_PAUSE_MS = 2_000
 const LONGEST_PAUSE_MS = 60_000
 /** RocketMQ's tools wait for five seconds. */
-const ANSWER_LIMIT_MS = 3_000
-const LAST_ANSWER_MS = 200
+const RESPONSE_LIMIT_MS = 3_000
+const LAST_RESPONSE_MS = 200
 
 export interface BrokerGroupsOptions {
   readonly log: Logger
@@ -95,7 +99,7 @@ export class BrokerGroups implements Closeable {
   }
 
   /** `asked`: the group that has to answer. */
-  async #change(change: GroupChange, asked: BrokerGroup): Promise<GroupChanged> {
+  async #change(change: BrokerGroupChange, asked: BrokerGroup): Promise<BrokerGroupChanged> {
     try {
       return change.kind === 'add' ? await this.#add(change) : await this.#remove(change, asked)
     } catch (error) {
@@ -104,10 +108,10 @@ export class BrokerGroups implements Closeable {
     }
   }
 
-  async #add({ configPath }: GroupChange & { kind: 'add' }): Promise<GroupChanged> {
+  async #add({ configPath }: BrokerGroupChange & { kind: 'add' }): Promise<BrokerGroupChanged> {
     const { log, startBroker } = this.#options
     const config = withPreferredLeader(readConfig(resolve(configPath), log))
-    refuseClashes(
+    rejectClashes(
       [config],
       [...this.#running].map((group) => group.config),
     )
@@ -127,9 +131,9 @@ export class BrokerGroups implements Closeable {
   }
 
   async #remove(
-    { clusterName, brokerName, brokerId }: GroupChange & { kind: 'remove' },
+    { clusterName, brokerName, brokerId }: BrokerGroupChange & { kind: 'remove' },
     asked: BrokerGroup,
-  ): Promise<GroupChanged> {
+  ): Promise<BrokerGroupChanged> {
     const group = [...this.#running].find(({ config: { settings } }) => {
       const isNamed =
         settings.brokerClusterName === clusterName && settings.brokerName === brokerName
@@ -144,7 +148,7 @@ export class BrokerGroups implements Closeable {
     this.#running.delete(group)
     clearTimeout(this.#pauses.get(group))
     // It can only answer while it runs.
-    if (group === asked) setTimeout(() => void this.#end(group), LAST_ANSWER_MS)
+    if (group === asked) setTimeout(() => void this.#end(group), LAST_RESPONSE_MS)
     else await soon(this.#end(group))
     return { code: ResponseCode.SUCCESS }
   }
@@ -186,7 +190,7 @@ export class BrokerGroups implements Closeable {
 /** The log has what is wrong with the file: nobody may read other files through the answer. */
 function readConfig(path: string, log: Logger): BrokerConfig {
   try {
-    const [config, another] = loadGroupConfigs([path])
+    const [config, another] = loadBrokerGroupConfigs([path])
     if (config !== undefined && another === undefined) return config
   } catch (error) {
     log.error({}, `cannot add a group: ${error instanceof Error ? error.message : String(error)}`)
@@ -198,7 +202,7 @@ function readConfig(path: string, log: Logger): BrokerConfig {
 /** A new group may wait for its members for long. @throws the error of `work` if it comes soon */
 async function soon(work: Promise<unknown>): Promise<void> {
   const limit = Promise.withResolvers<void>()
-  const timer = setTimeout(limit.resolve, ANSWER_LIMIT_MS)
+  const timer = setTimeout(limit.resolve, RESPONSE_LIMIT_MS)
   work.catch(() => {})
   await Promise.race([work, limit.promise])
   clearTimeout(timer)

@@ -2,7 +2,7 @@
 import { allowRelease, steadyHeapGrowth } from '@ringledger/base'
 import { Option } from 'commander'
 import type { BrokerConfig } from '../config/broker-config.ts'
-import { loadGroupConfigs } from '../config/group-configs.ts'
+import { loadBrokerGroupConfigs } from '../config/broker-group-configs.ts'
 import { openLog, sayRelease } from '../log.ts'
 import { BrokerGroups } from './broker-groups.ts'
 import { announce, closeOnSignals, sayFailure, tellSystemd } from './lifecycle.ts'
@@ -22,7 +22,7 @@ export async function mqbrokerMain(argv: readonly string[]): Promise<number | un
     .addOption(new Option('--proxyMode <mode>').hideHelp())
   try {
     const { configFiles, settings, print, warnings } = readArguments(command, argv)
-    const configs = loadGroupConfigs(configFiles, settings)
+    const configs = loadBrokerGroupConfigs(configFiles, settings)
     if (print !== undefined) {
       for (const [at, { effective, warnings: own }] of configs.entries()) {
         if (configs.length > 1) process.stdout.write(`# ${configs[at]?.settings.configFile}\n`)

@@ -21,18 +21,18 @@ import {
   metricsOf,
   parsePeers,
 } from '@ringledger/broker/settings'
-import { aclPlacesOf } from './access/acl-places.ts'
+import { aclPathsOf } from './access/acl-paths.ts'
 import { type ConfigEnvironment, systemEnvironment } from './environment.ts'
 import { BROKER_KEYS } from './known-keys.ts'
 import { checkJavaOptions, withoutMissingParts } from './missing-parts.ts'
-import { checkPlaces, keepFileSizes, withNewSpelling } from './old-keys.ts'
-import { asOwnMember } from './own-member.ts'
-import { placePath } from './paths.ts'
+import { checkStorePaths, keepFileSizes, withNewSpelling } from './old-keys.ts'
+import { asOwnReplica } from './own-replica.ts'
+import { resolveStorePath } from './paths.ts'
 import {
   type ConfigSource,
   originOf,
   readConfigSource,
-  refuse,
+  reject,
   sayRemarks,
   writtenEntry,
 } from './source.ts'
@@ -83,8 +83,8 @@ export function readBrokerConfig(
   const read = readSettings(brokerSchema, others, BROKER_KEYS)
   remarks.problems.push(...read.problems)
   remarks.warnings.push(...read.warnings)
-  if (remarks.problems.length > 0) refuse(source, remarks.problems)
-  const values = asOwnMember(read.values, environment)
+  if (remarks.problems.length > 0) reject(source, remarks.problems)
+  const values = asOwnReplica(read.values, environment)
   const keys = fillIn(values, environment)
   keys.namesrvAddr ||= nameServersOf(environment, remarks)
   placeStore(keys, source, environment, remarks)
@@ -98,11 +98,11 @@ export function readBrokerConfig(
     ...toSettings(keys, effective, environment),
     ...metricsOf(keys, isPortNamed),
     ...originOf(source),
-    ...aclPlacesOf(keys, environment, read.lines.get('aclEnable') ?? 0, remarks),
+    ...aclPathsOf(keys, environment, read.lines.get('aclEnable') ?? 0, remarks),
     tls,
   }
   findConflicts(values, settings, (key) => read.lines.get(key) ?? 0, remarks)
-  if (remarks.problems.length > 0) refuse(source, remarks.problems)
+  if (remarks.problems.length > 0) reject(source, remarks.problems)
   const shown = new Map([...effective, ...writtenTls(entries)])
   return { settings, warnings: sayRemarks(source, remarks.warnings), effective: shown }
 }
@@ -132,7 +132,7 @@ function placeStore(
 ): void {
   const variables = { ...environment, rocketmqHome: keys.rocketmqHome }
   const place = (key: 'storePathRootDir' | 'storePathCommitLog' | 'storePathDLedgerCommitLog') => {
-    placePath(keys, key, writtenEntry(source, key), variables, remarks)
+    resolveStorePath(keys, key, writtenEntry(source, key), variables, remarks)
   }
   const written = writtenEntry(source, 'storePathRootDir')
   if (written?.value === '') {
@@ -149,7 +149,7 @@ function placeStore(
   } else {
     place('storePathDLedgerCommitLog')
   }
-  checkPlaces(source, root, variables, remarks)
+  checkStorePaths(source, root, variables, remarks)
 }
 
 /** Reads NAMESRV_ADDR, in which the quotes of a container's configuration often remain. */

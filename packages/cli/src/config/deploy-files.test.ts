@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { parseProperties } from '@ringledger/base/internal'
-import { planGroups } from '../commands/configure/group-plan.ts'
+import { planBrokerGroups } from '../commands/configure/broker-group-plan.ts'
 import { haproxyConfig } from '../commands/configure/haproxy.ts'
 import { readBrokerConfig } from './broker-config.ts'
 import { systemEnvironment } from './environment.ts'
@@ -43,7 +43,7 @@ test('the brokers of the compose file start with its settings', () => {
 })
 
 test('the HAProxy of the compose file has the timeouts and probes that configure writes', () => {
-  const groups = planGroups([], { group: 'broker-a', loadBalancer: 'group' })
+  const groups = planBrokerGroups([], { group: 'broker-a', loadBalancer: 'group' })
   const generated = haproxyConfig(groups, ['broker-0', 'broker-1', 'broker-2'], undefined)
   const compose = readDoc('docker/haproxy.cfg')
   const lines = generated.slice(generated.indexOf('defaults')).split('\n')

@@ -61,8 +61,8 @@ test('what is unknown or malformed is refused', (context) => {
 
 test('protection that a name server does not have refuses its start', (context) => {
   const path = fileWith(context, 'listenPort=9876\nauthorizationEnabled=true\n')
-  const refused = /namesrv.conf:2: authorizationEnabled=true: RingLedger has no access control/
-  assert.throws(() => loadNameServerConfig(path, {}, environment), refused)
+  const rejected = /namesrv.conf:2: authorizationEnabled=true: RingLedger has no access control/
+  assert.throws(() => loadNameServerConfig(path, {}, environment), rejected)
 })
 
 test('a name server speaks TLS as its file says', (context) => {

@@ -12,8 +12,8 @@ import { liveSchema, type NameServerOptions, startSchema } from '@ringledger/nam
 import { type ConfigEnvironment, systemEnvironment } from './environment.ts'
 import { NAME_SERVER_KEYS } from './known-keys.ts'
 import { checkJavaOptions, withoutMissingParts } from './missing-parts.ts'
-import { placePath } from './paths.ts'
-import { originOf, readConfigSource, refuse, sayRemarks, writtenEntry } from './source.ts'
+import { resolveStorePath } from './paths.ts'
+import { originOf, readConfigSource, reject, sayRemarks, writtenEntry } from './source.ts'
 import { isTlsKey, readTlsSettings, writtenTls } from './tls/tls-config.ts'
 
 export interface NameServerConfig {
@@ -70,7 +70,7 @@ export function loadNameServerConfig(
   const keys = { ...read.values }
   keys.rocketmqHome ||= environment.variables.ROCKETMQ_HOME ?? ''
   const variables = { ...environment, rocketmqHome: keys.rocketmqHome }
-  placePath(keys, 'kvConfigPath', writtenEntry(source, 'kvConfigPath'), variables, remarks)
+  resolveStorePath(keys, 'kvConfigPath', writtenEntry(source, 'kvConfigPath'), variables, remarks)
   const { configFile, commandLineKeys } = originOf(source)
   keys.configStorePath = configFile ?? ''
   if (keys.authenticationEnabled && usersIn(keys).length === 0) {
@@ -79,7 +79,7 @@ export function loadNameServerConfig(
       'authenticationEnabled=true without a user: set innerClientAuthenticationCredentials as on the brokers'
     remarks.problems.push({ line, message })
   }
-  if (remarks.problems.length > 0) refuse(source, remarks.problems)
+  if (remarks.problems.length > 0) reject(source, remarks.problems)
   return {
     options: {
       ...toOptions(keys),

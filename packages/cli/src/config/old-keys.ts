@@ -28,7 +28,7 @@ const BELOW_ROOT: ReadonlyMap<string, string> = new Map([
   ['abortFile', 'abort'],
 ])
 
-/** Returns the entries in today's spelling, without those that `checkPlaces` reads. */
+/** Returns the entries in today's spelling, without those that `checkStorePaths` reads. */
 export function withNewSpelling(source: ConfigSource, remarks: ConfigRemarks): ConfigEntry[] {
   return source.entries.flatMap((entry) => {
     if (BELOW_ROOT.has(entry.key)) return []
@@ -43,7 +43,7 @@ export function withNewSpelling(source: ConfigSource, remarks: ConfigRemarks): C
 }
 
 /** Warns about each place that differs from the one in use. */
-export function checkPlaces(
+export function checkStorePaths(
   source: ConfigSource,
   root: string,
   variables: PathVariables,

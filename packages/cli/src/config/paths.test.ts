@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { BadValue, type ConfigRemarks } from '@ringledger/base'
-import { expandPath, type PathVariables, placePath } from './paths.ts'
+import { expandPath, type PathVariables, resolveStorePath } from './paths.ts'
 
 const variables: PathVariables = {
   variables: { HOME: '/home/op', DATA: '/data' },
@@ -57,7 +57,7 @@ test('a store that an earlier release made under a literal name stays in use', (
     const keys = { storePathRootDir: join(directory, '$HOME') }
     const written = { key: 'storePathRootDir', value: odd, line: 7 }
     const home = { ...variables, variables: { HOME: 'x' } }
-    placePath(keys, 'storePathRootDir', written, home, remarks)
+    resolveStorePath(keys, 'storePathRootDir', written, home, remarks)
     return [keys.storePathRootDir, remarks]
   }
   assert.deepEqual(place(), [join(directory, 'x'), { problems: [], warnings: [] }])

@@ -58,7 +58,7 @@ function expandPaths(text: string, variables: PathVariables): string | BadValue 
  * directory with the literal name. If there is one, it stays in use: otherwise the broker would
  * start with an empty store.
  */
-export function placePath<Key extends string>(
+export function resolveStorePath<Key extends string>(
   keys: Record<Key, string>,
   key: Key,
   written: ConfigEntry | undefined,

@@ -43,7 +43,7 @@ function readBytes(path: string): Uint8Array {
 }
 
 /** Throws all problems as one error, in the order of the file. */
-export function refuse(source: ConfigSource, problems: readonly ConfigRemark[]): never {
+export function reject(source: ConfigSource, problems: readonly ConfigRemark[]): never {
   throw new LedgerError('BAD_CONFIG', sayRemarks(source, problems).join('\n'))
 }
 

@@ -5,7 +5,7 @@
  */
 import { RequestCode } from '@ringledger/protocol'
 import type { Admin } from '../mqadmin/admin.ts'
-import { RefusedError } from '../mqadmin/errors.ts'
+import { RejectedError } from '../mqadmin/errors.ts'
 import { listedBrokers } from '../mqadmin/queries.ts'
 
 /** The page polls, and brokers enable authentication only with a restart. */
@@ -31,7 +31,7 @@ export class AnonymousAccess {
     this.#withAdmin = withAdmin
   }
 
-  /** @throws RefusedError when the visitor must sign in, AdminError when that is not known */
+  /** @throws RejectedError when the visitor must sign in, AdminError when that is not known */
   async check(commandName: string): Promise<void> {
     const verdict = await this.#current()
     // Without a broker, name servers have no topics.
@@ -76,7 +76,7 @@ async function askBroker(admin: Admin, address: string): Promise<Verdict> {
   try {
     await admin.askBroker(address, { code: RequestCode.GET_SYSTEM_TOPIC_LIST_FROM_BROKER })
   } catch (error) {
-    if (!(error instanceof RefusedError)) throw error
+    if (!(error instanceof RejectedError)) throw error
     if (error.isUnknownCaller) return { kind: 'rejected', error }
   }
   return { kind: 'accepted' }

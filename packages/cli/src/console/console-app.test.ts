@@ -179,8 +179,8 @@ test('what has not changed is not sent again, and the browser can fetch all modu
 test('visitors who ask the same at once share the answer', async (t) => {
   const { broker, get } = await started(t, [[28, () => captured('runtimeInfo')]])
   const paths = ['clusterList', 'clusterList', 'clusterList?clusterName=RaftCluster']
-  const answers = await Promise.all(paths.map((path) => get(`/api/commands/${path}`)))
-  const [first, second] = await Promise.all(answers.map((answer) => answer.text()))
+  const responses = await Promise.all(paths.map((path) => get(`/api/commands/${path}`)))
+  const [first, second] = await Promise.all(responses.map((answer) => answer.text()))
   assert.equal(second, first)
   assert.match(first, /"broker-a"/)
   assert.equal(broker.asked(28).length, 2)

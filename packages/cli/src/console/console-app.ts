@@ -14,9 +14,9 @@ import { deleteCookie, getCookie, setCookie } from 'hono/cookie'
 import { etag } from 'hono/etag'
 import { secureHeaders } from 'hono/secure-headers'
 import { Admin, type NameServers } from '../mqadmin/admin.ts'
-import { AdminError, RefusedError, UsageError } from '../mqadmin/errors.ts'
-import { runtimeInfo } from '../mqadmin/member-states.ts'
+import { AdminError, RejectedError, UsageError } from '../mqadmin/errors.ts'
 import { clusterBrokers } from '../mqadmin/queries.ts'
+import { runtimeInfo } from '../mqadmin/replica-states.ts'
 import { AnonymousAccess } from './anonymous-access.ts'
 import { findCommand, optionsOf, type Values } from './console-commands.ts'
 import { libraryFile, type PageFile, pageFile } from './page-files.ts'
@@ -78,8 +78,8 @@ function addCommands(app: Hono, settings: ConsoleSettings, signIns: SignIns): vo
   }
   app.get('/api/commands/:name', (context) => run(context, false, context.req.query()))
   app.post('/api/commands/:name', async (context) => {
-    const refusal = { error: 'this console was started with --read-only' }
-    if (settings.isReadOnly) return context.json(refusal, 403)
+    const rejection = { error: 'this console was started with --read-only' }
+    if (settings.isReadOnly) return context.json(rejection, 403)
     return await run(context, true, await context.req.json<Values>())
   })
 }
@@ -94,9 +94,9 @@ function shared(
 ): Promise<string> {
   const known = underWay.get(question)
   if (known !== undefined) return known
-  const answer = ask().finally(() => underWay.delete(question))
-  underWay.set(question, answer)
-  return answer
+  const response = ask().finally(() => underWay.delete(question))
+  underWay.set(question, response)
+  return response
 }
 
 function addSignIn(app: Hono, settings: ConsoleSettings, signIns: SignIns): void {
@@ -145,8 +145,8 @@ async function checkKeys(admin: Admin): Promise<void> {
       await runtimeInfo(admin, address)
       return
     } catch (error) {
-      if (error instanceof RefusedError && error.isUnknownCaller) throw error
-      if (error instanceof RefusedError && error.lacksRight) return
+      if (error instanceof RejectedError && error.isUnknownCaller) throw error
+      if (error instanceof RejectedError && error.lacksRight) return
       silence ??= error
     }
   }
@@ -192,7 +192,7 @@ function send(context: Context, file: PageFile | undefined): Response {
 
 /** Also what a cluster refuses is no error of this server. */
 function sayError(error: Error, context: Context): Response {
-  if (error instanceof RefusedError && error.lacksRight) {
+  if (error instanceof RejectedError && error.lacksRight) {
     // The page has a form to sign in, and says what a user may not see.
     const status = error.isUnknownCaller ? 401 : 403
     return context.json({ error: error.reason }, status)

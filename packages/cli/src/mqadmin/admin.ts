@@ -11,7 +11,13 @@ import {
   ResponseCode,
   signed,
 } from '@ringledger/protocol'
-import { AdminError, lacksRight, NoNameServerError, RefusedError, UsageError } from './errors.ts'
+import {
+  AdminError,
+  lacksPermission,
+  NoNameServerError,
+  RejectedError,
+  UsageError,
+} from './errors.ts'
 
 export const DEFAULT_NAME_SERVER = '127.0.0.1:9876'
 const DEFAULT_TIMEOUT_MS = 5_000
@@ -78,7 +84,7 @@ export class Admin {
 
   /**
    * Asks the first name server that answers.
-   * @throws AdminError when none answers, RefusedError when the request is refused.
+   * @throws AdminError when none answers, RejectedError when the request is refused.
    */
   async askNameServer(question: Question): Promise<RemotingCommand> {
     const failures: string[] = []
@@ -95,30 +101,33 @@ export class Admin {
 
   /**
    * Asks every name server; one that does not answer has no answer here.
-   * @throws AdminError when none answers, RefusedError when the request is refused.
+   * @throws AdminError when none answers, RejectedError when the request is refused.
    */
   async askNameServersOneByOne(
     question: Question,
   ): Promise<{ readonly address: string; readonly answer: RemotingCommand | undefined }[]> {
     const failures: string[] = []
-    const answers = []
+    const responses = []
     for (const address of this.#nameServers.addresses) {
       try {
-        const answer = await this.#ask(address, question)
-        answers.push({ address, answer: this.#accepted(answer, address, question, 'name server') })
+        const response = await this.#ask(address, question)
+        responses.push({
+          address,
+          answer: this.#accepted(response, address, question, 'name server'),
+        })
       } catch (error) {
         if (!(error instanceof LedgerError)) throw error
         failures.push(reasonOf(error))
-        answers.push({ address, answer: undefined })
+        responses.push({ address, answer: undefined })
       }
     }
-    if (failures.length === answers.length) throw this.#noNameServer(failures)
-    return answers
+    if (failures.length === responses.length) throw this.#noNameServer(failures)
+    return responses
   }
 
   /**
    * Asks every name server, for changes that each of them must make. @throws AdminError,
-   * RefusedError
+   * RejectedError
    */
   async askEveryNameServer(question: Question): Promise<void> {
     for (const address of this.#nameServers.addresses) {
@@ -132,19 +141,19 @@ export class Admin {
   }
 
   /**
-   * Asks a broker. @throws AdminError when it does not answer, RefusedError when it refuses the
+   * Asks a broker. @throws AdminError when it does not answer, RejectedError when it refuses the
    * request.
    */
   async askBroker(address: string, question: Question): Promise<RemotingCommand> {
-    let answer: RemotingCommand
+    let response: RemotingCommand
     try {
-      answer = await this.#ask(address, question)
+      response = await this.#ask(address, question)
     } catch (error) {
       if (!(error instanceof LedgerError)) throw error
       const hint = 'list the brokers with: mqadmin clusterList'
       throw new AdminError(`the broker at ${address} does not answer: ${reasonOf(error)}`, hint)
     }
-    return this.#accepted(answer, address, question, 'broker')
+    return this.#accepted(response, address, question, 'broker')
   }
 
   /** Of a server that was asked before; undefined in clear text. */
@@ -186,19 +195,19 @@ export class Admin {
   }
 
   #accepted(
-    answer: RemotingCommand,
+    response: RemotingCommand,
     address: string,
     question: Question,
     role: string,
   ): RemotingCommand {
-    if (answer.code === ResponseCode.SUCCESS || question.accept?.includes(answer.code)) {
-      return answer
+    if (response.code === ResponseCode.SUCCESS || question.accept?.includes(response.code)) {
+      return response
     }
-    const reason = answer.remark?.trim() || 'no reason given'
-    const name = responseName(answer.code)
-    const isUnsigned = this.#credentials === undefined && lacksRight(answer.code, reason)
-    throw new RefusedError(
-      answer.code,
+    const reason = response.remark?.trim() || 'no reason given'
+    const name = responseName(response.code)
+    const isUnsigned = this.#credentials === undefined && lacksPermission(response.code, reason)
+    throw new RejectedError(
+      response.code,
       `the ${role} at ${address} refused request ${question.code}: ${reason} (${name})`,
       reason,
       isUnsigned ? SIGN : undefined,

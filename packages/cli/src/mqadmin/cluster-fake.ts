@@ -17,8 +17,8 @@ import {
 } from '@ringledger/protocol'
 import { mqadminMain } from './main.ts'
 
-type Answer = Omit<CommandInit, 'opaque' | 'flag'>
-export type BrokerHandler = (request: RemotingCommand) => Answer
+type Response = Omit<CommandInit, 'opaque' | 'flag'>
+export type BrokerHandler = (request: RemotingCommand) => Response
 
 const HOST = '127.0.0.1'
 /** Only a test that has failed waits so long. */
@@ -28,7 +28,7 @@ const CAPTURED = JSON.parse(
 ) as Record<string, string>
 
 /** An answer recorded from a broker of Apache RocketMQ 5.4.0. */
-export function captured(name: string): Answer {
+export function captured(name: string): Response {
   const frame = CAPTURED[name]
   if (frame === undefined) throw new Error(`there is no recorded answer ${name}`)
   const { code, remark, ext, body } = decodeCommand(Buffer.from(frame, 'hex'))
@@ -50,8 +50,8 @@ export class FakeBroker {
           this.requests.push(request)
           if (isOneway(request)) return
           const { opaque } = request
-          const answer = this.#answer(request)
-          connection.outbox.write(encodeCommand({ ...answer, opaque, flag: RESPONSE_FLAG }))
+          const response = this.#response(request)
+          connection.outbox.write(encodeCommand({ ...response, opaque, flag: RESPONSE_FLAG }))
         },
       },
       { host: HOST, port: 0 },
@@ -75,7 +75,7 @@ export class FakeBroker {
     return this.requests.filter((request) => request.code === code).map(({ ext }) => ext)
   }
 
-  #answer(request: RemotingCommand): Answer {
+  #response(request: RemotingCommand): Response {
     const handler = this.handlers.get(request.code)
     if (handler !== undefined) return handler(request)
     const remark = ` request type ${request.code} not supported`
@@ -133,7 +133,7 @@ export class FakeCluster {
     const queues = { perm: 6, readQueueNums: 4, writeQueueNums: 4, topicSysFlag: 0 }
     const tables = ['SELF_TEST_TOPIC', 'TBW102', ...topics].map((topic) => [topic, queues] as const)
     const wrapper = { dataVersion: { counter: 1 }, topicConfigTable: Object.fromEntries(tables) }
-    const answer = await link.request(
+    const response = await link.request(
       {
         code: RequestCode.REGISTER_BROKER,
         ext: {
@@ -147,7 +147,7 @@ export class FakeCluster {
       },
       TIMEOUT_MS,
     )
-    if (answer.code !== ResponseCode.SUCCESS) throw new Error(answer.remark)
+    if (response.code !== ResponseCode.SUCCESS) throw new Error(response.remark)
   }
 
   async unregister(brokerName: string, brokerAddr: string): Promise<void> {

@@ -24,7 +24,7 @@ export class UsageError extends Error {
 }
 
 /** Brokers with the accounts of RocketMQ 4 name this class, with another code. */
-export function lacksRight(code: number, remark: string | undefined): boolean {
+export function lacksPermission(code: number, remark: string | undefined): boolean {
   const { NO_PERMISSION, SYSTEM_ERROR } = ResponseCode
   return code === NO_PERMISSION || (code === SYSTEM_ERROR && /AclException/.test(remark ?? ''))
 }
@@ -34,7 +34,7 @@ const UNKNOWN_CALLER =
   /username cannot be null|is not found|is disabled|not signed|signature failed|No accessKey|No acl config/i
 
 /** A server refused the request. `code` is RocketMQ's response code. */
-export class RefusedError extends AdminError {
+export class RejectedError extends AdminError {
   readonly code: number
   /** What the server said, alone. */
   readonly reason: string
@@ -47,7 +47,7 @@ export class RefusedError extends AdminError {
 
   /** The server is there, but wants a signature, or a user with other rights. */
   get lacksRight(): boolean {
-    return lacksRight(this.code, this.message)
+    return lacksPermission(this.code, this.message)
   }
 
   /** The keys are missing or wrong. Otherwise the user is known, and lacks a right. */

@@ -1,9 +1,9 @@
 /** What became of a message: for each consumer group of its topic, whether it has consumed it. */
 import type { Admin } from './admin.ts'
-import { groupConnections, groupProgress } from './groups.ts'
+import { consumerGroupConnections, consumerGroupProgress } from './consumer-groups.ts'
 import { type MessageFacts, messageFields } from './messages.ts'
-import { answeringAddress, type Broker, findRoute } from './queries.ts'
-import { groupsOfTopic } from './topic-groups.ts'
+import { type Broker, findRoute, respondingAddress } from './queries.ts'
+import { consumerGroupsOfTopic } from './topic-consumer-groups.ts'
 import { columns, type Section } from './view.ts'
 
 /** The names are those of RocketMQ's `TrackType`. */
@@ -21,10 +21,10 @@ export async function tracked(admin: Admin, message: MessageFacts): Promise<Trac
   const brokers = (await findRoute(admin, message.topic))?.brokers ?? []
   const home = brokers.find(({ addresses }) => [...addresses.values()].includes(message.storeHost))
   const broker = home ?? (brokers.length === 1 ? brokers[0] : undefined)
-  const address = broker === undefined ? undefined : answeringAddress(broker)
+  const address = broker === undefined ? undefined : respondingAddress(broker)
   if (broker === undefined || address === undefined) return { ...message, readers: [] }
   const readers: Reader[] = []
-  for (const group of await groupsOfTopic(admin, address, message.topic)) {
+  for (const group of await consumerGroupsOfTopic(admin, address, message.topic)) {
     readers.push({ group, state: await stateOf(admin, message, broker, address, group) })
   }
   return { ...message, readers }
@@ -37,8 +37,8 @@ async function stateOf(
   address: string,
   group: string,
 ): Promise<ReadState> {
-  const connections = await groupConnections(admin, [address], group)
-  const { queues } = await groupProgress(admin, [broker], group, topic)
+  const connections = await consumerGroupConnections(admin, [address], group)
+  const { queues } = await consumerGroupProgress(admin, [broker], group, topic)
   const queue = queues.find((one) => one.topic === topic && one.queueId === queueId)
   if (queue !== undefined && queue.consumerOffset > queueOffset) {
     const expressions = connections?.subscriptions.filter((one) => one.topic === topic) ?? []

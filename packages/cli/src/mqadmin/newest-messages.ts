@@ -8,7 +8,7 @@ import type { Admin } from './admin.ts'
 import type { MessageFacts } from './messages.ts'
 import { inParallel } from './parallel.ts'
 import { MESSAGES_A_PULL, pull, type ReadableQueue } from './pulls.ts'
-import { answeringAddress, routeOf } from './queries.ts'
+import { respondingAddress, routeOf } from './queries.ts'
 import { queueEntries } from './queue-keys.ts'
 
 const QUESTIONS_AT_ONCE = 16
@@ -149,11 +149,11 @@ async function queueTails(admin: Admin, topic: string, span: Span): Promise<Queu
   const { brokers } = await routeOf(admin, topic)
   const found: { place: ReadableQueue; stats: QueueStats }[] = []
   for (const broker of brokers) {
-    const address = answeringAddress(broker)
+    const address = respondingAddress(broker)
     if (address === undefined) continue
     const question = { code: RequestCode.GET_TOPIC_STATS_INFO, ext: { topic } }
-    const answer = await admin.askBroker(address, question)
-    for (const [{ queueId }, value] of queueEntries(answer.body, 'offsetTable')) {
+    const response = await admin.askBroker(address, question)
+    for (const [{ queueId }, value] of queueEntries(response.body, 'offsetTable')) {
       const { minOffset, maxOffset, lastUpdateTimestamp } = asJsonObject(value, 'a queue')
       const offsets = { minOffset: Number(minOffset), maxOffset: Number(maxOffset) }
       const stats = { ...offsets, lastMs: Number(lastUpdateTimestamp) }
@@ -176,6 +176,6 @@ async function endOffset(
   if (lastMs <= endMs) return maxOffset
   const code = RequestCode.SEARCH_OFFSET_BY_TIMESTAMP
   const ext = { topic, queueId, timestamp: endMs + 1 }
-  const answer = await admin.askBroker(address, { code, ext })
-  return Math.min(maxOffset, Math.max(minOffset, Number(answer.ext.offset)))
+  const response = await admin.askBroker(address, { code, ext })
+  return Math.min(maxOffset, Math.max(minOffset, Number(response.ext.offset)))
 }

@@ -10,12 +10,12 @@ export interface OldAccount {
   readonly accessKey: string
   readonly secretKey: string
   readonly isAdmin: boolean
-  readonly rights: readonly OldRight[]
+  readonly rights: readonly OldPermission[]
   /** Requests from there were never checked; RocketMQ 5 has nothing like it. */
   readonly openTo: readonly string[]
 }
 
-export interface OldRight {
+export interface OldPermission {
   readonly policyType: 'Custom' | 'Default'
   readonly resource: string
   readonly actions: readonly string[]
@@ -50,7 +50,7 @@ function rulesAt(path: string): ReturnType<typeof readAclFiles> {
 
 function accountOf(account: FileAccount): OldAccount {
   const { accessKey, secretKey, isAdmin, openTo, defaultTopic, defaultGroup } = account
-  const named = (type: string, permissions: FileAccount['topics']): OldRight[] =>
+  const named = (type: string, permissions: FileAccount['topics']): OldPermission[] =>
     [...permissions].map(([name, permission]) => right('Custom', `${type}:${name}`, permission))
   return {
     accessKey,
@@ -67,10 +67,10 @@ function accountOf(account: FileAccount): OldAccount {
 }
 
 function right(
-  policyType: OldRight['policyType'],
+  policyType: OldPermission['policyType'],
   resource: string,
   permission: Permission,
-): OldRight {
+): OldPermission {
   if (permission.length === 0) return { policyType, resource, actions: ['All'], decision: 'Deny' }
   const actions = permission.map((word) => ACTIONS[word])
   return { policyType, resource, actions, decision: 'Allow' }

@@ -28,7 +28,7 @@ export async function pull(
   maxMsgNums: number,
   consumerGroup: string = READER_GROUP,
 ): Promise<Pulled> {
-  const answer = await admin.askBroker(address, {
+  const response = await admin.askBroker(address, {
     code: RequestCode.PULL_MESSAGE,
     ext: {
       consumerGroup,
@@ -49,9 +49,9 @@ export async function pull(
       ResponseCode.PULL_OFFSET_MOVED,
     ],
   })
-  const found = answer.code === ResponseCode.SUCCESS
+  const found = response.code === ResponseCode.SUCCESS
   return {
-    messages: found ? readMessages(answer.body) : [],
-    next: Number(answer.ext.nextBeginOffset ?? queueOffset),
+    messages: found ? readMessages(response.body) : [],
+    next: Number(response.ext.nextBeginOffset ?? queueOffset),
   }
 }

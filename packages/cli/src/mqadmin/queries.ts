@@ -46,8 +46,8 @@ export async function clusterBrokers(admin: Admin, cluster?: string): Promise<Br
 
 /** Like `clusterBrokers`, for those who show that there is none. */
 export async function listedBrokers(admin: Admin, cluster?: string): Promise<Broker[]> {
-  const answer = await admin.askNameServer({ code: RequestCode.GET_BROKER_CLUSTER_INFO })
-  const all = readBrokers(answer.body)
+  const response = await admin.askNameServer({ code: RequestCode.GET_BROKER_CLUSTER_INFO })
+  const all = readBrokers(response.body)
   const found = all.filter((broker) => cluster === undefined || broker.cluster === cluster)
   if (found.length === 0 && cluster !== undefined) throw noCluster(cluster, all)
   return found.sort((left, right) => {
@@ -96,13 +96,13 @@ export async function findRoute(
   topic: string,
   asRegistered = true,
 ): Promise<Route | undefined> {
-  const answer = await admin.askNameServer({
+  const response = await admin.askNameServer({
     code: RequestCode.GET_ROUTEINFO_BY_TOPIC,
     ext: { topic, acceptStandardJsonOnly: true, asRegistered },
     accept: [ResponseCode.TOPIC_NOT_EXIST],
   })
-  if (answer.code === ResponseCode.TOPIC_NOT_EXIST) return undefined
-  const json = asJsonObject(parseJsonBody(answer.body), 'the route')
+  if (response.code === ResponseCode.TOPIC_NOT_EXIST) return undefined
+  const json = asJsonObject(parseJsonBody(response.body), 'the route')
   const brokers = Array.isArray(json.brokerDatas) ? json.brokerDatas.map(readBroker) : []
   const queues = Array.isArray(json.queueDatas) ? json.queueDatas.map(readQueue) : []
   brokers.sort((left, right) => compare(left.name, right.name))
@@ -150,7 +150,7 @@ export async function brokersOfGroup(admin: Admin, group: string): Promise<reado
 }
 
 /** The only group that fits. @throws AdminError when there is none, or more than one */
-export async function onlyGroup(
+export async function onlyBrokerGroup(
   admin: Admin,
   { brokerName, clusterName }: { readonly brokerName?: string; readonly clusterName?: string },
 ): Promise<Broker> {
@@ -194,14 +194,14 @@ export async function leadersOf(
  * The address of the leader, or of another broker of the group that can answer queries; undefined
  * if there is none.
  */
-export function answeringAddress(broker: Broker): string | undefined {
+export function respondingAddress(broker: Broker): string | undefined {
   const [first] = broker.addresses.values()
   return first
 }
 
 /** One such address of each broker that has any. */
-export function answeringAddresses(brokers: readonly Broker[]): string[] {
-  return brokers.map(answeringAddress).filter((address) => address !== undefined)
+export function respondingAddresses(brokers: readonly Broker[]): string[] {
+  return brokers.map(respondingAddress).filter((address) => address !== undefined)
 }
 
 /**

@@ -21,11 +21,11 @@ export type Registrations = ReadonlyMap<string, number>
 
 /** Asks the name server once. @throws LedgerError when it does not answer. */
 export async function registrations(layout: ClusterLayout): Promise<Registrations> {
-  const answer = await ask(layout, nameServerAddress(layout), {
+  const response = await ask(layout, nameServerAddress(layout), {
     code: RequestCode.GET_BROKER_CLUSTER_INFO,
     flag: 0,
   })
-  const info = parseJsonBody(answer.body) as Partial<ClusterInfo>
+  const info = parseJsonBody(response.body) as Partial<ClusterInfo>
   const groups = (layout.brokers[0]?.nodes ?? []).map(({ groupName }) => {
     return info.brokerAddrTable?.[groupName]?.brokerAddrs ?? {}
   })
@@ -88,9 +88,12 @@ async function ask(
   })
   await client.connect(address)
   try {
-    const answer = await client.request(request, REQUEST_TIMEOUT_MS)
-    if (answer.code === ResponseCode.SUCCESS) return answer
-    throw new LedgerError('BAD_REQUEST', `${address}: ${answer.remark ?? `code ${answer.code}`}`)
+    const response = await client.request(request, REQUEST_TIMEOUT_MS)
+    if (response.code === ResponseCode.SUCCESS) return response
+    throw new LedgerError(
+      'BAD_REQUEST',
+      `${address}: ${response.remark ?? `code ${response.code}`}`,
+    )
   } finally {
     client.close()
   }

@@ -8,9 +8,9 @@ import { dirname, join } from 'node:path'
 import { formatProperties } from '@ringledger/base/internal'
 import { securitySettings } from './certificates.ts'
 import {
+  type BrokerGroupReplica,
   CLUSTER_NAME,
   type ClusterLayout,
-  type GroupNode,
   HOST,
   type Member,
   markerPath,
@@ -99,7 +99,7 @@ export function storeOf(layout: ClusterLayout, { id, nodes }: Member, groupName:
 function brokerConfig(
   layout: ClusterLayout,
   broker: Member,
-  { groupName, port, groupPort }: GroupNode,
+  { groupName, port, groupPort }: BrokerGroupReplica,
   restart: string,
 ): string {
   const peers = layout.brokers.map(({ id, nodes }) => {

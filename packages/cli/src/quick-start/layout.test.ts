@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { LedgerError } from '@ringledger/base'
 import { loadBrokerConfig } from '../config/broker-config.ts'
-import { loadGroupConfigs } from '../config/group-configs.ts'
+import { loadBrokerGroupConfigs } from '../config/broker-group-configs.ts'
 import { loadNameServerConfig } from '../config/name-server-config.ts'
 import { writeConfigFiles } from './config-files.ts'
 import { layoutOf, MAX_BASE_PORT, readChoices } from './layout.ts'
@@ -53,7 +53,7 @@ test('every broker has a node of each group, and one process can run them', (con
   writeConfigFiles(layout, command)
   assert.deepEqual(readChoices(layout.directory), choices)
   for (const { id, nodes } of layout.brokers) {
-    const configs = loadGroupConfigs(nodes.map(({ configPath }) => configPath))
+    const configs = loadBrokerGroupConfigs(nodes.map(({ configPath }) => configPath))
     assert.deepEqual(
       configs.map(({ settings, warnings }) => [
         settings.brokerName,

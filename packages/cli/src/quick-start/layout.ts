@@ -56,7 +56,7 @@ export const PROXY_ID = 'proxy'
 const MARKER = 'cluster.json'
 
 /** A node of one group. A broker's process has one for each group. */
-export interface GroupNode {
+export interface BrokerGroupReplica {
   readonly groupName: string
   readonly port: number
   /** DLedger port. */
@@ -80,7 +80,7 @@ export interface Member {
   readonly logPath: string
   readonly pidPath: string
   /** Those of a broker; the first one has the ports and the file above. */
-  readonly nodes: readonly GroupNode[]
+  readonly nodes: readonly BrokerGroupReplica[]
 }
 
 export interface ClusterLayout {
@@ -116,7 +116,7 @@ export function layoutOf(directory: string, choices: Choices): ClusterLayout {
   const numbers = choices.numbers ?? Array.from({ length: nodes }, (_, number) => number)
   const plan = together ? PORTS_TOGETHER : SAMPLE_PORTS
   const root = resolve(directory)
-  const member = (id: string, port: number, own: readonly GroupNode[] = []): Member => {
+  const member = (id: string, port: number, own: readonly BrokerGroupReplica[] = []): Member => {
     const [first] = own
     const configPath = first?.configPath ?? join(root, 'namesrv.conf')
     const files = first === undefined ? [configPath] : own.map((node) => node.configPath)
@@ -134,7 +134,7 @@ export function layoutOf(directory: string, choices: Choices): ClusterLayout {
   }
   const brokers = numbers.map((index) => {
     const id = `n${index}`
-    const own = GROUP_NAMES.slice(0, groups).map((groupName, at): GroupNode => {
+    const own = GROUP_NAMES.slice(0, groups).map((groupName, at): BrokerGroupReplica => {
       const firstPort = basePort + at * plan.groupStep
       return {
         groupName,

@@ -8,7 +8,7 @@ import {
 } from '../commands/configure/configure.ts'
 import { type ConsoleOptions, consoleCommand, runConsole } from '../commands/console.ts'
 import { sayFailure } from '../commands/lifecycle.ts'
-import { add as addBroker, remove as removeBroker } from './group-verbs.ts'
+import { add as addBroker, remove as removeBroker } from './broker-group-verbs.ts'
 import {
   type Choices,
   type ClusterLayout,

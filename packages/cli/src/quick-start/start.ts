@@ -1,6 +1,6 @@
 /** Starts a cluster or one of its members, and waits until it is ready. */
 import { LedgerError } from '@ringledger/base'
-import { VIP_PORT_DISTANCE } from '../config/group-clashes.ts'
+import { VIP_PORT_DISTANCE } from '../config/broker-group-conflicts.ts'
 import { clientOptions, isSecure, makeCertificates } from './certificates.ts'
 import {
   createTryTopic,

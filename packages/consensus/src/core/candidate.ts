@@ -11,7 +11,7 @@ import { becomeFounder, foundingField, isFounding, votesNeeded, waitsToFound } f
 import { isRecovering } from './identity.ts'
 import { becomeLeader } from './leader.ts'
 import { NO_TERM, type PreVoteReply, type TimeoutNow, type VoteReply } from './messages.ts'
-import { Tally, tally, VoteAnswer } from './quorum.ts'
+import { Tally, tally, VoteResponse } from './quorum.ts'
 import type { RaftState } from './state.ts'
 import { Role } from './status.ts'
 
@@ -26,7 +26,7 @@ export function startPreVote(state: RaftState, reason: string): void {
   state.attempts++
   state.setRetryTimer()
   state.priority = state.config.random()
-  answer(state, state.config.selfId, true)
+  response(state, state.config.selfId, true)
   for (const progress of state.voters) {
     state.send({
       type: 'preVote',
@@ -111,7 +111,7 @@ export function onPreVoteReply(state: RaftState, message: PreVoteReply): void {
   // The voter granted this because it heard no leader then. The reply may have been delayed in a
   // connection since.
   if (state.now - message.askedTick >= state.config.electionTicksMin) return
-  answer(state, message.from, isGranted(message))
+  response(state, message.from, isGranted(message))
   const outcome = outcomeOf(state)
   if (outcome === Tally.won) campaign(state, false, `${state.reason}; pre-vote won`)
   if (outcome === Tally.lost) {
@@ -126,19 +126,19 @@ export function onVoteReply(state: RaftState, message: VoteReply): void {
     return
   }
   if (state.role !== Role.candidate || message.term < state.term) return
-  answer(state, message.from, isGranted(message))
+  response(state, message.from, isGranted(message))
   settle(state, `refused by ${message.from}: ${message.reason}`)
 }
 
 /** This candidate's term and vote are synced: its own vote counts now. */
 export function onOwnVoteSaved(state: RaftState): void {
   if (state.role !== Role.candidate || state.savedId < state.campaignPersistId) return
-  answer(state, state.config.selfId, true)
+  response(state, state.config.selfId, true)
   settle(state, 'refused')
 }
 
-function answer(state: RaftState, from: NodeId, granted: boolean): void {
-  state.answers.set(from, granted ? VoteAnswer.granted : VoteAnswer.refused)
+function response(state: RaftState, from: NodeId, granted: boolean): void {
+  state.answers.set(from, granted ? VoteResponse.granted : VoteResponse.refused)
 }
 
 function isGranted({ granted, learns }: PreVoteReply | VoteReply): boolean {
@@ -149,13 +149,13 @@ function outcomeOf(state: RaftState): Tally {
   return tally(state.answers.values(), state.voteCount, votesNeeded(state))
 }
 
-function settle(state: RaftState, refusal: string): void {
+function settle(state: RaftState, rejection: string): void {
   const outcome = outcomeOf(state)
   if (outcome === Tally.won) becomeLeader(state)
   if (outcome === Tally.lost) {
     state.attempts++
     state.answers.clear()
-    state.setRole(Role.follower, null, `election of term ${state.term} lost, ${refusal}`)
+    state.setRole(Role.follower, null, `election of term ${state.term} lost, ${rejection}`)
     state.setRetryTimer()
   }
 }

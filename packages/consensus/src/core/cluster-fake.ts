@@ -6,7 +6,7 @@
 import { assert, NO_IDENTITY, type Random, randomBetween, seededRandom } from '@ringledger/base'
 import { FakeDriver, type FakeEntry, type Letter } from './driver-fake.ts'
 import type { Effects } from './effects.ts'
-import type { MemberChange } from './messages.ts'
+import type { MembershipChange } from './messages.ts'
 import { Role } from './status.ts'
 
 /** The probability of each kind of trouble in one step. */
@@ -267,7 +267,7 @@ export class FakeCluster {
     const leader = leaders[randomBetween(this.random, 0, Math.max(1, leaders.length))]
     if (leader === undefined) return
     const member = leader.raft.status().members.find((one) => one.id === id)
-    const change: MemberChange =
+    const change: MembershipChange =
       member === undefined
         ? { kind: 'add', id, address: '' }
         : { kind: member.votes || this.random() < 0.1 ? 'remove' : 'promote', id }

@@ -15,7 +15,7 @@ test('the defaults are the documented ones', () => {
   assert.equal(config.preferredLeaderId, null)
 })
 
-const REFUSED: [string, Partial<RaftConfig>, RegExp][] = [
+const REJECTED: [string, Partial<RaftConfig>, RegExp][] = [
   ['an empty name', { selfId: '' }, /selfId/],
   ['itself as a peer', { peerIds: ['n0', 'n1'] }, /distinct/],
   ['a peer twice', { peerIds: ['n1', 'n1'] }, /distinct/],
@@ -32,7 +32,7 @@ const REFUSED: [string, Partial<RaftConfig>, RegExp][] = [
   ['no room for reads', { maxPendingReads: 0 }, /maxPendingReads/],
 ]
 
-for (const [name, part, reason] of REFUSED) {
+for (const [name, part, reason] of REJECTED) {
   test(`refuses ${name}`, () => {
     assert.throws(() => checkConfig({ ...GOOD, ...part }), { code: 'BAD_CONFIG', message: reason })
   })

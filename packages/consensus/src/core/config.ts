@@ -102,13 +102,13 @@ export interface CheckedConfig extends Required<Omit<RaftConfig, 'preferredLeade
   readonly preferredCheckTicks: number
 }
 
-function refuse(reason: string): never {
+function reject(reason: string): never {
   throw new LedgerError('BAD_CONFIG', `raft: ${reason}`)
 }
 
 function requireWhole(name: string, value: number, low: number): void {
   if (!Number.isSafeInteger(value) || value < low) {
-    refuse(`${name} must be a whole number of at least ${low}, not ${value}`)
+    reject(`${name} must be a whole number of at least ${low}, not ${value}`)
   }
 }
 
@@ -142,13 +142,13 @@ export function checkConfig(config: RaftConfig): CheckedConfig {
 }
 
 function requireUsable(config: CheckedConfig): void {
-  if (config.selfId === '') refuse('selfId must not be empty')
+  if (config.selfId === '') reject('selfId must not be empty')
   const members = new Set([config.selfId, ...config.peerIds])
   if (members.size !== config.peerIds.length + 1) {
-    refuse('peerIds must be distinct and must not contain selfId')
+    reject('peerIds must be distinct and must not contain selfId')
   }
-  if (config.joins && config.peerIds.length > 0) refuse('a node that joins has no peerIds yet')
-  if (!(config.tickMs > 0)) refuse(`tickMs must be positive, not ${config.tickMs}`)
+  if (config.joins && config.peerIds.length > 0) reject('a node that joins has no peerIds yet')
+  if (!(config.tickMs > 0)) reject(`tickMs must be positive, not ${config.tickMs}`)
   requireWhole('heartbeatTicks', config.heartbeatTicks, 1)
   requireWhole('quietHeartbeatTicks', config.quietHeartbeatTicks, 1)
   requireWhole('electionTicksMin', config.electionTicksMin, 2)
@@ -159,26 +159,26 @@ function requireUsable(config: CheckedConfig): void {
   requireWhole('maxInflightBytes', config.maxInflightBytes, 1)
   requireWhole('maxPendingReads', config.maxPendingReads, 1)
   requireWhole('foundingListenTicks', config.foundingListenTicks, 0)
-  if (!(config.foundingWaitTicks >= 0)) refuse('foundingWaitTicks must not be negative')
+  if (!(config.foundingWaitTicks >= 0)) reject('foundingWaitTicks must not be negative')
   if (config.electionTicksMin < 2 * config.heartbeatTicks) {
-    refuse(
+    reject(
       'electionTicksMin must be at least twice heartbeatTicks: one lost heartbeat must not start an election',
     )
   }
   if (config.electionTicksMax <= config.electionTicksMin) {
-    refuse('electionTicksMax must exceed electionTicksMin: equal timeouts split votes for ever')
+    reject('electionTicksMax must exceed electionTicksMin: equal timeouts split votes for ever')
   }
   if (config.retryTicksMax <= config.retryTicksMin) {
-    refuse('retryTicksMax must exceed retryTicksMin')
+    reject('retryTicksMax must exceed retryTicksMin')
   }
   if (config.retryTicksMax > config.electionTicksMax) {
-    refuse('retryTicksMax must not exceed electionTicksMax')
+    reject('retryTicksMax must not exceed electionTicksMax')
   }
   if (config.maxInflightBytes < config.maxBatchBytes) {
-    refuse('maxInflightBytes must hold at least one batch (maxBatchBytes)')
+    reject('maxInflightBytes must hold at least one batch (maxBatchBytes)')
   }
   if (config.joins || config.preferredLeaderId === null) return
   if (!members.has(config.preferredLeaderId)) {
-    refuse(`preferredLeaderId ${config.preferredLeaderId} is not a member`)
+    reject(`preferredLeaderId ${config.preferredLeaderId} is not a member`)
   }
 }

@@ -17,9 +17,9 @@
  * It passes disk work on, and reports it as done, in the order of the effects.
  */
 import type { ReplicaIdentity } from '@ringledger/base'
-import type { MemberLists } from '@ringledger/protocol'
+import type { Memberships } from '@ringledger/protocol'
 import type { NodeId } from './config.ts'
-import type { MemberChange, PeerMessage } from './messages.ts'
+import type { MembershipChange, PeerMessage } from './messages.ts'
 import type { Role } from './status.ts'
 
 export interface Persist {
@@ -30,7 +30,7 @@ export interface Persist {
   /**
    * Absent while the members have never changed. Save it before any entry that is written later.
    */
-  readonly lists?: MemberLists
+  readonly lists?: Memberships
 }
 
 export interface RoleChange {
@@ -57,7 +57,7 @@ export interface TransferEnded {
 }
 
 export interface ChangeEnded {
-  readonly change: MemberChange
+  readonly change: MembershipChange
   /** False: refused, or this node has stopped leading and does not know the end. */
   readonly done: boolean
   readonly reason: string

@@ -8,7 +8,7 @@ import { Standing } from '@ringledger/base'
 import { beginRecovery, endRecoveryAt, endRecoveryUnderOlderLeader } from './admission.ts'
 import { adoptGroupId, isFounding } from './founding.ts'
 import { changeIdentity, counts, isRecovering } from './identity.ts'
-import { applyLists, hasMember, takeLists } from './members.ts'
+import { applyLists, hasMember, takeLists } from './membership.ts'
 import {
   type Admit,
   type Append,
@@ -24,7 +24,7 @@ import { Role } from './status.ts'
 export function onAppend(state: RaftState, message: Append): void {
   if (isLate(state, message) || !isWellFormed(message) || !follow(state, message)) return
   if (state.truncatePosition >= 0) {
-    refuse(state, message, state.log.endPosition, NO_TERM)
+    reject(state, message, state.log.endPosition, NO_TERM)
     return
   }
   if (!prefixMatches(state, message)) return
@@ -47,7 +47,7 @@ export function onAppend(state: RaftState, message: Append): void {
 export function onInstall(state: RaftState, message: Install): void {
   if (isLate(state, message) || !follow(state, message)) return
   if (state.truncatePosition >= 0) {
-    refuse(state, message, state.log.endPosition, NO_TERM)
+    reject(state, message, state.log.endPosition, NO_TERM)
     return
   }
   if (message.firstPosition > state.commitPosition) restartLog(state, message)
@@ -75,8 +75,8 @@ export function onMembers(state: RaftState, message: Members): void {
   const saved = takeLists(state, message) ? message : state.lists
   const { firstPosition, term: listTerm } = saved.latest ?? saved.committed
   const { term, config } = state
-  const answer = { from: config.selfId, to: message.from, term, firstPosition, listTerm }
-  state.sendWhenSaved({ type: 'membersSaved', ...answer })
+  const response = { from: config.selfId, to: message.from, term, firstPosition, listTerm }
+  state.sendWhenSaved({ type: 'membersSaved', ...response })
 }
 
 /** A member says that this node is none any more. It stops campaigning, until it is added again. */
@@ -197,12 +197,12 @@ function prefixMatches(state: RaftState, message: Append): boolean {
     return false
   }
   if (prevPosition > state.log.endPosition) {
-    refuse(state, message, state.log.endPosition, NO_TERM)
+    reject(state, message, state.log.endPosition, NO_TERM)
     return false
   }
   const ownTerm = state.log.termAt(prevPosition)
   if (ownTerm === prevTerm) return true
-  refuse(state, message, state.log.spanStart(prevPosition), ownTerm)
+  reject(state, message, state.log.spanStart(prevPosition), ownTerm)
   return false
 }
 
@@ -214,7 +214,7 @@ function takeEntries(state: RaftState, message: Append): boolean {
   const conflict = state.log.findConflict(spans, from, endPosition)
   if (conflict !== undefined) {
     truncate(state, conflict.position, conflict.lastIndex)
-    if (state.role !== Role.halted) refuse(state, message, state.log.endPosition, NO_TERM)
+    if (state.role !== Role.halted) reject(state, message, state.log.endPosition, NO_TERM)
     return false
   }
   const fromPosition = state.log.endPosition
@@ -288,7 +288,7 @@ export function acknowledge(state: RaftState): void {
   reply(state, state.leaderId, true, verifiedEnd, NO_TERM, leaderRound)
 }
 
-function refuse(
+function reject(
   state: RaftState,
   message: Append | Install,
   hint: number,

@@ -31,7 +31,7 @@ export function onStalled(state: RaftState): void {
 }
 
 /** Damaged entries were replaced by intact ones. */
-export function onMended(state: RaftState, soundPosition: number): void {
+export function onRepaired(state: RaftState, soundPosition: number): void {
   if (state.healing === null) return
   state.healing = { ...state.healing, soundPosition }
   state.lastAcknowledgement.round = -1
@@ -40,9 +40,9 @@ export function onMended(state: RaftState, soundPosition: number): void {
 }
 
 /** The log was cut. Damaged entries beyond the cut no longer matter. */
-export function onCutWhileHealing(state: RaftState, position: number): void {
+export function onTruncatedWhileHealing(state: RaftState, position: number): void {
   if (position < 0 || state.healing === null || state.healing.soundPosition < position) return
-  onMended(state, Number.POSITIVE_INFINITY)
+  onRepaired(state, Number.POSITIVE_INFINITY)
 }
 
 /** Ends the healing if nothing is missing any more. */

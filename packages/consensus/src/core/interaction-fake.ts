@@ -174,7 +174,7 @@ export class Interaction {
     else if (name === 'connect') this.#connect(first, second, words[2] === 'old')
     else if (name === 'crash') this.#crash(this.#node(first))
     else if (name === 'restart') this.#restart(this.#node(first))
-    else if (name === 'damage') this.#damage(this.#node(first), Number(second))
+    else if (name === 'damage') this.#corruption(this.#node(first), Number(second))
     else if (name === 'lose') this.#lose(this.#node(first), Number(second))
     else if (name === 'trim') this.#node(first).trim(Number(second))
     else if (name === 'mend') this.#mend(this.#node(first))
@@ -318,7 +318,7 @@ export class Interaction {
     this.#turnEnds(target)
   }
 
-  #damage(node: FakeDriver, index: number): void {
+  #corruption(node: FakeDriver, index: number): void {
     node.damagedAt = node.disk[index]?.position ?? -1
     assert(node.damagedAt >= 0, 'a damaged entry was there')
   }

@@ -12,7 +12,7 @@ import { admitPeers, noteNewDisk } from './admission.ts'
 import type { NodeId } from './config.ts'
 import { commitGroupId, hasUncommittedId, leadGroup, proposeGroupId } from './founding.ts'
 import { announce, counts, hasGroupId, isSettledWith } from './identity.ts'
-import { applyLists, CONFIGURED, offerLists } from './members.ts'
+import { applyLists, CONFIGURED, offerLists } from './membership.ts'
 import { type Append, type AppendReply, type MembersSaved, NO_TERM } from './messages.ts'
 import { type Progress, ProgressState } from './progress.ts'
 import { majorityOf, majorityReached } from './quorum.ts'
@@ -153,7 +153,7 @@ function limitFor(state: RaftState, progress: Progress): number {
 }
 
 /** The peer whose answer this leader waits for; undefined if it leads that term no more. */
-function whoAnswers(state: RaftState, message: AppendReply | MembersSaved): Progress | undefined {
+function whoResponses(state: RaftState, message: AppendReply | MembersSaved): Progress | undefined {
   if (message.term > state.term) {
     state.becomeFollower(message.term, null, `${message.from} is in term ${message.term}`)
     // This log is as complete as any. The others grant their votes at once, because their own
@@ -168,7 +168,7 @@ function whoAnswers(state: RaftState, message: AppendReply | MembersSaved): Prog
 
 /** A peer has saved a list of members: it may get more entries. */
 export function onMembersSaved(state: RaftState, message: MembersSaved): void {
-  const progress = whoAnswers(state, message)
+  const progress = whoResponses(state, message)
   if (progress === undefined) return
   const { firstPosition, term } = state.list
   progress.hasAnyList = true
@@ -248,7 +248,7 @@ export function onAppended(state: RaftState, endPosition: number, lastIndex: num
 }
 
 export function onAppendReply(state: RaftState, message: AppendReply): void {
-  const progress = whoAnswers(state, message)
+  const progress = whoResponses(state, message)
   if (progress === undefined) return
   const end = state.log.endPosition
   if (message.matchPosition > end || (message.accepted && message.endPosition > end)) return
@@ -257,7 +257,7 @@ export function onAppendReply(state: RaftState, message: AppendReply): void {
   progress.diskFull = message.diskFull
   progress.ackedRound = Math.max(progress.ackedRound, message.round)
   if (message.accepted) onAccepted(state, progress, message)
-  else onRefused(state, progress, message)
+  else onRejected(state, progress, message)
   confirmReads(state)
 }
 
@@ -298,7 +298,7 @@ export function markLeftBehind(state: RaftState): void {
   }
 }
 
-function onRefused(state: RaftState, progress: Progress, message: AppendReply): void {
+function onRejected(state: RaftState, progress: Progress, message: AppendReply): void {
   if (message.round < progress.probeRound) return
   const tooShort = message.conflictTerm === NO_TERM
   // The peer's log is shorter than what the peer once acknowledged: its disk was wiped, and the old

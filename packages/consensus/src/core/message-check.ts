@@ -3,12 +3,12 @@
  * compares and adds its fields, so nothing may reach it unchecked.
  */
 import { isIdentifier, isReplicaIdentity } from '@ringledger/base'
-import { isMemberList, isMemberLists } from './member-list.ts'
+import { isMembership, isMemberships } from './membership-format.ts'
 import { type PeerMessage, VoteRefusal } from './messages.ts'
 
 type Fields = Record<string, unknown>
 
-const REFUSALS: ReadonlySet<unknown> = new Set(Object.values(VoteRefusal))
+const REJECTIONS: ReadonlySet<unknown> = new Set(Object.values(VoteRefusal))
 /** More terms than a batch of entries can contain. This limits what a broken peer can send. */
 const MAX_SPANS = 65_536
 
@@ -22,9 +22,9 @@ function isSpan(value: unknown): boolean {
   return isCount(span.term, 0) && isCount(span.firstPosition, 0) && isCount(span.firstIndex, 0)
 }
 
-function isVoteAnswer({ granted, reason, learns }: Fields): boolean {
+function isVoteResponse({ granted, reason, learns }: Fields): boolean {
   if (learns !== undefined && typeof learns !== 'boolean') return false
-  return typeof granted === 'boolean' && REFUSALS.has(reason)
+  return typeof granted === 'boolean' && REJECTIONS.has(reason)
 }
 
 const CHECKS: Record<PeerMessage['type'], (fields: Fields) => boolean> = {
@@ -38,13 +38,13 @@ const CHECKS: Record<PeerMessage['type'], (fields: Fields) => boolean> = {
     isCount(fields.askedTick, 0) &&
     (fields.founds === undefined || isIdentifier(fields.founds)),
   preVoteReply: (fields) =>
-    isCount(fields.nextTerm, 1) && isCount(fields.askedTick, 0) && isVoteAnswer(fields),
+    isCount(fields.nextTerm, 1) && isCount(fields.askedTick, 0) && isVoteResponse(fields),
   vote: (fields) =>
     isCount(fields.lastTerm, -1) &&
     isCount(fields.endPosition, 0) &&
     typeof fields.transfer === 'boolean' &&
     (fields.founds === undefined || isIdentifier(fields.founds)),
-  voteReply: isVoteAnswer,
+  voteReply: isVoteResponse,
   append: (fields) =>
     isCount(fields.prevPosition, 0) &&
     isCount(fields.prevTerm, -1) &&
@@ -66,11 +66,11 @@ const CHECKS: Record<PeerMessage['type'], (fields: Fields) => boolean> = {
     isCount(fields.firstPosition, 0) &&
     isCount(fields.firstIndex, 0) &&
     isCount(fields.round, 0) &&
-    (fields.committed === undefined || isMemberList(fields.committed)),
+    (fields.committed === undefined || isMembership(fields.committed)),
   timeoutNow: () => true,
-  members: (fields) => isMemberLists(fields) && isCount(fields.round, 0),
+  members: (fields) => isMemberships(fields) && isCount(fields.round, 0),
   membersSaved: (fields) => isCount(fields.firstPosition, -1) && isCount(fields.listTerm, -1),
-  removed: (fields) => isMemberList(fields.committed),
+  removed: (fields) => isMembership(fields.committed),
   identity: ({ identity, leads, asks }) =>
     isReplicaIdentity(identity) && typeof leads === 'boolean' && typeof asks === 'boolean',
   admit: (fields) =>

@@ -1,6 +1,6 @@
 /** Formats messages as text, for traces and debug logs. */
 import type { ReplicaIdentity } from '@ringledger/base'
-import type { MemberList } from '@ringledger/protocol'
+import type { Membership } from '@ringledger/protocol'
 import type { PeerMessage } from './messages.ts'
 
 /** The message without its sender and receiver. */
@@ -57,7 +57,7 @@ export function describeIdentity(identity: ReplicaIdentity): string {
 }
 
 /** The members with the beginning of their list. Learners stand in brackets. */
-export function describeList({ firstPosition, term, members }: MemberList): string {
+export function describeList({ firstPosition, term, members }: Membership): string {
   const names = members.map(({ id, votes }) => (votes ? id : `(${id})`))
   return `${names.join(' ')} from ${term}@${firstPosition}`
 }

@@ -3,7 +3,7 @@
  * `term` in a message between peers is always the sender's own current term.
  */
 import type { ReplicaIdentity } from '@ringledger/base'
-import type { LogTail, MemberList, MemberLists, TermSpan } from '@ringledger/protocol'
+import type { LogTail, Membership, Memberships, TermSpan } from '@ringledger/protocol'
 import type { NodeId } from './config.ts'
 
 /** The term where there is no entry. It is below every real term (Apache's terms start at 0). */
@@ -134,7 +134,7 @@ export interface Install extends Addressed {
   readonly firstIndex: number
   readonly round: number
   /** The newest committed configuration, whose entry may be among the deleted ones. */
-  readonly committed?: MemberList
+  readonly committed?: Membership
 }
 
 export interface AppendReply extends Addressed {
@@ -170,7 +170,7 @@ export interface TimeoutNow extends Addressed {
  * ones, only after it has answered that it has the list. Never sent while the members have not
  * changed.
  */
-export interface Members extends Addressed, MemberLists {
+export interface Members extends Addressed, Memberships {
   readonly type: 'members'
   readonly round: number
 }
@@ -187,7 +187,7 @@ export interface MembersSaved extends Addressed {
  */
 export interface Removed extends Addressed {
   readonly type: 'removed'
-  readonly committed: MemberList
+  readonly committed: Membership
 }
 
 /** The sender's identity has changed, or was asked for. */
@@ -224,7 +224,7 @@ export type PeerMessage =
   | Admit
 
 /** One step; a new server is added, and promoted when it has caught up. */
-export type MemberChange =
+export type MembershipChange =
   /** As a learner: it copies the log and has no vote. */
   | { readonly kind: 'add'; readonly id: NodeId; readonly address: string }
   /** The learner gets a vote. */
@@ -259,7 +259,7 @@ export type LocalMessage =
   /** Hand leadership to `target`. The `transferEnded` effect is the answer. */
   | { readonly type: 'transfer'; readonly target: NodeId }
   /** Change the members. The `changeEnded` effect is the answer. */
-  | { readonly type: 'changeMembers'; readonly change: MemberChange }
+  | { readonly type: 'changeMembers'; readonly change: MembershipChange }
   /** Ask for a linearizable read. A `reads` effect with the same id is the answer. */
   | { readonly type: 'readIndex'; readonly id: number }
   /** Retention has deleted everything before `firstPosition`, the start of a committed entry. */

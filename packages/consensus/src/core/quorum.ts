@@ -26,20 +26,20 @@ export const Tally = {
 } as const
 export type Tally = (typeof Tally)[keyof typeof Tally]
 
-export const VoteAnswer = {
+export const VoteResponse = {
   granted: 'granted',
   refused: 'refused',
 } as const
-export type VoteAnswer = (typeof VoteAnswer)[keyof typeof VoteAnswer]
+export type VoteResponse = (typeof VoteResponse)[keyof typeof VoteResponse]
 
 /** The state of an election in a group of `memberCount` after the answers so far. */
 export function tally(
-  answers: Iterable<VoteAnswer>,
+  responses: Iterable<VoteResponse>,
   memberCount: number,
   needed: number = majorityOf(memberCount),
 ): Tally {
   const counts = { granted: 0, refused: 0 }
-  for (const answer of answers) counts[answer]++
+  for (const response of responses) counts[response]++
   if (counts.granted >= needed) return Tally.won
   return memberCount - counts.refused < needed ? Tally.lost : Tally.open
 }

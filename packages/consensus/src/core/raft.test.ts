@@ -47,8 +47,8 @@ function preVoteGrant(raft: Raft): PreVoteReply {
   const asked = raft.takeEffects().send.findLast(({ type }) => type === 'preVote')
   assert.ok(asked?.type === 'preVote')
   const { term, nextTerm, askedTick } = asked
-  const answer = { type: 'preVoteReply', granted: true, reason: 'none' } as const
-  return { ...answer, from: 'n1', to: 'n0', term, nextTerm, askedTick }
+  const response = { type: 'preVoteReply', granted: true, reason: 'none' } as const
+  return { ...response, from: 'n1', to: 'n0', term, nextTerm, askedTick }
 }
 
 /** A leader whose barrier entry is appended, synced and acknowledged by n1. */

@@ -6,7 +6,7 @@
 
 import type { ReplicaIdentity } from '@ringledger/base'
 import { assert, randomBetween, unreachable } from '@ringledger/base'
-import type { HardState, MemberList } from '@ringledger/protocol'
+import type { HardState, Membership } from '@ringledger/protocol'
 import { meetPeer } from './admission.ts'
 import { describeBlock } from './blocked.ts'
 import {
@@ -30,7 +30,7 @@ import {
   onTruncated,
 } from './follower.ts'
 import { isFounding, tickFounding } from './founding.ts'
-import { onCutWhileHealing, onMended, onStalled, tryLeaveHealing } from './healing.ts'
+import { onRepaired, onStalled, onTruncatedWhileHealing, tryLeaveHealing } from './healing.ts'
 import {
   announce,
   askUnsettled,
@@ -60,7 +60,7 @@ import {
   sendPlanned,
   tickIdentities,
 } from './leader.ts'
-import { startChange } from './member-change.ts'
+import { startChange } from './membership-change.ts'
 import type {
   Append,
   Identity,
@@ -69,15 +69,15 @@ import type {
   PeerMessage,
   RecoveredLog,
 } from './messages.ts'
-import { restTicks } from './rest.ts'
+import { idleTicks } from './quiescence.ts'
 import { RaftState } from './state.ts'
 import { type RaftStatus, Role } from './status.ts'
 import {
   advanceTransfer,
-  handOverAfterFailure,
   startTransfer,
   tickPreferred,
   tickTransfer,
+  transferAfterFailure,
 } from './transfer.ts'
 import { onPreVote, onVote } from './voter.ts'
 
@@ -144,7 +144,7 @@ export class Raft {
    * nothing comes but heartbeats and their answers. 0: the next tick is needed.
    */
   get restTicks(): number {
-    return restTicks(this.#state)
+    return idleTicks(this.#state)
   }
 
   /** Leader: what a majority would have if this node's disk had everything. */
@@ -153,7 +153,7 @@ export class Raft {
   }
 
   /** The members, as this node knows them now. The same object until they change. */
-  get memberList(): MemberList {
+  get memberList(): Membership {
     return this.#state.list
   }
 
@@ -294,7 +294,7 @@ export class Raft {
         this.#onHardStateSaved(message.id)
         break
       case 'truncated':
-        onCutWhileHealing(state, state.truncatePosition)
+        onTruncatedWhileHealing(state, state.truncatePosition)
         onTruncated(state)
         break
       case 'appended':
@@ -324,7 +324,7 @@ export class Raft {
         if (state.role === Role.leader) markLeftBehind(state)
         break
       case 'mended':
-        onMended(state, message.soundPosition)
+        onRepaired(state, message.soundPosition)
         break
       case 'stalled':
         onStalled(state)
@@ -333,7 +333,7 @@ export class Raft {
         onDiskFull(state, message.full)
         break
       case 'storageFailed':
-        handOverAfterFailure(state)
+        transferAfterFailure(state)
         state.halt(message.reason)
         break
       default:

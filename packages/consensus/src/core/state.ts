@@ -14,7 +14,7 @@ import {
   Standing,
   UNKNOWN_LOSS,
 } from '@ringledger/base'
-import type { HardState, MemberList, MemberLists } from '@ringledger/protocol'
+import type { HardState, Membership, Memberships } from '@ringledger/protocol'
 import type { CheckedConfig, NodeId } from './config.ts'
 import { type Effects, noEffects } from './effects.ts'
 import { LogView } from './log-view.ts'
@@ -25,10 +25,10 @@ import {
   configuredList,
   type MemberState,
   useList,
-} from './members.ts'
-import type { Healing, MemberChange, PeerMessage, RecoveredLog } from './messages.ts'
+} from './membership.ts'
+import type { Healing, MembershipChange, PeerMessage, RecoveredLog } from './messages.ts'
 import type { Progress } from './progress.ts'
-import type { VoteAnswer } from './quorum.ts'
+import type { VoteResponse } from './quorum.ts'
 import { ReadQueue } from './read-queue.ts'
 import { Role } from './status.ts'
 
@@ -57,8 +57,8 @@ export class RaftState implements MemberState {
   readonly config: CheckedConfig
   readonly log: LogView
   // These are explained in members.ts.
-  lists: MemberLists
-  list: MemberList
+  lists: Memberships
+  list: Membership
   peers: readonly Progress[] = []
   peerIds: readonly NodeId[] = []
   voters: readonly Progress[] = []
@@ -67,7 +67,7 @@ export class RaftState implements MemberState {
   readonly everyone: Map<NodeId, Progress> = new Map()
   readonly links: Set<NodeId> = new Set()
   readonly readsLists: Map<NodeId, boolean> = new Map()
-  change: MemberChange | null = null
+  change: MembershipChange | null = null
   effects: Effects = noEffects()
 
   term: number
@@ -130,7 +130,7 @@ export class RaftState implements MemberState {
   waiting: PeerMessage[] = []
 
   /** Pre-candidate and candidate: the answers so far, including the node's own vote. */
-  readonly answers: Map<NodeId, VoteAnswer> = new Map()
+  readonly answers: Map<NodeId, VoteResponse> = new Map()
   /** Pre-candidate: a random number that decides between equal candidates. */
   priority = 0
   /** Candidate: the id of the hard state that contains its own vote. */

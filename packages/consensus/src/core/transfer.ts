@@ -13,9 +13,9 @@ import { Role } from './status.ts'
 const MAX_PREFERRED_CHECKS = 64
 
 export function startTransfer(state: RaftState, target: NodeId): void {
-  const refusal = judgeTransfer(state, target)
-  if (refusal !== '') {
-    state.effects.transferEnded = { target, done: false, reason: refusal }
+  const rejection = judgeTransfer(state, target)
+  if (rejection !== '') {
+    state.effects.transferEnded = { target, done: false, reason: rejection }
     return
   }
   state.transfer = { target, elapsedTicks: 0, campaignRequested: false }
@@ -83,7 +83,7 @@ export function tickPreferred(state: RaftState): void {
  * This node's disk has failed. Tells the peer with the most complete log to campaign, instead of
  * waiting for a timeout.
  */
-export function handOverAfterFailure(state: RaftState): void {
+export function transferAfterFailure(state: RaftState): void {
   if (state.role !== Role.leader) return
   let best: Progress | undefined
   for (const progress of state.voters) {

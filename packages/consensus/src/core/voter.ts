@@ -9,7 +9,7 @@ import { Standing } from '@ringledger/base'
 import { beginRecovery } from './admission.ts'
 import { becomeFounder, isRestoring, mayJoinRestored } from './founding.ts'
 import { isRecovering } from './identity.ts'
-import { tellRemoved } from './members.ts'
+import { tellRemoved } from './membership.ts'
 import { NO_TERM, type PreVote, type Vote, VoteRefusal } from './messages.ts'
 import type { RaftState } from './state.ts'
 import { Role } from './status.ts'
@@ -19,7 +19,7 @@ const YIELD_TICKS = 3
 
 export function onPreVote(state: RaftState, message: PreVote): void {
   tellRemoved(state, message.from)
-  if (!mayAnswer(state, message)) return
+  if (!mayResponse(state, message)) return
   const reason = judgePreVote(state, message)
   const granted = reason === VoteRefusal.none
   if (granted) {
@@ -43,7 +43,7 @@ function foundsGroup(state: RaftState, { from, founds, lastTerm }: PreVote | Vot
   return founds !== undefined || (lastTerm === NO_TERM && !state.identities.has(from))
 }
 
-function mayAnswer(state: RaftState, message: PreVote | Vote): boolean {
+function mayResponse(state: RaftState, message: PreVote | Vote): boolean {
   const { standing, groupId } = state.identity
   if (!foundsGroup(state, message)) {
     if (standing === Standing.new) beginRecovery(state)
@@ -78,7 +78,7 @@ function takesPrecedence(state: RaftState, message: PreVote): boolean {
 }
 
 export function onVote(state: RaftState, message: Vote): void {
-  if (!mayAnswer(state, message)) return
+  if (!mayResponse(state, message)) return
   if (!message.transfer && state.leaderAlive(message.from)) return
   if (message.term > state.term) {
     state.becomeFollower(message.term, null, `${message.from} campaigns in term ${message.term}`)

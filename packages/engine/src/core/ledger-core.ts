@@ -14,7 +14,7 @@ import {
   isRecovering,
   isRepairMessage,
   type LogEnd,
-  type MemberChange,
+  type MembershipChange,
   type PeerMessage,
   type PeerStatus,
   Raft,
@@ -41,18 +41,18 @@ import {
   type PeerPiece,
   type Turn,
 } from '@ringledger/network'
-import { CHANNEL_NORMAL, type MemberList } from '@ringledger/protocol'
+import { CHANNEL_NORMAL, type Membership } from '@ringledger/protocol'
 import { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { type ForeignMessage, isForeign } from '../shared/foreign-message.ts'
 import type { LedgerShared } from '../shared/log-memory.ts'
-import type { GroupView } from '../shared/member-steps.ts'
+import type { RaftGroupView } from '../shared/membership-steps.ts'
 import {
   DEFAULT_FOUNDING_WAIT_MS,
   joiningOnlyIfNew,
   type LedgerSettings,
   memberAt,
 } from '../shared/settings.ts'
-import type { LedgerHub, LedgerSurroundings } from './surroundings.ts'
+import type { LedgerHub, LedgerSurroundings } from './environment.ts'
 import { nodeTickTimer, type TickTimer } from './tick-timer.ts'
 import { Ticker } from './ticker.ts'
 
@@ -127,7 +127,7 @@ export class LedgerCore {
   /** Reads the log's files on this thread. */
   readonly files: LogFileReader
   readonly #hub: LedgerHub
-  readonly #surroundings: LedgerSurroundings
+  readonly #environment: LedgerSurroundings
   readonly #repairer: Repairer
   readonly #ioHandlers: IoEventHandlers
   readonly #timer: TickTimer
@@ -148,8 +148,8 @@ export class LedgerCore {
   #trimCommitted: CommittedBoundary = { position: 0, index: -1 }
   #onClosed: () => void = () => {}
   /** The members that the hub was told. */
-  #members: MemberList
-  readonly #changes = new Map<MemberChange, (refusal: string) => void>()
+  #members: Membership
+  readonly #changes = new Map<MembershipChange, (refusal: string) => void>()
 
   constructor(
     settings: LedgerSettings,
@@ -157,12 +157,12 @@ export class LedgerCore {
     recovered: Recovered,
     turn: Turn,
     hooks: LedgerCoreHooks,
-    surroundings: LedgerSurroundings = {},
+    environment: LedgerSurroundings = {},
   ) {
     this.#settings = joiningOnlyIfNew(settings, recovered)
-    this.#surroundings = surroundings
+    this.#environment = environment
     this.#hooks = hooks
-    this.#timer = surroundings.timer ?? nodeTickTimer()
+    this.#timer = environment.timer ?? nodeTickTimer()
     this.#ticker = new Ticker({
       tickMs: TICK_MS,
       tick: (isLast) => this.tick(isLast),
@@ -174,7 +174,7 @@ export class LedgerCore {
     this.arena.reset(recovered.tail.endPosition)
     this.arena.committed = Math.min(recovered.committedPosition, soundPositionOf(recovered.holes))
     this.#storage = new IoClient(shared.ioPort, this.arena)
-    this.files = new LogFileReader(settings.store, surroundings.disk, (position) =>
+    this.files = new LogFileReader(settings.store, environment.disk, (position) =>
       this.#storage.check(position),
     )
     this.#hub = this.#makeHub(turn)
@@ -300,7 +300,7 @@ export class LedgerCore {
    * Adds a learner, gives it a vote, or removes a member. `ended` gets the reason why not, or ''
    * once the change is committed.
    */
-  changeMembers(change: MemberChange, ended: (refusal: string) => void): void {
+  changeMembers(change: MembershipChange, ended: (refusal: string) => void): void {
     if (!this.replica.leading) {
       ended('this node does not lead')
     } else if (change.kind === 'add' && this.#hub.port === 0) {
@@ -319,7 +319,7 @@ export class LedgerCore {
   }
 
   /** The members, and on the leader how far they are. */
-  get groupView(): GroupView {
+  get groupView(): RaftGroupView {
     const { members, changing, role, peers, endPosition, leaderId } = this.replica.raft.status()
     const leads = role === Role.leader
     const progress = new Map(peers.map((peer) => [peer.id, peer]))
@@ -517,7 +517,7 @@ export class LedgerCore {
 
   #makeHub(turn: Turn): LedgerHub {
     const settings = this.#settings
-    const { makeHub } = this.#surroundings
+    const { makeHub } = this.#environment
     if (makeHub !== undefined) return makeHub(this.#hubHandlers())
     return new PeerHub<PeerMessage>(
       {
@@ -610,7 +610,7 @@ export class LedgerCore {
             : members.map((member) => member.id).filter((id) => id !== selfId),
         addresses: Object.fromEntries(addresses),
         joins: this.#settings.joins === true,
-        random: this.#surroundings.random ?? Math.random,
+        random: this.#environment.random ?? Math.random,
         tickMs: TICK_MS,
         heartbeatTicks: Math.max(1, Math.round(heartbeatIntervalMs / TICK_MS)),
         quietHeartbeatTicks: Math.max(1, Math.round(quietHeartbeatIntervalMs / TICK_MS)),

@@ -47,11 +47,11 @@ export class Ticker {
 
   /** Something happens: ticks come one by one again. */
   wake(): void {
-    const restTicks = this.#restTicks
-    if (restTicks === 0) return
+    const idleTicks = this.#restTicks
+    if (idleTicks === 0) return
     const passed = this.#options.timer.passedMs() / this.#options.tickMs
     this.#rest(0)
-    this.#makeUpFor(Math.min(Math.floor(passed), restTicks - 1))
+    this.#makeUpFor(Math.min(Math.floor(passed), idleTicks - 1))
   }
 
   readonly #onDue = (): void => {

@@ -7,7 +7,7 @@ import type { Appended, AppendedAll } from '../shared/ledger.ts'
 import { kindOf, wrongBody } from './arguments.ts'
 import { AppendError, abortError } from './ledger-errors.ts'
 
-export interface AppendAllParts {
+export interface AppendAllDependencies {
   /** Resolves when there is room for a batch. */
   ready(): Promise<void>
   /** Resolves with the place of the last one. */
@@ -19,7 +19,7 @@ const BATCH_BYTES: number = 256 * 1024
 const BATCH_ENTRIES = 2_048
 
 export async function appendAll(
-  parts: AppendAllParts,
+  parts: AppendAllDependencies,
   bodies: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
   signal: AbortSignal | undefined,
 ): Promise<AppendedAll> {
@@ -36,7 +36,7 @@ export async function appendAll(
 }
 
 class AppendRun {
-  readonly #parts: AppendAllParts
+  readonly #parts: AppendAllDependencies
   #batch: Uint8Array[] = []
   #batchBytes = 0
   #taken = 0
@@ -53,7 +53,7 @@ class AppendRun {
     this.#onStopped = resolve
   })
 
-  constructor(parts: AppendAllParts) {
+  constructor(parts: AppendAllDependencies) {
     this.#parts = parts
   }
 

@@ -37,7 +37,7 @@ export interface LogBlock {
 const BLOCK_BYTES: number = 64 * 1024
 const SMALL_BLOCK_BYTES: number = 4 * 1024
 
-export interface CommittedLogParts {
+export interface CommittedLogDependencies {
   readonly arena: LogArena
   readonly state: LedgerStateReader
   readonly store: StoreConfig
@@ -52,7 +52,7 @@ export interface CommittedLogParts {
 }
 
 export class CommittedLog {
-  readonly #parts: CommittedLogParts
+  readonly #parts: CommittedLogDependencies
   readonly #arena: LogArena
   readonly #state: LedgerStateReader
   readonly #segmentBytes: number
@@ -63,7 +63,7 @@ export class CommittedLog {
   /** The last answer of `indexBefore`. */
   #lastMatch: LogPoint = { position: -1, index: -1 }
 
-  constructor(parts: CommittedLogParts) {
+  constructor(parts: CommittedLogDependencies) {
     this.#parts = parts
     this.#arena = parts.arena
     this.#state = parts.state
@@ -151,7 +151,7 @@ export class CommittedLog {
     const whole = this.#wholeBytes(block)
     if (whole <= block.bytes.length) return block
     if (whole === 0) return undefined
-    if (from + whole > limit) throw this.#damaged(from, 'size')
+    if (from + whole > limit) throw this.#corrupt(from, 'size')
     return await this.#loadBytes(reader, whole)
   }
 
@@ -176,7 +176,7 @@ export class CommittedLog {
       if (found === 'short') return false
       const step = reader.take(found, block.view, offset)
       if (step === 'entry') return true
-      if (step !== 'blank') throw this.#damaged(reader.nextPosition, step)
+      if (step !== 'blank') throw this.#corrupt(reader.nextPosition, step)
     }
   }
 
@@ -194,7 +194,7 @@ export class CommittedLog {
     if (bytes.length < end + BLANK_HEADER_BYTES) return end + ENTRY_HEADER_BYTES
     const sizeBytes = entrySize(view, end)
     if (sizeBytes < ENTRY_HEADER_BYTES || sizeBytes > this.#segmentBytes) {
-      throw this.#damaged(block.position + end, 'size')
+      throw this.#corrupt(block.position + end, 'size')
     }
     return end + sizeBytes
   }
@@ -266,7 +266,7 @@ export class CommittedLog {
   }
 
   /** Also has the IO thread check the entry and get a good copy from another member. */
-  #damaged(position: number, reason: string): LedgerError {
+  #corrupt(position: number, reason: string): LedgerError {
     return this.#files.damaged(position, reason)
   }
 

@@ -1,6 +1,6 @@
 /** Errors of a ledger that carry more than a code. */
 import { type ErrorCode, knownAcrossCopies, LedgerError } from '@ringledger/base'
-import { Refusal } from '../shared/ledger-frames.ts'
+import { Rejection } from '../shared/ledger-frames.ts'
 
 /**
  * An entry was not acknowledged. With `mayCommit` it may be in the log nevertheless, now or later.
@@ -54,27 +54,27 @@ knownAcrossCopies(AppendError, 'AppendError')
 knownAcrossCopies(TrimmedError, 'TrimmedError')
 
 /** What a refusal of the consensus thread means for the caller, and what to do. */
-export function refusalError(refusal: number, leaderId: string | undefined): AppendError {
-  switch (refusal) {
-    case Refusal.NOT_LEADER: {
+export function rejectionError(rejection: number, leaderId: string | undefined): AppendError {
+  switch (rejection) {
+    case Rejection.NOT_LEADER: {
       const who = leaderId === undefined ? 'no leader is known yet' : `${leaderId} leads`
       return new AppendError('NOT_LEADER', `this node is not the leader: ${who}`, false, leaderId)
     }
-    case Refusal.HANDING_OVER:
+    case Rejection.HANDING_OVER:
       return new AppendError('HANDING_OVER', 'leadership is being handed over; try again', false)
-    case Refusal.TOO_LARGE:
+    case Rejection.TOO_LARGE:
       return new AppendError('TOO_LARGE', 'the entry is larger than a data file of this log', false)
-    case Refusal.DISK_FULL:
+    case Rejection.DISK_FULL:
       return new AppendError(
         'DISK_FULL',
         "the leader's disk is full: try again when it has free space",
         false,
       )
-    case Refusal.CONFLICT: {
+    case Rejection.CONFLICT: {
       const text = 'the log has gone on: it no longer ends with the expected entry'
       return new AppendError('CONFLICT', text, false)
     }
-    case Refusal.LEADERSHIP_LOST:
+    case Rejection.LEADERSHIP_LOST:
       return new AppendError(
         'LEADERSHIP_LOST',
         'leadership moved while the entry was on its way: look for it before you append it again',
@@ -84,7 +84,7 @@ export function refusalError(refusal: number, leaderId: string | undefined): App
       return new AppendError(
         'HALTED',
         'this node has left its group; status().failure says why',
-        refusal === Refusal.HALTED_LATE,
+        rejection === Rejection.HALTED_LATE,
       )
   }
 }

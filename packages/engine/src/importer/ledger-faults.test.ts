@@ -115,13 +115,13 @@ test('an entry with a flipped bit in its file is never returned', async (t) => {
   closeSync(file)
   // The entry lies before the resume mark, so the start does not check it.
   const again = await open(t, { directory, segmentBytes })
-  const damaged = { code: 'CORRUPT', message: /damaged at position \d+ \(bodyCrc\)/ }
-  await assert.rejects(again.get(victim.index), damaged)
+  const corrupt = { code: 'CORRUPT', message: /damaged at position \d+ \(bodyCrc\)/ }
+  await assert.rejects(again.get(victim.index), corrupt)
   const seen: number[] = []
   const reading = (async () => {
     for await (const { index } of again.read({ index: 1 })) seen.push(index)
   })()
-  await assert.rejects(reading, damaged)
+  await assert.rejects(reading, corrupt)
   assert.deepEqual(
     seen,
     places.slice(0, 10).map(({ index }) => index),

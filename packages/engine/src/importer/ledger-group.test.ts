@@ -45,10 +45,10 @@ test('three ledgers in one process hold the same entries', async (t) => {
   for (const other of others) {
     const follower = group.of(other)
     assert.deepEqual(await texts(follower, index), expected)
-    const refused = { code: 'NOT_LEADER', mayCommit: false, leaderId: leader.status().selfId }
-    await assert.rejects(follower.append(Buffer.from('x')), refused)
-    await assert.rejects(follower.readIndex(), refused)
-    await assert.rejects(follower.transferLeadership(), refused)
+    const rejected = { code: 'NOT_LEADER', mayCommit: false, leaderId: leader.status().selfId }
+    await assert.rejects(follower.append(Buffer.from('x')), rejected)
+    await assert.rejects(follower.readIndex(), rejected)
+    await assert.rejects(follower.transferLeadership(), rejected)
     assert.deepEqual(follower.status().peers, [])
   }
   const { peers } = leader.status()
@@ -67,9 +67,9 @@ test('a leader cut off from its majority answers no read and no append, and the 
   const [readEnd, lostEnd] = await Promise.allSettled([read, lost])
   assert.ok(readEnd?.status === 'rejected' && lostEnd?.status === 'rejected')
   assert.equal((readEnd.reason as AppendError).code, 'NOT_LEADER')
-  const refusal = lostEnd.reason as AppendError
+  const rejection = lostEnd.reason as AppendError
   // The node may have stopped leading before the append entered its log.
-  assert.equal(refusal.mayCommit, refusal.code === 'LEADERSHIP_LOST')
+  assert.equal(rejection.mayCommit, rejection.code === 'LEADERSHIP_LOST')
   const next = await group.leader(others)
   assert.notEqual(next.status().selfId, id)
   const after = await next.append(Buffer.from('after'))
@@ -192,8 +192,8 @@ test('a damaged entry is not returned to readers until another member has repair
   group.flipBit(id, victim.position + 48 + 500)
   const back = await group.start(id)
   await group.until(() => back.status().committed.index >= last)
-  const damaged = { code: 'CORRUPT', message: /bodyCrc/ }
-  await assert.rejects(back.get(victim.index), damaged)
+  const corrupt = { code: 'CORRUPT', message: /bodyCrc/ }
+  await assert.rejects(back.get(victim.index), corrupt)
   let entry: LedgerEntry | undefined
   while (entry === undefined) {
     entry = await back.get(victim.index).catch(async (error: LedgerError) => {
@@ -271,6 +271,6 @@ test('a member gets the snapshot of the leader, whole, or is told why there is n
   })
   await assert.rejects(leader.fetchSnapshot({ from: 'n9' }), { message: /not a member/ })
   const plain = await open(t)
-  const refused = plain.group.of(plain.others[0] ?? '').fetchSnapshot()
-  await assert.rejects(refused, { code: 'BAD_REQUEST', message: /without the option `snapshot`/ })
+  const rejected = plain.group.of(plain.others[0] ?? '').fetchSnapshot()
+  await assert.rejects(rejected, { code: 'BAD_REQUEST', message: /without the option `snapshot`/ })
 })

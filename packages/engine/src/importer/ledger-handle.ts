@@ -27,7 +27,7 @@ import type {
 } from '../shared/ledger.ts'
 import type { LedgerCommand, LedgerNote } from '../shared/ledger-notes.ts'
 import { type LedgerStateReader, StateWord } from '../shared/ledger-state.ts'
-import type { MemberGoal } from '../shared/member-steps.ts'
+import type { MembershipGoal } from '../shared/membership-steps.ts'
 import type { LedgerSettings } from '../shared/settings.ts'
 import { appendAll } from './append-all.ts'
 import {
@@ -42,12 +42,12 @@ import { AppendError, abortError } from './ledger-errors.ts'
 import { metricsOf } from './ledger-metrics.ts'
 import { makeStatus } from './ledger-status.ts'
 import type { LogReads } from './log-reads.ts'
-import { MemberAdmin, placeOf } from './member-admin.ts'
+import { MembershipAdmin, placeOf } from './membership-admin.ts'
 import type { RequestQueue } from './request-queue.ts'
 import { SnapshotExchange } from './snapshot-exchange.ts'
 import { appendChannel, commitChannel, type LedgerTrace, roleChannel } from './tracing.ts'
 
-export interface LedgerHandleParts {
+export interface LedgerHandleDependencies {
   readonly settings: LedgerSettings
   readonly log: (level: 'info' | 'warn' | 'error', line: string) => void
   readonly queue: RequestQueue
@@ -87,9 +87,9 @@ const CLOSE_WAIT_MS = 5_000
 const RECHECK_MS = 250
 
 export class LedgerHandle implements Ledger, AsyncDisposable {
-  readonly #parts: LedgerHandleParts
+  readonly #parts: LedgerHandleDependencies
   readonly #snapshots: SnapshotExchange
-  readonly #members: MemberAdmin
+  readonly #members: MembershipAdmin
   readonly #handlers = new Set<LedgerHandlers>()
   readonly #listening: { close(): void }
   #failure: LedgerFailure | undefined
@@ -115,7 +115,7 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
     this.#hurry = resolve
   })
 
-  constructor(parts: LedgerHandleParts) {
+  constructor(parts: LedgerHandleDependencies) {
     this.#parts = parts
     this.#snapshots = new SnapshotExchange({
       selfId: parts.settings.selfId,
@@ -123,7 +123,7 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
       leaderId: () => this.status().leaderId,
       tell: (message, bytes) => parts.send({ kind: 'tell', message, bytes }),
     })
-    this.#members = new MemberAdmin({
+    this.#members = new MembershipAdmin({
       settings: parts.settings,
       leaderId: () => this.status().leaderId,
       send: parts.send,
@@ -304,7 +304,7 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
     await this.#change({ kind: 'replace', id, by: placeOf(by) }, options)
   }
 
-  async #change(goal: MemberGoal, options: MemberOptions): Promise<void> {
+  async #change(goal: MembershipGoal, options: MemberOptions): Promise<void> {
     const wrong = wrongSignal(options.signal)
     if (wrong !== undefined) throw wrong
     this.#requireOpen()

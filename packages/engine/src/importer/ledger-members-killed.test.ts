@@ -8,7 +8,7 @@ import { type TestContext, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { freePorts } from '../core/group-fake.ts'
 import type { Ledger, LedgerMember, LedgerOptions, MemberProgress } from '../shared/ledger.ts'
-import type { MemberNote } from './member-process-fake.ts'
+import type { MembershipNote } from './member-process-fake.ts'
 import { openLedger } from './open-ledger.ts'
 
 const ENTRY = fileURLToPath(new URL('./member-process-fake.ts', import.meta.url))
@@ -115,15 +115,15 @@ function optionsOf(directory: string, member: LedgerMember, joins: boolean): Led
 }
 
 async function appendAt(child: ChildProcess, text: string): Promise<boolean> {
-  const answered = new Promise<boolean>((resolve) => {
+  const responded = new Promise<boolean>((resolve) => {
     child.once('exit', () => resolve(false))
-    child.on('message', ({ kind }: MemberNote) => {
+    child.on('message', ({ kind }: MembershipNote) => {
       if (kind === 'appended' || kind === 'refused') resolve(kind === 'appended')
     })
   })
   if (!child.connected) return false
   child.send({ kind: 'append', text }, () => {})
-  return await answered.finally(() => child.removeAllListeners('message'))
+  return await responded.finally(() => child.removeAllListeners('message'))
 }
 
 /** Calls `trouble` once, when the change waits for its new member. */

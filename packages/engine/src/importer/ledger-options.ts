@@ -47,7 +47,7 @@ const MAY_BE_NULL: ReadonlySet<string> = new Set(['number', 'function'])
 /** Refuses an option of the wrong type, and warns of names that are no options. */
 function checkTypes(options: LedgerOptions): void {
   if (typeof options !== 'object' || options === null) {
-    refuse(`openLedger takes an object such as { directory: 'data' }, not ${kindOf(options)}`)
+    reject(`openLedger takes an object such as { directory: 'data' }, not ${kindOf(options)}`)
   }
   for (const [name, value] of Object.entries(options)) {
     if (!Object.hasOwn(TYPES, name)) {
@@ -57,11 +57,11 @@ function checkTypes(options: LedgerOptions): void {
     const type = TYPES[name as keyof LedgerOptions]
     if (value === undefined || (value === null && MAY_BE_NULL.has(type))) continue
     const isRight = type === 'array' ? Array.isArray(value) : typeof value === type
-    if (!isRight) refuse(`${name} must be ${kindOfType(type)}, not ${kindOf(value)}`)
+    if (!isRight) reject(`${name} must be ${kindOfType(type)}, not ${kindOf(value)}`)
   }
   for (const member of options.members ?? []) {
     if (typeof member?.id !== 'string' || typeof member.host !== 'string') {
-      refuse("each of the members must be like { id: 'n0', host: '10.0.0.1', port: 40911 }")
+      reject("each of the members must be like { id: 'n0', host: '10.0.0.1', port: 40911 }")
     }
   }
 }
@@ -75,10 +75,10 @@ export function settingsOf(options: LedgerOptions): LedgerSettings {
   checkTypes(options)
   const { members = [], selfId = 'n0', group = 'ledger', directory } = options
   if (typeof directory !== 'string' || directory === '')
-    refuse('directory is missing: name the directory for the log')
-  if (group === '') refuse('group must not be empty')
+    reject('directory is missing: name the directory for the log')
+  if (group === '') reject('group must not be empty')
   if (!/^[A-Za-z0-9_]{1,64}$/.test(selfId)) {
-    refuse(`selfId "${selfId}" must consist of 1 to 64 letters, digits and _`)
+    reject(`selfId "${selfId}" must consist of 1 to 64 letters, digits and _`)
   }
   const self = members.find((member) => member.id === selfId)
   checkMembers(options, self !== undefined)
@@ -91,10 +91,10 @@ export function settingsOf(options: LedgerOptions): LedgerSettings {
   requireWhole('electionTimeoutMs', electionTimeoutMs, MIN_ELECTION_MS, MAX_TIME_MS)
   const arenaBytes = arenaBytesOf(options, maxEntryBytes)
   if (!(heartbeatIntervalMs >= 1) || heartbeatIntervalMs > electionTimeoutMs / 2) {
-    refuse(`heartbeatIntervalMs must be from 1 to half of electionTimeoutMs (${electionTimeoutMs})`)
+    reject(`heartbeatIntervalMs must be from 1 to half of electionTimeoutMs (${electionTimeoutMs})`)
   }
   if (options.durability !== undefined && !['sync', 'memory'].includes(options.durability)) {
-    refuse(`durability must be "sync" or "memory", not "${options.durability}"`)
+    reject(`durability must be "sync" or "memory", not "${options.durability}"`)
   }
   const { preferredLeaderId, minimumFreeBytes } = options
   const tls = options.tls && peerTlsOf(options.tls)
@@ -126,14 +126,14 @@ export function settingsOf(options: LedgerOptions): LedgerSettings {
 
 function foundingWaitMsOf(options: LedgerOptions): number {
   const waitMs = options.foundingWaitMs ?? DEFAULT_FOUNDING_WAIT_MS
-  if (!(waitMs >= 0)) refuse(`foundingWaitMs must be 0 or more, or Infinity, not ${waitMs}`)
+  if (!(waitMs >= 0)) reject(`foundingWaitMs must be 0 or more, or Infinity, not ${waitMs}`)
   return waitMs
 }
 
 function peerTlsOf({ mode, certPath, keyPath, ...more }: LedgerTls): PeerTlsSettings {
-  if (!TLS_MODES.includes(mode)) refuse(`tls.mode must be one of ${TLS_MODES.join(', ')}`)
+  if (!TLS_MODES.includes(mode)) reject(`tls.mode must be one of ${TLS_MODES.join(', ')}`)
   for (const [name, value] of Object.entries({ certPath, keyPath, ...more })) {
-    if (value !== undefined && typeof value !== 'string') refuse(`tls.${name} must be a string`)
+    if (value !== undefined && typeof value !== 'string') reject(`tls.${name} must be a string`)
   }
   const { keyPassword = '', trustCertPath = '' } = more
   const tls = { mode, certPath: certPath ?? '', keyPath: keyPath ?? '', keyPassword, trustCertPath }
@@ -147,26 +147,26 @@ function checkMembers(
 ) {
   if (members.length === 0) {
     if (options.joins === true) {
-      refuse('a node that joins a group needs `members` with at least itself, for its address')
+      reject('a node that joins a group needs `members` with at least itself, for its address')
     }
     if (preferredLeaderId !== undefined && preferredLeaderId !== (options.selfId ?? 'n0')) {
-      refuse(`preferredLeaderId "${preferredLeaderId}" is not the id of a member`)
+      reject(`preferredLeaderId "${preferredLeaderId}" is not the id of a member`)
     }
     return
   }
-  if (!isSelfMember) refuse(`selfId "${options.selfId ?? 'n0'}" is not among the members`)
+  if (!isSelfMember) reject(`selfId "${options.selfId ?? 'n0'}" is not among the members`)
   for (const { id, host, port } of members) {
     if (!/^[A-Za-z0-9_]{1,64}$/.test(id))
-      refuse(`member id "${id}" must consist of 1 to 64 letters, digits and _`)
-    if (host === '') refuse(`member ${id} has no host`)
+      reject(`member id "${id}" must consist of 1 to 64 letters, digits and _`)
+    if (host === '') reject(`member ${id} has no host`)
     requireWhole(`port of member ${id}`, port, 1, 65_535)
   }
   if (new Set(members.map(({ id }) => id)).size !== members.length) {
-    refuse('the ids of the members must differ')
+    reject('the ids of the members must differ')
   }
   if (options.joins === true) return
   if (preferredLeaderId !== undefined && !members.some(({ id }) => id === preferredLeaderId)) {
-    refuse(`preferredLeaderId "${preferredLeaderId}" is not the id of a member`)
+    reject(`preferredLeaderId "${preferredLeaderId}" is not the id of a member`)
   }
 }
 
@@ -179,9 +179,9 @@ function arenaBytesOf(options: LedgerOptions, maxEntryBytes: number): number {
 
 function requireWhole(name: string, value: number, low: number, high: number): void {
   if (Number.isSafeInteger(value) && value >= low && value <= high) return
-  refuse(`${name} must be a whole number from ${low} to ${high}, not ${value}`)
+  reject(`${name} must be a whole number from ${low} to ${high}, not ${value}`)
 }
 
-function refuse(reason: string): never {
+function reject(reason: string): never {
   throw new LedgerError('BAD_CONFIG', reason)
 }

@@ -7,7 +7,7 @@ import { type TestContext, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { freePorts } from '../core/group-fake.ts'
 import type { LedgerMember, LedgerOptions } from '../shared/ledger.ts'
-import type { MemberCommand, MemberNote } from './member-process-fake.ts'
+import type { MembershipCommand, MembershipNote } from './member-process-fake.ts'
 
 const ENTRY = fileURLToPath(new URL('./member-process-fake.ts', import.meta.url))
 
@@ -16,7 +16,7 @@ class Member {
   readonly #options: LedgerOptions
   readonly #changed: () => void
   #child: ChildProcess | undefined
-  #waiting: ((note: MemberNote) => void) | undefined
+  #waiting: ((note: MembershipNote) => void) | undefined
   leading = false
 
   constructor(options: LedgerOptions, changed: () => void) {
@@ -28,7 +28,7 @@ class Member {
   start(): void {
     const child = fork(ENTRY, [JSON.stringify(this.#options)])
     this.#child = child
-    child.on('message', (note: MemberNote) => {
+    child.on('message', (note: MembershipNote) => {
       if (note.kind === 'role') {
         this.leading = note.role === 'leader'
         this.#changed()
@@ -43,7 +43,7 @@ class Member {
     return this.#child !== undefined
   }
 
-  ask(command: MemberCommand): Promise<MemberNote> {
+  ask(command: MembershipCommand): Promise<MembershipNote> {
     return new Promise((resolve) => {
       this.#waiting = resolve
       this.#child?.send(command)
@@ -57,7 +57,7 @@ class Member {
     this.leading = false
     const ended = new Promise<number | null>((resolve) => child.once('exit', resolve))
     if (how === 'kill') child.kill('SIGKILL')
-    else child.send({ kind: 'close' } satisfies MemberCommand)
+    else child.send({ kind: 'close' } satisfies MembershipCommand)
     return await ended
   }
 }

@@ -7,11 +7,11 @@ import {
   ROLES,
   StateWord,
 } from '../shared/ledger-state.ts'
-import type { KnownMembers } from './member-admin.ts'
+import type { KnownReplicas } from './membership-admin.ts'
 
 export interface StatusParts {
   readonly selfId: string
-  readonly members: KnownMembers
+  readonly members: KnownReplicas
   readonly state: LedgerStateReader
   readonly durablePosition: number
   readonly failure: LedgerFailure | undefined

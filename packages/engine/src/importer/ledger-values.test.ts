@@ -34,8 +34,8 @@ test('strings and codecs of the program are encodings, too; others are refused',
   await using lengths = await openLedger({ directory, valueEncoding: codec })
   await lengths.append(7)
   assert.deepEqual(await valuesOf(lengths.read({ index: 0 })), [7])
-  const refused = openLedger({ directory, valueEncoding: 'xml' as 'utf8' })
-  await assert.rejects(refused, { code: 'BAD_CONFIG', message: /'utf8', 'json' or/ })
+  const rejected = openLedger({ directory, valueEncoding: 'xml' as 'utf8' })
+  await assert.rejects(rejected, { code: 'BAD_CONFIG', message: /'utf8', 'json' or/ })
 })
 
 test('metrics read the present figures', async () => {

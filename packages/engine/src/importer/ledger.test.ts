@@ -129,11 +129,11 @@ test('an entry or batch that is too large is refused before anything is written'
   const ledger = await openOne(t, { maxEntryBytes: 4096 })
   const longest = await ledger.append(Buffer.alloc(4096 - 48))
   assert.equal(longest.index, 1)
-  const refused = { name: 'LedgerError', code: 'TOO_LARGE', mayCommit: false }
-  await assert.rejects(ledger.append(Buffer.alloc(4096 - 47)), refused)
-  await assert.rejects(ledger.appendBatch([Buffer.alloc(1), Buffer.alloc(4096)]), refused)
+  const rejected = { name: 'LedgerError', code: 'TOO_LARGE', mayCommit: false }
+  await assert.rejects(ledger.append(Buffer.alloc(4096 - 47)), rejected)
+  await assert.rejects(ledger.appendBatch([Buffer.alloc(1), Buffer.alloc(4096)]), rejected)
   const many = Array.from({ length: 20_000 }, () => new Uint8Array(0))
-  await assert.rejects(ledger.appendBatch(many), refused)
+  await assert.rejects(ledger.appendBatch(many), rejected)
   assert.equal(ledger.status().end.index, 1)
 })
 

@@ -7,12 +7,12 @@ import type { LedgerOptions, LogPoint } from '../shared/ledger.ts'
 import type { AppendError } from './ledger-errors.ts'
 import { openLedger } from './open-ledger.ts'
 
-export type MemberCommand =
+export type MembershipCommand =
   | { readonly kind: 'append'; readonly text: string }
   | { readonly kind: 'texts' }
   | { readonly kind: 'close' }
 
-export type MemberNote =
+export type MembershipNote =
   | { readonly kind: 'open' }
   | { readonly kind: 'role'; readonly role: string; readonly leaderId: string | undefined }
   | { readonly kind: 'appended'; readonly index: number }
@@ -22,14 +22,14 @@ export type MemberNote =
 const [text] = process.argv.slice(2)
 assert(text !== undefined, 'a member gets its options as JSON')
 const ledger = await openLedger(JSON.parse(text) as LedgerOptions)
-const tell = (note: MemberNote): void => {
+const tell = (note: MembershipNote): void => {
   process.send?.(note)
 }
 tell({ kind: 'open' })
 ledger.subscribe({ onRole: ({ role, leaderId }) => tell({ kind: 'role', role, leaderId }) })
-process.on('message', (command: MemberCommand) => void carryOut(command))
+process.on('message', (command: MembershipCommand) => void carryOut(command))
 
-async function carryOut(command: MemberCommand): Promise<void> {
+async function carryOut(command: MembershipCommand): Promise<void> {
   if (command.kind === 'close') {
     await ledger.close()
     process.disconnect?.()

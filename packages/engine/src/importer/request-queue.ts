@@ -8,19 +8,19 @@ import { assert } from '@ringledger/base'
 import type { Doorbell, SpscRing } from 'sharedarraybuffer-ringbuffer'
 import type { Appended, LogPoint } from '../shared/ledger.ts'
 import {
-  AnswerFrame,
   APPENDED_HEAD_BYTES,
-  answerBytes,
   MAX_BATCH_ENTRIES,
   MAX_TOKENS,
-  OPEN_ANSWER_BYTES,
+  OPEN_RESPONSE_BYTES,
   REQUEST_HEAD_BYTES,
   RequestFrame,
+  ResponseFrame,
   requestHeadBytes,
+  responseBytes,
 } from '../shared/ledger-frames.ts'
-import { AppendError, abortError, refusalError } from './ledger-errors.ts'
+import { AppendError, abortError, rejectionError } from './ledger-errors.ts'
 
-export interface RequestQueueParts {
+export interface RequestQueueDependencies {
   readonly requests: SpscRing
   readonly answers: SpscRing
   readonly coreBell: Doorbell
@@ -58,7 +58,7 @@ interface Waiting {
 }
 
 export class RequestQueue {
-  readonly #parts: RequestQueueParts
+  readonly #parts: RequestQueueDependencies
   readonly #open: (Request | undefined)[] = []
   readonly #freeTokens: number[] = []
   #openBytes = 0
@@ -74,7 +74,7 @@ export class RequestQueue {
   #lettingOn = false
   /** Set once new requests are refused: makes the error for them. */
   #ended: ((mayCommit: boolean) => AppendError) | undefined
-  readonly #onAnswer = (type: number, offset: number): void => this.#settle(type, offset)
+  readonly #onResponse = (type: number, offset: number): void => this.#settle(type, offset)
   /** The member of each number in answers. */
   memberIds: readonly string[]
   readonly #flush = (): void => {
@@ -82,7 +82,7 @@ export class RequestQueue {
     if (this.#parts.requests.publish()) this.#parts.coreBell.ring()
   }
 
-  constructor(parts: RequestQueueParts) {
+  constructor(parts: RequestQueueDependencies) {
     this.#parts = parts
     this.memberIds = parts.memberIds
   }
@@ -157,7 +157,7 @@ export class RequestQueue {
 
   /** Settles answered requests, then sends those that waited for room. */
   drain(): void {
-    this.#parts.answers.drain(this.#onAnswer)
+    this.#parts.answers.drain(this.#onResponse)
     this.#pump()
     if (this.#roomWaits.length > 0 && !this.#lettingOn) void this.#letOn()
     if (this.#openAppends === 0 && this.#waitingCount === 0) this.#wakeSettled()
@@ -251,8 +251,8 @@ export class RequestQueue {
   #put(request: Request): boolean {
     const { requests } = this.#parts
     const { bodies, type } = request
-    const cost = answerBytes(bodies.length)
-    if (this.#openBytes + cost > OPEN_ANSWER_BYTES) return false
+    const cost = responseBytes(bodies.length)
+    if (this.#openBytes + cost > OPEN_RESPONSE_BYTES) return false
     const token = this.#freeTokens.pop() ?? this.#open.length
     if (token >= MAX_TOKENS) return false
     const headBytes = requestHeadBytes(type)
@@ -336,17 +336,17 @@ export class RequestQueue {
     this.#open[token] = undefined
     this.#freeTokens.push(token)
     if (isAppend(request)) this.#openAppends -= 1
-    this.#openBytes -= answerBytes(request.count)
-    if (type === AnswerFrame.REFUSED) {
+    this.#openBytes -= responseBytes(request.count)
+    if (type === ResponseFrame.REFUSED) {
       const leader = this.memberIds[view.getInt32(offset + 8, true)]
-      this.#reject(request, refusalError(view.getInt32(offset + 4, true), leader))
-    } else if (type === AnswerFrame.CONFIRMED) {
+      this.#reject(request, rejectionError(view.getInt32(offset + 4, true), leader))
+    } else if (type === ResponseFrame.CONFIRMED) {
       this.#resolve(request, {
         index: view.getFloat64(offset + 8, true),
         position: view.getFloat64(offset + 16, true),
       })
     } else {
-      assert(type === AnswerFrame.APPENDED, 'answers are of the known types')
+      assert(type === ResponseFrame.APPENDED, 'answers are of the known types')
       this.#resolve(request, this.#appended(request, offset))
     }
   }

@@ -26,7 +26,7 @@ interface Part extends ForeignMessage {
   readonly isGone?: boolean
 }
 
-export interface SnapshotExchangeParts {
+export interface SnapshotExchangeDependencies {
   readonly selfId: string
   /** The program's newest snapshot. */
   readonly snapshot: (() => Uint8Array | Promise<Uint8Array>) | undefined
@@ -50,7 +50,7 @@ const GONE = 'the snapshot is no longer held, after a restart or a later fetch: 
 const NOTHING = new Uint8Array(0)
 
 export class SnapshotExchange {
-  readonly #parts: SnapshotExchangeParts
+  readonly #parts: SnapshotExchangeDependencies
   readonly #waiting = new Map<number, (arrived: Arrived) => void>()
   readonly #given = new Map<string, { readonly id: number; readonly bytes: Promise<Uint8Array> }>()
   /** Members with a fetch in progress. A second fetch would displace the snapshot of the first. */
@@ -58,7 +58,7 @@ export class SnapshotExchange {
   readonly #ended = new AbortController()
   #lastId = Date.now()
 
-  constructor(parts: SnapshotExchangeParts) {
+  constructor(parts: SnapshotExchangeDependencies) {
     this.#parts = parts
   }
 
@@ -91,7 +91,7 @@ export class SnapshotExchange {
   onMessage(message: ForeignMessage, bytes: Uint8Array): void {
     const { id, offset } = message as Partial<Part>
     if (!isCount(id) || !isCount(offset)) return
-    if (message.type === 'memberSnapshotAsk') void this.#answer(message as Ask)
+    if (message.type === 'memberSnapshotAsk') void this.#response(message as Ask)
     else this.#waiting.get(id as number)?.({ part: message as Part, bytes })
   }
 
@@ -143,7 +143,7 @@ export class SnapshotExchange {
     return await arrived.finally(() => this.#waiting.delete(id))
   }
 
-  async #answer({ from, id, offset }: Ask): Promise<void> {
+  async #response({ from, id, offset }: Ask): Promise<void> {
     const { selfId, snapshot, tell } = this.#parts
     const head = {
       type: 'memberSnapshotPart',

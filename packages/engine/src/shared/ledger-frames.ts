@@ -1,7 +1,7 @@
 /**
  * Frames and sizes of the two rings between a ledger's importer and its consensus thread. All
  * numbers are little endian. Invariant: answers always have room, because an importer never has
- * requests under way whose answers need more than {@link OPEN_ANSWER_BYTES}.
+ * requests under way whose answers need more than {@link OPEN_RESPONSE_BYTES}.
  *
  * ```
  * APPEND     0 i32 token    4 i32 0        8 the body
@@ -21,7 +21,7 @@
 import { Doorbell, SpscRing } from 'sharedarraybuffer-ringbuffer'
 
 export const RequestFrame = { APPEND: 1, BATCH: 2, READ: 3, CATCH_UP: 4, IF_LAST: 5 } as const
-export const AnswerFrame = { APPENDED: 1, REFUSED: 2, CONFIRMED: 3 } as const
+export const ResponseFrame = { APPENDED: 1, REFUSED: 2, CONFIRMED: 3 } as const
 
 export const REQUEST_HEAD_BYTES = 8
 /** Of an append, which may have a condition. */
@@ -30,11 +30,11 @@ export function requestHeadBytes(type: number): number {
 }
 
 export const APPENDED_HEAD_BYTES = 24
-export const REFUSED_BYTES = 12
+export const REJECTED_BYTES = 12
 export const CONFIRMED_BYTES = 24
 
 /** Why the consensus thread refused a request. */
-export const Refusal = {
+export const Rejection = {
   NOT_LEADER: 1,
   HANDING_OVER: 2,
   TOO_LARGE: 3,
@@ -46,14 +46,14 @@ export const Refusal = {
   /** The log's last entry is not the expected one. */
   CONFLICT: 8,
 } as const
-export type Refusal = (typeof Refusal)[keyof typeof Refusal]
+export type Rejection = (typeof Rejection)[keyof typeof Rejection]
 
-const ANSWER_RING_BYTES = 2 * 1024 * 1024
+const RESPONSE_RING_BYTES = 2 * 1024 * 1024
 /**
  * A quarter of the ring. Frames that were read but not released yet, and the unused gap at the
  * ring's end, may each take another quarter.
  */
-export const OPEN_ANSWER_BYTES: number = ANSWER_RING_BYTES / 4
+export const OPEN_RESPONSE_BYTES: number = RESPONSE_RING_BYTES / 4
 /** Bounds the answer to a batch, which must be small compared with the ring. */
 export const MAX_BATCH_ENTRIES = 16_384
 export const MAX_TOKENS = 65_536
@@ -73,12 +73,12 @@ export function allocateRings(maxEntryBytes: number): LedgerRings {
   while (requestBytes / 2 < maxEntryBytes + 64) requestBytes *= 2
   return {
     requests: SpscRing.allocate(requestBytes),
-    answers: SpscRing.allocate(ANSWER_RING_BYTES),
+    answers: SpscRing.allocate(RESPONSE_RING_BYTES),
     bell: Doorbell.allocate(),
   }
 }
 
 /** The most bytes that the answer to an append of `count` entries takes in the ring. */
-export function answerBytes(count: number): number {
+export function responseBytes(count: number): number {
   return FRAME_HEAD_BYTES + APPENDED_HEAD_BYTES + 8 * count
 }

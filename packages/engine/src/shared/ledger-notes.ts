@@ -1,11 +1,11 @@
 /** The rare messages between a ledger's threads, sent with `postMessage`: plain data only. */
-import type { MemberChange } from '@ringledger/consensus'
+import type { MembershipChange } from '@ringledger/consensus'
 import type { Recovered } from '@ringledger/io'
 import type { ForeignMessage } from './foreign-message.ts'
 import type { LedgerRings } from './ledger-frames.ts'
 import type { LedgerStateShared } from './ledger-state.ts'
 import type { LedgerShared } from './log-memory.ts'
-import type { GroupView } from './member-steps.ts'
+import type { RaftGroupView } from './membership-steps.ts'
 import type { LedgerSettings } from './settings.ts'
 
 export interface LedgerWorkerData {
@@ -29,10 +29,10 @@ export type LedgerNote =
   | { kind: 'closed' }
   | { kind: 'standing'; groupId: string; blocked: string }
   /** `names` has the member of each number in shared memory. */
-  | { kind: 'members'; names: readonly string[]; view: GroupView }
+  | { kind: 'members'; names: readonly string[]; view: RaftGroupView }
   /** `refusal` is empty once the change is committed. */
   | { kind: 'membersChanged'; id: number; refusal: string }
-  | { kind: 'groupView'; id: number; view: GroupView }
+  | { kind: 'groupView'; id: number; view: RaftGroupView }
   /** Another member's importer says something. */
   | { kind: 'told'; message: ForeignMessage; bytes: Uint8Array }
   | { kind: 'log'; level: 'info' | 'warn' | 'error'; line: string }
@@ -41,7 +41,7 @@ export type LedgerNote =
 export type LedgerCommand =
   | { kind: 'transfer'; targetId: string | undefined }
   | { kind: 'trim'; throughIndex: number }
-  | { kind: 'changeMembers'; id: number; change: MemberChange }
+  | { kind: 'changeMembers'; id: number; change: MembershipChange }
   | { kind: 'groupView'; id: number }
   /** A read found damage at `position`. */
   | { kind: 'check'; position: number }

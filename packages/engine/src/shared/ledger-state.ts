@@ -18,7 +18,7 @@ const NOTES_TAKEN_FLAG = 3
 const FLAGS = 4
 
 /** The most members that are shown: lists of members are shorter. */
-export const MAX_SHOWN_MEMBERS = 64
+export const MAX_SHOWN_REPLICAS = 64
 
 /** What `StateWord.role` says: a name's place in the list is its number. */
 export const ROLES: readonly LedgerRole[] = ['follower', 'candidate', 'leader', 'halted']
@@ -39,7 +39,7 @@ export const StateWord = {
   firstPosition: 5,
   role: 6,
   term: 7,
-  /** The leader's number (`MemberNumbers`); -1 while unknown. */
+  /** The leader's number (`ReplicaNumbers`); -1 while unknown. */
   leader: 8,
   serving: 9,
   diskFull: 10,
@@ -63,7 +63,7 @@ export interface LedgerStateShared {
 }
 
 /** There is room for members that are added later, but only words of known ones are copied. */
-const RECORD_WORDS: number = FIXED_WORDS + PEER_WORDS * MAX_SHOWN_MEMBERS
+const RECORD_WORDS: number = FIXED_WORDS + PEER_WORDS * MAX_SHOWN_REPLICAS
 
 export function allocateLedgerState(): LedgerStateShared {
   return {

@@ -21,7 +21,7 @@ import {
 import type { LedgerShared } from '../shared/log-memory.ts'
 import { memberIdsOf } from '../shared/settings.ts'
 import { CommitIndex } from './commit-index.ts'
-import { MemberNumbers } from './member-numbers.ts'
+import { ReplicaNumbers } from './replica-numbers.ts'
 import { RequestHandler } from './request-handler.ts'
 
 /**
@@ -47,7 +47,7 @@ export class LedgerThread {
   readonly #requests: RequestHandler
   readonly #state: LedgerStateWriter
   readonly #committed: CommitIndex
-  readonly #numbers: MemberNumbers
+  readonly #numbers: ReplicaNumbers
   readonly #bellListener: { close(): void }
   #notesSent = 0
   #linesDropped = 0
@@ -61,7 +61,7 @@ export class LedgerThread {
     this.#data = data
     this.#note = note
     const { settings, shared, rings, recovered } = data
-    this.#numbers = new MemberNumbers(memberIdsOf(settings))
+    this.#numbers = new ReplicaNumbers(memberIdsOf(settings))
     this.#state = new LedgerStateWriter(data.state)
     this.#core = new LedgerCore(settings, shared, recovered, this.#turn, this.#makeHooks())
     const { arena, files, replica } = this.#core

@@ -5,7 +5,7 @@
  */
 import type { Replica } from '@ringledger/consensus'
 
-export interface ReadRoundsParts {
+export interface ReadRoundsDependencies {
   readonly replica: Replica
   /** The read can be answered: readers see what it must see. */
   confirm(token: number): void
@@ -22,13 +22,13 @@ interface Confirmed {
 const MAX_ROUNDS = 64
 
 export class ReadRounds {
-  readonly #parts: ReadRoundsParts
+  readonly #parts: ReadRoundsDependencies
   #gathered: number[] = []
   readonly #asked = new Map<number, number[]>()
   readonly #confirmed: Confirmed[] = []
   #lastId = 0
 
-  constructor(parts: ReadRoundsParts) {
+  constructor(parts: ReadRoundsDependencies) {
     this.#parts = parts
   }
 

@@ -8,22 +8,22 @@ import { assert } from '@ringledger/base'
 import { ClaimRefusal, type Replica } from '@ringledger/consensus'
 import type { Doorbell, SpscRing } from 'sharedarraybuffer-ringbuffer'
 import {
-  AnswerFrame,
   APPENDED_HEAD_BYTES,
   CONFIRMED_BYTES,
   MAX_TOKENS,
-  OPEN_ANSWER_BYTES,
-  REFUSED_BYTES,
+  OPEN_RESPONSE_BYTES,
+  REJECTED_BYTES,
   REQUEST_HEAD_BYTES,
-  Refusal,
+  Rejection,
   RequestFrame,
+  ResponseFrame,
   requestHeadBytes,
 } from '../shared/ledger-frames.ts'
-import { MemberReads, type MemberReadsParts } from './member-reads.ts'
+import { FollowerReads, type FollowerReadsDependencies } from './follower-reads.ts'
 import { PendingAppends } from './pending-appends.ts'
 import { ReadRounds } from './read-rounds.ts'
 
-export interface RequestHandlerParts {
+export interface RequestHandlerDependencies {
   readonly requests: SpscRing
   readonly answers: SpscRing
   readonly bell: Doorbell
@@ -37,8 +37,8 @@ export interface RequestHandlerParts {
    * memory.
    */
   readonly syncBeforeAck: boolean
-  /** What `MemberReads` needs of the group. */
-  readonly group: Pick<MemberReadsParts, 'selfId' | 'leaderId' | 'canAsk' | 'send'>
+  /** What `FollowerReads` needs of the group. */
+  readonly group: Pick<FollowerReadsDependencies, 'selfId' | 'leaderId' | 'canAsk' | 'send'>
 }
 
 /** Bounds a turn, so that a flood of appends does not delay messages to peers. */
@@ -46,18 +46,18 @@ const MAX_FRAMES_PER_TURN = 1_024
 
 export class RequestHandler {
   diskFull = false
-  readonly #parts: RequestHandlerParts
-  readonly #pending = new PendingAppends(MAX_TOKENS, OPEN_ANSWER_BYTES / 8)
+  readonly #parts: RequestHandlerDependencies
+  readonly #pending = new PendingAppends(MAX_TOKENS, OPEN_RESPONSE_BYTES / 8)
   readonly #reads: ReadRounds
   /** Reads that any member takes. Negative tokens are questions of other members. */
-  readonly memberReads: MemberReads
+  readonly memberReads: FollowerReads
   /** Reads under way that any member may take. */
   readonly #anywhere = new Set<number>()
   #halted = false
   #madeRoom = false
   #stalled = false
 
-  constructor(parts: RequestHandlerParts) {
+  constructor(parts: RequestHandlerDependencies) {
     this.#parts = parts
     this.#reads = new ReadRounds({
       replica: parts.replica,
@@ -68,10 +68,10 @@ export class RequestHandler {
       refuse: (token) => {
         if (token < 0) this.memberReads.onConfirmed(token, -1)
         else if (this.#anywhere.has(token) && !this.#halted) this.memberReads.add(token)
-        else this.#refuse(token, this.#halted ? Refusal.HALTED : Refusal.NOT_LEADER)
+        else this.#reject(token, this.#halted ? Rejection.HALTED : Rejection.NOT_LEADER)
       },
     })
-    this.memberReads = new MemberReads({
+    this.memberReads = new FollowerReads({
       ...parts.group,
       readHere: (token) => this.#reads.add(token),
       confirm: (token) => this.#confirm(token),
@@ -100,8 +100,8 @@ export class RequestHandler {
 
   /** Publishes the turn's answers and wakes the importer if there are any, or if `wake` is set. */
   flush(wake: boolean): void {
-    const answered = this.#parts.answers.publish()
-    if (!answered && !this.#madeRoom && !wake) return
+    const responded = this.#parts.answers.publish()
+    if (!responded && !this.#madeRoom && !wake) return
     this.#madeRoom = false
     this.#parts.bell.ring()
   }
@@ -113,15 +113,15 @@ export class RequestHandler {
 
   /** The role or term changed: an entry that is not committed yet may or may not survive. */
   onRole(): void {
-    this.#failBeyond(this.#parts.replica.committedPosition, Refusal.LEADERSHIP_LOST)
+    this.#failBeyond(this.#parts.replica.committedPosition, Rejection.LEADERSHIP_LOST)
     if (!this.#parts.replica.leading) this.#reads.refuseAll()
   }
 
   onHalted(): void {
     this.#halted = true
-    this.#failBeyond(-1, Refusal.HALTED_LATE)
+    this.#failBeyond(-1, Rejection.HALTED_LATE)
     this.#reads.refuseAll()
-    for (const token of this.memberReads.takeAll()) this.#refuse(token, Refusal.HALTED)
+    for (const token of this.memberReads.takeAll()) this.#reject(token, Rejection.HALTED)
   }
 
   readonly #onRequest = (type: number, offset: number, sizeBytes: number): boolean => {
@@ -138,13 +138,13 @@ export class RequestHandler {
     }
     if (!this.#mayServe(token)) return true
     if (this.diskFull) {
-      this.#refuse(token, Refusal.DISK_FULL)
+      this.#reject(token, Rejection.DISK_FULL)
       return true
     }
     if (type === RequestFrame.IF_LAST) {
       const expected = view.getFloat64(offset + REQUEST_HEAD_BYTES, true)
       if (this.#parts.replica.end.lastIndex !== expected) {
-        this.#refuse(token, Refusal.CONFLICT)
+        this.#reject(token, Rejection.CONFLICT)
         return true
       }
     }
@@ -155,7 +155,7 @@ export class RequestHandler {
 
   #mayServe(token: number): boolean {
     if (this.#parts.replica.leading && !this.#halted) return true
-    this.#refuse(token, this.#halted ? Refusal.HALTED : Refusal.NOT_LEADER)
+    this.#reject(token, this.#halted ? Rejection.HALTED : Rejection.NOT_LEADER)
     return false
   }
 
@@ -187,24 +187,25 @@ export class RequestHandler {
     return true
   }
 
-  #onNoRoom(token: number, refusal: number): boolean {
-    if (refusal === ClaimRefusal.BUSY) {
+  #onNoRoom(token: number, rejection: number): boolean {
+    if (rejection === ClaimRefusal.BUSY) {
       this.#stalled = true
       return false
     }
-    const tooLarge = refusal === ClaimRefusal.TOO_LARGE
-    this.#refuse(token, tooLarge ? Refusal.TOO_LARGE : Refusal.HANDING_OVER)
+    const tooLarge = rejection === ClaimRefusal.TOO_LARGE
+    this.#reject(token, tooLarge ? Rejection.TOO_LARGE : Rejection.HANDING_OVER)
     return true
   }
 
-  #failBeyond(position: number, refusal: Refusal): void {
-    while (this.#pending.newestBeyond(position)) this.#refuse(this.#pending.removeNewest(), refusal)
+  #failBeyond(position: number, rejection: Rejection): void {
+    while (this.#pending.newestBeyond(position))
+      this.#reject(this.#pending.removeNewest(), rejection)
   }
 
   #appended(): void {
     const pending = this.#pending
     const { count } = pending
-    const offset = this.#claim(AnswerFrame.APPENDED, APPENDED_HEAD_BYTES + 8 * count)
+    const offset = this.#claim(ResponseFrame.APPENDED, APPENDED_HEAD_BYTES + 8 * count)
     const { view } = this.#parts.answers
     view.setInt32(offset, pending.token, true)
     view.setInt32(offset + 4, count, true)
@@ -220,7 +221,7 @@ export class RequestHandler {
   #confirm(token: number): void {
     const { answers, committed } = this.#parts
     this.#anywhere.delete(token)
-    const offset = this.#claim(AnswerFrame.CONFIRMED, CONFIRMED_BYTES)
+    const offset = this.#claim(ResponseFrame.CONFIRMED, CONFIRMED_BYTES)
     answers.view.setInt32(offset, token, true)
     answers.view.setInt32(offset + 4, 0, true)
     answers.view.setFloat64(offset + 8, committed.index, true)
@@ -228,12 +229,12 @@ export class RequestHandler {
     answers.commit()
   }
 
-  #refuse(token: number, refusal: Refusal): void {
+  #reject(token: number, rejection: Rejection): void {
     this.#anywhere.delete(token)
-    const offset = this.#claim(AnswerFrame.REFUSED, REFUSED_BYTES)
+    const offset = this.#claim(ResponseFrame.REFUSED, REJECTED_BYTES)
     const { view } = this.#parts.answers
     view.setInt32(offset, token, true)
-    view.setInt32(offset + 4, refusal, true)
+    view.setInt32(offset + 4, rejection, true)
     view.setInt32(offset + 8, this.#parts.leaderNumber(), true)
     this.#parts.answers.commit()
   }

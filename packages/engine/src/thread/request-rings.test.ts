@@ -200,9 +200,9 @@ test('reads of one turn share a round and wait until readers see everything comm
   await Promise.all(reads)
   assert.deepEqual(done, [0, 1, 2])
   port.onReadIndex(2, -1)
-  const refused = assert.rejects(late, { code: 'NOT_LEADER', leaderId: 'n1' })
+  const rejected = assert.rejects(late, { code: 'NOT_LEADER', leaderId: 'n1' })
   await turn(port, queue)
-  await refused
+  await rejected
 })
 
 test('a new leader starts read rounds only once it serves', async () => {

@@ -62,8 +62,8 @@ test('messages larger than all windows pass, side by side', async (t) => {
   const { client, budget } = startEcho({ maxWaitingBytes: 32 * 1_024 * 1_024 })
   t.after(() => client.destroy())
   const messages = [1, 2, 3, 4].map((n) => prefixed(Buffer.alloc(900_000 * n, n)))
-  const answers = await Promise.all(messages.map((message) => ask(client, message)))
-  for (const [at, { body }] of answers.entries()) assert.ok(body.equals(messages[at]))
+  const responses = await Promise.all(messages.map((message) => ask(client, message)))
+  for (const [at, { body }] of responses.entries()) assert.ok(body.equals(messages[at]))
   assert.equal(budget.usedBytes, 0)
 })
 
@@ -166,8 +166,8 @@ test('a call whose data has another length than was said is reset, whatever the 
       send(FrameType.DATA, flags, 1, Buffer.from(part))
     }
     flush()
-    const answer = sink.takeAll()
-    assert.deepEqual([answer[3], answer.readUInt32BE(9)], [FrameType.RST_STREAM, 1])
+    const response = sink.takeAll()
+    assert.deepEqual([response[3], response.readUInt32BE(9)], [FrameType.RST_STREAM, 1])
     assert.equal(handler.calls.length, 0)
   }
 })

@@ -45,7 +45,7 @@ export interface ConnectionLimits {
   readonly budget: MemoryBudget
 }
 
-export interface Http2ConnectionParts {
+export interface Http2ConnectionDependencies {
   readonly sink: ByteSink
   readonly handler: CallHandler
   readonly limits: ConnectionLimits
@@ -63,7 +63,7 @@ interface OpenHeaders {
 export class Http2Connection implements StreamOwner {
   readonly sink: ByteSink
   window: number = FIRST_WINDOW_BYTES
-  readonly #parts: Http2ConnectionParts
+  readonly #parts: Http2ConnectionDependencies
   readonly #headers = new HeaderReader()
   readonly #streams = new Map<number, Stream>()
   /** So that no message has to wait for more room, which would cost a round trip. */
@@ -80,7 +80,7 @@ export class Http2Connection implements StreamOwner {
   #resets = 0
   #waitingBytes = 0
 
-  constructor(parts: Http2ConnectionParts) {
+  constructor(parts: Http2ConnectionDependencies) {
     this.#parts = parts
     this.sink = parts.sink
     this.#ownStreamWindow = parts.limits.maxMessageBytes + MAX_FRAME_BYTES

@@ -4,7 +4,6 @@
  */
 import { type Call, GrpcStatus } from '../call.ts'
 import type { Header } from '../hpack/header.ts'
-import { ANSWER_HEADERS, lastHeaders } from './answer-headers.ts'
 import {
   type ByteSink,
   FRAME_HEADER_BYTES,
@@ -16,6 +15,7 @@ import {
   writeStreamId,
 } from './frames.ts'
 import type { MessageReader } from './message-reader.ts'
+import { lastHeaders, RESPONSE_HEADERS } from './response-headers.ts'
 
 /** What a stream needs of its connection. */
 export interface StreamOwner {
@@ -29,7 +29,7 @@ export interface StreamOwner {
 }
 
 /** What most answers begin and end with, but for the number of their stream. */
-const FIRST_FRAME = headersFrame(FrameFlag.END_HEADERS, ANSWER_HEADERS)
+const FIRST_FRAME = headersFrame(FrameFlag.END_HEADERS, RESPONSE_HEADERS)
 const LAST_FRAME = headersFrame(
   FrameFlag.END_HEADERS | FrameFlag.END_STREAM,
   lastHeaders(GrpcStatus.OK, ''),
@@ -149,14 +149,14 @@ export class Stream implements Call {
     if (this.#hasBegun) return
     this.#hasBegun = true
     const { sink } = this.#owner
-    writeFrame(sink, FrameType.HEADERS, FrameFlag.END_HEADERS, this.id, ANSWER_HEADERS)
+    writeFrame(sink, FrameType.HEADERS, FrameFlag.END_HEADERS, this.id, RESPONSE_HEADERS)
   }
 
   #endIfSent(): void {
     if (this.#waiting !== undefined || this.#lastHeaders === undefined) return
     const headers = this.#hasBegun
       ? this.#lastHeaders
-      : Buffer.concat([ANSWER_HEADERS, this.#lastHeaders])
+      : Buffer.concat([RESPONSE_HEADERS, this.#lastHeaders])
     const flags = FrameFlag.END_HEADERS | FrameFlag.END_STREAM
     writeFrame(this.#owner.sink, FrameType.HEADERS, flags, this.id, headers)
     this.#owner.onEnded(this)

@@ -39,8 +39,8 @@ export function evaluate(node: usize): u32 {
   const kind = load<u32>(node)
   if (kind === CONSTANT) return load<u32>(node, 4)
   if (kind === NOT) {
-    const answer = evaluate(FILTER + load<u32>(node, 4))
-    return answer > <u32>TRUE ? answer : TRUE - answer
+    const response = evaluate(FILTER + load<u32>(node, 4))
+    return response > <u32>TRUE ? response : TRUE - response
   }
   if (kind === AND) return decide(FALSE, node)
   if (kind === OR) return decide(TRUE, node)

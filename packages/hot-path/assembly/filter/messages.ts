@@ -32,17 +32,17 @@ const MIN_SKIPPED_BYTES: u32 = 384
 const QUEUE_OFFSET_AT: usize = 8
 const ADDRESS_AT: usize = 16
 const SIZE_AT: usize = 20
-const ANSWER_AT: usize = 24
+const RESPONSE_AT: usize = 24
 
 /** Writes the answer into the record of each of the first `count` messages. */
 export function filterMessages(count: u32): void {
   const end: usize = FILTER_MESSAGES + count * FILTER_MESSAGE_BYTES
   for (let record: usize = FILTER_MESSAGES; record < end; record += FILTER_MESSAGE_BYTES) {
-    store<u32>(record, answerFor(record), ANSWER_AT)
+    store<u32>(record, responseFor(record), RESPONSE_AT)
   }
 }
 
-function answerFor(record: usize): u32 {
+function responseFor(record: usize): u32 {
   const message: usize = load<u32>(record, ADDRESS_AT)
   const messageBytes = load<u32>(record, SIZE_AT)
   const physicalOffset = offsetAt(record)

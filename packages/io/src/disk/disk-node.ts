@@ -50,7 +50,7 @@ const OPEN_FLAGS: Record<OpenMode, string | number> = {
 const STAT_BLOCK_BYTES = 512
 const DIRECT_FLAGS: number = constants.O_RDWR | constants.O_DIRECT | constants.O_DSYNC
 /** The errors with which a file system refuses direct writes, or this particular one. */
-const REFUSED_CODES: ReadonlySet<string> = new Set(['EINVAL', 'EOPNOTSUPP', 'ENOTSUP'])
+const REJECTED_CODES: ReadonlySet<string> = new Set(['EINVAL', 'EOPNOTSUPP', 'ENOTSUP'])
 
 function attempt<Result>(operation: string, path: string, call: () => Result): Result {
   try {
@@ -177,7 +177,7 @@ class NodeDirectFile implements DirectFile {
         if (count === 0 || count % BLOCK_BYTES !== 0) return false
       }
     } catch (error) {
-      if (REFUSED_CODES.has((error as NodeJS.ErrnoException).code ?? '')) return false
+      if (REJECTED_CODES.has((error as NodeJS.ErrnoException).code ?? '')) return false
       throw toDiskError('direct write', this.#path, error)
     }
   }
@@ -218,7 +218,7 @@ export class NodeDisk implements Disk {
     try {
       return new NodeDirectFile(path, openSync(path, DIRECT_FLAGS))
     } catch (error) {
-      if (REFUSED_CODES.has((error as NodeJS.ErrnoException).code ?? '')) return undefined
+      if (REJECTED_CODES.has((error as NodeJS.ErrnoException).code ?? '')) return undefined
       throw toDiskError('open', path, error)
     }
   }

@@ -18,7 +18,7 @@ async function lockPath(t: { after(clean: () => Promise<void>): void }): Promise
   return join(directory, 'lock')
 }
 
-function refused(path: string, pattern: RegExp): void {
+function rejected(path: string, pattern: RegExp): void {
   assert.throws(
     () => lockStore(path),
     (error) =>
@@ -29,7 +29,7 @@ function refused(path: string, pattern: RegExp): void {
 test('a store can be locked only once, and again after its release', async (t) => {
   const path = await lockPath(t)
   const lock = lockStore(path)
-  refused(path, new RegExp(`this process .${process.pid}., which has it open already`))
+  rejected(path, new RegExp(`this process .${process.pid}., which has it open already`))
   lock.refresh()
   lock.release()
   lockStore(path).release()
@@ -42,7 +42,7 @@ test('the lock of a killed process is taken over, but not that of a living one',
     lockStore(${JSON.stringify(path)}); process.stdout.write('locked'); process.stdin.resume()`
   const child = spawn(process.execPath, ['--input-type=module', '-e', code])
   await once(child.stdout, 'data')
-  refused(path, new RegExp(`process ${child.pid}, which is running`))
+  rejected(path, new RegExp(`process ${child.pid}, which is running`))
   child.kill('SIGKILL')
   await once(child, 'exit')
   const lock = lockStore(path)
@@ -65,7 +65,7 @@ test('a holder in another container counts as gone only when it has been silent 
   const holder = JSON.parse(await readFile(path, 'utf8'))
   lock.release()
   await writeFile(path, JSON.stringify({ ...holder, namespace: 'pid:[1]' }))
-  refused(path, /another container .*another \d+ s/)
+  rejected(path, /another container .*another \d+ s/)
   const longAgo = new Date(Date.now() - 60_000)
   await utimes(path, longAgo, longAgo)
   lockStore(path).release()
@@ -103,7 +103,7 @@ test('the wait ends as soon as a holder in another container shows that it is al
   }
   await waitForHolder(path, () => {}, refresh)
   assert.equal(pauses, 1)
-  refused(path, /another container/)
+  rejected(path, /another container/)
 })
 
 test('a holder notices that its lock was taken by another process', async (t) => {
@@ -146,9 +146,9 @@ test('the lock of a terminated thread is free, and that of a running one is not'
   })`
   const worker = new Worker(code, { eval: true })
   await once(worker, 'message')
-  refused(path, /this process/)
+  rejected(path, /this process/)
   removeLeftLock(path)
-  refused(path, /this process/)
+  rejected(path, /this process/)
   await worker.terminate()
   lockStore(path).release()
 })
@@ -159,7 +159,7 @@ test('the lock of an earlier release, which did not keep the file open, counts a
   const { isOpen: _isOpen, ...holder } = JSON.parse(await readFile(path, 'utf8'))
   lock.release()
   await writeFile(path, JSON.stringify(holder))
-  refused(path, /this process/)
+  rejected(path, /this process/)
 })
 
 test('the file of a released or left lock is used again, so that a full disk can be locked', async (t) => {

@@ -218,8 +218,8 @@ function hasFlippedBit(found: string, text: string): boolean {
 function takeOver(path: string, self: Holder, aside: string): void {
   const found = readIfThere(path)
   if (found === undefined) return
-  const refusal = refusalFor(path, found, self)
-  if (refusal !== undefined) throw held(path, refusal)
+  const rejection = rejectionFor(path, found, self)
+  if (rejection !== undefined) throw held(path, rejection)
   try {
     renameSync(path, aside)
   } catch (error) {
@@ -236,7 +236,7 @@ function takeOver(path: string, self: Holder, aside: string): void {
 }
 
 /** Describes the holder of the lock; undefined if it is gone. */
-function refusalFor(path: string, text: string, self: Holder): string | undefined {
+function rejectionFor(path: string, text: string, self: Holder): string | undefined {
   const holder = parse(text)
   if (holder === undefined || holder.bootId !== self.bootId) return undefined
   if (holder.namespace !== self.namespace) {

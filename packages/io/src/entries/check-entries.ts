@@ -4,7 +4,7 @@
  */
 import { BLANK_HEADER_BYTES, checkEntry, EntryChain } from '@ringledger/protocol'
 
-export interface CheckedPlace {
+export interface CheckedPosition {
   readonly segmentBytes: number
   /** `chainCrc` of the entry before, or `UNKNOWN_CHAIN`. */
   readonly previousChainCrc: number
@@ -25,7 +25,7 @@ export function checkEntries(
   bytes: Buffer,
   from: number,
   to: number,
-  place: CheckedPlace,
+  place: CheckedPosition,
 ): CheckedRun {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   const chain = new EntryChain(place.segmentBytes)
@@ -37,8 +37,8 @@ export function checkEntries(
     if (step === 'entry') continue
     // After an entry that has checksums, a blank contains only zeros.
     const isGood = step === 'blank' && chain.nextPosition < to
-    const blankEnd = chain.nextPosition - from
-    if (isGood && (chain.chainCrc === 0 || isZero(bytes, at + BLANK_HEADER_BYTES, blankEnd)))
+    const paddingEnd = chain.nextPosition - from
+    if (isGood && (chain.chainCrc === 0 || isZero(bytes, at + BLANK_HEADER_BYTES, paddingEnd)))
       continue
     return { damagedAt: from + at, reason: step, chainCrc: 0 }
   }

@@ -162,10 +162,10 @@ test('entries with a single changed byte are never returned', async (t) => {
     const path = join(config.rootDirectory, 'dledger-n0', 'data', String(base).padStart(20, '0'))
     const file = await open(path, 'r+')
     await file.write(Buffer.from([whole[at]! ^ (1 << (at % 8))]), 0, 1, at - base)
-    const damaged = { name: 'LedgerError', code: 'CORRUPT' }
+    const corrupt = { name: 'LedgerError', code: 'CORRUPT' }
     await assert.rejects(
       checking.readEntriesAsync(0, end, Buffer.alloc(end)),
-      damaged,
+      corrupt,
       `byte ${at}`,
     )
     assert.ok(reported.pop()! <= at, 'the place is reported')

@@ -22,7 +22,7 @@ import { readAnchor } from '../files/anchor-file.ts'
 import { type StoreConfig, storeLayout } from '../files/config.ts'
 import { IndexTable, type UnitSource } from '../files/index-table.ts'
 import { checkEntries } from './check-entries.ts'
-import { EntryPlaces, type FirstEntry, findFirst } from './entry-places.ts'
+import { EntryLocator, type FirstEntry, findFirst } from './entry-locator.ts'
 
 const MAX_OPEN_FILES = 4
 /**
@@ -163,7 +163,7 @@ export class LogFileReader {
   readonly #index: SegmentView
   readonly #table: IndexTable
   readonly #header: Buffer = Buffer.alloc(ENTRY_HEADER_BYTES)
-  readonly #places: EntryPlaces
+  readonly #places: EntryLocator
   readonly #scan: EntryScan
   /** Undefined until it is looked up after a `forget`. */
   #first: FirstEntry | undefined
@@ -177,7 +177,7 @@ export class LogFileReader {
   #lastIndex = -1
 
   /** Called with the position of bytes that are damaged. */
-  readonly #onDamage: (position: number) => void
+  readonly #onCorruption: (position: number) => void
   readonly #segmentBytes: number
   /** The end and `chainCrc` of the last entry that was read and found intact. */
   #checkedEnd = -1
@@ -186,11 +186,11 @@ export class LogFileReader {
   constructor(
     config: StoreConfig,
     disk: Disk = new NodeDisk(),
-    onDamage: (position: number) => void = () => {},
+    onCorruption: (position: number) => void = () => {},
   ) {
     const layout = storeLayout(config)
     this.#readAnchor = () => readAnchor(disk, layout)
-    this.#onDamage = onDamage
+    this.#onCorruption = onCorruption
     this.#segmentBytes = layout.segmentBytes
     this.#data = new SegmentView(disk, layout.dataDirectory, layout.segmentBytes)
     const { dataDirectory, segmentBytes } = layout
@@ -198,12 +198,12 @@ export class LogFileReader {
     this.#index = new SegmentView(disk, layout.indexDirectory, layout.indexSegmentBytes)
     this.#table = new IndexTable(this.#index)
     this.#scan = new EntryScan(this.#data, Math.min(SCAN_BYTES, layout.segmentBytes))
-    this.#places = new EntryPlaces({
+    this.#places = new EntryLocator({
       data: this.#data,
       table: this.#table,
       scan: this.#scan,
       first: () => this.#lookUpFirst(),
-      damaged: onDamage,
+      damaged: onCorruption,
     })
   }
 
@@ -283,7 +283,7 @@ export class LogFileReader {
 
   /** Reports that the bytes at `position` are damaged. Returns the error to throw. */
   damaged(position: number, reason: string): LedgerError {
-    this.#onDamage(position)
+    this.#onCorruption(position)
     this.#lastEnd = -1
     return new LedgerError(
       'CORRUPT',

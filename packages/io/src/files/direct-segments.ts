@@ -21,7 +21,7 @@ export class DirectSegments {
   /** The start of the segment that is open; -1 if there is none. */
   #base = -1
   #tail: TailBlock | undefined
-  #refused = false
+  #rejected = false
 
   constructor(
     disk: Disk,
@@ -49,7 +49,7 @@ export class DirectSegments {
     const file = this.#open(base)
     if (file === undefined) return false
     this.#tail ??= new TailBlock(file.blockBytes, this.#readLog)
-    return this.#tail.append(file, base, position, bytes, offset, sizeBytes) || this.#refuse()
+    return this.#tail.append(file, base, position, bytes, offset, sizeBytes) || this.#reject()
   }
 
   /**
@@ -66,7 +66,7 @@ export class DirectSegments {
     if (zeroBytes <= 0) return true
     if (zeroBytes % blockBytes !== 0) return false
     const parts = [ZEROS.subarray(0, zeroBytes)]
-    return file.write(parts, position + skipped - base) || this.#refuse()
+    return file.write(parts, position + skipped - base) || this.#reject()
   }
 
   /** Others have written to the files: the last block must be read again. */
@@ -83,21 +83,21 @@ export class DirectSegments {
   }
 
   #open(base: number): DirectFile | undefined {
-    if (this.#refused || this.#base === base) return this.#file
+    if (this.#rejected || this.#base === base) return this.#file
     this.close()
     const file = this.#disk.openDirect(this.#pathOf(base))
     if (file === undefined) {
-      this.#refuse()
+      this.#reject()
       return undefined
     }
     this.#file = file
     this.#base = base
-    if (this.#segmentBytes % file.blockBytes !== 0) this.#refuse()
+    if (this.#segmentBytes % file.blockBytes !== 0) this.#reject()
     return this.#file
   }
 
-  #refuse(): false {
-    this.#refused = true
+  #reject(): false {
+    this.#rejected = true
     this.close()
     return false
   }

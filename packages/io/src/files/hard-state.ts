@@ -5,11 +5,11 @@
  * only where it is ahead, because Apache's DLedger ran in the meantime.
  */
 import { assert } from '@ringledger/base'
-import { getInt64, type HardState, type MemberLists, setInt64 } from '@ringledger/protocol'
+import { getInt64, type HardState, type Memberships, setInt64 } from '@ringledger/protocol'
 import type { Disk } from '../disk/disk.ts'
 import type { StoreLayout } from './config.ts'
 import { readPropertyFile, wholeNumber, writePropertyFile } from './property-file.ts'
-import { OLD_SLOT_PAYLOAD_BYTES, refuseLost, SlotFile, SlotFileState } from './slot-file.ts'
+import { OLD_SLOT_PAYLOAD_BYTES, rejectLost, SlotFile, SlotFileState } from './slot-file.ts'
 
 const HARD_STATE_MAGIC = 0x52_4c_48_53
 const TERM_AT = 0
@@ -42,9 +42,9 @@ export class HardStateFile {
    */
   open(): string[] {
     const { state, payload } = this.#slots.read()
-    if (state === SlotFileState.LOST) throw refuseLost(this.#layout.hardStatePath, 'term and vote')
+    if (state === SlotFileState.LOST) throw rejectLost(this.#layout.hardStatePath, 'term and vote')
     if (state === SlotFileState.VALID) this.#current = decode(payload)
-    const damaged = state === SlotFileState.VALID ? this.#slots.damagedCopies() : 0
+    const corrupt = state === SlotFileState.VALID ? this.#slots.damagedCopies() : 0
     const text = readCurrentTerm(this.#disk, this.#layout.currentTermPath)
     const imported = text !== undefined && isAhead(text, this.#current)
     if (text === undefined || imported || !equal(text, this.#current)) this.#textBehind = true
@@ -55,7 +55,7 @@ export class HardStateFile {
     if (state === SlotFileState.VALID) this.#slots.writeBoth(encode(this.#current))
     else this.#slots.create(encode(this.#current), this.#layout.directory)
     const report: string[] = []
-    if (damaged > 0) {
+    if (corrupt > 0) {
       report.push(`a damaged copy of term and vote in ${this.#layout.hardStatePath} was rewritten`)
     }
     if (!imported) return report
@@ -141,7 +141,7 @@ function encode(state: HardState): Buffer {
  * As JSON. Releases that know no changes would go by the members in their configuration. They must
  * not open such a store, so blanks make its record longer than they can read.
  */
-function encodeLists(lists: MemberLists | undefined): Buffer {
+function encodeLists(lists: Memberships | undefined): Buffer {
   if (lists === undefined) return Buffer.alloc(0)
   const text = Buffer.from(JSON.stringify(lists), 'utf8')
   const blanks = Math.max(0, OLD_SLOT_PAYLOAD_BYTES + 1 - text.length)
@@ -162,5 +162,5 @@ function decode(payload: Buffer): HardState {
 /** `lists`: the lists of members as JSON; empty if there are none. */
 export function hardStateOf(term: number, votedFor: string | null, lists: string): HardState {
   if (lists === '') return { term, votedFor }
-  return { term, votedFor, lists: JSON.parse(lists) as MemberLists }
+  return { term, votedFor, lists: JSON.parse(lists) as Memberships }
 }

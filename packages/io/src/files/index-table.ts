@@ -76,7 +76,7 @@ export class IndexTable {
   /**
    * The largest index, but at least `low`, whose entry starts at or before `position`. Its unit is
    * then in {@link unit}. Returns -1 if there is none. A single damaged unit can mislead the
-   * search; {@link EntryPlaces} detects that.
+   * search; {@link EntryLocator} detects that.
    */
   indexAt(position: number, low: number): number {
     let found = -1

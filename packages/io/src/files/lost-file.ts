@@ -9,7 +9,7 @@ import { getInt64, setInt64 } from '@ringledger/protocol'
 import type { Disk } from '../disk/disk.ts'
 import type { StoreLayout } from './config.ts'
 import type { LostLog } from './recovered.ts'
-import { refuseLost, SlotFile, SlotFileState } from './slot-file.ts'
+import { rejectLost, SlotFile, SlotFileState } from './slot-file.ts'
 
 const LostState = {
   /** Nothing is missing. */
@@ -53,7 +53,7 @@ export class LostFile {
   open(): void {
     const { state, payload } = this.#slots.read()
     if (state === SlotFileState.LOST)
-      throw refuseLost(this.#layout.lostPath, 'record of lost entries')
+      throw rejectLost(this.#layout.lostPath, 'record of lost entries')
     this.#isThere = state === SlotFileState.VALID
     if (!this.#isThere) return
     assert(payload.length === LOST_BYTES, 'a checked record is complete')

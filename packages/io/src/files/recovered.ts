@@ -71,8 +71,12 @@ export interface Recovered {
 }
 
 /** The error for damage that prevents a start, because it is not certain what was lost. */
-export function refuseDamage(path: string, layout: StoreLayout, damage: Damage): LedgerError {
-  const { position, index, reason } = damage
+export function rejectCorruption(
+  path: string,
+  layout: StoreLayout,
+  corruption: Damage,
+): LedgerError {
+  const { position, index, reason } = corruption
   return new LedgerError(
     'CORRUPT',
     `${path}: entry ${index} at position ${position} was acknowledged ` +

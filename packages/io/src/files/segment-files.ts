@@ -71,11 +71,11 @@ export class SegmentFiles {
     for (const name of this.#disk.list(this.#directory)) {
       const base = offsetOfFileName(name)
       if (base === undefined || base % this.segmentBytes !== 0) {
-        throw this.#refuse(`${name} is not a segment of ${this.segmentBytes} bytes`)
+        throw this.#reject(`${name} is not a segment of ${this.segmentBytes} bytes`)
       }
       const last = this.#bases.at(-1)
       if (last !== undefined && base !== last + this.segmentBytes) {
-        throw this.#refuse(`files are missing between ${fileNameOfOffset(last)} and ${name}`)
+        throw this.#reject(`files are missing between ${fileNameOfOffset(last)} and ${name}`)
       }
       this.#bases.push(base)
     }
@@ -323,7 +323,7 @@ export class SegmentFiles {
       if (sizeBytes === this.segmentBytes) continue
       const repairable = sizeBytes === 0 || (lengthIsKnown && sizeBytes < this.segmentBytes)
       if (base !== last || !repairable) {
-        throw this.#refuse(
+        throw this.#reject(
           `${fileNameOfOffset(base)} has ${sizeBytes} bytes, but ${this.segmentBytes} are configured`,
         )
       }
@@ -334,7 +334,7 @@ export class SegmentFiles {
     return report
   }
 
-  #refuse(what: string): LedgerError {
+  #reject(what: string): LedgerError {
     return new LedgerError('CORRUPT', `${this.#directory}: ${what}; nothing was changed`)
   }
 }

@@ -135,13 +135,13 @@ export class SlotFile {
    * ones.
    */
   damagedCopies(): number {
-    let damaged = 0
+    let corrupt = 0
     for (let slot = 0; slot < SLOTS; slot++) {
       const isRecord = this.#readSlot(this.#opened(), slot) > 0
       const end = PAYLOAD_AT + (isRecord ? this.#payloadBytes() : 0)
-      if (!isRecord || !this.#slot.subarray(end).equals(ZEROS.subarray(end))) damaged++
+      if (!isRecord || !this.#slot.subarray(end).equals(ZEROS.subarray(end))) corrupt++
     }
-    return damaged
+    return corrupt
   }
 
   #opened(): DiskFile {
@@ -210,7 +210,7 @@ function checksumOfSlot(slot: Buffer, payloadBytes: number): number {
 }
 
 /** The error for a lost record without which the node must not start. */
-export function refuseLost(path: string, what: string): LedgerError {
+export function rejectLost(path: string, what: string): LedgerError {
   return new LedgerError(
     'CORRUPT',
     `neither copy of the ${what} in ${path} is readable: this node cannot know what it has ` +

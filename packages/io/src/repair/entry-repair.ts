@@ -13,15 +13,15 @@ import {
 } from '@ringledger/protocol'
 import { possibleStarts } from '../entries/holes.ts'
 import type { Hole } from '../files/recovered.ts'
-import type { RepairParts } from './store-parts.ts'
+import type { RepairDependencies } from './repair-dependencies.ts'
 
 /**
  * Returns why `bytes` are refused, or '' if the entry is now repaired, durably.
  * @throws DiskError
  */
-export function repairEntry(parts: RepairParts, hole: Hole, bytes: Buffer): string {
-  const refusal = refuseEntry(parts, hole, bytes)
-  if (refusal !== '') return refusal
+export function repairEntry(parts: RepairDependencies, hole: Hole, bytes: Buffer): string {
+  const rejection = rejectEntry(parts, hole, bytes)
+  if (rejection !== '') return rejection
   parts.data.repairAt(hole.position, bytes, bytes.length)
   parts.data.sync()
   if (hole.index > 0 && hole.index === parts.first().index) {
@@ -36,7 +36,7 @@ export function repairEntry(parts: RepairParts, hole: Hole, bytes: Buffer): stri
   return ''
 }
 
-function refuseEntry(parts: RepairParts, hole: Hole, bytes: Buffer): string {
+function rejectEntry(parts: RepairDependencies, hole: Hole, bytes: Buffer): string {
   const { position, endPosition, index, term } = hole
   if (endPosition > parts.end().position) return 'the log no longer has this entry'
   if (bytes.length !== endPosition - position) return 'its size is wrong'
@@ -56,7 +56,10 @@ function refuseEntry(parts: RepairParts, hole: Hole, bytes: Buffer): string {
 }
 
 /** `chainCrc` of the entry before; undefined if that one is damaged, too, or was deleted. */
-function chainBefore({ table, scan, first, holes }: RepairParts, hole: Hole): number | undefined {
+function chainBefore(
+  { table, scan, first, holes }: RepairDependencies,
+  hole: Hole,
+): number | undefined {
   if (hole.index === 0) return 0
   if (hole.index === first().index || !table.read(hole.index - 1)) return undefined
   const { position } = table.unit
@@ -67,7 +70,7 @@ function chainBefore({ table, scan, first, holes }: RepairParts, hole: Hole): nu
 
 /** Whether the entry after the hole continues one with this checksum. */
 function judgeByNextEntry(
-  parts: RepairParts,
+  parts: RepairDependencies,
   hole: Hole,
   chainCrc: number,
 ): 'proven' | 'refused' | 'unknown' {

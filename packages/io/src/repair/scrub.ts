@@ -17,7 +17,7 @@ import {
 } from '@ringledger/protocol'
 import { findHole } from '../entries/holes.ts'
 import type { SegmentFiles } from '../files/segment-files.ts'
-import type { RepairParts } from './store-parts.ts'
+import type { RepairDependencies } from './repair-dependencies.ts'
 
 const MAX_UNITS = 4096
 const ZERO_PART_BYTES: number = 256 * 1024
@@ -30,7 +30,7 @@ const Phase = { ENTRIES: 0, DATA_TAIL: 1, INDEX_TAIL: 2, SLOTS: 3, DONE: 4 } as 
 type Phase = (typeof Phase)[keyof typeof Phase]
 
 export class Scrub {
-  readonly #parts: RepairParts
+  readonly #parts: RepairDependencies
   readonly #units: Buffer
   readonly #stored: Buffer
   readonly #view: DataView
@@ -42,7 +42,7 @@ export class Scrub {
   #firstUnit = 0
   #unitCount = 0
 
-  constructor(parts: RepairParts) {
+  constructor(parts: RepairDependencies) {
     this.#parts = parts
     // Tests with small segments open a store a million times, so allocate no more than necessary.
     const partBytes = Math.min(ZERO_PART_BYTES, parts.data.segmentBytes)
@@ -167,32 +167,32 @@ export class Scrub {
     scan.forget()
     this.#firstUnit = this.#at.index + 1
     this.#unitCount = 0
-    const blanksAt: number[] = []
+    const paddingsAt: number[] = []
     scan.follow(this.#at)
     let from = scan.position
     while (from < limit && scan.next()) {
-      if (scan.entryPosition > from) blanksAt.push(from)
+      if (scan.entryPosition > from) paddingsAt.push(from)
       from = scan.position
       this.#noteUnit(scan.entryPosition, from - scan.entryPosition, scan.index, scan.term)
     }
     this.#compareUnits()
     const { end, stop, nextPosition } = scan
-    for (const at of blanksAt) if (blanks.fill(at)) this.#reportBlank(at, found)
+    for (const at of paddingsAt) if (blanks.fill(at)) this.#reportPadding(at, found)
     this.#at = end
-    if (from < limit) this.#damaged(end, stop, nextPosition)
+    if (from < limit) this.#corrupt(end, stop, nextPosition)
   }
 
-  #reportBlank(position: number, found: RepairParts['found']): void {
+  #reportPadding(position: number, found: RepairDependencies['found']): void {
     const path = this.#parts.data.pathOf(position)
     const reason = 'a damaged blank was rewritten'
     found({ path, position, index: -1, reason, repaired: true })
   }
 
-  #damaged(end: ChainEnd, stop: ScanStop, stopPosition: number): void {
+  #corrupt(end: ChainEnd, stop: ScanStop, stopPosition: number): void {
     const { table, data, blanks, holes, found } = this.#parts
     this.#parts.scan.forget()
     if (blanks.mend(end)) {
-      this.#reportBlank(end.position, found)
+      this.#reportPadding(end.position, found)
       return
     }
     const last = this.#parts.end()

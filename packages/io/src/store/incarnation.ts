@@ -5,7 +5,7 @@
  * that the original has made.
  */
 import { inferStanding, NO_IDENTITY, type ReplicaIdentity, Standing } from '@ringledger/base'
-import type { MemberList, MemberLists } from '@ringledger/protocol'
+import type { Membership, Memberships } from '@ringledger/protocol'
 import type { Disk } from '../disk/disk.ts'
 import type { MemberAddress, StoreLayout } from '../files/config.ts'
 import type { HardStateFile } from '../files/hard-state.ts'
@@ -70,7 +70,7 @@ export function settleIdentity(dependencies: IncarnationDependencies): ReplicaId
 function isRelocated(
   before: StoreOrigin | undefined,
   { selfId, members }: StoreLayout,
-  { committed }: MemberLists,
+  { committed }: Memberships,
 ): boolean {
   const own = members.find(({ id }) => id === selfId)
   if (own === undefined) return false
@@ -82,9 +82,9 @@ function isRelocated(
 }
 
 /** A member that the settings do not name has no address, and is not dialled. */
-function withAddresses(lists: MemberLists, members: readonly MemberAddress[]): MemberLists {
+function withAddresses(lists: Memberships, members: readonly MemberAddress[]): Memberships {
   const addresses = new Map(members.map(({ id, address }) => [id, address]))
-  const moved = (list: MemberList): MemberList => ({
+  const moved = (list: Membership): Membership => ({
     ...list,
     members: list.members.map((one) => ({ ...one, address: addresses.get(one.id) ?? '' })),
   })

@@ -19,12 +19,12 @@ export function resetLog(data: SegmentFiles, index: SegmentFiles, start: LogStar
   index.removeAll()
   data.ensure(position)
   index.ensure(firstIndex * INDEX_UNIT_BYTES)
-  const blankBytes = position - data.firstPosition
-  if (blankBytes >= BLANK_HEADER_BYTES) {
+  const paddingBytes = position - data.firstPosition
+  if (paddingBytes >= BLANK_HEADER_BYTES) {
     const header = Buffer.alloc(BLANK_HEADER_BYTES)
     const view = new DataView(header.buffer, header.byteOffset, BLANK_HEADER_BYTES)
     writeBlank(header, view, 0, BLANK_HEADER_BYTES)
-    view.setInt32(4, blankBytes)
+    view.setInt32(4, paddingBytes)
     data.writeAt(data.firstPosition, header, 0, BLANK_HEADER_BYTES)
     data.sync()
   }

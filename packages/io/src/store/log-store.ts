@@ -26,7 +26,7 @@ import {
 } from '@ringledger/protocol'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { type Disk, isNoSpace, type StoreLock } from '../disk/disk.ts'
-import { EntryPlaces, type FirstEntry, findFirst } from '../entries/entry-places.ts'
+import { EntryLocator, type FirstEntry, findFirst } from '../entries/entry-locator.ts'
 import { HoleList } from '../entries/hole-list.ts'
 import { writeAnchor } from '../files/anchor-file.ts'
 import type { StoreLayout } from '../files/config.ts'
@@ -39,16 +39,16 @@ import type { Hole, LostLog } from '../files/recovered.ts'
 import { type MarkFile, MarkState, type ResumeMark } from '../files/resume-mark.ts'
 import type { SegmentFiles } from '../files/segment-files.ts'
 import { ZeroAhead } from '../files/zero-ahead.ts'
-import { BlankMender } from '../repair/blank-mender.ts'
 import { repairEntry } from '../repair/entry-repair.ts'
+import { PaddingRepair } from '../repair/padding-repair.ts'
+import type { Finding, RepairDependencies } from '../repair/repair-dependencies.ts'
 import { Scrub } from '../repair/scrub.ts'
-import type { Finding, RepairParts } from '../repair/store-parts.ts'
 import { resetLog } from './log-reset.ts'
 
 /** How much of the log a scrub reads at a time. */
 const CARE_WINDOW_BYTES: number = 256 * 1024
 
-export interface StoreParts {
+export interface StoreDependencies {
   readonly disk: Disk
   readonly layout: StoreLayout
   readonly lock: StoreLock
@@ -79,7 +79,7 @@ export class LogStore {
   readonly scrub: Scrub
   /** Called for damage that was found. */
   onFinding: (finding: Finding) => void = () => {}
-  readonly #repairParts: RepairParts
+  readonly #repairParts: RepairDependencies
   readonly #lost: LostFile
   readonly #identity: IdentityFile
   readonly #disk: Disk
@@ -103,7 +103,7 @@ export class LogStore {
   /** A batch that found the disk full may have left bytes and units after the end. */
   #leftBehind = false
 
-  constructor(parts: StoreParts) {
+  constructor(parts: StoreDependencies) {
     this.layout = parts.layout
     this.hardState = parts.hardState
     this.#disk = parts.disk
@@ -253,9 +253,10 @@ export class LogStore {
   repair(position: number, bytes: Buffer): string {
     const hole = this.holes.at(position)
     if (hole === undefined) return 'nothing is known to be damaged there'
-    const refusal = repairEntry(this.#repairParts, hole, bytes)
-    if (refusal === '' && hole.index === this.#end.index) this.#end = this.#endAt(hole.endPosition)
-    return refusal
+    const rejection = repairEntry(this.#repairParts, hole, bytes)
+    if (rejection === '' && hole.index === this.#end.index)
+      this.#end = this.#endAt(hole.endPosition)
+    return rejection
   }
 
   /** Records what the Raft group has committed, for the next start and for Apache. */
@@ -418,7 +419,7 @@ export class LogStore {
     return end?.position === position && end.index === places.place.index ? end : undefined
   }
 
-  #makeRepairParts(): RepairParts {
+  #makeRepairParts(): RepairDependencies {
     const { data, index, table } = { data: this.#data, index: this.#index, table: this.#table }
     const scan = new EntryScan(data, Math.min(CARE_WINDOW_BYTES, data.segmentBytes))
     const first = (): FirstEntry => ({ position: this.#firstPosition, index: this.#firstIndex })
@@ -428,8 +429,8 @@ export class LogStore {
       table,
       scan,
       // After a failed lookup, the callers check for damage themselves.
-      places: new EntryPlaces({ data, table, scan, first, damaged: () => {} }),
-      blanks: new BlankMender(data, table, scan),
+      places: new EntryLocator({ data, table, scan, first, damaged: () => {} }),
+      blanks: new PaddingRepair(data, table, scan),
       holes: this.holes,
       end: () => this.#end,
       first,
@@ -440,15 +441,15 @@ export class LogStore {
   }
 
   #mendSlots(): string[] {
-    const mended: string[] = []
-    if (this.hardState.mend()) mended.push(this.layout.hardStatePath)
-    if (this.#lost.mend()) mended.push(this.layout.lostPath)
-    if (this.#identity.mend()) mended.push(this.layout.identityPath)
+    const repaired: string[] = []
+    if (this.hardState.mend()) repaired.push(this.layout.hardStatePath)
+    if (this.#lost.mend()) repaired.push(this.layout.lostPath)
+    if (this.#identity.mend()) repaired.push(this.layout.identityPath)
     if (this.#mark.damagedCopies() > 0) {
       this.#mark.replace(this.#markOf(MarkState.RUNNING, this.#markedEnd))
-      mended.push(this.layout.markPath)
+      repaired.push(this.layout.markPath)
     }
-    return mended
+    return repaired
   }
 
   readonly #writePiece = (position: number, offset: number, sizeBytes: number): void => {

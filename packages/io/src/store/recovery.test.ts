@@ -42,7 +42,7 @@ function rot(disk: FakeDisk, position: number): void {
   disk.flipBit(segmentPath(position), position % CONFIG.segmentBytes!, 3)
 }
 
-function refuses(disk: FakeDisk, pattern: RegExp): void {
+function rejects(disk: FakeDisk, pattern: RegExp): void {
   assert.throws(
     () => openStore(CONFIG, disk),
     (error) =>
@@ -164,7 +164,7 @@ test('damage of unknown extent prevents the start, and nothing is changed', () =
   index.writeAt(Buffer.alloc(32 * 3), 0, 32 * 3, 30 * 32)
   index.close()
   const before = disk.content(segmentPath(position))
-  refuses(disk, /entry 30 at position \d+ was acknowledged .*bodyCrc/)
+  rejects(disk, /entry 30 at position \d+ was acknowledged .*bodyCrc/)
   assert.ok(disk.content(segmentPath(position)).equals(before), 'the file is as it was')
 })
 
@@ -188,10 +188,10 @@ test('a tail without index units is cut, reported and zeroed', () => {
 test('missing segments and unknown files are refused', () => {
   const { disk } = killedStore(60)
   disk.remove(segmentPath(16 * 1024))
-  refuses(disk, /entry 29|files are missing|is not readable/)
+  rejects(disk, /entry 29|files are missing|is not readable/)
   const other = killedStore(10)
   other.disk.open(`${HOME}/data/notes.txt`, OpenMode.CREATE).close()
-  refuses(other.disk, /notes\.txt/)
+  rejects(other.disk, /notes\.txt/)
 })
 
 test('a lost index is rebuilt from the data', () => {
@@ -236,7 +236,7 @@ test('with one damaged copy of term and vote nothing is lost, with two the node 
     assert.deepEqual(recovered.hardState, { term: 3, votedFor: 'n2' })
     store.abandon()
     for (const both of [0, 4096]) disk.flipBit(`${HOME}/ringledger-hardstate`, both + 26, 2)
-    refuses(disk, /term and vote/)
+    rejects(disk, /term and vote/)
   }
 })
 
@@ -268,7 +268,7 @@ test('releases that know no lists of members take their record for damaged', () 
 test('a store whose term and vote were deleted does not start', () => {
   const { disk } = killedStore(5)
   disk.remove(`${HOME}/ringledger-hardstate`)
-  refuses(disk, /term and vote/)
+  rejects(disk, /term and vote/)
 })
 
 test('the vote of an Apache node that ran in the meantime is taken over', () => {

@@ -28,11 +28,11 @@ import { IdentityFile } from '../files/identity-file.ts'
 import { IndexTable, IndexWriter } from '../files/index-table.ts'
 import { LostFile } from '../files/lost-file.ts'
 import { readPropertyFile, wholeNumber } from '../files/property-file.ts'
-import { type Damage, type Hole, type Recovered, refuseDamage } from '../files/recovered.ts'
+import { type Damage, type Hole, type Recovered, rejectCorruption } from '../files/recovered.ts'
 import { MarkFile, MarkState, type ResumeMark } from '../files/resume-mark.ts'
 import { SegmentFiles } from '../files/segment-files.ts'
-import { refuseLost, SlotFileState } from '../files/slot-file.ts'
-import { BlankMender } from '../repair/blank-mender.ts'
+import { rejectLost, SlotFileState } from '../files/slot-file.ts'
+import { PaddingRepair } from '../repair/padding-repair.ts'
 import { settleIdentity } from './incarnation.ts'
 import { IndexingScan, type ScanResult } from './indexing-scan.ts'
 import { resetLog } from './log-reset.ts'
@@ -101,7 +101,7 @@ class Recovery {
   readonly #lost: LostFile
   readonly #identity: IdentityFile
   readonly #report: string[] = []
-  readonly #damage: Damage[] = []
+  readonly #corruption: Damage[] = []
   /** The resume mark as it was found. Everything before it was durable. */
   #marked: ResumeMark | undefined
 
@@ -127,7 +127,7 @@ class Recovery {
     const { state, mark: noted } = this.#markFile.read()
     const ours = state !== SlotFileState.ABSENT
     if (ours && !this.#disk.exists(this.#layout.hardStatePath)) {
-      throw refuseLost(this.#layout.hardStatePath, 'term and vote')
+      throw rejectLost(this.#layout.hardStatePath, 'term and vote')
     }
     this.#report.push(...this.#hardState.open())
     this.#lost.open()
@@ -213,7 +213,7 @@ class Recovery {
       committedIndex: committed.index,
       cleanShutdown,
       report: this.#report,
-      damage: this.#damage,
+      damage: this.#corruption,
       holes: found.holes,
       ...(this.#lost.lost === undefined ? {} : { lost: this.#lost.lost }),
     }
@@ -364,7 +364,7 @@ class Recovery {
     let sound = result.end
     let entries = result.entries
     while (this.#isDurable(result)) {
-      if (new BlankMender(this.#data, this.#table, this.#scan).mend(result.end)) {
+      if (new PaddingRepair(this.#data, this.#table, this.#scan).mend(result.end)) {
         this.#scan.forget()
         this.#report.push(`a damaged blank after ${result.end.position} was rewritten`)
         result = this.#indexing.run(result.end)
@@ -415,7 +415,7 @@ class Recovery {
     const { end, entries, stop, stopPosition } = found.result
     const next = end.index + 1
     if (stop !== 'unused') {
-      this.#damage.push({ position: stopPosition, index: next, reason: stop })
+      this.#corruption.push({ position: stopPosition, index: next, reason: stop })
       this.#report.push(
         `cut the log at ${end.position}: entry ${next}, never acknowledged, is incomplete (${stop})`,
       )
@@ -499,6 +499,6 @@ class Recovery {
   }
 
   #corrupt(position: number, index: number, reason: string): LedgerError {
-    return refuseDamage(this.#data.pathOf(position), this.#layout, { position, index, reason })
+    return rejectCorruption(this.#data.pathOf(position), this.#layout, { position, index, reason })
   }
 }

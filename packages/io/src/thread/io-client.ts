@@ -18,7 +18,7 @@ import {
 } from 'sharedarraybuffer-ringbuffer'
 import { MAX_VOTE_BYTES } from '../files/hard-state.ts'
 import type { Hole, LostLog } from '../files/recovered.ts'
-import type { Finding } from '../repair/store-parts.ts'
+import type { Finding } from '../repair/repair-dependencies.ts'
 import { IoCommand, IoEvent, type IoPort } from './io-port.ts'
 
 /** The end of the log after a cut. */

@@ -10,7 +10,7 @@ import {
   readFrame,
   type SpscRing,
 } from 'sharedarraybuffer-ringbuffer'
-import type { Finding } from '../repair/store-parts.ts'
+import type { Finding } from '../repair/repair-dependencies.ts'
 import type { LogStore } from '../store/log-store.ts'
 import { IoCommand, IoEvent, type IoPort, MAX_EVENT_TEXT_LENGTH } from './io-port.ts'
 

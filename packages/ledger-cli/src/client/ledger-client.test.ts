@@ -44,20 +44,20 @@ async function failure(work: Promise<unknown>): Promise<LedgerError> {
 
 test('a write follows the leader when leadership moves', async (context) => {
   let leader = 'n0'
-  const refuse = (to: string): Body => ({ code: 404, leaderId: to, mayCommit: false })
-  const answer = (id: string) => (): Body => {
+  const reject = (to: string): Body => ({ code: 404, leaderId: to, mayCommit: false })
+  const response = (id: string) => (): Body => {
     if (leader === id) return STORED
-    return refuse(leader)
+    return reject(leader)
   }
   const n0 = await server(
     context,
     'n0',
-    scriptOf(() => 'n0', answer('n0')),
+    scriptOf(() => 'n0', response('n0')),
   )
   const n1 = await server(
     context,
     'n1',
-    scriptOf(() => 'n1', answer('n1')),
+    scriptOf(() => 'n1', response('n1')),
   )
   const client = clientOf(context, [n0.address, n1.address])
   assert.deepEqual(await client.append([Buffer.from('x')]), { index: 7, term: 3, position: 700 })
@@ -103,16 +103,16 @@ test('a write that cannot be in the log is sent again', async (context) => {
 })
 
 test('an internal error is retried for a read, whose entry may be under repair, but not for a write', async (context) => {
-  const answers: Body[] = [{ code: 500 }]
+  const responses: Body[] = [{ code: 500 }]
   const entries = [{ index: 0, term: 1, pos: 0, body: '' }]
   const script = scriptOf(
     () => 'n0',
-    () => answers.shift() ?? { code: 200, entries },
+    () => responses.shift() ?? { code: 200, entries },
   )
   const n0 = await server(context, 'n0', script)
   const client = clientOf(context, [n0.address])
   assert.equal((await client.get(0))?.index, 0)
-  answers.push({ code: 500, mayCommit: false })
+  responses.push({ code: 500, mayCommit: false })
   assert.match((await failure(client.append([Buffer.from('x')]))).message, /INTERNAL_ERROR/)
 })
 
@@ -123,18 +123,18 @@ test('a write that may be in the log is sent again only if the caller asks for i
     { code: 414, mayCommit: true },
     'hang up',
   ]
-  for (const answer of unsure) {
-    const answers: (Body | 'hang up')[] = [answer]
+  for (const response of unsure) {
+    const responses: (Body | 'hang up')[] = [response]
     const script = scriptOf(
       () => 'n0',
-      () => answers.shift() ?? STORED,
+      () => responses.shift() ?? STORED,
     )
     const n0 = await server(context, 'n0', script)
     const client = clientOf(context, [n0.address])
     const error = await failure(client.append([Buffer.from('x')]))
-    assert.equal(error.mayStillCommit, true, JSON.stringify(answer))
+    assert.equal(error.mayStillCommit, true, JSON.stringify(response))
     assert.equal(n0.asked.filter((code) => code === APPEND).length, 1)
-    answers.push(answer)
+    responses.push(response)
     await client.append([Buffer.from('x')], { retryUnsure: true })
     assert.equal(n0.asked.filter((code) => code === APPEND).length, 3)
   }
@@ -155,10 +155,10 @@ test('without an answer a write may have been done, and a read may not', async (
 })
 
 test('after an attempt that may have succeeded, a later refusal still says so', async (context) => {
-  const answers: Body[] = [{ code: 501, mayCommit: true }]
+  const responses: Body[] = [{ code: 501, mayCommit: true }]
   const script = scriptOf(
     () => 'n0',
-    () => answers.shift() ?? { code: 411, mayCommit: false },
+    () => responses.shift() ?? { code: 411, mayCommit: false },
   )
   const n0 = await server(context, 'n0', script)
   const client = clientOf(context, [n0.address])

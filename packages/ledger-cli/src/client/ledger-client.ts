@@ -10,7 +10,7 @@ import type { MemberAddress } from '../peers.ts'
 import type { Body } from '../wire/body.ts'
 import { codeText, DledgerCode, DledgerRequest, mayCommitAfter } from '../wire/codes.ts'
 import { entriesOf, needed, peersOf, statusOf, type WireEntry } from '../wire/messages.ts'
-import { type LinkAnswer, MemberLink, NoAnswer } from './member-link.ts'
+import { type LinkResponse, NoResponse, ReplicaLink } from './replica-link.ts'
 
 /** What `changeMembers` takes. */
 export interface MembersRequest {
@@ -60,7 +60,7 @@ knownAcrossCopies(ClientError, 'ClientError')
 export interface MemberReport {
   readonly id: string
   readonly address: string
-  readonly answer: LinkAnswer | undefined
+  readonly answer: LinkResponse | undefined
   readonly error: string | undefined
 }
 
@@ -97,8 +97,8 @@ export class LedgerClient {
   readonly #group: string
   readonly #requestTimeoutMs: number
   readonly #deadlineMs: number
-  readonly #links: MemberLink[]
-  #leader: MemberLink | undefined
+  readonly #links: ReplicaLink[]
+  #leader: ReplicaLink | undefined
   #next = 0
   #closed = false
 
@@ -106,7 +106,7 @@ export class LedgerClient {
     this.#group = options.group
     this.#requestTimeoutMs = options.requestTimeoutMs ?? DEFAULT_REQUEST_TIMEOUT_MS
     this.#deadlineMs = options.deadlineMs ?? DEFAULT_DEADLINE_MS
-    this.#links = options.members.map((member) => new MemberLink(member, options.tls))
+    this.#links = options.members.map((member) => new ReplicaLink(member, options.tls))
   }
 
   /**
@@ -181,7 +181,7 @@ export class LedgerClient {
       request,
       TRANSFER_TIMEOUT_MS,
     )
-    if (answer.code !== DledgerCode.SUCCESS) throw refused(leader, answer, false)
+    if (answer.code !== DledgerCode.SUCCESS) throw rejected(leader, answer, false)
     this.#leader = undefined
     return { from: leader.id, term: answer.term }
   }
@@ -236,7 +236,7 @@ export class LedgerClient {
   }
 
   /** Sends a request to the leader, and again to a new one if leadership moves. */
-  async #askLeader(code: number, request: Body, how: How = {}): Promise<LinkAnswer> {
+  async #askLeader(code: number, request: Body, how: How = {}): Promise<LinkResponse> {
     const deadlineMs = performance.now() + this.#deadlineMs + (how.extraTimeoutMs ?? 0)
     let unsure = ''
     let pauseMs = FIRST_PAUSE_MS
@@ -249,10 +249,10 @@ export class LedgerClient {
         if (answer.code === DledgerCode.SUCCESS || answer.code === how.accept) return answer
         this.#setLeader(answer)
         const mayCommit = how.isWrite === true && (answer.mayCommit ?? mayCommitAfter(answer.code))
-        failure = refused(leader, answer, mayCommit)
+        failure = rejected(leader, answer, mayCommit)
         if (!mayRecover(answer.code, how)) throw withUnsure(failure, unsure)
       } catch (error) {
-        if (!(error instanceof NoAnswer)) throw error
+        if (!(error instanceof NoResponse)) throw error
         this.#leader = undefined
         failure = new ClientError('TIMEOUT', error.message, how.isWrite === true && error.mayBeDone)
       }
@@ -265,8 +265,8 @@ export class LedgerClient {
   }
 
   /** @throws ClientError when the time limit has passed */
-  async #findLeader(deadlineMs: number): Promise<MemberLink> {
-    this.#refuseClosed()
+  async #findLeader(deadlineMs: number): Promise<ReplicaLink> {
+    this.#rejectClosed()
     if (this.#leader !== undefined) return this.#leader
     let pauseMs = FIRST_PAUSE_MS
     const seen = new Map<string, string>()
@@ -277,56 +277,56 @@ export class LedgerClient {
         if (found !== undefined) return found
       }
       if (performance.now() + pauseMs > deadlineMs) {
-        const answers = [...seen.values()].join('; ')
-        throw new ClientError('NOT_LEADER', `no leader was found: ${answers}`, false)
+        const responses = [...seen.values()].join('; ')
+        throw new ClientError('NOT_LEADER', `no leader was found: ${responses}`, false)
       }
       await pause(pauseMs)
-      this.#refuseClosed()
+      this.#rejectClosed()
       pauseMs = Math.min(pauseMs * 2, LONGEST_PAUSE_MS)
     }
   }
 
-  #refuseClosed(): void {
+  #rejectClosed(): void {
     if (this.#closed) throw new ClientError('CLOSED', 'the client was closed', false)
   }
 
-  async #statusOf(link: MemberLink): Promise<LedgerStatus | undefined> {
+  async #statusOf(link: ReplicaLink): Promise<LedgerStatus | undefined> {
     try {
       return statusOf(await this.#metadata(link))
     } catch (error) {
-      if (error instanceof NoAnswer) return undefined
+      if (error instanceof NoResponse) return undefined
       throw error
     }
   }
 
   async #leaderSeenBy(
-    link: MemberLink,
+    link: ReplicaLink,
     seen: Map<string, string>,
-  ): Promise<MemberLink | undefined> {
+  ): Promise<ReplicaLink | undefined> {
     try {
       this.#setLeader(await this.#metadata(link))
       if (this.#leader === undefined) seen.set(link.address, `${link.address} knows no leader`)
     } catch (error) {
-      if (!(error instanceof NoAnswer)) throw error
+      if (!(error instanceof NoResponse)) throw error
       seen.set(link.address, error.message)
     }
     return this.#leader
   }
 
-  /** @throws NoAnswer; ClientError when the member belongs to another group or has another id */
-  async #metadata(link: MemberLink): Promise<LinkAnswer> {
+  /** @throws NoResponse; ClientError when the member belongs to another group or has another id */
+  async #metadata(link: ReplicaLink): Promise<LinkResponse> {
     const answer = await this.#ask(link, DledgerRequest.METADATA, {}, this.#requestTimeoutMs)
-    if (answer.code !== DledgerCode.SUCCESS) throw refused(link, answer, false)
+    if (answer.code !== DledgerCode.SUCCESS) throw rejected(link, answer, false)
     link.identify(statusOf(answer)?.selfId ?? '')
     this.#addMembers(answer)
     return answer
   }
 
-  #ask(link: MemberLink, code: number, body: Body, timeoutMs: number): Promise<LinkAnswer> {
+  #ask(link: ReplicaLink, code: number, body: Body, timeoutMs: number): Promise<LinkResponse> {
     return link.ask(code, { ...body, group: this.#group }, timeoutMs)
   }
 
-  async #report(link: MemberLink): Promise<MemberReport> {
+  async #report(link: ReplicaLink): Promise<MemberReport> {
     const { address } = link
     try {
       const answer = await this.#metadata(link)
@@ -338,18 +338,18 @@ export class LedgerClient {
   }
 
   /** Adds members that an answer names and that the client did not know. */
-  #addMembers(answer: LinkAnswer): void {
+  #addMembers(answer: LinkResponse): void {
     for (const [id, address] of peersOf(answer)) {
       if (this.#links.some((link) => link.id === id || link.address === address)) continue
       const match = /^(?:\[([^\]]+)\]|([^:]+)):(\d{1,5})$/.exec(address)
       if (match === null) continue
       const host = (match[1] ?? match[2])!
-      this.#links.push(new MemberLink({ id, host, port: Number(match[3]) }))
+      this.#links.push(new ReplicaLink({ id, host, port: Number(match[3]) }))
     }
   }
 
-  #setLeader({ leaderId, body }: LinkAnswer): void {
-    const peers = peersOf({ body } as LinkAnswer)
+  #setLeader({ leaderId, body }: LinkResponse): void {
+    const peers = peersOf({ body } as LinkResponse)
     const address = leaderId === undefined ? undefined : peers.get(leaderId)
     this.#leader = this.#links.find((link) => {
       return leaderId !== undefined && (link.id === leaderId || link.address === address)
@@ -370,7 +370,7 @@ function mayRecover(code: number, { isWrite }: How): boolean {
   return TRY_AGAIN.has(code) || (isWrite !== true && code === DledgerCode.INTERNAL_ERROR)
 }
 
-function refused(link: MemberLink, answer: LinkAnswer, mayCommit: boolean): ClientError {
+function rejected(link: ReplicaLink, answer: LinkResponse, mayCommit: boolean): ClientError {
   const text = `${link.name} answered ${codeText(answer.code)}: ${answer.remark ?? 'no reason given'}`
   return new ClientError('BUSY', text, mayCommit)
 }

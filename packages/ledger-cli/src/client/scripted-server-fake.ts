@@ -22,10 +22,10 @@ export class ScriptedServer {
         onFrame: (connection, buffer, start, end) => {
           const { code, opaque, body } = decodeCommand(Buffer.from(buffer.subarray(start, end)))
           this.asked.push(code)
-          const answer = this.script(code, readBody(body, 'a request'))
-          if (answer === 'hang up') connection.close('hang up')
-          if (typeof answer === 'string') return
-          const frame = { code: 200, opaque, flag: RESPONSE_FLAG, body: writeBody(answer) }
+          const response = this.script(code, readBody(body, 'a request'))
+          if (response === 'hang up') connection.close('hang up')
+          if (typeof response === 'string') return
+          const frame = { code: 200, opaque, flag: RESPONSE_FLAG, body: writeBody(response) }
           connection.outbox.write(encodeCommand(frame))
         },
       },

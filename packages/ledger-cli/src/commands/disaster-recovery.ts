@@ -39,7 +39,7 @@ interface Outcome {
 }
 
 const STORE = "the store directory, or the replica's directory in it (dledger-n0)"
-const MAX_ANSWER_LENGTH = 100
+const MAX_RESPONSE_LENGTH = 100
 
 const BACKUP_HELP = `
 Examples:
@@ -194,7 +194,7 @@ async function force(path: string, options: ForceOptions, io: CommandIo): Promis
       if (options.yes !== true || options.json !== true) io.stderr.write(`${warning}\n`)
       if (options.yes === true) return true
       io.stderr.write('This cannot be undone. Type "yes" to continue: ')
-      return (await readAnswer(io)) === 'yes'
+      return (await readResponse(io)) === 'yes'
     },
   })
   if (!result.isForced) {
@@ -208,18 +208,18 @@ async function force(path: string, options: ForceOptions, io: CommandIo): Promis
 }
 
 /** The first line of the input; empty if the user interrupts the command. */
-function readAnswer({ stdin, signal }: CommandIo): Promise<string> {
+function readResponse({ stdin, signal }: CommandIo): Promise<string> {
   const read = async (): Promise<string> => {
     let text = ''
     for await (const chunk of stdin) {
       text += Buffer.from(chunk).toString()
-      if (text.includes('\n') || text.length > MAX_ANSWER_LENGTH) break
+      if (text.includes('\n') || text.length > MAX_RESPONSE_LENGTH) break
     }
     return signal.aborted ? '' : text.split('\n')[0]!.trim()
   }
-  return new Promise((answered, failed) => {
-    signal.addEventListener('abort', () => answered(''), { once: true })
-    read().then(answered, failed)
+  return new Promise((responded, failed) => {
+    signal.addEventListener('abort', () => responded(''), { once: true })
+    read().then(responded, failed)
   })
 }
 

@@ -21,7 +21,7 @@ Examples:
 First, Committed and End are indexes. Behind is how many bytes of the leader's log are not on the
 disk of a follower yet. The exit status is 0 when a leader serves, else 1.`
 
-interface MemberView {
+interface ReplicaView {
   readonly id: string
   readonly address: string
   readonly status: LedgerStatus | undefined
@@ -47,7 +47,7 @@ export const addStatus: AddCommand = (program, io, ended) => {
     })
 }
 
-function viewsOf(reports: readonly MemberReport[]): MemberView[] {
+function viewsOf(reports: readonly MemberReport[]): ReplicaView[] {
   const statuses = reports.map(({ answer }) =>
     answer === undefined ? undefined : statusOf(answer),
   )
@@ -61,8 +61,8 @@ function viewsOf(reports: readonly MemberReport[]): MemberView[] {
 
 function printJson(
   group: string,
-  leader: MemberView | undefined,
-  members: readonly MemberView[],
+  leader: ReplicaView | undefined,
+  members: readonly ReplicaView[],
   io: CommandIo,
 ): void {
   const leaderId = leader?.id ?? null
@@ -70,7 +70,7 @@ function printJson(
   io.stdout.write(`${JSON.stringify({ group, leaderId, term, members })}\n`)
 }
 
-function printTable(members: readonly MemberView[], io: CommandIo): void {
+function printTable(members: readonly ReplicaView[], io: CommandIo): void {
   const style = io.stdout.isTTY === true ? 'terminal' : 'plain'
   const heads = columns(
     'Id',
@@ -94,16 +94,16 @@ function printTable(members: readonly MemberView[], io: CommandIo): void {
 }
 
 /** Problems of a member that have no column in the table, one per line. */
-function problemsOf({ id, address, status, error }: MemberView): string[] {
+function problemsOf({ id, address, status, error }: ReplicaView): string[] {
   if (error !== undefined) return [`${id === '' ? address : id} does not answer: ${error}`]
   const lines: string[] = []
   if (status?.failure !== undefined) {
     const { file, error: cause } = status.failure
     lines.push(`${id} has left the group: ${file === '' ? '' : `${file}: `}${cause}`)
   }
-  const damaged = status?.damagedEntries ?? 0
-  if (damaged > 0)
-    lines.push(`${id} has ${damaged} damaged entries and is getting good copies from the others`)
+  const corrupt = status?.damagedEntries ?? 0
+  if (corrupt > 0)
+    lines.push(`${id} has ${corrupt} damaged entries and is getting good copies from the others`)
   if (status?.healing === true) {
     lines.push(
       `${id} lacks entries it once acknowledged, and does not vote until it has them again`,
@@ -114,7 +114,7 @@ function problemsOf({ id, address, status, error }: MemberView): string[] {
   return lines
 }
 
-function rowOf({ id, address, status, behindBytes }: MemberView): Cell[] {
+function rowOf({ id, address, status, behindBytes }: ReplicaView): Cell[] {
   if (status === undefined) return [id, address, 'no answer']
   const isReady = status.role !== 'leader' || status.serving
   return [

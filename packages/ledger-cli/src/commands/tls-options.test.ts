@@ -9,12 +9,12 @@ import { runLedger } from '../main-fake.ts'
 import { startLedgerServer } from '../server/ledger-server.ts'
 import { serverTlsOf } from './tls-options.ts'
 
-const isRefused = (error: unknown): boolean =>
+const isRejected = (error: unknown): boolean =>
   error instanceof LedgerError && error.code === 'BAD_CONFIG'
 
 test('options that promise more than they keep are refused', () => {
-  assert.throws(() => serverTlsOf({ tls: 'disabled', tlsCert: 'a.pem' }), isRefused)
-  assert.throws(() => serverTlsOf({ tls: 'permissive', tlsTrust: 'ca.pem' }), isRefused)
+  assert.throws(() => serverTlsOf({ tls: 'disabled', tlsCert: 'a.pem' }), isRejected)
+  assert.throws(() => serverTlsOf({ tls: 'permissive', tlsTrust: 'ca.pem' }), isRejected)
   const { selfSigned, clientCertificate } = serverTlsOf({ tls: 'permissive' })
   assert.deepEqual([selfSigned, clientCertificate], [true, 'none'])
 })

@@ -48,9 +48,9 @@ test('as with DLedger, the code in the header of an answer is always 200', async
 test('a body that is not a JSON object gets an answer with the reason', async (context) => {
   const { client } = await listening(context)
   for (const text of ['', 'hello', '[1]']) {
-    const answer = await client.request({ code: 50002, body: Buffer.from(text) }, LIMIT_MS)
-    assert.equal(JSON.parse(answer.body.toString()).code, 411)
-    assert.notEqual(answer.remark, undefined)
+    const response = await client.request({ code: 50002, body: Buffer.from(text) }, LIMIT_MS)
+    assert.equal(JSON.parse(response.body.toString()).code, 411)
+    assert.notEqual(response.remark, undefined)
   }
 })
 
@@ -67,10 +67,10 @@ test('requests beyond the limit of a connection wait until an earlier one is ans
     if (ledger.appendsUnderWay === 3) full.resolve()
     return result
   }
-  const answers = Array.from({ length: 20 }, () => client.request(APPEND, 10_000))
+  const responses = Array.from({ length: 20 }, () => client.request(APPEND, 10_000))
   await full.promise
   gate.resolve()
-  await Promise.all(answers)
+  await Promise.all(responses)
   assert.equal(ledger.entries.length, 20)
   assert.equal(most, 3)
 })

@@ -20,7 +20,7 @@ import {
 } from '@ringledger/protocol'
 import { readBody, writeBody } from '../wire/body.ts'
 import { DledgerCode } from '../wire/codes.ts'
-import type { LedgerService, ServiceAnswer } from './ledger-service.ts'
+import type { LedgerService, ServiceResponse } from './ledger-service.ts'
 
 export interface LedgerListenerOptions {
   readonly host: string
@@ -100,29 +100,29 @@ export class LedgerListener {
       // A copy: the request outlives the read buffer.
       command = decodeCommand(Buffer.from(buffer.subarray(start, end)))
     } catch (error) {
-      this.#refuseFrame(connection, error)
+      this.#rejectFrame(connection, error)
       return true
     }
     if (isResponse(command)) return true
     this.#requests.set(connection, requests + 1)
     this.#requestBytes += heldBytes
-    void this.#serve(connection, command).finally(() => this.#answered(connection, heldBytes))
+    void this.#serve(connection, command).finally(() => this.#responded(connection, heldBytes))
     return true
   }
 
   async #serve(connection: Connection, command: RemotingCommand): Promise<void> {
     const { service } = this.#options
     const what = `request ${command.code}`
-    let answer: ServiceAnswer
+    let response: ServiceResponse
     try {
-      answer = await service.answer(command.code, readBody(command.body, what))
+      response = await service.answer(command.code, readBody(command.body, what))
     } catch (error) {
       if (!(error instanceof LedgerError)) throw error
       const body = { code: DledgerCode.UNEXPECTED_ARGUMENT, mayCommit: false, term: -1 }
-      answer = { body, remark: error.message }
+      response = { body, remark: error.message }
     }
     if (isOneway(command) || connection.closed) return
-    const { body, remark } = answer
+    const { body, remark } = response
     connection.outbox.write(
       encodeCommand({
         code: DledgerCode.SUCCESS,
@@ -134,14 +134,14 @@ export class LedgerListener {
     )
   }
 
-  #refuseFrame(connection: Connection, error: unknown): void {
+  #rejectFrame(connection: Connection, error: unknown): void {
     if (!(error instanceof LedgerError)) throw error
     const line = `closed the connection of ${connection.remoteAddress}: ${error.message}`
     this.#options.log('warn', line)
     connection.close(error.message)
   }
 
-  #answered(connection: Connection, heldBytes: number): void {
+  #responded(connection: Connection, heldBytes: number): void {
     const requests = this.#requests.get(connection)
     if (requests !== undefined) this.#requests.set(connection, requests - 1)
     this.#requestBytes -= heldBytes

@@ -5,11 +5,11 @@ import { AppendError, TrimmedError } from '@ringledger/engine'
 import fc from 'fast-check'
 import type { Body } from '../wire/body.ts'
 import { FakeLedger } from './ledger-fake.ts'
-import { LedgerService, type ServiceAnswer } from './ledger-service.ts'
+import { LedgerService, type ServiceResponse } from './ledger-service.ts'
 
 function serving(): {
   ledger: FakeLedger
-  ask: (code: number, body: Body) => Promise<ServiceAnswer>
+  ask: (code: number, body: Body) => Promise<ServiceResponse>
 } {
   const ledger = new FakeLedger()
   const clients = new Map([
@@ -43,7 +43,7 @@ test('APPEND answers with index, position and term of the entry, or of the last 
 test('GET returns one entry, or as many as fit into the requested size', async () => {
   const { ledger, ask } = serving()
   for (const text of ['zero', 'one', 'two']) ledger.add(Buffer.from(text))
-  const bodiesOf = ({ body }: ServiceAnswer): string[] =>
+  const bodiesOf = ({ body }: ServiceResponse): string[] =>
     (body.entries as { body: string }[]).map((entry) =>
       Buffer.from(entry.body, 'base64').toString(),
     )

@@ -27,7 +27,7 @@ export interface LedgerServiceOptions {
 }
 
 /** An answer: its body, and a remark for people if something went wrong. */
-export interface ServiceAnswer {
+export interface ServiceResponse {
   readonly body: Body
   readonly remark?: string
 }
@@ -44,7 +44,7 @@ const MEMBERS_WAIT_MS = 1_000
 export const MAX_WAIT_MS = 30_000
 
 /** A refusal with a code of DLedger that has no LedgerError. */
-class Refused extends Error {
+class Rejected extends Error {
   readonly code: number
 
   constructor(code: number, message: string) {
@@ -66,12 +66,12 @@ export class LedgerService {
   }
 
   /** Answers one request. It never rejects, whatever the client sent. */
-  async answer(code: number, request: Body): Promise<ServiceAnswer> {
+  async answer(code: number, request: Body): Promise<ServiceResponse> {
     try {
       this.#checkReceiver(request)
       return await this.#handle(code, request)
     } catch (error) {
-      return this.#refusal(error, request)
+      return this.#rejection(error, request)
     }
   }
 
@@ -80,7 +80,7 @@ export class LedgerService {
     this.#waiters.close()
   }
 
-  async #handle(code: number, request: Body): Promise<ServiceAnswer> {
+  async #handle(code: number, request: Body): Promise<ServiceResponse> {
     switch (code) {
       case DledgerRequest.METADATA:
         return this.#metadata()
@@ -94,7 +94,7 @@ export class LedgerService {
         return await this.#changeMembers(request)
       default: {
         const why = `request ${code} is not for clients: members of a group use a protocol`
-        throw new Refused(DledgerCode.UNSUPPORTED, `${why} of RingLedger on their peer ports`)
+        throw new Rejected(DledgerCode.UNSUPPORTED, `${why} of RingLedger on their peer ports`)
       }
     }
   }
@@ -103,16 +103,16 @@ export class LedgerService {
     const { group, selfId } = this.#options
     const wantedId = textIn(request, 'remoteId')
     if (wantedId !== undefined && wantedId !== selfId) {
-      throw new Refused(DledgerCode.UNKNOWN_MEMBER, `this is member ${selfId}, not ${wantedId}`)
+      throw new Rejected(DledgerCode.UNKNOWN_MEMBER, `this is member ${selfId}, not ${wantedId}`)
     }
     const wantedGroup = textIn(request, 'group')
     if (wantedGroup !== undefined && wantedGroup !== group) {
       const why = `this is a member of group ${group}, not ${wantedGroup}`
-      throw new Refused(DledgerCode.UNKNOWN_GROUP, why)
+      throw new Rejected(DledgerCode.UNKNOWN_GROUP, why)
     }
   }
 
-  #metadata(): ServiceAnswer {
+  #metadata(): ServiceResponse {
     const status = this.#ledger.status()
     const peers = Object.fromEntries(this.#clients())
     const body = { ...this.#success(status.term), leaderId: status.leaderId, peers, status }
@@ -134,7 +134,7 @@ export class LedgerService {
    * Answers when the members are as wanted, or after a moment with how far a new one has copied.
    * The client then asks again.
    */
-  async #changeMembers(request: Body): Promise<ServiceAnswer> {
+  async #changeMembers(request: Body): Promise<ServiceResponse> {
     const ledger = this.#ledger
     const id = textIn(request, 'memberId') ?? ''
     const old = textIn(request, 'oldId')
@@ -159,32 +159,32 @@ export class LedgerService {
     return { body: { ...this.#success(ledger.status().term), done: true } }
   }
 
-  async #append(request: Body): Promise<ServiceAnswer> {
+  async #append(request: Body): Promise<ServiceResponse> {
     const batch = listIn(request, 'batchMsgs')
     if (batch === undefined) {
       if (request.body === undefined || request.body === null) {
-        throw new Refused(DledgerCode.UNEXPECTED_ARGUMENT, 'body is missing')
+        throw new Rejected(DledgerCode.UNEXPECTED_ARGUMENT, 'body is missing')
       }
       return this.#appended(await this.#ledger.append(bytesOf(request.body, 'body')), 1)
     }
     const bodies = batch.map((value, at) => bytesOf(value, `batchMsgs[${at}]`))
     if (bodies.length === 0) {
-      throw new Refused(DledgerCode.REQUEST_WITH_EMPTY_BODYS, 'batchMsgs is empty')
+      throw new Rejected(DledgerCode.REQUEST_WITH_EMPTY_BODYS, 'batchMsgs is empty')
     }
     const appended = await this.#ledger.appendBatch(bodies)
     return this.#appended(appended.at(-1)!, bodies.length)
   }
 
   /** As in DLedger, a batch is answered with its last entry; the others are right before it. */
-  #appended({ index, term, position }: Appended, count: number): ServiceAnswer {
+  #appended({ index, term, position }: Appended, count: number): ServiceResponse {
     const { selfId } = this.#options
     return { body: { ...this.#success(term), leaderId: selfId, index, pos: position, count } }
   }
 
-  async #get(request: Body): Promise<ServiceAnswer> {
+  async #get(request: Body): Promise<ServiceResponse> {
     const begin = integerIn(request, 'beginIndex')
     if (begin === undefined || begin < 0) {
-      throw new Refused(DledgerCode.INDEX_OUT_OF_RANGE, 'beginIndex is missing or below 0')
+      throw new Rejected(DledgerCode.INDEX_OUT_OF_RANGE, 'beginIndex is missing or below 0')
     }
     const maxBytes = Math.min(Math.max(0, integerIn(request, 'maxSize') ?? 0), MAX_GET_BYTES)
     const waitMs = Math.min(Math.max(0, integerIn(request, 'waitMs') ?? 0), MAX_WAIT_MS)
@@ -192,7 +192,7 @@ export class LedgerService {
     if (begin > endIndex && waitMs > 0) endIndex = await this.#waiters.reach(begin, waitMs)
     if (begin > endIndex) {
       const where = endIndex < 0 ? 'the log is empty' : `the log ends at index ${endIndex}`
-      throw new Refused(DledgerCode.INDEX_OUT_OF_RANGE, where)
+      throw new Rejected(DledgerCode.INDEX_OUT_OF_RANGE, where)
     }
     const untilIndex = maxBytes === 0 ? begin : endIndex
     return await this.#reads.run(() => this.#entries(begin, untilIndex, maxBytes))
@@ -202,7 +202,7 @@ export class LedgerService {
    * `nextIndex`, which DLedger does not have, is where the client continues. It skips the no-op
    * entries that open a term.
    */
-  async #entries(begin: number, endIndex: number, maxBytes: number): Promise<ServiceAnswer> {
+  async #entries(begin: number, endIndex: number, maxBytes: number): Promise<ServiceResponse> {
     const entries: Body[] = []
     let nextIndex = endIndex + 1
     let sizeBytes = 0
@@ -220,13 +220,13 @@ export class LedgerService {
     return { body, remark: `index ${begin} is the no-op entry of a new leader and has no data` }
   }
 
-  async #transfer(request: Body): Promise<ServiceAnswer> {
+  async #transfer(request: Body): Promise<ServiceResponse> {
     const { selfId } = this.#options
     const target = textIn(request, 'transfereeId')
     const from = textIn(request, 'transferId')
     const { term, role, leaderId } = this.#ledger.status()
     if (from !== undefined && from !== selfId) {
-      throw new Refused(
+      throw new Rejected(
         DledgerCode.UNEXPECTED_ARGUMENT,
         `transferId is ${from}, but this member is ${selfId}`,
       )
@@ -234,7 +234,7 @@ export class LedgerService {
     const members = new Map(this.#clients())
     if (target !== undefined && !members.has(target)) {
       const known = [...members.keys()].join(', ')
-      throw new Refused(
+      throw new Rejected(
         DledgerCode.UNKNOWN_MEMBER,
         `${target} is not a member; the members are ${known}`,
       )
@@ -243,13 +243,13 @@ export class LedgerService {
       throw new AppendError('NOT_LEADER', `${selfId} is not the leader`, false, leaderId)
     const wantedTerm = integerIn(request, 'term') ?? -1
     if (wantedTerm >= 0 && wantedTerm !== term) {
-      throw new Refused(DledgerCode.INCONSISTENT_TERM, `the term is ${term}, not ${wantedTerm}`)
+      throw new Rejected(DledgerCode.INCONSISTENT_TERM, `the term is ${term}, not ${wantedTerm}`)
     }
     try {
       await this.#ledger.transferLeadership(target)
     } catch (error) {
       if (!(error instanceof LedgerError) || error.code !== 'TIMEOUT') throw error
-      throw new Refused(DledgerCode.TAKE_LEADERSHIP_FAILED, error.message)
+      throw new Rejected(DledgerCode.TAKE_LEADERSHIP_FAILED, error.message)
     }
     return { body: this.#success(this.#ledger.status().term) }
   }
@@ -259,13 +259,13 @@ export class LedgerService {
     return { code: DledgerCode.SUCCESS, group, localId: selfId, term }
   }
 
-  #refusal(error: unknown, request: Body): ServiceAnswer {
+  #rejection(error: unknown, request: Body): ServiceResponse {
     const { group, selfId } = this.#options
     const { term, leaderId } = this.#ledger.status()
-    const known = error instanceof Refused || error instanceof LedgerError
+    const known = error instanceof Rejected || error instanceof LedgerError
     const remark = known ? error.message : `internal error of the server: ${String(error)}`
     const code =
-      error instanceof Refused
+      error instanceof Rejected
         ? error.code
         : error instanceof LedgerError
           ? codeOfError(error.code)

@@ -42,6 +42,6 @@ test('a store written by DLedger can be verified and dumped', async (context) =>
   const bytes = readFileSync(data)
   bytes[12] = 0xff
   writeFileSync(data, bytes)
-  const damaged = await runLedger(['verify', root])
-  assert.equal(damaged.code, 3)
+  const corrupt = await runLedger(['verify', root])
+  assert.equal(corrupt.code, 3)
 })

@@ -54,7 +54,7 @@ export interface WalkVisitor {
 }
 
 const WINDOW_BYTES: number = 4 * 1024 ** 2
-const BLANK_WINDOW_BYTES: number = 64 * 1024
+const PADDING_WINDOW_BYTES: number = 64 * 1024
 /**
  * An entry begins with a magic number of four bytes, of which only the last is not zero. There may
  * be a gigabyte of zeros, which a search for this byte skips quickly.
@@ -84,7 +84,7 @@ export class EntryWalk {
   readonly #visitor: WalkVisitor
   readonly #scan: EntryScan
   /** For blanks, so that the entry behind them stays in the other window. */
-  readonly #blanks: ReadWindow
+  readonly #paddings: ReadWindow
 
   constructor(data: SegmentReader, visitor: WalkVisitor) {
     this.#data = data
@@ -97,7 +97,7 @@ export class EntryWalk {
       },
     }
     this.#scan = new EntryScan(log, WINDOW_BYTES)
-    this.#blanks = new ReadWindow(data, BLANK_WINDOW_BYTES)
+    this.#paddings = new ReadWindow(data, PADDING_WINDOW_BYTES)
   }
 
   /**
@@ -111,12 +111,12 @@ export class EntryWalk {
     if (start === this.#data.endPosition) return end
     scan.begin(start)
     for (;;) {
-      const blankAt = scan.position
+      const paddingAt = scan.position
       if (scan.next()) {
-        if (scan.entryPosition > blankAt) this.#checkBlank(blankAt)
+        if (scan.entryPosition > paddingAt) this.#checkPadding(paddingAt)
         end = { position: scan.position, index: scan.index }
         if (!this.#visitor.entry(this.#entry())) return end
-      } else if (!this.#passDamage()) return end
+      } else if (!this.#passCorruption()) return end
     }
   }
 
@@ -139,7 +139,7 @@ export class EntryWalk {
   }
 
   /** Reports damage and looks for the next intact entry. False when there is none. */
-  #passDamage(): boolean {
+  #passCorruption(): boolean {
     const scan = this.#scan
     const { nextPosition: position, stop, term } = scan
     if (scan.position >= this.#data.endPosition) return false
@@ -186,9 +186,9 @@ export class EntryWalk {
   }
 
   /** A blank has only zeros after its header. */
-  #checkBlank(position: number): void {
+  #checkPadding(position: number): void {
     const { entryPosition, index } = this.#scan
-    if (this.#blanks.isZero(position + BLANK_HEADER_BYTES, entryPosition)) return
+    if (this.#paddings.isZero(position + BLANK_HEADER_BYTES, entryPosition)) return
     this.#report(position, index, 'dirtyBlank', { position: entryPosition, index })
   }
 }

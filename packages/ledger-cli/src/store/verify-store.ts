@@ -69,7 +69,7 @@ export interface VerifyOptions {
   readonly maxDamage?: number
 }
 
-const DEFAULT_MAX_DAMAGE = 1_000
+const DEFAULT_MAX_CORRUPTION = 1_000
 const UNITS_A_READ = 4_096
 
 type UnitState = 'ok' | 'absent' | 'wrong'
@@ -86,7 +86,7 @@ class Verification {
   readonly #mark: MarkRecord
   readonly #data: SegmentReader
   readonly #units: UnitReader
-  readonly #damage: StoreDamage[] = []
+  readonly #corruption: StoreDamage[] = []
   readonly #notes: string[] = []
   #more = 0
   #breaks: WalkedBreak[] = []
@@ -266,9 +266,9 @@ class Verification {
     }
   }
 
-  #add(damage: StoreDamage): void {
-    if (this.#damage.length < (this.#options.maxDamage ?? DEFAULT_MAX_DAMAGE)) {
-      this.#damage.push(damage)
+  #add(corruption: StoreDamage): void {
+    if (this.#corruption.length < (this.#options.maxDamage ?? DEFAULT_MAX_CORRUPTION)) {
+      this.#corruption.push(corruption)
     } else {
       this.#more++
     }
@@ -290,7 +290,7 @@ class Verification {
       term: this.#hardState.term,
       votedFor: this.#hardState.votedFor,
       closedInOrder: this.#mark.state === 'clean',
-      damage: this.#damage,
+      damage: this.#corruption,
       notes: this.#notes,
     }
   }

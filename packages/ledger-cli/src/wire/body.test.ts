@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import fc from 'fast-check'
 import { bytesOf, integerIn, listIn, readBody, textIn, writeBody } from './body.ts'
 import { codeOfError, codeText, DledgerCode, mayCommitAfter } from './codes.ts'
-import { entriesOf, entryBody, readAnswer } from './messages.ts'
+import { entriesOf, entryBody, readResponse } from './messages.ts'
 
 test('members are written sorted by name, and undefined ones are left out', () => {
   const bytes = writeBody({ term: 3, group: 'g', code: 200, leaderId: undefined })
@@ -27,7 +27,7 @@ test('entries are unchanged after writing and reading', () => {
       ),
       (entries) => {
         const bytes = writeBody({ code: 200, term: 1, entries: entries.map(entryBody) })
-        const found = entriesOf(readAnswer(bytes))
+        const found = entriesOf(readResponse(bytes))
         assert.deepEqual(
           found.map((entry) => ({ ...entry, body: new Uint8Array(entry.body) })),
           entries,

@@ -16,7 +16,7 @@ export interface WireEntry {
 }
 
 /** The fields that every answer has. */
-export interface WireAnswer {
+export interface WireResponse {
   readonly code: number
   readonly term: number
   readonly leaderId: string | undefined
@@ -50,7 +50,7 @@ export function entryBody(entry: {
 }
 
 /** @throws LedgerError BAD_REQUEST when it is not an answer of a ledger */
-export function readAnswer(bytes: Buffer): WireAnswer {
+export function readResponse(bytes: Buffer): WireResponse {
   const body = readBody(bytes, 'the answer')
   const { mayCommit } = body
   return {
@@ -63,7 +63,7 @@ export function readAnswer(bytes: Buffer): WireAnswer {
 }
 
 /** The entries of a GET answer. @throws LedgerError BAD_REQUEST */
-export function entriesOf({ body }: WireAnswer): WireEntry[] {
+export function entriesOf({ body }: WireResponse): WireEntry[] {
   return (listIn(body, 'entries') ?? []).map((value) => {
     const entry = objectOf(value, 'an entry')
     return {
@@ -83,13 +83,13 @@ export function needed(body: Body, name: string): number {
 }
 
 /** The client address of each member, by id. @throws LedgerError BAD_REQUEST */
-export function peersOf({ body }: WireAnswer): ReadonlyMap<string, string> {
+export function peersOf({ body }: WireResponse): ReadonlyMap<string, string> {
   const peers = objectOf(body.peers ?? {}, 'peers')
   return new Map(Object.entries(peers).map(([id, address]) => [id, String(address)]))
 }
 
 /** The status that a member reports about itself. DLedger's servers do not send one. */
-export function statusOf({ body }: WireAnswer): LedgerStatus | undefined {
+export function statusOf({ body }: WireResponse): LedgerStatus | undefined {
   const { status } = body
   return typeof status === 'object' && status !== null ? (status as LedgerStatus) : undefined
 }

@@ -6,7 +6,7 @@ import { liveSchema } from '../config.ts'
 import type { Registration } from '../registration.ts'
 import { routeOf } from '../route-view.ts'
 import { Routes } from '../routes.ts'
-import { addDeadEnds, addStandIn, newRetryRoute, standInRoute } from './alias-routes.ts'
+import { addDeadEnds, addFailoverAlias, failoverAliasRoute, newRetryRoute } from './alias-routes.ts'
 
 const QUEUES = { readQueueNums: 4, writeQueueNums: 4, perm: 6, topicSysFlag: 0 }
 
@@ -38,7 +38,7 @@ function routesOf(...registrations: Registration[]): Routes {
 function routeFor(routes: Routes, language: Language, topic = 'orders'): TopicRouteData {
   const route = routeOf(routes, topic, { supportActingMaster: false })
   assert.ok(route !== undefined)
-  addStandIn(topic, route, routes, language)
+  addFailoverAlias(topic, route, routes, language)
   return route
 }
 
@@ -144,8 +144,8 @@ test('with several groups a new retry topic is where the topics of the consumer 
 })
 
 test('the second name leads to the leader, where transactions end', () => {
-  const route = standInRoute('b~follower', group())
+  const route = failoverAliasRoute('b~follower', group())
   assert.deepEqual(route && addressesIn(route), { 'b~follower': { 0: '10.0.0.0:1' } })
-  assert.equal(standInRoute('other~follower', group()), undefined)
-  assert.equal(standInRoute('nothing', group()), undefined)
+  assert.equal(failoverAliasRoute('other~follower', group()), undefined)
+  assert.equal(failoverAliasRoute('nothing', group()), undefined)
 })

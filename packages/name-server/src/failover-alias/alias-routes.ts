@@ -33,7 +33,7 @@ const GO_DIRECT = 7
 const MAX_LISTED = 8_192
 const MAX_QUEUES = MAX_LISTED / (GO_DIRECT + 1)
 
-export interface RouteAsker {
+export interface RouteRequester {
   readonly language: Language
   readonly connectionId: number
   readonly classifier: Pick<ClientClassifier, 'isTool' | 'consumes' | 'onRoute' | 'brokerNamesOf'>
@@ -44,7 +44,7 @@ export function routeForClients(
   topic: string,
   known: TopicRouteData | undefined,
   routes: Routes,
-  { language, connectionId, classifier }: RouteAsker,
+  { language, connectionId, classifier }: RouteRequester,
 ): TopicRouteData | undefined {
   if (classifier.isTool(connectionId)) return known
   if (known !== undefined) classifier.onRoute(connectionId, known)
@@ -54,13 +54,13 @@ export function routeForClients(
       ? newRetryRoute(topic, routes, classifier.brokerNamesOf(connectionId))
       : known
   if (route === undefined) return undefined
-  addStandIn(topic, route, routes, language)
+  addFailoverAlias(topic, route, routes, language)
   if (consumes) addDeadEnds(route)
   return route
 }
 
 /** Adds the alias to the route of a topic, for producers that know what to do with it. */
-export function addStandIn(
+export function addFailoverAlias(
   topic: string,
   route: TopicRouteData,
   routes: Routes,
@@ -133,7 +133,7 @@ export function newRetryRoute(
  * RocketMQ's proxy asks for a route under the name of a broker, to end a transaction there: the
  * leader does that. It also works with the alias off, for transactions that began with it.
  */
-export function standInRoute(name: string, routes: Routes): TopicRouteData | undefined {
+export function failoverAliasRoute(name: string, routes: Routes): TopicRouteData | undefined {
   const broker = name.endsWith(SUFFIX)
     ? routes.brokers.get(name.slice(0, -SUFFIX.length))
     : undefined

@@ -3,7 +3,7 @@
  * see a group as it is, without what helps clients over the loss of a leader. Clients ask for
  * nothing but routes. A Java client that asks for a retry topic is asked in turn, on the same
  * connection, whether it consumes in that group: tools do not. Invariant: a route waits for such an
- * answer only once on each connection without one, and not for longer than `ANSWER_LIMIT_MS`.
+ * answer only once on each connection without one, and not for longer than `RESPONSE_LIMIT_MS`.
  */
 import {
   encodeCommand,
@@ -16,7 +16,7 @@ import {
 } from '@ringledger/protocol'
 import type { Timers } from '../timers.ts'
 
-const ANSWER_LIMIT_MS = 500
+const RESPONSE_LIMIT_MS = 500
 const MAX_GROUPS = 1_000
 
 interface Question {
@@ -37,7 +37,7 @@ interface Asker {
   readonly questions: Map<number, Question>
 }
 
-export interface AskerConnection {
+export interface RequesterConnection {
   readonly id: number
   readonly outbox: { write(frame: Uint8Array): void }
 }
@@ -80,7 +80,7 @@ export class ClientClassifier {
   }
 
   /** False: there is nothing to find out, and `answerRoute` will not be called. */
-  ask(connection: AskerConnection, request: RouteRequest, answerRoute: () => void): boolean {
+  ask(connection: RequesterConnection, request: RouteRequest, answerRoute: () => void): boolean {
     const { topic } = request.ext
     if (request.language !== 'JAVA' || topic === undefined || !isRetryTopic(topic)) return false
     const group = groupOf(topic)
@@ -89,7 +89,7 @@ export class ClientClassifier {
     if (isTool || isSilent || consumesIn.has(group)) return false
     if (consumesIn.size + questions.size >= MAX_GROUPS) return false
     const opaque = this.#questions++ & 0x7fffffff
-    const cancel = this.#timers.after(ANSWER_LIMIT_MS, () => {
+    const cancel = this.#timers.after(RESPONSE_LIMIT_MS, () => {
       asker.isSilent = true
       giveRoute(questions.get(opaque))
     })

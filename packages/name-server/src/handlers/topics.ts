@@ -13,7 +13,7 @@ import {
   TopicSysFlag,
   textMember,
 } from '@ringledger/protocol'
-import { routeForClients, standInRoute } from '../failover-alias/alias-routes.ts'
+import { failoverAliasRoute, routeForClients } from '../failover-alias/alias-routes.ts'
 import { requireName } from '../fields.ts'
 import { ORDER_TOPIC_NAMESPACE } from '../kv.ts'
 import { isTopicName } from '../names.ts'
@@ -55,7 +55,7 @@ export const routeByTopic: Handler = (request, context, requester) => {
   const helped = settings.standInEnable
     ? routeForClients(topic, known, context.routes, { language, ...requester })
     : known
-  const route = helped ?? standInRoute(topic, context.routes)
+  const route = helped ?? failoverAliasRoute(topic, context.routes)
   if (route === undefined) {
     const shown = topic.slice(0, MAX_SHOWN_TOPIC_LENGTH)
     const remark = `No topic route info in name server for the topic: ${shown}`
@@ -66,12 +66,13 @@ export const routeByTopic: Handler = (request, context, requester) => {
 }
 
 /** 106 GET_BROKER_CLUSTER_INFO */
-export const brokerClusterInfo: Handler = (_request, context) => answer(clusterInfo(context.routes))
+export const brokerClusterInfo: Handler = (_request, context) =>
+  response(clusterInfo(context.routes))
 
 /** 206 GET_ALL_TOPIC_LIST_FROM_NAMESERVER */
 export const allTopicList: Handler = (_request, context) => {
   if (!context.settings.current.enableAllTopicList) return DISABLED
-  return answer(allTopics(context.routes))
+  return response(allTopics(context.routes))
 }
 
 /** 216 DELETE_TOPIC_IN_NAMESRV */
@@ -140,9 +141,9 @@ export const subscribedWithoutUnitTopicList: Handler = (_request, context) => {
 const DISABLED: Reply = { code: ResponseCode.SYSTEM_ERROR, remark: 'disable' }
 
 function ifEnabled(context: HandlerContext, list: () => object): Reply {
-  return context.settings.current.enableTopicList ? answer(list()) : DISABLED
+  return context.settings.current.enableTopicList ? response(list()) : DISABLED
 }
 
-function answer(value: object): Reply {
+function response(value: object): Reply {
   return { code: ResponseCode.SUCCESS, body: jsonBody(value) }
 }

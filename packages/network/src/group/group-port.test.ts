@@ -5,7 +5,7 @@ import { type TestContext, test } from 'node:test'
 import { connect } from 'node:tls'
 import { probePort } from '../listen.ts'
 import { dial, frame, listening, receiving } from '../testing.ts'
-import { serverSettings, TestAuthority } from '../tls/certificates-fake.ts'
+import { serverSettings, TestCa } from '../tls/certificates-fake.ts'
 import { NO_TLS_FILES } from '../tls/settings.ts'
 import { GroupPort } from './group-port.ts'
 import { encodePreamble, readPreamble } from './preamble.ts'
@@ -76,7 +76,7 @@ test("the leader sees the client's own address, directly and through a follower"
 })
 
 test("TLS ends at the leader, behind a load balancer's header and a follower", async (t) => {
-  const authority = new TestAuthority(t)
+  const authority = new TestCa(t)
   const tlsOf = (id) => ({ tls: serverSettings(authority.sign(id), { loadBalancers: [HOST] }) })
   const [leader, follower] = [
     await replica(t, 'n0', tlsOf('n0')),

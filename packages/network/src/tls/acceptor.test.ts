@@ -5,7 +5,7 @@ import { type TestContext, test } from 'node:test'
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls'
 import type { Connection, ConnectionHandlers } from '../connection.ts'
 import { dial, frame, listening, receiving, signal } from '../testing.ts'
-import { serverSettings, TestAuthority } from './certificates-fake.ts'
+import { serverSettings, TestCa } from './certificates-fake.ts'
 import { NO_TLS_FILES, type TlsFiles } from './settings.ts'
 
 const echo: ConnectionHandlers = {
@@ -44,7 +44,7 @@ test('a permissive port takes clients with and without TLS, with a certificate o
 
 test('an enforcing port closes what is not TLS, and shows its certificate', async (t) => {
   const lines: string[] = []
-  const authority = new TestAuthority(t)
+  const authority = new TestCa(t)
   const listener = await listening(t, echo, {
     tls: serverSettings(authority.sign('broker')),
     log: (_, line) => lines.push(line),
@@ -65,7 +65,7 @@ test('an enforcing port closes what is not TLS, and shows its certificate', asyn
 
 test('clients need a certificate of the authority where the port demands it', async (t) => {
   const opened: string[] = []
-  const authority = new TestAuthority(t)
+  const authority = new TestCa(t)
   const tls = serverSettings(authority.sign('broker'), {
     clientCertificate: 'require',
     verifiesClients: true,
@@ -78,7 +78,7 @@ test('clients need a certificate of the authority where the port demands it', as
     onClose: () => closed.call(),
   }
   const listener = await listening(t, handlers, { tls, log: (_, line) => lines.push(line) })
-  const stranger = new TestAuthority(t, 'Other CA').sign('stranger')
+  const stranger = new TestCa(t, 'Other CA').sign('stranger')
   for (const options of [{}, withFiles(stranger)]) {
     const socket = connect({ port: listener.port, rejectUnauthorized: false, ...options })
     socket.on('error', () => {})
@@ -163,13 +163,13 @@ test('the last responses arrive when the server stops', async (t) => {
   const received = receiving(socket)
   socket.write(frame('ask'))
   await asked.promise
-  const answers = ['first', 'second', 'x'.repeat(100_000)].map(frame)
-  for (const answer of answers) {
-    connection!.outbox.write(answer)
+  const responses = ['first', 'second', 'x'.repeat(100_000)].map(frame)
+  for (const response of responses) {
+    connection!.outbox.write(response)
     connection!.outbox.flush()
   }
   const closed = listener.close()
-  const whole = Buffer.concat(answers)
+  const whole = Buffer.concat(responses)
   assert.ok(whole.equals(await received.take(whole.length)))
   await closed
 })
@@ -202,7 +202,7 @@ test('a client that comes back all the time gets two lines in the log', async (t
 })
 
 test('a new certificate is used without a restart, a broken one is not', async (t) => {
-  const authority = new TestAuthority(t)
+  const authority = new TestCa(t)
   const files = authority.sign('broker')
   let told = signal<string>()
   const listener = await listening(t, echo, {

@@ -130,13 +130,13 @@ export class TlsAcceptor {
     if (!this.#hasCertificate) this.#use(serverCertificate(this.#settings))
     if (this.#open.size >= maxHandshakes) {
       const [oldest] = this.#open.keys()
-      this.#refuse(
+      this.#reject(
         oldest!,
         `its TLS handshake was not finished while ${maxHandshakes} others began`,
       )
     }
     const late = `its TLS handshake was not finished within ${handshakeMs} ms`
-    const timer = setTimeout(() => this.#refuse(socket, late), handshakeMs)
+    const timer = setTimeout(() => this.#reject(socket, late), handshakeMs)
     this.#open.set(socket, { ...events, timer })
     socket.once('close', () => this.#forget(socket))
     this.#server.emit('connection', socket)
@@ -172,7 +172,7 @@ export class TlsAcceptor {
     return `its certificate is not trusted: ${socket.authorizationError}`
   }
 
-  #refuse(socket: Socket, reason: string): void {
+  #reject(socket: Socket, reason: string): void {
     this.#forget(socket)?.onRefused(reason)
   }
 

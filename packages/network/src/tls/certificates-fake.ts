@@ -6,7 +6,7 @@ import { type Issuer, makeCertificate } from './self-signed.ts'
 import { NO_TLS_FILES, type TlsFiles, type TlsServerSettings } from './settings.ts'
 
 /** An authority that signs certificates for the names of a test. */
-export class TestAuthority {
+export class TestCa {
   readonly directory: string
   readonly certPath: string
   readonly #issuer: Issuer

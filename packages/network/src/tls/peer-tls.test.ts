@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { EventEmitter, once } from 'node:events'
 import { type TestContext, test } from 'node:test'
 import { PeerHub, type PeerHubOptions } from '../peer-hub.ts'
-import { TestAuthority } from './certificates-fake.ts'
+import { TestCa } from './certificates-fake.ts'
 import { checkPeerTls } from './peer-tls.ts'
 import type { PeerTlsSettings, TlsFiles, TlsMode } from './settings.ts'
 
@@ -56,7 +56,7 @@ async function pair(t: TestContext, tlsOf0: Tls, tlsOf1: Tls) {
 }
 
 test('members speak TLS as soon as both understand it, and clear text until then', async (t) => {
-  const authority = new TestAuthority(t)
+  const authority = new TestCa(t)
   const files = authority.sign('group')
   const tls = (mode: TlsMode): PeerTlsSettings => ({ ...files, mode })
   const cases = [
@@ -87,8 +87,8 @@ test('members speak TLS as soon as both understand it, and clear text until then
 })
 
 test('who has no certificate of the group gets no link, whoever connects', async (t) => {
-  const group: TlsFiles = new TestAuthority(t).sign('group')
-  const stranger: TlsFiles = new TestAuthority(t, 'Other CA').sign('group')
+  const group: TlsFiles = new TestCa(t).sign('group')
+  const stranger: TlsFiles = new TestCa(t, 'Other CA').sign('group')
   const enforcing = { ...group, mode: 'enforcing' } as const
   const clear = await pair(t, enforcing, undefined)
   await clear.n0.told(/no peer connection with 127.0.0.1:\d+: it does not speak TLS/)
@@ -109,7 +109,7 @@ test('who has no certificate of the group gets no link, whoever connects', async
 })
 
 test('settings with which members could not meet are refused', (t) => {
-  const files = new TestAuthority(t).sign('group')
+  const files = new TestCa(t).sign('group')
   const enforcing = { ...files, mode: 'enforcing' } as const
   checkPeerTls(enforcing)
   checkPeerTls({ ...enforcing, certPath: '', mode: 'disabled' })

@@ -3,7 +3,7 @@ import { createPrivateKey } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { TestAuthority } from './certificates-fake.ts'
+import { TestCa } from './certificates-fake.ts'
 import { readPemFiles } from './pem-files.ts'
 
 /** Made for this test; decrypting it with `UNLUCKY_PASSWORD` succeeds and yields garbage. */
@@ -19,7 +19,7 @@ qb3Xc+P2dg==
 const UNLUCKY_PASSWORD = 'wrong150'
 
 test('files that cannot be used are refused with their name and the reason', (t) => {
-  const authority = new TestAuthority(t)
+  const authority = new TestCa(t)
   const good = authority.sign('broker')
   const other = authority.sign('other')
   const encrypted = join(authority.directory, 'encrypted.key')

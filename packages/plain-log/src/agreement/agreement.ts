@@ -17,7 +17,7 @@ import { describeDifference } from './difference.ts'
 import { OldLogExchange } from './exchange.ts'
 import { readTableTexts, TAKEN_OVER_FILE, writeTableText } from './table-files.ts'
 
-const LAST_ANSWERS_MS = 3_000
+const LAST_RESPONSES_MS = 3_000
 const LOG_WAIT_AFTER_MS = 2_000
 /** An error message names the message that differs if the other copy can be read in this time. */
 const DIFFERENCE_LIMIT_MS = 60_000
@@ -85,7 +85,7 @@ export class OldLogAgreement {
         await this.#complete(own, decision)
         return false
       case 'refuse':
-        throw await this.#refusal(own, decision)
+        throw await this.#rejection(own, decision)
       case 'wait':
         await this.#wait(changed, decision.for)
         return false
@@ -200,7 +200,7 @@ export class OldLogAgreement {
     throw new LedgerError('BAD_REQUEST', `${source} gave ${bytes.length} bytes of ${sizeBytes}`)
   }
 
-  async #refusal(
+  async #rejection(
     own: CopyState,
     { than, verdict }: Extract<OldLogDecision, { kind: 'refuse' }>,
   ): Promise<LedgerError> {
@@ -214,7 +214,7 @@ export class OldLogAgreement {
       limitMs: DIFFERENCE_LIMIT_MS,
     })
     // The others still have to hear about this copy before the process ends.
-    await new Promise((resolve) => setTimeout(resolve, LAST_ANSWERS_MS))
+    await new Promise((resolve) => setTimeout(resolve, LAST_RESPONSES_MS))
     return new LedgerError(
       'BAD_CONFIG',
       `this copy of the old commit log cannot join its group: ${what}. Nothing was changed; compare ` +

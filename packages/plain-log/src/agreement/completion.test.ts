@@ -59,7 +59,7 @@ describe('a copy gets what it lacks', () => {
   /**
    * `damage` changes the bytes of a read, or throws as if the peer was lost or the process killed.
    */
-  async function complete(damage: (bytes: Buffer, read: number) => Buffer = (bytes) => bytes) {
+  async function complete(corruption: (bytes: Buffer, read: number) => Buffer = (bytes) => bytes) {
     const source = copyAt(whole)
     const state = await copyAt(own).state([reference.report.endOffset])
     await completeCopy({
@@ -77,7 +77,7 @@ describe('a copy gets what it lacks', () => {
           question: 'read',
         } as const
         const ask = { type: 'oldLogAsk', from: 'n1', to: 'n0', term: 0, ...fields } as const
-        return damage(await source.answer(ask), reads++)
+        return corruption(await source.answer(ask), reads++)
       },
       onProgress: () => {},
       log: (_level, line) => lines.push(line),

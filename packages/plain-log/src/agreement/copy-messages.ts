@@ -25,7 +25,7 @@ export interface CopyAsk extends ForeignMessage {
   readonly digestAt: readonly number[]
 }
 
-export interface CopyAnswer extends ForeignMessage {
+export interface CopyResponse extends ForeignMessage {
   readonly type: 'oldLogAnswer'
   readonly id: number
   /** Why the question is not answered; empty when it is. */
@@ -52,8 +52,8 @@ export function isCopyAsk(message: ForeignMessage): message is CopyAsk {
   )
 }
 
-export function isCopyAnswer(message: ForeignMessage): message is CopyAnswer {
-  const { type, id, refusal } = message as Partial<CopyAnswer>
+export function isCopyResponse(message: ForeignMessage): message is CopyResponse {
+  const { type, id, refusal } = message as Partial<CopyResponse>
   return type === 'oldLogAnswer' && isCount(id) && typeof refusal === 'string'
 }
 

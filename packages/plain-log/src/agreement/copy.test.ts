@@ -9,8 +9,8 @@ function bytesOf(value: unknown): Buffer {
 
 test('an answer of a peer that is neither the state of a copy nor tables is refused', () => {
   const bad = [Buffer.from('{'), bytesOf(null), bytesOf([]), bytesOf(5), bytesOf({ formed: 1 })]
-  for (const bytes of bad) assert.throws(() => parseCopyState(bytes, 'n1'), isRefusalOfN1)
-  for (const bytes of bad) assert.throws(() => parseTables(bytes, 'n1'), isRefusalOfN1)
+  for (const bytes of bad) assert.throws(() => parseCopyState(bytes, 'n1'), isRejectionOfN1)
+  for (const bytes of bad) assert.throws(() => parseTables(bytes, 'n1'), isRejectionOfN1)
 })
 
 test('tables are texts by name', () => {
@@ -18,7 +18,7 @@ test('tables are texts by name', () => {
   assert.deepEqual(parseTables(bytesOf({}), 'n1'), {})
 })
 
-function isRefusalOfN1(error: unknown): boolean {
+function isRejectionOfN1(error: unknown): boolean {
   assert.ok(error instanceof LedgerError, String(error))
   assert.match(error.message, /the answer of n1/)
   return error.code === 'BAD_REQUEST'

@@ -137,12 +137,12 @@ function isMissing(file: FileReport, offset: number): boolean {
 
 /** @throws LedgerError BAD_REQUEST when the peer sent something else */
 export function parseCopyState(bytes: Buffer, from: string): CopyState {
-  const { formed, report, modifiedMs = {} } = parseAnswer(bytes, from)
+  const { formed, report, modifiedMs = {} } = parseResponse(bytes, from)
   const isState =
     typeof formed === 'boolean' &&
     isObject(modifiedMs) &&
     Object.values(modifiedMs).every(Number.isSafeInteger)
-  if (!isState) throw noAnswer(from, 'is no state of a copy')
+  if (!isState) throw noResponse(from, 'is no state of a copy')
   return {
     formed,
     report: parseReport(report, `the answer of ${from}`),
@@ -152,20 +152,20 @@ export function parseCopyState(bytes: Buffer, from: string): CopyState {
 
 /** @throws LedgerError BAD_REQUEST when the peer sent something else */
 export function parseTables(bytes: Buffer, from: string): TableTexts {
-  const texts = parseAnswer(bytes, from)
+  const texts = parseResponse(bytes, from)
   const isTables = Object.values(texts).every((text) => typeof text === 'string')
-  if (!isTables) throw noAnswer(from, 'is no texts of tables')
+  if (!isTables) throw noResponse(from, 'is no texts of tables')
   return texts as TableTexts
 }
 
-function parseAnswer(bytes: Buffer, from: string): Readonly<Record<string, unknown>> {
+function parseResponse(bytes: Buffer, from: string): Readonly<Record<string, unknown>> {
   let value: unknown
   try {
     value = JSON.parse(bytes.toString('utf8'))
   } catch {
-    throw noAnswer(from, 'is no JSON')
+    throw noResponse(from, 'is no JSON')
   }
-  if (!isObject(value)) throw noAnswer(from, 'is no object')
+  if (!isObject(value)) throw noResponse(from, 'is no object')
   return value
 }
 
@@ -173,6 +173,6 @@ function isObject(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
-function noAnswer(from: string, why: string): LedgerError {
+function noResponse(from: string, why: string): LedgerError {
   return new LedgerError('BAD_REQUEST', `the answer of ${from} ${why}`)
 }

@@ -7,11 +7,11 @@ import type { ForeignMessage } from '@ringledger/engine/internal'
 import type { PeerPiece } from '@ringledger/network'
 import type { OldLogCopy } from './copy.ts'
 import {
-  type CopyAnswer,
   type CopyAsk,
   type CopyQuestion,
-  isCopyAnswer,
+  type CopyResponse,
   isCopyAsk,
+  isCopyResponse,
 } from './copy-messages.ts'
 
 export type SendCopyMessage = (
@@ -76,8 +76,8 @@ export class OldLogExchange {
     start: number,
     end: number,
   ): void {
-    if (isCopyAsk(message)) void this.#answer(from, message)
-    else if (isCopyAnswer(message)) this.#settle(from, message, payload, start, end)
+    if (isCopyAsk(message)) void this.#response(from, message)
+    else if (isCopyResponse(message)) this.#settle(from, message, payload, start, end)
   }
 
   onDisconnected(id: string): void {
@@ -90,7 +90,7 @@ export class OldLogExchange {
 
   #settle(
     from: string,
-    { id, refusal }: CopyAnswer,
+    { id, refusal }: CopyResponse,
     payload: Buffer,
     start: number,
     end: number,
@@ -102,7 +102,7 @@ export class OldLogExchange {
     else waiting.reject(new LedgerError('BAD_REQUEST', `${from}: ${refusal}`))
   }
 
-  async #answer(from: string, ask: CopyAsk): Promise<void> {
+  async #response(from: string, ask: CopyAsk): Promise<void> {
     const busy = this.#underWay.get(from) ?? 0
     if (busy >= MAX_UNDER_WAY) {
       this.#reply(from, ask.id, 'too many questions at once', Buffer.alloc(0))
@@ -119,7 +119,7 @@ export class OldLogExchange {
   }
 
   #reply(to: string, id: number, refusal: string, bytes: Buffer): void {
-    const message: CopyAnswer = {
+    const message: CopyResponse = {
       type: 'oldLogAnswer',
       from: this.#selfId,
       to,

@@ -34,7 +34,7 @@ export interface PlainIoConfig {
   readonly fullUntilRatio: number
 }
 
-export interface PlainIoParts {
+export interface PlainIoDependencies {
   readonly config: PlainIoConfig
   readonly disk: Disk
   readonly arena: LogArenaShared
@@ -46,7 +46,7 @@ export interface PlainIoParts {
 }
 
 export class PlainIoAgent {
-  readonly #parts: PlainIoParts
+  readonly #parts: PlainIoDependencies
   readonly #arena: LogArena
   readonly #words: PlainIoWords
   readonly #coreBell: Doorbell
@@ -59,7 +59,7 @@ export class PlainIoAgent {
   /** The last write found no space. */
   #stuck = false
 
-  constructor(parts: PlainIoParts) {
+  constructor(parts: PlainIoDependencies) {
     const { config, disk, arena, io, coreBell, endPosition } = parts
     this.#parts = parts
     this.#arena = new LogArena(arena)

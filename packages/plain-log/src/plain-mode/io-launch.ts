@@ -12,7 +12,7 @@ export const PLAIN_IO_ENTRY: URL = workerUrl('./io.worker.ts', import.meta.url)
  * Such a log has messages that a broker in plain mode would not serve. @throws LedgerError
  * BAD_CONFIG naming it
  */
-export function refuseRaftLog({ root, raftLog }: LogPaths): void {
+export function rejectRaftLog({ root, raftLog }: LogPaths): void {
   const groups = new NodeDisk().list(root).filter((name) => name.startsWith('dledger-'))
   const directories = [raftLog, ...groups.map((name) => join(root, name, 'data'))]
   const found = directories.find((directory) => plainLogFiles(directory).length > 0)

@@ -11,7 +11,7 @@ import { forgetForeignRun } from './foreign-run.ts'
 import { PlainIoAgent } from './io-agent.ts'
 import type { PlainIoNote, PlainIoWorkerData } from './io-notes.ts'
 import { recoverPlainLog } from './recovery.ts'
-import { refuseRunningApache } from './running-apache.ts'
+import { rejectRunningApache } from './running-apache.ts'
 
 const LOCK_REFRESH_MS = 5_000
 
@@ -22,7 +22,7 @@ const disk = new NodeDisk()
 makeDirectory(root)
 const lock = disk.lock(join(root, 'ringledger-lock'))
 try {
-  refuseRunningApache(root)
+  rejectRunningApache(root)
   const recovered = recoverPlainLog(config.directories, config.fileBytes, (level, line) =>
     note({ kind: 'log', level, line }),
   )

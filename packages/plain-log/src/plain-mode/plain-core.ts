@@ -15,7 +15,7 @@ export type PlainCoreHooks = Pick<
   'touch' | 'onRole' | 'onCommit' | 'onDiskFull' | 'onTransferred' | 'log'
 >
 
-export interface PlainCoreParts {
+export interface PlainCoreDependencies {
   readonly selfId: string
   readonly fileBytes: number
   readonly syncBeforeAck: boolean
@@ -29,14 +29,14 @@ export interface PlainCoreParts {
 export class PlainCore {
   readonly arena: LogArena
   readonly replica: PlainOrder
-  readonly #parts: PlainCoreParts
+  readonly #parts: PlainCoreDependencies
   readonly #io: PlainIoWords
   readonly #ioBell: Doorbell
   #handedOn: number
   #full = false
   #onStored: (() => void) | undefined
 
-  constructor(parts: PlainCoreParts) {
+  constructor(parts: PlainCoreDependencies) {
     const { arena, io, fileBytes, endPosition } = parts
     this.#parts = parts
     this.arena = new LogArena(arena)

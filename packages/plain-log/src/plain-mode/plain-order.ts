@@ -64,9 +64,9 @@ export class PlainOrder {
     }
     if (!this.#mayGrowBy(messageBytes)) return ClaimRefusal.BUSY
     const left = this.#fileBytes - (this.#end % this.#fileBytes)
-    const blankBytes = neededBytes > left ? left : 0
-    if (blankBytes > 0 && !this.#layBlank(blankBytes)) return ClaimRefusal.BUSY
-    const position = this.#end + blankBytes
+    const paddingBytes = neededBytes > left ? left : 0
+    if (paddingBytes > 0 && !this.#layPadding(paddingBytes)) return ClaimRefusal.BUSY
+    const position = this.#end + paddingBytes
     const offset = arena.claim(position, messageBytes)
     if (offset < 0) return ClaimRefusal.BUSY
     this.#claimedPosition = position
@@ -108,7 +108,7 @@ export class PlainOrder {
   }
 
   /** Fills the rest of the file. The blank counts only when a message behind it is sealed. */
-  #layBlank(sizeBytes: number): boolean {
+  #layPadding(sizeBytes: number): boolean {
     const { bytes } = this.#arena
     const offset = this.#arena.claim(this.#end, sizeBytes)
     if (offset < 0) return false

@@ -9,7 +9,7 @@ import { LedgerError } from '@ringledger/base'
 const LOCKS_PATH = '/proc/locks'
 
 /** @throws LedgerError BAD_REQUEST naming the process */
-export function refuseRunningApache(root: string): void {
+export function rejectRunningApache(root: string): void {
   const path = join(root, 'lock')
   const found = statSync(path, { throwIfNoEntry: false })
   if (found === undefined) return

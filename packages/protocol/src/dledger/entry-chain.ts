@@ -104,7 +104,7 @@ export class EntryChain implements ChainEnd {
    * and `found` is what `checkEntry` says about it.
    */
   take(found: EntryCheck, view: DataView, offset: number): ChainStep {
-    if (found === 'blank') return this.#takeBlank(entrySize(view, offset))
+    if (found === 'blank') return this.#takePadding(entrySize(view, offset))
     if (found !== 'ok' && found !== 'legacy') return found
     const term = entryTerm(view, offset)
     if (term < this.term) return 'term'
@@ -122,7 +122,7 @@ export class EntryChain implements ChainEnd {
     return 'entry'
   }
 
-  #takeBlank(sizeBytes: number): ChainStep {
+  #takePadding(sizeBytes: number): ChainStep {
     if (this.nextPosition > this.position || sizeBytes !== this.segmentRest) return 'size'
     this.#expect(this.position + sizeBytes)
     return 'blank'

@@ -26,9 +26,9 @@ function logOf(terms: readonly number[], bodyBytes = 100, isSealed = true): Made
   let chainCrc = 0
   for (const [index, term] of terms.entries()) {
     const sizeBytes = ENTRY_HEADER_BYTES + bodyBytes
-    const blankBytes = blankNeeded(position % SEGMENT_BYTES, sizeBytes, SEGMENT_BYTES)
-    if (blankBytes > 0) writeBlank(bytes, view, position, blankBytes)
-    position += blankBytes
+    const paddingBytes = blankNeeded(position % SEGMENT_BYTES, sizeBytes, SEGMENT_BYTES)
+    if (paddingBytes > 0) writeBlank(bytes, view, position, paddingBytes)
+    position += paddingBytes
     writeEntryHeader(view, position, { index, term, position, bodyBytes })
     bytes.fill(index + 1, position + ENTRY_HEADER_BYTES, position + sizeBytes)
     if (isSealed) chainCrc = sealEntry(bytes, view, position, chainCrc)

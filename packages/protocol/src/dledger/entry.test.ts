@@ -203,21 +203,21 @@ test('an entry that is cut anywhere is reported as short', () => {
 
 test('checkEntry names each kind of damage', () => {
   const entry = { index: 5, term: 2, position: 100, body: Buffer.from('hello') }
-  const damaged = (at: number, value: number): EntryCheck => {
+  const corrupt = (at: number, value: number): EntryCheck => {
     const bytes = encoded(entry, 0, 7)
     bytes.writeInt32BE(value, at)
     return check(bytes, 100, 7, 5)
   }
-  assert.equal(damaged(0, 2), 'magic')
-  assert.equal(damaged(4, 52), 'size')
-  assert.equal(damaged(4, 47), 'size')
-  assert.equal(damaged(12, 6), 'index')
-  assert.equal(damaged(28, 101), 'position')
-  assert.equal(damaged(20, 3), 'chainCrc')
-  assert.equal(damaged(32, 1), 'chainCrc')
-  assert.equal(damaged(36, 1), 'chainCrc')
-  assert.equal(damaged(40, 1), 'bodyCrc')
-  assert.equal(damaged(48, 0), 'bodyCrc')
+  assert.equal(corrupt(0, 2), 'magic')
+  assert.equal(corrupt(4, 52), 'size')
+  assert.equal(corrupt(4, 47), 'size')
+  assert.equal(corrupt(12, 6), 'index')
+  assert.equal(corrupt(28, 101), 'position')
+  assert.equal(corrupt(20, 3), 'chainCrc')
+  assert.equal(corrupt(32, 1), 'chainCrc')
+  assert.equal(corrupt(36, 1), 'chainCrc')
+  assert.equal(corrupt(40, 1), 'bodyCrc')
+  assert.equal(corrupt(48, 0), 'bodyCrc')
   assert.equal(check(Buffer.alloc(100), 100), 'unused')
 })
 

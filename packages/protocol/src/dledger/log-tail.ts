@@ -1,7 +1,7 @@
 /**
  * What consensus must know of the disk. It is here because consensus and io do not know each other.
  */
-import type { MemberLists } from './member-list.ts'
+import type { Memberships } from './member-list.ts'
 
 /** Consecutive entries of one term. */
 export interface TermSpan {
@@ -34,5 +34,5 @@ export interface HardState {
   /** The member for which this node has voted in `term`; null if there is none. */
   readonly votedFor: string | null
   /** Absent while the members of the group have never changed. */
-  readonly lists?: MemberLists
+  readonly lists?: Memberships
 }

@@ -12,7 +12,7 @@ export interface Member {
 }
 
 /** Who belongs to the group from one entry of the log on. */
-export interface MemberList {
+export interface Membership {
   /** Where the entry before that one ends; -1 for the members that a node was configured with. */
   readonly firstPosition: number
   /** The term of that entry. There is only one that has this term and begins there. */
@@ -21,9 +21,9 @@ export interface MemberList {
 }
 
 /** What a node keeps of them. Only one change is under way at any time, so two lists are enough. */
-export interface MemberLists {
+export interface Memberships {
   /** The newest one that is known to be committed. */
-  readonly committed: MemberList
+  readonly committed: Membership
   /** A newer one. It counts only while its entry is in the log. */
-  readonly latest: MemberList | null
+  readonly latest: Membership | null
 }

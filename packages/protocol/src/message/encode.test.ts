@@ -244,9 +244,9 @@ test('whatever is changed or cut, checkMessage does not throw and decodeMessage 
       const available = cut % (message.length + 1)
       const short = Buffer.from(message.subarray(0, available))
       assert.notEqual(checkMessage(short, 0, available, VERIFY), undefined)
-      for (const damaged of [message, short]) {
+      for (const corrupt of [message, short]) {
         try {
-          decodeMessage(damaged, 0)
+          decodeMessage(corrupt, 0)
         } catch (error) {
           assert.ok(error instanceof LedgerError && error.code === 'CORRUPT', String(error))
         }

@@ -39,7 +39,7 @@ export class PlainScan {
   look(position: number, fileEnd: number, end: number = fileEnd): void {
     const found = this.#check(position, end)
     if (found === 'ok') this.kind = 'message'
-    else if (this.#isBlank(position, fileEnd)) this.#set('blank', fileEnd - position)
+    else if (this.#isPadding(position, fileEnd)) this.#set('blank', fileEnd - position)
     else if (this.window.isZero(position, end)) {
       this.#set('gap', end - position)
       this.reason = 'unused'
@@ -75,7 +75,7 @@ export class PlainScan {
     return checkMessage(bytes, this.offset, heldBytes, CHECK)
   }
 
-  #isBlank(position: number, fileEnd: number): boolean {
+  #isPadding(position: number, fileEnd: number): boolean {
     const held = this.window.load(position, PLAIN_LOG_BLANK_BYTES, fileEnd)
     if (held < PLAIN_LOG_BLANK_BYTES) return false
     return isPlainLogBlank(this.window.bytes, this.window.offsetOf(position), fileEnd - position)

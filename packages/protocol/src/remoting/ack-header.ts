@@ -26,7 +26,7 @@ export class AckHeader {
 const QUOTE = 0x22
 const BACKSLASH = 0x5c
 const COMMA = 0x2c
-const BLANK = 0x20
+const PADDING = 0x20
 const CLOSE = 0x7d
 const FAILED = -1
 const MAX_INT_DIGITS = 9
@@ -73,7 +73,7 @@ function scanString(bytes: Buffer, at: number, end: number): number {
       valueEnd = next
       return next + 1
     }
-    if (byte < BLANK || byte === BACKSLASH || byte >= 0x80) return FAILED
+    if (byte < PADDING || byte === BACKSLASH || byte >= 0x80) return FAILED
   }
   return FAILED
 }
@@ -105,7 +105,7 @@ function readReceipt(bytes: Buffer, out: AckHeader): boolean {
   let at = valueStart
   for (let field = 0; field < 4; field++) {
     at = scanNumber(bytes, at, valueEnd, MAX_LONG_DIGITS)
-    if (at === FAILED || at >= valueEnd || bytes[at] !== BLANK) return false
+    if (at === FAILED || at >= valueEnd || bytes[at] !== PADDING) return false
     at += 1
     const number = value[0] as number
     if (field === 0) out.startOffset = number

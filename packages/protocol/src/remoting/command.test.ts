@@ -45,7 +45,7 @@ function jsonFrame(header: string, body = ''): Buffer {
 }
 
 /** Whether `read` succeeds; false if it throws `CORRUPT`. Any other error is thrown again. */
-function worksOrIsRefused(read: () => unknown): boolean {
+function worksOrIsRejected(read: () => unknown): boolean {
   try {
     read()
     return true
@@ -155,7 +155,7 @@ test('lengths that do not fit the frame are corrupt', () => {
 
 test('recorded frames with flipped or cut bytes are decoded or refused as CORRUPT, nothing else', () => {
   const frames = sampleFrames().map(({ frame }) => frame)
-  let refused = 0
+  let rejected = 0
   fc.assert(
     fc.property(
       fc.nat({ max: frames.length - 1 }),
@@ -169,16 +169,16 @@ test('recorded frames with flipped or cut bytes are decoded or refused as CORRUP
         if (cut) {
           const short = Buffer.from(frame.subarray(0, at))
           if (short.length >= 8) short.writeUInt32BE(short.length - 4, 0)
-          refused += worksOrIsRefused(() => decodeCommand(short)) ? 0 : 1
+          rejected += worksOrIsRejected(() => decodeCommand(short)) ? 0 : 1
         } else {
           frame[at] = (frame[at] as number) ^ flip
-          refused += worksOrIsRefused(() => decodeCommand(frame)) ? 0 : 1
+          rejected += worksOrIsRejected(() => decodeCommand(frame)) ? 0 : 1
         }
       },
     ),
     { numRuns: 2_000 },
   )
-  assert.ok(refused > 0)
+  assert.ok(rejected > 0)
 })
 
 test('encodeInto refuses a target without room and leaves it alone', () => {

@@ -67,8 +67,8 @@ function decodeJsonFrame(frame: Buffer, headerEnd: number, body: Buffer): Remoti
   try {
     return decodeJsonHeader(frame.toString('utf8', FRAME_HEADER_AT, headerEnd), body)
   } catch (error) {
-    const isRefusedText = error instanceof LedgerError && error.code === 'BAD_REQUEST'
-    if (isRefusedText) return corrupt(error.message)
+    const isRejectedText = error instanceof LedgerError && error.code === 'BAD_REQUEST'
+    if (isRejectedText) return corrupt(error.message)
     throw error
   }
 }

@@ -8,7 +8,7 @@ import { stringifyJson } from './json-writer.ts'
 const MAX_DEPTH = 200
 /** Longer numbers are refused: converting an integer takes more than linear time. */
 const MAX_NUMBER_CHARACTERS = 400
-const BLANKS = /[ \t\r\n]*/y
+const PADDINGS = /[ \t\r\n]*/y
 const NUMBER = /-?(?:0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?/y
 const BARE_KEY = /-?[\w$.]+/y
 const ESCAPE = /\\(?:u([\da-fA-F]{4})|x([\da-fA-F]{2})|([^ux]))/y
@@ -33,7 +33,7 @@ export class LenientJsonReader {
 
   readDocument(): unknown {
     const value = this.#readValue()
-    this.#skipBlanks()
+    this.#skipPaddings()
     if (this.#at !== this.#text.length) this.#fail('text after the value')
     return value
   }
@@ -49,13 +49,13 @@ export class LenientJsonReader {
     return found
   }
 
-  #skipBlanks(): void {
-    this.#match(BLANKS)
+  #skipPaddings(): void {
+    this.#match(PADDINGS)
   }
 
   /** The next character that is not blank, without consuming it; '' at the end. */
   #peek(): string {
-    this.#skipBlanks()
+    this.#skipPaddings()
     return this.#text[this.#at] ?? ''
   }
 

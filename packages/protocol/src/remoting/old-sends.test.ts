@@ -102,14 +102,14 @@ test('every recorded send with a JSON header is read, and agrees with decodeComm
 const SEND = { a: 'g', b: 't', c: 'd', d: '1', e: '-1', f: '0', g: '5', h: '0' }
 
 test('what is no whole send is refused', () => {
-  const refused = [
+  const rejected = [
     { code: 11, opaque: 1, ext: SEND },
     { code: 10, opaque: 1, ext: SEND },
     { code: 310, opaque: 1 },
     { code: 310, opaque: 1, ext: { ...SEND, d: '4294967296' } },
     { code: 310, opaque: 1, ext: { ...SEND, b: 'a "b"' } },
   ]
-  for (const command of refused) assert.equal(scan(encodeCommand(command)), false)
+  for (const command of rejected) assert.equal(scan(encodeCommand(command)), false)
   const frame = encodeCommand({ code: 310, opaque: 1, ext: SEND })
   assert.ok(scan(frame))
   assert.equal(HEADER.properties.end - HEADER.properties.start, 0)

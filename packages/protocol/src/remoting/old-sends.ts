@@ -63,9 +63,9 @@ const CODES: readonly number[] = [
   RequestCode.SEND_MESSAGE_V2,
   RequestCode.SEND_BATCH_MESSAGE,
 ]
-const REFUSED = -1
+const REJECTED = -1
 /** Room for an answer without its ids. */
-const ANSWER_BYTES = 320
+const RESPONSE_BYTES = 320
 const MESSAGE_ID_BYTES = 57
 const MAX_ESCAPED_BYTES = 6
 
@@ -155,9 +155,9 @@ export function unescapeJson(
   try {
     const text: string = JSON.parse(`"${bytes.toString('utf8', start, end)}"`)
     const hasRoom = Buffer.byteLength(text) <= target.length - offset
-    return hasRoom && text.isWellFormed() ? target.write(text, offset) : REFUSED
+    return hasRoom && text.isWellFormed() ? target.write(text, offset) : REJECTED
   } catch {
-    return REFUSED
+    return REJECTED
   }
 }
 
@@ -193,7 +193,7 @@ export function sendResponseMaxBytes(response: SendResponse): number {
   const { ext, batchCount, transactionIdStart, transactionIdEnd } = response
   const idBytes = batchCount * MESSAGE_ID_BYTES
   const keyBytes = (transactionIdEnd - transactionIdStart) * MAX_ESCAPED_BYTES
-  return ANSWER_BYTES + ext.last.length + idBytes + keyBytes
+  return RESPONSE_BYTES + ext.last.length + idBytes + keyBytes
 }
 
 /**

@@ -84,7 +84,7 @@ test('a run that was stopped while it copied is continued, or undone', async () 
   assert.ok(existsSync(join(paths.root, ADOPT_MARKER)))
   assert.deepEqual(filesOf(join(paths.root, 'commitlog')), before)
   await assert.rejects(adoptLog({ root: paths.root, from: pair().from }), {
-    name: 'AdoptRefused',
+    name: 'AdoptRejected',
     message: /is being replaced from/,
   })
   cancelAdoption(paths)
@@ -122,7 +122,7 @@ test('a run that was stopped between any two renames is finished, and cannot be 
     writeFileSync(join(root, ADOPT_MARKER), JSON.stringify(marker))
     for (const step of steps.slice(0, done)) step(root)
     assert.throws(() => cancelAdoption({ root }), {
-      name: 'AdoptRefused',
+      name: 'AdoptRejected',
       message: /takes its place/,
     })
     await adoptLog({ root, from: paths.from })
@@ -132,32 +132,32 @@ test('a run that was stopped between any two renames is finished, and cannot be 
 })
 
 test('a running, damaged or empty store, or one of another group, is not adopted', async () => {
-  const refuses = async (paths: { root: string; from: string }, message: RegExp): Promise<void> => {
+  const rejects = async (paths: { root: string; from: string }, message: RegExp): Promise<void> => {
     const before = readdirSync(paths.root)
-    await assert.rejects(adoptLog(paths), { name: 'AdoptRefused', message })
+    await assert.rejects(adoptLog(paths), { name: 'AdoptRejected', message })
     assert.deepEqual(readdirSync(paths.root), before)
   }
   const running = pair()
   writeFileSync(join(running.root, 'abort'), '')
-  await refuses(running, /the broker still runs/)
+  await rejects(running, /the broker still runs/)
   const killed = pair()
   writeFileSync(join(killed.from, 'abort'), '')
-  await refuses(killed, /"abort" is there/)
-  const damaged = pair()
-  const path = join(damaged.from, 'commitlog', fileNameOfOffset(0))
+  await rejects(killed, /"abort" is there/)
+  const corrupt = pair()
+  const path = join(corrupt.from, 'commitlog', fileNameOfOffset(0))
   const bytes = readFileSync(path)
   bytes[100]! ^= 1
   writeFileSync(path, bytes)
-  await refuses(damaged, /are no message/)
+  await rejects(corrupt, /are no message/)
   const empty = pair()
   rmSync(join(empty.from, 'commitlog'), { recursive: true })
   mkdirSync(join(empty.from, 'commitlog'))
-  await refuses(empty, /holds no message/)
+  await rejects(empty, /holds no message/)
   const member = pair()
   rmSync(member.root, { recursive: true })
   const plain = closedPlain(someMessages(5), SEGMENT_BYTES)
   writeMember(member.root, layOutMember([{ topic: 'T' }], { segmentBytes: SEGMENT_BYTES, plain }))
-  await refuses(member, /the Raft log in .* begins at 2048, what is to be adopted ends at/)
+  await rejects(member, /the Raft log in .* begins at 2048, what is to be adopted ends at/)
   const within = pair()
   await assert.rejects(adoptLog({ ...within, from: within.root }), { code: 'BAD_REQUEST' })
 })

@@ -10,8 +10,8 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import { LedgerError } from '@ringledger/base'
 import { syncDirectory } from '@ringledger/base/internal'
 import xxhash from 'xxhash-wasm'
-import { refuseRunning, refuseSmallDisk } from '../preconditions.ts'
-import { AdoptRefused } from '../refused.ts'
+import { rejectRunning, rejectSmallDisk } from '../preconditions.ts'
+import { AdoptRejected } from '../rejected.ts'
 import type { StoreReport } from '../report.ts'
 import { findStore, type LogFile, listLogFiles } from '../store-files.ts'
 import { surveyStore } from '../survey.ts'
@@ -56,15 +56,15 @@ const DERIVED: readonly string[] = [
 ]
 const NEW = '.adopting'
 
-/** @throws AdoptRefused, LedgerError */
+/** @throws AdoptRejected, LedgerError */
 export async function adoptLog(options: AdoptOptions): Promise<AdoptReport> {
   const places = placesOf(options)
   const marker = new MarkerFile(places.root)
   const found = marker.read()
-  refuseRunning(findStore({ root: places.root }), AdoptRefused)
+  rejectRunning(findStore({ root: places.root }), AdoptRejected)
   if (found?.state !== 'swapping') {
     if (found !== undefined && found.from !== places.from) {
-      throw new AdoptRefused(
+      throw new AdoptRejected(
         `the old part is being replaced from ${found.from}`,
         'give that again to finish it, or --cancel to leave everything as it was',
       )
@@ -78,7 +78,7 @@ export async function adoptLog(options: AdoptOptions): Promise<AdoptReport> {
 }
 
 /**
- * Undoes a run that was killed while it copied. @throws AdoptRefused when files were already
+ * Undoes a run that was killed while it copied. @throws AdoptRejected when files were already
  * renamed
  */
 export function cancelAdoption(options: Pick<AdoptOptions, 'root' | 'commitLog'>): void {
@@ -86,9 +86,9 @@ export function cancelAdoption(options: Pick<AdoptOptions, 'root' | 'commitLog'>
   const marker = new MarkerFile(places.root)
   const found = marker.read()
   if (found === undefined)
-    throw new AdoptRefused('nothing is being adopted', 'nothing is to be done')
+    throw new AdoptRejected('nothing is being adopted', 'nothing is to be done')
   if (found.state === 'swapping') {
-    throw new AdoptRefused(
+    throw new AdoptRejected(
       'the copy is whole and takes its place already',
       `finish it with --from ${found.from}; what is replaced stays aside as *.replaced-${found.stamp}`,
     )
@@ -132,7 +132,7 @@ async function copyAll(
   const done = (found?.files ?? []).filter((copied) => isStill(copied, files, places))
   if (found !== undefined)
     options.onNote?.(`an earlier run is taken up: ${done.length} files are done`)
-  refuseSmallDisk(dirname(places.log), sizeOf(files) - sizeOf(done))
+  rejectSmallDisk(dirname(places.log), sizeOf(files) - sizeOf(done))
   const note = (state: Adoption['state']): void => {
     marker.write({ from: places.from, stamp, state, files: done })
   }
@@ -175,12 +175,12 @@ async function chooseFiles(options: AdoptOptions, places: Places): Promise<reado
     commitLog: places.from,
     ...(options.onProgress === undefined ? {} : { onProgress: options.onProgress }),
   })
-  refuseBadCopy(report, options.from)
+  rejectBadCopy(report, options.from)
   const last = report.files.findLast(({ messages }) => messages > 0)
   if (last === undefined)
-    throw new AdoptRefused(`${options.from} holds no message`, 'give another member')
+    throw new AdoptRejected(`${options.from} holds no message`, 'give another member')
   const files = listLogFiles(places.from).log.filter(({ offset }) => offset <= last.offset)
-  refuseMisfit(places.root, files, report.segmentBytes)
+  rejectMisfit(places.root, files, report.segmentBytes)
   return files
 }
 
@@ -188,21 +188,21 @@ async function chooseFiles(options: AdoptOptions, places: Places): Promise<reado
  * Being a member already, or lacking a table, does not make a log worse, so these problems are
  * ignored.
  */
-function refuseBadCopy({ problems }: StoreReport, from: string): void {
+function rejectBadCopy({ problems }: StoreReport, from: string): void {
   const wrong = problems.find(({ code, blocks }) => {
     return blocks && !['ALREADY_RAFT', 'CONFIG_UNREADABLE', 'OFFSETS_AHEAD'].includes(code)
   })
-  if (wrong !== undefined) throw new AdoptRefused(`${from}: ${wrong.text}`, wrong.advice)
+  if (wrong !== undefined) throw new AdoptRejected(`${from}: ${wrong.text}`, wrong.advice)
 }
 
 /** If there is a Raft log, the old log must end where that begins. */
-function refuseMisfit(root: string, files: readonly LogFile[], segmentBytes: number): void {
+function rejectMisfit(root: string, files: readonly LogFile[], segmentBytes: number): void {
   const [name, ...more] = findStore({ root }).raftDirectories
   if (name === undefined) return
   const [first] = listLogFiles(join(root, name, 'data')).log
   const end = (files.at(-1)?.offset ?? 0) + segmentBytes
   if (more.length === 0 && first?.offset === end && first.sizeBytes === segmentBytes) return
-  throw new AdoptRefused(
+  throw new AdoptRejected(
     `the Raft log in ${join(root, name)} begins at ${first?.offset}, what is to be adopted ends at ${end}`,
     'adopt from a member of the same group; or give this member an empty store',
   )

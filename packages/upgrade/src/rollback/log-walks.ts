@@ -14,7 +14,7 @@ import {
   PlainScan,
   type ScannedLog,
 } from '@ringledger/protocol'
-import { RollbackRefused } from '../refused.ts'
+import { RollbackRejected } from '../rejected.ts'
 import type { RollbackSource } from './rollback-source.ts'
 
 const WINDOW_BYTES = 8 * 1024 * 1024
@@ -49,7 +49,7 @@ export class PlainMessages {
     this.position = position
   }
 
-  /** Undefined at the end of the plain part. @throws RollbackRefused when it is damaged */
+  /** Undefined at the end of the plain part. @throws RollbackRejected when it is damaged */
   next(): WalkedMessage | undefined {
     const { raftFirstOffset, segmentBytes } = this.#source
     const scan = this.#scan
@@ -60,7 +60,7 @@ export class PlainMessages {
       scan.look(position, fileEnd)
       const { kind, reason, sizeBytes, offset: start } = scan
       if (kind === 'gap' && !(reason === 'unused' && fileEnd === raftFirstOffset)) {
-        throw damaged('the log before DLedger mode', position, reason, `file ${fileStart}`)
+        throw corrupt('the log before DLedger mode', position, reason, `file ${fileStart}`)
       }
       this.position += sizeBytes
       if (kind !== 'message') continue
@@ -90,7 +90,7 @@ export class RaftMessages {
     return this.#scan.end
   }
 
-  /** Undefined at the end of the log. @throws RollbackRefused when it is damaged before that */
+  /** Undefined at the end of the log. @throws RollbackRejected when it is damaged before that */
   next(): WalkedMessage | undefined {
     const scan = this.#scan
     if (!scan.next()) {
@@ -109,7 +109,7 @@ export class RaftMessages {
     const fits = found === 'ok' && msgTotalSize(bytes, start) === sizeBytes
     if (!fits || fromOffset !== position + ENTRY_HEADER_BYTES) {
       const reason = found === 'ok' ? 'no message that stands there' : found
-      throw damaged('the Raft log', position, reason, `entry ${index}`)
+      throw corrupt('the Raft log', position, reason, `entry ${index}`)
     }
     return { bytes, view, start, sizeBytes, fromOffset, position, endPosition }
   }
@@ -121,12 +121,12 @@ export class RaftMessages {
     const isBehindFiles = nextPosition >= (raft.at(-1)?.offset ?? 0) + segmentBytes
     const isUnused = stop === 'unused' || stop === 'blank' || isBehindFiles
     const known = isUnused ? committedIndex : Math.max(committedIndex, endIndex)
-    if (index < known) throw damaged('the Raft log', nextPosition, stop, `entry ${index + 1}`)
+    if (index < known) throw corrupt('the Raft log', nextPosition, stop, `entry ${index + 1}`)
   }
 }
 
-function damaged(log: string, offset: number, reason: string, part: string): RollbackRefused {
-  return new RollbackRefused(
+function corrupt(log: string, offset: number, reason: string, part: string): RollbackRejected {
+  return new RollbackRejected(
     `${log} is damaged at offset ${offset} (${reason}; ${part})`,
     TAKE_ANOTHER,
   )

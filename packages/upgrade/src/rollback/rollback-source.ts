@@ -5,8 +5,8 @@
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { refuseRunning } from '../preconditions.ts'
-import { RollbackRefused } from '../refused.ts'
+import { rejectRunning } from '../preconditions.ts'
+import { RollbackRejected } from '../rejected.ts'
 import { findStore, type LogFile, listLogFiles } from '../store-files.ts'
 import type { RollbackOptions } from './rollback-types.ts'
 
@@ -28,15 +28,15 @@ export interface RollbackSource {
   readonly totalBytes: number
 }
 
-/** @throws RollbackRefused; LedgerError BAD_REQUEST when the directory does not exist */
+/** @throws RollbackRejected; LedgerError BAD_REQUEST when the directory does not exist */
 export function findSource(options: RollbackOptions): RollbackSource {
   const { root, commitLog, raftLog } = options
   const found = findStore({ root, ...(commitLog === undefined ? {} : { commitLog }) })
   const directory = raftDirectory(root, found.raftDirectories, raftLog)
-  refuseRunning(found, RollbackRefused)
+  rejectRunning(found, RollbackRejected)
   const raft = listLogFiles(raftLog ?? join(directory, 'data')).log
   const first = raft[0]
-  if (first === undefined) throw new RollbackRefused(`${directory} holds no log`, NOT_A_MEMBER)
+  if (first === undefined) throw new RollbackRejected(`${directory} holds no log`, NOT_A_MEMBER)
   const plain = found.log
   const segmentBytes = first.sizeBytes
   checkFiles([...plain, ...raft], segmentBytes)
@@ -64,13 +64,13 @@ function raftDirectory(
 ): string {
   const [name, ...more] = names
   if (more.length > 0) {
-    throw new RollbackRefused(
+    throw new RollbackRejected(
       `${root} holds ${names.join(' and ')}`,
       'move away what is not the log of this member',
     )
   }
   if (name === undefined && raftLog === undefined) {
-    throw new RollbackRefused(`there is no dledger-<id>/data below ${root}`, NOT_A_MEMBER)
+    throw new RollbackRejected(`there is no dledger-<id>/data below ${root}`, NOT_A_MEMBER)
   }
   return join(root, name ?? '')
 }
@@ -80,13 +80,13 @@ function checkFiles(files: readonly LogFile[], segmentBytes: number): void {
   let expected = files[0]?.offset ?? 0
   for (const { path, offset, sizeBytes } of files) {
     if (sizeBytes !== segmentBytes) {
-      throw new RollbackRefused(
+      throw new RollbackRejected(
         `${path} has ${sizeBytes} bytes, the first file of the Raft log ${segmentBytes}`,
         'copy it whole from another member, or give this member an empty store and let it catch up',
       )
     }
     if (offset !== expected) {
-      throw new RollbackRefused(
+      throw new RollbackRejected(
         `between offset ${expected} and ${offset} no file is there`,
         'roll back the store of another member, or copy the missing file from it',
       )

@@ -225,8 +225,8 @@ test('a file has the time of its last message, by which retention decides', asyn
   assert.equal(Math.round(mtimeMs), 1_700_000_000_002)
 })
 
-function refused(pattern: RegExp): object {
-  return { name: 'RollbackRefused', message: pattern }
+function rejected(pattern: RegExp): object {
+  return { name: 'RollbackRejected', message: pattern }
 }
 
 test('a store that is running, was killed, is plain or is incomplete is refused', async () => {
@@ -238,27 +238,27 @@ test('a store that is running, was killed, is plain or is incomplete is refused'
       plain,
     },
   )
-  const refuses = async (pattern: RegExp, change: (root: string) => void): Promise<void> => {
+  const rejects = async (pattern: RegExp, change: (root: string) => void): Promise<void> => {
     const paths = place(member)
     change(paths.root)
-    await assert.rejects(run(paths), refused(pattern))
+    await assert.rejects(run(paths), rejected(pattern))
     assert.ok(!existsSync(paths.target))
   }
-  await refuses(/the file "abort" is there/, (root) => writeFileSync(join(root, 'abort'), ''))
-  await refuses(/ringledger-lock" is there/, (root) => {
+  await rejects(/the file "abort" is there/, (root) => writeFileSync(join(root, 'abort'), ''))
+  await rejects(/ringledger-lock" is there/, (root) => {
     writeFileSync(join(root, 'dledger-n0', 'ringledger-lock'), '{}')
   })
-  await refuses(/no dledger-<id>\/data/, (root) =>
+  await rejects(/no dledger-<id>\/data/, (root) =>
     rmSync(join(root, 'dledger-n0'), { recursive: true }),
   )
-  await refuses(/dledger-n0 and dledger-n1/, (root) => {
+  await rejects(/dledger-n0 and dledger-n1/, (root) => {
     mkdirSync(join(root, 'dledger-n1', 'data'), { recursive: true })
     writeFileSync(join(root, 'dledger-n1', 'data', fileNameOfOffset(0)), 'x')
   })
-  await refuses(/between offset 2048 and 4096 no file/, (root) => {
+  await rejects(/between offset 2048 and 4096 no file/, (root) => {
     rmSync(join(root, 'commitlog', fileNameOfOffset(2048)))
   })
-  await refuses(/has 2049 bytes, the first file/, (root) => {
+  await rejects(/has 2049 bytes, the first file/, (root) => {
     appendFileSync(join(root, 'commitlog', fileNameOfOffset(2048)), 'x')
   })
 })
@@ -276,11 +276,11 @@ test('damage below the known end is never mistaken for the end', async () => {
   flip(join(first.root, 'commitlog', fileNameOfOffset(0)), 100)
   await assert.rejects(
     run(first),
-    refused(/the log before DLedger mode is damaged at offset 0 \(bodyCrc/),
+    rejected(/the log before DLedger mode is damaged at offset 0 \(bodyCrc/),
   )
   const second = place(member)
   flip(join(second.root, 'dledger-n0', 'data', fileNameOfOffset(member.raftFirstOffset)), 700)
-  await assert.rejects(run(second), refused(/the Raft log is damaged at offset .*; entry 1\)/))
+  await assert.rejects(run(second), rejected(/the Raft log is damaged at offset .*; entry 1\)/))
 })
 
 test('the last entry may be torn if the member never knew of it', async () => {

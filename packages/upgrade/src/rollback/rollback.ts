@@ -9,8 +9,8 @@ import { dirname, join, resolve } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { LedgerError } from '@ringledger/base'
 import { syncDirectory } from '@ringledger/base/internal'
-import { refuseSmallDisk } from '../preconditions.ts'
-import { RollbackRefused } from '../refused.ts'
+import { rejectSmallDisk } from '../preconditions.ts'
+import { RollbackRejected } from '../rejected.ts'
 import type { LogFile } from '../store-files.ts'
 import { LogBytes } from './log-bytes.ts'
 import { PlainMessages, RaftMessages } from './log-walks.ts'
@@ -26,13 +26,13 @@ const TELL_EVERY_BYTES = 16 * 1024 ** 2
 const ROOM_BESIDE = 0.1
 
 /**
- * @throws RollbackRefused when the store must not be rolled back as it is, LedgerError BAD_REQUEST
+ * @throws RollbackRejected when the store must not be rolled back as it is, LedgerError BAD_REQUEST
  * for wrong directories, DISK_FULL or DISK_FAILED
  */
 export async function rollbackStore(options: RollbackOptions): Promise<RollbackReport> {
   const source = findSource(options)
   const target = resolve(options.target)
-  refuseTarget(target, source)
+  rejectTarget(target, source)
   const part = `${target}.part`
   mkdirSync(part, { recursive: true })
   const file = new ProgressFile(part, source)
@@ -50,7 +50,7 @@ export async function rollbackStore(options: RollbackOptions): Promise<RollbackR
   return report
 }
 
-function refuseTarget(target: string, source: RollbackSource): void {
+function rejectTarget(target: string, source: RollbackSource): void {
   const root = resolve(source.root)
   if (target === root || target.startsWith(`${root}/`) || root.startsWith(`${target}/`)) {
     throw new LedgerError('BAD_REQUEST', `${target} and ${root} lie within each other`)
@@ -111,7 +111,7 @@ class Rollback {
     const endOffset = progress?.endOffset ?? source.firstOffset
     this.#savedAt = this.#position
     if (progress !== undefined) this.#noteResumed()
-    this.#refuseSmallDisk()
+    this.#rejectSmallDisk()
     this.#writer = new PlainLogWriter(join(part, 'commitlog'), source.segmentBytes, endOffset)
     this.#builder = options.openBuilder({
       rootDirectory: part,
@@ -189,7 +189,7 @@ class Rollback {
     const built = this.#builder.finish(place.position)
     this.#builder.close()
     if (!this.#file.sourceIsUnchanged) {
-      throw new RollbackRefused(
+      throw new RollbackRejected(
         `${this.#source.root} was written to meanwhile`,
         'stop its broker, then run this again',
       )
@@ -223,8 +223,8 @@ class Rollback {
     this.#options.onNote?.(`an earlier run is taken up: ${done} bytes are done`)
   }
 
-  #refuseSmallDisk(): void {
+  #rejectSmallDisk(): void {
     const left = this.#source.totalBytes - (this.#position - this.#source.firstOffset)
-    refuseSmallDisk(this.#part, Math.ceil(left * (1 + ROOM_BESIDE)))
+    rejectSmallDisk(this.#part, Math.ceil(left * (1 + ROOM_BESIDE)))
   }
 }

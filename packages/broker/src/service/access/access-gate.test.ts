@@ -5,13 +5,13 @@ import { encodeHost, isSignedWith, type RemotingCommand, signed } from '@ringled
 import { GrantedSends } from '../../core/granted-sends.ts'
 import type { AccessSettings } from '../../settings/access-keys.ts'
 import { grantKey, hostDigits } from '../../shared/core-port-api.ts'
-import { isSend, RELAYED_FLAG } from '../../shared/leader-requests.ts'
-import { vouchFor } from '../../shared/relayed-address.ts'
+import { vouchFor } from '../../shared/forwarded-address.ts'
+import { FORWARDED_FLAG, isSend } from '../../shared/leader-requests.ts'
 import type { Action, PolicyEntry, UserRow } from '../../state/access-rows.ts'
 import { TestBroker } from '../broker-agent-fake.ts'
 import type { BrokerRequest } from '../context/request.ts'
 import { AccessGate } from './access-gate.ts'
-import { Rights } from './rights.ts'
+import { Permissions } from './permissions.ts'
 import { SendGrants } from './send-grants.ts'
 
 const SETTINGS: AccessSettings = {
@@ -41,7 +41,7 @@ class World {
   readonly #secretKeys = new Map<string, string>()
   readonly #changes = new Int32Array(new SharedArrayBuffer(4))
   readonly #onChange: () => void
-  #rights: Rights | undefined
+  #permissions: Permissions | undefined
   #version = FIRST_VERSION
 
   constructor(settings: Partial<AccessSettings> = {}) {
@@ -74,7 +74,7 @@ class World {
     this.gate = new AccessGate({
       settings: { ...SETTINGS, ...settings },
       grants,
-      users: { get: (name) => this.users.get(name), rightsOf: () => this.#rights },
+      users: { get: (name) => this.users.get(name), permissionsOf: () => this.#permissions },
       world: { clusterName: 'DefaultCluster', topicAt: () => 'T' },
       clock: this.clock,
       connections: { addressOf: () => '10.1.2.3:5000' },
@@ -82,14 +82,14 @@ class World {
     })
   }
 
-  set rights(rights: Rights | undefined) {
-    this.#rights = rights
+  set rights(permissions: Permissions | undefined) {
+    this.#permissions = permissions
     this.#version = { ...this.#version }
     this.#onChange()
   }
 
   grant(entries: readonly PolicyEntry[]): void {
-    this.rights = new Rights({ policies: [{ policyType: 'Custom', entries }] })
+    this.rights = new Permissions({ policies: [{ policyType: 'Custom', entries }] })
   }
 
   /** Why the request is refused; undefined when it is admitted. */
@@ -204,8 +204,8 @@ test('every request that is answered has a rule, and needs exactly its rights', 
   const broker = new TestBroker()
   t.after(() => broker.close())
   const inTable = new Map<number, string>()
-  for (const [rights, codes] of Object.entries(TABLE)) {
-    for (const code of codes) inTable.set(code, rights)
+  for (const [permissions, codes] of Object.entries(TABLE)) {
+    for (const code of codes) inTable.set(code, permissions)
   }
   const missing = [...broker.agent.handlers.keys()].filter((code) => !inTable.has(code))
   assert.deepEqual(missing, [], 'add the new codes to needs.ts and to this table')
@@ -270,7 +270,7 @@ test('a request that was handed on counts as coming from its client, if a node s
   })
   const inner = { accessKey: 'inner', secretKey: 'inner-secret' }
   const from = (address: string, credentials = inner) => ({
-    flag: RELAYED_FLAG,
+    flag: FORWARDED_FLAG,
     remark: (ext: Record<string, string>) => vouchFor(address, ext, credentials),
   })
   world.grant([entry('Allow', ['192.168.7.0/24'])])
@@ -280,7 +280,7 @@ test('a request that was handed on counts as coming from its client, if a node s
   assert.match(world.ask(310, 'normal', forged) ?? '', /from an unknown address/)
   world.grant([entry('Deny', ['192.168.7.0/24']), allow('Topic:*', ['Pub'])])
   assert.equal(world.ask(310, 'normal'), undefined)
-  assert.match(world.ask(310, 'normal', { flag: RELAYED_FLAG }) ?? '', /the decision is deny/)
+  assert.match(world.ask(310, 'normal', { flag: FORWARDED_FLAG }) ?? '', /the decision is deny/)
 })
 
 test('refusals are counted, and told once a minute for each client without secrets', () => {

@@ -16,16 +16,16 @@ import { subjectOf, type UserRow } from '../../state/access-rows.ts'
 import type { Authorizer, RequestOrigin } from '../context/authorize.ts'
 import { type BrokerRequest, type Caller, RequestError } from '../context/request.ts'
 import type { Connections } from '../port/connections.ts'
-import { clientHost, isRelayed } from './client-host.ts'
+import { clientHost, isForwarded } from './client-host.ts'
 import { type NeedsWorld, needsOf } from './needs.ts'
-import { Refusals } from './refusals.ts'
-import type { Need } from './rights.ts'
+import type { Need } from './permissions.ts'
+import { Rejections } from './rejections.ts'
 import type { SendGrants } from './send-grants.ts'
 import type { Users } from './users.ts'
 
-export interface AccessGateParts {
+export interface AccessGateDependencies {
   readonly settings: AccessSettings
-  readonly users: Pick<Users, 'get' | 'rightsOf'>
+  readonly users: Pick<Users, 'get' | 'permissionsOf'>
   readonly world: NeedsWorld
   readonly clock: Clock
   readonly connections: Pick<Connections, 'addressOf'>
@@ -55,16 +55,16 @@ export interface RequestGate extends Authorizer {
 export type ClientCommand = Pick<RemotingCommand, 'flag' | 'remark' | 'ext'>
 
 export class AccessGate implements RequestGate {
-  readonly #parts: AccessGateParts
-  readonly #refusals: Refusals
+  readonly #parts: AccessGateDependencies
+  readonly #rejections: Rejections
 
-  constructor(parts: AccessGateParts) {
+  constructor(parts: AccessGateDependencies) {
     this.#parts = parts
-    this.#refusals = new Refusals(parts)
+    this.#rejections = new Rejections(parts)
   }
 
   get refusals(): number {
-    return this.#refusals.count
+    return this.#rejections.count
   }
 
   secretOf(username: string): string | undefined {
@@ -76,13 +76,13 @@ export class AccessGate implements RequestGate {
     try {
       const user = this.#authenticate(request)
       const caller = user && this.#callerOf(user, request, command)
-      if (this.#needsRights(request.code)) this.#authorize(caller, request)
-      if (user !== undefined && !isRelayed(command)) this.#parts.grants.onAdmitted(user, request)
+      if (this.#needsPermissions(request.code)) this.#authorize(caller, request)
+      if (user !== undefined && !isForwarded(command)) this.#parts.grants.onAdmitted(user, request)
       return caller
     } catch (error) {
       const username = request.ext[ACCESS_KEY_FIELD] ?? ''
-      const isRefusal = error instanceof RequestError && error.code === ResponseCode.NO_PERMISSION
-      if (isRefusal) this.#refusals.note(request, username, error.message)
+      const isRejection = error instanceof RequestError && error.code === ResponseCode.NO_PERMISSION
+      if (isRejection) this.#rejections.note(request, username, error.message)
       throw error
     }
   }
@@ -95,8 +95,8 @@ export class AccessGate implements RequestGate {
       caller === undefined && authenticationEnabled && !authenticationWhitelist.includes(code)
     const reason = lacksUser ? UNSIGNED : this.#denial(caller, code, need)
     if (reason === undefined) return
-    this.#refusals.note(request, caller?.username ?? '', reason)
-    throw refusal(reason)
+    this.#rejections.note(request, caller?.username ?? '', reason)
+    throw rejection(reason)
   }
 
   allows(caller: Caller | undefined, code: number, need: Need): boolean {
@@ -110,7 +110,7 @@ export class AccessGate implements RequestGate {
     const signer = this.#signer(request)
     if (typeof signer !== 'string') return signer
     const needsSigner = isAboutUsers || !settings.authenticationWhitelist.includes(request.code)
-    if (needsSigner) throw refusal(signer)
+    if (needsSigner) throw rejection(signer)
     return undefined
   }
 
@@ -123,7 +123,7 @@ export class AccessGate implements RequestGate {
     return { username: user.username, isSuper, host }
   }
 
-  #needsRights(code: number): boolean {
+  #needsPermissions(code: number): boolean {
     const { authenticationEnabled, authorizationEnabled, authorizationWhitelist } =
       this.#parts.settings
     if (ABOUT_USERS.has(code)) return true
@@ -141,19 +141,19 @@ export class AccessGate implements RequestGate {
   }
 
   #authorize(caller: Caller | undefined, request: BrokerRequest): void {
-    if (caller === undefined) throw refusal(UNSIGNED)
+    if (caller === undefined) throw rejection(UNSIGNED)
     if (caller.isSuper) return
     const needs = needsOf(request, this.#parts.world)
-    if (needs === undefined) throw refusal(`request ${request.code} is for super users`)
+    if (needs === undefined) throw rejection(`request ${request.code} is for super users`)
     for (const need of needs) {
       const reason = this.#denial(caller, request.code, need)
-      if (reason !== undefined) throw refusal(reason)
+      if (reason !== undefined) throw rejection(reason)
     }
   }
 
   /** Looks the user up again: a producer is asked long after its heartbeat was admitted. */
   #denial(caller: Caller | undefined, code: number, need: Need): string | undefined {
-    if (!this.#needsRights(code)) return undefined
+    if (!this.#needsPermissions(code)) return undefined
     if (caller === undefined) return UNSIGNED
     const { users } = this.#parts
     const { username, host } = caller
@@ -161,7 +161,7 @@ export class AccessGate implements RequestGate {
     if (user === undefined) return `User:${username} is not found.`
     if (user.userStatus === 'disable') return `User:${username} is disabled.`
     if (user.userType === 'Super') return undefined
-    const verdict = users.rightsOf(username)?.verdict(need, host) ?? 'no policy'
+    const verdict = users.permissionsOf(username)?.verdict(need, host) ?? 'no policy'
     return verdict === 'allowed' ? undefined : denialText(user, need, host, verdict)
   }
 }
@@ -182,7 +182,7 @@ export const ABOUT_USERS: ReadonlySet<number> = new Set<number>([
   RequestCode.AUTH_LIST_ACL,
 ])
 
-function refusal(reason: string): RequestError {
+function rejection(reason: string): RequestError {
   return new RequestError(ResponseCode.NO_PERMISSION, reason)
 }
 

@@ -1,8 +1,8 @@
 /** From where a client sends, also when another node has handed its request on. */
 import type { RemotingCommand } from '@ringledger/protocol'
 import type { AccessSettings } from '../../settings/access-keys.ts'
-import { RELAYED_FLAG } from '../../shared/leader-requests.ts'
-import { claimedAddress, hostIn, vouchedAddress } from '../../shared/relayed-address.ts'
+import { claimedAddress, hostIn, vouchedAddress } from '../../shared/forwarded-address.ts'
+import { FORWARDED_FLAG } from '../../shared/leader-requests.ts'
 import type { Connections } from '../port/connections.ts'
 
 interface Parts {
@@ -17,16 +17,18 @@ export function clientHost(
   { settings, connections }: Parts,
 ): string | undefined {
   const { remark, ext } = command
-  if (isRelayed(command)) return vouchedAddress(remark, ext, settings.innerCredentials)
+  if (isForwarded(command)) return vouchedAddress(remark, ext, settings.innerCredentials)
   return hostIn(connections.addressOf(connectionId))
 }
 
 /** The host that another node names, which anybody could claim to be. */
-export function relayedFrom(command: Pick<RemotingCommand, 'flag' | 'remark'>): string | undefined {
-  return isRelayed(command) ? claimedAddress(command.remark) : undefined
+export function forwardedFrom(
+  command: Pick<RemotingCommand, 'flag' | 'remark'>,
+): string | undefined {
+  return isForwarded(command) ? claimedAddress(command.remark) : undefined
 }
 
 /** Another node has handed it on. */
-export function isRelayed({ flag }: Pick<RemotingCommand, 'flag'>): boolean {
-  return (flag & RELAYED_FLAG) !== 0
+export function isForwarded({ flag }: Pick<RemotingCommand, 'flag'>): boolean {
+  return (flag & FORWARDED_FLAG) !== 0
 }

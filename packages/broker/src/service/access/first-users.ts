@@ -31,10 +31,10 @@ export class FirstUsers implements BrokerService {
     )
     if (missing.length === 0) return true
     const users = missing.map(({ accessKey, secretKey }) => superUser(accessKey, secretKey))
-    const refusal = changes.propose({ kind: 'users', users }, (failure) => {
+    const rejection = changes.propose({ kind: 'users', users }, (failure) => {
       if (failure !== undefined) this.#again()
     })
-    if (refusal !== undefined) this.#again()
+    if (rejection !== undefined) this.#again()
     return true
   }
 

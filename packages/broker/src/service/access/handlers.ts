@@ -1,9 +1,9 @@
 /** Requests of administrators about users and their rights. */
 import type { Handler } from '../context/context.ts'
-import { RIGHTS_HANDLERS } from './rights-requests.ts'
+import { PERMISSIONS_HANDLERS } from './permission-requests.ts'
 import { USER_HANDLERS } from './user-requests.ts'
 
 export const ACCESS_HANDLERS: ReadonlyMap<number, Handler> = new Map([
   ...USER_HANDLERS,
-  ...RIGHTS_HANDLERS,
+  ...PERMISSIONS_HANDLERS,
 ])

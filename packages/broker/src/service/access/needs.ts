@@ -17,10 +17,10 @@ import {
   SYSTEM_TOPIC_PREFIX,
 } from '@ringledger/protocol'
 import type { Action, ResourceType } from '../../state/access-rows.ts'
-import { groupNeed, topicNeed } from '../context/authorize.ts'
+import { consumerGroupNeed, topicNeed } from '../context/authorize.ts'
 import { type BrokerRequest, bodyObject, RequestError } from '../context/request.ts'
 import { poppedTopicOf } from '../pop/receipt.ts'
-import type { Need } from './rights.ts'
+import type { Need } from './permissions.ts'
 
 /** What a request alone does not say. */
 export interface NeedsWorld {
@@ -114,7 +114,7 @@ function needsNamed(
   const topics = [textOf(names.topic), ...listOf(names.topics, ';')].filter((name) => name !== '')
   const groups = [textOf(names.group), ...listOf(names.groups, ',')].filter((name) => name !== '')
   const needs = [
-    ...groups.map((group) => groupNeed(group, actions)),
+    ...groups.map((group) => consumerGroupNeed(group, actions)),
     ...topics.map((topic) => topicNeed(topic, actions)),
   ]
   if (needs.length > 0) return needs

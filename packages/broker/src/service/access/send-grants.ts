@@ -16,7 +16,7 @@ import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerRequest } from '../context/request.ts'
 import type { Connections } from '../port/connections.ts'
 
-export interface SendGrantsParts {
+export interface SendGrantsDependencies {
   readonly settings: AccessSettings
   readonly tables: Pick<AccessTables, 'version'>
   readonly port: Pick<CorePort, 'grantSend' | 'withdrawGrants'>
@@ -26,14 +26,14 @@ export interface SendGrantsParts {
 export class SendGrants implements BrokerService {
   readonly runsOn = 'every node'
   readonly nextMs: number = Number.POSITIVE_INFINITY
-  readonly #parts: SendGrantsParts
+  readonly #parts: SendGrantsDependencies
   /** What the other threads know already. */
   readonly #known = new Set<string>()
   /** A white list may free one code of sends and not the others; grants are for all of them. */
   readonly #isOff: boolean
   #version: DataVersion
 
-  constructor(parts: SendGrantsParts) {
+  constructor(parts: SendGrantsDependencies) {
     this.#parts = parts
     this.#version = parts.tables.version
     const { authenticationEnabled, authenticationWhitelist, authorizationWhitelist } =

@@ -33,9 +33,9 @@ function ask(
   const secretKey = SECRETS[by] ?? `${by}-secret`
   const bytes = body === undefined ? Buffer.alloc(0) : Buffer.from(JSON.stringify(body))
   const request = signed({ code, ext, body: bytes, version: 493 }, { accessKey: by, secretKey })
-  const answer = broker.request({ code, ext: request.ext, body: bytes })
-  assert.ok(answer)
-  return answer
+  const response = broker.request({ code, ext: request.ext, body: bytes })
+  assert.ok(response)
+  return response
 }
 
 const send = (broker: TestBroker, by: string, topic: string): number => {
@@ -150,10 +150,10 @@ test('users and rights are shown without secrets, and can be copied', (t) => {
   assert.equal(send(broker, 'anna', 'T'), 0)
   const forged = { ...shown, password: shown.password.replace(/.{4}$/, 'AAAA') }
   assert.equal(ask(broker, 'root', 3002, { username: 'anna' }, forged).code, 16)
-  const rights = JSON.parse(String(ask(broker, 'root', 3010, { subjectFilter: 'ann' }).body))
+  const permissions = JSON.parse(String(ask(broker, 'root', 3010, { subjectFilter: 'ann' }).body))
   const entry = { resource: 'Topic:T*', actions: ['Pub'], decision: 'Allow', sourceIps: [] }
   const policies = [{ policyType: 'Custom', entries: [entry] }]
-  assert.deepEqual(rights, [{ subject: 'User:anna', policies }])
+  assert.deepEqual(permissions, [{ subject: 'User:anna', policies }])
   assert.equal(ask(broker, 'root', 3010, { resourceFilter: 'Group' }).body.length, 0)
 })
 
@@ -207,8 +207,8 @@ test('state records with secrets cannot be read as messages', (t) => {
   let records = 0
   for (let offset = 0; offset < broker.port.arena.committed; offset++) {
     if (broker.store.reader.sizeAt(offset) <= 0) continue
-    const answer = ask(broker, 'root', 33, { offset: String(offset) })
-    assert.doesNotMatch(String(answer.body), /secret/)
+    const response = ask(broker, 'root', 33, { offset: String(offset) })
+    assert.doesNotMatch(String(response.body), /secret/)
     records += 1
   }
   assert.ok(records > 2)
@@ -232,8 +232,8 @@ test('a broker without settings of users says which are missing', (t) => {
   const broker = new TestBroker().lead()
   t.after(() => broker.close())
   for (const code of [3001, 3003, 3005, 3006, 3010]) {
-    const answer = broker.request({ code, ext: { username: 'u', subject: 'User:u' }, body: '{}' })
-    assert.equal(answer?.code, 1)
-    assert.match(answer?.remark ?? '', /this broker has no users: set initAuthenticationUser/)
+    const response = broker.request({ code, ext: { username: 'u', subject: 'User:u' }, body: '{}' })
+    assert.equal(response?.code, 1)
+    assert.match(response?.remark ?? '', /this broker has no users: set initAuthenticationUser/)
   }
 })

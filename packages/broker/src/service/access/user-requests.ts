@@ -15,7 +15,7 @@ import {
 } from '@ringledger/protocol'
 import type { AccessSettings } from '../../settings/access-keys.ts'
 import { readUser, type UserRow } from '../../state/access-rows.ts'
-import { answerWhenApplied } from '../context/change-answers.ts'
+import { respondWhenApplied } from '../context/change-responses.ts'
 import type { BrokerContext, Handler } from '../context/context.ts'
 import { type BrokerRequest, RequestError, SUCCESS } from '../context/request.ts'
 import { seal, unseal } from './sealed-secret.ts'
@@ -30,7 +30,7 @@ export function accessSettingsOf({ settings }: Pick<BrokerContext, 'settings'>):
   throw new RequestError(ResponseCode.SYSTEM_ERROR, NOT_CONFIGURED)
 }
 
-export function refused(reason: string): RequestError {
+export function rejected(reason: string): RequestError {
   return new RequestError(ResponseCode.NO_PERMISSION, reason)
 }
 
@@ -52,13 +52,13 @@ function givenUser(request: BrokerRequest, access: AccessSettings): Record<strin
   user.username = usernameIn(request)
   if (user.password === undefined) return user
   const password = unseal(user.password, access.innerCredentials)
-  if (password === undefined) throw refused('the password cannot be opened here; give a new one')
+  if (password === undefined) throw rejected('the password cannot be opened here; give a new one')
   return { ...user, password }
 }
 
 function checked(user: Record<string, unknown>): UserRow {
   const row = readUser(user)
-  if (typeof row === 'string') throw refused(row)
+  if (typeof row === 'string') throw rejected(row)
   return row
 }
 
@@ -66,28 +66,28 @@ const handleCreate: Handler = (request, context) => {
   const access = accessSettingsOf(context)
   const user = checked(givenUser(request, access))
   if (user.userType === 'Super' && request.caller?.isSuper !== true) {
-    throw refused('The super user can only be create by super user')
+    throw rejected('The super user can only be create by super user')
   }
   const known = context.store.state.access.users.get(user.username)
   if (known === undefined)
-    return answerWhenApplied(request.ticket, context, [{ kind: 'users', users: [user] }])
+    return respondWhenApplied(request.ticket, context, [{ kind: 'users', users: [user] }])
   // mqadmin asks every node of a group, and all hand it on to the leader.
   if (JSON.stringify(known) === JSON.stringify(user)) return SUCCESS
-  throw refused('The user is existed')
+  throw rejected('The user is existed')
 }
 
 const handleUpdate: Handler = (request, context) => {
   const access = accessSettingsOf(context)
   const given = givenUser(request, access)
   const known = context.store.state.access.users.get(usernameIn(request))
-  if (known === undefined) throw refused('The user is not exist')
+  if (known === undefined) throw rejected('The user is not exist')
   const user = checked({ ...known, ...given })
   const isAboutSuper = known.userType === 'Super' || user.userType === 'Super'
   if (isAboutSuper && request.caller?.isSuper !== true) {
-    throw refused('The super user can only be update by super user')
+    throw rejected('The super user can only be update by super user')
   }
   if (!isActiveSuper(user)) keepOneSuper(known, context)
-  return answerWhenApplied(request.ticket, context, [{ kind: 'users', users: [user] }])
+  return respondWhenApplied(request.ticket, context, [{ kind: 'users', users: [user] }])
 }
 
 const handleDelete: Handler = (request, context) => {
@@ -96,10 +96,10 @@ const handleDelete: Handler = (request, context) => {
   const known = context.store.state.access.users.get(username)
   if (known === undefined) return SUCCESS
   if (known.userType === 'Super' && request.caller?.isSuper !== true) {
-    throw refused('The super user can only be update by super user')
+    throw rejected('The super user can only be update by super user')
   }
   keepOneSuper(known, context)
-  return answerWhenApplied(request.ticket, context, [{ kind: 'deleteUser', username }])
+  return respondWhenApplied(request.ticket, context, [{ kind: 'deleteUser', username }])
 }
 
 function isActiveSuper({ userType, userStatus }: UserRow): boolean {
@@ -111,7 +111,7 @@ function keepOneSuper(leaving: UserRow, { store }: BrokerContext): void {
   if (!isActiveSuper(leaving)) return
   const users = [...store.state.access.users.values()]
   const others = users.filter((user) => isActiveSuper(user) && user.username !== leaving.username)
-  if (others.length === 0) throw refused(`${leaving.username} is the last super user`)
+  if (others.length === 0) throw rejected(`${leaving.username} is the last super user`)
 }
 
 const handleGet: Handler = (request, context) => {

@@ -7,12 +7,12 @@ import type { AccessSettings } from '../../settings/access-keys.ts'
 import { subjectOf, type UserRow } from '../../state/access-rows.ts'
 import type { AccessTables } from '../../state/access-tables.ts'
 import type { DataVersion } from '../../state/configs.ts'
-import { Rights } from './rights.ts'
+import { Permissions } from './permissions.ts'
 
 export class Users {
   readonly #first: ReadonlyMap<string, UserRow>
   readonly #tables: Pick<AccessTables, 'users' | 'acls' | 'version'>
-  readonly #rights = new Map<string, Rights>()
+  readonly #permissions = new Map<string, Permissions>()
   #version: DataVersion | undefined
 
   constructor(
@@ -30,17 +30,17 @@ export class Users {
     return users.size === 0 ? this.#first.get(username) : users.get(username)
   }
 
-  rightsOf(username: string): Rights | undefined {
+  permissionsOf(username: string): Permissions | undefined {
     const { version, acls } = this.#tables
-    if (version !== this.#version) this.#rights.clear()
+    if (version !== this.#version) this.#permissions.clear()
     this.#version = version
-    const known = this.#rights.get(username)
+    const known = this.#permissions.get(username)
     if (known !== undefined) return known
     const acl = acls.get(subjectOf(username))
     if (acl === undefined) return undefined
-    const rights = new Rights(acl)
-    this.#rights.set(username, rights)
-    return rights
+    const permissions = new Permissions(acl)
+    this.#permissions.set(username, permissions)
+    return permissions
   }
 }
 

@@ -11,8 +11,8 @@ import {
   requireExt,
 } from '@ringledger/protocol'
 import type { Handler, Needs } from '../context/context.ts'
-import { type Answer, type BrokerRequest, RequestError } from '../context/request.ts'
-import type { Member } from '../groups/groups.ts'
+import { type BrokerRequest, RequestError, type Response } from '../context/request.ts'
+import type { Member } from '../groups/consumer-groups.ts'
 import { readStoredMessage } from '../messages/read-message.ts'
 
 const CALL_TIMEOUT_MS = 10_000
@@ -38,25 +38,25 @@ function askClient(
   context: Needs<'answer' | 'calls' | 'groups'>,
   ext: Readonly<Record<string, string>>,
   body?: Buffer,
-): Answer | undefined {
+): Response | undefined {
   const group = requireExt(ext, 'consumerGroup')
   const clientId = requireExt(ext, 'clientId')
   const { connectionId } = onlineMember(group, clientId, context)
   const { code, ticket } = request
   const call = { code, ext, timeoutMs: CALL_TIMEOUT_MS, ...(body === undefined ? {} : { body }) }
-  const isSent = context.calls.call(connectionId, call, (answer) => {
+  const isSent = context.calls.call(connectionId, call, (response) => {
     context.answer(
       ticket,
-      answer === undefined
+      response === undefined
         ? {
             code: ResponseCode.CONSUME_MSG_TIMEOUT,
             remark: `consumer <${group}> <${clientId}> Timeout: no answer within ${CALL_TIMEOUT_MS} ms`,
           }
         : {
-            code: answer.code,
-            ext: answer.ext,
-            body: answer.body,
-            ...(answer.remark === undefined ? {} : { remark: answer.remark }),
+            code: response.code,
+            ext: response.ext,
+            body: response.body,
+            ...(response.remark === undefined ? {} : { remark: response.remark }),
           },
     )
   })

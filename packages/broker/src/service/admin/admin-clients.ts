@@ -12,9 +12,9 @@ import {
 import { ownAddress } from '../../shared/own-host.ts'
 import type { Handler, Needs } from '../context/context.ts'
 import { oncePerClient } from '../context/once-per-client.ts'
-import { type Answer, RequestError } from '../context/request.ts'
-import { consumersOf } from '../groups/beginnings.ts'
-import type { Member } from '../groups/groups.ts'
+import { RequestError, type Response } from '../context/request.ts'
+import type { Member } from '../groups/consumer-groups.ts'
+import { consumersOf } from '../groups/initial-offsets.ts'
 import type { Subscription } from '../groups/subscription.ts'
 
 export function subscriptionData(subscription: Subscription): SubscriptionData {
@@ -52,7 +52,7 @@ const POPPED_ONLY = {
 export const handleConsumerConnections: Handler = ({ ext }, context) => {
   const name = requireExt(ext, 'consumerGroup')
   const group = context.groups.get(name)
-  const popped = context.popMembers.groups(context.clock.monotonicMs()).get(name)
+  const popped = context.popConsumers.groups(context.clock.monotonicMs()).get(name)
   if (group === undefined && popped === undefined) {
     throw new RequestError(
       ResponseCode.CONSUMER_NOT_ONLINE,
@@ -132,7 +132,7 @@ export const handleWhoConsumes: Handler<'groups' | 'store'> = ({ ext }, context)
   return { code: ResponseCode.SUCCESS, body: jsonBody({ groupList }) }
 }
 
-function groupsOfEveryTopic({ groups, store }: Needs<'groups' | 'store'>): Answer {
+function groupsOfEveryTopic({ groups, store }: Needs<'groups' | 'store'>): Response {
   const found = new Map<string, Set<string>>()
   for (const topic of store.state.topics.keys()) found.set(topic, new Set())
   for (const { topic, group } of store.state.offsetPairs()) found.get(topic)?.add(group)

@@ -19,9 +19,9 @@ test('a change that ends with the process has a code that all tools show', (t) =
   const broker = new TestBroker().lead()
   t.after(() => broker.close())
   broker.removeFile('broker.conf')
-  const answer = change(broker, 'fileReservedTime=48\n')
-  assert.equal(answer?.code, ResponseCode.FLUSH_DISK_TIMEOUT)
-  assert.match(answer?.remark ?? '', /^fileReservedTime=48 until the next start: /)
+  const response = change(broker, 'fileReservedTime=48\n')
+  assert.equal(response?.code, ResponseCode.FLUSH_DISK_TIMEOUT)
+  assert.match(response?.remark ?? '', /^fileReservedTime=48 until the next start: /)
   assert.equal(broker.settings.fileReservedTime, 48)
 })
 

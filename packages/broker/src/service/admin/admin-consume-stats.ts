@@ -15,7 +15,7 @@ import {
 } from '@ringledger/protocol'
 import { ownAddress } from '../../shared/own-host.ts'
 import type { TopicConfig } from '../../state/configs.ts'
-import { messageQueue } from '../context/change-answers.ts'
+import { messageQueue } from '../context/change-responses.ts'
 import type { Handler, Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
 import { StatName } from '../stats/stats.ts'

@@ -11,9 +11,9 @@ import {
   ResponseCode,
   requireExt,
 } from '@ringledger/protocol'
-import { messageQueue, requireServing } from '../context/change-answers.ts'
+import { messageQueue, requireServing } from '../context/change-responses.ts'
 import type { Handler, Needs } from '../context/context.ts'
-import { changeError, failureAnswer } from '../context/failures.ts'
+import { changeError, failureResponse } from '../context/failures.ts'
 import { RequestError, SUCCESS } from '../context/request.ts'
 import { whoLeads } from '../context/role.ts'
 import { appendFailure } from '../messages/put-message.ts'
@@ -46,14 +46,14 @@ export const handleResetOffset: Handler = ({ ext, ticket }, context) => {
   const table = objectKeyMap(
     entries.map(([queueId, offset]) => [messageQueue(context, topic, queueId), offset] as const),
   )
-  const answer = { code: ResponseCode.SUCCESS, body: jsonBody({ offsetTable: table }) }
-  const refusal = context.offsets.reset(topic, group, entries, (failure) => {
+  const response = { code: ResponseCode.SUCCESS, body: jsonBody({ offsetTable: table }) }
+  const rejection = context.offsets.reset(topic, group, entries, (failure) => {
     context.answer(
       ticket,
-      failure === undefined ? answer : failureAnswer(context, changeError(failure)),
+      failure === undefined ? response : failureResponse(context, changeError(failure)),
     )
   })
-  if (refusal !== undefined) throw changeError(refusal)
+  if (rejection !== undefined) throw changeError(rejection)
   return undefined
 }
 
@@ -120,8 +120,9 @@ export const handleCloneOffsets: Handler = ({ ext, ticket }, context) => {
     })
   }
   context.offsets.sync((failure) => {
-    const answer = failure === undefined ? SUCCESS : failureAnswer(context, changeError(failure))
-    context.answer(ticket, answer)
+    const response =
+      failure === undefined ? SUCCESS : failureResponse(context, changeError(failure))
+    context.answer(ticket, response)
   }, nowMs)
   return undefined
 }

@@ -20,8 +20,8 @@ const NUMBERS = `
 test('the runtime information is what rocketmq-exporter can read', (t) => {
   const broker = new TestBroker().lead()
   t.after(() => broker.close())
-  const answer = broker.request({ code: RequestCode.GET_BROKER_RUNTIME_INFO })
-  const { table } = JSON.parse(String(answer?.body)) as { table: Record<string, string> }
+  const response = broker.request({ code: RequestCode.GET_BROKER_RUNTIME_INFO })
+  const { table } = JSON.parse(String(response?.body)) as { table: Record<string, string> }
   const missing = NUMBERS.trim()
     .split(/\s+/)
     .filter((key) => !/^-?\d+(\.\d+)?$/.test(table[key] ?? ''))
@@ -42,8 +42,8 @@ test('the longest time of a read is that of the last minute', (t) => {
   const broker = new TestBroker().lead()
   t.after(() => broker.close())
   const longest = (): string => {
-    const answer = broker.request({ code: RequestCode.GET_BROKER_RUNTIME_INFO })
-    return JSON.parse(String(answer?.body)).table.getMessageEntireTimeMax
+    const response = broker.request({ code: RequestCode.GET_BROKER_RUNTIME_INFO })
+    return JSON.parse(String(response?.body)).table.getMessageEntireTimeMax
   }
   const ext = { a: 'P', b: 'T', c: 'TBW102', d: '4', e: '0', f: '0', g: '1', h: '0', i: '' }
   assert.equal(broker.request({ code: 310, ext, body: 'x' })?.code, 0)
@@ -67,8 +67,8 @@ test('who drains a group hears when its last delayed message is due', (t) => {
   const broker = leader(t)
   const lastDueMs = (): number => {
     const ext = { withLastDue: 'true' }
-    const answer = broker.request({ code: RequestCode.GET_BROKER_RUNTIME_INFO, ext })
-    return Number(JSON.parse(String(answer?.body)).table.lastDueMs)
+    const response = broker.request({ code: RequestCode.GET_BROKER_RUNTIME_INFO, ext })
+    return Number(JSON.parse(String(response?.body)).table.lastDueMs)
   }
   assert.equal(lastDueMs(), 0)
   const nowMs = broker.clock.wallMs()

@@ -35,8 +35,8 @@ function create(
 }
 
 function shown(broker: TestBroker): Record<string, unknown> {
-  const answer = broker.request({ code: 351, ext: { topic: 'Static' } })
-  return parseJsonBody(answer?.body as Buffer) as Record<string, unknown>
+  const response = broker.request({ code: 351, ext: { topic: 'Static' } })
+  return parseJsonBody(response?.body as Buffer) as Record<string, unknown>
 }
 
 test('a static topic is created, shown with its mapping, and grows', (t) => {
@@ -62,17 +62,17 @@ test('a static topic is created, shown with its mapping, and grows', (t) => {
 
 test('a queue that is or was elsewhere is refused, with the reason', (t) => {
   const broker = leader(t)
-  const refusals: [RemotingCommand | undefined, RegExp][] = [
+  const rejections: [RemotingCommand | undefined, RegExp][] = [
     [create(broker, 2, 1000, { 1: { bname: 'broker-b' } }), /cannot move between groups/],
     [create(broker, 2, 1000, { 1: { queueId: 0 } }), /cannot move between groups/],
     [create(broker, 2, 1000, { 1: { logicOffset: 50 } }), /cannot move between groups/],
   ]
   assert.equal(broker.agent.context.topics.get('Static'), undefined)
   assert.equal(create(broker, 2, 1000)?.code, 0)
-  refusals.push([create(broker, 3, 999), /epoch 999 is older than 1000/])
-  refusals.push([create(broker, 1, 2000), /never loses queues/])
-  for (const [answer, reason] of refusals) {
-    assert.equal(answer?.code, 1)
-    assert.match(answer?.remark ?? '', reason)
+  rejections.push([create(broker, 3, 999), /epoch 999 is older than 1000/])
+  rejections.push([create(broker, 1, 2000), /never loses queues/])
+  for (const [response, reason] of rejections) {
+    assert.equal(response?.code, 1)
+    assert.match(response?.remark ?? '', reason)
   }
 })

@@ -15,7 +15,7 @@ import {
   textMember,
 } from '@ringledger/protocol'
 import type { TopicConfig } from '../../state/configs.ts'
-import { answerWhenApplied, requireServing } from '../context/change-answers.ts'
+import { requireServing, respondWhenApplied } from '../context/change-responses.ts'
 import type { Handler, Needs } from '../context/context.ts'
 import { bodyObject, RequestError } from '../context/request.ts'
 import { topicChange, topicInHeader } from './admin-topic.ts'
@@ -35,7 +35,7 @@ export const handleStaticTopic: Handler = (request, context) => {
     )
   }
   const change = topicChange(config, '', context, { [STATIC_EPOCH]: String(epoch) })
-  return answerWhenApplied(request.ticket, context, change === undefined ? [] : [change])
+  return respondWhenApplied(request.ticket, context, change === undefined ? [] : [change])
 }
 
 function changeProblem(

@@ -18,9 +18,9 @@ import {
 } from '@ringledger/protocol'
 import { retentionMs, type TopicConfig } from '../../state/configs.ts'
 import type { StateRecord } from '../../state/records.ts'
-import { answerWhenApplied, messageQueue, requireServing } from '../context/change-answers.ts'
+import { messageQueue, requireServing, respondWhenApplied } from '../context/change-responses.ts'
 import type { Handler, Needs } from '../context/context.ts'
-import { type Answer, bodyObject, RequestError } from '../context/request.ts'
+import { bodyObject, RequestError, type Response } from '../context/request.ts'
 import { queuesBelow } from '../lite/lite-admin.ts'
 import { StatName } from '../stats/stats.ts'
 import { storeTimeAt } from '../stats/store-time.ts'
@@ -28,7 +28,7 @@ import { isLightTopic, topicToRead } from '../topics/light-topics.ts'
 import { systemTopics } from '../topics/system-topics.ts'
 import { pageOf } from './admin-page.ts'
 import { attributeChangeOf, changedAttributes } from './admin-topic-attributes.ts'
-import { givenTopic } from './given-configs.ts'
+import { requestedTopicConfig } from './requested-configs.ts'
 import { shownAttributes, shownTopic, storedAttributes } from './shown-attributes.ts'
 import { mappingOf } from './static-mapping.ts'
 
@@ -121,7 +121,7 @@ export function topicInHeader(
 export const handleUpdateTopic: Handler = ({ ext, ticket }, context) => {
   requireServing(context)
   const change = topicChange(topicInHeader(ext), ext.attributes ?? '', context)
-  return answerWhenApplied(ticket, context, change === undefined ? [] : [change])
+  return respondWhenApplied(ticket, context, change === undefined ? [] : [change])
 }
 
 export const handleUpdateTopicList: Handler = (request, context) => {
@@ -129,12 +129,12 @@ export const handleUpdateTopicList: Handler = (request, context) => {
   const listed = objectsMember(bodyObject(request), 'topicConfigList', MAX_TOPICS_PER_REQUEST)
   const changes: StateRecord[] = []
   for (const data of listed) {
-    const config = givenTopic(data)
+    const config = requestedTopicConfig(data)
     if (typeof config === 'string') throw new RequestError(ResponseCode.INVALID_PARAMETER, config)
     const change = topicChange(config, attributeChangeOf(config.attributes), context)
     if (change !== undefined) changes.push(change)
   }
-  return answerWhenApplied(request.ticket, context, changes)
+  return respondWhenApplied(request.ticket, context, changes)
 }
 
 export const handleDeleteTopic: Handler = ({ ext, ticket }, context) => {
@@ -149,7 +149,7 @@ export const handleDeleteTopic: Handler = ({ ext, ticket }, context) => {
     (name) => topicToRead(context, name) !== undefined,
   )
   const records = known.map((name): StateRecord => ({ kind: 'deleteTopic', topic: name }))
-  return answerWhenApplied(ticket, context, records)
+  return respondWhenApplied(ticket, context, records)
 }
 
 /** POP consumers have a retry topic for each topic; there are two versions of its name. */
@@ -227,7 +227,7 @@ export const handleAllTopics: Handler<'startedAtMs' | 'store' | 'topics'> = ({ e
   }
 }
 
-export const handleSystemTopics: Handler = (_request, context): Answer => ({
+export const handleSystemTopics: Handler = (_request, context): Response => ({
   code: ResponseCode.SUCCESS,
   body: jsonBody({ topicList: [...systemTopicNames(context)] }),
 })

@@ -1,7 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeCommand, type RemotingCommand } from '@ringledger/protocol'
-import { defaultGroupConfig, defaultTopicConfig, isBatchTopic } from '../../state/configs.ts'
+import {
+  defaultConsumerGroupConfig,
+  defaultTopicConfig,
+  isBatchTopic,
+} from '../../state/configs.ts'
 import { TestBroker } from '../broker-agent-fake.ts'
 import {
   jsonIn,
@@ -42,10 +46,10 @@ function brokerInUse(): TestBroker {
   return broker
 }
 
-function bodyOf(answer: RemotingCommand | undefined): Record<string, unknown> {
-  assert.ok(answer)
-  assert.equal(answer.code, 0, answer.remark ?? '')
-  return jsonIn(answer.body) as Record<string, unknown>
+function bodyOf(response: RemotingCommand | undefined): Record<string, unknown> {
+  assert.ok(response)
+  assert.equal(response.code, 0, response.remark ?? '')
+  return jsonIn(response.body) as Record<string, unknown>
 }
 
 test('topics are created, shown and deleted as recorded', (t) => {
@@ -96,8 +100,8 @@ test('wrong topics are refused with the code for wrong parameters', (t) => {
     { topic: TOPIC, attributes: '+cleanup.policy=DELETE' },
   ]
   for (const change of wrong) {
-    const answer = broker.request({ code: 17, ext: { ...ext, ...change } })
-    assert.equal(answer?.code, 29, JSON.stringify(change))
+    const response = broker.request({ code: 17, ext: { ...ext, ...change } })
+    assert.equal(response?.code, 29, JSON.stringify(change))
   }
   assert.equal(broker.request({ code: 215, ext: { topic: 'TBW102' } })?.code, 29)
   assert.equal(broker.request({ code: 202, ext: { topic: 'Nobody' } })?.code, 17)
@@ -169,9 +173,9 @@ test('pages of topics have the wanted size, and start again when the table chang
   const broker = brokerInUse()
   t.after(() => broker.close())
   const names = (ext: Record<string, string>): string[] => {
-    const answer = broker.request({ code: 21, ext })
-    assert.equal(answer?.ext.totalTopicNum, String(broker.agent.context.topics.size))
-    return Object.keys(bodyOf(answer).topicConfigTable as object)
+    const response = broker.request({ code: 21, ext })
+    assert.equal(response?.ext.totalTopicNum, String(broker.agent.context.topics.size))
+    return Object.keys(bodyOf(response).topicConfigTable as object)
   }
   const all = names({})
   assert.equal(all.length, broker.agent.context.topics.size)
@@ -195,9 +199,9 @@ test('a follower shows everything and changes nothing', (t) => {
     'br-215-delete-topic',
     'raw-314-clone-group-offset',
   ]) {
-    const answer = replay(broker, name)
-    assert.equal(answer?.code, 16, name)
-    assert.match(answer?.remark ?? '', /leader of the group, n0/, name)
+    const response = replay(broker, name)
+    assert.equal(response?.code, 16, name)
+    assert.match(response?.remark ?? '', /leader of the group, n0/, name)
   }
   assert.equal(replay(broker, 'br-222-reset-offset')?.code, 1)
   for (const name of ['br-202-topic-stats', 'br-208-consume-stats', 'br-28-runtime-info']) {
@@ -343,7 +347,7 @@ test('questions to a client are passed on, and so are its answers', (t) => {
   const call = broker.frames().find(({ command }) => command.code === 307)
   assert.equal(call?.connectionId, 1)
   assert.deepEqual(call?.command.ext, ext)
-  broker.answerCall(1, call?.command.opaque ?? -1, Buffer.from('{{"a":1}:2}'))
+  broker.respondToCall(1, call?.command.opaque ?? -1, Buffer.from('{{"a":1}:2}'))
   assert.equal(broker.answerTo(asked)?.body.toString(), '{{"a":1}:2}')
   const lost = broker.post({ code: 307, ext, connectionId: 2 })
   broker.run()
@@ -369,7 +373,7 @@ test('a consumer is asked to consume one message, and gets it with the question'
   })
   const offset = Number.parseInt(msgId.slice(16), 16)
   assert.equal(call?.command.body.length, broker.store.reader.sizeAt(offset))
-  broker.answerCall(1, call?.command.opaque ?? -1, Buffer.from('{"consumeResult":"CR_SUCCESS"}'))
+  broker.respondToCall(1, call?.command.opaque ?? -1, Buffer.from('{"consumeResult":"CR_SUCCESS"}'))
   assert.equal(broker.answerTo(asked)?.body.toString(), '{"consumeResult":"CR_SUCCESS"}')
   const gone = { ...ext, msgId: `${msgId.slice(0, 16)}00000000000FFFFF` }
   assert.equal(broker.request({ code: 309, ext: gone })?.code, 1)
@@ -477,7 +481,7 @@ test('a group may retry for ever, also one from an older store', (t) => {
     assert.equal(broker.request({ code: 200, body })?.code, 0)
     assert.equal(limitOf('G'), endless)
   }
-  const config = { ...defaultGroupConfig('Old'), retryMaxTimes: -1 }
+  const config = { ...defaultConsumerGroupConfig('Old'), retryMaxTimes: -1 }
   broker.writeRecord({ kind: 'group', config })
   broker.port.commit()
   broker.run()

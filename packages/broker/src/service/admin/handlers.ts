@@ -4,7 +4,7 @@ import { ADMIN_CLIENT_CALL_HANDLERS } from './admin-client-calls.ts'
 import { ADMIN_CLIENT_HANDLERS } from './admin-clients.ts'
 import { ADMIN_CONFIG_HANDLERS } from './admin-config.ts'
 import { ADMIN_CONSUME_STATS_HANDLERS } from './admin-consume-stats.ts'
-import { ADMIN_GROUP_HANDLERS } from './admin-group.ts'
+import { ADMIN_CONSUMER_GROUP_HANDLERS } from './admin-consumer-group.ts'
 import { ADMIN_OFFSET_HANDLERS } from './admin-offset.ts'
 import { ADMIN_RUNTIME_HANDLERS } from './admin-runtime-info.ts'
 import { ADMIN_STATIC_TOPIC_HANDLERS } from './admin-static-topic.ts'
@@ -16,7 +16,7 @@ export const ADMIN_HANDLERS: ReadonlyMap<number, Handler> = new Map([
   ...ADMIN_CLIENT_HANDLERS,
   ...ADMIN_CONFIG_HANDLERS,
   ...ADMIN_CONSUME_STATS_HANDLERS,
-  ...ADMIN_GROUP_HANDLERS,
+  ...ADMIN_CONSUMER_GROUP_HANDLERS,
   ...ADMIN_OFFSET_HANDLERS,
   ...ADMIN_RUNTIME_HANDLERS,
   ...ADMIN_STATIC_TOPIC_HANDLERS,

@@ -5,7 +5,7 @@
  */
 import { groupOfRetryOrDlqTopic, isRetryTopic } from '@ringledger/protocol'
 import type { Action } from '../../state/access-rows.ts'
-import type { Need } from '../access/rights.ts'
+import type { Need } from '../access/permissions.ts'
 import type { BrokerRequest } from './request.ts'
 
 /** What stays valid of a request after its handler has returned. */
@@ -30,10 +30,12 @@ export function authorize(
 
 /** The retry topic of a consumer group belongs to the group. */
 export function topicNeed(topic: string, actions: readonly Action[]): Need {
-  return isRetryTopic(topic) ? groupNeed(topic, actions) : { type: 'Topic', name: topic, actions }
+  return isRetryTopic(topic)
+    ? consumerGroupNeed(topic, actions)
+    : { type: 'Topic', name: topic, actions }
 }
 
-export function groupNeed(group: string, actions: readonly Action[]): Need {
+export function consumerGroupNeed(group: string, actions: readonly Action[]): Need {
   const name = isRetryTopic(group) ? (groupOfRetryOrDlqTopic(group) ?? group) : group
   return { type: 'Group', name, actions }
 }

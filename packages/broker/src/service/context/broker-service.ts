@@ -2,11 +2,11 @@
  * A subject that the broker thread works on by itself, at certain times or after certain events.
  * `broker-services.ts` lists all of them.
  */
-import type { GroupView } from '@ringledger/engine/internal'
+import type { RaftGroupView } from '@ringledger/engine/internal'
 import type { MetricSamples } from '../../metrics/samples.ts'
-import type { ClusterAnswers } from '../../shared/cluster-questions.ts'
+import type { BrokerGroupChanged } from '../../shared/broker-group-changes.ts'
+import type { ClusterResponses } from '../../shared/cluster-questions.ts'
 import type { RoleName } from '../../shared/core-port-api.ts'
-import type { GroupChanged } from '../../shared/group-changes.ts'
 import type { StateRecord } from '../../state/records.ts'
 
 export interface BrokerService {
@@ -36,14 +36,14 @@ export interface BrokerService {
   /** The connection of a client was closed: nothing may be kept for it. */
   onClosed?(connectionId: number): void
   /** What `BrokerReport.askCluster` asked for. */
-  onClusterAnswers?(answers: ClusterAnswers): void
+  onClusterResponses?(responses: ClusterResponses): void
   /** What `BrokerReport.changeGroups` asked for. */
-  onGroupsChanged?(id: number, answer: GroupChanged): void
+  onGroupsChanged?(id: number, response: BrokerGroupChanged): void
   /** Figures of this service for metrics, asked for at each scrape; it takes microseconds. */
   measure?(samples: MetricSamples): void
   onRole?(role: RoleName, term: number, leaderId: string): void
   /** Leadership was handed over, or was not, for this reason. */
   onTransferEnded?(done: boolean, reason: string): void
   /** The answer to `CorePort.askMembers`. */
-  onMembers?(question: number, refusal: string, view: GroupView): void
+  onMembers?(question: number, rejection: string, view: RaftGroupView): void
 }

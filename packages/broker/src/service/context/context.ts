@@ -11,21 +11,21 @@ import type { RequestGate } from '../access/access-gate.ts'
 import type { SendGrants } from '../access/send-grants.ts'
 import type { ConsumerWaker } from '../failover-alias/consumer-waker.ts'
 import type { DuplicateQueryFilter } from '../failover-alias/duplicate-query-filter.ts'
-import type { ConsumerGroups } from '../groups/groups.ts'
+import type { ConsumerGroups } from '../groups/consumer-groups.ts'
 import type { QueueLocks } from '../groups/locks.ts'
-import type { MemberNotifier } from '../groups/member-notifier.ts'
 import type { ConsumerOffsets } from '../groups/offsets.ts'
-import type { PopMembers } from '../groups/pop-members.ts'
+import type { PopConsumers } from '../groups/pop-consumers.ts'
 import type { Producers } from '../groups/producers.ts'
+import type { RebalanceNotifier } from '../groups/rebalance-notifier.ts'
 import type { SubscriptionGroups } from '../groups/subscription-groups.ts'
 import type { LiteClients } from '../lite/lite-clients.ts'
+import type { Deduplicator } from '../messages/deduplicator.ts'
 import type { LightQueues } from '../messages/light-queues.ts'
-import type { SentOnce } from '../messages/sent-once.ts'
-import type { HeldPops } from '../pop/held-pops.ts'
+import type { PopLongPolls } from '../pop/long-polling.ts'
 import type { ClientCalls } from '../port/client-calls.ts'
 import type { Connections } from '../port/connections.ts'
-import type { HeldPulls } from '../pull/hold.ts'
 import type { PriorityOrder } from '../pull/priority-order.ts'
+import type { PullLongPolls } from '../pull/pull-long-polls.ts'
 import type { Retention } from '../retention/retention.ts'
 import type { DayTotals } from '../stats/day-totals.ts'
 import type { PutCounts } from '../stats/put-counts.ts'
@@ -38,7 +38,7 @@ import type { ClusterRoutes } from '../topics/cluster-routes.ts'
 import type { OrderTopics } from '../topics/order-topics.ts'
 import type { Topics } from '../topics/topics.ts'
 import type { OpenWork } from './open-work.ts'
-import type { Answer, BrokerRequest, Ticket } from './request.ts'
+import type { BrokerRequest, Response, Ticket } from './request.ts'
 import type { RoleView } from './role.ts'
 import type { StateChanges } from './state-changes.ts'
 import type { StoreView } from './store-view.ts'
@@ -52,7 +52,7 @@ import type { StoreView } from './store-view.ts'
 export type Handler<Part extends ContextPart = ContextPart> = (
   request: BrokerRequest,
   context: Needs<Part>,
-) => Answer | undefined
+) => Response | undefined
 
 type ContextPart = keyof BrokerContext
 /** The parts of the context that a function uses; with more than four of them it takes all. */
@@ -83,21 +83,21 @@ export interface BrokerContext {
   readonly clusterRoutes: ClusterRoutes
   readonly subscriptionGroups: SubscriptionGroups
   readonly groups: ConsumerGroups
-  readonly popMembers: PopMembers
+  readonly popConsumers: PopConsumers
   readonly producers: Producers
   readonly lightQueues: LightQueues
-  readonly sentOnce: SentOnce
+  readonly deduplicator: Deduplicator
   readonly recalls: TimerRecalls
   readonly offsets: ConsumerOffsets
   readonly locks: QueueLocks
-  readonly held: HeldPulls
+  readonly held: PullLongPolls
   readonly priorityOrder: PriorityOrder
-  readonly heldPops: HeldPops
+  readonly popLongPolls: PopLongPolls
   readonly liteClients: LiteClients
   readonly connections: Connections
   /** Requests of the broker to its clients. */
   readonly calls: ClientCalls
-  readonly memberNotifier: MemberNotifier
+  readonly rebalanceNotifier: RebalanceNotifier
   readonly consumerWaker: ConsumerWaker
   readonly duplicateQueries: DuplicateQueryFilter
   readonly stats: BrokerStats
@@ -124,7 +124,7 @@ export interface BrokerContext {
   diskFull(): boolean
   /** Damaged entries of this node's log that are not repaired yet. */
   damagedEntries(): number
-  answer(ticket: Ticket, answer: Answer): void
+  answer(ticket: Ticket, response: Response): void
   /** One line for the operator. */
   log(line: string): void
 }

@@ -3,11 +3,11 @@ import { LedgerError } from '@ringledger/base'
 import { ResponseCode } from '@ringledger/protocol'
 import type { TopicConfig } from '../../state/configs.ts'
 import type { Needs } from './context.ts'
-import { type Answer, RequestError, type Ticket } from './request.ts'
+import { RequestError, type Response, type Ticket } from './request.ts'
 import type { ChangeFailure } from './state-changes.ts'
 
 /** The answer for anything that a handler threw; unexpected errors are logged as well. */
-export function failureAnswer(context: Needs<'log'>, error: unknown): Answer {
+export function failureResponse(context: Needs<'log'>, error: unknown): Response {
   if (error instanceof RequestError) return { code: error.code, remark: error.message }
   if (error instanceof LedgerError && error.code === 'BAD_REQUEST') {
     return { code: ResponseCode.SYSTEM_ERROR, remark: error.message }
@@ -18,7 +18,7 @@ export function failureAnswer(context: Needs<'log'>, error: unknown): Answer {
 }
 
 /** Runs what answers a request later on. What it throws becomes the answer. */
-export function answerLater(
+export function respondLater(
   context: Needs<'answer' | 'log'>,
   ticket: Ticket,
   run: () => void,
@@ -26,7 +26,7 @@ export function answerLater(
   try {
     run()
   } catch (error) {
-    context.answer(ticket, failureAnswer(context, error))
+    context.answer(ticket, failureResponse(context, error))
   }
 }
 

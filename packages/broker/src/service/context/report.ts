@@ -1,6 +1,6 @@
 import type { SamplePiece } from '../../metrics/samples.ts'
+import type { BrokerGroupChange } from '../../shared/broker-group-changes.ts'
 import type { ClusterQuestions } from '../../shared/cluster-questions.ts'
-import type { GroupChange } from '../../shared/group-changes.ts'
 
 /**
  * What the broker thread reports to the main thread, which registers the node at name servers and
@@ -19,9 +19,9 @@ export interface BrokerReport {
    * `workMs` so far.
    */
   metrics(piece: SamplePiece, isLast: boolean, workMs: number): void
-  /** The answers come to `BrokerService.onClusterAnswers`. */
+  /** The answers come to `BrokerService.onClusterResponses`. */
   askCluster(questions: ClusterQuestions): void
   /** The answer comes to `BrokerService.onGroupsChanged`, with this id. */
-  changeGroups(id: number, change: GroupChange): void
+  changeGroups(id: number, change: BrokerGroupChange): void
   log(level: 'info' | 'warn' | 'error', line: string): void
 }

@@ -3,9 +3,9 @@
  * Invariant: a ticket is answered at most once, a one-way ticket never.
  */
 import { asJsonObject, type JsonObject, parseJsonBody } from '@ringledger/protocol'
-import type { Answer, Ticket } from '../../shared/answer-frames.ts'
+import type { Response, Ticket } from '../../shared/response-frames.ts'
 
-export type { Answer, Ticket }
+export type { Response, Ticket }
 
 /** Who signed a request. */
 export interface Caller {
@@ -27,14 +27,14 @@ export interface BrokerRequest {
   /** Valid only while the handler runs; copy what must live longer. */
   readonly body: Buffer
   /** Another node of the group has handed it on. */
-  readonly isRelayed?: boolean
+  readonly isForwarded?: boolean
   /** The client's host, as that node says; for rights see `clientHost`. */
-  readonly relayedFrom?: string | undefined
+  readonly forwardedFrom?: string | undefined
   /** Absent where nobody has to sign. */
   readonly caller?: Caller | undefined
 }
 
-export const SUCCESS: Answer = { code: 0 }
+export const SUCCESS: Response = { code: 0 }
 
 /** @throws LedgerError BAD_REQUEST when the body is not a JSON object */
 export function bodyObject(request: Pick<BrokerRequest, 'body'>): JsonObject {

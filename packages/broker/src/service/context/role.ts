@@ -1,5 +1,5 @@
 /** This node's part in its Raft group, as the broker thread last heard of it. */
-import type { MemberView, ReplicaStanding } from '@ringledger/engine/internal'
+import type { ReplicaStanding, ReplicaView } from '@ringledger/engine/internal'
 import type { RoleName } from '../../shared/core-port-api.ts'
 
 export interface RoleView {
@@ -14,7 +14,7 @@ export interface RoleView {
   /** Monotonic time since which it sheds its clients for lack of a leader, if it does. */
   readonly leaderlessSinceMs?: number | undefined
   /** Empty while the members are those of the configuration. */
-  readonly members: readonly MemberView[]
+  readonly members: readonly ReplicaView[]
   /** Undefined in plain mode, and until there is something to report. */
   readonly standing?: ReplicaStanding | undefined
 }
@@ -26,7 +26,7 @@ export class RoleState implements RoleView {
   serving = false
   changedMs: number = Number.NEGATIVE_INFINITY
   leaderlessSinceMs: number | undefined
-  members: readonly MemberView[] = []
+  members: readonly ReplicaView[] = []
   standing: ReplicaStanding | undefined
   /** Where the leader's own first entry ends. */
   barrierEnd = 0

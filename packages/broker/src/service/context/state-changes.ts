@@ -25,7 +25,7 @@ interface WrittenChange {
 const MAX_UNDER_WAY = 10_000
 const BUSY: ChangeFailure = { code: 'BUSY', message: 'too many changes are under way' }
 
-export interface StateChangesParts {
+export interface StateChangesDependencies {
   readonly port: CorePort
   readonly clock: Clock
   readonly storeHost: Buffer
@@ -39,14 +39,14 @@ export interface StateChangesParts {
 
 export class StateChanges implements BrokerService {
   readonly runsOn = 'every node'
-  readonly #parts: StateChangesParts
+  readonly #parts: StateChangesDependencies
   /** Written, but perhaps not applied here; in log order, as appends complete in that order. */
   #written: WrittenChange[] = []
   #underWay = 0
   /** One element for each deletion of a topic that is in flight. */
   readonly #deletions = new Set<{ readonly topic: string }>()
 
-  constructor(parts: StateChangesParts) {
+  constructor(parts: StateChangesDependencies) {
     this.#parts = parts
   }
 
@@ -72,18 +72,18 @@ export class StateChanges implements BrokerService {
   propose(record: StateRecord, onDone: OnChange): ChangeFailure {
     if (record.kind !== 'deleteTopic') return this.#propose(record, onDone)
     const deletion = { topic: record.topic }
-    const refusal = this.#propose(record, (failure) => {
+    const rejection = this.#propose(record, (failure) => {
       this.#deletions.delete(deletion)
       onDone(failure)
     })
-    if (refusal === undefined) this.#deletions.add(deletion)
-    return refusal
+    if (rejection === undefined) this.#deletions.add(deletion)
+    return rejection
   }
 
   #propose(record: StateRecord, onDone: OnChange): ChangeFailure {
     const { port, clock, storeHost, applyHere } = this.#parts
-    const refusal = this.#refusal(record)
-    if (refusal !== undefined) return refusal
+    const rejection = this.#rejection(record)
+    if (rejection !== undefined) return rejection
     if (this.#underWay >= MAX_UNDER_WAY) return BUSY
     if (applyHere !== undefined) {
       this.#underWay += 1
@@ -130,7 +130,7 @@ export class StateChanges implements BrokerService {
     onDone({ code: result.code, message })
   }
 
-  #refusal(record: StateRecord): ChangeFailure {
+  #rejection(record: StateRecord): ChangeFailure {
     try {
       this.#parts.check(record)
     } catch (error) {

@@ -8,14 +8,14 @@
 import type { Clock } from '@ringledger/base'
 import { RequestCode } from '@ringledger/protocol'
 import type { BrokerService } from '../context/broker-service.ts'
-import { BROADCASTING, type ConsumerGroups } from '../groups/groups.ts'
+import { BROADCASTING, type ConsumerGroups } from '../groups/consumer-groups.ts'
 import type { ClientCalls } from '../port/client-calls.ts'
 
 /** Java consumers before 5.0 share their queues each time, later ones once a second. */
 const INTERVAL_MS = 250
 const LIMIT_MS = 30_000
 
-export interface ConsumerWakerParts {
+export interface ConsumerWakerDependencies {
   readonly groups: Pick<ConsumerGroups, 'all'>
   readonly calls: Pick<ClientCalls, 'notify'>
   readonly clock: Clock
@@ -25,13 +25,13 @@ export class ConsumerWaker implements BrokerService {
   readonly runsOn = 'leader'
   /** Name servers give such routes. */
   isWanted = false
-  readonly #parts: ConsumerWakerParts
+  readonly #parts: ConsumerWakerDependencies
   /** Connections of consumers that may not know this leader, and a group of each. */
   readonly #asleep = new Map<number, string>()
   #startedMs = 0
   nextMs: number = Number.POSITIVE_INFINITY
 
-  constructor(parts: ConsumerWakerParts) {
+  constructor(parts: ConsumerWakerDependencies) {
     this.#parts = parts
   }
 

@@ -16,10 +16,10 @@ test('a client that asks the leader and a follower for a key gets each message o
     body: 'x',
   })
   assert.equal(stored?.code, ResponseCode.SUCCESS)
-  const find = (relayedFrom?: string, language = 'JAVA'): number | undefined => {
+  const find = (forwardedFrom?: string, language = 'JAVA'): number | undefined => {
     const range = { maxNum: '32', beginTimestamp: '0', endTimestamp: String(2 ** 52) }
     const ext = { topic: 'orders', key: 'invoice', ...range }
-    return broker.request({ code: RequestCode.QUERY_MESSAGE, ext, relayedFrom, language })?.code
+    return broker.request({ code: RequestCode.QUERY_MESSAGE, ext, forwardedFrom, language })?.code
   }
   const here = '127.0.0.1'
   const { SUCCESS, QUERY_NOT_FOUND } = ResponseCode

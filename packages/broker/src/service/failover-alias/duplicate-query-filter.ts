@@ -5,7 +5,7 @@
  * follower always gets the whole response, and without the alias every client does.
  */
 import type { Clock } from '@ringledger/base'
-import { hostIn } from '../../shared/relayed-address.ts'
+import { hostIn } from '../../shared/forwarded-address.ts'
 import type { BrokerRequest } from '../context/request.ts'
 import type { Connections } from '../port/connections.ts'
 
@@ -17,11 +17,11 @@ const LANGUAGES: ReadonlySet<string> = new Set(['JAVA', 'GO'])
 
 interface Given {
   readonly question: string
-  readonly isRelayed: boolean
+  readonly isForwarded: boolean
   readonly givenMs: number
 }
 
-export interface DuplicateQueryFilterParts {
+export interface DuplicateQueryFilterDependencies {
   readonly clock: Clock
   readonly connections: Pick<Connections, 'addressOf'>
 }
@@ -29,31 +29,31 @@ export interface DuplicateQueryFilterParts {
 export class DuplicateQueryFilter {
   /** A name server lists the alias. */
   isWanted = false
-  readonly #parts: DuplicateQueryFilterParts
+  readonly #parts: DuplicateQueryFilterDependencies
   /** Whole answers, the oldest first. */
   readonly #given: Given[] = []
 
-  constructor(parts: DuplicateQueryFilterParts) {
+  constructor(parts: DuplicateQueryFilterDependencies) {
     this.#parts = parts
   }
 
   /** Whether the answer has to be empty. Ask once for each request. */
   isRepeated(request: BrokerRequest): boolean {
-    const { code, language, ext, relayedFrom, isRelayed = false, ticket } = request
+    const { code, language, ext, forwardedFrom, isForwarded = false, ticket } = request
     if (!this.isWanted || !LANGUAGES.has(language)) return false
     const { clock, connections } = this.#parts
     const given = this.#given
     const nowMs = clock.monotonicMs()
     const isOld = ({ givenMs }: Given): boolean => nowMs - givenMs > KEPT_MS
     while (given[0] !== undefined && (isOld(given[0]) || given.length >= MAX_KEPT)) given.shift()
-    const host = isRelayed ? relayedFrom : hostIn(connections.addressOf(ticket.connectionId))
+    const host = isForwarded ? forwardedFrom : hostIn(connections.addressOf(ticket.connectionId))
     if (host === undefined) return false
     const question = JSON.stringify([host, code, ext])
     const at = given.findIndex((one) => {
-      return one.question === question && one.isRelayed !== isRelayed
+      return one.question === question && one.isForwarded !== isForwarded
     })
     if (at >= 0) given.splice(at, 1)
-    else given.push({ question, isRelayed, givenMs: nowMs })
+    else given.push({ question, isForwarded, givenMs: nowMs })
     return at >= 0
   }
 }

@@ -295,7 +295,7 @@ function readerOf(log: FakeLog): MessageReader {
 }
 
 /** What the module says of each message; undefined where it leaves it to JavaScript. */
-function moduleAnswers(log: FakeLog, messages: Stored, text: string): (boolean | undefined)[] {
+function moduleResponses(log: FakeLog, messages: Stored, text: string): (boolean | undefined)[] {
   const { program } = messageFilter('SQL92', text)
   assert.ok(program, text)
   const reader = readerOf(log)
@@ -305,7 +305,7 @@ function moduleAnswers(log: FakeLog, messages: Stored, text: string): (boolean |
   return Array.from({ length: messages.count }, (_, at) => reader.passes(at))
 }
 
-function scriptAnswers({ log, ...messages }: Stored, text: string): boolean[] {
+function scriptResponses({ log, ...messages }: Stored, text: string): boolean[] {
   const { condition } = messageFilter('SQL92', text)
   const reader = new MessageReader(log.arena, log)
   return Array.from({ length: messages.count }, (_, at) => {
@@ -321,7 +321,11 @@ test('the module decides all that is ordinary as JavaScript does', () => {
   fc.assert(
     fc.property(sample, some, ({ text }, all) => {
       const messages = stored(all)
-      assert.deepEqual(moduleAnswers(written, messages, text), scriptAnswers(messages, text), text)
+      assert.deepEqual(
+        moduleResponses(written, messages, text),
+        scriptResponses(messages, text),
+        text,
+      )
     }),
     { numRuns: 300 },
   )
@@ -332,7 +336,7 @@ test('messages in files are looked at like those in memory', () => {
     fc.property(sample, some, ({ text }, all) => {
       const messages = stored(all, new FakeLog(SIZES))
       const old = messages.log.restarted()
-      assert.deepEqual(moduleAnswers(old, messages, text), scriptAnswers(messages, text), text)
+      assert.deepEqual(moduleResponses(old, messages, text), scriptResponses(messages, text), text)
     }),
     { numRuns: 10 },
   )
@@ -347,10 +351,10 @@ test('what the module decides of odd values is what JavaScript decides', () => {
   fc.assert(
     fc.property(filters, odd, (text, all) => {
       const messages = stored(all)
-      const expected = scriptAnswers(messages, text)
-      for (const [at, answer] of moduleAnswers(messages.log, messages, text).entries()) {
-        if (answer !== undefined)
-          assert.equal(answer, expected[at], `${text} ${JSON.stringify(all[at])}`)
+      const expected = scriptResponses(messages, text)
+      for (const [at, response] of moduleResponses(messages.log, messages, text).entries()) {
+        if (response !== undefined)
+          assert.equal(response, expected[at], `${text} ${JSON.stringify(all[at])}`)
       }
     }),
     { numRuns: 200 },
@@ -364,7 +368,7 @@ test('a message that is damaged, or of another place, is left to JavaScript', ()
   old.damage(messages.physicalOffsets[1]! + messages.sizesBytes[1]! - 3)
   messages.queueOffsets[2]! += 1
   const expected = [true, undefined, undefined, true]
-  assert.deepEqual(moduleAnswers(old, messages, 'n = 1'), expected)
+  assert.deepEqual(moduleResponses(old, messages, 'n = 1'), expected)
 })
 
 test('no damaged byte of a message in a file makes the module say something else of it', () => {
@@ -385,12 +389,15 @@ test('no damaged byte of a message in a file makes the module say something else
     let decided = 0
     for (let at = start - 48; at < log.end; at++) {
       old.damage(at)
-      const answers = [moduleAnswers(old, one, 'n = 1')[2], moduleAnswers(old, one, 'n = 2')[2]]
-      if (answers[0] !== undefined) decided++
-      assert.ok(answers[0] !== false && answers[1] !== true, `byte ${at - start}`)
+      const responses = [
+        moduleResponses(old, one, 'n = 1')[2],
+        moduleResponses(old, one, 'n = 2')[2],
+      ]
+      if (responses[0] !== undefined) decided++
+      assert.ok(responses[0] !== false && responses[1] !== true, `byte ${at - start}`)
       old.damage(at)
     }
-    assert.deepEqual(moduleAnswers(old, one, 'n = 1')[2], true)
+    assert.deepEqual(moduleResponses(old, one, 'n = 1')[2], true)
     // Nothing depends on a long body, and on parts of the entry's head.
     const skippedBytes = bodyBytes < 384 ? 0 : bodyBytes
     assert.ok(decided >= skippedBytes && decided <= skippedBytes + 48, `${decided}`)

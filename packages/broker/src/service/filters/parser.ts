@@ -85,10 +85,10 @@ class Parser {
 
   #equal(left: Expression, sign: Token): Expression {
     const right = this.#comparison()
-    if (isNull(left) || isNull(right)) this.#refuse('NULL is compared by IS NULL, not', sign)
+    if (isNull(left) || isNull(right)) this.#reject('NULL is compared by IS NULL, not', sign)
     const areConstants = left.kind === 'constant' && right.kind === 'constant'
     if (areConstants && isCondition(left) && !isCondition(right)) {
-      this.#refuse('TRUE and FALSE cannot be compared with this', sign)
+      this.#reject('TRUE and FALSE cannot be compared with this', sign)
     }
     return { kind: 'equal', left, right }
   }
@@ -119,7 +119,7 @@ class Parser {
 
   #order(left: Expression, sign: OrderSign, right: Expression, operator: Token): Expression {
     if (!hasOrder(left) || !hasOrder(right)) {
-      this.#refuse('Only properties and numbers can be compared by', operator)
+      this.#reject('Only properties and numbers can be compared by', operator)
     }
     return { kind: 'order', sign, left, right }
   }
@@ -129,7 +129,7 @@ class Parser {
     const operator = this.#token
     if (this.#take('BETWEEN')) return this.#between(left, isNegated, operator)
     if (this.#take('IN')) {
-      if (left.kind !== 'property') this.#refuse('There must be a property before', operator)
+      if (left.kind !== 'property') this.#reject('There must be a property before', operator)
       return { kind: 'in', property: left, texts: this.#texts(), isNegated }
     }
     for (const test of ['CONTAINS', 'STARTSWITH', 'ENDSWITH'] satisfies TextTest[]) {
@@ -147,7 +147,7 @@ class Parser {
       const below = this.#order(value, '<', low, operator)
       return { kind: 'or', left: below, right: this.#order(value, '>', high, operator) }
     }
-    if (areSwapped(low, high)) this.#refuse('The lower number must come first behind', operator)
+    if (areSwapped(low, high)) this.#reject('The lower number must come first behind', operator)
     const above = this.#order(value, '>=', low, operator)
     return { kind: 'and', left: above, right: this.#order(value, '<=', high, operator) }
   }
@@ -172,7 +172,7 @@ class Parser {
 
   #unary(): Expression {
     this.#nesting += 1
-    if (this.#nesting > MAX_NESTING) this.#refuse('The filter is nested too deeply at', this.#token)
+    if (this.#nesting > MAX_NESTING) this.#reject('The filter is nested too deeply at', this.#token)
     const expression = this.#signed()
     this.#nesting -= 1
     return expression
@@ -216,7 +216,7 @@ class Parser {
     const digits = isInteger ? token.text.replace(/l$/i, '') : token.text
     const value = readNumber(digits, isInteger ? 'long' : 'double')
     if (value === undefined || value === Number.POSITIVE_INFINITY) {
-      return this.#refuse('This number is too large:', token)
+      return this.#reject('This number is too large:', token)
     }
     return { kind: 'constant', value: { type: isInteger ? integerType(value) : 'double', value } }
   }
@@ -225,7 +225,7 @@ class Parser {
   #condition(expression: Expression, start: Token): Expression {
     if (isCondition(expression)) return expression
     if (expression.kind === 'property') return { kind: 'isTrue', property: expression }
-    return this.#refuse('There must be a condition, not only', start)
+    return this.#reject('There must be a condition, not only', start)
   }
 
   /** Goes on if the next token is this keyword or sign. */
@@ -234,7 +234,7 @@ class Parser {
     if (this.#token.text !== text || (kind !== 'keyword' && kind !== 'sign')) return false
     this.#operators += 1
     if (this.#operators > MAX_OPERATORS) {
-      this.#refuse(`There are more than ${MAX_OPERATORS} operators before`, this.#token)
+      this.#reject(`There are more than ${MAX_OPERATORS} operators before`, this.#token)
     }
     this.#next()
     return true
@@ -249,10 +249,10 @@ class Parser {
   }
 
   #unexpected(expected: string): never {
-    return this.#refuse(`Expected ${expected}, but found`, this.#token)
+    return this.#reject(`Expected ${expected}, but found`, this.#token)
   }
 
-  #refuse(problem: string, { kind, text, start }: Token): never {
+  #reject(problem: string, { kind, text, start }: Token): never {
     const found = kind === 'end' ? 'the end' : text
     throw new FilterError(`${problem} ${found} ${placeOf(this.#filter, start)}.`)
   }

@@ -42,7 +42,7 @@ export function filterProgram(condition: Expression): Buffer | undefined {
 function write(expression: Expression, program: FilterProgram): FilterNode {
   switch (expression.kind) {
     case 'constant':
-      return program.constant(answerOf(expression.value))
+      return program.constant(responseOf(expression.value))
     case 'isTrue':
       return program.isTrue(expression.property.name)
     case 'not':
@@ -71,7 +71,7 @@ function write(expression: Expression, program: FilterProgram): FilterNode {
   }
 }
 
-function answerOf(value: Value): number {
+function responseOf(value: Value): number {
   if (value === undefined) return FilterKind.NULL
   if (typeof value !== 'boolean') throw NOT_KNOWN
   return value ? FilterKind.TRUE : FilterKind.FALSE

@@ -32,9 +32,9 @@ const KEYWORDS: ReadonlySet<string> = new Set([
 ])
 
 /** White space, and comments as in SQL. One that begins with `--` needs an end of line. */
-const BLANK = /[ \t\n\r\f]+|--[^\n\r]*[\n\r]|\/\*[\s\S]*?\*\//y
+const PADDING = /[ \t\n\r\f]+|--[^\n\r]*[\n\r]|\/\*[\s\S]*?\*\//y
 /** The same in the last line: each `--` there would be followed to the end in vain. */
-const BLANK_IN_LAST_LINE = /[ \t\f]+|\/\*[\s\S]*?\*\//y
+const PADDING_IN_LAST_LINE = /[ \t\f]+|\/\*[\s\S]*?\*\//y
 
 /** In this order, because `5.5` also begins with an integer. */
 const KINDS: readonly (readonly [TokenKind, RegExp])[] = [
@@ -52,7 +52,7 @@ export function lastLineOf(filter: string): number {
 
 /** The first token at or behind `from`. @throws FilterError */
 export function tokenAt(filter: string, from: number, lastLine: number): Token {
-  const start = behindBlanks(filter, from, lastLine)
+  const start = behindPaddings(filter, from, lastLine)
   if (start === filter.length) return { kind: 'end', text: '', start, end: start }
   for (const [kind, pattern] of KINDS) {
     pattern.lastIndex = start
@@ -68,10 +68,10 @@ export function tokenAt(filter: string, from: number, lastLine: number): Token {
   throw new FilterError(`${problem} ${placeOf(filter, start)}.`)
 }
 
-function behindBlanks(filter: string, from: number, lastLine: number): number {
+function behindPaddings(filter: string, from: number, lastLine: number): number {
   let end = from
   for (;;) {
-    const blank = end < lastLine ? BLANK : BLANK_IN_LAST_LINE
+    const blank = end < lastLine ? PADDING : PADDING_IN_LAST_LINE
     blank.lastIndex = end
     if (!blank.test(filter)) return end
     end = blank.lastIndex

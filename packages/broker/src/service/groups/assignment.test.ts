@@ -29,21 +29,21 @@ function ask(broker: TestBroker, clientId: string, more = {}): number {
 
 /** Undefined while there is no answer; null: the client keeps what it has. */
 function assigned(broker: TestBroker, opaque: number): string[] | null | undefined {
-  const answer = broker.answerTo(opaque)
-  if (answer === undefined) return undefined
-  const { messageQueueAssignments: list = null } = JSON.parse(answer.body.toString())
+  const response = broker.answerTo(opaque)
+  if (response === undefined) return undefined
+  const { messageQueueAssignments: list = null } = JSON.parse(response.body.toString())
   if (list === null) return null
   return list.map(({ messageQueue, mode }) => {
     return `${messageQueue.brokerName} ${messageQueue.queueId} ${mode}`
   })
 }
 
-function answer(broker: TestBroker, route: readonly (readonly [string, number])[]): void {
+function response(broker: TestBroker, route: readonly (readonly [string, number])[]): void {
   const brokers = route.map(([name, readQueueNums]) => {
     return [name, { readQueueNums, writeQueueNums: readQueueNums, perm: 6, members: [] }] as const
   })
   const routes = new Map([['T', new Map(brokers)]])
-  broker.agent.onClusterAnswers({ routes, consumers: new Map() })
+  broker.agent.onClusterResponses({ routes, consumers: new Map() })
 }
 
 const OTHERS = [
@@ -56,7 +56,7 @@ test('queues of all brokers are divided, in the same order everywhere', (t) => {
   const broker = leader(t)
   const opaques = ['a', 'b', 'stranger'].map((clientId) => ask(broker, clientId))
   assert.equal(assigned(broker, opaques[0]!), undefined, 'the route is asked for first')
-  answer(broker, OTHERS)
+  response(broker, OTHERS)
   const lists = opaques.map((opaque) => assigned(broker, opaque))
   // This broker knows its own queues better than the name server.
   const first = ['broker-0 0 PULL', 'broker-a 0 PULL']
@@ -70,7 +70,7 @@ test('a client that pops does so at every broker', (t) => {
   const body = JSON.stringify({ topic: 'T', consumerGroup: 'G', mode: 'POP' })
   assert.equal(broker.request({ code: 401, body })?.code, 0)
   const opaque = ask(broker, 'a')
-  answer(broker, OTHERS)
+  response(broker, OTHERS)
   const all = ['broker-0 -1 POP', 'broker-a -1 POP', 'broker-z -1 POP']
   assert.deepEqual(assigned(broker, opaque), all)
 })
@@ -82,12 +82,12 @@ test('one question serves all clients, and is repeated while they want the route
   ask(broker, 'a')
   ask(broker, 'b')
   assert.equal(asked(), 1)
-  answer(broker, OTHERS)
+  response(broker, OTHERS)
   ask(broker, 'a')
   assert.equal(asked(), 0)
   broker.advance(15_000)
   assert.equal(asked(), 1)
-  answer(broker, [['broker-z', 2]])
+  response(broker, [['broker-z', 2]])
   assert.deepEqual(assigned(broker, ask(broker, 'b')), ['broker-z 0 PULL', 'broker-z 1 PULL'])
   broker.advance(120_000)
   asked()

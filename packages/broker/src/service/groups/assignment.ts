@@ -15,9 +15,9 @@ import {
 } from '@ringledger/protocol'
 import type { TopicRoute } from '../../shared/cluster-questions.ts'
 import type { BrokerContext, Handler, Needs } from '../context/context.ts'
-import { type Answer, bodyObject } from '../context/request.ts'
+import { bodyObject, type Response } from '../context/request.ts'
 import { isLightTopic, topicToRead } from '../topics/light-topics.ts'
-import { BROADCASTING } from './groups.ts'
+import { BROADCASTING } from './consumer-groups.ts'
 import { requestModeOf } from './request-mode.ts'
 
 const BY_CIRCLE = 'AVG_BY_CIRCLE'
@@ -57,7 +57,11 @@ export const handleQueryAssignment: Handler = (request, context) => {
 }
 
 /** Without a list of queues the client keeps those that it has. */
-function assign(question: Question, route: TopicRoute | undefined, context: BrokerContext): Answer {
+function assign(
+  question: Question,
+  route: TopicRoute | undefined,
+  context: BrokerContext,
+): Response {
   const { topic, group, clientId, strategy, isBroadcast } = question
   const queues = route === undefined ? [] : queuesOf(topic, route, context)
   if (queues.length === 0) return { code: ResponseCode.SUCCESS, body: jsonBody({}) }

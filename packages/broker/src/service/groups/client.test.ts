@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { defaultGroupConfig, defaultTopicConfig } from '../../state/configs.ts'
+import { defaultConsumerGroupConfig, defaultTopicConfig } from '../../state/configs.ts'
 import { TestBroker } from '../broker-agent-fake.ts'
 import { share } from './assignment.ts'
 
@@ -40,9 +40,9 @@ function beat(broker: TestBroker, given: Beat): string | undefined {
       },
     ],
   })
-  const answer = broker.request({ code: 34, body, connectionId: given.connectionId })
-  assert.equal(answer?.code, 0)
-  return answer?.ext.IS_SUB_CHANGE
+  const response = broker.request({ code: 34, body, connectionId: given.connectionId })
+  assert.equal(response?.code, 0)
+  return response?.ext.IS_SUB_CHANGE
 }
 
 /** Connections that got a notification about members since the last call. */
@@ -58,8 +58,8 @@ function notified(broker: TestBroker): number[] {
 }
 
 function members(broker: TestBroker): string[] {
-  const answer = broker.request({ code: 38, ext: { consumerGroup: 'G' } })
-  return answer?.code === 0 ? JSON.parse(answer.body.toString()).consumerIdList : []
+  const response = broker.request({ code: 38, ext: { consumerGroup: 'G' } })
+  return response?.code === 0 ? JSON.parse(response.body.toString()).consumerIdList : []
 }
 
 test('members are notified when another joins, changes its topics or leaves', (t) => {
@@ -82,7 +82,7 @@ test('members are notified when another joins, changes its topics or leaves', (t
 test('a group that cannot be joined does not keep the client from its others', (t) => {
   const broker = leader(t)
   const known = 'k'.repeat(200)
-  broker.store.state.change({ kind: 'group', config: defaultGroupConfig(known) })
+  broker.store.state.change({ kind: 'group', config: defaultConsumerGroupConfig(known) })
   const tags = Array.from({ length: 1_001 }, (_, at) => `t${at}`).join('||')
   const heartbeat = (...groups: [name: string | undefined, subString: string][]) => {
     const consumerDataSet = groups.map(([groupName, subString]) => ({
@@ -104,9 +104,9 @@ test('a group that cannot be joined does not keep the client from its others', (
     ...{ consumerGroup: long, topic: 'TBW102', queueId: '0', queueOffset: '0', maxMsgNums: '1' },
     ...{ sysFlag: '0', commitOffset: '0', suspendTimeoutMillis: '0', subVersion: '0' },
   }
-  const refused = broker.request({ code: 11, ext })
-  assert.equal(refused?.code, 26)
-  assert.equal(refused?.remark, `subscription group [${long}] does not exist`)
+  const rejected = broker.request({ code: 11, ext })
+  assert.equal(rejected?.code, 26)
+  assert.equal(rejected?.remark, `subscription group [${long}] does not exist`)
 
   const failed = heartbeat(['Tags', tags], [undefined, '*'], ['H', '*'])
   assert.equal(failed?.code, 23, 'the first failure is answered')
@@ -143,7 +143,7 @@ test('broadcast groups, and groups that do not want it, are not notified', (t) =
   const broker = leader(t)
   beat(broker, { clientId: 'b', connectionId: 2, model: 'BROADCASTING' })
   assert.deepEqual(notified(broker), [])
-  const config = { ...defaultGroupConfig('G'), notifyConsumerIdsChangedEnable: false }
+  const config = { ...defaultConsumerGroupConfig('G'), notifyConsumerIdsChangedEnable: false }
   broker.agent.context.changes.propose({ kind: 'group', config }, () => {})
   broker.run()
   beat(broker, { clientId: 'c', connectionId: 3 })
@@ -197,8 +197,8 @@ test('a lock belongs to one client, expires, and is granted only by the leader',
   const mqSet = [0, 1].map((queueId) => ({ topic: 'T', brokerName: 'broker-a', queueId }))
   const lock = (clientId: string, queues = mqSet): number => {
     const body = JSON.stringify({ consumerGroup: 'G', clientId, mqSet: queues })
-    const answer = broker.request({ code: 41, body })
-    return JSON.parse(answer?.body.toString() ?? '').lockOKMQSet.length
+    const response = broker.request({ code: 41, body })
+    return JSON.parse(response?.body.toString() ?? '').lockOKMQSet.length
   }
   assert.equal(lock('a', mqSet.slice(0, 1)), 1)
   assert.equal(lock('b'), 1)
@@ -239,8 +239,8 @@ test('a client learns whether its filter can be used', (t) => {
   const check = (broker: TestBroker, expressionType: string, subString: string): unknown[] => {
     const subscriptionData = { topic: 'T', subString, expressionType }
     const body = JSON.stringify({ clientId: 'c', group: 'G', subscriptionData })
-    const answer = broker.request({ code: 46, body })
-    return [answer?.code, answer?.remark]
+    const response = broker.request({ code: 46, body })
+    return [response?.code, response?.remark]
   }
   const usual = leader(t)
   assert.deepEqual(check(usual, 'TAG', 'a'), [0, undefined])

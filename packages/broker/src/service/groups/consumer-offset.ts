@@ -8,11 +8,11 @@ import {
   requireExt,
 } from '@ringledger/protocol'
 import type { Handler } from '../context/context.ts'
-import { changeError, failureAnswer } from '../context/failures.ts'
+import { changeError, failureResponse } from '../context/failures.ts'
 import { RequestError, SUCCESS } from '../context/request.ts'
 import { appendFailure } from '../messages/put-message.ts'
 import { topicToRead } from '../topics/light-topics.ts'
-import { beginsAtFirst } from './beginnings.ts'
+import { beginsAtFirst } from './initial-offsets.ts'
 
 export const handleQueryOffset: Handler = ({ ext, ticket }, context) => {
   const group = requireExt(ext, 'consumerGroup')
@@ -60,8 +60,9 @@ export const handleUpdateOffset: Handler = ({ ext, ticket }, context) => {
   if (!context.offsets.update(topic, group, queueId, offset, nowMs)) throw appendFailure('BUSY')
   if (ticket.oneWay) return undefined
   context.offsets.sync((failure) => {
-    const answer = failure === undefined ? SUCCESS : failureAnswer(context, changeError(failure))
-    context.answer(ticket, answer)
+    const response =
+      failure === undefined ? SUCCESS : failureResponse(context, changeError(failure))
+    context.answer(ticket, response)
   }, nowMs)
   return undefined
 }

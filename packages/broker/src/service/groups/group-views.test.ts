@@ -27,8 +27,8 @@ test('who pops without heartbeats is shown as a proxy, until it is gone', (t) =>
   const broker = popLeader(t)
   broker.connect(7)
   const members = () => {
-    const answer = broker.request({ code: 203, ext: { consumerGroup: 'G' } })
-    return answer?.code === 0 ? JSON.parse(String(answer.body)) : answer?.code
+    const response = broker.request({ code: 203, ext: { consumerGroup: 'G' } })
+    return response?.code === 0 ? JSON.parse(String(response.body)) : response?.code
   }
   assert.equal(members(), 206)
   broker.request({ ...popRequest(), connectionId: 7 })

@@ -5,7 +5,7 @@ import { CONSUMER_OFFSET_HANDLERS } from './consumer-offset.ts'
 import { CLIENT_HANDLERS } from './heartbeat.ts'
 import { REBALANCE_HANDLERS } from './rebalance.ts'
 
-export const GROUP_HANDLERS: ReadonlyMap<number, Handler> = new Map([
+export const CONSUMER_GROUP_HANDLERS: ReadonlyMap<number, Handler> = new Map([
   ...ASSIGNMENT_HANDLERS,
   ...CLIENT_HANDLERS,
   ...CONSUMER_OFFSET_HANDLERS,

@@ -23,9 +23,9 @@ import {
 import type { TopicConfig } from '../../state/configs.ts'
 import type { RequestOrigin } from '../context/authorize.ts'
 import type { BrokerContext, Handler, Needs } from '../context/context.ts'
-import { failureAnswer, filtersDisabled } from '../context/failures.ts'
-import { type Answer, bodyObject, RequestError, SUCCESS } from '../context/request.ts'
-import type { GroupHeartbeat, HeartbeatOutcome, Member } from './groups.ts'
+import { failureResponse, filtersDisabled } from '../context/failures.ts'
+import { bodyObject, RequestError, type Response, SUCCESS } from '../context/request.ts'
+import type { ConsumerGroupHeartbeat, HeartbeatOutcome, Member } from './consumer-groups.ts'
 import { retryTopicConfig } from './retry-topics.ts'
 import {
   EXPRESSION_TAG,
@@ -57,7 +57,7 @@ export const handleHeartbeat: Handler = (request, context) => {
     producers: producers.map((data) => () => textMember(data, 'groupName')),
     consumers: consumers.map((data) => () => readConsumer(data, withoutSubscriptions)),
   }
-  return joinGroups({ member, fingerprint, ...groups }, request, context)
+  return joinConsumerGroups({ member, fingerprint, ...groups }, request, context)
 }
 
 /** Each group is read when its turn comes, so that a malformed one fails alone. */
@@ -66,21 +66,21 @@ export interface Joining {
   /** 0: the client has none. */
   readonly fingerprint: number
   readonly producers: readonly (() => string)[]
-  readonly consumers: readonly (() => GroupHeartbeat)[]
+  readonly consumers: readonly (() => ConsumerGroupHeartbeat)[]
 }
 
 /** The caller has authorized the consumers. Returns the result, or gives it to the ticket later. */
-export function joinGroups(
+export function joinConsumerGroups(
   { member, fingerprint, producers, consumers }: Joining,
   request: RequestOrigin,
   context: BrokerContext,
-): Answer | undefined {
-  let failure: Answer | undefined
+): Response | undefined {
+  let failure: Response | undefined
   const attempt = (join: () => void): void => {
     try {
       join()
     } catch (error) {
-      failure ??= failureAnswer(context, error)
+      failure ??= failureResponse(context, error)
     }
   }
   for (const producer of producers) {
@@ -104,21 +104,21 @@ export function joinGroups(
       }
     })
   }
-  const answer = failure ?? heartbeatAnswer(changed)
-  if (missing.length === 0 || !context.role.serving) return answer
-  return answerAfter(missing, request, answer, context)
+  const response = failure ?? heartbeatResponse(changed)
+  if (missing.length === 0 || !context.role.serving) return response
+  return responseAfter(missing, request, response, context)
 }
 
 /** True when the client should send its subscriptions in full next time. */
 function registerConsumer(
-  heartbeat: GroupHeartbeat,
+  heartbeat: ConsumerGroupHeartbeat,
   member: Member,
   fingerprint: number,
-  context: Needs<'groups' | 'memberNotifier'>,
+  context: Needs<'groups' | 'rebalanceNotifier'>,
 ): boolean {
   const outcome: HeartbeatOutcome = context.groups.register(member, heartbeat)
   if (outcome === 'full') throw busy()
-  if (outcome === 'changed') context.memberNotifier.onMembersChanged(heartbeat.name)
+  if (outcome === 'changed') context.rebalanceNotifier.onMembersChanged(heartbeat.name)
   if (fingerprint === 0) return false
   const group = context.groups.get(heartbeat.name)
   if (group === undefined) return false
@@ -130,32 +130,32 @@ function registerConsumer(
 }
 
 /** Answers when the topics exist. One that cannot be created now is left to the next heartbeat. */
-function answerAfter(
+function responseAfter(
   topics: readonly TopicConfig[],
   request: RequestOrigin,
-  answer: Answer,
+  response: Response,
   context: Needs<'answer' | 'topics'>,
-): Answer | undefined {
+): Response | undefined {
   let missing = 0
   const { ticket } = request
   for (const topic of topics) {
     const failure = context.topics.create(topic, () => {
       missing -= 1
-      if (missing === 0) context.answer(ticket, answer)
+      if (missing === 0) context.answer(ticket, response)
     })
     if (failure === undefined) missing += 1
   }
-  return missing === 0 ? answer : undefined
+  return missing === 0 ? response : undefined
 }
 
-function heartbeatAnswer(changed: boolean): Answer {
+function heartbeatResponse(changed: boolean): Response {
   return {
     code: ResponseCode.SUCCESS,
     ext: { IS_SUPPORT_HEART_BEAT_V2: 'true', IS_SUB_CHANGE: String(changed) },
   }
 }
 
-function readConsumer(data: JsonObject, withoutSubscriptions: boolean): GroupHeartbeat {
+function readConsumer(data: JsonObject, withoutSubscriptions: boolean): ConsumerGroupHeartbeat {
   const name = textMember(data, 'groupName')
   const listed = objectsMember(data, 'subscriptionDataSet', MAX_SUBSCRIPTIONS)
   const keeps = withoutSubscriptions && listed.length === 0
@@ -206,7 +206,7 @@ export function subscriptionOf(
   }
 }
 
-export const handleUnregisterClient: Handler<'groups' | 'memberNotifier' | 'producers'> = (
+export const handleUnregisterClient: Handler<'groups' | 'rebalanceNotifier' | 'producers'> = (
   { ext, ticket },
   context,
 ) => {
@@ -219,7 +219,7 @@ export const handleUnregisterClient: Handler<'groups' | 'memberNotifier' | 'prod
     consumerGroup !== undefined &&
     context.groups.unregister(ticket.connectionId, consumerGroup)
   ) {
-    context.memberNotifier.onMembersChanged(consumerGroup)
+    context.rebalanceNotifier.onMembersChanged(consumerGroup)
   }
   return { code: ResponseCode.SUCCESS, ext: {} }
 }

@@ -6,7 +6,7 @@
  */
 import { hash } from 'node:crypto'
 import type { Caller } from '../context/request.ts'
-import type { Member } from './groups.ts'
+import type { Member } from './consumer-groups.ts'
 
 const MAX_PRODUCERS = 200_000
 /** Outlasts a reconnect or a restart, and lets a client that keeps its id change its user. */

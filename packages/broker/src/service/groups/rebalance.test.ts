@@ -18,8 +18,8 @@ function setMode(broker: TestBroker, more: object): number | undefined {
 function assigned(broker: TestBroker, clientId: string, more: object = {}): string {
   const wanted = { topic: 'T', consumerGroup: 'G', clientId, messageModel: 'CLUSTERING', ...more }
   const body = JSON.stringify({ strategyName: 'AVG', ...wanted })
-  const answer = JSON.parse(broker.request({ code: 400, body })?.body.toString() ?? '')
-  const list = answer.messageQueueAssignments as {
+  const response = JSON.parse(broker.request({ code: 400, body })?.body.toString() ?? '')
+  const list = response.messageQueueAssignments as {
     mode: string
     messageQueue: { queueId: number }
   }[]

@@ -13,7 +13,7 @@ import {
   requireExt,
   textMember,
 } from '@ringledger/protocol'
-import { answerWhenApplied, requireServing } from '../context/change-answers.ts'
+import { requireServing, respondWhenApplied } from '../context/change-responses.ts'
 import type { Handler } from '../context/context.ts'
 import { bodyObject, RequestError } from '../context/request.ts'
 import { withRequestMode } from './request-mode.ts'
@@ -21,10 +21,10 @@ import { withRequestMode } from './request-mode.ts'
 /** In the order of Apache's enum. */
 const REQUEST_MODES = ['PULL', 'POP'] as const
 
-export const handleConsumerList: Handler<'groups' | 'memberNotifier'> = ({ ext }, context) => {
+export const handleConsumerList: Handler<'groups' | 'rebalanceNotifier'> = ({ ext }, context) => {
   const group = requireExt(ext, 'consumerGroup')
   // Without the list, clients keep their queues.
-  if (context.memberNotifier.keepsShares(group)) {
+  if (context.rebalanceNotifier.keepsShares(group)) {
     const reason = 'a group of brokers comes or goes: the members keep their queues until all know'
     throw new RequestError(ResponseCode.SYSTEM_ERROR, reason)
   }
@@ -60,7 +60,7 @@ export const handleSetRequestMode: Handler = (request, context) => {
     throw new LedgerError('BAD_REQUEST', '"mode" is PULL or POP, "popShareQueueNum" a number')
   }
   const config = withRequestMode(group, topic, { mode, shareCount })
-  return answerWhenApplied(request.ticket, context, [{ kind: 'group', config }])
+  return respondWhenApplied(request.ticket, context, [{ kind: 'group', config }])
 }
 
 export const REBALANCE_HANDLERS: ReadonlyMap<number, Handler> = new Map<number, Handler>([

@@ -3,7 +3,7 @@
  * pops. An administrator sets it. It is kept in the attributes of the group's configuration, which
  * nodes of every release can read.
  */
-import type { GroupConfig } from '../../state/configs.ts'
+import type { ConsumerGroupConfig } from '../../state/configs.ts'
 
 export interface RequestMode {
   readonly mode: 'PULL' | 'POP'
@@ -14,23 +14,25 @@ export interface RequestMode {
 const PREFIX = 'message.request.mode.'
 const PULL: RequestMode = { mode: 'PULL', shareCount: 0 }
 
-export function requestModeOf(group: GroupConfig | undefined, topic: string): RequestMode {
+export function requestModeOf(group: ConsumerGroupConfig | undefined, topic: string): RequestMode {
   const [mode, shareCount] = group?.attributes[PREFIX + topic]?.split(',') ?? []
   return mode === 'POP' ? { mode, shareCount: Number(shareCount) || 0 } : PULL
 }
 
 export function withRequestMode(
-  group: GroupConfig,
+  group: ConsumerGroupConfig,
   topic: string,
   { mode, shareCount }: RequestMode,
-): GroupConfig {
+): ConsumerGroupConfig {
   const { [PREFIX + topic]: _replaced, ...attributes } = group.attributes
   if (mode === 'POP') attributes[PREFIX + topic] = `${mode},${shareCount}`
   return { ...group, attributes }
 }
 
 /** The attributes of a group that an administrator does not set by themselves. */
-export function requestModesIn(attributes: GroupConfig['attributes'] = {}): Record<string, string> {
+export function requestModesIn(
+  attributes: ConsumerGroupConfig['attributes'] = {},
+): Record<string, string> {
   const entries = Object.entries(attributes)
   return Object.fromEntries(entries.filter(([name]) => name.startsWith(PREFIX)))
 }

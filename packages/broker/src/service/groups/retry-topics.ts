@@ -4,7 +4,11 @@
  * gets none.
  */
 import { isSystemGroup, retryTopicOf, TopicPerm } from '@ringledger/protocol'
-import { defaultTopicConfig, type GroupConfig, type TopicConfig } from '../../state/configs.ts'
+import {
+  type ConsumerGroupConfig,
+  defaultTopicConfig,
+  type TopicConfig,
+} from '../../state/configs.ts'
 import type { StateRecord } from '../../state/records.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'
@@ -60,7 +64,7 @@ export class RetryTopics implements BrokerService {
     return true
   }
 
-  #look(config: GroupConfig): void {
+  #look(config: ConsumerGroupConfig): void {
     const topic = isSystemGroup(config.groupName) ? undefined : retryTopicConfig(config)
     if (topic === undefined || this.#context.topics.get(topic.topicName) !== undefined) return
     this.#missing.add(config.groupName)
@@ -68,7 +72,7 @@ export class RetryTopics implements BrokerService {
 }
 
 /** Undefined: the group wants none. */
-export function retryTopicConfig(config: GroupConfig): TopicConfig | undefined {
+export function retryTopicConfig(config: ConsumerGroupConfig): TopicConfig | undefined {
   if (config.retryQueueNums <= 0) return undefined
   const name = retryTopicOf(config.groupName)
   return defaultTopicConfig(name, config.retryQueueNums, TopicPerm.READ_WRITE)

@@ -4,32 +4,32 @@
  */
 import { groupNameProblem, isSystemGroup, LIGHT_TOPIC_PREFIX } from '@ringledger/protocol'
 import type { NodeSettings } from '../../settings/node-settings.ts'
-import { defaultGroupConfig, type GroupConfig } from '../../state/configs.ts'
+import { type ConsumerGroupConfig, defaultConsumerGroupConfig } from '../../state/configs.ts'
 import type { RoleView } from '../context/role.ts'
 import type { StateChanges } from '../context/state-changes.ts'
 
 const MAX_CREATIONS = 1_000
 
-export interface SubscriptionGroupsParts {
-  readonly table: ReadonlyMap<string, GroupConfig>
+export interface SubscriptionGroupsDependencies {
+  readonly table: ReadonlyMap<string, ConsumerGroupConfig>
   readonly changes: Pick<StateChanges, 'propose'>
   readonly settings: Pick<NodeSettings, 'autoCreateSubscriptionGroup' | 'enableLmq'>
   readonly role: RoleView
 }
 
 export class SubscriptionGroups {
-  readonly #parts: SubscriptionGroupsParts
+  readonly #parts: SubscriptionGroupsDependencies
   readonly #creating = new Set<string>()
 
-  constructor(parts: SubscriptionGroupsParts) {
+  constructor(parts: SubscriptionGroupsDependencies) {
     this.#parts = parts
   }
 
-  get(group: string): GroupConfig | undefined {
+  get(group: string): ConsumerGroupConfig | undefined {
     return this.#parts.table.get(group) ?? this.#lightGroup(group)
   }
 
-  all(): Iterable<GroupConfig> {
+  all(): Iterable<ConsumerGroupConfig> {
     return this.#parts.table.values()
   }
 
@@ -41,7 +41,7 @@ export class SubscriptionGroups {
    * The group's configuration; for a new group the default, while its record is still under way.
    * Undefined when there is none, and `wouldBe` neither.
    */
-  findOrCreate(group: string): GroupConfig | undefined {
+  findOrCreate(group: string): ConsumerGroupConfig | undefined {
     const known = this.get(group)
     if (known !== undefined) return known
     const config = this.wouldBe(group)
@@ -53,20 +53,20 @@ export class SubscriptionGroups {
    * What the first use of an unknown group would create. Undefined when the name is not allowed, or
    * when groups are not created on first use; those of RocketMQ's tools always are.
    */
-  wouldBe(group: string): GroupConfig | undefined {
+  wouldBe(group: string): ConsumerGroupConfig | undefined {
     const isCreated = this.#parts.settings.autoCreateSubscriptionGroup || isSystemGroup(group)
     return isCreated && groupNameProblem(group) === undefined
-      ? defaultGroupConfig(group)
+      ? defaultConsumerGroupConfig(group)
       : undefined
   }
 
   /** As in RocketMQ, groups of light queues (`%LMQ%…`) have no configuration of their own. */
-  #lightGroup(group: string): GroupConfig | undefined {
+  #lightGroup(group: string): ConsumerGroupConfig | undefined {
     const isLight = this.#parts.settings.enableLmq && group.startsWith(LIGHT_TOPIC_PREFIX)
-    return isLight ? defaultGroupConfig(group) : undefined
+    return isLight ? defaultConsumerGroupConfig(group) : undefined
   }
 
-  #create(config: GroupConfig): void {
+  #create(config: ConsumerGroupConfig): void {
     const group = config.groupName
     if (!this.#parts.role.serving) return
     if (this.#creating.has(group) || this.#creating.size >= MAX_CREATIONS) return

@@ -16,13 +16,17 @@ import {
   statusOf,
   writeStatus,
 } from '../../shared/grpc/status.ts'
-import { answerLater } from '../context/failures.ts'
-import { checkPopped, type PoppedMessage } from '../pop/ack-requests.ts'
+import { respondLater } from '../context/failures.ts'
+import { checkPopped, inLiteTopic, type PoppedMessage } from '../pop/acknowledgements.ts'
 import { MAX_INVISIBLE_MS } from '../pop/pop-request.ts'
-import { inLiteTopic } from '../pop/popped-lite.ts'
 import { sendBack } from '../send/send-back.ts'
 import { boundTopicOf } from '../topics/lite-names.ts'
-import { type BrokerGroup, forwardToOwner, noSuchGroup, withBrokerGroups } from './broker-groups.ts'
+import {
+  type BrokerGroup,
+  forwardToOwner,
+  noSuchBrokerGroup,
+  withBrokerGroups,
+} from './broker-groups.ts'
 import type { GrpcCall } from './grpc-call.ts'
 import { type Handle, HandleReader, handleText, noHandle, readHandle } from './receipts.ts'
 
@@ -126,7 +130,7 @@ function divide(call: GrpcCall, request: AckRequest, groups: readonly BrokerGrou
     const name = entry.handle?.brokerName
     if (name === undefined || name === call.context.settings.brokerName) return true
     const owner = call.mayForward ? groups.find((group) => group.name === name) : undefined
-    if (owner === undefined) entry.status = noSuchGroup(INVALID, name, request.topic).status
+    if (owner === undefined) entry.status = noSuchBrokerGroup(INVALID, name, request.topic).status
     else owners.add(owner)
     return owner === undefined
   })
@@ -150,8 +154,8 @@ function acknowledgeOwn(call: GrpcCall, request: AckRequest): void {
       entry.status = call.statusOfError(error)
     }
   }
-  const { ticket } = call.origin(RequestCode.ACK_MESSAGE, (answer) => {
-    replyEntries(call, request, statusOf(answer))
+  const { ticket } = call.origin(RequestCode.ACK_MESSAGE, (response) => {
+    replyEntries(call, request, statusOf(response))
   })
   if (messages.length === 0) replyEntries(call, request, OK)
   else {
@@ -226,10 +230,10 @@ export function changeInvisibleTime(call: GrpcCall): void {
 }
 
 /** Others may have the message at once. */
-export function giveBack(call: GrpcCall, message: PoppedMessage): void {
+export function releaseForRedelivery(call: GrpcCall, message: PoppedMessage): void {
   const { ticket } = call.origin(RequestCode.CHANGE_MESSAGE_INVISIBLETIME, () => {})
   const change = { invisibleMs: 1, isSuspended: true }
-  answerLater(call.context, ticket, () => {
+  respondLater(call.context, ticket, () => {
     call.operations.pop.changeInvisibleTime(message, change, ticket, () => {})
   })
 }
@@ -263,14 +267,14 @@ export function forwardToDeadLetters(
     onDone({ code: INVALID, text: `there is no message ${offset} in queue ${queueId}` })
     return
   }
-  const { ticket } = call.origin(RequestCode.CONSUMER_SEND_MSG_BACK, (answer) => {
-    if (answer.code !== ResponseCode.SUCCESS) onDone(statusOf(answer))
+  const { ticket } = call.origin(RequestCode.CONSUMER_SEND_MSG_BACK, (response) => {
+    if (response.code !== ResponseCode.SUCCESS) onDone(statusOf(response))
     // Were the client told of a failure now, it would make a second dead letter.
     else operations.pop.acknowledge([message], call.origin(ticket.code, () => onDone(OK)).ticket)
   })
-  answerLater(context, ticket, () => {
+  respondLater(context, ticket, () => {
     const back = { offset: unit.physicalOffset, group, delayLevel: TO_DEAD_LETTERS, maxRetries: 0 }
-    const answer = sendBack(back, ticket, context)
-    if (answer !== undefined) context.answer(ticket, answer)
+    const response = sendBack(back, ticket, context)
+    if (response !== undefined) context.answer(ticket, response)
   })
 }

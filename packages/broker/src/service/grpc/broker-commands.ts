@@ -6,7 +6,7 @@ import { MessageWriter } from '@ringledger/grpc'
 import { decodeMessage, jsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { framed, type Proto, type ProtoDraft } from '../../shared/grpc/schema.ts'
 import { GrpcCode } from '../../shared/grpc/status.ts'
-import type { ClientAnswer, ClientRequest } from '../port/client-calls.ts'
+import type { ClientRequest, ClientResponse } from '../port/client-calls.ts'
 import { MessageView } from './message-view.ts'
 import { transactionIdOf } from './sends.ts'
 import { decompressed, writeMessage } from './stored-messages.ts'
@@ -72,7 +72,7 @@ function messageIn(stored: Buffer): Buffer {
 }
 
 /** The answer in a command of the client; undefined: it answers nothing. */
-export function answerIn(command: Proto<'TelemetryCommand'>): ClientAnswer | undefined {
+export function responseIn(command: Proto<'TelemetryCommand'>): ClientResponse | undefined {
   const { status, threadStackTrace: trace, verifyMessageResult } = command
   const nonce = (trace ?? verifyMessageResult)?.nonce
   if (nonce === undefined) return undefined

@@ -63,13 +63,13 @@ export function forwardToOwner(
   if (brokerName === call.context.settings.brokerName) return false
   withBrokerGroups(call, topic, (groups) => {
     const owner = groups.find(({ name }) => name === brokerName)
-    if (owner === undefined || !call.mayForward) throw noSuchGroup(unknown, brokerName, topic)
+    if (owner === undefined || !call.mayForward) throw noSuchBrokerGroup(unknown, brokerName, topic)
     call.forward({ groups: [owner.members] })
   })
   return true
 }
 
-export function noSuchGroup(code: GrpcCode, brokerName: string, topic: string): GrpcError {
+export function noSuchBrokerGroup(code: GrpcCode, brokerName: string, topic: string): GrpcError {
   return new GrpcError(code, `found no route to the broker group ${brokerName} for ${topic}`)
 }
 

@@ -4,8 +4,8 @@
  * same, also a new leader that never heard of the client.
  */
 import type { Proto, ProtoDraft } from '../../shared/grpc/schema.ts'
-import { defaultGroupConfig, type GroupConfig } from '../../state/configs.ts'
-import { MAX_MESSAGES_PER_POP } from '../pop/check-point.ts'
+import { type ConsumerGroupConfig, defaultConsumerGroupConfig } from '../../state/configs.ts'
+import { MAX_MESSAGES_PER_POP } from '../pop/checkpoint.ts'
 import { boundTopicOf } from '../topics/lite-names.ts'
 import type { GrpcCall } from './grpc-call.ts'
 
@@ -37,7 +37,7 @@ export function agreedSettings(
     return { ...common, publishing, backoffPolicy: PRODUCER_POLICY }
   }
   const { name } = subscription.group
-  const config = context.subscriptionGroups.get(name) ?? defaultGroupConfig(name)
+  const config = context.subscriptionGroups.get(name) ?? defaultConsumerGroupConfig(name)
   const liteSubscriptionQuota = Number(config.attributes['lite.sub.client.quota'] ?? LITE_TOPICS)
   const lite = { liteSubscriptionQuota, maxLiteTopicSize: LITE_NAME_LENGTH }
   return {
@@ -56,7 +56,7 @@ export function agreedSettings(
 
 /** The numbers of a policy are stored as an administrator gave them; RocketMQ's are the default. */
 function retryPolicyOf(
-  { retryMaxTimes, groupRetryPolicy }: GroupConfig,
+  { retryMaxTimes, groupRetryPolicy }: ConsumerGroupConfig,
   delayLevelsMs: readonly number[],
 ): ProtoDraft<'RetryPolicy'> {
   const maxAttempts = retryMaxTimes < 0 ? ENDLESS_ATTEMPTS : retryMaxTimes + 1

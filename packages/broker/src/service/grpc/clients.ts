@@ -7,13 +7,13 @@
 import { RequestCode } from '@ringledger/protocol'
 import { FilterType, framed, type Proto, proto } from '../../shared/grpc/schema.ts'
 import { GrpcCode, GrpcError, OK, type Status, statusOf } from '../../shared/grpc/status.ts'
-import { groupNeed, topicNeed } from '../context/authorize.ts'
-import { requireServing } from '../context/change-answers.ts'
-import type { GroupHeartbeat } from '../groups/groups.ts'
-import { joinGroups, subscriptionOf } from '../groups/heartbeat.ts'
+import { consumerGroupNeed, topicNeed } from '../context/authorize.ts'
+import { requireServing } from '../context/change-responses.ts'
+import type { ConsumerGroupHeartbeat } from '../groups/consumer-groups.ts'
+import { joinConsumerGroups, subscriptionOf } from '../groups/heartbeat.ts'
 import { ACTIONS, liteQueuesOf, type OffsetOption } from '../lite/lite-subscriptions.ts'
 import { checkId } from '../pop/pop-request.ts'
-import { answerIn } from './broker-commands.ts'
+import { responseIn } from './broker-commands.ts'
 import { withBrokerGroups } from './broker-groups.ts'
 import { agreedSettings } from './client-settings.ts'
 import type { GrpcCall } from './grpc-call.ts'
@@ -30,7 +30,7 @@ const NO_BODY = Buffer.alloc(0)
 interface Membership {
   /** A producer has no group: the producers of a topic are asked how its transactions ended. */
   readonly topics: readonly string[]
-  readonly consumer: GroupHeartbeat | undefined
+  readonly consumer: ConsumerGroupHeartbeat | undefined
 }
 
 export interface Client {
@@ -61,7 +61,7 @@ export class GrpcClients {
     const { connectionId } = call.request.ticket
     const { settings } = command
     if (settings === undefined) {
-      const answer = answerIn(command)
+      const answer = responseIn(command)
       if (answer !== undefined) call.context.calls.onAnswer(connectionId, answer)
       call.respond(NO_BODY)
       return
@@ -87,7 +87,7 @@ export class GrpcClients {
   }
 
   terminate(call: GrpcCall): void {
-    const { groups, producers, memberNotifier } = call.context
+    const { groups, producers, rebalanceNotifier } = call.context
     for (const client of [...(this.#byKey.get(call.clientKey) ?? [])]) {
       this.#forget(client)
       const { connectionId, membership } = client
@@ -99,7 +99,7 @@ export class GrpcClients {
       }
       const name = membership.consumer?.name
       if (name === undefined || others.some(({ consumer }) => consumer?.name === name)) continue
-      if (groups.unregister(connectionId, name)) memberNotifier.onMembersChanged(name)
+      if (groups.unregister(connectionId, name)) rebalanceNotifier.onMembersChanged(name)
     }
     call.reply(OK)
   }
@@ -175,12 +175,19 @@ export class GrpcClients {
     const origin = call.origin(RequestCode.HEART_BEAT, (answer) => {
       registerElsewhere(call, topics, () => onDone(statusOf(answer)))
     })
-    const answer = joinGroups({ member, fingerprint: 0, producers, consumers }, origin, context)
+    const answer = joinConsumerGroups(
+      { member, fingerprint: 0, producers, consumers },
+      origin,
+      context,
+    )
     if (answer !== undefined) context.answer(origin.ticket, answer)
   }
 }
 
-function consumerOf(clientType: number, subscription: Proto<'Subscription'>): GroupHeartbeat {
+function consumerOf(
+  clientType: number,
+  subscription: Proto<'Subscription'>,
+): ConsumerGroupHeartbeat {
   return {
     name: subscription.group.name,
     consumeType: PUSHES.has(clientType) ? 'CONSUME_PASSIVELY' : 'CONSUME_ACTIVELY',
@@ -197,7 +204,7 @@ function authorizeMembership(call: GrpcCall, { topics, consumer }: Membership): 
   call.authorize(RequestCode.SEND_MESSAGE, ...topics.map((topic) => topicNeed(topic, ['Pub'])))
   if (consumer === undefined) return
   const needs = (consumer.subscriptions ?? []).map(({ topic }) => topicNeed(topic, ['Sub']))
-  call.authorize(RequestCode.HEART_BEAT, groupNeed(consumer.name, ['Sub']), ...needs)
+  call.authorize(RequestCode.HEART_BEAT, consumerGroupNeed(consumer.name, ['Sub']), ...needs)
 }
 
 /**

@@ -7,10 +7,15 @@ import { groupNameProblem, ResponseCode, topicNameProblem } from '@ringledger/pr
 import { clientKeyOf, type Forwarding, Hop } from '../../shared/grpc/call-header.ts'
 import { framed, type MessageName, type Proto, proto } from '../../shared/grpc/schema.ts'
 import { GrpcCode, GrpcError, type Status, statusOf } from '../../shared/grpc/status.ts'
-import type { Need } from '../access/rights.ts'
-import { authorize, groupNeed, type RequestOrigin, topicNeed } from '../context/authorize.ts'
+import type { Need } from '../access/permissions.ts'
+import {
+  authorize,
+  consumerGroupNeed,
+  type RequestOrigin,
+  topicNeed,
+} from '../context/authorize.ts'
 import type { BrokerContext } from '../context/context.ts'
-import { type Answer, type BrokerRequest, RequestError, type Ticket } from '../context/request.ts'
+import { type BrokerRequest, RequestError, type Response, type Ticket } from '../context/request.ts'
 import type { LiteService } from '../lite/lite-service.ts'
 import type { PopService } from '../pop/pop-service.ts'
 import type { Transactions } from '../transactions/transactions.ts'
@@ -36,7 +41,7 @@ export class GrpcCall {
   /** Of the pop for which it waits. */
   poll: Ticket | undefined
   #forwarding: Forwarding | undefined
-  #isAnswered = false
+  #isResponded = false
 
   constructor(request: BrokerRequest, context: BrokerContext, operations: Operations) {
     this.request = request
@@ -79,16 +84,16 @@ export class GrpcCall {
     checkTopicName(topic)
     const problem = groupNameProblem(group)
     if (problem !== undefined) throw new GrpcError(GrpcCode.ILLEGAL_CONSUMER_GROUP, problem)
-    this.authorize(code, groupNeed(group, ['Sub']), topicNeed(topic, ['Sub']))
+    this.authorize(code, consumerGroupNeed(group, ['Sub']), topicNeed(topic, ['Sub']))
   }
 
   /** For an operation. What `onAnswer` throws becomes the call's answer. */
   origin(
     code: number,
-    onAnswer: (answer: Answer) => void = (answer) => this.reply(statusOf(answer)),
+    onResponse: (response: Response) => void = (response) => this.reply(statusOf(response)),
   ): RequestOrigin {
     const { ticket, caller } = this.request
-    const guarded = (answer: Answer): void => this.attempt(() => onAnswer(answer))
+    const guarded = (response: Response): void => this.attempt(() => onResponse(response))
     const { connectionId } = ticket
     const own = { connectionId, opaque: 0, oneWay: false, code, onAnswer: guarded }
     return { code, caller, ticket: own }
@@ -112,13 +117,17 @@ export class GrpcCall {
 
   /** `body`: messages with their prefixes. */
   respond(body: Buffer, ext?: Ext): void {
-    if (this.#isAnswered) return
-    this.#isAnswered = true
+    if (this.#isResponded) return
+    this.#isResponded = true
     this.onEnd()
     const forwarding = this.#forwarding
     const all = forwarding === undefined ? ext : { ...ext, forward: JSON.stringify(forwarding) }
-    const answer = { code: ResponseCode.SUCCESS, body, ...(all === undefined ? {} : { ext: all }) }
-    this.context.answer(this.request.ticket, answer)
+    const response = {
+      code: ResponseCode.SUCCESS,
+      body,
+      ...(all === undefined ? {} : { ext: all }),
+    }
+    this.context.answer(this.request.ticket, response)
   }
 
   attempt(run: () => void): void {

@@ -64,19 +64,19 @@ export function call(
 ): Message[] {
   const opaque = postCall(broker, method, write, ext)
   broker.run()
-  const messages = answerTo(broker, opaque)
+  const messages = responseTo(broker, opaque)
   if (messages === undefined) throw new Error(`${method} waits`)
   return messages
 }
 
-export function answerTo(broker: TestBroker, opaque: number): Message[] | undefined {
-  const answer = broker.answerTo(opaque)
-  if (answer === undefined) return undefined
+export function responseTo(broker: TestBroker, opaque: number): Message[] | undefined {
+  const response = broker.answerTo(opaque)
+  if (response === undefined) return undefined
   const messages: Message[] = []
-  for (let at = 0; at < answer.body.length; ) {
+  for (let at = 0; at < response.body.length; ) {
     const start = at + MESSAGE_PREFIX_BYTES
-    at = start + answer.body.readUInt32BE(at + 1)
-    messages.push(readMessage(answer.body.subarray(start, at)))
+    at = start + response.body.readUInt32BE(at + 1)
+    messages.push(readMessage(response.body.subarray(start, at)))
   }
   return messages
 }

@@ -5,7 +5,6 @@ import { defaultTopicConfig } from '../../state/configs.ts'
 import { TestBroker } from '../broker-agent-fake.ts'
 import {
   acknowledging,
-  answerTo,
   at,
   call,
   grpcLeader,
@@ -14,6 +13,7 @@ import {
   readMessage,
   receiving,
   resource,
+  responseTo,
 } from './grpc-client-fake.ts'
 
 const OK = 20_000
@@ -40,12 +40,12 @@ function begin(broker) {
 test('a message is sent, received as it was sent, and acknowledged', (t) => {
   const broker = grpcLeader(t)
   const waiting = begin(broker)
-  assert.equal(answerTo(broker, waiting), undefined)
+  assert.equal(responseTo(broker, waiting), undefined)
   const [sent] = call(broker, 'SendMessage', oneMessage('hello'))
   assert.deepEqual([at(sent, 1, 1), at(sent, 2, 1, 1), at(sent, 2, 2)], [OK, OK, 'hello'])
-  const answer = answerTo(broker, waiting)
-  assert.equal(at(answer[0], 1, 1), OK)
-  const [{ body, handle, attempt, message }] = received(answer)
+  const response = responseTo(broker, waiting)
+  assert.equal(at(response[0], 1, 1), OK)
+  const [{ body, handle, attempt, message }] = received(response)
   assert.deepEqual([body, attempt], ['hello', 1])
   assert.deepEqual([at(message, 2, 1), at(message, 2, 2)], ['colour', 'red'])
   assert.deepEqual([at(message, 3, 1), at(message, 3, 2), at(message, 3, 3)], ['A', 'key', 'hello'])
@@ -58,7 +58,7 @@ test('a message is sent, received as it was sent, and acknowledged', (t) => {
 
 test('messages that are acknowledged together are done, and only they', (t) => {
   const broker = grpcLeader(t)
-  answerTo(broker, begin(broker))
+  responseTo(broker, begin(broker))
   broker.advance(6_000)
   const bodies = ['a', 'b', 'c', 'd', 'e', 'f']
   for (const body of bodies) call(broker, 'SendMessage', oneMessage(body))
@@ -67,9 +67,9 @@ test('messages that are acknowledged together are done, and only they', (t) => {
   const kept = all.find(({ body }) => body === 'c')
   const handles = all.filter((one) => one !== kept).map(({ handle }) => handle)
   const wrong = ['no receipt', `${handles[0]}x`]
-  const [answer] = call(broker, 'AckMessage', acknowledging([...handles, ...wrong]))
-  assert.equal(at(answer, 1, 1), 30_000)
-  const results = answer.get(2).map(readMessage)
+  const [response] = call(broker, 'AckMessage', acknowledging([...handles, ...wrong]))
+  assert.equal(at(response, 1, 1), 30_000)
+  const results = response.get(2).map(readMessage)
   assert.deepEqual(
     results.map((result) => [at(result, 1), at(result, 2), at(result, 3, 1)]),
     [
@@ -88,7 +88,7 @@ test('messages that are acknowledged together are done, and only they', (t) => {
 function later(broker) {
   const opaque = begin(broker)
   broker.advance(6_000)
-  return answerTo(broker, opaque)
+  return responseTo(broker, opaque)
 }
 
 test('what is not acknowledged comes again, with its attempts, and then goes to the dead letters', (t) => {
@@ -111,23 +111,23 @@ test('a push consumer waits for a short while, unless thousands do', (t) => {
   const waiting = postCall(broker, 'ReceiveMessage', receiving({ isRenewed: true }))
   broker.run()
   broker.advance(2_500)
-  assert.equal(at(answerTo(broker, waiting)[0], 1, 1), NOTHING)
+  assert.equal(at(responseTo(broker, waiting)[0], 1, 1), NOTHING)
   const many = Array.from({ length: 400 }, () => {
     return postCall(broker, 'ReceiveMessage', receiving({ isRenewed: true }))
   })
   broker.run()
   broker.advance(2_500)
-  assert.equal(at(answerTo(broker, many.at(0))[0], 1, 1), NOTHING)
-  assert.equal(answerTo(broker, many.at(-1)), undefined)
+  assert.equal(at(responseTo(broker, many.at(0))[0], 1, 1), NOTHING)
+  assert.equal(responseTo(broker, many.at(-1)), undefined)
   broker.advance(2_500)
-  assert.equal(at(answerTo(broker, many.at(-1))[0], 1, 1), NOTHING)
+  assert.equal(at(responseTo(broker, many.at(-1))[0], 1, 1), NOTHING)
 })
 
 test('a message that was renewed again and again is done by its first handle, also at the next leader', (t) => {
   const broker = grpcLeader(t)
   const waiting = begin(broker)
   call(broker, 'SendMessage', oneMessage('long'))
-  const [{ handle }] = received(answerTo(broker, waiting))
+  const [{ handle }] = received(responseTo(broker, waiting))
   for (let renewal = 0; renewal < 3; renewal++) {
     broker.advance(20_000)
     call(broker, 'ChangeInvisibleDuration', (writer) => {
@@ -147,7 +147,7 @@ test('a later time makes a message return later, and gives a new handle', (t) =>
   const broker = grpcLeader(t)
   const waiting = begin(broker)
   call(broker, 'SendMessage', oneMessage('slow'))
-  const [{ handle }] = received(answerTo(broker, waiting))
+  const [{ handle }] = received(responseTo(broker, waiting))
   const [changed] = call(broker, 'ChangeInvisibleDuration', (writer) => {
     writer.time(4, 100_000).text(3, handle)
     resource(resource(writer, 2, 'T'), 1, 'G')
@@ -198,13 +198,13 @@ test('a transaction is ended with the id that its send returned', (t) => {
 
 test('settings come from the group and the request alone', (t) => {
   const broker = grpcLeader(t)
-  const [answer] = call(broker, 'Telemetry', (writer) => {
+  const [response] = call(broker, 'Telemetry', (writer) => {
     const subscription = writer.sizeBytes
     resource(writer, 1, 'G').wrap(6, subscription)
     writer.int(1, 2).wrap(2, 0)
   })
-  const settings = readMessage(answer.get(2)[0])
-  assert.deepEqual([at(answer, 1, 1), at(settings, 1), at(settings, 6, 1, 2)], [OK, 2, 'G'])
+  const settings = readMessage(response.get(2)[0])
+  assert.deepEqual([at(response, 1, 1), at(settings, 1), at(settings, 6, 1, 2)], [OK, 2, 'G'])
   assert.deepEqual([at(settings, 3, 1), at(settings, 6, 4)], [17, 32])
   assert.equal(broker.agent.context.groups.clientIds('G')[0], 'client')
 })
@@ -275,8 +275,8 @@ test('a protected broker takes calls of its users, and of nobody else', (t) => {
   const codeOf = (ext) => {
     const opaque = postCall(broker, 'SendMessage', oneMessage('hello'), ext)
     broker.run()
-    const answer = broker.answerTo(opaque)
-    return answer.code === 0 ? 'sent' : `${answer.code} ${answer.remark}`
+    const response = broker.answerTo(opaque)
+    return response.code === 0 ? 'sent' : `${response.code} ${response.remark}`
   }
   assert.equal(codeOf(signedBy('root', 'secret')), 'sent')
   assert.equal(codeOf(signedBy('root', 'wrong')), '16 check signature failed.')
@@ -383,7 +383,7 @@ test('a call that the client gives up takes no message from the others', (t) => 
   })
   call(broker, 'Cancel', () => {}, { callName: 'first' })
   call(broker, 'SendMessage', oneMessage('hello'))
-  const [none, one] = waiting.map((opaque) => received(answerTo(broker, opaque)))
+  const [none, one] = waiting.map((opaque) => received(responseTo(broker, opaque)))
   assert.deepEqual(none, [])
   assert.deepEqual([one[0].body, one[0].attempt], ['hello', 1])
 })
@@ -406,7 +406,7 @@ test('messages come by their priority, and say it', (t) => {
     const [sent] = call(broker, 'SendMessage', oneMessage(`p${priority}`, { type: 6, priority }))
     assert.equal(at(sent, 1, 1), OK)
   }
-  const messages = received(answerTo(broker, begin(broker)))
+  const messages = received(responseTo(broker, begin(broker)))
   assert.deepEqual(
     messages.map(({ body, message }) => [body, at(message, 3, 6), at(message, 3, 22)]),
     [
@@ -422,7 +422,7 @@ test("an empty poll of Go's push consumer never ends with 'not found'", (t) => {
     const opaque = postCall(broker, 'ReceiveMessage', receiving({ isRenewed }), ext)
     broker.run()
     broker.advance(5_000)
-    return at(answerTo(broker, opaque)[0], 1, 1)
+    return at(responseTo(broker, opaque)[0], 1, 1)
   }
   assert.equal(statusOf(true, { language: 'GO' }), OK)
   assert.equal(statusOf(false, { language: 'GO' }), NOTHING)

@@ -99,7 +99,7 @@ export class GrpcService implements BrokerService {
     const waiting = this.#receiving.get(ticket.connectionId)?.get(ext.callName ?? '')
     if (waiting !== undefined) {
       waiting.isCancelled = true
-      if (waiting.poll !== undefined && this.#context.heldPops.cancel(waiting.poll)) {
+      if (waiting.poll !== undefined && this.#context.popLongPolls.cancel(waiting.poll)) {
         waiting.respond(Buffer.alloc(0))
       }
     }
@@ -109,9 +109,9 @@ export class GrpcService implements BrokerService {
   #onCall(request: BrokerRequest): undefined {
     const call = new GrpcCall(request, this.#context, this.#operations)
     const { method = '' } = request.ext
-    const answer = GrpcService.calls.get(method)
+    const response = GrpcService.calls.get(method)
     call.attempt(() => {
-      if (answer !== undefined) answer(call, this)
+      if (response !== undefined) response(call, this)
       else call.reply({ code: GrpcCode.NOT_IMPLEMENTED, text: `there is no call ${method}` })
     })
   }

@@ -4,7 +4,7 @@
  * RocketMQ's proxy writes it. So a client may change between a proxy and a broker.
  */
 import { GrpcCode, GrpcError } from '../../shared/grpc/status.ts'
-import type { PoppedMessage } from '../pop/ack-requests.ts'
+import type { PoppedMessage } from '../pop/acknowledgements.ts'
 import { markedTopic, type Receipt, receiptText } from '../pop/receipt.ts'
 
 /** Its topic may be one through which the message returned. */

@@ -21,13 +21,17 @@ import {
   statusOf,
   writeStatus,
 } from '../../shared/grpc/status.ts'
-import type { PoppedMessage } from '../pop/ack-requests.ts'
-import { MAX_MESSAGES_PER_POP } from '../pop/check-point.ts'
-import type { GivenQueue, Popped } from '../pop/pop-answer.ts'
+import type { PoppedMessage } from '../pop/acknowledgements.ts'
+import { MAX_MESSAGES_PER_POP } from '../pop/checkpoint.ts'
 import { checkId } from '../pop/pop-request.ts'
+import type { DeliveredQueue, Popped } from '../pop/pop-scan.ts'
 import { type Receipt, topicMark } from '../pop/receipt.ts'
 import { boundTopicOf, namesIn } from '../topics/lite-names.ts'
-import { checkInvisibleDuration, forwardToDeadLetters, giveBack } from './acknowledgements.ts'
+import {
+  checkInvisibleDuration,
+  forwardToDeadLetters,
+  releaseForRedelivery,
+} from './acknowledgements.ts'
 import { withBrokerGroups } from './broker-groups.ts'
 import type { GrpcCall } from './grpc-call.ts'
 import { MessageView } from './message-view.ts'
@@ -41,7 +45,7 @@ const MAX_POLL_MS = 20_000
  * that. So polls are short, unless that means more empty answers a second than these.
  */
 const SHORT_POLL_MS = 2_000
-const EMPTY_ANSWERS_A_SECOND = 100
+const EMPTY_RESPONSES_A_SECOND = 100
 /** What the response needs on its way, before the client's own time is over. */
 const MIN_RESERVE_MS = 200
 /** Half of the time that clients add to their wait by default, as with RocketMQ's proxy. */
@@ -65,7 +69,7 @@ const view = new MessageView()
 type ReceiveRequest = Proto<'ReceiveMessageRequest'>
 
 /** A message of a pop. */
-interface Found extends PoppedMessage {
+interface PopScanResult extends PoppedMessage {
   readonly bytes: Buffer
   readonly start: number
   /** How the handles of its queue begin. */
@@ -148,13 +152,18 @@ function pollTimeOf({ context, leftMs }: GrpcCall, wanted: ReceiveRequest): numb
   const limitMs = leftMs - Math.max(MIN_RESERVE_MS, Math.min(RESERVE_MS, leftMs / 2))
   const wantedMs = Math.max(0, Math.min(wanted.longPollingTimeout ?? limitMs, limitMs, MAX_POLL_MS))
   if (!wanted.autoRenew) return wantedMs
-  const waiting = context.heldPops.size + context.liteClients.heldCount
-  return Math.min(wantedMs, Math.max(SHORT_POLL_MS, (1_000 * waiting) / EMPTY_ANSWERS_A_SECOND))
+  const waiting = context.popLongPolls.size + context.liteClients.heldCount
+  return Math.min(wantedMs, Math.max(SHORT_POLL_MS, (1_000 * waiting) / EMPTY_RESPONSES_A_SECOND))
 }
 
-function foundIn(call: GrpcCall, group: string, popped: Popped, invisibleMs: number): Found[] {
+function foundIn(
+  call: GrpcCall,
+  group: string,
+  popped: Popped,
+  invisibleMs: number,
+): PopScanResult[] {
   const { popTimeMs, reviveQueueId } = popped
-  const found: Found[] = []
+  const found: PopScanResult[] = []
   let decompressedBytes = 0
   for (const queue of popped.queues) {
     const { topic, queueId, offsets, counts, bytes } = queue
@@ -165,7 +174,7 @@ function foundIn(call: GrpcCall, group: string, popped: Popped, invisibleMs: num
       const isFull = decompressedBytes >= MAX_DECOMPRESSED_BYTES
       // In an ordered queue that would count as an attempt, so there they stay compressed.
       if (call.isCancelled || (isFull && counts === undefined)) {
-        giveBack(call, { topic, group, queueId, offset, receipt })
+        releaseForRedelivery(call, { topic, group, queueId, offset, receipt })
         continue
       }
       const body = isFull ? undefined : decompressed(bytes, start)
@@ -188,17 +197,21 @@ function foundIn(call: GrpcCall, group: string, popped: Popped, invisibleMs: num
   return found
 }
 
-function handleStartOf({ topic, queueId }: GivenQueue, receipt: Receipt, broker: string): Buffer {
+function handleStartOf(
+  { topic, queueId }: DeliveredQueue,
+  receipt: Receipt,
+  broker: string,
+): Buffer {
   const { startOffset, popTimeMs, invisibleMs, reviveQueueId } = receipt
   const times = `${popTimeMs} ${invisibleMs} ${reviveQueueId}`
   return Buffer.from(`${startOffset} ${times} ${topicMark(topic)} ${broker} ${queueId} `)
 }
 
-function deliver(call: GrpcCall, wanted: ReceiveRequest, found: readonly Found[]): void {
+function deliver(call: GrpcCall, wanted: ReceiveRequest, found: readonly PopScanResult[]): void {
   const { clock, subscriptionGroups } = call.context
   const [group, topic] = [wanted.group.name, wanted.messageQueue.topic.name]
   const retries = subscriptionGroups.get(group)?.retryMaxTimes ?? -1
-  const isDead = ({ attempt }: Found): boolean => retries >= 0 && attempt > retries + 1
+  const isDead = ({ attempt }: PopScanResult): boolean => retries >= 0 && attempt > retries + 1
   const alive = found.filter((one) => !isDead(one)).reverse()
   const { language } = call.request.ext
   writer.begin().time(RESPONSE.deliveryTimestamp, clock.wallMs()).prefix(0)
@@ -220,7 +233,7 @@ function deliver(call: GrpcCall, wanted: ReceiveRequest, found: readonly Found[]
 }
 
 /** For the replica with the client's connection, which renews them. */
-function renewedText(group: string, topic: string, found: readonly Found[]): string {
+function renewedText(group: string, topic: string, found: readonly PopScanResult[]): string {
   const handles = found.map(({ handleStart, offset, bytes, start }) => {
     return `${handleStart.toString()}${offset} ${msgPhysicalOffset(bytes, start)}`
   })

@@ -15,7 +15,7 @@ import {
 } from '../../shared/grpc/status.ts'
 import { sendNeeds } from '../access/needs.ts'
 import { topicNeed } from '../context/authorize.ts'
-import { answerLater } from '../context/failures.ts'
+import { respondLater } from '../context/failures.ts'
 import { sendMessage as send } from '../send/send.ts'
 import type { StoredSend } from '../send/stored-send.ts'
 import { recall } from '../timers/recall.ts'
@@ -156,7 +156,7 @@ function store(
     const { ticket } = origin
     const properties = new Map(sent.properties)
     const pending = { send: header, ticket, version: request.version, body, properties, onStored }
-    answerLater(context, ticket, () => send(pending, origin, context))
+    respondLater(context, ticket, () => send(pending, origin, context))
   }
 }
 

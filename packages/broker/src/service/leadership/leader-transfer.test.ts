@@ -27,9 +27,9 @@ test('the wanted follower becomes leader, and then the request is answered', (t)
   follow(broker, '')
   assert.equal(broker.answerTo(opaque), undefined)
   follow(broker, 'n1')
-  const answer = broker.answerTo(opaque)
-  assert.equal(answer?.code, ResponseCode.SUCCESS)
-  assert.deepEqual([answer?.ext.masterBrokerId, answer?.ext.masterEpoch], ['2', '2'])
+  const response = broker.answerTo(opaque)
+  assert.equal(response?.code, ResponseCode.SUCCESS)
+  assert.deepEqual([response?.ext.masterBrokerId, response?.ext.masterEpoch], ['2', '2'])
 })
 
 test('a transfer that fails is answered with the reason, and a second one at the same time is refused', (t) => {
@@ -40,9 +40,9 @@ test('a transfer that fails is answered with the reason, and a second one at the
   assert.equal(second?.code, ResponseCode.CONTROLLER_ELECT_MASTER_FAILED)
   broker.port.endTransfer(false, 'n1 is not connected')
   broker.run()
-  const answer = broker.answerTo(opaque)
-  assert.equal(answer?.code, ResponseCode.CONTROLLER_ELECT_MASTER_FAILED)
-  assert.match(answer?.remark ?? '', /not handed over: n1 is not connected/)
+  const response = broker.answerTo(opaque)
+  assert.equal(response?.code, ResponseCode.CONTROLLER_ELECT_MASTER_FAILED)
+  assert.match(response?.remark ?? '', /not handed over: n1 is not connected/)
 })
 
 test('it is a failure if another node becomes leader, or none', (t) => {
@@ -65,15 +65,15 @@ test('the node that leads already is a success; followers and other groups refus
     assert.equal(broker.request({ code: ELECT, ext: { brokerId } })?.code, ResponseCode.SUCCESS)
   }
   for (const ext of [{ brokerName: 'other' }, { clusterName: 'other' }]) {
-    const answer = broker.request({ code: ELECT, ext: { ...ext, brokerId: '2' } })
-    assert.equal(answer?.code, ResponseCode.CONTROLLER_BROKER_METADATA_NOT_EXIST)
+    const response = broker.request({ code: ELECT, ext: { ...ext, brokerId: '2' } })
+    assert.equal(response?.code, ResponseCode.CONTROLLER_BROKER_METADATA_NOT_EXIST)
   }
   assert.equal(broker.request({ code: METADATA })?.ext.isLeader, 'true')
   follow(broker, 'n1')
   for (const code of [ELECT, METADATA]) {
-    const answer = broker.request({ code, ext: { brokerId: '2' } })
-    assert.equal(answer?.code, ResponseCode.CONTROLLER_NOT_LEADER)
-    assert.match(answer?.remark ?? '', /n1/)
+    const response = broker.request({ code, ext: { brokerId: '2' } })
+    assert.equal(response?.code, ResponseCode.CONTROLLER_NOT_LEADER)
+    assert.match(response?.remark ?? '', /n1/)
   }
   assert.deepEqual(broker.port.transfers, [])
 })

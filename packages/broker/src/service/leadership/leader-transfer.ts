@@ -9,7 +9,7 @@ import type { RoleName } from '../../shared/core-port-api.ts'
 import { ownAddress } from '../../shared/own-host.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext, Handler } from '../context/context.ts'
-import { type Answer, type BrokerRequest, RequestError, type Ticket } from '../context/request.ts'
+import { type BrokerRequest, RequestError, type Response, type Ticket } from '../context/request.ts'
 import { whoLeads } from '../context/role.ts'
 
 /** The core thread gives up far earlier. */
@@ -61,17 +61,17 @@ export class LeaderTransfer implements BrokerService {
       return
     }
     this.#transfer = undefined
-    this.#context.answer(transfer.ticket, electedAnswer(leader, term))
+    this.#context.answer(transfer.ticket, electedResponse(leader, term))
   }
 
-  #elect(request: BrokerRequest): Answer | undefined {
+  #elect(request: BrokerRequest): Response | undefined {
     this.#checkGroup(request)
     this.#requireLeader()
     const { port, clock, role } = this.#context
     const wanted = Number(extLong(request.ext, 'brokerId', ANY_BROKER))
     const brokerId = wanted < 0 ? ANY_BROKER : wanted
     const leader = followerBrokerId(role.leaderId)
-    if (brokerId === 0 || brokerId === leader) return electedAnswer(leader, role.term)
+    if (brokerId === 0 || brokerId === leader) return electedResponse(leader, role.term)
     if (this.#transfer !== undefined) throw notHandedOver('another transfer is under way')
     const deadlineMs = clock.monotonicMs() + LIMIT_MS
     this.#transfer = { ticket: request.ticket, brokerId, deadlineMs }
@@ -79,7 +79,7 @@ export class LeaderTransfer implements BrokerService {
     return undefined
   }
 
-  #metadata(): Answer {
+  #metadata(): Response {
     this.#requireLeader()
     const { settings, role } = this.#context
     const ext = {
@@ -120,7 +120,7 @@ export class LeaderTransfer implements BrokerService {
 }
 
 /** Who leads, as a controller of RocketMQ answers; the epoch is the Raft term. */
-function electedAnswer(brokerId: number, term: number): Answer {
+function electedResponse(brokerId: number, term: number): Response {
   const ext = {
     masterBrokerId: String(brokerId),
     masterEpoch: String(term),

@@ -28,8 +28,8 @@ function settle(broker: TestBroker, ext: Record<string, string>): number | undef
 /** Who hears of the group's members; undefined: they keep their queues. */
 function members(broker: TestBroker, consumerGroup = 'G'): string[] | undefined {
   const code = RequestCode.GET_CONSUMER_LIST_BY_GROUP
-  const answer = broker.request({ code, ext: { consumerGroup } })
-  return answer?.code === 0 ? JSON.parse(String(answer.body)).consumerIdList : undefined
+  const response = broker.request({ code, ext: { consumerGroup } })
+  return response?.code === 0 ? JSON.parse(String(response.body)).consumerIdList : undefined
 }
 
 /** Connections that were told to share their queues anew since the last call. */

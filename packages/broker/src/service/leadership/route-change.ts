@@ -10,15 +10,15 @@ import { LedgerError } from '@ringledger/base'
 import { extLong, RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Handler, Needs } from '../context/context.ts'
-import type { Answer, BrokerRequest } from '../context/request.ts'
-import type { RelayTarget } from './relay-target.ts'
+import type { BrokerRequest, Response } from '../context/request.ts'
+import type { ForwardingTarget } from './forwarding-target.ts'
 
 const MAX_MS = 600_000
 
 export class RouteChange implements BrokerService {
   readonly runsOn = 'every node'
-  readonly #context: Needs<'clock' | 'memberNotifier'>
-  readonly #relayTarget: Pick<RelayTarget, 'setHelper'>
+  readonly #context: Needs<'clock' | 'rebalanceNotifier'>
+  readonly #relayTarget: Pick<ForwardingTarget, 'setHelper'>
   /** An old group, while this one is new to clients. */
   #helper = ''
   #sendsUntilMs = Number.POSITIVE_INFINITY
@@ -29,8 +29,8 @@ export class RouteChange implements BrokerService {
   ])
 
   constructor(
-    context: Needs<'clock' | 'memberNotifier'>,
-    relayTarget: Pick<RelayTarget, 'setHelper'>,
+    context: Needs<'clock' | 'rebalanceNotifier'>,
+    relayTarget: Pick<ForwardingTarget, 'setHelper'>,
   ) {
     this.#context = context
     this.#relayTarget = relayTarget
@@ -53,7 +53,7 @@ export class RouteChange implements BrokerService {
   }
 
   /** `forMs`: until all clients know. `helper`: the address of an old group's leader. */
-  #begin({ ext }: BrokerRequest): Answer {
+  #begin({ ext }: BrokerRequest): Response {
     const forMs = Number(extLong(ext, 'forMs', 0))
     const { helper = '' } = ext
     if (!(forMs >= 0 && forMs <= MAX_MS)) {
@@ -63,7 +63,7 @@ export class RouteChange implements BrokerService {
       throw new LedgerError('BAD_REQUEST', 'helper must be host:port')
     }
     const nowMs = this.#context.clock.monotonicMs()
-    this.#context.memberNotifier.keepShares(nowMs + forMs)
+    this.#context.rebalanceNotifier.keepShares(nowMs + forMs)
     if (helper !== '') {
       this.#helper = helper
       this.#sendsUntilMs = nowMs + forMs

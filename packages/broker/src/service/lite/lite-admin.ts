@@ -4,11 +4,11 @@
  * look at once for messages that a group has not got (200079).
  */
 import { extInt, jsonBody, RequestCode, ResponseCode, requireExt } from '@ringledger/protocol'
-import { authorize, groupNeed, topicNeed } from '../context/authorize.ts'
+import { authorize, consumerGroupNeed, topicNeed } from '../context/authorize.ts'
 import type { BrokerContext, Handler } from '../context/context.ts'
 import { RequestError, SUCCESS } from '../context/request.ts'
 import type { QueueView } from '../context/store-view.ts'
-import { checkLiteGroup, invalid } from '../pop/popped-lite.ts'
+import { checkLiteConsumerGroup, invalid } from '../pop/acknowledgements.ts'
 import { topicMissing } from '../pull/pull-request.ts'
 import { storeTimeAt } from '../stats/store-time.ts'
 import {
@@ -108,10 +108,10 @@ const handleClient: Handler = (request, context) => {
   const { ext } = request
   const parentTopic = requireParent(requireExt(ext, 'parentTopic'), context)
   const group = requireExt(ext, 'group')
-  checkLiteGroup(group, parentTopic, context)
+  checkLiteConsumerGroup(group, parentTopic, context)
   const clientId = requireExt(ext, 'clientId')
   const client = context.liteClients.get(clientId)
-  if (client !== undefined) authorize(request, groupNeed(client.group, ['Get']), context)
+  if (client !== undefined) authorize(request, consumerGroupNeed(client.group, ['Get']), context)
   const most = Math.min(extInt(ext, 'maxCount', MAX_RETURNED), MAX_RETURNED)
   const { clock } = context
   const heardAtMs =

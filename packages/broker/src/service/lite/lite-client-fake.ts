@@ -71,11 +71,11 @@ export interface Got {
 }
 
 /** Finds the offsets of the messages as RocketMQ's client does. */
-export function got(answer: Response): Got[] {
-  if (answer?.code !== 0) return []
-  const { popTime, invisibleTime, reviveQid, orderCountInfo = '' } = answer.ext ?? {}
+export function got(response: Response): Got[] {
+  if (response?.code !== 0) return []
+  const { popTime, invisibleTime, reviveQid, orderCountInfo = '' } = response.ext ?? {}
   const counts = orderCountInfo.split(';')
-  const body = Buffer.from(answer.body ?? '')
+  const body = Buffer.from(response.body ?? '')
   const found: Got[] = []
   for (let at = 0; at < body.length; at += body.readInt32BE(at)) {
     const message = decodeMessage(body, at)
@@ -103,7 +103,7 @@ export function ack(broker: TestBroker, { receipt }: Got): number | undefined {
 /** The body of the answer, of any form. */
 // biome-ignore lint/suspicious/noExplicitAny: tests look at what they expect
 export function ask(broker: TestBroker, code: number, ext: Fields): any {
-  const answer = broker.request({ code, ext })
-  assert.equal(answer?.code, 0, answer?.remark ?? 'no answer')
-  return JSON.parse(String(answer?.body))
+  const response = broker.request({ code, ext })
+  assert.equal(response?.code, 0, response?.remark ?? 'no answer')
+  return JSON.parse(String(response?.body))
 }

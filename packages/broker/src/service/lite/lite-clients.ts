@@ -7,8 +7,8 @@ import type { Clock } from '@ringledger/base'
 import type { StateRecord } from '../../state/records.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { StoreView } from '../context/store-view.ts'
-import { type HeldRequest, HeldRequests } from '../pull/held-requests.ts'
-import type { WatchedQueue } from '../pull/hold.ts'
+import { type LongPoll, LongPolls } from '../pull/long-polls.ts'
+import type { WatchedQueue } from '../pull/pull-long-polls.ts'
 import { namesIn } from '../topics/lite-names.ts'
 
 /** RocketMQ's `maxLiteSubscriptionCount`. */
@@ -20,7 +20,7 @@ const MAX_HELD = 50_000
 const SILENCE_MS = 180_000
 const CHECK_MS = 30_000
 
-export interface HeldLitePop extends HeldRequest {
+export interface LitePopLongPoll extends LongPoll {
   /** That of the `LiteClient` whose messages it wants. */
   readonly clientId: string
   readonly connectionId: number
@@ -54,24 +54,24 @@ interface Subscribed {
   readonly clients: Set<LiteClient>
 }
 
-export interface LiteClientsParts {
+export interface LiteClientsDependencies {
   readonly store: Pick<StoreView, 'queues' | 'state'>
   readonly clock: Clock
 }
 
 export class LiteClients implements BrokerService {
   readonly runsOn = 'every node'
-  readonly #parts: LiteClientsParts
+  readonly #parts: LiteClientsDependencies
   readonly #clients = new Map<string, LiteClient>()
   readonly #queues = new Map<string, Subscribed>()
-  readonly #pops = new Map<string, Set<HeldLitePop>>()
-  readonly #held = new HeldRequests<HeldLitePop>((pop) => this.#forget(pop))
+  readonly #pops = new Map<string, Set<LitePopLongPoll>>()
+  readonly #held = new LongPolls<LitePopLongPoll>((pop) => this.#forget(pop))
   readonly #wholeGroups = new Set<LiteClient>()
   #changed = new Set<LiteClient>()
   #subscriptionCount = 0
   #checkAtMs = Number.POSITIVE_INFINITY
 
-  constructor(parts: LiteClientsParts) {
+  constructor(parts: LiteClientsDependencies) {
     this.#parts = parts
   }
 
@@ -214,7 +214,7 @@ export class LiteClients implements BrokerService {
   }
 
   /** False: too many wait already. */
-  hold(pop: HeldLitePop): boolean {
+  hold(pop: LitePopLongPoll): boolean {
     if (this.#held.size >= MAX_HELD) return false
     this.#held.add(pop)
     const pops = this.#pops.get(pop.clientId)
@@ -328,7 +328,7 @@ export class LiteClients implements BrokerService {
     }
   }
 
-  #forget(pop: HeldLitePop): void {
+  #forget(pop: LitePopLongPoll): void {
     const pops = this.#pops.get(pop.clientId)
     if (pops?.delete(pop) && pops.size === 0) this.#pops.delete(pop.clientId)
   }

@@ -8,14 +8,13 @@ import { ResponseCode } from '@ringledger/protocol'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import { defaultTopicConfig } from '../../state/configs.ts'
 import type { BrokerContext } from '../context/context.ts'
-import { answerLater, failureAnswer } from '../context/failures.ts'
-import type { Answer, Ticket } from '../context/request.ts'
+import { failureResponse, respondLater } from '../context/failures.ts'
+import type { Response, Ticket } from '../context/request.ts'
 import { type Subscription, tagSubscription } from '../groups/subscription.ts'
 import { appendFailure } from '../messages/put-message.ts'
 import type { OrderedQueues } from '../pop/ordered-queues.ts'
-import type { Popped } from '../pop/pop-answer.ts'
 import type { PopRequest } from '../pop/pop-request.ts'
-import { type FoundQueue, PopScan } from '../pop/pop-scan.ts'
+import { type Popped, PopScan, type ScannedQueue } from '../pop/pop-scan.ts'
 import { ORDERED_QUEUE_ID } from '../pop/receipt.ts'
 import { takesWholeParent } from '../topics/lite-names.ts'
 import type { LiteClient } from './lite-clients.ts'
@@ -23,7 +22,7 @@ import type { LitePop, LitePopParameters } from './lite-requests.ts'
 
 const EVERYTHING = tagSubscription('', '*', 0) as Subscription
 
-interface Given extends FoundQueue {
+interface Given extends ScannedQueue {
   /** How often each message was popped before. */
   readonly counts: readonly number[]
 }
@@ -64,8 +63,8 @@ export class LiteDelivery {
     return client
   }
 
-  #find(pop: LitePop, client: LiteClient): FoundQueue[] {
-    const found: FoundQueue[] = []
+  #find(pop: LitePop, client: LiteClient): ScannedQueue[] {
+    const found: ScannedQueue[] = []
     const unread: string[] = []
     let left = pop.maxMessages
     let leftBytes = this.#context.settings.maxTransferBytesOnMessageInMemory
@@ -88,7 +87,7 @@ export class LiteDelivery {
     return found
   }
 
-  #give(pop: LitePop, client: LiteClient, found: readonly FoundQueue[], ticket: Ticket): void {
+  #give(pop: LitePop, client: LiteClient, found: readonly ScannedQueue[], ticket: Ticket): void {
     const { clock, deferred } = this.#context
     const sizeBytes = found.reduce((sum, { bytes }) => sum + bytes.length, 0)
     if (!deferred.reserve(sizeBytes)) {
@@ -113,15 +112,15 @@ export class LiteDelivery {
         waiting -= 1
         if (waiting > 0) return
         deferred.release(sizeBytes)
-        if (given.length > 0) this.#answer(pop, popTimeMs, given)
-        else this.#context.answer(ticket, failureAnswer(this.#context, appendFailure(failure)))
+        if (given.length > 0) this.#response(pop, popTimeMs, given)
+        else this.#context.answer(ticket, failureResponse(this.#context, appendFailure(failure)))
         this.#scan.release(found)
       }
       this.#ordered.take(asOrdered(pop, queue.topic, pop.maxMessages), queue, popTimeMs, onWritten)
     }
   }
 
-  #answer(pop: LitePop, popTimeMs: number, given: readonly Given[]): void {
+  #response(pop: LitePop, popTimeMs: number, given: readonly Given[]): void {
     const { stats } = this.#context
     const { parent, group } = pop
     pop.onPopped({ popTimeMs, reviveQueueId: ORDERED_QUEUE_ID, restCount: 0, queues: given })
@@ -150,7 +149,7 @@ export class LiteDelivery {
   }
 
   #resume(pop: LitePop, ticket: Ticket): void {
-    answerLater(this.#context, ticket, () => {
+    respondLater(this.#context, ticket, () => {
       if (!this.#context.role.serving) throw appendFailure('NOT_LEADER')
       this.pop(pop, ticket)
     })
@@ -182,7 +181,7 @@ function asOrdered(pop: LitePop, queueName: string, maxMessages: number): PopReq
 }
 
 /** The client finds the offset of each message in its properties. */
-export function litePopAnswer(pop: LitePopParameters, { popTimeMs, queues }: Popped): Answer {
+export function litePopResponse(pop: LitePopParameters, { popTimeMs, queues }: Popped): Response {
   const orderCountInfo = queues.flatMap(({ counts = [] }) => counts).join(';')
   return {
     code: ResponseCode.SUCCESS,

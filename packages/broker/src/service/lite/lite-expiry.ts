@@ -3,7 +3,7 @@
  * (`lite.topic.expiration`, in minutes), with the places of all groups in them. Looks at a few at a
  * time, because each look may read the disk.
  */
-import { orWhenDamaged } from '../../store/log/log-files.ts'
+import { orWhenCorrupt } from '../../store/log/log-files.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'
@@ -73,11 +73,11 @@ export class LiteExpiry implements BrokerService {
     if (queue === undefined || keptMs === undefined || lightQueues.awaitsMessage(queueName)) return
     if (clock.wallMs() - this.#idleSinceMs(queue) < keptMs) return
     // One that cannot be deleted now is found again at the next check.
-    const refusal = changes.propose({ kind: 'deleteTopic', topic: queueName }, (failure) => {
+    const rejection = changes.propose({ kind: 'deleteTopic', topic: queueName }, (failure) => {
       this.#deleting -= 1
       if (failure === undefined) log(`${queueName} got no message for long and was deleted`)
     })
-    if (refusal === undefined) this.#deleting += 1
+    if (rejection === undefined) this.#deleting += 1
   }
 
   /**
@@ -95,6 +95,6 @@ export class LiteExpiry implements BrokerService {
   #logBeginsMs(): number {
     const { reader, logFirstPosition } = this.#context.store
     const first = reader.messageOffsetAt(logFirstPosition)
-    return orWhenDamaged(-1, () => reader.storeTimestampAt(first, reader.sizeAt(first)))
+    return orWhenCorrupt(-1, () => reader.storeTimestampAt(first, reader.sizeAt(first)))
   }
 }

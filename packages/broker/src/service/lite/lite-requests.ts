@@ -1,10 +1,10 @@
 /** The header of a pop of lite topics (200070), and what is checked before anything is read. */
 import { extInt, extLong, isReadable, ResponseCode, requireExt } from '@ringledger/protocol'
-import { authorize, groupNeed, type RequestOrigin } from '../context/authorize.ts'
+import { authorize, consumerGroupNeed, type RequestOrigin } from '../context/authorize.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { type BrokerRequest, RequestError } from '../context/request.ts'
 import { appendFailure } from '../messages/put-message.ts'
-import type { OnPopped } from '../pop/pop-answer.ts'
+import { checkLiteConsumerGroup, invalid } from '../pop/acknowledgements.ts'
 import {
   checkId,
   checkInvisibleTime,
@@ -12,7 +12,7 @@ import {
   type PopRequest,
   waitOf,
 } from '../pop/pop-request.ts'
-import { checkLiteGroup, invalid } from '../pop/popped-lite.ts'
+import type { OnPopped } from '../pop/pop-scan.ts'
 import { topicMissing } from '../pull/pull-request.ts'
 import { isLiteParent } from '../topics/lite-names.ts'
 
@@ -50,7 +50,7 @@ export function checkLitePop(
 ): void {
   if (!context.role.serving) throw appendFailure('NOT_LEADER')
   checkLiteParent(parent, context)
-  checkLiteGroup(group, parent, context)
+  checkLiteConsumerGroup(group, parent, context)
   authorizeClientId(origin, checkId('clientId', clientId), context)
 }
 
@@ -64,7 +64,7 @@ export function authorizeClientId(
   context: BrokerContext,
 ): void {
   const client = context.liteClients.get(clientId)
-  if (client !== undefined) authorize(request, groupNeed(client.group, ['Sub']), context)
+  if (client !== undefined) authorize(request, consumerGroupNeed(client.group, ['Sub']), context)
 }
 
 export function checkLiteParent(name: string, { settings, topics }: BrokerContext): void {

@@ -6,16 +6,16 @@ import type { ErrorCode } from '@ringledger/base'
 import { RequestCode } from '@ringledger/protocol'
 import type { RequestOrigin } from '../context/authorize.ts'
 import type { BrokerService } from '../context/broker-service.ts'
-import { requireServing } from '../context/change-answers.ts'
+import { requireServing } from '../context/change-responses.ts'
 import type { BrokerContext, Handler } from '../context/context.ts'
-import { changeError, failureAnswer } from '../context/failures.ts'
+import { changeError, failureResponse } from '../context/failures.ts'
 import { type BrokerRequest, SUCCESS, type Ticket } from '../context/request.ts'
-import { LaterRequests } from '../messages/later-requests.ts'
+import { DeferredRequests } from '../messages/deferred-requests.ts'
 import { appendFailure } from '../messages/put-message.ts'
-import type { OnPopped } from '../pop/pop-answer.ts'
+import type { OnPopped } from '../pop/pop-scan.ts'
 import type { PopService } from '../pop/pop-service.ts'
 import { LITE_ADMIN_HANDLERS } from './lite-admin.ts'
-import { LiteDelivery, litePopAnswer } from './lite-delivery.ts'
+import { LiteDelivery, litePopResponse } from './lite-delivery.ts'
 import {
   authorizeClientId,
   checkLitePop,
@@ -28,7 +28,7 @@ import { applyChange, readChanges, type SubscriptionChange } from './lite-subscr
 interface Leading {
   readonly delivery: LiteDelivery
   readonly log: LiteSubscriptionLog
-  readonly waiting: LaterRequests
+  readonly waiting: DeferredRequests
 }
 
 export class LiteService implements BrokerService {
@@ -53,7 +53,7 @@ export class LiteService implements BrokerService {
     this.#leading = {
       delivery: new LiteDelivery(context, this.#pop.orderedQueues),
       log: new LiteSubscriptionLog(context),
-      waiting: new LaterRequests(context),
+      waiting: new DeferredRequests(context),
     }
   }
 
@@ -93,7 +93,7 @@ export class LiteService implements BrokerService {
     const { ticket } = request
     const wanted = readLitePop(request, this.#context)
     this.pop(wanted, request, (popped) =>
-      this.#context.answer(ticket, litePopAnswer(wanted, popped)),
+      this.#context.answer(ticket, litePopResponse(wanted, popped)),
     )
   }
 
@@ -128,14 +128,14 @@ export class LiteService implements BrokerService {
       failure ??= failed
       waiting -= 1
       if (waiting > 0) return
-      answer(ticket, failure === undefined ? SUCCESS : failureAnswer(this.#context, failure))
+      answer(ticket, failure === undefined ? SUCCESS : failureResponse(this.#context, failure))
     }
     for (const { queueName, group, offset } of moves) {
       waiting += 1
-      const refusal = offsets.reset(queueName, group, [[0, offset]], (outcome) =>
+      const rejection = offsets.reset(queueName, group, [[0, offset]], (outcome) =>
         onDone(outcome && changeError(outcome)),
       )
-      if (refusal !== undefined) onDone(changeError(refusal))
+      if (rejection !== undefined) onDone(changeError(rejection))
     }
     const changed = new Set(liteClients.takeChanged())
     for (const { clientId } of changes) {

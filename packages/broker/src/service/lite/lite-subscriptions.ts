@@ -17,8 +17,8 @@ import {
 } from '@ringledger/protocol'
 import type { BrokerContext } from '../context/context.ts'
 import { type BrokerRequest, bodyObject, RequestError } from '../context/request.ts'
+import { checkLiteConsumerGroup, invalid } from '../pop/acknowledgements.ts'
 import { checkId } from '../pop/pop-request.ts'
-import { checkLiteGroup, invalid } from '../pop/popped-lite.ts'
 import { isLiteName, liteQueueOf, namesIn, takesWholeParent } from '../topics/lite-names.ts'
 import { type LiteClient, MAX_CLIENTS } from './lite-clients.ts'
 import { checkLiteParent } from './lite-requests.ts'
@@ -101,7 +101,7 @@ export function applyChange(
     return []
   }
   checkLiteParent(parent, context)
-  checkLiteGroup(group, parent, context)
+  checkLiteConsumerGroup(group, parent, context)
   if (liteClients.clientCount >= MAX_CLIENTS && liteClients.get(clientId) === undefined) {
     throw new RequestError(
       ResponseCode.LITE_SUBSCRIPTION_QUOTA_EXCEEDED,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { defaultTopicConfig } from '../../state/configs.ts'
 import type { TestBroker } from '../broker-agent-fake.ts'
-import { encodeReviveRecord, reviveTopicOf } from '../pop/revive-records.ts'
+import { encodeReviveRecord, reviveTopicOf } from '../pop/revive-queue.ts'
 import {
   ack,
   ask,
@@ -190,8 +190,8 @@ test('a group with lite.sub.wildcard gets all lite topics, each message once', (
   )
   broker.run()
   send(broker, 'new', 'n0')
-  const answers = () => waiting.map((opaque) => texts(got(broker.answerTo(opaque))))
-  assert.deepEqual(answers().flat(), ['n0'])
+  const responses = () => waiting.map((opaque) => texts(got(broker.answerTo(opaque))))
+  assert.deepEqual(responses().flat(), ['n0'])
   const topic = ask(broker, 200_076, { parentTopic: 'P', liteTopic: 'new' })
   assert.deepEqual(topic.subscriber, [{ clientId: '*', group: 'G' }])
   const named = { parentTopic: 'P', group: 'G', clientId: 'c1', maxCount: '10' }
@@ -315,7 +315,7 @@ test('administrators see lite topics, their groups and clients', (t) => {
 
 test('requests that fit nothing are refused with their reason', (t) => {
   const broker = leader(t, { settings: { maxLmqConsumeQueueNum: 1 } })
-  const refusals: [ReturnType<typeof send>, number, RegExp][] = [
+  const rejections: [ReturnType<typeof send>, number, RegExp][] = [
     [send(broker, '', 'x'), 13, /names its lite topic/],
     [send(broker, 'a/b', 'x'), 13, /only letters, digits/],
     [subscribe(broker, 'c1', ['a', 'b']), 2017, /maxLmqConsumeQueueNum/],
@@ -325,9 +325,9 @@ test('requests that fit nothing are refused with their reason', (t) => {
     [updateGroup(broker, { 'lite.sub.client.max.event.cnt': '9' }), INVALID_PARAMETER, /from 10/],
     [broker.request(popRequest('c1', { maxMsgNum: '33' })), INVALID_PARAMETER, /greater than 32/],
   ]
-  for (const [answer, code, reason] of refusals) {
-    assert.equal(answer?.code, code, answer?.remark)
-    assert.match(answer?.remark ?? '', reason)
+  for (const [response, code, reason] of rejections) {
+    assert.equal(response?.code, code, response?.remark)
+    assert.match(response?.remark ?? '', reason)
   }
 })
 
@@ -373,8 +373,8 @@ test('clients without subscriptions are limited, too', (t) => {
     return broker.request({ code: 200_071, body: JSON.stringify({ subscriptionSet }) })
   }
   for (let first = 0; first < 100_000; first += 10_000) assert.equal(hear(first, 10_000)?.code, 0)
-  const refused = hear(100_000, 1)
-  assert.match(refused?.remark ?? '', /100000 clients subscribe to lite topics here/)
+  const rejected = hear(100_000, 1)
+  assert.match(rejected?.remark ?? '', /100000 clients subscribe to lite topics here/)
   assert.equal(hear(5, 1)?.code, 0, 'those that are known go on')
 })
 

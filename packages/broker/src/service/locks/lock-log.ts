@@ -8,8 +8,7 @@ import type { ErrorCode } from '@ringledger/base'
 import { asJsonObject, decodeMessage, PropertyName } from '@ringledger/protocol'
 import type { BrokerContext } from '../context/context.ts'
 import { LOCK_EXPIRY_MS, type LockedQueue } from '../groups/locks.ts'
-import { ReviveQueue } from '../pop/revive-queue.ts'
-import { encodeReviveRecord, reviveTopicOf } from '../pop/revive-records.ts'
+import { encodeReviveRecord, ReviveQueue, reviveTopicOf } from '../pop/revive-queue.ts'
 
 /** Queue 0 has the checkpoints of POP, queue 1 the subscriptions to lite topics. */
 const QUEUE_ID = 2

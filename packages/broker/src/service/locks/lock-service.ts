@@ -15,10 +15,10 @@ import {
 } from '@ringledger/protocol'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext, Handler } from '../context/context.ts'
-import { failureAnswer } from '../context/failures.ts'
+import { failureResponse } from '../context/failures.ts'
 import { type BrokerRequest, bodyObject, SUCCESS, type Ticket } from '../context/request.ts'
 import type { QueueName } from '../groups/locks.ts'
-import { LaterRequests } from '../messages/later-requests.ts'
+import { DeferredRequests } from '../messages/deferred-requests.ts'
 import { appendFailure } from '../messages/put-message.ts'
 import { topicToRead } from '../topics/light-topics.ts'
 import { LockLog } from './lock-log.ts'
@@ -42,12 +42,12 @@ export class LockService implements BrokerService {
   ])
   readonly #context: BrokerContext
   readonly #log: LockLog
-  readonly #later: LaterRequests
+  readonly #later: DeferredRequests
 
   constructor(context: BrokerContext) {
     this.#context = context
     this.#log = new LockLog(context)
-    this.#later = new LaterRequests(context)
+    this.#later = new DeferredRequests(context)
   }
 
   get nextMs(): number {
@@ -105,7 +105,7 @@ export class LockService implements BrokerService {
   }
 
   #reject(ticket: Ticket, failure: ErrorCode): void {
-    this.#context.answer(ticket, failureAnswer(this.#context, appendFailure(failure)))
+    this.#context.answer(ticket, failureResponse(this.#context, appendFailure(failure)))
   }
 }
 

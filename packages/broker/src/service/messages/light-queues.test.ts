@@ -154,9 +154,9 @@ test('a delayed message and a timer message are in light queues once they are de
 test('there are never more light queues than allowed, and none is a topic to send to', (t) => {
   const broker = leader(t, { ...ON, maxLmqConsumeQueueNum: 2 })
   send(broker, 'm0', { [NAMES]: '%LMQ%a,%LMQ%b' })
-  const refused = send(broker, 'm1', { [NAMES]: '%LMQ%c' })
-  assert.equal(refused?.code, 1)
-  assert.match(refused?.remark ?? '', /LMQ_CONSUME_QUEUE_NUM_EXCEEDED/)
+  const rejected = send(broker, 'm1', { [NAMES]: '%LMQ%c' })
+  assert.equal(rejected?.code, 1)
+  assert.match(rejected?.remark ?? '', /LMQ_CONSUME_QUEUE_NUM_EXCEEDED/)
   assert.equal(send(broker, 'm2', { [NAMES]: '%LMQ%a' })?.code, 0)
   assert.equal(send(broker, 'm3', {}, '%LMQ%a')?.code, 16)
   assert.deepEqual(
@@ -183,10 +183,10 @@ test('a pull waits for the first message of a light queue', (t) => {
   broker.run()
   assert.equal(broker.answerTo(opaque), undefined)
   send(broker, 'm0', { [NAMES]: '%LMQ%new' })
-  const answer = broker.answerTo(opaque)
-  assert.equal(answer?.code, 0)
-  assert.equal(answer?.ext.nextBeginOffset, '1')
-  assert.equal(decodeMessage(answer?.body as Buffer, 0).body.toString(), 'm0')
+  const response = broker.answerTo(opaque)
+  assert.equal(response?.code, 0)
+  assert.equal(response?.ext.nextBeginOffset, '1')
+  assert.equal(decodeMessage(response?.body as Buffer, 0).body.toString(), 'm0')
 
   const offset = { consumerGroup: '%LMQ%g', topic: '%LMQ%new', queueId: '0' }
   const commit = broker.post({ code: 15, ext: { ...offset, commitOffset: '1' } })

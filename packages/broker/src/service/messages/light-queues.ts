@@ -42,13 +42,13 @@ interface Counter {
 }
 
 /** The places of one message, which are its own once it was handed to the log. */
-export interface LightPlaces {
+export interface LightOffsets {
   take(): void
   /** After `take`: what became of the message. */
   settle(isStored: boolean): void
 }
 
-export interface LightQueuesParts {
+export interface LightQueuesDependencies {
   readonly settings: NodeSettings
   readonly store: Pick<StoreView, 'appendedPosition' | 'dispatchedPosition' | 'queues'>
   readonly topics: Pick<Topics, 'get'>
@@ -57,14 +57,14 @@ export interface LightQueuesParts {
 export class LightQueues implements BrokerService {
   readonly runsOn = 'leader'
   readonly nextMs: number = Number.POSITIVE_INFINITY
-  readonly #parts: LightQueuesParts
+  readonly #parts: LightQueuesDependencies
   #counters = new Map<string, Counter>()
   /** Deleted queues that have a counter, with the end of the log at their deletion. */
   readonly #deleted = new Map<string, number>()
   /** All light queues there are; undefined: not counted yet. */
   #names: Set<string> | undefined
 
-  constructor(parts: LightQueuesParts) {
+  constructor(parts: LightQueuesDependencies) {
     this.#parts = parts
   }
 
@@ -158,7 +158,7 @@ export class LightQueues implements BrokerService {
    * Writes the message's offsets into its properties. It must be handed to the log before the next
    * call. Undefined when it is in no light queue.
    */
-  place(message: Dispatched): LightPlaces | undefined {
+  place(message: Dispatched): LightOffsets | undefined {
     const names = this.#wanted(message.topic, message.properties)
     if (names.length === 0) return undefined
     const counters = names.map((name) => (this.admits(name) ? this.#counterOf(name) : undefined))
@@ -201,7 +201,7 @@ export class LightQueues implements BrokerService {
   }
 }
 
-function placesIn(counters: ReadonlySet<Counter>): LightPlaces {
+function placesIn(counters: ReadonlySet<Counter>): LightOffsets {
   const offsets = Array.from(counters, ({ next }) => next)
   return {
     take() {

@@ -1,19 +1,19 @@
-/** How `SentOnce` finds messages that were sent before. */
+/** How `Deduplicator` finds messages that were sent before. */
 import { decodeMessage, PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
-import { orWhenDamaged } from '../../store/log/log-files.ts'
+import { orWhenCorrupt } from '../../store/log/log-files.ts'
 import type { StoreView } from '../context/store-view.ts'
+import type { DeduplicatorDependencies, MessageKey } from './deduplicator.ts'
 import { appendFailure } from './put-message.ts'
 import { messagesWithKey, readStoredMessage } from './read-message.ts'
-import type { MessageKey, SentOnceParts } from './sent-once.ts'
 
 /** Where a message waits until its time has come. */
 const WAITING_TOPICS: readonly string[] = [SystemTopic.SCHEDULE, SystemTopic.TIMER]
 
 export function sentMessages(
   store: StoreView,
-  onEarlierKnown: SentOnceParts['onEarlierKnown'],
-  log: SentOnceParts['log'],
-): SentOnceParts {
+  onEarlierKnown: DeduplicatorDependencies['onEarlierKnown'],
+  log: DeduplicatorDependencies['log'],
+): DeduplicatorDependencies {
   const context = { store }
   return {
     store,
@@ -32,7 +32,7 @@ export function sentMessages(
       return undefined
     },
     messageAt: (physicalOffset) => {
-      const bytes = orWhenDamaged(undefined, () => readStoredMessage(context, physicalOffset))
+      const bytes = orWhenCorrupt(undefined, () => readStoredMessage(context, physicalOffset))
       return bytes && decodeMessage(bytes, 0)
     },
     refusal: () => appendFailure('BUSY'),

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { SystemTopic } from '@ringledger/protocol'
-import { DamagedLogError } from '../../store/log/log-files.ts'
+import { CorruptLogError } from '../../store/log/log-files.ts'
 import { delivered, leader, send, stored, TIMER_TOPIC } from '../timers/timer-world-fake.ts'
 import {
   COMMIT,
@@ -17,11 +17,11 @@ import {
 } from '../transactions/transactions-fake.ts'
 
 /** The message at this offset cannot be read, until the function that comes back is called. */
-function damage(broker, physicalOffset) {
+function corruption(broker, physicalOffset) {
   const { reader } = broker.store
   const read = reader.read.bind(reader)
   reader.read = (offset, ...more) => {
-    if (offset === physicalOffset) throw new DamagedLogError({ read: () => 0 }, offset, 'bodyCrc')
+    if (offset === physicalOffset) throw new CorruptLogError({ read: () => 0 }, offset, 'bodyCrc')
     return read(offset, ...more)
   }
   return () => {
@@ -37,7 +37,7 @@ for (const [kind, topic, properties] of [
     const broker = leader(t)
     send(broker, 'damaged', properties)
     send(broker, 'next', properties)
-    const repair = damage(broker, stored(broker, topic, 0)[0]!.physicalOffset)
+    const repair = corruption(broker, stored(broker, topic, 0)[0]!.physicalOffset)
     broker.advance(5_000)
     assert.ok(!delivered(broker).includes('damaged'))
     repair()
@@ -67,7 +67,7 @@ test('on a node that is alone, a damaged message keeps neither others nor the lo
   ] as const) {
     send(broker, 'lost', properties)
     send(broker, 'next', properties)
-    const repair = damage(broker, stored(broker, topic, 0)[0]!.physicalOffset)
+    const repair = corruption(broker, stored(broker, topic, 0)[0]!.physicalOffset)
     broker.advance(5_000)
     repair()
   }
@@ -85,7 +85,7 @@ test('a timer message whose time cannot be read is not early', (t) => {
   assert.ok(queue.unitAt(0, unit))
   // An older release notes the hash of the tag instead of the time.
   queue.rewriteUnit(0, unit.physicalOffset, unit.sizeBytes, 65)
-  const repair = damage(broker, unit.physicalOffset)
+  const repair = corruption(broker, unit.physicalOffset)
   broker.follow(2)
   broker.lead(3)
   broker.advance(1_000)
@@ -100,7 +100,7 @@ test('no transaction ends before all earlier outcomes can be read', (t) => {
   const broker = transactionLeader(t)
   const half = sendHalf(broker, 'rolled back')!
   assert.equal(end(broker, half, ROLLBACK), 0)
-  const repair = damage(broker, messagesOf(broker, OP_TOPIC)[0]!.physicalOffset)
+  const repair = corruption(broker, messagesOf(broker, OP_TOPIC)[0]!.physicalOffset)
   broker.follow(2)
   broker.lead(3)
   assert.equal(end(broker, half, COMMIT), undefined)
@@ -115,11 +115,11 @@ test('no transaction ends before all earlier outcomes can be read', (t) => {
 /** The longest property with which the broker takes a message. */
 function longestProperty(isTaken: (pad: string) => boolean): string {
   let taken = 0
-  let refused = 2 ** 15
-  while (taken + 1 < refused) {
-    const middle = (taken + refused) >> 1
+  let rejected = 2 ** 15
+  while (taken + 1 < rejected) {
+    const middle = (taken + rejected) >> 1
     if (isTaken('x'.repeat(middle))) taken = middle
-    else refused = middle
+    else rejected = middle
   }
   return 'x'.repeat(taken)
 }

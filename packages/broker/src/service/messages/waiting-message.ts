@@ -5,7 +5,7 @@
  */
 import { decodeMessage, type StoredMessage } from '@ringledger/protocol'
 import { isAlone } from '../../settings/node-settings.ts'
-import { orWhenDamaged } from '../../store/log/log-files.ts'
+import { orWhenCorrupt } from '../../store/log/log-files.ts'
 import type { Needs } from '../context/context.ts'
 import { isOfQueue } from './read-message.ts'
 
@@ -28,7 +28,7 @@ export function readWaiting(
   if (physicalOffset < logFirstPosition) return 'gone'
   if (sizeBytes > 0 && sizeBytes <= MAX_MESSAGE_BYTES) {
     const bytes = Buffer.allocUnsafe(sizeBytes)
-    const isRead = orWhenDamaged(false, () => reader.read(physicalOffset, sizeBytes, bytes, 0))
+    const isRead = orWhenCorrupt(false, () => reader.read(physicalOffset, sizeBytes, bytes, 0))
     if (isRead && isOfQueue(bytes, 0, { topic, queueId }, queueOffset)) {
       return decodeMessage(bytes, 0)
     }

@@ -22,9 +22,9 @@ test('acknowledgements that come together share a record, and each client has it
     return broker.post({ ...ackRequest(one), connectionId: at < 2 ? 1 : 2 })
   })
   broker.run()
-  const answers = broker.frames()
+  const responses = broker.frames()
   assert.deepEqual(
-    answers.map(({ connectionId, command }) => [connectionId, command.opaque, command.code]),
+    responses.map(({ connectionId, command }) => [connectionId, command.opaque, command.code]),
     opaques.map((opaque, at) => [at < 2 ? 1 : 2, opaque, 0]),
   )
   assert.equal(recordCount(broker) - before, 1)

@@ -13,13 +13,13 @@ import {
   send,
 } from './pop-client-fake.ts'
 
-interface Answered {
+interface Responded {
   readonly answer: RemotingCommand
   readonly messages: Popped[]
   readonly bodies: string
 }
 
-function popInOrder(broker: TestBroker, more: Readonly<Record<string, string>> = {}): Answered {
+function popInOrder(broker: TestBroker, more: Readonly<Record<string, string>> = {}): Responded {
   const answer = broker.request(popRequest({ order: 'true', ...more }))
   assert.ok(answer)
   const messages = poppedIn(answer)
@@ -133,10 +133,10 @@ test('a queue opens: the pop that waits for it gets its messages, and not one fo
   const waiting = ['0', '1'].map((queueId) => broker.post(popRequest({ ...one, queueId })))
   broker.run()
   assert.equal(ack(broker, first), 0)
-  const answers = waiting.map((opaque) => broker.answerTo(opaque))
-  assert.equal(answers[0], undefined)
+  const responses = waiting.map((opaque) => broker.answerTo(opaque))
+  assert.equal(responses[0], undefined)
   assert.deepEqual(
-    poppedIn(answers[1]!).map(({ text }) => text),
+    poppedIn(responses[1]!).map(({ text }) => text),
     ['b'],
   )
 })

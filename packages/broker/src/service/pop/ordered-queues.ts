@@ -9,35 +9,34 @@ import type { AppendResult } from '../../shared/core-port-api.ts'
 import { DeadlineHeap } from '../../shared/deadline-heap.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { isLiteQueue } from '../topics/lite-names.ts'
-import { CheckPoint, type OrderState } from './check-point.ts'
-import type { CheckPointLog } from './check-point-log.ts'
-import type { PopQuota } from './pop-quota.ts'
+import { Checkpoint, type OrderState, type PopQuota } from './checkpoint.ts'
+import type { CheckpointLog } from './checkpoint-log.ts'
 import type { PopRequest } from './pop-request.ts'
-import type { FoundQueue, ScanPositions } from './pop-scan.ts'
+import type { ScannedQueue, ScanPositions } from './pop-scan.ts'
 import type { OnWritten } from './revive-queue.ts'
 
 export class OrderedQueues implements ScanPositions {
   readonly #context: BrokerContext
-  readonly #log: CheckPointLog
-  readonly #open = new Map<string, CheckPoint>()
-  readonly #closedUntil = new DeadlineHeap<CheckPoint>()
+  readonly #log: CheckpointLog
+  readonly #open = new Map<string, Checkpoint>()
+  readonly #closedUntil = new DeadlineHeap<Checkpoint>()
   /** Not in the log yet, and their clients have asked for them again. */
-  readonly #askedAgain = new Set<CheckPoint>()
+  readonly #askedAgain = new Set<Checkpoint>()
 
-  constructor(context: BrokerContext, log: CheckPointLog) {
+  constructor(context: BrokerContext, log: CheckpointLog) {
     this.#context = context
     this.#log = log
   }
 
   /** The newest of each queue from earlier leaders, whose last offsets may be missing. */
-  restore(checkPoints: readonly CheckPoint[]): void {
-    for (const checkPoint of checkPoints) {
-      const { topic, group, queueId } = checkPoint.queue
-      const nextOffset = nextOf(checkPoint)
+  restore(checkpoints: readonly Checkpoint[]): void {
+    for (const checkpoint of checkpoints) {
+      const { topic, group, queueId } = checkpoint.queue
+      const nextOffset = nextOf(checkpoint)
       if (this.next(topic, group, queueId) < nextOffset) {
         this.skipTo(topic, group, queueId, nextOffset)
       }
-      if (!checkPoint.isDone) this.#put(checkPoint)
+      if (!checkpoint.isDone) this.#put(checkpoint)
     }
   }
 
@@ -105,7 +104,7 @@ export class OrderedQueues implements ScanPositions {
   /** Closes the queue. Calls back also with how often each message was popped before. */
   take(
     pop: PopRequest,
-    { topic, queueId, offsets }: FoundQueue,
+    { topic, queueId, offsets }: ScannedQueue,
     popTimeMs: number,
     onWritten: (result: AppendResult, counts: readonly number[]) => void,
   ): void {
@@ -114,44 +113,44 @@ export class OrderedQueues implements ScanPositions {
     const last = this.#open.get(key)
     const counts = offsets.map((offset) => countOf(last, offset, attemptId))
     const messages = { topic, group, queueId, offsets, popTimeMs, invisibleMs }
-    const checkPoint = new CheckPoint(messages, this.#context.clock.monotonicMs())
-    const order = { attemptId, counts, visibleAtMs: offsets.map(() => checkPoint.deadlineMs) }
-    checkPoint.order = order
-    checkPoint.writtenOrder = order
-    this.#put(checkPoint)
+    const checkpoint = new Checkpoint(messages, this.#context.clock.monotonicMs())
+    const order = { attemptId, counts, visibleAtMs: offsets.map(() => checkpoint.deadlineMs) }
+    checkpoint.order = order
+    checkpoint.writtenOrder = order
+    this.#put(checkpoint)
     const onDone: OnWritten = (result) => {
-      const wasAskedAgain = this.#askedAgain.delete(checkPoint)
+      const wasAskedAgain = this.#askedAgain.delete(checkpoint)
       if (result.ok) last?.finish()
-      else if (this.#open.get(key) === checkPoint) {
+      else if (this.#open.get(key) === checkpoint) {
         this.#drop(key)
         if (last !== undefined) this.#put(last)
       } else last?.finish()
       onWritten(result, counts)
       // Others who wait have found the queue closed.
-      if (wasAskedAgain) this.#context.heldPops.wakeGroup(topic, group)
-      if (wasAskedAgain || !result.ok) this.#wake(checkPoint)
+      if (wasAskedAgain) this.#context.popLongPolls.wakeGroup(topic, group)
+      if (wasAskedAgain || !result.ok) this.#wake(checkpoint)
     }
-    if (!this.#log.write(checkPoint, { messages, doneMask: 0, order }, onDone)) {
+    if (!this.#log.write(checkpoint, { messages, doneMask: 0, order }, onDone)) {
       onDone({ ok: false, code: 'BUSY' })
     }
   }
 
   /** The check point that has this message; undefined when it was popped again since. */
-  find(topic: string, group: string, queueId: number, popTimeMs: number): CheckPoint | undefined {
+  find(topic: string, group: string, queueId: number, popTimeMs: number): Checkpoint | undefined {
     const open = this.#open.get(keyOf(topic, group, queueId))
     return open?.popTimeMs === popTimeMs ? open : undefined
   }
 
   /** A message of it is done, also in the log. */
-  onDone(checkPoint: CheckPoint): void {
-    const { topic, group, queueId } = checkPoint.queue
+  onDone(checkpoint: Checkpoint): void {
+    const { topic, group, queueId } = checkpoint.queue
     const key = keyOf(topic, group, queueId)
-    if (this.#open.get(key) !== checkPoint) return
-    this.skipTo(topic, group, queueId, nextOf(checkPoint))
-    if (checkPoint.isDone) {
+    if (this.#open.get(key) !== checkpoint) return
+    this.skipTo(topic, group, queueId, nextOf(checkpoint))
+    if (checkpoint.isDone) {
       this.#drop(key)
-      this.#wake(checkPoint)
-    } else this.#close(checkPoint)
+      this.#wake(checkpoint)
+    } else this.#close(checkpoint)
   }
 
   /**
@@ -159,106 +158,106 @@ export class OrderedQueues implements ScanPositions {
    * written.
    */
   keepClosed(
-    checkPoint: CheckPoint,
+    checkpoint: Checkpoint,
     offset: number,
     untilMs: number,
     onWritten: OnWritten,
   ): boolean {
-    const last = checkPoint.writtenOrder
-    const visibleAtMs = checkPoint.offsets.map((known, at) =>
+    const last = checkpoint.writtenOrder
+    const visibleAtMs = checkpoint.offsets.map((known, at) =>
       known === offset ? untilMs : (last?.visibleAtMs[at] ?? untilMs),
     )
-    return this.#rewrite(checkPoint, { visibleAtMs }, onWritten)
+    return this.#rewrite(checkpoint, { visibleAtMs }, onWritten)
   }
 
   /**
    * The client wants nothing from the queue until then, and has not tried what it got. False:
    * nothing was written.
    */
-  suspend(checkPoint: CheckPoint, untilMs: number, onWritten: OnWritten): boolean {
-    const visibleAtMs = checkPoint.offsets.map(() => untilMs)
-    return this.#rewrite(checkPoint, { visibleAtMs, isSuspended: true }, onWritten)
+  suspend(checkpoint: Checkpoint, untilMs: number, onWritten: OnWritten): boolean {
+    const visibleAtMs = checkpoint.offsets.map(() => untilMs)
+    return this.#rewrite(checkpoint, { visibleAtMs, isSuspended: true }, onWritten)
   }
 
   #rewrite(
-    checkPoint: CheckPoint,
+    checkpoint: Checkpoint,
     change: Pick<OrderState, 'visibleAtMs' | 'isSuspended'>,
     onWritten: OnWritten,
   ): boolean {
     // Several messages may get another time at once.
-    const { messages, id, doneMask, writtenOrder: last } = checkPoint
+    const { messages, id, doneMask, writtenOrder: last } = checkpoint
     const order: OrderState = {
       attemptId: last?.attemptId,
       counts: last?.counts ?? [],
       isSuspended: last?.isSuspended,
       ...change,
     }
-    const isAccepted = this.#log.write(checkPoint, { messages, id, doneMask, order }, (result) => {
+    const isAccepted = this.#log.write(checkpoint, { messages, id, doneMask, order }, (result) => {
       if (result.ok) {
-        checkPoint.order = order
+        checkpoint.order = order
         const key = keyOf(messages.topic, messages.group, messages.queueId)
-        if (this.#open.get(key) === checkPoint) this.#close(checkPoint)
+        if (this.#open.get(key) === checkpoint) this.#close(checkpoint)
       }
       onWritten(result)
     })
-    if (isAccepted) checkPoint.writtenOrder = order
+    if (isAccepted) checkpoint.writtenOrder = order
     return isAccepted
   }
 
   /** They are gone with their topic or group. */
-  forget(isGone: (checkPoint: CheckPoint) => boolean): void {
-    for (const [key, checkPoint] of this.#open) {
-      if (isGone(checkPoint)) this.#drop(key)
+  forget(isGone: (checkpoint: Checkpoint) => boolean): void {
+    for (const [key, checkpoint] of this.#open) {
+      if (isGone(checkpoint)) this.#drop(key)
     }
   }
 
-  #wake({ queue: { topic, group, queueId } }: CheckPoint): void {
-    const { heldPops, liteClients } = this.#context
+  #wake({ queue: { topic, group, queueId } }: Checkpoint): void {
+    const { popLongPolls, liteClients } = this.#context
     if (isLiteQueue(topic)) liteClients.wake(topic, group)
-    else heldPops.wakeOne(topic, group, queueId)
+    else popLongPolls.wakeOne(topic, group, queueId)
   }
 
-  #put(checkPoint: CheckPoint): void {
-    const { topic, group, queueId } = checkPoint.queue
+  #put(checkpoint: Checkpoint): void {
+    const { topic, group, queueId } = checkpoint.queue
     const key = keyOf(topic, group, queueId)
     const last = this.#open.get(key)
     if (last === undefined) this.quota.add(group)
     else this.#closedUntil.remove(last)
-    this.#open.set(key, checkPoint)
-    this.#close(checkPoint)
+    this.#open.set(key, checkpoint)
+    this.#close(checkpoint)
   }
 
   /** Until the last of its open messages may be popped again. */
-  #close(checkPoint: CheckPoint): void {
-    const { offsets, order } = checkPoint
+  #close(checkpoint: Checkpoint): void {
+    const { offsets, order } = checkpoint
     let untilMs = 0
     for (const [at, offset] of offsets.entries()) {
-      if (checkPoint.openBit(offset) === 0) continue
+      if (checkpoint.openBit(offset) === 0) continue
       untilMs = Math.max(untilMs, order?.visibleAtMs[at] ?? 0)
     }
-    this.#closedUntil.remove(checkPoint)
-    checkPoint.deadlineMs = untilMs
-    this.#closedUntil.add(checkPoint)
+    this.#closedUntil.remove(checkpoint)
+    checkpoint.deadlineMs = untilMs
+    this.#closedUntil.add(checkpoint)
   }
 
   #drop(key: string): void {
-    const checkPoint = this.#open.get(key)
-    if (checkPoint === undefined) return
+    const checkpoint = this.#open.get(key)
+    if (checkpoint === undefined) return
     this.#open.delete(key)
-    this.quota.remove(checkPoint.queue.group)
-    this.#closedUntil.remove(checkPoint)
-    checkPoint.finish()
+    this.quota.remove(checkpoint.queue.group)
+    this.#closedUntil.remove(checkpoint)
+    checkpoint.finish()
   }
 }
 
 /** The first message that is not acknowledged, or the one behind them. */
-function nextOf(checkPoint: CheckPoint): number {
-  const [firstOpen] = checkPoint.openOffsets()
-  return firstOpen ?? (checkPoint.offsets.at(-1) as number) + 1
+function nextOf(checkpoint: Checkpoint): number {
+  const [firstOpen] = checkpoint.openOffsets()
+  return firstOpen ?? (checkpoint.offsets.at(-1) as number) + 1
 }
 
 function countOf(
-  last: CheckPoint | undefined,
+  last: Checkpoint | undefined,
   offset: number,
   attemptId: string | undefined,
 ): number {

@@ -31,8 +31,8 @@ export function popLeader(
 export function send(broker: TestBroker, body: string, tag = 'A', queueId = 0): void {
   const ext = { a: 'P', b: 'T', c: 'TBW102', d: '4', e: String(queueId), f: '0', g: '1', h: '0' }
   const i = `UNIQ_KEY\u0001${body}\u0002TAGS\u0001${tag}\u0002`
-  const answer = broker.request({ code: 310, ext: { ...ext, i }, body })
-  if (answer?.code !== 0) throw new Error(`not sent: ${answer?.remark}`)
+  const response = broker.request({ code: 310, ext: { ...ext, i }, body })
+  if (response?.code !== 0) throw new Error(`not sent: ${response?.remark}`)
 }
 
 export function popRequest(more: Readonly<Record<string, string>> = {}): TestRequest {
@@ -54,22 +54,28 @@ export function popRequest(more: Readonly<Record<string, string>> = {}): TestReq
 }
 
 export function pop(broker: TestBroker, more: Readonly<Record<string, string>> = {}): Popped[] {
-  const answer = broker.request(popRequest(more))
-  if (answer === undefined) throw new Error('the pop waits')
-  return poppedIn(answer, more.topic)
+  const response = broker.request(popRequest(more))
+  if (response === undefined) throw new Error('the pop waits')
+  return poppedIn(response, more.topic)
 }
 
 /** The messages of an answer; none when it has none. */
-export function poppedIn(answer: RemotingCommand, topic = 'T'): Popped[] {
-  if (answer.code === 210) return []
-  if (answer.code !== 0) throw new Error(`pop: ${answer.code} ${answer.remark}`)
-  const { popTime, invisibleTime, reviveQid, startOffsetInfo = '', msgOffsetInfo = '' } = answer.ext
+export function poppedIn(response: RemotingCommand, topic = 'T'): Popped[] {
+  if (response.code === 210) return []
+  if (response.code !== 0) throw new Error(`pop: ${response.code} ${response.remark}`)
+  const {
+    popTime,
+    invisibleTime,
+    reviveQid,
+    startOffsetInfo = '',
+    msgOffsetInfo = '',
+  } = response.ext
   const starts = new Map(startOffsetInfo.split(';').map((part) => keyAndValue(part)))
   const offsets = new Map(msgOffsetInfo.split(';').map((part) => keyAndValue(part)))
   const left = new Map([...offsets].map(([key, value]) => [key, value.split(',')]))
   const popped: Popped[] = []
-  for (let at = 0; at < answer.body.length; ) {
-    const message = decodeMessage(answer.body, at)
+  for (let at = 0; at < response.body.length; ) {
+    const message = decodeMessage(response.body, at)
     at += message.totalSize
     const { queueId, properties } = message
     const known = properties.get('POP_CK')
@@ -117,9 +123,9 @@ export function changeTime(
   invisibleMs: number,
   more?: Readonly<Record<string, string>>,
 ): Popped {
-  const answer = broker.request(changeTimeRequest(popped, invisibleMs, more))
-  if (answer?.code !== 0) throw new Error(`not changed: ${answer?.remark}`)
-  const { popTime, invisibleTime, reviveQid } = answer.ext
+  const response = broker.request(changeTimeRequest(popped, invisibleMs, more))
+  if (response?.code !== 0) throw new Error(`not changed: ${response?.remark}`)
+  const { popTime, invisibleTime, reviveQid } = response.ext
   const offset = popped.message.queueOffset
   const rest = popped.receipt.split(' ').slice(4).join(' ')
   return { ...popped, receipt: `${offset} ${popTime} ${invisibleTime} ${reviveQid} ${rest}` }

@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { defaultTopicConfig } from '../../state/configs.ts'
 import type { TestBroker } from '../broker-agent-fake.ts'
 import { changeTime, pop, popLeader, send, texts } from './pop-client-fake.ts'
-import { encodeDone, reviveTopicOf } from './revive-records.ts'
+import { encodeDone, reviveTopicOf } from './revive-queue.ts'
 
 const HOUR_MS = 3_600_000
 const INVISIBLE_MS = 10_000

@@ -13,9 +13,9 @@ test('a batch cannot name millions of messages in a few bytes', (t) => {
     return broker.request({ code: 200151, body: JSON.stringify({ acks }) })
   }
   assert.equal(batchOf(4, 1_000)?.code, 0)
-  const refused = batchOf(128, 10_000)
-  assert.equal(refused?.code, INVALID_PARAMETER)
-  assert.match(refused?.remark ?? '', /more than 32768 messages/)
+  const rejected = batchOf(128, 10_000)
+  assert.equal(rejected?.code, INVALID_PARAMETER)
+  assert.match(rejected?.remark ?? '', /more than 32768 messages/)
 })
 
 test('the name of an attempt has a bound, because the broker keeps it', (t) => {
@@ -23,9 +23,9 @@ test('the name of an attempt has a bound, because the broker keeps it', (t) => {
   send(broker, 'a')
   const attempt = (length: number) =>
     broker.request(popRequest({ order: 'true', attemptId: 'x'.repeat(length) }))
-  const refused = attempt(256)
-  assert.equal(refused?.code, INVALID_PARAMETER)
-  assert.match(refused?.remark ?? '', /attemptId has 256 characters, and may have 255/)
+  const rejected = attempt(256)
+  assert.equal(rejected?.code, INVALID_PARAMETER)
+  assert.match(rejected?.remark ?? '', /attemptId has 256 characters, and may have 255/)
   assert.equal(attempt(255)?.code, 0)
 })
 
@@ -35,9 +35,9 @@ for (const order of ['false', 'true']) {
     send(broker, 'a')
     const [message] = pop(broker, { order })
     assert.ok(message)
-    const refused = broker.request(changeTimeRequest(message, 9e15))
-    assert.equal(refused?.code, INVALID_PARAMETER)
-    assert.match(refused?.remark ?? '', /must be from 0 ms to 3 days/)
+    const rejected = broker.request(changeTimeRequest(message, 9e15))
+    assert.equal(rejected?.code, INVALID_PARAMETER)
+    assert.match(rejected?.remark ?? '', /must be from 0 ms to 3 days/)
     broker.advance(10_000)
     assert.equal(pop(broker, { order })[0]?.text, 'a')
   })

@@ -74,13 +74,13 @@ class RandomGroup {
   #pop(): void {
     const maxMsgNums = String(1 + Math.floor(this.#random() * 5))
     const invisibleMs = 1_000 + Math.floor(this.#random() * 9_000)
-    const answer = this.#broker.request(
+    const response = this.#broker.request(
       popRequest({ maxMsgNums, invisibleTime: String(invisibleMs) }),
     )
-    assert.ok(answer)
-    if (this.#mayFail && answer.code === 14) return
+    assert.ok(response)
+    if (this.#mayFail && response.code === 14) return
     const untilMs = this.#broker.clock.monotonicMs() + invisibleMs
-    for (const message of poppedIn(answer)) {
+    for (const message of poppedIn(response)) {
       const isRepeated = this.#done.has(message.text)
       // A failure between the copy of a message and its mark makes it return twice.
       if (!this.#mayFail) assert.ok(!isRepeated, `${message.text} was acknowledged before`)

@@ -6,6 +6,7 @@ import { parseJsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { testSettings } from '../../settings/settings-fake.ts'
 import type { TestBroker } from '../broker-agent-fake.ts'
 import * as lite from '../lite/lite-client-fake.ts'
+import { PopQuota } from './checkpoint.ts'
 import {
   ack,
   changeTimeRequest,
@@ -15,8 +16,7 @@ import {
   popRequest,
   send,
 } from './pop-client-fake.ts'
-import { PopQuota } from './pop-quota.ts'
-import { encodeCheckPoint, encodeDone, reviveTopicOf } from './revive-records.ts'
+import { encodeCheckpoint, encodeDone, reviveTopicOf } from './revive-queue.ts'
 
 const SMALL = { maxOpenPops: 1_000 }
 const SHARE = 500
@@ -119,7 +119,7 @@ test('an idle leader with more than 20,000 open pops stops writing', (t) => {
   const times = { popTimeMs: broker.clock.wallMs(), invisibleMs: 3_600_000 }
   for (let offset = 0; offset < openCount; offset++) {
     const messages = { topic: 'T', group: 'G', queueId: 0, offsets: [offset], ...times }
-    broker.port.write(slot, encodeCheckPoint(context, { messages, doneMask: 0 }))
+    broker.port.write(slot, encodeCheckpoint(context, { messages, doneMask: 0 }))
   }
   broker.follow(2)
   broker.lead(3)

@@ -1,6 +1,3 @@
-/**
- * The header of a pop (200050) and of its relatives, and what is checked before anything is read.
- */
 import {
   extBool,
   extInt,
@@ -12,11 +9,11 @@ import {
 import { isBatchTopic, type TopicConfig } from '../../state/configs.ts'
 import type { BrokerContext, Needs } from '../context/context.ts'
 import { type BrokerRequest, RequestError } from '../context/request.ts'
-import type { PopClient } from '../groups/pop-members.ts'
+import type { PopClient } from '../groups/pop-consumers.ts'
 import type { Subscription } from '../groups/subscription.ts'
 import { appendFailure } from '../messages/put-message.ts'
 import { namedSubscription, topicMissing } from '../pull/pull-request.ts'
-import { MAX_MESSAGES_PER_POP } from './check-point.ts'
+import { MAX_MESSAGES_PER_POP } from './checkpoint.ts'
 
 /** No client waits longer. */
 const MAX_POLL_MS = 120_000
@@ -137,7 +134,7 @@ export function checkPoll(
   const member = context.groups.get(group)?.members.get(client.connectionId)
   // Most are members by their heartbeats.
   if (member?.clientId !== client.clientId) {
-    context.popMembers.note(client, group, subscription, nowMs)
+    context.popConsumers.note(client, group, subscription, nowMs)
   }
   return { group, topic, queueId, subscription, deadlineMs: nowMs + waitMs }
 }

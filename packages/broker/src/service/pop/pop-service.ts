@@ -3,53 +3,73 @@
  * no division of queues among consumers. RocketMQ's proxy consumes like this for all of its
  * clients. Only the leader does it; docs/design/pop.md says how the next one goes on.
  */
-import { assert } from '@ringledger/base'
-import { RequestCode, ResponseCode } from '@ringledger/protocol'
+import { assert, type ErrorCode } from '@ringledger/base'
+import { extBool, extInt, RequestCode, ResponseCode, requireExt } from '@ringledger/protocol'
 import type { MetricSamples } from '../../metrics/samples.ts'
+import type { AppendResult } from '../../shared/core-port-api.ts'
 import type { StateRecord } from '../../state/records.ts'
 import type { BrokerService } from '../context/broker-service.ts'
-import type { BrokerContext, Handler } from '../context/context.ts'
-import { type Answer, type BrokerRequest, RequestError, type Ticket } from '../context/request.ts'
-import { LaterRequests } from '../messages/later-requests.ts'
+import type { BrokerContext, Handler, Needs } from '../context/context.ts'
+import { failureResponse, respondLater } from '../context/failures.ts'
+import { type BrokerRequest, RequestError, type Response, type Ticket } from '../context/request.ts'
+import { tagSubscription } from '../groups/subscription.ts'
+import { DeferredRequests } from '../messages/deferred-requests.ts'
 import { appendFailure } from '../messages/put-message.ts'
 import {
   AckRequests,
-  changedAnswer,
+  changedResponse,
   checkPopped,
+  FastAcks,
+  inLiteTopic,
   type OnChanged,
   type PoppedMessage,
   readBatch,
   readPopped,
   readTimeChange,
   type TimeChange,
-} from './ack-requests.ts'
-import { CheckPointLog } from './check-point-log.ts'
-import { FastAcks } from './fast-acks.ts'
-import { Looking } from './looking.ts'
+} from './acknowledgements.ts'
+import { Checkpoint, MAX_MESSAGES_PER_POP } from './checkpoint.ts'
+import { CheckpointLog } from './checkpoint-log.ts'
 import { OrderedQueues } from './ordered-queues.ts'
-import { FoundAnswers, type OnPopped } from './pop-answer.ts'
-import { PopDelivery } from './pop-delivery.ts'
-import { PopPositions } from './pop-positions.ts'
-import { checkPoll, type PopParameters, readPop } from './pop-request.ts'
-import { inLiteTopic } from './popped-lite.ts'
-import { Revive } from './revive.ts'
+import {
+  checkGroup,
+  checkPoll,
+  checkTopic,
+  type PopParameters,
+  type PopRequest,
+  readPoll,
+  readPop,
+} from './pop-request.ts'
+import {
+  type DeliveredQueue,
+  emptyResponse,
+  type OnPopped,
+  PopPositions,
+  PopResponses,
+  PopScan,
+  type PopScanResult,
+  type ScannedQueue,
+} from './pop-scan.ts'
+import { ORDERED_QUEUE_ID, popRetryTopicsOf } from './receipt.ts'
+import { Redelivery } from './redelivery.ts'
+import type { OnWritten } from './revive-queue.ts'
 
 interface Leading {
-  readonly log: CheckPointLog
+  readonly log: CheckpointLog
   readonly positions: PopPositions
   readonly ordered: OrderedQueues
   readonly delivery: PopDelivery
   readonly acks: AckRequests
   readonly fastAcks: FastAcks
-  readonly looking: Looking
-  readonly revive: Revive
-  readonly waiting: LaterRequests
+  readonly looking: PeekHandler
+  readonly revive: Redelivery
+  readonly waiting: DeferredRequests
 }
 
 export class PopService implements BrokerService {
   readonly runsOn = 'leader'
   readonly #context: BrokerContext
-  readonly #answers: FoundAnswers
+  readonly #responses: PopResponses
   #leading: Leading | undefined
   readonly handlers: ReadonlyMap<number, Handler> = new Map<number, Handler>([
     [RequestCode.POP_MESSAGE, (request) => this.#onPop(request)],
@@ -63,14 +83,14 @@ export class PopService implements BrokerService {
 
   constructor(context: BrokerContext) {
     this.#context = context
-    this.#answers = new FoundAnswers(context.settings.brokerName)
+    this.#responses = new PopResponses(context.settings.brokerName)
     context.openWork.pops = () => this.#openPops
     context.openWork.popLimitedGroups = () => this.#limitedGroups
   }
 
   start(): void {
     const context = this.#context
-    const log = new CheckPointLog(context)
+    const log = new CheckpointLog(context)
     const positions = new PopPositions(context)
     const ordered = new OrderedQueues(context, log)
     this.#leading = {
@@ -80,9 +100,9 @@ export class PopService implements BrokerService {
       delivery: new PopDelivery(context, log, positions, ordered),
       acks: new AckRequests(context, log, ordered),
       fastAcks: new FastAcks(context, log),
-      looking: new Looking(context, positions, ordered),
-      revive: new Revive(context, log),
-      waiting: new LaterRequests(context),
+      looking: new PeekHandler(context, positions, ordered),
+      revive: new Redelivery(context, log),
+      waiting: new DeferredRequests(context),
     }
   }
 
@@ -202,7 +222,7 @@ export class PopService implements BrokerService {
     onClosed?: (message: Message) => void,
   ): void {
     this.whenRead(ticket, ({ acks }) =>
-      acks.acknowledge(messages, this.#answerTo(ticket), onClosed),
+      acks.acknowledge(messages, this.#responseTo(ticket), onClosed),
     )
   }
 
@@ -217,7 +237,7 @@ export class PopService implements BrokerService {
       throw new RequestError(ResponseCode.NO_MESSAGE, `there is no message ${message.offset}`)
     }
     this.whenRead(ticket, ({ acks }) => {
-      acks.changeTime(message, change, onChanged, this.#answerTo(ticket))
+      acks.changeTime(message, change, onChanged, this.#responseTo(ticket))
     })
   }
 
@@ -225,7 +245,7 @@ export class PopService implements BrokerService {
     const { ticket } = request
     const wanted = readPop(request, this.#context)
     this.pop(wanted, ticket, (popped) => {
-      this.#context.answer(ticket, this.#answers.make(wanted, popped))
+      this.#context.answer(ticket, this.#responses.make(wanted, popped))
     })
   }
 
@@ -244,7 +264,7 @@ export class PopService implements BrokerService {
       readTimeChange(request),
       ticket,
       (receipt) => {
-        this.#context.answer(ticket, changedAnswer(receipt))
+        this.#context.answer(ticket, changedResponse(receipt))
       },
     )
   }
@@ -261,7 +281,7 @@ export class PopService implements BrokerService {
     this.whenRead(request.ticket, ({ looking }) => looking[what](request))
   }
 
-  #answerTo(ticket: Ticket): (answer: Answer) => void {
+  #responseTo(ticket: Ticket): (answer: Response) => void {
     return (answer) => this.#context.answer(ticket, answer)
   }
 
@@ -275,4 +295,326 @@ export class PopService implements BrokerService {
     if (leading === undefined || leading.log.isRead) proceed()
     else leading.waiting.add(ticket, proceed)
   }
+}
+
+/** Everything is in the first queue of the revive topic. */
+const REVIVE_QUEUE_ID = 0
+const NOTHING: PopScanResult = { queues: [], restCount: 0, hasUnread: false }
+
+export interface Pop extends PopRequest {
+  /** Gets the messages. Every other outcome goes to the ticket. */
+  readonly onPopped: OnPopped
+}
+
+function reviveQueueOf({ isOrdered }: PopRequest): number {
+  return isOrdered ? ORDERED_QUEUE_ID : REVIVE_QUEUE_ID
+}
+
+/**
+ * Hands out messages to pops. Owns the rule that a client gets a message only after its check point
+ * has committed, so that the message returns whatever becomes of the client and of this node.
+ */
+export class PopDelivery {
+  readonly #context: BrokerContext
+  readonly #log: CheckpointLog
+  readonly #positions: PopPositions
+  readonly #ordered: OrderedQueues
+  readonly #scan: PopScan
+  readonly #orderedScan: PopScan
+
+  constructor(
+    context: BrokerContext,
+    log: CheckpointLog,
+    positions: PopPositions,
+    ordered: OrderedQueues,
+  ) {
+    this.#context = context
+    this.#log = log
+    this.#positions = positions
+    this.#ordered = ordered
+    this.#scan = new PopScan(context, positions)
+    this.#orderedScan = new PopScan(context, ordered)
+  }
+
+  /** Answers now or later. */
+  pop(pop: Pop, ticket: Ticket): void {
+    const { connections } = this.#context
+    if (ticket.oneWay || !connections.has(ticket.connectionId)) return
+    const isFull = this.#log.quota.isFull(pop.group)
+    // Ordered messages that are popped again need no further check point.
+    const found = isFull && !pop.isOrdered ? NOTHING : this.#scanOf(pop).run(pop)
+    if (found.queues.length > 0) this.#give(pop, ticket, found)
+    else if (isFull) this.#reject(pop, ticket)
+    else this.#wait(pop, ticket, found)
+  }
+
+  #scanOf({ isOrdered }: PopRequest): PopScan {
+    return isOrdered ? this.#orderedScan : this.#scan
+  }
+
+  /** Clients pause after this code. An empty response would say that there is no message. */
+  #reject(pop: PopRequest, ticket: Ticket): void {
+    const { answer, clock } = this.#context
+    const head = { popTimeMs: clock.wallMs(), reviveQueueId: reviveQueueOf(pop), restCount: 0 }
+    const remark = this.#log.quota.reject(pop.group)
+    answer(ticket, { ...emptyResponse(pop, head, ResponseCode.POLLING_FULL), remark })
+  }
+
+  #wait(pop: Pop, ticket: Ticket, { restCount, hasUnread }: PopScanResult): void {
+    const { held, popLongPolls, clock } = this.#context
+    const isOver = clock.monotonicMs() >= pop.deadlineMs || held.isDraining
+    const isHeld = !isOver && this.#hold(pop, ticket)
+    if (isHeld) {
+      // The rest is read in the next round, after other requests.
+      if (hasUnread) popLongPolls.wakeOne(pop.topic.topicName, pop.group, pop.queueId)
+      return
+    }
+    const code = isOver ? ResponseCode.POLLING_TIMEOUT : ResponseCode.POLLING_FULL
+    const head = { popTimeMs: clock.wallMs(), reviveQueueId: reviveQueueOf(pop), restCount }
+    this.#context.answer(ticket, emptyResponse(pop, head, code))
+  }
+
+  #hold(pop: Pop, ticket: Ticket): boolean {
+    return startLongPoll(this.#context, pop, ticket, () => this.#resume(pop, ticket))
+  }
+
+  #resume(held: Pop, ticket: Ticket): void {
+    const { role, topics, answer } = this.#context
+    const topic = topics.get(held.topic.topicName)
+    if (!role.serving || topic === undefined) {
+      const code = topic === undefined ? 'CLOSED' : 'NOT_LEADER'
+      answer(ticket, failureResponse(this.#context, appendFailure(code)))
+      return
+    }
+    respondLater(this.#context, ticket, () => this.pop({ ...held, topic }, ticket))
+  }
+
+  #give(pop: Pop, ticket: Ticket, found: PopScanResult): void {
+    const { clock, deferred, popLongPolls } = this.#context
+    const scan = this.#scanOf(pop)
+    const sizeBytes = found.queues.reduce((sum, { bytes }) => sum + bytes.length, 0)
+    if (!deferred.reserve(sizeBytes)) {
+      scan.release(found.queues)
+      throw appendFailure('BUSY')
+    }
+    const popTimeMs = clock.wallMs()
+    const given: DeliveredQueue[] = []
+    let failure: ErrorCode = 'BUSY'
+    let waiting = 1
+    const finish = (): void => {
+      waiting -= 1
+      if (waiting > 0) return
+      deferred.release(sizeBytes)
+      if (given.length === 0) {
+        this.#context.answer(ticket, failureResponse(this.#context, appendFailure(failure)))
+      } else this.#response(pop, popTimeMs, given, found.restCount)
+      scan.release(found.queues)
+      const hasRest = found.restCount > 0 || given.length < found.queues.length
+      if (hasRest) popLongPolls.wakeOne(pop.topic.topicName, pop.group, pop.queueId)
+    }
+    for (const queue of found.queues) {
+      waiting += 1
+      const onWritten = (result: AppendResult, counts?: readonly number[]): void => {
+        if (result.ok) given.push({ ...queue, counts })
+        else failure = result.code
+        finish()
+      }
+      if (pop.isOrdered) this.#ordered.take(pop, queue, popTimeMs, onWritten)
+      else this.#write(pop, queue, popTimeMs, onWritten)
+    }
+    finish()
+  }
+
+  #write(pop: PopRequest, found: ScannedQueue, popTimeMs: number, onWritten: OnWritten): void {
+    const { group, invisibleMs } = pop
+    const { topic, queueId, offsets, fromOffset, nextOffset } = found
+    const messages = { topic, group, queueId, offsets, popTimeMs, invisibleMs }
+    const checkpoint = new Checkpoint(messages, this.#context.clock.monotonicMs())
+    const taking = this.#positions.take(messages, found)
+    const isMoved = this.#positions.takeMoved(topic, group, queueId) || undefined
+    const onDone: OnWritten = (result) => {
+      if (result.ok) {
+        this.#log.table.add(checkpoint)
+        this.#positions.written(taking, fromOffset)
+      } else this.#positions.failed(taking, fromOffset)
+      onWritten(result)
+    }
+    const recordedTo = this.#context.offsets.query(topic, group, queueId)
+    const record = { messages, doneMask: 0, fromOffset, recordedTo, nextOffset, isMoved }
+    if (!this.#log.write(checkpoint, record, onDone)) onDone({ ok: false, code: 'BUSY' })
+  }
+
+  #response(
+    pop: Pop,
+    popTimeMs: number,
+    given: readonly DeliveredQueue[],
+    restCount: number,
+  ): void {
+    const { stats } = this.#context
+    pop.onPopped({ popTimeMs, reviveQueueId: reviveQueueOf(pop), restCount, queues: given })
+    for (const { topic, offsets, bytes } of given) {
+      stats.pulled(topic, pop.group, offsets.length, bytes.length)
+    }
+  }
+}
+
+interface Question extends WaitingRequest {
+  readonly isOrdered: boolean
+  readonly attemptId: string | undefined
+}
+
+/**
+ * Looks at what a group could pop, and takes nothing: whether there are messages (200054), which
+ * ones (200052), and how many pops wait for them (200055).
+ */
+export class PeekHandler {
+  readonly #context: BrokerContext
+  readonly #positions: PopPositions
+  readonly #ordered: OrderedQueues
+  readonly #scan: PopScan
+
+  constructor(context: BrokerContext, positions: PopPositions, ordered: OrderedQueues) {
+    this.#context = context
+    this.#ordered = ordered
+    this.#positions = positions
+    const places = {
+      next: (topic: string, group: string, queueId: number) =>
+        positions.next(topic, group, queueId),
+      skipTo: () => {},
+    }
+    this.#scan = new PopScan(context, places)
+  }
+
+  /** Answers when there is a message, or when the time is up. */
+  notify(request: BrokerRequest): void {
+    const { ext, ticket } = request
+    const waiting = checkPoll(readPoll(request, this.#context), this.#context)
+    const isOrdered = extBool(ext, 'order', false)
+    this.#notify({ ...waiting, isOrdered, attemptId: ext.attemptId }, ticket)
+  }
+
+  peek({ ext, ticket }: BrokerRequest): void {
+    const { name, group, queueId } = this.#queueOf(ext)
+    const topic = checkTopic(name, queueId, this.#context)
+    const found = this.#scan.run({
+      group,
+      topic,
+      queueId,
+      maxMessages: Math.max(1, Math.min(extInt(ext, 'maxMsgNums'), MAX_MESSAGES_PER_POP)),
+      invisibleMs: 0,
+      deadlineMs: 0,
+      subscription: tagSubscription(name, '*', 0)!,
+      fromFirst: true,
+      isOrdered: false,
+      attemptId: undefined,
+    })
+    const head = { popTime: '0', invisibleTime: '0', reviveQid: '0' }
+    const answer = { ext: { ...head, restNum: String(found.restCount) } }
+    const body = Buffer.concat(found.queues.map(({ bytes }) => bytes))
+    this.#scan.release(found.queues)
+    this.#context.answer(
+      ticket,
+      body.length > 0
+        ? { ...answer, code: ResponseCode.SUCCESS, remark: 'FOUND', body }
+        : { ...answer, code: ResponseCode.PULL_NOT_FOUND, remark: 'NO_MESSAGE_IN_QUEUE' },
+    )
+  }
+
+  countWaiting({ ext, ticket }: BrokerRequest): void {
+    const { name, group, queueId } = this.#queueOf(ext)
+    const count = this.#context.popLongPolls.count(name, group, queueId)
+    const answer = { code: ResponseCode.SUCCESS, ext: { pollingNum: String(count) } }
+    this.#context.answer(ticket, answer)
+  }
+
+  #queueOf(ext: BrokerRequest['ext']): { name: string; group: string; queueId: number } {
+    const name = requireExt(ext, 'topic')
+    const group = requireExt(ext, 'consumerGroup')
+    const queueId = extInt(ext, 'queueId', -1)
+    checkTopic(name, queueId, this.#context)
+    checkGroup(group, this.#context)
+    return { name, group, queueId }
+  }
+
+  #notify(wanted: Question, ticket: Ticket): void {
+    const { clock, held, answer } = this.#context
+    if (this.#hasMessage(wanted)) {
+      answer(ticket, noticeResponse(true, false))
+      return
+    }
+    const mayWait = clock.monotonicMs() < wanted.deadlineMs && !held.isDraining && !ticket.oneWay
+    const resume = (): void => this.#resume(wanted, ticket)
+    if (mayWait && startLongPoll(this.#context, wanted, ticket, resume, true)) return
+    answer(ticket, noticeResponse(false, mayWait))
+  }
+
+  #resume(held: Question, ticket: Ticket): void {
+    respondLater(this.#context, ticket, () => {
+      const topic = checkTopic(held.topic.topicName, held.queueId, this.#context)
+      this.#notify({ ...held, topic }, ticket)
+    })
+  }
+
+  /** Whether it passes the group's filter is not looked at, as in RocketMQ. */
+  #hasMessage({ group, topic, queueId, isOrdered, attemptId }: Question): boolean {
+    const { topicName, readQueueNums } = topic
+    const first = queueId < 0 ? 0 : queueId
+    const end = queueId < 0 ? readQueueNums : queueId + 1
+    for (let id = first; id < end; id++) {
+      const isHeld = isOrdered && this.#ordered.isHeldByOthers(topicName, group, id, attemptId)
+      if (!isHeld && this.#isBehind(topicName, group, id)) return true
+    }
+    if (isOrdered) return false
+    return popRetryTopicsOf(topicName, group).some((name) => this.#isBehind(name, group, 0))
+  }
+
+  #isBehind(topic: string, group: string, queueId: number): boolean {
+    const queue = this.#context.store.queues.find(topic, queueId)
+    if (queue === undefined) return false
+    const next = this.#positions.next(topic, group, queueId)
+    return queue.maxOffset > Math.max(next, queue.minOffset)
+  }
+}
+
+function noticeResponse(hasMessage: boolean, isFull: boolean): Response {
+  const ext = { hasMsg: String(hasMessage), pollingFull: String(isFull) }
+  return { code: ResponseCode.SUCCESS, ext }
+}
+
+type WaitingRequest = Pick<
+  PopRequest,
+  'group' | 'topic' | 'queueId' | 'deadlineMs' | 'subscription'
+>
+
+/** Waits for a message in any queue that the request may read. False: too many wait already. */
+function startLongPoll(
+  { popLongPolls, store, topics }: Needs<'popLongPolls' | 'store' | 'topics'>,
+  { group, topic, queueId, deadlineMs, subscription }: WaitingRequest,
+  ticket: Ticket,
+  resume: () => void,
+  isNotice = false,
+): boolean {
+  const { topicName, readQueueNums } = topic
+  const retryTopics = popRetryTopicsOf(topicName, group)
+  const held = {
+    connectionId: ticket.connectionId,
+    ticket,
+    topic: topicName,
+    group,
+    queueId,
+    subscription,
+    deadlineMs,
+    heapIndex: -1,
+    isNotice,
+    resume,
+  }
+  return popLongPolls.hold(held, retryTopics, () => {
+    const queues = Array.from({ length: readQueueNums }, (_, id) =>
+      store.queues.obtain(topicName, id),
+    )
+    for (const name of retryTopics) {
+      if (topics.get(name) !== undefined) queues.push(store.queues.obtain(name, 0))
+    }
+    return queues
+  })
 }

@@ -16,7 +16,7 @@ import {
   send,
   texts,
 } from './pop-client-fake.ts'
-import { encodeDone, reviveTopicOf } from './revive-records.ts'
+import { encodeDone, reviveTopicOf } from './revive-queue.ts'
 
 test('popped messages are invisible, and gone once they are acknowledged', (t) => {
   const broker = popLeader(t)
@@ -160,14 +160,14 @@ test('a pop waits for a message, and one message wakes one pop of each group', (
   const second = broker.post(popRequest(waits))
   const other = broker.post(popRequest({ ...waits, consumerGroup: 'H' }))
   broker.run()
-  assert.equal(broker.agent.context.heldPops.size, 3)
+  assert.equal(broker.agent.context.popLongPolls.size, 3)
   send(broker, 'a', 'A', 1)
-  const answers = [first, second, other].map((opaque) => broker.answerTo(opaque))
+  const responses = [first, second, other].map((opaque) => broker.answerTo(opaque))
   assert.deepEqual(
-    answers.map((answer) => answer?.code),
+    responses.map((response) => response?.code),
     [0, undefined, 0],
   )
-  assert.deepEqual(texts(poppedIn(answers[0]!)), ['a'])
+  assert.deepEqual(texts(poppedIn(responses[0]!)), ['a'])
   broker.advance(5_000)
   const late = broker.answerTo(second)
   const { startOffsetInfo, msgOffsetInfo, restNum, reviveQid } = late?.ext ?? {}
@@ -175,7 +175,7 @@ test('a pop waits for a message, and one message wakes one pop of each group', (
     [late?.code, startOffsetInfo, msgOffsetInfo, restNum, reviveQid],
     [210, '', '', '0', '0'],
   )
-  assert.equal(broker.agent.context.heldPops.size, 0)
+  assert.equal(broker.agent.context.popLongPolls.size, 0)
 })
 
 test('a message that returns wakes a pop that waits', (t) => {
@@ -184,9 +184,9 @@ test('a message that returns wakes a pop that waits', (t) => {
   assert.deepEqual(texts(pop(broker)), ['a'])
   const waiting = broker.post(popRequest({ pollTime: '20000' }))
   broker.advance(10_000)
-  const answer = broker.answerTo(waiting)
-  assert.ok(answer)
-  assert.deepEqual(texts(poppedIn(answer)), ['a'])
+  const response = broker.answerTo(waiting)
+  assert.ok(response)
+  assert.deepEqual(texts(poppedIn(response)), ['a'])
 })
 
 test('messages of a store of RocketMQ return under the name that it gave their topic', (t) => {

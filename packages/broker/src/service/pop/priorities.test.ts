@@ -28,9 +28,9 @@ function send(broker: TestBroker, body: string, properties: Record<string, strin
     .map(([name, value]) => `${name}\u0001${value}\u0002`)
     .join('')
   const ext = { a: 'P', b: 'T', c: 'TBW102', d: '4', e: '0', f: '0', g: '1', h: '0', i }
-  const answer = broker.request({ code: 310, ext, body })
-  assert.equal(answer?.code, 0, answer?.remark)
-  return Number(answer.ext.queueId)
+  const response = broker.request({ code: 310, ext, body })
+  assert.equal(response?.code, 0, response?.remark)
+  return Number(response.ext.queueId)
 }
 
 function withPriority(priority: number | string): Record<string, string> {

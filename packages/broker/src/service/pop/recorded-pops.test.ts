@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeCommand } from '@ringledger/protocol'
 import { defaultTopicConfig } from '../../state/configs.ts'
-import { compareAnswers, recorded, replay, replayAndCompare } from '../recorded-frames-fake.ts'
+import { compareResponses, recorded, replay, replayAndCompare } from '../recorded-frames-fake.ts'
 import { popLeader } from './pop-client-fake.ts'
 
 test('requests of the proxy, of push consumers and of mqadmin are answered as recorded', (t) => {
@@ -34,5 +34,5 @@ test('requests of the proxy, of push consumers and of mqadmin are answered as re
   const { request, response } = recorded('br-200050-pop-timeout')
   const late = broker.answerTo(decodeCommand(request).opaque)
   assert.ok(late && response)
-  compareAnswers('the pop', late, response, { anyValue: ['popTime', 'reviveQid'], remark: true })
+  compareResponses('the pop', late, response, { anyValue: ['popTime', 'reviveQid'], remark: true })
 })

@@ -4,7 +4,7 @@ import type { TestBroker } from '../broker-agent-fake.ts'
 import { pop, popLeader, poppedIn, popRequest, send, texts } from './pop-client-fake.ts'
 
 /** A new leader whose disk has damaged the record of a pop. Returns what repairs it. */
-function leadWithDamage(broker: TestBroker): () => void {
+function leadWithCorruption(broker: TestBroker): () => void {
   send(broker, 'a')
   assert.deepEqual(texts(pop(broker)), ['a'])
   broker.restart(false)
@@ -31,7 +31,7 @@ function leadWithDamage(broker: TestBroker): () => void {
 
 test('a new leader waits until a damaged record is repaired, and loses no message', (t) => {
   const broker = popLeader(t)
-  const repair = leadWithDamage(broker)
+  const repair = leadWithCorruption(broker)
   broker.advance(10_000)
   const waiting = broker.post(popRequest())
   broker.advance(1_000)
@@ -44,7 +44,7 @@ test('a new leader waits until a damaged record is repaired, and loses no messag
 
 test('a record that nobody can repair does not stop consumers for ever', (t) => {
   const broker = popLeader(t)
-  leadWithDamage(broker)
+  leadWithCorruption(broker)
   for (let seconds = 0; seconds < 60; seconds++) broker.advance(1_000)
   send(broker, 'b')
   assert.ok(texts(pop(broker)).includes('b'))

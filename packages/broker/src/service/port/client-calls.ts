@@ -4,9 +4,9 @@
  */
 import type { Clock } from '@ringledger/base'
 import { type RemotingCommand, ResponseCode } from '@ringledger/protocol'
-import { requestFrame } from '../../shared/answer-frames.ts'
 import type { CorePort } from '../../shared/core-port-api.ts'
 import { type Deadlined, DeadlineHeap } from '../../shared/deadline-heap.ts'
+import { requestFrame } from '../../shared/response-frames.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Connections } from './connections.ts'
 
@@ -17,10 +17,10 @@ export interface ClientCall {
   readonly timeoutMs: number
 }
 
-export type ClientAnswer = Pick<RemotingCommand, 'opaque' | 'code' | 'ext' | 'body' | 'remark'>
+export type ClientResponse = Pick<RemotingCommand, 'opaque' | 'code' | 'ext' | 'body' | 'remark'>
 
 /** Undefined: no answer came in time, or the connection is gone. */
-export type OnClientAnswer = (answer: ClientAnswer | undefined) => void
+export type OnClientResponse = (response: ClientResponse | undefined) => void
 
 export interface ClientRequest {
   readonly code: number
@@ -37,7 +37,7 @@ const NO_BODY = Buffer.alloc(0)
 interface PendingCall extends Deadlined {
   readonly connectionId: number
   readonly opaque: number
-  readonly onAnswer: OnClientAnswer
+  readonly onAnswer: OnClientResponse
 }
 
 const MAX_CALLS = 10_000
@@ -49,7 +49,7 @@ const UNKNOWN = {
 }
 const MAX_OPAQUE = 0x7fff_ffff
 
-export interface ClientCallsParts {
+export interface ClientCallsDependencies {
   readonly port: Pick<CorePort, 'send'>
   readonly clock: Clock
   readonly connections: Pick<Connections, 'has'>
@@ -57,7 +57,7 @@ export interface ClientCallsParts {
 
 export class ClientCalls implements BrokerService {
   readonly runsOn = 'every node'
-  readonly #parts: ClientCallsParts
+  readonly #parts: ClientCallsDependencies
   readonly #calls = new Map<number, PendingCall>()
   readonly #deadlines = new DeadlineHeap<PendingCall>()
   #lastOpaque = 0
@@ -65,7 +65,7 @@ export class ClientCalls implements BrokerService {
   forClient: ForClient = (_connectionId, request) => request
   speaksGrpc: (connectionId: number) => boolean = () => false
 
-  constructor(parts: ClientCallsParts) {
+  constructor(parts: ClientCallsDependencies) {
     this.#parts = parts
   }
 
@@ -73,7 +73,7 @@ export class ClientCalls implements BrokerService {
    * Asks a client and calls back once. The answer's body is valid only during the callback. False:
    * nothing was sent.
    */
-  call(connectionId: number, call: ClientCall, onAnswer: OnClientAnswer): boolean {
+  call(connectionId: number, call: ClientCall, onAnswer: OnClientResponse): boolean {
     const { port, clock, connections } = this.#parts
     if (!connections.has(connectionId) || this.#calls.size >= MAX_CALLS) return false
     const opaque = this.#nextOpaque()
@@ -106,10 +106,10 @@ export class ClientCalls implements BrokerService {
   }
 
   /** A client's answer; one that nobody waits for is ignored. */
-  onAnswer(connectionId: number, answer: ClientAnswer): void {
-    const call = this.#calls.get(answer.opaque)
+  onAnswer(connectionId: number, response: ClientResponse): void {
+    const call = this.#calls.get(response.opaque)
     if (call?.connectionId !== connectionId) return
-    this.#end(call, answer)
+    this.#end(call, response)
   }
 
   get nextMs(): number {
@@ -132,10 +132,10 @@ export class ClientCalls implements BrokerService {
     }
   }
 
-  #end(call: PendingCall, answer: ClientAnswer | undefined): void {
+  #end(call: PendingCall, response: ClientResponse | undefined): void {
     this.#calls.delete(call.opaque)
     this.#deadlines.remove(call)
-    call.onAnswer(answer)
+    call.onAnswer(response)
   }
 
   #nextOpaque(): number {

@@ -5,8 +5,8 @@
  */
 
 import type { Clock, ErrorCode } from '@ringledger/base'
-import type { MemberChange } from '@ringledger/consensus'
-import type { GroupView } from '@ringledger/engine/internal'
+import type { MembershipChange } from '@ringledger/consensus'
+import type { RaftGroupView } from '@ringledger/engine/internal'
 import {
   decodeCommand,
   patchMessage,
@@ -16,15 +16,15 @@ import {
 } from '@ringledger/protocol'
 import { LogArena } from 'sharedarraybuffer-ringbuffer'
 import type {
-  AnswerClaim,
   AppendResult,
   CoreEvents,
   CorePort,
   PublishedTopic,
+  ResponseClaim,
   RoleName,
   SendGrant,
 } from '../../shared/core-port-api.ts'
-import type { Relayed } from '../../shared/leader-requests.ts'
+import type { ForwardedKinds } from '../../shared/leader-requests.ts'
 
 const ENTRY_HEADER_BYTES = 48
 /** The length at the start of a frame does not count itself. */
@@ -54,13 +54,13 @@ export class FakeCorePort implements CorePort {
   caughtUpTerm = -1
   servingTerm = -1
   /** Leaders to which requests were to be handed on, and which. */
-  readonly relays: [address: string, relayed: Relayed][] = []
+  readonly relays: [address: string, relayed: ForwardedKinds][] = []
   /** Broker ids of the wanted leaders. */
   readonly transfers: number[] = []
-  readonly memberChanges: MemberChange[] = []
+  readonly memberChanges: MembershipChange[] = []
   /** The answer to changes of members; empty: they are made. */
   memberRefusal = ''
-  group: GroupView = { leaderId: 'n0', leads: true, changing: false, members: [] }
+  group: RaftGroupView = { leaderId: 'n0', leads: true, changing: false, members: [] }
   /** Positions below which the log was to be deleted. */
   readonly trims: number[] = []
   flushes = 0
@@ -101,13 +101,13 @@ export class FakeCorePort implements CorePort {
     return arrived.length > 0
   }
 
-  claimAnswer(connectionId: number, sizeBytes: number): AnswerClaim {
+  claimResponse(connectionId: number, sizeBytes: number): ResponseClaim {
     const bytes = Buffer.alloc(sizeBytes + 16, 0xee)
     this.#claimed = { connectionId, bytes: bytes.subarray(8, 8 + sizeBytes) }
     return { bytes, view: new DataView(bytes.buffer, bytes.byteOffset, bytes.length), offset: 8 }
   }
 
-  commitAnswer(): void {
+  commitResponse(): void {
     const claimed = this.#claimed
     if (claimed === undefined) throw new Error('nothing is claimed')
     this.#claimed = undefined
@@ -206,18 +206,18 @@ export class FakeCorePort implements CorePort {
     this.servingTerm = term
   }
 
-  relayTo(address: string, relayed: Relayed): void {
-    this.relays.push([address, relayed])
+  forwardTo(address: string, forwarded: ForwardedKinds): void {
+    this.relays.push([address, forwarded])
   }
 
   transfer(brokerId: number): void {
     this.transfers.push(brokerId)
   }
 
-  askMembers(question: number, change?: MemberChange): void {
+  askMembers(question: number, change?: MembershipChange): void {
     if (change !== undefined) this.memberChanges.push(change)
-    const refusal = change === undefined ? '' : this.memberRefusal
-    this.#events.push((events) => events.onMembers(question, refusal, this.group))
+    const rejection = change === undefined ? '' : this.memberRefusal
+    this.#events.push((events) => events.onMembers(question, rejection, this.group))
   }
 
   trim(position: number): void {

@@ -63,7 +63,7 @@ class Recorder {
       onAnswer: (connectionId, bytes, start, end) =>
         this.answers.push([connectionId, bytes.toString('hex', start, end)]),
       onCloseRequest: (connectionId) => this.log.push(`close ${connectionId}`),
-      onRelay: (address, relayed) => this.log.push(`relay ${relayed} to ${address}`),
+      onForwardingTarget: (address, forwarded) => this.log.push(`relay ${forwarded} to ${address}`),
     },
     log: {
       onAppend: (sequence, slot, bytes, start, end, isAsOne) => {
@@ -94,8 +94,8 @@ function eventsInto(requests: [number, string][], log: string[]): CoreEvents {
     onRole: (role, term, leaderId, barrierEnd) =>
       log.push(`${role} ${term} ${leaderId} ${barrierEnd}`),
     onTransferEnded: (done, reason) => log.push(`transfer ${done} ${reason}`),
-    onMembers: (question, refusal, { leaderId }) =>
-      log.push(`members ${question} ${refusal} ${leaderId}`),
+    onMembers: (question, rejection, { leaderId }) =>
+      log.push(`members ${question} ${rejection} ${leaderId}`),
   }
 }
 
@@ -209,8 +209,8 @@ test('connections, roles, topics and queue offsets arrive at the other thread', 
   port.transfer(2)
   port.askMembers(4)
   port.askMembers(5, { kind: 'remove', id: 'n1' })
-  port.relayTo('10.0.0.1:10911', 'all')
-  port.relayTo('', 'members')
+  port.forwardTo('10.0.0.1:10911', 'all')
+  port.forwardTo('', 'members')
   port.flush()
   const recorder = new Recorder()
   brokerPort.drain(recorder.receivers)
@@ -269,9 +269,9 @@ test("answers go through the network worker that has the client's connection", (
   const large = Buffer.alloc(300_000, 1)
   for (const id of [3, 4, 5, 6]) port.send(id, small)
   port.close(7)
-  const claim = port.claimAnswer(5, large.length)
+  const claim = port.claimResponse(5, large.length)
   large.copy(claim.bytes, claim.offset)
-  port.commitAnswer()
+  port.commitResponse()
   port.append(2, small, () => {})
   port.serving(3, [[1, 5]])
   port.removeTopic('T')
@@ -286,8 +286,8 @@ test("answers go through the network worker that has the client's connection", (
     const recorder = new Recorder()
     const other = at === 0 ? { clients: undefined } : { log: undefined }
     brokerPort.drain({ ...recorder.receivers, ...other })
-    const answers = recorder.answers.map(([id, hex]) => `${id}: ${hex.length / 2}`)
-    return [...answers, ...recorder.log, ...recorder.appends.map(([, slot]) => `append ${slot}`)]
+    const responses = recorder.answers.map(([id, hex]) => `${id}: ${hex.length / 2}`)
+    return [...responses, ...recorder.log, ...recorder.appends.map(([, slot]) => `append ${slot}`)]
   })
   assert.deepEqual(heard, [
     ['slot 1 5', 'serving 3', 'remove T', 'append 2'],

@@ -4,20 +4,20 @@
  * answers of one connection, leave in the order of the calls.
  */
 import { assert, LedgerError } from '@ringledger/base'
-import type { MemberChange } from '@ringledger/consensus'
+import type { MembershipChange } from '@ringledger/consensus'
 import type { Doorbell, SpscRing } from 'sharedarraybuffer-ringbuffer'
 import type {
-  AnswerClaim,
   AppendResult,
   CoreEvents,
   CorePort,
   CountedGrant,
   PublishedTopic,
+  ResponseClaim,
   SendGrant,
 } from '../../shared/core-port-api.ts'
 import { FromBroker } from '../../shared/core-port-frames.ts'
 import { claimShortItem, PART_BYTES, writeItem } from '../../shared/frame-parts.ts'
-import type { Relayed } from '../../shared/leader-requests.ts'
+import type { ForwardedKinds } from '../../shared/leader-requests.ts'
 import { PortReader } from './port-reader.ts'
 import { PortWriter } from './port-writer.ts'
 
@@ -32,7 +32,7 @@ export interface PortRings {
   readonly bell: Doorbell
 }
 
-export interface CorePortParts {
+export interface CorePortDependencies {
   readonly core: PortRings
   /**
    * Worker n of w has the connections whose id modulo w is n. Without workers the core thread has
@@ -56,11 +56,11 @@ export class RingCorePort implements CorePort {
   readonly #accessChanges: Int32Array
   readonly #pendingAppends = new Map<number, (result: AppendResult) => void>()
   #nextSequence = 1
-  #answering: PortWriter
-  #largeAnswer: Buffer | undefined
-  #largeAnswerTo = 0
+  #responding: PortWriter
+  #largeResponse: Buffer | undefined
+  #largeResponseTo = 0
 
-  constructor({ core, networkWorkers, ownBell, accessChanges, closed }: CorePortParts) {
+  constructor({ core, networkWorkers, ownBell, accessChanges, closed }: CorePortDependencies) {
     this.#accessChanges = accessChanges
     const all = [core, ...networkWorkers]
     const beforeWait = (): void => {
@@ -76,7 +76,7 @@ export class RingCorePort implements CorePort {
     )
     this.#core = this.#writers[0] as PortWriter
     this.#clientWriters = networkWorkers.length === 0 ? this.#writers : this.#writers.slice(1)
-    this.#answering = this.#core
+    this.#responding = this.#core
   }
 
   get pending(): boolean {
@@ -89,27 +89,27 @@ export class RingCorePort implements CorePort {
     return busy
   }
 
-  claimAnswer(connectionId: number, sizeBytes: number): AnswerClaim {
+  claimResponse(connectionId: number, sizeBytes: number): ResponseClaim {
     const writer = this.#clientWriterOf(connectionId)
-    this.#answering = writer
+    this.#responding = writer
     if (sizeBytes > PART_BYTES) {
       const large = Buffer.allocUnsafeSlow(sizeBytes)
-      this.#largeAnswer = large
-      this.#largeAnswerTo = connectionId
+      this.#largeResponse = large
+      this.#largeResponseTo = connectionId
       return { bytes: large, view: new DataView(large.buffer, 0, sizeBytes), offset: 0 }
     }
     const offset = claimShortItem(writer, FromBroker.ANSWER, connectionId, sizeBytes)
     return { bytes: writer.ring.bytes, view: writer.ring.view, offset }
   }
 
-  commitAnswer(): void {
-    const large = this.#largeAnswer
+  commitResponse(): void {
+    const large = this.#largeResponse
     if (large === undefined) {
-      this.#answering.ring.commit()
+      this.#responding.ring.commit()
       return
     }
-    this.#largeAnswer = undefined
-    writeItem(this.#answering, FromBroker.ANSWER, this.#largeAnswerTo, 0, large)
+    this.#largeResponse = undefined
+    writeItem(this.#responding, FromBroker.ANSWER, this.#largeResponseTo, 0, large)
   }
 
   send(connectionId: number, frame: Buffer): void {
@@ -187,7 +187,7 @@ export class RingCorePort implements CorePort {
     this.flush()
   }
 
-  relayTo(address: string, relayed: Relayed): void {
+  forwardTo(address: string, relayed: ForwardedKinds): void {
     // The core thread last, because it then lets waiting sends go on.
     const writers = new Set([...this.#clientWriters, this.#core])
     for (const writer of writers) writer.write(FromBroker.RELAY, { relayed, address })
@@ -197,7 +197,7 @@ export class RingCorePort implements CorePort {
     this.#core.write(FromBroker.TRANSFER, { brokerId })
   }
 
-  askMembers(question: number, change?: MemberChange): void {
+  askMembers(question: number, change?: MembershipChange): void {
     const json = change === undefined ? '' : JSON.stringify(change)
     this.#core.write(FromBroker.ASK_MEMBERS, { question, json })
   }

@@ -11,7 +11,7 @@ import {
 } from '@ringledger/protocol'
 import { retentionMs } from '../../state/configs.ts'
 import type { Handler, Needs } from '../context/context.ts'
-import { type Answer, RequestError } from '../context/request.ts'
+import { RequestError, type Response } from '../context/request.ts'
 import { readStoredMessage } from '../messages/read-message.ts'
 import { findByTag } from './tag-query.ts'
 
@@ -63,7 +63,7 @@ export const handleQueryMessage: Handler<'store' | 'topics' | 'duplicateQueries'
   return { code: ResponseCode.SUCCESS, ext: times, body: Buffer.concat(found) }
 }
 
-const NOT_FOUND: Answer = {
+const NOT_FOUND: Response = {
   code: ResponseCode.QUERY_NOT_FOUND,
   remark: 'can not find message, maybe time range not correct',
 }

@@ -93,6 +93,6 @@ test('a pull without waiting gets what there is', (t) => {
   const ext = { consumerGroup: 'G', topic: TOPIC, queueId: '0', queueOffset: '0', sysFlag: '4' }
   const more = { maxMsgNums: '32', commitOffset: '0', suspendTimeoutMillis: '0' }
   const subscription = { subscription: '*', subVersion: '0', expressionType: 'TAG' }
-  const answer = broker.request({ code: 11, ext: { ...ext, ...more, ...subscription } })
-  assert.equal(answer?.code, 0)
+  const response = broker.request({ code: 11, ext: { ...ext, ...more, ...subscription } })
+  assert.equal(response?.code, 0)
 })

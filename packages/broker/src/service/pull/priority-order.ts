@@ -4,7 +4,7 @@
  * time, so pulls of lower ones wait. Owns the rule that no queue waits for one that its group does
  * not read.
  */
-import type { GroupConfig, TopicConfig } from '../../state/configs.ts'
+import type { ConsumerGroupConfig, TopicConfig } from '../../state/configs.ts'
 import type { StoreView } from '../context/store-view.ts'
 
 /** A client with enough messages of a queue asks for more only after it has worked on them. */
@@ -15,7 +15,7 @@ const MAX_QUEUES = 100_000
 
 interface Groups {
   readonly random: () => number
-  readonly subscriptionGroups: { get(group: string): GroupConfig | undefined }
+  readonly subscriptionGroups: { get(group: string): ConsumerGroupConfig | undefined }
 }
 
 interface Queues {

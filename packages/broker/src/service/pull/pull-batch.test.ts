@@ -71,9 +71,9 @@ function pull(broker: TestBroker, offset: number, max: number, tags = '*'): Remo
     subVersion: '0',
     subscription: tags,
   }
-  const answer = broker.request({ code: 11, ext })
-  assert.ok(answer)
-  return answer
+  const response = broker.request({ code: 11, ext })
+  assert.ok(response)
+  return response
 }
 
 function basesIn({ body }: RemotingCommand): number[] {
@@ -125,11 +125,11 @@ test('pulls from any offset give every message once', () => {
           assert.equal(broker.store.queues.find(TOPIC, 0)?.maxOffset, maxOffset)
           for (const [at, max, tags] of pulls) {
             const offset = at % maxOffset
-            const answer = pull(broker, offset, max, tags)
+            const response = pull(broker, offset, max, tags)
             const { bases, next } = expectedOf(placed, offset, max, tags)
-            assert.deepEqual(basesIn(answer), bases)
-            assert.equal(Number(answer.ext.nextBeginOffset), next)
-            assert.equal(Number(answer.ext.maxOffset), maxOffset)
+            assert.deepEqual(basesIn(response), bases)
+            assert.equal(Number(response.ext.nextBeginOffset), next)
+            assert.equal(Number(response.ext.maxOffset), maxOffset)
           }
         } finally {
           broker.close()
@@ -148,8 +148,8 @@ test('a batch of more units than one pull looks at is one message', (t) => {
   ])
   t.after(() => broker.close())
   for (const offset of [2, 3, 900]) {
-    const answer = pull(broker, offset, 32)
-    assert.deepEqual([basesIn(answer), answer.ext.nextBeginOffset], [[2], '2502'])
+    const response = pull(broker, offset, 32)
+    assert.deepEqual([basesIn(response), response.ext.nextBeginOffset], [[2], '2502'])
   }
   const filtered = pull(broker, 1, 32, 'b')
   const { bases, next } = expectedOf(placed, 1, 32, 'b')
@@ -165,8 +165,8 @@ test('the next message gets the offset behind the batch', (t) => {
   const ext = { a: 'P', b: TOPIC, c: 'TBW102', d: '4', e: '0', f: '0', g: '1', h: '0', i: '' }
   const stored = broker.request({ code: 310, ext, body: 'y' })
   assert.deepEqual([stored?.code, stored?.ext.queueOffset], [0, '5'])
-  const answer = pull(broker, 4, 32)
-  assert.deepEqual([basesIn(answer), answer.ext.nextBeginOffset], [[0, 5], '6'])
+  const response = pull(broker, 4, 32)
+  assert.deepEqual([basesIn(response), response.ext.nextBeginOffset], [[0, 5], '6'])
 })
 
 test('a unit that leads to the message before it hides no message', (t) => {
@@ -189,10 +189,10 @@ test('a unit that leads to the message before it hides no message', (t) => {
   }
   const bases: number[] = []
   for (let offset = 0, pulls = 0; offset < 7 && pulls < 20; pulls++) {
-    const answer = pull(broker, offset, 32)
-    assert.ok(answer.code === 0 || answer.code === 20)
-    bases.push(...basesIn(answer))
-    offset = Number(answer.ext.nextBeginOffset)
+    const response = pull(broker, offset, 32)
+    assert.ok(response.code === 0 || response.code === 20)
+    bases.push(...basesIn(response))
+    offset = Number(response.ext.nextBeginOffset)
   }
   assert.deepEqual([...new Set(bases)], [0, 1, 2, 6])
 })
@@ -217,6 +217,9 @@ test('clients can neither send inner batches nor give back a whole one', (t) => 
 test('a batch with the largest number of messages', (t) => {
   const { broker } = brokerWith([{ elements: MAX_INNER_BATCH, tag: 'a' }])
   t.after(() => broker.close())
-  const answer = pull(broker, MAX_INNER_BATCH - 1, 1)
-  assert.deepEqual([basesIn(answer), answer.ext.nextBeginOffset], [[0], String(MAX_INNER_BATCH)])
+  const response = pull(broker, MAX_INNER_BATCH - 1, 1)
+  assert.deepEqual(
+    [basesIn(response), response.ext.nextBeginOffset],
+    [[0], String(MAX_INNER_BATCH)],
+  )
 })

@@ -39,8 +39,8 @@ function sendBatch(broker: TestBroker, colorOf: (at: number) => string): void {
     properties: Buffer.from(`color\u0001${colorOf(at)}\u0002n\u00017\u0002`),
   }))
   const ext = { a: 'P', b: TOPIC, c: 'TBW102', d: '4', e: '0', f: '0', g: '1', h: '0', m: 'true' }
-  const answer = broker.request({ code: 320, ext, body: encodeBatch(elements) })
-  assert.equal(answer?.code, 0, answer?.remark)
+  const response = broker.request({ code: 320, ext, body: encodeBatch(elements) })
+  assert.equal(response?.code, 0, response?.remark)
 }
 
 function pullRequest(ext: Record<string, string>): { code: number; ext: Record<string, string> } {
@@ -71,12 +71,12 @@ function subscribe(broker: TestBroker, subString: string, subVersion: number): v
   assert.equal(broker.request({ code: 34, body })?.code, 0)
 }
 
-function outcome(answer: RemotingCommand | undefined): unknown[] {
-  return [answer?.code, answer?.remark, Number(answer?.ext.nextBeginOffset)]
+function outcome(response: RemotingCommand | undefined): unknown[] {
+  return [response?.code, response?.remark, Number(response?.ext.nextBeginOffset)]
 }
 
-function offsetsIn(answer: RemotingCommand | undefined): number[] {
-  const body = answer?.body ?? Buffer.alloc(0)
+function offsetsIn(response: RemotingCommand | undefined): number[] {
+  const body = response?.body ?? Buffer.alloc(0)
   const offsets: number[] = []
   for (let at = 0; at < body.length; at += msgTotalSize(body, at)) {
     offsets.push(msgQueueOffset(body, at))
@@ -119,9 +119,9 @@ test('one message in three thousand is found, in pulls that each look at a bound
   const found: number[] = []
   const ends: number[] = []
   for (let queueOffset = 0; queueOffset < 9_000; ) {
-    const answer = pull(broker, { queueOffset: String(queueOffset) })
-    found.push(...offsetsIn(answer))
-    queueOffset = Number(answer?.ext.nextBeginOffset)
+    const response = pull(broker, { queueOffset: String(queueOffset) })
+    found.push(...offsetsIn(response))
+    queueOffset = Number(response?.ext.nextBeginOffset)
     ends.push(queueOffset)
   }
   assert.deepEqual(found, [900, 3_900, 6_900])
@@ -140,8 +140,8 @@ test('a held pull waits through messages that do not pass, and goes on behind th
   assert.equal(broker.answerTo(held), undefined)
   assert.equal(broker.agent.context.held.size, 1)
   send(broker, 'red')
-  const answer = broker.answerTo(held)
-  assert.deepEqual([...outcome(answer), ...offsetsIn(answer)], [0, 'FOUND', 5, 4])
+  const response = broker.answerTo(held)
+  assert.deepEqual([...outcome(response), ...offsetsIn(response)], [0, 'FOUND', 5, 4])
 
   const unlucky = broker.post(pullRequest({ queueOffset: '5' }))
   broker.run()
@@ -191,8 +191,8 @@ test('without enablePropertyFilter there are no filters; it can be changed at an
   const broker = brokerWith(t, { enablePropertyFilter: false })
   const remark = 'The broker does not support consumer to filter message by SQL92'
   subscribe(broker, "color = 'red'", 1)
-  for (const answer of [pull(broker), pull(broker, OF_GROUP)]) {
-    assert.deepEqual([answer?.code, answer?.remark], [1, remark])
+  for (const response of [pull(broker), pull(broker, OF_GROUP)]) {
+    assert.deepEqual([response?.code, response?.remark], [1, remark])
   }
   send(broker, 'red')
   assert.equal(broker.request({ code: 25, body: 'enablePropertyFilter=true' })?.code, 0)

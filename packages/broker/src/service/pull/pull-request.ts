@@ -8,11 +8,11 @@ import {
   ResponseCode,
   requireExt,
 } from '@ringledger/protocol'
-import type { GroupConfig, TopicConfig } from '../../state/configs.ts'
+import type { ConsumerGroupConfig, TopicConfig } from '../../state/configs.ts'
 import type { BrokerContext, Needs } from '../context/context.ts'
 import { filtersDisabled } from '../context/failures.ts'
 import { type BrokerRequest, RequestError } from '../context/request.ts'
-import { BROADCASTING } from '../groups/groups.ts'
+import { BROADCASTING } from '../groups/consumer-groups.ts'
 import {
   filterSubscription,
   isTagExpression,
@@ -63,7 +63,7 @@ export interface CheckedPull {
   readonly connectionId: number
   readonly pull: PullRequest
   readonly topic: TopicConfig
-  readonly group: GroupConfig
+  readonly group: ConsumerGroupConfig
   readonly subscription: Subscription
 }
 
@@ -116,7 +116,7 @@ function isNamed(pull: PullRequest): boolean {
 
 function subscriptionOf(
   pull: PullRequest,
-  group: GroupConfig,
+  group: ConsumerGroupConfig,
   context: Needs<'groups' | 'settings'>,
 ): Subscription {
   return isNamed(pull)
@@ -131,7 +131,7 @@ function ifEnabled(subscription: Subscription, { settings }: FilterSetting): Sub
   return subscription
 }
 
-function checkGroup(pull: PullRequest, context: Needs<'subscriptionGroups'>): GroupConfig {
+function checkGroup(pull: PullRequest, context: Needs<'subscriptionGroups'>): ConsumerGroupConfig {
   const group = context.subscriptionGroups.findOrCreate(pull.group)
   if (group === undefined) {
     throw new RequestError(
@@ -197,7 +197,7 @@ export function namedSubscription(
 
 function registeredSubscription(
   pull: PullRequest,
-  config: GroupConfig,
+  config: ConsumerGroupConfig,
   context: Needs<'groups'>,
 ): Subscription {
   const group = context.groups.get(pull.group)

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { RemotingCommand } from '@ringledger/protocol'
-import { defaultGroupConfig, defaultTopicConfig } from '../../state/configs.ts'
+import { defaultConsumerGroupConfig, defaultTopicConfig } from '../../state/configs.ts'
 import { TestBroker } from '../broker-agent-fake.ts'
 import { messagesIn } from '../recorded-frames-fake.ts'
 
@@ -17,12 +17,12 @@ function brokerWith(t: { after(callback: () => void): void }, settings: object =
 
 function send(broker: TestBroker, tag: string, body = 'x', queueId = 0): void {
   const ext = { a: 'P', b: TOPIC, c: 'TBW102', d: '4', e: String(queueId), f: '0', g: '1', h: '0' }
-  const answer = broker.request({
+  const response = broker.request({
     code: 310,
     ext: { ...ext, i: `UNIQ_KEY\u0001k\u0002TAGS\u0001${tag}\u0002` },
     body,
   })
-  assert.equal(answer?.code, 0)
+  assert.equal(response?.code, 0)
 }
 
 function pullExt(ext: Record<string, string> = {}): Record<string, string> {
@@ -45,8 +45,8 @@ function pull(broker: TestBroker, ext: Record<string, string> = {}): RemotingCom
   return broker.request({ code: 11, ext: pullExt(ext) })
 }
 
-function outcome(answer: RemotingCommand | undefined): unknown[] {
-  return [answer?.code, answer?.remark, Number(answer?.ext.nextBeginOffset)]
+function outcome(response: RemotingCommand | undefined): unknown[] {
+  return [response?.code, response?.remark, Number(response?.ext.nextBeginOffset)]
 }
 
 test('code and next offset of each case', (t) => {
@@ -156,7 +156,7 @@ test('a pull without a subscription uses the one from heartbeats, unless that is
   assert.equal(pull(broker, stored)?.code, 25)
   assert.equal(pull(broker, { ...stored, subVersion: '9' })?.code, 20)
   assert.equal(pull(broker, { ...stored, topic: 'TBW102', subVersion: '9' })?.code, 24)
-  const config = { ...defaultGroupConfig('G'), consumeBroadcastEnable: false }
+  const config = { ...defaultConsumerGroupConfig('G'), consumeBroadcastEnable: false }
   broker.agent.context.changes.propose({ kind: 'group', config }, () => {})
   broker.run()
   const forbidden = pull(broker, { ...stored, subVersion: '9' })
@@ -170,7 +170,7 @@ test('pulls are refused where broker, group or topic forbids them', (t) => {
   propose.propose({ kind: 'topic', config: topic }, () => {})
   broker.run()
   assert.equal(pull(broker)?.ext.forbiddenType, '3')
-  const group = { ...defaultGroupConfig('G'), consumeEnable: false }
+  const group = { ...defaultConsumerGroupConfig('G'), consumeEnable: false }
   propose.propose({ kind: 'group', config: group }, () => {})
   broker.run()
   assert.equal(pull(broker)?.ext.forbiddenType, '2')
@@ -245,8 +245,8 @@ test('a node that stops sends held pulls to another one, and holds no more', (t)
   broker.port.deliver((events) => events.onRole('follower', 2, 'n2', 0))
   broker.agent.drain()
   broker.run()
-  const next = (answer: RemotingCommand | undefined): unknown[] => {
-    return [...outcome(answer), answer?.ext.suggestWhichBrokerId]
+  const next = (response: RemotingCommand | undefined): unknown[] => {
+    return [...outcome(response), response?.ext.suggestWhichBrokerId]
   }
   const elsewhere = [20, 'THIS_NODE_STOPS', 0, '3']
   assert.deepEqual(next(broker.answerTo(opaque)), elsewhere)
@@ -258,7 +258,7 @@ test('a leaderless node sends consumers elsewhere once they have read what it ha
   const broker = brokerWith(t, { dLegerSelfId: 'n0' })
   send(broker, 'A')
   const atEnd = () => broker.post({ code: 11, ext: pullExt({ queueOffset: '1' }) })
-  const next = (answer) => [answer?.code, answer?.ext.suggestWhichBrokerId]
+  const next = (response) => [response?.code, response?.ext.suggestWhichBrokerId]
   const held = atEnd()
   broker.run()
   broker.port.deliver((events) => events.onRole('follower', 2, '', 0))
@@ -346,8 +346,8 @@ test('a damaged unit is repaired from the log, and its message is not passed ove
     queue?.rewriteUnit(1, offset, size, tagsCode)
     assert.deepEqual(outcome(pull(broker)), [0, 'FOUND', 1])
     assert.deepEqual(outcome(pull(broker, { queueOffset: '1' })), [20, 'UNIT_REPAIRED', 1])
-    const answer = pull(broker, { queueOffset: '1' })
-    const bodies = messagesIn(answer?.body ?? Buffer.alloc(0)).map(
+    const response = pull(broker, { queueOffset: '1' })
+    const bodies = messagesIn(response?.body ?? Buffer.alloc(0)).map(
       (message) => (message as { body: unknown }).body,
     )
     assert.deepEqual(bodies, ['62', '63', '64'])

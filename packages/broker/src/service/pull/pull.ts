@@ -6,11 +6,11 @@
  */
 import { PullSysFlag, ResponseCode } from '@ringledger/protocol'
 import { isAlone } from '../../settings/node-settings.ts'
-import { BodyAnswer } from '../../shared/answer-frames.ts'
+import { BodyResponse } from '../../shared/response-frames.ts'
 import type { TopicConfig } from '../../state/configs.ts'
 import type { BrokerContext, Handler, Needs } from '../context/context.ts'
-import { answerLater, failureAnswer } from '../context/failures.ts'
-import { type Answer, type BrokerRequest, RequestError, type Ticket } from '../context/request.ts'
+import { failureResponse, respondLater } from '../context/failures.ts'
+import { type BrokerRequest, RequestError, type Response, type Ticket } from '../context/request.ts'
 import { type Subscription, tagSubscription } from '../groups/subscription.ts'
 import { isBatchOf, isOfQueue, readAhead, readInto } from '../messages/read-message.ts'
 import { StatName, WHOLE_BROKER } from '../stats/stats.ts'
@@ -29,7 +29,7 @@ import {
 import { type PullLimits, PullScan } from './pull-scan.ts'
 
 /** Clients ask again some seconds after this. */
-const STOPPING: Answer = { code: ResponseCode.SERVICE_NOT_AVAILABLE, remark: 'this node stops' }
+const STOPPING: Response = { code: ResponseCode.SERVICE_NOT_AVAILABLE, remark: 'this node stops' }
 
 /** No client waits longer for a pull. */
 const MAX_HOLD_MS = 120_000
@@ -59,13 +59,13 @@ export const handlePull: Handler = (request, context) => {
   commitOffset(checked, request.ticket, context)
   const waiting = waitingOf(checked, request)
   if (!readsByPriority(readerOf(checked), context)) {
-    return answerPull(checked, request.ticket, context, waiting)
+    return responsePull(checked, request.ticket, context, waiting)
   }
   const { queueId, queueOffset } = checked.pull
   const nowMs = context.clock.monotonicMs()
   context.priorityOrder.note(readerOf(checked), queueId, queueOffset, nowMs)
   const deadlineMs = waiting === 'allowed' ? deadlineOf(checked, context) : nowMs
-  return answerInTurn(checked, request.ticket, context, waiting, deadlineMs)
+  return responseInTurn(checked, request.ticket, context, waiting, deadlineMs)
 }
 
 /**
@@ -102,13 +102,13 @@ function readerOf({ topic, pull }: CheckedPull): { topic: TopicConfig; group: st
  * Messages of a higher priority come first. At its deadline the pull gets what there is, so that a
  * low priority does not wait for ever.
  */
-function answerInTurn(
+function responseInTurn(
   checked: CheckedPull,
   ticket: Ticket,
   context: BrokerContext,
   waiting: Waiting,
   deadlineMs: number,
-): Answer | undefined {
+): Response | undefined {
   const { pull } = checked
   const { held, priorityOrder, clock, store } = context
   const nowMs = clock.monotonicMs()
@@ -127,12 +127,12 @@ function answerInTurn(
       deadlineMs: Math.min(deadlineMs, nowMs + TURN_MS),
       heapIndex: -1,
       resume: () =>
-        answerLater(context, ticket, () => {
-          const answer = answerInTurn(checked, ticket, context, waiting, deadlineMs)
-          if (answer !== undefined) context.answer(ticket, answer)
+        respondLater(context, ticket, () => {
+          const response = responseInTurn(checked, ticket, context, waiting, deadlineMs)
+          if (response !== undefined) context.answer(ticket, response)
         }),
     })
-  return isHeld ? undefined : answerPull(checked, ticket, context, waiting)
+  return isHeld ? undefined : responsePull(checked, ticket, context, waiting)
 }
 
 function waitingOf({ pull }: CheckedPull, { ticket }: BrokerRequest): Waiting {
@@ -155,12 +155,12 @@ function commitOffset(
 
 const scan = new PullScan()
 
-function answerPull(
+function responsePull(
   checked: CheckedPull,
   ticket: Ticket,
   context: BrokerContext,
   waiting: Waiting,
-): Answer | undefined {
+): Response | undefined {
   const { pull, subscription } = checked
   const startMs = context.clock.monotonicMs()
   const resetTo = context.offsets.takeReset(pull.topic, pull.group, pull.queueId)
@@ -169,7 +169,7 @@ function answerPull(
   if (subscription.filter === undefined) scan.run(queue, pull.queueOffset, subscription, limits)
   else runFiltered(scan, queue, checked, limits, context)
   if (resetTo !== undefined) {
-    return pullAnswer(context, checked, ResponseCode.PULL_OFFSET_MOVED, 'OFFSET_RESET', resetTo)
+    return pullResponse(context, checked, ResponseCode.PULL_OFFSET_MOVED, 'OFFSET_RESET', resetTo)
   }
   if (scan.code === ResponseCode.SUCCESS) {
     sendFound(checked, ticket, context)
@@ -177,9 +177,9 @@ function answerPull(
     return
   }
   context.stats.add(StatName.BROKER_GET_MISSES, WHOLE_BROKER, 1)
-  if (scan.damagedOffset >= 0) return damagedAnswer(checked, scan.damagedOffset, context)
+  if (scan.damagedOffset >= 0) return corruptResponse(checked, scan.damagedOffset, context)
   if (scan.code === ResponseCode.PULL_OFFSET_MOVED && !context.role.serving) {
-    return pullAnswer(
+    return pullResponse(
       context,
       checked,
       ResponseCode.PULL_RETRY_IMMEDIATELY,
@@ -191,7 +191,7 @@ function answerPull(
     if (context.held.isDraining) return askAnother(checked, context)
     if (waiting === 'allowed' && holdPull(checked, ticket, context)) return undefined
   }
-  return pullAnswer(context, checked, scan.code, scan.remark, scan.nextBeginOffset)
+  return pullResponse(context, checked, scan.code, scan.remark, scan.nextBeginOffset)
 }
 
 function limitsOf({ pull }: CheckedPull, { settings }: Needs<'settings'>): PullLimits {
@@ -233,17 +233,18 @@ function resumePull(
   context: BrokerContext,
   deadlineMs: number,
 ): void {
-  let answer: Answer | undefined
+  let response: Response | undefined
   try {
     const topic = topicToRead(context, held.pull.topic)
     if (topic === undefined) throw topicMissing(held.pull.topic)
     const checked = { ...held, topic, subscription: currentSubscription(held, context) }
-    answer = answerPull(checked, ticket, context, 'over')
-    if (answer !== undefined && keepsWaiting(checked, answer, ticket, context, deadlineMs)) return
+    response = responsePull(checked, ticket, context, 'over')
+    if (response !== undefined && keepsWaiting(checked, response, ticket, context, deadlineMs))
+      return
   } catch (error) {
-    answer = failureAnswer(context, error)
+    response = failureResponse(context, error)
   }
-  if (answer !== undefined) context.answer(ticket, answer)
+  if (response !== undefined) context.answer(ticket, response)
 }
 
 /**
@@ -252,7 +253,7 @@ function resumePull(
  */
 function keepsWaiting(
   checked: CheckedPull,
-  answer: Answer,
+  response: Response,
   ticket: Ticket,
   context: BrokerContext,
   deadlineMs: number,
@@ -260,7 +261,7 @@ function keepsWaiting(
   if (checked.subscription.filter === undefined || context.held.isDraining) return false
   const { PULL_RETRY_IMMEDIATELY } = ResponseCode
   const noneHasPassed =
-    answer.code === PULL_RETRY_IMMEDIATELY && scan.code === PULL_RETRY_IMMEDIATELY
+    response.code === PULL_RETRY_IMMEDIATELY && scan.code === PULL_RETRY_IMMEDIATELY
   if (!noneHasPassed || scan.nextBeginOffset !== scan.maxOffset) return false
   if (context.clock.monotonicMs() >= deadlineMs) return false
   const pull = { ...checked.pull, queueOffset: scan.nextBeginOffset }
@@ -269,60 +270,68 @@ function keepsWaiting(
 
 function sendFound(checked: CheckedPull, ticket: Ticket, context: BrokerContext): undefined {
   const { pull } = checked
-  const announced = pullAnswer(context, checked, scan.code, scan.remark, scan.nextBeginOffset)
+  const announced = pullResponse(context, checked, scan.code, scan.remark, scan.nextBeginOffset)
   if (ticket.oneWay) return
   readAhead(scan.physicalOffsets, scan.sizesBytes, scan.count, context)
   // From here on an answer must be sent.
-  const answer = new BodyAnswer(context.port, ticket, announced, scan.totalBytes)
+  const response = new BodyResponse(context.port, ticket, announced, scan.totalBytes)
   context.requestTimes.answered(ticket, scan.code)
   let bodyBytes = 0
   for (let at = 0; at < scan.count; at++) {
     const sizeBytes = scan.sizesBytes[at] as number
-    const target = answer.bodyOffset + bodyBytes
+    const target = response.bodyOffset + bodyBytes
     const physicalOffset = scan.physicalOffsets[at] as number
     const isThere =
-      readInto(physicalOffset, sizeBytes, answer.bytes, target, context) &&
-      isOfQueue(answer.bytes, target, pull, scan.queueOffsets[at] as number)
+      readInto(physicalOffset, sizeBytes, response.bytes, target, context) &&
+      isOfQueue(response.bytes, target, pull, scan.queueOffsets[at] as number)
     if (!isThere) {
-      answer.commitShortened(shortenedAnswer(checked, at, context), bodyBytes)
+      response.commitShortened(shortenedResponse(checked, at, context), bodyBytes)
       context.stats.pulled(pull.topic, pull.group, at, bodyBytes)
       return
     }
     bodyBytes += sizeBytes
     const units = scan.units[at] as number
-    if (units > 1 && !isBatchOf(answer.bytes, target, scan.queueOffsets[at] as number, units)) {
+    if (units > 1 && !isBatchOf(response.bytes, target, scan.queueOffsets[at] as number, units)) {
       const next = (scan.queueOffsets[at] as number) + 1
-      answer.commitShortened(
-        pullAnswer(context, checked, ResponseCode.SUCCESS, 'FOUND', next),
+      response.commitShortened(
+        pullResponse(context, checked, ResponseCode.SUCCESS, 'FOUND', next),
         bodyBytes,
       )
       context.stats.pulled(pull.topic, pull.group, at + 1, bodyBytes)
       return
     }
   }
-  answer.commit()
+  response.commit()
   context.offsets.notePull(pull.topic, pull.group, pull.queueId, scan.nextBeginOffset)
   context.stats.pulled(pull.topic, pull.group, scan.unitCount, bodyBytes)
 }
 
 /** The answer ends before a message that could not be read, or says why if that is the first. */
-function shortenedAnswer(checked: CheckedPull, readCount: number, context: AnswerContext): Answer {
+function shortenedResponse(
+  checked: CheckedPull,
+  readCount: number,
+  context: ResponseContext,
+): Response {
   const missing = scan.queueOffsets[readCount] as number
-  if (readCount > 0) return pullAnswer(context, checked, ResponseCode.SUCCESS, 'FOUND', missing)
+  if (readCount > 0) return pullResponse(context, checked, ResponseCode.SUCCESS, 'FOUND', missing)
   const { logMinPosition } = context.store.queues
   // Retention deleted it while it was read.
   if ((scan.physicalOffsets[0] as number) < logMinPosition) {
     const remark = 'MESSAGE_WAS_REMOVING'
-    return pullAnswer(context, checked, ResponseCode.PULL_RETRY_IMMEDIATELY, remark, missing + 1)
+    return pullResponse(context, checked, ResponseCode.PULL_RETRY_IMMEDIATELY, remark, missing + 1)
   }
-  return damagedAnswer(checked, missing, context)
+  return corruptResponse(checked, missing, context)
 }
 
 /** Damage of a unit or a message on this node never makes a consumer skip the message. */
-function damagedAnswer(checked: CheckedPull, queueOffset: number, context: AnswerContext): Answer {
+function corruptResponse(
+  checked: CheckedPull,
+  queueOffset: number,
+  context: ResponseContext,
+): Response {
   const { topic, queueId } = checked.pull
   if (context.store.repairUnit(topic, queueId, queueOffset)) {
-    return pullAnswer(
+    return pullResponse(
       context,
       checked,
       ResponseCode.PULL_RETRY_IMMEDIATELY,
@@ -342,24 +351,24 @@ function damagedAnswer(checked: CheckedPull, queueOffset: number, context: Answe
  * For a pull that would wait while this node closes its connections. Without an answer the Java
  * client 4.9 would look again only after 30 s.
  */
-function askAnother(checked: CheckedPull, context: BrokerContext): Answer {
+function askAnother(checked: CheckedPull, context: BrokerContext): Response {
   if (isAlone(context.settings)) return STOPPING
   const { queueOffset, sysFlag } = checked.pull
   const code = ResponseCode.PULL_RETRY_IMMEDIATELY
-  const { ext, ...answer } = pullAnswer(context, checked, code, 'THIS_NODE_STOPS', queueOffset)
+  const { ext, ...response } = pullResponse(context, checked, code, 'THIS_NODE_STOPS', queueOffset)
   const suggestWhichBrokerId = String(nodeAfterThis(sysFlag, context))
-  return { ...answer, ext: { ...ext, suggestWhichBrokerId } }
+  return { ...response, ext: { ...ext, suggestWhichBrokerId } }
 }
 
-type AnswerContext = Needs<'store' | 'settings' | 'role' | 'clock' | 'groups'>
+type ResponseContext = Needs<'store' | 'settings' | 'role' | 'clock' | 'groups'>
 
-function pullAnswer(
-  context: AnswerContext,
+function pullResponse(
+  context: ResponseContext,
   checked: CheckedPull,
   code: number,
   remark: string,
   nextBeginOffset: number,
-): Answer {
+): Response {
   const isStuck =
     context.role.leaderlessSinceMs !== undefined && code === ResponseCode.PULL_NOT_FOUND
   const next = isStuck ? nodeWithLeader(checked.pull.sysFlag, context) : nextNode(checked, context)

@@ -1,7 +1,7 @@
 /** A queue's next offset (30), first offset (31), offset by time (29), time of the first (32). */
 import { extInt, extLong, RequestCode, ResponseCode, requireExt } from '@ringledger/protocol'
 import type { Handler, Needs } from '../context/context.ts'
-import type { Answer, BrokerRequest } from '../context/request.ts'
+import type { BrokerRequest, Response } from '../context/request.ts'
 import type { QueueView } from '../context/store-view.ts'
 
 function queueOf({ ext }: BrokerRequest, context: Needs<'store'>): QueueView | undefined {
@@ -9,27 +9,27 @@ function queueOf({ ext }: BrokerRequest, context: Needs<'store'>): QueueView | u
   return context.store.queues.find(topic, extInt(ext, 'queueId'))
 }
 
-function offsetAnswer(offset: number): Answer {
+function offsetResponse(offset: number): Response {
   return { code: ResponseCode.SUCCESS, ext: { offset: String(offset) } }
 }
 
 /** For unknown topics and queues 0, as RocketMQ answers. */
 export const handleMaxOffset: Handler<'store'> = (request, context) =>
-  offsetAnswer(queueOf(request, context)?.maxOffset ?? 0)
+  offsetResponse(queueOf(request, context)?.maxOffset ?? 0)
 
 export const handleMinOffset: Handler<'store'> = (request, context) =>
-  offsetAnswer(queueOf(request, context)?.minOffset ?? 0)
+  offsetResponse(queueOf(request, context)?.minOffset ?? 0)
 
 export const handleSearchOffset: Handler<'store'> = (request, context) => {
   const queue = queueOf(request, context)
   const timestampMs = extLong(request.ext, 'timestamp')
-  if (queue === undefined) return offsetAnswer(0)
+  if (queue === undefined) return offsetResponse(0)
   const boundary = request.ext.boundaryType?.toLowerCase() === 'upper' ? 'upper' : 'lower'
   const { reader } = context.store
   const offset = queue.offsetByTime(timestampMs, boundary, (physicalOffset, sizeBytes) =>
     reader.storeTimestampAt(physicalOffset, sizeBytes),
   )
-  return offsetAnswer(offset)
+  return offsetResponse(offset)
 }
 
 export const handleEarliestStoreTime: Handler<'store'> = (request, context) => {

@@ -8,10 +8,10 @@ test('the newest messages with a tag are found in all queues, also by time', (t)
   const query = (key: string, more = {}) => {
     const times = { beginTimestamp: '0', endTimestamp: '9223372036854775807' }
     const ext = { topic: 'T', key, maxNum: '3', indexType: 'T', ...times, ...more }
-    const answer = broker.request({ code: 12, ext })
+    const response = broker.request({ code: 12, ext })
     const bodies: string[] = []
-    for (let at = 0; answer?.code === 0 && at < answer.body.length; ) {
-      const message = decodeMessage(answer.body, at)
+    for (let at = 0; response?.code === 0 && at < response.body.length; ) {
+      const message = decodeMessage(response.body, at)
       at += message.totalSize
       bodies.push(message.properties.get(PropertyName.UNIQ_KEY) ?? '')
     }

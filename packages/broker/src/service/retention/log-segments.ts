@@ -43,7 +43,7 @@ export class PlainLogSegments implements LogSegments {
   }
 }
 
-export interface LogFileSegmentsParts {
+export interface LogFileSegmentsDependencies {
   readonly disk: Disk
   /** Where the Raft log's segments lie. */
   readonly directory: string
@@ -53,9 +53,9 @@ export interface LogFileSegmentsParts {
 }
 
 export class LogFileSegments implements LogSegments {
-  readonly #parts: LogFileSegmentsParts
+  readonly #parts: LogFileSegmentsDependencies
 
-  constructor(parts: LogFileSegmentsParts) {
+  constructor(parts: LogFileSegmentsDependencies) {
     this.#parts = parts
   }
 

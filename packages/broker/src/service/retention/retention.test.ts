@@ -14,12 +14,12 @@ const SEGMENTS = 5
 const BODY = 'x'.repeat(2000)
 
 function send(broker: TestBroker): void {
-  const answer = broker.request({
+  const response = broker.request({
     code: RequestCode.SEND_MESSAGE_V2,
     ext: { a: 'P', b: 'T', c: 'TBW102', d: '1', e: '0', f: '0', g: '1', h: '0', i: '', j: '0' },
     body: BODY,
   })
-  assert.equal(answer?.code, ResponseCode.SUCCESS)
+  assert.equal(response?.code, ResponseCode.SUCCESS)
 }
 
 /** A leader that has written five segments, one an hour, the first at `hour` o'clock. */

@@ -19,7 +19,7 @@ const MANUAL_ROUNDS = 20
 const INTERVALS_BEFORE_FIRST = 6
 const HOUR_MS = 60 * 60 * 1000
 
-export interface RetentionParts {
+export interface RetentionDependencies {
   readonly settings: NodeSettings
   readonly store: StoreView
   readonly segments: LogSegments
@@ -42,7 +42,7 @@ export interface BlockedSegments {
 
 export class Retention implements BrokerService {
   readonly runsOn = 'every node'
-  readonly #parts: RetentionParts
+  readonly #parts: RetentionDependencies
   readonly #cleaner: QueueCleaner
   #nextRoundMs: number
   #manualRounds = 0
@@ -54,7 +54,7 @@ export class Retention implements BrokerService {
   #blocked: BlockedSegments | undefined
   #giveUpPosition = 0
 
-  constructor(parts: RetentionParts) {
+  constructor(parts: RetentionDependencies) {
     this.#parts = parts
     this.#cleaner = new QueueCleaner(parts.store, parts.settings)
     const firstMs = INTERVALS_BEFORE_FIRST * parts.settings.cleanResourceInterval

@@ -18,7 +18,7 @@ const MAX_PARTS_UNDER_WAY = 2
 const SHARE = 16
 const RETRY_MS = 1_000
 
-export interface SnapshotWriterParts {
+export interface SnapshotWriterDependencies {
   readonly store: Pick<
     StoreView,
     'state' | 'queues' | 'dispatchedPosition' | 'lacksState' | 'logFirstPosition'
@@ -34,7 +34,7 @@ export class SnapshotWriter implements BrokerService {
   readonly runsOn = 'leader'
   /** What makes a snapshot due is the growth of the log, which wakes the thread. */
   readonly nextMs: number = Number.POSITIVE_INFINITY
-  readonly #parts: SnapshotWriterParts
+  readonly #parts: SnapshotWriterDependencies
   #rows: Generator<SnapshotPart> | undefined
   /** A part that was refused for now. It is offered again. */
   #next: SnapshotPart | undefined
@@ -46,7 +46,7 @@ export class SnapshotWriter implements BrokerService {
   #sizeBytes = 0
   #notBeforeMs = 0
 
-  constructor(parts: SnapshotWriterParts) {
+  constructor(parts: SnapshotWriterDependencies) {
     this.#parts = parts
   }
 
@@ -126,7 +126,7 @@ export class SnapshotWriter implements BrokerService {
   }
 }
 
-function* queueRows(store: SnapshotWriterParts['store']): Generator<QueueRow> {
+function* queueRows(store: SnapshotWriterDependencies['store']): Generator<QueueRow> {
   const queues: QueueRow[] = []
   store.queues.forEachEnd((topic, queueId, maxOffset) => {
     if (maxOffset > 0) queues.push([topic, queueId, maxOffset])

@@ -23,15 +23,15 @@ function setAttributes(broker: TestBroker, attributes: string) {
 function send(broker: TestBroker, ...keys: string[]): string[] {
   return keys.map((key) => {
     const ext = { a: 'P', b: TOPIC, c: 'TBW102', d: '4', e: '0', f: '0', g: '1', h: '0' }
-    const answer = broker.request({ code: 310, ext: { ...ext, i: `UNIQ_KEY\u0001${key}` } })
-    assert.equal(answer?.code, 0)
-    return answer.ext.msgId ?? ''
+    const response = broker.request({ code: 310, ext: { ...ext, i: `UNIQ_KEY\u0001${key}` } })
+    assert.equal(response?.code, 0)
+    return response.ext.msgId ?? ''
   })
 }
 
 function minOffset(broker: TestBroker): number {
-  const answer = broker.request({ code: 202, ext: { topic: TOPIC } })
-  const { offsetTable } = parseJsonBody(answer!.body) as { offsetTable: object }
+  const response = broker.request({ code: 202, ext: { topic: TOPIC } })
+  const { offsetTable } = parseJsonBody(response!.body) as { offsetTable: object }
   const [queue] = Object.values(offsetTable)
   return Number(queue.minOffset)
 }
@@ -84,9 +84,9 @@ test('with a longer time, what the log still has can be read again', (t) => {
 
 test('a time that is longer than that of the log is refused with what to do', (t) => {
   const broker = leader(t, '+retention.time=2d')
-  const refused = setAttributes(broker, '+retention.time=49h')
-  assert.equal(refused?.code, 29)
-  assert.match(refused?.remark ?? '', /keeps messages for 48 hours.*fileReservedTime=49/s)
+  const rejected = setAttributes(broker, '+retention.time=49h')
+  assert.equal(rejected?.code, 29)
+  assert.match(rejected?.remark ?? '', /keeps messages for 48 hours.*fileReservedTime=49/s)
   assert.match(setAttributes(broker, '+retention.time=12')?.remark ?? '', /such as 30m, 12h or 7d/)
 })
 

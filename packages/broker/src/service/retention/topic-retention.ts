@@ -5,7 +5,7 @@
  */
 import { retentionMs } from '../../state/configs.ts'
 import type { StateRecord } from '../../state/records.ts'
-import { orWhenDamaged } from '../../store/log/log-files.ts'
+import { orWhenCorrupt } from '../../store/log/log-files.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'
@@ -75,7 +75,7 @@ export class TopicRetention implements BrokerService {
     const { reader } = this.#context.store
     let areRead = queue.unitAt(queue.minOffset, unit)
     const storedMs = (physicalOffset: number, sizeBytes: number): number => {
-      const foundMs = orWhenDamaged(-1, () => reader.storeTimestampAt(physicalOffset, sizeBytes))
+      const foundMs = orWhenCorrupt(-1, () => reader.storeTimestampAt(physicalOffset, sizeBytes))
       if (foundMs < 0) areRead = false
       return foundMs
     }

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { decodeCommand, decodeMessage, encodeCommand, parseProperties } from '@ringledger/protocol'
 import { TestBroker } from '../broker-agent-fake.ts'
 import type { SentFrame } from '../port/core-port-fake.ts'
-import { compareAnswers, recorded, replay, replayAndCompare } from '../recorded-frames-fake.ts'
+import { compareResponses, recorded, replay, replayAndCompare } from '../recorded-frames-fake.ts'
 
 const ASKED = 'br-324or325-send-reply-v2-ok'
 const ASKER = '192.0.2.2@cap'
@@ -57,12 +57,12 @@ test('a reply goes to the client that asked, is stored, and is answered as recor
   recordedProperties.delete('PUSH_REPLY_TIME')
   assert.deepEqual(new Map([...ours].sort()), new Map([...recordedProperties].sort()))
 
-  broker.answerCall(2, command.opaque, Buffer.alloc(0))
+  broker.respondToCall(2, command.opaque, Buffer.alloc(0))
   const answer = broker.answerTo(opaqueOf(ASKED))
   assert.ok(answer)
   const response = recorded(ASKED).response
   assert.ok(response)
-  compareAnswers(ASKED, answer, response, { anyValue: ['msgId', 'queueOffset'] })
+  compareResponses(ASKED, answer, response, { anyValue: ['msgId', 'queueOffset'] })
   const message = stored(broker)
   assert.equal(message.body.toString(), 'pong')
   assert.equal(message.properties.get('REPLY_TO_CLIENT'), ASKER)
@@ -90,7 +90,7 @@ test('a reply with long field names (324) is the same', (t) => {
   const { unitMode, flag, sysFlag, queueId } = command.ext
   assert.deepEqual([unitMode, flag, sysFlag, queueId], ['true', '7', '1', '0'])
   assert.equal(stored(broker).sysFlag, 1, 'whoever reads it from the topic can decompress it')
-  broker.answerCall(2, command.opaque, Buffer.alloc(0))
+  broker.respondToCall(2, command.opaque, Buffer.alloc(0))
   assert.equal(broker.answerTo(asked)?.code, 0)
 })
 
@@ -108,25 +108,25 @@ test('a reply that nobody waits for is refused as recorded, and still stored', (
 
 test('a client that closes, fails or stays silent does not have the reply', (t) => {
   const broker = brokerWithAsker(t)
-  const refused = (end: (opaque: number) => void): void => {
+  const rejected = (end: (opaque: number) => void): void => {
     assert.equal(replay(broker, ASKED), undefined)
     end(pushed(broker).command.opaque)
     const answer = broker.answerTo(opaqueOf(ASKED))
     assert.equal(answer?.code, 1)
     assert.equal(answer?.remark, `push reply message to ${ASKER} fail.`)
   }
-  refused((opaque) => {
+  rejected((opaque) => {
     broker.deliver(encodeCommand({ code: 1, opaque, flag: 1 }), 2)
     broker.run()
   })
-  refused(() => broker.advance(10_000))
-  refused(() => broker.disconnect(2))
+  rejected(() => broker.advance(10_000))
+  rejected(() => broker.disconnect(2))
 })
 
 test('without storeReplyMessageEnable nothing is stored', (t) => {
   const broker = brokerWithAsker(t, { storeReplyMessageEnable: false })
   replay(broker, ASKED)
-  broker.answerCall(2, pushed(broker).command.opaque, Buffer.alloc(0))
+  broker.respondToCall(2, pushed(broker).command.opaque, Buffer.alloc(0))
   const { msgId, queueId, queueOffset } = broker.answerTo(opaqueOf(ASKED))?.ext ?? {}
   assert.deepEqual([msgId, queueId, queueOffset], ['0', '0', '0'])
   assert.equal(broker.store.queues.maxOffset(REPLY_TOPIC, 0), 0)
@@ -136,7 +136,7 @@ test('a client that has the reply counts, whether or not it could be stored', (t
   const broker = brokerWithAsker(t)
   const isDelivered = (): void => {
     replay(broker, ASKED)
-    broker.answerCall(2, pushed(broker).command.opaque, Buffer.alloc(0))
+    broker.respondToCall(2, pushed(broker).command.opaque, Buffer.alloc(0))
     const answer = broker.answerTo(opaqueOf(ASKED))
     assert.deepEqual([answer?.code, answer?.ext.msgId], [0, '0'])
   }

@@ -14,10 +14,10 @@ import {
 } from '@ringledger/protocol'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import type { BrokerContext, Handler, Needs } from '../context/context.ts'
-import { failureAnswer } from '../context/failures.ts'
-import { type Answer, type BrokerRequest, RequestError } from '../context/request.ts'
+import { failureResponse } from '../context/failures.ts'
+import { type BrokerRequest, RequestError, type Response } from '../context/request.ts'
 import { appendFailure, appendMessage, encodeOutgoing } from '../messages/put-message.ts'
-import { sendAnswer, sentMessageId } from '../messages/send-answer.ts'
+import { sendResponse, sentMessageId } from '../messages/send-response.ts'
 import { checkTopic, queueIdOf } from './send.ts'
 import { readSendRequest, type SendRequest } from './send-request.ts'
 
@@ -33,14 +33,14 @@ interface Reply {
 }
 
 /** Undefined: the client has the reply. */
-type Refusal = string | undefined
+type Rejection = string | undefined
 
 export const handleReply: Handler = (request, context) => {
   try {
     reply(request, context)
     return undefined
   } catch (error) {
-    return sendAnswer(context, failureAnswer(context, error))
+    return sendResponse(context, failureResponse(context, error))
   }
 }
 
@@ -76,20 +76,20 @@ function deliver(
 ): void {
   const { ticket } = reply.request
   const { queueId } = reply
-  let refusal: Refusal
+  let rejection: Rejection
   let stored: AppendResult | undefined
   let underWay = 2
   const done = (): void => {
     underWay -= 1
     if (underWay > 0) return
-    context.answer(ticket, sendAnswer(context, answerOf(queueId, refusal, stored, context)))
+    context.answer(ticket, sendResponse(context, responseOf(queueId, rejection, stored, context)))
   }
   store(reply, context, (result) => {
     stored = result
     done()
   })
   push(reply, asker, connectionId, context, (outcome) => {
-    refusal = outcome
+    rejection = outcome
     done()
   })
 }
@@ -135,7 +135,7 @@ function push(
   asker: string | undefined,
   connectionId: number | undefined,
   context: Needs<'calls' | 'clock' | 'connections' | 'storeHost'>,
-  onDone: (refusal: Refusal) => void,
+  onDone: (rejection: Rejection) => void,
 ): void {
   if (asker === undefined) {
     onDone(`reply message properties[${PropertyName.REPLY_TO_CLIENT}] is null`)
@@ -154,8 +154,8 @@ function push(
   // A copy: a piece of the properties' text would keep all of it.
   const client = Buffer.from(asker).toString()
   const failed = `push reply message to ${client} fail.`
-  const isSent = context.calls.call(connectionId, call, (answer) =>
-    onDone(answer?.code === ResponseCode.SUCCESS ? undefined : failed),
+  const isSent = context.calls.call(connectionId, call, (response) =>
+    onDone(response?.code === ResponseCode.SUCCESS ? undefined : failed),
   )
   if (!isSent) onDone(failed)
 }
@@ -185,12 +185,12 @@ function pushHeader(
   }
 }
 
-function answerOf(
+function responseOf(
   queueId: number,
-  refusal: Refusal,
+  rejection: Rejection,
   stored: AppendResult | undefined,
   context: Needs<'storeHost'>,
-): Answer {
+): Response {
   const isStored = stored?.ok === true
   const place = {
     // Clients read these fields of every success.
@@ -198,9 +198,9 @@ function answerOf(
     queueId: String(queueId),
     queueOffset: String(isStored ? stored.queueOffset : 0),
   }
-  if (refusal === undefined) return { code: ResponseCode.SUCCESS, ext: place }
+  if (rejection === undefined) return { code: ResponseCode.SUCCESS, ext: place }
   const code = ResponseCode.SYSTEM_ERROR
-  return isStored ? { code, remark: refusal, ext: place } : { code, remark: refusal }
+  return isStored ? { code, remark: rejection, ext: place } : { code, remark: rejection }
 }
 
 export const REPLY_HANDLERS: ReadonlyMap<number, Handler> = new Map<number, Handler>([

@@ -17,10 +17,10 @@ import {
   type StoredMessage,
   TopicPerm,
 } from '@ringledger/protocol'
-import { defaultTopicConfig, type GroupConfig } from '../../state/configs.ts'
+import { type ConsumerGroupConfig, defaultTopicConfig } from '../../state/configs.ts'
 import type { BrokerContext, Handler, Needs } from '../context/context.ts'
-import { failureAnswer } from '../context/failures.ts'
-import { type Answer, RequestError, SUCCESS, type Ticket } from '../context/request.ts'
+import { failureResponse } from '../context/failures.ts'
+import { RequestError, type Response, SUCCESS, type Ticket } from '../context/request.ts'
 import {
   appendFailure,
   appendMessage,
@@ -63,7 +63,7 @@ export function sendBack(
   { offset, group, delayLevel: wantedLevel, maxRetries }: SendBack,
   ticket: Ticket,
   context: BrokerContext,
-): Answer | undefined {
+): Response | undefined {
   if (!context.role.serving) throw appendFailure('NOT_LEADER')
   const config = context.subscriptionGroups.findOrCreate(group)
   if (config === undefined) {
@@ -103,7 +103,7 @@ export function sendBack(
   withTopic(target, original.totalSize, context, {
     ticket,
     body: message.body,
-    onError: (error) => failureAnswer(context, error),
+    onError: (error) => failureResponse(context, error),
     proceed: (_, body) =>
       append({ ...message, body }, ticket, `${originalTopic(original)}@${group}`, dead, context),
   })
@@ -117,7 +117,7 @@ function forbidden(place: string): RequestError {
 
 function retryMessage(
   group: string,
-  config: GroupConfig,
+  config: ConsumerGroupConfig,
   original: StoredMessage,
   level: number,
   context: Needs<'random'>,
@@ -163,14 +163,14 @@ function append(
   statKey: string,
   dead: boolean,
   context: BrokerContext,
-): Answer | undefined {
+): Response | undefined {
   routeDelayed(message, context.delayLevelsMs.length)
   const bytes = encodeOutgoing(context, message)
   appendMessage(context, message.topic, message.queueId, bytes, (result) => {
     if (result.ok) context.stats.add(StatName.SNDBCK_PUT_NUMS, statKey, 1)
     if (result.ok && dead) context.stats.add(StatName.DLQ_PUT_NUMS, statKey, 1)
-    const answer = result.ok ? SUCCESS : failureAnswer(context, appendFailure(result.code))
-    context.answer(ticket, answer)
+    const response = result.ok ? SUCCESS : failureResponse(context, appendFailure(result.code))
+    context.answer(ticket, response)
   })
   return undefined
 }

@@ -17,10 +17,10 @@ import {
 } from '@ringledger/protocol'
 import type { TopicConfig } from '../../state/configs.ts'
 import type { BrokerContext, Needs } from '../context/context.ts'
-import { failureAnswer } from '../context/failures.ts'
+import { failureResponse } from '../context/failures.ts'
 import { RequestError } from '../context/request.ts'
 import { appendFailure } from '../messages/put-message.ts'
-import { sendAnswer } from '../messages/send-answer.ts'
+import { sendResponse } from '../messages/send-response.ts'
 import type { PendingSend } from './send-request.ts'
 
 /** Messages of one batch; the answer lists an id for each. */
@@ -53,7 +53,7 @@ export function sendBatch(
       if (!result.ok) {
         context.answer(
           ticket,
-          sendAnswer(context, failureAnswer(context, appendFailure(result.code))),
+          sendResponse(context, failureResponse(context, appendFailure(result.code))),
         )
         return
       }

@@ -12,7 +12,7 @@ import {
 import { defaultTopicConfig, type TopicConfig } from '../../state/configs.ts'
 import type { Needs } from '../context/context.ts'
 import { changeError } from '../context/failures.ts'
-import { type Answer, RequestError, type Ticket } from '../context/request.ts'
+import { RequestError, type Response, type Ticket } from '../context/request.ts'
 import { appendFailure } from '../messages/put-message.ts'
 import type { PendingSend } from './send-request.ts'
 
@@ -21,8 +21,8 @@ export interface Continuation {
   /** The request's body; `proceed` gets a copy if the topic has to be created first. */
   readonly body: Buffer
   /** The topic exists. Returns an answer, or answers by itself. */
-  proceed(config: TopicConfig, body: Buffer): Answer | undefined
-  onError(error: unknown): Answer
+  proceed(config: TopicConfig, body: Buffer): Response | undefined
+  onError(error: unknown): Response
 }
 
 /** Calls `proceed` as soon as the topic exists, and answers with what it returns or throws. */
@@ -55,13 +55,13 @@ function proceed(
   context: Needs<'answer' | 'topics'>,
   continuation: Continuation,
 ): void {
-  let answer: Answer | undefined
+  let response: Response | undefined
   try {
-    answer = continuation.proceed(context.topics.get(config.topicName) ?? config, body)
+    response = continuation.proceed(context.topics.get(config.topicName) ?? config, body)
   } catch (error) {
-    answer = continuation.onError(error)
+    response = continuation.onError(error)
   }
-  if (answer !== undefined) context.answer(continuation.ticket, answer)
+  if (response !== undefined) context.answer(continuation.ticket, response)
 }
 
 /** The dead-letter topic, if the message may not go to its retry topic any more. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeMessage, encodeBatch, ResponseCode, type StoredMessage } from '@ringledger/protocol'
-import { defaultGroupConfig, defaultTopicConfig } from '../../state/configs.ts'
+import { defaultConsumerGroupConfig, defaultTopicConfig } from '../../state/configs.ts'
 import { TestBroker, type TestRequest } from '../broker-agent-fake.ts'
 
 interface Send {
@@ -51,9 +51,9 @@ function leader(t: { after(callback: () => void): void }, ...settings: object[])
 
 test('a send to an unknown topic creates it from the default topic', (t) => {
   const broker = leader(t)
-  const answer = broker.request(sendRequest({ topic: 'New', queueId: 3 }))
-  assert.equal(answer?.code, 0)
-  assert.equal(answer?.ext.transactionId, 'KEY1')
+  const response = broker.request(sendRequest({ topic: 'New', queueId: 3 }))
+  assert.equal(response?.code, 0)
+  assert.equal(response?.ext.transactionId, 'KEY1')
   const config = broker.agent.context.topics.get('New')
   assert.deepEqual([config?.readQueueNums, config?.writeQueueNums, config?.perm], [4, 4, 6])
   const published = broker.port.published.get('New')
@@ -90,16 +90,16 @@ test('a send that waits for its topic fails when this node loses leadership', (t
   broker.run()
   broker.port.abort('LEADERSHIP_LOST')
   broker.follow(2)
-  const answer = broker.answerTo(opaque)
-  assert.equal(answer?.code, 14)
-  assert.equal(answer?.ext.MSG_REGION, 'DefaultRegion')
+  const response = broker.answerTo(opaque)
+  assert.equal(response?.code, 14)
+  assert.equal(response?.ext.MSG_REGION, 'DefaultRegion')
 })
 
 test('without auto-creation an unknown topic is refused', (t) => {
   const broker = leader(t, { autoCreateTopicEnable: false })
-  const answer = broker.request(sendRequest({ topic: 'New' }))
-  assert.equal(answer?.code, 17)
-  assert.match(answer?.remark ?? '', /topic\[New\] not exist, apply first please/)
+  const response = broker.request(sendRequest({ topic: 'New' }))
+  assert.equal(response?.code, 17)
+  assert.match(response?.remark ?? '', /topic\[New\] not exist, apply first please/)
 })
 
 test('a follower takes no sends', (t) => {
@@ -124,10 +124,10 @@ test("when the core thread is busy, the answer is that of RocketMQ's flow contro
 test('a delayed message goes to the schedule topic and remembers its own', (t) => {
   const broker = leader(t)
   broker.request(sendRequest({ topic: 'New' }))
-  const answer = broker.request(
+  const response = broker.request(
     sendRequest({ topic: 'New', queueId: 2, properties: 'DELAY\u000199\u0002' }),
   )
-  assert.deepEqual([answer?.code, answer?.ext.queueId], [0, '2'])
+  assert.deepEqual([response?.code, response?.ext.queueId], [0, '2'])
   const stored = messageAt(broker, 'SCHEDULE_TOPIC_XXXX', 17)
   assert.equal(stored.properties.get('DELAY'), '18')
   assert.equal(stored.properties.get('REAL_TOPIC'), 'New')
@@ -175,9 +175,9 @@ test('a batch is stored as consecutive messages, a malformed one not at all', (t
     properties: Buffer.from(`TAGS\u0001${text}\u0002`),
   }))
   const body = encodeBatch(elements)
-  const answer = broker.request(sendRequest({ topic: 'New', batch: true, body, queueId: 1 }))
-  assert.deepEqual([answer?.code, answer?.ext.queueOffset], [0, '0'])
-  assert.equal(answer?.ext.msgId?.split(',').length, 3)
+  const response = broker.request(sendRequest({ topic: 'New', batch: true, body, queueId: 1 }))
+  assert.deepEqual([response?.code, response?.ext.queueOffset], [0, '0'])
+  assert.equal(response?.ext.msgId?.split(',').length, 3)
   for (const [offset, { body: expected }] of elements.entries()) {
     const stored = messageAt(broker, 'New', 1, offset)
     assert.deepEqual([stored.body.toString(), stored.flag], [expected.toString(), 7])
@@ -231,7 +231,7 @@ test('a message that is given back waits longer each time, then goes to the dead
   assert.equal(back({ maxReconsumeTimes: '0' }), 0)
   assert.equal(broker.store.queues.maxOffset('%DLQ%G', 0), 2)
   assert.equal(back({ offset: '12345' }), 1)
-  const config = { ...defaultGroupConfig('Quiet'), retryQueueNums: 0 }
+  const config = { ...defaultConsumerGroupConfig('Quiet'), retryQueueNums: 0 }
   broker.agent.context.changes.propose({ kind: 'group', config }, () => {})
   broker.run()
   assert.equal(back({ group: 'Quiet' }), 0)
@@ -279,9 +279,9 @@ test('a send that a full log refuses is answered as busy, one to a full disk wit
   broker.port.failWith = () => 'BUSY'
   assert.equal(broker.request(sendRequest({ topic: 'New' }))?.code, ResponseCode.SYSTEM_BUSY)
   broker.port.failWith = () => 'DISK_FULL'
-  const answer = broker.request(sendRequest({ topic: 'New' }))
-  assert.equal(answer?.code, ResponseCode.SERVICE_NOT_AVAILABLE)
-  assert.match(answer.remark ?? '', /the disk is full/)
+  const response = broker.request(sendRequest({ topic: 'New' }))
+  assert.equal(response?.code, ResponseCode.SERVICE_NOT_AVAILABLE)
+  assert.match(response.remark ?? '', /the disk is full/)
 })
 
 test('a topic keeps its offsets when it gets more queues', (t) => {

@@ -16,10 +16,10 @@ import {
   transactionType,
 } from '@ringledger/protocol'
 import type { AppendResult } from '../../shared/core-port-api.ts'
-import { storesOnce, type TopicConfig } from '../../state/configs.ts'
+import { isDeduplicated, type TopicConfig } from '../../state/configs.ts'
 import type { RequestOrigin } from '../context/authorize.ts'
 import type { BrokerContext, Handler, Needs } from '../context/context.ts'
-import { failureAnswer, topicText } from '../context/failures.ts'
+import { failureResponse, topicText } from '../context/failures.ts'
 import { RequestError, type Ticket } from '../context/request.ts'
 import { nameLiteQueue } from '../lite/lite-sends.ts'
 import type { OutgoingMessage } from '../messages/put-message.ts'
@@ -30,11 +30,11 @@ import {
   encodeOutgoing,
   routeDelayed,
 } from '../messages/put-message.ts'
-import { sendAnswer } from '../messages/send-answer.ts'
-import { takeBack } from '../timers/recall.ts'
+import { sendResponse } from '../messages/send-response.ts'
+import { cancelTimer } from '../timers/recall.ts'
 import {
   dropTimerProperties,
-  isTakingBack,
+  isTimerCancellation,
   isTimerMessage,
   recallHandleOf,
   routeTimer,
@@ -44,10 +44,10 @@ import { toHalfMessage } from '../transactions/half-message.ts'
 import { authorizeProperties } from './named-resources.ts'
 import { queueOfPriority } from './priority.ts'
 import { sendBatch } from './send-batch.ts'
-import { sendOnce } from './send-once.ts'
+import { sendDeduplicated } from './send-deduplicated.ts'
 import { type PendingSend, readSendRequest, type SendRequest } from './send-request.ts'
 import { deadLetterOf, withTopic } from './send-retry.ts'
-import { type StoredSend, storedAnswer } from './stored-send.ts'
+import { type StoredSend, storedResponse } from './stored-send.ts'
 
 const MULTI_TAGS = MessageSysFlag.MULTI_TAGS
 const PREPARED = MessageSysFlag.TRANSACTION_PREPARED_TYPE
@@ -58,12 +58,12 @@ export const handleSend: Handler = (request, context) => {
     const send = readSendRequest(request)
     const properties = parseProperties(send.properties)
     const onStored = (stored: StoredSend): void => {
-      context.answer(ticket, storedAnswer(context, stored))
+      context.answer(ticket, storedResponse(context, stored))
     }
     sendMessage({ send, ticket, version, body, properties, onStored }, request, context)
     return undefined
   } catch (error) {
-    return sendAnswer(context, failureAnswer(context, error))
+    return sendResponse(context, failureResponse(context, error))
   }
 }
 
@@ -187,7 +187,7 @@ function sendAfterCreation(
   for (const [name, value] of pending.properties) keptBytes += name.length + value.length
   withTopic(config, keptBytes, context, {
     ticket: pending.ticket,
-    onError: (error) => sendAnswer(context, failureAnswer(context, error)),
+    onError: (error) => sendResponse(context, failureResponse(context, error)),
     body: pending.body,
     proceed: (created, body) => sendTo(created, { ...pending, body }, context),
   })
@@ -195,8 +195,8 @@ function sendAfterCreation(
 
 function sendTo(config: TopicConfig, pending: PendingSend, context: BrokerContext): undefined {
   // A transaction is looked at when it ends: only then its message is in the topic.
-  if (!storesOnce(config) || isHalf(pending)) return store(config, pending, context)
-  return sendOnce(config, pending, context, store)
+  if (!isDeduplicated(config) || isHalf(pending)) return store(config, pending, context)
+  return sendDeduplicated(config, pending, context, store)
 }
 
 function store(config: TopicConfig, pending: PendingSend, context: BrokerContext): undefined {
@@ -232,7 +232,7 @@ function store(config: TopicConfig, pending: PendingSend, context: BrokerContext
   message.queueId = 0
   withTopic(deadLetter, message.body.length, context, {
     ticket,
-    onError: (error) => sendAnswer(context, failureAnswer(context, error)),
+    onError: (error) => sendResponse(context, failureResponse(context, error)),
     body: message.body,
     proceed: (_, body) => append({ ...message, body }, queueId, receiver, context),
   })
@@ -296,11 +296,11 @@ function append(
     } else
       context.answer(
         ticket,
-        sendAnswer(context, failureAnswer(context, appendFailure(result.code))),
+        sendResponse(context, failureResponse(context, appendFailure(result.code))),
       )
   }
-  const isRecall = message.topic === SystemTopic.TIMER && isTakingBack(message.properties)
-  if (isRecall) takeBack(context, message, onDone)
+  const isRecall = message.topic === SystemTopic.TIMER && isTimerCancellation(message.properties)
+  if (isRecall) cancelTimer(context, message, onDone)
   else appendMessage(context, message.topic, message.queueId, bytes, onDone)
   places?.take()
 }

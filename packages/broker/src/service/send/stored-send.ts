@@ -1,8 +1,8 @@
 /** The result of a send, and the response that remoting clients get for it. */
 import { ResponseCode } from '@ringledger/protocol'
 import type { Needs } from '../context/context.ts'
-import type { Answer } from '../context/request.ts'
-import { sendAnswer, sentMessageId } from '../messages/send-answer.ts'
+import type { Response } from '../context/request.ts'
+import { sendResponse, sentMessageId } from '../messages/send-response.ts'
 
 /** Where a message is stored, or the messages of a batch. */
 export interface StoredSend {
@@ -16,7 +16,10 @@ export interface StoredSend {
   readonly recallHandle?: string | undefined
 }
 
-export function storedAnswer(context: Needs<'settings' | 'storeHost'>, stored: StoredSend): Answer {
+export function storedResponse(
+  context: Needs<'settings' | 'storeHost'>,
+  stored: StoredSend,
+): Response {
   const { queueId, queueOffset, physicalOffsets, uniqueKey, recallHandle } = stored
   const ext = {
     msgId: physicalOffsets.map((offset) => sentMessageId(context, offset)).join(','),
@@ -25,5 +28,5 @@ export function storedAnswer(context: Needs<'settings' | 'storeHost'>, stored: S
     ...(uniqueKey === undefined ? {} : { transactionId: uniqueKey }),
     ...(recallHandle === undefined ? {} : { recallHandle }),
   }
-  return sendAnswer(context, { code: ResponseCode.SUCCESS, ext })
+  return sendResponse(context, { code: ResponseCode.SUCCESS, ext })
 }

@@ -16,7 +16,7 @@ import { SendLatency } from './send-latency.ts'
 import { BrokerStats } from './stats.ts'
 import { TopicHistograms } from './topic-histograms.ts'
 
-export interface StatsParts {
+export interface StatsDependencies {
   readonly clock: Clock
   readonly queues: Pick<QueuesView, 'takeAdded'>
   readonly role: RoleView
@@ -33,7 +33,7 @@ type Counted =
   | 'sendLatency'
   | 'dayTotals'
 
-export function createStats(parts: StatsParts): Pick<BrokerContext, Counted> {
+export function createStats(parts: StatsDependencies): Pick<BrokerContext, Counted> {
   const { clock, queues, role, fastSendTimes } = parts
   const stats = new BrokerStats()
   const messageSizes = new TopicHistograms(MESSAGE_SIZE_BOUNDS)

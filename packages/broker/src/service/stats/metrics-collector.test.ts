@@ -5,7 +5,7 @@ import { FakeClock } from '@ringledger/base'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import { exposition } from '../../metrics/exposition.ts'
 import { joinPieces } from '../../metrics/samples.ts'
-import { DamagedLogError } from '../../store/log/log-files.ts'
+import { CorruptLogError } from '../../store/log/log-files.ts'
 import { TestBroker } from '../broker-agent-fake.ts'
 import { StoreTimes } from './lag-samples.ts'
 import { versionText } from './sample-labels.ts'
@@ -120,7 +120,7 @@ test('messages whose time cannot be read because they are damaged are counted', 
   broker.request({ code: RequestCode.UPDATE_CONSUMER_OFFSET, ext })
   broker.advance(6_000)
   broker.store.reader.storeTimestampAt = (offset) => {
-    throw new DamagedLogError({ read: () => 0 }, offset, 'bodyCrc')
+    throw new CorruptLogError({ read: () => 0 }, offset, 'bodyCrc')
   }
   assert.match(scrape(broker), /rocketmq_consumer_lag_messages\{[^}]*\} 1\n/)
 })

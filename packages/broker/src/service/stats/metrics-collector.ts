@@ -4,7 +4,7 @@
  */
 import { isDlqTopic, isRetryTopic, isSystemGroup, isSystemTopic } from '@ringledger/protocol'
 import { MetricSamples, type SamplePiece } from '../../metrics/samples.ts'
-import { orWhenDamaged } from '../../store/log/log-files.ts'
+import { orWhenCorrupt } from '../../store/log/log-files.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { oncePerClient } from '../context/once-per-client.ts'
@@ -101,7 +101,7 @@ export class MetricsCollector implements BrokerService {
     samples.add('ringledger_denied_requests_total', this.#context.access?.gate.refusals ?? 0)
     const { reader } = store
     const first = reader.messageOffsetAt(store.queues.logMinPosition)
-    const firstMs = orWhenDamaged(-1, () => reader.storeTimestampAt(first, reader.sizeAt(first)))
+    const firstMs = orWhenCorrupt(-1, () => reader.storeTimestampAt(first, reader.sizeAt(first)))
     if (firstMs <= 0) return
     const ageMs = Math.max(0, clock.wallMs() - firstMs)
     samples.add('rocketmq_storage_message_reserve_time_milliseconds', ageMs, ...STORAGE)

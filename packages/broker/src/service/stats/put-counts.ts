@@ -8,7 +8,7 @@ import type { QueuesView } from '../context/store-view.ts'
 import { type BrokerStats, StatName, WHOLE_BROKER } from './stats.ts'
 import type { TopicHistograms } from './topic-histograms.ts'
 
-export interface PutCountsParts {
+export interface PutCountsDependencies {
   readonly queues: Pick<QueuesView, 'takeAdded'>
   readonly stats: BrokerStats
   readonly sizes: TopicHistograms
@@ -16,10 +16,10 @@ export interface PutCountsParts {
 }
 
 export class PutCounts {
-  readonly #parts: PutCountsParts
+  readonly #parts: PutCountsDependencies
   #isFirst = true
 
-  constructor(parts: PutCountsParts) {
+  constructor(parts: PutCountsDependencies) {
     this.#parts = parts
   }
 

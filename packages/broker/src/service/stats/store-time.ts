@@ -1,4 +1,4 @@
-import { orWhenDamaged } from '../../store/log/log-files.ts'
+import { orWhenCorrupt } from '../../store/log/log-files.ts'
 import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'
 
@@ -12,5 +12,5 @@ export function storeTimeAt(
 ): number {
   if (queue === undefined || !queue.unitAt(queueOffset, unit)) return -1
   const { physicalOffset, sizeBytes } = unit
-  return orWhenDamaged(-1, () => context.store.reader.storeTimestampAt(physicalOffset, sizeBytes))
+  return orWhenCorrupt(-1, () => context.store.reader.storeTimestampAt(physicalOffset, sizeBytes))
 }

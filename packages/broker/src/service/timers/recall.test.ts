@@ -7,9 +7,9 @@ import { delivered, leader, send, stored, TIMER_TOPIC } from './timer-world-fake
 const ON = { recallMessageEnable: true }
 
 function sentWithHandle(broker: TestBroker, body: string, delaySec: number): string {
-  const answer = send(broker, body, { TIMER_DELAY_SEC: delaySec })
-  assert.equal(answer?.code, 0)
-  return answer.ext.recallHandle ?? ''
+  const response = send(broker, body, { TIMER_DELAY_SEC: delaySec })
+  assert.equal(response?.code, 0)
+  return response.ext.recallHandle ?? ''
 }
 
 function recallRequest(recallHandle: string, topic = 'T'): Parameters<TestBroker['request']>[0] {
@@ -23,8 +23,8 @@ function recall(broker: TestBroker, handle: string, topic?: string): RemotingCom
 test('a recalled message is never delivered, others are, also by the next leader', (t) => {
   const broker = leader(t, ON)
   const handles = ['a', 'b', 'c', 'd'].map((body) => sentWithHandle(broker, body, 100))
-  const answer = recall(broker, handles[1] ?? '')
-  assert.deepEqual([answer?.code, answer?.ext.msgId], [0, 'U-b'])
+  const response = recall(broker, handles[1] ?? '')
+  assert.deepEqual([response?.code, response?.ext.msgId], [0, 'U-b'])
   const last = stored(broker, TIMER_TOPIC, 0).at(-1)
   assert.equal(last?.properties.get('TIMER_DEL_UNIQKEY'), 'T+U-b')
   broker.restart(false)
@@ -143,7 +143,7 @@ test('a recall that is refused leaves the message as it was', (t) => {
 const FAR_MS = 100_000
 
 /** A message that takes back `a`, whatever the time. */
-function takeBack(broker: TestBroker): number | undefined {
+function cancelTimer(broker: TestBroker): number | undefined {
   const atMs = broker.clock.wallMs() + FAR_MS
   return send(broker, 'x', { TIMER_DEL_UNIQKEY: 'T+U-a', TIMER_DELIVER_MS: atMs })?.code
 }
@@ -153,7 +153,7 @@ test('what is on its way to its topic cannot be taken back', (t) => {
   send(broker, 'a', { TIMER_DELAY_SEC: 1 })
   broker.port.autoCommit = false
   broker.advance(1_000)
-  assert.equal(takeBack(broker), undefined)
+  assert.equal(cancelTimer(broker), undefined)
   broker.port.commit()
   broker.run()
   assert.deepEqual(delivered(broker), ['a'])
@@ -169,7 +169,7 @@ test('what could not be delivered yet can be taken back, and the thread rests', 
   broker.port.failWith = () => 'BUSY'
   broker.advance(1_000)
   broker.port.failWith = () => undefined
-  assert.equal(takeBack(broker), 0)
+  assert.equal(cancelTimer(broker), 0)
   broker.advance(FAR_MS)
   assert.deepEqual(delivered(broker), [])
 })

@@ -12,8 +12,8 @@ import {
 } from '@ringledger/protocol'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import type { BrokerContext, Handler } from '../context/context.ts'
-import { failureAnswer } from '../context/failures.ts'
-import { type Answer, RequestError } from '../context/request.ts'
+import { failureResponse } from '../context/failures.ts'
+import { RequestError, type Response } from '../context/request.ts'
 import { appendFailure, encodeOutgoing, type OutgoingMessage } from '../messages/put-message.ts'
 import { type RecallHandle, readRecallHandle, routeTimer } from './timer-message.ts'
 import { DELIVERED } from './timer-recalls.ts'
@@ -28,7 +28,7 @@ export interface Recall {
 
 const handleRecall: Handler = ({ ext, ticket }, context) => {
   const region = { MSG_REGION: context.settings.regionId }
-  const fail = (error: unknown): Answer => ({ ...failureAnswer(context, error), ext: region })
+  const fail = (error: unknown): Response => ({ ...failureResponse(context, error), ext: region })
   try {
     const topic = requireExt(ext, 'topic')
     const handle = requireExt(ext, 'recallHandle')
@@ -53,7 +53,7 @@ export function recall(
   const handle = checkedHandle(wanted, context)
   const message = recallMessage(wanted, connectionId, handle, context)
   routeTimer(message, context)
-  takeBack(context, message, (result) => {
+  cancelTimer(context, message, (result) => {
     onDone(result.ok ? undefined : recallFailure(result.code), handle.uniqueKey)
   })
 }
@@ -62,7 +62,7 @@ export function recall(
  * Stores a message whose TIMER_DEL_UNIQKEY names another one, and takes that back if it waits.
  * @throws RequestError when the message is above a limit
  */
-export function takeBack(
+export function cancelTimer(
   context: BrokerContext,
   message: OutgoingMessage,
   onDone: (result: AppendResult) => void,
@@ -82,34 +82,35 @@ export function takeBack(
 function checkedHandle({ topic, handle: text }: Recall, context: BrokerContext): RecallHandle {
   const { settings, role, topics, clock } = context
   if (!settings.recallMessageEnable) {
-    throw refused(ResponseCode.NO_PERMISSION, 'operation is forbidden')
+    throw rejected(ResponseCode.NO_PERMISSION, 'operation is forbidden')
   }
-  if (!role.serving) throw refused(ResponseCode.SLAVE_NOT_AVAILABLE, 'broker service not available')
+  if (!role.serving)
+    throw rejected(ResponseCode.SLAVE_NOT_AVAILABLE, 'broker service not available')
   if (topics.get(topic) === undefined) {
-    throw refused(ResponseCode.TOPIC_NOT_EXIST, `the topic[${topic}] not exist`)
+    throw rejected(ResponseCode.TOPIC_NOT_EXIST, `the topic[${topic}] not exist`)
   }
   const handle = readRecallHandle(text)
   if (handle === undefined) {
     throw new RequestError(ResponseCode.ILLEGAL_OPERATION, 'recall handle is invalid')
   }
-  if (handle.topic !== topic) throw refused(ResponseCode.ILLEGAL_OPERATION, 'topic not match')
+  if (handle.topic !== topic) throw rejected(ResponseCode.ILLEGAL_OPERATION, 'topic not match')
   if (handle.brokerName !== settings.brokerName) {
-    throw refused(ResponseCode.ILLEGAL_OPERATION, 'broker service not available')
+    throw rejected(ResponseCode.ILLEGAL_OPERATION, 'broker service not available')
   }
   const leftMs = handle.timeMs - clock.wallMs()
   if (leftMs <= 0 || leftMs >= settings.timerMaxDelaySec * 1000) {
-    throw refused(ResponseCode.ILLEGAL_OPERATION, 'timestamp invalid')
+    throw rejected(ResponseCode.ILLEGAL_OPERATION, 'timestamp invalid')
   }
   return handle
 }
 
 function recallFailure(code: ErrorCode): RequestError {
   return code === DELIVERED
-    ? refused(ResponseCode.ILLEGAL_OPERATION, 'timestamp invalid')
+    ? rejected(ResponseCode.ILLEGAL_OPERATION, 'timestamp invalid')
     : appendFailure(code)
 }
 
-function refused(code: number, reason: string): RequestError {
+function rejected(code: number, reason: string): RequestError {
   return new RequestError(code, `recall failed, ${reason}`)
 }
 

@@ -9,7 +9,7 @@ import {
 import { isWaitingMark, timerMark } from '../../state/timer-marks.ts'
 import type { BrokerContext, Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
-import type { LightPlaces } from '../messages/light-queues.ts'
+import type { LightOffsets } from '../messages/light-queues.ts'
 import { encodeAgain, encodeStored } from '../messages/put-message.ts'
 import { realQueueOf } from '../messages/real-queue.ts'
 import { type Missing, readWaiting } from '../messages/waiting-message.ts'
@@ -22,7 +22,7 @@ export interface TimerCopy {
   readonly queueId: number
   readonly bytes: Buffer
   /** In light queues; then it has to be written before any other message is made ready. */
-  readonly places?: LightPlaces | undefined
+  readonly places?: LightOffsets | undefined
 }
 
 /** Gone also: it never waited. */
@@ -71,13 +71,13 @@ export function deliveredCopy(
 }
 
 /** Says in the timer topic that a message is never delivered. */
-export function endingOf(
+export function timerTombstoneOf(
   context: BrokerContext,
   { queueOffset, properties }: StoredMessage,
 ): TimerCopy {
   const topic = properties.get(PropertyName.REAL_TOPIC)
   context.log(`the timer message ${queueOffset} is dropped: it cannot be stored in topic ${topic}`)
-  const bytes = endingMessage(context, queueOffset, '')
+  const bytes = timerTombstoneMessage(context, queueOffset, '')
   return { topic: SystemTopic.TIMER, queueId: 0, bytes }
 }
 
@@ -85,7 +85,7 @@ export function endingOf(
  * A message for the timer topic that is never delivered, but says that another one there is done.
  * RocketMQ's timer stops at a message without a time. It passes this one, which takes back nothing.
  */
-export function endingMessage(
+export function timerTombstoneMessage(
   { clock, storeHost }: Needs<'clock' | 'storeHost'>,
   doneOffset: number,
   uniqueKey: string,

@@ -10,15 +10,15 @@ test('a timer message waits as RocketMQ stores it, and arrives at its time, not 
   const broker = leader(t)
   const nowMs = broker.clock.wallMs()
   const dueMs = nowMs + 3_456
-  const answer = send(broker, 'later', { TIMER_DELIVER_MS: dueMs })
-  assert.equal(answer?.code, 0)
-  assert.equal(answer?.ext.queueId, '1')
+  const response = send(broker, 'later', { TIMER_DELIVER_MS: dueMs })
+  assert.equal(response?.code, 0)
+  assert.equal(response?.ext.queueId, '1')
   const outMs = Math.floor(dueMs / 1000) * 1000
   const [waiting] = stored(broker, TIMER_TOPIC, 0)
   assert.equal(waiting?.properties.get('REAL_TOPIC'), 'T')
   assert.equal(waiting?.properties.get('REAL_QID'), '1')
   assert.equal(waiting?.properties.get('TIMER_OUT_MS'), String(outMs))
-  const handle = Buffer.from(answer?.ext.recallHandle ?? '', 'base64url').toString()
+  const handle = Buffer.from(response?.ext.recallHandle ?? '', 'base64url').toString()
   assert.equal(handle, `v1 T broker-a ${outMs + 1} U-later`)
   broker.advance(3_455)
   assert.deepEqual(delivered(broker), [])
@@ -58,9 +58,9 @@ test('a time too far away or no number is refused with the code of RocketMQ', (t
   assert.equal(send(broker, 'word', { TIMER_DELIVER_MS: 'soon' })?.code, 13)
   assert.equal(send(broker, 'last', { TIMER_DELAY_SEC: 3 * 86_400 })?.code, 0)
   const without = leader(t, { timerWheelEnable: false })
-  const refused = send(without, 'off', { TIMER_DELAY_SEC: 1 })
+  const rejected = send(without, 'off', { TIMER_DELAY_SEC: 1 })
   assert.deepEqual(
-    [refused?.code, refused?.remark],
+    [rejected?.code, rejected?.remark],
     [1, 'accurate timer message is not enabled, timerWheelEnable is false'],
   )
 })

@@ -12,7 +12,13 @@ import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { StatName } from '../stats/stats.ts'
 import { READY_AHEAD_MS, type ReadyTimer, ReadyTimers } from './ready-timers.ts'
-import { deliveredCopy, endingMessage, endingOf, readTimer, type TimerCopy } from './timer-copy.ts'
+import {
+  deliveredCopy,
+  readTimer,
+  type TimerCopy,
+  timerTombstoneMessage,
+  timerTombstoneOf,
+} from './timer-copy.ts'
 import { TimerWindow } from './timer-window.ts'
 
 const MAX_UNDER_WAY = 8_192
@@ -39,8 +45,8 @@ export class TimerDelivery implements BrokerService {
   #again: number[] = []
   #againAtMs = 0
   /** Of messages that are damaged. There may be many, so one of them is looked at for all. */
-  #damaged: number[] = []
-  #damagedAtMs = 0
+  #corrupt: number[] = []
+  #corruptAtMs = 0
 
   constructor(context: BrokerContext) {
     this.#context = context
@@ -52,7 +58,7 @@ export class TimerDelivery implements BrokerService {
     this.#underWay = 0
     this.#underWayBytes = 0
     this.#again = []
-    this.#damaged = []
+    this.#corrupt = []
     this.#ready = new ReadyTimers()
     this.#window = new TimerWindow(this.#context.store.timers)
   }
@@ -82,7 +88,7 @@ export class TimerDelivery implements BrokerService {
     if (timers.floor >= timers.maxOffset) {
       // What was to be tried again has been recalled.
       this.#again = []
-      this.#damaged = []
+      this.#corrupt = []
       return false
     }
     const nowMs = clock.wallMs()
@@ -93,7 +99,7 @@ export class TimerDelivery implements BrokerService {
 
   #writeDue(window: TimerWindow, nowMs: number): boolean {
     let left = MAX_PER_DUTY
-    if (this.#damaged.length > 0) this.#lookAtDamaged()
+    if (this.#corrupt.length > 0) this.#lookAtCorrupt()
     if (this.#again.length > 0 && this.#context.clock.monotonicMs() >= this.#againAtMs) {
       const again = this.#again
       this.#again = []
@@ -110,16 +116,16 @@ export class TimerDelivery implements BrokerService {
     return left < MAX_PER_DUTY
   }
 
-  #lookAtDamaged(): void {
+  #lookAtCorrupt(): void {
     const nowMs = this.#context.clock.monotonicMs()
-    if (nowMs < this.#damagedAtMs) return
-    this.#damagedAtMs = nowMs + REPAIR_MS
-    const first = this.#damaged.shift() as number
-    this.#damaged.push(first)
+    if (nowMs < this.#corruptAtMs) return
+    this.#corruptAtMs = nowMs + REPAIR_MS
+    const first = this.#corrupt.shift() as number
+    this.#corrupt.push(first)
     if (readTimer(this.#context, first) === 'unreadable') return
-    this.#again = this.#again.concat(this.#damaged)
+    this.#again = this.#again.concat(this.#corrupt)
     this.#againAtMs = nowMs
-    this.#damaged = []
+    this.#corrupt = []
   }
 
   #makeReady(window: TimerWindow, nowMs: number): boolean {
@@ -141,7 +147,7 @@ export class TimerDelivery implements BrokerService {
     const window = this.#window
     const againMs = Math.min(
       this.#again.length > 0 ? this.#againAtMs : Number.POSITIVE_INFINITY,
-      this.#damaged.length > 0 ? this.#damagedAtMs : Number.POSITIVE_INFINITY,
+      this.#corrupt.length > 0 ? this.#corruptAtMs : Number.POSITIVE_INFINITY,
     )
     if (window === undefined || timers.floor >= timers.maxOffset || !this.#hasRoom()) return againMs
     const aheadMs = this.#ready.hasRoom ? READY_AHEAD_MS : 0
@@ -177,7 +183,7 @@ export class TimerDelivery implements BrokerService {
       return
     }
     if (waiting === 'unreadable') {
-      this.#damaged.push(queueOffset)
+      this.#corrupt.push(queueOffset)
       return
     }
     // When it was looked up it could not be read, so that nobody knew its time.
@@ -188,12 +194,12 @@ export class TimerDelivery implements BrokerService {
     }
     const copy = deliveredCopy(this.#context, waiting, nowMs)
     if (copy === undefined || !this.#write(queueOffset, copy)) {
-      this.#write(queueOffset, endingOf(this.#context, waiting))
+      this.#write(queueOffset, timerTombstoneOf(this.#context, waiting))
     }
   }
 
   #endOf(queueOffset: number): TimerCopy {
-    const bytes = endingMessage(this.#context, queueOffset, '')
+    const bytes = timerTombstoneMessage(this.#context, queueOffset, '')
     return { topic: SystemTopic.TIMER, queueId: 0, bytes }
   }
 

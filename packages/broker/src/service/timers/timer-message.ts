@@ -34,7 +34,7 @@ export function isTimerMessage(properties: ReadonlyMap<string, string>): boolean
 }
 
 /** The message takes another one back, whose time it has. */
-export function isTakingBack(properties: ReadonlyMap<string, string>): boolean {
+export function isTimerCancellation(properties: ReadonlyMap<string, string>): boolean {
   return properties.has(PropertyName.TIMER_DEL_UNIQKEY)
 }
 
@@ -63,7 +63,7 @@ export function routeTimer(
   const maxDelayMs = settings.timerMaxDelaySec * 1000
   if (!Number.isSafeInteger(deliverMs) || deliverMs - nowMs > maxDelayMs) throw illegal(maxDelayMs)
   if (deliverMs <= nowMs) {
-    if (isTakingBack(properties)) throw illegal(maxDelayMs)
+    if (isTimerCancellation(properties)) throw illegal(maxDelayMs)
     return
   }
   const outMs = (Math.ceil(deliverMs / TIMER_STEP_MS) - 1) * TIMER_STEP_MS

@@ -6,7 +6,7 @@
 import { decodeMessage, PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import { doneOffsetOfMark, isWaitingMark, timerMark } from '../../state/timer-marks.ts'
-import { orWhenDamaged } from '../../store/log/log-files.ts'
+import { orWhenCorrupt } from '../../store/log/log-files.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { StoreView } from '../context/store-view.ts'
 
@@ -120,7 +120,7 @@ export class TimerRecalls implements BrokerService {
 
   #write(recall: Recall): void {
     const { timers, dispatchedPosition } = this.#store
-    const meant = orWhenDamaged(undefined, () => this.#find(recall.name))
+    const meant = orWhenCorrupt(undefined, () => this.#find(recall.name))
     const released = meant?.flatMap((queueOffset) => this.#released.get(queueOffset) ?? []) ?? []
     if (meant === undefined || released.some(({ isDelivered }) => isDelivered)) {
       recall.onDone({ ok: false, code: meant === undefined ? 'CORRUPT' : DELIVERED })
@@ -137,20 +137,20 @@ export class TimerRecalls implements BrokerService {
       return
     }
     // The time in the handle does not rule this out: a leader whose clock was ahead delivers early.
-    const isLate = found.length === 0 && orWhenDamaged(true, () => this.#wasDelivered(recall))
+    const isLate = found.length === 0 && orWhenCorrupt(true, () => this.#wasDelivered(recall))
     if (isLate) {
       recall.onDone({ ok: false, code: DELIVERED })
       return
     }
     const targets = found.length > 0 ? found : [-1]
     let left = targets.length
-    let answer: AppendResult | undefined
+    let response: AppendResult | undefined
     for (const target of targets) {
       const finish: OnDone = (result) => {
         if (result.ok && target >= 0) this.#store.timers.add(target)
         this.release(target)
-        if (answer === undefined || !result.ok) answer = result
-        if (--left === 0) recall.onDone(answer)
+        if (response === undefined || !result.ok) response = result
+        if (--left === 0) recall.onDone(response)
       }
       this.#underWay.add(target)
       if (!recall.write(timerMark(false, target), finish)) finish({ ok: false, code: 'BUSY' })

@@ -4,7 +4,7 @@
  * while somebody wants it, and that nobody waits long for one.
  */
 import type { Clock } from '@ringledger/base'
-import type { ClusterAnswers, TopicRoute } from '../../shared/cluster-questions.ts'
+import type { ClusterResponses, TopicRoute } from '../../shared/cluster-questions.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerReport } from '../context/report.ts'
 
@@ -100,14 +100,14 @@ export class ClusterRoutes implements BrokerService {
       if (wanted !== undefined) wanted.isLate = true
     }
     // All of a topic together, so that no later send overtakes one that waits.
-    this.#answer(({ topic }) => late.has(topic))
+    this.#response(({ topic }) => late.has(topic))
     const isIdle = this.#routes.size === 0
     const pauseMs = this.#waiting.length > 0 ? LOOK_MS : RETRY_MS
     this.#nextMs = isIdle ? Number.POSITIVE_INFINITY : nowMs + pauseMs
     return false
   }
 
-  onClusterAnswers({ routes }: ClusterAnswers): void {
+  onClusterResponses({ routes }: ClusterResponses): void {
     const nowMs = this.#clock.monotonicMs()
     for (const [topic, route] of routes) {
       const wanted = this.#routes.get(topic)
@@ -115,10 +115,10 @@ export class ClusterRoutes implements BrokerService {
       wanted.route = route
       wanted.askAtMs = nowMs + REFRESH_MS
     }
-    this.#answer(({ topic }) => routes.has(topic))
+    this.#response(({ topic }) => routes.has(topic))
   }
 
-  #answer(isDue: (waiting: Waiting) => boolean): void {
+  #response(isDue: (waiting: Waiting) => boolean): void {
     const due = this.#waiting.filter(isDue)
     if (due.length === 0) return
     this.#waiting = this.#waiting.filter((waiting) => !isDue(waiting))

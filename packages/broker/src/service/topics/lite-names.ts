@@ -3,7 +3,7 @@
  * that has both names in its own. Groups consume them by pops, if they are bound to the parent.
  */
 import { LIGHT_TOPIC_PREFIX } from '@ringledger/protocol'
-import type { GroupConfig, TopicConfig } from '../../state/configs.ts'
+import type { ConsumerGroupConfig, TopicConfig } from '../../state/configs.ts'
 
 /** No name of an ordinary topic has it. */
 const SEPARATOR = '$'
@@ -42,14 +42,14 @@ export function isLiteParent(config: TopicConfig | undefined): boolean {
 }
 
 /** The parent whose lite topics the group consumes; undefined for an ordinary group. */
-export function boundTopicOf(group: GroupConfig | undefined): string | undefined {
+export function boundTopicOf(group: ConsumerGroupConfig | undefined): string | undefined {
   return group?.attributes['lite.bind.topic']
 }
 
 /**
  * Whether each lite topic of the parent is the group's, and not those that clients subscribe to.
  */
-export function takesWholeParent(group: GroupConfig | undefined): boolean {
+export function takesWholeParent(group: ConsumerGroupConfig | undefined): boolean {
   // RocketMQ looks at the name alone, and not at the value.
   return group?.attributes['lite.sub.wildcard'] !== undefined
 }

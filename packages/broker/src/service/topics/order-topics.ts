@@ -6,17 +6,17 @@ import type { BrokerService } from '../context/broker-service.ts'
 import type { StateChanges } from '../context/state-changes.ts'
 import type { Topics } from './topics.ts'
 
-export interface OrderTopicsParts {
+export interface OrderTopicsDependencies {
   readonly topics: Pick<Topics, 'get'>
   readonly changes: Pick<StateChanges, 'propose'>
 }
 
 export class OrderTopics implements BrokerService {
   readonly runsOn = 'leader'
-  readonly #parts: OrderTopicsParts
+  readonly #parts: OrderTopicsDependencies
   #listed: readonly string[] = []
 
-  constructor(parts: OrderTopicsParts) {
+  constructor(parts: OrderTopicsDependencies) {
     this.#parts = parts
   }
 

@@ -13,7 +13,7 @@ import {
 } from '@ringledger/protocol'
 import type { NodeSettings } from '../../settings/node-settings.ts'
 import type { CorePort } from '../../shared/core-port-api.ts'
-import { defaultTopicConfig, storesOnce, type TopicConfig } from '../../state/configs.ts'
+import { defaultTopicConfig, isDeduplicated, type TopicConfig } from '../../state/configs.ts'
 import type { StateRecord } from '../../state/records.ts'
 import { topicPrefixHash } from '../../store/index/key-hash.ts'
 import type { BrokerService } from '../context/broker-service.ts'
@@ -26,7 +26,7 @@ import { QueueSlots } from './queue-slots.ts'
 const MAX_CREATIONS = 1_000
 const MAX_WAITERS_PER_CREATION = 1_000
 
-export interface TopicsParts {
+export interface TopicsDependencies {
   readonly table: ReadonlyMap<string, TopicConfig>
   readonly changes: Pick<StateChanges, 'propose'>
   readonly port: Pick<CorePort, 'publishTopic' | 'removeTopic'>
@@ -40,7 +40,7 @@ export interface TopicsParts {
 
 export class Topics implements BrokerService {
   readonly runsOn = 'every node'
-  readonly #parts: TopicsParts
+  readonly #parts: TopicsDependencies
   readonly #slots = new QueueSlots()
   readonly #creations = new Map<string, OnChange[]>()
   /**
@@ -49,7 +49,7 @@ export class Topics implements BrokerService {
   #changed = new Set<string>()
   #isReported = false
 
-  constructor(parts: TopicsParts) {
+  constructor(parts: TopicsDependencies) {
     this.#parts = parts
     for (const config of parts.table.values()) this.#publish(config)
   }
@@ -155,7 +155,7 @@ export class Topics implements BrokerService {
 
   /** `knowsSentKeys` has another answer than before. */
   onSentKeys(): void {
-    for (const config of this.all()) if (storesOnce(config)) this.#publish(config)
+    for (const config of this.all()) if (isDeduplicated(config)) this.#publish(config)
   }
 
   #noteChange(topic: string): void {
@@ -187,7 +187,7 @@ export class Topics implements BrokerService {
       writeQueueNums: config.writeQueueNums,
       perm: config.perm,
       fast: this.#isFast(config),
-      ...(storesOnce(config) ? { onceHash: topicPrefixHash(topic) } : {}),
+      ...(isDeduplicated(config) ? { onceHash: topicPrefixHash(topic) } : {}),
       ...(nextOffsets === undefined ? {} : { nextOffsets }),
     })
   }
@@ -203,7 +203,7 @@ export class Topics implements BrokerService {
       config.topicFilterType === 'SINGLE_TAG' &&
       !isRetryTopic(config.topicName) &&
       !isLiteParent(config) &&
-      (!storesOnce(config) || this.#parts.knowsSentKeys()) &&
+      (!isDeduplicated(config) || this.#parts.knowsSentKeys()) &&
       !isForbiddenToSend(config.topicName)
     )
   }

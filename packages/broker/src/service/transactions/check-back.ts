@@ -4,13 +4,13 @@
  * producer is asked, and when a transaction is given up.
  */
 import { PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
-import { DamagedLogError } from '../../store/log/log-files.ts'
+import { CorruptLogError } from '../../store/log/log-files.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
 import type { QueueView } from '../context/store-view.ts'
 import { MessageAges } from '../messages/message-ages.ts'
 import { readWaiting } from '../messages/waiting-message.ts'
-import type { Endings } from './endings.ts'
+import type { TransactionCompletions } from './completions.ts'
 import { givenUp, hasGivenUpTopic } from './given-up.ts'
 import { ownImmunityMs } from './half-message.ts'
 import type { OutcomeLog } from './outcome-log.ts'
@@ -37,7 +37,7 @@ interface Eviction {
 export class CheckBack {
   readonly #context: BrokerContext
   readonly #outcomes: OutcomeLog
-  readonly #endings: Endings
+  readonly #endings: TransactionCompletions
   readonly #halves: QueueView
   readonly #ages: MessageAges
   /** The round that is under way ends there; -1 between rounds. */
@@ -51,7 +51,7 @@ export class CheckBack {
   #turn = 0
   #eviction: Eviction | undefined
 
-  constructor(context: BrokerContext, outcomes: OutcomeLog, endings: Endings) {
+  constructor(context: BrokerContext, outcomes: OutcomeLog, endings: TransactionCompletions) {
     this.#context = context
     this.#outcomes = outcomes
     this.#endings = endings
@@ -194,7 +194,7 @@ export class CheckBack {
     } catch (error) {
       if (error instanceof RequestError) return false
       // Whether it ended before cannot be read now. The next round asks again.
-      if (error instanceof DamagedLogError) return true
+      if (error instanceof CorruptLogError) return true
       throw error
     }
   }

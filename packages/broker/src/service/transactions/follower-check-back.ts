@@ -5,7 +5,7 @@
  */
 import { PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
 import type { StateRecord } from '../../state/records.ts'
-import { DamagedLogError } from '../../store/log/log-files.ts'
+import { CorruptLogError } from '../../store/log/log-files.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { MessageAges } from '../messages/message-ages.ts'
@@ -104,7 +104,7 @@ export class FollowerCheckBack implements BrokerService {
         if (half !== undefined) askedBytes += this.#look(half, outcomes.table.checksOf(round.next))
         sizeBytes += half?.totalSize ?? 0
       } catch (error) {
-        if (!(error instanceof DamagedLogError)) throw error
+        if (!(error instanceof CorruptLogError)) throw error
       }
       round.next += 1
     }

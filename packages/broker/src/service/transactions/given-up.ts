@@ -14,8 +14,8 @@ import {
 } from '@ringledger/protocol'
 import { defaultTopicConfig } from '../../state/configs.ts'
 import type { BrokerContext, Needs } from '../context/context.ts'
-import { failureAnswer } from '../context/failures.ts'
-import { type Answer, type BrokerRequest, RequestError, SUCCESS } from '../context/request.ts'
+import { failureResponse } from '../context/failures.ts'
+import { type BrokerRequest, RequestError, type Response, SUCCESS } from '../context/request.ts'
 import {
   appendFailure,
   appendMessage,
@@ -43,7 +43,7 @@ export function hasGivenUpTopic({ topics }: Needs<'topics'>): boolean {
 export function resumeCheck(
   { ext, ticket }: BrokerRequest,
   context: BrokerContext,
-): Answer | undefined {
+): Response | undefined {
   if (!context.role.serving) throw appendFailure('NOT_LEADER')
   const msgId = requireExt(ext, 'msgId')
   const bytes = readStoredMessage(context, parseOffsetMessageId(msgId).physicalOffset)
@@ -57,8 +57,8 @@ export function resumeCheck(
   if (wasResumed(message, context)) return SUCCESS
   const half = encodeAgain(context, movedHalf(message, SystemTopic.TRANS_HALF, 0))
   appendMessage(context, SystemTopic.TRANS_HALF, 0, half, (result) => {
-    const answer = result.ok ? SUCCESS : failureAnswer(context, appendFailure(result.code))
-    context.answer(ticket, answer)
+    const response = result.ok ? SUCCESS : failureResponse(context, appendFailure(result.code))
+    context.answer(ticket, response)
   })
   return undefined
 }

@@ -38,9 +38,9 @@ export function sendHalf(
   const text = Object.entries(properties).map(([name, value]) => `${name}\u0001${value}\u0002`)
   const bornMs = String(broker.clock.wallMs())
   const ext = { a: 'P', b: 'T', c: 'TBW102', d: '4', e: '1', f: '4', g: bornMs, h: '7' }
-  const answer = broker.request({ code: 310, ext: { ...ext, i: text.join('') }, body })
-  if (answer?.code !== 0) return undefined
-  const { queueOffset = '', msgId = '' } = answer.ext
+  const response = broker.request({ code: 310, ext: { ...ext, i: text.join('') }, body })
+  if (response?.code !== 0) return undefined
+  const { queueOffset = '', msgId = '' } = response.ext
   const physicalOffset = Number.parseInt(msgId.slice(16), 16)
   return { offset: Number(queueOffset), physicalOffset, key: body }
 }
@@ -88,8 +88,8 @@ export function connectProducer(broker: TestBroker, connectionId: number, group 
   if (connectionId !== 1) broker.connect(connectionId)
   const producerDataSet = [{ groupName: group }]
   const body = JSON.stringify({ clientID: `client-${connectionId}`, producerDataSet })
-  const answer = broker.request({ code: 34, connectionId, body })
-  if (answer?.code !== 0) throw new Error(`no heartbeat: ${answer?.remark}`)
+  const response = broker.request({ code: 34, connectionId, body })
+  if (response?.code !== 0) throw new Error(`no heartbeat: ${response?.remark}`)
 }
 
 export interface Question extends Half {

@@ -21,13 +21,13 @@ import type { StateRecord } from '../../state/records.ts'
 import { authorize, type RequestOrigin, topicNeed } from '../context/authorize.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext, Handler } from '../context/context.ts'
-import { failureAnswer } from '../context/failures.ts'
-import { type Answer, type BrokerRequest, RequestError, SUCCESS } from '../context/request.ts'
+import { failureResponse } from '../context/failures.ts'
+import { type BrokerRequest, RequestError, type Response, SUCCESS } from '../context/request.ts'
 import { appendFailure, type OutgoingMessage } from '../messages/put-message.ts'
 import { realQueueOf } from '../messages/real-queue.ts'
 import { StatName } from '../stats/stats.ts'
 import { CheckBack } from './check-back.ts'
-import { Endings } from './endings.ts'
+import { TransactionCompletions } from './completions.ts'
 import { resumeCheck } from './given-up.ts'
 import { ownImmunityMs, readHalf, toCommitted } from './half-message.ts'
 import { OutcomeLog } from './outcome-log.ts'
@@ -39,7 +39,7 @@ const MAX_WAITING = 10_000
 
 interface Leading {
   readonly outcomes: OutcomeLog
-  readonly endings: Endings
+  readonly endings: TransactionCompletions
   readonly checkBack: CheckBack
   readonly waiting: (() => void)[]
 }
@@ -75,7 +75,7 @@ export class Transactions implements BrokerService {
     const outcomes = new OutcomeLog(this.#context)
     // The last leader may not have saved its progress.
     if (outcomes.ownFrom > 0) outcomes.saveLater(this.#context.settings.transactionCheckInterval)
-    const endings = new Endings(this.#context, outcomes)
+    const endings = new TransactionCompletions(this.#context, outcomes)
     const checkBack = new CheckBack(this.#context, outcomes, endings)
     this.#leading = { outcomes, endings, checkBack, waiting: [] }
   }
@@ -128,7 +128,7 @@ export class Transactions implements BrokerService {
     this.start()
   }
 
-  #onEnd({ code, ext, ticket, caller }: BrokerRequest): Answer | undefined {
+  #onEnd({ code, ext, ticket, caller }: BrokerRequest): Response | undefined {
     const outcome = extInt(ext, 'commitOrRollback')
     const end: EndRequest = {
       origin: { code, ticket, caller },
@@ -147,16 +147,16 @@ export class Transactions implements BrokerService {
   /** Authorizes the topic of the half message. The result goes to the ticket. */
   endTransaction(end: EndRequest): void {
     const { ticket } = end.origin
-    const answer = (failure: unknown): void => {
+    const response = (failure: unknown): void => {
       const context = this.#context
-      context.answer(ticket, failure === undefined ? SUCCESS : failureAnswer(context, failure))
+      context.answer(ticket, failure === undefined ? SUCCESS : failureResponse(context, failure))
     }
     const proceed = (): void => {
       try {
         if (this.#mustWait(end)) this.#wait(proceed)
-        else this.#end(end, answer)
+        else this.#end(end, response)
       } catch (error) {
-        answer(error)
+        response(error)
       }
     }
     proceed()
@@ -179,7 +179,7 @@ export class Transactions implements BrokerService {
     waiting.push(proceed)
   }
 
-  #end(end: EndRequest, answer: (failure: unknown) => void): void {
+  #end(end: EndRequest, response: (failure: unknown) => void): void {
     const leading = this.#leading
     if (leading === undefined) {
       throw new RequestError(
@@ -193,7 +193,7 @@ export class Transactions implements BrokerService {
     const isFirst = !leading.outcomes.table.hasEnded(half.queueOffset)
     leading.endings.end(half, end.isCommit ? this.#committed(half) : undefined, (failure) => {
       if (failure === undefined && isFirst) this.#count(name, topic, half.bornTimestampMs)
-      answer(failure)
+      response(failure)
     })
   }
 
@@ -206,18 +206,18 @@ export class Transactions implements BrokerService {
 
   #halfOf(end: EndRequest): StoredMessage {
     const half = readHalf(this.#context, end.physicalOffset)
-    if (half === undefined) throw refused('Find prepared transaction message failed')
+    if (half === undefined) throw rejected('Find prepared transaction message failed')
     const topic = half.properties.get(PropertyName.REAL_TOPIC) ?? ''
     authorize(end.origin, topicNeed(topic, ['Pub']), this.#context)
     if (half.properties.get(PropertyName.PRODUCER_GROUP) !== end.producerGroup) {
-      throw refused('The producer group wrong')
+      throw rejected('The producer group wrong')
     }
     if (half.queueOffset !== end.halfOffset) {
-      throw refused('The transaction state table offset wrong')
+      throw rejected('The transaction state table offset wrong')
     }
     const { uniqueKey } = end
     if (uniqueKey !== undefined && uniqueKey !== half.properties.get(PropertyName.UNIQ_KEY)) {
-      throw refused('the transaction id belongs to another message')
+      throw rejected('the transaction id belongs to another message')
     }
     if (!end.fromCheck && this.#isLate(half)) {
       throw new RequestError(
@@ -245,6 +245,6 @@ export class Transactions implements BrokerService {
   }
 }
 
-function refused(remark: string): RequestError {
+function rejected(remark: string): RequestError {
   return new RequestError(ResponseCode.SYSTEM_ERROR, remark)
 }

@@ -1,7 +1,7 @@
 /** RocketMQ's results for gRPC clients, and which one stands for which answer of a handler. */
 import type { MessageWriter } from '@ringledger/grpc'
 import { ResponseCode } from '@ringledger/protocol'
-import type { Answer } from '../answer-frames.ts'
+import type { Response } from '../response-frames.ts'
 import { proto } from './schema.ts'
 
 const RESPONSE = proto.numbers('Response')
@@ -80,7 +80,7 @@ const CODES: ReadonlyMap<number, GrpcCode> = new Map<number, GrpcCode>([
 ])
 
 /** What an answer of the broker's handlers means to a gRPC client. */
-export function statusOf({ code, remark }: Pick<Answer, 'code' | 'remark'>): Status {
+export function statusOf({ code, remark }: Pick<Response, 'code' | 'remark'>): Status {
   if (code === ResponseCode.SUCCESS) return OK
   return { code: CODES.get(code) ?? GrpcCode.INTERNAL_SERVER_ERROR, text: remark ?? `code ${code}` }
 }

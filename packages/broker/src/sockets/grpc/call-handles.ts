@@ -1,7 +1,7 @@
 /** The handles of messages, in calls that say what a client is done with, and in what it gets. */
 import { MESSAGE_PREFIX_BYTES } from '@ringledger/grpc'
 import { proto } from '../../shared/grpc/schema.ts'
-import type { GivenMessage } from './renewals.ts'
+import type { DeliveredMessage } from './renewals.ts'
 
 /** None for other calls, and for those that are no protobuf: their handler says so. */
 export function handlesIn(method: string, request: Buffer): string[] {
@@ -19,8 +19,8 @@ export function handlesIn(method: string, request: Buffer): string[] {
 }
 
 /** The messages in the response to a `ReceiveMessage`, which has them with their prefixes. */
-export function receivedIn(request: Buffer, response: Buffer): GivenMessage[] {
-  const found: GivenMessage[] = []
+export function receivedIn(request: Buffer, response: Buffer): DeliveredMessage[] {
+  const found: DeliveredMessage[] = []
   for (let at = 0; at < response.length; ) {
     const start = at + MESSAGE_PREFIX_BYTES
     at = start + response.readUInt32BE(at + 1)

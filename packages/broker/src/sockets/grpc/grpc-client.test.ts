@@ -103,8 +103,8 @@ test('a client that has ended gets the answers for which it waits', async (t) =>
   const cancel = await requestAt(2)
   assert.deepEqual([cancel.ext.method, cancel.ext.callName], ['Cancel', receive.ext.callName])
   flush()
-  const [answer] = await once(stream, 'data')
-  assert.equal(resultIn(answer).code, 40_401)
+  const [response] = await once(stream, 'data')
+  assert.equal(resultIn(response).code, 40_401)
 })
 
 test('a client hears from the leader, through a follower, that it has lost a lite topic', async (t) => {
@@ -116,8 +116,8 @@ test('a client hears from the leader, through a follower, that it has lost a lit
     client.onLeaderRequest({ code, ext: { clientId, liteTopic: `of ${clientId}` } })
   }
   flush()
-  const [answer] = await once(stream, 'data')
-  assert.equal(answer.toString('latin1', 9), 'of me')
+  const [response] = await once(stream, 'data')
+  assert.equal(response.toString('latin1', 9), 'of me')
 })
 
 function sendRequest(id) {
@@ -127,8 +127,8 @@ function sendRequest(id) {
 }
 
 /** Status and id in a `SendMessageResponse`. */
-function resultIn(answer) {
-  const fields = new Fields(answer, 5, answer.length)
+function resultIn(response) {
+  const fields = new Fields(response, 5, response.length)
   const result = {}
   while (fields.next()) {
     const inner = fields.inside()
@@ -145,12 +145,12 @@ test('a send gets its answer, in whatever words the broker gives it', async (t) 
   const { client, call, requestAt, flush, limits } = setUp(t)
   limits.sends.topics.set('T', 1)
   const ext = { queueId: 3, msgId: '7F', queueOffset: 300, transactionId: 'one' }
-  const answers = [
+  const responses = [
     // As the fast path writes it, and as the broker thread does.
     `{"code":0,"flag":1,"language":"JAVA","opaque":OPAQUE,"extFields":${JSON.stringify({ ...ext, queueId: '3', queueOffset: '300' })}}`,
     undefined,
   ]
-  for (const [place, words] of answers.entries()) {
+  for (const [place, words] of responses.entries()) {
     const stream = call('SendMessage', sendRequest('one'))
     const { code, opaque } = await requestAt(place)
     assert.equal(code, RequestCode.SEND_MESSAGE_V2)
@@ -161,8 +161,8 @@ test('a send gets its answer, in whatever words the broker gives it', async (t) 
     head.writeInt32BE(header.length, 4)
     client.outbox.write(words === undefined ? frame : Buffer.concat([head, header]))
     flush()
-    const [answer] = await once(stream, 'data')
-    assert.deepEqual(resultIn(answer), { code: 20_000, id: 'one', offset: 300 })
+    const [response] = await once(stream, 'data')
+    assert.deepEqual(resultIn(response), { code: 20_000, id: 'one', offset: 300 })
   }
 })
 
@@ -173,8 +173,8 @@ test('after a refused send, the broker thread looks at the next one to that topi
   const { opaque } = await requestAt(0)
   client.outbox.write(encodeCommand({ code: 17, opaque, flag: 1, remark: 'no such topic' }))
   flush()
-  const [answer] = await once(stream, 'data')
-  assert.equal(resultIn(answer).code, 40_402)
+  const [response] = await once(stream, 'data')
+  assert.equal(resultIn(response).code, 40_402)
   call('SendMessage', sendRequest('two'))
   assert.equal((await requestAt(1)).ext.method, 'SendMessage')
 })

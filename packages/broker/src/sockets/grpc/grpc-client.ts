@@ -33,15 +33,15 @@ import {
 } from '../../shared/grpc/call-header.ts'
 import { GrpcCode, statusOf } from '../../shared/grpc/status.ts'
 import type { ClientConnection } from '../client-connection.ts'
-import { AnswerOutbox } from './answer-outbox.ts'
+import type { BrokerGroupForwarder, CallResponse, ForwardedCall } from './broker-group-forwarder.ts'
 import { handlesIn, receivedIn } from './call-handles.ts'
 import { languageOf, versionOf } from './client-release.ts'
 import type { ClientSession, ClientSessions, SessionConnection } from './client-sessions.ts'
-import type { CallResponse, ForwardedCall, GroupForwarder } from './group-forwarder.ts'
 import type { PlainSends, PlainTopic } from './plain-sends.ts'
-import { type OnRenewed, returnRequest } from './renewals.ts'
+import { type OnRenewed, redeliveryRequest } from './renewals.ts'
+import { ResponseOutbox } from './response-outbox.ts'
 import { bodyOf, merged, statusIn } from './responses.ts'
-import { StoredAnswer, sendResponse } from './stored-answer.ts'
+import { StoredResponse, sendResponse } from './stored-response.ts'
 
 /** What takes the frames of all clients. */
 export interface FrameGate {
@@ -58,7 +58,7 @@ export interface GrpcLimits {
   readonly budget: MemoryBudget
   readonly sends: PlainSends
   readonly sessions: ClientSessions
-  readonly forwarder: Pick<GroupForwarder, 'forward' | 'isIdle' | 'close'>
+  readonly forwarder: Pick<BrokerGroupForwarder, 'forward' | 'isIdle' | 'close'>
   /** The broker thread looks at all sends then. */
   readonly needsSignatures: boolean
 }
@@ -99,7 +99,7 @@ const ENDED: CallResponse = {
   body: NO_BODY,
 }
 /** Each answer is read and written before the next one. */
-const stored = new StoredAnswer()
+const stored = new StoredResponse()
 
 type Ext = Readonly<Record<string, string>>
 
@@ -118,7 +118,7 @@ interface Pending {
 
 export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, SessionConnection {
   readonly sessions: Set<ClientSession> = new Set()
-  readonly outbox: AnswerOutbox = new AnswerOutbox((frames, start, end) => {
+  readonly outbox: ResponseOutbox = new ResponseOutbox((frames, start, end) => {
     this.#onFrame(frames, start, end)
   })
   readonly #connection: Connection
@@ -418,7 +418,7 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
     if (call === undefined) {
       if (method !== RECEIVE || !isAdmitted) return
       for (const message of receivedIn(requestIn(pending), response.body)) {
-        this.changeTime(header, returnRequest(message), () => {})
+        this.changeTime(header, redeliveryRequest(message), () => {})
       }
       return
     }

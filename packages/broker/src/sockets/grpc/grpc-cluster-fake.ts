@@ -11,11 +11,11 @@ import { encodeCommand, isResponse, RequestCode, signed } from '@ringledger/prot
 import { TestBroker } from '../../service/broker-agent-fake.ts'
 import type { NodeSettings } from '../../settings/node-settings.ts'
 import type { TopicRoute } from '../../shared/cluster-questions.ts'
+import { hostIn, vouchFor } from '../../shared/forwarded-address.ts'
 import { type MessageName, type Proto, type ProtoDraft, proto } from '../../shared/grpc/schema.ts'
-import { RELAYED_FLAG } from '../../shared/leader-requests.ts'
-import { hostIn, vouchFor } from '../../shared/relayed-address.ts'
+import { FORWARDED_FLAG } from '../../shared/leader-requests.ts'
 import { FakeConnection } from '../connection-fake.ts'
-import type { CallResponse, ForwardedCall } from './group-forwarder.ts'
+import type { CallResponse, ForwardedCall } from './broker-group-forwarder.ts'
 import { GrpcClient, type GrpcLimits } from './grpc-client.ts'
 import { grpcLimits } from './grpc-limits.ts'
 
@@ -215,7 +215,7 @@ export class FakeGroup {
     const questions = broker.clusterQuestions.splice(0)
     for (const { routes } of questions) {
       const found = new Map(routes.map((topic) => [topic, this.#cluster.routeOf(topic, this)]))
-      broker.agent.onClusterAnswers({ routes: found, consumers: new Map() })
+      broker.agent.onClusterResponses({ routes: found, consumers: new Map() })
     }
     const frames = broker.frames()
     for (const { connectionId, command } of frames) {
@@ -229,8 +229,8 @@ export class FakeGroup {
 
   #take(call: ForwardedCall, host: string): Promise<CallResponse> {
     const opaque = this.#forwarded.size
-    const relayed = { opaque, flag: RELAYED_FLAG, remark: vouchFor(host, call.ext, INNER) }
-    this.broker.deliver(encodeCommand({ ...call, ...relayed }), FORWARDING_CONNECTION)
+    const forwarded = { opaque, flag: FORWARDED_FLAG, remark: vouchFor(host, call.ext, INNER) }
+    this.broker.deliver(encodeCommand({ ...call, ...forwarded }), FORWARDING_CONNECTION)
     return new Promise((resolve) => this.#forwarded.set(opaque, resolve))
   }
 }

@@ -1,8 +1,8 @@
 /** What the gRPC clients of a thread share and may occupy, from the settings of the broker. */
 import { ReadBudget } from '@ringledger/network'
 import type { NodeSettings } from '../../settings/node-settings.ts'
+import { BrokerGroupForwarder } from './broker-group-forwarder.ts'
 import { ClientSessions } from './client-sessions.ts'
-import { GroupForwarder } from './group-forwarder.ts'
 import type { GrpcLimits } from './grpc-client.ts'
 import { PlainSends } from './plain-sends.ts'
 
@@ -19,7 +19,7 @@ export function grpcLimits(
     maxMessageBytes: maxMessageSize,
     sends: new PlainSends(maxMessageSize),
     sessions,
-    forwarder: new GroupForwarder({
+    forwarder: new BrokerGroupForwarder({
       credentials: access?.innerCredentials,
       tls: tls?.client,
       onCommand: (command) => sessions.tell(command),

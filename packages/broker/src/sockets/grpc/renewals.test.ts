@@ -18,9 +18,9 @@ function setUp(t) {
   const answers = []
   const renewals = new Renewals({
     nowMs: () => nowMs,
-    changeTime: (message, onAnswer) => {
+    changeTime: (message, onResponse) => {
       asked.push(readChange(message))
-      answers.push(onAnswer)
+      answers.push(onResponse)
     },
   })
   const pass = (ms) => {

@@ -17,14 +17,14 @@ const MAX_FAILURES = 20
 const RETURN_MS = 1_000
 const MAX_MESSAGES = 100_000
 
-export interface GivenMessage {
+export interface DeliveredMessage {
   readonly group: string
   readonly topic: string
   readonly handle: string
   readonly liteTopic: string | undefined
 }
 
-interface Held extends GivenMessage {
+interface Held extends DeliveredMessage {
   readonly untilMs: number
   dueMs: number
   failures: number
@@ -33,14 +33,14 @@ interface Held extends GivenMessage {
 /** `closed`: the client is done with the message, and has said so at another replica. */
 export type OnRenewed = (outcome: 'renewed' | 'closed' | 'failed') => void
 
-export interface RenewalsParts {
+export interface RenewalsDependencies {
   nowMs(): number
   /** Asks for another time for a message. */
   changeTime(request: Buffer, onDone: OnRenewed): void
 }
 
 export class Renewals {
-  readonly #parts: RenewalsParts
+  readonly #parts: RenewalsDependencies
   /** By handle. */
   readonly #held = new Map<string, Held>()
   /** By how long they wait, so that in each the one that is due first is in front. */
@@ -50,7 +50,7 @@ export class Renewals {
   #timer: NodeJS.Timeout | undefined
   #timerMs: number = Number.POSITIVE_INFINITY
 
-  constructor(parts: RenewalsParts) {
+  constructor(parts: RenewalsDependencies) {
     this.#parts = parts
   }
 
@@ -80,7 +80,8 @@ export class Renewals {
   close(): void {
     clearTimeout(this.#timer)
     for (const queue of this.#queues.values()) queue.clear()
-    for (const held of this.#held.values()) this.#parts.changeTime(returnRequest(held), () => {})
+    for (const held of this.#held.values())
+      this.#parts.changeTime(redeliveryRequest(held), () => {})
     this.#held.clear()
   }
 
@@ -130,11 +131,11 @@ export class Renewals {
 }
 
 /** For a message that no client has: others get it. */
-export function returnRequest(message: GivenMessage): Buffer {
+export function redeliveryRequest(message: DeliveredMessage): Buffer {
   return changeRequest(message, RETURN_MS)
 }
 
-function changeRequest(message: GivenMessage, invisibleDuration: number): Buffer {
+function changeRequest(message: DeliveredMessage, invisibleDuration: number): Buffer {
   const { group, topic, handle: receiptHandle, liteTopic } = message
   const names = { group: { name: group }, topic: { name: topic }, liteTopic }
   return proto.encode('ChangeInvisibleDurationRequest', {

@@ -3,7 +3,7 @@ import { MESSAGE_PREFIX_BYTES, prefixed } from '@ringledger/grpc'
 import { ResponseCode } from '@ringledger/protocol'
 import { framed, proto } from '../../shared/grpc/schema.ts'
 import { commonStatus, GrpcCode, missesNotFound, type Status } from '../../shared/grpc/status.ts'
-import type { CallResponse } from './group-forwarder.ts'
+import type { CallResponse } from './broker-group-forwarder.ts'
 
 /** Why a call got no response of its handler. */
 const REJECTIONS: ReadonlyMap<number, GrpcCode> = new Map<number, GrpcCode>([

@@ -12,7 +12,7 @@ import type { ConsumeQueues } from '../queues/consume-queues.ts'
 import type { TopicQueues } from '../queues/topic-queue-table.ts'
 import type { DispatchListener } from './dispatch-listener.ts'
 
-export interface BulkDispatchParts {
+export interface BulkDispatchDependencies {
   plans: EntryPlans
   arena: LogArena
   queues: ConsumeQueues
@@ -26,13 +26,13 @@ export class BulkDispatch {
   position = 0
   /** Of the newest message that was done. */
   storeTimestampMs = 0
-  readonly #parts: BulkDispatchParts
+  readonly #parts: BulkDispatchDependencies
   /** By the number that their plans name. */
   readonly #topics: TopicQueues[] = []
   readonly #known = new Set<TopicQueues>()
   #removals = 0
 
-  constructor(parts: BulkDispatchParts) {
+  constructor(parts: BulkDispatchDependencies) {
     this.#parts = parts
     this.#forgetTopics()
   }

@@ -2,7 +2,7 @@
  * Walks the committed entries in order and gives every message its unit in the consume queue and
  * its keys in the index. Owns the position below which queues, index and tables have everything
  * (`arena.dispatched` for other threads). It never skips an entry that it cannot read: it throws
- * LedgerError `CORRUPT`. After a DamagedLogError it may be called again once the file is repaired.
+ * LedgerError `CORRUPT`. After a CorruptLogError it may be called again once the file is repaired.
  */
 import { LedgerError } from '@ringledger/base'
 import type { EntryPlans } from '@ringledger/hot-path'

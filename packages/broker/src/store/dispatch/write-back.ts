@@ -28,7 +28,7 @@ const IDLE_BUDGET_MS = 10
 const QUEUES_PER_STEP = 2
 const INDEX_STEPS = 4
 
-export interface WriteBackParts {
+export interface WriteBackDependencies {
   arena: LogArena
   clock: Clock
   queues: ConsumeQueues
@@ -49,7 +49,7 @@ interface NewestTimes {
 }
 
 export class WriteBack {
-  readonly #parts: WriteBackParts
+  readonly #parts: WriteBackDependencies
   #handedOver: DispatchMark
   #synced: DispatchMark
   /** The mark to write when this flush is complete. */
@@ -60,7 +60,7 @@ export class WriteBack {
   #flushedAtMs = 0
   #syncedAtMs = 0
 
-  constructor(parts: WriteBackParts) {
+  constructor(parts: WriteBackDependencies) {
     this.#parts = parts
     this.#handedOver = parts.handedOver
     this.#synced = parts.synced

@@ -12,7 +12,7 @@ import {
   entrySize,
   MAGIC_BLANK,
 } from '@ringledger/protocol'
-import { DamagedLogError, type LogFiles } from '../log/log-files.ts'
+import { CorruptLogError, type LogFiles } from '../log/log-files.ts'
 import type { EntryPlan } from './entry-plan.ts'
 
 const WINDOW_BYTES = 1024 * 1024
@@ -39,7 +39,7 @@ export class LogWalk {
 
   /**
    * Looks at the entry or message at `position`. The log is read up to `end` at most. With
-   * `stateOnly` ordinary messages are not examined. @throws DamagedLogError
+   * `stateOnly` ordinary messages are not examined. @throws CorruptLogError
    */
   look(position: number, end: number, stateOnly: boolean): void {
     const { plain } = this.#files
@@ -58,9 +58,9 @@ export class LogWalk {
     const { bytes, view } = this.#window
     const offset = this.#window.offsetOf(position)
     const found = checkEntry(bytes, view, offset, held, { position })
-    if (found === 'bodyCrc') throw this.#damaged(position, found)
+    if (found === 'bodyCrc') throw this.#corrupt(position, found)
     const problem = this.#plan.look(bytes, view, offset, offset + held, position, end, stateOnly)
-    if (problem !== '') throw this.#damaged(position, problem)
+    if (problem !== '') throw this.#corrupt(position, problem)
   }
 
   /** Holds the whole entry at `position`, only the header of a blank. Returns what it holds. */
@@ -70,18 +70,18 @@ export class LogWalk {
     let needed = BLANK_HEADER_BYTES
     if (known >= needed) {
       const offset = window.offsetOf(position)
-      const isBlank = entryMagic(window.view, offset) === MAGIC_BLANK
-      if (!isBlank) needed = Math.max(needed, entrySize(window.view, offset))
+      const isPadding = entryMagic(window.view, offset) === MAGIC_BLANK
+      if (!isPadding) needed = Math.max(needed, entrySize(window.view, offset))
     }
     const held = needed > MAX_ENTRY_BYTES ? known : window.load(position, needed, end)
     if (held >= needed) return held
-    throw this.#damaged(position, `${held} readable bytes, of ${needed} needed`)
+    throw this.#corrupt(position, `${held} readable bytes, of ${needed} needed`)
   }
 
   /** The bytes at `position` are not what was written. The next step reads them again. */
-  #damaged(position: number, reason: string): DamagedLogError {
+  #corrupt(position: number, reason: string): CorruptLogError {
     this.#window.forget()
-    return new DamagedLogError(this.#files, position, reason)
+    return new CorruptLogError(this.#files, position, reason)
   }
 
   #lookAtMessage(position: number, stateOnly: boolean): void {

@@ -23,8 +23,8 @@ const CHUNK_ENTRIES = 8192
 const CHUNK_SLOTS = 65_536
 
 /**
- * Whether the file was made with this shape. `cutIndexFile` shortens it for a moment, so a crash
- * may have left it ending behind an entry that its header counts, from entry `indexCount` on.
+ * Whether the file was made with this shape. `truncateIndexFile` shortens it for a moment, so a
+ * crash may have left it ending behind an entry that its header counts, from entry `indexCount` on.
  */
 export function hasShape(disk: Disk, path: string, shape: IndexShape, indexCount: number): boolean {
   const { slots, entries } = shape
@@ -43,7 +43,7 @@ export function hasShape(disk: Disk, path: string, shape: IndexShape, indexCount
  * computed again from the entries. Returns the header. Throws LedgerError `CORRUPT` when an entry
  * is missing that must be there.
  */
-export function cutIndexFile(
+export function truncateIndexFile(
   disk: Disk,
   path: string,
   slots: number,

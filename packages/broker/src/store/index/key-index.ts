@@ -17,7 +17,7 @@ import {
   keyIndexKey,
 } from '@ringledger/protocol'
 import { isIndexFileName, nextIndexFileName } from './index-file-name.ts'
-import { cutIndexFile, hasShape, readHeader, readHeaderOf } from './index-recovery.ts'
+import { hasShape, readHeader, readHeaderOf, truncateIndexFile } from './index-recovery.ts'
 import { type IndexShape, IndexWriter, searchFile } from './index-writer.ts'
 
 /**
@@ -113,7 +113,14 @@ export class KeyIndex {
         `${path} was made with another maxHashSlotNum or maxIndexNum`,
       )
     }
-    const header = cutIndexFile(this.#disk, path, slots, entries, mark.indexCount, pagesTrusted)
+    const header = truncateIndexFile(
+      this.#disk,
+      path,
+      slots,
+      entries,
+      mark.indexCount,
+      pagesTrusted,
+    )
     this.#writer = new IndexWriter(this.#disk, path, this.#shape, header)
   }
 

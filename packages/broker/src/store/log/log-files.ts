@@ -22,7 +22,7 @@ export interface LogFiles {
 }
 
 /** Bytes of the log are not what was written; they may be repaired. */
-export class DamagedLogError extends LedgerError {
+export class CorruptLogError extends LedgerError {
   constructor(files: LogFiles, position: number, reason: string) {
     const reported = files.damaged?.(position, reason)
     super('CORRUPT', reported?.message ?? `the log is damaged at position ${position} (${reason})`)
@@ -30,11 +30,11 @@ export class DamagedLogError extends LedgerError {
 }
 
 /** What `read` returns, or `otherwise` if it comes upon damage, which is reported and repaired. */
-export function orWhenDamaged<T>(otherwise: T, read: () => T): T {
+export function orWhenCorrupt<T>(otherwise: T, read: () => T): T {
   try {
     return read()
   } catch (error) {
-    if (error instanceof DamagedLogError) return otherwise
+    if (error instanceof CorruptLogError) return otherwise
     throw error
   }
 }

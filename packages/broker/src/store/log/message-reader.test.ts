@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import fc from 'fast-check'
 import { LOG_BLOCK_BYTES } from './log-blocks.ts'
 import { FakeLog } from './log-fake.ts'
-import { DamagedLogError, type LogFiles } from './log-files.ts'
+import { CorruptLogError, type LogFiles } from './log-files.ts'
 import { MessageReader } from './message-reader.ts'
 
 const OPTIONS = { arenaBytes: 512 * 1024, maxEntryBytes: 100 * 1024 }
@@ -116,7 +116,7 @@ test('damage in a block hides no neighbour, and is forgotten when it is repaired
   expectAll(reader, written, all)
   for (const number of all) {
     if (number !== 20) readOne(reader, written, number)
-    else assert.throws(() => readOne(reader, written, number), DamagedLogError)
+    else assert.throws(() => readOne(reader, written, number), CorruptLogError)
   }
   old.damage(hurt)
   readOne(reader, written, 20)

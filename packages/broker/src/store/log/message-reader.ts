@@ -25,7 +25,7 @@ import {
 } from '@ringledger/protocol'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { LOG_BLOCK_BYTES, LogBlocks } from './log-blocks.ts'
-import { DamagedLogError, type LogFiles } from './log-files.ts'
+import { CorruptLogError, type LogFiles } from './log-files.ts'
 
 const CHECK = { verifyBodyCrc: true }
 /** An entry header and the beginning of a message, up to its store timestamp behind IPv6 hosts. */
@@ -176,7 +176,7 @@ export class MessageReader {
 
   /**
    * Copies one stored message. False when it is not committed or deleted, or when no message of
-   * this size starts there. @throws DamagedLogError
+   * this size starts there. @throws CorruptLogError
    */
   read(physicalOffset: number, sizeBytes: number, target: Buffer, targetOffset: number): boolean {
     if (sizeBytes < MIN_MESSAGE_BYTES || targetOffset + sizeBytes > target.length) return false
@@ -251,7 +251,7 @@ export class MessageReader {
     const found = checkMessage(target, offset, sizeBytes, CHECK)
     if (found !== 'bodyCrc') return true
     this.#blocks.forget()
-    throw new DamagedLogError(this.#files, physicalOffset, found)
+    throw new CorruptLogError(this.#files, physicalOffset, found)
   }
 
   /**
@@ -300,7 +300,7 @@ export class MessageReader {
     if (isEntry && entryBodyBytes(header, 0) > sizeBytes) return
     if (isEntry && crc32(target, targetOffset, targetOffset + sizeBytes) === bodyCrc) return
     this.#blocks.forget()
-    throw new DamagedLogError(this.#files, position, 'bodyCrc')
+    throw new CorruptLogError(this.#files, position, 'bodyCrc')
   }
 
   /**

@@ -24,7 +24,7 @@ import { doneOffsetOfMark, isWaitingMark } from '../../state/timer-marks.ts'
 import { EntryPlan, PlanKind } from '../entries/entry-plan.ts'
 import { LogWalk } from '../entries/log-walk.ts'
 import { timerDueMs } from '../entries/timer-due.ts'
-import { type LogFiles, orWhenDamaged } from '../log/log-files.ts'
+import { type LogFiles, orWhenCorrupt } from '../log/log-files.ts'
 import type { MessageReader } from '../log/message-reader.ts'
 import type { ConsumeQueue } from '../queues/consume-queue.ts'
 import type { ConsumeQueues } from '../queues/consume-queues.ts'
@@ -42,7 +42,7 @@ const HASH_LIMIT = 2 ** 32
 const LOOKED_UP_PER_READ = 64
 const NEIGHBOURS = 16
 
-export interface WaitingTimersParts {
+export interface WaitingTimersDependencies {
   /** storePathRootDir */
   readonly rootDirectory: string
   readonly disk: Disk
@@ -64,7 +64,7 @@ type VisitWaiting = (
 ) => void
 
 export class WaitingTimers {
-  readonly #parts: WaitingTimersParts
+  readonly #parts: WaitingTimersDependencies
   readonly #path: string
   readonly #unit: ConsumeQueueUnit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
   #queue: ConsumeQueue | undefined
@@ -77,7 +77,7 @@ export class WaitingTimers {
   #savedMs = 0
   #pauseMs = 0
 
-  constructor(parts: WaitingTimersParts) {
+  constructor(parts: WaitingTimersDependencies) {
     this.#parts = parts
     this.#path = join(parts.rootDirectory, 'config', TIMERS_NOTE)
     this.#load()
@@ -100,7 +100,7 @@ export class WaitingTimers {
 
   /**
    * Reads the marks between the file and the position where dispatch continues. May be repeated
-   * after a DamagedLogError.
+   * after a CorruptLogError.
    */
   catchUp(to: number): void {
     const { files, queues, log, logEndPosition } = this.#parts
@@ -115,7 +115,7 @@ export class WaitingTimers {
       return plan.kind === PlanKind.MESSAGE && plan.message.queueOffset === queueOffset
     }
     const lookOrRepair = (queueOffset: number): boolean => {
-      if (orWhenDamaged(false, () => look(queueOffset))) return true
+      if (orWhenCorrupt(false, () => look(queueOffset))) return true
       const queue = this.#timerQueue()
       const isLogged =
         queue && queueOffset >= queue.loggedMinOffset && queueOffset < queue.maxOffset
@@ -299,7 +299,7 @@ export class WaitingTimers {
     // A damaged unit may name any size.
     if (reader.sizeAt(physicalOffset) !== sizeBytes) return undefined
     const bytes = Buffer.allocUnsafe(sizeBytes)
-    const isRead = orWhenDamaged(false, () => reader.read(physicalOffset, sizeBytes, bytes, 0))
+    const isRead = orWhenCorrupt(false, () => reader.read(physicalOffset, sizeBytes, bytes, 0))
     return isRead ? decodeMessage(bytes, 0) : undefined
   }
 

@@ -12,8 +12,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { loadBrokerConfig } from '../../config/broker-config.ts'
+import { loadBrokerGroupConfigs } from '../../config/broker-group-configs.ts'
 import { systemEnvironment } from '../../config/environment.ts'
-import { loadGroupConfigs } from '../../config/group-configs.ts'
 import { loadNameServerConfig } from '../../config/name-server-config.ts'
 import { runConfigure } from './configure.ts'
 
@@ -102,7 +102,7 @@ function groupsIn(dir: string) {
   const path = join(dir, 'broker.conf')
   writeFileSync(path, readFileSync(path, 'utf8').replaceAll('/etc/ringledger', dir))
   const here = { ...systemEnvironment(), address: SERVERS[0], addresses: [SERVERS[0]] }
-  return loadGroupConfigs([path], {}, here).map(({ settings, warnings }) => {
+  return loadBrokerGroupConfigs([path], {}, here).map(({ settings, warnings }) => {
     assert.deepEqual(warnings, [])
     return settings
   })

@@ -11,9 +11,14 @@ import { LedgerError } from '@ringledger/base'
 import { formatProperties } from '@ringledger/base/internal'
 import { parsePeers } from '@ringledger/broker/settings'
 import type { Command } from 'commander'
-import { CONFIG_PATHS_KEY } from '../../config/group-configs.ts'
+import { CONFIG_PATHS_KEY } from '../../config/broker-group-configs.ts'
 import { sayFailure } from '../lifecycle.ts'
-import { type GroupPlan, MAX_GROUPS, type PlanOptions, planGroups } from './group-plan.ts'
+import {
+  type BrokerGroupPlan,
+  MAX_GROUPS,
+  type PlanOptions,
+  planBrokerGroups,
+} from './broker-group-plan.ts'
 import { haproxyConfig } from './haproxy.ts'
 import { keepalivedConfig } from './keepalived.ts'
 
@@ -63,7 +68,7 @@ export function configureCommand(command: Command): Command {
 /** Returns the exit code. */
 export function runConfigure(servers: readonly string[], options: ConfigureOptions): number {
   try {
-    const groups = planGroups(servers, options)
+    const groups = planBrokerGroups(servers, options)
     const files = new Map([
       ...serverFiles(servers, groups, options),
       ...groupAddressFiles(servers, groups, options),
@@ -83,7 +88,7 @@ export function runConfigure(servers: readonly string[], options: ConfigureOptio
 /** The text of each file by its name. */
 function serverFiles(
   servers: readonly string[],
-  groups: readonly GroupPlan[],
+  groups: readonly BrokerGroupPlan[],
   options: ConfigureOptions,
 ): Map<string, string> {
   const { cluster, nameServers: hosts = servers, open = false } = options
@@ -127,14 +132,14 @@ function serverFiles(
     .set('admin.env', `# For the shell of an administrator.\nexport ${variables.join(' ')}\n`)
 }
 
-function peersOf(servers: readonly string[], { peerPort }: GroupPlan): string {
+function peersOf(servers: readonly string[], { peerPort }: BrokerGroupPlan): string {
   const peers = servers.map((server, at) => `n${at}-${server}:${peerPort}`).join(';')
   const read = parsePeers(peers)
   if (typeof read === 'string') throw new LedgerError('BAD_CONFIG', read)
   return peers
 }
 
-function portSettings(group: GroupPlan, isOnly: boolean): Settings {
+function portSettings(group: BrokerGroupPlan, isOnly: boolean): Settings {
   const settings: Settings = isOnly ? [] : [['listenPort', String(group.listenPort)]]
   if (group.groupHost === undefined) return settings
   return [
@@ -155,7 +160,7 @@ function loadBalancerSettings(host: string | undefined): string {
 
 function groupAddressFiles(
   servers: readonly string[],
-  groups: readonly GroupPlan[],
+  groups: readonly BrokerGroupPlan[],
   { floatingIp, loadBalancer, interface: device }: ConfigureOptions,
 ): [string, string][] {
   if (floatingIp !== undefined) return [['keepalived.conf', keepalivedConfig(groups, device)]]
@@ -168,7 +173,7 @@ function groupAddressFiles(
 /** What is left to do for the group address, or what a failover costs without one. */
 function failoverAdvice(
   servers: readonly string[],
-  groups: readonly GroupPlan[],
+  groups: readonly BrokerGroupPlan[],
   { floatingIp, loadBalancer }: ConfigureOptions,
 ): string {
   const page = 'docs/operate/three-servers.md'

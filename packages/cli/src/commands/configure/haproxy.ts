@@ -1,6 +1,6 @@
 /** The haproxy.cfg that sends each broker group's connections to its leader. */
-import { VIP_PORT_DISTANCE } from '../../config/group-clashes.ts'
-import type { GroupPlan } from './group-plan.ts'
+import { VIP_PORT_DISTANCE } from '../../config/broker-group-conflicts.ts'
+import type { BrokerGroupPlan } from './broker-group-plan.ts'
 
 const DEFAULTS = `global
   user haproxy
@@ -22,7 +22,7 @@ defaults
 
 /** `proxyFrom`: the address from which brokers accept the PROXY protocol; undefined: none. */
 export function haproxyConfig(
-  groups: readonly GroupPlan[],
+  groups: readonly BrokerGroupPlan[],
   servers: readonly string[],
   proxyFrom: string | undefined,
 ): string {

@@ -5,7 +5,7 @@
 import { BlockList } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { LedgerError } from '@ringledger/base'
-import type { GroupPlan } from './group-plan.ts'
+import type { BrokerGroupPlan } from './broker-group-plan.ts'
 
 const MAX_ROUTER_ID = 255
 
@@ -13,7 +13,10 @@ const MAX_ROUTER_ID = 255
  * `device` undefined: the network interface of this host that is in the floating IP's subnet.
  * @throws LedgerError BAD_CONFIG
  */
-export function keepalivedConfig(groups: readonly GroupPlan[], device: string | undefined): string {
+export function keepalivedConfig(
+  groups: readonly BrokerGroupPlan[],
+  device: string | undefined,
+): string {
   if (device !== undefined && !/^[\w.-]{1,15}$/.test(device)) {
     throw new LedgerError('BAD_CONFIG', `--interface "${device}" is no network interface's name`)
   }
@@ -35,7 +38,7 @@ global_defs {
 ${instances.join('')}`
 }
 
-function instance(group: GroupPlan, device: string, routerId: number): string {
+function instance(group: BrokerGroupPlan, device: string, routerId: number): string {
   const { name, groupHost, probePort } = group
   const probe = (path: string): string =>
     `"/usr/bin/curl -q -sf -o /dev/null --noproxy 127.0.0.1 http://127.0.0.1:${probePort}/-/${path}"`

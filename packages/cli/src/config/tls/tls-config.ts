@@ -146,7 +146,7 @@ function entriesOfFile(
 }
 
 function serverSettings(keys: TlsKeys, remarks: ConfigRemarks): TlsSettings['server'] {
-  const refuse = (message: string): unknown => remarks.problems.push({ line: 0, message })
+  const reject = (message: string): unknown => remarks.problems.push({ line: 0, message })
   const warn = (message: string): unknown => remarks.warnings.push({ line: 0, message })
   const files = filesOf(keys, 'server')
   const selfSigned = (keys['tls.test.mode.enable'] || String(files.certPath === '')) === 'true'
@@ -163,13 +163,13 @@ function serverSettings(keys: TlsKeys, remarks: ConfigRemarks): TlsSettings['ser
   const mode = keys['tls.server.mode']
   if (mode === 'disabled') return { ...server, mode }
   if (verifiesClients && clientCertificate === 'none') {
-    refuse(
+    reject(
       'tls.server.authClient=true needs tls.server.need.client.auth=require, or optional: no client is asked for a certificate',
     )
   }
   if (selfSigned) {
     if (clientCertificate === 'require' || verifiesClients) {
-      refuse(
+      reject(
         'clients shall be checked, so the server needs a certificate, too: set tls.server.certPath and tls.server.keyPath, and not tls.test.mode.enable',
       )
     }
@@ -182,7 +182,7 @@ function serverSettings(keys: TlsKeys, remarks: ConfigRemarks): TlsSettings['ser
   }
   if (files.certPath === '') {
     const missing = 'there is no certificate: set tls.server.certPath and tls.server.keyPath'
-    if (mode === 'enforcing') refuse(`tls.server.mode=enforcing, but ${missing}`)
+    if (mode === 'enforcing') reject(`tls.server.mode=enforcing, but ${missing}`)
     return { ...server, mode: 'disabled' }
   }
   if (clientCertificate === 'require' && !verifiesClients) {

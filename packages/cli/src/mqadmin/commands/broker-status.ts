@@ -2,8 +2,8 @@
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, brokerOrCluster, trueOrFalse } from '../command.ts'
-import { runtimeInfo } from '../member-states.ts'
 import { clusterBrokers } from '../queries.ts'
+import { runtimeInfo } from '../replica-states.ts'
 import type { View } from '../view.ts'
 
 interface Options {
@@ -82,8 +82,8 @@ export const updateBrokerConfig: AdminCommand<ChangeOptions> = {
 }
 
 export async function brokerConfig(admin: Admin, address: string): Promise<Record<string, string>> {
-  const answer = await admin.askBroker(address, { code: RequestCode.GET_BROKER_CONFIG })
-  return settingsIn(answer.body)
+  const response = await admin.askBroker(address, { code: RequestCode.GET_BROKER_CONFIG })
+  return settingsIn(response.body)
 }
 
 /** The settings that a server sends, a line each. */
@@ -103,13 +103,13 @@ async function fieldsOfEach(
 ): Promise<View> {
   brokerOrCluster(options)
   const addresses = await addressesOf(admin, options)
-  const answers = await Promise.all(addresses.map((address) => ask(admin, address)))
+  const responses = await Promise.all(addresses.map((address) => ask(admin, address)))
   return {
-    json: Object.fromEntries(addresses.map((address, index) => [address, answers[index]])),
+    json: Object.fromEntries(addresses.map((address, index) => [address, responses[index]])),
     sections: addresses.map((address, index) => ({
       kind: 'fields',
       title: `${address}:`,
-      fields: Object.entries(answers[index] ?? {}).sort(([left], [right]) =>
+      fields: Object.entries(responses[index] ?? {}).sort(([left], [right]) =>
         left < right ? -1 : 1,
       ),
     })),

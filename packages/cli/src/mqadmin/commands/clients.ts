@@ -5,9 +5,9 @@
 import { asJsonObject, parseJsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, OPTION } from '../command.ts'
+import { consumerGroupConnections, consumersIn, type GroupMember } from '../consumer-groups.ts'
 import { AdminError } from '../errors.ts'
-import { type GroupMember, groupConnections, membersIn } from '../groups.ts'
-import { answeringAddresses, brokersOfGroup, routeOf } from '../queries.ts'
+import { brokersOfGroup, respondingAddresses, routeOf } from '../queries.ts'
 import { queueEntries } from '../queue-keys.ts'
 import { formatTime } from '../time.ts'
 import { columns, type Section, type View } from '../view.ts'
@@ -24,15 +24,15 @@ export const producerConnection: AdminCommand<{ producerGroup: string; topic: st
     const members = new Map<string, GroupMember>()
     for (const broker of (await routeOf(admin, topic)).brokers) {
       for (const address of broker.addresses.values()) {
-        const answer = await admin.askBroker(address, {
+        const response = await admin.askBroker(address, {
           code: RequestCode.GET_PRODUCER_CONNECTION_LIST,
           ext: { producerGroup },
           // The broker knows no such group now.
           accept: [ResponseCode.SYSTEM_ERROR],
         })
-        if (answer.code !== ResponseCode.SUCCESS) continue
-        const { connectionSet } = asJsonObject(parseJsonBody(answer.body), 'the connections')
-        for (const member of membersIn(connectionSet)) members.set(member.clientId, member)
+        if (response.code !== ResponseCode.SUCCESS) continue
+        const { connectionSet } = asJsonObject(parseJsonBody(response.body), 'the connections')
+        for (const member of consumersIn(connectionSet)) members.set(member.clientId, member)
       }
     }
     const empty = `no member of the producer group ${producerGroup} is connected`
@@ -57,8 +57,8 @@ export const producer: AdminCommand<{ broker: string }> = {
   options: [{ flags: '-b, --broker <address>', description: 'host:port', required: true }],
   example: 'producer -b 127.0.0.1:10911',
   async run(admin, { broker }) {
-    const answer = await admin.askBroker(broker, { code: RequestCode.GET_ALL_PRODUCER_INFO })
-    const { data = {} } = asJsonObject(parseJsonBody(answer.body), 'the producers')
+    const response = await admin.askBroker(broker, { code: RequestCode.GET_ALL_PRODUCER_INFO })
+    const { data = {} } = asJsonObject(parseJsonBody(response.body), 'the producers')
     const groups = Object.entries(asJsonObject(data, 'data'))
     const producers = groups.flatMap(([group, clients]) =>
       (Array.isArray(clients) ? clients : []).map((value) => {
@@ -134,9 +134,9 @@ export const consumerStatus: AdminCommand<StatusOptions> = {
   async run(admin, { consumerGroup, clientId, brokerAddr, jstack }) {
     const addresses =
       brokerAddr === undefined
-        ? answeringAddresses(await brokersOfGroup(admin, consumerGroup))
+        ? respondingAddresses(await brokersOfGroup(admin, consumerGroup))
         : [brokerAddr]
-    const connections = await groupConnections(admin, addresses, consumerGroup)
+    const connections = await consumerGroupConnections(admin, addresses, consumerGroup)
     const ids = connections?.members.map((member) => member.clientId) ?? []
     const wanted = clientId === undefined ? ids : ids.filter((id) => id === clientId)
     if (wanted.length === 0) {
@@ -159,13 +159,13 @@ async function statusOf(
   asked: { readonly consumerGroup: string; readonly jstackEnable: boolean },
 ): Promise<MemberStatus | undefined> {
   for (const address of addresses) {
-    const answer = await admin.askBroker(address, {
+    const response = await admin.askBroker(address, {
       code: RequestCode.GET_CONSUMER_RUNNING_INFO,
       ext: { ...asked, clientId },
       accept: [ResponseCode.SYSTEM_ERROR, ResponseCode.CONSUME_MSG_TIMEOUT],
     })
-    if (answer.code !== ResponseCode.SUCCESS) continue
-    const info = asJsonObject(parseJsonBody(answer.body), 'the status of a client')
+    if (response.code !== ResponseCode.SUCCESS) continue
+    const info = asJsonObject(parseJsonBody(response.body), 'the status of a client')
     const { subscriptionSet, jstack } = info
     const subscriptions = (Array.isArray(subscriptionSet) ? subscriptionSet : []).map((value) => {
       const { topic, subString } = asJsonObject(value, 'a subscription')
@@ -174,7 +174,7 @@ async function statusOf(
     return {
       clientId,
       subscriptions: subscriptions.sort(),
-      queues: queueEntries(answer.body, 'mqTable').map(([queue, value]) => {
+      queues: queueEntries(response.body, 'mqTable').map(([queue, value]) => {
         const state = asJsonObject(value, 'a queue')
         return {
           topic: queue.topic,

@@ -119,7 +119,7 @@ test('updateBrokerConfig changes every node of the cluster', async (t) => {
   t.after(() => cluster.close())
   const answers = [{ code: 0 }, { code: 10, remark: 'fileReservedTime=48 until the next start' }]
   const brokers = await Promise.all(
-    answers.map((answer, id) => cluster.addBroker('b', id, [], [[25, () => answer]])),
+    answers.map((response, id) => cluster.addBroker('b', id, [], [[25, () => response]])),
   )
   const setting = ['-k', 'fileReservedTime', '-v', '48']
   const { code, out } = await cluster.run('updateBrokerConfig', '-c', 'RaftCluster', ...setting)

@@ -3,9 +3,9 @@
 import type { Cell } from '@ringledger/base'
 import type { AdminCommand } from '../command.ts'
 import { knownBrokers } from '../known-brokers.ts'
-import { isLearner, memberName } from '../member-names.ts'
-import { listedMembers, type MemberState, missingMembers, NOT_LISTED } from '../member-states.ts'
 import { compare, listedBrokers } from '../queries.ts'
+import { isLearner, replicaName } from '../replica-names.ts'
+import { listedReplicas, type MemberState, missingReplicas, NOT_LISTED } from '../replica-states.ts'
 import { columns, type Section, type View } from '../view.ts'
 
 interface Options {
@@ -28,13 +28,13 @@ export const clusterList: AdminCommand<Options> = {
   async run(admin, { clusterName, moreStats, missing }) {
     const known = missing === true ? await knownBrokers(admin, clusterName) : new Map()
     const brokers = await listedBrokers(admin, clusterName)
-    const listed = await listedMembers(admin, brokers, known)
+    const listed = await listedReplicas(admin, brokers, known)
     // Nobody is told that a cluster is down because he did not sign in.
     const [first] = listed
     if (first?.refusal?.isUnknownCaller && listed.every(({ refusal }) => refusal)) {
       throw first.refusal
     }
-    const others = missing === true ? await missingMembers(admin, listed, known) : []
+    const others = missing === true ? await missingReplicas(admin, listed, known) : []
     const states = [...listed, ...others].sort(inOrder)
     return viewOf(states, moreStats === true ? dayTable(states) : loadTable(states))
   },
@@ -57,7 +57,7 @@ function viewOf(states: readonly MemberState[], table: Section): View {
     broker,
     id,
     address,
-    name: memberName(selfId, address),
+    name: replicaName(selfId, address),
     answers: runtime !== undefined,
     ...(isLearner(selfId, runtime?.dLegerLearners) ? { learner: true } : {}),
     refusal: refusal?.message,

@@ -6,18 +6,18 @@ import { asJsonObject, parseJsonBody, RequestCode, ResponseCode } from '@ringled
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, separated, trueOrFalse } from '../command.ts'
 import {
-  type GroupConnections,
-  groupConnections,
-  groupProgress,
+  type ConsumerGroupConnections,
+  consumerGroupConnections,
+  consumerGroupProgress,
   type QueueProgress,
   totalDiff,
-} from '../groups.ts'
+} from '../consumer-groups.ts'
 import { inParallel } from '../parallel.ts'
-import { answeringAddresses, type Broker, brokersOfGroup, clusterBrokers } from '../queries.ts'
+import { type Broker, brokersOfGroup, clusterBrokers, respondingAddresses } from '../queries.ts'
 import { queueEntries } from '../queue-keys.ts'
 import { formatTime } from '../time.ts'
 import { columns, type View } from '../view.ts'
-import { allGroups } from './group-list.ts'
+import { allConsumerGroups } from './consumer-group-list.ts'
 
 /**
  * So that thousands of groups take seconds, and no broker has more waiting than it serves at once.
@@ -63,7 +63,7 @@ async function oneGroup(admin: Admin, group: string, options: ProgressOptions): 
     options.cluster === undefined
       ? await brokersOfGroup(admin, group)
       : await clusterBrokers(admin, options.cluster)
-  const progress = await groupProgress(admin, brokers, group, options.topicName)
+  const progress = await consumerGroupProgress(admin, brokers, group, options.topicName)
   const owners =
     options.showClientIP === true ? await queueOwners(admin, brokers, group) : undefined
   const queues = progress.queues.map((queue) => ({
@@ -119,17 +119,17 @@ async function queueOwners(
   consumerGroup: string,
 ): Promise<Map<string, string>> {
   const owners = new Map<string, string>()
-  const addresses = answeringAddresses(brokers)
-  const connections = await groupConnections(admin, addresses, consumerGroup)
+  const addresses = respondingAddresses(brokers)
+  const connections = await consumerGroupConnections(admin, addresses, consumerGroup)
   for (const { clientId, clientAddr } of connections?.members ?? []) {
-    const answer = await admin.askBroker(addresses[0] ?? '', {
+    const response = await admin.askBroker(addresses[0] ?? '', {
       code: RequestCode.GET_CONSUMER_RUNNING_INFO,
       ext: { consumerGroup, clientId, jstackEnable: false },
       accept: [ResponseCode.SYSTEM_ERROR, ResponseCode.CONSUME_MSG_TIMEOUT],
     })
-    if (answer.code !== ResponseCode.SUCCESS) continue
-    asJsonObject(parseJsonBody(answer.body), 'the running information')
-    for (const [{ topic, brokerName, queueId }] of queueEntries(answer.body, 'mqTable')) {
+    if (response.code !== ResponseCode.SUCCESS) continue
+    asJsonObject(parseJsonBody(response.body), 'the running information')
+    for (const [{ topic, brokerName, queueId }] of queueEntries(response.body, 'mqTable')) {
       owners.set(`${topic}\n${brokerName}\n${queueId}`, clientAddr)
     }
   }
@@ -138,12 +138,12 @@ async function queueOwners(
 
 async function manyGroups(admin: Admin, options: ProgressOptions): Promise<View> {
   const groups = await inParallel(
-    options.groups ?? (await allGroups(admin)),
+    options.groups ?? (await allConsumerGroups(admin)),
     GROUPS_AT_ONCE,
     async (group) => {
       const brokers = await brokersOfGroup(admin, group)
-      const progress = await groupProgress(admin, brokers, group, options.topicName)
-      const connections = await groupConnections(admin, answeringAddresses(brokers), group)
+      const progress = await consumerGroupProgress(admin, brokers, group, options.topicName)
+      const connections = await consumerGroupConnections(admin, respondingAddresses(brokers), group)
       return {
         group,
         members: connections?.members.length ?? 0,
@@ -200,9 +200,9 @@ export const consumerConnection: AdminCommand<ConnectionOptions> = {
   async run(admin, { consumerGroup, brokerAddr }) {
     const addresses =
       brokerAddr === undefined
-        ? answeringAddresses(await brokersOfGroup(admin, consumerGroup))
+        ? respondingAddresses(await brokersOfGroup(admin, consumerGroup))
         : [brokerAddr]
-    const connections = await groupConnections(admin, addresses, consumerGroup)
+    const connections = await consumerGroupConnections(admin, addresses, consumerGroup)
     return connections === undefined
       ? nobodyOnline(consumerGroup)
       : connectionView(consumerGroup, connections)
@@ -214,7 +214,7 @@ function nobodyOnline(group: string): View {
   return { json: { group, online: false, members: [] }, sections: [{ kind: 'text', text }] }
 }
 
-function connectionView(group: string, connections: GroupConnections): View {
+function connectionView(group: string, connections: ConsumerGroupConnections): View {
   const { members, subscriptions, consumeType, messageModel, consumeFromWhere } = connections
   return {
     json: { group, online: true, ...connections },

@@ -116,12 +116,12 @@ test('doctor tells problems with their way out, and ends with 1', async (t) => {
 test('who may not look is told so, and not that the cluster is down', async (t) => {
   const cluster = await started(t)
   const acl = 'org.apache.rocketmq.acl.common.AclException: No accessKey is configured'
-  const refusals = [
+  const rejections = [
     { code: 16, remark: 'username cannot be null.' },
     { code: 1, remark: acl },
   ]
-  for (const [at, refusal] of refusals.entries()) {
-    const broker = await cluster.addBroker(`b${at}`, 0, ['A'], [[28, () => refusal]])
+  for (const [at, rejection] of rejections.entries()) {
+    const broker = await cluster.addBroker(`b${at}`, 0, ['A'], [[28, () => rejection]])
     for (const command of ['doctor', 'clusterList']) {
       const { code, out, err } = await cluster.run(command)
       assert.deepEqual([code, out], [1, ''])

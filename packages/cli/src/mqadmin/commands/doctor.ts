@@ -3,30 +3,30 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, count, separated } from '../command.ts'
 import { aliasHint } from '../doctor/alias-hint.ts'
-import { findEndingCertificates } from '../doctor/certificate-findings.ts'
-import {
-  findDeadLetters,
-  findGroupsBehind,
-  findIdleGroups,
-  findPopLimits,
-} from '../doctor/consumer-findings.ts'
-import { findDeadGroups, findMissingLeaders, findNoBroker } from '../doctor/down-findings.ts'
-import { examine } from '../doctor/examine.ts'
-import type { ClusterFacts, Finding } from '../doctor/facts.ts'
 import {
   findClocksApart,
   findDifferentAclFiles,
   findDifferentSettings,
-  findMembersBehind,
-  findMissingMembers,
+  findLaggingReplicas,
+  findMissingReplicas,
   findOutdatedPeers,
-} from '../doctor/group-findings.ts'
+} from '../doctor/broker-group-findings.ts'
+import { findExpiringCertificates } from '../doctor/certificate-findings.ts'
+import {
+  findDeadLetters,
+  findIdleConsumerGroups,
+  findLaggingConsumerGroups,
+  findPopLimits,
+} from '../doctor/consumer-findings.ts'
+import { findDeadBrokerGroups, findMissingLeaders, findNoBroker } from '../doctor/down-findings.ts'
+import { examine } from '../doctor/examine.ts'
+import type { ClusterFacts, Finding } from '../doctor/facts.ts'
 import {
   findOldAddresses,
   findSilentNameServers,
   findUnregisteredBrokers,
 } from '../doctor/name-server-findings.ts'
-import { findDamage, findFullDisks } from '../doctor/store-findings.ts'
+import { findCorruption, findFullDisks } from '../doctor/store-findings.ts'
 import { ExitCode, NoNameServerError } from '../errors.ts'
 import type { TextSink, View } from '../view.ts'
 
@@ -35,13 +35,13 @@ type Search = (facts: ClusterFacts) => Finding[]
 /** The most urgent first. */
 const SEARCHES: readonly Search[] = [
   findNoBroker,
-  findDeadGroups,
+  findDeadBrokerGroups,
   findMissingLeaders,
-  findMissingMembers,
+  findMissingReplicas,
   findFullDisks,
-  findDamage,
-  findMembersBehind,
-  findEndingCertificates,
+  findCorruption,
+  findLaggingReplicas,
+  findExpiringCertificates,
   findSilentNameServers,
   findUnregisteredBrokers,
   findOldAddresses,
@@ -50,8 +50,8 @@ const SEARCHES: readonly Search[] = [
   findDifferentSettings,
   findDifferentAclFiles,
   findPopLimits,
-  findIdleGroups,
-  findGroupsBehind,
+  findIdleConsumerGroups,
+  findLaggingConsumerGroups,
   findDeadLetters,
 ]
 
@@ -61,10 +61,10 @@ const SEARCHES: readonly Search[] = [
  */
 const SERVER_SEARCHES: readonly Search[] = [
   findNoBroker,
-  findDeadGroups,
+  findDeadBrokerGroups,
   findMissingLeaders,
-  findMissingMembers,
-  findMembersBehind,
+  findMissingReplicas,
+  findLaggingReplicas,
   findSilentNameServers,
 ]
 

@@ -8,8 +8,10 @@ import { isWriteable, RequestCode, TopicPerm } from '@ringledger/protocol'
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, separated } from '../command.ts'
 import { AdminError } from '../errors.ts'
-import { isDone, type Remaining, remainingAt } from '../grow/remaining.ts'
-import { settleRoutes } from '../grow/settle.ts'
+import { knownBrokers } from '../known-brokers.ts'
+import { type Broker, leaderOf, listedBrokers } from '../queries.ts'
+import { isDone, type Remaining, remainingAt } from '../scaling/remaining.ts'
+import { settleRoutes } from '../scaling/settle.ts'
 import {
   amongOthers,
   isOrdered,
@@ -18,9 +20,7 @@ import {
   ROUTE_INTERVAL_MS,
   type Topic,
   topicsAt,
-} from '../grow/tables.ts'
-import { knownBrokers } from '../known-brokers.ts'
-import { type Broker, leaderOf, listedBrokers } from '../queries.ts'
+} from '../scaling/tables.ts'
 import { formatTime } from '../time.ts'
 import type { TextSink, View } from '../view.ts'
 import { forgetBroker } from './forget-broker.ts'

@@ -4,7 +4,7 @@
  */
 import { RequestCode } from '@ringledger/protocol'
 import { type AdminCommand, count } from '../command.ts'
-import { leaderOf, onlyGroup } from '../queries.ts'
+import { leaderOf, onlyBrokerGroup } from '../queries.ts'
 
 interface Options {
   readonly controllerAddress?: string
@@ -36,18 +36,18 @@ export const electMaster: AdminCommand<Options> = {
   example: 'electMaster -b 2',
   async run(admin, options) {
     const { brokerId, brokerName, clusterName } = options
-    const address = options.controllerAddress ?? leaderOf(await onlyGroup(admin, options))
+    const address = options.controllerAddress ?? leaderOf(await onlyBrokerGroup(admin, options))
     const ext = {
       brokerId,
       designateElect: true,
       ...(brokerName === undefined ? {} : { brokerName }),
       ...(clusterName === undefined ? {} : { clusterName }),
     }
-    const answer = await admin.askBroker(address, {
+    const response = await admin.askBroker(address, {
       code: RequestCode.CONTROLLER_ELECT_MASTER,
       ext,
     })
-    const term = Number(answer.ext.masterEpoch)
+    const term = Number(response.ext.masterEpoch)
     return {
       json: { brokerId, term },
       sections: [{ kind: 'text', text: `broker ${brokerId} leads now, in term ${term}` }],

@@ -101,8 +101,8 @@ async function merged(
 ): Promise<Table> {
   const found: Table = {}
   for (const address of brokers) {
-    const answer = await admin.askBroker(address, { code })
-    const all = asJsonObject(parseJsonBody(answer.body), 'the answer')[table]
+    const response = await admin.askBroker(address, { code })
+    const all = asJsonObject(parseJsonBody(response.body), 'the answer')[table]
     for (const [name, value] of Object.entries(asJsonObject(all ?? {}, table))) {
       if (!isWanted(name)) continue
       const config = { ...asJsonObject(value, name) }

@@ -2,10 +2,10 @@
 import { jsonBody, RequestCode } from '@ringledger/protocol'
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, ON_BROKERS } from '../command.ts'
-import { type OldAccount, type OldAcl, type OldRight, readOldAcl } from '../old-acl.ts'
+import { type OldAccount, type OldAcl, type OldPermission, readOldAcl } from '../old-acl.ts'
 import { leadersOf } from '../queries.ts'
 import { columns, type Section, type View } from '../view.ts'
-import { objectsIn, rightsAt, textOf } from './rights.ts'
+import { objectsIn, permissionsAt, textOf } from './acl.ts'
 import { type OnBrokers, usersAt } from './users.ts'
 
 interface ImportOptions extends OnBrokers {
@@ -18,7 +18,7 @@ interface Change {
   readonly account: OldAccount
   readonly isNewUser: boolean
   /** Those that the broker does not have, with what it has for the same resource. */
-  readonly rights: readonly { readonly right: OldRight; readonly before: string }[]
+  readonly rights: readonly { readonly right: OldPermission; readonly before: string }[]
 }
 
 export const importAcl: AdminCommand<ImportOptions> = {
@@ -48,7 +48,7 @@ export const importAcl: AdminCommand<ImportOptions> = {
 async function changesAt(admin: Admin, broker: string, old: OldAcl): Promise<Change[]> {
   const users = new Set((await usersAt(admin, broker)).map(({ username }) => username))
   const known = new Map<string, string>()
-  for (const { subject, policies } of await rightsAt(admin, broker)) {
+  for (const { subject, policies } of await permissionsAt(admin, broker)) {
     for (const { policyType, entries } of objectsIn(policies)) {
       for (const { resource, actions, decision, sourceIps } of objectsIn(entries)) {
         const from = textOf(sourceIps) === '' ? '' : ` from ${textOf(sourceIps)}`
@@ -73,7 +73,7 @@ async function changesAt(admin: Admin, broker: string, old: OldAcl): Promise<Cha
     .filter(({ isNewUser, rights }) => isNewUser || rights.length > 0)
 }
 
-function meaningOf({ decision, actions }: OldRight): string {
+function meaningOf({ decision, actions }: OldPermission): string {
   return `${decision} ${actions.join(',')}`
 }
 

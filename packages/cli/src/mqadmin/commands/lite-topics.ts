@@ -8,7 +8,7 @@ import {
 } from '@ringledger/protocol'
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, count, ON_BROKERS, type OptionSpec } from '../command.ts'
-import { settingsSection } from '../groups.ts'
+import { settingsSection } from '../consumer-groups.ts'
 import { leaderOf, leadersOf, routeOf } from '../queries.ts'
 
 interface Options {
@@ -126,10 +126,10 @@ function commandOf(question: LiteQuestion): AdminCommand<Options> {
     async run(admin, given) {
       const found: Record<string, Record<string, unknown>> = {}
       for (const address of await addressesFor(admin, given)) {
-        const answer = await admin.askBroker(address, { code, ext: ext(given) })
+        const response = await admin.askBroker(address, { code, ext: ext(given) })
         found[address] =
-          answer.code === ResponseCode.SUCCESS && answer.body.length > 0
-            ? asJsonObject(parseJsonBody(answer.body), 'the answer')
+          response.code === ResponseCode.SUCCESS && response.body.length > 0
+            ? asJsonObject(parseJsonBody(response.body), 'the answer')
             : { result: 'done' }
       }
       const sections = Object.entries(found).map(([address, facts]) => {

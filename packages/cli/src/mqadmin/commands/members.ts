@@ -4,16 +4,16 @@
  */
 import { LedgerError } from '@ringledger/base'
 import {
-  type GroupView,
-  type MemberGoal,
-  type MemberStep,
+  type MembershipGoal,
+  type MembershipStep,
+  type RaftGroupView,
   reachGoal,
 } from '@ringledger/engine/internal'
 import type { Admin } from '../admin.ts'
+import { BrokerGroupControl } from '../broker-group-control.ts'
 import type { AdminCommand, OptionSpec } from '../command.ts'
 import { AdminError, UsageError } from '../errors.ts'
-import { GroupControl } from '../group-control.ts'
-import { type Broker, onlyGroup } from '../queries.ts'
+import { type Broker, onlyBrokerGroup } from '../queries.ts'
 import { Progress } from '../upgrade/progress.ts'
 import { columns, type TextSink, type View } from '../view.ts'
 
@@ -107,10 +107,10 @@ function memberId(flags: string, description: string): OptionSpec {
 async function change(
   admin: Admin,
   options: GroupOptions,
-  goal: MemberGoal,
+  goal: MembershipGoal,
   progress: TextSink | undefined,
 ): Promise<View> {
-  const control = new GroupControl(admin, await groupOf(admin, options))
+  const control = new BrokerGroupControl(admin, await groupOf(admin, options))
   const told = new StepTeller(progress)
   try {
     await reachGoal(goal, control, (step) => told.tell(step))
@@ -125,11 +125,11 @@ async function change(
 }
 
 async function groupOf(admin: Admin, options: GroupOptions): Promise<Pick<Broker, 'addresses'>> {
-  if (options.brokerAddr === undefined) return onlyGroup(admin, options)
+  if (options.brokerAddr === undefined) return onlyBrokerGroup(admin, options)
   return { addresses: new Map([[0, options.brokerAddr]]) }
 }
 
-function viewOf(view: GroupView | undefined): View {
+function viewOf(view: RaftGroupView | undefined): View {
   const members = view?.members ?? []
   return {
     json: members,
@@ -158,7 +158,7 @@ class StepTeller {
     this.#sink = sink
   }
 
-  tell(step: MemberStep): void {
+  tell(step: MembershipStep): void {
     if (step.kind === 'copies' && step.member.connected) {
       const { id, behindBytes } = step.member
       this.#totalBytes = Math.max(this.#totalBytes, behindBytes)
@@ -184,7 +184,7 @@ class StepTeller {
   }
 }
 
-function textOf(step: MemberStep): string {
+function textOf(step: MembershipStep): string {
   if (step.kind === 'handOver') return 'the leader hands over, because it is to leave'
   if (step.kind === 'copies') {
     const { id, address } = step.member

@@ -9,7 +9,7 @@ import { type AdminCommand, count, OPTION, trueOrFalse } from '../command.ts'
 import { AdminError, UsageError } from '../errors.ts'
 import type { MessageFacts } from '../messages.ts'
 import { MESSAGES_A_PULL, pull, READER_GROUP, type ReadableQueue } from '../pulls.ts'
-import { answeringAddress, leaderOf, routeOf, writableQueues } from '../queries.ts'
+import { leaderOf, respondingAddress, routeOf, writableQueues } from '../queries.ts'
 import { STORED, sendTo } from '../send.ts'
 import { parseTime } from '../time.ts'
 import { columns } from '../view.ts'
@@ -44,7 +44,7 @@ export const sendMessage: AdminCommand<SendOptions> = {
   async run(admin, options) {
     const target = await targetOf(admin, options)
     const uniqueId = new UniqueIds(Buffer.from([127, 0, 0, 1]), process.pid).next(Date.now())
-    const answer = await sendTo(admin, target, {
+    const response = await sendTo(admin, target, {
       topic: options.topic,
       queueId: target.queueId,
       bornTimestampMs: Date.now(),
@@ -54,11 +54,11 @@ export const sendMessage: AdminCommand<SendOptions> = {
     })
     const sent = {
       broker: target.broker,
-      queueId: Number(answer.ext.queueId),
-      queueOffset: Number(answer.ext.queueOffset),
-      result: STORED[answer.code],
+      queueId: Number(response.ext.queueId),
+      queueOffset: Number(response.ext.queueOffset),
+      result: STORED[response.code],
       messageId: uniqueId,
-      offsetMessageId: answer.ext.msgId,
+      offsetMessageId: response.ext.msgId,
     }
     return {
       json: sent,
@@ -195,7 +195,7 @@ async function readableQueues(admin: Admin, options: ReadOptions): Promise<Reada
   for (const data of route.queues) {
     if (brokerName !== undefined && data.brokerName !== brokerName) continue
     const broker = route.brokers.find(({ name }) => name === data.brokerName)
-    const address = broker === undefined ? undefined : answeringAddress(broker)
+    const address = broker === undefined ? undefined : respondingAddress(broker)
     if (address === undefined) continue
     for (let id = 0; id < data.readQueueNums; id++) {
       if (queueId === undefined || queueId === id) queues.push({ topic, address, queueId: id })
@@ -247,6 +247,6 @@ async function offsetAt(
   bound: number,
 ): Promise<number> {
   const code = timestamp === undefined ? bound : RequestCode.SEARCH_OFFSET_BY_TIMESTAMP
-  const answer = await admin.askBroker(address, { code, ext: { topic, queueId, timestamp } })
-  return Number(answer.ext.offset)
+  const response = await admin.askBroker(address, { code, ext: { topic, queueId, timestamp } })
+  return Number(response.ext.offset)
 }

@@ -13,7 +13,7 @@ import { type AdminCommand, count, OPTION, oneOf } from '../command.ts'
 import { AdminError, UsageError } from '../errors.ts'
 import { type TrackedMessage, tracked, trackedSections } from '../message-readers.ts'
 import { bodyText, type MessageFacts, readMessages } from '../messages.ts'
-import { answeringAddress, findRoute, routeOf } from '../queries.ts'
+import { findRoute, respondingAddress, routeOf } from '../queries.ts'
 import { formatTime } from '../time.ts'
 import { columns, type Section } from '../view.ts'
 
@@ -55,8 +55,8 @@ export async function messageById(
         code: RequestCode.VIEW_MESSAGE_BY_ID,
         ext: { topic, offset: physicalOffset },
       }
-      const answer = await admin.askBroker(candidate, question)
-      const [message] = readMessages(answer.body)
+      const response = await admin.askBroker(candidate, question)
+      const [message] = readMessages(response.body)
       if (message !== undefined) return message
     } catch (error) {
       if (!(error instanceof AdminError)) throw error
@@ -199,14 +199,14 @@ export async function query(
   const { brokers } = await routeOf(admin, topic)
   const messages: MessageFacts[] = []
   for (const broker of brokers) {
-    const address = answeringAddress(broker)
+    const address = respondingAddress(broker)
     if (address === undefined) continue
-    const answer: RemotingCommand = await admin.askBroker(address, {
+    const response: RemotingCommand = await admin.askBroker(address, {
       code: RequestCode.QUERY_MESSAGE,
       ext: { topic, ...fields },
       accept: [ResponseCode.QUERY_NOT_FOUND],
     })
-    if (answer.code === ResponseCode.SUCCESS) messages.push(...readMessages(answer.body))
+    if (response.code === ResponseCode.SUCCESS) messages.push(...readMessages(response.body))
   }
   return messages
 }

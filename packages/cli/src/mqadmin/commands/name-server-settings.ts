@@ -4,8 +4,8 @@
  */
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import { type AdminCommand, OPTION, type OptionSpec, oneOf } from '../command.ts'
+import { settingsSection } from '../consumer-groups.ts'
 import { AdminError, UsageError } from '../errors.ts'
-import { settingsSection } from '../groups.ts'
 import type { View } from '../view.ts'
 import { settingsIn } from './broker-status.ts'
 
@@ -22,8 +22,8 @@ export const getNamesrvConfig: AdminCommand = {
   options: [],
   example: 'getNamesrvConfig',
   async run(admin) {
-    const answers = await admin.askNameServersOneByOne({ code: RequestCode.GET_NAMESRV_CONFIG })
-    const found = answers.map(({ address, answer }) => {
+    const responses = await admin.askNameServersOneByOne({ code: RequestCode.GET_NAMESRV_CONFIG })
+    const found = responses.map(({ address, answer }) => {
       return { address, settings: answer === undefined ? undefined : settingsIn(answer.body) }
     })
     return {
@@ -52,16 +52,16 @@ export const updateNamesrvConfig: AdminCommand<Pair> = {
   example: 'updateNamesrvConfig -k orderMessageEnable -v true',
   async run(admin, { key, value }) {
     if (/[\r\n]/.test(key + value)) throw new UsageError('a setting is one line')
-    const answers = await admin.askNameServersOneByOne({
+    const responses = await admin.askNameServersOneByOne({
       code: RequestCode.UPDATE_NAMESRV_CONFIG,
       body: Buffer.from(`${key}=${value}\n`),
       // Changed, but not in the file: the answer says so.
       accept: [ResponseCode.FLUSH_DISK_TIMEOUT],
     })
-    const lines = answers.map(({ address, answer }) => {
+    const lines = responses.map(({ address, answer }) => {
       return `${address}: ${answer === undefined ? 'DOES NOT ANSWER' : (answer.remark ?? 'changed')}`
     })
-    const exitCode = answers.every(({ answer }) => answer !== undefined) ? 0 : 1
+    const exitCode = responses.every(({ answer }) => answer !== undefined) ? 0 : 1
     return { ...said(lines.join('\n'), { key, value, answers: lines }), exitCode }
   },
 }

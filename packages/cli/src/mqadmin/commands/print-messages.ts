@@ -10,7 +10,7 @@ import { AdminError, UsageError } from '../errors.ts'
 import { tracked, trackedSections } from '../message-readers.ts'
 import { bodyText, type MessageFacts } from '../messages.ts'
 import { pull } from '../pulls.ts'
-import { answeringAddress, routeOf } from '../queries.ts'
+import { respondingAddress, routeOf } from '../queries.ts'
 import { formatTime, parseTime } from '../time.ts'
 import { columns, type Section, type View } from '../view.ts'
 import { messagesOf } from './message-move.ts'
@@ -46,7 +46,7 @@ export const queryMsgByOffset: AdminCommand<OffsetOptions> = {
   async run(admin, { topic, brokerName, queueId, offset }) {
     const { brokers } = await routeOf(admin, topic)
     const broker = brokers.find(({ name }) => name === brokerName)
-    const address = broker === undefined ? undefined : answeringAddress(broker)
+    const address = broker === undefined ? undefined : respondingAddress(broker)
     if (address === undefined) {
       const names = brokers.map(({ name }) => name).join(', ')
       throw new AdminError(`the broker ${brokerName} has no ${topic}`, `brokers that do: ${names}`)
@@ -215,12 +215,12 @@ export const queryCq: AdminCommand<UnitOptions> = {
   ],
   example: 'queryCq -t TopicTest -q 0 -i 0',
   async run(admin, { topic, queue, index, count: most, broker, consumer }) {
-    const address = broker ?? (await routeOf(admin, topic)).brokers.map(answeringAddress)[0]
-    const answer = await admin.askBroker(address ?? '', {
+    const address = broker ?? (await routeOf(admin, topic)).brokers.map(respondingAddress)[0]
+    const response = await admin.askBroker(address ?? '', {
       code: RequestCode.QUERY_CONSUME_QUEUE,
       ext: { topic, queueId: queue, index, count: most ?? DEFAULT_UNITS, consumerGroup: consumer },
     })
-    const json = asJsonObject(parseJsonBody(answer.body), 'the queue')
+    const json = asJsonObject(parseJsonBody(response.body), 'the queue')
     const units = (Array.isArray(json.queueData) ? json.queueData : []).map((value) => {
       return asJsonObject(value, 'a unit')
     })

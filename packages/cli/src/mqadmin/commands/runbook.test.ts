@@ -22,7 +22,7 @@ async function started(t: TestContext, handlers: Handlers = []) {
   return { cluster, broker }
 }
 
-function answers(body: unknown): BrokerHandler {
+function responses(body: unknown): BrokerHandler {
   return () => ({ code: 0, body: Buffer.from(JSON.stringify(body)) })
 }
 
@@ -50,8 +50,8 @@ test('settings and KV values of name servers are shown and changed', async (t) =
   assert.match((await cluster.run('getNamesrvConfig')).out, /\norderMessageEnable +false\n/)
   await cluster.json('updateNamesrvConfig', '-k', 'orderMessageEnable', '-v', 'true')
   assert.match((await cluster.run('getNamesrvConfig')).out, /\norderMessageEnable +true\n/)
-  const refused = await cluster.run('updateNamesrvConfig', '-k', 'listenPort', '-v', 'many')
-  assert.equal(refused.code, 1)
+  const rejected = await cluster.run('updateNamesrvConfig', '-k', 'listenPort', '-v', 'many')
+  assert.equal(rejected.code, 1)
 
   const kv = { namespace: 'N', key: 'colour' }
   await cluster.json('updateKvConfig', '-s', 'N', '-k', 'colour', '-v', 'blue')
@@ -73,7 +73,7 @@ test('updateOrderConf sets, shows and deletes the queues of an ordered topic', a
 })
 
 test('topics and groups from files go to the brokers as they stand there', async (t) => {
-  const done = answers({})
+  const done = responses({})
   const { cluster, broker } = await started(t, [
     [RequestCode.UPDATE_AND_CREATE_TOPIC_LIST, done],
     [RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST, done],
@@ -99,7 +99,7 @@ test('topics and groups from files go to the brokers as they stand there', async
 })
 
 test('groups change how and where they go on', async (t) => {
-  const done = answers({})
+  const done = responses({})
   const { cluster, broker } = await started(t, [
     [RequestCode.CLONE_GROUP_OFFSET, done],
     [RequestCode.SET_MESSAGE_REQUEST_MODE, done],
@@ -116,10 +116,10 @@ test('groups change how and where they go on', async (t) => {
 test('producers and what consumers do are shown', async (t) => {
   const client = { clientId: 'c1', clientAddr: '10.0.0.7:1', language: 'JAVA', version: 493 }
   const { cluster, broker } = await started(t, [
-    [RequestCode.GET_PRODUCER_CONNECTION_LIST, answers({ connectionSet: [client] })],
+    [RequestCode.GET_PRODUCER_CONNECTION_LIST, responses({ connectionSet: [client] })],
     [
       RequestCode.GET_ALL_PRODUCER_INFO,
-      answers({ data: { P: [{ ...client, remoteIP: '/10.0.0.7:1', lastUpdateTimestamp: 1 }] } }),
+      responses({ data: { P: [{ ...client, remoteIP: '/10.0.0.7:1', lastUpdateTimestamp: 1 }] } }),
     ],
     [203, () => captured('connectionsOnline')],
     [307, () => captured('runningInfo')],
@@ -207,10 +207,10 @@ test('statsAll adds up what the brokers counted, brokerConsumeStats shows who is
   }
   const lists = { consumeStatsList: [{ readers: [{ consumeTps: 0, offsetTable }] }], totalDiff: 50 }
   const { cluster, broker } = await started(t, [
-    [RequestCode.VIEW_BROKER_STATS_DATA, answers(stats)],
-    [RequestCode.QUERY_TOPIC_CONSUME_BY_WHO, answers({ groupList: ['readers'] })],
-    [RequestCode.GET_CONSUME_STATS, answers({ consumeTps: 0, offsetTable })],
-    [RequestCode.GET_BROKER_CONSUME_STATS, answers(lists)],
+    [RequestCode.VIEW_BROKER_STATS_DATA, responses(stats)],
+    [RequestCode.QUERY_TOPIC_CONSUME_BY_WHO, responses({ groupList: ['readers'] })],
+    [RequestCode.GET_CONSUME_STATS, responses({ consumeTps: 0, offsetTable })],
+    [RequestCode.GET_BROKER_CONSUME_STATS, responses(lists)],
   ])
   const flows = await cluster.json('statsAll', '-t', 'T')
   const numbers = { waiting: 50, inTps: 1, outTps: 1, inToday: 90, outToday: 90 }
@@ -228,7 +228,7 @@ test('topics, groups and settings are written to files', async (t) => {
   const { cluster } = await started(t, [
     [
       RequestCode.GET_ALL_TOPIC_CONFIG,
-      answers({
+      responses({
         topicConfigTable: {
           T: { topicName: 'T', readQueueNums: 4, writeQueueNums: 4 },
           '%RETRY%G': { topicName: '%RETRY%G' },
@@ -238,7 +238,7 @@ test('topics, groups and settings are written to files', async (t) => {
     ],
     [
       RequestCode.GET_ALL_SUBSCRIPTIONGROUP_CONFIG,
-      answers({ subscriptionGroupTable: { G: { groupName: 'G' } } }),
+      responses({ subscriptionGroupTable: { G: { groupName: 'G' } } }),
     ],
     [RequestCode.GET_BROKER_CONFIG, () => captured('brokerConfig')],
   ])
@@ -260,7 +260,7 @@ test('topics, groups and settings are written to files', async (t) => {
 
 test('what brokers tell of lite topics is shown field by field', async (t) => {
   const { cluster, broker } = await started(t, [
-    [RequestCode.GET_LITE_GROUP_INFO, answers({ group: 'G', totalLagCount: 7 })],
+    [RequestCode.GET_LITE_GROUP_INFO, responses({ group: 'G', totalLagCount: 7 })],
     [RequestCode.TRIGGER_LITE_DISPATCH, () => ({ code: 0 })],
   ])
   const { out } = await cluster.run('getLiteGroupInfo', '-p', 'T', '-g', 'G')

@@ -203,8 +203,8 @@ async function timed(
   const { name } = broker
   const place = { broker: name, queueId: message.queueId }
   try {
-    const answer = await sendTo(admin, { broker: name, address: leaderOf(broker) }, message)
-    const result = STORED[answer.code] ?? String(answer.code)
+    const response = await sendTo(admin, { broker: name, address: leaderOf(broker) }, message)
+    const result = STORED[response.code] ?? String(response.code)
     return { ...place, result, isStored: true, tookMs: performance.now() - startMs }
   } catch (error) {
     if (!(error instanceof AdminError)) throw error

@@ -10,8 +10,9 @@ import { setTimeout as wait } from 'node:timers/promises'
 import { isWriteable, RequestCode, SystemTopic, TopicPerm } from '@ringledger/protocol'
 import type { Admin } from '../admin.ts'
 import type { AdminCommand } from '../command.ts'
-import { AdminError, RefusedError } from '../errors.ts'
-import { settleRoutes } from '../grow/settle.ts'
+import { AdminError, RejectedError } from '../errors.ts'
+import { type Broker, findRoute, leaderOf } from '../queries.ts'
+import { settleRoutes } from '../scaling/settle.ts'
 import {
   amongOthers,
   consumerGroupsAt,
@@ -22,11 +23,10 @@ import {
   ROUTE_INTERVAL_MS,
   type Topic,
   topicsAt,
-} from '../grow/tables.ts'
-import { type Broker, findRoute, leaderOf } from '../queries.ts'
+} from '../scaling/tables.ts'
 import type { TextSink, View } from '../view.ts'
+import { copyAcl } from './acl.ts'
 import { ORDER_NAMESPACE } from './name-server-settings.ts'
-import { copyAcl } from './rights.ts'
 import { copyUser, usersAt } from './users.ts'
 
 interface Options {
@@ -197,7 +197,7 @@ async function hasUsers(admin: Admin, address: string): Promise<boolean> {
     return (await usersAt(admin, address)).length > 0
   } catch (error) {
     // Brokers without settings of users say no more than that something went wrong.
-    if (error instanceof RefusedError && !error.lacksRight) return false
+    if (error instanceof RejectedError && !error.lacksRight) return false
     throw error
   }
 }

@@ -10,12 +10,12 @@ import {
 } from '@ringledger/protocol'
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, count, trueOrFalse } from '../command.ts'
-import { groupProgress, totalDiff } from '../groups.ts'
+import { consumerGroupProgress, totalDiff } from '../consumer-groups.ts'
 import { inParallel } from '../parallel.ts'
-import { answeringAddresses, type Broker, findRoute } from '../queries.ts'
+import { type Broker, findRoute, respondingAddresses } from '../queries.ts'
 import { queueEntries } from '../queue-keys.ts'
 import { formatTime } from '../time.ts'
-import { groupsOfTopic } from '../topic-groups.ts'
+import { consumerGroupsOfTopic } from '../topic-consumer-groups.ts'
 import { columns } from '../view.ts'
 import { allTopics } from './topic-list.ts'
 
@@ -83,12 +83,12 @@ export const statsAll: AdminCommand<{ activeTopic?: boolean; topic?: string }> =
 /** One for each group that reads the topic, or one alone. */
 async function flowsOf(admin: Admin, topic: string): Promise<Flow[]> {
   const brokers = (await findRoute(admin, topic))?.brokers ?? []
-  const addresses = answeringAddresses(brokers)
+  const addresses = respondingAddresses(brokers)
   const into = await counted(admin, addresses, PUT, topic)
   const shared = { topic, inTps: into.tps, inToday: into.today }
   const groups = new Set<string>()
   for (const address of addresses) {
-    for (const group of await groupsOfTopic(admin, address, topic)) groups.add(group)
+    for (const group of await consumerGroupsOfTopic(admin, address, topic)) groups.add(group)
   }
   if (groups.size === 0) {
     return [{ ...shared, group: undefined, waiting: 0, outTps: undefined, outToday: undefined }]
@@ -100,9 +100,9 @@ async function flowsOf(admin: Admin, topic: string): Promise<Flow[]> {
 }
 
 async function outOf(admin: Admin, brokers: readonly Broker[], topic: string, group: string) {
-  const addresses = answeringAddresses(brokers)
+  const addresses = respondingAddresses(brokers)
   const out = await counted(admin, addresses, GET, `${topic}@${group}`)
-  const waiting = Math.max(0, totalDiff(await groupProgress(admin, brokers, group, topic)))
+  const waiting = Math.max(0, totalDiff(await consumerGroupProgress(admin, brokers, group, topic)))
   return { group, waiting, outTps: out.tps, outToday: out.today }
 }
 
@@ -114,15 +114,15 @@ async function counted(
 ): Promise<{ tps: number; today: number }> {
   const sum = { tps: 0, today: 0 }
   for (const address of addresses) {
-    const answer = await admin.askBroker(address, {
+    const response = await admin.askBroker(address, {
       code: RequestCode.VIEW_BROKER_STATS_DATA,
       ext: { statsName, statsKey },
       // Nothing was counted yet.
       accept: [ResponseCode.SYSTEM_ERROR],
     })
-    if (answer.code !== ResponseCode.SUCCESS) continue
+    if (response.code !== ResponseCode.SUCCESS) continue
     const { statsMinute, statsHour, statsDay } = asJsonObject(
-      parseJsonBody(answer.body),
+      parseJsonBody(response.body),
       'the counters',
     )
     const minute = asJsonObject(statsMinute ?? {}, 'statsMinute')
@@ -166,12 +166,12 @@ export const brokerConsumeStats: AdminCommand<StatsOptions> = {
   ],
   example: 'brokerConsumeStats -b 127.0.0.1:10911 -l 1000',
   async run(admin, { brokerAddr, timeoutMillis = 50_000, level = 0, order = false }) {
-    const answer = await admin.askBroker(brokerAddr, {
+    const response = await admin.askBroker(brokerAddr, {
       code: RequestCode.GET_BROKER_CONSUME_STATS,
       ext: { isOrder: order },
       timeoutMs: timeoutMillis,
     })
-    const json = asJsonObject(parseJsonBody(answer.body), 'the statistics')
+    const json = asJsonObject(parseJsonBody(response.body), 'the statistics')
     const lists = Array.isArray(json.consumeStatsList) ? json.consumeStatsList : []
     const queues = lists.flatMap((value) =>
       Object.entries(asJsonObject(value, 'a group')).flatMap(([group, stats]) =>

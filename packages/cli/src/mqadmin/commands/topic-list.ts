@@ -16,11 +16,11 @@ import {
 } from '@ringledger/protocol'
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, OPTION } from '../command.ts'
-import { RefusedError } from '../errors.ts'
-import { answeringAddress, type Broker, clusterBrokers, compare, routeOf } from '../queries.ts'
+import { RejectedError } from '../errors.ts'
+import { type Broker, clusterBrokers, compare, respondingAddress, routeOf } from '../queries.ts'
 import { queueEntries } from '../queue-keys.ts'
 import { formatTime } from '../time.ts'
-import { groupsOfTopic, groupsOfTopics } from '../topic-groups.ts'
+import { consumerGroupsOfTopic, consumerGroupsOfTopics } from '../topic-consumer-groups.ts'
 import { columns } from '../view.ts'
 
 export const topicList: AdminCommand<{ clusterModel?: boolean; user?: boolean }> = {
@@ -45,7 +45,7 @@ export const topicList: AdminCommand<{ clusterModel?: boolean; user?: boolean }>
         sections: [{ kind: 'text', text: topics.join('\n') || 'there is no topic' }],
       }
     }
-    const rows = await groupsOfTopics(admin, await clusterBrokers(admin), topics)
+    const rows = await consumerGroupsOfTopics(admin, await clusterBrokers(admin), topics)
     return {
       json: rows,
       sections: [
@@ -62,8 +62,10 @@ export const topicList: AdminCommand<{ clusterModel?: boolean; user?: boolean }>
 
 /** Every topic that a name server knows, sorted. */
 export async function allTopics(admin: Admin): Promise<string[]> {
-  const answer = await admin.askNameServer({ code: RequestCode.GET_ALL_TOPIC_LIST_FROM_NAMESERVER })
-  const { topicList: topics } = asJsonObject(parseJsonBody(answer.body), 'the topic list')
+  const response = await admin.askNameServer({
+    code: RequestCode.GET_ALL_TOPIC_LIST_FROM_NAMESERVER,
+  })
+  const { topicList: topics } = asJsonObject(parseJsonBody(response.body), 'the topic list')
   return Array.isArray(topics) ? topics.map(String).sort(compare) : []
 }
 
@@ -128,11 +130,11 @@ export const topicStatus: AdminCommand<{ topic: string; cluster?: string }> = {
     const groups = new Set<string>()
     let attributes: JsonObject = {}
     for (const broker of brokers) {
-      const address = answeringAddress(broker)
+      const address = respondingAddress(broker)
       if (address === undefined) continue
       const question = { code: RequestCode.GET_TOPIC_STATS_INFO, ext: { topic } }
-      const answer = await admin.askBroker(address, question)
-      for (const [queue, value] of queueEntries(answer.body, 'offsetTable')) {
+      const response = await admin.askBroker(address, question)
+      for (const [queue, value] of queueEntries(response.body, 'offsetTable')) {
         const offsets = asJsonObject(value, 'a queue')
         const { minOffset, maxOffset, lastUpdateTimestamp } = offsets
         queues.push({
@@ -143,7 +145,7 @@ export const topicStatus: AdminCommand<{ topic: string; cluster?: string }> = {
           lastUpdateTimestamp: Number(lastUpdateTimestamp),
         })
       }
-      for (const group of await groupsOfTopic(admin, address, topic)) groups.add(group)
+      for (const group of await consumerGroupsOfTopic(admin, address, topic)) groups.add(group)
       attributes = { ...attributes, ...(await attributesOf(admin, address, topic)) }
     }
     return {
@@ -176,7 +178,7 @@ async function attributesOf(admin: Admin, address: string, topic: string): Promi
     )
     return asJsonObject(config.attributes ?? {}, 'the attributes')
   } catch (error) {
-    if (error instanceof RefusedError) return {}
+    if (error instanceof RejectedError) return {}
     throw error
   }
 }

@@ -4,7 +4,7 @@ import { amount, type ClusterFacts, type Finding } from './facts.ts'
 const SOON_DAYS = 30
 const DAY_MS = 86_400_000
 
-export function findEndingCertificates(
+export function findExpiringCertificates(
   { nameServers, nodes }: ClusterFacts,
   nowMs: number = Date.now(),
 ): Finding[] {

@@ -2,10 +2,10 @@
 import { dlqTopicOf, isSystemGroup } from '@ringledger/protocol'
 import {
   amount,
+  type BrokerGroupFacts,
   type ClusterFacts,
   durationText,
   type Finding,
-  type GroupFacts,
   numberText,
 } from './facts.ts'
 
@@ -16,7 +16,7 @@ const BEHIND_MS = 10 * 60_000
 /** Where the age of the oldest message is unknown. */
 const MANY_WAITING = 10_000
 
-export function findIdleGroups({ groups }: ClusterFacts): Finding[] {
+export function findIdleConsumerGroups({ groups }: ClusterFacts): Finding[] {
   return groups
     .filter(({ group, members }) => members === 0 && !isSystemGroup(group))
     .filter(({ waiting, waitingLater, oldestMs }) => {
@@ -46,7 +46,7 @@ export function findPopLimits({ nodes }: ClusterFacts): Finding[] {
   )
 }
 
-export function findGroupsBehind({ groups }: ClusterFacts): Finding[] {
+export function findLaggingConsumerGroups({ groups }: ClusterFacts): Finding[] {
   return groups
     .filter(({ group, members, oldestMs = 0 }) => {
       return members > 0 && oldestMs >= BEHIND_MS && !isSystemGroup(group)
@@ -59,7 +59,7 @@ export function findGroupsBehind({ groups }: ClusterFacts): Finding[] {
     }))
 }
 
-function backlog({ broker, waiting, waitingLater, oldestMs }: GroupFacts): string {
+function backlog({ broker, waiting, waitingLater, oldestMs }: BrokerGroupFacts): string {
   const verb = waitingLater === 1 ? 'waits' : 'wait'
   const age = oldestMs === undefined ? '' : `, the oldest for ${durationText(oldestMs / 1_000)}`
   const grows = waitingLater > waiting ? ', and more arrive' : ''

@@ -3,7 +3,7 @@
  * nothing can be written: what is missing is known from what name servers remember, and from what
  * the operator expects.
  */
-import { memberName } from '../member-names.ts'
+import { replicaName } from '../replica-names.ts'
 import { byBroker, type ClusterFacts, durationText, type Finding, type NodeFacts } from './facts.ts'
 
 export function findNoBroker({ nodes, nameServers, expected }: ClusterFacts): Finding[] {
@@ -26,7 +26,7 @@ export function findNoBroker({ nodes, nameServers, expected }: ClusterFacts): Fi
 }
 
 /** Groups of which no member answers. */
-export function findDeadGroups({ nodes, known }: ClusterFacts): Finding[] {
+export function findDeadBrokerGroups({ nodes, known }: ClusterFacts): Finding[] {
   return [...byBroker(nodes)].flatMap(([broker, members]) => {
     if (members.some(({ runtime }) => runtime !== undefined)) return []
     const waitsFor = members.find((member) => member.waitsFor !== undefined)?.waitsFor
@@ -37,7 +37,7 @@ export function findDeadGroups({ nodes, known }: ClusterFacts): Finding[] {
     const forget = isListed ? '' : `. If it is gone for good: mqadmin forgetBroker -b ${broker}`
     return {
       kind: 'noLeader',
-      problem: `${broker} is down${time}: ${noneAnswers(members)}. Its topics can be neither written nor read`,
+      problem: `${broker} is down${time}: ${noneResponses(members)}. Its topics can be neither written nor read`,
       advice: `${wayBack(members)}${isListed ? REACH : forget}`,
       ...(isListed ? {} : { missing: broker }),
     }
@@ -55,8 +55,8 @@ function waitingGroup(broker: string, waitsFor: string): Finding {
   }
 }
 
-function noneAnswers(members: readonly NodeFacts[]): string {
-  const names = members.map(({ selfId, address }) => memberName(selfId, address)).sort()
+function noneResponses(members: readonly NodeFacts[]): string {
+  const names = members.map(({ selfId, address }) => replicaName(selfId, address)).sort()
   const [only = ''] = names
   return names.length === 1 ? `${only} does not answer` : `none of ${names.join(', ')} answers`
 }
@@ -89,7 +89,7 @@ function blockedAdvice(members: readonly NodeFacts[]): string | undefined {
   const stuck = blocked.find(({ runtime }) => runtime?.raftBlocked?.includes(FORCE))
   const teller = stuck ?? blocked[0]
   if (teller === undefined) return undefined
-  const said = `${memberName(teller.selfId, teller.address)} reports: ${teller.runtime?.raftBlocked}`
+  const said = `${replicaName(teller.selfId, teller.address)} reports: ${teller.runtime?.raftBlocked}`
   if (stuck === undefined) return said
   return `${said}. With that broker stopped: mqadmin store ${FORCE} -c <broker.conf>`
 }

@@ -10,16 +10,16 @@ import {
 import type { Admin } from '../admin.ts'
 import { brokerConfig } from '../commands/broker-status.ts'
 import { allTopics } from '../commands/topic-list.ts'
-import { RefusedError } from '../errors.ts'
+import { RejectedError } from '../errors.ts'
 import { type KnownBrokers, knownBrokers } from '../known-brokers.ts'
-import { NOT_LISTED, runtimeInfo } from '../member-states.ts'
 import { inParallel } from '../parallel.ts'
 import { type Broker, readBrokers } from '../queries.ts'
 import { queueEntries } from '../queue-keys.ts'
+import { NOT_LISTED, runtimeInfo } from '../replica-states.ts'
+import { withoutRemovedReplicas } from './broker-group-findings.ts'
+import { groupsOf, waitingOf } from './consumer-lag.ts'
 import type { ClusterFacts, NodeFacts } from './facts.ts'
-import { withoutFormerMembers } from './group-findings.ts'
 import { orNothing } from './or-nothing.ts'
-import { groupsOf, waitingOf } from './waiting-messages.ts'
 
 /** Between two looks at what changes. */
 const LOOK_MS = 2_000
@@ -38,7 +38,7 @@ export async function examine(
   const listed = placesOf(nameServers.flatMap(({ brokers }) => brokers ?? []))
   const places = withKnown(listed, known)
   const asked = await inParallel(places, QUESTIONS_AT_ONCE, (place) => askNode(admin, place))
-  const nodes = withoutFormerMembers(asked)
+  const nodes = withoutRemovedReplicas(asked)
   const leaders = nodes.filter(({ id, runtime }) => id === 0 && runtime !== undefined)
   const waiting = await waitingOf(admin, leaders)
   const deadLetters = await deadLettersOf(admin, leaders)
@@ -58,8 +58,8 @@ async function askNameServers(
   cluster: string | undefined,
 ): Promise<ClusterFacts['nameServers']> {
   const question = { code: RequestCode.GET_BROKER_CLUSTER_INFO }
-  const answers = await admin.askNameServersOneByOne(question)
-  return inParallel(answers, QUESTIONS_AT_ONCE, async ({ address, answer }) => {
+  const responses = await admin.askNameServersOneByOne(question)
+  return inParallel(responses, QUESTIONS_AT_ONCE, async ({ address, answer }) => {
     const brokers = answer && readBrokers(answer.body)
     return {
       address,
@@ -114,7 +114,7 @@ async function askRuntime(
   try {
     return { runtime: await runtimeInfo(admin, address) }
   } catch (error) {
-    const reason = error instanceof RefusedError ? error.reason : ''
+    const reason = error instanceof RejectedError ? error.reason : ''
     const [, waitsFor] = /its new group waits for (.+)$/.exec(reason) ?? []
     return { runtime: await orNothing(Promise.reject(error)), waitsFor }
   }

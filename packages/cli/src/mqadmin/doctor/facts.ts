@@ -1,7 +1,7 @@
 /** What `mqadmin doctor` knows of a cluster when it looks for problems. */
 import type { KnownBrokers } from '../known-brokers.ts'
-import { memberName } from '../member-names.ts'
 import type { Broker } from '../queries.ts'
+import { replicaName } from '../replica-names.ts'
 
 /** Values by name, as brokers give them. */
 export type Values = Readonly<Record<string, string>>
@@ -25,7 +25,7 @@ export interface NodeFacts {
   readonly later?: Values | undefined
 }
 
-export interface GroupFacts {
+export interface BrokerGroupFacts {
   readonly broker: string
   readonly group: string
   readonly waiting: number
@@ -51,7 +51,7 @@ export interface ClusterFacts {
   readonly nodes: readonly NodeFacts[]
   /** Time between the two looks. */
   readonly lookMs: number
-  readonly groups: readonly GroupFacts[]
+  readonly groups: readonly BrokerGroupFacts[]
   readonly deadLetters: readonly { readonly group: string; readonly messages: number }[]
 }
 
@@ -74,7 +74,7 @@ export function byBroker(nodes: readonly NodeFacts[]): Map<string, NodeFacts[]> 
 
 /** `broker-a n1 (10.0.0.12)`. */
 export function nameOf({ broker, selfId, address }: NodeFacts): string {
-  return `${broker} ${memberName(selfId, address)}`
+  return `${broker} ${replicaName(selfId, address)}`
 }
 
 export function durationText(seconds: number): string {

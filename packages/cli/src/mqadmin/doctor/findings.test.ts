@@ -1,30 +1,30 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Broker } from '../queries.ts'
-import { findEndingCertificates } from './certificate-findings.ts'
-import {
-  findDeadLetters,
-  findGroupsBehind,
-  findIdleGroups,
-  findPopLimits,
-} from './consumer-findings.ts'
-import { findDeadGroups, findMissingLeaders, findNoBroker } from './down-findings.ts'
-import type { ClusterFacts, Finding, NodeFacts, Values } from './facts.ts'
 import {
   findClocksApart,
   findDifferentAclFiles,
   findDifferentSettings,
-  findMembersBehind,
-  findMissingMembers,
+  findLaggingReplicas,
+  findMissingReplicas,
   findOutdatedPeers,
-  withoutFormerMembers,
-} from './group-findings.ts'
+  withoutRemovedReplicas,
+} from './broker-group-findings.ts'
+import { findExpiringCertificates } from './certificate-findings.ts'
+import {
+  findDeadLetters,
+  findIdleConsumerGroups,
+  findLaggingConsumerGroups,
+  findPopLimits,
+} from './consumer-findings.ts'
+import { findDeadBrokerGroups, findMissingLeaders, findNoBroker } from './down-findings.ts'
+import type { ClusterFacts, Finding, NodeFacts, Values } from './facts.ts'
 import {
   findOldAddresses,
   findSilentNameServers,
   findUnregisteredBrokers,
 } from './name-server-findings.ts'
-import { findDamage, findFullDisks } from './store-findings.ts'
+import { findCorruption, findFullDisks } from './store-findings.ts'
 
 const MIB = 1024 ** 2
 const PEERS = 'n0-10.0.0.1:40911;n1-10.0.0.2:40911;n2-10.0.0.3:40911'
@@ -53,7 +53,7 @@ function facts(part: Partial<ClusterFacts>): ClusterFacts {
 const problems = (findings: readonly Finding[]): string[] => findings.map(({ problem }) => problem)
 
 test('a member that is down, and what the next failure does', () => {
-  const of = (nodes: NodeFacts[]): string[] => problems(findMissingMembers(facts({ nodes })))
+  const of = (nodes: NodeFacts[]): string[] => problems(findMissingReplicas(facts({ nodes })))
   assert.deepEqual(of([member(0), member(1), member(2)]), [])
   const next = 'broker-a: n2 (10.0.0.3) is down, one member of three: the next failure stops writes'
   assert.deepEqual(of([member(0), member(1)]), [next])
@@ -77,19 +77,19 @@ test('a group of which no member answers, whether name servers still list it or 
   ])
   const none = 'none of n0 (10.0.0.1), n1 (10.0.0.2), n2 (10.0.0.3) answers'
   const effect = 'Its topics can be neither written nor read'
-  const [listed] = findDeadGroups(facts({ nodes: members }))
+  const [listed] = findDeadBrokerGroups(facts({ nodes: members }))
   assert.equal(listed?.problem, `broker-a is down: ${none}. ${effect}`)
   assert.match(listed?.advice ?? '', /on at least 2 of the 3 servers/)
-  const [missed] = findDeadGroups(facts({ nodes: gone, known }))
+  const [missed] = findDeadBrokerGroups(facts({ nodes: gone, known }))
   assert.equal(missed?.problem, `broker-a is down for 4 min: ${none}. ${effect}`)
   assert.match(missed?.advice ?? '', /gone for good: mqadmin forgetBroker -b broker-a$/)
-  assert.deepEqual(findDeadGroups(facts({ nodes: [member(0), ...gone.slice(1)] })), [])
-  assert.deepEqual(findMissingMembers(facts({ nodes: members })), [])
+  assert.deepEqual(findDeadBrokerGroups(facts({ nodes: [member(0), ...gone.slice(1)] })), [])
+  assert.deepEqual(findMissingReplicas(facts({ nodes: members })), [])
 })
 
 test('a first start that waits for a member', () => {
   const waiting = { ...dead(member(1)), waitsFor: 'n2' }
-  assert.deepEqual(problems(findDeadGroups(facts({ nodes: [dead(member(0)), waiting] }))), [
+  assert.deepEqual(problems(findDeadBrokerGroups(facts({ nodes: [dead(member(0)), waiting] }))), [
     'broker-a has not started yet: nothing can be written to its topics before n2 is there',
   ])
 })
@@ -112,7 +112,7 @@ test('a certificate that ends within 30 days', () => {
   const ending = (days?: number) => {
     const certificateEndsAtMs = days === undefined ? undefined : NOW_MS + days * DAY_MS
     const nodes = [0, 1].map((number) => ({ ...member(number), certificateEndsAtMs }))
-    const found = findEndingCertificates(facts({ nodes }), NOW_MS)
+    const found = findExpiringCertificates(facts({ nodes }), NOW_MS)
     return problems(found).map((problem) => problem.replace(/:[^:]*$/, ''))
   }
   const both = 'the certificate of 10.0.0.1:10911, 10.0.0.2:10911'
@@ -136,7 +136,7 @@ test('a member that is behind, and when it will have caught up', () => {
     later: { commitLogMaxOffset: String(mib * MIB) },
   })
   const of = (node: NodeFacts): string[] =>
-    problems(findMembersBehind(facts({ nodes: [leader, node] })))
+    problems(findLaggingReplicas(facts({ nodes: [leader, node] })))
   assert.deepEqual(of(at(505)), [
     'broker-a n2 (10.0.0.3) is about 409,600 entries (400 MiB) behind and catches up in about 3 min',
   ])
@@ -188,8 +188,8 @@ test('disks that fill up, and damage', () => {
   ])
   assert.match(of({ commitLogDiskRatio: '0.88' })[0] ?? '', /deletes the oldest messages now/)
   assert.match(of({ commitLogDiskRatio: '0.97', diskFull: 'true' })[0] ?? '', /the disk is full/)
-  const damaged = facts({ nodes: [member(0, { damagedEntries: '1' }), member(1)] })
-  assert.deepEqual(problems(findDamage(damaged)), [
+  const corrupt = facts({ nodes: [member(0, { damagedEntries: '1' }), member(1)] })
+  assert.deepEqual(problems(findCorruption(corrupt)), [
     'broker-a n0 (10.0.0.1): 1 entry of the log cannot be read',
   ])
 })
@@ -229,11 +229,11 @@ test('groups without consumers, by the age of the oldest message, and dead lette
     { ...group, group: 'stuck', members: 2, oldestMs: 20 * MINUTE_MS },
     { ...group, group: 'CID_RMQ_SYS_TRANS', oldestMs: 180 * MINUTE_MS },
   ]
-  assert.deepEqual(problems(findIdleGroups(facts({ groups }))), [
+  assert.deepEqual(problems(findIdleConsumerGroups(facts({ groups }))), [
     'readers has no consumer: 7 messages wait on broker-a, the oldest for 3 hours',
     'unknown has no consumer: 8 messages wait on broker-a, and more arrive',
   ])
-  assert.deepEqual(problems(findGroupsBehind(facts({ groups }))), [
+  assert.deepEqual(problems(findLaggingConsumerGroups(facts({ groups }))), [
     'stuck is behind with 2 consumers: 7 messages wait on broker-a, the oldest for 20 min',
   ])
   const deadLetters = [{ group: 'readers', messages: 1200 }]
@@ -247,7 +247,7 @@ test('once members have changed, the brokers say who they are, and files may be 
   const log = { dLegerPeers: now, dLegerLearners: 'n3' }
   const updated = member(1, log, { dLegerPeers: now })
   const nodes = [member(0, log), updated, member(2, log)]
-  assert.deepEqual(problems(findMissingMembers(facts({ nodes }))), [
+  assert.deepEqual(problems(findMissingReplicas(facts({ nodes }))), [
     'broker-a: n3 (10.0.0.4) is down, one member of four: one more may fail',
   ])
   assert.deepEqual(problems(findOutdatedPeers(facts({ nodes }))), [
@@ -260,7 +260,7 @@ test('once members have changed, the brokers say who they are, and files may be 
 test('a server that was removed from its group is not missed', () => {
   const log = { dLegerPeers: 'n0-10.0.0.1:40911', dLegerLearners: '' }
   const gone = { ...dead(member(1)), id: -1 }
-  const numbers = (nodes: NodeFacts[]) => withoutFormerMembers(nodes).map(({ selfId }) => selfId)
+  const numbers = (nodes: NodeFacts[]) => withoutRemovedReplicas(nodes).map(({ selfId }) => selfId)
   assert.deepEqual(numbers([member(0, log), gone]), ['n0'])
   assert.deepEqual(numbers([member(0), gone]), ['n0', 'n1'])
 })
@@ -294,7 +294,7 @@ test('a replica that is not admitted yet counts as behind', () => {
     member(1, { raftRecovering: 'true' }),
     member(2, { raftRecovering: 'false' }),
   ]
-  const findings = findMembersBehind(facts({ nodes }))
+  const findings = findLaggingReplicas(facts({ nodes }))
   assert.deepEqual(
     findings.map(({ kind }) => kind),
     ['memberBehind'],

@@ -48,14 +48,14 @@ export function findUnregisteredBrokers(facts: ClusterFacts): Finding[] {
 
 /** Clients go on using an address for as long as a name server has it. */
 export function findOldAddresses(facts: ClusterFacts): Finding[] {
-  const answers = new Map(facts.nodes.map((node) => [node.address, node.runtime !== undefined]))
+  const responses = new Map(facts.nodes.map((node) => [node.address, node.runtime !== undefined]))
   const told = toldOf(facts)
   return told.flatMap(({ address: nameServer, brokers }) =>
     [...brokers].flatMap(([broker, addresses]) =>
       [...addresses].flatMap(([id, address]) => {
-        if (answers.get(address) !== false) return []
+        if (responses.get(address) !== false) return []
         const others = told.map((other) => other.brokers.get(broker)?.get(id))
-        const current = others.find((other) => other !== undefined && answers.get(other) === true)
+        const current = others.find((other) => other !== undefined && responses.get(other) === true)
         if (current === undefined) return []
         return {
           kind: 'oldAddress',

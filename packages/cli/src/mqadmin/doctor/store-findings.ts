@@ -10,7 +10,7 @@ import {
 
 /** RocketMQ's defaults, for brokers that do not tell theirs. */
 const DEFAULT_CLEAN_PERCENT = 75
-const DEFAULT_REFUSE_PERCENT = 90
+const DEFAULT_REJECT_PERCENT = 90
 
 export function findFullDisks({ nodes }: ClusterFacts): Finding[] {
   return nodes.flatMap((node) => diskFinding(node) ?? [])
@@ -41,23 +41,23 @@ function diskFinding(node: NodeFacts): Finding | undefined {
 
 /** Above `diskMaxUsedSpaceRatio` expired files go at once, below it at certain hours. */
 function whatHappens(config: Values, usedPercent: number): string {
-  const refuse = refusePercent(config)
+  const reject = rejectPercent(config)
   const force = Number(config.diskSpaceCleanForciblyRatio) || 85
   const hours = (config.deleteWhen ?? '04').split(';').join(' and ')
   const deletes =
     usedPercent >= force && config.cleanFileForciblyEnable !== 'false'
       ? 'deletes the oldest messages now, also those that are not expired'
       : `deletes expired messages now, and every day at ${hours}`
-  return `${deletes}, refuses writes at ${refuse} %`
+  return `${deletes}, refuses writes at ${reject} %`
 }
 
-function refusePercent(config: Values): number {
-  const value = Number(config.diskSpaceWarningLevelRatio) || DEFAULT_REFUSE_PERCENT
+function rejectPercent(config: Values): number {
+  const value = Number(config.diskSpaceWarningLevelRatio) || DEFAULT_REJECT_PERCENT
   // Some brokers give a part of 1.
   return value <= 1 ? Math.round(value * 100) : value
 }
 
-export function findDamage({ nodes }: ClusterFacts): Finding[] {
+export function findCorruption({ nodes }: ClusterFacts): Finding[] {
   return nodes
     .filter(({ runtime }) => Number(runtime?.damagedEntries ?? 0) > 0)
     .map((node) => ({

@@ -11,7 +11,7 @@ import {
 } from '@ringledger/broker/internal'
 import { parsePeers } from '@ringledger/broker/settings'
 import { type Command, Option } from 'commander'
-import { loadGroupConfigs } from '../../config/group-configs.ts'
+import { loadBrokerGroupConfigs } from '../../config/broker-group-configs.ts'
 import { AdminError, UsageError } from '../errors.ts'
 import { asAdminError } from '../upgrade/failures.ts'
 import { Progress } from '../upgrade/progress.ts'
@@ -114,7 +114,7 @@ export function addStore(program: Command, io: AdminIo): void {
 }
 
 function settingsOf({ config, brokerName }: StoreArguments): NodeSettings {
-  const all = loadGroupConfigs([config]).map(({ settings }) => settings)
+  const all = loadBrokerGroupConfigs([config]).map(({ settings }) => settings)
   const [chosen, another] = all.filter((one) => (brokerName ?? one.brokerName) === one.brokerName)
   if (chosen !== undefined && another === undefined) return chosen
   const names = all.map((one) => one.brokerName).join(', ')

@@ -1,10 +1,10 @@
 /** `mqadmin upgrade adopt`: replaces the old commit log of a store with another member's. */
-import { AdoptRefused, type AdoptReport, adoptLog, cancelAdoption } from '@ringledger/upgrade'
+import { AdoptRejected, type AdoptReport, adoptLog, cancelAdoption } from '@ringledger/upgrade'
 import type { Command } from 'commander'
 import { UsageError } from '../errors.ts'
 import { type AdminIo, columns, show, type View } from '../view.ts'
 import { UpgradeExit } from './compare-view.ts'
-import { asAdminError, sayRefused } from './failures.ts'
+import { asAdminError, sayRejected } from './failures.ts'
 import { Progress } from './progress.ts'
 
 interface AdoptArguments {
@@ -47,8 +47,8 @@ export function addAdopt(upgrade: Command, io: AdminIo, exit: (code: number) => 
       try {
         show(await run(store, options, io), io.stdout, options.json === true)
       } catch (error) {
-        if (!(error instanceof AdoptRefused)) throw asAdminError(error)
-        sayRefused(error, options.json === true, io)
+        if (!(error instanceof AdoptRejected)) throw asAdminError(error)
+        sayRejected(error, options.json === true, io)
         exit(UpgradeExit.DIFFERENT)
       }
     })

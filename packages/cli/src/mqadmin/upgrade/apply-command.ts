@@ -18,7 +18,7 @@ import { readBrokerConfig } from '../../config/broker-config.ts'
 import { systemEnvironment } from '../../config/environment.ts'
 import { UsageError } from '../errors.ts'
 import { type AdminIo, show, type View } from '../view.ts'
-import { type GroupKeys, withGroup } from './broker-conf-edit.ts'
+import { type BrokerGroupKeys, withBrokerGroup } from './broker-conf-edit.ts'
 import { UpgradeExit } from './compare-view.ts'
 import { asAdminError, sayReasons } from './failures.ts'
 import { unifiedDiff } from './unified-diff.ts'
@@ -92,7 +92,7 @@ function apply(
     const file = realpathSync(path)
     // One character per byte: comments in an old code page stay as they are.
     const before = textOfBytes(readFileSync(file))
-    const after = withGroup(before, keys)
+    const after = withBrokerGroup(before, keys)
     const warnings = check(path, before, after)
     const diff = unifiedDiff(readable(before), readable(after), path, `${path} (new)`)
     if (options.write !== true || diff === '') return { path, diff, warnings, written: false }
@@ -105,7 +105,7 @@ function apply(
   }
 }
 
-function groupKeys({ group, peers, self, preferredLeader }: ApplyArguments): GroupKeys {
+function groupKeys({ group, peers, self, preferredLeader }: ApplyArguments): BrokerGroupKeys {
   const members = parsePeers(peers)
   if (typeof members === 'string') throw new UsageError(`option --peers: ${members}`)
   if (!members.some(({ id }) => id === self)) {

@@ -13,7 +13,7 @@ import { join } from 'node:path'
 import { after, test } from 'node:test'
 import fc from 'fast-check'
 import { mqadminMain } from '../main.ts'
-import { withGroup } from './broker-conf-edit.ts'
+import { withBrokerGroup } from './broker-conf-edit.ts'
 import { unifiedDiff } from './unified-diff.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'mqadmin-apply-'))
@@ -89,23 +89,26 @@ dLegerSelfId=n0
 })
 
 test('settings with which a broker cannot start are refused by name, and nothing is written', async () => {
-  const refused = async (text: string, pattern: RegExp): Promise<void> => {
+  const rejected = async (text: string, pattern: RegExp): Promise<void> => {
     const path = file(text)
     const { code, err } = await apply(path, ...GROUP, '--write')
     assert.equal(code, 3, err)
     assert.match(err, pattern)
     assert.equal(readFileSync(path, 'utf8'), text)
   }
-  await refused(
+  await rejected(
     `${MASTER}listenPort=40911\n`,
     /STOP .*listenPort=40911 is also the DLedger port of n0/,
   )
-  await refused(`${MASTER}listenPort=40913\n`, /STOP .*port 40911 of n0 is listenPort - 2/)
-  await refused(`${MASTER}flushDiskTyp=SYNC_FLUSH\n`, /STOP .*:10: .*flushDiskTyp/)
+  await rejected(`${MASTER}listenPort=40913\n`, /STOP .*port 40911 of n0 is listenPort - 2/)
+  await rejected(`${MASTER}flushDiskTyp=SYNC_FLUSH\n`, /STOP .*:10: .*flushDiskTyp/)
 })
 
 test('a broker in controller mode becomes a member without a controller', () => {
-  const text = withGroup('a=1\nenableControllerMode=true\ncontrollerAddr=10.0.0.9:9878\n', KEYS)
+  const text = withBrokerGroup(
+    'a=1\nenableControllerMode=true\ncontrollerAddr=10.0.0.9:9878\n',
+    KEYS,
+  )
   assert.deepEqual(text.split('\n').slice(0, 4), [
     'a=1',
     '',
@@ -131,13 +134,13 @@ test('invalid members end with 64 and the reason', async () => {
 test('an existing key is changed where it is, also when it is given twice or over two lines', () => {
   const text =
     'dLegerSelfId=n7\r\n# x\r\ndLegerPeers=n7-a:1;\\\r\n  n8-b:2\r\ndLegerSelfId = n8\r\n'
-  const changed = withGroup(text, KEYS)
+  const changed = withBrokerGroup(text, KEYS)
   assert.deepEqual(changed.split('\r\n').slice(0, 3), [
     '# x',
     `dLegerPeers=${PEERS}`,
     'dLegerSelfId=n0',
   ])
-  assert.equal(withGroup(changed, KEYS), changed)
+  assert.equal(withBrokerGroup(changed, KEYS), changed)
 })
 
 test('applying a difference to the first text gives the second', () => {

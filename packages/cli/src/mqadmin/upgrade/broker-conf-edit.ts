@@ -6,7 +6,7 @@
 import { parseProperties } from '@ringledger/base/internal'
 
 /** The values of `dLegerGroup`, `dLegerPeers`, `dLegerSelfId` and `preferredLeaderId`. */
-export interface GroupKeys {
+export interface BrokerGroupKeys {
   readonly group: string
   readonly peers: string
   readonly self: string
@@ -47,7 +47,7 @@ const REMOVED: ReadonlySet<string> = new Set([
 const TITLE = '# Member of a DLedger group (mqadmin upgrade apply)'
 
 /** Returns the new text of the file. */
-export function withGroup(text: string, keys: GroupKeys): string {
+export function withBrokerGroup(text: string, keys: BrokerGroupKeys): string {
   const wanted = new Map([
     ['enableDLegerCommitLog', 'true'],
     ['dLegerGroup', keys.group],

@@ -76,9 +76,9 @@ test('progress shows the rate and the time left', () => {
 test('a rollback of a store that is not a group member ends with 3 and the reason', async () => {
   const store = emptyStore('plain-already')
   const target = join(directory, 'rolled-back')
-  const refused = await run('rollback', store, '--to', target)
-  assert.equal(refused.code, 3)
-  assert.match(refused.err, /^STOP {2}there is no dledger-<id>\/data below/m)
+  const rejected = await run('rollback', store, '--to', target)
+  assert.equal(rejected.code, 3)
+  assert.match(rejected.err, /^STOP {2}there is no dledger-<id>\/data below/m)
   const asJson = await run('rollback', store, '--to', target, '--json')
   assert.match(JSON.parse(asJson.out).refused, /there is no dledger/)
   assert.equal((await run('rollback', store)).code, 64)

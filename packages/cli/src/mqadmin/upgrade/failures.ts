@@ -3,7 +3,7 @@
  * JSON.
  */
 import { LedgerError } from '@ringledger/base'
-import type { UpgradeRefused } from '@ringledger/upgrade'
+import type { UpgradeRejected } from '@ringledger/upgrade'
 import { AdminError } from '../errors.ts'
 import { type AdminIo, show } from '../view.ts'
 
@@ -18,8 +18,8 @@ export function asAdminError(error: unknown): unknown {
 }
 
 /** Reports that a store was refused and not changed. */
-export function sayRefused(
-  { message, advice }: UpgradeRefused,
+export function sayRejected(
+  { message, advice }: UpgradeRejected,
   asJson: boolean,
   io: AdminIo,
 ): void {

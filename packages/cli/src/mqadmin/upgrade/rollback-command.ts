@@ -17,7 +17,7 @@ import {
 } from '@ringledger/protocol'
 import {
   type BuilderRequest,
-  RollbackRefused,
+  RollbackRejected,
   type RollbackReport,
   rollbackStore,
   type StoreBuilder,
@@ -26,7 +26,7 @@ import type { Command } from 'commander'
 import { AdminError } from '../errors.ts'
 import { type AdminIo, show, type TextSink } from '../view.ts'
 import { UpgradeExit } from './compare-view.ts'
-import { asAdminError, sayRefused } from './failures.ts'
+import { asAdminError, sayRejected } from './failures.ts'
 import { Progress } from './progress.ts'
 import { rollbackView } from './rollback-view.ts'
 
@@ -98,7 +98,7 @@ async function run(
   const log = firstLines(io.stderr)
   try {
     const sizes = fileSizes(store, options.config)
-    refuseTimers(store, options)
+    rejectTimers(store, options)
     return await rollbackStore({
       root: store,
       target: options.to,
@@ -109,8 +109,8 @@ async function run(
       onNote: log,
     })
   } catch (error) {
-    if (!(error instanceof RollbackRefused)) throw asAdminError(error)
-    sayRefused(error, options.json === true, io)
+    if (!(error instanceof RollbackRejected)) throw asAdminError(error)
+    sayRejected(error, options.json === true, io)
     exit(UpgradeExit.DIFFERENT)
     return undefined
   } finally {
@@ -189,12 +189,12 @@ function sizesOfConfig(path: string): FileSizes {
  * Refuses a store with timer messages. Apache's timer refers to messages by their offset, which a
  * rollback changes, so it would deliver earlier messages again.
  */
-function refuseTimers(store: string, { dropTimers }: RollbackArguments): void {
+function rejectTimers(store: string, { dropTimers }: RollbackArguments): void {
   if (dropTimers === true) return
   const queues = new StoppedQueues(join(store, 'consumequeue'))
   for (const { topic, maxOffset } of queues.ends(Number.MAX_SAFE_INTEGER)) {
     if (topic !== SystemTopic.TIMER) continue
-    throw new RollbackRefused(
+    throw new RollbackRejected(
       `the store has ${maxOffset} timer messages (${SystemTopic.TIMER}), which a rollback cannot keep`,
       'wait until they are delivered, then add --drop-timers: they stay in the log but are never delivered again',
     )

@@ -6,7 +6,7 @@ import { after, test } from 'node:test'
 import { FakeClock } from '@ringledger/base'
 import { type Credentials, type RemotingCommand, RequestCode, signed } from '@ringledger/protocol'
 import type { BrokerRequest } from '../../context/request.ts'
-import { Rights } from '../rights.ts'
+import { Permissions } from '../permissions.ts'
 import { superUser } from '../users.ts'
 import { AclFileGate } from './acl-file-gate.ts'
 
@@ -53,7 +53,7 @@ class World {
       },
       users: {
         get: (name) => (name === 'new' ? newUser : undefined),
-        rightsOf: () => new Rights({ policies: [] }),
+        permissionsOf: () => new Permissions({ policies: [] }),
       },
       world: { clusterName: 'C', topicAt: () => 'T' },
       clock: this.clock,

@@ -4,29 +4,29 @@
  * files are read again when they change; broken ones leave the old rules in force.
  */
 import { ACCESS_KEY_FIELD, isSignedWith, ResponseCode } from '@ringledger/protocol'
-import type { AclPlaces } from '../../../settings/node-settings.ts'
+import type { AclPaths } from '../../../settings/node-settings.ts'
 import type { RequestOrigin } from '../../context/authorize.ts'
 import type { BrokerService } from '../../context/broker-service.ts'
 import { type BrokerRequest, type Caller, RequestError } from '../../context/request.ts'
 import {
   ABOUT_USERS,
   AccessGate,
-  type AccessGateParts,
+  type AccessGateDependencies,
   type ClientCommand,
   type RequestGate,
 } from '../access-gate.ts'
-import { clientHost, isRelayed } from '../client-host.ts'
+import { clientHost, isForwarded } from '../client-host.ts'
 import { needsOf } from '../needs.ts'
-import { Refusals } from '../refusals.ts'
-import type { Need } from '../rights.ts'
+import type { Need } from '../permissions.ts'
+import { Rejections } from '../rejections.ts'
 import type { SendGrants } from '../send-grants.ts'
-import { refusalOf } from './account-rights.ts'
+import { rejectionOf } from './account-permissions.ts'
 import { type AclRules, digestOf, readUsableAclFiles, stampOf } from './acl-files.ts'
 import type { FileAccount } from './acl-yaml.ts'
 import { WhiteAddresses } from './white-addresses.ts'
 
-interface Parts extends AccessGateParts {
-  readonly places: AclPlaces
+interface Parts extends AccessGateDependencies {
+  readonly places: AclPaths
   readonly grants: Pick<SendGrants, 'onAdmitted' | 'withdraw'>
 }
 
@@ -41,7 +41,7 @@ export class AclFileGate implements RequestGate, BrokerService {
   readonly runsOn = 'every node'
   readonly #parts: Parts
   readonly #others: AccessGate
-  readonly #refusals: Refusals
+  readonly #rejections: Rejections
   #accounts: ReadonlyMap<string, Account> = new Map()
   #white = new WhiteAddresses([])
   #digest = ''
@@ -52,14 +52,14 @@ export class AclFileGate implements RequestGate, BrokerService {
   constructor(parts: Parts) {
     this.#parts = parts
     this.#others = new AccessGate(parts)
-    this.#refusals = new Refusals(parts)
+    this.#rejections = new Rejections(parts)
     this.#stamp = stampOf(parts.places)
     this.#use(readUsableAclFiles(parts.places))
     this.#nextMs = parts.clock.monotonicMs() + LOOK_INTERVAL_MS
   }
 
   get refusals(): number {
-    return this.#refusals.count + this.#others.refusals
+    return this.#rejections.count + this.#others.refusals
   }
 
   get filesDigest(): string {
@@ -115,13 +115,13 @@ export class AclFileGate implements RequestGate, BrokerService {
     if (account === undefined && this.#parts.users.get(name) !== undefined) {
       return this.#others.admit(request, command)
     }
-    const reason = account === undefined ? unknownText(name) : this.#refusal(account, request)
+    const reason = account === undefined ? unknownText(name) : this.#rejection(account, request)
     if (account !== undefined && reason === undefined) {
       const user = { username: name, password: account.secretKey }
-      if (!isRelayed(command)) this.#parts.grants.onAdmitted(user, request)
+      if (!isForwarded(command)) this.#parts.grants.onAdmitted(user, request)
       return { username: name, isSuper: account.isAdmin, host }
     }
-    throw this.#refused(request, name, reason ?? '')
+    throw this.#rejected(request, name, reason ?? '')
   }
 
   demand(request: RequestOrigin, need: Need): void {
@@ -130,31 +130,31 @@ export class AclFileGate implements RequestGate, BrokerService {
     if (caller === undefined) return
     const account = this.#accounts.get(caller.username)
     if (account === undefined) this.#others.demand(request, need)
-    const reason = account && refusalOf(account, code, [need])
-    if (reason !== undefined) throw this.#refused(request, caller.username, reason)
+    const reason = account && rejectionOf(account, code, [need])
+    if (reason !== undefined) throw this.#rejected(request, caller.username, reason)
   }
 
   allows(caller: Caller | undefined, code: number, need: Need): boolean {
     if (caller === undefined) return true
     const account = this.#accounts.get(caller.username)
-    if (account !== undefined) return refusalOf(account, code, [need]) === undefined
+    if (account !== undefined) return rejectionOf(account, code, [need]) === undefined
     const isUser = this.#parts.users.get(caller.username) !== undefined
     return isUser && this.#others.allows(caller, code, need)
   }
 
-  #refused(request: RequestOrigin, username: string, reason: string): RequestError {
-    this.#refusals.note(request, username, reason)
+  #rejected(request: RequestOrigin, username: string, reason: string): RequestError {
+    this.#rejections.note(request, username, reason)
     return new RequestError(ResponseCode.SYSTEM_ERROR, `${EXCEPTION}: ${reason}`)
   }
 
-  #refusal(account: Account, request: BrokerRequest): string | undefined {
+  #rejection(account: Account, request: BrokerRequest): string | undefined {
     const { accessKey, secretKey, isAdmin } = account
     if (!isSignedWith(secretKey, request))
       return `Check signature failed for accessKey=${accessKey}`
     if (ABOUT_USERS.has(request.code) && !isAdmin) {
-      return refusalOf(account, request.code, undefined)
+      return rejectionOf(account, request.code, undefined)
     }
-    return refusalOf(account, request.code, needsOf(request, this.#parts.world))
+    return rejectionOf(account, request.code, needsOf(request, this.#parts.world))
   }
 }
 

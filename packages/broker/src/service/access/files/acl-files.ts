@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto'
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { LedgerError } from '@ringledger/base'
-import type { AclPlaces } from '../../../settings/node-settings.ts'
+import type { AclPaths } from '../../../settings/node-settings.ts'
 import { type AclFile, type FileAccount, parseAclFile } from './acl-yaml.ts'
 
 export interface AclRules extends AclFile {
@@ -14,7 +14,7 @@ export interface AclRules extends AclFile {
 }
 
 /** Problems and warnings are in the result; only a file that cannot be read throws. */
-export function readAclFiles(places: AclPlaces): AclRules {
+export function readAclFiles(places: AclPaths): AclRules {
   const paths = pathsOf(places)
   const files = paths.map((path) => parseAclFile(path, readFileSync(path)))
   const accounts = new Map<string, FileAccount>()
@@ -37,13 +37,13 @@ export function readAclFiles(places: AclPlaces): AclRules {
 }
 
 /** @throws LedgerError BAD_CONFIG with every problem and its line */
-export function readUsableAclFiles(places: AclPlaces): AclRules {
+export function readUsableAclFiles(places: AclPaths): AclRules {
   const rules = readAclFiles(places)
   if (rules.problems.length === 0) return rules
   throw new LedgerError('BAD_CONFIG', rules.problems.join('\n'))
 }
 
-function pathsOf({ directory, file }: AclPlaces): string[] {
+function pathsOf({ directory, file }: AclPaths): string[] {
   const inside = listOf(directory)
     .filter((name) => /^[^.].*\.ya?ml$/.test(name) && !/\/\./.test(name))
     .sort()
@@ -59,7 +59,7 @@ function listOf(directory: string): string[] {
 }
 
 /** Another text whenever a file was added, removed or written. */
-export function stampOf(places: AclPlaces): string {
+export function stampOf(places: AclPaths): string {
   const stamps = pathsOf(places).map((path) => {
     const { ino, size, mtimeMs } = statSync(path)
     return `${path} ${ino} ${size} ${mtimeMs}`

@@ -100,7 +100,7 @@ class AclFileReader {
     const top = this.#plainValues()
     if (top === '') return this.#result([], [])
     if (!isValues(top)) {
-      this.#refuse([], 'this is not "accounts:" with a list below it')
+      this.#reject([], 'this is not "accounts:" with a list below it')
       return this.#result([], [])
     }
     this.#nameUnknown(top, TOP, [])
@@ -131,7 +131,7 @@ class AclFileReader {
 
   #account(written: unknown, path: Path): FileAccount | undefined {
     if (!isValues(written)) {
-      this.#refuse(path, 'an account is a list of "name: value", such as "accessKey: shop"')
+      this.#reject(path, 'an account is a list of "name: value", such as "accessKey: shop"')
       return undefined
     }
     const account = withUsualNames(written)
@@ -143,12 +143,12 @@ class AclFileReader {
       text('whiteRemoteAddress'),
     ]
     if (accessKey === '' || secretKey === '') {
-      this.#refuse(path, 'an account needs accessKey and secretKey')
+      this.#reject(path, 'an account needs accessKey and secretKey')
     }
     this.#checkAddress(openTo, [...path, 'whiteRemoteAddress'])
     const admin = text('admin')
     if (!YES.test(admin) && !NO.test(admin)) {
-      this.#refuse([...path, 'admin'], `admin is true or false, not "${admin}"`)
+      this.#reject([...path, 'admin'], `admin is true or false, not "${admin}"`)
     }
     const usual = (field: Field): Permission | undefined => {
       const word = text(field)
@@ -180,7 +180,7 @@ class AclFileReader {
       const [name = '', word = '', ...more] = text.split('=').map((part) => part.trim())
       const itemPath = [...path, field, at]
       if (name === '' || word === '' || more.length > 0) {
-        this.#refuse(itemPath, `"${text}" is not name=permission, such as orders=PUB`)
+        this.#reject(itemPath, `"${text}" is not name=permission, such as orders=PUB`)
       } else {
         permissions.set(name, this.#permission(word, name, itemPath))
       }
@@ -192,19 +192,19 @@ class AclFileReader {
     const permission = PERMISSIONS[word.replace(/\s/g, '')]
     if (permission !== undefined) return permission
     const what = `"${word}" of ${name} is not DENY, PUB, SUB or PUB|SUB`
-    this.#refuse(path, `${what}; RocketMQ takes it for DENY`)
+    this.#reject(path, `${what}; RocketMQ takes it for DENY`)
     return []
   }
 
   #checkAddress(text: string, path: Path): void {
     const problem = addressProblem(text)
-    if (problem !== undefined) this.#refuse(path, problem)
+    if (problem !== undefined) this.#reject(path, problem)
   }
 
   #text(values: Values, field: string, path: Path): string {
     const value = values[field] ?? ''
     if (typeof value === 'string') return /^(?:~|null)$/i.test(value) ? '' : value.trim()
-    this.#refuse([...path, field], `${field} is one value, not a list`)
+    this.#reject([...path, field], `${field} is one value, not a list`)
     return ''
   }
 
@@ -214,7 +214,7 @@ class AclFileReader {
     const list = typeof written === 'string' ? [written] : this.#list(written, [...path, field])
     const texts = list.map((item, at) => {
       if (typeof item === 'string') return item.trim()
-      this.#refuse([...path, field, at], `${field} has a text in each line`)
+      this.#reject([...path, field, at], `${field} has a text in each line`)
       return ''
     })
     return texts.filter((text) => text !== '')
@@ -222,7 +222,7 @@ class AclFileReader {
 
   #list(written: unknown, path: Path): readonly unknown[] {
     if (Array.isArray(written)) return written
-    if (written !== undefined && written !== '') this.#refuse(path, `${path.at(-1)} is a list`)
+    if (written !== undefined && written !== '') this.#reject(path, `${path.at(-1)} is a list`)
     return []
   }
 
@@ -234,7 +234,7 @@ class AclFileReader {
     }
   }
 
-  #refuse(path: Path, message: string): void {
+  #reject(path: Path, message: string): void {
     this.#problems.push(`${this.#placeOf(path)}: ${message}`)
   }
 

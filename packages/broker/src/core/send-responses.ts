@@ -1,0 +1,91 @@
+/**
+ * Answers whoever waits for a message in the log: a client, or the broker thread. Invariant: a
+ * message is answered once, and as stored only when it has committed.
+ */
+import { assert } from '@ringledger/base'
+import {
+  errorResponseMaxBytes,
+  ResponseCode,
+  type SendExtConstants,
+  writeErrorResponse,
+} from '@ringledger/protocol'
+import type { BrokerPort } from '../shared/broker-port.ts'
+import type { AppendError } from '../shared/core-port-frames.ts'
+import type { ConnectionFinder } from '../sockets/client-connection.ts'
+import type { BulkSends } from './bulk-sends.ts'
+import { PendingKind, type PendingSends } from './pending-sends.ts'
+
+/** RocketMQ's client 4.9 sends again after this code, but not after SYSTEM_BUSY. */
+const LOST_CODE = ResponseCode.SYSTEM_ERROR
+const LOST_REMARK = Buffer.from(
+  'leadership moved while the message was on its way; it may or may not be stored',
+)
+
+export interface SendResponsesDependencies {
+  readonly pending: PendingSends
+  readonly brokerPort: BrokerPort
+  /** Answers clients whose messages have committed. */
+  readonly bulk: Pick<BulkSends, 'answer'>
+  readonly connections: ConnectionFinder
+  /** What every answer to a send has. */
+  readonly ext: SendExtConstants
+  /** A client was told that its message may be lost. */
+  onRefused(reason: AppendError): void
+}
+
+export class SendResponses {
+  readonly #parts: SendResponsesDependencies
+
+  constructor(parts: SendResponsesDependencies) {
+    this.#parts = parts
+  }
+
+  /** Answers everything that ends at or before `position`, where the log has committed. */
+  complete(position: number): void {
+    const { pending, bulk } = this.#parts
+    for (;;) {
+      bulk.answer(position)
+      const at = pending.oldestUpTo(position)
+      if (at < 0) return
+      const kind = pending.kind[at]
+      assert(kind === PendingKind.BROKER || kind === PendingKind.ONE_WAY, 'clients are answered')
+      if (kind === PendingKind.BROKER) this.#tellBroker(at)
+      pending.shift()
+    }
+  }
+
+  /** Leadership was lost: whatever waits may or may not be in the log. */
+  failAll(code: AppendError): void {
+    const { pending, brokerPort } = this.#parts
+    for (;;) {
+      const at = pending.oldestUpTo(Number.POSITIVE_INFINITY)
+      if (at < 0) return
+      const kind = pending.kind[at]
+      if (kind === PendingKind.BROKER) brokerPort.appendFailed(pending.sequence[at] as number, code)
+      else if (kind !== PendingKind.ONE_WAY) this.#reject(at, code)
+      pending.shift()
+    }
+  }
+
+  #reject(at: number, reason: AppendError): void {
+    const { pending, connections, ext, onRefused } = this.#parts
+    onRefused(reason)
+    const outbox = connections.get(pending.connectionId[at] as number)?.outbox
+    if (outbox === undefined) return
+    const opaque = pending.opaque[at] as number
+    const offset = outbox.claim(errorResponseMaxBytes(LOST_REMARK.length, ext))
+    const { bytes } = outbox
+    outbox.commit(writeErrorResponse(bytes, offset, opaque, LOST_CODE, LOST_REMARK, ext))
+  }
+
+  #tellBroker(at: number): void {
+    const { pending, brokerPort } = this.#parts
+    brokerPort.appended(
+      pending.sequence[at] as number,
+      pending.physicalOffset[at] as number,
+      pending.queueOffset[at] as number,
+      pending.storeTimestampMs[at] as number,
+      pending.endPosition[at] as number,
+    )
+  }
+}

@@ -1,0 +1,57 @@
+/**
+ * What an account of RocketMQ 4's files may do. The rules are RocketMQ 4.9's, with its answers.
+ * What it forgot to check, such as batches and popped messages, is checked like its siblings. Pure.
+ */
+import { RequestCode, SystemTopic } from '@ringledger/protocol'
+import type { Need } from '../permissions.ts'
+import type { FileAccount, Permission } from './acl-yaml.ts'
+
+/** `any`: one of PUB and SUB. `signature`: every account may do it. */
+type Demand = 'PUB' | 'SUB' | 'any' | 'admin' | 'signature'
+
+/** Others that only read are free for every account. */
+const READS_WITH_A_RIGHT: ReadonlySet<number> = new Set<number>([
+  RequestCode.QUERY_MESSAGE,
+  RequestCode.GET_CONSUMER_LIST_BY_GROUP,
+])
+
+/** Why the account may not do it; undefined when it may. `needs` undefined: a code without rule. */
+export function rejectionOf(
+  account: FileAccount,
+  code: number,
+  needs: readonly Need[] | undefined,
+): string | undefined {
+  const { accessKey, isAdmin, topics, groups, defaultTopic, defaultGroup } = account
+  const asked = (needs ?? []).map((need) => [need, demandOf(need, code)] as const)
+  if (!isAdmin && (needs === undefined || asked.some(([, demand]) => demand === 'admin'))) {
+    return `Need admin permission for request code=${code}, but accessKey=${accessKey} is not`
+  }
+  // An administrator with rights of its own has only these.
+  if (isAdmin && topics.size + groups.size === 0) return undefined
+  for (const [{ type, name }, demand] of asked) {
+    if (demand === 'admin' || demand === 'signature') continue
+    if (name === SystemTopic.TRACE && demand === 'PUB') continue
+    const isGroup = type === 'Group'
+    const permission = isGroup
+      ? (groups.get(name) ?? defaultGroup)
+      : (topics.get(name) ?? defaultTopic)
+    if (allows(permission, demand)) continue
+    return `No default permission for ${type.toLowerCase()}:${name}`
+  }
+  return undefined
+}
+
+function demandOf({ type, actions }: Need, code: number): Demand {
+  if (actions.includes('Create') || actions.includes('Delete')) return 'admin'
+  const isRead = actions.includes('Get') || actions.includes('List')
+  if (isRead && !READS_WITH_A_RIGHT.has(code)) return 'signature'
+  if (type === 'Cluster') return 'admin'
+  if (type === 'Group' && (actions.includes('Pub') || actions.includes('Sub'))) return 'SUB'
+  if (actions.includes('Pub')) return 'PUB'
+  return actions.includes('Sub') ? 'SUB' : 'any'
+}
+
+function allows(permission: Permission | undefined, demand: 'PUB' | 'SUB' | 'any'): boolean {
+  if (permission === undefined) return false
+  return demand === 'any' ? permission.length > 0 : permission.includes(demand)
+}

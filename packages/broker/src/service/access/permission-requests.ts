@@ -1,0 +1,107 @@
+/**
+ * Administrators' requests about rights: create (3006), change (3007), delete (3008), show (3009,
+ * 3010). As with RocketMQ, what is created or changed replaces only the entries of the same
+ * resources.
+ */
+import { jsonBody, parseJsonBody, RequestCode } from '@ringledger/protocol'
+import {
+  type AclRow,
+  type Policy,
+  readAcl,
+  readResource,
+  subjectOf,
+  usernameOf,
+} from '../../state/access-rows.ts'
+import { isObject } from '../../state/configs.ts'
+import { respondWhenApplied } from '../context/change-responses.ts'
+import type { BrokerContext, Handler } from '../context/context.ts'
+import { type BrokerRequest, SUCCESS } from '../context/request.ts'
+import { accessSettingsOf, rejected } from './user-requests.ts'
+
+/** The subject of the request, whose user exists. */
+function subjectIn({ ext }: BrokerRequest, context: BrokerContext): string {
+  accessSettingsOf(context)
+  const username = usernameOf(ext.subject ?? '')
+  if (username === undefined) throw rejected('The subject is null.')
+  if (context.store.state.access.users.has(username)) return subjectOf(username)
+  throw rejected(`The subject of ${subjectOf(username)} is not exist.`)
+}
+
+const handleChange: Handler = (request, context) => {
+  const subject = subjectIn(request, context)
+  const body = parseJsonBody(request.body)
+  const given = readAcl(isObject(body) ? { ...body, subject } : body)
+  if (typeof given === 'string') throw rejected(given)
+  const known = context.store.state.access.acls.get(subject)
+  // Entries of the same resource: the last one counts.
+  const joined = readAcl({ subject, policies: [...(known?.policies ?? []), ...given.policies] })
+  if (typeof joined === 'string') throw rejected(joined)
+  return respondWhenApplied(request.ticket, context, [{ kind: 'rights', acls: [joined] }])
+}
+
+const handleDelete: Handler = (request, context) => {
+  const subject = subjectIn(request, context)
+  const { resource: written = '', policyType = '' } = request.ext
+  const known = context.store.state.access.acls.get(subject)
+  // mqadmin asks every node of a group, and all hand it on to the leader.
+  if (known === undefined) return SUCCESS
+  if (written === '') {
+    return respondWhenApplied(request.ticket, context, [{ kind: 'deleteRights', subject }])
+  }
+  const resource = readResource(written)
+  if (resource === undefined) throw rejected('The resource is null.')
+  const type = policyType.toLowerCase() === 'default' ? 'Default' : 'Custom'
+  const policies = known.policies
+    .map((policy) => (policy.policyType === type ? without(policy, resource) : policy))
+    .filter(({ entries }) => entries.length > 0)
+  const record =
+    policies.length === 0
+      ? ({ kind: 'deleteRights', subject } as const)
+      : ({ kind: 'rights', acls: [{ subject, policies }] } as const)
+  return respondWhenApplied(request.ticket, context, [record])
+}
+
+function without(policy: Policy, resource: string): Policy {
+  return { ...policy, entries: policy.entries.filter((entry) => entry.resource !== resource) }
+}
+
+const handleGet: Handler = (request, context) => {
+  const acl = context.store.state.access.acls.get(subjectIn(request, context))
+  return acl === undefined ? SUCCESS : { ...SUCCESS, body: jsonBody(shown(acl)) }
+}
+
+const handleList: Handler = ({ ext }, context) => {
+  accessSettingsOf(context)
+  const { subjectFilter = '', resourceFilter = '' } = ext
+  const found = [...context.store.state.access.acls.values()]
+    .filter(({ subject }) => subject.includes(subjectFilter))
+    .flatMap((acl) => withResource(acl, resourceFilter))
+  return found.length === 0 ? SUCCESS : { ...SUCCESS, body: jsonBody(found.map(shown)) }
+}
+
+/** RocketMQ's dashboard copies the lists of each entry, and shows nothing if one is missing. */
+function shown({ subject, policies }: AclRow): AclRow {
+  const withLists = policies.map((policy) => ({
+    ...policy,
+    entries: policy.entries.map((entry) => ({ ...entry, sourceIps: entry.sourceIps ?? [] })),
+  }))
+  return { subject, policies: withLists }
+}
+
+function withResource({ subject, policies }: AclRow, filter: string): AclRow[] {
+  const meant = policies
+    .map((policy) => ({
+      ...policy,
+      entries: policy.entries.filter(({ resource }) => resource.includes(filter)),
+    }))
+    .filter(({ entries }) => entries.length > 0)
+  return meant.length === 0 ? [] : [{ subject, policies: meant }]
+}
+
+export const PERMISSIONS_HANDLERS: ReadonlyMap<number, Handler> = new Map<number, Handler>([
+  [RequestCode.AUTH_CREATE_ACL, handleChange],
+  [RequestCode.AUTH_UPDATE_ACL, handleChange],
+  [RequestCode.AUTH_DELETE_ACL, handleDelete],
+  [RequestCode.AUTH_GET_ACL, handleGet],
+  [RequestCode.AUTH_LIST_ACL, handleList],
+])

@@ -1,0 +1,94 @@
+/**
+ * Decides whether a user's policies allow something. Owns RocketMQ's order: custom policies count
+ * before default ones; among the entries that fit, an exact name counts before a prefix, a longer
+ * prefix before a shorter one, and a type of resource before everything. Pure.
+ */
+import { type BlockList, isIPv6 } from 'node:net'
+import {
+  type AclRow,
+  type Action,
+  addressesIn,
+  type PolicyEntry,
+  type ResourceType,
+} from '../../state/access-rows.ts'
+
+/** What a request does. One of the actions is enough. */
+export interface Need {
+  readonly type: ResourceType
+  /** Empty: all of the type, which only a right to all of them allows. */
+  readonly name: string
+  readonly actions: readonly Action[]
+}
+
+export type Verdict = 'allowed' | 'denied' | 'no policy'
+
+/** An exact name; below it prefixes by their length, any name of the type, and everything. */
+const EXACT = 1_000
+const EVERYTHING = -1
+
+interface Rule {
+  /** Undefined: every type. */
+  readonly type: ResourceType | undefined
+  readonly name: string
+  readonly rank: number
+  readonly actions: ReadonlySet<string>
+  readonly addresses: BlockList | undefined
+  readonly isDenial: boolean
+}
+
+export class Permissions {
+  /** Custom rules and default rules, each with the ones that count first in front. */
+  readonly #levels: readonly (readonly Rule[])[]
+
+  constructor({ policies }: Pick<AclRow, 'policies'>) {
+    this.#levels = (['Custom', 'Default'] as const).map((type) =>
+      policies
+        .filter(({ policyType }) => policyType === type)
+        .flatMap(({ entries }) => entries.map(ruleOf))
+        .sort((left, right) => right.rank - left.rank || +right.isDenial - +left.isDenial),
+    )
+  }
+
+  /**
+   * `address`: where the request comes from. While that is not known, no right that depends on it
+   * allows anything, and every such denial counts.
+   */
+  verdict(need: Need, address: string | undefined): Verdict {
+    for (const rules of this.#levels) {
+      const rule = rules.find((candidate) => fits(candidate, need, address))
+      if (rule !== undefined) return rule.isDenial ? 'denied' : 'allowed'
+    }
+    return 'no policy'
+  }
+}
+
+function ruleOf({ resource, actions, sourceIps, decision }: PolicyEntry): Rule {
+  const [type = '', ...rest] = resource.split(':')
+  const written = rest.join(':')
+  const isPrefix = written.endsWith('*')
+  const name = isPrefix ? written.slice(0, -1) : written
+  const isEverything = resource === '*'
+  return {
+    type: isEverything ? undefined : (type as ResourceType),
+    name,
+    rank: isEverything ? EVERYTHING : isPrefix ? name.length : EXACT,
+    actions: new Set(actions),
+    addresses: sourceIps === undefined ? undefined : addressesIn(sourceIps),
+    isDenial: decision === 'Deny',
+  }
+}
+
+function fits(rule: Rule, need: Need, address: string | undefined): boolean {
+  if (rule.type !== undefined) {
+    if (rule.type !== need.type) return false
+    if (rule.rank === EXACT ? rule.name !== need.name : !need.name.startsWith(rule.name)) {
+      return false
+    }
+  }
+  if (!rule.actions.has('All') && !need.actions.some((action) => rule.actions.has(action))) {
+    return false
+  }
+  if (rule.addresses === undefined) return true
+  if (address === undefined) return rule.isDenial
+  return rule.addresses.check(address, isIPv6(address) ? 'ipv6' : 'ipv4')
+}

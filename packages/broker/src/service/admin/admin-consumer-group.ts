@@ -1,0 +1,110 @@
+/**
+ * Consumer groups' configuration for administrators: create and change (200, 225), delete (207),
+ * show one (352) or all (201).
+ */
+import {
+  extBool,
+  type JsonObject,
+  jsonBody,
+  NEW_GROUP_FIELD,
+  objectsMember,
+  RequestCode,
+  ResponseCode,
+  requireExt,
+  type SubscriptionGroupConfig,
+} from '@ringledger/protocol'
+import type { StateRecord } from '../../state/records.ts'
+import { requireServing, respondWhenApplied } from '../context/change-responses.ts'
+import type { Handler, Needs } from '../context/context.ts'
+import { bodyObject, RequestError } from '../context/request.ts'
+import { requestModesIn } from '../groups/request-mode.ts'
+import { pageOf } from './admin-page.ts'
+import { attributeChangeOf, changedAttributes, GROUP_RULES } from './admin-topic-attributes.ts'
+import { requestedConsumerGroupConfig } from './requested-configs.ts'
+
+const MAX_GROUPS_PER_REQUEST = 10_000
+
+function groupChange(data: JsonObject, context: Needs<'subscriptionGroups'>): StateRecord {
+  const config = requestedConsumerGroupConfig(data)
+  if (typeof config === 'string') throw new RequestError(ResponseCode.INVALID_PARAMETER, config)
+  const current = context.subscriptionGroups.get(config.groupName)?.attributes
+  // They are set by a request of their own, and come back with the rest of a configuration.
+  const modes = requestModesIn(current)
+  const given = Object.entries(config.attributes).filter(([name]) => !(name in modes))
+  const change = attributeChangeOf(Object.fromEntries(given))
+  const attributes = changedAttributes(current, change, GROUP_RULES)
+  return { kind: 'group', config: { ...config, attributes } }
+}
+
+export const handleUpdateConsumerGroup: Handler = (request, context) => {
+  requireServing(context)
+  return respondWhenApplied(request.ticket, context, [groupChange(bodyObject(request), context)])
+}
+
+export const handleUpdateConsumerGroupList: Handler = (request, context) => {
+  requireServing(context)
+  const listed = objectsMember(bodyObject(request), 'groupConfigList', MAX_GROUPS_PER_REQUEST)
+  return respondWhenApplied(
+    request.ticket,
+    context,
+    listed.map((data) => groupChange(data, context)),
+  )
+}
+
+/** Deleting an unknown group succeeds. Version 4 of the tools names the flag `removeOffset`. */
+export const handleDeleteConsumerGroup: Handler = ({ ext, ticket }, context) => {
+  requireServing(context)
+  const group = requireExt(ext, 'groupName')
+  const cleanOffset = extBool(ext, 'cleanOffset', extBool(ext, 'removeOffset', false))
+  const isKnown = context.subscriptionGroups.get(group) !== undefined
+  const record: StateRecord = { kind: 'deleteGroup', group, cleanOffset }
+  return respondWhenApplied(ticket, context, isKnown || cleanOffset ? [record] : [])
+}
+
+/**
+ * RocketMQ creates an unknown group that somebody asks for. Here looking changes nothing, but the
+ * answer is the same, because the proxy needs it before the first consumer comes.
+ */
+export const handleConsumerGroupConfig: Handler<'subscriptionGroups'> = ({ ext }, context) => {
+  const group = requireExt(ext, 'group')
+  const known = context.subscriptionGroups.get(group)
+  const config: SubscriptionGroupConfig | undefined =
+    known ?? context.subscriptionGroups.wouldBe(group)
+  if (config === undefined) {
+    throw new RequestError(
+      ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST,
+      `No group in this broker. group: ${group}`,
+    )
+  }
+  const response = { code: ResponseCode.SUCCESS, body: jsonBody(config) }
+  return known === undefined ? { ...response, ext: { [NEW_GROUP_FIELD]: 'true' } } : response
+}
+
+export const handleAllConsumerGroups: Handler<'store' | 'subscriptionGroups'> = (
+  { ext },
+  context,
+) => {
+  const { groupsVersion } = context.store.state
+  const page = pageOf(ext, { first: 'groupSeq', most: 'maxGroupNum' }, groupsVersion, () =>
+    [...context.subscriptionGroups.all()].map((config) => [config.groupName, config] as const),
+  )
+  return {
+    code: ResponseCode.SUCCESS,
+    ext: { totalGroupNum: String(context.subscriptionGroups.size) },
+    body: jsonBody({
+      dataVersion: groupsVersion,
+      forbiddenTable: {},
+      subscriptionGroupTable: Object.fromEntries(page),
+    }),
+  }
+}
+
+export const ADMIN_CONSUMER_GROUP_HANDLERS: ReadonlyMap<number, Handler> = new Map<number, Handler>(
+  [
+    [RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, handleUpdateConsumerGroup],
+    [RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST, handleUpdateConsumerGroupList],
+    [RequestCode.DELETE_SUBSCRIPTIONGROUP, handleDeleteConsumerGroup],
+    [RequestCode.GET_SUBSCRIPTIONGROUP_CONFIG, handleConsumerGroupConfig],
+    [RequestCode.GET_ALL_SUBSCRIPTIONGROUP_CONFIG, handleAllConsumerGroups],
+  ],
+)

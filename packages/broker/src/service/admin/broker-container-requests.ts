@@ -1,0 +1,86 @@
+/**
+ * Starts a further group in this process (902), or ends one (903), as RocketMQ's container does.
+ * Owns the rule that each request is answered once, at the latest after `LIMIT_MS`.
+ */
+import { extInt, RequestCode, ResponseCode, requireExt } from '@ringledger/protocol'
+import type { BrokerGroupChange, BrokerGroupChanged } from '../../shared/broker-group-changes.ts'
+import type { BrokerService } from '../context/broker-service.ts'
+import type { BrokerContext, Handler } from '../context/context.ts'
+import type { BrokerReport } from '../context/report.ts'
+import { type BrokerRequest, RequestError, type Ticket } from '../context/request.ts'
+
+/** RocketMQ's tools wait for five seconds. */
+const LIMIT_MS = 4_500
+const MAX_WAITING = 64
+
+interface Waiting {
+  readonly ticket: Ticket
+  readonly deadlineMs: number
+}
+
+export class BrokerContainerRequests implements BrokerService {
+  readonly runsOn = 'every node'
+  readonly #context: Pick<BrokerContext, 'answer' | 'clock'>
+  readonly #ask: BrokerReport['changeGroups']
+  /** The oldest first. */
+  readonly #waiting = new Map<number, Waiting>()
+  #lastId = 0
+
+  constructor(
+    context: Pick<BrokerContext, 'answer' | 'clock'>,
+    { changeGroups }: Pick<BrokerReport, 'changeGroups'>,
+  ) {
+    this.#context = context
+    this.#ask = changeGroups
+  }
+
+  readonly handlers: ReadonlyMap<number, Handler> = new Map<number, Handler>([
+    [RequestCode.ADD_BROKER, (request: BrokerRequest) => this.#add(request)],
+    [RequestCode.REMOVE_BROKER, (request: BrokerRequest) => this.#remove(request)],
+  ])
+
+  get nextMs(): number {
+    const [oldest] = this.#waiting.values()
+    return oldest?.deadlineMs ?? Number.POSITIVE_INFINITY
+  }
+
+  duty(nowMs: number): boolean {
+    for (const [id, { deadlineMs }] of this.#waiting) {
+      if (nowMs < deadlineMs) break
+      const remark = 'it is still under way: see the log of the process'
+      this.onGroupsChanged(id, { code: ResponseCode.SYSTEM_ERROR, remark })
+    }
+    return false
+  }
+
+  onGroupsChanged(id: number, response: BrokerGroupChanged): void {
+    const waiting = this.#waiting.get(id)
+    if (!this.#waiting.delete(id) || waiting === undefined) return
+    this.#context.answer(waiting.ticket, response)
+  }
+
+  #add({ ext, ticket }: BrokerRequest): undefined {
+    const configPath = (ext.configPath ?? '').trim()
+    if (configPath === '') {
+      throw new RequestError(ResponseCode.SYSTEM_ERROR, 'addBroker config path is empty')
+    }
+    this.#change(ticket, { kind: 'add', configPath })
+  }
+
+  #remove({ ext, ticket }: BrokerRequest): undefined {
+    const clusterName = requireExt(ext, 'brokerClusterName')
+    const brokerName = requireExt(ext, 'brokerName')
+    const brokerId = extInt(ext, 'brokerId')
+    this.#change(ticket, { kind: 'remove', clusterName, brokerName, brokerId })
+  }
+
+  #change(ticket: Ticket, change: BrokerGroupChange): void {
+    if (this.#waiting.size >= MAX_WAITING) {
+      throw new RequestError(ResponseCode.SYSTEM_BUSY, 'too many groups are being changed')
+    }
+    this.#lastId += 1
+    const deadlineMs = this.#context.clock.monotonicMs() + LIMIT_MS
+    this.#waiting.set(this.#lastId, { ticket, deadlineMs })
+    this.#ask(this.#lastId, change)
+  }
+}

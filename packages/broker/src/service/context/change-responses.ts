@@ -1,0 +1,69 @@
+/**
+ * Functions for all admin handlers. Owns the rule that a change is answered only after it was
+ * applied on this node, or with the reason why it was not.
+ */
+import { type MessageQueue, ResponseCode } from '@ringledger/protocol'
+import type { StateRecord } from '../../state/records.ts'
+import type { Needs } from './context.ts'
+import { changeError, failureResponse } from './failures.ts'
+import { RequestError, type Response, SUCCESS, type Ticket } from './request.ts'
+import { whoLeads } from './role.ts'
+import type { ChangeFailure } from './state-changes.ts'
+
+/**
+ * @throws RequestError unless this node serves: NO_PERMISSION on a follower, as a slave of RocketMQ
+ * answers, and SERVICE_NOT_AVAILABLE on a leader that is not ready.
+ */
+export function requireServing(context: Needs<'role'>): void {
+  const { serving, role, leaderId } = context.role
+  if (serving) return
+  if (role === 'leader') {
+    throw new RequestError(
+      ResponseCode.SERVICE_NOT_AVAILABLE,
+      'this broker has just become leader and is not ready yet, try again',
+    )
+  }
+  throw new RequestError(ResponseCode.NO_PERMISSION, `not on a slave broker: ${whoLeads(leaderId)}`)
+}
+
+/**
+ * Proposes the records in order and answers when all were applied. If one fails, the answer is its
+ * failure, and the records before it may have taken effect.
+ */
+export function respondWhenApplied(
+  ticket: Ticket,
+  context: Needs<'answer' | 'changes' | 'log'>,
+  records: readonly StateRecord[],
+  response: Response = SUCCESS,
+): Response | undefined {
+  let waiting = 0
+  let failed: ChangeFailure
+  const onDone = (outcome: ChangeFailure): void => {
+    failed ??= outcome
+    waiting -= 1
+    if (waiting > 0) return
+    context.answer(
+      ticket,
+      failed === undefined ? response : failureResponse(context, changeError(failed)),
+    )
+  }
+  for (const record of records) {
+    const rejection = context.changes.propose(record, onDone)
+    if (rejection !== undefined) {
+      failed = rejection
+      break
+    }
+    waiting += 1
+  }
+  if (waiting > 0) return undefined
+  if (failed !== undefined) throw changeError(failed)
+  return response
+}
+
+export function messageQueue(
+  context: Needs<'settings'>,
+  topic: string,
+  queueId: number,
+): MessageQueue {
+  return { brokerName: context.settings.brokerName, queueId, topic }
+}

@@ -1,0 +1,205 @@
+/**
+ * Where a group begins a queue in which it has no offset. These are the rules, for pulls and pops:
+ * 1. A queue that came to the topic after the group: at its first message. The group may have
+ *   paused  meanwhile, and its clients would skip what they did not see come. So its offset is
+ * written when
+ *    the queue comes. If the topic is new to this broker, other brokers know its groups.
+ * 2. A queue that never had a message, or whose first one is recent: at its first message.
+ * 3. Any other queue: where the client wants. Most want the end.
+ *
+ * What a consumer was told is written down, so that it still holds after a pause.
+ */
+import { totalmem } from 'node:os'
+import { isDlqTopic, isRetryTopic, isSystemTopic, topicsOfNames } from '@ringledger/protocol'
+import type { ClusterResponses } from '../../shared/cluster-questions.ts'
+import type { TopicConfig } from '../../state/configs.ts'
+import type { StateRecord } from '../../state/records.ts'
+import type { BrokerService } from '../context/broker-service.ts'
+import type { BrokerContext, Needs } from '../context/context.ts'
+import type { BrokerReport } from '../context/report.ts'
+import { isLiteQueue } from '../topics/lite-names.ts'
+import { BROADCASTING } from './consumer-groups.ts'
+
+/** What a leader that fails has not finished, the next one does if it is not older. */
+const REMEMBERED_MS = 10 * 60_000
+const RETRY_MS = 10_000
+const MAX_ASKED_AT_ONCE = 200
+
+/** Rule 2. */
+export function beginsAtFirst(
+  topic: string,
+  queueId: number,
+  context: Needs<'settings' | 'store'>,
+): boolean {
+  const queue = context.store.queues.find(topic, queueId)
+  if (queue === undefined || queue.maxOffset === 0) return true
+  const firstPosition = firstPositionOf(topic, queueId, context)
+  if (firstPosition === undefined) return false
+  // RocketMQ asks whether the message is in the part of the log that it takes to be in memory.
+  const behindBytes = context.store.dispatchedPosition - firstPosition
+  return behindBytes <= (totalmem() * context.settings.accessMessageInMemoryMaxRatio) / 100
+}
+
+/** Groups that subscribe to the topic now or have committed offsets on it. */
+export function consumersOf(topic: string, context: Needs<'groups' | 'store'>): Set<string> {
+  const found = new Set<string>()
+  for (const group of context.groups.all())
+    if (group.subscriptions.has(topic)) found.add(group.name)
+  context.store.state.forEachGroupOfTopic(topic, (group) => found.add(group))
+  return found
+}
+
+/**
+ * Of the queue's first message; undefined when that is gone, or there was none. For a lite topic
+ * the oldest kept message counts: its consumer group may have popped the earlier ones, and lost
+ * both its first offset in a failover and its checkpoint to retention.
+ */
+function firstPositionOf(
+  topic: string,
+  queueId: number,
+  { store }: Needs<'store'>,
+): number | undefined {
+  const queue = store.queues.find(topic, queueId)
+  const first = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
+  if (queue === undefined || (queue.minOffset > 0 && !isLiteQueue(topic))) return undefined
+  return queue.unitAt(queue.minOffset, first) ? first.physicalOffset : undefined
+}
+
+/** Queues that a topic got. */
+interface Growth {
+  readonly firstQueueId: number
+  /** In the log: all their messages stand behind it. */
+  readonly position: number
+  readonly sinceMs: number
+  /** The groups that this broker knows have their offsets. */
+  isDone: boolean
+  /** When to ask other brokers for their groups; Infinity: there is nothing to ask any more. */
+  askAtMs: number
+}
+
+/** Rule 1. */
+export class InitialOffsets implements BrokerService {
+  readonly runsOn = 'leader'
+  readonly #context: BrokerContext
+  readonly #ask: BrokerReport['askCluster']
+  readonly #queueCounts = new Map<string, number>()
+  /** By topic, the oldest first. Every node remembers them, because it may lead next. */
+  readonly #growths = new Map<string, Growth>()
+  nextMs: number = Number.POSITIVE_INFINITY
+
+  constructor(context: BrokerContext, { askCluster }: Pick<BrokerReport, 'askCluster'>) {
+    this.#context = context
+    this.#ask = askCluster
+    this.onReplaced()
+  }
+
+  onReplaced(): void {
+    this.#queueCounts.clear()
+    for (const config of this.#context.topics.all()) {
+      this.#queueCounts.set(config.topicName, queueCountOf(config))
+    }
+  }
+
+  onRecord(record: StateRecord): void {
+    if (record.kind === 'deleteTopic') {
+      this.#queueCounts.delete(record.topic)
+      this.#growths.delete(record.topic)
+    }
+    if (record.kind !== 'topic') return
+    const { topicName } = record.config
+    const before = this.#queueCounts.get(topicName) ?? 0
+    const queueCount = queueCountOf(record.config)
+    this.#queueCounts.set(topicName, queueCount)
+    if (queueCount > before && !this.#isInternal(topicName)) this.#remember(topicName, before)
+  }
+
+  #remember(topic: string, firstQueueId: number): void {
+    const { clock, settings, store } = this.#context
+    const sinceMs = clock.monotonicMs()
+    for (const [old, growth] of this.#growths) {
+      if (sinceMs - growth.sinceMs < REMEMBERED_MS) break
+      this.#growths.delete(old)
+    }
+    const hasOthers = firstQueueId === 0 && settings.nameServers.length > 0
+    const askAtMs = hasOthers ? sinceMs : Number.POSITIVE_INFINITY
+    // It grew twice within minutes: the first time is not forgotten.
+    const last = this.#growths.get(topic) ?? { firstQueueId, position: store.dispatchedPosition }
+    this.#growths.delete(topic)
+    this.#growths.set(topic, { ...last, sinceMs, isDone: false, askAtMs })
+    this.nextMs = sinceMs
+  }
+
+  /** Of brokers, or of one group. */
+  #isInternal(topic: string): boolean {
+    const { brokerClusterName, brokerName } = this.#context.settings
+    const isOfName = topicsOfNames(brokerClusterName, brokerName).includes(topic)
+    return isOfName || isSystemTopic(topic) || isRetryTopic(topic) || isDlqTopic(topic)
+  }
+
+  start(): void {
+    const nowMs = this.#context.clock.monotonicMs()
+    for (const growth of this.#growths.values()) growth.isDone = false
+    this.nextMs = nowMs
+  }
+
+  duty(nowMs: number): boolean {
+    if (nowMs < this.nextMs) return false
+    this.nextMs = Number.POSITIVE_INFINITY
+    const asked: string[] = []
+    for (const [topic, growth] of this.#growths) {
+      if (!growth.isDone) {
+        growth.isDone = this.#begin(topic, consumersOf(topic, this.#context), growth)
+        this.nextMs = growth.isDone ? nowMs : nowMs + RETRY_MS
+        return growth.isDone
+      }
+      if (nowMs >= growth.askAtMs && asked.length < MAX_ASKED_AT_ONCE) {
+        asked.push(topic)
+        growth.askAtMs = nowMs + RETRY_MS
+      }
+      this.nextMs = Math.min(this.nextMs, growth.askAtMs)
+    }
+    if (asked.length > 0) this.#ask({ routes: [], consumers: asked })
+    return false
+  }
+
+  onClusterResponses({ consumers }: ClusterResponses): void {
+    if (!this.#context.role.serving) return
+    for (const [topic, groups] of consumers) {
+      const growth = this.#growths.get(topic)
+      if (growth !== undefined && this.#begin(topic, groups, growth)) {
+        growth.askAtMs = Number.POSITIVE_INFINITY
+      }
+    }
+  }
+
+  /** False: too many offsets wait to be written. */
+  #begin(topic: string, groups: Iterable<string>, growth: Growth): boolean {
+    const { groups: members, offsets, clock } = this.#context
+    const queueIds = this.#newQueues(topic, growth)
+    for (const group of groups) {
+      // Their clients keep the offsets themselves.
+      if (members.get(group)?.messageModel === BROADCASTING) continue
+      for (const queueId of queueIds) {
+        if (offsets.query(topic, group, queueId) >= 0) continue
+        if (!offsets.update(topic, group, queueId, 0, clock.monotonicMs())) return false
+      }
+    }
+    return true
+  }
+
+  /** Without those that were there before, as in a store that was taken over. */
+  #newQueues(topic: string, { firstQueueId, position }: Growth): number[] {
+    const { store } = this.#context
+    const queueIds: number[] = []
+    for (let id = firstQueueId; id < (this.#queueCounts.get(topic) ?? 0); id++) {
+      const isEmpty = store.queues.maxOffset(topic, id) === 0
+      const firstPosition = firstPositionOf(topic, id, this.#context) ?? Number.NEGATIVE_INFINITY
+      if (isEmpty || firstPosition >= position) queueIds.push(id)
+    }
+    return queueIds
+  }
+}
+
+function queueCountOf({ readQueueNums, writeQueueNums }: TopicConfig): number {
+  return Math.max(readQueueNums, writeQueueNums)
+}

@@ -1,0 +1,92 @@
+/**
+ * Who pops messages for a group without being its member by heartbeat: RocketMQ's proxies do so for
+ * their gRPC clients, which only they know, and followers for those that are connected to them.
+ * Kept for those who ask who consumes. Owns the rule that an entry ends with its connection, or
+ * when it has asked for nothing for a while.
+ */
+import type { Member } from './consumer-groups.ts'
+import type { Subscription } from './subscription.ts'
+
+/** Longer than a pop may wait for messages. */
+const SILENT_MS = 180_000
+const MAX_MEMBERS = 100_000
+const MAX_TOPICS = 1_000
+
+export type PopClient = Pick<Member, 'connectionId' | 'clientId' | 'language' | 'version'>
+
+interface PopMember {
+  readonly group: string
+  readonly member: Member
+  /** By topic. */
+  readonly subscriptions: Map<string, Subscription>
+}
+
+export interface PopConsumerGroup {
+  readonly members: Member[]
+  readonly subscriptions: Map<string, Subscription>
+}
+
+export class PopConsumers {
+  /** By connection, then by group and client. */
+  readonly #connections = new Map<number, Map<string, PopMember>>()
+  #count = 0
+
+  note(client: PopClient, group: string, subscription: Subscription, nowMs: number): void {
+    const key = `${group} ${client.clientId}`
+    const known = this.#connections.get(client.connectionId)?.get(key)
+    const one = known ?? this.#add(client, group, key)
+    if (one === undefined) return
+    one.member.lastUpdateMs = nowMs
+    const { subscriptions } = one
+    if (subscriptions.size < MAX_TOPICS) subscriptions.set(subscription.topic, subscription)
+  }
+
+  /** Groups for which somebody has popped lately. */
+  groups(nowMs: number): Map<string, PopConsumerGroup> {
+    const found = new Map<string, PopConsumerGroup>()
+    for (const ofConnection of this.#connections.values()) {
+      for (const { group, member, subscriptions } of ofConnection.values()) {
+        if (member.lastUpdateMs + SILENT_MS < nowMs) continue
+        const popped: PopConsumerGroup = found.get(group) ?? {
+          members: [],
+          subscriptions: new Map(),
+        }
+        found.set(group, popped)
+        popped.members.push(member)
+        for (const [topic, subscription] of subscriptions) {
+          popped.subscriptions.set(topic, subscription)
+        }
+      }
+    }
+    return found
+  }
+
+  /** Forgets who has been silent. */
+  expire(nowMs: number): void {
+    for (const [connectionId, groups] of this.#connections) {
+      for (const [name, { member }] of groups) {
+        if (member.lastUpdateMs + SILENT_MS >= nowMs) continue
+        groups.delete(name)
+        this.#count -= 1
+      }
+      if (groups.size === 0) this.#connections.delete(connectionId)
+    }
+  }
+
+  dropConnection(connectionId: number): void {
+    this.#count -= this.#connections.get(connectionId)?.size ?? 0
+    this.#connections.delete(connectionId)
+  }
+
+  #add(client: PopClient, group: string, key: string): PopMember | undefined {
+    if (this.#count >= MAX_MEMBERS) return undefined
+    const { connectionId } = client
+    const member = { ...client, lastUpdateMs: 0 }
+    const added = { group, member, subscriptions: new Map() }
+    const groups = this.#connections.get(connectionId)
+    if (groups === undefined) this.#connections.set(connectionId, new Map([[key, added]]))
+    else groups.set(key, added)
+    this.#count += 1
+    return added
+  }
+}

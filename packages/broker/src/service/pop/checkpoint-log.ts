@@ -1,0 +1,541 @@
+/**
+ * The check points of the leader, in memory and in the log. A new leader reads from the revive
+ * topic what earlier ones wrote; how far that is used up is kept as the offset of a consumer group,
+ * as RocketMQ does. Owns the rules that a message counts as done once its record has committed, and
+ * that a new leader has a bounded number of records to read.
+ */
+import { decodeMessage } from '@ringledger/protocol'
+import type { AppendResult } from '../../shared/core-port-api.ts'
+import type { BrokerContext, Needs } from '../context/context.ts'
+import {
+  Checkpoint,
+  CheckpointTable,
+  type OrderState,
+  type PoppedQueue,
+  PopQuota,
+} from './checkpoint.ts'
+import {
+  type CheckpointRecord,
+  type DoneMark,
+  encodeCheckpoint,
+  encodeDone,
+  encodeMoved,
+  type OffsetReset,
+  type OnWritten,
+  ReviveQueue,
+  reviveRecordOf,
+} from './revive-queue.ts'
+
+const QUEUE_ID = 0
+const READ_PER_DUTY = 512
+/** Progress is saved after this time. */
+const SAVE_MS = 1_000
+/** An open check point is written again when so many records have followed it … */
+const MIN_RECORDS_BEHIND = 20_000
+/**
+ * … and so many more for each open one. Writing them all again then frees more records than it
+ * adds, so it ends, and costs at most one record for each that clients cause.
+ */
+const RECORDS_BEHIND_PER_OPEN = 2
+const WRITTEN_AGAIN_AT_ONCE = 64
+const MAX_MARKS_PER_RECORD = 2_000
+
+/** Messages of one check point that the next record says are done. */
+export interface OpenMarks {
+  mask: number
+  readonly waiting: OnWritten[]
+  /** The record is under way: nothing can be added. */
+  isWritten: boolean
+}
+
+export class CheckpointLog {
+  readonly quota: PopQuota
+  readonly table: CheckpointTable
+  readonly #context: BrokerContext
+  readonly #queue: ReviveQueue
+  readonly #order = new RecordOrder()
+  #marks = new Map<Checkpoint, OpenMarks>()
+  /** The same of the records under way. */
+  #marksWritten = new Map<Checkpoint, OpenMarks>()
+  /** Check points whose first record is under way, and who waits for it. */
+  readonly #replacing = new Map<Checkpoint, OnWritten[]>()
+  /** Records with marks whose results have not come. What is done meanwhile shares the next one. */
+  #marksUnderWay = 0
+  #writtenAgain = 0
+  /** While the log is read. */
+  readonly #byId = new Map<number, Checkpoint>()
+  /** As the records of earlier leaders say. */
+  readonly places: PopOffsetRecovery
+  /** Groups that were moved since. */
+  #moved: OffsetReset[] = []
+  #saveAtMs = Number.POSITIVE_INFINITY
+
+  constructor(context: BrokerContext) {
+    this.#context = context
+    this.quota = new PopQuota(context)
+    this.table = new CheckpointTable(this.quota)
+    this.#queue = new ReviveQueue(context, QUEUE_ID)
+    this.places = new PopOffsetRecovery(context)
+  }
+
+  /** Everything that earlier leaders wrote was read. */
+  get isRead(): boolean {
+    return this.#queue.isRead
+  }
+
+  get nextMs(): number {
+    if (!this.isRead) return this.#queue.nextReadMs
+    return this.#hasMarksToWrite ? 0 : this.#saveAtMs
+  }
+
+  get #hasMarksToWrite(): boolean {
+    return this.#marks.size > 0 && this.#marksUnderWay === 0
+  }
+
+  /** Reads on; later writes what is done, and saves progress when it is time. */
+  duty(nowMs: number): boolean {
+    if (!this.isRead) {
+      const hasRead = this.#queue.readMore(READ_PER_DUTY, (recordOffset, bytes) =>
+        this.#readOne(recordOffset, bytes),
+      )
+      if (this.isRead) this.#finishReading()
+      return hasRead
+    }
+    const hasMarks = this.#hasMarksToWrite
+    if (hasMarks) this.#writeMarks()
+    if (this.#writtenAgain === 0) this.#writeOldAgain()
+    if (nowMs >= this.#saveAtMs) this.#save(nowMs)
+    return hasMarks
+  }
+
+  /** The next leader must know, too, which may have started again since. */
+  noteMoved(moved: OffsetReset): void {
+    if (!this.isRead) this.#moved.push(moved)
+    this.#append(encodeMoved(this.#context, moved), () => {})
+  }
+
+  /**
+   * All messages of the check point lie below this position in the log. Infinity when it is not
+   * known: a duplicate is better than a loss.
+   */
+  firstRecordPosition({ id, position }: Checkpoint): number {
+    if (position >= 0) return position
+    return this.#queue.positionOf(id) ?? Number.POSITIVE_INFINITY
+  }
+
+  /** False: nothing was written, and `onWritten` will not be called. */
+  write(checkpoint: Checkpoint, record: CheckpointRecord, onWritten: OnWritten): boolean {
+    const { clock } = this.#context
+    const { order } = record
+    const stored =
+      order === undefined
+        ? record
+        : { ...record, order: shifted(order, clock.wallMs() - clock.monotonicMs()) }
+    return this.#append(encodeCheckpoint(this.#context, stored), (result) => {
+      if (result.ok) {
+        const recordOffset = result.queueOffset
+        if (checkpoint.id < 0) {
+          checkpoint.id = recordOffset
+          checkpoint.position = result.physicalOffset
+        }
+        checkpoint.recordOffset = recordOffset
+        this.#order.push(checkpoint, recordOffset)
+      }
+      onWritten(result)
+    })
+  }
+
+  /** The messages are written as done together with others, in the next duty. */
+  done(checkpoint: Checkpoint, mask: number, onWritten: OnWritten): OpenMarks {
+    let open = this.#marks.get(checkpoint)
+    if (open === undefined) {
+      checkpoint.unwritten += 1
+      open = { mask: 0, waiting: [], isWritten: false }
+      this.#marks.set(checkpoint, open)
+    }
+    open.waiting.push(onWritten)
+    this.doneToo(checkpoint, mask, open)
+    return open
+  }
+
+  /** The same for further messages, about which somebody is called back already. */
+  doneToo(checkpoint: Checkpoint, mask: number, open: OpenMarks): void {
+    checkpoint.markDone(mask)
+    if (checkpoint.isDone && checkpoint.order === undefined) this.table.settle(checkpoint)
+    open.mask = (open.mask | mask) >>> 0
+  }
+
+  /**
+   * Calls back when the log says that the message is done, if a record about it is still to be
+   * written or under way. False: there is none.
+   */
+  awaitDone(checkpoint: Checkpoint, offset: number, onWritten: OnWritten): boolean {
+    const bit = checkpoint.bitOf(offset)
+    for (const marks of [this.#marks, this.#marksWritten]) {
+      const open = marks.get(checkpoint)
+      if (open === undefined || (open.mask & bit) === 0) continue
+      open.waiting.push(onWritten)
+      return true
+    }
+    return false
+  }
+
+  /**
+   * One message gets a check point of its own, with another time. Its former receipt finds that at
+   * once. False: nothing was written, and `onWritten` will not be called.
+   */
+  replace(old: Checkpoint, mask: number, checkpoint: Checkpoint, onWritten: OnWritten): boolean {
+    const { messages, isSuspended } = checkpoint
+    const record = { messages, doneMask: 0, replaces: { id: old.id, mask }, isSuspended }
+    const waiting = [onWritten]
+    const isAccepted = this.write(checkpoint, record, (result) => {
+      this.#replacing.delete(checkpoint)
+      if (result.ok) this.table.add(checkpoint)
+      else {
+        this.table.remove(checkpoint)
+        this.table.addFormer(old)
+      }
+      this.#onMarked(old, mask, result)
+      for (const callBack of waiting) callBack(result)
+    })
+    if (!isAccepted) return false
+    this.#replacing.set(checkpoint, waiting)
+    this.table.addFormer(checkpoint)
+    old.unwritten += 1
+    old.markDone(mask)
+    if (old.isDone) this.table.settle(old)
+    return true
+  }
+
+  /** Calls back when the message has its new time. False: that is not under way. */
+  awaitReplaced(checkpoint: Checkpoint, onWritten: OnWritten): boolean {
+    const waiting = this.#replacing.get(checkpoint)
+    waiting?.push(onWritten)
+    return waiting !== undefined
+  }
+
+  /** Calls back everybody who waits. */
+  close(): void {
+    const marks = this.#marks
+    this.#marks = new Map()
+    for (const { waiting } of marks.values()) {
+      for (const onWritten of waiting) onWritten({ ok: false, code: 'LEADERSHIP_LOST' })
+    }
+  }
+
+  #append(message: Buffer, onDone: OnWritten): boolean {
+    const { clock } = this.#context
+    return this.#queue.append(message, (result) => {
+      if (result.ok) this.#saveAtMs = Math.min(this.#saveAtMs, clock.monotonicMs() + SAVE_MS)
+      onDone(result)
+    })
+  }
+
+  #writeMarks(): void {
+    const all = [...this.#marks]
+    this.#marksWritten = this.#marks
+    this.#marks = new Map()
+    for (let at = 0; at < all.length; at += MAX_MARKS_PER_RECORD) {
+      const part = all.slice(at, at + MAX_MARKS_PER_RECORD)
+      const marks = part.map(([{ id }, open]): DoneMark => {
+        open.isWritten = true
+        return { id, mask: open.mask }
+      })
+      this.#marksUnderWay += 1
+      const onDone: OnWritten = (result) => {
+        this.#marksUnderWay -= 1
+        for (const [checkpoint, { mask, waiting }] of part) {
+          this.#marksWritten.delete(checkpoint)
+          this.#onMarked(checkpoint, mask, result)
+          for (const onWritten of waiting) onWritten(result)
+        }
+      }
+      if (!this.#append(encodeDone(this.#context, marks), onDone)) {
+        onDone({ ok: false, code: 'BUSY' })
+      }
+    }
+  }
+
+  /** A record that says that these messages are done is in the log, or could not be written. */
+  #onMarked(checkpoint: Checkpoint, mask: number, { ok }: AppendResult): void {
+    checkpoint.unwritten -= 1
+    if (!ok) checkpoint.markOpen(mask)
+    if (checkpoint.order !== undefined) return
+    if (!ok) this.table.add(checkpoint)
+    else if (checkpoint.isDone && checkpoint.unwritten === 0) this.table.remove(checkpoint)
+  }
+
+  /** So a new leader need not read everything since the oldest message that is still open. */
+  #writeOldAgain(): void {
+    const { end } = this.#queue
+    const oldest = this.#order.oldest() ?? end
+    const maxBehind = MIN_RECORDS_BEHIND + RECORDS_BEHIND_PER_OPEN * this.quota.size
+    if (end - oldest < maxBehind) return
+    const below = end - maxBehind + 1
+    for (const checkpoint of this.#order.openBelow(below, WRITTEN_AGAIN_AT_ONCE)) {
+      const { messages, id, doneMask, order, isSuspended } = checkpoint
+      const record = { messages, id, doneMask, order, isSuspended }
+      const isWritten = this.write(checkpoint, record, () => {
+        this.#writtenAgain -= 1
+      })
+      if (!isWritten) return
+      this.#writtenAgain += 1
+    }
+  }
+
+  #save(nowMs: number): void {
+    const { end } = this.#queue
+    const next = this.#order.oldest() ?? end
+    this.#queue.release(next, nowMs)
+    this.#saveAtMs = next >= end ? Number.POSITIVE_INFINITY : nowMs + SAVE_MS
+  }
+
+  #readOne(recordOffset: number, bytes: Buffer): void {
+    const message = decodeMessage(bytes, 0)
+    const read = reviveRecordOf(message)
+    if (read?.kind === 'done') for (const mark of read.marks) this.#apply(mark)
+    if (read?.kind === 'moved') this.places.forget(read.moved)
+    if (read?.kind !== 'check point') return
+    const recordedAt = message.physicalOffset
+    const { record } = read
+    if (record.replaces !== undefined) this.#apply(record.replaces)
+    this.places.note(record, recordedAt)
+    const id = record.id ?? recordOffset
+    // A record from the future counts as written just now, so no message stays invisible for longer
+    // than its consumer asked for.
+    const { clock } = this.#context
+    const wallMs = clock.wallMs()
+    const nowMs = clock.monotonicMs()
+    const poppedAtMs = nowMs - Math.max(0, wallMs - record.messages.popTimeMs)
+    const checkpoint = this.#byId.get(id) ?? new Checkpoint(record.messages, poppedAtMs)
+    this.#byId.set(id, checkpoint)
+    checkpoint.id = id
+    if (id === recordOffset) checkpoint.position = recordedAt
+    checkpoint.recordOffset = recordOffset
+    checkpoint.markDone(record.doneMask)
+    checkpoint.isSuspended = record.isSuspended === true
+    if (record.order !== undefined) {
+      checkpoint.order = shifted(record.order, nowMs - Math.max(wallMs, message.bornTimestampMs))
+      checkpoint.writtenOrder = checkpoint.order
+      this.places.noteOrdered(checkpoint, recordedAt)
+    }
+    this.#order.push(checkpoint, recordOffset)
+  }
+
+  #apply({ id, mask }: DoneMark): void {
+    this.#byId.get(id)?.markDone(mask)
+  }
+
+  #finishReading(): void {
+    for (const moved of this.#moved) this.places.forget(moved)
+    this.#moved = []
+    for (const checkpoint of this.#byId.values()) {
+      if (!checkpoint.isDone && checkpoint.order === undefined) this.table.add(checkpoint)
+    }
+    this.#byId.clear()
+    this.#saveAtMs = this.#context.clock.monotonicMs()
+  }
+}
+
+/** The same times on another clock, as the whole numbers from 0 on that a record may have. */
+function shifted(order: OrderState, byMs: number): OrderState {
+  const visibleAtMs = order.visibleAtMs.map((atMs) => Math.max(0, Math.round(atMs + byMs)))
+  return { ...order, visibleAtMs }
+}
+
+const MIN_DROPPED = 512
+
+/**
+ * The records of check points in the order of the log. Owns the place of the oldest one that a new
+ * leader still needs: of each check point only the newest record counts, until nothing of it is
+ * open or about to be written.
+ */
+export class RecordOrder {
+  // Two lists, because an object for each record would take twice the memory.
+  readonly #checkpoints: Checkpoint[] = []
+  readonly #recordOffsets: number[] = []
+  #first = 0
+
+  push(checkpoint: Checkpoint, recordOffset: number): void {
+    this.#checkpoints.push(checkpoint)
+    this.#recordOffsets.push(recordOffset)
+  }
+
+  /** The offset of the oldest record that is needed; undefined when none is. */
+  oldest(): number | undefined {
+    while (this.#first < this.#checkpoints.length) {
+      const checkpoint = this.#checkpoints[this.#first] as Checkpoint
+      const isOpen = !checkpoint.isDone || checkpoint.unwritten > 0
+      if (isOpen && this.#isNewest(this.#first)) break
+      this.#first += 1
+    }
+    const isShort = this.#first < MIN_DROPPED && this.#first * 2 < this.#checkpoints.length
+    if (this.#first > 0 && !isShort) {
+      this.#checkpoints.splice(0, this.#first)
+      this.#recordOffsets.splice(0, this.#first)
+      this.#first = 0
+    }
+    return this.#recordOffsets[this.#first]
+  }
+
+  /**
+   * Open check points among the oldest `count` records, if those stand below `recordOffset`. Not
+   * those of which a record is under way: nobody knows yet what will be done.
+   */
+  openBelow(recordOffset: number, count: number): Checkpoint[] {
+    const open: Checkpoint[] = []
+    const end = Math.min(this.#checkpoints.length, this.#first + count)
+    for (let at = this.#first; at < end; at++) {
+      if ((this.#recordOffsets[at] as number) >= recordOffset) break
+      const checkpoint = this.#checkpoints[at] as Checkpoint
+      const isOpen = !checkpoint.isDone && checkpoint.unwritten === 0
+      if (isOpen && this.#isNewest(at)) open.push(checkpoint)
+    }
+    return open
+  }
+
+  #isNewest(at: number): boolean {
+    return this.#checkpoints[at]?.recordOffset === this.#recordOffsets[at]
+  }
+}
+
+/** Where a group goes on in a queue. */
+export interface ReadPosition extends PoppedQueue {
+  readonly nextOffset: number
+}
+
+/** What was popped at once. */
+interface Piece {
+  /** Up to there all was in the log by then. */
+  readonly recordedTo: number
+  readonly fromOffset: number
+  readonly nextOffset: number
+  /** Physical offset of the record. */
+  readonly notedAt: number
+}
+
+interface NotedQueue extends PoppedQueue {
+  readonly pieces: Piece[]
+}
+
+interface NotedCheckpoint {
+  readonly checkpoint: Checkpoint
+  readonly notedAt: number
+}
+
+type KnownOffset = (topic: string, group: string, queueId: number) => number
+
+/**
+ * Where groups go on in their queues, as the records of earlier leaders say, whose last offsets may
+ * be missing. Owns the rules that the place never passes a message that no record has, and that a
+ * record does not count for what came after it: a topic that was created anew, or a group that an
+ * administrator moved.
+ */
+export class PopOffsetRecovery {
+  readonly #context: Needs<'store'>
+  readonly #queues = new Map<string, NotedQueue>()
+  /** Of queues that are consumed in order: each has one check point at a time. */
+  readonly #ordered = new Map<string, NotedCheckpoint>()
+
+  constructor(context: Needs<'store'>) {
+    this.#context = context
+  }
+
+  note(record: CheckpointRecord, notedAt: number): void {
+    const { messages, nextOffset, isMoved } = record
+    if (nextOffset === undefined) return
+    // What an older node wrote goes on where the last piece ended.
+    const fromOffset = record.fromOffset ?? 0
+    const recordedTo = record.recordedTo ?? fromOffset
+    const { topic, group, queueId } = messages
+    const key = keyOf(messages)
+    let queue = this.#queues.get(key)
+    if (queue === undefined || isMoved) {
+      queue = { topic, group, queueId, pieces: [] }
+      this.#queues.set(key, queue)
+    }
+    const { pieces } = queue
+    const last = pieces.at(-1)
+    // Nearly always one piece follows the other.
+    const isNext = last !== undefined && last.fromOffset <= fromOffset
+    if (isNext && fromOffset <= last.nextOffset && last.nextOffset <= nextOffset) {
+      pieces.pop()
+      const joined = { recordedTo: Math.max(last.recordedTo, recordedTo), nextOffset, notedAt }
+      pieces.push({ ...joined, fromOffset: last.fromOffset })
+    } else pieces.push({ recordedTo, fromOffset, nextOffset, notedAt })
+  }
+
+  /** The newest check point of a queue counts. */
+  noteOrdered(checkpoint: Checkpoint, notedAt: number): void {
+    const key = keyOf(checkpoint.queue)
+    const last = this.#ordered.get(key)?.checkpoint
+    // An old one may have been written again while the next one was under way.
+    if (last !== undefined && last.id > checkpoint.id) {
+      checkpoint.finish()
+      return
+    }
+    if (last !== checkpoint) last?.finish()
+    this.#ordered.set(key, { checkpoint, notedAt })
+  }
+
+  /** What was noted of these queues until now does not count. */
+  forget({ group, topic, queueIds }: OffsetReset): void {
+    const isMeant = (queue: PoppedQueue): boolean =>
+      queue.group === group &&
+      (topic === undefined || queue.topic === topic) &&
+      (queueIds === undefined || queueIds.includes(queue.queueId))
+    for (const [key, queue] of this.#queues) if (isMeant(queue)) this.#queues.delete(key)
+    for (const [key, { checkpoint }] of this.#ordered) {
+      if (!isMeant(checkpoint.queue)) continue
+      checkpoint.finish()
+      this.#ordered.delete(key)
+    }
+  }
+
+  /** Places that are behind those that `known` gives. Only the first call returns them. */
+  takePositions(known: KnownOffset): ReadPosition[] {
+    const positions: ReadPosition[] = []
+    for (const queue of this.#queues.values()) {
+      const { topic, group, queueId } = queue
+      const pieces = queue.pieces
+        .filter(({ nextOffset, notedAt }) => this.#hadMessage(queue, nextOffset - 1, notedAt))
+        .sort((a, b) => a.fromOffset - b.fromOffset)
+      const knownOffset = known(topic, group, queueId)
+      let nextOffset = knownOffset
+      for (const { recordedTo } of pieces) nextOffset = Math.max(nextOffset, recordedTo)
+      for (const piece of pieces) {
+        // A record in between could not be written, so nobody has got those messages.
+        if (piece.fromOffset > nextOffset) break
+        nextOffset = Math.max(nextOffset, piece.nextOffset)
+      }
+      if (nextOffset > knownOffset) positions.push({ topic, group, queueId, nextOffset })
+    }
+    this.#queues.clear()
+    return positions
+  }
+
+  takeOrdered(): Checkpoint[] {
+    const ordered: Checkpoint[] = []
+    for (const { checkpoint, notedAt } of this.#ordered.values()) {
+      const lastOffset = checkpoint.offsets.at(-1) as number
+      if (this.#hadMessage(checkpoint.queue, lastOffset, notedAt)) ordered.push(checkpoint)
+      else checkpoint.finish()
+    }
+    this.#ordered.clear()
+    return ordered
+  }
+
+  /** Else the topic is gone, or another one has its name now. */
+  #hadMessage({ topic, queueId }: PoppedQueue, offset: number, notedAt: number): boolean {
+    const queue = this.#context.store.queues.find(topic, queueId)
+    if (queue === undefined || queue.maxOffset <= offset) return false
+    const unit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
+    // Retention may have deleted the unit.
+    const isOlder = (): boolean => !queue.unitAt(offset, unit) || unit.physicalOffset < notedAt
+    return isOlder() || (this.#context.store.repairUnit(topic, queueId, offset) && isOlder())
+  }
+}
+
+function keyOf({ topic, group, queueId }: PoppedQueue): string {
+  return `${topic}@${group}@${queueId}`
+}

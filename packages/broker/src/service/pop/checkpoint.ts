@@ -1,0 +1,355 @@
+/**
+ * Check points: messages of one queue that were popped together, and which of them are done. Owns
+ * the invariants: a check point in the heap of deadlines is in the table, too; each one in the
+ * table counts against the quota of its consumer group.
+ */
+import { type Deadlined, DeadlineHeap } from '../../shared/deadline-heap.ts'
+import type { Needs } from '../context/context.ts'
+
+/** A bit for each message. RocketMQ allows no more in one pop. */
+export const MAX_MESSAGES_PER_POP = 32
+
+/** A queue from which a group pops. */
+export interface PoppedQueue {
+  readonly topic: string
+  readonly group: string
+  readonly queueId: number
+}
+
+export interface PoppedMessages extends PoppedQueue {
+  /** Ascending. The first one names the check point. */
+  readonly offsets: readonly number[]
+  readonly popTimeMs: number
+  readonly invisibleMs: number
+  /** The receipt with which a consumer asked for this time. It goes on standing for the message. */
+  readonly former?: FormerReceipt | undefined
+}
+
+export interface FormerReceipt {
+  readonly startOffset: number
+  readonly popTimeMs: number
+}
+
+/** Only for messages that are consumed in order; both lists go with the offsets. */
+export interface OrderState {
+  /** The client's name for its pop, which it repeats if it got no answer. */
+  readonly attemptId: string | undefined
+  /** How often each message was popped before. */
+  readonly counts: readonly number[]
+  /**
+   * Until when each message keeps its queue closed: monotonic time in memory, wall time in the log.
+   * `CheckpointLog` converts between the two.
+   */
+  readonly visibleAtMs: readonly number[]
+  /** The client put the queue off, so this pop counts as no attempt. */
+  readonly isSuspended?: boolean | undefined
+}
+
+/** There may be very many, so they have few objects of their own. */
+export class Checkpoint implements Deadlined {
+  /** One object for all check points in the table that have the same. */
+  queue: PoppedQueue
+  readonly startOffset: number
+  readonly popTimeMs: number
+  readonly invisibleMs: number
+  readonly former: FormerReceipt | undefined
+  /** The next one in the table that begins with the same message. */
+  next: Checkpoint | undefined
+  /** Where the log has its first record; acknowledgements there name it by this. */
+  id = -1
+  /** The physical offset of that record; -1 when this leader has only read a later one. */
+  position = -1
+  /** Where the log has its newest record. */
+  recordOffset = -1
+  /** Monotonic time at which the messages that are not done return. */
+  deadlineMs: number
+  heapIndex = -1
+  /** Its messages return to their own queue, and not through another topic. */
+  order: OrderState | undefined
+  /** What the newest record says of this, which may be under way. */
+  writtenOrder: OrderState | undefined
+  /** The client put the message off: when it returns, this was no attempt. */
+  isSuspended = false
+  /** Records under way that say which messages are done. */
+  unwritten = 0
+  readonly #count: number
+  /** Undefined while they follow one another, as they nearly always do. */
+  readonly #offsets: readonly number[] | undefined
+  #doneMask = 0
+
+  /** `poppedAtMs` is monotonic, so that a step of the wall clock does not move the deadline. */
+  constructor(messages: PoppedMessages, poppedAtMs: number) {
+    const { topic, group, queueId, offsets, popTimeMs, invisibleMs, former } = messages
+    this.queue = { topic, group, queueId }
+    this.startOffset = offsets[0] as number
+    this.popTimeMs = popTimeMs
+    this.invisibleMs = invisibleMs
+    this.former = former
+    this.deadlineMs = poppedAtMs + invisibleMs
+    this.#count = offsets.length
+    const hasGaps = offsets.at(-1) !== this.startOffset + this.#count - 1
+    this.#offsets = hasGaps ? offsets : undefined
+  }
+
+  get messages(): PoppedMessages {
+    const { topic, group, queueId } = this.queue
+    const { offsets, popTimeMs, invisibleMs, former } = this
+    return { topic, group, queueId, offsets, popTimeMs, invisibleMs, former }
+  }
+
+  get offsets(): readonly number[] {
+    const { startOffset } = this
+    return this.#offsets ?? Array.from({ length: this.#count }, (_, index) => startOffset + index)
+  }
+
+  /** Bit i: the message `offsets[i]` is done. */
+  get doneMask(): number {
+    return this.#doneMask >>> 0
+  }
+
+  get isDone(): boolean {
+    return this.openMask === 0
+  }
+
+  /** The bits of the messages that are not done. */
+  get openMask(): number {
+    return (fullMask(this.#count) & ~this.#doneMask) >>> 0
+  }
+
+  /** 0 when there is no message at this offset. */
+  bitOf(offset: number): number {
+    const index = this.#offsets?.indexOf(offset) ?? offset - this.startOffset
+    return index >= 0 && index < this.#count ? bitAt(index) : 0
+  }
+
+  /** The bit of a message that is not done; 0 when there is none at this offset. */
+  openBit(offset: number): number {
+    return (this.openMask & this.bitOf(offset)) >>> 0
+  }
+
+  markDone(mask: number): void {
+    this.#doneMask |= mask
+  }
+
+  markOpen(mask: number): void {
+    this.#doneMask &= ~mask
+  }
+
+  /** Another check point has taken its place. */
+  finish(): void {
+    this.#doneMask = fullMask(this.#count) | 0
+  }
+
+  openOffsets(): number[] {
+    return this.offsets.filter((_, index) => (this.openMask & bitAt(index)) !== 0)
+  }
+}
+
+/** Of the message `offsets[index]`. */
+export function bitAt(index: number): number {
+  return (1 << index) >>> 0
+}
+
+function fullMask(count: number): number {
+  return count >= MAX_MESSAGES_PER_POP ? 0xffffffff : 2 ** count - 1
+}
+
+/** What a group has popped from a queue. */
+interface OpenQueue extends PoppedQueue {
+  /** By the first offset; `next` leads to others with the same. */
+  readonly checkpoints: Map<number, Checkpoint>
+}
+
+export class CheckpointTable {
+  readonly #queues = new Map<string, OpenQueue>()
+  /** By the receipt that it had before, and the offset of its only message. */
+  readonly #byFormerReceipt = new Map<string, Checkpoint>()
+  readonly #deadlines = new DeadlineHeap<Checkpoint>()
+  readonly #quota: Pick<PopQuota, 'add' | 'remove'>
+  #size = 0
+
+  constructor(quota: Pick<PopQuota, 'add' | 'remove'>) {
+    this.#quota = quota
+  }
+
+  get size(): number {
+    return this.#size
+  }
+
+  /** Monotonic time at which the next messages return. */
+  get nextMs(): number {
+    return this.#deadlines.nextMs
+  }
+
+  /** Also one that is there already: then it gets its deadline back. */
+  add(checkpoint: Checkpoint): void {
+    const queue = this.#obtain(checkpoint.queue)
+    const { checkpoints } = queue
+    const first = checkpoints.get(checkpoint.startOffset)
+    let known = first
+    while (known !== undefined && known !== checkpoint) known = known.next
+    if (known === undefined) {
+      checkpoint.queue = queue
+      checkpoint.next = first
+      checkpoints.set(checkpoint.startOffset, checkpoint)
+      this.#size += 1
+      this.#quota.add(queue.group)
+    }
+    if (checkpoint.heapIndex < 0) this.#deadlines.add(checkpoint)
+    this.addFormer(checkpoint)
+  }
+
+  /** From now on its former receipt finds this one. */
+  addFormer(checkpoint: Checkpoint): void {
+    const key = formerKeyOf(checkpoint)
+    if (key !== undefined) this.#byFormerReceipt.set(key, checkpoint)
+  }
+
+  find(queue: PoppedQueue, startOffset: number, popTimeMs: number): Checkpoint | undefined {
+    let found = this.#queues.get(keyOf(queue))?.checkpoints.get(startOffset)
+    while (found !== undefined && found.popTimeMs !== popTimeMs) found = found.next
+    return found
+  }
+
+  /** The one that has this message now, whose time may have been changed since. */
+  findNewest(queue: PoppedQueue, receipt: FormerReceipt, offset: number): Checkpoint | undefined {
+    const { startOffset, popTimeMs } = receipt
+    const changed = this.#byFormerReceipt.get(formerKey(queue, receipt, offset))
+    return changed ?? this.find(queue, startOffset, popTimeMs)
+  }
+
+  remove(checkpoint: Checkpoint): void {
+    this.#deadlines.remove(checkpoint)
+    const former = formerKeyOf(checkpoint)
+    if (former !== undefined && this.#byFormerReceipt.get(former) === checkpoint) {
+      this.#byFormerReceipt.delete(former)
+    }
+    this.#unlink(checkpoint)
+  }
+
+  /** Its messages are done. Receipts find it until `remove`, but it is not due any more. */
+  settle(checkpoint: Checkpoint): void {
+    this.#deadlines.remove(checkpoint)
+  }
+
+  /** Still in the table, but not due again before `add`. */
+  takeDue(nowMs: number): Checkpoint | undefined {
+    return this.#deadlines.takeDue(nowMs)
+  }
+
+  #unlink(checkpoint: Checkpoint): void {
+    const { queue, startOffset, next } = checkpoint
+    const checkpoints = this.#queues.get(keyOf(queue))?.checkpoints
+    const first = checkpoints?.get(startOffset)
+    if (checkpoints === undefined || first === undefined) return
+    let before = first
+    while (before !== checkpoint && before.next !== checkpoint) {
+      if (before.next === undefined) return
+      before = before.next
+    }
+    if (before !== checkpoint) before.next = next
+    else if (next !== undefined) checkpoints.set(startOffset, next)
+    else checkpoints.delete(startOffset)
+    checkpoint.next = undefined
+    this.#size -= 1
+    this.#quota.remove(queue.group)
+    if (checkpoints.size === 0) this.#queues.delete(keyOf(queue))
+  }
+
+  #obtain({ topic, group, queueId }: PoppedQueue): OpenQueue {
+    const key = keyOf({ topic, group, queueId })
+    const known = this.#queues.get(key)
+    if (known !== undefined) return known
+    const queue = { topic, group, queueId, checkpoints: new Map<number, Checkpoint>() }
+    this.#queues.set(key, queue)
+    return queue
+  }
+}
+
+function formerKeyOf({ queue, former, startOffset }: Checkpoint): string | undefined {
+  return former === undefined ? undefined : formerKey(queue, former, startOffset)
+}
+
+function formerKey(queue: PoppedQueue, receipt: FormerReceipt, offset: number): string {
+  return `${offset} ${receipt.popTimeMs} ${receipt.startOffset} ${keyOf(queue)}`
+}
+
+function keyOf({ topic, group, queueId }: PoppedQueue): string {
+  return `${queueId} ${group} ${topic}`
+}
+
+/** A group with fewer than these may use the reserve, however many groups are stuck. */
+const MIN_SHARE = 100
+/** Part of `maxOpenPops`, on top of it. */
+const RESERVE_RATIO = 1 / 8
+const LOG_INTERVAL_MS = 60_000
+
+interface Share {
+  count: number
+  loggedAtMs: number
+}
+
+/**
+ * Counts the open check points of each consumer group, ordered ones included, and shares the
+ * leader's memory for them. A group may open another one while it holds fewer than are free: alone
+ * it gets half of `maxOpenPops`, and stuck groups leave capacity for the others. Invariant: no pop
+ * is admitted once `maxOpenPops` and the reserve are used up.
+ */
+export class PopQuota {
+  readonly #context: Needs<'clock' | 'log' | 'settings'>
+  readonly #shares = new Map<string, Share>()
+  #size = 0
+
+  constructor(context: Needs<'clock' | 'log' | 'settings'>) {
+    this.#context = context
+  }
+
+  /** Open check points of all groups. */
+  get size(): number {
+    return this.#size
+  }
+
+  add(group: string): void {
+    const share = this.#shares.get(group)
+    if (share !== undefined) share.count += 1
+    else this.#shares.set(group, { count: 1, loggedAtMs: Number.NEGATIVE_INFINITY })
+    this.#size += 1
+  }
+
+  remove(group: string): void {
+    const share = this.#shares.get(group) as Share
+    share.count -= 1
+    if (share.count === 0) this.#shares.delete(group)
+    this.#size -= 1
+  }
+
+  countOf(group: string): number {
+    return this.#shares.get(group)?.count ?? 0
+  }
+
+  /** Those with open check points. */
+  groups(): Iterable<string> {
+    return this.#shares.keys()
+  }
+
+  isFull(group: string): boolean {
+    const { maxOpenPops } = this.#context.settings
+    if (this.#size >= maxOpenPops * (1 + RESERVE_RATIO)) return true
+    return this.countOf(group) >= Math.max(MIN_SHARE, maxOpenPops - this.#size)
+  }
+
+  /** The remark for a request that is rejected because the group is full. It is logged, too. */
+  reject(group: string): string {
+    const { clock, log, settings } = this.#context
+    const remark =
+      `consumer group ${group} has reached its share of maxOpenPops=${settings.maxOpenPops} with ` +
+      `${this.countOf(group)} unacknowledged pops: acknowledge messages, or wait until they return`
+    const share = this.#shares.get(group)
+    const nowMs = clock.monotonicMs()
+    if (share === undefined || nowMs - share.loggedAtMs >= LOG_INTERVAL_MS) {
+      if (share !== undefined) share.loggedAtMs = nowMs
+      log(remark)
+    }
+    return remark
+  }
+}

@@ -1,0 +1,339 @@
+/**
+ * Messages that were popped and not acknowledged in time return: they are written to the group's
+ * retry topic, with one attempt more. Owns the invariant that a message is done only after its copy
+ * has committed.
+ */
+import {
+  checkMessage,
+  encodeMessage,
+  findProperty,
+  isRetryTopic,
+  MAX_FRAME_BYTES,
+  MAX_PROPERTIES_BYTES,
+  type MessageParts,
+  MessageRewriter,
+  MessageSysFlag,
+  messageSize,
+  offsetMessageIdOfHost,
+  PropertyName,
+  TopicPerm,
+} from '@ringledger/protocol'
+import { defaultTopicConfig } from '../../state/configs.ts'
+import { CorruptLogError } from '../../store/log/log-files.ts'
+import type { BrokerContext, Needs } from '../context/context.ts'
+import type { OnChange } from '../context/state-changes.ts'
+import { readAhead } from '../messages/read-message.ts'
+import { StatName } from '../stats/stats.ts'
+import { bitAt, type Checkpoint, MAX_MESSAGES_PER_POP } from './checkpoint.ts'
+import type { CheckpointLog } from './checkpoint-log.ts'
+import { popRetryTopicsOf } from './receipt.ts'
+
+const MAX_UNDER_WAY = 1_024
+/** The log's memory is for what clients send, too. */
+const MAX_UNDER_WAY_BYTES = 4 * 1024 * 1024
+const MAX_PER_DUTY = 256
+/** Pause after a message that could not be read or written. */
+const RETRY_MS = 500
+const NOBODY_WAITS = (): void => {}
+
+export class Redelivery {
+  readonly #context: BrokerContext
+  readonly #log: CheckpointLog
+  readonly #copies: RedeliveryCopies
+  #underWay = 0
+  #underWayBytes = 0
+
+  constructor(context: BrokerContext, log: CheckpointLog) {
+    this.#context = context
+    this.#log = log
+    this.#copies = new RedeliveryCopies(context)
+  }
+
+  /** Messages that are being written to where they return. */
+  get underWay(): number {
+    return this.#underWay
+  }
+
+  duty(nowMs: number): boolean {
+    let left = MAX_PER_DUTY
+    while (left > 0 && this.#hasRoom) {
+      const checkpoint = this.#log.table.takeDue(nowMs)
+      if (checkpoint === undefined) break
+      left -= Math.max(1, bitCount(checkpoint.openMask))
+      this.#revive(checkpoint, nowMs)
+    }
+    return left < MAX_PER_DUTY
+  }
+
+  /** Monotonic time at which the next message returns. */
+  get nextMs(): number {
+    return this.#hasRoom ? this.#log.table.nextMs : Number.POSITIVE_INFINITY
+  }
+
+  get #hasRoom(): boolean {
+    return this.#underWay < MAX_UNDER_WAY && this.#underWayBytes < MAX_UNDER_WAY_BYTES
+  }
+
+  #revive(checkpoint: Checkpoint, nowMs: number): void {
+    // If one of its messages cannot return now, all that are open by then are looked at again.
+    checkpoint.deadlineMs = nowMs + RETRY_MS
+    const { topic, group } = checkpoint.queue
+    const retryTopic = this.#retryTopicOf(topic, group)
+    if (this.#context.topics.get(retryTopic) === undefined) {
+      this.#create(retryTopic, (isThere) => {
+        if (isThere) checkpoint.deadlineMs = nowMs
+        this.#log.table.add(checkpoint)
+      })
+      return
+    }
+    let waiting = 1
+    const onDone = (): void => {
+      waiting -= 1
+      if (waiting === 0 && !checkpoint.isDone) this.#log.table.add(checkpoint)
+    }
+    const copies = this.#copies
+    copies.begin(checkpoint, retryTopic, this.#log.firstRecordPosition(checkpoint))
+    for (let bytes = copies.next(); bytes !== undefined; bytes = copies.next()) {
+      waiting += 1
+      this.#write(checkpoint, retryTopic, bytes, copies.copiedMask, onDone)
+    }
+    this.#finish(checkpoint, copies.goneMask)
+    onDone()
+  }
+
+  #retryTopicOf(topic: string, group: string): string {
+    if (isRetryTopic(topic)) return topic
+    const [first, second] = popRetryTopicsOf(topic, group)
+    return this.#context.settings.enableRetryTopicV2 ? second : first
+  }
+
+  #create(retryTopic: string, onDone: (isThere: boolean) => void): void {
+    const { topics, log } = this.#context
+    const onCreated: OnChange = (failure) => {
+      if (failure !== undefined) log(`${retryTopic} could not be created yet: ${failure.message}`)
+      onDone(failure === undefined)
+    }
+    const config = defaultTopicConfig(retryTopic, 1, TopicPerm.READ_WRITE)
+    const failure = topics.create(config, onCreated)
+    if (failure !== undefined) onCreated(failure)
+  }
+
+  /** Writes the copies of some messages, all or none. */
+  #write(
+    checkpoint: Checkpoint,
+    retryTopic: string,
+    copies: Buffer,
+    mask: number,
+    onDone: () => void,
+  ): void {
+    const { port, topics, stats } = this.#context
+    const slot = topics.slotOf(retryTopic, 0)
+    const count = bitCount(mask)
+    const sizeBytes = copies.length
+    const isAccepted =
+      slot >= 0 &&
+      port.appendAsOne(slot, copies, ({ ok }) => {
+        this.#underWay -= count
+        this.#underWayBytes -= sizeBytes
+        if (ok) {
+          const { topic, group } = checkpoint.queue
+          stats.add(StatName.POP_RETURNED_NUMS, `${topic}@${group}`, count, count)
+          this.#finish(checkpoint, mask)
+        }
+        onDone()
+      })
+    if (!isAccepted) {
+      onDone()
+      return
+    }
+    this.#underWay += count
+    this.#underWayBytes += sizeBytes
+  }
+
+  /** Some may have been acknowledged meanwhile. */
+  #finish(checkpoint: Checkpoint, mask: number): void {
+    const open = (mask & checkpoint.openMask) >>> 0
+    if (open !== 0) this.#log.done(checkpoint, open, NOBODY_WAITS)
+  }
+}
+
+function bitCount(mask: number): number {
+  let count = 0
+  for (let left = mask; left !== 0; left &= left - 1) count += 1
+  return count
+}
+
+const KEPT_BYTES = 128 * 1024
+/** The copy is a message of its own. */
+const DROPPED_FLAGS: number = MessageSysFlag.TRANSACTION_MASK | MessageSysFlag.INNER_BATCH
+const FIRST_POP_TIME = Buffer.from(PropertyName.FIRST_POP_TIME)
+const UNIQ_KEY = Buffer.from(PropertyName.UNIQ_KEY)
+const STRUCTURE_ONLY = { verifyBodyCrc: false }
+const NOTHING = Buffer.alloc(0)
+
+/**
+ * Makes the copies under which popped messages return. Reads those of a check point together, and
+ * writes the copies back to back into memory that is kept, because thousands return at a time.
+ */
+export class RedeliveryCopies {
+  /** Messages that the log has no more, as bits of the check point. */
+  goneMask = 0
+  /** Those of the copies that `next` returned last. */
+  copiedMask = 0
+  readonly #context: Needs<'log' | 'store' | 'storeHost'>
+  readonly #rewriter = new MessageRewriter()
+  #kept: { readonly read: Buffer; readonly written: Buffer } | undefined
+  #topic: Buffer = NOTHING
+  #firstPopTime: Buffer = NOTHING
+  /** How many this pop counts as. */
+  #attempts = 1
+  /** What was found, by rising offset. */
+  readonly #physicalOffsets = new Float64Array(MAX_MESSAGES_PER_POP)
+  readonly #sizesBytes = new Int32Array(MAX_MESSAGES_PER_POP)
+  readonly #bits = new Uint32Array(MAX_MESSAGES_PER_POP)
+  readonly #queueOffsets = new Float64Array(MAX_MESSAGES_PER_POP)
+  #queue: Checkpoint['queue'] | undefined
+  #count = 0
+  #at = 0
+
+  constructor(context: Needs<'log' | 'store' | 'storeHost'>) {
+    this.#context = context
+  }
+
+  /**
+   * Finds the open messages of a check point. `next` gives their copies. Messages behind
+   * `recordPosition` were not popped: they belong to a topic that was deleted and created again.
+   */
+  begin(checkpoint: Checkpoint, retryTopic: string, recordPosition: number): void {
+    const { popTimeMs, isSuspended } = checkpoint
+    this.#attempts = isSuspended ? 0 : 1
+    this.#topic = Buffer.from(retryTopic)
+    this.#firstPopTime = Buffer.from(`${PropertyName.FIRST_POP_TIME}\u0001${popTimeMs}\u0002`)
+    this.#queue = checkpoint.queue
+    const repaired = this.#find(checkpoint, recordPosition).filter((at) => this.#repairUnit(at))
+    if (repaired.length > 0) this.#find(checkpoint, recordPosition)
+    readAhead(this.#physicalOffsets, this.#sizesBytes, this.#count, this.#context)
+  }
+
+  /**
+   * As many copies as fit into the kept memory, until the next call. Undefined: that was all.
+   * Messages that cannot be read now are left out.
+   */
+  next(): Buffer | undefined {
+    // Most nodes never need it.
+    this.#kept ??= {
+      read: Buffer.allocUnsafeSlow(KEPT_BYTES),
+      written: Buffer.allocUnsafeSlow(KEPT_BYTES),
+    }
+    const { written } = this.#kept
+    this.copiedMask = 0
+    let end = 0
+    for (; this.#at < this.#count; this.#at++) {
+      const copy = this.#copyOf(this.#at)
+      if (copy === undefined) continue
+      const sizeBytes = messageSize(copy)
+      const isTooLong = end + sizeBytes > KEPT_BYTES
+      if (isTooLong && end > 0) break
+      const target = isTooLong ? Buffer.allocUnsafe(sizeBytes) : written
+      end += encodeMessage(target, end, copy)
+      this.copiedMask |= this.#bits[this.#at] as number
+      if (!isTooLong) continue
+      this.#at += 1
+      return target
+    }
+    return end === 0 ? undefined : written.subarray(0, end)
+  }
+
+  /** Returns the offsets of open messages that count as gone, unless their unit is corrupt. */
+  #find(
+    { queue: { topic, queueId }, offsets, openMask }: Checkpoint,
+    recordPosition: number,
+  ): number[] {
+    const { store } = this.#context
+    const queue = store.queues.find(topic, queueId)
+    const doubted: number[] = []
+    this.goneMask = openMask
+    this.#count = 0
+    this.#at = 0
+    for (let start = 0, end = 1; start < offsets.length; start = end++) {
+      const first = offsets[start] as number
+      while (end < offsets.length && offsets[end] === first + end - start) end++
+      queue?.read(first, end - start, (offset, physicalOffset, sizeBytes) => {
+        const index = start + offset - first
+        if (index >= end) return false
+        const bit = bitAt(index)
+        const isThere = physicalOffset >= store.logFirstPosition && physicalOffset < recordPosition
+        if ((openMask & bit) === 0) return true
+        if (isThere) this.#add(bit, offset, physicalOffset, sizeBytes)
+        else doubted.push(offset)
+        return true
+      })
+    }
+    return doubted.filter((offset) => offset >= (queue?.loggedMinOffset ?? 0))
+  }
+
+  #repairUnit(queueOffset: number): boolean {
+    const { topic, queueId } = this.#queue as Checkpoint['queue']
+    return this.#context.store.repairUnit(topic, queueId, queueOffset)
+  }
+
+  #add(bit: number, queueOffset: number, physicalOffset: number, sizeBytes: number): void {
+    const at = this.#count++
+    this.goneMask &= ~bit
+    this.#bits[at] = bit
+    this.#queueOffsets[at] = queueOffset
+    this.#physicalOffsets[at] = physicalOffset
+    this.#sizesBytes[at] = sizeBytes
+  }
+
+  #copyOf(at: number): MessageParts | undefined {
+    const sizeBytes = this.#sizesBytes[at] as number
+    const kept = (this.#kept as { read: Buffer }).read
+    const isLong = sizeBytes > KEPT_BYTES && sizeBytes <= MAX_FRAME_BYTES
+    const bytes = isLong ? Buffer.allocUnsafe(sizeBytes) : kept
+    if (!this.#read(this.#physicalOffsets[at] as number, sizeBytes, bytes)) {
+      this.#repairUnit(this.#queueOffsets[at] as number)
+      return undefined
+    }
+    if (checkMessage(bytes, 0, sizeBytes, STRUCTURE_ONLY) !== 'ok') {
+      this.goneMask |= this.#bits[at] as number
+      return undefined
+    }
+    return this.#changed(this.#rewriter.read(bytes, 0))
+  }
+
+  #read(physicalOffset: number, sizeBytes: number, target: Buffer): boolean {
+    try {
+      return this.#context.store.reader.read(physicalOffset, sizeBytes, target, 0)
+    } catch (error) {
+      // The group repairs that part of the log.
+      if (error instanceof CorruptLogError) return false
+      throw error
+    }
+  }
+
+  #changed(copy: MessageParts): MessageParts {
+    const { properties, propertiesStart: start, propertiesEnd: end } = copy
+    const isKnown = findProperty(properties, start, end, FIRST_POP_TIME) !== undefined
+    const added = isKnown ? NOTHING : this.#firstProperties(copy)
+    copy.brokerProperties = end - start + 1 + added.length <= MAX_PROPERTIES_BYTES ? added : NOTHING
+    copy.topic = this.#topic
+    copy.topicStart = 0
+    copy.topicEnd = this.#topic.length
+    copy.queueId = 0
+    copy.sysFlag &= ~DROPPED_FLAGS
+    copy.storeHost = this.#context.storeHost
+    copy.reconsumeTimes += this.#attempts
+    copy.preparedTransactionOffset = 0
+    return copy
+  }
+
+  /** A message without an id is known by where it was stored first. */
+  #firstProperties(original: MessageParts): Buffer {
+    const { properties, propertiesStart: start, propertiesEnd: end } = original
+    if (findProperty(properties, start, end, UNIQ_KEY) !== undefined) return this.#firstPopTime
+    const id = offsetMessageIdOfHost(original.storeHost, original.physicalOffset)
+    const origin = Buffer.from(`${PropertyName.ORIGIN_MESSAGE_ID}\u0001${id}\u0002`)
+    return Buffer.concat([this.#firstPopTime, origin])
+  }
+}

@@ -1,0 +1,131 @@
+/**
+ * Pulls that wait for a message (long polling). Owns the invariants: a held pull is in exactly one
+ * queue's set, in the deadline heap and in its connection's set, or in none of them; a queue's
+ * `waiters` is the size of its set; the number of held pulls is bounded.
+ */
+import type { StateRecord } from '../../state/records.ts'
+import type { BrokerService } from '../context/broker-service.ts'
+import type { Ticket } from '../context/request.ts'
+import { passesTags, type Subscription } from '../groups/subscription.ts'
+import { type LongPoll, LongPolls } from './long-polls.ts'
+
+/** The part of a ConsumeQueue that is used here. */
+export interface WatchedQueue {
+  readonly topic: string
+  /** Dispatch reports new messages of this queue only while this is above 0. */
+  waiters: number
+}
+
+export interface PullLongPoll extends LongPoll {
+  readonly ticket: Ticket
+  readonly queue: WatchedQueue
+  /** The first offset that the consumer has not seen. */
+  readonly queueOffset: number
+  readonly subscription: Subscription
+}
+
+export class PullLongPolls implements BrokerService {
+  readonly runsOn = 'every node'
+  readonly #maxHeld: number
+  readonly #byQueue = new Map<WatchedQueue, Set<PullLongPoll>>()
+  readonly #byConnection = new Map<number, Set<PullLongPoll>>()
+  readonly #held = new LongPolls<PullLongPoll>((pull) => this.#forget(pull))
+  #isDraining = false
+
+  constructor(maxHeld: number) {
+    this.#maxHeld = maxHeld
+  }
+
+  get size(): number {
+    return this.#held.size
+  }
+
+  /** This node is about to close its connections, or gets no messages any more. */
+  get isDraining(): boolean {
+    return this.#isDraining
+  }
+
+  get nextMs(): number {
+    return this.#held.nextMs
+  }
+
+  /** False: too many are held already, so the pull is to be answered at once. */
+  hold(pull: PullLongPoll): boolean {
+    if (this.#held.size >= this.#maxHeld) return false
+    this.#held.add(pull)
+    addTo(this.#byQueue, pull.queue, pull)
+    addTo(this.#byConnection, pull.ticket.connectionId, pull)
+    pull.queue.waiters += 1
+    return true
+  }
+
+  /** A message became readable. The pulls that want it run in the next `duty`. */
+  onMessage(queue: WatchedQueue, queueOffset: number, tagsCode: number): void {
+    const pulls = this.#byQueue.get(queue)
+    if (pulls === undefined) return
+    for (const pull of pulls) {
+      if (queueOffset < pull.queueOffset || !passesTags(pull.subscription, tagsCode)) continue
+      this.#held.wake(pull)
+    }
+  }
+
+  /** Runs the pulls that a message woke, and those whose deadline has come. */
+  duty(nowMs: number): boolean {
+    return this.#held.duty(nowMs)
+  }
+
+  /** Every pull of a topic runs again when its configuration or a consumer's offset was changed. */
+  onRecord(record: StateRecord): void {
+    if (record.kind === 'topic') this.#wakeTopic(record.config.topicName)
+    else if (record.kind === 'deleteTopic' || record.kind === 'resetOffset') {
+      this.#wakeTopic(record.topic)
+    }
+  }
+
+  onReplaced(): void {
+    this.wakeAll()
+  }
+
+  /** No pull may wait here from now on; with false, they may again. */
+  drain(isDraining = true): void {
+    this.#isDraining = isDraining
+    this.wakeAll()
+  }
+
+  onClosed(connectionId: number): void {
+    for (const pull of this.#byConnection.get(connectionId) ?? []) {
+      this.#held.drop(pull)
+      this.#forget(pull)
+    }
+    this.#held.dropWoken((pull) => pull.ticket.connectionId === connectionId)
+  }
+
+  #wakeTopic(topic: string): void {
+    for (const [queue, pulls] of this.#byQueue) {
+      if (queue.topic === topic) for (const pull of pulls) this.#held.wake(pull)
+    }
+  }
+
+  wakeAll(): void {
+    for (const pulls of this.#byQueue.values()) for (const pull of pulls) this.#held.wake(pull)
+  }
+
+  #forget(pull: PullLongPoll): void {
+    if (!removeFrom(this.#byQueue, pull.queue, pull)) return
+    removeFrom(this.#byConnection, pull.ticket.connectionId, pull)
+    pull.queue.waiters -= 1
+  }
+}
+
+function addTo<K>(map: Map<K, Set<PullLongPoll>>, key: K, pull: PullLongPoll): void {
+  const pulls = map.get(key)
+  if (pulls === undefined) map.set(key, new Set([pull]))
+  else pulls.add(pull)
+}
+
+function removeFrom<K>(map: Map<K, Set<PullLongPoll>>, key: K, pull: PullLongPoll): boolean {
+  const pulls = map.get(key)
+  if (!pulls?.delete(pull)) return false
+  if (pulls.size === 0) map.delete(key)
+  return true
+}

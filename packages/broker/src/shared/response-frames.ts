@@ -1,0 +1,170 @@
+/**
+ * Encodes answers and the broker's own requests as remoting frames. Headers are always JSON, which
+ * every client reads; ali-ons reads nothing else. Answers are written directly to their place in
+ * the ring. Owns the frames' length fields.
+ */
+import { assert } from '@ringledger/base'
+import { OWN_VERSION, successResponseBytes, writeSuccessResponse } from '@ringledger/protocol'
+import type { CorePort } from './core-port-api.ts'
+
+const FRAME_HEAD_BYTES = 8
+const RESPONSE_FLAG = 1
+const ONE_WAY_FLAG = 2
+const NO_BODY = Buffer.alloc(0)
+const TAIL = `"serializeTypeCurrentRPC":"JSON","version":${OWN_VERSION}}`
+
+/** All that is needed to answer a request later. */
+export interface Ticket {
+  readonly connectionId: number
+  readonly opaque: number
+  readonly oneWay: boolean
+  readonly code: number
+  /** The client would take a failure for a success, so it gets no answer to one. */
+  readonly ignoresFailure?: boolean
+  /** Absent: the answer goes to the client. */
+  readonly onAnswer?: (response: Response) => void
+  /** When the request arrived, by the monotonic clock. Absent: nobody asks how long it took. */
+  readonly receivedMs?: number
+}
+
+export interface Response {
+  /** A ResponseCode; 0 is success. */
+  readonly code: number
+  readonly remark?: string
+  readonly ext?: Readonly<Record<string, string>>
+  readonly body?: Buffer
+}
+
+export function writeResponse(port: CorePort, ticket: Ticket, response: Response): void {
+  const header = headerText(
+    response.code,
+    ticket.opaque,
+    RESPONSE_FLAG,
+    response.remark,
+    response.ext,
+  )
+  const body = response.body ?? NO_BODY
+  const headerBytes = Buffer.byteLength(header)
+  const claim = port.claimResponse(
+    ticket.connectionId,
+    FRAME_HEAD_BYTES + headerBytes + body.length,
+  )
+  writeFrameHead(claim.bytes, claim.offset, headerBytes, body.length)
+  claim.bytes.write(header, claim.offset + FRAME_HEAD_BYTES, 'utf8')
+  body.copy(claim.bytes, claim.offset + FRAME_HEAD_BYTES + headerBytes)
+  port.commitResponse()
+}
+
+/** Answers several requests of one client, which succeeded and have nothing more to say. */
+export function writeSuccesses(
+  port: CorePort,
+  connectionId: number,
+  opaques: readonly number[],
+): void {
+  let sizeBytes = 0
+  for (const opaque of opaques) sizeBytes += successResponseBytes(opaque)
+  const { bytes, offset } = port.claimResponse(connectionId, sizeBytes)
+  let at = offset
+  for (const opaque of opaques) at += writeSuccessResponse(bytes, at, opaque)
+  port.commitResponse()
+}
+
+/** A request of the broker to a client; `oneWay` if it wants no answer. */
+export function requestFrame(
+  code: number,
+  opaque: number,
+  oneWay: boolean,
+  ext: Readonly<Record<string, string>>,
+  body: Buffer = NO_BODY,
+): Buffer {
+  const header = headerText(code, opaque, oneWay ? ONE_WAY_FLAG : 0, undefined, ext)
+  const headerBytes = Buffer.byteLength(header)
+  const frame = Buffer.allocUnsafe(FRAME_HEAD_BYTES + headerBytes + body.length)
+  writeFrameHead(frame, 0, headerBytes, body.length)
+  frame.write(header, FRAME_HEAD_BYTES, 'utf8')
+  body.copy(frame, FRAME_HEAD_BYTES + headerBytes)
+  return frame
+}
+
+/** An answer whose body is read from the log directly into the frame. */
+export class BodyResponse {
+  readonly #port: CorePort
+  readonly #ticket: Ticket
+  readonly #headerBytes: number
+  readonly #totalBytes: number
+  readonly bytes: Buffer
+  /** Where the body goes. */
+  readonly bodyOffset: number
+  readonly #offset: number
+
+  constructor(port: CorePort, ticket: Ticket, response: Response, bodyBytes: number) {
+    const header = headerText(
+      response.code,
+      ticket.opaque,
+      RESPONSE_FLAG,
+      response.remark,
+      response.ext,
+    )
+    this.#port = port
+    this.#ticket = ticket
+    this.#headerBytes = Buffer.byteLength(header)
+    this.#totalBytes = FRAME_HEAD_BYTES + this.#headerBytes + bodyBytes
+    const claim = port.claimResponse(ticket.connectionId, this.#totalBytes)
+    this.bytes = claim.bytes
+    this.#offset = claim.offset
+    this.bodyOffset = claim.offset + FRAME_HEAD_BYTES + this.#headerBytes
+    writeFrameHead(claim.bytes, claim.offset, this.#headerBytes, bodyBytes)
+    claim.bytes.write(header, claim.offset + FRAME_HEAD_BYTES, 'utf8')
+  }
+
+  commit(): void {
+    this.#port.commitResponse()
+  }
+
+  /**
+   * Sends a body that is shorter than announced. The frame keeps its size: blanks fill up the
+   * header, where JSON allows them, and the body moves to the end.
+   */
+  commitShortened(response: Response, bodyBytes: number): void {
+    const headerEnd = this.#offset + this.#totalBytes - bodyBytes
+    this.bytes.copyWithin(headerEnd, this.bodyOffset, this.bodyOffset + bodyBytes)
+    const headerStart = this.#offset + FRAME_HEAD_BYTES
+    const text = headerText(
+      response.code,
+      this.#ticket.opaque,
+      RESPONSE_FLAG,
+      response.remark,
+      response.ext,
+    )
+    const textBytes = Buffer.byteLength(text)
+    assert(headerStart + textBytes <= headerEnd, 'a shortened answer leaves room for its header')
+    this.bytes.fill(' ', headerStart, headerEnd)
+    this.bytes.write(text.slice(0, -1), headerStart, 'utf8')
+    this.bytes.write('}', headerEnd - 1, 'latin1')
+    writeFrameHead(this.bytes, this.#offset, headerEnd - headerStart, bodyBytes)
+    this.#port.commitResponse()
+  }
+}
+
+function headerText(
+  code: number,
+  opaque: number,
+  flag: number,
+  remark: string | undefined,
+  ext: Readonly<Record<string, string>> | undefined,
+): string {
+  const extText = ext === undefined ? '' : `"extFields":${JSON.stringify(ext)},`
+  const remarkText = remark === undefined ? '' : `"remark":${JSON.stringify(remark)},`
+  return `{"code":${code},${extText}"flag":${flag},"language":"JAVA","opaque":${opaque},${remarkText}${TAIL}`
+}
+
+/** The second word also holds the header's encoding; JSON is 0. */
+function writeFrameHead(
+  bytes: Buffer,
+  offset: number,
+  headerBytes: number,
+  bodyBytes: number,
+): void {
+  bytes.writeInt32BE(4 + headerBytes + bodyBytes, offset)
+  bytes.writeInt32BE(headerBytes, offset + 4)
+}

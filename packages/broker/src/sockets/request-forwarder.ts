@@ -1,0 +1,312 @@
+/**
+ * Hands on to the leader what clients ask of this node and only the leader can do: clients keep an
+ * old route for up to 30 s (the Java client's default), and would fail until then. Runs in each
+ * thread with clients' sockets. Invariants: a request is handed on at most twice, so that no ring
+ * of nodes keeps it; what finds no connection to the leader yet waits in its socket, for a limited
+ * time; the client gets the leader's answer, or hears that the request may or may not take effect.
+ */
+import { RemotingClient, type TlsClientSettings } from '@ringledger/network'
+import {
+  type CommandInit,
+  type Credentials,
+  decodeCommand,
+  encodeCommand,
+  isOneway,
+  type RemotingCommand,
+  ResponseCode,
+} from '@ringledger/protocol'
+import { hostIn, vouchFor } from '../shared/forwarded-address.ts'
+import {
+  type ForwardedKinds,
+  forwardedFlag,
+  ignoresFailure,
+  isOfLeader,
+  mayForward,
+  needsLeader,
+  shouldForward,
+  waitsForMessages,
+  wasForwarded,
+} from '../shared/leader-requests.ts'
+import type { ClientConnection } from './client-connection.ts'
+import { HOLD_MS } from './send-hold.ts'
+
+export interface RequestForwarderDependencies {
+  readonly connections: ReadonlyMap<number, ClientConnection>
+  /** With these a protected node tells the leader where a request came from. */
+  readonly credentials?: Credentials | undefined
+  /** Absent: clear text. */
+  readonly tls?: TlsClientSettings | undefined
+  /** How long requests wait for a connection to the leader. */
+  readonly leaderLimitMs?: number
+  /** Call it when requests that wait may be offered again. */
+  touch(): void
+}
+
+const MAX_PENDING = 4_096
+const MAX_PENDING_BYTES = 32 * 1024 * 1024
+const CONNECT_TIMEOUT_MS = 500
+const RECONNECT_MS = 20
+const RESPONSE_TIMEOUT_MS = 3_000
+/** The leader keeps a request for messages for 20 s at most. */
+const POLL_TIMEOUT_MS = 20_000 + RESPONSE_TIMEOUT_MS
+/** Those beyond count as requests that need room. */
+const MAX_POLLS = 50_000
+
+/** What became of a request that was offered. */
+export const ForwardResult = {
+  YES: 0,
+  /** This node has to answer it. */
+  NO: 1,
+  /** The leader is not reached yet, or too many requests wait for it. */
+  LATER: 2,
+} as const
+export type ForwardResult = (typeof ForwardResult)[keyof typeof ForwardResult]
+
+/** A connection to the leader. */
+class LeaderConnection {
+  readonly client: RemotingClient
+  pending = 0
+  retired = false
+
+  constructor(tls: TlsClientSettings | undefined) {
+    this.client = new RemotingClient({ connectTimeoutMs: CONNECT_TIMEOUT_MS, tls })
+  }
+
+  /** Closes the connection once all requests on it are answered. */
+  retire(): void {
+    this.retired = true
+    if (this.pending === 0) void this.client.close()
+  }
+
+  done(): void {
+    this.pending--
+    if (this.retired) this.retire()
+  }
+}
+
+export class RequestForwarder {
+  readonly #parts: RequestForwarderDependencies
+  #address = ''
+  #forwarded: ForwardedKinds = 'all'
+  /** Opened for the first request. */
+  #leader: LeaderConnection | undefined
+  #reconnects: NodeJS.Timeout | undefined
+  /** Runs while requests wait for a connection. */
+  #limit: NodeJS.Timeout | undefined
+  /** The leader was not reached in time: this node answers by itself until it is. */
+  #gaveUp = false
+  #pending = 0
+  #pendingBytes = 0
+  #polls = 0
+  #onIdle: () => void = () => {}
+
+  constructor(parts: RequestForwarderDependencies) {
+    this.#parts = parts
+  }
+
+  /** `host:port` where the leader takes clients; empty: hand nothing on. */
+  setLeader(address: string, forwarded: ForwardedKinds): void {
+    if (address !== this.#address) {
+      this.#leader?.retire()
+      this.#leader = undefined
+      clearTimeout(this.#reconnects)
+      this.#reconnects = undefined
+      this.#endWait()
+    }
+    this.#address = address
+    this.#forwarded = forwarded
+  }
+
+  /** Whether there is something to hand on for a node that leads, or for one that does not. */
+  worksFor(leads: boolean): boolean {
+    return this.#address !== '' && leads === isOfLeader(this.#forwarded)
+  }
+
+  /** No forwarded request waits for its response, apart from long polls. */
+  get isIdle(): boolean {
+    return this.#pending === 0
+  }
+
+  /** This node leads, and no send is for its own log. */
+  get takesEverySend(): boolean {
+    return this.#address !== '' && this.#forwarded === 'sends and members'
+  }
+
+  take(connection: ClientConnection, frame: Buffer, start: number, end: number): ForwardResult {
+    if (this.#address === '') return ForwardResult.NO
+    const command = readForLeader(frame, start, end)
+    if (command === undefined || !shouldForward(command, this.#forwarded)) return ForwardResult.NO
+    const leader = this.#leader
+    if (leader?.client.connected !== true) {
+      this.#connect()
+      return this.#gaveUp ? ForwardResult.NO : ForwardResult.LATER
+    }
+    if (waitsForMessages(command) && this.#polls < MAX_POLLS) {
+      this.#poll(leader, command, connection)
+      return ForwardResult.YES
+    }
+    if (!this.#hasRoom()) return ForwardResult.LATER
+    const sizeBytes = end - start
+    this.#pending++
+    this.#pendingBytes += sizeBytes
+    leader.pending++
+    void this.#handOn(leader, this.#withAddress(command, connection)).then((response) => {
+      this.#pending--
+      this.#pendingBytes -= sizeBytes
+      leader.done()
+      if (response !== undefined) this.#response(connection.id, command, response)
+      this.#parts.touch()
+      if (this.#pending === 0) this.#onIdle()
+    })
+    return ForwardResult.YES
+  }
+
+  #poll(leader: LeaderConnection, command: RemotingCommand, connection: ClientConnection): void {
+    this.#polls++
+    leader.pending++
+    void this.#handOn(leader, this.#withAddress(command, connection)).then((response) => {
+      this.#polls--
+      leader.done()
+      if (response !== undefined) this.#response(connection.id, command, response)
+      this.#parts.touch()
+    })
+  }
+
+  /** True if requests that had to wait should be offered again. */
+  canRetry(): boolean {
+    if (this.#address === '' || this.#gaveUp) return true
+    // After a change of leader it is the next request that connects.
+    if (this.#leader === undefined) return this.#reconnects === undefined
+    return this.#leader.client.connected && this.#hasRoom()
+  }
+
+  #hasRoom(): boolean {
+    return this.#pending < MAX_PENDING && this.#pendingBytes < MAX_PENDING_BYTES
+  }
+
+  /** Begins to connect, unless that is under way. */
+  #connect(): void {
+    if (!this.#gaveUp) this.#limit ??= setTimeout(() => this.#giveUp(), this.#limitMs).unref()
+    if (this.#leader !== undefined || this.#reconnects !== undefined) return
+    const leader = new LeaderConnection(this.#parts.tls)
+    this.#leader = leader
+    leader.client.onClose = () => this.#onEnd(leader)
+    leader.client.onRequest = (command) => {
+      for (const client of this.#parts.connections.values()) client.onLeaderRequest?.(command)
+    }
+    leader.client.connect(this.#address).then(
+      () => {
+        if (leader !== this.#leader) return
+        this.#endWait()
+        this.#parts.touch()
+      },
+      () => this.#onEnd(leader),
+    )
+  }
+
+  get #limitMs(): number {
+    return this.#parts.leaderLimitMs ?? HOLD_MS
+  }
+
+  #onEnd(leader: LeaderConnection): void {
+    if (leader !== this.#leader) return
+    this.#leader = undefined
+    // If the leader has died, the group soon names another one.
+    this.#reconnects = setTimeout(() => {
+      this.#reconnects = undefined
+      if (this.#limit !== undefined) this.#connect()
+    }, RECONNECT_MS).unref()
+  }
+
+  #giveUp(): void {
+    this.#limit = undefined
+    this.#gaveUp = true
+    this.#parts.touch()
+  }
+
+  #endWait(): void {
+    clearTimeout(this.#limit)
+    this.#limit = undefined
+    this.#gaveUp = false
+  }
+
+  /** The first node that hands a request on vouches for its address. */
+  #withAddress(command: RemotingCommand, { remoteAddress }: ClientConnection): RemotingCommand {
+    const { credentials } = this.#parts
+    const host = hostIn(remoteAddress)
+    if (host === undefined || wasForwarded(command)) return command
+    const remark = credentials === undefined ? host : vouchFor(host, command.ext, credentials)
+    return { ...command, remark }
+  }
+
+  /**
+   * Hands nothing more on. Resolves when everything that was handed on is answered, but for what
+   * waits for messages.
+   */
+  async close(): Promise<void> {
+    const leader = this.#leader
+    this.setLeader('', 'all')
+    await new Promise<void>((resolve) => {
+      this.#onIdle = resolve
+      if (this.#pending === 0) resolve()
+    })
+    await leader?.client.close()
+  }
+
+  /** Returns the answer for the client, if it waits for one. */
+  async #handOn(leader: LeaderConnection, command: RemotingCommand): Promise<Response | undefined> {
+    const { code, ext, body, language, version, remark } = command
+    const flag = forwardedFlag(command.flag)
+    const request = { code, ext, body, language, version, flag, remark }
+    const isPoll = waitsForMessages(command)
+    const timeoutMs = isPoll ? POLL_TIMEOUT_MS : RESPONSE_TIMEOUT_MS
+    try {
+      if (!isOneway(command)) return await leader.client.request(request, timeoutMs)
+      leader.client.oneway(request)
+      return undefined
+    } catch {
+      if (isOneway(command)) return undefined
+      return isPoll ? NOTHING_CAME : PERHAPS_DONE
+    }
+  }
+
+  #response(connectionId: number, command: RemotingCommand, response: Response): void {
+    const connection = this.#parts.connections.get(connectionId)
+    const { code, remark, ext, body } = response
+    if (code !== ResponseCode.SUCCESS && ignoresFailure(command)) return
+    const { opaque } = command
+    connection?.outbox.write(encodeCommand({ code, remark, ext, body, opaque, flag: 1 }))
+  }
+}
+
+type Response = Pick<CommandInit, 'code' | 'remark' | 'ext' | 'body'>
+
+const PERHAPS_DONE: Response = {
+  code: ResponseCode.SYSTEM_ERROR,
+  remark: 'the leader did not answer when this was handed on; it may or may not take effect',
+}
+
+/** The client asks again, and finds the next leader. */
+const NOTHING_CAME: Response = { code: ResponseCode.POLLING_TIMEOUT, remark: 'the leader has gone' }
+
+/** Whether the request in the frame is one that only the leader can do. */
+export function isForLeader(frame: Buffer, start: number, end: number): boolean {
+  try {
+    return needsLeader(decodeCommand(frame.subarray(start, end)).code)
+  } catch {
+    return false
+  }
+}
+
+/**
+ * Copies the request out of the frame; undefined if it is not for the leader, or must stay here.
+ */
+function readForLeader(frame: Buffer, start: number, end: number): RemotingCommand | undefined {
+  try {
+    const command = decodeCommand(frame.subarray(start, end))
+    if (!needsLeader(command.code) || !mayForward(command)) return undefined
+    return { ...command, body: Buffer.from(command.body) }
+  } catch {
+    return undefined
+  }
+}

@@ -1,0 +1,102 @@
+/**
+ * The names, ports and group addresses that `ringledger configure` gives to broker groups. Owns the
+ * rule that all generated files agree on them, and that no option is written into a file unchecked.
+ */
+import { isIPv4 } from 'node:net'
+import { LedgerError } from '@ringledger/base'
+
+export const MAX_GROUPS = 9
+const GROUP_PORT = 10901
+/** Keeps the group ports clear of the replicas' own, which are `PORT_STEP` apart. */
+const GROUP_PORT_STEP = 100
+const LISTEN_PORT = 10911
+const PEER_PORT = 40911
+const PORT_STEP = 10
+const PROBE_PORT = 5557
+const HOST_NAME = /^(?![\d.]+$)[a-z\d]([a-z\d.-]*[a-z\d])?$/i
+
+export interface PlanOptions {
+  /** The name of the first broker group. */
+  readonly group: string
+  readonly groups?: number
+  /** One for each broker group. */
+  readonly floatingIp?: readonly string[]
+  readonly loadBalancer?: string
+}
+
+export interface BrokerGroupPlan {
+  readonly name: string
+  readonly listenPort: number
+  readonly peerPort: number
+  readonly probePort: number
+  readonly groupPort: number
+  /** The floating IP or the load balancer; undefined: the broker group has no group address. */
+  readonly groupHost: string | undefined
+}
+
+/** @throws LedgerError BAD_CONFIG */
+export function planBrokerGroups(
+  servers: readonly string[],
+  options: PlanOptions,
+): BrokerGroupPlan[] {
+  const { group, groups = 1, floatingIp, loadBalancer } = options
+  if (!Number.isInteger(groups) || groups < 1 || groups > MAX_GROUPS) {
+    reject(`--groups takes a number from 1 to ${MAX_GROUPS}`)
+  }
+  if (!/^[\w.-]+$/.test(group)) reject(`--group "${group}": use letters, digits, "-", "_" and "."`)
+  if (floatingIp !== undefined && loadBalancer !== undefined) {
+    reject('a broker group has one group address: give --floating-ip or --load-balancer, not both')
+  }
+  if (floatingIp !== undefined) checkFloatingIps(floatingIp, servers, groups)
+  if (loadBalancer !== undefined) checkLoadBalancer(loadBalancer, servers)
+  return Array.from({ length: groups }, (_, at) => ({
+    name: groups === 1 ? group : nameAfter(group, at),
+    listenPort: LISTEN_PORT + at * PORT_STEP,
+    peerPort: PEER_PORT + at * PORT_STEP,
+    probePort: PROBE_PORT + at,
+    groupPort: GROUP_PORT + at * GROUP_PORT_STEP,
+    groupHost: floatingIp?.[at] ?? loadBalancer,
+  }))
+}
+
+/** Names that count up at their end make broker groups prefer leaders on different hosts. */
+function nameAfter(first: string, steps: number): string {
+  const [, stem, digits] = /^(.*?)(\d+)$/.exec(first) ?? []
+  if (digits !== undefined) {
+    return `${stem}${String(Number(digits) + steps).padStart(digits.length, '0')}`
+  }
+  const lettered = /[-_][a-r]$/.test(first) ? first : `${first}-a`
+  const letter = String.fromCharCode(lettered.charCodeAt(lettered.length - 1) + steps)
+  return `${lettered.slice(0, -1)}${letter}`
+}
+
+function checkFloatingIps(
+  ips: readonly string[],
+  servers: readonly string[],
+  groups: number,
+): void {
+  for (const ip of ips) {
+    if (!isIPv4(ip)) reject(`--floating-ip "${ip}" is no IPv4 address`)
+    if (servers.includes(ip)) reject(`--floating-ip ${ip} belongs to a server; take an unused one`)
+  }
+  if (ips.length !== groups || new Set(ips).size !== groups) {
+    reject(
+      `a floating IP follows the leader of one broker group: give ${groups} different ones, separated by commas`,
+    )
+  }
+}
+
+function checkLoadBalancer(host: string, servers: readonly string[]): void {
+  if (!isIPv4(host) && !HOST_NAME.test(host)) {
+    reject(`--load-balancer "${host}" is neither an IPv4 address nor a host name; give no port`)
+  }
+  if (servers.includes(host)) {
+    reject(
+      `--load-balancer ${host} is one of the servers, and would fail with it; take another host, or --floating-ip`,
+    )
+  }
+}
+
+function reject(message: string): never {
+  throw new LedgerError('BAD_CONFIG', message)
+}

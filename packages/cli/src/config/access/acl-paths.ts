@@ -1,0 +1,62 @@
+/**
+ * Where RocketMQ 4's access control files are. Owns the rule that no broker starts with files that
+ * it cannot use as they are meant, or that admit nobody.
+ */
+import { join, resolve } from 'node:path'
+import { BadValue, type ConfigRemarks } from '@ringledger/base'
+import type { NodeSettings } from '@ringledger/broker'
+import { readAclFiles } from '@ringledger/broker/internal'
+import type { BrokerKeys } from '@ringledger/broker/settings'
+import type { ConfigEnvironment } from '../environment.ts'
+import { expandPath } from '../paths.ts'
+
+type AclPaths = NonNullable<NodeSettings['aclFiles']>
+
+/** RocketMQ's start scripts hand these variables to Java, where an option names another file. */
+const FILE_OPTION = /-Drocketmq\.acl\.plain\.file=(\S+)/
+const USUAL_FILE = 'conf/plain_acl.yml'
+
+/** `line` is the one with `aclEnable`. */
+export function aclPathsOf(
+  keys: Pick<BrokerKeys, 'aclEnable' | 'rocketmqHome'>,
+  environment: ConfigEnvironment,
+  line: number,
+  remarks: ConfigRemarks,
+): { aclFiles?: AclPaths } {
+  if (!keys.aclEnable) return {}
+  const reject = (message: string): void => {
+    remarks.problems.push({ line, message: `aclEnable=true: ${message}` })
+  }
+  const { variables } = environment
+  if (keys.rocketmqHome === '') {
+    reject(`set rocketmqHome, or ROCKETMQ_HOME: the rights are in ${USUAL_FILE} below it`)
+    return {}
+  }
+  const home = expandPath(keys.rocketmqHome, { ...environment, rocketmqHome: '' })
+  if (home instanceof BadValue) {
+    reject(`rocketmqHome=${keys.rocketmqHome}: ${home.reason}`)
+    return {}
+  }
+  const options = `${variables.JAVA_OPT ?? ''} ${variables.JAVA_OPT_EXT ?? ''}`
+  const file = resolve(home, FILE_OPTION.exec(options)?.[1] ?? USUAL_FILE)
+  const places = { directory: join(home, 'conf/acl'), file }
+  checkFiles(places, reject, (message) => remarks.warnings.push({ line, message }))
+  return { aclFiles: places }
+}
+
+function checkFiles(
+  places: AclPaths,
+  reject: (message: string) => void,
+  warn: (message: string) => void,
+): void {
+  try {
+    const { accounts, openTo, paths, problems, warnings } = readAclFiles(places)
+    for (const problem of problems) reject(problem)
+    for (const warning of warnings) warn(warning)
+    if (problems.length > 0 || accounts.length + openTo.length > 0) return
+    const where = paths.length === 0 ? `no ${places.file}` : `no account in ${paths.join(', ')}`
+    reject(`there is ${where}, so every request would be refused`)
+  } catch (error) {
+    reject(`cannot read its files: ${(error as Error).message}`)
+  }
+}

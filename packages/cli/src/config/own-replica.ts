@@ -1,0 +1,36 @@
+/**
+ * Finds this machine among the members of a group, so that one configuration file serves all of
+ * them. Only a single match counts: members on one machine must be told who they are.
+ */
+import { isIPv4 } from 'node:net'
+import { parsePeers } from '@ringledger/broker/settings'
+import type { ConfigEnvironment } from './environment.ts'
+
+interface MemberKeys {
+  readonly dLegerPeers: string
+  readonly dLegerSelfId: string
+  readonly brokerIP1: string
+}
+
+/**
+ * Fills in a missing `dLegerSelfId`, and with it a missing `brokerIP1`. A member that names itself
+ * keeps RocketMQ's default for the address that clients get.
+ */
+export function asOwnReplica<Keys extends MemberKeys>(
+  keys: Keys,
+  environment: ConfigEnvironment,
+): Keys {
+  if (keys.dLegerSelfId !== '' || keys.dLegerPeers === '') return keys
+  const peers = parsePeers(keys.dLegerPeers)
+  const here =
+    typeof peers === 'string' ? [] : peers.filter(({ host }) => isHere(host, environment))
+  const [own] = here
+  if (own === undefined || here.length > 1) return keys
+  const brokerIP1 = keys.brokerIP1 || (isIPv4(own.host) ? own.host : '')
+  return { ...keys, dLegerSelfId: own.id, brokerIP1 }
+}
+
+/** A pod's host name is the first part of its name in the cluster. */
+function isHere(host: string, { addresses, hostName }: ConfigEnvironment): boolean {
+  return addresses.includes(host) || host === hostName || host.startsWith(`${hostName}.`)
+}

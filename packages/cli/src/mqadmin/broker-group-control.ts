@@ -1,0 +1,96 @@
+/**
+ * Asks the leader of a broker group for its members, and has it change them step by step. Owns the
+ * rule that every address that was ever named is tried until one leads: leaders change meanwhile.
+ */
+import { setTimeout as pause } from 'node:timers/promises'
+import type {
+  MembershipChange,
+  MembershipControl,
+  RaftGroupView,
+} from '@ringledger/engine/internal'
+import { asJsonObject, parseJsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
+import type { Admin, Question } from './admin.ts'
+import { AdminError, RejectedError } from './errors.ts'
+import type { Broker } from './queries.ts'
+
+export interface KnownBrokerGroup extends RaftGroupView {
+  readonly group: string
+}
+
+const PAUSE_MS = 250
+/** A step is answered when it is committed. */
+const STEP_LIMIT_MS = 15_000
+
+export class BrokerGroupControl implements MembershipControl {
+  readonly #admin: Admin
+  /** Where members take clients; the one that led last first. */
+  #addresses: readonly string[]
+
+  constructor(admin: Admin, { addresses }: Pick<Broker, 'addresses'>) {
+    this.#admin = admin
+    this.#addresses = [...addresses.values()]
+  }
+
+  /** @throws RejectedError when a member runs an older release, or wants another user */
+  async view(): Promise<KnownBrokerGroup | undefined> {
+    for (const address of this.#addresses) {
+      const { view, leaderAddress } = await this.#viewAt(address)
+      const found =
+        view?.leads === false && leaderAddress !== '' && leaderAddress !== address
+          ? { address: leaderAddress, view: (await this.#viewAt(leaderAddress)).view }
+          : { address, view }
+      if (found.view?.leads !== true) continue
+      this.#addresses = [...new Set([found.address, ...this.#addresses])]
+      return found.view
+    }
+    return undefined
+  }
+
+  change({ kind, ...member }: MembershipChange): Promise<string> {
+    return this.#tell({ code: RequestCode.CHANGE_MEMBERS, ext: { change: kind, ...member } })
+  }
+
+  handOver(): Promise<string> {
+    const ext = { brokerId: -1, designateElect: true }
+    return this.#tell({ code: RequestCode.CONTROLLER_ELECT_MASTER, ext })
+  }
+
+  async pause(): Promise<void> {
+    await pause(PAUSE_MS)
+  }
+
+  async #viewAt(address: string): Promise<{ view?: KnownBrokerGroup; leaderAddress: string }> {
+    try {
+      const response = await this.#admin.askBroker(address, { code: RequestCode.GET_MEMBERS })
+      const body = asJsonObject(parseJsonBody(response.body), 'the members')
+      const leaderAddress = String(body.leaderAddress ?? '')
+      return { view: body as unknown as KnownBrokerGroup, leaderAddress }
+    } catch (error) {
+      if (error instanceof RejectedError) throw withRelease(error)
+      if (!(error instanceof AdminError)) throw error
+      this.#admin.forget(address)
+      return { leaderAddress: '' }
+    }
+  }
+
+  async #tell(question: Question): Promise<string> {
+    const [leader = ''] = this.#addresses
+    try {
+      await this.#admin.askBroker(leader, { ...question, timeoutMs: STEP_LIMIT_MS })
+      return ''
+    } catch (error) {
+      if (error instanceof RejectedError && error.lacksRight) throw error
+      if (error instanceof RejectedError) return error.reason
+      if (!(error instanceof AdminError)) throw error
+      this.#admin.forget(leader)
+      return error.message
+    }
+  }
+}
+
+function withRelease(error: RejectedError): RejectedError {
+  const { code, message, reason } = error
+  if (code !== ResponseCode.REQUEST_CODE_NOT_SUPPORTED) return error
+  const hint = 'this broker cannot change its members: upgrade every member of the group first'
+  return new RejectedError(code, message, reason, hint)
+}

@@ -1,0 +1,68 @@
+/** deleteSubGroup and skipAccumulatedMessage: end a consumer group, or only what waits for it. */
+import { dlqTopicOf, RequestCode, retryTopicOf } from '@ringledger/protocol'
+import { type AdminCommand, ON_BROKERS, OPTION, trueOrFalse } from '../command.ts'
+import { findRoute, leadersOf } from '../queries.ts'
+import { resetOffsetByTime } from './consumer-group-change.ts'
+import { deleteTopic } from './topic-change.ts'
+
+interface DeleteOptions {
+  readonly groupName: string
+  readonly brokerAddr?: string
+  readonly clusterName?: string
+  readonly removeOffset?: boolean
+}
+
+export const deleteSubGroup: AdminCommand<DeleteOptions> = {
+  name: 'deleteSubGroup',
+  summary: 'Delete a consumer group; with -c also its retry topic and dead-letter queue.',
+  options: [
+    OPTION.group,
+    ...ON_BROKERS,
+    {
+      flags: '-r, --removeOffset <flag>',
+      description: 'true: also delete its offsets (default: false)',
+      parse: trueOrFalse,
+    },
+  ],
+  example: 'deleteSubGroup -c RaftCluster -g my_group -r true',
+  async run(admin, options) {
+    const { groupName, clusterName, removeOffset = false } = options
+    const targets = await leadersOf(admin, options)
+    for (const address of targets) {
+      // Version 4 of the protocol has the other name.
+      const ext = { groupName, cleanOffset: removeOffset, removeOffset }
+      await admin.askBroker(address, { code: RequestCode.DELETE_SUBSCRIPTIONGROUP, ext })
+    }
+    const topics: string[] = []
+    for (const topic of [retryTopicOf(groupName), dlqTopicOf(groupName)]) {
+      if (clusterName === undefined || (await findRoute(admin, topic)) === undefined) continue
+      await deleteTopic.run(admin, { topic, clusterName })
+      topics.push(topic)
+    }
+    const also = topics.length === 0 ? '' : `, and ${topics.join(' and ')}`
+    const text = `deleted the group ${groupName} (${targets.join(', ')})${also}`
+    return { json: { groupName, brokers: targets, topics }, sections: [{ kind: 'text', text }] }
+  },
+}
+
+interface SkipOptions {
+  readonly group: string
+  readonly topic: string
+  readonly cluster?: string
+}
+
+export const skipAccumulatedMessage: AdminCommand<SkipOptions> = {
+  name: 'skipAccumulatedMessage',
+  summary: 'Skip the current backlog of a consumer group.',
+  options: [
+    { flags: '-g, --group <group>', description: 'consumer group name', required: true },
+    OPTION.topic,
+    { flags: '-c, --cluster <cluster>', description: 'on the brokers of this cluster' },
+    { flags: '-f, --force <flag>', description: 'has no effect', parse: trueOrFalse },
+  ],
+  example: 'skipAccumulatedMessage -g my_group -t TopicTest',
+  run: (admin, options) => resetOffsetByTime.run(admin, { ...options, timestamp: END_OF_QUEUE }),
+}
+
+/** As a timestamp. */
+const END_OF_QUEUE = -1

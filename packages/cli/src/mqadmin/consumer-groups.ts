@@ -1,0 +1,176 @@
+/** A consumer group: its settings, and its progress and connections from all of its brokers. */
+import {
+  asJsonObject,
+  parseJsonBody,
+  RequestCode,
+  ResponseCode,
+  RocketMqVersion,
+  versionName,
+} from '@ringledger/protocol'
+import type { Admin } from './admin.ts'
+import { type Broker, respondingAddress } from './queries.ts'
+import { queueEntries } from './queue-keys.ts'
+import type { Section } from './view.ts'
+
+/** The settings of a group as a broker has them. */
+export function settingsSection(title: string, config: object): Section {
+  const fields = Object.entries(config).map(([name, value]) => {
+    return [name, typeof value === 'object' ? JSON.stringify(value) : value] as const
+  })
+  return { kind: 'fields', title: `${title}:`, fields }
+}
+
+export interface QueueProgress {
+  topic: string
+  broker: string
+  queueId: number
+  brokerOffset: number
+  consumerOffset: number
+  pullOffset: number
+  /** Messages that wait to be consumed. */
+  diff: number
+  /** Messages that are pulled but not committed yet. */
+  inflight: number
+  lastTimestamp: number
+}
+
+export interface ConsumerGroupProgress {
+  consumeTps: number
+  queues: QueueProgress[]
+}
+
+/** The progress of a group on these brokers. Those that do not know the topic are skipped. */
+export async function consumerGroupProgress(
+  admin: Admin,
+  brokers: readonly Broker[],
+  consumerGroup: string,
+  topic?: string,
+): Promise<ConsumerGroupProgress> {
+  const progress: ConsumerGroupProgress = { consumeTps: 0, queues: [] }
+  for (const broker of brokers) {
+    const address = respondingAddress(broker)
+    if (address === undefined) continue
+    const response = await admin.askBroker(address, {
+      code: RequestCode.GET_CONSUME_STATS,
+      ext: { consumerGroup, topic },
+      accept: [ResponseCode.TOPIC_NOT_EXIST, ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST],
+    })
+    if (response.code !== ResponseCode.SUCCESS) continue
+    const stats = asJsonObject(parseJsonBody(response.body) ?? {}, 'the consume statistics')
+    progress.consumeTps += Number(stats.consumeTps ?? 0)
+    for (const [queue, value] of queueEntries(response.body, 'offsetTable')) {
+      progress.queues.push(readProgress(queue, asJsonObject(value, 'a queue')))
+    }
+  }
+  return progress
+}
+
+function readProgress(
+  queue: { topic: string; brokerName: string; queueId: number },
+  value: Record<string, unknown>,
+): QueueProgress {
+  const brokerOffset = Number(value.brokerOffset ?? 0)
+  const consumerOffset = Math.max(0, Number(value.consumerOffset ?? 0))
+  const pullOffset = Math.max(consumerOffset, Number(value.pullOffset ?? 0))
+  return {
+    topic: queue.topic,
+    broker: queue.brokerName,
+    queueId: queue.queueId,
+    brokerOffset,
+    consumerOffset,
+    pullOffset,
+    diff: brokerOffset - consumerOffset,
+    inflight: pullOffset - consumerOffset,
+    lastTimestamp: Number(value.lastTimestamp ?? 0),
+  }
+}
+
+/** The sum over all queues. */
+export function totalDiff({ queues }: ConsumerGroupProgress): number {
+  return queues.reduce((sum, queue) => sum + queue.diff, 0)
+}
+
+export interface GroupMember {
+  clientId: string
+  clientAddr: string
+  language: string
+  version: string
+}
+
+export interface ConsumerGroupConnections {
+  members: GroupMember[]
+  consumeType: string | undefined
+  messageModel: string | undefined
+  consumeFromWhere: string | undefined
+  subscriptions: { topic: string; expression: string; expressionType: string }[]
+}
+
+/** The members of a group on these brokers; undefined while none is online. */
+export async function consumerGroupConnections(
+  admin: Admin,
+  addresses: readonly string[],
+  consumerGroup: string,
+): Promise<ConsumerGroupConnections | undefined> {
+  let found: ConsumerGroupConnections | undefined
+  for (const address of addresses) {
+    const response = await admin.askBroker(address, {
+      code: RequestCode.GET_CONSUMER_CONNECTION_LIST,
+      ext: { consumerGroup },
+      accept: [ResponseCode.CONSUMER_NOT_ONLINE],
+    })
+    if (response.code !== ResponseCode.SUCCESS) continue
+    const connections = readConnections(
+      asJsonObject(parseJsonBody(response.body), 'the connections'),
+    )
+    if (found === undefined) found = connections
+    else addMembers(found, connections.members)
+  }
+  return found
+}
+
+/** A member is connected to every broker of its topics but is listed once. */
+function addMembers(to: ConsumerGroupConnections, members: readonly GroupMember[]): void {
+  for (const member of members) {
+    if (!to.members.some(({ clientId }) => clientId === member.clientId)) to.members.push(member)
+  }
+}
+
+function readConnections(body: Record<string, unknown>): ConsumerGroupConnections {
+  const table = asJsonObject(body.subscriptionTable ?? {}, 'subscriptionTable')
+  return {
+    members: consumersIn(body.connectionSet),
+    consumeType: text(body.consumeType),
+    messageModel: text(body.messageModel),
+    consumeFromWhere: text(body.consumeFromWhere),
+    subscriptions: Object.entries(table).map(([topic, value]) => {
+      const subscription = asJsonObject(value, 'a subscription')
+      return {
+        topic,
+        expression: String(subscription.subString ?? ''),
+        expressionType: String(subscription.expressionType ?? 'TAG'),
+      }
+    }),
+  }
+}
+
+/** The clients in a broker's list of connections. */
+export function consumersIn(connectionSet: unknown): GroupMember[] {
+  return (Array.isArray(connectionSet) ? connectionSet : []).map((value) => {
+    const connection = asJsonObject(value, 'a connection')
+    return {
+      clientId: String(connection.clientId),
+      clientAddr: String(connection.clientAddr),
+      language: String(connection.language),
+      version: versionText(Number(connection.version)),
+    }
+  })
+}
+
+function text(value: unknown): string | undefined {
+  return typeof value === 'string' ? value : undefined
+}
+
+function versionText(version: number): string {
+  const known = Object.entries(RocketMqVersion).find(([, ordinal]) => ordinal === version)
+  return known?.[0] ?? versionName(version) ?? String(version)
+}

@@ -1,0 +1,229 @@
+/** Problems of the members of a broker's group: who is missing, behind, or set up differently. */
+import { isLearner, peersIn, replicaName } from '../replica-names.ts'
+import { NOT_LISTED } from '../replica-states.ts'
+import {
+  byBroker,
+  type ClusterFacts,
+  durationText,
+  type Finding,
+  type NodeFacts,
+  nameOf,
+  numberText,
+  type Values,
+} from './facts.ts'
+
+/** A follower that is less behind gets it within the next moments. */
+const BEHIND_BYTES = 16 * 1024 * 1024
+const CLOCKS_APART_MS = 5_000
+const COUNT_WORDS = ['no', 'one', 'two', 'three', 'four', 'five', 'six', 'seven', 'eight', 'nine']
+
+/**
+ * Settings that each member has for itself. Those of machines, and of what one thread does, may
+ * differ, too.
+ */
+const OWN_SETTING =
+  /^(brokerIP|brokerId$|brokerRole$|listenPort$|bindAddress$|haListenPort$|haMasterAddress$|fastListenPort$|dLegerSelfId$|namesrvAddr$|rocketmqHome$|storePath|metrics|threads$|sendMessageThreadPoolNums$|logArenaSizeBytes$|oldCommitLogWithout$|directLogWrites$|scrubBytesPerSecond$|.*ThreadPoolNums$|.*[pP]assword|.*[sS]ecret|brokerConfigPath$|joinsGroup$)/
+
+export function findMissingReplicas({ nodes }: ClusterFacts): Finding[] {
+  return [...byBroker(nodes)].flatMap(([broker, members]) => {
+    if (members.every(({ runtime }) => runtime === undefined)) return []
+    const { dLegerPeers, dLegerLearners } = groupOf(members)
+    const peers = peersIn(dLegerPeers)
+    const isVoter = ([id]: readonly [string, string]): boolean => !isLearner(id, dLegerLearners)
+    if (peers.size <= 1) return silentBrokers(members)
+    const alive = new Set(members.flatMap((node) => (node.runtime ? [memberId(node)] : [])))
+    const missing = [...peers].filter(([id]) => !alive.has(id))
+    if (missing.length === 0) return []
+    const voters = [...peers].filter(isVoter).length
+    const spare = Math.floor((voters - 1) / 2) - missing.filter(isVoter).length
+    const names = missing.map(([id, address]) => replicaName(id, address)).join(' and ')
+    const verb =
+      missing.length === 1 ? 'is down, one member' : `are down, ${word(missing.length)} members`
+    const then =
+      spare < 0
+        ? 'nothing can be written'
+        : spare === 0
+          ? 'the next failure stops writes'
+          : `${word(spare)} more may fail`
+    return {
+      kind: 'memberDown',
+      problem: `${broker}: ${names} ${verb} of ${word(peers.size)}: ${then}`,
+      advice: `start ${missing.map(([id]) => id).join(' and ')} again, or look into its log; it catches up by itself`,
+    }
+  })
+}
+
+/** Once members have changed, brokers say who they are; until then it stands in their files. */
+function groupOf(members: readonly NodeFacts[]): Values {
+  const teller = members.find(({ runtime }) => runtime?.dLegerLearners !== undefined)
+  return teller?.runtime ?? members.find(({ config }) => config?.dLegerPeers)?.config ?? {}
+}
+
+/** Name servers remember servers that were removed from their group; nobody misses those. */
+export function withoutRemovedReplicas(nodes: readonly NodeFacts[]): NodeFacts[] {
+  return [...byBroker(nodes).values()].flatMap((members) => {
+    const { dLegerPeers, dLegerLearners } = groupOf(members)
+    if (dLegerLearners === undefined) return members
+    const peers = peersIn(dLegerPeers)
+    return members.filter(({ id, selfId }) => id !== NOT_LISTED || !selfId || peers.has(selfId))
+  })
+}
+
+/** A server that has lost its disk begins with what its file says. */
+export function findOutdatedPeers({ nodes }: ClusterFacts): Finding[] {
+  return [...byBroker(nodes)].flatMap(([broker, members]) => {
+    const { dLegerPeers = '', dLegerLearners } = groupOf(members)
+    if (dLegerLearners === undefined) return []
+    const now = sorted(dLegerPeers)
+    const outdated = members.filter(({ config }) => {
+      return config?.dLegerPeers !== undefined && sorted(config.dLegerPeers) !== now
+    })
+    if (outdated.length === 0) return []
+    return {
+      kind: 'peersOutdated',
+      problem: `${broker}: members have changed, and broker.conf of ${outdated.map(memberId).join(', ')} has others`,
+      advice: `write there, for the next start: dLegerPeers=${dLegerPeers}`,
+    }
+  })
+}
+
+function sorted(dLegerPeers: string): string {
+  return [...peersIn(dLegerPeers)].flat().sort().join(';')
+}
+
+function silentBrokers(members: readonly NodeFacts[]): Finding[] {
+  return members
+    .filter(({ runtime }) => runtime === undefined)
+    .map((node) => {
+      const isListed = node.id !== NOT_LISTED
+      return {
+        kind: 'memberDown',
+        problem: `${nameOf(node)} ${isListed ? 'is registered' : 'was here'}, but does not answer`,
+        advice: isListed
+          ? 'start it again, or check that this machine reaches that address'
+          : `start it again. If it is gone for good: mqadmin forgetBroker -b ${node.broker}`,
+      }
+    })
+}
+
+function memberId({ id, selfId, runtime }: NodeFacts): string {
+  return selfId || (id === 0 ? runtime?.raftLeaderId || 'n0' : `n${id - 1}`)
+}
+
+export function findLaggingReplicas({ nodes, lookMs }: ClusterFacts): Finding[] {
+  return [...byBroker(nodes).values()].flatMap((members) => {
+    const leader = members.find(({ id, runtime }) => id === 0 && runtime)
+    if (leader === undefined) return []
+    return members.flatMap((node) => {
+      const behind = endOf(leader) - endOf(node)
+      if (node === leader) return []
+      if (!(behind > BEHIND_BYTES)) return notAdmitted(node)
+      const behindLater = endOf(leader, 'later') - endOf(node, 'later')
+      const perSecond = ((behind - behindLater) / lookMs) * 1000
+      const when =
+        perSecond > 0
+          ? `catches up in about ${durationText(behindLater / perSecond)}`
+          : 'does not catch up'
+      return {
+        kind: 'memberBehind',
+        problem: `${nameOf(node)} is ${entriesText(behind, leader)} behind and ${when}`,
+        advice:
+          perSecond > 0
+            ? 'wait before you restart another member'
+            : 'compare its disk, processor and network with those of the others',
+      }
+    })
+  })
+}
+
+function notAdmitted(node: NodeFacts): Finding[] {
+  if (node.runtime?.raftRecovering !== 'true') return []
+  const problem = `${nameOf(node)} has an empty or copied disk, and does not vote until the leader has admitted it`
+  return [{ kind: 'memberBehind', problem, advice: 'wait before you restart another member' }]
+}
+
+function endOf(node: NodeFacts, when: 'runtime' | 'later' = 'runtime'): number {
+  return Number((node[when] ?? node.runtime)?.commitLogMaxOffset ?? Number.NaN)
+}
+
+function entriesText(bytes: number, { runtime }: NodeFacts): string {
+  const size = `${numberText(bytes / 1024 ** 2)} MiB`
+  const averageBytes = Number(runtime?.putMessageAverageSize)
+  return averageBytes > 0 ? `about ${numberText(bytes / averageBytes)} entries (${size})` : size
+}
+
+export function findClocksApart({ nodes }: ClusterFacts): Finding[] {
+  const clocks = nodes.flatMap((node) => {
+    const aheadMs = clockAheadMs(node)
+    return aheadMs === undefined ? [] : [{ node, aheadMs }]
+  })
+  clocks.sort((left, right) => left.aheadMs - right.aheadMs)
+  const [slowest, fastest] = [clocks[0], clocks.at(-1)]
+  if (slowest === undefined || fastest === undefined) return []
+  const apartMs = fastest.aheadMs - slowest.aheadMs
+  if (apartMs < CLOCKS_APART_MS) return []
+  return [
+    {
+      kind: 'clocksApart',
+      problem: `the clock of ${nameOf(fastest.node)} is ${durationText(apartMs / 1000)} ahead of that of ${nameOf(slowest.node)}`,
+      advice: 'let a time service such as chrony set the clocks; delayed messages depend on them',
+    },
+  ]
+}
+
+/** A broker tells when it started and for how long it has been running, to the second. */
+function clockAheadMs({ runtime, askedAtMs }: NodeFacts): number | undefined {
+  const match = /(\d+) days, (\d+) hours, (\d+) minutes, (\d+) seconds/.exec(runtime?.runtime ?? '')
+  const bootMs = Number(runtime?.bootTimestamp)
+  if (match === null || !(bootMs > 0)) return undefined
+  const [days, hours, minutes, seconds] = match.slice(1).map(Number) as [
+    number,
+    number,
+    number,
+    number,
+  ]
+  return bootMs + (((days * 24 + hours) * 60 + minutes) * 60 + seconds) * 1000 - askedAtMs
+}
+
+export function findDifferentSettings({ nodes }: ClusterFacts): Finding[] {
+  return [...byBroker(nodes)].flatMap(([broker, members]) => {
+    const configured = members.filter(({ config }) => config !== undefined)
+    const keys = new Set(configured.flatMap(({ config }) => Object.keys(config ?? {})))
+    const hasChanged = groupOf(members).dLegerLearners !== undefined
+    return [...keys].sort().flatMap((key) => {
+      if (OWN_SETTING.test(key) || (hasChanged && key === 'dLegerPeers')) return []
+      const byValue = Map.groupBy(configured, ({ config }) => config?.[key])
+      if (byValue.size < 2 || byValue.has(undefined)) return []
+      const parts = [...byValue].map(
+        ([value, having]) => `${having.map(memberId).join(', ')}: ${value}`,
+      )
+      return {
+        kind: 'settingsDiffer',
+        problem: `${broker}: ${key} differs between the members (${parts.join('; ')})`,
+        advice: 'the value of the leader counts, so it changes with the leader: make them equal',
+      }
+    })
+  })
+}
+
+/** Each member reads its own files, and the leader's count. */
+export function findDifferentAclFiles({ nodes }: ClusterFacts): Finding[] {
+  return [...byBroker(nodes)].flatMap(([broker, members]) => {
+    const asked = members.filter(({ runtime }) => runtime !== undefined)
+    const byDigest = Map.groupBy(asked, ({ runtime }) => runtime?.aclFilesDigest)
+    if (byDigest.size < 2) return []
+    const groups = [...byDigest].map(([digest, having]) => {
+      return `${having.map(memberId).join(', ')}${digest === undefined ? ' (none)' : ''}`
+    })
+    return {
+      kind: 'aclFilesDiffer',
+      problem: `${broker}: plain_acl.yml differs between the members (${groups.join('; ')})`,
+      advice:
+        'the file of the leader counts, so rights change with the leader: make the files equal, or take them over with mqadmin importAcl',
+    }
+  })
+}
+
+function word(count: number): string {
+  return COUNT_WORDS[count] ?? String(count)
+}

@@ -1,0 +1,130 @@
+/** What is still to be done on a group of brokers before it can be switched off. */
+import {
+  asJsonObject,
+  isDlqTopic,
+  isRetryTopic,
+  parseJsonBody,
+  RequestCode,
+  retryTopicOf,
+} from '@ringledger/protocol'
+import type { Admin } from '../admin.ts'
+import { consumerGroupConnections, consumerGroupProgress, totalDiff } from '../consumer-groups.ts'
+import { AdminError } from '../errors.ts'
+import { inParallel } from '../parallel.ts'
+import { type Broker, leaderOf } from '../queries.ts'
+import { queueEntries } from '../queue-keys.ts'
+import { runtimeInfo } from '../replica-states.ts'
+import { consumerGroupsAt } from './tables.ts'
+
+const GROUPS_AT_ONCE = 16
+
+export interface Remaining {
+  /** Messages that wait for each consumer group. */
+  readonly waiting: ReadonlyMap<string, number>
+  /** Groups among them of which no consumer is there. */
+  readonly absent: readonly string[]
+  readonly deadLetters: number
+  readonly timers: number
+  /** When the last one is due; 0 if that is not known. */
+  readonly lastDueMs: number
+  readonly transactions: number
+  /** Messages that consumers popped and have not acknowledged. */
+  readonly pops: number
+}
+
+/** `skipped`: consumer groups whose messages may be lost. */
+export async function remainingAt(
+  admin: Admin,
+  broker: Broker,
+  skipped: ReadonlySet<string>,
+): Promise<Remaining> {
+  const address = leaderOf(broker)
+  const groups = [...(await consumerGroupsAt(admin, address)).keys()]
+  const wanted = groups.filter((group) => !skipped.has(group))
+  const topics = await topicNames(admin, address)
+  const counts = await inParallel(wanted, GROUPS_AT_ONCE, async (group) => {
+    const { queues } = await consumerGroupProgress(admin, [broker], group)
+    // A group that got its first retry just now has no offset there yet.
+    for (const topic of topics.filter((name) => isRetryOf(name, group))) {
+      if (queues.some((queue) => queue.topic === topic)) continue
+      queues.push(...(await consumerGroupProgress(admin, [broker], group, topic)).queues)
+    }
+    return totalDiff({ consumeTps: 0, queues })
+  })
+  const behind = wanted.filter((_, at) => (counts[at] ?? 0) > 0)
+  const members = await inParallel(behind, GROUPS_AT_ONCE, (group) => {
+    return consumerGroupConnections(admin, [address], group)
+  })
+  // Members that broadcast keep their own offsets: nobody else knows how far they are.
+  const waiting = new Map(
+    behind
+      .filter((_, at) => members[at]?.messageModel !== 'BROADCASTING')
+      .map((group) => [group, counts[wanted.indexOf(group)] ?? 0]),
+  )
+  const absent = behind.filter((_, at) => members[at] === undefined)
+  const runtime = await runtimeInfo(admin, address, undefined, { withLastDue: 'true' })
+  // Followers know nothing of pops and transactions.
+  if ((runtime.raftRole ?? 'leader') !== 'leader') {
+    throw new AdminError(`${broker.name} has another leader now`)
+  }
+  return {
+    waiting,
+    absent,
+    deadLetters: await deadLettersAt(admin, address, topics, skipped),
+    timers: Number(runtime.waitingTimers ?? 0) + undelivered(runtime),
+    lastDueMs: Number(runtime.lastDueMs ?? 0),
+    transactions: Number(runtime.openTransactions ?? 0),
+    pops: Number(runtime.unacknowledgedPops ?? 0),
+  }
+}
+
+export function isDone({ waiting, ...counts }: Remaining): boolean {
+  const { deadLetters, timers, transactions, pops } = counts
+  return waiting.size === 0 && deadLetters + timers + transactions + pops === 0
+}
+
+/** Pops have a retry topic for each topic, `%RETRY%group_topic` or `%RETRY%group+topic`. */
+function isRetryOf(topic: string, group: string): boolean {
+  const own = retryTopicOf(group)
+  return topic === own || topic.startsWith(`${own}_`) || topic.startsWith(`${own}+`)
+}
+
+async function topicNames(admin: Admin, address: string): Promise<string[]> {
+  const { body } = await admin.askBroker(address, { code: RequestCode.GET_ALL_TOPIC_CONFIG })
+  const { topicConfigTable } = asJsonObject(parseJsonBody(body), 'the topics')
+  const names = Object.keys(asJsonObject(topicConfigTable ?? {}, 'topicConfigTable'))
+  return names.filter((name) => isRetryTopic(name) || isDlqTopic(name))
+}
+
+/** Messages with a delay level, as `delivered,all` for each level. */
+function undelivered(runtime: Readonly<Record<string, string>>): number {
+  let count = 0
+  for (const [key, value] of Object.entries(runtime)) {
+    if (!key.startsWith('scheduleMessageOffset_')) continue
+    const [delivered = 0, all = 0] = value.split(',').map(Number)
+    count += Math.max(0, all - delivered)
+  }
+  return count
+}
+
+async function deadLettersAt(
+  admin: Admin,
+  address: string,
+  topics: readonly string[],
+  skipped: ReadonlySet<string>,
+): Promise<number> {
+  const wanted = topics.filter((topic) => isDlqTopic(topic) && !skipped.has(groupOf(topic)))
+  const counts = await inParallel(wanted, GROUPS_AT_ONCE, async (topic) => {
+    const question = { code: RequestCode.GET_TOPIC_STATS_INFO, ext: { topic } }
+    const queues = queueEntries((await admin.askBroker(address, question)).body, 'offsetTable')
+    return queues.reduce((sum, [, value]) => {
+      const { maxOffset, minOffset } = asJsonObject(value, 'a queue')
+      return sum + Number(maxOffset) - Number(minOffset)
+    }, 0)
+  })
+  return counts.reduce((sum, count) => sum + count, 0)
+}
+
+function groupOf(deadLetterTopic: string): string {
+  return deadLetterTopic.slice(deadLetterTopic.lastIndexOf('%') + 1)
+}

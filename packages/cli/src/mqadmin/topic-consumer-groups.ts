@@ -1,0 +1,104 @@
+/**
+ * Which consumer groups read which topics. A broker of RingLedger tells it for all of its topics in
+ * one answer; others are asked topic by topic.
+ */
+import { asJsonObject, parseJsonBody, RequestCode } from '@ringledger/protocol'
+import type { Admin } from './admin.ts'
+import { RejectedError } from './errors.ts'
+import { inParallel } from './parallel.ts'
+import { type Broker, compare, findRoute, respondingAddress } from './queries.ts'
+
+/**
+ * So that ten thousand topics take seconds, and no server has more waiting than it serves at once.
+ */
+const TOPICS_AT_ONCE = 64
+
+export interface TopicOfConsumerGroup {
+  readonly cluster: string
+  readonly topic: string
+  readonly group: string | undefined
+}
+
+/** The groups of each topic that a broker has. */
+type GroupsOfTopics = ReadonlyMap<string, readonly string[]>
+
+/** For each cluster that has the topic one row, or one for each group that reads it there. */
+export async function consumerGroupsOfTopics(
+  admin: Admin,
+  brokers: readonly Broker[],
+  topics: readonly string[],
+): Promise<TopicOfConsumerGroup[]> {
+  const tables = new Map<string, GroupsOfTopics>()
+  for (const broker of brokers) {
+    const address = respondingAddress(broker)
+    const table = address === undefined ? undefined : await groupsOfAllTopics(admin, address)
+    if (table !== undefined) tables.set(broker.name, table)
+  }
+  // The only broker has every topic, so there is no need to ask for each route.
+  const isEverywhere = brokers.length === 1
+  const knowsAll = tables.size === brokers.length
+  const brokersOf = async (topic: string): Promise<readonly Broker[]> => {
+    if (isEverywhere) return brokers
+    if (knowsAll) return brokers.filter(({ name }) => tables.get(name)?.has(topic) === true)
+    return (await findRoute(admin, topic))?.brokers ?? []
+  }
+  const found = await inParallel(topics, TOPICS_AT_ONCE, async (topic) => {
+    const rows: TopicOfConsumerGroup[] = []
+    for (const broker of await brokersOf(topic)) {
+      const groups = tables.get(broker.name)?.get(topic) ?? (await askBroker(topic, broker))
+      for (const group of groups.length === 0 ? [undefined] : groups) {
+        const row = { cluster: broker.cluster, topic, group }
+        if (!rows.some((other) => other.cluster === row.cluster && other.group === group)) {
+          rows.push(row)
+        }
+      }
+    }
+    return rows
+  })
+  return found.flat()
+
+  async function askBroker(topic: string, broker: Broker): Promise<readonly string[]> {
+    const address = respondingAddress(broker)
+    if (address === undefined || tables.has(broker.name)) return []
+    return consumerGroupsOfTopic(admin, address, topic)
+  }
+}
+
+/** Undefined: the broker does not tell this for all topics at once, or not to this user. */
+async function groupsOfAllTopics(
+  admin: Admin,
+  address: string,
+): Promise<GroupsOfTopics | undefined> {
+  try {
+    const response = await admin.askBroker(address, {
+      code: RequestCode.QUERY_TOPIC_CONSUME_BY_WHO,
+    })
+    const body = asJsonObject(parseJsonBody(response.body) ?? {}, 'the groups of all topics')
+    const table = Object.entries(asJsonObject(body.groupsOfTopics ?? {}, 'groupsOfTopics'))
+    return new Map(table.map(([topic, groups]) => [topic, sorted(groups)]))
+  } catch (error) {
+    if (error instanceof RejectedError) return undefined
+    throw error
+  }
+}
+
+/** The groups that read a topic on one broker. Empty when the broker does not know the topic. */
+export async function consumerGroupsOfTopic(
+  admin: Admin,
+  address: string,
+  topic: string,
+): Promise<string[]> {
+  try {
+    const question = { code: RequestCode.QUERY_TOPIC_CONSUME_BY_WHO, ext: { topic } }
+    const response = await admin.askBroker(address, question)
+    const { groupList } = asJsonObject(parseJsonBody(response.body) ?? {}, 'the group list')
+    return sorted(groupList)
+  } catch (error) {
+    if (error instanceof RejectedError) return []
+    throw error
+  }
+}
+
+function sorted(groups: unknown): string[] {
+  return Array.isArray(groups) ? groups.map(String).sort(compare) : []
+}

@@ -1,0 +1,49 @@
+/**
+ * For how many ticks a node may rest when nothing happens but heartbeats and their answers. Owns
+ * the invariant: an election, and everything else that has a deadline, is decided in ticks that
+ * come one by one.
+ */
+import { isSettledWith } from './identity.ts'
+import { majorityOf } from './quorum.ts'
+import type { RaftState } from './state.ts'
+import { Role } from './status.ts'
+
+/** A leader without followers has nothing to send. */
+const ALONE_TICKS = 8
+
+/** 0: the next tick is needed. */
+export function idleTicks(state: RaftState): number {
+  const isSettled =
+    state.savedId === state.persistId &&
+    state.truncatePosition < 0 &&
+    state.healing === null &&
+    state.change === null &&
+    !state.diskFull &&
+    state.peerIds.every((id) => isSettledWith(state, id))
+  if (!isSettled) return 0
+  if (state.role === Role.leader) return leaderRestTicks(state)
+  const { electionTicksMin } = state.config
+  const isFollowing = state.role === Role.follower && state.leaderId !== null
+  // Half of the time in which the leader must be heard is left for ticks that come one by one.
+  return isFollowing && state.elapsedTicks <= electionTicksMin / 4
+    ? Math.floor(electionTicksMin / 2)
+    : 0
+}
+
+/** From one heartbeat to the next. */
+function leaderRestTicks(state: RaftState): number {
+  const { peers, config, voters } = state
+  if (state.transfer !== null || state.commitPosition < state.log.endPosition) return 0
+  if (peers.length === 0) return ALONE_TICKS
+  if (state.heartbeatElapsed !== 0) return 0
+  let heard = 1
+  for (const progress of peers) {
+    if (!progress.connected) continue
+    if (progress.matchPosition < state.log.endPosition) return 0
+    const isRecent = state.now - progress.heardTick <= config.electionTicksMin / 2
+    if (isRecent && voters.includes(progress)) heard++
+  }
+  if (heard < majorityOf(state.voteCount)) return 0
+  const { heartbeatTicks, quietHeartbeatTicks, electionTicksMin } = config
+  return Math.max(heartbeatTicks, Math.min(quietHeartbeatTicks, Math.floor(electionTicksMin / 4)))
+}

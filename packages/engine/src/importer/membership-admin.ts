@@ -1,0 +1,243 @@
+/**
+ * Changes the members of a group for the program, from any member: each step goes to the leader,
+ * over the group's connections if that is another one. Owns what this thread knows of the members.
+ */
+import { setTimeout as pause } from 'node:timers/promises'
+import { LedgerError } from '@ringledger/base'
+import type { MembershipChange } from '@ringledger/consensus'
+import type { ForeignMessage } from '../shared/foreign-message.ts'
+import type { LedgerMember, LedgerMemberState, MemberOptions } from '../shared/ledger.ts'
+import type { LedgerCommand, LedgerNote } from '../shared/ledger-notes.ts'
+import {
+  type MembershipGoal,
+  type MembershipStep,
+  type RaftGroupView,
+  reachGoal,
+} from '../shared/membership-steps.ts'
+import { type LedgerSettings, memberAt, memberIdsOf } from '../shared/settings.ts'
+import { AppendError, abortError } from './ledger-errors.ts'
+
+interface Ask extends ForeignMessage {
+  readonly type: 'memberChangeAsk'
+  readonly id: number
+  /** Absent: only how far the members are. */
+  readonly change?: MembershipChange | { readonly kind: 'handOver' }
+}
+
+interface Response extends ForeignMessage {
+  readonly type: 'memberChangeAnswer'
+  readonly id: number
+  readonly refusal: string
+  readonly view?: RaftGroupView
+}
+
+export interface KnownReplicas {
+  /** The member of each number in shared memory. */
+  readonly names: readonly string[]
+  readonly view: RaftGroupView
+}
+
+export interface MembershipAdminDependencies {
+  readonly settings: LedgerSettings
+  leaderId(): string | undefined
+  send(command: LedgerCommand): void
+  handOver(): Promise<void>
+}
+
+/** An answer that takes longer counts as lost. The next step shows what came of it. */
+const RESPONSE_MS = 10_000
+const PAUSE_MS = 250
+const NOTHING = new Uint8Array(0)
+const NO_RESPONSE = 'the leader does not answer'
+
+export class MembershipAdmin {
+  #known: KnownReplicas
+  readonly #parts: MembershipAdminDependencies
+  readonly #waiting = new Map<number, (response: Pick<Response, 'refusal' | 'view'>) => void>()
+  /** Ends the questions to the leader of now. */
+  #leaderLost = Promise.withResolvers<undefined>()
+  readonly #ended = new AbortController()
+  #lastId = Date.now()
+
+  constructor(parts: MembershipAdminDependencies) {
+    this.#parts = parts
+    const { members, joins } = parts.settings
+    const configured = members.map(({ id, host, port }) => {
+      return { id, address: `${host}:${port}`, votes: true, connected: false, behindBytes: 0 }
+    })
+    const view = { leaderId: '', leads: false, changing: false }
+    this.#known = {
+      names: memberIdsOf(parts.settings),
+      view: { ...view, members: joins === true ? [] : configured },
+    }
+  }
+
+  get known(): KnownReplicas {
+    return this.#known
+  }
+
+  /** `lacks` says how many bytes a member lacks, if this node knows. */
+  members(lacks: (id: string) => number | undefined): LedgerMemberState[] {
+    return this.#known.view.members.map(({ id, address, votes }) => {
+      return { ...memberAt(id, address), votes, behindBytes: lacks(id) }
+    })
+  }
+
+  /** @throws LedgerError BAD_REQUEST, TIMEOUT; AppendError ABORTED, CLOSED */
+  async reach(goal: MembershipGoal, { signal, onProgress }: MemberOptions): Promise<void> {
+    const onStep = (step: MembershipStep): void => {
+      this.#throwIfEnded(signal)
+      if (step.kind !== 'copies') return
+      const { id, connected, behindBytes } = step.member
+      onProgress?.({ id, connected, behindBytes })
+    }
+    this.#throwIfEnded(signal)
+    const signals = signal === undefined ? [this.#ended.signal] : [this.#ended.signal, signal]
+    const over = AbortSignal.any(signals)
+    const ended = Promise.withResolvers<never>()
+    const end = (): void => {
+      try {
+        this.#throwIfEnded(signal)
+      } catch (error) {
+        ended.reject(error)
+      }
+    }
+    over.addEventListener('abort', end, { once: true })
+    const control = {
+      view: async () => (await this.#ask(undefined))?.view ?? this.#viewAfterLeaving(),
+      change: async (change: MembershipChange) => (await this.#ask(change))?.refusal ?? NO_RESPONSE,
+      handOver: async () => (await this.#ask({ kind: 'handOver' }))?.refusal ?? NO_RESPONSE,
+      pause: () => pause(PAUSE_MS),
+    }
+    try {
+      await Promise.race([reachGoal(goal, control, onStep), ended.promise])
+    } finally {
+      over.removeEventListener('abort', end)
+    }
+  }
+
+  close(): void {
+    this.#ended.abort()
+    for (const response of this.#waiting.values()) response({ refusal: NO_RESPONSE })
+    this.#waiting.clear()
+  }
+
+  /** A node that was removed has no leader to ask, but knows whom it has left. */
+  #viewAfterLeaving(): RaftGroupView | undefined {
+    const { view } = this.#known
+    const ids = view.members.map(({ id }) => id)
+    const hasLeft = ids.length > 0 && !ids.includes(this.#parts.settings.selfId)
+    return hasLeft ? { ...view, leads: true } : undefined
+  }
+
+  /** The old leader may never answer. What came of the question is seen at the next one. */
+  onRole(): void {
+    this.#leaderLost.resolve(undefined)
+    this.#leaderLost = Promise.withResolvers()
+  }
+
+  onNote(note: LedgerNote): void {
+    if (note.kind === 'members') this.#known = { names: note.names, view: note.view }
+    else if (note.kind === 'membersChanged') this.#waiting.get(note.id)?.({ refusal: note.refusal })
+    else if (note.kind === 'groupView')
+      this.#waiting.get(note.id)?.({ refusal: '', view: note.view })
+  }
+
+  onMessage(message: ForeignMessage): void {
+    const { id, refusal, view, change } = message as Partial<Response & Ask>
+    if (!Number.isSafeInteger(id) || id === undefined) return
+    if (message.type === 'memberChangeAsk') void this.#response(message.from, id, change)
+    else if (typeof refusal === 'string') {
+      this.#waiting.get(id)?.({ refusal, ...(isView(view) ? { view } : {}) })
+    }
+  }
+
+  async #response(to: string, id: number, change: Ask['change']): Promise<void> {
+    const { selfId } = this.#parts.settings
+    const isLeader = this.#parts.leaderId() === selfId
+    const isKnown = change === undefined || isChange(change)
+    const here = isLeader && isKnown ? await this.#askHere(change) : undefined
+    const refusal = isKnown ? `${selfId} does not lead` : 'the wish is not well-formed'
+    const head = { type: 'memberChangeAnswer', from: selfId, to, term: 0, id } as const
+    const message: Response = { ...head, refusal, ...here }
+    this.#parts.send({ kind: 'tell', message, bytes: NOTHING })
+  }
+
+  /** Undefined when nobody leads or answers. */
+  async #ask(change: Ask['change']): Promise<Pick<Response, 'refusal' | 'view'> | undefined> {
+    const { settings, leaderId, send } = this.#parts
+    const leader = leaderId()
+    if (leader === undefined) return undefined
+    if (leader === settings.selfId) return await this.#askHere(change)
+    const responded = this.#responseTo((id) => {
+      const head = { type: 'memberChangeAsk', from: settings.selfId, to: leader, term: 0 } as const
+      const message: Ask = { ...head, id, ...(change === undefined ? {} : { change }) }
+      send({ kind: 'tell', message, bytes: NOTHING })
+    })
+    return await Promise.race([responded, this.#leaderLost.promise])
+  }
+
+  async #askHere(change: Ask['change']): Promise<Pick<Response, 'refusal' | 'view'> | undefined> {
+    const { send, handOver } = this.#parts
+    if (change === undefined) return await this.#responseTo((id) => send({ kind: 'groupView', id }))
+    if (change.kind !== 'handOver') {
+      return await this.#responseTo((id) => send({ kind: 'changeMembers', id, change }))
+    }
+    return await handOver().then(
+      () => ({ refusal: '' }),
+      (error: Error) => ({ refusal: error.message }),
+    )
+  }
+
+  async #responseTo(
+    ask: (id: number) => void,
+  ): Promise<Pick<Response, 'refusal' | 'view'> | undefined> {
+    const id = ++this.#lastId
+    const responded = Promise.withResolvers<Pick<Response, 'refusal' | 'view'> | undefined>()
+    const giveUp = setTimeout(() => responded.resolve(undefined), RESPONSE_MS)
+    this.#waiting.set(id, responded.resolve)
+    ask(id)
+    return await responded.promise.finally(() => {
+      clearTimeout(giveUp)
+      this.#waiting.delete(id)
+    })
+  }
+
+  #throwIfEnded(signal: AbortSignal | undefined): void {
+    if (this.#ended.signal.aborted) throw new AppendError('CLOSED', 'the ledger was closed', false)
+    if (signal?.aborted) {
+      const text = 'the change of members was aborted by its signal: call it again to go on'
+      throw abortError(text, signal)
+    }
+  }
+}
+
+/** @throws LedgerError BAD_REQUEST */
+export function placeOf(member: LedgerMember): { id: string; address: string } {
+  const { id, host, port } = member ?? {}
+  const isPlace =
+    /^[A-Za-z0-9_]{1,64}$/.test(id) &&
+    typeof host === 'string' &&
+    host !== '' &&
+    Number.isInteger(port) &&
+    port >= 1 &&
+    port <= 65_535
+  if (isPlace) return { id, address: `${host}:${port}` }
+  const text = "a member is like { id: 'n3', host: '10.0.0.4', port: 40911 }"
+  throw new LedgerError('BAD_REQUEST', text)
+}
+
+function isChange(value: unknown): value is MembershipChange | { readonly kind: 'handOver' } {
+  if (typeof value !== 'object' || value === null) return false
+  const { kind, id, address } = value as Record<string, unknown>
+  if (kind === 'handOver') return true
+  if (typeof id !== 'string') return false
+  return kind === 'remove' || kind === 'promote' || (kind === 'add' && typeof address === 'string')
+}
+
+function isView(value: unknown): value is RaftGroupView {
+  if (typeof value !== 'object' || value === null) return false
+  const { leaderId, leads, members } = value as Record<string, unknown>
+  if (typeof leaderId !== 'string' || typeof leads !== 'boolean') return false
+  return Array.isArray(members) && members.every((one) => typeof one?.id === 'string')
+}
