@@ -4,7 +4,12 @@
  * offset has one message for ever on all replicas, and that only what may be stored is stored.
  */
 import { DiskError } from '@ringledger/io'
-import { decodeMessage, type StoredMessage, SystemTopic } from '@ringledger/protocol'
+import {
+  decodeMessage,
+  LIGHT_TOPIC_PREFIX,
+  type StoredMessage,
+  SystemTopic,
+} from '@ringledger/protocol'
 import type { BrokerStore } from '../../../packages/broker/src/store/broker-store.ts'
 import type { ConsumeQueue } from '../../../packages/broker/src/store/queues/consume-queue.ts'
 import { ensure } from '../failure.ts'
@@ -203,8 +208,14 @@ export class QueueReader {
       return found.push({ queueId, queueOffset, position, sizeBytes, tagsCode }) > 0
     })
     const where = (): string => `offset ${next} of ${topic}/${queueId} on ${this.#name}`
-    if (found.length < maxOffset - next) ensure(false, `units are missing from ${where()}`)
+    // The offset of a rejected send stays empty in a light queue, if a later send was in flight.
+    const mayHaveGaps = topic.startsWith(LIGHT_TOPIC_PREFIX)
+    const isShort = found.length < maxOffset - next
+    if (isShort && !mayHaveGaps) ensure(false, `units are missing from ${where()}`)
     for (const unit of found) {
+      for (; next < unit.queueOffset; next++) {
+        if (units[next] !== undefined) ensure(false, `the message is missing from ${where()}`)
+      }
       const known = units[next] ?? this.#add(topic, unit, units)
       if (known === undefined) {
         this.#readPosition = -1

@@ -62,8 +62,9 @@ export class OrderedConsumers implements Model {
     return unlisted && `${unlisted.sent?.name} is not in its lite topic`
   }
 
-  #isOpen(unit: Unit): boolean {
-    return !this.#consumed.has(unit) && !this.#world.history.isDeleted(unit)
+  /** Undefined stands for an empty offset of a lite topic. */
+  #isOpen(unit: Unit | undefined): boolean {
+    return unit !== undefined && !this.#consumed.has(unit) && !this.#world.history.isDeleted(unit)
   }
 
   async #consume(client: SimClient, take: (id: string) => Promise<Delivery[] | undefined>) {

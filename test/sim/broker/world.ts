@@ -152,7 +152,8 @@ export class World implements Cluster {
     nemesis.healAll()
     // Until the last stall has ended, a request without a response can still take effect.
     await this.loop.pass(SILENCE_MS)
-    await this.#await(() => this.#lagging() ?? models.map((one) => one.missing()).find(Boolean))
+    const missing = (): string | undefined => models.map((one) => one.missing()).find(Boolean)
+    await this.#await(() => this.#lagging() ?? missing() ?? this.#openTransactions())
     this.#enter('idle')
     await this.#await(() => this.#unrepaired())
     await this.#awaitSilence()
@@ -203,6 +204,13 @@ export class World implements Cluster {
       return !process?.isStarted || process.isClosing || !process.registration?.isAdmitted
     })
     return late && `${late.name} is not admitted`
+  }
+
+  /** Includes those whose send got no response: producers must stay until these are checked. */
+  #openTransactions(): string | undefined {
+    const leader = this.nodes.find(({ isServing }) => isServing)
+    const count = leader?.process?.broker?.agent.context.openWork.transactions() ?? 0
+    return count === 0 ? undefined : `${count} transactions stay open`
   }
 
   async #awaitSilence(): Promise<void> {

@@ -222,7 +222,7 @@ export class AckRequests {
   ): OpenRecord | undefined {
     const checkpoint = this.#find(message)
     if (checkpoint === undefined) {
-      onDone()
+      this.#log.confirmLeadership(onDone)
       return undefined
     }
     const again: OnWritten = (result) => {
@@ -276,7 +276,7 @@ export class AckRequests {
     const popTimeMs = Math.max(this.#context.clock.wallMs(), lastMs + 1)
     const changed = { ...receipt, startOffset: offset, popTimeMs, invisibleMs }
     if (old === undefined || bit === 0) {
-      onChanged(changed, false)
+      this.#reportClosed(changed, onChanged, fail)
       return
     }
     // One of several messages gets a further check point: 32 for each pop would exceed any quota.
@@ -311,7 +311,7 @@ export class AckRequests {
     const changed = { ...receipt, invisibleMs: elapsedMs + invisibleMs }
     const untilMs = clock.monotonicMs() + invisibleMs
     if (checkpoint === undefined) {
-      onChanged(changed, false)
+      this.#reportClosed(changed, onChanged, fail)
       return
     }
     const onWritten: OnWritten = (result) => {
@@ -324,6 +324,13 @@ export class AckRequests {
         ? this.#ordered.suspend(checkpoint, untilMs, onWritten)
         : this.#ordered.keepClosed(checkpoint, offset, untilMs, onWritten)
     if (!isAccepted) fail(this.#failure('BUSY'))
+  }
+
+  #reportClosed(receipt: Receipt, onChanged: OnChanged, fail: OnResponse): void {
+    this.#log.confirmLeadership((result) => {
+      if (result.ok) onChanged(receipt, false)
+      else fail(this.#failure(result.code))
+    })
   }
 
   #failure(code: ErrorCode): Response {

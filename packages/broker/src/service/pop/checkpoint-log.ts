@@ -62,6 +62,8 @@ export class CheckpointLog {
   /** Records with marks whose results have not come. What is done meanwhile shares the next one. */
   #marksUnderWay = 0
   #writtenAgain = 0
+  /** Callers of `confirmLeadership`, which wait for the next record with marks. */
+  readonly #unconfirmed: OnWritten[] = []
   /** While the log is read. */
   readonly #byId = new Map<number, Checkpoint>()
   /** As the records of earlier leaders say. */
@@ -89,7 +91,7 @@ export class CheckpointLog {
   }
 
   get #hasMarksToWrite(): boolean {
-    return this.#marks.size > 0 && this.#marksUnderWay === 0
+    return this.#marks.size + this.#unconfirmed.length > 0 && this.#marksUnderWay === 0
   }
 
   /** Reads on; later writes what is done, and saves progress when it is time. */
@@ -158,6 +160,14 @@ export class CheckpointLog {
     return open
   }
 
+  /**
+   * Calls back once a record has committed that was written after this call. Only then is an unknown
+   * receipt known to be old: a leader that was deposed unawares lacks its successor's checkpoints.
+   */
+  confirmLeadership(onWritten: OnWritten): void {
+    this.#unconfirmed.push(onWritten)
+  }
+
   /** The same for further messages, about which somebody is called back already. */
   doneToo(checkpoint: Checkpoint, mask: number, open: OpenMarks): void {
     checkpoint.markDone(mask)
@@ -218,7 +228,7 @@ export class CheckpointLog {
   close(): void {
     const marks = this.#marks
     this.#marks = new Map()
-    for (const { waiting } of marks.values()) {
+    for (const { waiting } of [...marks.values(), { waiting: this.#unconfirmed.splice(0) }]) {
       for (const onWritten of waiting) onWritten({ ok: false, code: 'LEADERSHIP_LOST' })
     }
   }
@@ -235,7 +245,8 @@ export class CheckpointLog {
     const all = [...this.#marks]
     this.#marksWritten = this.#marks
     this.#marks = new Map()
-    for (let at = 0; at < all.length; at += MAX_MARKS_PER_RECORD) {
+    for (let at = 0; at === 0 || at < all.length; at += MAX_MARKS_PER_RECORD) {
+      const unconfirmed = at === 0 ? this.#unconfirmed.splice(0) : []
       const part = all.slice(at, at + MAX_MARKS_PER_RECORD)
       const marks = part.map(([{ id }, open]): DoneMark => {
         open.isWritten = true
@@ -249,6 +260,7 @@ export class CheckpointLog {
           this.#onMarked(checkpoint, mask, result)
           for (const onWritten of waiting) onWritten(result)
         }
+        for (const onWritten of unconfirmed) onWritten(result)
       }
       if (!this.#append(encodeDone(this.#context, marks), onDone)) {
         onDone({ ok: false, code: 'BUSY' })

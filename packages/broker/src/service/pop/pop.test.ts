@@ -395,3 +395,20 @@ test('requests that fit nothing are refused with their reason', (t) => {
     [208, 'offset is illegal, key:T@0, commit:99999, store:0~1'],
   )
 })
+
+test('a deposed leader does not confirm a receipt of its successor', (t) => {
+  const broker = popLeader(t)
+  send(broker, 'a')
+  const [own] = pop(broker)
+  const [start, popTime, ...rest] = own.receipt.split(' ')
+  const unknown = { ...own, receipt: [start, Number(popTime) + 1, ...rest].join(' ') }
+  broker.port.autoCommit = false
+  const opaques = [ackRequest(unknown), changeTimeRequest(unknown, 5_000)].map((request) =>
+    broker.post(request),
+  )
+  const codes = () => opaques.map((opaque) => broker.answerTo(opaque)?.code)
+  assert.deepEqual(codes(), [undefined, undefined])
+  broker.port.abort('LEADERSHIP_LOST')
+  broker.follow(2)
+  assert.deepEqual(codes(), [14, 14])
+})
