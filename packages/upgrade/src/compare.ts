@@ -1,34 +1,32 @@
 /**
- * Compares copies of a group's log by their reports. Owns the verdict: the copies are equal, one is
- * the beginning of the other, they differ from some place on, or the reports do not tell. It never
- * guesses: equal digests prove that data is equal, unequal ones that it differs.
+ * Compares the logs of a broker group's replicas by their reports. A copy is identical to the
+ * reference, is a prefix of it, diverges at some offset, or cannot be decided from the reports.
+ * Every verdict is backed by digests.
  */
 import type { FileReport, Mark, StoreReport } from './report.ts'
 
 export type CopyVerdict =
   /** The data is the same, byte for byte. */
   | { readonly kind: 'same' }
-  /** This copy is the beginning of the reference. */
+  /** This copy is a prefix of the reference. */
   | {
       readonly kind: 'prefix'
       readonly missingBytes: number
-      /** Undefined when the reports do not say how many messages follow the end of this copy. */
+      /** Undefined when the reports do not show how many messages follow the end of this copy. */
       readonly missingMessages?: number
     }
-  /** The copy has nothing: an empty server. */
+  /** The copy has no messages. */
   | { readonly kind: 'empty' }
-  /**
-   * Everything that both have is equal, but this copy lacks the beginning or a file in the middle.
-   */
+  /** The common data is identical, but this copy lacks files at the start or in the middle. */
   | { readonly kind: 'incomplete'; readonly missingFiles: readonly string[] }
-  /** The data differs at some place from `fromOffset` on and below `beforeOffset`. */
+  /** The first difference is in `[fromOffset, beforeOffset)`. */
   | {
       readonly kind: 'different'
       readonly file: string
       readonly fromOffset: number
       readonly beforeOffset: number
     }
-  /** The files have another size, so the copies cannot be members of one group. */
+  /** The segment sizes differ, so the copies cannot belong to one broker group. */
   | { readonly kind: 'otherSegments' }
   /** Equal as far as there are digests. A digest of the reference at `atOffset` would decide. */
   | { readonly kind: 'undecided'; readonly atOffset: number }
@@ -48,11 +46,11 @@ export interface CopyComparison {
 
 export interface Comparison {
   /**
-   * The copy with the longest log, in controller mode among those that knew the newest Master. The
-   * others are compared with it.
+   * The copy with the longest log, in controller mode among those with the highest master epoch.
+   * The others are compared with it.
    */
   readonly reference: string
-  /** In controller mode: which Master it knew. */
+  /** In controller mode: the master epoch of the reference. */
   readonly epoch?: number
   readonly copies: readonly CopyComparison[]
 }
@@ -76,9 +74,8 @@ export function compareReports(reports: readonly StoreReport[]): Comparison {
 }
 
 /**
- * What a Master wrote that was replaced may be in no other copy, however long its log is. Otherwise
- * a longer log is better; of two that end at the same place, the one that begins
- * earlier.
+ * The higher epoch wins, because a deposed master's log may be longer but unreplicated. Then the
+ * longer log wins, and of two with the same end offset, the one that starts earlier.
  */
 function isBetter(next: StoreReport, best: StoreReport): boolean {
   const [nextEpoch = 0, bestEpoch = 0] = [next.epoch, best.epoch]
@@ -140,8 +137,8 @@ function compareFiles(
 }
 
 /**
- * Where the first message begins that only one of the two has; the copy's end when it has none.
- * Undefined when the lists of the newest messages do not reach down to `low`.
+ * The offset of the first message that only one copy has, or the copy's end offset if there is
+ * none. Undefined if the tail digests do not reach back to `low`.
  */
 function firstUnequalMessage(own: FileReport, other: FileReport, low: number): number | undefined {
   const [ownFirst, otherFirst] = [own.tail?.[0], other.tail?.[0]]

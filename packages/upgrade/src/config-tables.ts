@@ -1,6 +1,7 @@
 /**
- * The tables under `config/`, in Apache's dialect of JSON, reduced to sorted lines that copies of a
- * group must share. Versions and times are left out: they differ between equal copies.
+ * Normalizes the tables under `config/`, which use Apache's JSON dialect, to sorted lines that the
+ * replicas of a broker group must share. Versions and timestamps are omitted, because they differ
+ * between equivalent copies.
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -44,7 +45,7 @@ function tryRead(path: string, table: string): string[] | undefined {
   }
 }
 
-/** Equal values give the same text, in whatever order their keys were written. */
+/** Equal values produce the same text, regardless of key order. */
 function canonical(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(canonical).join(',')}]`
   if (typeof value !== 'object' || value === null)
@@ -60,7 +61,7 @@ export interface CommittedOffset {
   readonly offset: number
 }
 
-/** Topic, group and queue of every committed offset. */
+/** Topic, consumer group and queue of every committed offset. */
 export function committedOffsets(config: readonly ConfigFile[]): CommittedOffset[] {
   const offsets = config.find(({ name }) => name === 'consumerOffset.json')
   return (offsets?.entries ?? []).flatMap((entry) => {

@@ -1,7 +1,7 @@
 /**
- * Scans one commit log file of a plain store. Every message is checked, and everything up to the
- * end of the data goes into one digest. Owns the question where the data of a file ends. Reads in
- * windows, so that memory does not grow with the file.
+ * Scans one commit log file of a plain store: verifies every message, finds the end of the data,
+ * and computes a digest up to that end. Reads in windows, so memory use is independent of the file
+ * size.
  */
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 import { basename } from 'node:path'
@@ -44,7 +44,7 @@ export function scanFile(
   }
 }
 
-/** All places are offsets in the log. */
+/** All positions are log offsets. */
 class Scan {
   readonly #request: ScanRequest
   readonly #hash: XXHash<bigint>
@@ -112,8 +112,8 @@ class Scan {
   }
 
   /**
-   * What follows the last message: a blank, zeros, what an earlier use of the file left, or an
-   * unfinished message.
+   * Classifies the bytes after the last message: padding, zeros, stale data from an earlier use of
+   * the file, or a torn message.
    */
   #judgeEnd(at: number): FileReport['end'] {
     const { kind, reason } = this.#scan
@@ -149,7 +149,7 @@ class Scan {
     }
   }
 
-  /** Adds the file up to `to` to the digest, and notes the marks on the way. */
+  /** Adds the file up to `to` to the digest, and records the marks that it passes. */
   #hashTo(to: number): void {
     if (this.#isHashing) return
     this.#isHashing = true
@@ -165,7 +165,7 @@ class Scan {
     const { window } = this.#scan
     while (this.#hashed < stop) {
       const held = window.load(this.#hashed, 1, stop)
-      assert(held > 0, 'what was checked can be read again')
+      assert(held > 0, 'verified bytes can be read again')
       const start = window.offsetOf(this.#hashed)
       this.#hash.update(window.bytes.subarray(start, start + held))
       this.#hashed += held

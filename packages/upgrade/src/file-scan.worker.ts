@@ -1,6 +1,6 @@
 /**
- * The tasks of a survey that run in worker threads. They report progress through shared memory,
- * with one slot for each file.
+ * Worker thread tasks of a store check. Progress is reported through shared memory, one slot per
+ * file.
  */
 import xxhash from 'xxhash-wasm'
 import { type FileScan, hex, type ScanRequest, scanFile } from './file-scan.ts'

@@ -1,7 +1,6 @@
 /**
- * Finds the first message that differs between two stores on this machine, after digests have shown
- * that there is one. Reads both logs side by side from a place up to which they are known to be
- * equal.
+ * Finds the first differing message of two local stores, after digests have shown that they
+ * diverge. Reads both logs in parallel from an offset up to which they are known to be identical.
  */
 import { closeSync, openSync } from 'node:fs'
 import { readFully } from '@ringledger/base/internal'
@@ -10,13 +9,13 @@ import { noteMessage } from './message-tally.ts'
 import type { MessageNote } from './report.ts'
 import { findStore, type LogFile, type StorePaths } from './store-files.ts'
 
-/** The first place at which two logs differ. */
+/** The first offset at which two logs differ. */
 export interface Difference {
   /** The first byte that differs, as an offset in the log. */
   readonly offset: number
   /** The part of the message that has this byte. */
   readonly part: 'body' | 'properties' | 'header' | 'no message'
-  /** The message in each copy; undefined when there is none at that place. */
+  /** The message in each copy; undefined when there is none at that offset. */
   readonly first?: MessageNote
   readonly second?: MessageNote
 }
@@ -43,8 +42,8 @@ export function firstDifference(
 }
 
 /**
- * The same for two stores on this machine, in the log file `name`. @throws LedgerError BAD_REQUEST
- * when a store does not exist
+ * `firstDifference` for the log file `name` of two local stores.
+ * @throws LedgerError BAD_REQUEST if a store does not exist
  */
 export function findDifference(
   first: StorePaths,
@@ -72,7 +71,7 @@ class Reader {
     this.#offset = offset
   }
 
-  /** Fills `bytes` from `offset` on, with zeros behind the end of the file. */
+  /** Fills `bytes` from `offset` on, with zeros past the end of the file. */
   load(offset: number): void {
     const position = offset - this.#offset
     const done = readFully(
@@ -144,7 +143,7 @@ function differenceAt(first: Buffer, second: Buffer, start: number, unequal: num
   }
 }
 
-/** A message with a damaged body still counts: its other fields can be named. */
+/** A message with a corrupt body still counts, because its other fields can be reported. */
 function wholeMessage(bytes: Buffer, start: number): number {
   const found = checkMessage(bytes, start, bytes.length - start, { verifyBodyCrc: false })
   return found === 'ok' ? msgTotalSize(bytes, start) : 0

@@ -1,6 +1,6 @@
 /**
- * Stores of Apache RocketMQ on their way into a Raft group and back: checked, compared, replaced by
- * another copy, and rolled back.
+ * Migration of Apache RocketMQ stores to Raft and back: check, compare, adopt another replica's
+ * log, and roll back.
  */
 export { type AdoptOptions, type AdoptReport, adoptLog, cancelAdoption } from './adopt/adopt.ts'
 export {

@@ -1,6 +1,6 @@
 /**
- * Counts the messages of a log, and the features that they use. Plain data, because it comes from a
- * worker thread. The tallies of a log's files are joined in their order.
+ * Counts the messages of a log and the features that they use. Tallies are plain data, because
+ * worker threads return them. The tallies of a log's files are merged in log order.
  */
 import {
   MESSAGE_MAGIC_V2,
@@ -69,7 +69,7 @@ export function tallyMessage(tally: MessageTally, bytes: Buffer, start: number):
   queue.messages++
 }
 
-/** Notes how to find the checked message at `start` again. */
+/** Identifies the verified message at `start`. */
 export function noteMessage(bytes: Buffer, start: number): MessageNote {
   const topic = msgTopicRange(bytes, start)
   return {

@@ -1,7 +1,7 @@
 /**
- * Finds committed offsets beyond the end of a log. A Slave gets offsets and messages from its
- * Master separately, so one that lags may have offsets of messages that it lacks. That is a problem
- * for a single copy, but not in a group where another copy has those messages.
+ * Finds consumer offsets beyond the end of a log. A slave replicates offsets and messages
+ * separately, so a lagging slave may have offsets for messages that it lacks. This blocks a single
+ * copy, but not a broker group in which another replica has those messages.
  */
 import type { Comparison } from './compare.ts'
 import { type CommittedOffset, committedOffsets } from './config-tables.ts'
@@ -31,7 +31,7 @@ export function offsetsBeyond(
   })
 }
 
-/** The reports, without the problems that the reference solves for the other members. */
+/** The reports, without the problems that the reference solves for the other replicas. */
 export function reportsOfGroup(
   reports: readonly StoreReport[],
   { reference, copies }: Comparison,
@@ -45,7 +45,7 @@ export function reportsOfGroup(
       problem.code === 'OFFSETS_AHEAD'
         ? {
             ...problem,
-            advice: `${reference} has these messages: its member gets them before it counts`,
+            advice: `${reference} has these messages: this replica receives them before it counts towards a majority`,
             blocks: false,
           }
         : problem,

@@ -13,8 +13,8 @@ export function rejectRunning(store: StoreFiles, Rejected: Rejection): void {
   const lock = raftDirectories.map((name) => join(root, name, 'ringledger-lock')).find(existsSync)
   if (!abort && lock === undefined) return
   throw new Rejected(
-    `the file "${abort ? 'abort' : lock}" is there: the broker still runs, or was killed`,
-    'stop the broker in order (mqshutdown broker); start it once more before if it was killed',
+    `the file "${abort ? 'abort' : lock}" exists: the broker is still running or was killed`,
+    'shut the broker down cleanly (mqshutdown broker); if it was killed, restart it first',
   )
 }
 
@@ -24,6 +24,6 @@ export function rejectSmallDisk(directory: string, neededBytes: number): void {
   if (bavail * bsize >= neededBytes) return
   throw new LedgerError(
     'DISK_FULL',
-    `${directory} needs ${neededBytes} bytes more, its disk has ${bavail * bsize}`,
+    `${directory} needs ${neededBytes} more bytes, but its disk has only ${bavail * bsize} free`,
   )
 }

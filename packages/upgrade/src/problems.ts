@@ -1,4 +1,4 @@
-/** Describes what is wrong with a single copy, and what to do about it. */
+/** Diagnoses the problems of a single store, each with a remedy. Problem codes are stable. */
 import { offsetsBeyond } from './offsets-beyond.ts'
 import type { Problem, StoreReport } from './report.ts'
 
@@ -19,11 +19,11 @@ function noStore(report: Unjudged): Problem {
   return {
     code: raft ? 'ALREADY_RAFT' : 'NO_STORE',
     text: raft
-      ? `there is no plain commit log, only ${report.raftDirectories.join(', ')}: this store is a Raft member's`
+      ? `there is no plain commit log, only ${report.raftDirectories.join(', ')}: this store belongs to a Raft replica`
       : 'there is no commit log file: the store is empty',
     advice: raft
-      ? 'nothing is to be upgraded here'
-      : 'an empty server may join the group; give the right storePathRootDir if this one should not be empty',
+      ? 'this store needs no upgrade'
+      : 'a replica with an empty store can join the broker group; if this store should not be empty, check storePathRootDir',
     blocks: false,
   }
 }
@@ -33,18 +33,18 @@ function logProblems(report: Unjudged): Problem[] {
   if (report.abort) {
     problems.push({
       code: 'ABORT',
-      text: 'the file "abort" is there: the broker still runs, or was killed',
+      text: 'the file "abort" exists: the broker is still running or was killed',
       advice:
-        'stop the broker in order (mqshutdown broker), start it once more if it was killed, then check again',
+        'shut the broker down cleanly (mqshutdown broker), restarting it first if it was killed, then check again',
       blocks: true,
     })
   }
   if (report.raftDirectories.length > 0) {
     problems.push({
       code: 'ALREADY_RAFT',
-      text: `${report.raftDirectories.join(', ')} holds a Raft log already`,
+      text: `${report.raftDirectories.join(', ')} already contains a Raft log`,
       advice:
-        'this store was upgraded before: compare its old log only if the group is to start again from there',
+        'this store has already been upgraded: compare its legacy log only if the broker group is to restart from that log',
       blocks: true,
     })
   }
@@ -52,7 +52,8 @@ function logProblems(report: Unjudged): Problem[] {
     problems.push({
       code: 'V2_MESSAGES',
       text: `${report.features.messageV2} messages have a topic of more than 127 bytes (format V2)`,
-      advice: 'brokers of 4.9 cut the log off at the first of them: do not let one open this store',
+      advice:
+        'Apache RocketMQ 4.9 truncates the log at the first such message: do not open this store with a 4.9 broker',
       blocks: false,
     })
   }
@@ -61,8 +62,8 @@ function logProblems(report: Unjudged): Problem[] {
       code: 'BATCH_QUEUES',
       text: `${report.features.innerBatches} messages are batches of a batch queue (queue.type=BatchCQ)`,
       advice:
-        'they are served whole; but what is sent to these topics from now on is stored message by ' +
-        'message, which batch queues of Apache do not show: then a rollback is refused',
+        'they are served as complete batches, but new sends to these topics are stored as single ' +
+        "messages, which Apache's batch queues do not expose, so a rollback is then rejected",
       blocks: false,
     })
   }
@@ -74,8 +75,8 @@ function fileProblems(report: Unjudged): Problem[] {
   for (const name of report.foreignFiles) {
     problems.push({
       code: 'FOREIGN_FILE',
-      text: `commitlog/${name} is no commit log file`,
-      advice: 'Apache refuses to load with it there: move it away',
+      text: `commitlog/${name} is not a commit log file`,
+      advice: 'Apache RocketMQ cannot load a store that contains it: move it elsewhere',
       blocks: true,
     })
   }
@@ -85,17 +86,17 @@ function fileProblems(report: Unjudged): Problem[] {
     if (file.sizeBytes !== segmentBytes) {
       problems.push({
         code: 'FILE_SIZE',
-        text: `${file.name} has ${file.sizeBytes} bytes, the others ${segmentBytes}`,
+        text: `${file.name} has ${file.sizeBytes} bytes, but the other files have ${segmentBytes}`,
         advice:
-          'it was not copied whole: copy it again (with rsync --sparse or cp --sparse=always)',
+          'the file was copied incompletely: copy it again (with rsync --sparse or cp --sparse=always)',
         blocks: true,
       })
     }
     if (file.offset !== expected) {
       problems.push({
         code: 'FILE_MISSING',
-        text: `between offset ${expected} and ${file.offset} no file is there`,
-        advice: 'copy what is missing from another broker of the group',
+        text: `no file covers the offsets from ${expected} to ${file.offset}`,
+        advice: 'copy the missing files from another replica of the broker group',
         blocks: true,
       })
     }
@@ -113,12 +114,12 @@ function corruptionProblems(report: Unjudged): Problem[] {
         code: 'DAMAGE',
         text:
           resumesAt === undefined
-            ? `${where}: the last message is not whole (${reason})`
-            : `${where}: ${resumesAt - offset} bytes are no message (${reason}); whole messages go on at ${resumesAt}`,
+            ? `${where}: the last message is incomplete (${reason})`
+            : `${where}: ${resumesAt - offset} bytes are corrupt (${reason}); valid messages resume at ${resumesAt}`,
         advice:
           resumesAt === undefined
-            ? 'compare with the other copies: one that has the message whole is to be preferred'
-            : 'Apache would drop everything behind it: copy this file from another broker of the group',
+            ? 'compare with the other replicas, and prefer one that has the complete message'
+            : 'Apache RocketMQ would discard everything after this offset: copy this file from another replica of the broker group',
         blocks: resumesAt !== undefined,
       })
     }
@@ -126,8 +127,8 @@ function corruptionProblems(report: Unjudged): Problem[] {
     if (inside && file.end !== 'blank') {
       problems.push({
         code: 'LOG_ENDS_EARLY',
-        text: `${file.name} ends at offset ${file.endOffset} without its closing mark, and the log goes on in the next file`,
-        advice: 'copy this file from another broker of the group',
+        text: `${file.name} ends at offset ${file.endOffset} without an end-of-file marker, but the log continues in the next file`,
+        advice: 'copy this file from another replica of the broker group',
         blocks: true,
       })
     }
@@ -152,9 +153,9 @@ function tableProblems(report: Unjudged): Problem[] {
     problems.push({
       code: 'OFFSETS_AHEAD',
       text:
-        `${beyond.length} committed offsets lie beyond the log, e.g. ${first.group} at ` +
+        `${beyond.length} consumer offsets are beyond the end of the log, e.g. ${first.group} at ` +
         `${first.offset} of ${first.topic}/${first.queueId}, which ends at ${first.endOffset}`,
-      advice: 'this log lacks its end: compare it with the copy that has it',
+      advice: 'the tail of this log is missing: compare it with the replica that has the tail',
       blocks: true,
     })
   }
@@ -163,9 +164,9 @@ function tableProblems(report: Unjudged): Problem[] {
     const [queue] = broken
     problems.push({
       code: 'QUEUE_BREAK',
-      text: `queue offsets do not follow each other in ${broken.length} ${broken.length === 1 ? 'queue' : 'queues'}, e.g. ${queue?.topic}/${queue?.queueId}`,
+      text: `queue offsets are not consecutive in ${broken.length} ${broken.length === 1 ? 'queue' : 'queues'}, e.g. ${queue?.topic}/${queue?.queueId}`,
       advice:
-        'right for a topic that was deleted and made again; else compare with the other copies',
+        'expected if the topic was deleted and recreated; otherwise compare with the other replicas',
       blocks: false,
     })
   }

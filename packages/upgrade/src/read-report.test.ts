@@ -41,7 +41,7 @@ test('a report that names other files than log files, or offsets outside of them
   ]) {
     assert.throws(
       () => parseReport(withFile(change), 'a.json'),
-      /files is no list/,
+      /files is not a list/,
       JSON.stringify(change),
     )
   }
@@ -49,6 +49,9 @@ test('a report that names other files than log files, or offsets outside of them
 
 test('tables are names with lists of lines', () => {
   for (const table of [5, { name: 'topics.json' }, { name: 'x', entries: 5 }, { entries: [] }]) {
-    assert.throws(() => parseReport({ ...report, config: [table] }, 'a.json'), /config is no list/)
+    assert.throws(
+      () => parseReport({ ...report, config: [table] }, 'a.json'),
+      /config is not a list/,
+    )
   }
 })

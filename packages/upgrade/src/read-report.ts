@@ -1,4 +1,7 @@
-/** Reads a report that another machine wrote, and checks everything that a comparison relies on. */
+/**
+ * Reads a report that was written on another host, and validates every field that a comparison
+ * uses.
+ */
 import { readFileSync } from 'node:fs'
 import { LedgerError } from '@ringledger/base'
 import { fileNameOfOffset } from '@ringledger/protocol'
@@ -9,18 +12,19 @@ const MAX_REPORT_BYTES = 512 * 1024 * 1024
 /** @throws LedgerError BAD_REQUEST when the file is not a report of this version */
 export function readReport(path: string): StoreReport {
   const bytes = readFileSync(path)
-  if (bytes.length > MAX_REPORT_BYTES) throw notAReport(path, 'it is too long')
+  if (bytes.length > MAX_REPORT_BYTES) throw notAReport(path, 'the file is too large')
   let parsed: unknown
   try {
     parsed = JSON.parse(bytes.toString('utf8'))
   } catch {
-    throw notAReport(path, 'it is no JSON')
+    throw notAReport(path, 'the file is not valid JSON')
   }
   return parseReport(parsed, path)
 }
 
 /**
- * `source` names where the value came from. @throws LedgerError BAD_REQUEST when it is not a report
+ * `source` names the value's origin in errors.
+ * @throws LedgerError BAD_REQUEST if the value is not a report
  */
 export function parseReport(value: unknown, source: string): StoreReport {
   const problem = shapeProblem(value)
@@ -31,30 +35,31 @@ export function parseReport(value: unknown, source: string): StoreReport {
 function notAReport(path: string, why: string): LedgerError {
   return new LedgerError(
     'BAD_REQUEST',
-    `${path} is no report of "mqadmin upgrade check --json": ${why}`,
+    `${path} is not a report from "mqadmin upgrade check --json": ${why}`,
   )
 }
 
 function shapeProblem(value: unknown): string | undefined {
-  if (!isObject(value)) return 'it is no object'
+  if (!isObject(value)) return 'it is not a JSON object'
   if (value.version !== REPORT_VERSION) {
-    return `its version is ${String(value.version)}, this program reads ${REPORT_VERSION}: check again with the same release`
+    return `its version is ${String(value.version)}, but this program reads version ${REPORT_VERSION}: repeat the check with the same release`
   }
   if (typeof value.store !== 'string') return 'store is missing'
   for (const key of ['segmentBytes', 'firstOffset', 'endOffset', 'messages']) {
-    if (!isCount(value[key])) return `${key} is no whole number`
+    if (!isCount(value[key])) return `${key} is not a non-negative integer`
   }
-  if (value.epoch !== undefined && !isCount(value.epoch)) return 'epoch is no whole number'
-  if (!isListOf(value.config, isTable)) return 'config is no list of tables'
+  if (value.epoch !== undefined && !isCount(value.epoch))
+    return 'epoch is not a non-negative integer'
+  if (!isListOf(value.config, isTable)) return 'config is not a list of tables'
   for (const key of ['problems', 'queues', 'consumeQueues', 'raftDirectories']) {
-    if (!Array.isArray(value[key])) return `${key} is no list`
+    if (!Array.isArray(value[key])) return `${key} is not a list`
   }
-  if (!isListOf(value.files, isFile)) return 'files is no list of log files'
+  if (!isListOf(value.files, isFile)) return 'files is not a list of log files'
   return undefined
 }
 
 /**
- * Names in a report become names of files when a copy is completed, so only those of log files are
+ * Names in a report are used as file names when a copy is completed, so only log file names are
  * accepted.
  */
 function isFile(file: unknown): boolean {

@@ -1,6 +1,8 @@
-/** Refusals. Nothing failed, but the store must not be changed or converted as it is. */
+/**
+ * Errors for failed preconditions: the store cannot be modified or converted in its current state.
+ */
 
-/** `message` says what was found and `advice` what to do. Nothing was changed. */
+/** `message` is the finding and `advice` the remedy. The store is unchanged. */
 export class UpgradeRejected extends Error {
   override readonly name: string = 'UpgradeRejected'
   readonly advice: string
@@ -11,12 +13,12 @@ export class UpgradeRejected extends Error {
   }
 }
 
-/** Another member's log is not adopted. */
+/** Adopting another replica's log was rejected. */
 export class AdoptRejected extends UpgradeRejected {
   override readonly name = 'AdoptRejected'
 }
 
-/** The store is not rolled back. */
+/** The rollback was rejected. */
 export class RollbackRejected extends UpgradeRejected {
   override readonly name = 'RollbackRejected'
 }

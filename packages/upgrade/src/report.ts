@@ -1,6 +1,6 @@
 /**
- * What the check of a store found. Plain data, because it travels between machines as JSON. Owns
- * the form of a report and its version.
+ * The format and version of a store check's report. Plain data, because reports are exchanged
+ * between hosts as JSON.
  */
 
 /** To be raised with every change that an older comparison would misread. */
@@ -8,7 +8,7 @@ export const REPORT_VERSION = 1
 
 /** A stored message, described so that a person can find it again. */
 export interface MessageNote {
-  /** Its physical offset, which is its place in the log. */
+  /** The physical offset. */
   readonly offset: number
   readonly topic: string
   readonly queueId: number
@@ -26,12 +26,12 @@ export interface Mark {
   readonly messageAt?: number
 }
 
-/** Bytes in the middle of the log that are no message. */
+/** Bytes inside the log that are not a valid message. */
 export interface CorruptionNote {
   readonly offset: number
   /** The result of the check of these bytes. */
   readonly reason: string
-  /** Where whole messages continue; undefined when none follows in this file. */
+  /** Where valid messages resume; undefined if none follows in this file. */
   readonly resumesAt?: number
 }
 
@@ -40,15 +40,15 @@ export interface FileReport {
   /** Offset of its first byte. */
   readonly offset: number
   readonly sizeBytes: number
-  /** Where the file's data ends. A blank follows, or zeros, or bytes that are no message. */
+  /** Where the file's data ends. Padding, zeros or invalid bytes follow. */
   readonly endOffset: number
   /** Why the data ends there. */
   readonly end: 'blank' | 'unused' | 'leftover' | 'damaged'
   /** Digest of the data, from the file's first byte up to `endOffset`. */
   readonly digest: string
   /**
-   * Digests of the data up to certain offsets, ascending: every `MARK_EVERY_BYTES`, and where the
-   * check was asked for one.
+   * Digests of the data up to certain offsets, ascending: every `MARK_EVERY_BYTES`, and at the
+   * requested offsets.
    */
   readonly marks: readonly Mark[]
   readonly messages: number
@@ -73,7 +73,9 @@ export interface QueueReport {
 
 /** How many messages use each feature. */
 export interface Features {
-  /** Topics longer than 127 bytes. A broker older than 5.0 cuts the log at the first of them. */
+  /**
+   * Topics longer than 127 bytes. A broker older than 5.0 truncates the log at the first of them.
+   */
   readonly messageV2: number
   readonly ipv6Hosts: number
   readonly compressed: number
@@ -83,7 +85,7 @@ export interface Features {
   readonly delayedMessages: number
 }
 
-/** A table under `config/`, reduced to what copies of a group must share. */
+/** A table under `config/`, reduced to what the replicas of a broker group must share. */
 export interface ConfigFile {
   readonly name: string
   /**
@@ -113,20 +115,20 @@ export interface StoreReport {
   /** The broker was killed, or is still running. */
   readonly abort: boolean
   readonly checkpoint?: { readonly physicTimeMs: number; readonly logicTimeMs: number }
-  /** Only in controller mode: the newest Master that this copy knew of. */
+  /** Only in controller mode: the latest master epoch recorded in this store. */
   readonly epoch?: number
   readonly config: readonly ConfigFile[]
   /** The consume queues on disk with their highest unit, as `topic/queue=count`. */
   readonly consumeQueues: readonly string[]
-  /** `dledger-<id>` directories. They show that the store was in a Raft group before. */
+  /** `dledger-<id>` directories. They show that the store has been used in DLedger mode. */
   readonly raftDirectories: readonly string[]
   /** Files in the commit log's directory that do not come from a broker. */
   readonly foreignFiles: readonly string[]
-  /** What is wrong with this copy, whatever the other copies are like. */
+  /** The problems of this copy, independent of the other copies. */
   readonly problems: readonly Problem[]
 }
 
-/** `code` is for programs and tests. `text` says what was found, `advice` what to do. */
+/** `code` is for programs and tests. `text` is the finding, `advice` the remedy. */
 export interface Problem {
   readonly code: ProblemCode
   readonly text: string

@@ -1,4 +1,4 @@
-/** Finds the files of a store: its commit log, and the other files that matter. Changes nothing. */
+/** Locates the commit log and the other relevant files of a store. Read-only. */
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { LedgerError } from '@ringledger/base'
@@ -17,7 +17,7 @@ export interface StoreFiles {
   readonly abort: boolean
   readonly checkpoint?: { readonly physicTimeMs: number; readonly logicTimeMs: number }
   readonly raftDirectories: readonly string[]
-  /** Of a broker in controller mode: how often the group had changed its Master, as it knew. */
+  /** In controller mode: the latest master epoch recorded in this store. */
   readonly epoch?: number
   /** `topic/queue=units` for every consume queue. */
   readonly consumeQueues: readonly string[]
@@ -34,7 +34,7 @@ export function findStore({ root, commitLog }: StorePaths): StoreFiles {
   if (!isDirectory(root)) {
     throw new LedgerError(
       'BAD_REQUEST',
-      `${root} is no directory: give the broker's storePathRootDir`,
+      `${root} is not a directory: specify the broker's storePathRootDir`,
     )
   }
   const directories = commitLog?.split(',') ?? [join(root, 'commitlog')]
@@ -92,7 +92,7 @@ function readEpoch(path: string): number | undefined {
   return epoch === undefined ? undefined : Number(epoch)
 }
 
-/** Counts units from the end of the newest file, because that has zeros behind the last unit. */
+/** Counts units from the end of the newest file, because that has zeros after the last unit. */
 function consumeQueues(directory: string): string[] {
   const queues: string[] = []
   for (const topic of names(directory)) {

@@ -1,6 +1,6 @@
 /**
- * Makes small plain stores in Apache's layout for tests: commit log files, tables, and the files
- * that a clean stop leaves.
+ * Creates small plain stores in Apache's layout for tests: commit log files, tables, and the files
+ * that a clean shutdown leaves.
  */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -30,7 +30,7 @@ export interface FakeStore {
   readonly endOffset: number
 }
 
-/** Lays the messages out as a broker does that receives them one after another. */
+/** Lays out the messages as a broker would that receives them in this order. */
 export function layOut(
   messages: readonly FakeMessage[],
   segmentBytes: number = FAKE_SEGMENT_BYTES,

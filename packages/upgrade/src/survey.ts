@@ -1,6 +1,6 @@
 /**
- * Checks one store and reports on it: scans the files of its commit log in parallel, reads its
- * tables, and lists what is wrong with it. Only reads.
+ * Checks one store and produces its report: scans the commit log files in parallel, reads the
+ * tables, and lists the problems. Read-only.
  */
 import { statSync } from 'node:fs'
 import { hostname } from 'node:os'
@@ -15,7 +15,7 @@ import { type FileReport, type Mark, REPORT_VERSION, type StoreReport } from './
 import { findStore, type StoreFiles, type StorePaths } from './store-files.ts'
 
 export interface SurveyOptions extends StorePaths {
-  /** How many files are scanned at the same time; by default one for each processor. */
+  /** How many files are scanned at the same time; by default one per CPU. */
   readonly jobs?: number
   /** More offsets in the log at which a digest is needed: the ends of other copies. */
   readonly digestAt?: readonly number[]
@@ -66,7 +66,7 @@ function segmentBytesOf({ log }: StoreFiles): number {
   return [...counts].sort((left, right) => right[1] - left[1])[0]?.[0] ?? 0
 }
 
-/** Files without messages were made in advance and do not count. */
+/** Files without messages are preallocated and do not count. */
 function endOf(scans: readonly FileScan[]): number {
   const last = scans.findLast(({ file }) => file.messages > 0)
   return last?.file.endOffset ?? scans[0]?.file.offset ?? 0
@@ -100,13 +100,13 @@ async function scanAll(files: StoreFiles, options: SurveyOptions): Promise<FileS
   const progress = new Float64Array(new SharedArrayBuffer(files.log.length * 8))
   const totalBytes = files.log.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
   const pool = await makePool(totalBytes, options.jobs)
-  const tell = (): void => {
+  const reportProgress = (): void => {
     options.onProgress?.(
       progress.reduce((sum, bytes) => sum + bytes, 0),
       totalBytes,
     )
   }
-  const ticker = setInterval(tell, PROGRESS_INTERVAL_MS)
+  const ticker = setInterval(reportProgress, PROGRESS_INTERVAL_MS)
   try {
     const wanted = [...(options.digestAt ?? [])].sort((left, right) => left - right)
     const scans = await Promise.all(
@@ -116,7 +116,7 @@ async function scanAll(files: StoreFiles, options: SurveyOptions): Promise<FileS
         return pool.scan(task)
       }),
     )
-    tell()
+    reportProgress()
     return await addTail(scans, files, pool)
   } finally {
     clearInterval(ticker)

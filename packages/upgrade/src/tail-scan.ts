@@ -1,4 +1,4 @@
-/** Makes a digest of each of the newest messages of a file. */
+/** Computes a digest of each of the last messages in a file. */
 import { closeSync, openSync } from 'node:fs'
 import { readFully } from '@ringledger/base/internal'
 import { msgTotalSize } from '@ringledger/protocol'
@@ -11,7 +11,7 @@ export interface TailRequest {
 
 /**
  * Starts at the message that reaches the last mark but one, so that there are at most two marks'
- * worth of messages. Returns none if there is damage among them.
+ * worth of messages. Returns none if any of them is corrupt.
  */
 export function scanTail({ path, file }: TailRequest, digest: (bytes: Buffer) => string): Mark[] {
   const boundaries = file.marks.flatMap(({ messageAt }) => messageAt ?? [])

@@ -85,7 +85,7 @@ test('a run that was stopped while it copied is continued, or undone', async () 
   assert.deepEqual(filesOf(join(paths.root, 'commitlog')), before)
   await assert.rejects(adoptLog({ root: paths.root, from: pair().from }), {
     name: 'AdoptRejected',
-    message: /is being replaced from/,
+    message: /an adoption from .* is in progress/,
   })
   cancelAdoption(paths)
   assert.deepEqual(readdirSync(paths.root).sort(), [
@@ -97,7 +97,7 @@ test('a run that was stopped while it copied is continued, or undone', async () 
   await assert.rejects(adoptLog(stopping), /stopped/)
   const notes: string[] = []
   await adoptLog({ ...paths, onNote: (note) => notes.push(note) })
-  assert.match(notes[0]!, /taken up: [1-9]\d* files are done/)
+  assert.match(notes[0]!, /resuming an interrupted run: [1-9]\d* files already copied/)
   assert.deepEqual(filesOf(join(paths.root, 'commitlog')), filesOf(join(paths.from, 'commitlog')))
 })
 
@@ -123,7 +123,7 @@ test('a run that was stopped between any two renames is finished, and cannot be 
     for (const step of steps.slice(0, done)) step(root)
     assert.throws(() => cancelAdoption({ root }), {
       name: 'AdoptRejected',
-      message: /takes its place/,
+      message: /already being swapped in/,
     })
     await adoptLog({ root, from: paths.from })
     assert.deepEqual(readdirSync(root).sort(), readdirSync(whole.root).sort())
@@ -139,25 +139,25 @@ test('a running, damaged or empty store, or one of another group, is not adopted
   }
   const running = pair()
   writeFileSync(join(running.root, 'abort'), '')
-  await rejects(running, /the broker still runs/)
+  await rejects(running, /the broker is still running/)
   const killed = pair()
   writeFileSync(join(killed.from, 'abort'), '')
-  await rejects(killed, /"abort" is there/)
+  await rejects(killed, /"abort" exists/)
   const corrupt = pair()
   const path = join(corrupt.from, 'commitlog', fileNameOfOffset(0))
   const bytes = readFileSync(path)
   bytes[100]! ^= 1
   writeFileSync(path, bytes)
-  await rejects(corrupt, /are no message/)
+  await rejects(corrupt, /bytes are corrupt/)
   const empty = pair()
   rmSync(join(empty.from, 'commitlog'), { recursive: true })
   mkdirSync(join(empty.from, 'commitlog'))
-  await rejects(empty, /holds no message/)
+  await rejects(empty, /contains no messages/)
   const member = pair()
   rmSync(member.root, { recursive: true })
   const plain = closedPlain(someMessages(5), SEGMENT_BYTES)
   writeMember(member.root, layOutMember([{ topic: 'T' }], { segmentBytes: SEGMENT_BYTES, plain }))
-  await rejects(member, /the Raft log in .* begins at 2048, what is to be adopted ends at/)
+  await rejects(member, /the Raft log in .* begins at 2048, but the log to adopt ends at/)
   const within = pair()
   await assert.rejects(adoptLog({ ...within, from: within.root }), { code: 'BAD_REQUEST' })
 })

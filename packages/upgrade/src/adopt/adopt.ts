@@ -1,8 +1,8 @@
 /**
- * Replaces the old commit log of a store by a copy of another member's. Owns the invariants:
- * nothing of the store is changed before the copy is whole and proven. What is replaced is kept
- * aside. If a run is killed, the same call finishes it, or `cancel` undoes it as long as it only
- * copied. Until then a marker keeps brokers from starting.
+ * Replaces the legacy commit log of a store with a copy of another replica's. The store is not
+ * modified until the copy is complete and verified, and replaced files are kept. After a crash, the
+ * same call resumes the run; `cancelAdoption` undoes it during the copy phase. Until then a marker
+ * file prevents brokers from starting.
  */
 import { cpSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
@@ -15,16 +15,16 @@ import { AdoptRejected } from '../rejected.ts'
 import type { StoreReport } from '../report.ts'
 import { findStore, type LogFile, listLogFiles } from '../store-files.ts'
 import { surveyStore } from '../survey.ts'
-import { copyProved } from './copy-file.ts'
+import { copyVerified } from './copy-file.ts'
 import { type Adoption, type CopiedFile, MarkerFile } from './marker.ts'
 
 export interface AdoptOptions {
-  /** storePathRootDir of the stopped member whose old commit log is to be replaced. */
+  /** storePathRootDir of the stopped replica whose legacy commit log is to be replaced. */
   readonly root: string
   /** storePathCommitLog, if it is not below the root. */
   readonly commitLog?: string
   /**
-   * storePathRootDir of another member, mounted or copied here; or a directory with only its log
+   * storePathRootDir of another replica, mounted or copied here; or a directory with only its log
    * files.
    */
   readonly from: string
@@ -37,13 +37,15 @@ export interface AdoptReport {
   readonly store: string
   readonly from: string
   readonly files: readonly CopiedFile[]
-  /** The new names of what was replaced. */
+  /** The new names of the replaced files and directories. */
   readonly keptAside: readonly string[]
-  /** Whether the other member's tables were copied, too: only if the store was in no group yet. */
+  /**
+   * Whether the source's tables were copied too, which happens only if the store has no Raft log.
+   */
   readonly tables: boolean
 }
 
-/** These are built from the log, so they are moved away with it and built again. */
+/** Derived from the log, so they are moved aside with it and rebuilt. */
 const DERIVED: readonly string[] = [
   'consumequeue',
   'batchconsumequeue',
@@ -58,57 +60,57 @@ const NEW = '.adopting'
 
 /** @throws AdoptRejected, LedgerError */
 export async function adoptLog(options: AdoptOptions): Promise<AdoptReport> {
-  const places = placesOf(options)
-  const marker = new MarkerFile(places.root)
+  const paths = resolvePaths(options)
+  const marker = new MarkerFile(paths.root)
   const found = marker.read()
-  rejectRunning(findStore({ root: places.root }), AdoptRejected)
+  rejectRunning(findStore({ root: paths.root }), AdoptRejected)
   if (found?.state !== 'swapping') {
-    if (found !== undefined && found.from !== places.from) {
+    if (found !== undefined && found.from !== paths.from) {
       throw new AdoptRejected(
-        `the old part is being replaced from ${found.from}`,
-        'give that again to finish it, or --cancel to leave everything as it was',
+        `an adoption from ${found.from} is in progress`,
+        'repeat the command with that source to finish it, or use --cancel to leave the store unchanged',
       )
     }
-    await copyAll(options, places, marker, found)
+    await copyAll(options, paths, marker, found)
   }
   const adoption = marker.read()
-  if (adoption === undefined) throw new LedgerError('CORRUPT', 'the marker of this run is gone')
-  if (found?.state === 'swapping') options.onNote?.('an earlier run is finished')
-  return swap(places, adoption, marker)
+  if (adoption === undefined)
+    throw new LedgerError('CORRUPT', 'the marker file of this adoption is missing')
+  if (found?.state === 'swapping') options.onNote?.('completing an interrupted run')
+  return swap(paths, adoption, marker)
 }
 
 /**
- * Undoes a run that was killed while it copied. @throws AdoptRejected when files were already
- * renamed
+ * Undoes a run that was killed during the copy phase.
+ * @throws AdoptRejected if files have already been renamed
  */
 export function cancelAdoption(options: Pick<AdoptOptions, 'root' | 'commitLog'>): void {
-  const places = placesOf({ ...options, from: options.root })
-  const marker = new MarkerFile(places.root)
+  const paths = resolvePaths({ ...options, from: options.root })
+  const marker = new MarkerFile(paths.root)
   const found = marker.read()
   if (found === undefined)
-    throw new AdoptRejected('nothing is being adopted', 'nothing is to be done')
+    throw new AdoptRejected('no adoption is in progress', 'no action is needed')
   if (found.state === 'swapping') {
     throw new AdoptRejected(
-      'the copy is whole and takes its place already',
-      `finish it with --from ${found.from}; what is replaced stays aside as *.replaced-${found.stamp}`,
+      'the copy is complete and is already being swapped in',
+      `finish it with --from ${found.from}; the replaced files are kept as *.replaced-${found.stamp}`,
     )
   }
-  for (const path of [places.log, places.config])
-    rmSync(path + NEW, { recursive: true, force: true })
+  for (const path of [paths.log, paths.config]) rmSync(path + NEW, { recursive: true, force: true })
   marker.remove()
 }
 
-interface Places {
+interface AdoptPaths {
   readonly root: string
   readonly log: string
   readonly config: string
   /** The directory with the log files to copy. */
   readonly from: string
-  /** The tables of the other member, if its whole store was given. */
+  /** The source replica's tables, if its entire store was specified. */
   readonly fromConfig: string | undefined
 }
 
-function placesOf({ root, commitLog, from }: AdoptOptions): Places {
+function resolvePaths({ root, commitLog, from }: AdoptOptions): AdoptPaths {
   const below = join(from, 'commitlog')
   const isStore = existsSync(below)
   const config = join(from, 'config')
@@ -123,30 +125,30 @@ function placesOf({ root, commitLog, from }: AdoptOptions): Places {
 
 async function copyAll(
   options: AdoptOptions,
-  places: Places,
+  paths: AdoptPaths,
   marker: MarkerFile,
   found: Adoption | undefined,
 ): Promise<void> {
-  const files = await chooseFiles(options, places)
+  const files = await chooseFiles(options, paths)
   const stamp = found?.stamp ?? stampOf(options.now?.() ?? new Date())
-  const done = (found?.files ?? []).filter((copied) => isStill(copied, files, places))
+  const done = (found?.files ?? []).filter((copied) => isCopyCurrent(copied, files, paths))
   if (found !== undefined)
-    options.onNote?.(`an earlier run is taken up: ${done.length} files are done`)
-  rejectSmallDisk(dirname(places.log), sizeOf(files) - sizeOf(done))
+    options.onNote?.(`resuming an interrupted run: ${done.length} files already copied`)
+  rejectSmallDisk(dirname(paths.log), sizeOf(files) - sizeOf(done))
   const note = (state: Adoption['state']): void => {
-    marker.write({ from: places.from, stamp, state, files: done })
+    marker.write({ from: paths.from, stamp, state, files: done })
   }
   note('copying')
-  mkdirSync(places.log + NEW, { recursive: true })
-  removeOthers(places.log + NEW, done)
+  mkdirSync(paths.log + NEW, { recursive: true })
+  removeOthers(paths.log + NEW, done)
   const { create64 } = await xxhash()
   const totalBytes = 2 * sizeOf(files)
   let doneBytes = 2 * sizeOf(done)
   for (const { path } of files) {
     const name = basename(path)
     if (done.some((copied) => copied.name === name)) continue
-    const target = join(places.log + NEW, name)
-    const copied = await copyProved(
+    const target = join(paths.log + NEW, name)
+    const copied = await copyVerified(
       name,
       path,
       target,
@@ -157,37 +159,37 @@ async function copyAll(
         await nextTurn()
       },
     )
-    syncDirectory(places.log + NEW)
+    syncDirectory(paths.log + NEW)
     done.push(copied)
     note('copying')
   }
-  copyTables(places)
+  copyTables(paths)
   note('swapping')
 }
 
-/** Every file is checked, so that no damaged one is adopted. */
-async function chooseFiles(options: AdoptOptions, places: Places): Promise<readonly LogFile[]> {
-  if (places.from === places.log || places.from.startsWith(`${places.root}/`)) {
-    throw new LedgerError('BAD_REQUEST', `${places.from} lies within ${places.root}`)
+/** Verifies every file, so that no corrupt file is adopted. */
+async function chooseFiles(options: AdoptOptions, paths: AdoptPaths): Promise<readonly LogFile[]> {
+  if (paths.from === paths.log || paths.from.startsWith(`${paths.root}/`)) {
+    throw new LedgerError('BAD_REQUEST', `${paths.from} is inside ${paths.root}`)
   }
   const report = await surveyStore({
     root: options.from,
-    commitLog: places.from,
+    commitLog: paths.from,
     ...(options.onProgress === undefined ? {} : { onProgress: options.onProgress }),
   })
   rejectBadCopy(report, options.from)
   const last = report.files.findLast(({ messages }) => messages > 0)
   if (last === undefined)
-    throw new AdoptRejected(`${options.from} holds no message`, 'give another member')
-  const files = listLogFiles(places.from).log.filter(({ offset }) => offset <= last.offset)
-  rejectMisfit(places.root, files, report.segmentBytes)
+    throw new AdoptRejected(
+      `${options.from} contains no messages`,
+      'specify the store of another replica',
+    )
+  const files = listLogFiles(paths.from).log.filter(({ offset }) => offset <= last.offset)
+  rejectOffsetMismatch(paths.root, files, report.segmentBytes)
   return files
 }
 
-/**
- * Being a member already, or lacking a table, does not make a log worse, so these problems are
- * ignored.
- */
+/** An existing Raft log or a missing table does not affect the source log, so both are ignored. */
 function rejectBadCopy({ problems }: StoreReport, from: string): void {
   const wrong = problems.find(({ code, blocks }) => {
     return blocks && !['ALREADY_RAFT', 'CONFIG_UNREADABLE', 'OFFSETS_AHEAD'].includes(code)
@@ -195,23 +197,23 @@ function rejectBadCopy({ problems }: StoreReport, from: string): void {
   if (wrong !== undefined) throw new AdoptRejected(`${from}: ${wrong.text}`, wrong.advice)
 }
 
-/** If there is a Raft log, the old log must end where that begins. */
-function rejectMisfit(root: string, files: readonly LogFile[], segmentBytes: number): void {
+/** If there is a Raft log, the legacy log must end where the Raft log begins. */
+function rejectOffsetMismatch(root: string, files: readonly LogFile[], segmentBytes: number): void {
   const [name, ...more] = findStore({ root }).raftDirectories
   if (name === undefined) return
   const [first] = listLogFiles(join(root, name, 'data')).log
   const end = (files.at(-1)?.offset ?? 0) + segmentBytes
   if (more.length === 0 && first?.offset === end && first.sizeBytes === segmentBytes) return
   throw new AdoptRejected(
-    `the Raft log in ${join(root, name)} begins at ${first?.offset}, what is to be adopted ends at ${end}`,
-    'adopt from a member of the same group; or give this member an empty store',
+    `the Raft log in ${join(root, name)} begins at ${first?.offset}, but the log to adopt ends at ${end}`,
+    'adopt from a replica of the same broker group, or start this replica with an empty store',
   )
 }
 
-function isStill(copied: CopiedFile, files: readonly LogFile[], places: Places): boolean {
+function isCopyCurrent(copied: CopiedFile, files: readonly LogFile[], paths: AdoptPaths): boolean {
   const file = files.find(({ path }) => basename(path) === copied.name)
   if (file === undefined || statSync(file.path).mtimeMs !== copied.mtimeMs) return false
-  const there = statSync(join(places.log + NEW, copied.name), { throwIfNoEntry: false })
+  const there = statSync(join(paths.log + NEW, copied.name), { throwIfNoEntry: false })
   return there?.size === copied.sizeBytes
 }
 
@@ -226,15 +228,15 @@ function sizeOf(files: readonly { readonly sizeBytes: number }[]): number {
   return files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
 }
 
-/** Only for a store without a Raft log. In a Raft log the tables' content is in the log. */
-function tablesToTake({ root, fromConfig }: Places): string | undefined {
+/** Only for a store without a Raft log. Otherwise the Raft log contains the tables' state. */
+function tablesToCopy({ root, fromConfig }: AdoptPaths): string | undefined {
   return findStore({ root }).raftDirectories.length > 0 ? undefined : fromConfig
 }
 
-function copyTables(places: Places): void {
-  const there = places.config + NEW
+function copyTables(paths: AdoptPaths): void {
+  const there = paths.config + NEW
   rmSync(there, { recursive: true, force: true })
-  const tables = tablesToTake(places)
+  const tables = tablesToCopy(paths)
   if (tables === undefined) return
   cpSync(tables, there, {
     recursive: true,
@@ -243,26 +245,28 @@ function copyTables(places: Places): void {
   })
 }
 
-/**
- * Only renames files, and skips steps that were done before. Whatever was there gets another name.
- */
-function swap(places: Places, { stamp, files, from }: Adoption, marker: MarkerFile): AdoptReport {
+/** Only renames files, and skips completed steps. Existing files are kept under a new name. */
+function swap(
+  paths: AdoptPaths,
+  { stamp, files, from }: Adoption,
+  marker: MarkerFile,
+): AdoptReport {
   const replaced = `.replaced-${stamp}`
   const keptAside: string[] = []
   const keep = (path: string): void => {
     if (existsSync(path) && !existsSync(path + replaced)) rename(path, path + replaced)
     if (existsSync(path + replaced)) keptAside.push(path + replaced)
   }
-  for (const path of [places.log, places.config]) {
+  for (const path of [paths.log, paths.config]) {
     if (existsSync(path + NEW)) {
       keep(path)
       rename(path + NEW, path)
     } else if (existsSync(path + replaced)) keptAside.push(path + replaced)
   }
-  for (const name of DERIVED) keep(join(places.root, name))
-  const tables = existsSync(places.config + replaced) || tablesToTake(places) !== undefined
+  for (const name of DERIVED) keep(join(paths.root, name))
+  const tables = existsSync(paths.config + replaced) || tablesToCopy(paths) !== undefined
   marker.remove()
-  return { store: places.root, from, files, keptAside, tables }
+  return { store: paths.root, from, files, keptAside, tables }
 }
 
 function rename(from: string, to: string): void {

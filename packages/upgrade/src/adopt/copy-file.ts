@@ -1,4 +1,4 @@
-/** Copies one file and proves the copy: it is synced, read back, and must have the same digest. */
+/** Copies one file and verifies the copy: it is synced, read back and compared by digest. */
 import { closeSync, fstatSync, fsyncSync, futimesSync, openSync, readSync } from 'node:fs'
 import { LedgerError } from '@ringledger/base'
 import { onSync, writeFully } from '@ringledger/base/internal'
@@ -9,10 +9,10 @@ import type { CopiedFile } from './marker.ts'
 const CHUNK_BYTES = 8 * 1024 * 1024
 
 /**
- * Calls `bytesDone` after each piece. Asynchronous, so that other work can run in between. @throws
- * LedgerError DISK_FULL; DISK_FAILED, also when the copy differs from its source
+ * Calls `bytesDone` after each chunk. Asynchronous, so that other work can run between chunks.
+ * @throws LedgerError DISK_FULL; DISK_FAILED, also if the copy differs from its source
  */
-export async function copyProved(
+export async function copyVerified(
   name: string,
   from: string,
   to: string,
@@ -38,7 +38,7 @@ export async function copyProved(
     const digest = hex(written.digest())
     const found = await digestOf(target, chunk, newHash(), bytesDone)
     if (at !== size || found !== digest) {
-      throw new LedgerError('DISK_FAILED', `${to} is not what was read from ${from}`)
+      throw new LedgerError('DISK_FAILED', `the copy ${to} differs from its source ${from}`)
     }
     return { name, sizeBytes: size, mtimeMs, digest }
   } finally {

@@ -1,7 +1,7 @@
 /**
- * `upgrade-adopt.json` in a store's root says that the old commit log is being replaced. While it
- * exists no broker of ours starts on the store. Owns the form of the file. It is always written as
- * a whole, and durable on return.
+ * `upgrade-adopt.json` in a store's root marks that the legacy commit log is being replaced. No
+ * RingLedger broker starts on the store while it exists. The file is replaced atomically, and is
+ * durable when a write returns.
  */
 import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -9,7 +9,7 @@ import { LedgerError } from '@ringledger/base'
 import { replaceFile, syncDirectory } from '@ringledger/base/internal'
 
 /**
- * The broker's `adopt-guard.ts` has this name, too, so that its start does not load this package.
+ * Duplicated in the broker's `adopt-guard.ts`, so that broker startup does not load this package.
  */
 export const ADOPT_MARKER = 'upgrade-adopt.json'
 const VERSION = 1
@@ -18,18 +18,18 @@ const VERSION = 1
 export interface CopiedFile {
   readonly name: string
   readonly sizeBytes: number
-  /** Time of the source's file, to notice changes. */
+  /** Modification time of the source file, to detect changes. */
   readonly mtimeMs: number
   /** xxhash64 of the whole file, 16 hexadecimal digits. */
   readonly digest: string
 }
 
-/** How far a run has come. */
+/** The progress of an adoption. */
 export interface Adoption {
   readonly version: typeof VERSION
   /** The directory with the log files that are being copied. */
   readonly from: string
-  /** Part of the new names of everything that is kept aside. */
+  /** Timestamp in the new names of the replaced files. */
   readonly stamp: string
   /** `copying` changes nothing in the store; `swapping` only renames files. */
   readonly state: 'copying' | 'swapping'
@@ -50,7 +50,7 @@ export class MarkerFile {
       const found = JSON.parse(readFileSync(this.#path, 'utf8')) as Adoption
       if (found.version === VERSION) return found
     } catch {}
-    throw new LedgerError('CORRUPT', `${this.#path} cannot be read, or is of another version`)
+    throw new LedgerError('CORRUPT', `${this.#path} is unreadable or has an unsupported version`)
   }
 
   write(adoption: Omit<Adoption, 'version'>): void {

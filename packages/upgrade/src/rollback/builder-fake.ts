@@ -1,4 +1,4 @@
-/** A builder that remembers what it was given, and ends a run at a call that the test chooses. */
+/** A fake builder that records its input, and aborts a run at a call that the test chooses. */
 import type { BuilderRequest, BuiltFiles, StoreBuilder } from './rollback-types.ts'
 
 export interface BuiltMessage {
@@ -11,7 +11,7 @@ export class StoppedHere extends Error {
   override readonly name = 'StoppedHere'
 }
 
-/** What survives a crash. The last mark says how much of it counts. */
+/** The state that survives a crash. The last mark determines how much of it is valid. */
 export interface BuilderMemory {
   messages: BuiltMessage[]
   records: string[]

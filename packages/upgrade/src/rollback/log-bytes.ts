@@ -1,4 +1,4 @@
-/** Reads a log from its files, which all have the same length. One is open at a time. */
+/** Reads a log from its equally sized segment files. At most one file is open at a time. */
 import { closeSync, openSync } from 'node:fs'
 import { readFully } from '@ringledger/base/internal'
 import type { ScannedLog } from '@ringledger/protocol'
@@ -15,7 +15,7 @@ export class LogBytes implements ScannedLog {
     this.segmentBytes = segmentBytes
   }
 
-  /** Reads from one file; 0 where none is. */
+  /** Reads from one file; returns 0 if no file covers `position`. */
   read(position: number, target: Buffer, offset: number, maxBytes: number): number {
     const inFile = position % this.segmentBytes
     const file = this.#files.get(position - inFile)

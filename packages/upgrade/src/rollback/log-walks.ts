@@ -1,6 +1,6 @@
 /**
- * Walks over a member's log: the messages of the plain part, then the entries of the Raft part.
- * Owns the decision whether a log ends at some place, or is damaged there.
+ * Iterates over a replica's log: the messages of the plain part, then the entries of the Raft part.
+ * Distinguishes the end of the log from corruption, which is never skipped.
  */
 import {
   CHANNEL_NORMAL,
@@ -20,8 +20,8 @@ import type { RollbackSource } from './rollback-source.ts'
 const WINDOW_BYTES = 8 * 1024 * 1024
 const CHECK_BODY = { verifyBodyCrc: true }
 const CHECK_SHAPE = { verifyBodyCrc: false }
-const TAKE_ANOTHER =
-  'roll back the store of another member, or have this one repaired by its group first'
+const CORRUPTION_ADVICE =
+  'roll back the store of another replica, or let the broker group repair this store first'
 
 /** The message that a walk has reached. Its bytes are valid until the next step. */
 export interface WalkedMessage {
@@ -37,7 +37,7 @@ export interface WalkedMessage {
   readonly endPosition: number
 }
 
-/** Walks the plain part, and tells its messages from the ends of its files. */
+/** Iterates over the messages of the plain part, skipping the padding at the end of each file. */
 export class PlainMessages {
   readonly #source: RollbackSource
   readonly #scan: PlainScan
@@ -49,7 +49,10 @@ export class PlainMessages {
     this.position = position
   }
 
-  /** Undefined at the end of the plain part. @throws RollbackRejected when it is damaged */
+  /**
+   * Undefined at the end of the plain part.
+   * @throws RollbackRejected if the log is corrupt
+   */
   next(): WalkedMessage | undefined {
     const { raftFirstOffset, segmentBytes } = this.#source
     const scan = this.#scan
@@ -60,7 +63,7 @@ export class PlainMessages {
       scan.look(position, fileEnd)
       const { kind, reason, sizeBytes, offset: start } = scan
       if (kind === 'gap' && !(reason === 'unused' && fileEnd === raftFirstOffset)) {
-        throw corrupt('the log before DLedger mode', position, reason, `file ${fileStart}`)
+        throw corrupt('the legacy commit log', position, reason, `file ${fileStart}`)
       }
       this.position += sizeBytes
       if (kind !== 'message') continue
@@ -72,25 +75,28 @@ export class PlainMessages {
   }
 }
 
-/** Walks the entries behind `place`, up to the end of the log. */
+/** Iterates over the entries from a given position to the end of the log. */
 export class RaftMessages {
   readonly #source: RollbackSource
   readonly #scan: EntryScan
 
-  /** Begins with the first entry if there is no `place`, or no entry before it. */
-  constructor(source: RollbackSource, log: ScannedLog, place?: ChainEnd) {
+  /** Starts at the first entry if no position is given, or no entry precedes it. */
+  constructor(source: RollbackSource, log: ScannedLog, after?: ChainEnd) {
     this.#source = source
     this.#scan = new EntryScan(log, WINDOW_BYTES)
-    if (place !== undefined && place.index >= 0) this.#scan.follow(place)
+    if (after !== undefined && after.index >= 0) this.#scan.follow(after)
     else this.#scan.begin(source.raftFirstOffset)
   }
 
   /** Plain JSON, so that a later run can continue there. */
-  get place(): ChainEnd {
+  get end(): ChainEnd {
     return this.#scan.end
   }
 
-  /** Undefined at the end of the log. @throws RollbackRejected when it is damaged before that */
+  /**
+   * Undefined at the end of the log.
+   * @throws RollbackRejected if the log is corrupt before its end
+   */
   next(): WalkedMessage | undefined {
     const scan = this.#scan
     if (!scan.next()) {
@@ -104,17 +110,17 @@ export class RaftMessages {
     const found =
       entryChannel(view, scan.offset) === CHANNEL_NORMAL
         ? checkMessage(bytes, start, sizeBytes, chainCrc === 0 ? CHECK_BODY : CHECK_SHAPE)
-        : 'an entry of a log without a broker'
+        : 'the entry was not written by a broker'
     const fromOffset = found === 'ok' ? msgPhysicalOffset(bytes, start) : -1
     const fits = found === 'ok' && msgTotalSize(bytes, start) === sizeBytes
     if (!fits || fromOffset !== position + ENTRY_HEADER_BYTES) {
-      const reason = found === 'ok' ? 'no message that stands there' : found
+      const reason = found === 'ok' ? 'message size or offset does not match the entry' : found
       throw corrupt('the Raft log', position, reason, `entry ${index}`)
     }
     return { bytes, view, start, sizeBytes, fromOffset, position, endPosition }
   }
 
-  /** The log must not end before an entry that the member is known to have had. */
+  /** The log must not end before an entry that the replica is known to have had. */
   #checkEnd(): void {
     const { committedIndex, endIndex, raft, segmentBytes } = this.#source
     const { stop, nextPosition, index } = this.#scan
@@ -127,7 +133,7 @@ export class RaftMessages {
 
 function corrupt(log: string, offset: number, reason: string, part: string): RollbackRejected {
   return new RollbackRejected(
-    `${log} is damaged at offset ${offset} (${reason}; ${part})`,
-    TAKE_ANOTHER,
+    `${log} is corrupt at offset ${offset} (${reason}; ${part})`,
+    CORRUPTION_ADVICE,
   )
 }

@@ -1,7 +1,7 @@
 /**
- * Moves messages from a member's log into the new plain one. Owns what changes in them: the
- * physical offset, and the prepared transaction offset. That field may point to another message, or
- * carry the progress of a delay level.
+ * Copies messages from a replica's log into the new plain log. Only two fields change: the physical
+ * offset, and the prepared transaction offset, which may reference another message or carry the
+ * progress of a delay level.
  */
 import {
   equalBytes,
@@ -51,13 +51,16 @@ export class MessageMover {
     return { ...this.#tally }
   }
 
-  /** A message of the plain part keeps its place. */
+  /** A message of the plain part keeps its offset. */
   copyPlain(message: WalkedMessage): void {
     this.#write(message, this.#writer.claim(message.sizeBytes, message.position), true)
     this.#tally.unmovedMessages++
   }
 
-  /** A message of the Raft part is put right behind the last one. State records are left out. */
+  /**
+   * A message of the Raft part is appended directly after the previous one. State records are
+   * omitted.
+   */
   moveEntry(message: WalkedMessage): void {
     const { bytes, view } = message
     const sysFlag = view.getInt32(message.start + SYS_FLAG_AT)
@@ -91,10 +94,10 @@ export class MessageMover {
   #write(message: WalkedMessage, offset: number, wasPlain: boolean): void {
     const { bytes, start, sizeBytes } = message
     const writer = this.#writer
-    const place = writer.place(offset)
-    bytes.copy(writer.bytes, place, start, start + sizeBytes)
-    writer.noteTime(msgStoreTimestamp(writer.bytes, place))
-    this.#builder.addMessage(writer.bytes, writer.view, place, sizeBytes, offset, wasPlain)
+    const target = writer.bufferOffset(offset)
+    bytes.copy(writer.bytes, target, start, start + sizeBytes)
+    writer.noteTime(msgStoreTimestamp(writer.bytes, target))
+    this.#builder.addMessage(writer.bytes, writer.view, target, sizeBytes, offset, wasPlain)
     this.#tally.messages++
   }
 

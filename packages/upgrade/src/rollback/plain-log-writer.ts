@@ -1,7 +1,6 @@
 /**
- * Writes a plain commit log. Owns its layout: files of the same length, a blank at the end of each,
- * and at least 8 bytes behind every message. Also owns the order of a save: the files are durable
- * before their end is reported.
+ * Writes a plain commit log: equally sized files, padding at the end of each, and at least 8 bytes
+ * after every message. Files are durable before their end offset is reported.
  */
 import {
   closeSync,
@@ -38,7 +37,7 @@ export class PlainLogWriter {
   #fileStart = -1
   #lastStoreTimeMs = 0
 
-  /** Continues a log that ends at `endOffset`, and drops what lies behind that. */
+  /** Continues a log that ends at `endOffset`, and truncates everything after that offset. */
   constructor(directory: string, segmentBytes: number, endOffset: number) {
     this.#directory = directory
     this.#segmentBytes = segmentBytes
@@ -51,27 +50,27 @@ export class PlainLogWriter {
     if (endOffset % segmentBytes !== 0) this.#open(endOffset)
   }
 
-  /** Behind the last message. */
+  /** The offset after the last message. */
   get endOffset(): number {
     return this.#flushed + this.#used
   }
 
   /**
-   * Makes room for a message at the end of the log, or further on at `atOffset`. Returns its offset
-   * in the log; `place` says where that is in `bytes`.
+   * Reserves space for a message at the end of the log, or later at `atOffset`. Returns its log
+   * offset, which `bufferOffset` maps to a position in `bytes`.
    */
-  claim(sizeBytes: number, atOffset: number = this.#roomFor(sizeBytes)): number {
-    assert(atOffset >= this.endOffset, 'a log is written forwards')
+  claim(sizeBytes: number, atOffset: number = this.#nextOffsetFor(sizeBytes)): number {
+    assert(atOffset >= this.endOffset, 'the log is append-only')
     const start = atOffset - (atOffset % this.#segmentBytes)
     if (start !== this.#fileStart) this.#roll(start, atOffset)
-    else assert(atOffset === this.endOffset, 'within a file messages stand side by side')
-    if (this.#used + sizeBytes > this.bytes.length) this.#makeRoom(sizeBytes)
+    else assert(atOffset === this.endOffset, 'messages within a file are contiguous')
+    if (this.#used + sizeBytes > this.bytes.length) this.#ensureCapacity(sizeBytes)
     this.#used += sizeBytes
     return atOffset
   }
 
   /** Where a claimed offset lies in `bytes`. */
-  place(offset: number): number {
+  bufferOffset(offset: number): number {
     return offset - this.#flushed
   }
 
@@ -86,7 +85,10 @@ export class PlainLogWriter {
     syncDirectory(this.#directory)
   }
 
-  /** Saves, and gives the last file the time of its last message, by which retention decides. */
+  /**
+   * Saves, and sets the last file's modification time to that of its last message, because
+   * retention uses it.
+   */
   finish(): void {
     this.save()
     this.close()
@@ -101,17 +103,17 @@ export class PlainLogWriter {
     this.#fileStart = -1
   }
 
-  #roomFor(sizeBytes: number): number {
+  #nextOffsetFor(sizeBytes: number): number {
     const end = this.endOffset
     const left = this.#segmentBytes - (end % this.#segmentBytes)
     return sizeBytes + PLAIN_LOG_BLANK_BYTES > left ? end + left : end
   }
 
-  /** Ends the open file with a blank and continues in the file that begins at `start`. */
+  /** Pads the open file and continues in the file that begins at `start`. */
   #roll(start: number, offset: number): void {
     if (this.#descriptor >= 0) {
       const left = this.#fileStart + this.#segmentBytes - this.endOffset
-      assert(left >= PLAIN_LOG_BLANK_BYTES, 'a file has room for its blank')
+      assert(left >= PLAIN_LOG_BLANK_BYTES, 'a file has space for its padding')
       if (this.#used + PLAIN_LOG_BLANK_BYTES > this.bytes.length) this.#flush()
       writePlainLogBlank(this.bytes, this.#used, left)
       this.#used += PLAIN_LOG_BLANK_BYTES
@@ -134,7 +136,7 @@ export class PlainLogWriter {
     })
   }
 
-  #makeRoom(sizeBytes: number): void {
+  #ensureCapacity(sizeBytes: number): void {
     this.#flush()
     if (sizeBytes <= this.bytes.length) return
     this.bytes = Buffer.allocUnsafeSlow(sizeBytes)
@@ -153,7 +155,7 @@ export class PlainLogWriter {
   }
 
   #what(call: string): string {
-    return `${call} of the file from ${this.#fileStart} on in ${this.#directory}`
+    return `${call} of the file at offset ${this.#fileStart} in ${this.#directory}`
   }
 }
 

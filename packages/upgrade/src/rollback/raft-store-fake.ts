@@ -1,5 +1,5 @@
 /**
- * Makes small stores of DLedger members for tests, with or without a plain log before the Raft log,
+ * Creates small DLedger replica stores for tests, with or without a plain log before the Raft log,
  * and computes the plain log that a rollback must produce.
  */
 import { mkdirSync, writeFileSync } from 'node:fs'
@@ -22,7 +22,7 @@ import {
 import { type FakeStore, layOut, writeStore } from '../store-maker-fake.ts'
 
 export interface FakeEntry extends MessageInit {
-  /** A state record in place of a message. */
+  /** A state record instead of a message. */
   readonly record?: object
 }
 
@@ -38,7 +38,7 @@ export interface FakeMember {
 export interface FakeMemberOptions {
   readonly segmentBytes: number
   readonly plain?: FakeStore
-  /** Where the Raft log begins. Default: behind the last file of the plain part, or 0. */
+  /** Where the Raft log begins. Default: after the last file of the plain part, or 0. */
   readonly raftFirstOffset?: number
   /** Whether entries have checksums. Apache writes none. */
   readonly sealed?: boolean
@@ -124,7 +124,7 @@ function viewOf(bytes: Buffer): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
 }
 
-/** A plain log that DLedger has taken over: its last file ends with a blank. */
+/** A plain log that was migrated to DLedger mode: its last file ends with padding. */
 export function closedPlain(
   messages: Parameters<typeof layOut>[0],
   segmentBytes: number,

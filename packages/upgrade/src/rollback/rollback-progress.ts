@@ -1,7 +1,6 @@
 /**
- * Saves how far a rollback has come, beside the store that it builds, so that a killed run can be
- * continued. Owns the rule that progress is never used for another source, or for one that was
- * changed since.
+ * Persists the progress of a rollback in the new store, so that an interrupted run can resume.
+ * Progress is never applied to a different or modified source.
  */
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { join, resolve } from 'node:path'
@@ -10,7 +9,7 @@ import type { ChainEnd } from '@ringledger/protocol'
 import type { RollbackSource } from './rollback-source.ts'
 import type { MovedMessage, RollbackReport } from './rollback-types.ts'
 
-/** Stays in the new store and says where that came from. Brokers ignore it. */
+/** Remains in the new store as a record of its origin. Brokers ignore it. */
 const NAME = 'ringledger-rollback.json'
 const VERSION = 1
 
@@ -66,9 +65,11 @@ export class ProgressFile {
     } catch {
       return { why: `${this.#path} cannot be read` }
     }
-    if (found.version !== VERSION) return { why: 'it was begun by another version' }
-    if (found.source !== resolve(this.#source.root)) return { why: `it is of ${found.source}` }
-    if (found.files !== this.#files) return { why: 'the source was changed since' }
+    if (found.version !== VERSION) return { why: 'it was started by another version' }
+    if (found.source !== resolve(this.#source.root))
+      return { why: `it was created from ${found.source}` }
+    if (found.files !== this.#files)
+      return { why: 'the source has changed since the interrupted run' }
     return { progress: found as Progress }
   }
 

@@ -1,7 +1,6 @@
 /**
- * Checks the stopped store of a member before it is rolled back. Owns the refusals that do not need
- * the content of the log: the broker runs or was killed, files do not fit together, there is no
- * Raft log.
+ * Validates a stopped replica's store before a rollback, without reading the log. Rejects the store
+ * if its broker is running or was killed, its files are inconsistent, or it has no Raft log.
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -20,8 +19,8 @@ export interface RollbackSource {
   /** Where the Raft log begins. */
   readonly raftFirstOffset: number
   /**
-   * From DLedger's checkpoint: the member has known and had all entries up to this one. -1 when the
-   * checkpoint does not say it.
+   * From DLedger's checkpoint: the replica had committed all entries up to this index. -1 if the
+   * checkpoint has no such value.
    */
   readonly committedIndex: number
   readonly endIndex: number
@@ -36,7 +35,7 @@ export function findSource(options: RollbackOptions): RollbackSource {
   rejectRunning(found, RollbackRejected)
   const raft = listLogFiles(raftLog ?? join(directory, 'data')).log
   const first = raft[0]
-  if (first === undefined) throw new RollbackRejected(`${directory} holds no log`, NOT_A_MEMBER)
+  if (first === undefined) throw new RollbackRejected(`${directory} contains no log`, NOT_A_REPLICA)
   const plain = found.log
   const segmentBytes = first.sizeBytes
   checkFiles([...plain, ...raft], segmentBytes)
@@ -54,8 +53,8 @@ export function findSource(options: RollbackOptions): RollbackSource {
   }
 }
 
-const NOT_A_MEMBER =
-  'give the storePathRootDir of a member of a DLedger group; a store without one is plain already'
+const NOT_A_REPLICA =
+  'specify the storePathRootDir of a DLedger replica; a store without a Raft log is already a plain store'
 
 function raftDirectory(
   root: string,
@@ -65,12 +64,12 @@ function raftDirectory(
   const [name, ...more] = names
   if (more.length > 0) {
     throw new RollbackRejected(
-      `${root} holds ${names.join(' and ')}`,
-      'move away what is not the log of this member',
+      `${root} contains ${names.join(' and ')}`,
+      "keep only this replica's log and move the other directories elsewhere",
     )
   }
   if (name === undefined && raftLog === undefined) {
-    throw new RollbackRejected(`there is no dledger-<id>/data below ${root}`, NOT_A_MEMBER)
+    throw new RollbackRejected(`there is no dledger-<id>/data in ${root}`, NOT_A_REPLICA)
   }
   return join(root, name ?? '')
 }
@@ -81,21 +80,21 @@ function checkFiles(files: readonly LogFile[], segmentBytes: number): void {
   for (const { path, offset, sizeBytes } of files) {
     if (sizeBytes !== segmentBytes) {
       throw new RollbackRejected(
-        `${path} has ${sizeBytes} bytes, the first file of the Raft log ${segmentBytes}`,
-        'copy it whole from another member, or give this member an empty store and let it catch up',
+        `${path} has ${sizeBytes} bytes, but the first file of the Raft log has ${segmentBytes}`,
+        'copy the complete file from another replica, or start this replica with an empty store and let it catch up',
       )
     }
     if (offset !== expected) {
       throw new RollbackRejected(
-        `between offset ${expected} and ${offset} no file is there`,
-        'roll back the store of another member, or copy the missing file from it',
+        `no file covers the offsets from ${expected} to ${offset}`,
+        'roll back the store of another replica, or copy the missing file from it',
       )
     }
     expected = offset + segmentBytes
   }
 }
 
-/** Apache's text file has `key=value` lines. Our broker writes the same. */
+/** Apache's text file has `key=value` lines. RingLedger writes the same. */
 function checkpointValue(path: string, key: string): number {
   if (!existsSync(path)) return -1
   const found = new RegExp(`^${key}=(\\d{1,15})\\s*$`, 'm').exec(readFileSync(path, 'utf8'))

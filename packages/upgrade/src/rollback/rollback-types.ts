@@ -1,14 +1,14 @@
 /**
- * What a rollback is given, what it uses and what it reports. The broker provides the builder of
- * queues, key index and tables, because this package does not know the broker.
+ * The options, dependencies and report of a rollback. The broker supplies the builder of consume
+ * queues, key index and tables, because this package must not import the broker.
  */
 import type { MessageNote } from '../report.ts'
 
 /** Builds everything except the commit log. Every method may throw LedgerError. */
 export interface StoreBuilder {
   /**
-   * Adds the message `bytes[offset, offset + sizeBytes)`, which stands at `physicalOffset` of the
-   * new log. `wasPlain`: it comes from a plain log.
+   * Adds the message `bytes[offset, offset + sizeBytes)`, located at `physicalOffset` of the new
+   * log. `wasPlain`: it comes from a plain log.
    */
   addMessage(
     bytes: Buffer,
@@ -18,16 +18,16 @@ export interface StoreBuilder {
     physicalOffset: number,
     wasPlain: boolean,
   ): void
-  /** Applies a state record. The positions are those of its entry in the member's log. */
+  /** Applies a state record. The positions are those of its entry in the replica's log. */
   applyRecord(text: string, position: number, endPosition: number): void
   /** Applies the progress of a delay level that a delivered message carries. */
   applyDelayMark(mark: number, position: number, endPosition: number): void
   /** Saves everything durably. Returns a mark of plain JSON, from which `resume` continues. */
   save(): unknown
-  /** Completes the files, durably. `sourceEnd`: where the member's log ends. */
+  /** Completes the files, durably. `sourceEnd`: where the replica's log ends. */
   finish(sourceEnd: number): BuiltFiles
   close(): void
-  /** To be called in place of `close` after an error: writes nothing more. */
+  /** To be called instead of `close` after an error: writes nothing more. */
   abandon(): void
 }
 
@@ -52,7 +52,7 @@ export interface BuilderRequest {
 }
 
 export interface RollbackOptions {
-  /** storePathRootDir of the stopped member. */
+  /** storePathRootDir of the stopped replica. */
   readonly root: string
   /** storePathCommitLog and storePathDLedgerCommitLog, if they are not below the root. */
   readonly commitLog?: string
@@ -80,7 +80,7 @@ export interface RollbackReport {
   readonly source: string
   readonly target: string
   readonly messages: number
-  /** Messages of the old log. They keep their offset and offset id. */
+  /** Messages of the legacy log. They keep their offset and offset id. */
   readonly unmovedMessages: number
   readonly firstMoved?: MovedMessage
   /** State records. Apache does not need them: their content is in the tables. */
@@ -91,7 +91,7 @@ export interface RollbackReport {
   /** The newest entry of the Raft log that is in the new store. */
   readonly lastEntry: { readonly index: number; readonly term: number }
   /**
-   * Entries at the end of the log that this member did not know to be committed. They are in the
+   * Entries at the end of the log that this replica had not recorded as committed. They are in the
    * new store, too.
    */
   readonly uncommittedEntries: number

@@ -244,8 +244,8 @@ test('a store that is running, was killed, is plain or is incomplete is refused'
     await assert.rejects(run(paths), rejected(pattern))
     assert.ok(!existsSync(paths.target))
   }
-  await rejects(/the file "abort" is there/, (root) => writeFileSync(join(root, 'abort'), ''))
-  await rejects(/ringledger-lock" is there/, (root) => {
+  await rejects(/the file "abort" exists/, (root) => writeFileSync(join(root, 'abort'), ''))
+  await rejects(/ringledger-lock" exists/, (root) => {
     writeFileSync(join(root, 'dledger-n0', 'ringledger-lock'), '{}')
   })
   await rejects(/no dledger-<id>\/data/, (root) =>
@@ -255,10 +255,10 @@ test('a store that is running, was killed, is plain or is incomplete is refused'
     mkdirSync(join(root, 'dledger-n1', 'data'), { recursive: true })
     writeFileSync(join(root, 'dledger-n1', 'data', fileNameOfOffset(0)), 'x')
   })
-  await rejects(/between offset 2048 and 4096 no file/, (root) => {
+  await rejects(/no file covers the offsets from 2048 to 4096/, (root) => {
     rmSync(join(root, 'commitlog', fileNameOfOffset(2048)))
   })
-  await rejects(/has 2049 bytes, the first file/, (root) => {
+  await rejects(/has 2049 bytes, but the first file/, (root) => {
     appendFileSync(join(root, 'commitlog', fileNameOfOffset(2048)), 'x')
   })
 })
@@ -276,11 +276,11 @@ test('damage below the known end is never mistaken for the end', async () => {
   flip(join(first.root, 'commitlog', fileNameOfOffset(0)), 100)
   await assert.rejects(
     run(first),
-    rejected(/the log before DLedger mode is damaged at offset 0 \(bodyCrc/),
+    rejected(/the legacy commit log is corrupt at offset 0 \(bodyCrc/),
   )
   const second = place(member)
   flip(join(second.root, 'dledger-n0', 'data', fileNameOfOffset(member.raftFirstOffset)), 700)
-  await assert.rejects(run(second), rejected(/the Raft log is damaged at offset .*; entry 1\)/))
+  await assert.rejects(run(second), rejected(/the Raft log is corrupt at offset .*; entry 1\)/))
 })
 
 test('the last entry may be torn if the member never knew of it', async () => {
@@ -303,8 +303,8 @@ test('a target that is not empty, or lies within the store, is refused', async (
   mkdirSync(paths.target)
   writeFileSync(join(paths.target, 'x'), '')
   await wrong(paths.target, /is not empty/)
-  await wrong(join(paths.root, 'plain'), /lie within each other/)
-  await wrong(join(directory, 'none', 'plain'), /there is no directory/)
+  await wrong(join(paths.root, 'plain'), /overlap: neither may contain the other/)
+  await wrong(join(directory, 'none', 'plain'), /the directory .* does not exist/)
   rmSync(join(paths.target, 'x'))
   assert.equal((await run(paths)).report?.messages, 1)
 })
@@ -327,5 +327,5 @@ test('progress of a source that was changed since is not used', async () => {
   const notes: string[] = []
   const { report } = await run(paths, memory, { onNote: (note) => notes.push(note) })
   assert.equal(report?.messages, 1)
-  assert.match(notes[0]!, /starts again: the source was changed since/)
+  assert.match(notes[0]!, /from the beginning: the source has changed since/)
 })

@@ -1,8 +1,8 @@
 /**
- * Converts a member's store into a plain one that Apache can open. Every message is in it once,
- * without an entry header, at a new physical offset and with its old queue offset. Owns the
- * invariants: the source is only read. The target only gets its name when it is complete. A killed
- * run continues at its last save, and comes to the same result.
+ * Converts a replica's store into a plain store that Apache RocketMQ can open. Each message appears
+ * once, without its entry header, at a new physical offset and with its original queue offset. The
+ * source is only read. The target is renamed into place only when it is complete. An interrupted
+ * run resumes from its last save and produces the same result.
  */
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
@@ -21,9 +21,9 @@ import { findSource, type RollbackSource } from './rollback-source.ts'
 import type { RollbackOptions, RollbackReport, StoreBuilder } from './rollback-types.ts'
 
 const SAVE_EVERY_BYTES = 1024 ** 3
-const TELL_EVERY_BYTES = 16 * 1024 ** 2
-/** Space for queues, key index and tables, as a part of the log's size. */
-const ROOM_BESIDE = 0.1
+const REPORT_EVERY_BYTES = 16 * 1024 ** 2
+/** Space for consume queues, key index and tables, as a fraction of the log size. */
+const DERIVED_FILES_RATIO = 0.1
 
 /**
  * @throws RollbackRejected when the store must not be rolled back as it is, LedgerError BAD_REQUEST
@@ -38,7 +38,7 @@ export async function rollbackStore(options: RollbackOptions): Promise<RollbackR
   const file = new ProgressFile(part, source)
   const found = file.read()
   if (found.why !== undefined) {
-    options.onNote?.(`${part} starts again: ${found.why}`)
+    options.onNote?.(`restarting ${part} from the beginning: ${found.why}`)
     emptyDirectory(part)
   }
   const report =
@@ -53,21 +53,24 @@ export async function rollbackStore(options: RollbackOptions): Promise<RollbackR
 function rejectTarget(target: string, source: RollbackSource): void {
   const root = resolve(source.root)
   if (target === root || target.startsWith(`${root}/`) || root.startsWith(`${target}/`)) {
-    throw new LedgerError('BAD_REQUEST', `${target} and ${root} lie within each other`)
+    throw new LedgerError(
+      'BAD_REQUEST',
+      `${target} and ${root} overlap: neither may contain the other`,
+    )
   }
   const parent = statSync(dirname(target), { throwIfNoEntry: false })
   if (parent === undefined) {
-    throw new LedgerError('BAD_REQUEST', `there is no directory ${dirname(target)}`)
+    throw new LedgerError('BAD_REQUEST', `the directory ${dirname(target)} does not exist`)
   }
   const there = statSync(target, { throwIfNoEntry: false })
   if (there === undefined) return
   if (!there.isDirectory() || readdirSync(target).length > 0) {
-    throw new LedgerError('BAD_REQUEST', `${target} is not empty: give the name of a new directory`)
+    throw new LedgerError('BAD_REQUEST', `${target} is not empty: specify a new directory`)
   }
   if (there.dev !== parent.dev) {
     throw new LedgerError(
       'BAD_REQUEST',
-      `${target} is a mount point, which cannot be renamed: give the name of a new directory in it`,
+      `${target} is a mount point, which cannot be renamed: specify a new directory inside it`,
     )
   }
 }
@@ -141,7 +144,7 @@ class Rollback {
   }
 
   async #copy(): Promise<void> {
-    let toldAt = this.#position
+    let reportedAt = this.#position
     for (;;) {
       const message = this.#plain.next()
       const entry = message === undefined ? this.#raft.next() : undefined
@@ -149,11 +152,14 @@ class Rollback {
       else if (entry !== undefined) this.#mover.moveEntry(entry)
       else return
       const position = this.#position
-      if (position - toldAt < TELL_EVERY_BYTES && position - this.#savedAt < this.#saveEveryBytes) {
+      if (
+        position - reportedAt < REPORT_EVERY_BYTES &&
+        position - this.#savedAt < this.#saveEveryBytes
+      ) {
         continue
       }
-      toldAt = position
-      this.#tell()
+      reportedAt = position
+      this.#reportProgress()
       if (position - this.#savedAt >= this.#saveEveryBytes) this.#save()
       await nextTurn()
     }
@@ -161,10 +167,10 @@ class Rollback {
 
   get #position(): number {
     const { raftFirstOffset } = this.#source
-    return this.#plain.position < raftFirstOffset ? this.#plain.position : this.#raft.place.position
+    return this.#plain.position < raftFirstOffset ? this.#plain.position : this.#raft.end.position
   }
 
-  #tell(): void {
+  #reportProgress(): void {
     const { firstOffset, totalBytes } = this.#source
     this.#options.onProgress?.(this.#position - firstOffset, totalBytes)
   }
@@ -174,7 +180,7 @@ class Rollback {
     const mark = this.#builder.save()
     this.#file.write({
       plainPosition: this.#plain.position,
-      raft: this.#raft.place,
+      raft: this.#raft.end,
       endOffset: this.#writer.endOffset,
       tally: this.#mover.tally,
       mark,
@@ -185,13 +191,13 @@ class Rollback {
 
   #finish(): RollbackReport {
     this.#save()
-    const { place } = this.#raft
-    const built = this.#builder.finish(place.position)
+    const { end } = this.#raft
+    const built = this.#builder.finish(end.position)
     this.#builder.close()
     if (!this.#file.sourceIsUnchanged) {
       throw new RollbackRejected(
-        `${this.#source.root} was written to meanwhile`,
-        'stop its broker, then run this again',
+        `${this.#source.root} was modified during the rollback`,
+        'stop its broker, then repeat the command',
       )
     }
     const { root, firstOffset, segmentBytes, committedIndex } = this.#source
@@ -202,14 +208,14 @@ class Rollback {
       firstOffset,
       endOffset: this.#writer.endOffset,
       segmentBytes,
-      lastEntry: { index: place.index, term: place.term },
-      uncommittedEntries: committedIndex < 0 ? 0 : Math.max(0, place.index - committedIndex),
+      lastEntry: { index: end.index, term: end.term },
+      uncommittedEntries: committedIndex < 0 ? 0 : Math.max(0, end.index - committedIndex),
       built,
     }
     this.#writer.finish()
     this.#file.write({
       plainPosition: this.#plain.position,
-      raft: place,
+      raft: end,
       endOffset: report.endOffset,
       tally: this.#mover.tally,
       mark: null,
@@ -220,11 +226,11 @@ class Rollback {
 
   #noteResumed(): void {
     const done = this.#position - this.#source.firstOffset
-    this.#options.onNote?.(`an earlier run is taken up: ${done} bytes are done`)
+    this.#options.onNote?.(`resuming an interrupted run: ${done} bytes already copied`)
   }
 
   #rejectSmallDisk(): void {
     const left = this.#source.totalBytes - (this.#position - this.#source.firstOffset)
-    rejectSmallDisk(this.#part, Math.ceil(left * (1 + ROOM_BESIDE)))
+    rejectSmallDisk(this.#part, Math.ceil(left * (1 + DERIVED_FILES_RATIO)))
   }
 }

@@ -44,15 +44,15 @@ test('check ends with 3 when no broker may start on the store', async () => {
   writeFileSync(join(store, 'abort'), '')
   const { code, out } = await run('check', store)
   assert.equal(code, 3)
-  assert.match(out, /^STOP {2}the file "abort" is there/m)
+  assert.match(out, /^STOP {2}the file "abort" exists/m)
 })
 
 test('missing stores, invalid reports and stores given twice are refused with a reason', async () => {
   const store = emptyStore('c')
-  assert.match((await run('check', join(directory, 'none'))).err, /is no directory/)
+  assert.match((await run('check', join(directory, 'none'))).err, /is not a directory/)
   const text = join(directory, 'text')
   writeFileSync(text, 'x')
-  assert.match((await run('compare', store, text)).err, /is no report .* it is no JSON/)
+  assert.match((await run('compare', store, text)).err, /is not a report .* not valid JSON/)
   assert.match((await run('compare', store, store)).err, /given twice/)
   assert.equal((await run('compare', store)).code, 64)
   assert.equal((await run('check')).code, 64)
@@ -65,7 +65,10 @@ test('missing stores, invalid reports and stores given twice are refused with a 
 test('a report of another version is refused', async () => {
   const old = join(directory, 'old.json')
   writeFileSync(old, '{"version":0}')
-  assert.match((await run('compare', old, old)).err, /its version is 0, this program reads 1/)
+  assert.match(
+    (await run('compare', old, old)).err,
+    /its version is 0, but this program reads version 1/,
+  )
 })
 
 test('progress shows the rate and the time left', () => {
@@ -78,7 +81,7 @@ test('a rollback of a store that is not a group member ends with 3 and the reaso
   const target = join(directory, 'rolled-back')
   const rejected = await run('rollback', store, '--to', target)
   assert.equal(rejected.code, 3)
-  assert.match(rejected.err, /^STOP {2}there is no dledger-<id>\/data below/m)
+  assert.match(rejected.err, /^STOP {2}there is no dledger-<id>\/data in /m)
   const asJson = await run('rollback', store, '--to', target, '--json')
   assert.match(JSON.parse(asJson.out).refused, /there is no dledger/)
   assert.equal((await run('rollback', store)).code, 64)
