@@ -7,7 +7,7 @@ import { dirname, join, relative } from 'node:path'
 
 /** Directories and files of libraries that no program on Node runs. */
 const NOT_RUN =
-  /(^|\/)(node_modules|\.\w+|tests?(-\w+)?|benchmarks?|docs|docsify|examples?|build|scripts|umd|cjs|jsx)$/
+  /(^|\/)(node_modules|\.\w+|tests?(-\w+)?|benchmarks?|docs|docsify|examples?|build|scripts|umd|(lib)?cjs|jsx)$/
 const NOT_RUN_FILE = /(^|\/)(test|bench|browser|eslint\.config)\.\w+$|\.min\.js$|-no-eval\./
 /** Only compilers need them, so they come from the registry where a program is written. */
 const TYPES = '@types/node'

@@ -18,10 +18,9 @@ import { readBrokerConfig } from '../../config/broker-config.ts'
 import { systemEnvironment } from '../../config/environment.ts'
 import { UsageError } from '../errors.ts'
 import { type AdminIo, show, type View } from '../view.ts'
-import { type BrokerGroupKeys, withBrokerGroup } from './broker-conf-edit.ts'
+import { type BrokerGroupKeys, unifiedDiff, withBrokerGroup } from './broker-conf-edit.ts'
 import { UpgradeExit } from './compare-view.ts'
 import { asAdminError, sayReasons } from './failures.ts'
-import { unifiedDiff } from './unified-diff.ts'
 
 interface ApplyArguments {
   readonly group: string

@@ -13,8 +13,7 @@ import { join } from 'node:path'
 import { after, test } from 'node:test'
 import fc from 'fast-check'
 import { mqadminMain } from '../main.ts'
-import { withBrokerGroup } from './broker-conf-edit.ts'
-import { unifiedDiff } from './unified-diff.ts'
+import { unifiedDiff, withBrokerGroup } from './broker-conf-edit.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'mqadmin-apply-'))
 after(() => rmSync(directory, { recursive: true }))

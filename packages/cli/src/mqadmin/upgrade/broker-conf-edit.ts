@@ -3,7 +3,9 @@
  * group member. Other lines, their
  * order and comments stay. Owns which keys are set and which are removed.
  */
+
 import { parseProperties } from '@ringledger/base/internal'
+import { createTwoFilesPatch, OMIT_HEADERS } from 'diff/lib/patch/create.js'
 
 /** The values of `dLegerGroup`, `dLegerPeers`, `dLegerSelfId` and `preferredLeaderId`. */
 export interface BrokerGroupKeys {
@@ -82,4 +84,13 @@ function lastLine(lines: readonly string[], from: number): number {
   let at = from
   while (at + 1 < lines.length && /(?:^|[^\\])(?:\\\\)*\\$/.test(lines[at]!)) at++
   return at
+}
+
+/** The edit in the format of `diff -u`, without a final line break; empty if nothing changed. */
+export function unifiedDiff(before: string, after: string, from: string, to: string): string {
+  if (before === after) return ''
+  // The library's own header would escape non-ASCII characters in the paths.
+  const options = { context: 3, headerOptions: OMIT_HEADERS }
+  const hunks = createTwoFilesPatch(from, to, before, after, undefined, undefined, options)
+  return `--- ${from}\n+++ ${to}\n${hunks.slice(0, -1)}`
 }
