@@ -40,18 +40,18 @@ test('a cluster with users asks to sign in, and pages say what may not be seen',
     await page.getByRole('main').getByRole('button', { name: 'Sign in' }).click()
   }
   await signIn('eve')
-  await page.getByText('These keys do not work: User:eve is not found.').waitFor()
+  await page.getByText('Sign-in failed: User:eve is not found.').waitFor()
   await signIn('shop')
   await page.getByRole('button', { name: 'Sign out shop' }).waitFor()
-  await page.getByText(`You may not see this: ${SHOP} Group:billing`).first().waitFor()
-  for (const claim of ['read nothing', 'None is online', 'messages wait']) {
+  await page.getByText(`Permission denied: ${SHOP} Group:billing`).first().waitFor()
+  for (const claim of ['no offsets yet', 'No consumer is online', 'Backlog:']) {
     assert.equal(await page.getByText(claim).count(), 0, claim)
   }
   await page.goto(`${url}/#/groups/shop`)
-  await page.getByText('None is online.').waitFor()
+  await page.getByText('No consumer is online.').waitFor()
   await page.getByRole('link', { name: 'Cluster' }).click()
-  await page.getByText(`You may not see this: ${SHOP} Cluster:RaftCluster`).waitFor()
-  await page.getByText('you may not see its figures').waitFor()
+  await page.getByText(`Permission denied: ${SHOP} Cluster:RaftCluster`).waitFor()
+  await page.getByText('no permission to read its metrics').waitFor()
 })
 
 test('what is gone is shown in red until it is forgotten', {
@@ -67,8 +67,8 @@ test('what is gone is shown in red until it is forgotten', {
   await cluster.unregister('broker-b', gone.address)
   await row.getByText('down').waitFor()
   await page.getByText(/^broker-b is down/).waitFor()
-  assert.equal(await page.getByText('All is well').count(), 0)
-  await page.getByRole('button', { name: 'It is gone for good' }).click()
+  assert.equal(await page.getByText('The cluster is healthy').count(), 0)
+  await page.getByRole('button', { name: 'Mark as removed' }).click()
   await page.getByRole('dialog').getByRole('button', { name: 'Forget' }).click()
   await row.waitFor({ state: 'detached' })
 })

@@ -1,17 +1,17 @@
-/** Answers of the cluster in components: asked for when shown, and again from time to time. */
+/** A hook that loads a command's response when a component is shown, and optionally polls it. */
 import { useCallback, useEffect, useState } from 'preact/hooks'
 import { type Options, type Rejection, read } from './cluster-client.ts'
 
 export interface Responded<Response> {
   readonly value: Response | undefined
   readonly error: Rejection | undefined
-  /** Asks again now. */
+  /** Reloads now. */
   again(): void
 }
 
 /**
- * `everyMs`: how long after an answer it asks again; absent: once. Without a command it asks
- * nothing.
+ * `everyMs` is the pause between a response and the next request; without it, there is one request.
+ * Without a command, there is none.
  */
 export function useResponse<Response>(
   command: string | undefined,
@@ -47,7 +47,7 @@ export function useResponse<Response>(
   return { value, error, again }
 }
 
-/** An answer to another question is none to this one. */
+/** Discards a response that belongs to an earlier command or other options. */
 function kept<State extends { of: string }>(state: State, key: string): State {
   return state.of === key ? state : ({ of: key } as State)
 }

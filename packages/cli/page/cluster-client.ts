@@ -1,13 +1,13 @@
-/** Asks the console's server, which asks the cluster. */
+/** The HTTP client for the console's server, which forwards each command to the cluster. */
 export type Options = Readonly<Record<string, string | number | boolean | undefined>>
 
 /**
- * `unsigned`: the cluster has users, and this visitor is none yet; `forbidden`: the user may not do
- * or see that.
+ * `unsigned`: the cluster requires authentication and the visitor has not signed in. `forbidden`:
+ * the user lacks the permission.
  */
 export type RejectionKind = 'unsigned' | 'forbidden' | 'failed'
 
-/** Why something did not work, in words for the user. */
+/** A failed request. The message is shown to the user. */
 export class Rejection extends Error {
   readonly kind: RejectionKind
 
@@ -59,13 +59,13 @@ async function ask(path: string, init?: RequestInit): Promise<unknown> {
   try {
     response = await fetch(path, init)
   } catch {
-    throw new Rejection('The console is not running any more. Start it again: ringledger console')
+    throw new Rejection('The console is not running. Restart it with: ringledger console')
   }
   const answer = (await response.json()) as { error?: string; hint?: string }
   if (response.ok) return answer
   const text = [answer.error, answer.hint].filter(Boolean).join('\n')
   const rejection = new Rejection(text, KINDS[response.status])
-  // Whatever was asked: the page shows the form to sign in.
+  // Any unauthenticated request brings up the sign-in form.
   if (rejection.kind === 'unsigned') dispatchEvent(new Event('unsigned'))
   throw rejection
 }

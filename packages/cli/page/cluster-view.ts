@@ -1,4 +1,4 @@
-/** The groups of the cluster with their members, and how much goes in and out. */
+/** The cluster page: broker groups with their replicas, throughput and send latency. */
 import type { ComponentChild } from 'preact'
 import { askToChange } from './dialogs.ts'
 import { Findings } from './findings.ts'
@@ -15,34 +15,35 @@ export function ClusterView({ isReadOnly }: { isReadOnly: boolean }): ComponentC
   const groups = Map.groupBy(nodes, ({ cluster, broker }) => `${cluster} / ${broker}`)
   const missing = nodes.filter(({ answers, refusal }) => !answers && refusal === undefined)
   const trouble = [...missing, ...leaderless(groups)].map(({ name }) => name).join()
-  const stale = error && html`<p class="bad">What follows is from ${clock(atSeconds ?? 0)}.</p>`
+  const stale =
+    error && html`<p class="bad">Stale data, last updated at ${clock(atSeconds ?? 0)}.</p>`
   return html`
     ${failure(error)}
     ${error ? stale : html`<${Findings} trouble=${trouble} isReadOnly=${isReadOnly} />`}
     <div class=${error ? 'stale' : ''}>
       <div class="plots">
-        <${Plot} title="Messages in, per second" times=${times} values=${puts} />
-        <${Plot} title="Messages out, per second" times=${times} values=${gots} />
-        <${Plot} title="99 % of sends within, ms" times=${times} values=${sends}
+        <${Plot} title="Inbound messages/s" times=${times} values=${puts} />
+        <${Plot} title="Outbound messages/s" times=${times} values=${gots} />
+        <${Plot} title="Send latency p99, ms" times=${times} values=${sends}
           text=${tenths} />
       </div>
       ${[...groups].map(([name, members]) => group(name, members, isReadOnly))}
     </div>`
 }
 
-/** Members of groups without a leader. */
+/** The replicas of broker groups that have no leader. */
 function leaderless(groups: ReadonlyMap<string, readonly BrokerNode[]>): BrokerNode[] {
   return [...groups.values()].filter((members) => !members.some(({ id }) => id === 0)).flat()
 }
 
-const COLUMNS = ['Member', 'Role', '>Behind', '>Disk', 'Release', 'Up', '']
+const COLUMNS = ['Replica', 'Role', '>Lag', '>Disk', 'Release', 'Uptime', '']
 
 function group(name: string, members: readonly BrokerNode[], isReadOnly: boolean): ComponentChild {
   const leader = members.find(({ id }) => id === 0)
   const term = leader?.runtime?.raftTerm
   return html`<section class="card" aria-label=${name}>
     <h2>${name} <span class="quiet">${term !== undefined && `term ${term}`}</span></h2>
-    ${leader === undefined && html`<p class="bad">It has no leader: it takes no messages now.</p>`}
+    ${leader === undefined && html`<p class="bad">No leader: this broker group rejects sends.</p>`}
     ${table(
       COLUMNS,
       members.map((member) => row(member, leader, isReadOnly)),
@@ -59,7 +60,10 @@ function row(
   const { id, address, runtime, refusal } = member
   const name = html`<span title=${address}>${member.name}</span>`
   if (refusal !== undefined) {
-    return [name, html`<span class="quiet" title=${refusal}>you may not see its figures</span>`]
+    return [
+      name,
+      html`<span class="quiet" title=${refusal}>no permission to read its metrics</span>`,
+    ]
   }
   if (runtime === undefined) {
     return [html`<b class="bad" title=${address}>${member.name}</b>`, html`<b class="bad">down</b>`]
@@ -80,8 +84,8 @@ function row(
 
 function role({ id, learner }: BrokerNode): ComponentChild {
   if (id === 0) return html`<b class="good">leader</b>`
-  if (learner === true) return html`<span title="It copies the log and has no vote.">learner</span>`
-  return id > 0 ? 'follower' : html`<span class="bad">runs, and finds no leader</span>`
+  if (learner === true) return html`<span title="Replicates the log without voting.">learner</span>`
+  return id > 0 ? 'follower' : html`<span class="bad">running, no leader</span>`
 }
 
 function behind(
@@ -90,7 +94,7 @@ function behind(
 ): string {
   const bytes = Number(leading?.commitLogMaxOffset) - Number(own.commitLogMaxOffset)
   if (Number.isNaN(bytes)) return ''
-  // Members are asked one after another, so a busy log has grown between two answers.
+  // Replicas do not respond at the same instant, so a small difference is not replication lag.
   return bytes < 1024 * 1024 ? '0' : size(bytes)
 }
 
@@ -99,7 +103,7 @@ function makeLeader({ broker, cluster, id, name }: BrokerNode): void {
     'electMaster',
     {
       title: `Make ${name} the leader?`,
-      text: 'Clients follow within a fraction of a second.',
+      text: 'Clients switch to the new leader within a fraction of a second.',
       action: 'Make leader',
       done: () => {},
     },

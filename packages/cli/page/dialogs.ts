@@ -1,4 +1,4 @@
-/** Dialogs that ask before something is changed. The browser keeps the keyboard inside of them. */
+/** Modal dialogs that confirm a change. The browser keeps the keyboard focus inside them. */
 import { type ComponentChild, render } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { change, type Options } from './cluster-client.ts'
@@ -17,15 +17,15 @@ export interface Question {
   readonly title: string
   readonly text?: string
   readonly fields?: readonly Field[]
-  /** What the button says that does it. */
+  /** The label of the submit button. */
   readonly action: string
   readonly isDanger?: boolean
   act(values: Record<string, string>): Promise<unknown>
-  /** After it worked. */
+  /** Called after the action has succeeded. */
   done(): void
 }
 
-/** Shows a dialog, which stays open until it worked or the user gives up. */
+/** Shows a dialog, which stays open until the action succeeds or the user cancels. */
 export function ask(question: Question): void {
   const place = document.createElement('div')
   document.body.append(place)
@@ -36,7 +36,7 @@ export function ask(question: Question): void {
   render(html`<${Dialog} question=${question} close=${close} />`, place)
 }
 
-/** Asks, and then runs a command that changes the cluster. */
+/** Runs a command that changes the cluster, after the user has confirmed it. */
 export function askToChange(
   command: string,
   question: Omit<Question, 'act'>,
@@ -49,7 +49,7 @@ function Dialog({ question, close }: { question: Question; close(): void }): Com
   const dialog = useRef<HTMLDialogElement>(null)
   const [error, setError] = useState('')
   const [isBusy, setBusy] = useState(false)
-  // At once, so that what is typed next goes into it.
+  // Opens before the first paint, so that the next keystroke goes to the dialog.
   useLayoutEffect(() => dialog.current?.showModal(), [])
   const submit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault()
@@ -80,7 +80,7 @@ function Dialog({ question, close }: { question: Question; close(): void }): Com
   </dialog>`
 }
 
-/** A field with its name. */
+/** A form field with its label. */
 export function labelled(field: Field): ComponentChild {
   return html`<label>${field.label}${input(field)}</label>`
 }

@@ -1,4 +1,4 @@
-/** What `mqadmin doctor` says, with ways out that the page has itself. */
+/** The findings of `mqadmin doctor`. Links and buttons replace commands that the page offers. */
 import type { ComponentChild } from 'preact'
 import { useEffect } from 'preact/hooks'
 import { useResponse } from './answers.ts'
@@ -12,12 +12,14 @@ interface Finding {
   readonly advice: string
   readonly topic?: string
   readonly group?: string
-  /** A broker that may have been removed on purpose. */
+  /** A missing broker group, which may have been removed on purpose. */
   readonly missing?: string
 }
 
 interface Props {
-  /** What the page itself sees; while there is some, nobody is told that all is well. */
+  /**
+   * Replicas that the page sees as down or leaderless. If any, the cluster is not shown as healthy.
+   */
   readonly trouble: string
   readonly isReadOnly: boolean
 }
@@ -25,12 +27,12 @@ interface Props {
 export function Findings({ trouble, isReadOnly }: Props): ComponentChild {
   const response = useResponse<Finding[]>('doctor', {}, 15_000)
   const { value, again } = response
-  // The doctor looks again when something has changed.
+  // Runs `doctor` again when that set changes.
   useEffect(again, [trouble])
   if (value?.length === 0) {
     return trouble === ''
-      ? html`<p class="good">All is well.</p>`
-      : html`<p class="bad">Something is missing; looking what to do …</p>`
+      ? html`<p class="good">The cluster is healthy.</p>`
+      : html`<p class="bad">A replica or leader is missing; diagnosing …</p>`
   }
   return responded(response, (found) => {
     const entries = found.map(
@@ -38,29 +40,29 @@ export function Findings({ trouble, isReadOnly }: Props): ComponentChild {
         html`<p><b class="bad">${finding.problem}</b><br />${wayOut(finding)}
           ${!isReadOnly && finding.missing && forgetButton(finding.missing, again)}</p>`,
     )
-    return html`<section class="card" aria-label="What needs care">${entries}</section>`
+    return html`<section class="card" aria-label="Problems">${entries}</section>`
   })
 }
 
-/** In place of the command that shows or does it, where the page can do that, too. */
+/** The remedy, as a link instead of a command where the page has an equivalent. */
 function wayOut({ kind, advice, topic, group }: Finding): ComponentChild {
   if (topic !== undefined) {
     return html`<a href=${`#/messages?topic=${encodeURIComponent(topic)}`}>Show the messages</a>`
   }
-  if (group === undefined) return advice.replace(/\. If it is gone for good.*/s, '.')
+  if (group === undefined) return advice.replace(/\. If it was removed permanently.*/s, '.')
   const place = `#/groups/${encodeURIComponent(group)}`
   return kind === 'nobodyConsumes'
-    ? html`Start its consumers, or <a href=${place}>delete the group</a>.`
-    : html`<a href=${place}>See which queue stands still</a>`
+    ? html`Start its consumers, or <a href=${place}>delete the consumer group</a>.`
+    : html`<a href=${place}>Show the lag per queue</a>`
 }
 
 function forgetButton(brokerName: string, done: () => void): ComponentChild {
   const question = {
     title: `Forget ${brokerName}?`,
-    text: 'Then nobody misses it. If it comes back, it is known again.',
+    text: 'It is no longer reported as down. If it restarts, it registers again.',
     action: 'Forget',
     done,
   }
   const ask = (): void => askToChange('forgetBroker', question, () => ({ brokerName }))
-  return html`<button onClick=${ask}>It is gone for good</button>`
+  return html`<button onClick=${ask}>Mark as removed</button>`
 }

@@ -1,4 +1,4 @@
-/** Consumer groups: how much waits for each, who its members are, and its dead letters. */
+/** The consumer group pages: lag, consumers, settings and dead letters. */
 import type { ComponentChild } from 'preact'
 import { useResponse } from './answers.ts'
 import { askToChange, type Field } from './dialogs.ts'
@@ -8,7 +8,7 @@ import { useCluster } from './rates.ts'
 import { time, whole } from './texts.ts'
 
 const RETRY = '%RETRY%'
-const COLUMNS = ['~Name', '>Members', '>Waiting']
+const COLUMNS = ['~Name', '>Consumers', '>Lag']
 
 interface Progress {
   readonly consumeTps: number
@@ -54,35 +54,35 @@ export function GroupsView({ isReadOnly }: { isReadOnly: boolean }): ComponentCh
   return html`
     <div class="row">
       <h1>Consumer groups</h1>
-      ${!isReadOnly && html`<button class="main" onClick=${() => create(clusters, response.again)}>New group</button>`}
+      ${!isReadOnly && html`<button class="main" onClick=${() => create(clusters, response.again)}>New consumer group</button>`}
     </div>
     ${responded(
       response,
       (names) =>
-        html`<${Names} names=${names} what="group" columns=${COLUMNS} Rows=${GroupRows} />`,
+        html`<${Names} names=${names} what="consumer group" columns=${COLUMNS} Rows=${GroupRows} />`,
     )}`
 }
 
-const IN_ORDER = 'one after another, in order'
+const IN_ORDER = 'ordered (FIFO)'
 
-/** Filled with the settings that the group has, or else with RocketMQ's. */
+/** Prefilled with the consumer group's settings, or with RocketMQ's defaults. */
 function settingFields(config?: ConsumerGroupConfig): readonly Field[] {
   return [
     {
       name: 'retryMaxTimes',
-      label: 'Deliveries before a message becomes a dead letter',
+      label: 'Retries before a message becomes a dead letter',
       type: 'number',
       value: config?.retryMaxTimes ?? 16,
     },
     {
       name: 'order',
-      label: 'Messages of a queue',
-      choices: ['many at once', IN_ORDER],
-      value: config?.consumeMessageOrderly === true ? IN_ORDER : 'many at once',
+      label: 'Delivery order',
+      choices: ['concurrent', IN_ORDER],
+      value: config?.consumeMessageOrderly === true ? IN_ORDER : 'concurrent',
     },
     {
       name: 'consumeEnable',
-      label: 'Gets messages',
+      label: 'Consumption enabled',
       choices: ['yes', 'no'],
       value: config?.consumeEnable === false ? 'no' : 'yes',
     },
@@ -101,7 +101,11 @@ function create(clusters: readonly string[], done: () => void): void {
     { name: 'clusterName', label: 'Cluster', choices: clusters },
     ...settingFields(),
   ]
-  askToChange('updateSubGroup', { title: 'New group', fields, action: 'Create', done }, settings)
+  askToChange(
+    'updateSubGroup',
+    { title: 'New consumer group', fields, action: 'Create', done },
+    settings,
+  )
 }
 
 interface Summary {
@@ -110,18 +114,18 @@ interface Summary {
   readonly diffTotal: number
 }
 
-/** The groups that read a topic. */
+/** The consumer groups that read a topic. */
 export function Readers({ names }: { names: readonly string[] }): ComponentChild {
   return html`<section class="card"><h2>Consumer groups</h2>
     ${
       names.length === 0
-        ? html`<p class="quiet">None has read it.</p>`
+        ? html`<p class="quiet">No consumer group has read this topic.</p>`
         : html`<div class="wide"><table>${head(COLUMNS)}<${GroupRows} names=${names} /></table></div>`
     }
   </section>`
 }
 
-/** Only what is on the screen is asked for: a cluster may have thousands of groups. */
+/** Loads only the visible rows, because a cluster may have thousands of consumer groups. */
 function GroupRows({ names }: { names: readonly string[] }): ComponentChild {
   const { value } = useResponse<Summary[]>('consumerProgress', { groups: names.join(',') }, 10_000)
   const rows = names.map((group, at) => [
@@ -135,10 +139,10 @@ function GroupRows({ names }: { names: readonly string[] }): ComponentChild {
 const QUEUE_COLUMNS = [
   '~Topic',
   '>Queue',
-  '>Waiting',
-  '>Next to read',
-  '>End',
-  'Last read',
+  '>Lag',
+  '>Consumer offset',
+  '>Broker offset',
+  'Last consumed',
   'Broker',
 ]
 const MEMBER_COLUMNS = ['~Client', 'Address', 'Language', 'Version']
@@ -161,7 +165,7 @@ export function RaftGroupView({
   const topics = topicsOf(progress.value?.queues ?? [])
   const letters = `#/messages?topic=${encodeURIComponent(`%DLQ%${group}`)}`
   return html`
-    <p><a href="#/groups">All groups</a></p>
+    <p><a href="#/groups">All consumer groups</a></p>
     <div class="row">
       <h1>${group}</h1>
       <a href=${letters}>Dead letters</a>
@@ -170,7 +174,7 @@ export function RaftGroupView({
     </div>
     ${settings.error?.kind === 'failed' && failure(settings.error)}
     <section class="card">${responded(progress, waiting)}</section>
-    <section class="card"><h2>Members</h2>${responded(connections, members)}</section>`
+    <section class="card"><h2>Consumers</h2>${responded(connections, members)}</section>`
 }
 
 function waiting({ diffTotal, queues }: Progress): ComponentChild {
@@ -183,13 +187,13 @@ function waiting({ diffTotal, queues }: Progress): ComponentChild {
     time(queue.lastTimestamp),
     queue.broker,
   ])
-  return html`<h2>${whole(diffTotal)} messages wait</h2>
-    ${table(QUEUE_COLUMNS, rows, 'It has read nothing yet.')}`
+  return html`<h2>Backlog: ${whole(diffTotal)} messages</h2>
+    ${table(QUEUE_COLUMNS, rows, 'This consumer group has no offsets yet.')}`
 }
 
 function members({ members: all }: Connections): ComponentChild {
   const rows = all.map((one) => [one.clientId, one.clientAddr, one.language, one.version])
-  return table(MEMBER_COLUMNS, rows, 'None is online.')
+  return table(MEMBER_COLUMNS, rows, 'No consumer is online.')
 }
 
 function topicsOf(queues: Progress['queues']): string[] {
@@ -199,15 +203,15 @@ function topicsOf(queues: Progress['queues']): string[] {
 function groupButtons(group: string, topics: readonly string[], again: () => void): ComponentChild {
   const topic = { name: 'topic', label: 'Topic', choices: topics }
   const reset = {
-    title: `Move ${group} in time`,
-    text: 'It reads again, or skips, to the first message stored at that time.',
+    title: `Reset the offsets of ${group}`,
+    text: 'Consumption resumes at the first message stored at that time, replaying or skipping messages.',
     fields: [topic, { name: 'at', label: 'Time', type: 'datetime-local' as const }],
-    action: 'Move',
+    action: 'Reset',
     isDanger: true,
     done: again,
   }
   const skip = {
-    title: `Let ${group} skip everything that waits?`,
+    title: `Skip the backlog of ${group}?`,
     fields: [topic],
     action: 'Skip',
     isDanger: true,
@@ -220,8 +224,8 @@ function groupButtons(group: string, topics: readonly string[], again: () => voi
   const drop = (): void =>
     askToChange('skipAccumulatedMessage', skip, (values) => ({ group, ...values }))
   return html`
-    <button disabled=${topics.length === 0} onClick=${move}>Move in time</button>
-    <button disabled=${topics.length === 0} class="danger" onClick=${drop}>Skip all</button>`
+    <button disabled=${topics.length === 0} onClick=${move}>Reset offsets</button>
+    <button disabled=${topics.length === 0} class="danger" onClick=${drop}>Skip backlog</button>`
 }
 
 function settingButtons(
@@ -233,7 +237,7 @@ function settingButtons(
   const change = { title: `Change ${group}`, fields: settingFields(config), action: 'Change', done }
   const drop = {
     title: `Delete ${group}?`,
-    text: 'Its dead letters, and how far it has read, are deleted with it.',
+    text: 'Its offsets and dead letters are also deleted.',
     action: 'Delete',
     isDanger: true,
     done: () => {

@@ -1,4 +1,4 @@
-/** Templates in plain JavaScript. Whatever is put into one stays text and is never run. */
+/** HTML templates without a build step. Interpolated values stay text and are never executed. */
 import htm from 'htm'
 import { type ComponentChild, h } from 'preact'
 

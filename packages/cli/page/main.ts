@@ -1,4 +1,4 @@
-/** The page: which view is shown follows from the address behind #. */
+/** The page's entry point and router: the URL fragment selects the view. */
 import { type ComponentChild, render } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { type About, about, signOut } from './cluster-client.ts'
@@ -46,7 +46,7 @@ function Page(): ComponentChild {
     </main>`
 }
 
-/** An address that somebody has typed may have a lone %. */
+/** A typed URL may contain a lone %. */
 function decoded(name: string): string {
   try {
     return decodeURIComponent(name)

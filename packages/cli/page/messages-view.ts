@@ -1,6 +1,6 @@
 /**
- * Finds messages by topic and time, key, tag or id, and shows them decoded. The address has the
- * whole search, so that it can be passed on, and the browser goes back to it.
+ * Searches messages by topic and time, key, tag or id, and shows them decoded. The URL holds the
+ * whole search, so that it can be shared and browser history works.
  */
 import type { ComponentChild } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
@@ -32,9 +32,9 @@ interface Message {
 
 const WAY_NAMES = {
   time: 'by time',
-  key: 'with the key',
-  tag: 'with the tag',
-  id: 'with the id',
+  key: 'by key',
+  tag: 'by tag',
+  id: 'by id',
 } as const
 type Way = keyof typeof WAY_NAMES
 
@@ -42,9 +42,7 @@ const DEAD_LETTERS = '%DLQ%'
 const OFFSET_ID = /^([0-9A-F]{32}|[0-9A-F]{56})$/i
 
 interface Props {
-  /**
-   * What the address says: topic, by, value, from, to; before and skip: a page behind the first.
-   */
+  /** The URL's parameters: topic, by, value, from and to; before and skip select a later page. */
   readonly query: URLSearchParams
   readonly isReadOnly: boolean
 }
@@ -58,7 +56,7 @@ export function MessagesView({ query, isReadOnly }: Props): ComponentChild {
     const texts = [...fields].map(([name, text]) => [name, String(text).trim()] as const)
     const search = new URLSearchParams(texts.filter(([, text]) => text !== '').map(addressPart))
     const address = `#/messages?${search}`
-    // The same search again shows what is new.
+    // Repeating a search reloads its results.
     if (location.hash === address) dispatchEvent(new Event('search'))
     else location.hash = address
   }
@@ -69,7 +67,7 @@ export function MessagesView({ query, isReadOnly }: Props): ComponentChild {
     <form class="row card" onSubmit=${submit}>
       <input type="search" name="topic" aria-label="Topic" placeholder="Topic" required
         defaultValue=${topic} />
-      <select name="by" aria-label="Which" value=${way} onChange=${onWay}>
+      <select name="by" aria-label="Search mode" value=${way} onChange=${onWay}>
         ${Object.entries(WAY_NAMES).map(
           ([key, name]) => html`<option value=${key}>${name}</option>`,
         )}
@@ -80,7 +78,7 @@ export function MessagesView({ query, isReadOnly }: Props): ComponentChild {
     ${topic !== '' && html`<${PopScanResult} query=${query} isReadOnly=${isReadOnly} />`}`
 }
 
-/** Times are local in the form, and the same for everybody in the address. */
+/** The form uses local time, and the URL uses UTC. */
 function addressPart([name, text]: readonly [string, string]): [string, string] {
   return [name, name === 'from' || name === 'to' ? new Date(text).toISOString() : text]
 }
@@ -109,7 +107,7 @@ interface Page {
   readonly next?: { readonly endMs: number; readonly skip: number }
 }
 
-/** The command that has the answer, and its options. */
+/** The command and options that perform the search. */
 function questionOf(query: URLSearchParams): [command: string, options: Options] {
   const [topic, by, value] = ['topic', 'by', 'value'].map((name) => query.get(name) ?? '')
   if (by === 'key') return ['queryMsgByKey', { topic, msgKey: value }]
@@ -130,13 +128,13 @@ function pageOf(response: Page | Message | readonly Message[]): Page {
   return { messages: [response].flat() as Message[] }
 }
 
-/** What is in front tells messages apart, also on a phone. */
+/** The distinguishing columns come first, so that they are visible on a phone. */
 const COLUMNS = ['', '~Body', '~Keys', '~Tag', 'Stored', 'Queue / offset']
 
 function PopScanResult({ query, isReadOnly }: Props): ComponentChild {
   const [command, options] = questionOf(query)
   const first = useResponse<Page | Message | Message[]>(command, options)
-  // Ids of clients may look like those of brokers.
+  // A client's unique id can look like an offset message id.
   const isOther = command === 'queryMsgById' && first.error !== undefined
   const other = useResponse<Message[]>(isOther ? 'queryMsgByUniqueKey' : undefined, options)
   const [shown, setShown] = useState<Message>()
@@ -154,7 +152,7 @@ function PopScanResult({ query, isReadOnly }: Props): ComponentChild {
     ])
     return html`
       ${shown && html`<${OneMessage} message=${shown} isReadOnly=${isReadOnly} />`}
-      <section class="card">${table(COLUMNS, rows, 'There is no such message.')}
+      <section class="card">${table(COLUMNS, rows, 'No message found.')}
         ${pages(query, next)}</section>`
   })
 }
@@ -189,7 +187,7 @@ function OneMessage({
 }): ComponentChild {
   const { topic, properties, body, bodyBase64 } = message
   const place = useRef<HTMLElement>(null)
-  // Its button may be far down in the list.
+  // The clicked row may be far down in the list.
   useLayoutEffect(() => place.current?.scrollIntoView({ block: 'nearest' }), [message])
   const isLetter = topic.startsWith(DEAD_LETTERS) && !isReadOnly
   const facts = [
@@ -199,12 +197,12 @@ function OneMessage({
     ['Queue / offset', `${message.queueId} / ${message.queueOffset}`],
     ['Sent', `${time(message.bornTimestamp)} from ${message.bornHost}`],
     ['Stored', `${time(message.storeTimestamp)} at ${message.storeHost}`],
-    ['Tries before', message.reconsumeTimes],
+    ['Times redelivered', message.reconsumeTimes],
   ]
   return html`<section class="card" aria-label="Message" ref=${place}>
     <div class="row"><h2>${message.messageId}</h2>
       <a href=${linkTo(message)}>Link</a>
-      ${isLetter && html`<button onClick=${() => sendAgain(message)}>Send again</button>`}</div>
+      ${isLetter && html`<button onClick=${() => sendAgain(message)}>Resend</button>`}</div>
     ${table(['Field', '~Value'], [...facts, ...Object.entries(properties)], '')}
     <h2>Body</h2>
     <pre>${body === undefined ? `not text; in base64:\n${bodyBase64}` : readable(body)}</pre>
@@ -213,11 +211,11 @@ function OneMessage({
 }
 
 const READ_STATES: Readonly<Record<string, string>> = {
-  CONSUMED: 'has consumed it',
-  CONSUMED_BUT_FILTERED: 'does not want its tag',
-  NOT_CONSUME_YET: 'has not consumed it yet',
-  NOT_ONLINE: 'has not consumed it, and no member is online',
-  PULL: 'asks for messages by itself',
+  CONSUMED: 'consumed',
+  CONSUMED_BUT_FILTERED: 'filtered out by tag',
+  NOT_CONSUME_YET: 'not consumed yet',
+  NOT_ONLINE: 'not consumed; no consumer is online',
+  PULL: 'pull consumer',
 }
 
 interface Reader {
@@ -225,16 +223,16 @@ interface Reader {
   readonly state: string
 }
 
-/** What became of the message. */
+/** The consumption state of the message in each consumer group. */
 function Readers(options: { topic: string; msgId: string }): ComponentChild {
   const response = useResponse<{ readers: readonly Reader[] }>('queryMsgById', { ...options })
   return responded(response, ({ readers }) => {
     const rows = readers.map(({ group, state }) => [group, READ_STATES[state] ?? state])
-    return table(['Consumer group', '~This message'], rows, 'No consumer group reads this topic.')
+    return table(['Consumer group', '~Status'], rows, 'No consumer group reads this topic.')
   })
 }
 
-/** For somebody else, or for later. */
+/** A permalink to the message. */
 function linkTo({ topic, offsetMessageId }: Message): string {
   return `#/messages?${new URLSearchParams({ topic, by: 'id', value: offsetMessageId })}`
 }
@@ -242,9 +240,9 @@ function linkTo({ topic, offsetMessageId }: Message): string {
 function sendAgain({ topic, offsetMessageId }: Message): void {
   const group = topic.slice(DEAD_LETTERS.length)
   const question = {
-    title: `Send it to ${group} again?`,
-    text: 'Only this group gets it. It also stays in the dead letters.',
-    action: 'Send again',
+    title: `Resend this message to ${group}?`,
+    text: 'Only this consumer group receives it. It also stays in the dead-letter queue.',
+    action: 'Resend',
     done: () => {},
   }
   askToChange('resendDeadLetter', question, () => ({ group, msgId: offsetMessageId }))

@@ -1,11 +1,11 @@
-/** Parts that several views use: tables, errors, and lists that show a part at a time. */
+/** Components that several views share: tables, errors, and lists that load incrementally. */
 import type { ComponentChild } from 'preact'
 import { useState } from 'preact/hooks'
 import type { Responded } from './answers.ts'
 import type { Rejection } from './cluster-client.ts'
 import { html } from './html.ts'
 
-/** Columns that begin with > have numbers, those with ~ long text that goes over several lines. */
+/** A column name that begins with > marks numbers, and one that begins with ~ text that wraps. */
 export function table(
   columns: readonly string[],
   rows: readonly (readonly unknown[])[],
@@ -21,7 +21,7 @@ export function head(columns: readonly string[]): ComponentChild {
   )}</tr></thead>`
 }
 
-/** A table may have several. */
+/** A table body; a table may have several. */
 export function body(
   columns: readonly string[],
   rows: readonly (readonly unknown[])[],
@@ -34,32 +34,34 @@ export function body(
 
 const STYLES: Readonly<Record<string, string>> = { '>': 'number', '~': 'text' }
 
-/** Draws an answer. Until there is one, only why: no page states a fact that nobody told it. */
+/**
+ * Renders a response. Until one arrives, only a loading or error state is shown, never a default.
+ */
 export function responded<Response>(
   { value, error }: Pick<Responded<Response>, 'value' | 'error'>,
   draw: (value: Response) => ComponentChild,
 ): ComponentChild {
-  const waits = error === undefined && html`<p class="quiet">Asking …</p>`
+  const waits = error === undefined && html`<p class="quiet">Loading …</p>`
   return html`${failure(error)}${value === undefined ? waits : draw(value)}`
 }
 
 export function failure(error: Rejection | undefined): ComponentChild {
-  // Who has to sign in sees the form for it.
+  // The sign-in form is shown instead.
   if (error === undefined || error.kind === 'unsigned') return undefined
   if (error.kind === 'forbidden') {
-    return html`<p class="quiet">You may not see this: ${error.message}</p>`
+    return html`<p class="quiet">Permission denied: ${error.message}</p>`
   }
   const isElsewhere = !/^(#\/cluster.*)?$/.test(location.hash)
   return html`<div role="alert">${error.message}
-    ${isElsewhere && html`<br /><a href="#/cluster">Is the cluster well?</a>`}</div>`
+    ${isElsewhere && html`<br /><a href="#/cluster">Check the cluster's health</a>`}</div>`
 }
 
 const BLOCK_ROWS = 25
 const FIRST_BLOCKS = 2
 
 /**
- * A search field, and the first names that match. `Rows` is drawn once for each block of them, so
- * that a list asks for what it shows with few requests, and for nothing else.
+ * A search field and the first matching names. `Rows` renders one block of names, so that a list
+ * loads only its visible rows, with few requests.
  */
 export function Names(props: {
   names: readonly string[]
@@ -87,7 +89,7 @@ export function Names(props: {
     </div>
     ${
       found.length === 0
-        ? html`<p class="quiet">There is no such ${what}.</p>`
+        ? html`<p class="quiet">No ${what} found.</p>`
         : html`<div class="wide"><table>${head(columns)}
             ${blocks.slice(0, count).map((at) => html`<${Rows} key=${at} names=${block(at)} />`)}
           </table></div>`

@@ -1,11 +1,11 @@
-/** A line over time that grows to the right. */
+/** A live time series chart. */
 import type { ComponentChild } from 'preact'
 import { useEffect, useRef } from 'preact/hooks'
 import uPlot from 'uplot'
 import { html } from './html.ts'
 import { clock, whole } from './texts.ts'
 
-/** Steps between two lines, so that none stands for half a message. */
+/** Whole-number grid steps, so that no grid line marks a fraction of a message. */
 const WHOLE_STEPS = Array.from({ length: 9 }, (_, power) =>
   [1, 2, 5].map((n) => n * 10 ** power),
 ).flat()
@@ -16,7 +16,7 @@ interface PlotProps {
   readonly title: string
   readonly times: readonly number[]
   readonly values: readonly (number | null)[]
-  /** Absent: they are counts. */
+  /** Formats a value. Default: as a whole number. */
   text?(value: number | undefined): string
 }
 
@@ -62,7 +62,7 @@ function optionsFor(element: HTMLElement, text: typeof whole): uPlot.Options {
     legend: { show: false },
     cursor: { drag: { x: false, y: false } },
     scales: {
-      // The first points are close together, and one alone would stand in the middle of two days.
+      // Without a minimum range, uPlot centres a single point in a range of two days.
       x: { range: (_plot, low, high) => [Math.min(low, high - SHORTEST_SECONDS), high] },
       y: { range: (_plot, _low, high) => [0, Math.max(1, high * 1.1)] },
     },

@@ -1,6 +1,6 @@
 /**
- * Messages a second in the last minutes, from the totals that brokers count. Kept while the page is
- * open, also when another view is shown.
+ * Polls the brokers, and derives the throughput of the last minutes from their counters. The
+ * history is kept while the page is open, whichever view is shown.
  */
 import { useEffect, useState } from 'preact/hooks'
 import { type Rejection, read } from './cluster-client.ts'
@@ -8,25 +8,25 @@ import { type Rejection, read } from './cluster-client.ts'
 export interface BrokerNode {
   readonly cluster: string
   readonly broker: string
-  /** 0: it leads; -1: it should be there, but no name server lists it. */
+  /** 0: the leader; -1: an expected replica that no name server lists. */
   readonly id: number
   readonly address: string
   /** `n1 (10.0.0.12)` */
   readonly name: string
   readonly answers: boolean
-  /** It copies the log, and has no vote. */
+  /** The replica replicates the log without voting. */
   readonly learner?: boolean
-  /** It is there, but does not tell this user. */
+  /** Set if the replica is running but rejects this user. */
   readonly refusal?: string
   readonly runtime?: Readonly<Record<string, string>>
 }
 
 export interface Watched {
   readonly nodes?: readonly BrokerNode[]
-  /** When `nodes` was told, in seconds since 1970. */
+  /** When `nodes` was received, in seconds since 1970. */
   readonly atSeconds?: number
   readonly error?: Rejection
-  /** Times in seconds, then messages in and out a second, and how long sends take. */
+  /** Timestamps in seconds, inbound and outbound messages per second, and send latency. */
   readonly rates: readonly [number[], (number | null)[], (number | null)[], (number | null)[]]
 }
 
@@ -34,7 +34,7 @@ interface Totals {
   readonly atMs: number
   readonly put: number
   readonly got: number
-  /** Milliseconds within which 99 of 100 sends of the last minute were answered. */
+  /** The 99th percentile of the send latency in the last minute. */
   readonly sendMs: number
 }
 
@@ -45,7 +45,7 @@ let watched: Watched = { rates: [[], [], [], []] }
 let before: Totals | undefined
 const listeners = new Set<(now: Watched) => void>()
 
-/** Begins to watch; it goes on until the page is closed. */
+/** Polls until the page is closed. */
 export async function watch(): Promise<never> {
   addEventListener('signed', () => void look())
   for (;;) {
@@ -77,7 +77,7 @@ export function useCluster(): Watched {
   return state
 }
 
-/** Only leaders take messages, and consumers read from them. */
+/** Only leaders count: they accept the sends and serve the consumers. */
 function totalsOf(nodes: readonly BrokerNode[]): Totals {
   const leaders = nodes.filter(({ id }) => id === 0)
   const sum = (name: string): number =>
@@ -87,7 +87,7 @@ function totalsOf(nodes: readonly BrokerNode[]): Totals {
   return { atMs: Date.now(), put, got, sendMs }
 }
 
-/** A new leader counts anew: there is no rate between two leaders. */
+/** Counters restart at a failover, which leaves a gap in the series. */
 function add(now: Totals): void {
   const seconds = before === undefined ? Number.NaN : (now.atMs - before.atMs) / 1_000
   const rate = (count: number): number | null => (count >= 0 ? count / seconds : null)

@@ -1,4 +1,4 @@
-/** The form with which a visitor becomes a user of the cluster. */
+/** The sign-in form, which takes the access key and secret key of a user of the cluster. */
 import type { ComponentChild } from 'preact'
 import { useState } from 'preact/hooks'
 import { signIn } from './cluster-client.ts'
@@ -10,7 +10,7 @@ const FIELDS = [
   { name: 'secretKey', label: 'Secret key', type: 'password' },
 ] as const
 
-/** `isDemanded`: the cluster tells nothing to those who are not signed in. */
+/** `isDemanded`: the cluster rejects visitors who have not signed in. */
 export function SignIn({ isDemanded }: { isDemanded: boolean }): ComponentChild {
   const [error, setError] = useState('')
   const [isBusy, setBusy] = useState(false)
@@ -30,10 +30,10 @@ export function SignIn({ isDemanded }: { isDemanded: boolean }): ComponentChild 
   }
   return html`<form class="card narrow" onSubmit=${submit}>
     <h1>Sign in</h1>
-    <p>${isDemanded ? 'This cluster has users.' : 'For clusters that have users.'} Your keys stay
-      in the memory of the console.</p>
+    <p>${isDemanded ? 'This cluster requires authentication.' : 'For clusters with authentication.'} Your keys are
+      kept only in the console's memory.</p>
     ${FIELDS.map(labelled)}
-    ${error && html`<div role="alert">These keys do not work: ${error}</div>`}
+    ${error && html`<div role="alert">Sign-in failed: ${error}</div>`}
     <p><button class="main" disabled=${isBusy}>Sign in</button></p>
   </form>`
 }

@@ -1,11 +1,11 @@
-/** Numbers, sizes and times as people read them. */
+/** Formats numbers, sizes and times for display. */
 const WHOLE = new Intl.NumberFormat(undefined, { maximumFractionDigits: 0 })
 const TENTHS = new Intl.NumberFormat(undefined, { maximumFractionDigits: 1 })
 const TIME = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' })
 const CLOCK = new Intl.DateTimeFormat('en-GB', { timeStyle: 'medium' })
 const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB'] as const
 
-/** The time of day, of seconds since 1970. */
+/** The time of day for a timestamp in seconds since 1970. */
 export function clock(seconds: number): string {
   return CLOCK.format(seconds * 1_000)
 }
@@ -33,7 +33,7 @@ const SPANS = [
   ['minute', 60],
 ] as const
 
-/** How long ago, in the greatest unit that fits. */
+/** The elapsed time, in the largest unit that fits. */
 export function since(timestampMs: number): string {
   const seconds = (Date.now() - timestampMs) / 1_000
   const [unit, unitSeconds] = SPANS.find(([, length]) => seconds >= length) ?? ['second', 1]
@@ -41,7 +41,7 @@ export function since(timestampMs: number): string {
   return Number.isNaN(count) ? '' : `${count} ${unit}${count === 1 ? '' : 's'}`
 }
 
-/** JSON on several lines; other text as it is. */
+/** Pretty-prints JSON, and returns other text unchanged. */
 export function readable(body: string): string {
   try {
     return JSON.stringify(JSON.parse(body), null, 2)

@@ -1,4 +1,4 @@
-/** All topics, and one of them with its queues and readers. */
+/** The topic pages: the list of topics, and one topic with its queues and consumer groups. */
 import type { ComponentChild } from 'preact'
 import { useState } from 'preact/hooks'
 import { useResponse } from './answers.ts'
@@ -9,7 +9,7 @@ import { body, Names, responded, table } from './parts.ts'
 import { useCluster } from './rates.ts'
 import { time, whole } from './texts.ts'
 
-/** A new topic is listed once its broker has told the name servers. */
+/** A new topic appears once its broker has registered it with the name servers. */
 const LIST_EVERY_MS = 5_000
 
 export function TopicsView({ isReadOnly }: { isReadOnly: boolean }): ComponentChild {
@@ -22,7 +22,7 @@ export function TopicsView({ isReadOnly }: { isReadOnly: boolean }): ComponentCh
   return html`
     <div class="row">
       <h1>Topics</h1>
-      <label><input type="checkbox" onChange=${onSystem} /> also those of RocketMQ</label>
+      <label><input type="checkbox" onChange=${onSystem} /> include system topics</label>
       ${!isReadOnly && html`<button class="main" onClick=${() => create(clusters, response.again)}>New topic</button>`}
     </div>
     ${responded(
@@ -42,14 +42,14 @@ function TopicRows({ names }: { names: readonly string[] }): ComponentChild {
   )
 }
 
-/** By the bits that RocketMQ has for them. */
+/** By RocketMQ's permission bits. */
 const PERMISSIONS: ReadonlyMap<number, string> = new Map([
   [6, 'read and write'],
   [4, 'read only'],
   [2, 'write only'],
 ])
 
-/** Filled with what the topic has. */
+/** Prefilled with the topic's settings. */
 function queueFields(
   { readQueueNums, perm }: QueueData = { readQueueNums: 8, perm: 6 },
   attributes: Attributes = {},
@@ -96,7 +96,7 @@ export interface TopicStatus {
     readonly lastUpdateTimestamp: number
   }[]
   readonly groups: readonly string[]
-  /** Absent from servers of an earlier release. */
+  /** Absent in responses of older servers. */
   readonly attributes?: Attributes
 }
 
@@ -112,7 +112,14 @@ interface Route {
   readonly queueDatas: readonly QueueData[]
 }
 
-const QUEUE_COLUMNS = ['Broker', '>Queue', '>Messages', '>First', '>Next', 'Last message']
+const QUEUE_COLUMNS = [
+  'Broker',
+  '>Queue',
+  '>Messages',
+  '>Min offset',
+  '>Max offset',
+  'Last message',
+]
 
 export function TopicView({
   topic,
@@ -151,7 +158,7 @@ function textOf(attributes: Attributes): string {
     .join(' ')
 }
 
-/** As `mqadmin updateTopic -a` wants it: what is new or different, and what is gone. */
+/** The added, changed and removed attributes, in the syntax of `mqadmin updateTopic -a`. */
 export function attributeChange(before: Attributes, text: string): string {
   const wanted = text.split(/[\s,]+/).filter((part) => part !== '')
   const names = new Set(wanted.map((part) => part.split('=')[0]))
@@ -173,7 +180,7 @@ function topicStatus({ queues, groups }: TopicStatus): ComponentChild {
     time(lastUpdateTimestamp),
   ])
   return html`<section class="card"><h2>${whole(total)} messages</h2>
-      ${table(QUEUE_COLUMNS, rows, 'It has no queues.')}</section>
+      ${table(QUEUE_COLUMNS, rows, 'This topic has no queues.')}</section>
     <${Readers} names=${groups} />`
 }
 
@@ -188,7 +195,7 @@ function topicButtons(
   const resize = { title: `Change ${topic}`, fields, action: 'Change', done }
   const drop = {
     title: `Delete ${topic}?`,
-    text: 'Its messages cannot be read any more.',
+    text: 'Its messages become unreadable.',
     action: 'Delete',
     isDanger: true,
     done: () => {
@@ -212,7 +219,7 @@ function sendTo(topic: string, done: () => void): void {
   const fields: Field[] = [
     { name: 'body', label: 'Message', type: 'area' },
     { name: 'tags', label: 'Tag', isOptional: true },
-    { name: 'key', label: 'Keys, separated by blanks', isOptional: true },
+    { name: 'key', label: 'Keys, separated by spaces', isOptional: true },
   ]
   const question = { title: `Send to ${topic}`, fields, action: 'Send', done }
   askToChange('sendMessage', question, (values) => ({ topic, ...values }))
