@@ -1,7 +1,7 @@
 /**
- * Whether visitors who have not signed in may use the console. Name servers list topics, and with
- * the retry topics also consumer groups, for everybody, so the brokers decide. Owns the rule that
- * no name is shown before a broker has accepted such a visitor.
+ * Decides whether visitors who have not signed in may use the console. Name servers list topics,
+ * and through retry topics also consumer groups, without authentication, so the brokers decide.
+ * Invariant: no name is shown before a broker has accepted such a visitor.
  */
 import { RequestCode } from '@ringledger/protocol'
 import type { Admin } from '../mqadmin/admin.ts'
@@ -17,12 +17,12 @@ type Verdict =
   | { readonly kind: 'accepted' | 'no broker' }
   | { readonly kind: 'rejected' | 'unreachable'; readonly error: unknown }
 
-/** Runs `ask` with the credentials that such visitors have, if any. */
+/** Runs `ask` with the credentials of anonymous visitors, if there are any. */
 type WithAdmin = (ask: (admin: Admin) => Promise<Verdict>) => Promise<Verdict>
 
 export class AnonymousAccess {
   readonly #withAdmin: WithAdmin
-  /** The last one that brokers gave. It also holds while none responds. */
+  /** The brokers' last verdict. It remains valid while no broker responds. */
   #verdict: Verdict | undefined
   #expiresAtMs = 0
   #inFlight: Promise<Verdict> | undefined
@@ -57,7 +57,7 @@ export class AnonymousAccess {
   }
 }
 
-/** One broker group with users is enough: the name servers mix the topics of all. */
+/** One broker group with authentication is enough, because name servers list the topics of all. */
 async function askBrokers(admin: Admin): Promise<Verdict> {
   const verdicts = await Promise.all(
     (await listedBrokers(admin)).map(({ addresses }) =>

@@ -1,7 +1,8 @@
 /**
- * The console's web server: the page, and commands of mqadmin as JSON. Invariants: only a request
- * that this page itself makes can change the cluster; the server has no rights of its own beyond
- * those that its operator gave it; a visitor whom the brokers reject sees nothing of the cluster.
+ * The console's web server: it serves the page, and mqadmin's commands as JSON. Invariants: only a
+ * request from the page itself can change the cluster; the server has no permissions beyond the
+ * credentials that its operator configured; a visitor whom the brokers reject sees nothing of the
+ * cluster.
  */
 import { isIP } from 'node:net'
 import { hostname } from 'node:os'
@@ -25,17 +26,21 @@ import { SignIns } from './sign-ins.ts'
 export interface ConsoleSettings {
   readonly nameServers: NameServers
   readonly isReadOnly: boolean
-  /** Host names under which people open it, beside addresses and this machine's own name. */
+  /** Accepted host names, in addition to IP addresses and this host's own name. */
   readonly names?: readonly string[]
-  /** Of the operator who started it; without them, visitors sign in where the cluster has users. */
+  /**
+   * The operator's credentials. Without them, visitors sign in if the cluster has authentication.
+   */
   readonly credentials?: Credentials | undefined
   readonly tls?: TlsClientSettings | undefined
 }
 
-/** A message that is sent from the page, with room for its escapes. */
+/** Large enough for a message sent from the page, including its JSON escapes. */
 const MAX_REQUEST_BYTES = 16 * 1024 * 1024
 const COOKIE = 'ringledger-console'
-/** A page of another site cannot set it without asking this server first, which never agrees. */
+/**
+ * Prevents CSRF: another origin needs a CORS preflight to set it, which this server never allows.
+ */
 const OWN_HEADER = 'x-ringledger-console'
 
 export function consoleApp(settings: ConsoleSettings): Hono {
@@ -43,7 +48,7 @@ export function consoleApp(settings: ConsoleSettings): Hono {
   const app = new Hono()
   app.use(secureHeaders({ contentSecurityPolicy: POLICY, strictTransportSecurity: false }))
   app.use(onlyOwnNames(settings.names ?? []))
-  // The page asks again and again. What has not changed is not sent again.
+  // The page polls, so unchanged responses are not sent again.
   app.use(etag())
   app.post('/api/*', onlyOwnPage, bodyLimit({ maxSize: MAX_REQUEST_BYTES }))
   app.get('/', (context) => send(context, pageFile('index.html')))
@@ -60,7 +65,7 @@ function addCommands(app: Hono, settings: ConsoleSettings, signIns: SignIns): vo
   const anonymous = new AnonymousAccess((ask) => withAdmin(settings, settings.credentials, ask))
   const run = async (context: Context, changes: boolean, values: Values): Promise<Response> => {
     const command = findCommand(context.req.param('name') ?? '', changes)
-    if (command === undefined) return context.json({ error: 'there is no such command' }, 404)
+    if (command === undefined) return context.json({ error: 'unknown command' }, 404)
     const options = optionsOf(command, values)
     const signedIn = signIns.find(getCookie(context, COOKIE))
     if (signedIn === undefined) await anonymous.check(command.name)
@@ -84,9 +89,7 @@ function addCommands(app: Hono, settings: ConsoleSettings, signIns: SignIns): vo
   })
 }
 
-/**
- * Who asks what another visitor has just asked shares the answer, so that brokers are asked once.
- */
+/** Coalesces identical requests in flight, so that the brokers receive only one. */
 function shared(
   underWay: Map<string, Promise<string>>,
   question: string,
@@ -119,7 +122,7 @@ function addSignIn(app: Hono, settings: ConsoleSettings, signIns: SignIns): void
   })
 }
 
-/** Connections end with each request: those to a server that was away would not come back. */
+/** Opens new connections for each request, because `Admin` does not reconnect after an outage. */
 async function withAdmin<Answer>(
   { nameServers, tls }: ConsoleSettings,
   credentials: Credentials | undefined,
@@ -134,8 +137,8 @@ async function withAdmin<Answer>(
 }
 
 /**
- * Whoever is known to one member is known to all. A user without any right to the cluster is
- * refused as well, but for another reason.
+ * All replicas have the same users, so one response is enough. A valid user without permissions on
+ * the cluster is also rejected, but with a different reason.
  */
 async function checkKeys(admin: Admin): Promise<void> {
   const members = (await clusterBrokers(admin)).flatMap(({ addresses }) => [...addresses.values()])
@@ -165,8 +168,8 @@ const POLICY = {
 }
 
 /**
- * Another site can have its own name lead to this machine, and its page then counts as ours. It
- * cannot do so with an address, or with a name that only this machine has.
+ * Prevents DNS rebinding: another site can resolve its own name to this host, which makes its page
+ * same-origin. It cannot do so with an IP address, or with a name that only this host has.
  */
 function onlyOwnNames(names: readonly string[]): MiddlewareHandler {
   const own = ['localhost', hostname(), ...names].map((name) => name.toLowerCase())
@@ -180,7 +183,7 @@ function onlyOwnNames(names: readonly string[]): MiddlewareHandler {
 
 const onlyOwnPage: MiddlewareHandler = async (context, next) => {
   if (context.req.header(OWN_HEADER) === undefined) {
-    return context.json({ error: 'only the page of this console may do that' }, 403)
+    return context.json({ error: 'cross-site request rejected' }, 403)
   }
   return next()
 }
@@ -190,10 +193,10 @@ function send(context: Context, file: PageFile | undefined): Response {
   return context.body(file.text, 200, { 'content-type': file.type, 'cache-control': 'no-cache' })
 }
 
-/** Also what a cluster refuses is no error of this server. */
+/** Maps errors to HTTP statuses. A rejection by the cluster is not an internal error. */
 function sayError(error: Error, context: Context): Response {
   if (error instanceof RejectedError && error.lacksRight) {
-    // The page has a form to sign in, and says what a user may not see.
+    // The page shows the sign-in form for 401, and the missing permission for 403.
     const status = error.isUnknownCaller ? 401 : 403
     return context.json({ error: error.reason }, status)
   }
@@ -204,5 +207,5 @@ function sayError(error: Error, context: Context): Response {
   if (error instanceof UsageError || error instanceof SyntaxError) return context.json(body, 400)
   if (error instanceof AdminError || error instanceof LedgerError) return context.json(body, 502)
   process.stderr.write(`console: ${error.stack}\n`)
-  return context.json({ error: 'the console has a fault; its log has more' }, 500)
+  return context.json({ error: "internal error; see the console's log" }, 500)
 }

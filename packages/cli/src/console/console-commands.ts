@@ -1,6 +1,6 @@
 /**
- * What the console's page may ask for: commands of mqadmin, with their options by name. Owns the
- * division into those that only read and those that change something.
+ * The mqadmin commands that the console's page may run, with options passed by name. Each is
+ * classified as read-only or as changing the cluster; all others are unavailable.
  */
 import type { AdminCommand, OptionSpec } from '../mqadmin/command.ts'
 import { commands } from '../mqadmin/commands/index.ts'

@@ -1,7 +1,7 @@
 /**
- * The files of the console's page, ready for a browser. The page is written in TypeScript, whose
- * types are blanked when a file is first asked for; an installed package has JavaScript. Names of
- * libraries in imports become paths.
+ * Serves the files of the console's page. In a checkout, TypeScript types are stripped at a file's
+ * first request; an installed package contains JavaScript. Library names in imports are rewritten
+ * to URL paths.
  */
 import { readdirSync, readFileSync } from 'node:fs'
 import { stripTypeScriptTypes } from 'node:module'
@@ -24,7 +24,7 @@ const TYPES: Readonly<Record<string, string>> = {
   '.js': 'text/javascript; charset=utf-8',
 }
 
-/** Where the browser finds a library, and which of its files that is. */
+/** For each library, the file name that is served and the module that provides it. */
 const LIBRARIES: Readonly<Record<string, readonly [string, string]>> = {
   preact: ['preact.js', 'preact'],
   'preact/hooks': ['preact-hooks.js', 'preact/hooks'],
@@ -48,7 +48,7 @@ export function pageFile(name: string): PageFile | undefined {
   })
 }
 
-/** Makes all files ready, so that the first visitor need not wait for it. */
+/** Fills the cache, so that the first visitor does not wait. */
 export function prepareFiles(): void {
   for (const name of ['index.html', 'style.css', ...moduleNames()]) pageFile(name)
   for (const [served] of Object.values(LIBRARIES)) libraryFile(served)
@@ -60,7 +60,7 @@ function moduleNames(): string[] {
     .filter((file) => file.endsWith('.ts') && NAME.test(file))
 }
 
-/** The browser fetches all modules at once, and not first those that import the others. */
+/** Preloads all modules in parallel, instead of one import level at a time. */
 function preloads(headEnd: string): string {
   const modules = moduleNames().map((file) => `/page/${file}`)
   const libraries = Object.values(LIBRARIES).map(([served]) => `/library/${served}`)
@@ -102,7 +102,7 @@ function withPaths(text: string): string {
   )
 }
 
-/** Node says at the first call that the function is experimental; users need not know. */
+/** Suppresses Node's warning that the function is experimental, which is irrelevant to users. */
 function withoutTypes(text: string): string {
   const { emitWarning } = process
   process.emitWarning = () => {}

@@ -1,6 +1,6 @@
 /**
- * Who has signed in to the console. Keys stay in the memory of this process, and a browser only
- * gets a random token. Invariant: at most `MAX_SIGN_INS` at once, and each ends after a time.
+ * The console's signed-in users. Keys stay in this process's memory, and a browser receives only a
+ * random token. Invariant: there are at most `MAX_SIGN_INS` tokens, and each expires.
  */
 import { randomBytes } from 'node:crypto'
 import type { Credentials } from '@ringledger/protocol'
