@@ -70,7 +70,7 @@ test('mqadmin doctor tells that a member is down, until it is back', async () =>
   before.delete('diskUse')
   assert.deepEqual([...before], [])
   await cluster().kill(follower, 'SIGKILL')
-  const sentence = `${follower} (127.0.0.1) is down, one member of three: the next failure stops writes`
+  const sentence = `${follower} (127.0.0.1) is down, one replica of three: the next failure stops writes`
   const problem = (await doctor()).get('memberDown') ?? ''
   assert.ok(problem.endsWith(sentence), problem)
   await cluster().restart(follower)

@@ -28,7 +28,7 @@ async function started(context, options) {
 test('all members die: the group is missed, also by a name server that was restarted', async (context) => {
   const cluster = await started(context, {})
   await Promise.all(cluster.ids.map((id) => cluster.kill(id, 'SIGKILL')))
-  const isDown = /TestGroup is down .*none of n0 \(127\.0\.0\.1\), n1 .*, n2 .* answers/
+  const isDown = /TestGroup is down .*none of n0 \(127\.0\.0\.1\), n1 .*, n2 .* responds/
   await says(cluster, isDown)
   await cluster.restartNameServer()
   await says(cluster, /TestGroup is down.*: none of n0/)
@@ -36,7 +36,7 @@ test('all members die: the group is missed, also by a name server that was resta
   const alone = cluster.boot('n0').catch(() => {})
   await says(
     cluster,
-    /n1 \(127\.0\.0\.1\) and n2 .* are down, two members of three: nothing can be/,
+    /n1 \(127\.0\.0\.1\) and n2 .* are down, two replicas of three: writes are unavailable/,
   )
   await cluster.kill('n0', 'SIGKILL')
   await alone
@@ -45,7 +45,7 @@ test('all members die: the group is missed, also by a name server that was resta
 test('a first start that waits for a member says for whom', async (context) => {
   const cluster = await started(context, { later: ['n0', 'n1', 'n2'] })
   const starts = ['n0', 'n1'].map((id) => cluster.boot(id).catch(() => {}))
-  await says(cluster, /TestGroup has not started yet: nothing can be written .* before n2 is there/)
+  await says(cluster, /TestGroup has not started yet: its topics are not writable until n2 is up/)
   await cluster.restart('n2')
   await Promise.all(starts)
 })

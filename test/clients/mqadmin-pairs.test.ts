@@ -98,11 +98,11 @@ const CHANGES = [
     'getConsumerConfig -g $-list',
     /retryMaxTimes +4\n/,
   ],
-  ['cloneGroupOffset -s G -d $ -t T', 'consumerProgress -g $ -t T', /Waiting in all +0/],
-  ['resetOffsetByTime -g $ -t T -s 0', 'consumerProgress -g $ -t T', /Waiting in all +20/],
-  ['resetOffsetByTime -g $ -t T -s -1', 'consumerProgress -g $ -t T', /Waiting in all +0/],
-  ['resetOffsetByTime -g $ -t T -s 0', 'consumerProgress -g $ -t T', /Waiting in all +20/],
-  ['skipAccumulatedMessage -g $ -t T', 'consumerProgress -g $ -t T', /Waiting in all +0/],
+  ['cloneGroupOffset -s G -d $ -t T', 'consumerProgress -g $ -t T', /Total lag +0/],
+  ['resetOffsetByTime -g $ -t T -s 0', 'consumerProgress -g $ -t T', /Total lag +20/],
+  ['resetOffsetByTime -g $ -t T -s -1', 'consumerProgress -g $ -t T', /Total lag +0/],
+  ['resetOffsetByTime -g $ -t T -s 0', 'consumerProgress -g $ -t T', /Total lag +20/],
+  ['skipAccumulatedMessage -g $ -t T', 'consumerProgress -g $ -t T', /Total lag +0/],
   ['updateTopicPerm -b ADDRESS -t $ -p 6', 'topicRoute -t $', /2 +3 +RW/],
   [
     'sendMessage -t $ -p hello -k key -c tag -b TestGroup -i 1',
@@ -283,6 +283,6 @@ test("Apache's mqadmin and ours say the same", { skip }, async (context) => {
     ])
     const left = [...names].filter((name) => !known.has(name))
     assert.deepEqual(left.sort(), Object.keys(replaced).sort())
-    for (const name of left) assert.match(await own(name), /has no use here: .+\nexit 1/s, name)
+    for (const name of left) assert.match(await own(name), /is not supported: .+\nexit 1/s, name)
   })
 })

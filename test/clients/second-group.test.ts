@@ -77,8 +77,8 @@ test('a second group takes its share, and the first one is switched off, under l
 
   const second = await addGroup()
   const said = await mqadmin('spread', '-b', SECOND, '--now')
-  assert.match(said, /takes its share of 1 topic \(Shared\)/)
-  assert.match(await mqadmin('spread', '-b', SECOND), /has all topics already/)
+  assert.match(said, /now serves 1 topic \(Shared\)/)
+  assert.match(await mqadmin('spread', '-b', SECOND), /already has all topics/)
   await hasMessages(second)
 
   await mqadmin('drain', '-b', BROKER_NAME, '--stop')

@@ -114,7 +114,7 @@ test('brokers demand certificates one by one, and one is killed, while a client 
   const responded = await runCommand(process.execPath, [program, ...status], { env })
   assert.equal(responded.code, 0, responded.stderr)
   const rejected = await runCommand(process.execPath, [program, ...status])
-  assert.match(rejected.stderr, /perhaps it demands TLS/)
+  assert.match(rejected.stderr, /it may require TLS/)
   const stranger = newDriver(context, cluster(), (home) => secureClient(home, 'stranger'))
   const trying = produce(stranger, { topic, mode: 'sync', count: 1 }).catch(() => 'ended')
   await eventually(

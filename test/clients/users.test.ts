@@ -113,7 +113,7 @@ test('users of a protected group', { skip }, async (t) => {
     assert.match(await own(...words), /old +Topic:Salaries +- +Deny All/)
     assert.doesNotMatch(await own('listUser', ...onCluster), /old/)
     await own(...words, '--yes')
-    assert.match(await own(...words), /the broker has all of these users and rights/)
+    assert.match(await own(...words), /the broker already has all of these users and ACLs/)
   })
 
   for (const [name, driver] of [

@@ -20,7 +20,7 @@ to=\${3#root@}
 mkdir -p "/sent/\${to%%:*}\${to#*:}" && cp -r "$2" "/sent/\${to%%:*}\${to#*:}"
 `
 const LOG = "journalctl --no-pager --lines 60 --unit 'ringledger-*'"
-const WELL = /^All is well: 3 brokers answer\.$/m
+const WELL = /^The cluster is healthy: 3 brokers respond\.$/m
 
 const skip = noSystemd()
 /**
@@ -128,7 +128,7 @@ describe('three servers, by the page alone', { skip }, () => {
       { what: 'leaders on different servers' },
     )
     for (const server of servers) await type(server, unit)
-    assert.match(await administer(servers[1], spread), /broker-b takes its share of \d+ topic/)
+    assert.match(await administer(servers[1], spread), /broker-b now serves \d+ topic/)
     const [restart] = commandsOf(PAGE, 'Restart and upgrade')
     await administer(servers[2], restart)
     const members = await administer(servers[0], 'mqadmin clusterList')
@@ -150,7 +150,7 @@ describe('three servers, by the page alone', { skip }, () => {
     server.copyIn(settings, '/etc/ringledger')
     await type(server, start.replace(/dLegerPeers=n0-\S+'/, "dLegerPeers=n0-10.0.0.15:40911/'"))
     const said = await administer(server, 'mqadmin spread -b broker-d')
-    assert.match(said, /broker-d takes its share of \d+ topic/)
+    assert.match(said, /broker-d now serves \d+ topic/)
     await administer(servers[0], 'mqadmin drain -b broker-d --stop')
     await well(servers[0])
   })

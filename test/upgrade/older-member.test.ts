@@ -40,7 +40,7 @@ test('a group is upgraded node by node under load, and changes its members after
   await soak.record.more(SOME)
   const last = await cluster.leader()
   const [next, other] = cluster.runningIds.filter((id) => id !== last) as [string, string]
-  assert.match(await addFourth(context, cluster), /upgrade every member of the group first/)
+  assert.match(await addFourth(context, cluster), /upgrade every replica of the broker group first/)
   await upgrade(next)
   await upgrade(other)
   await soak.record.more(SOME)
@@ -48,7 +48,7 @@ test('a group is upgraded node by node under load, and changes its members after
   await ask(cluster.addressOf(last), { code: RequestCode.CONTROLLER_ELECT_MASTER, ext })
   await cluster.leads(next)
   await soak.record.more(SOME)
-  const reason = new RegExp(`not as wanted: ${last} runs an older release`)
+  const reason = new RegExp(`did not complete: ${last} runs an older release`)
   assert.match(await addFourth(context, cluster), reason)
   await upgrade(last)
   const booted = cluster.boot('n3')

@@ -1,6 +1,6 @@
 /**
  * Sends requests to name servers and brokers. Owns the connections of one mqadmin run, and the
- * error texts for servers that cannot be reached or refuse a request.
+ * error messages for servers that are unreachable or reject a request.
  */
 import { LedgerError } from '@ringledger/base'
 import { RemotingClient, type TlsClientSettings } from '@ringledger/network'
@@ -28,7 +28,7 @@ export interface Question {
   readonly body?: Uint8Array
   /** Response codes that the caller handles in addition to 0. All others are errors. */
   readonly accept?: readonly number[]
-  /** For a server that probably does not answer. Default: that of `Admin`. */
+  /** Overrides the timeout of `Admin`, for example for a server that is probably down. */
   readonly timeoutMs?: number | undefined
 }
 
@@ -64,7 +64,7 @@ export interface AdminOptions {
   readonly timeoutMs?: number
   /** Absent: requests are not signed. */
   readonly credentials?: Credentials | undefined
-  /** Absent: it speaks in clear text. */
+  /** Absent: connections use plaintext. */
   readonly tls?: TlsClientSettings | undefined
 }
 
@@ -83,8 +83,8 @@ export class Admin {
   }
 
   /**
-   * Asks the first name server that answers.
-   * @throws AdminError when none answers, RejectedError when the request is refused.
+   * Sends the request to the first name server that responds.
+   * @throws AdminError when none responds, RejectedError when the request is rejected.
    */
   async askNameServer(question: Question): Promise<RemotingCommand> {
     const failures: string[] = []
@@ -100,8 +100,8 @@ export class Admin {
   }
 
   /**
-   * Asks every name server; one that does not answer has no answer here.
-   * @throws AdminError when none answers, RejectedError when the request is refused.
+   * Sends the request to every name server; `answer` is undefined for one that does not respond.
+   * @throws AdminError when none responds, RejectedError when the request is rejected.
    */
   async askNameServersOneByOne(
     question: Question,
@@ -125,10 +125,7 @@ export class Admin {
     return responses
   }
 
-  /**
-   * Asks every name server, for changes that each of them must make. @throws AdminError,
-   * RejectedError
-   */
+  /** Sends a change that every name server must apply. @throws AdminError, RejectedError */
   async askEveryNameServer(question: Question): Promise<void> {
     for (const address of this.#nameServers.addresses) {
       try {
@@ -141,8 +138,8 @@ export class Admin {
   }
 
   /**
-   * Asks a broker. @throws AdminError when it does not answer, RejectedError when it refuses the
-   * request.
+   * Sends the request to a broker.
+   * @throws AdminError when it does not respond, RejectedError when it rejects the request.
    */
   async askBroker(address: string, question: Question): Promise<RemotingCommand> {
     let response: RemotingCommand
@@ -151,17 +148,17 @@ export class Admin {
     } catch (error) {
       if (!(error instanceof LedgerError)) throw error
       const hint = 'list the brokers with: mqadmin clusterList'
-      throw new AdminError(`the broker at ${address} does not answer: ${reasonOf(error)}`, hint)
+      throw new AdminError(`the broker at ${address} does not respond: ${reasonOf(error)}`, hint)
     }
     return this.#accepted(response, address, question, 'broker')
   }
 
-  /** Of a server that was asked before; undefined in clear text. */
+  /** When the certificate of a connected server expires; undefined without TLS. */
   async certificateEndsAtMs(address: string): Promise<number | undefined> {
     return (await this.#clients.get(address))?.certificateEndsAtMs
   }
 
-  /** The next question to this server gets a new connection. */
+  /** Closes the connection, so that the next request to this server opens a new one. */
   forget(address: string): void {
     const client = this.#clients.get(address)
     this.#clients.delete(address)
@@ -180,7 +177,7 @@ export class Admin {
   async #ask(address: string, question: Question): Promise<RemotingCommand> {
     const { code, ext, body, timeoutMs = this.#timeoutMs } = question
     const client = await this.#connected(address, timeoutMs)
-    // Name servers give Java and Go clients routes for producers.
+    // Name servers return producer routes to Java and Go clients.
     const request = signed({ code, ext, body }, this.#credentials)
     return client.request({ ...request, language: 'OTHER' }, timeoutMs)
   }
@@ -208,7 +205,7 @@ export class Admin {
     const isUnsigned = this.#credentials === undefined && lacksPermission(response.code, reason)
     throw new RejectedError(
       response.code,
-      `the ${role} at ${address} refused request ${question.code}: ${reason} (${name})`,
+      `the ${role} at ${address} rejected request ${question.code}: ${reason} (${name})`,
       reason,
       isUnsigned ? SIGN : undefined,
     )
@@ -226,7 +223,7 @@ export class Admin {
     const start = `start one with: mqnamesrv   or a whole cluster with: ${cluster}`
     const other = 'or use another one with: -n host:port, or NAMESRV_ADDR=host:port'
     return new NoNameServerError(
-      `no name server answers at ${addresses.join(';')}${from}: ${failures.join('; ')}`,
+      `no name server responds at ${addresses.join(';')}${from}: ${failures.join('; ')}`,
       `${start}\n${other}`,
     )
   }
@@ -243,7 +240,7 @@ async function dial(
 }
 
 const SIGN =
-  'this cluster has users: name accessKey and secretKey in a file, --credentials <file>, or in ROCKETMQ_ACCESS_KEY and ROCKETMQ_SECRET_KEY'
+  'this cluster requires authentication: pass a file with accessKey and secretKey as --credentials <file>, or set ROCKETMQ_ACCESS_KEY and ROCKETMQ_SECRET_KEY'
 
 /** The cause as the operating system reported it, if there is one. */
 function reasonOf(error: LedgerError): string {
@@ -251,7 +248,7 @@ function reasonOf(error: LedgerError): string {
   if (cause?.code === 'ECONNREFUSED') return 'nothing is listening there'
   if (cause?.code === 'ENOTFOUND') return 'the host name is unknown'
   if (/ended: closed by the server$/.test(error.message)) {
-    return 'it closed the connection without an answer; perhaps it demands TLS (--tls), or a certificate'
+    return 'the server closed the connection without a response; it may require TLS (--tls) or a client certificate'
   }
   return error.message
 }

@@ -1,6 +1,7 @@
 /**
- * Asks the leader of a broker group for its members, and has it change them step by step. Owns the
- * rule that every address that was ever named is tried until one leads: leaders change meanwhile.
+ * Reads a broker group's membership configuration from its leader, and sends it one change at a
+ * time. Invariant: every address seen so far is tried until the leader is found, because leadership
+ * can move during a change.
  */
 import { setTimeout as pause } from 'node:timers/promises'
 import type {
@@ -18,12 +19,12 @@ export interface KnownBrokerGroup extends RaftGroupView {
 }
 
 const PAUSE_MS = 250
-/** A step is answered when it is committed. */
+/** The leader responds to a step once it is committed. */
 const STEP_LIMIT_MS = 15_000
 
 export class BrokerGroupControl implements MembershipControl {
   readonly #admin: Admin
-  /** Where members take clients; the one that led last first. */
+  /** The replicas' client addresses, starting with the last known leader. */
   #addresses: readonly string[]
 
   constructor(admin: Admin, { addresses }: Pick<Broker, 'addresses'>) {
@@ -31,7 +32,7 @@ export class BrokerGroupControl implements MembershipControl {
     this.#addresses = [...addresses.values()]
   }
 
-  /** @throws RejectedError when a member runs an older release, or wants another user */
+  /** @throws RejectedError when a replica runs an older release, or rejects the user */
   async view(): Promise<KnownBrokerGroup | undefined> {
     for (const address of this.#addresses) {
       const { view, leaderAddress } = await this.#viewAt(address)
@@ -62,7 +63,7 @@ export class BrokerGroupControl implements MembershipControl {
   async #viewAt(address: string): Promise<{ view?: KnownBrokerGroup; leaderAddress: string }> {
     try {
       const response = await this.#admin.askBroker(address, { code: RequestCode.GET_MEMBERS })
-      const body = asJsonObject(parseJsonBody(response.body), 'the members')
+      const body = asJsonObject(parseJsonBody(response.body), 'the membership configuration')
       const leaderAddress = String(body.leaderAddress ?? '')
       return { view: body as unknown as KnownBrokerGroup, leaderAddress }
     } catch (error) {
@@ -91,6 +92,7 @@ export class BrokerGroupControl implements MembershipControl {
 function withRelease(error: RejectedError): RejectedError {
   const { code, message, reason } = error
   if (code !== ResponseCode.REQUEST_CODE_NOT_SUPPORTED) return error
-  const hint = 'this broker cannot change its members: upgrade every member of the group first'
+  const hint =
+    'this broker does not support membership changes: upgrade every replica of the broker group first'
   return new RejectedError(code, message, reason, hint)
 }

@@ -1,6 +1,6 @@
 /**
- * A cluster for tests: a real name server, and brokers that send answers recorded from real
- * brokers.
+ * A cluster for tests: a real name server, and fake brokers that replay responses recorded from
+ * real ones.
  */
 import { readFileSync } from 'node:fs'
 import { type RunningNameServer, runNameServer } from '@ringledger/name-server'
@@ -27,10 +27,10 @@ const CAPTURED = JSON.parse(
   readFileSync(new URL('../../testdata/broker-answers.json', import.meta.url), 'utf8'),
 ) as Record<string, string>
 
-/** An answer recorded from a broker of Apache RocketMQ 5.4.0. */
+/** A response recorded from a broker of Apache RocketMQ 5.4.0. */
 export function captured(name: string): Response {
   const frame = CAPTURED[name]
-  if (frame === undefined) throw new Error(`there is no recorded answer ${name}`)
+  if (frame === undefined) throw new Error(`there is no recorded response ${name}`)
   const { code, remark, ext, body } = decodeCommand(Buffer.from(frame, 'hex'))
   return { code, remark, ext, body }
 }

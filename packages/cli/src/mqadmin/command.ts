@@ -1,6 +1,6 @@
 /**
- * The type of a command: its options as data, and a function that asks servers and returns what to
- * print.
+ * The interface of a command: its options as data, and a function that sends requests and returns
+ * the view to print. Also the option parsers that commands share.
  */
 
 import type { Admin } from './admin.ts'
@@ -22,7 +22,9 @@ export interface AdminCommand<Options = never> {
   readonly options: readonly OptionSpec[]
   /** Shown at the end of `--help`. */
   readonly example: string
-  /** Long work tells `progress` how far it is. The console has none, and waits for nothing. */
+  /**
+   * Long operations report to `progress`. The console passes none, and then commands do not wait.
+   */
   run(admin: Admin, options: Options, progress?: TextSink): Promise<View>
 }
 
@@ -55,7 +57,7 @@ export function oneOf(...values: readonly string[]): (text: string) => string {
 /** Checks that either `-b` or `-c` is given, and not both. @throws UsageError */
 export function brokerOrCluster(options: { brokerAddr?: string; clusterName?: string }): void {
   if ((options.brokerAddr === undefined) === (options.clusterName === undefined)) {
-    throw new UsageError('give either -b host:port (one broker) or -c cluster')
+    throw new UsageError('specify either -b host:port (one broker) or -c cluster')
   }
 }
 

@@ -1,4 +1,4 @@
-/** A consumer group: its settings, and its progress and connections from all of its brokers. */
+/** Queries a consumer group's offsets and connections, and merges them across its brokers. */
 import {
   asJsonObject,
   parseJsonBody,
@@ -12,7 +12,7 @@ import { type Broker, respondingAddress } from './queries.ts'
 import { queueEntries } from './queue-keys.ts'
 import type { Section } from './view.ts'
 
-/** The settings of a group as a broker has them. */
+/** A section that lists the fields of a configuration object. */
 export function settingsSection(title: string, config: object): Section {
   const fields = Object.entries(config).map(([name, value]) => {
     return [name, typeof value === 'object' ? JSON.stringify(value) : value] as const
@@ -27,7 +27,7 @@ export interface QueueProgress {
   brokerOffset: number
   consumerOffset: number
   pullOffset: number
-  /** Messages that wait to be consumed. */
+  /** The consumer lag, in messages. */
   diff: number
   /** Messages that are pulled but not committed yet. */
   inflight: number
@@ -39,7 +39,7 @@ export interface ConsumerGroupProgress {
   queues: QueueProgress[]
 }
 
-/** The progress of a group on these brokers. Those that do not know the topic are skipped. */
+/** A consumer group's offsets on these brokers. Brokers without the topic are skipped. */
 export async function consumerGroupProgress(
   admin: Admin,
   brokers: readonly Broker[],
@@ -105,7 +105,7 @@ export interface ConsumerGroupConnections {
   subscriptions: { topic: string; expression: string; expressionType: string }[]
 }
 
-/** The members of a group on these brokers; undefined while none is online. */
+/** A consumer group's consumers on these brokers; undefined while none is online. */
 export async function consumerGroupConnections(
   admin: Admin,
   addresses: readonly string[],
@@ -128,7 +128,7 @@ export async function consumerGroupConnections(
   return found
 }
 
-/** A member is connected to every broker of its topics but is listed once. */
+/** A consumer is connected to every broker of its topics, but is listed once. */
 function addMembers(to: ConsumerGroupConnections, members: readonly GroupMember[]): void {
   for (const member of members) {
     if (!to.members.some(({ clientId }) => clientId === member.clientId)) to.members.push(member)

@@ -35,13 +35,13 @@ test('a saved cluster is asked by its name, or without any', async (t) => {
   const unknown = await run('topicClusterList -t T --context test')
   assert.deepEqual(
     [unknown.code, unknown.err],
-    [64, 'mqadmin: there is no context test; saved are: prod\n'],
+    [64, 'mqadmin: there is no context test; saved contexts: prod\n'],
   )
 
   assert.equal((await run('context delete prod')).code, 0)
   assert.match((await run('context list')).out, /^none; save one/)
   writeFileSync(file, '{"contexts":')
-  assert.match((await run('context list')).err, /mqadmin\.json is damaged .*: correct or delete it/)
+  assert.match((await run('context list')).err, /mqadmin\.json is corrupt .*: correct or delete it/)
 })
 
 test('bash completes commands and options', async (t) => {
@@ -53,7 +53,7 @@ test('bash completes commands and options', async (t) => {
   }
   assert.deepEqual(complete('mqadmin', 'topicS'), ['topicStatus'])
   assert.deepEqual(complete('mqadmin', 'topicStatus', '--top'), ['--topic'])
-  assert.deepEqual(complete('mqadmin', 'haSta'), [''], 'not what has no use here')
+  assert.deepEqual(complete('mqadmin', 'haSta'), [''], 'not what is not supported')
   const fish = await runAdmin(['completion', 'fish'], { HOME: home(t) })
   assert.match(fish.out, /^complete .*from topicStatus' -l topic -d 'topic name'$/m)
   assert.equal((await runAdmin(['completion', 'tcsh'], { HOME: home(t) })).code, 64)

@@ -1,6 +1,6 @@
 /**
- * Clusters by name: `mqadmin context save prod -n …`, then `mqadmin clusterList --context prod`.
- * Invariant: the user and TLS of a context are used only with its own name servers.
+ * Named clusters: `mqadmin context save prod -n …`, then `mqadmin clusterList --context prod`.
+ * Invariant: a context's credentials and TLS option are used only with its own name servers.
  */
 
 import { readFileSync } from 'node:fs'
@@ -23,7 +23,7 @@ export interface Connection {
 }
 
 interface Contexts {
-  /** Used where neither an option nor the environment says something else. */
+  /** The default, used unless an option or the environment selects a cluster. */
   readonly current?: string
   readonly contexts: Readonly<Record<string, Connection>>
 }
@@ -48,7 +48,7 @@ function load(environment: Environment): Contexts {
     const known = asJsonObject(contexts, 'contexts') as Contexts['contexts']
     return typeof current === 'string' ? { current, contexts: known } : { contexts: known }
   } catch (error) {
-    throw new UsageError(`${path} is damaged (${(error as Error).message}): correct or delete it`)
+    throw new UsageError(`${path} is corrupt (${(error as Error).message}): correct or delete it`)
   }
 }
 
@@ -58,7 +58,7 @@ export function connectionFor<Given extends Connection & { readonly context?: st
   environment: Environment,
 ): Connection {
   if (given.context !== undefined && given.namesrvAddr !== undefined) {
-    throw new UsageError('give either -n or --context: a context has its own name servers')
+    throw new UsageError('specify either -n or --context: a context has its own name servers')
   }
   if (given.namesrvAddr !== undefined) return given
   const asked = given.context ?? (environment.MQADMIN_CONTEXT || undefined)
@@ -72,7 +72,7 @@ export function connectionFor<Given extends Connection & { readonly context?: st
 function contextOf(contexts: Contexts['contexts'], name: string): Connection {
   if (Object.hasOwn(contexts, name)) return contexts[name] as Connection
   const names = Object.keys(contexts).join(', ') || 'none'
-  throw new UsageError(`there is no context ${name}; saved are: ${names}`)
+  throw new UsageError(`there is no context ${name}; saved contexts: ${names}`)
 }
 
 /** Adds `mqadmin context` with its own commands. */
@@ -105,7 +105,7 @@ export function addContexts(program: Command, io: AdminIo, environment: Environm
         ...(credentials !== undefined && { credentials: resolve(credentials) }),
         ...(tls === true && { tls }),
       }
-      const use = `--context ${name}, or from now on: mqadmin context use ${name}`
+      const use = `--context ${name}, or by default: mqadmin context use ${name}`
       change(
         (before) => ({ ...before, contexts: { ...before.contexts, [name]: saved } }),
         `saved ${name}. Use it once with: ${use}`,
@@ -118,7 +118,9 @@ export function addContexts(program: Command, io: AdminIo, environment: Environm
       if (name !== undefined) contextOf(load(environment).contexts, name)
       change(
         ({ contexts }) => (name === undefined ? { contexts } : { current: name, contexts }),
-        name === undefined ? 'no context is used' : `commands without -n ask ${name} now`,
+        name === undefined
+          ? 'no default context is selected'
+          : `commands without -n now use ${name}`,
       )
     })
   context
@@ -131,7 +133,7 @@ export function addContexts(program: Command, io: AdminIo, environment: Environm
         return current === name || current === undefined
           ? { contexts: left }
           : { current, contexts: left }
-      }, `forgot ${name}`)
+      }, `deleted ${name}`)
     })
   addList(context, io, environment)
 }

@@ -1,7 +1,7 @@
 /**
- * With which user's signature mqadmin asks: the file of `--credentials`, else the environment, else
- * `$ROCKETMQ_HOME/conf/tools.yml`, where Apache's mqadmin looks. Secrets are no options, because
- * other users of the machine see those.
+ * Finds the credentials that sign mqadmin's requests: the `--credentials` file, else the
+ * environment, else `$ROCKETMQ_HOME/conf/tools.yml`, which Apache's mqadmin reads. Secrets are
+ * never command-line options, because other users of the host can see those.
  */
 
 import { existsSync, readFileSync } from 'node:fs'

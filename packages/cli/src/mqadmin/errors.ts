@@ -4,7 +4,7 @@ import { ResponseCode } from '@ringledger/protocol'
 
 export const ExitCode = { OK: 0, FAILURE: 1, USAGE: 64 } as const
 
-/** An error for the operator, printed without a stack. `hint` says what to do. */
+/** An error for the operator, printed without a stack. `hint` is the remedy. */
 export class AdminError extends Error {
   override readonly name = 'AdminError'
   readonly hint: string | undefined
@@ -15,7 +15,7 @@ export class AdminError extends Error {
   }
 }
 
-/** No name server can be asked; the cluster may run nevertheless. */
+/** No name server responds; the brokers may still be running. */
 export class NoNameServerError extends AdminError {}
 
 /** The command line is invalid (exit code 64). */
@@ -23,20 +23,20 @@ export class UsageError extends Error {
   override readonly name = 'UsageError'
 }
 
-/** Brokers with the accounts of RocketMQ 4 name this class, with another code. */
+/** Brokers with RocketMQ 4's ACLs respond with SYSTEM_ERROR and name the exception class. */
 export function lacksPermission(code: number, remark: string | undefined): boolean {
   const { NO_PERMISSION, SYSTEM_ERROR } = ResponseCode
   return code === NO_PERMISSION || (code === SYSTEM_ERROR && /AclException/.test(remark ?? ''))
 }
 
-/** What servers of RocketMQ 5 and 4 say when they do not know who asks. */
+/** The remarks with which RocketMQ 5 and 4 report an authentication failure. */
 const UNKNOWN_CALLER =
   /username cannot be null|is not found|is disabled|not signed|signature failed|No accessKey|No acl config/i
 
-/** A server refused the request. `code` is RocketMQ's response code. */
+/** A server rejected the request. `code` is RocketMQ's response code. */
 export class RejectedError extends AdminError {
   readonly code: number
-  /** What the server said, alone. */
+  /** The server's remark, without context. */
   readonly reason: string
 
   constructor(code: number, message: string, reason: string, hint?: string) {
@@ -45,12 +45,12 @@ export class RejectedError extends AdminError {
     this.reason = reason
   }
 
-  /** The server is there, but wants a signature, or a user with other rights. */
+  /** Authentication or authorization failed. */
   get lacksRight(): boolean {
     return lacksPermission(this.code, this.message)
   }
 
-  /** The keys are missing or wrong. Otherwise the user is known, and lacks a right. */
+  /** Authentication failed: the keys are missing or wrong. */
   get isUnknownCaller(): boolean {
     return this.lacksRight && UNKNOWN_CALLER.test(this.reason)
   }

@@ -1,4 +1,6 @@
-/** The groups of brokers that name servers remember, also those of which no member is there. */
+/**
+ * Reads the name servers' records of broker groups, including those whose replicas are all down.
+ */
 import {
   asJsonObject,
   KNOWN_BROKERS_NAMESPACE,
@@ -13,14 +15,14 @@ import type { Admin, Question } from './admin.ts'
 /** By broker name. */
 export type KnownBrokers = ReadonlyMap<string, KnownBroker>
 
-/** Name servers of RocketMQ remember none. */
+/** Apache's name servers keep no such records. */
 const QUESTION: Question = {
   code: RequestCode.GET_KVLIST_BY_NAMESPACE,
   ext: { namespace: KNOWN_BROKERS_NAMESPACE },
   accept: [ResponseCode.QUERY_NOT_FOUND],
 }
 
-/** What all name servers remember together. */
+/** The merged records of all name servers. */
 export async function knownBrokers(admin: Admin, cluster?: string): Promise<KnownBrokers> {
   const known = new Map<string, KnownBroker>()
   for (const { answer } of await admin.askNameServersOneByOne(QUESTION)) {

@@ -74,7 +74,7 @@ test('when no name server answers, the error says what to do', async () => {
   assert.equal(byOption.out, '')
   assert.match(
     byOption.err,
-    new RegExp(`^mqadmin: no name server answers at ${address}: nothing is listening there\n`),
+    new RegExp(`^mqadmin: no name server responds at ${address}: nothing is listening there\n`),
   )
   assert.match(
     byOption.err,
@@ -116,5 +116,5 @@ test('a server that is not a name server causes an error, not a crash', async (t
   const { port } = server.address() as AddressInfo
   const { code, err } = await runAdmin(['clusterList', '-n', `127.0.0.1:${port}`])
   assert.equal(code, 1)
-  assert.match(err, /no name server answers/)
+  assert.match(err, /no name server responds/)
 })

@@ -26,9 +26,9 @@ interface SharedOptions extends Connection {
 }
 
 /**
- * Runs one command, whose name comes first in `argv`. Resolves with the exit code: 0 done, 1
- * failed, 64 invalid command line. It does not reject because of a server's answer or an invalid
- * command line.
+ * Runs one command, whose name comes first in `argv`. Resolves with the exit code: 0 success, 1
+ * failure, 64 invalid command line. A server's error or an invalid command line never rejects the
+ * promise.
  */
 export async function mqadminMain(
   argv: readonly string[],
@@ -123,13 +123,13 @@ function addCommand(
   })
 }
 
-/** Hidden from the list of commands; with any options they say what to use instead. */
+/** Unsupported commands are hidden from the help, accept any options, and print the alternative. */
 function addReplaced(program: Command): void {
   for (const [name, instead] of Object.entries(replaced)) {
     const command = program.command(name, { hidden: true }).description(instead)
     command.allowUnknownOption().allowExcessArguments()
     command.action(() => {
-      throw new AdminError(`${name} has no use here: ${instead}`)
+      throw new AdminError(`${name} is not supported: ${instead}`)
     })
   }
 }
@@ -173,7 +173,7 @@ function sayFailure(error: unknown, stderr: TextSink): number {
     return ExitCode.FAILURE
   }
   if (error instanceof LedgerError) {
-    stderr.write(`mqadmin: cannot read the answer of a server: ${error.message}\n`)
+    stderr.write(`mqadmin: invalid response from a server: ${error.message}\n`)
     return ExitCode.FAILURE
   }
   throw error

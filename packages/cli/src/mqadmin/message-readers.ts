@@ -1,4 +1,4 @@
-/** What became of a message: for each consumer group of its topic, whether it has consumed it. */
+/** Message tracking: whether each consumer group of a topic has consumed a given message. */
 import type { Admin } from './admin.ts'
 import { consumerGroupConnections, consumerGroupProgress } from './consumer-groups.ts'
 import { type MessageFacts, messageFields } from './messages.ts'
@@ -16,7 +16,7 @@ interface Reader {
 
 export type TrackedMessage = MessageFacts & { readonly readers: readonly Reader[] }
 
-/** The message with what its topic's groups did with it. */
+/** The message, with its consumption state in each consumer group of its topic. */
 export async function tracked(admin: Admin, message: MessageFacts): Promise<TrackedMessage> {
   const brokers = (await findRoute(admin, message.topic))?.brokers ?? []
   const home = brokers.find(({ addresses }) => [...addresses.values()].includes(message.storeHost))
@@ -49,9 +49,7 @@ async function stateOf(
   return connections.consumeType === 'CONSUME_ACTIVELY' ? 'PULL' : 'NOT_CONSUME_YET'
 }
 
-/**
- * Only tags can be told apart here; a message that an SQL expression leaves out counts as wanted.
- */
+/** Only tag filters are evaluated; every message counts as matching an SQL92 filter. */
 function hasTag(
   { expression, expressionType }: { expression: string; expressionType: string },
   tags: string | undefined,
@@ -60,13 +58,13 @@ function hasTag(
   return expression.split('||').some((tag) => tag.trim() === tags)
 }
 
-/** All fields of a message, and its readers below. */
+/** All fields of a message, followed by its state in each consumer group. */
 export function trackedSections(message: TrackedMessage): Section[] {
   return [
     { kind: 'fields', fields: messageFields(message) },
     {
       kind: 'table',
-      columns: columns('Consumer group', 'This message'),
+      columns: columns('Consumer group', 'Status'),
       rows: message.readers.map(({ group, state }) => [group, state]),
       empty: `no consumer group reads ${message.topic}`,
     },

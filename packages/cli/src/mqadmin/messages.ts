@@ -47,7 +47,7 @@ export interface MessageFacts {
   properties: Record<string, string>
 }
 
-/** Reads all messages in the body of an answer. @throws AdminError when it is malformed. */
+/** Reads all messages in the body of a response. @throws AdminError when it is malformed. */
 export function readMessages(body: Buffer): MessageFacts[] {
   const messages: MessageFacts[] = []
   let offset = 0

@@ -95,5 +95,5 @@ test('a span of time has a beginning and an end', async (t) => {
   assert.deepEqual(await all(2, '-s', '20', '-e', '35'), ['1-1', '0-2', '1-0', '0-1'])
   assert.deepEqual(await all(2, '-s', '41'), [])
   const { out } = await cluster.run('queryMsgByTime', '-t', 'T', '-m', '1')
-  assert.match(out, /\nolder ones: mqadmin queryMsgByTime -t T -e 40 --skip 1\n$/)
+  assert.match(out, /\nnext page: mqadmin queryMsgByTime -t T -e 40 --skip 1\n$/)
 })

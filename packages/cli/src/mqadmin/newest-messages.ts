@@ -1,7 +1,6 @@
 /**
- * The newest messages of a topic from all of its queues, in order of time and page by page. Owns
- * the rule that no message is missing between two pages or shown on both, however many were stored
- * in the same millisecond.
+ * Merges the queues of a topic into pages of messages, newest first. Invariant: no message is
+ * skipped or repeated between two pages, however many were stored in the same millisecond.
  */
 import { asJsonObject, RequestCode } from '@ringledger/protocol'
 import type { Admin } from './admin.ts'
@@ -12,13 +11,13 @@ import { respondingAddress, routeOf } from './queries.ts'
 import { queueEntries } from './queue-keys.ts'
 
 const QUESTIONS_AT_ONCE = 16
-/** What is read of a queue at a time: with many queues a page needs few messages of each. */
+/** Messages per read of a queue: with many queues, a page needs only a few from each. */
 const CHUNK = 16
 
 export interface Span {
   readonly beginMs: number
   readonly endMs: number
-  /** So many messages that were stored at `endMs` are on the page before. */
+  /** The number of messages stored at `endMs` that earlier pages have shown. */
   readonly skip: number
 }
 
@@ -35,7 +34,7 @@ export async function newestMessages(
   count: number,
 ): Promise<MessagePage> {
   const queues = await queueTails(admin, topic, span)
-  // Most often these have the whole page.
+  // These queues usually fill the whole page.
   const latest = queues.toSorted((left, right) => right.latestMs - left.latestMs)
   await inParallel(latest.slice(0, QUESTIONS_AT_ONCE), QUESTIONS_AT_ONCE, (queue) => queue.load())
   const messages: MessageFacts[] = []
@@ -56,8 +55,8 @@ function behind(messages: readonly MessageFacts[], span: Span): Pick<Span, 'endM
 }
 
 /**
- * A queue whose newest message may be the newest of all is read first. Of messages of the same
- * millisecond the first queue's come first, on every page.
+ * Loads a queue only when it may hold the newest message. Ties go to the first queue, on every
+ * page.
  */
 async function takeNewest(queues: readonly QueueTail[]): Promise<MessageFacts | undefined> {
   for (;;) {
@@ -68,17 +67,17 @@ async function takeNewest(queues: readonly QueueTail[]): Promise<MessageFacts | 
   }
 }
 
-/** The end of a queue that is not shown yet. */
+/** A cursor that reads one queue backwards. */
 class QueueTail {
   readonly #admin: Admin
   readonly #place: ReadableQueue
   readonly #firstOffset: number
   readonly #span: Span
-  /** Behind the last message that was not read yet. */
+  /** The offset after the last unread message. */
   #end: number
   /** The newest last. */
   #loaded: MessageFacts[] = []
-  /** No message that is left is newer; 0: none is left. */
+  /** An upper bound on the store time of the remaining messages; 0 if there are none. */
   latestMs: number
 
   constructor(admin: Admin, place: ReadableQueue, stats: QueueStats, span: Span) {
@@ -103,7 +102,7 @@ class QueueTail {
     return message
   }
 
-  /** Reads the next messages, unless some are there. */
+  /** Reads the next chunk, unless messages are still buffered. */
   async load(): Promise<void> {
     const { beginMs, endMs } = this.#span
     while (!this.isLoaded && this.latestMs > 0) {
@@ -166,7 +165,7 @@ async function queueTails(admin: Admin, topic: string, span: Span): Promise<Queu
   })
 }
 
-/** Behind the last message that was stored at `endMs` or earlier. */
+/** The offset after the last message that was stored at `endMs` or earlier. */
 async function endOffset(
   admin: Admin,
   { topic, address, queueId }: ReadableQueue,

@@ -1,6 +1,6 @@
 /**
- * Says what the access control files of RocketMQ 4 (`plain_acl.yml`, `conf/acl/*.yml`) mean as
- * users and rights of RocketMQ 5.
+ * Converts the ACL files of RocketMQ 4 (`plain_acl.yml`, `conf/acl/*.yml`) into users and
+ * permissions of RocketMQ 5.
  */
 import { statSync } from 'node:fs'
 import { type FileAccount, type Permission, readAclFiles } from '@ringledger/broker/internal'
@@ -11,7 +11,7 @@ export interface OldAccount {
   readonly secretKey: string
   readonly isAdmin: boolean
   readonly rights: readonly OldPermission[]
-  /** Requests from there were never checked; RocketMQ 5 has nothing like it. */
+  /** Allowlisted addresses, whose requests were never checked. RocketMQ 5 has no equivalent. */
   readonly openTo: readonly string[]
 }
 
@@ -24,9 +24,9 @@ export interface OldPermission {
 
 export interface OldAcl {
   readonly accounts: readonly OldAccount[]
-  /** Addresses from which everybody was let in. */
+  /** The global allowlist of addresses. */
   readonly openTo: readonly string[]
-  /** What in the files has no effect. */
+  /** Entries in the files that have no effect. */
   readonly warnings: readonly string[]
 }
 

@@ -1,26 +1,26 @@
-/** Reads messages of one queue as they are stored, without joining or moving a consumer group. */
+/** Pulls messages from one queue, without joining a consumer group or changing its offsets. */
 import { PullSysFlag, RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { Admin } from './admin.ts'
 import { type MessageFacts, readMessages } from './messages.ts'
 
 export const READER_GROUP = 'TOOLS_CONSUMER'
-/** Brokers give no more than this at once, and less from their disk. */
+/** The most that brokers return per pull; they return fewer when reading from disk. */
 export const MESSAGES_A_PULL = 32
 
 export interface ReadableQueue {
   readonly topic: string
-  /** Of a broker that has the queue. */
+  /** The address of a broker that has the queue. */
   readonly address: string
   readonly queueId: number
 }
 
 export interface Pulled {
   readonly messages: MessageFacts[]
-  /** Where the next pull goes on; the same offset where there is nothing. */
+  /** The offset for the next pull; unchanged at the end of the queue. */
   readonly next: number
 }
 
-/** Pulls once, without waiting. */
+/** Pulls once, without long polling. */
 export async function pull(
   admin: Admin,
   { topic, address, queueId }: ReadableQueue,

@@ -1,6 +1,6 @@
 /**
- * The requests that most commands start with: for the brokers of a cluster and for the route of a
- * topic. Answers are checked before use.
+ * The requests that most commands start with: the brokers of a cluster and the route of a topic.
+ * Responses are validated before use.
  */
 import {
   asJsonObject,
@@ -27,24 +27,24 @@ export interface Broker {
 export interface Route {
   readonly brokers: readonly Broker[]
   readonly queues: readonly QueueData[]
-  /** The answer unchanged, for `--json`. */
+  /** The unmodified response, for `--json`. */
   readonly json: unknown
 }
 
 /**
- * Every broker that the name server knows, sorted by cluster and name; with `cluster` only those of
- * that cluster. @throws AdminError when there is none: a cluster that is down is not an empty one
+ * Every registered broker group, sorted by cluster and name; with `cluster`, only those in it.
+ * @throws AdminError when there is none, so that an outage does not look like an empty cluster
  */
 export async function clusterBrokers(admin: Admin, cluster?: string): Promise<Broker[]> {
   const brokers = await listedBrokers(admin, cluster)
   if (brokers.length > 0) return brokers
   throw new AdminError(
     'no broker is registered at the name server',
-    'the cluster is down, or has not started yet; what to do says: mqadmin doctor',
+    'the cluster is down, or has not started yet; diagnose it with: mqadmin doctor',
   )
 }
 
-/** Like `clusterBrokers`, for those who show that there is none. */
+/** Like `clusterBrokers`, but the result may be empty. */
 export async function listedBrokers(admin: Admin, cluster?: string): Promise<Broker[]> {
   const response = await admin.askNameServer({ code: RequestCode.GET_BROKER_CLUSTER_INFO })
   const all = readBrokers(response.body)
@@ -55,7 +55,7 @@ export async function listedBrokers(admin: Admin, cluster?: string): Promise<Bro
   })
 }
 
-/** The brokers in a name server's answer about its clusters. */
+/** Parses the broker groups in a response to GET_BROKER_CLUSTER_INFO. */
 export function readBrokers(body: Buffer): Broker[] {
   const info = asJsonObject(parseJsonBody(body), 'the cluster table')
   return Object.values(asJsonObject(info.brokerAddrTable ?? {}, 'brokerAddrTable')).map(readBroker)
@@ -67,7 +67,7 @@ function noCluster(cluster: string, all: readonly Broker[]): AdminError {
     names.length === 0
       ? 'no broker has registered at this name server; start one with: mqbroker -n host:port'
       : `known clusters: ${names.join(', ')}`
-  return new AdminError(`the name server knows no cluster ${cluster}`, hint)
+  return new AdminError(`the name server has no cluster ${cluster}`, hint)
 }
 
 export function compare(left: string, right: string): number {
@@ -88,8 +88,9 @@ function readBroker(value: unknown): Broker {
 }
 
 /**
- * The route of a topic; undefined when no broker has the topic. `asRegistered`: with the leader's
- * own address and every replica, where clients get the group address and no cut-off replica.
+ * The route of a topic; undefined when no broker has the topic. With `asRegistered` it has the
+ * leader's own address and every replica, whereas clients get the group address and no partitioned
+ * replica.
  */
 export async function findRoute(
   admin: Admin,
@@ -127,29 +128,29 @@ export async function routeOf(admin: Admin, topic: string, asRegistered = true):
   if (route !== undefined) return route
   const missing = await missingBrokers(admin, await clusterBrokers(admin))
   if (missing.length > 0) {
-    const hint = `it may be on ${missing.join(' or ')}, which is down; what to do says: mqadmin doctor`
-    throw new AdminError(`no broker that is there has the topic ${topic}`, hint)
+    const hint = `it may be on ${missing.join(' or ')}, which is down; diagnose it with: mqadmin doctor`
+    throw new AdminError(`no running broker has the topic ${topic}`, hint)
   }
   const hint = 'list the topics with: mqadmin topicList   create one with: mqadmin updateTopic'
   throw new AdminError(`no broker has the topic ${topic}`, hint)
 }
 
-/** Names of brokers that the name server remembers, but does not list. */
+/** The broker groups that name servers have a record of, but that are not registered. */
 export async function missingBrokers(admin: Admin, listed: readonly Broker[]): Promise<string[]> {
   const known = [...(await knownBrokers(admin)).keys()]
   return known.filter((broker) => !listed.some(({ name }) => name === broker)).sort(compare)
 }
 
 /**
- * The brokers that know a consumer group. That are all brokers until its first consumer creates its
- * retry topic.
+ * The brokers that serve a consumer group: all brokers, until its first consumer creates its retry
+ * topic.
  */
 export async function brokersOfGroup(admin: Admin, group: string): Promise<readonly Broker[]> {
   const route = await findRoute(admin, retryTopicOf(group))
   return route?.brokers ?? (await clusterBrokers(admin))
 }
 
-/** The only group that fits. @throws AdminError when there is none, or more than one */
+/** The only matching broker group. @throws AdminError when there is none, or more than one */
 export async function onlyBrokerGroup(
   admin: Admin,
   { brokerName, clusterName }: { readonly brokerName?: string; readonly clusterName?: string },
@@ -159,28 +160,31 @@ export async function onlyBrokerGroup(
   const names = all.map(({ name }) => name).join(', ')
   const [group, another] = fitting
   if (group === undefined) {
-    throw new AdminError(`the name server knows no group ${brokerName ?? ''}`, `groups: ${names}`)
+    throw new AdminError(
+      `the name server has no broker group ${brokerName ?? ''}`,
+      `broker groups: ${names}`,
+    )
   }
   if (another !== undefined) {
-    throw new AdminError('there are several groups', `name one with: --brokerName (${names})`)
+    throw new AdminError(
+      'there are several broker groups',
+      `select one with: --brokerName (${names})`,
+    )
   }
   return group
 }
 
-/**
- * The address of the leader, which makes the changes for its group.
- * @throws AdminError while there is none.
- */
+/** The address of a broker group's leader. @throws AdminError while there is none. */
 export function leaderOf(broker: Broker): string {
   const address = broker.addresses.get(0)
   if (address !== undefined) return address
   throw new AdminError(
-    `the broker ${broker.name} has no leader now`,
-    'a group elects one within seconds if most of its nodes run; check with: mqadmin clusterList',
+    `the broker group ${broker.name} has no leader`,
+    'it elects one within seconds if a majority of its replicas are running; check with: mqadmin clusterList',
   )
 }
 
-/** Where a change is to be made that `-b` or `-c` asks for. @throws UsageError, AdminError */
+/** The leaders that `-b` or `-c` selects. @throws UsageError, AdminError */
 export async function leadersOf(
   admin: Admin,
   options: { readonly brokerAddr?: string; readonly clusterName?: string },
@@ -191,8 +195,8 @@ export async function leadersOf(
 }
 
 /**
- * The address of the leader, or of another broker of the group that can answer queries; undefined
- * if there is none.
+ * The address of the leader, or else of another replica that can serve queries; undefined if there
+ * is none.
  */
 export function respondingAddress(broker: Broker): string | undefined {
   const [first] = broker.addresses.values()
@@ -226,5 +230,5 @@ export async function writableQueues(
   throw new AdminError(`no broker accepts messages for the topic ${topic} now`, hint)
 }
 
-/** How many queues clients ask for when their first message creates a topic. */
+/** How many queues clients request when their first message creates a topic. */
 const AUTO_CREATED_QUEUES = 4

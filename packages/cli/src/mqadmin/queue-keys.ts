@@ -7,9 +7,9 @@ import {
 } from '@ringledger/protocol'
 import { compare } from './queries.ts'
 
-/** The entries of the map `name` in an answer's body, sorted by topic, broker and queue. */
+/** The entries of the map `name` in a response body, sorted by topic, broker and queue. */
 export function queueEntries(body: Buffer, name: string): [MessageQueue, unknown][] {
-  const parsed = asJsonObject(parseJsonBody(body) ?? {}, 'the answer')
+  const parsed = asJsonObject(parseJsonBody(body) ?? {}, 'the response')
   const table = asJsonObject(parsed[name] ?? {}, name)
   const entries = Object.entries(table).map(([key, value]): [MessageQueue, unknown] => {
     const queue = asJsonObject(parseLenientJson(key), 'a queue')

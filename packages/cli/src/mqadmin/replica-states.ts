@@ -1,6 +1,6 @@
 /**
- * Every member of the broker groups with its own figures: those that the name server lists, and on
- * demand those that are missing.
+ * Collects the runtime statistics of every replica: those that the name server lists, and
+ * optionally the missing ones.
  */
 import { asJsonObject, parseJsonBody, RequestCode } from '@ringledger/protocol'
 import type { Admin } from './admin.ts'
@@ -17,9 +17,9 @@ export interface MemberState {
   readonly address: string
   /** `dLegerSelfId`, as far as it is known. */
   readonly selfId: string | undefined
-  /** The figures that the broker reports; undefined when it does not answer. */
+  /** The runtime statistics that the broker reports; undefined if it does not respond. */
   readonly runtime: Readonly<Record<string, string>> | undefined
-  /** It is there, but does not tell this user. */
+  /** Set if the replica is running but rejects this user. */
   readonly refusal?: RejectedError
 }
 
@@ -27,10 +27,10 @@ type Place = Omit<MemberState, 'runtime' | 'refusal'>
 
 export const NOT_LISTED = -1
 
-/** A missing member is most often dead, and nobody wants to wait for it. */
+/** A short timeout, because a missing replica is usually down. */
 const MISSING_LIMIT_MS = 1_000
 
-/** The runtime figures of a broker, all of them as text. */
+/** The runtime statistics of a broker, all as strings. */
 export async function runtimeInfo(
   admin: Admin,
   address: string,
@@ -44,7 +44,7 @@ export async function runtimeInfo(
   return Object.fromEntries(Object.entries(table).map(([key, value]) => [key, String(value)]))
 }
 
-/** Those that the name server lists. `known` helps to name the ones that do not answer. */
+/** The replicas that the name server lists. `known` supplies the ids of unresponsive ones. */
 export async function listedReplicas(
   admin: Admin,
   brokers: readonly Broker[],
@@ -59,8 +59,8 @@ export async function listedReplicas(
 }
 
 /**
- * Members that should be there: the others of the groups that are listed, and all of groups that
- * name servers remember. One that runs alone answers, though it is not listed.
+ * Replicas that are expected but not listed: the peers of listed replicas, and those in the name
+ * servers' records. An isolated replica responds although it is not listed.
  */
 export async function missingReplicas(
   admin: Admin,
@@ -81,9 +81,7 @@ export async function missingReplicas(
   return [...(await Promise.all(states)), ...neverSeen]
 }
 
-/**
- * Members that the others name, but that no name server has seen: only their peer port is known.
- */
+/** Peers that no name server has ever seen. Only their replication address is known. */
 function unseenPeers(
   broker: string,
   members: readonly MemberState[],
@@ -99,7 +97,7 @@ function unseenPeers(
     })
 }
 
-/** By id; undefined: none of the members tells it. */
+/** The peers by id; undefined if no replica reports them. */
 function peersOf(members: readonly MemberState[] = []): ReadonlyMap<string, string> | undefined {
   const teller = members.find(({ runtime }) => runtime?.dLegerPeers)
   return teller && peersIn(teller.runtime?.dLegerPeers)
@@ -117,7 +115,7 @@ async function askMember(admin: Admin, place: Place, timeoutMs?: number): Promis
   }
 }
 
-/** A follower `nK` has the broker id K + 1, which older releases do not tell otherwise. */
+/** Older releases do not report their id, but follower `nK` has the broker id K + 1. */
 function selfIdOf(
   { id, selfId }: Place,
   runtime?: Readonly<Record<string, string>>,

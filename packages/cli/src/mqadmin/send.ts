@@ -1,4 +1,4 @@
-/** Sends one message, as the commands do that write any. */
+/** Sends one message, for all commands that produce messages. */
 import {
   formatProperties,
   type RemotingCommand,
@@ -20,7 +20,7 @@ export interface NewMessage {
 const PRODUCER_GROUP = 'PID_SMSC'
 const QUEUES_OF_NEW_TOPICS = 4
 
-/** Answers that mean that the message is stored, with the names that RocketMQ's clients use. */
+/** Response codes that mean that the message is stored, with RocketMQ's `SendStatus` names. */
 export const STORED: Readonly<Record<number, string>> = {
   [ResponseCode.SUCCESS]: 'SEND_OK',
   [ResponseCode.FLUSH_DISK_TIMEOUT]: 'FLUSH_DISK_TIMEOUT',

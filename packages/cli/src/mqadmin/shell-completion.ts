@@ -15,7 +15,7 @@ const SCRIPTS: Readonly<Record<string, (commands: readonly Words[]) => string>> 
   fish: fishScript,
 }
 
-/** Call it last: it offers the commands that are there by then. */
+/** Call this last: it completes only the commands that are already registered. */
 export function addCompletion(program: Command, stdout: TextSink): void {
   program
     .command('completion <shell>')

@@ -1,6 +1,6 @@
 /**
- * Which consumer groups read which topics. A broker of RingLedger tells it for all of its topics in
- * one answer; others are asked topic by topic.
+ * Finds the consumer groups of topics. A RingLedger broker returns them for all of its topics in
+ * one response; other brokers are queried per topic.
  */
 import { asJsonObject, parseJsonBody, RequestCode } from '@ringledger/protocol'
 import type { Admin } from './admin.ts'
@@ -8,9 +8,7 @@ import { RejectedError } from './errors.ts'
 import { inParallel } from './parallel.ts'
 import { type Broker, compare, findRoute, respondingAddress } from './queries.ts'
 
-/**
- * So that ten thousand topics take seconds, and no server has more waiting than it serves at once.
- */
+/** 10,000 topics take seconds, without queueing requests at a server. */
 const TOPICS_AT_ONCE = 64
 
 export interface TopicOfConsumerGroup {
@@ -19,10 +17,10 @@ export interface TopicOfConsumerGroup {
   readonly group: string | undefined
 }
 
-/** The groups of each topic that a broker has. */
+/** The consumer groups of each topic on one broker. */
 type GroupsOfTopics = ReadonlyMap<string, readonly string[]>
 
-/** For each cluster that has the topic one row, or one for each group that reads it there. */
+/** One row per cluster, topic and consumer group; one row for a topic that has none. */
 export async function consumerGroupsOfTopics(
   admin: Admin,
   brokers: readonly Broker[],
@@ -34,7 +32,7 @@ export async function consumerGroupsOfTopics(
     const table = address === undefined ? undefined : await groupsOfAllTopics(admin, address)
     if (table !== undefined) tables.set(broker.name, table)
   }
-  // The only broker has every topic, so there is no need to ask for each route.
+  // A single broker has every topic, so no routes are needed.
   const isEverywhere = brokers.length === 1
   const knowsAll = tables.size === brokers.length
   const brokersOf = async (topic: string): Promise<readonly Broker[]> => {
@@ -64,7 +62,7 @@ export async function consumerGroupsOfTopics(
   }
 }
 
-/** Undefined: the broker does not tell this for all topics at once, or not to this user. */
+/** Undefined if the broker does not support the request for all topics, or rejects this user. */
 async function groupsOfAllTopics(
   admin: Admin,
   address: string,
@@ -73,7 +71,10 @@ async function groupsOfAllTopics(
     const response = await admin.askBroker(address, {
       code: RequestCode.QUERY_TOPIC_CONSUME_BY_WHO,
     })
-    const body = asJsonObject(parseJsonBody(response.body) ?? {}, 'the groups of all topics')
+    const body = asJsonObject(
+      parseJsonBody(response.body) ?? {},
+      'the consumer groups of all topics',
+    )
     const table = Object.entries(asJsonObject(body.groupsOfTopics ?? {}, 'groupsOfTopics'))
     return new Map(table.map(([topic, groups]) => [topic, sorted(groups)]))
   } catch (error) {
@@ -82,7 +83,7 @@ async function groupsOfAllTopics(
   }
 }
 
-/** The groups that read a topic on one broker. Empty when the broker does not know the topic. */
+/** The consumer groups of a topic on one broker; empty if the broker does not have the topic. */
 export async function consumerGroupsOfTopic(
   admin: Admin,
   address: string,
@@ -91,7 +92,10 @@ export async function consumerGroupsOfTopic(
   try {
     const question = { code: RequestCode.QUERY_TOPIC_CONSUME_BY_WHO, ext: { topic } }
     const response = await admin.askBroker(address, question)
-    const { groupList } = asJsonObject(parseJsonBody(response.body) ?? {}, 'the group list')
+    const { groupList } = asJsonObject(
+      parseJsonBody(response.body) ?? {},
+      'the consumer group list',
+    )
     return sorted(groupList)
   } catch (error) {
     if (error instanceof RejectedError) return []

@@ -44,7 +44,7 @@ export interface TextSink {
 export interface AdminIo {
   readonly stdout: TextSink
   readonly stderr: TextSink
-  /** Where a command reads the response to a question. Without it, the response is no. */
+  /** The input for confirmation prompts. Without it, nothing is confirmed. */
   readonly stdin?: () => NodeJS.ReadableStream
 }
 

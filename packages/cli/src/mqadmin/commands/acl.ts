@@ -1,4 +1,4 @@
-/** createAcl, updateAcl, deleteAcl, getAcl, listAcl and copyAcl. */
+/** createAcl, updateAcl, deleteAcl, getAcl, listAcl and copyAcl: manage users' permissions. */
 import { asJsonObject, jsonBody, parseJsonBody, RequestCode } from '@ringledger/protocol'
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, ON_BROKERS, type OptionSpec, oneOf } from '../command.ts'
@@ -144,11 +144,11 @@ async function showPermissions(
           'Resource',
           'Actions',
           'Decision',
-          'From',
+          'Source IP',
           'Policy',
         ),
         rows,
-        empty: 'there are no such rights',
+        empty: 'no matching ACL',
       },
     ],
   }

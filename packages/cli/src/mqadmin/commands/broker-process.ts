@@ -1,4 +1,4 @@
-/** addBroker and removeBroker: start and end groups in a process of mqbroker that runs. */
+/** addBroker and removeBroker: start and stop brokers in a running mqbroker process. */
 import { RequestCode } from '@ringledger/protocol'
 import type { AdminCommand, OptionSpec } from '../command.ts'
 import { UsageError } from '../errors.ts'
@@ -30,7 +30,7 @@ export const addBroker: AdminCommand<AddOptions> = {
     const ext = { configPath: brokerConfigPath }
     await admin.askBroker(brokerContainerAddr, { code: RequestCode.ADD_BROKER, ext })
     const text = `add broker to ${brokerContainerAddr} success
-When the process starts again, it needs the file as well: mqbroker -c … -c ${brokerConfigPath}`
+To keep the broker after a restart, add the file to the start command: mqbroker -c … -c ${brokerConfigPath}`
     return {
       json: { process: brokerContainerAddr, brokerConfigPath },
       sections: [{ kind: 'text', text }],

@@ -1,4 +1,4 @@
-/** brokerStatus, getBrokerConfig and updateBrokerConfig: figures and settings of brokers. */
+/** brokerStatus, getBrokerConfig and updateBrokerConfig: runtime statistics and broker settings. */
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, brokerOrCluster, trueOrFalse } from '../command.ts'
@@ -32,7 +32,7 @@ export const getBrokerConfig: AdminCommand<Options> = {
   run: (admin, options) => fieldsOfEach(admin, options, brokerConfig),
 }
 
-/** The broker has the new value, but could not write it into its file. */
+/** The broker applied the value, but could not write it to its configuration file. */
 const UNTIL_RESTART = ResponseCode.FLUSH_DISK_TIMEOUT
 
 interface ChangeOptions extends Options {
@@ -86,7 +86,7 @@ export async function brokerConfig(admin: Admin, address: string): Promise<Recor
   return settingsIn(response.body)
 }
 
-/** The settings that a server sends, a line each. */
+/** Parses the settings in a response, one `key=value` per line. */
 export function settingsIn(body: Buffer): Record<string, string> {
   const settings: Record<string, string> = {}
   for (const line of body.toString('utf8').split('\n')) {

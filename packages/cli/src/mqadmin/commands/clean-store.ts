@@ -23,7 +23,7 @@ export const cleanExpiredCQ: AdminCommand<Options> = command(
   RequestCode.CLEAN_EXPIRED_CONSUMEQUEUE,
 )
 
-/** Makes a command that asks leaders and followers, because every node has files of its own. */
+/** Builds a command that goes to leaders and followers, because each replica has its own files. */
 function command(name: string, summary: string, code: number): AdminCommand<Options> {
   return {
     name,

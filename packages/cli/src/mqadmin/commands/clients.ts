@@ -1,6 +1,6 @@
 /**
- * producerConnection, producer and consumerStatus: who sends, and what the members of a consumer
- * group do at this moment.
+ * producerConnection, producer and consumerStatus: the connected producers, and the live state of a
+ * consumer group's consumers.
  */
 import { asJsonObject, parseJsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { Admin } from '../admin.ts'
@@ -27,7 +27,7 @@ export const producerConnection: AdminCommand<{ producerGroup: string; topic: st
         const response = await admin.askBroker(address, {
           code: RequestCode.GET_PRODUCER_CONNECTION_LIST,
           ext: { producerGroup },
-          // The broker knows no such group now.
+          // No producer of this producer group is connected to the broker.
           accept: [ResponseCode.SYSTEM_ERROR],
         })
         if (response.code !== ResponseCode.SUCCESS) continue
@@ -35,7 +35,7 @@ export const producerConnection: AdminCommand<{ producerGroup: string; topic: st
         for (const member of consumersIn(connectionSet)) members.set(member.clientId, member)
       }
     }
-    const empty = `no member of the producer group ${producerGroup} is connected`
+    const empty = `no producer of the producer group ${producerGroup} is connected`
     return membersView({ group: producerGroup }, [...members.values()], empty)
   },
 }
@@ -77,7 +77,7 @@ export const producer: AdminCommand<{ broker: string }> = {
       sections: [
         {
           kind: 'table',
-          columns: columns('Group', 'Client', 'Address', 'Language', 'Last seen'),
+          columns: columns('Producer group', 'Client', 'Address', 'Language', 'Last seen'),
           rows: producers.map((one) => [
             one.group,
             one.clientId,
@@ -103,9 +103,9 @@ interface MemberStatus {
   readonly clientId: string
   readonly subscriptions: readonly string[]
   readonly queues: readonly QueueStatus[]
-  /** What its threads do. */
+  /** Thread stacks. */
   readonly stacks: string | undefined
-  /** Everything that the client says. */
+  /** The client's complete response. */
   readonly info: unknown
 }
 
@@ -113,9 +113,9 @@ interface QueueStatus {
   readonly topic: string
   readonly broker: string
   readonly queueId: number
-  /** Up to here the group has confirmed. */
+  /** The committed offset. */
   readonly commitOffset: number
-  /** Messages that the client has, and has not finished. */
+  /** Messages that the client has pulled and not yet consumed. */
   readonly cached: number
   readonly lastPull: number
   readonly lastConsumed: number
@@ -140,8 +140,8 @@ export const consumerStatus: AdminCommand<StatusOptions> = {
     const ids = connections?.members.map((member) => member.clientId) ?? []
     const wanted = clientId === undefined ? ids : ids.filter((id) => id === clientId)
     if (wanted.length === 0) {
-      const who = clientId === undefined ? 'no member' : `no member ${clientId}`
-      throw new AdminError(`${who} of the group ${consumerGroup} is online`)
+      const who = clientId === undefined ? 'no consumer' : `no consumer ${clientId}`
+      throw new AdminError(`${who} of the consumer group ${consumerGroup} is online`)
     }
     const asked = { consumerGroup, jstackEnable: jstack === true }
     const found = await Promise.all(wanted.map((id) => statusOf(admin, addresses, id, asked)))
@@ -151,7 +151,7 @@ export const consumerStatus: AdminCommand<StatusOptions> = {
   },
 }
 
-/** Undefined: the member does not answer. */
+/** Undefined if the consumer does not respond. */
 async function statusOf(
   admin: Admin,
   addresses: readonly string[],
@@ -211,10 +211,10 @@ function statusView(
       formatTime(queue.lastConsumed),
     ]),
   )
-  const heads = ['Client', 'Topic', 'Broker', '>Queue', '>Confirmed', '>In hand']
+  const heads = ['Client', 'Topic', 'Broker', '>Queue', '>Committed offset', '>Cached']
   const silent = asked.filter((id) => !members.some(({ clientId }) => clientId === id))
   const remarks = [
-    ...silent.map((id) => `${id} does not answer`),
+    ...silent.map((id) => `${id} does not respond`),
     ...(members.length > 0 ? [subscriptionsText(members)] : []),
   ]
   return {
@@ -224,7 +224,7 @@ function statusView(
         kind: 'table',
         columns: columns(...heads, 'Last pull', 'Last consumed'),
         rows,
-        empty: 'no member has a queue now',
+        empty: 'no consumer has a queue assigned',
       },
       { kind: 'text', text: remarks.join('\n') },
       ...members.flatMap(({ clientId, stacks }): Section[] =>
@@ -234,7 +234,7 @@ function statusView(
   }
 }
 
-/** The settings of a member, as it tells them. */
+/** The settings that a consumer reports. */
 function propertiesOf(member: MemberStatus | undefined): Section[] {
   const { properties } = asJsonObject(member?.info ?? {}, 'the status of a client')
   const settings = Object.entries(asJsonObject(properties ?? {}, 'properties'))
@@ -242,7 +242,7 @@ function propertiesOf(member: MemberStatus | undefined): Section[] {
   return fields.length === 0 ? [] : [{ kind: 'fields', title: 'Settings:', fields: fields.sort() }]
 }
 
-/** Members that subscribe to different things take each other's messages away. */
+/** Inconsistent subscriptions in a consumer group make its consumers skip messages. */
 function subscriptionsText(members: readonly MemberStatus[]): string {
   const kinds = new Map<string, string[]>()
   for (const { clientId, subscriptions } of members) {
@@ -252,5 +252,5 @@ function subscriptionsText(members: readonly MemberStatus[]): string {
   const [only] = kinds.keys()
   if (kinds.size === 1) return `all subscribe to: ${only}`
   const lines = [...kinds].map(([text, ids]) => `  ${ids.join(', ')}: ${text}`)
-  return `WARNING: the members subscribe to different things, so messages are skipped:\n${lines.join('\n')}`
+  return `WARNING: the consumers have inconsistent subscriptions, so messages are skipped:\n${lines.join('\n')}`
 }

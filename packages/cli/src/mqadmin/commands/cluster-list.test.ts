@@ -22,7 +22,7 @@ test('clusterList shows leaders, followers and brokers that do not answer', asyn
   const [head, first, second] = out.trimEnd().split('\n')
   assert.match(
     head ?? '',
-    /^Cluster +Broker +Id +Address +Version +In\/s +Out\/s +Queued +Hours +Disk +Member +Release +Active$/,
+    /^Cluster +Broker +Id +Address +Version +In\/s +Out\/s +Queued +Hours +Disk +Replica +Release +Active$/,
   )
   assert.match(
     first ?? '',
@@ -32,7 +32,7 @@ test('clusterList shows leaders, followers and brokers that do not answer', asyn
   )
   assert.match(
     second ?? '',
-    new RegExp(`^RaftCluster +RaftNode00 +2 +${silent.address} .*no answer$`),
+    new RegExp(`^RaftCluster +RaftNode00 +2 +${silent.address} .*no response$`),
   )
 })
 
@@ -70,7 +70,7 @@ test('for an unknown cluster the error names the known ones', async (t) => {
   assert.deepEqual([none.code, none.out], [1, ''])
   assert.match(
     none.err,
-    /^mqadmin: the name server knows no cluster Other\n {2}no broker has registered at this name server/,
+    /^mqadmin: the name server has no cluster Other\n {2}no broker has registered at this name server/,
   )
   await cluster.addBroker('b', 0, ['A'])
   const other = await cluster.run('clusterList', '-c', 'Other')
@@ -99,7 +99,7 @@ test('an error for a broker that does not answer names its address', async () =>
   assert.equal(code, 1)
   assert.match(
     err,
-    /^mqadmin: the broker at 127\.0\.0\.1:1 does not answer: nothing is listening there\n/,
+    /^mqadmin: the broker at 127\.0\.0\.1:1 does not respond: nothing is listening there\n/,
   )
 })
 
@@ -110,7 +110,7 @@ test('an error for a refused request has its reason and code', async (t) => {
   assert.equal(code, 1)
   assert.match(
     err,
-    /refused request 28: request type 28 not supported \(REQUEST_CODE_NOT_SUPPORTED, code 3\)/,
+    /rejected request 28: request type 28 not supported \(REQUEST_CODE_NOT_SUPPORTED, code 3\)/,
   )
 })
 

@@ -1,4 +1,4 @@
-/** clusterList: prints every broker with its state, also those that do not answer. */
+/** clusterList: prints every broker with its state, including those that do not respond. */
 
 import type { Cell } from '@ringledger/base'
 import type { AdminCommand } from '../command.ts'
@@ -29,7 +29,7 @@ export const clusterList: AdminCommand<Options> = {
     const known = missing === true ? await knownBrokers(admin, clusterName) : new Map()
     const brokers = await listedBrokers(admin, clusterName)
     const listed = await listedReplicas(admin, brokers, known)
-    // Nobody is told that a cluster is down because he did not sign in.
+    // Missing credentials must not be reported as an outage.
     const [first] = listed
     if (first?.refusal?.isUnknownCaller && listed.every(({ refusal }) => refusal)) {
       throw first.refusal
@@ -40,7 +40,7 @@ export const clusterList: AdminCommand<Options> = {
   },
 }
 
-/** By group, in it the leader first, and what is missing last. */
+/** Sorts by broker group, with the leader first and missing replicas last. */
 function inOrder(left: MemberState, right: MemberState): number {
   const rank = ({ id }: MemberState): number => (id === NOT_LISTED ? Number.MAX_VALUE : id)
   return (
@@ -82,13 +82,13 @@ function loadTable(states: readonly MemberState[]): Section {
       '>Queued',
       '>Hours',
       '>Disk',
-      'Member',
+      'Replica',
       'Release',
       'Active',
     ),
     rows: states.map(({ cluster, broker, id, address, selfId, runtime, refusal }): Cell[] => {
       const place = [cluster, broker, id, address]
-      const silent = refusal === undefined ? 'no answer' : 'refused'
+      const silent = refusal === undefined ? 'no response' : 'rejected'
       if (runtime === undefined) return [...place, '', '', '', '', '', '', selfId, '', silent]
       return [
         ...place,

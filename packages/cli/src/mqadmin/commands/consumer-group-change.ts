@@ -41,7 +41,7 @@ export const updateSubGroup: AdminCommand<GroupOptions> = {
   options: [
     OPTION.group,
     ...ON_BROKERS,
-    flag('-s, --consumeEnable <flag>', 'false: the consumer group gets no messages'),
+    flag('-s, --consumeEnable <flag>', 'false: the consumer group receives no messages'),
     flag('-m, --consumeFromMinEnable <flag>', 'a new consumer group starts at the first message'),
     flag('-d, --consumeBroadcastEnable <flag>', 'allow broadcast consumption'),
     flag('-o, --consumeMessageOrderly <flag>', 'deliver the messages of a queue in order (FIFO)'),
@@ -93,7 +93,7 @@ function number(flags: string, description: string) {
   return { flags, description, parse: count(0) }
 }
 
-/** By name with its sign, as brokers take them. */
+/** Keys keep their + or - prefix, as brokers expect. */
 function attributeChanges(text: string): Readonly<Record<string, string>> {
   const changes = text.split(',').map((part): [string, string] => {
     const [, name, value] = /^(\+[^=]+)=(.+)$/.exec(part.trim()) ?? []
@@ -116,7 +116,7 @@ function retryPolicy(text: string): unknown {
   throw new UsageError('the type in the JSON must be EXPONENTIAL or CUSTOMIZED')
 }
 
-/** The group's settings on the broker, or RocketMQ's defaults if it does not know the group. */
+/** The consumer group's settings on the broker, or RocketMQ's defaults if it does not exist. */
 async function currentConfig(
   admin: Admin,
   address: string,
@@ -129,7 +129,7 @@ async function currentConfig(
     accept: [ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST, ResponseCode.REQUEST_CODE_NOT_SUPPORTED],
   })
   if (response.code !== ResponseCode.SUCCESS) return defaults
-  return { ...defaults, ...asJsonObject(parseJsonBody(response.body), 'the group') }
+  return { ...defaults, ...asJsonObject(parseJsonBody(response.body), 'the consumer group') }
 }
 
 function changed(config: SubscriptionGroupConfig, options: GroupOptions): SubscriptionGroupConfig {
@@ -148,7 +148,7 @@ function changed(config: SubscriptionGroupConfig, options: GroupOptions): Subscr
     notifyConsumerIdsChangedEnable:
       options.notifyConsumerIdsChanged ?? config.notifyConsumerIdsChangedEnable,
     groupRetryPolicy: options.groupRetryPolicy ?? config.groupRetryPolicy,
-    // The broker keeps those that are not named.
+    // The broker keeps the attributes that are not listed.
     attributes: options.attributes ?? {},
   }
 }
@@ -216,7 +216,7 @@ export const resetOffsetByTime: AdminCommand<ResetOptions> = {
           kind: 'table',
           columns: columns('Broker', '>Queue', '>New offset'),
           rows: queues.map((moved) => [moved.broker, moved.queueId, moved.offset]),
-          empty: 'no queue was moved',
+          empty: 'no offset was reset',
         },
       ],
     }

@@ -29,8 +29,8 @@ export const groupList: AdminCommand = {
 }
 
 /**
- * Sorted, without those of RocketMQ itself. A broker may keep its table from this user: then a
- * group is known by its retry topic, which its first consumer creates.
+ * Sorted, without system consumer groups. If a broker denies this user its table, consumer groups
+ * are derived from their retry topics, which their first consumers create.
  */
 export async function allConsumerGroups(admin: Admin): Promise<string[]> {
   const topics = await allTopics(admin)
@@ -69,12 +69,11 @@ export const getConsumerConfig: AdminCommand<{ groupName: string }> = {
       })
       if (response.code !== ResponseCode.SUCCESS || response.ext[NEW_GROUP_FIELD] === 'true')
         continue
-      const config = asJsonObject(parseJsonBody(response.body), 'the group')
+      const config = asJsonObject(parseJsonBody(response.body), 'the consumer group')
       found.push({ cluster: broker.cluster, broker: broker.name, config })
     }
     if (found.length === 0) {
-      const hint =
-        'list the groups with: mqadmin groupList   create one with: mqadmin updateSubGroup'
+      const hint = 'list them with: mqadmin groupList   create one with: mqadmin updateSubGroup'
       throw new AdminError(`no broker has the consumer group ${groupName}`, hint)
     }
     return {

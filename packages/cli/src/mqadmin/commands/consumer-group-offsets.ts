@@ -1,5 +1,6 @@
 /**
- * cloneGroupOffset and setConsumeMode: where a consumer group goes on, and how it gets messages.
+ * cloneGroupOffset and setConsumeMode: copy a consumer group's offsets, and switch it between pull
+ * mode and POP mode.
  */
 import { jsonBody, RequestCode } from '@ringledger/protocol'
 import { type AdminCommand, count, ON_BROKERS, OPTION, oneOf, trueOrFalse } from '../command.ts'
@@ -28,7 +29,7 @@ export const cloneGroupOffset: AdminCommand<CloneOptions> = {
     for (const address of brokers) {
       await admin.askBroker(address, { code: RequestCode.CLONE_GROUP_OFFSET, ext })
     }
-    const text = `${destGroup} goes on in ${topic} where ${srcGroup} is now (${brokers.join(', ')})`
+    const text = `copied the offsets in ${topic} from ${srcGroup} to ${destGroup} (${brokers.join(', ')})`
     return { json: { ...ext, brokers }, sections: [{ kind: 'text', text }] }
   },
 }
@@ -68,7 +69,7 @@ export const setConsumeMode: AdminCommand<ModeOptions> = {
     const change = { topic, consumerGroup, mode, popShareQueueNum }
     const question = { code: RequestCode.SET_MESSAGE_REQUEST_MODE, body: jsonBody(change) }
     for (const address of brokers) await admin.askBroker(address, question)
-    const text = `${consumerGroup} gets ${topic} by ${mode} once its members divide the queues again (${brokers.join(', ')})`
+    const text = `${consumerGroup} consumes ${topic} in ${mode} mode after the next rebalance (${brokers.join(', ')})`
     return { json: { ...change, brokers }, sections: [{ kind: 'text', text }] }
   },
 }

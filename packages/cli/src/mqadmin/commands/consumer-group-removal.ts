@@ -1,4 +1,4 @@
-/** deleteSubGroup and skipAccumulatedMessage: end a consumer group, or only what waits for it. */
+/** deleteSubGroup and skipAccumulatedMessage: delete a consumer group, or skip its backlog. */
 import { dlqTopicOf, RequestCode, retryTopicOf } from '@ringledger/protocol'
 import { type AdminCommand, ON_BROKERS, OPTION, trueOrFalse } from '../command.ts'
 import { findRoute, leadersOf } from '../queries.ts'
@@ -29,7 +29,7 @@ export const deleteSubGroup: AdminCommand<DeleteOptions> = {
     const { groupName, clusterName, removeOffset = false } = options
     const targets = await leadersOf(admin, options)
     for (const address of targets) {
-      // Version 4 of the protocol has the other name.
+      // RocketMQ 4 uses a different field name.
       const ext = { groupName, cleanOffset: removeOffset, removeOffset }
       await admin.askBroker(address, { code: RequestCode.DELETE_SUBSCRIPTIONGROUP, ext })
     }
@@ -40,7 +40,7 @@ export const deleteSubGroup: AdminCommand<DeleteOptions> = {
       topics.push(topic)
     }
     const also = topics.length === 0 ? '' : `, and ${topics.join(' and ')}`
-    const text = `deleted the group ${groupName} (${targets.join(', ')})${also}`
+    const text = `deleted the consumer group ${groupName} (${targets.join(', ')})${also}`
     return { json: { groupName, brokers: targets, topics }, sections: [{ kind: 'text', text }] }
   },
 }
@@ -64,5 +64,5 @@ export const skipAccumulatedMessage: AdminCommand<SkipOptions> = {
   run: (admin, options) => resetOffsetByTime.run(admin, { ...options, timestamp: END_OF_QUEUE }),
 }
 
-/** As a timestamp. */
+/** The timestamp that means the end of the queue. */
 const END_OF_QUEUE = -1

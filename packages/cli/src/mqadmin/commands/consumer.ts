@@ -1,6 +1,5 @@
 /**
- * consumerProgress and consumerConnection: print how far consumer groups have read, and their
- * members.
+ * consumerProgress and consumerConnection: print the offsets, lag and consumers of consumer groups.
  */
 import { asJsonObject, parseJsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { Admin } from '../admin.ts'
@@ -19,9 +18,7 @@ import { formatTime } from '../time.ts'
 import { columns, type View } from '../view.ts'
 import { allConsumerGroups } from './consumer-group-list.ts'
 
-/**
- * So that thousands of groups take seconds, and no broker has more waiting than it serves at once.
- */
+/** Thousands of consumer groups take seconds, without queueing requests at a broker. */
 const GROUPS_AT_ONCE = 32
 
 interface ProgressOptions {
@@ -80,7 +77,7 @@ async function oneGroup(admin: Admin, group: string, options: ProgressOptions): 
         columns: columns(
           ...heads,
           ...(owners === undefined ? [] : ['Client']),
-          '>Waiting',
+          '>Lag',
           '>In flight',
           'Last consumed',
         ),
@@ -95,13 +92,13 @@ async function oneGroup(admin: Admin, group: string, options: ProgressOptions): 
           queue.inflight,
           formatTime(queue.lastTimestamp),
         ]),
-        empty: `no broker knows an offset of the group ${group}: it has consumed nothing yet`,
+        empty: `the consumer group ${group} has no offsets on any broker: it has consumed nothing yet`,
       },
       {
         kind: 'fields',
         fields: [
           ['Consumed per second', progress.consumeTps.toFixed(2)],
-          ['Waiting in all', waiting],
+          ['Total lag', waiting],
         ],
       },
     ],
@@ -112,7 +109,7 @@ function queueKey({ topic, broker, queueId }: QueueProgress): string {
   return `${topic}\n${broker}\n${queueId}`
 }
 
-/** Which member reads which queue. The broker asks each member for it. */
+/** Which consumer reads which queue. The broker forwards the request to each consumer. */
 async function queueOwners(
   admin: Admin,
   brokers: readonly Broker[],
@@ -161,13 +158,13 @@ async function manyGroups(admin: Admin, options: ProgressOptions): Promise<View>
       {
         kind: 'table',
         columns: columns(
-          'Group',
-          '>Members',
+          'Consumer group',
+          '>Consumers',
           'Version',
           'Type',
           'Model',
           '>Per second',
-          '>Waiting',
+          '>Lag',
         ),
         rows: groups.map((group) => [
           group.group,
@@ -178,7 +175,7 @@ async function manyGroups(admin: Admin, options: ProgressOptions): Promise<View>
           group.consumeTps.toFixed(2),
           group.diffTotal,
         ]),
-        empty: 'no consumer group is known',
+        empty: 'there is no consumer group',
       },
     ],
   }
@@ -210,7 +207,7 @@ export const consumerConnection: AdminCommand<ConnectionOptions> = {
 }
 
 function nobodyOnline(group: string): View {
-  const text = `no member of the group ${group} is online`
+  const text = `no consumer of the consumer group ${group} is online`
   return { json: { group, online: false, members: [] }, sections: [{ kind: 'text', text }] }
 }
 
@@ -228,7 +225,7 @@ function connectionView(group: string, connections: ConsumerGroupConnections): V
           member.language,
           member.version,
         ]),
-        empty: 'no member',
+        empty: 'no consumer',
       },
       {
         kind: 'table',

@@ -1,4 +1,4 @@
-/** resendDeadLetter: gives a message back to the consumer group that gave it up. */
+/** resendDeadLetter: resends a dead letter to its consumer group through the retry topic. */
 import { PropertyName, retryTopicOf } from '@ringledger/protocol'
 import type { Admin } from '../admin.ts'
 import type { AdminCommand } from '../command.ts'
@@ -14,7 +14,7 @@ interface Options {
 }
 
 const DEAD_LETTERS = '%DLQ%'
-/** They say how often the message was tried before, and where the copy in the dead letters is. */
+/** Properties that describe earlier deliveries, or the copy in the dead-letter queue. */
 const NOT_KEPT: readonly string[] = [
   PropertyName.MIN_OFFSET,
   PropertyName.MAX_OFFSET,
@@ -47,12 +47,12 @@ export const resendDeadLetter: AdminCommand<Options> = {
     }
     const topic = retryTopicOf(group)
     await send(admin, topic, letter)
-    const text = `sent ${letter.messageId} to the group ${group} again; it stays in the dead letters`
+    const text = `resent ${letter.messageId} to the consumer group ${group}; it also stays in the dead-letter queue`
     return { json: { group, messageId: letter.messageId }, sections: [{ kind: 'text', text }] }
   },
 }
 
-/** Only this group reads its retry topic, so no other group gets the message twice. */
+/** Only this consumer group reads its retry topic, so no other one receives a duplicate. */
 async function send(admin: Admin, topic: string, letter: MessageFacts): Promise<void> {
   const { body, bodyBase64 = '', properties } = letter
   const [target] = await writableQueues(admin, topic)

@@ -24,7 +24,7 @@ test('doctor finds nothing in a sound cluster, and ends with 0', async (t) => {
   await cluster.addBroker('b', 0, ['A'], APACHE)
   const { code, out, err } = await cluster.run('doctor')
   assert.deepEqual([code, err], [0, ''])
-  assert.equal(out, 'All is well: 1 broker answers.\n')
+  assert.equal(out, 'The cluster is healthy: 1 broker responds.\n')
 })
 
 test('doctor hints at the deprecated failover alias, which is no problem', async (t) => {
@@ -52,12 +52,12 @@ test('when all brokers are dead, doctor says so and ends with 1', async (t) => {
   assert.deepEqual(await kinds(), [1, 'noLeader'])
   await cluster.unregister('b', dead.address)
   const { out } = await cluster.run('doctor')
-  assert.match(out, new RegExp(`^- b is down for \\d+ s: ${dead.address} does not answer`))
+  assert.match(out, new RegExp(`^- b is down for \\d+ s: ${dead.address} does not respond`))
   assert.match(out, /forgetBroker -b b\n/)
   assert.equal((await cluster.run('forgetBroker', '-b', 'b')).code, 0)
   assert.deepEqual(await kinds(), [0])
   const again = await cluster.run('forgetBroker', '-b', 'b')
-  assert.match(again.err, /no name server remembers the broker b\n {2}they remember: a\n/)
+  assert.match(again.err, /no name server has a record of the broker group b\n {2}known broker groups: a\n/)
 })
 
 test('doctor waits until a server is back, and says for whom', async (t) => {
@@ -71,7 +71,7 @@ test('doctor waits until a server is back, and says for whom', async (t) => {
   await cluster.addBroker('b', 0, ['A'], APACHE)
   const { code, out, err } = await waiting
   assert.equal(code, 0)
-  assert.equal(out, 'Every server is there and has caught up: 1 broker answers.\n')
+  assert.equal(out, 'Every server is up and has caught up: 1 broker responds.\n')
   assert.match(err, /^waiting: b is down/)
 })
 
@@ -79,7 +79,7 @@ test('without a name server doctor says what that means', async () => {
   const { code, out } = await runAdmin(['doctor', '-n', '127.0.0.1:1', '--json'])
   const [finding] = JSON.parse(out) as { kind: string; problem: string }[]
   assert.deepEqual([code, finding?.kind], [1, 'nameServerDown'])
-  assert.match(finding?.problem ?? '', /^no name server answers at 127\.0\.0\.1:1: nothing is /)
+  assert.match(finding?.problem ?? '', /^no name server responds at 127\.0\.0\.1:1: nothing is /)
 })
 
 test('doctor tells problems with their way out, and ends with 1', async (t) => {
@@ -106,8 +106,8 @@ test('doctor tells problems with their way out, and ends with 1', async (t) => {
   assert.deepEqual(
     findings.map(({ kind, problem }) => [kind, problem]),
     [
-      ['nobodyConsumes', 'readers has no consumer: 20,000 messages wait on b'],
-      ['deadLetters', 'readers gave up on 3 messages'],
+      ['nobodyConsumes', 'readers has no consumer: a backlog of 20,000 messages on b'],
+      ['deadLetters', 'readers has 3 dead letters'],
     ],
   )
   assert.match((await cluster.run('doctor')).out, /^- readers has no consumer.*\n {2}start its/)
@@ -125,12 +125,12 @@ test('who may not look is told so, and not that the cluster is down', async (t) 
     for (const command of ['doctor', 'clusterList']) {
       const { code, out, err } = await cluster.run(command)
       assert.deepEqual([code, out], [1, ''])
-      assert.match(err, /refused request 28: .*\n.*--credentials/)
+      assert.match(err, /rejected request 28: .*\n.*--credentials/)
     }
     assert.ok(broker.requests.length > 0)
   }
   await cluster.addBroker('open', 0, ['A'], APACHE)
   const { out } = await cluster.run('clusterList')
-  assert.match(out, /b0 .* refused\n/)
+  assert.match(out, /b0 .* rejected\n/)
   assert.match(out, /open .* true\n/)
 })

@@ -1,4 +1,4 @@
-/** doctor: says in sentences what is wrong with a cluster, and what to do. */
+/** doctor: checks the health of a cluster, and prints each problem with its remedy. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, count, separated } from '../command.ts'
@@ -56,8 +56,8 @@ const SEARCHES: readonly Search[] = [
 ]
 
 /**
- * What must be right before another server may be restarted. Differing settings are not part of it:
- * some are changed by restarting one server after another.
+ * The checks that must pass before a rolling restart continues. Differing settings are excluded,
+ * because a rolling restart is how some settings are changed.
  */
 const SERVER_SEARCHES: readonly Search[] = [
   findNoBroker,
@@ -69,7 +69,7 @@ const SERVER_SEARCHES: readonly Search[] = [
 ]
 
 const PAUSE_MS = 500
-/** Between two lines about the same. */
+/** The interval at which unchanged findings are printed again. */
 const REPEAT_MS = 10_000
 
 interface Options {
@@ -100,17 +100,17 @@ export const doctor: AdminCommand<Options> = {
       return await waitForServers(admin, options, progress)
     }
     const { findings, answering } = await look(admin, options, SEARCHES)
-    // A silent name server would cost another timeout.
+    // An unreachable name server would cost another timeout.
     if (!findings.some(({ kind }) => kind === 'nameServerDown')) {
       progress?.write(await aliasHint(admin))
     }
-    return viewOf(findings, `All is well: ${answering}.`)
+    return viewOf(findings, `The cluster is healthy: ${answering}.`)
   },
 }
 
 interface Look {
   readonly findings: readonly Finding[]
-  /** `3 brokers answer` */
+  /** `3 brokers respond` */
   readonly answering: string
 }
 
@@ -124,7 +124,7 @@ async function look(
     const answering = facts.nodes.filter(({ runtime }) => runtime !== undefined).length
     return {
       findings: searches.flatMap((search) => search(facts)),
-      answering: answering === 1 ? '1 broker answers' : `${answering} brokers answer`,
+      answering: answering === 1 ? '1 broker responds' : `${answering} brokers respond`,
     }
   } catch (error) {
     if (error instanceof NoNameServerError)
@@ -133,7 +133,7 @@ async function look(
   }
 }
 
-/** Looks until every server is there and has caught up, or the time is over. */
+/** Polls until every server is up and has caught up, or until the timeout. */
 async function waitForServers(admin: Admin, options: Options, progress: TextSink): Promise<View> {
   const endMs = performance.now() + (options.wait ?? 0) * 1_000
   let said = { kinds: '', atMs: 0 }
@@ -141,7 +141,7 @@ async function waitForServers(admin: Admin, options: Options, progress: TextSink
     const { findings, answering } = await look(admin, options, SERVER_SEARCHES)
     const nowMs = performance.now()
     if (findings.length === 0 || nowMs >= endMs) {
-      return viewOf(findings, `Every server is there and has caught up: ${answering}.`)
+      return viewOf(findings, `Every server is up and has caught up: ${answering}.`)
     }
     const kinds = findings.map(({ kind }) => kind).join()
     if (kinds !== said.kinds || nowMs >= said.atMs + REPEAT_MS) {
@@ -161,11 +161,11 @@ function viewOf(findings: readonly Finding[], well: string): View {
   }
 }
 
-/** Without it nobody can say how the brokers are. */
+/** Without a name server, the brokers cannot be checked. */
 function noNameServer({ message, hint = '' }: NoNameServerError): Finding {
   return {
     kind: 'nameServerDown',
-    problem: `${message}. New clients find no broker; others go on with the routes that they have`,
+    problem: `${message}. New clients cannot find a broker; running clients continue with their cached routes`,
     advice: hint.replaceAll('\n', '\n  '),
   }
 }

@@ -1,7 +1,7 @@
 /**
- * drain: empties a group of brokers, so that it can be switched off. Owns the rule that nothing is
- * lost: a group is called empty only when nobody writes to it any more and everything was read.
- * What was done is found out anew each time, so an interrupted command goes on when it is repeated.
+ * drain: empties a broker group, so that it can be removed. Invariant: no message is lost, because
+ * a broker group is reported as empty only when no producer writes to it and its backlog is
+ * consumed. The command keeps no state, so repeating it resumes an interrupted run.
  */
 import { setTimeout as wait } from 'node:timers/promises'
 import { isWriteable, RequestCode, TopicPerm } from '@ringledger/protocol'
@@ -36,7 +36,7 @@ const LOOK_MS = 2_000
 const EMPTY_LOOKS = 3
 const PLAIN_INTERVAL_MS = 10_000
 const SHOWN_GROUPS = 5
-/** A broker may hand on for a while what clients still send to it (stopGraceMs). */
+/** A stopping broker may keep forwarding its clients' sends for up to stopGraceMs. */
 const STOP_LIMIT_MS = 90_000
 
 export const drain: AdminCommand<Options> = {
@@ -62,7 +62,7 @@ export const drain: AdminCommand<Options> = {
       return await remainingAt(admin, group, new Set(skip))
     }
     const first = await look()
-    // The console waits for nothing.
+    // The console does not wait.
     if (progress === undefined) {
       return view(brokerName, remainingText(brokerName, first, true), false)
     }
@@ -71,17 +71,17 @@ export const drain: AdminCommand<Options> = {
     await untilEmpty(brokerName, look, say)
     say('')
     if (!stop) {
-      const next = `switch it off with: mqadmin drain -b ${brokerName} --stop`
+      const next = `stop it with: mqadmin drain -b ${brokerName} --stop`
       return view(brokerName, `${brokerName} is empty: ${next}`, true)
     }
     const { group, others } = await amongOthers(admin, brokerName)
     await settleRoutes(admin, others)
     await switchOff(admin, group)
-    // The time in which clients learn of it begins with its last node.
+    // The clients' route refresh period starts when the last replica has stopped.
     await settleRoutes(admin, others)
     const files =
-      'Take its file out of the start commands of its servers, or it comes back with them'
-    return view(brokerName, `${brokerName} is switched off. ${files}.`, true)
+      'Remove its configuration file from the start command on each host, or it starts again at the next restart'
+    return view(brokerName, `${brokerName} is stopped. ${files}.`, true)
   },
 }
 
@@ -91,10 +91,10 @@ async function untilEmpty(
   say: (line: string) => void,
 ): Promise<void> {
   const beganMs = performance.now()
-  // A new leader needs a moment until it knows of everything, so one look is not enough.
+  // A new leader takes a moment to recover its state, so one check is not enough.
   for (let empty = 0; empty < EMPTY_LOOKS; ) {
     await wait(LOOK_MS)
-    // Clients still write here until they ask for their next route.
+    // Clients keep sending here until their next route refresh.
     const isFresh = performance.now() - beganMs < ROUTE_INTERVAL_MS
     try {
       const remaining = await look()
@@ -103,12 +103,12 @@ async function untilEmpty(
     } catch (error) {
       if (!(error instanceof AdminError)) throw error
       empty = 0
-      say(`${error.message}; it is tried again`)
+      say(`${error.message}; retrying`)
     }
   }
 }
 
-/** On a terminal one line that is overwritten, elsewhere a line now and then; '' ends it. */
+/** Overwrites one line on a terminal, and prints periodically elsewhere; '' clears the line. */
 function teller(sink: TextSink): (line: string) => void {
   let shownMs = Number.NEGATIVE_INFINITY
   return (line) => {
@@ -124,7 +124,7 @@ function view(brokerName: string, text: string, isEmpty: boolean): View {
   return { json: { brokerName, isEmpty, text }, sections: [{ kind: 'text', text }] }
 }
 
-/** Also closes what was opened meanwhile, as by a producer with a new topic. */
+/** Makes all topics read-only, including any that a producer has created since the last call. */
 async function close(
   admin: Admin,
   group: Broker,
@@ -142,7 +142,7 @@ async function close(
   if (left.length > 0) {
     throw new AdminError(
       `${group.name} has ordered topics: ${left.map(({ topicName }) => topicName).join(', ')}`,
-      'their messages would change their queues, and could overtake older ones. Stop their producers, wait until everything is read, then run this again with --ordered',
+      'their keys would map to other queues, so new messages could overtake older ones. Stop their producers, wait until the backlog is consumed, then run this again with --ordered',
     )
   }
   if (open.length > 0) {
@@ -154,12 +154,12 @@ async function close(
     }))
     await putTopics(admin, address, closed)
   }
-  // For the topic from which new ones are made. A failover may open it again.
+  // Covers the template for auto-created topics. A failover may make it writable again.
   const ext = { brokerName: group.name }
   await admin.askEveryNameServer({ code: RequestCode.WIPE_WRITE_PERM_OF_BROKER, ext })
 }
 
-/** Topics that no other group takes writes for. */
+/** Creates on the other broker groups the topics that none of them accepts sends for. */
 async function giveTo(
   admin: Admin,
   others: readonly Broker[],
@@ -177,23 +177,23 @@ async function giveTo(
 function remainingText(name: string, remaining: Remaining, isFresh: boolean): string {
   const { waiting, absent, deadLetters, timers, lastDueMs, transactions, pops } = remaining
   const parts = [...waiting].slice(0, SHOWN_GROUPS).map(([group, count]) => {
-    const nobody = absent.includes(group) ? ', of which no consumer is there' : ''
+    const nobody = absent.includes(group) ? ' (no consumer online)' : ''
     return `${count} messages for ${group}${nobody}`
   })
-  if (waiting.size > SHOWN_GROUPS) parts.push(`${waiting.size - SHOWN_GROUPS} more groups`)
+  if (waiting.size > SHOWN_GROUPS) parts.push(`${waiting.size - SHOWN_GROUPS} more consumer groups`)
   const last = formatTime(lastDueMs)?.slice(0, -'.000'.length)
-  const until = last === undefined ? '' : `, the last one at ${last}`
-  if (timers > 0) parts.push(`${timers} messages that are due later${until}`)
-  if (pops > 0) parts.push(`${pops} pops that are not acknowledged`)
+  const until = last === undefined ? '' : `, the last one due at ${last}`
+  if (timers > 0) parts.push(`${timers} delayed messages${until}`)
+  if (pops > 0) parts.push(`${pops} unacknowledged pops`)
   if (transactions > 0) parts.push(`${transactions} open transactions`)
   if (deadLetters > 0)
     parts.push(`${deadLetters} dead letters (mqadmin resendDeadLetter, or --skip)`)
-  if (isFresh) parts.push('producers, until they ask for their next route')
-  return `${name} waits for ${parts.join('; ')}`
+  if (isFresh) parts.push('producers to refresh their routes')
+  return `${name} is waiting for ${parts.join('; ')}`
 }
 
 async function switchOff(admin: Admin, { cluster, name, addresses }: Broker): Promise<void> {
-  // The leader last, so that nobody has to be elected.
+  // The leader stops last, to avoid an election.
   for (const [id, address] of [...addresses].reverse()) {
     const ext = { brokerClusterName: cluster, brokerName: name, brokerId: id }
     await admin.askBroker(address, { code: RequestCode.REMOVE_BROKER, ext })
@@ -202,12 +202,12 @@ async function switchOff(admin: Admin, { cluster, name, addresses }: Broker): Pr
   while ((await listedBrokers(admin)).some((broker) => broker.name === name)) {
     if (performance.now() > endMs) {
       throw new AdminError(
-        `${name} is still there after ${STOP_LIMIT_MS / 1_000} s`,
+        `${name} is still registered after ${STOP_LIMIT_MS / 1_000} s`,
         'see its logs',
       )
     }
     await wait(LOOK_MS)
   }
-  // So that mqadmin doctor does not miss it.
+  // Otherwise mqadmin doctor would report the broker group as down.
   if ((await knownBrokers(admin)).has(name)) await forgetBroker.run(admin, { brokerName: name })
 }

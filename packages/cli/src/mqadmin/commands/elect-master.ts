@@ -1,6 +1,6 @@
 /**
- * electMaster: hands the leadership of a group to one of its followers. In RocketMQ the command
- * asks a controller; here it asks the leading broker of the group.
+ * electMaster: transfers the leadership of a broker group to one of its followers. Apache's command
+ * sends the request to a controller; this one sends it to the current leader.
  */
 import { RequestCode } from '@ringledger/protocol'
 import { type AdminCommand, count } from '../command.ts'
@@ -50,7 +50,7 @@ export const electMaster: AdminCommand<Options> = {
     const term = Number(response.ext.masterEpoch)
     return {
       json: { brokerId, term },
-      sections: [{ kind: 'text', text: `broker ${brokerId} leads now, in term ${term}` }],
+      sections: [{ kind: 'text', text: `broker ${brokerId} is now the leader, in term ${term}` }],
     }
   },
 }

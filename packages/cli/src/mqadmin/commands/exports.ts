@@ -1,4 +1,4 @@
-/** exportMetadata and exportConfigs: write topics, groups and settings to JSON files. */
+/** exportMetadata and exportConfigs: write topics, consumer groups and settings to JSON files. */
 import { writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { makeDirectory } from '@ringledger/base'
@@ -61,7 +61,7 @@ export const exportMetadata: AdminCommand<MetadataOptions> = {
   },
 }
 
-/** A topic on several brokers has the queues of all. */
+/** For a topic on several brokers, the queue counts are summed. */
 async function topicsAt(
   admin: Admin,
   brokers: readonly string[],
@@ -102,7 +102,7 @@ async function merged(
   const found: Table = {}
   for (const address of brokers) {
     const response = await admin.askBroker(address, { code })
-    const all = asJsonObject(parseJsonBody(response.body), 'the answer')[table]
+    const all = asJsonObject(parseJsonBody(response.body), 'the response')[table]
     for (const [name, value] of Object.entries(asJsonObject(all ?? {}, table))) {
       if (!isWanted(name)) continue
       const config = { ...asJsonObject(value, name) }

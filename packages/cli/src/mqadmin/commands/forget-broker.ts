@@ -1,5 +1,6 @@
 /**
- * forgetBroker: lets name servers forget a group of brokers, or members, that will not come back.
+ * forgetBroker: deletes the name servers' record of a broker group and its replicas, after a
+ * permanent removal.
  */
 import { KNOWN_BROKERS_NAMESPACE, RequestCode } from '@ringledger/protocol'
 import type { AdminCommand } from '../command.ts'
@@ -16,15 +17,15 @@ export const forgetBroker: AdminCommand<{ brokerName: string }> = {
     if (!known.has(brokerName)) {
       const names = [...known.keys()].sort().join(', ')
       throw new AdminError(
-        `no name server remembers the broker ${brokerName}`,
-        names === '' ? undefined : `they remember: ${names}`,
+        `no name server has a record of the broker group ${brokerName}`,
+        names === '' ? undefined : `known broker groups: ${names}`,
       )
     }
     await admin.askEveryNameServer({
       code: RequestCode.DELETE_KV_CONFIG,
       ext: { namespace: KNOWN_BROKERS_NAMESPACE, key: brokerName },
     })
-    const text = `${brokerName} is forgotten; members that run are known again within half a minute`
+    const text = `deleted the record of ${brokerName}; running replicas register again within 30 s`
     return { json: { brokerName }, sections: [{ kind: 'text', text }] }
   },
 }

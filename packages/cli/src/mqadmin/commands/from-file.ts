@@ -1,6 +1,6 @@
 /**
- * updateTopicList and updateSubGroupList: create or change many topics or groups, which a file
- * lists as JSON.
+ * updateTopicList and updateSubGroupList: create or update the topics or consumer groups that a
+ * JSON file lists.
  */
 import { readFileSync } from 'node:fs'
 import { decodeUtf8, decodeUtf16 } from '@ringledger/base/internal'
@@ -75,7 +75,7 @@ function entriesIn(path: string, nameField: string): Record<string, unknown>[] {
   if (text === undefined) throw new UsageError(`${path} is not UTF-8 text`)
   try {
     const list = parseLenientJson(text)
-    if (!Array.isArray(list) || list.length === 0) throw new Error('it is not a list with entries')
+    if (!Array.isArray(list) || list.length === 0) throw new Error('expected a non-empty list')
     return list.map((value, at) => {
       const entry = asJsonObject(value, `entry ${at + 1}`)
       if (typeof entry[nameField] === 'string' && entry[nameField] !== '') return entry

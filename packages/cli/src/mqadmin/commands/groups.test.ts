@@ -20,13 +20,10 @@ test('consumerProgress -g shows the waiting messages of each queue', async (t) =
   const { cluster, broker } = await started(t, STATS)
   const { code, out } = await cluster.run('consumerProgress', '-g', 'GID_O_54')
   assert.equal(code, 0)
-  assert.match(
-    out,
-    /^Topic +Broker +Queue +Broker offset +Consumer offset +Waiting +In flight +Last/,
-  )
+  assert.match(out, /^Topic +Broker +Queue +Broker offset +Consumer offset +Lag +In flight +Last/)
   assert.match(out, /\nCap54Order +broker-a +1 +2 +2 +0 +0 +\d{4}-/)
   assert.match(out, /\nCap54Order +broker-a +3 +0 +0 +0 +0 +-\n/)
-  assert.match(out, /\nWaiting in all +0\n$/)
+  assert.match(out, /\nTotal lag +0\n$/)
   assert.deepEqual(broker.asked(208), [{ consumerGroup: 'GID_O_54' }])
   await cluster.run('consumerProgress', '-g', 'GID_O_54', '-t', 'Cap54Order')
   assert.equal(broker.asked(208)[1]?.topic, 'Cap54Order')
@@ -62,7 +59,7 @@ test('consumerProgress -s true names the member of each queue', async (t) => {
   const { cluster, broker } = await started(t, STATS, ONLINE, [307, () => captured('runningInfo')])
   const { code, out } = await cluster.run('consumerProgress', '-g', 'GID_O_54', '-s', 'true')
   assert.equal(code, 0)
-  assert.match(out, /Consumer offset +Client +Waiting/)
+  assert.match(out, /Consumer offset +Client +Lag/)
   assert.equal(broker.asked(307)[0]?.clientId, '192.0.2.2@livec')
 })
 
@@ -114,17 +111,20 @@ test('consumerConnection shows members once and their subscriptions', async (t) 
 test('consumerConnection says when nobody is online', async (t) => {
   const { cluster, broker } = await started(t, OFFLINE)
   const { code, out } = await cluster.run('consumerConnection', '-g', 'g', '-b', broker.address)
-  assert.deepEqual([code, out], [0, 'no member of the group g is online\n'])
+  assert.deepEqual([code, out], [0, 'no consumer of the consumer group g is online\n'])
 })
 
 test('a group without a retry topic is searched on every broker', async (t) => {
   const nothing = Buffer.from('{"consumeTps":0.0,"offsetTable":{}}')
   const { cluster, broker } = await started(t, OFFLINE, [208, () => ({ code: 0, body: nothing })])
   const connection = await cluster.run('consumerConnection', '-g', 'new')
-  assert.deepEqual([connection.code, connection.out], [0, 'no member of the group new is online\n'])
+  assert.deepEqual(
+    [connection.code, connection.out],
+    [0, 'no consumer of the consumer group new is online\n'],
+  )
   const progress = await cluster.run('consumerProgress', '-g', 'new')
   assert.equal(progress.code, 0)
-  assert.match(progress.out, /^no broker knows an offset of the group new: it has consumed nothing/)
+  assert.match(progress.out, /^the consumer group new has no offsets on any broker: it has consumed nothing/)
   assert.deepEqual(broker.asked(208), [{ consumerGroup: 'new' }])
 })
 

@@ -1,4 +1,4 @@
-/** importAcl: takes the users and rights of RocketMQ 4 over, and shows first what would change. */
+/** importAcl: migrates the users and ACLs of RocketMQ 4. Without `--yes` it changes nothing. */
 import { jsonBody, RequestCode } from '@ringledger/protocol'
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, ON_BROKERS } from '../command.ts'
@@ -17,7 +17,7 @@ interface Change {
   readonly broker: string
   readonly account: OldAccount
   readonly isNewUser: boolean
-  /** Those that the broker does not have, with what it has for the same resource. */
+  /** The permissions that the broker lacks, each with its current entry for that resource. */
   readonly rights: readonly { readonly right: OldPermission; readonly before: string }[]
 }
 
@@ -62,7 +62,7 @@ async function changesAt(admin: Admin, broker: string, old: OldAcl): Promise<Cha
       broker,
       account,
       isNewUser: !users.has(account.accessKey),
-      // A super user needs no rights.
+      // A super user needs no ACL.
       rights: (account.isAdmin ? [] : account.rights)
         .map((right) => {
           const key = `User:${account.accessKey} ${right.policyType} ${right.resource}`
@@ -114,18 +114,18 @@ function viewOf(changes: readonly Change[], old: OldAcl, isDone: boolean): View 
   ]
   const notes: Section[] = []
   if (open.length > 0) {
-    const text = `RocketMQ 4 did not check these at all; they must sign now: ${open.join(', ')}`
+    const text = `RocketMQ 4 exempted these from authentication; they must now sign their requests: ${open.join(', ')}`
     notes.push({ kind: 'text', text })
   }
   const limited = old.accounts.filter(({ isAdmin, rights }) => isAdmin && rights.length > 0)
   if (limited.length > 0) {
     const names = limited.map(({ accessKey }) => accessKey).join(', ')
-    const text = `RocketMQ 4 gave these administrators only the rights in their account; a super user may do everything: ${names}`
+    const text = `RocketMQ 4 limited these administrators to the permissions in their account; as super users they have all permissions: ${names}`
     notes.push({ kind: 'text', text })
   }
   if (old.warnings.length > 0) notes.push({ kind: 'text', text: old.warnings.join('\n') })
   if (!isDone && rows.length > 0)
-    notes.push({ kind: 'text', text: 'Nothing is changed yet: add --yes.' })
+    notes.push({ kind: 'text', text: 'Nothing was changed; add --yes to apply.' })
   return {
     json: { done: isDone, changes: rows, unchecked: open },
     sections: [
@@ -133,7 +133,7 @@ function viewOf(changes: readonly Change[], old: OldAcl, isDone: boolean): View 
         kind: 'table',
         columns: columns('Broker address', 'User', 'Changes', 'Before', 'After'),
         rows,
-        empty: 'the broker has all of these users and rights',
+        empty: 'the broker already has all of these users and ACLs',
       },
       ...notes,
     ],

@@ -1,4 +1,4 @@
-/** What brokers tell of lite topics: commands of one shape, from one table. */
+/** The commands for lite topics. Each sends one request per broker, so one table defines them. */
 import {
   asJsonObject,
   type CommandInit,
@@ -129,7 +129,7 @@ function commandOf(question: LiteQuestion): AdminCommand<Options> {
         const response = await admin.askBroker(address, { code, ext: ext(given) })
         found[address] =
           response.code === ResponseCode.SUCCESS && response.body.length > 0
-            ? asJsonObject(parseJsonBody(response.body), 'the answer')
+            ? asJsonObject(parseJsonBody(response.body), 'the response')
             : { result: 'done' }
       }
       const sections = Object.entries(found).map(([address, facts]) => {

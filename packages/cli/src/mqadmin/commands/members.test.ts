@@ -57,7 +57,10 @@ test('replaceMember adds the new one, waits for it, and removes the old one', as
   const { code, out, err } = await cluster.run('replaceMember', ...options)
   assert.deepEqual([code, leader.changes], [0, ['add n3', 'promote n3', 'remove n2']])
   assert.match(out, /\nn3 +10\.0\.0\.4:40911 +follower +0\n$/)
-  assert.match(err, /^adds n3\nn3 copies the log\nn3 has caught up, and gets a vote\nremoves n2\n$/)
+  assert.match(
+    err,
+    /^adding n3\nn3 is catching up\nn3 has caught up; promoting it to voter\nremoving n2\n$/,
+  )
 })
 
 test('a server that is dead leaves before the new one comes', async (t) => {
@@ -79,7 +82,10 @@ test('a refusal that stays is said with its reason', async (t) => {
   leader.refusal = 'without n1, only 1 of 2 members with a vote would have caught up'
   const { code, err } = await cluster.run('removeMember', '-i', 'n1')
   assert.equal(code, 1)
-  assert.match(err, /mqadmin: the members are not as wanted: without n1, only 1 of 2 members/)
+  assert.match(
+    err,
+    /mqadmin: the membership change did not complete: without n1, only 1 of 2 members/,
+  )
   const unknown = await cluster.run('removeMember', '-i', 'n9')
   assert.match(unknown.err, /n9 is not a member of this group: its members are n0, n1, n2/)
 })
@@ -90,5 +96,5 @@ test('an older release is named as the reason', async (t) => {
   await cluster.addBroker('b', 0, [])
   const { code, err } = await cluster.run('removeMember', '-i', 'n1')
   assert.equal(code, 1)
-  assert.match(err, /upgrade every member of the group first/)
+  assert.match(err, /upgrade every replica of the broker group first/)
 })

@@ -1,6 +1,6 @@
 /**
- * addMember, removeMember, replaceMember: change the members of a broker group while it runs. Each
- * may be stopped at any time, and called again to go on.
+ * addMember, removeMember and replaceMember: change the membership of a running broker group. Each
+ * can be interrupted at any time, and resumes when it is run again.
  */
 import { LedgerError } from '@ringledger/base'
 import {
@@ -42,7 +42,7 @@ const ADDRESS: OptionSpec = {
   description: 'replication address of the new replica, host:port as in dLegerPeers',
   required: true,
   parse: (text) => {
-    // The members write IPv6 addresses without brackets.
+    // The membership configuration has IPv6 addresses without brackets.
     if (/^(\[[^\]]+\]|[^:\s]+):\d{1,5}$/.test(text)) return text.replace(/[[\]]/g, '')
     throw new UsageError(`'${text}' is not host:port`)
   },
@@ -116,8 +116,8 @@ async function change(
     await reachGoal(goal, control, (step) => told.tell(step))
   } catch (error) {
     if (!(error instanceof LedgerError)) throw error
-    const hint = 'nothing is half done: the same command goes on from here'
-    throw new AdminError(`the members are not as wanted: ${error.message}`, hint)
+    const hint = 'the broker group is in a consistent state: run the same command again to resume'
+    throw new AdminError(`the membership change did not complete: ${error.message}`, hint)
   } finally {
     told.end()
   }
@@ -136,18 +136,18 @@ function viewOf(view: RaftGroupView | undefined): View {
     sections: [
       {
         kind: 'table',
-        columns: columns('Member', 'Address', 'Part', '>Bytes behind'),
+        columns: columns('Replica', 'Address', 'Role', '>Bytes behind'),
         rows: members.map(({ id, address, votes, connected, behindBytes }) => {
           const part = id === view?.leaderId ? 'leader' : votes ? 'follower' : 'learner'
           return [id, address, connected ? part : `${part}, not connected`, behindBytes]
         }),
-        empty: 'done; the group elects a leader',
+        empty: 'done; the broker group is electing a leader',
       },
     ],
   }
 }
 
-/** Says each step once, and how far a new member has copied. */
+/** Prints each step once, and the catch-up progress of a new replica. */
 class StepTeller {
   readonly #sink: TextSink | undefined
   #said = ''
@@ -163,7 +163,7 @@ class StepTeller {
       const { id, behindBytes } = step.member
       this.#totalBytes = Math.max(this.#totalBytes, behindBytes)
       if (this.#sink !== undefined) {
-        this.#say(`${id} copies the log`)
+        this.#say(`${id} is catching up`)
         this.#copying ??= new Progress(id, this.#sink)
         this.#copying.tell(this.#totalBytes - behindBytes, this.#totalBytes)
       }
@@ -185,13 +185,14 @@ class StepTeller {
 }
 
 function textOf(step: MembershipStep): string {
-  if (step.kind === 'handOver') return 'the leader hands over, because it is to leave'
+  if (step.kind === 'handOver')
+    return 'transferring leadership, because the leader is being removed'
   if (step.kind === 'copies') {
     const { id, address } = step.member
-    return `waits for ${id}: the leader does not reach it at ${address}; start it with joinsGroup=true`
+    return `waiting for ${id}: the leader cannot reach it at ${address}; start it with joinsGroup=true`
   }
   if (step.kind !== 'change') return ''
   const { kind, id } = step.change
-  if (kind === 'add') return `adds ${id}`
-  return kind === 'promote' ? `${id} has caught up, and gets a vote` : `removes ${id}`
+  if (kind === 'add') return `adding ${id}`
+  return kind === 'promote' ? `${id} has caught up; promoting it to voter` : `removing ${id}`
 }

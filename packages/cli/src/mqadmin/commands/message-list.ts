@@ -1,4 +1,4 @@
-/** queryMsgByTime: the messages of a topic by time, the newest first, page by page. */
+/** queryMsgByTime: lists the messages of a topic by store time, newest first, with paging. */
 import { type AdminCommand, count, OPTION } from '../command.ts'
 import { newestMessages } from '../newest-messages.ts'
 import { parseTime } from '../time.ts'
@@ -56,10 +56,10 @@ export const queryMsgByTime: AdminCommand<Options> = {
         : [
             {
               kind: 'text',
-              text: `older ones: mqadmin queryMsgByTime -t ${topic}${begin} -e ${next.endMs} --skip ${next.skip}`,
+              text: `next page: mqadmin queryMsgByTime -t ${topic}${begin} -e ${next.endMs} --skip ${next.skip}`,
             },
           ]
-    const empty = `${topic} has no message of that time`
+    const empty = `${topic} has no message in that time range`
     return { json: { messages, next }, sections: [messageTable(messages, empty), ...more] }
   },
 }

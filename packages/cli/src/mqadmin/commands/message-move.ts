@@ -1,6 +1,6 @@
 /**
- * sendMessage and consumeMessage: send one message, and read messages without moving a consumer
- * group.
+ * sendMessage and consumeMessage: send one message, and read messages without changing any consumer
+ * offset.
  */
 import { randomInt } from 'node:crypto'
 import { PropertyName, RequestCode, UniqueIds } from '@ringledger/protocol'
@@ -236,8 +236,8 @@ async function readQueue(
 }
 
 /**
- * The queue offset for a time. Without a time, the offset that request `bound` asks for: the first
- * or the next one.
+ * The queue offset for a time. Without a time, the minimum or maximum offset, depending on the
+ * request code `bound`.
  */
 async function offsetAt(
   admin: Admin,

@@ -76,7 +76,7 @@ function offsetIdParts(msgId: string): ReturnType<typeof parseOffsetMessageId> {
 }
 
 /**
- * The node that the id names, then the others of its group, which have the message at the same
+ * The replica in the id, then the others of its broker group, which store the message at the same
  * offset.
  */
 async function placesOf(admin: Admin, home: string, topic: string): Promise<string[]> {

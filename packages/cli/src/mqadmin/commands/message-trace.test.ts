@@ -56,5 +56,5 @@ test('queryMsgTraceById reads reports of old clients, and says when there are no
     },
   ])
   const { out } = await cluster.run('queryMsgTraceById', '-i', 'NONE', '-t', 'Traces')
-  assert.equal(out, 'no client has reported about the message NONE\n')
+  assert.equal(out, 'no trace found for the message NONE\n')
 })

@@ -1,6 +1,6 @@
 /**
- * queryMsgTraceById: who sent and who consumed a message. Clients with message trace on report it
- * as text in a topic of its own: fields end with 0x01, reports with 0x02.
+ * queryMsgTraceById: shows which clients sent and consumed a message. Clients with message trace
+ * enabled write text records to a trace topic: fields end with 0x01, records with 0x02.
  */
 import { SystemTopic } from '@ringledger/protocol'
 import { type AdminCommand, count } from '../command.ts'
@@ -13,7 +13,7 @@ const FIELD_END = '\u0001'
 const REPORT_END = '\u0002'
 const REPORT_LIMIT = 64
 
-/** One report. A field that the client did not send is missing. */
+/** One trace record. A field that the client did not send is undefined. */
 interface Trace {
   readonly type: string
   readonly group: string | undefined
@@ -23,7 +23,7 @@ interface Trace {
   readonly success: boolean | undefined
 }
 
-/** Where each kind of report has its fields. */
+/** The field positions for one type of trace record. */
 interface Places {
   readonly messageId: number
   readonly group: number
@@ -39,7 +39,7 @@ const PLACES: ReadonlyMap<string, Places> = new Map<string, Places>([
   ['Recall', { messageId: 5, group: 3, timestamp: 1, success: 6 }],
 ])
 
-/** Old clients leave the offset id out, which stands before `success`. */
+/** Old clients omit the offset id, which precedes `success`. */
 function placesOf(fields: readonly string[]): Places | undefined {
   const [type = ''] = fields
   if (type !== 'Pub') return PLACES.get(type)
@@ -96,7 +96,7 @@ export const queryMsgTraceById: AdminCommand<TraceOptions> = {
       sections: [
         {
           kind: 'table',
-          columns: columns('Type', 'Group', 'Client', 'Time', '>Cost', 'Result'),
+          columns: columns('Type', 'Client group', 'Client', 'Time', '>Cost', 'Result'),
           rows: traces.map(({ type, group, clientHost, timestamp, costMs, success }) => [
             type,
             group,
@@ -105,7 +105,7 @@ export const queryMsgTraceById: AdminCommand<TraceOptions> = {
             costMs === undefined ? undefined : `${costMs} ms`,
             success === undefined ? undefined : success ? 'success' : 'failed',
           ]),
-          empty: `no client has reported about the message ${msgId}`,
+          empty: `no trace found for the message ${msgId}`,
         },
       ],
     }

@@ -162,7 +162,7 @@ test('sendMessage fails when the broker refuses', async (t) => {
   const { cluster } = await started(t, [310, () => ({ code: 14, remark: 'no leader' })])
   const { code, err } = await cluster.run('sendMessage', '-t', 'Cap54Normal', '-p', 'x')
   assert.equal(code, 1)
-  assert.match(err, /refused request 310: no leader \(SERVICE_NOT_AVAILABLE, code 14\)/)
+  assert.match(err, /rejected request 310: no leader \(SERVICE_NOT_AVAILABLE, code 14\)/)
 })
 
 test('consumeMessage reads each queue to its end and commits nothing', async (t) => {

@@ -1,6 +1,7 @@
 /**
- * getNamesrvConfig, updateNamesrvConfig, updateKvConfig, deleteKvConfig and updateOrderConf: what
- * name servers know beside the routes. Each name server has its own, so each of them is changed.
+ * getNamesrvConfig, updateNamesrvConfig, updateKvConfig, deleteKvConfig and updateOrderConf: the
+ * settings and KV configuration of name servers. These are not replicated, so every change goes to
+ * all name servers.
  */
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import { type AdminCommand, OPTION, type OptionSpec, oneOf } from '../command.ts'
@@ -30,7 +31,7 @@ export const getNamesrvConfig: AdminCommand = {
       json: Object.fromEntries(found.map(({ address, settings }) => [address, settings ?? null])),
       sections: found.map(({ address, settings }) =>
         settings === undefined
-          ? { kind: 'text', text: `${address} does not answer` }
+          ? { kind: 'text', text: `${address} does not respond` }
           : settingsSection(address, settings),
       ),
     }
@@ -51,15 +52,15 @@ export const updateNamesrvConfig: AdminCommand<Pair> = {
   options: [KEY, VALUE],
   example: 'updateNamesrvConfig -k orderMessageEnable -v true',
   async run(admin, { key, value }) {
-    if (/[\r\n]/.test(key + value)) throw new UsageError('a setting is one line')
+    if (/[\r\n]/.test(key + value)) throw new UsageError('a setting must not contain a line break')
     const responses = await admin.askNameServersOneByOne({
       code: RequestCode.UPDATE_NAMESRV_CONFIG,
       body: Buffer.from(`${key}=${value}\n`),
-      // Changed, but not in the file: the answer says so.
+      // Applied, but not written to the file; the response's remark explains it.
       accept: [ResponseCode.FLUSH_DISK_TIMEOUT],
     })
     const lines = responses.map(({ address, answer }) => {
-      return `${address}: ${answer === undefined ? 'DOES NOT ANSWER' : (answer.remark ?? 'changed')}`
+      return `${address}: ${answer === undefined ? 'NO RESPONSE' : (answer.remark ?? 'changed')}`
     })
     const exitCode = responses.every(({ answer }) => answer !== undefined) ? 0 : 1
     return { ...said(lines.join('\n'), { key, value, answers: lines }), exitCode }
@@ -136,7 +137,7 @@ export const updateOrderConf: AdminCommand<OrderOptions> = {
     const answer = await admin.askNameServer({ code: RequestCode.GET_KV_CONFIG, ext, accept })
     const { value } = answer.ext
     if (value !== undefined) return said(`${topic}: ${value}`, { topic, orderConf: value })
-    throw new AdminError(`no order of queues is fixed for ${topic}`)
+    throw new AdminError(`${topic} has no ordered topic configuration`)
   },
 }
 

@@ -1,4 +1,7 @@
-/** updateTopicPerm, wipeWritePerm and addWritePerm: say where messages may be written and read. */
+/**
+ * updateTopicPerm, wipeWritePerm and addWritePerm: set the read and write permissions of topics and
+ * broker groups.
+ */
 import { RequestCode, SystemTopic } from '@ringledger/protocol'
 import { type AdminCommand, brokerOrCluster, ON_BROKERS, OPTION, oneOf } from '../command.ts'
 import { AdminError } from '../errors.ts'
@@ -35,7 +38,7 @@ export const updateTopicPerm: AdminCommand<TopicOptions> = {
     )
     if (chosen.length === 0) {
       const where = brokerAddr === undefined ? `in ${clusterName}` : `at ${brokerAddr}`
-      const hint = `see where it is with: mqadmin topicRoute -t ${topic}`
+      const hint = `show its route with: mqadmin topicRoute -t ${topic}`
       throw new AdminError(`no leader ${where} has the topic ${topic}`, hint)
     }
     const changes = []
@@ -55,7 +58,7 @@ export const updateTopicPerm: AdminCommand<TopicOptions> = {
       sections: [
         {
           kind: 'table',
-          columns: columns('Broker', 'Broker address', '>Permission before', '>Now'),
+          columns: columns('Broker', 'Broker address', '>Old permission', '>New permission'),
           rows: changes.map(({ broker, address, before, after }) => [
             broker,
             address,
@@ -73,14 +76,14 @@ export const wipeWritePerm: AdminCommand<{ brokerName: string }> = brokerWrites(
   'wipeWritePerm',
   'Make a broker group read-only in the routes, for example before maintenance.',
   RequestCode.WIPE_WRITE_PERM_OF_BROKER,
-  'gets no new messages once clients have the new route',
+  'receives no new messages once clients have refreshed their routes',
 )
 
 export const addWritePerm: AdminCommand<{ brokerName: string }> = brokerWrites(
   'addWritePerm',
   'Make a broker group writable again after wipeWritePerm.',
   RequestCode.ADD_WRITE_PERM_OF_BROKER,
-  'gets new messages again once clients have the new route',
+  'receives new messages again once clients have refreshed their routes',
 )
 
 function brokerWrites(

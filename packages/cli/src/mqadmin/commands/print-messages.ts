@@ -1,6 +1,6 @@
 /**
- * queryMsgByOffset, printMsg, printMsgByQueue and queryCq: messages as they lie in their queues,
- * without joining or moving a consumer group.
+ * queryMsgByOffset, printMsg, printMsgByQueue and queryCq: read messages and consume queue entries
+ * in queue order, without joining a consumer group or changing its offsets.
  */
 import { type Cell, shorten } from '@ringledger/base'
 import { asJsonObject, parseJsonBody, RequestCode } from '@ringledger/protocol'
@@ -49,13 +49,16 @@ export const queryMsgByOffset: AdminCommand<OffsetOptions> = {
     const address = broker === undefined ? undefined : respondingAddress(broker)
     if (address === undefined) {
       const names = brokers.map(({ name }) => name).join(', ')
-      throw new AdminError(`the broker ${brokerName} has no ${topic}`, `brokers that do: ${names}`)
+      throw new AdminError(
+        `the broker ${brokerName} does not serve ${topic}`,
+        `brokers that do: ${names}`,
+      )
     }
     const { messages, next } = await pull(admin, { topic, address, queueId }, offset, 1)
     const [found] = messages
     if (found?.queueOffset !== offset) {
-      const hint = `see its first and next offset with: mqadmin topicStatus -t ${topic}`
-      const where = next === offset ? 'has not reached that offset' : 'goes on elsewhere'
+      const hint = `show its minimum and maximum offset with: mqadmin topicStatus -t ${topic}`
+      const where = next === offset ? 'has not reached that offset' : 'continues at another offset'
       throw new AdminError(`no message is at offset ${offset}: the queue ${where}`, hint)
     }
     const message = await tracked(admin, found)
@@ -123,7 +126,7 @@ function decoderOf(charset: string): TextDecoder {
   try {
     return new TextDecoder(charset)
   } catch {
-    throw new UsageError(`'${charset}' is no character set that is known here`)
+    throw new UsageError(`'${charset}' is not a supported character set`)
   }
 }
 
@@ -152,7 +155,7 @@ async function print(admin: Admin, options: PrintOptions): Promise<View> {
   if (calculate === true) sections.push(countsOf(messages))
   if (read.length === MOST_MESSAGES) {
     const last = read.at(-1)?.queueId
-    const text = `These are the first ${MOST_MESSAGES}, up to queue ${last}: go on with -b and -e, or printMsgByQueue.`
+    const text = `These are the first ${MOST_MESSAGES}, up to queue ${last}: continue with -b and -e, or printMsgByQueue.`
     sections.push({ kind: 'text', text })
   }
   return { json: messages, sections }
@@ -222,7 +225,7 @@ export const queryCq: AdminCommand<UnitOptions> = {
     })
     const json = asJsonObject(parseJsonBody(response.body), 'the queue')
     const units = (Array.isArray(json.queueData) ? json.queueData : []).map((value) => {
-      return asJsonObject(value, 'a unit')
+      return asJsonObject(value, 'a consume queue entry')
     })
     const first = Math.max(index, Number(json.minQueueIndex))
     return {
@@ -231,13 +234,13 @@ export const queryCq: AdminCommand<UnitOptions> = {
         {
           kind: 'fields',
           fields: [
-            ['First offset', Number(json.minQueueIndex)],
-            ['Next offset', Number(json.maxQueueIndex)],
+            ['Min offset', Number(json.minQueueIndex)],
+            ['Max offset', Number(json.maxQueueIndex)],
           ],
         },
         {
           kind: 'table',
-          columns: columns('>Offset', '>Log offset', '>Bytes', '>Tags code', 'Matches the group'),
+          columns: columns('>Offset', '>Log offset', '>Bytes', '>Tags code', 'Matches the filter'),
           rows: units.map((unit, at) => [
             first + at,
             Number(unit.physicOffset),
@@ -245,7 +248,7 @@ export const queryCq: AdminCommand<UnitOptions> = {
             String(unit.tagsCode),
             consumer === undefined ? undefined : String(unit.eval),
           ]),
-          empty: 'the queue has no message there',
+          empty: 'the queue has no message at that offset',
         },
       ],
     }

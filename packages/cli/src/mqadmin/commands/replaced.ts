@@ -1,6 +1,6 @@
 /**
- * Commands of RocketMQ's mqadmin for parts that RingLedger does not have. Each says what does their
- * work here.
+ * Commands of Apache's mqadmin for features that RingLedger does not have, each with the reason and
+ * the alternative.
  */
 
 const RAFT =

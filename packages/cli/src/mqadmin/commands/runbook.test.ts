@@ -34,7 +34,7 @@ test("every command of RocketMQ's mqadmin works, or says what does its work", as
     assert.ok(!here.has(name), `${name} is there`)
     const { code, out, err } = await runAdmin([name, '-a', '1', 'x', '--long', 'y'])
     assert.deepEqual([code, out], [1, ''])
-    assert.equal(err, `mqadmin: ${name} has no use here: ${instead}\n`)
+    assert.equal(err, `mqadmin: ${name} is not supported: ${instead}\n`)
   }
 })
 
@@ -130,13 +130,13 @@ test('producers and what consumers do are shown', async (t) => {
   assert.match(all.out, /\nP +c1 +10\.0\.0\.7:1 +JAVA +1970-/)
   const status = await cluster.run('consumerStatus', '-g', 'GID')
   assert.equal(status.err, '')
-  assert.match(status.out, /^Client +Topic +Broker +Queue +Confirmed +In hand/)
+  assert.match(status.out, /^Client +Topic +Broker +Queue +Committed offset +Cached/)
   assert.match(status.out, /\nall subscribe to: /)
   const [, id = ''] = /\n(\S+@\S+) /.exec(status.out) ?? []
   const only = await cluster.run('consumerStatus', '-g', 'GID', '-i', id)
   assert.match(only.out, /\nSettings:\n(.*\n)*PROP_CONSUMEORDERLY +\w+\n/)
   const nobody = await cluster.run('consumerStatus', '-g', 'GID', '-i', 'stranger')
-  assert.match(nobody.err, /no member stranger of the group GID is online/)
+  assert.match(nobody.err, /no consumer stranger of the consumer group GID is online/)
 })
 
 test('messages of a queue are printed, filtered and counted', async (t) => {

@@ -1,6 +1,6 @@
 /**
- * checkMsgSendRT, clusterRT and sendMsgStatus: send small messages one after another, and show how
- * long each broker takes. The topics named after brokers are there for that.
+ * checkMsgSendRT, clusterRT and sendMsgStatus: send small messages sequentially, and show each
+ * broker's latency. The topics named after brokers exist for this purpose.
  */
 import { PropertyName, UniqueIds } from '@ringledger/protocol'
 import type { Admin } from '../admin.ts'
@@ -121,7 +121,7 @@ export const clusterRT: AdminCommand<ClusterOptions> = {
   },
 }
 
-/** A broker that takes nothing has its row, too. */
+/** A broker that rejects every send also gets a row. */
 async function timesOf(
   admin: Admin,
   { cluster, name }: Broker,
@@ -159,7 +159,7 @@ function listed(sent: readonly Sent[]) {
   }
 }
 
-/** Without the first one, which waits for the connection. */
+/** Excludes the first send, which includes connecting. */
 function averageOf(sent: readonly Sent[]): number | undefined {
   const counted = sent.length > 1 ? sent.slice(1) : sent
   if (counted.length === 0) return undefined
@@ -175,7 +175,8 @@ async function sendAll(admin: Admin, load: Load): Promise<Sent[]> {
       Array.from({ length: queueCount }, (_, queueId) => ({ broker, queueId })),
     )
   const [first] = places
-  if (first === undefined) throw new AdminError(`the broker ${load.broker} takes no messages now`)
+  if (first === undefined)
+    throw new AdminError(`the broker ${load.broker} is not accepting messages`)
   const ids = new UniqueIds(Buffer.from([127, 0, 0, 1]), process.pid)
   const sent: Sent[] = []
   for (let at = 0; at < amount; at++) {

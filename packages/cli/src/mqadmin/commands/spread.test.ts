@@ -67,11 +67,11 @@ test('a new group gets topics readable first, then writable, and only once', asy
   const added = await cluster.addBroker('b', 0, [], handlers({}, []))
   const { out, err, code } = await cluster.run('spread', '-b', 'b', '--now')
   assert.equal(code, 0, err)
-  assert.match(out, /b takes its share of 1 topic \(Orders\)/)
+  assert.match(out, /b now serves 1 topic \(Orders\)/)
   assert.match(out, /1 consumer group \(readers\)/)
   assert.deepEqual(written(added, 'Orders'), [4, 6])
   assert.deepEqual(written(added, 'Closed'), [])
-  assert.match((await cluster.run('spread', '-b', 'b', '--now')).out, /has all topics already/)
+  assert.match((await cluster.run('spread', '-b', 'b', '--now')).out, /already has all topics/)
   assert.deepEqual(written(added, 'Orders'), [4, 6])
 })
 
@@ -114,7 +114,7 @@ test('ordered topics are left out, and come with --ordered', async (context) => 
   const added = await cluster.addBroker('b', 0, [], handlers({}, []))
   await cluster.run('updateOrderConf', '-t', 'Listed', '-m', 'put', '-v', 'a:8')
   const { out } = await cluster.run('spread', '-b', 'b', '--now')
-  assert.match(out, /left out: 3 ordered topics \(Old, Fifo, Listed\)\. With more queues/)
+  assert.match(out, /skipped: 3 ordered topics \(Old, Fifo, Listed\)\. With more queues/)
   assert.deepEqual(written(added, 'Old'), [])
   await cluster.run('spread', '-b', 'b', '--now', '--ordered')
   assert.deepEqual(written(added, 'Old'), [4, 6])
@@ -137,9 +137,9 @@ test('a group that is alone has nobody to share with', async (context) => {
   await cluster.addBroker('a', 0, [], handlers({}, []))
   for (const command of ['spread', 'drain']) {
     const { err } = await cluster.run(command, '-b', 'a')
-    assert.match(err, /a is the only group of the cluster RaftCluster/)
+    assert.match(err, /a is the only broker group of the cluster RaftCluster/)
   }
-  assert.match((await cluster.run('drain', '-b', 'x')).err, /knows no group x/)
+  assert.match((await cluster.run('drain', '-b', 'x')).err, /has no broker group x/)
 })
 
 test('a group with ordered topics is not drained without being told so', async (context) => {

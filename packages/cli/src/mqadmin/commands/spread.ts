@@ -1,10 +1,9 @@
 /**
- * spread: a new group of brokers takes its share of a cluster. Owns the rule that consumers know
- * the queues of the new group before it gets messages, so that none waits there unseen. The new
- * group sees to that itself: it hands on to an old one until all clients have their next routes. A
- * group that takes some topics already, or does not know that request, is opened for producers only
- * then. Everything is asked anew each time, so the command can be repeated, and goes on after an
- * interruption.
+ * spread: brings a new broker group into service. Invariant: consumers know the new queues before
+ * those receive messages, so that no message sits there unnoticed. The new broker group ensures
+ * this by forwarding sends to an existing one until all clients have refreshed their routes. One
+ * that already has writable topics, or does not support that request, becomes writable only after
+ * the refresh. The command keeps no state, so repeating it resumes an interrupted run.
  */
 import { setTimeout as wait } from 'node:timers/promises'
 import { isWriteable, RequestCode, SystemTopic, TopicPerm } from '@ringledger/protocol'
@@ -82,9 +81,9 @@ export const spread: AdminCommand<Options> = {
     await putOrder(admin, group, topics)
     await openForNewTopics(admin, group, others)
     if (isHelped) {
-      // The time begins with the last topic.
+      // The route refresh period starts when the last topic is created.
       await settle()
-      // The groups go on by themselves, and the console waits for nothing.
+      // The brokers finish on their own, so the console does not wait.
       if (progress !== undefined) await untilClientsKnow(brokerName, topics, progress)
     }
     const result = { brokerName, users, groups, topics: topics.map(nameOf), leftOut }
@@ -98,12 +97,12 @@ async function untilClientsKnow(
   progress: TextSink | undefined,
 ): Promise<void> {
   progress?.write(
-    `${brokerName} has ${topics.length} topics; it gets messages in ${ROUTE_INTERVAL_MS / 1_000} s, when all clients know them\n`,
+    `${brokerName} has ${topics.length} topics; it receives messages in ${ROUTE_INTERVAL_MS / 1_000} s, when all clients have refreshed their routes\n`,
   )
   await wait(ROUTE_INTERVAL_MS)
 }
 
-/** Some can only be set when a topic is created. */
+/** Some attributes can be set only when a topic is created. */
 function withoutAttributes(topic: Topic): Topic {
   return { ...topic, attributes: {} }
 }
@@ -113,11 +112,11 @@ function nameOf({ topicName }: Topic): string {
 }
 
 interface Plan {
-  /** To be created, or opened for writes. */
+  /** Topics to create or make writable. */
   readonly topics: readonly Topic[]
-  /** Ordered ones. */
+  /** Ordered topics that are skipped. */
   readonly leftOut: readonly string[]
-  /** The leader of another group, if that can take all that is sent to this one. */
+  /** The leader of another broker group that can accept all forwarded sends, if there is one. */
   readonly helper: string | undefined
 }
 
@@ -152,7 +151,7 @@ async function planTopics(
   return { topics, leftOut, helper: isOpen ? undefined : helper }
 }
 
-/** Whether a group with these topics has every queue of the others, and takes messages for it. */
+/** Whether `table` has every queue of `topics`, and all of them are writable. */
 function takesAll(table: ReadonlyMap<string, Topic>, topics: readonly Topic[]): boolean {
   return topics.every(({ topicName, writeQueueNums }) => {
     const topic = table.get(topicName)
@@ -176,14 +175,14 @@ async function copyConsumerGroups(
   return [...missing.keys()]
 }
 
-/** @throws AdminError when the new group would be open although the cluster is not */
+/** @throws AdminError when the cluster has authentication and the new broker group does not */
 async function copyAccess(admin: Admin, from: readonly string[], to: string): Promise<string[]> {
   const [fromBroker] = from
   if (fromBroker === undefined || !(await hasUsers(admin, fromBroker))) return []
   if (!(await hasUsers(admin, to))) {
     throw new AdminError(
-      `the cluster has users, but ${to} has none: everybody could do everything there`,
-      'give it the settings authenticationEnabled, authorizationEnabled and innerClientAuthenticationCredentials of the other groups, and start it again',
+      `the cluster has users, but ${to} has none: it would accept any request without authentication`,
+      'set authenticationEnabled, authorizationEnabled and innerClientAuthenticationCredentials as in the other broker groups, and restart it',
     )
   }
   const pair = { fromBroker, toBroker: to }
@@ -196,13 +195,13 @@ async function hasUsers(admin: Admin, address: string): Promise<boolean> {
   try {
     return (await usersAt(admin, address)).length > 0
   } catch (error) {
-    // Brokers without settings of users say no more than that something went wrong.
+    // Brokers without authentication settings return only a generic error.
     if (error instanceof RejectedError && !error.lacksRight) return false
     throw error
   }
 }
 
-/** A group that was drained before, and stays, also gets topics that producers create. */
+/** Lets a previously drained broker group receive auto-created topics again. */
 async function openForNewTopics(
   admin: Admin,
   group: Broker,
@@ -211,14 +210,14 @@ async function openForNewTopics(
   const route = await findRoute(admin, SystemTopic.AUTO_CREATE_TOPIC_KEY)
   const queues = route?.queues.find(({ brokerName }) => brokerName === group.name)
   if (queues === undefined || isWriteable(queues.perm)) return
-  // Name servers open all topics at once, and some may be closed on purpose.
+  // Name servers make all topics writable at once, and some may be read-only on purpose.
   const topics = await topicsAt(admin, leaderOf(group), [group, ...others])
   if (![...topics.values()].every(({ perm }) => isWriteable(perm))) return
   const ext = { brokerName: group.name }
   await admin.askEveryNameServer({ code: RequestCode.ADD_WRITE_PERM_OF_BROKER, ext })
 }
 
-/** Name servers tell clients how many queues of an ordered topic each group has. */
+/** Name servers publish how many queues of an ordered topic each broker group has. */
 async function putOrder(admin: Admin, group: Broker, topics: readonly Topic[]): Promise<void> {
   const order = await orderTable(admin)
   for (const { topicName, writeQueueNums } of topics) {
@@ -243,14 +242,14 @@ function viewOf(result: Result, isShared: boolean): View {
   const { brokerName, users, groups, topics, leftOut } = result
   const lines = [
     topics.length === 0
-      ? `${brokerName} has all topics already`
-      : `${brokerName} takes its share of ${listed(topics, 'topic')}${isShared ? '' : '; producers write there within 30 s'}`,
+      ? `${brokerName} already has all topics`
+      : `${brokerName} now serves ${listed(topics, 'topic')}${isShared ? '' : '; producers send to it within 30 s'}`,
   ]
-  if (groups.length > 0) lines.push(`new there: ${listed(groups, 'consumer group')}`)
-  if (users.length > 0) lines.push(`equal there now: ${listed(users, 'user')} and their rights`)
+  if (groups.length > 0) lines.push(`created: ${listed(groups, 'consumer group')}`)
+  if (users.length > 0) lines.push(`copied: ${listed(users, 'user')} and their ACLs`)
   if (leftOut.length > 0) {
     lines.push(
-      `left out: ${listed(leftOut, 'ordered topic')}. With more queues, messages of one key change their queue and could overtake older ones. Stop their producers, wait until everything is read, then run this again with --ordered`,
+      `skipped: ${listed(leftOut, 'ordered topic')}. With more queues, keys map to other queues, so new messages could overtake older ones. Stop their producers, wait until the backlog is consumed, then run this again with --ordered`,
     )
   }
   return { json: result, sections: [{ kind: 'text', text: lines.join('\n') }] }

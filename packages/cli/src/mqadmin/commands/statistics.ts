@@ -1,4 +1,4 @@
-/** statsAll and brokerConsumeStats: what comes in, what goes out and what waits. */
+/** statsAll and brokerConsumeStats: inbound and outbound throughput, and consumer lag. */
 import {
   asJsonObject,
   isDlqTopic,
@@ -58,7 +58,7 @@ export const statsAll: AdminCommand<{ activeTopic?: boolean; topic?: string }> =
           columns: columns(
             'Topic',
             'Consumer group',
-            '>Waiting',
+            '>Lag',
             '>In per second',
             '>Out per second',
             '>In 24 hours',
@@ -80,7 +80,7 @@ export const statsAll: AdminCommand<{ activeTopic?: boolean; topic?: string }> =
   },
 }
 
-/** One for each group that reads the topic, or one alone. */
+/** One row for each consumer group of the topic, or a single row if it has none. */
 async function flowsOf(admin: Admin, topic: string): Promise<Flow[]> {
   const brokers = (await findRoute(admin, topic))?.brokers ?? []
   const addresses = respondingAddresses(brokers)
@@ -127,7 +127,7 @@ async function counted(
     )
     const minute = asJsonObject(statsMinute ?? {}, 'statsMinute')
     sum.tps += Number(minute.tps ?? 0)
-    // A window has its sum only once it has lasted for some time.
+    // A window has a sum only after it has been open for some time.
     const windows = [statsDay, statsHour, minute].map((window) => {
       return Number(asJsonObject(window ?? {}, 'a window').sum ?? 0)
     })
@@ -174,7 +174,7 @@ export const brokerConsumeStats: AdminCommand<StatsOptions> = {
     const json = asJsonObject(parseJsonBody(response.body), 'the statistics')
     const lists = Array.isArray(json.consumeStatsList) ? json.consumeStatsList : []
     const queues = lists.flatMap((value) =>
-      Object.entries(asJsonObject(value, 'a group')).flatMap(([group, stats]) =>
+      Object.entries(asJsonObject(value, 'a consumer group')).flatMap(([group, stats]) =>
         (Array.isArray(stats) ? stats : []).flatMap((one) => queuesIn(group, one)),
       ),
     )
@@ -186,12 +186,12 @@ export const brokerConsumeStats: AdminCommand<StatsOptions> = {
           kind: 'table',
           columns: columns(
             'Topic',
-            'Group',
+            'Consumer group',
             'Broker',
             '>Queue',
             '>Broker offset',
             '>Consumer offset',
-            '>Waiting',
+            '>Lag',
             'Last consumed',
           ),
           rows: shown.map((queue) => [
@@ -204,9 +204,9 @@ export const brokerConsumeStats: AdminCommand<StatsOptions> = {
             queue.waiting,
             formatTime(queue.lastTimestamp),
           ]),
-          empty: `no group has ${level} messages or more waiting in a queue of ${brokerAddr}`,
+          empty: `no consumer group has a lag of ${level} or more in a queue of ${brokerAddr}`,
         },
-        { kind: 'fields', fields: [['Waiting in all', Number(json.totalDiff ?? 0)]] },
+        { kind: 'fields', fields: [['Total lag', Number(json.totalDiff ?? 0)]] },
       ],
     }
   },

@@ -36,7 +36,7 @@ export const topicList: AdminCommand<{ clusterModel?: boolean; user?: boolean }>
   example: 'topicList -c',
   async run(admin, { clusterModel, user }) {
     const all = await allTopics(admin)
-    // Every broker has topics of RocketMQ's.
+    // Every broker has system topics, so an empty list may mean that the cluster is down.
     const brokers = all.length === 0 || user === true ? await clusterBrokers(admin) : []
     const topics = user === true ? usersTopics(brokers, all) : all
     if (clusterModel !== true) {
@@ -60,7 +60,7 @@ export const topicList: AdminCommand<{ clusterModel?: boolean; user?: boolean }>
   },
 }
 
-/** Every topic that a name server knows, sorted. */
+/** Every topic registered at a name server, sorted. */
 export async function allTopics(admin: Admin): Promise<string[]> {
   const response = await admin.askNameServer({
     code: RequestCode.GET_ALL_TOPIC_LIST_FROM_NAMESERVER,
@@ -168,7 +168,7 @@ export const topicStatus: AdminCommand<{ topic: string; cluster?: string }> = {
   },
 }
 
-/** Brokers of RocketMQ 4 have none, and do not know the request. */
+/** Brokers of RocketMQ 4 have no attributes, and reject the request. */
 async function attributesOf(admin: Admin, address: string, topic: string): Promise<JsonObject> {
   try {
     const question = { code: RequestCode.GET_TOPIC_CONFIG, ext: { topic } }

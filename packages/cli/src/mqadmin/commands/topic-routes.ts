@@ -1,4 +1,7 @@
-/** topicClusterList and allocateMQ: where a topic is, and who would read which of its queues. */
+/**
+ * topicClusterList, allocateMQ and cleanUnusedTopic: list a topic's clusters, preview its queue
+ * assignment, and clean up after deleted topics.
+ */
 import { isReadable, RequestCode } from '@ringledger/protocol'
 import { type AdminCommand, brokerOrCluster, OPTION, separated } from '../command.ts'
 import { clusterBrokers, compare, leaderOf, routeOf } from '../queries.ts'
@@ -36,7 +39,7 @@ export const allocateMQ: AdminCommand<{ topic: string; ipList: readonly string[]
       .flatMap(({ brokerName, readQueueNums }) =>
         Array.from({ length: readQueueNums }, (_, queueId) => ({ brokerName, queueId })),
       )
-    // Neighbouring queues go to one consumer, and the first ones get what is left over.
+    // Each consumer gets a contiguous range of queues, and the first ones share the remainder.
     const each = Math.floor(all.length / ipList.length)
     const over = all.length % ipList.length
     const parts = ipList.map((address, at) => {
@@ -48,7 +51,7 @@ export const allocateMQ: AdminCommand<{ topic: string; ipList: readonly string[]
       sections: [
         {
           kind: 'table',
-          columns: columns('Consumer', '>Queues', 'Which'),
+          columns: columns('Consumer', '>Queues', 'Assignment'),
           rows: parts.map(({ address, queues: own }) => [
             address,
             own.length,

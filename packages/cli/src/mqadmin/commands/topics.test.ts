@@ -160,7 +160,7 @@ test('without a leader nothing is changed', async (t) => {
   for (const command of ['updateTopic', 'deleteTopic']) {
     const { code, err } = await cluster.run(command, '-c', 'RaftCluster', '-t', 'N')
     assert.equal(code, 1)
-    assert.match(err, /the broker b has no leader now/)
+    assert.match(err, /the broker group b has no leader/)
   }
   assert.deepEqual(follower.requests, [])
 })
@@ -215,5 +215,5 @@ test('while brokers are down, nobody is told that there is no topic', async (t) 
   const { address } = await cluster.addBroker('b', 0, ['B'])
   await cluster.unregister('b', address)
   const { err } = await cluster.run('topicRoute', '-t', 'B')
-  assert.match(err, /^mqadmin: no broker that is there has the topic B\n.* on b, which is down/)
+  assert.match(err, /^mqadmin: no running broker has the topic B\n.* on b, which is down/)
 })

@@ -1,4 +1,4 @@
-/** createUser, updateUser, deleteUser, getUser, listUser and copyUser. */
+/** createUser, updateUser, deleteUser, getUser, listUser and copyUser: manage users. */
 import { asJsonObject, jsonBody, parseJsonBody, RequestCode } from '@ringledger/protocol'
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, ON_BROKERS, type OptionSpec, oneOf } from '../command.ts'
@@ -32,7 +32,7 @@ const userType: OptionSpec = {
   parse: oneOf('Normal', 'Super'),
 }
 
-/** Asks the leader of each group to make a change, and names those that did. */
+/** Sends a change to the leader of each broker group, and lists the leaders that applied it. */
 export async function changeAt(
   admin: Admin,
   options: OnBrokers,
@@ -49,7 +49,7 @@ export async function changeAt(
   return {
     json: { brokers },
     sections: [
-      { kind: 'fields', title: 'done at', fields: brokers.map((address) => [address, 'ok']) },
+      { kind: 'fields', title: 'applied on', fields: brokers.map((address) => [address, 'ok']) },
     ],
   }
 }
@@ -115,7 +115,7 @@ export async function usersAt(admin: Admin, address: string, filter?: string): P
   return Array.isArray(list) ? list.map((user) => asJsonObject(user, 'a user')) : []
 }
 
-/** Secrets stay sealed, and are not shown. */
+/** Secrets stay encrypted, and are not shown. */
 async function showUsers(
   admin: Admin,
   options: OnBrokers & { readonly filter?: string },

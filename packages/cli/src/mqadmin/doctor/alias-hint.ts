@@ -1,5 +1,5 @@
 /**
- * The hint about the deprecated failover alias. It is no finding: a cluster with the alias is
+ * The hint about the deprecated failover alias. It is not a finding: a cluster with the alias is
  * healthy, and scripts rely on the exit code of `doctor`.
  */
 import { RequestCode } from '@ringledger/protocol'
@@ -22,6 +22,6 @@ export async function aliasHint(admin: Admin): Promise<string> {
   return (
     `hint: standInEnable=true at ${addresses.join(', ')} is deprecated: applications see each queue up to 64 times, ` +
     'and keyed sends fail when a follower is lost\n' +
-    '  docs/operate/failover-alias.md says how to replace it with a group address\n'
+    '  docs/operate/failover-alias.md explains how to replace it with a group address\n'
   )
 }

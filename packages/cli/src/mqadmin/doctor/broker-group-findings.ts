@@ -1,4 +1,4 @@
-/** Problems of the members of a broker's group: who is missing, behind, or set up differently. */
+/** Findings about a broker group's replicas: down, lagging, clock skew, or differing settings. */
 import { isLearner, peersIn, replicaName } from '../replica-names.ts'
 import { NOT_LISTED } from '../replica-states.ts'
 import {
@@ -12,15 +12,12 @@ import {
   type Values,
 } from './facts.ts'
 
-/** A follower that is less behind gets it within the next moments. */
+/** A follower with less replication lag catches up within moments. */
 const BEHIND_BYTES = 16 * 1024 * 1024
 const CLOCKS_APART_MS = 5_000
 const COUNT_WORDS = ['no', 'one', 'two', 'three', 'four', 'five', 'six', 'seven', 'eight', 'nine']
 
-/**
- * Settings that each member has for itself. Those of machines, and of what one thread does, may
- * differ, too.
- */
+/** Settings that may differ between replicas: identity, and host or thread tuning. */
 const OWN_SETTING =
   /^(brokerIP|brokerId$|brokerRole$|listenPort$|bindAddress$|haListenPort$|haMasterAddress$|fastListenPort$|dLegerSelfId$|namesrvAddr$|rocketmqHome$|storePath|metrics|threads$|sendMessageThreadPoolNums$|logArenaSizeBytes$|oldCommitLogWithout$|directLogWrites$|scrubBytesPerSecond$|.*ThreadPoolNums$|.*[pP]assword|.*[sS]ecret|brokerConfigPath$|joinsGroup$)/
 
@@ -38,28 +35,28 @@ export function findMissingReplicas({ nodes }: ClusterFacts): Finding[] {
     const spare = Math.floor((voters - 1) / 2) - missing.filter(isVoter).length
     const names = missing.map(([id, address]) => replicaName(id, address)).join(' and ')
     const verb =
-      missing.length === 1 ? 'is down, one member' : `are down, ${word(missing.length)} members`
+      missing.length === 1 ? 'is down, one replica' : `are down, ${word(missing.length)} replicas`
     const then =
       spare < 0
-        ? 'nothing can be written'
+        ? 'writes are unavailable'
         : spare === 0
           ? 'the next failure stops writes'
           : `${word(spare)} more may fail`
     return {
       kind: 'memberDown',
       problem: `${broker}: ${names} ${verb} of ${word(peers.size)}: ${then}`,
-      advice: `start ${missing.map(([id]) => id).join(' and ')} again, or look into its log; it catches up by itself`,
+      advice: `restart ${missing.map(([id]) => id).join(' and ')}, or check its log; it catches up automatically`,
     }
   })
 }
 
-/** Once members have changed, brokers say who they are; until then it stands in their files. */
+/** After a membership change, brokers report the membership; before, broker.conf defines it. */
 function groupOf(members: readonly NodeFacts[]): Values {
   const teller = members.find(({ runtime }) => runtime?.dLegerLearners !== undefined)
   return teller?.runtime ?? members.find(({ config }) => config?.dLegerPeers)?.config ?? {}
 }
 
-/** Name servers remember servers that were removed from their group; nobody misses those. */
+/** Name servers keep a record of removed replicas, which must not be reported as down. */
 export function withoutRemovedReplicas(nodes: readonly NodeFacts[]): NodeFacts[] {
   return [...byBroker(nodes).values()].flatMap((members) => {
     const { dLegerPeers, dLegerLearners } = groupOf(members)
@@ -69,7 +66,7 @@ export function withoutRemovedReplicas(nodes: readonly NodeFacts[]): NodeFacts[]
   })
 }
 
-/** A server that has lost its disk begins with what its file says. */
+/** A replica that has lost its disk starts with the membership in its broker.conf. */
 export function findOutdatedPeers({ nodes }: ClusterFacts): Finding[] {
   return [...byBroker(nodes)].flatMap(([broker, members]) => {
     const { dLegerPeers = '', dLegerLearners } = groupOf(members)
@@ -81,8 +78,8 @@ export function findOutdatedPeers({ nodes }: ClusterFacts): Finding[] {
     if (outdated.length === 0) return []
     return {
       kind: 'peersOutdated',
-      problem: `${broker}: members have changed, and broker.conf of ${outdated.map(memberId).join(', ')} has others`,
-      advice: `write there, for the next start: dLegerPeers=${dLegerPeers}`,
+      problem: `${broker}: the membership has changed, and dLegerPeers is outdated in broker.conf of ${outdated.map(memberId).join(', ')}`,
+      advice: `before the next start, set: dLegerPeers=${dLegerPeers}`,
     }
   })
 }
@@ -98,10 +95,10 @@ function silentBrokers(members: readonly NodeFacts[]): Finding[] {
       const isListed = node.id !== NOT_LISTED
       return {
         kind: 'memberDown',
-        problem: `${nameOf(node)} ${isListed ? 'is registered' : 'was here'}, but does not answer`,
+        problem: `${nameOf(node)} ${isListed ? 'is registered' : 'was registered'}, but does not respond`,
         advice: isListed
-          ? 'start it again, or check that this machine reaches that address'
-          : `start it again. If it is gone for good: mqadmin forgetBroker -b ${node.broker}`,
+          ? 'restart it, or check that its address is reachable from this host'
+          : `restart it. If it was removed permanently: mqadmin forgetBroker -b ${node.broker}`,
       }
     })
 }
@@ -123,14 +120,14 @@ export function findLaggingReplicas({ nodes, lookMs }: ClusterFacts): Finding[] 
       const when =
         perSecond > 0
           ? `catches up in about ${durationText(behindLater / perSecond)}`
-          : 'does not catch up'
+          : 'is not catching up'
       return {
         kind: 'memberBehind',
         problem: `${nameOf(node)} is ${entriesText(behind, leader)} behind and ${when}`,
         advice:
           perSecond > 0
-            ? 'wait before you restart another member'
-            : 'compare its disk, processor and network with those of the others',
+            ? 'wait before you restart another replica'
+            : 'compare its disk, CPU and network with those of the other replicas',
       }
     })
   })
@@ -139,7 +136,7 @@ export function findLaggingReplicas({ nodes, lookMs }: ClusterFacts): Finding[] 
 function notAdmitted(node: NodeFacts): Finding[] {
   if (node.runtime?.raftRecovering !== 'true') return []
   const problem = `${nameOf(node)} has an empty or copied disk, and does not vote until the leader has admitted it`
-  return [{ kind: 'memberBehind', problem, advice: 'wait before you restart another member' }]
+  return [{ kind: 'memberBehind', problem, advice: 'wait before you restart another replica' }]
 }
 
 function endOf(node: NodeFacts, when: 'runtime' | 'later' = 'runtime'): number {
@@ -166,12 +163,13 @@ export function findClocksApart({ nodes }: ClusterFacts): Finding[] {
     {
       kind: 'clocksApart',
       problem: `the clock of ${nameOf(fastest.node)} is ${durationText(apartMs / 1000)} ahead of that of ${nameOf(slowest.node)}`,
-      advice: 'let a time service such as chrony set the clocks; delayed messages depend on them',
+      advice:
+        'synchronize the clocks with NTP, for example with chrony; delayed messages depend on them',
     },
   ]
 }
 
-/** A broker tells when it started and for how long it has been running, to the second. */
+/** Derived from the start time and the uptime that a broker reports, to the second. */
 function clockAheadMs({ runtime, askedAtMs }: NodeFacts): number | undefined {
   const match = /(\d+) days, (\d+) hours, (\d+) minutes, (\d+) seconds/.exec(runtime?.runtime ?? '')
   const bootMs = Number(runtime?.bootTimestamp)
@@ -199,14 +197,15 @@ export function findDifferentSettings({ nodes }: ClusterFacts): Finding[] {
       )
       return {
         kind: 'settingsDiffer',
-        problem: `${broker}: ${key} differs between the members (${parts.join('; ')})`,
-        advice: 'the value of the leader counts, so it changes with the leader: make them equal',
+        problem: `${broker}: ${key} differs between the replicas (${parts.join('; ')})`,
+        advice:
+          "the leader's value applies, so a failover changes it: set the same value on all replicas",
       }
     })
   })
 }
 
-/** Each member reads its own files, and the leader's count. */
+/** Each replica reads its own ACL files, and those of the leader take effect. */
 export function findDifferentAclFiles({ nodes }: ClusterFacts): Finding[] {
   return [...byBroker(nodes)].flatMap(([broker, members]) => {
     const asked = members.filter(({ runtime }) => runtime !== undefined)
@@ -217,9 +216,9 @@ export function findDifferentAclFiles({ nodes }: ClusterFacts): Finding[] {
     })
     return {
       kind: 'aclFilesDiffer',
-      problem: `${broker}: plain_acl.yml differs between the members (${groups.join('; ')})`,
+      problem: `${broker}: plain_acl.yml differs between the replicas (${groups.join('; ')})`,
       advice:
-        'the file of the leader counts, so rights change with the leader: make the files equal, or take them over with mqadmin importAcl',
+        "the leader's file applies, so a failover changes permissions: make the files identical, or migrate them with mqadmin importAcl",
     }
   })
 }

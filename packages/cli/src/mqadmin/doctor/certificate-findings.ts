@@ -1,4 +1,4 @@
-/** Certificates of servers that end soon. They are seen when the doctor itself speaks TLS. */
+/** Findings about server certificates that expire soon. They are visible only over TLS. */
 import { amount, type ClusterFacts, type Finding } from './facts.ts'
 
 const SOON_DAYS = 30
@@ -12,7 +12,7 @@ export function findExpiringCertificates(
     ({ certificateEndsAtMs = Number.POSITIVE_INFINITY }) =>
       certificateEndsAtMs < nowMs + SOON_DAYS * DAY_MS,
   )
-  // Servers often have the same one.
+  // Servers often share a certificate.
   const byEnd = Map.groupBy(servers, ({ certificateEndsAtMs }) => certificateEndsAtMs as number)
   return [...byEnd]
     .sort(([left], [right]) => left - right)
@@ -22,9 +22,9 @@ export function findExpiringCertificates(
       const ends = endsAtMs < nowMs ? 'has expired' : `expires in ${amount(days, 'day', 'days')}`
       return {
         kind: 'certificateEnds',
-        problem: `the certificate of ${addresses} ${ends}: clients that check it then refuse to connect`,
+        problem: `the certificate of ${addresses} ${ends}: clients that verify certificates reject an expired one`,
         advice:
-          'replace the files of tls.server.certPath and keyPath; servers read them by themselves',
+          'replace the files of tls.server.certPath and keyPath; servers reload them automatically',
       }
     })
 }

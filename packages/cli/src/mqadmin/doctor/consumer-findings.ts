@@ -1,4 +1,4 @@
-/** Messages that nobody consumes, or not soon enough. */
+/** Findings about consumer groups: no consumers, lag, the POP limit, and dead letters. */
 import { dlqTopicOf, isSystemGroup } from '@ringledger/protocol'
 import {
   amount,
@@ -9,11 +9,11 @@ import {
   numberText,
 } from './facts.ts'
 
-/** Consumers that are only restarted are back by then. */
+/** Long enough for consumers to restart. */
 const IDLE_MS = 5 * 60_000
-/** As in the rules for Prometheus. */
+/** The same threshold as in the Prometheus alert rules. */
 const BEHIND_MS = 10 * 60_000
-/** Where the age of the oldest message is unknown. */
+/** The backlog threshold, which also applies if the age of the oldest message is unknown. */
 const MANY_WAITING = 10_000
 
 export function findIdleConsumerGroups({ groups }: ClusterFacts): Finding[] {
@@ -26,7 +26,7 @@ export function findIdleConsumerGroups({ groups }: ClusterFacts): Finding[] {
     .map((facts) => ({
       kind: 'nobodyConsumes',
       problem: `${facts.group} has no consumer: ${backlog(facts)}`,
-      advice: `start its consumers, or delete the group with: mqadmin deleteSubGroup -g ${facts.group}`,
+      advice: `start its consumers, or delete the consumer group with: mqadmin deleteSubGroup -g ${facts.group}`,
       group: facts.group,
     }))
 }
@@ -53,24 +53,24 @@ export function findLaggingConsumerGroups({ groups }: ClusterFacts): Finding[] {
     })
     .map((facts) => ({
       kind: 'groupBehind',
-      problem: `${facts.group} is behind with ${amount(facts.members, 'consumer', 'consumers')}: ${backlog(facts)}`,
-      advice: `look which queue stands still with: mqadmin consumerProgress -g ${facts.group}`,
+      problem: `${facts.group} is lagging with ${amount(facts.members, 'consumer', 'consumers')}: ${backlog(facts)}`,
+      advice: `find the stalled queue with: mqadmin consumerProgress -g ${facts.group}`,
       group: facts.group,
     }))
 }
 
 function backlog({ broker, waiting, waitingLater, oldestMs }: BrokerGroupFacts): string {
-  const verb = waitingLater === 1 ? 'waits' : 'wait'
-  const age = oldestMs === undefined ? '' : `, the oldest for ${durationText(oldestMs / 1_000)}`
-  const grows = waitingLater > waiting ? ', and more arrive' : ''
-  return `${amount(waitingLater, 'message', 'messages')} ${verb} on ${broker}${age}${grows}`
+  const count = amount(waitingLater, 'message', 'messages')
+  const age = oldestMs === undefined ? '' : `, the oldest ${durationText(oldestMs / 1_000)} old`
+  const grows = waitingLater > waiting ? ', and growing' : ''
+  return `a backlog of ${count} on ${broker}${age}${grows}`
 }
 
 export function findDeadLetters({ deadLetters }: ClusterFacts): Finding[] {
   return deadLetters.map(({ group, messages }) => ({
     kind: 'deadLetters',
-    problem: `${group} gave up on ${numberText(messages)} ${messages === 1 ? 'message' : 'messages'}`,
-    advice: `look at ${messages === 1 ? 'it' : 'them'} with: mqadmin consumeMessage -t ${dlqTopicOf(group)}`,
+    problem: `${group} has ${numberText(messages)} ${messages === 1 ? 'dead letter' : 'dead letters'}`,
+    advice: `inspect ${messages === 1 ? 'it' : 'them'} with: mqadmin consumeMessage -t ${dlqTopicOf(group)}`,
     topic: dlqTopicOf(group),
   }))
 }

@@ -1,4 +1,6 @@
-/** How many messages wait for each consumer group, for how long, and who could take them. */
+/**
+ * Measures each consumer group's backlog, the age of its oldest message, and its consumer count.
+ */
 import {
   asJsonObject,
   type MessageQueue,
@@ -14,9 +16,9 @@ import type { BrokerGroupFacts, NodeFacts } from './facts.ts'
 import { orNothing } from './or-nothing.ts'
 
 const QUESTIONS_AT_ONCE = 16
-/** Groups with the longest backlogs that are looked at one by one. */
+/** Only this many consumer groups, those with the largest backlogs, are examined in detail. */
 const MAX_GROUPS = 200
-/** Queues of a group, those with most messages first, in which the oldest is looked for. */
+/** The oldest message is searched for in this many queues, those with the largest backlogs. */
 const MAX_QUEUES = 8
 
 interface WaitingQueue {
@@ -32,7 +34,7 @@ interface WaitingGroup {
   readonly queues: readonly WaitingQueue[]
 }
 
-/** By broker and group; only groups for which something waits. */
+/** Keyed by broker and consumer group; only consumer groups with a backlog. */
 type Waiting = ReadonlyMap<string, WaitingGroup>
 
 export async function waitingOf(admin: Admin, leaders: readonly NodeFacts[]): Promise<Waiting> {
@@ -48,7 +50,7 @@ export async function waitingOf(admin: Admin, leaders: readonly NodeFacts[]): Pr
       'the consume statistics',
     )
     for (const entry of Array.isArray(consumeStatsList) ? consumeStatsList : []) {
-      for (const [group, stats] of Object.entries(asJsonObject(entry, 'a group'))) {
+      for (const [group, stats] of Object.entries(asJsonObject(entry, 'a consumer group'))) {
         const queues = Array.isArray(stats) ? stats.flatMap(waitingQueues) : []
         const messages = queues.reduce((sum, queue) => sum + queue.messages, 0)
         if (messages > 0) waiting.set(`${node.broker}@${group}`, { node, group, messages, queues })
@@ -71,7 +73,7 @@ function waitingQueues(stats: unknown): WaitingQueue[] {
     .sort((left, right) => right.messages - left.messages)
 }
 
-/** `before`: the same a moment ago. */
+/** `before` and `after` are two samples, taken a moment apart. */
 export async function groupsOf(
   admin: Admin,
   leaders: readonly NodeFacts[],
@@ -94,7 +96,7 @@ export async function groupsOf(
   })
 }
 
-/** For how long the oldest message waits; undefined: it cannot be read. */
+/** The age of the oldest unconsumed message; undefined if it cannot be read. */
 async function oldestMs(
   admin: Admin,
   { node: { address }, queues }: WaitingGroup,
@@ -103,7 +105,7 @@ async function oldestMs(
   for (const { queue, consumerOffset } of queues.slice(0, MAX_QUEUES)) {
     const place = { ...queue, address }
     let pulled = await orNothing(pull(admin, place, consumerOffset, 1))
-    // What it did not read in time is deleted.
+    // Retention has deleted the message at the consumer offset.
     if (pulled !== undefined && pulled.next > consumerOffset && pulled.messages.length === 0) {
       pulled = await orNothing(pull(admin, place, pulled.next, 1))
     }

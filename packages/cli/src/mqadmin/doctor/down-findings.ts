@@ -1,7 +1,7 @@
 /**
- * Brokers that are not there at all. Owns the rule that nobody is told that all is well where
- * nothing can be written: what is missing is known from what name servers remember, and from what
- * the operator expects.
+ * Findings about broker groups that are down or have no leader. Invariant: a cluster that cannot
+ * accept writes is never reported as healthy. Missing broker groups are detected from the name
+ * servers' records and from `--expect`.
  */
 import { replicaName } from '../replica-names.ts'
 import { byBroker, type ClusterFacts, durationText, type Finding, type NodeFacts } from './facts.ts'
@@ -18,14 +18,14 @@ export function findNoBroker({ nodes, nameServers, expected }: ClusterFacts): Fi
   return [
     {
       kind: 'noBroker',
-      problem: `${what} at ${asked}: nothing can be written`,
+      problem: `${what} at ${asked}: writes are unavailable`,
       advice:
-        'start the brokers, and look into their logs: a group that starts for the first time waits for all of its members. A name server that has just started hears from them within half a minute',
+        'start the brokers and check their logs: at its first start, a broker group waits for all of its replicas. Brokers register with a restarted name server within 30 s',
     },
   ]
 }
 
-/** Groups of which no member answers. */
+/** Broker groups in which no replica responds. */
 export function findDeadBrokerGroups({ nodes, known }: ClusterFacts): Finding[] {
   return [...byBroker(nodes)].flatMap(([broker, members]) => {
     if (members.some(({ runtime }) => runtime !== undefined)) return []
@@ -34,7 +34,9 @@ export function findDeadBrokerGroups({ nodes, known }: ClusterFacts): Finding[] 
     const since = known.get(broker)?.goneAtMs
     const time = since === undefined ? '' : ` for ${durationText((Date.now() - since) / 1_000)}`
     const isListed = members.some(({ id }) => id >= 0)
-    const forget = isListed ? '' : `. If it is gone for good: mqadmin forgetBroker -b ${broker}`
+    const forget = isListed
+      ? ''
+      : `. If it was removed permanently: mqadmin forgetBroker -b ${broker}`
     return {
       kind: 'noLeader',
       problem: `${broker} is down${time}: ${noneResponses(members)}. Its topics can be neither written nor read`,
@@ -44,28 +46,28 @@ export function findDeadBrokerGroups({ nodes, known }: ClusterFacts): Finding[] 
   })
 }
 
-/** Name servers drop a broker whose connection ends at once, and a silent one after two minutes. */
-const REACH = ', or check that this machine reaches them: a name server still lists them'
+/** Name servers drop a broker at once when its connection closes, and after 2 min of silence. */
+const REACH = ', or check that they are reachable from this host: a name server still lists them'
 
 function waitingGroup(broker: string, waitsFor: string): Finding {
   return {
     kind: 'noLeader',
-    problem: `${broker} has not started yet: nothing can be written to its topics before ${waitsFor} is there`,
-    advice: `start ${waitsFor}: only the first start of a group needs all of its members`,
+    problem: `${broker} has not started yet: its topics are not writable until ${waitsFor} is up`,
+    advice: `start ${waitsFor}: only the first start of a broker group needs all of its replicas`,
   }
 }
 
 function noneResponses(members: readonly NodeFacts[]): string {
   const names = members.map(({ selfId, address }) => replicaName(selfId, address)).sort()
   const [only = ''] = names
-  return names.length === 1 ? `${only} does not answer` : `none of ${names.join(', ')} answers`
+  return names.length === 1 ? `${only} does not respond` : `none of ${names.join(', ')} responds`
 }
 
 function wayBack(members: readonly NodeFacts[]): string {
   const isGroup = members.length > 2 && members.every(({ selfId }) => /^n\d/.test(selfId ?? ''))
-  if (!isGroup) return 'start it again; its log says why it ended'
+  if (!isGroup) return 'restart it; its log shows why it exited'
   const most = Math.floor(members.length / 2) + 1
-  return `start its members again, on at least ${most} of the ${members.length} servers; the log of each says why it ended`
+  return `restart at least ${most} of its ${members.length} replicas; their logs show why they exited`
 }
 
 export function findMissingLeaders({ nodes }: ClusterFacts): Finding[] {
@@ -74,16 +76,16 @@ export function findMissingLeaders({ nodes }: ClusterFacts): Finding[] {
     .filter(([, members]) => !members.some(({ id, runtime }) => id === 0 && runtime))
     .map(([broker, members]) => ({
       kind: 'noLeader',
-      problem: `${broker} has no leader that answers: nothing can be written to its topics`,
+      problem: `${broker} has no reachable leader: its topics are not writable`,
       advice:
         blockedAdvice(members) ??
-        'a group elects one within seconds while most of its members run and reach each other',
+        'a broker group elects one within seconds if a majority of its replicas are running and connected',
     }))
 }
 
 const FORCE = 'force-new-group'
 
-/** A replica that has given up on an election knows more than one that waits for others. */
+/** Prefers the report of a replica that cannot be elected over one that is still waiting. */
 function blockedAdvice(members: readonly NodeFacts[]): string | undefined {
   const blocked = members.filter(({ runtime }) => runtime?.raftBlocked)
   const stuck = blocked.find(({ runtime }) => runtime?.raftBlocked?.includes(FORCE))

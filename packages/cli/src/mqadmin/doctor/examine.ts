@@ -1,4 +1,4 @@
-/** Asks name servers and brokers for everything that the findings of `doctor` are made from. */
+/** Collects from name servers and brokers the facts from which `doctor` derives its findings. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import {
   asJsonObject,
@@ -21,10 +21,10 @@ import { groupsOf, waitingOf } from './consumer-lag.ts'
 import type { ClusterFacts, NodeFacts } from './facts.ts'
 import { orNothing } from './or-nothing.ts'
 
-/** Between two looks at what changes. */
+/** The interval between the two samples of offsets and backlogs. */
 const LOOK_MS = 2_000
 const QUESTIONS_AT_ONCE = 16
-/** Groups with the longest backlogs, and dead-letter topics, that are looked at one by one. */
+/** At most this many dead-letter topics are examined. */
 const MAX_SINGLE_LOOKS = 200
 
 /** @throws NoNameServerError */
@@ -71,7 +71,7 @@ async function askNameServers(
 
 type Place = Pick<NodeFacts, 'broker' | 'id' | 'address' | 'selfId'>
 
-/** Each address once; the first name server that has it tells its id. */
+/** Each address once, with the broker id from the first name server that lists it. */
 function placesOf(brokers: readonly Broker[]): Place[] {
   const places = new Map<string, Place>()
   for (const { name, addresses } of brokers) {
@@ -83,7 +83,7 @@ function placesOf(brokers: readonly Broker[]): Place[] {
 }
 
 /**
- * Also the members that were there: one that runs alone follows no leader, so no name server lists
+ * Adds previously registered replicas: an isolated replica has no leader, so no name server lists
  * it.
  */
 function withKnown(listed: readonly Place[], known: KnownBrokers): Place[] {
@@ -106,7 +106,7 @@ async function askNode(admin: Admin, place: Place): Promise<NodeFacts> {
   return { ...place, selfId, waitsFor, runtime, config, askedAtMs, certificateEndsAtMs }
 }
 
-/** A node whose new group is not complete refuses everything, and says whom it waits for. */
+/** Until a new broker group is complete, its replicas reject requests and name the missing ones. */
 async function askRuntime(
   admin: Admin,
   address: string,

@@ -1,9 +1,9 @@
-/** What `mqadmin doctor` knows of a cluster when it looks for problems. */
+/** The cluster state that `mqadmin doctor` checks, and helpers that format its findings. */
 import type { KnownBrokers } from '../known-brokers.ts'
 import type { Broker } from '../queries.ts'
 import { replicaName } from '../replica-names.ts'
 
-/** Values by name, as brokers give them. */
+/** Values by name, as brokers report them. */
 export type Values = Readonly<Record<string, string>>
 
 export interface NodeFacts {
@@ -13,15 +13,15 @@ export interface NodeFacts {
   readonly address: string
   /** `dLegerSelfId`, as far as it is known. */
   readonly selfId?: string | undefined
-  /** It has not started: its new group waits for these members. */
+  /** Set if the replica has not started: its new broker group is waiting for these replicas. */
   readonly waitsFor?: string | undefined
-  /** Undefined: it does not answer. */
+  /** Undefined if it does not respond. */
   readonly runtime: Values | undefined
   readonly config: Values | undefined
-  /** Time on this machine when it answered. */
+  /** The local time of its response. */
   readonly askedAtMs: number
   readonly certificateEndsAtMs?: number | undefined
-  /** The runtime figures a moment later; undefined: they were not needed. */
+  /** The second sample of `runtime`, if one was taken. */
   readonly later?: Values | undefined
 }
 
@@ -29,9 +29,9 @@ export interface BrokerGroupFacts {
   readonly broker: string
   readonly group: string
   readonly waiting: number
-  /** A moment later. */
+  /** The second sample of the backlog. */
   readonly waitingLater: number
-  /** For how long the oldest one waits; undefined: it cannot be read. */
+  /** The age of the oldest unconsumed message; undefined if it cannot be read. */
   readonly oldestMs?: number | undefined
   readonly members: number
 }
@@ -39,35 +39,35 @@ export interface BrokerGroupFacts {
 export interface ClusterFacts {
   readonly nameServers: readonly {
     readonly address: string
-    /** Undefined: it does not answer. */
+    /** Undefined if it does not respond. */
     readonly brokers: readonly Broker[] | undefined
     readonly certificateEndsAtMs?: number | undefined
   }[]
-  /** What name servers remember, also of groups that are gone. */
+  /** The name servers' records, including broker groups that are down. */
   readonly known: KnownBrokers
-  /** Names of brokers that the operator wants to be there. */
+  /** The broker names from `--expect`. */
   readonly expected: readonly string[]
-  /** Those that name servers list, and those that they remember. */
+  /** The registered replicas, and those of which name servers have only a record. */
   readonly nodes: readonly NodeFacts[]
-  /** Time between the two looks. */
+  /** The time between the two samples. */
   readonly lookMs: number
   readonly groups: readonly BrokerGroupFacts[]
   readonly deadLetters: readonly { readonly group: string; readonly messages: number }[]
 }
 
 export interface Finding {
-  /** The same for each finding of one kind, for programs. */
+  /** A stable identifier for scripts. */
   readonly kind: string
   readonly problem: string
   readonly advice: string
-  /** Where the console shows more: the messages of a topic, or a consumer group. */
+  /** The topic or consumer group to which the console links. */
   readonly topic?: string
   readonly group?: string
-  /** A broker that is missed, and may have been removed on purpose. */
+  /** A missing broker group, which may have been removed on purpose. */
   readonly missing?: string
 }
 
-/** The nodes of each broker name. */
+/** The replicas of each broker group. */
 export function byBroker(nodes: readonly NodeFacts[]): Map<string, NodeFacts[]> {
   return Map.groupBy(nodes, ({ broker }) => broker)
 }

@@ -55,18 +55,19 @@ const problems = (findings: readonly Finding[]): string[] => findings.map(({ pro
 test('a member that is down, and what the next failure does', () => {
   const of = (nodes: NodeFacts[]): string[] => problems(findMissingReplicas(facts({ nodes })))
   assert.deepEqual(of([member(0), member(1), member(2)]), [])
-  const next = 'broker-a: n2 (10.0.0.3) is down, one member of three: the next failure stops writes'
+  const next =
+    'broker-a: n2 (10.0.0.3) is down, one replica of three: the next failure stops writes'
   assert.deepEqual(of([member(0), member(1)]), [next])
   assert.deepEqual(of([member(0), member(1), dead(member(2))]), [next])
   assert.deepEqual(of([member(1)]), [
-    'broker-a: n0 (10.0.0.1) and n2 (10.0.0.3) are down, two members of three: nothing can be written',
+    'broker-a: n0 (10.0.0.1) and n2 (10.0.0.3) are down, two replicas of three: writes are unavailable',
   ])
   const alone = (node: NodeFacts): NodeFacts => ({ ...node, selfId: undefined, config: {} })
   const slave = alone(dead(member(1)))
   assert.deepEqual(of([alone(member(0)), slave]), [
-    'broker-a 10.0.0.2:10911 is registered, but does not answer',
+    'broker-a 10.0.0.2:10911 is registered, but does not respond',
   ])
-  assert.match(of([alone(member(0)), { ...slave, id: -1 }])[0] ?? '', / was here, but does not/)
+  assert.match(of([alone(member(0)), { ...slave, id: -1 }])[0] ?? '', / was registered, but does not/)
 })
 
 test('a group of which no member answers, whether name servers still list it or not', () => {
@@ -75,14 +76,14 @@ test('a group of which no member answers, whether name servers still list it or 
   const known = new Map([
     ['broker-a', { cluster: 'C', members: {}, goneAtMs: Date.now() - 240_000 }],
   ])
-  const none = 'none of n0 (10.0.0.1), n1 (10.0.0.2), n2 (10.0.0.3) answers'
+  const none = 'none of n0 (10.0.0.1), n1 (10.0.0.2), n2 (10.0.0.3) responds'
   const effect = 'Its topics can be neither written nor read'
   const [listed] = findDeadBrokerGroups(facts({ nodes: members }))
   assert.equal(listed?.problem, `broker-a is down: ${none}. ${effect}`)
-  assert.match(listed?.advice ?? '', /on at least 2 of the 3 servers/)
+  assert.match(listed?.advice ?? '', /at least 2 of its 3 replicas/)
   const [missed] = findDeadBrokerGroups(facts({ nodes: gone, known }))
   assert.equal(missed?.problem, `broker-a is down for 4 min: ${none}. ${effect}`)
-  assert.match(missed?.advice ?? '', /gone for good: mqadmin forgetBroker -b broker-a$/)
+  assert.match(missed?.advice ?? '', /removed permanently: mqadmin forgetBroker -b broker-a$/)
   assert.deepEqual(findDeadBrokerGroups(facts({ nodes: [member(0), ...gone.slice(1)] })), [])
   assert.deepEqual(findMissingReplicas(facts({ nodes: members })), [])
 })
@@ -90,20 +91,20 @@ test('a group of which no member answers, whether name servers still list it or 
 test('a first start that waits for a member', () => {
   const waiting = { ...dead(member(1)), waitsFor: 'n2' }
   assert.deepEqual(problems(findDeadBrokerGroups(facts({ nodes: [dead(member(0)), waiting] }))), [
-    'broker-a has not started yet: nothing can be written to its topics before n2 is there',
+    'broker-a has not started yet: its topics are not writable until n2 is up',
   ])
 })
 
 test('no broker at all, and one that the operator expects', () => {
   const nameServers = [{ address: 'a:9876', brokers: [] }]
   assert.deepEqual(problems(findNoBroker(facts({ nameServers }))), [
-    'no broker is registered at a:9876: nothing can be written',
+    'no broker is registered at a:9876: writes are unavailable',
   ])
   const nodes = [member(0)]
   assert.deepEqual(findNoBroker(facts({ nameServers, nodes, expected: ['broker-a'] })), [])
   assert.deepEqual(
     problems(findNoBroker(facts({ nameServers, nodes, expected: ['broker-a', 'broker-b'] }))),
-    ['broker-b: unknown at a:9876: nothing can be written'],
+    ['broker-b: unknown at a:9876: writes are unavailable'],
   )
 })
 
@@ -125,7 +126,10 @@ test('a certificate that ends within 30 days', () => {
 test('a group without a leader', () => {
   assert.deepEqual(findMissingLeaders(facts({ nodes: [member(0), member(1)] })), [])
   const nodes = [dead(member(0)), member(1)]
-  assert.match(problems(findMissingLeaders(facts({ nodes })))[0] ?? '', /broker-a has no leader/)
+  assert.match(
+    problems(findMissingLeaders(facts({ nodes })))[0] ?? '',
+    /broker-a has no reachable leader/,
+  )
 })
 
 test('a member that is behind, and when it will have caught up', () => {
@@ -140,7 +144,7 @@ test('a member that is behind, and when it will have caught up', () => {
   assert.deepEqual(of(at(505)), [
     'broker-a n2 (10.0.0.3) is about 409,600 entries (400 MiB) behind and catches up in about 3 min',
   ])
-  assert.match(of(at(500))[0] ?? '', /does not catch up$/)
+  assert.match(of(at(500))[0] ?? '', /is not catching up$/)
   assert.deepEqual(of(member(2, { commitLogMaxOffset: String(899 * MIB) })), [])
 })
 
@@ -161,7 +165,7 @@ test('settings that differ, but not those that each member has for itself', () =
   const same = member(0, {}, { maxMessageSize: '4194304', listenPort: '1', storePathRootDir: '/a' })
   const other = member(1, {}, { maxMessageSize: '65536', listenPort: '2', storePathRootDir: '/b' })
   assert.deepEqual(problems(findDifferentSettings(facts({ nodes: [same, other] }))), [
-    'broker-a: maxMessageSize differs between the members (n0: 4194304; n1: 65536)',
+    'broker-a: maxMessageSize differs between the replicas (n0: 4194304; n1: 65536)',
   ])
 })
 
@@ -174,7 +178,7 @@ test('files of accounts that differ', () => {
   }
   assert.deepEqual([...found('a', 'a'), ...found(undefined, undefined)], [])
   assert.deepEqual(found('a', 'b', 'a'), [
-    'broker-a: plain_acl.yml differs between the members (n0, n2; n1)',
+    'broker-a: plain_acl.yml differs between the replicas (n0, n2; n1)',
   ])
   assert.match(found('a', undefined)[0] ?? '', /\(n0; n1 \(none\)\)/)
 })
@@ -184,7 +188,7 @@ test('disks that fill up, and damage', () => {
     problems(findFullDisks(facts({ nodes: [member(0, runtime, config)] })))
   assert.deepEqual(of({ commitLogDiskRatio: '0.60' }), [])
   assert.deepEqual(of({ commitLogDiskRatio: '0.80' }, { deleteWhen: '04;16' }), [
-    'broker-a n0 (10.0.0.1): disk 80 %: deletes expired messages now, and every day at 04 and 16, refuses writes at 90 %',
+    'broker-a n0 (10.0.0.1): disk 80 %: the broker deletes expired messages now, and every day at 04 and 16, and rejects writes at 90 %',
   ])
   assert.match(of({ commitLogDiskRatio: '0.88' })[0] ?? '', /deletes the oldest messages now/)
   assert.match(of({ commitLogDiskRatio: '0.97', diskFull: 'true' })[0] ?? '', /the disk is full/)
@@ -208,13 +212,13 @@ test('what name servers do not know, or know no longer', () => {
     ],
   })
   assert.deepEqual(problems(findSilentNameServers(cluster)), [
-    'the name server c:9876 does not answer',
+    'the name server c:9876 does not respond',
   ])
   assert.deepEqual(problems(findUnregisteredBrokers(cluster)), [
-    'broker-a at 10.0.0.2:10911 is not registered at b:9876: clients that ask there do not find it',
+    'broker-a at 10.0.0.2:10911 is not registered at b:9876: clients that query there cannot find it',
   ])
   assert.deepEqual(problems(findOldAddresses(cluster)), [
-    'b:9876 still sends clients of broker-a to 10.9.9.9:10911, where nothing answers; it is at 10.0.0.2:10911 now',
+    'b:9876 still routes clients of broker-a to 10.9.9.9:10911, which does not respond; the current address is 10.0.0.2:10911',
   ])
 })
 
@@ -230,15 +234,15 @@ test('groups without consumers, by the age of the oldest message, and dead lette
     { ...group, group: 'CID_RMQ_SYS_TRANS', oldestMs: 180 * MINUTE_MS },
   ]
   assert.deepEqual(problems(findIdleConsumerGroups(facts({ groups }))), [
-    'readers has no consumer: 7 messages wait on broker-a, the oldest for 3 hours',
-    'unknown has no consumer: 8 messages wait on broker-a, and more arrive',
+    'readers has no consumer: a backlog of 7 messages on broker-a, the oldest 3 hours old',
+    'unknown has no consumer: a backlog of 8 messages on broker-a, and growing',
   ])
   assert.deepEqual(problems(findLaggingConsumerGroups(facts({ groups }))), [
-    'stuck is behind with 2 consumers: 7 messages wait on broker-a, the oldest for 20 min',
+    'stuck is lagging with 2 consumers: a backlog of 7 messages on broker-a, the oldest 20 min old',
   ])
   const deadLetters = [{ group: 'readers', messages: 1200 }]
   assert.deepEqual(problems(findDeadLetters(facts({ deadLetters }))), [
-    'readers gave up on 1,200 messages',
+    'readers has 1,200 dead letters',
   ])
 })
 
@@ -248,10 +252,10 @@ test('once members have changed, the brokers say who they are, and files may be 
   const updated = member(1, log, { dLegerPeers: now })
   const nodes = [member(0, log), updated, member(2, log)]
   assert.deepEqual(problems(findMissingReplicas(facts({ nodes }))), [
-    'broker-a: n3 (10.0.0.4) is down, one member of four: one more may fail',
+    'broker-a: n3 (10.0.0.4) is down, one replica of four: one more may fail',
   ])
   assert.deepEqual(problems(findOutdatedPeers(facts({ nodes }))), [
-    'broker-a: members have changed, and broker.conf of n0, n2 has others',
+    'broker-a: the membership has changed, and dLegerPeers is outdated in broker.conf of n0, n2',
   ])
   assert.deepEqual(problems(findDifferentSettings(facts({ nodes }))), [])
   assert.deepEqual(findOutdatedPeers(facts({ nodes: [member(0), member(1)] })), [])

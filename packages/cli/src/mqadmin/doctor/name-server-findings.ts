@@ -1,4 +1,4 @@
-/** Problems of what name servers tell clients about brokers. */
+/** Findings about name servers: unreachable, or with missing or stale broker registrations. */
 import { byBroker, type ClusterFacts, type Finding } from './facts.ts'
 
 export function findSilentNameServers({ nameServers }: ClusterFacts): Finding[] {
@@ -6,12 +6,12 @@ export function findSilentNameServers({ nameServers }: ClusterFacts): Finding[] 
     .filter(({ brokers }) => brokers === undefined)
     .map(({ address }) => ({
       kind: 'nameServerDown',
-      problem: `the name server ${address} does not answer`,
-      advice: 'start it again; clients use another one if they know several',
+      problem: `the name server ${address} does not respond`,
+      advice: 'restart it; clients fail over to another one if they are configured with several',
     }))
 }
 
-/** What one name server says of a broker: its addresses by id. */
+/** A broker group's addresses by broker id, according to one name server. */
 type Told = ReadonlyMap<number, string>
 
 function toldOf(facts: ClusterFacts): { address: string; brokers: Map<string, Told> }[] {
@@ -23,7 +23,7 @@ function toldOf(facts: ClusterFacts): { address: string; brokers: Map<string, To
 
 export function findUnregisteredBrokers(facts: ClusterFacts): Finding[] {
   const told = toldOf(facts)
-  // Without a leader there is nothing that clients could be told.
+  // Replicas without a leader are not expected to be registered.
   const alive = [...byBroker(facts.nodes).values()].flatMap((members) => {
     const running = members.filter(({ runtime }) => runtime !== undefined)
     return running.some(({ id }) => id === 0) ? running : []
@@ -39,14 +39,14 @@ export function findUnregisteredBrokers(facts: ClusterFacts): Finding[] {
     const names = without.map((nameServer) => nameServer.address).join(', ')
     return {
       kind: 'notRegistered',
-      problem: `${place} is not registered at ${names}: clients that ask there do not find it`,
+      problem: `${place} is not registered at ${names}: clients that query there cannot find it`,
       advice:
-        'list every name server in namesrvAddr of its broker.conf, and check that it reaches them',
+        'list every name server in namesrvAddr of its broker.conf, and check that they are reachable from the broker',
     }
   })
 }
 
-/** Clients go on using an address for as long as a name server has it. */
+/** Clients keep using an address for as long as a name server lists it. */
 export function findOldAddresses(facts: ClusterFacts): Finding[] {
   const responses = new Map(facts.nodes.map((node) => [node.address, node.runtime !== undefined]))
   const told = toldOf(facts)
@@ -59,9 +59,9 @@ export function findOldAddresses(facts: ClusterFacts): Finding[] {
         if (current === undefined) return []
         return {
           kind: 'oldAddress',
-          problem: `${nameServer} still sends clients of ${broker} to ${address}, where nothing answers; it is at ${current} now`,
+          problem: `${nameServer} still routes clients of ${broker} to ${address}, which does not respond; the current address is ${current}`,
           advice:
-            'the entry goes after two minutes without the broker; if not, restart that name server',
+            'the entry expires after 2 min without a heartbeat; if it does not, restart that name server',
         }
       }),
     ),

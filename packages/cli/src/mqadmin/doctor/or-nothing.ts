@@ -1,9 +1,9 @@
-/** What an examination does with servers that do not answer. */
+/** Error handling for `doctor`, which must continue when a server does not respond. */
 import { AdminError, RejectedError } from '../errors.ts'
 
 /**
- * A server that does not answer, or does not know the request, is a fact, too. One that refuses
- * this user is none: it is not down.
+ * Undefined if the server does not respond or does not support the request. A permission error is
+ * rethrown, because such a server must not be reported as down.
  */
 export async function orNothing<T>(response: Promise<T>): Promise<T | undefined> {
   try {

@@ -1,4 +1,4 @@
-/** Problems of a broker's disk. */
+/** Findings about a broker's storage: disk usage and corrupt log entries. */
 import {
   amount,
   type ClusterFacts,
@@ -8,7 +8,7 @@ import {
   type Values,
 } from './facts.ts'
 
-/** RocketMQ's defaults, for brokers that do not tell theirs. */
+/** RocketMQ's defaults, for brokers that do not report their settings. */
 const DEFAULT_CLEAN_PERCENT = 75
 const DEFAULT_REJECT_PERCENT = 90
 
@@ -25,7 +25,7 @@ function diskFinding(node: NodeFacts): Finding | undefined {
   if (runtime.diskFull === 'true') {
     return {
       kind: 'diskFull',
-      problem: `${name}: the disk is full (${usedPercent} % in use), new messages are refused`,
+      problem: `${name}: the disk is full (${usedPercent} % in use), new messages are rejected`,
       advice:
         'free space, or lower fileReservedTime with: mqadmin updateBrokerConfig, then: mqadmin deleteExpiredCommitLog',
     }
@@ -35,25 +35,25 @@ function diskFinding(node: NodeFacts): Finding | undefined {
   return {
     kind: 'diskUse',
     problem: `${name}: disk ${usedPercent} %: ${whatHappens(config, usedPercent)}`,
-    advice: 'give it more space, or keep messages for a shorter time (fileReservedTime)',
+    advice: 'add disk space, or shorten the retention period (fileReservedTime)',
   }
 }
 
-/** Above `diskMaxUsedSpaceRatio` expired files go at once, below it at certain hours. */
+/** Above `diskMaxUsedSpaceRatio`, expired files are deleted at once; below, at `deleteWhen`. */
 function whatHappens(config: Values, usedPercent: number): string {
   const reject = rejectPercent(config)
   const force = Number(config.diskSpaceCleanForciblyRatio) || 85
   const hours = (config.deleteWhen ?? '04').split(';').join(' and ')
   const deletes =
     usedPercent >= force && config.cleanFileForciblyEnable !== 'false'
-      ? 'deletes the oldest messages now, also those that are not expired'
+      ? 'deletes the oldest messages now, even if they have not expired'
       : `deletes expired messages now, and every day at ${hours}`
-  return `${deletes}, refuses writes at ${reject} %`
+  return `the broker ${deletes}, and rejects writes at ${reject} %`
 }
 
 function rejectPercent(config: Values): number {
   const value = Number(config.diskSpaceWarningLevelRatio) || DEFAULT_REJECT_PERCENT
-  // Some brokers give a part of 1.
+  // Some brokers report a fraction instead of a percentage.
   return value <= 1 ? Math.round(value * 100) : value
 }
 
@@ -64,6 +64,6 @@ export function findCorruption({ nodes }: ClusterFacts): Finding[] {
       kind: 'damage',
       problem: `${nameOf(node)}: ${amount(Number(node.runtime?.damagedEntries), 'entry', 'entries')} of the log cannot be read`,
       advice:
-        'other members send good copies by themselves; if it stays, check the disk (smartctl) and replace it',
+        'corrupt entries are repaired automatically from other replicas; if this persists, check the disk (smartctl) and replace it',
     }))
 }

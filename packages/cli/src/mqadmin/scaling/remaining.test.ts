@@ -119,7 +119,10 @@ test('nobody waits for members that broadcast: they keep their own offsets', asy
 })
 
 test('a follower does not know what is left', async (context) => {
-  await assert.rejects(remaining(context, { runtime: { raftRole: 'follower' } }), /another leader/)
+  await assert.rejects(
+    remaining(context, { runtime: { raftRole: 'follower' } }),
+    /the leader of a has changed/,
+  )
 })
 
 test('it is known until when delayed messages wait', async (context) => {

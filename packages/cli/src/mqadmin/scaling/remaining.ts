@@ -1,4 +1,4 @@
-/** What is still to be done on a group of brokers before it can be switched off. */
+/** Measures the work that remains on a broker group before it can be stopped without loss. */
 import {
   asJsonObject,
   isDlqTopic,
@@ -19,9 +19,9 @@ import { consumerGroupsAt } from './tables.ts'
 const GROUPS_AT_ONCE = 16
 
 export interface Remaining {
-  /** Messages that wait for each consumer group. */
+  /** The backlog of each consumer group. */
   readonly waiting: ReadonlyMap<string, number>
-  /** Groups among them of which no consumer is there. */
+  /** The consumer groups with a backlog that have no consumer online. */
   readonly absent: readonly string[]
   readonly deadLetters: number
   readonly timers: number
@@ -44,7 +44,7 @@ export async function remainingAt(
   const topics = await topicNames(admin, address)
   const counts = await inParallel(wanted, GROUPS_AT_ONCE, async (group) => {
     const { queues } = await consumerGroupProgress(admin, [broker], group)
-    // A group that got its first retry just now has no offset there yet.
+    // A consumer group has no offset yet in a retry topic that was just created.
     for (const topic of topics.filter((name) => isRetryOf(name, group))) {
       if (queues.some((queue) => queue.topic === topic)) continue
       queues.push(...(await consumerGroupProgress(admin, [broker], group, topic)).queues)
@@ -55,7 +55,7 @@ export async function remainingAt(
   const members = await inParallel(behind, GROUPS_AT_ONCE, (group) => {
     return consumerGroupConnections(admin, [address], group)
   })
-  // Members that broadcast keep their own offsets: nobody else knows how far they are.
+  // Broadcasting consumers store their offsets locally, so their lag is unknown.
   const waiting = new Map(
     behind
       .filter((_, at) => members[at]?.messageModel !== 'BROADCASTING')
@@ -63,9 +63,9 @@ export async function remainingAt(
   )
   const absent = behind.filter((_, at) => members[at] === undefined)
   const runtime = await runtimeInfo(admin, address, undefined, { withLastDue: 'true' })
-  // Followers know nothing of pops and transactions.
+  // Only the leader tracks pops and transactions.
   if ((runtime.raftRole ?? 'leader') !== 'leader') {
-    throw new AdminError(`${broker.name} has another leader now`)
+    throw new AdminError(`the leader of ${broker.name} has changed`)
   }
   return {
     waiting,

@@ -1,17 +1,18 @@
-/** Tells groups of brokers that clients learn now of one that comes or goes. */
+/** Notifies broker groups that routes are changing because a broker group is added or removed. */
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { Admin } from '../admin.ts'
 import { AdminError } from '../errors.ts'
 import { type Broker, leaderOf } from '../queries.ts'
 import { ROUTE_INTERVAL_MS } from './tables.ts'
 
-/** For a node that is listed, but down. */
+/** Limits the wait for a replica that is registered but down. */
 const NODE_TIMEOUT_MS = 2_000
 
 /**
- * Consumers of these groups keep their queues until all clients have new routes, and then share
- * them anew. With `helper`, the leader of another group gets what is sent to these until then.
- * False: a leader does not know the request, as in earlier releases and at Apache's brokers.
+ * Consumers of these broker groups keep their queues until all clients have refreshed their routes,
+ * and then rebalance. Until then, sends are forwarded to `helper`, the leader of another broker
+ * group, if given. Returns false if a leader does not support the request, as with older releases
+ * and Apache's brokers.
  */
 export async function settleRoutes(
   admin: Admin,
@@ -29,7 +30,7 @@ export async function settleRoutes(
           const { code } = await admin.askBroker(address, { ...question, accept })
           return code === ResponseCode.SUCCESS
         } catch (error) {
-          // Another node need not know, unless it leads next.
+          // A follower needs the notification only if it becomes the leader.
           if (!(error instanceof AdminError) || address === leader) throw error
           return true
         }

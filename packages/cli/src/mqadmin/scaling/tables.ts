@@ -1,4 +1,4 @@
-/** The topics and consumer groups of users, as one group of brokers has them. */
+/** Reads and writes the user-defined topics and consumer groups of one broker group. */
 import {
   asJsonObject,
   isDlqTopic,
@@ -26,12 +26,12 @@ export interface Topic extends Fields {
   readonly writeQueueNums: number
 }
 
-/** Clients with default settings ask for routes so often; one second for the answer. */
+/** The clients' default route refresh interval, plus 1 s for the response. */
 export const ROUTE_INTERVAL_MS = 31_000
-/** More at once would make an answer wait for long. */
+/** Larger batches would delay the response too long. */
 const ENTRIES_PER_REQUEST = 1_000
 
-/** The group with this name, and the others of its cluster. @throws AdminError */
+/** The named broker group, and the others in its cluster. @throws AdminError */
 export async function amongOthers(
   admin: Admin,
   name: string,
@@ -40,17 +40,17 @@ export async function amongOthers(
   const group = all.find((broker) => broker.name === name)
   if (group === undefined) {
     const names = all.map((broker) => broker.name).join(', ')
-    throw new AdminError(`the name server knows no group ${name}`, `groups: ${names}`)
+    throw new AdminError(`the name server has no broker group ${name}`, `broker groups: ${names}`)
   }
   const others = all.filter((broker) => broker.cluster === group.cluster && broker !== group)
   if (others.length > 0) return { group, others }
   throw new AdminError(
-    `${name} is the only group of the cluster ${group.cluster}`,
-    'a second one has another brokerName and the same brokerClusterName: docs/operate/grow.md',
+    `${name} is the only broker group of the cluster ${group.cluster}`,
+    'a second one needs a different brokerName and the same brokerClusterName: docs/operate/grow.md',
   )
 }
 
-/** Without those of brokers, and those that belong to a consumer group. */
+/** Excludes system, retry and dead-letter topics, and those named after brokers or clusters. */
 export async function topicsAt(
   admin: Admin,
   address: string,
@@ -90,7 +90,10 @@ async function tableAt(
   member: string,
 ): Promise<[string, Fields][]> {
   const { body } = await admin.askBroker(address, { code })
-  const table = asJsonObject(asJsonObject(parseJsonBody(body), 'the answer')[member] ?? {}, member)
+  const table = asJsonObject(
+    asJsonObject(parseJsonBody(body), 'the response')[member] ?? {},
+    member,
+  )
   return Object.entries(table).map(([name, value]) => [name, asJsonObject(value, name)])
 }
 
@@ -138,7 +141,7 @@ export async function orderTable(admin: Admin): Promise<Map<string, string>> {
   return new Map(entries.map(([topic, queues]) => [topic, String(queues)]))
 }
 
-/** Messages with one key are in one queue; their queue is another one when there are more. */
+/** An ordered topic maps each key to one queue, and the mapping changes with the queue count. */
 export function isOrdered(topic: Topic, table: ReadonlyMap<string, string>): boolean {
   const attributes = asJsonObject(topic.attributes ?? {}, 'attributes')
   const type = optionalTextMember(attributes, 'message.type')

@@ -57,7 +57,7 @@ Example:
 
 const FORCE_HELP = `
 Only for a broker group whose majority is lost permanently: acknowledged messages that this replica
-lacks are lost. The broker must be stopped. The command shows what may be lost, and asks.
+lacks are lost. The broker must be stopped. The command shows what may be lost, then prompts.
 
 Example:
   mqadmin store force-new-group -c /etc/ringledger/broker.conf`
@@ -160,7 +160,7 @@ async function restore(
   const next =
     as === 'replica'
       ? 'It votes once the leader has admitted it.'
-      : `The new group elects a leader once these replicas run, restored or empty: ${ids}.`
+      : `The new broker group elects a leader once these replicas are running, restored or empty: ${ids}.`
   const text = `Restored to ${settings.storePathRootDir} as ${settings.dLegerSelfId}. Start the broker. ${next}`
   return { json: info, sections: [fieldsOf(info), { kind: 'text', text }] }
 }
@@ -182,13 +182,13 @@ async function force(settings: NodeSettings, options: ForceArguments, io: AdminI
   if (typeof voters === 'string') throw new UsageError(`--voters: ${voters}`)
   const result = await forceBroker(settings, voters, (report) => confirm(report, options, io))
   if (!result.isForced) {
-    throw new AdminError('not confirmed; nothing was changed', 'answer "yes", or pass --yes')
+    throw new AdminError('not confirmed; nothing was changed', 'type "yes", or pass --yes')
   }
   const next =
     result.voters.length === 1
-      ? 'It leads alone; add replicas with "mqadmin addMember".'
-      : 'The new group elects a leader once all its voters run, each forced or empty.'
-  const text = `${settings.dLegerSelfId} has left its old group. Start the broker. ${next}`
+      ? 'It is the only voter; add replicas with "mqadmin addMember".'
+      : 'The new broker group elects a leader once all its voters are running, each forced or empty.'
+  const text = `${settings.dLegerSelfId} has left its old broker group. Start the broker. ${next}`
   return { json: result, sections: [{ kind: 'text', text }] }
 }
 

@@ -1,4 +1,4 @@
-/** `mqadmin upgrade adopt`: replaces the old commit log of a store with another member's. */
+/** `mqadmin upgrade adopt`: replaces the old commit log of a store with another replica's. */
 import { AdoptRejected, type AdoptReport, adoptLog, cancelAdoption } from '@ringledger/upgrade'
 import type { Command } from 'commander'
 import { UsageError } from '../errors.ts'
@@ -22,7 +22,7 @@ killed, run it again to finish, or use --cancel to undo it while nothing has bee
 
 Exit code:
   0  the store has the other replica's commit log
-  3  rejected, and nothing was changed; the message says why
+  3  rejected, and nothing was changed; the message gives the reason
   1  failed, 64 invalid command line
 
 Example:
@@ -97,7 +97,7 @@ function adoptView(report: AdoptReport): View {
         empty: 'There is no file.',
       },
       { kind: 'text', text: ['Replaced files are kept as:', ...kept].join('\n') },
-      { kind: 'text', text: 'The next start builds consume queues and key index again.' },
+      { kind: 'text', text: 'The next start rebuilds the consume queues and the key index.' },
     ],
   }
 }

@@ -1,6 +1,6 @@
 /**
- * `mqadmin upgrade apply`: changes the configuration of a Master/Slave broker into that of a group
- * member.
+ * `mqadmin upgrade apply`: converts the configuration of a Master/Slave broker into that of a Raft
+ * replica.
  */
 
 import { constants, copyFileSync, readFileSync, realpathSync, statSync } from 'node:fs'
@@ -136,7 +136,7 @@ function check(path: string, before: string, after: string): readonly string[] {
   const others: string[] = []
   if (settings.dLegerGroup !== settings.brokerName) {
     others.push(
-      `${path}: dLegerGroup=${settings.dLegerGroup} is not brokerName=${settings.brokerName}; clients know the group by brokerName, which all members must share`,
+      `${path}: dLegerGroup=${settings.dLegerGroup} is not brokerName=${settings.brokerName}; clients identify the broker group by brokerName, which all replicas must share`,
     )
   }
   return [...warnings, ...others]

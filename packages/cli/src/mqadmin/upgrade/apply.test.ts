@@ -75,7 +75,7 @@ test('apply --write keeps the mode and other lines of the file, and a copy of th
   assert.equal(readFileSync(backup, 'utf8'), MASTER)
   assert.equal(statSync(path).mode & 0o777, 0o600)
   const expected = `${MASTER.replace(/^broker(?:Id|Role)=.*\n/gm, '')}
-# Member of a DLedger group (mqadmin upgrade apply)
+# Replica of a DLedger broker group (mqadmin upgrade apply)
 enableDLegerCommitLog=true
 dLegerGroup=broker-a
 dLegerPeers=${PEERS}
@@ -111,7 +111,7 @@ test('a broker in controller mode becomes a member without a controller', () => 
   assert.deepEqual(text.split('\n').slice(0, 4), [
     'a=1',
     '',
-    '# Member of a DLedger group (mqadmin upgrade apply)',
+    '# Replica of a DLedger broker group (mqadmin upgrade apply)',
     'enableDLegerCommitLog=true',
   ])
 })

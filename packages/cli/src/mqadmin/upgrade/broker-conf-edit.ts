@@ -1,7 +1,7 @@
 /**
- * Turns the configuration of a Master/Slave broker, or of one in controller mode, into that of a
- * group member. Other lines, their
- * order and comments stay. Owns which keys are set and which are removed.
+ * Converts the configuration of a Master/Slave or controller-mode broker into that of a Raft
+ * replica, and defines which keys are set and removed. Invariant: all other lines and comments
+ * stay, in their order.
  */
 
 import { parseProperties } from '@ringledger/base/internal'
@@ -16,8 +16,8 @@ export interface BrokerGroupKeys {
 }
 
 /**
- * Keys of RocketMQ's other kinds of replication, which are removed: members elect their leader, and
- * their ids follow from dLegerSelfId.
+ * Keys of RocketMQ's other replication modes, which are removed: replicas elect their leader, and
+ * their broker ids follow from dLegerSelfId.
  */
 const REMOVED: ReadonlySet<string> = new Set([
   'brokerRole',
@@ -46,7 +46,7 @@ const REMOVED: ReadonlySet<string> = new Set([
   'storePathEpochFile',
   'storePathBrokerIdentity',
 ])
-const TITLE = '# Member of a DLedger group (mqadmin upgrade apply)'
+const TITLE = '# Replica of a DLedger broker group (mqadmin upgrade apply)'
 
 /** Returns the new text of the file. */
 export function withBrokerGroup(text: string, keys: BrokerGroupKeys): string {

@@ -1,4 +1,4 @@
-/** The text of a store's report: the end of its data, the features it uses, and its problems. */
+/** Formats the report of `upgrade check`: a store's end offset, features in use, and problems. */
 import type { Features, StoreReport } from '@ringledger/upgrade'
 import { formatTime } from '../time.ts'
 import { columns, type Section, type View } from '../view.ts'
@@ -22,7 +22,8 @@ export function checkView(report: StoreReport): View {
         kind: 'table',
         columns: columns('File', '>Size', '>Ends at', 'End', '>Messages', 'xxhash64 of the data'),
         rows: report.files.map((file) => {
-          return [file.name, file.sizeBytes, file.endOffset, file.end, file.messages, file.digest]
+          const end = file.end === 'blank' ? 'padding' : file.end
+          return [file.name, file.sizeBytes, file.endOffset, end, file.messages, file.digest]
         }),
         empty: 'There is no commit log file.',
       },
@@ -42,7 +43,7 @@ function summary(report: StoreReport): Section {
       ['Last message', last === undefined ? undefined : messageText(last)],
       ['Uses', usedFeatures(report.features)],
       ['Controller mode', report.epoch === undefined ? undefined : `epoch ${report.epoch}`],
-      ['Stopped properly', report.abort ? 'no: the file "abort" exists' : 'yes'],
+      ['Clean shutdown', report.abort ? 'no: the file "abort" exists' : 'yes'],
       ['Tables', report.config.map(({ name, state }) => `${name} ${state}`).join(', ')],
     ],
   }
@@ -62,7 +63,7 @@ function usedFeatures(features: Features): string {
 
 function problems(report: StoreReport): Section {
   if (report.problems.length === 0) {
-    return { kind: 'text', text: 'This copy by itself has no problems.' }
+    return { kind: 'text', text: 'No problems were found in this store.' }
   }
   return { kind: 'text', text: problemLines(report).join('\n') }
 }

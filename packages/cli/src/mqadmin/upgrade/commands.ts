@@ -1,6 +1,6 @@
 /**
- * `mqadmin upgrade`: turns a Master/Slave cluster into a Raft group and back. This file has `check`
- * and `compare`, which only read stores. Owns the exit codes, which scripts rely on.
+ * `mqadmin upgrade`: migrates a Master/Slave cluster to Raft and back. This file has `check` and
+ * `compare`, which only read stores. Scripts rely on the exit codes that it defines.
  */
 import { statSync, writeFileSync } from 'node:fs'
 import {
@@ -35,7 +35,7 @@ Exit code:
   0  the broker group can be started
   2  a store is incomplete; its replica fetches the rest when it starts
   3  stores diverge, or a store has a problem that must be solved first
-  4  the reports are not enough; the message says which digest is missing
+  4  the reports are not enough; the message names the missing digest
   1  failed, 64 invalid command line`
 
 /** Adds the command, which calls `exit` with its exit code. */

@@ -1,4 +1,4 @@
-/** The result of comparing the copies of a group, with what to do next. */
+/** Formats the result of `upgrade compare` for the stores of a broker group, with the next step. */
 import {
   type Comparison,
   type CopyComparison,
@@ -13,11 +13,10 @@ import { messageText, problemLines } from './check-view.ts'
 export const UpgradeExit = { READY: 0, INCOMPLETE: 2, DIFFERENT: 3, UNDECIDED: 4 } as const
 
 const SHOWN_ENTRIES = 5
-const COMPLETED = ': its member gets that at its first start in the group.'
+const COMPLETED = ': its replica fetches the missing data at its first start in the broker group.'
 
 /**
- * The message from which on each copy differs, for stores on this machine. `paths` has their
- * directories by store name.
+ * The first divergent message of each store on this host. `paths` maps store names to directories.
  */
 export function findDifferences(
   { reference, copies }: Comparison,
@@ -68,7 +67,7 @@ export function compareView(
 function whyReference({ epoch }: Comparison): string {
   return epoch === undefined
     ? 'which has the longest log'
-    : `which has the longest log of those that knew the newest Master (epoch ${epoch})`
+    : `which has the longest log among the stores with the latest Master epoch (${epoch})`
 }
 
 function copySection(copy: CopyComparison, difference: Difference | undefined): Section {
@@ -95,12 +94,12 @@ function verdictText({ verdict }: CopyComparison, difference: Difference | undef
     case 'prefix': {
       const messages = verdict.missingMessages
       const count = messages === undefined ? '' : `${messages} messages, `
-      return `the beginning of the reference; it lacks the last ${count}${verdict.missingBytes} bytes${COMPLETED}`
+      return `a prefix of the reference; it lacks the last ${count}${verdict.missingBytes} bytes${COMPLETED}`
     }
     case 'incomplete':
       return `equal where it has data, but it lacks ${verdict.missingFiles.join(', ')}${COMPLETED}`
     case 'otherSegments':
-      return 'its files have another size (mappedFileSizeCommitLog). It cannot be a member of this group: copy the whole store of the reference.'
+      return 'its files have a different size (mappedFileSizeCommitLog). It cannot join this broker group: copy the whole store of the reference.'
     case 'undecided':
       return `equal as far as the digests reach. Run "mqadmin upgrade check <reference's store> --digest-at ${verdict.atOffset} -o …" and compare again.`
     case 'different':
@@ -136,11 +135,11 @@ function problemSection(report: StoreReport): Section[] {
 
 function conclusion(exit: number): string {
   if (exit === UpgradeExit.READY) {
-    return 'All copies are the same: the group may be started on them.'
+    return 'All copies are the same: the broker group may be started on them.'
   }
   if (exit === UpgradeExit.INCOMPLETE) {
-    return 'The group may be started: its members complete the copies named above.'
+    return 'The broker group may be started: the replicas listed above fetch their missing data.'
   }
   if (exit === UpgradeExit.UNDECIDED) return 'More digests are needed, see above.'
-  return 'Do not start a group on these copies.'
+  return 'Do not start a broker group on these copies.'
 }

@@ -1,7 +1,4 @@
-/**
- * How upgrade commands report that they failed or refused to work: without a stack, as text or as
- * JSON.
- */
+/** Reports failures and rejections of the upgrade commands, as text or JSON, without a stack. */
 import { LedgerError } from '@ringledger/base'
 import type { UpgradeRejected } from '@ringledger/upgrade'
 import { AdminError } from '../errors.ts'
@@ -17,7 +14,7 @@ export function asAdminError(error: unknown): unknown {
   return code === undefined ? error : new AdminError((error as Error).message)
 }
 
-/** Reports that a store was refused and not changed. */
+/** Reports that a store was rejected and not changed. */
 export function sayRejected(
   { message, advice }: UpgradeRejected,
   asJson: boolean,
@@ -27,7 +24,7 @@ export function sayRejected(
   else io.stderr.write(`STOP  ${message}\n      ${advice}\n`)
 }
 
-/** Reports all reasons why a file was refused and not changed. */
+/** Reports all reasons why a file was rejected and not changed. */
 export function sayReasons(reasons: readonly string[], asJson: boolean, io: AdminIo): void {
   if (asJson) sayJson({ refused: reasons }, io)
   else io.stderr.write(`STOP  ${reasons.join('\nSTOP  ')}\nNothing was written.\n`)

@@ -1,6 +1,6 @@
 /**
- * Shows progress with rate and time left: on a terminal in one line that is overwritten, elsewhere
- * as a line now and then.
+ * Shows progress with throughput and remaining time: in one overwritten line on a terminal, and as
+ * periodic lines elsewhere.
  */
 import type { TextSink } from '../view.ts'
 

@@ -1,6 +1,6 @@
 /**
- * `mqadmin upgrade rollback`: makes a plain store that Apache's broker can open from the store of a
- * member.
+ * `mqadmin upgrade rollback`: converts a replica's store into a plain store that Apache's broker
+ * can open. The source is only read.
  */
 
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
@@ -39,7 +39,7 @@ interface RollbackArguments {
   readonly json?: boolean
 }
 
-/** Sizes of the files in a plain store. Apache's broker refuses files of other sizes. */
+/** Sizes of the files in a plain store. Apache's broker rejects files of other sizes. */
 interface FileSizes {
   readonly consumeQueueFileBytes: number
   readonly indexSlots: number
@@ -82,7 +82,7 @@ command was killed, run it again to continue.
 
 Exit code:
   0  the plain store is complete
-  3  the store cannot be rolled back as it is; the message says why
+  3  the store cannot be rolled back as it is; the message gives the reason
   1  failed, 64 invalid command line
 
 Example:
@@ -156,7 +156,7 @@ function fileSizes(store: string, config: string | undefined): FileSizes {
   if (indexBytes.some((bytes) => bytes !== usual)) {
     throw new AdminError(
       `${index} has files of ${indexBytes[0]} bytes: maxHashSlotNum or maxIndexNum is not the default`,
-      'name the configuration that has the values: --config broker.conf',
+      'pass the configuration file with these settings: --config broker.conf',
     )
   }
   return {
@@ -186,7 +186,7 @@ function sizesOfConfig(path: string): FileSizes {
 }
 
 /**
- * Refuses a store with timer messages. Apache's timer refers to messages by their offset, which a
+ * Rejects a store with timer messages. Apache's timer refers to messages by their offset, which a
  * rollback changes, so it would deliver earlier messages again.
  */
 function rejectTimers(store: string, { dropTimers }: RollbackArguments): void {

@@ -1,4 +1,4 @@
-/** The result of a rollback, and what it changes for clients. */
+/** Formats the result of `upgrade rollback`, including its effects on clients. */
 import type { RollbackReport } from '@ringledger/upgrade'
 import type { Section, View } from '../view.ts'
 
@@ -29,15 +29,15 @@ function changes(report: RollbackReport): Section {
   else {
     const { topic, queueId, queueOffset, fromId, toId } = firstMoved
     lines.push(
-      `  ${messages - unmovedMessages} messages have another physical offset and another offset id (offsetMsgId), from`,
+      `  ${messages - unmovedMessages} messages have a new physical offset and offset id (offsetMsgId), from`,
       `  ${topic}, queue ${queueId}, queue offset ${queueOffset} on: ${fromId} is ${toId} now.`,
-      '  Their old offset ids find nothing any more; unique ids (msgId) and keys still work.',
+      '  Their old offset ids no longer resolve; unique ids (msgId) and keys still work.',
     )
   }
   if (unmovedMessages > 0) {
     lines.push(`  ${unmovedMessages} messages from before DLedger mode keep their offsets and ids.`)
   }
-  lines.push('  Queue offsets, committed offsets, topics and groups are unchanged.')
+  lines.push('  Queue offsets, committed offsets, topics and consumer groups are unchanged.')
   return { kind: 'text', text: lines.join('\n') }
 }
 
@@ -45,8 +45,8 @@ function remarks(report: RollbackReport): Section[] {
   const lines: string[] = []
   if (report.uncommittedEntries > 0) {
     lines.push(
-      `note  the last ${report.uncommittedEntries} entries are included, although this member did not know whether they were committed.`,
-      '      Roll back the member whose last entry has the highest term, and then the highest index.',
+      `note  the last ${report.uncommittedEntries} entries are included, although this replica had not recorded them as committed.`,
+      '      Roll back the replica whose last entry has the highest term, and then the highest index.',
     )
   }
   if (report.built.expiredQueues > 0) {
