@@ -26,14 +26,14 @@ export interface About {
 }
 
 export function about(): Promise<About> {
-  return ask('/api/about') as Promise<About>
+  return request('/api/about') as Promise<About>
 }
 
 /** Runs a command of mqadmin that only reads. */
-export function read<Answer>(command: string, options: Options = {}): Promise<Answer> {
+export function read<Result>(command: string, options: Options = {}): Promise<Result> {
   const given = Object.entries(options).filter(([, value]) => value !== undefined)
   const query = new URLSearchParams(given.map(([name, value]) => [name, String(value)]))
-  return ask(`/api/commands/${command}?${query}`) as Promise<Answer>
+  return request(`/api/commands/${command}?${query}`) as Promise<Result>
 }
 
 /** Runs a command of mqadmin that changes the cluster. */
@@ -51,10 +51,10 @@ export function signOut(): Promise<unknown> {
 
 function post(path: string, body: Options): Promise<unknown> {
   const headers = { 'content-type': 'application/json', 'x-ringledger-console': '1' }
-  return ask(path, { method: 'POST', headers, body: JSON.stringify(body) })
+  return request(path, { method: 'POST', headers, body: JSON.stringify(body) })
 }
 
-async function ask(path: string, init?: RequestInit): Promise<unknown> {
+async function request(path: string, init?: RequestInit): Promise<unknown> {
   let response: Response
   try {
     response = await fetch(path, init)

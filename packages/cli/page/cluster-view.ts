@@ -1,17 +1,17 @@
 /** The cluster page: broker groups with their replicas, throughput and send latency. */
 import type { ComponentChild } from 'preact'
-import { askToChange } from './dialogs.ts'
+import { confirmChange } from './dialogs.ts'
 import { Findings } from './findings.ts'
 import { html } from './html.ts'
-import { failure, responded, table } from './parts.ts'
+import { failure, renderResponse, table } from './parts.ts'
 import { Plot } from './plot.ts'
-import { type BrokerNode, useCluster } from './rates.ts'
 import { clock, since, size, tenths, whole } from './texts.ts'
+import { type BrokerNode, useCluster } from './throughput.ts'
 
 export function ClusterView({ isReadOnly }: { isReadOnly: boolean }): ComponentChild {
   const { nodes, error, rates, atSeconds } = useCluster()
   const [times, puts, gots, sends] = rates
-  if (nodes === undefined) return responded({ value: nodes, error }, () => undefined)
+  if (nodes === undefined) return renderResponse({ value: nodes, error }, () => undefined)
   const groups = Map.groupBy(nodes, ({ cluster, broker }) => `${cluster} / ${broker}`)
   const missing = nodes.filter(({ answers, refusal }) => !answers && refusal === undefined)
   const trouble = [...missing, ...leaderless(groups)].map(({ name }) => name).join()
@@ -99,7 +99,7 @@ function behind(
 }
 
 function makeLeader({ broker, cluster, id, name }: BrokerNode): void {
-  askToChange(
+  confirmChange(
     'electMaster',
     {
       title: `Make ${name} the leader?`,

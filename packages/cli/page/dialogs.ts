@@ -13,7 +13,7 @@ export interface Field {
   readonly isOptional?: boolean
 }
 
-export interface Question {
+export interface DialogSpec {
   readonly title: string
   readonly text?: string
   readonly fields?: readonly Field[]
@@ -26,7 +26,7 @@ export interface Question {
 }
 
 /** Shows a dialog, which stays open until the action succeeds or the user cancels. */
-export function ask(question: Question): void {
+export function showDialog(question: DialogSpec): void {
   const place = document.createElement('div')
   document.body.append(place)
   const close = (): void => {
@@ -37,15 +37,15 @@ export function ask(question: Question): void {
 }
 
 /** Runs a command that changes the cluster, after the user has confirmed it. */
-export function askToChange(
+export function confirmChange(
   command: string,
-  question: Omit<Question, 'act'>,
+  question: Omit<DialogSpec, 'act'>,
   options: (values: Record<string, string>) => Options,
 ): void {
-  ask({ ...question, act: (values) => change(command, options(values)) })
+  showDialog({ ...question, act: (values) => change(command, options(values)) })
 }
 
-function Dialog({ question, close }: { question: Question; close(): void }): ComponentChild {
+function Dialog({ question, close }: { question: DialogSpec; close(): void }): ComponentChild {
   const dialog = useRef<HTMLDialogElement>(null)
   const [error, setError] = useState('')
   const [isBusy, setBusy] = useState(false)

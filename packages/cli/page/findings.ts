@@ -1,10 +1,10 @@
 /** The findings of `mqadmin doctor`. Links and buttons replace commands that the page offers. */
 import type { ComponentChild } from 'preact'
 import { useEffect } from 'preact/hooks'
-import { useResponse } from './answers.ts'
-import { askToChange } from './dialogs.ts'
+import { confirmChange } from './dialogs.ts'
 import { html } from './html.ts'
-import { responded } from './parts.ts'
+import { renderResponse } from './parts.ts'
+import { useResponse } from './use-response.ts'
 
 interface Finding {
   readonly kind: string
@@ -34,10 +34,10 @@ export function Findings({ trouble, isReadOnly }: Props): ComponentChild {
       ? html`<p class="good">The cluster is healthy.</p>`
       : html`<p class="bad">A replica or leader is missing; diagnosing …</p>`
   }
-  return responded(response, (found) => {
+  return renderResponse(response, (found) => {
     const entries = found.map(
       (finding) =>
-        html`<p><b class="bad">${finding.problem}</b><br />${wayOut(finding)}
+        html`<p><b class="bad">${finding.problem}</b><br />${remedy(finding)}
           ${!isReadOnly && finding.missing && forgetButton(finding.missing, again)}</p>`,
     )
     return html`<section class="card" aria-label="Problems">${entries}</section>`
@@ -45,7 +45,7 @@ export function Findings({ trouble, isReadOnly }: Props): ComponentChild {
 }
 
 /** The remedy, as a link instead of a command where the page has an equivalent. */
-function wayOut({ kind, advice, topic, group }: Finding): ComponentChild {
+function remedy({ kind, advice, topic, group }: Finding): ComponentChild {
   if (topic !== undefined) {
     return html`<a href=${`#/messages?topic=${encodeURIComponent(topic)}`}>Show the messages</a>`
   }
@@ -63,6 +63,6 @@ function forgetButton(brokerName: string, done: () => void): ComponentChild {
     action: 'Forget',
     done,
   }
-  const ask = (): void => askToChange('forgetBroker', question, () => ({ brokerName }))
+  const ask = (): void => confirmChange('forgetBroker', question, () => ({ brokerName }))
   return html`<button onClick=${ask}>Mark as removed</button>`
 }

@@ -3,11 +3,11 @@ import { type ComponentChild, render } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { type About, about, signOut } from './cluster-client.ts'
 import { ClusterView } from './cluster-view.ts'
-import { GroupsView, RaftGroupView } from './groups-view.ts'
+import { ConsumerGroupsView, ConsumerGroupView } from './consumer-groups-view.ts'
 import { html } from './html.ts'
 import { MessagesView } from './messages-view.ts'
-import { watch } from './rates.ts'
 import { SignIn } from './sign-in.ts'
+import { watch } from './throughput.ts'
 import { TopicsView, TopicView } from './topics-view.ts'
 
 const VIEWS = { cluster: 'Cluster', topics: 'Topics', groups: 'Consumers', messages: 'Messages' }
@@ -55,13 +55,13 @@ function decoded(name: string): string {
   }
 }
 
-interface Place {
+interface Route {
   readonly view: string
   readonly name: string
   readonly query: URLSearchParams
 }
 
-function show({ view, name, query }: Place, { isReadOnly }: About): ComponentChild {
+function show({ view, name, query }: Route, { isReadOnly }: About): ComponentChild {
   if (view === SIGN_IN) return html`<${SignIn} isDemanded=${false} />`
   if (view === 'topics') {
     return name === ''
@@ -70,8 +70,8 @@ function show({ view, name, query }: Place, { isReadOnly }: About): ComponentChi
   }
   if (view === 'groups') {
     return name === ''
-      ? html`<${GroupsView} isReadOnly=${isReadOnly} />`
-      : html`<${RaftGroupView} key=${name} group=${name} isReadOnly=${isReadOnly} />`
+      ? html`<${ConsumerGroupsView} isReadOnly=${isReadOnly} />`
+      : html`<${ConsumerGroupView} key=${name} group=${name} isReadOnly=${isReadOnly} />`
   }
   if (view === 'messages') {
     return html`<${MessagesView} key=${String(query)} query=${query} isReadOnly=${isReadOnly} />`

@@ -4,12 +4,12 @@
  */
 import type { ComponentChild } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { useResponse } from './answers.ts'
 import type { Options } from './cluster-client.ts'
-import { askToChange } from './dialogs.ts'
+import { confirmChange } from './dialogs.ts'
 import { html } from './html.ts'
-import { responded, table } from './parts.ts'
+import { renderResponse, table } from './parts.ts'
 import { readable, time } from './texts.ts'
+import { useResponse } from './use-response.ts'
 
 interface Message {
   readonly messageId: string
@@ -30,13 +30,13 @@ interface Message {
   readonly properties: Readonly<Record<string, string>>
 }
 
-const WAY_NAMES = {
+const MODE_NAMES = {
   time: 'by time',
   key: 'by key',
   tag: 'by tag',
   id: 'by id',
 } as const
-type Way = keyof typeof WAY_NAMES
+type SearchMode = keyof typeof MODE_NAMES
 
 const DEAD_LETTERS = '%DLQ%'
 const OFFSET_ID = /^([0-9A-F]{32}|[0-9A-F]{56})$/i
@@ -49,7 +49,9 @@ interface Props {
 
 export function MessagesView({ query, isReadOnly }: Props): ComponentChild {
   const given = query.get('by') ?? ''
-  const [way, setWay] = useState<Way>(Object.hasOwn(WAY_NAMES, given) ? (given as Way) : 'time')
+  const [mode, setMode] = useState<SearchMode>(
+    Object.hasOwn(MODE_NAMES, given) ? (given as SearchMode) : 'time',
+  )
   const submit = (event: SubmitEvent): void => {
     event.preventDefault()
     const fields = new FormData(event.target as HTMLFormElement)
@@ -60,22 +62,23 @@ export function MessagesView({ query, isReadOnly }: Props): ComponentChild {
     if (location.hash === address) dispatchEvent(new Event('search'))
     else location.hash = address
   }
-  const onWay = (event: Event): void => setWay((event.target as HTMLSelectElement).value as Way)
+  const onMode = (event: Event): void =>
+    setMode((event.target as HTMLSelectElement).value as SearchMode)
   const topic = query.get('topic') ?? ''
   return html`
     <div class="row"><h1>Messages</h1></div>
     <form class="row card" onSubmit=${submit}>
       <input type="search" name="topic" aria-label="Topic" placeholder="Topic" required
         defaultValue=${topic} />
-      <select name="by" aria-label="Search mode" value=${way} onChange=${onWay}>
-        ${Object.entries(WAY_NAMES).map(
+      <select name="by" aria-label="Search mode" value=${mode} onChange=${onMode}>
+        ${Object.entries(MODE_NAMES).map(
           ([key, name]) => html`<option value=${key}>${name}</option>`,
         )}
       </select>
-      ${way === 'time' ? span(query) : valueField(way, query)}
+      ${mode === 'time' ? span(query) : valueField(mode, query)}
       <button class="main">Find</button>
     </form>
-    ${topic !== '' && html`<${PopScanResult} query=${query} isReadOnly=${isReadOnly} />`}`
+    ${topic !== '' && html`<${SearchResults} query=${query} isReadOnly=${isReadOnly} />`}`
 }
 
 /** The form uses local time, and the URL uses UTC. */
@@ -96,8 +99,8 @@ function localText(address: string | null): string {
   return new Date(at.getTime() - at.getTimezoneOffset() * 60_000).toISOString().slice(0, 19)
 }
 
-function valueField(way: Way, query: URLSearchParams): ComponentChild {
-  return html`<input name="value" key=${way} aria-label=${WAY_NAMES[way]} required
+function valueField(mode: SearchMode, query: URLSearchParams): ComponentChild {
+  return html`<input name="value" key=${mode} aria-label=${MODE_NAMES[mode]} required
     defaultValue=${query.get('value') ?? ''} />`
 }
 
@@ -108,7 +111,7 @@ interface Page {
 }
 
 /** The command and options that perform the search. */
-function questionOf(query: URLSearchParams): [command: string, options: Options] {
+function commandOf(query: URLSearchParams): [command: string, options: Options] {
   const [topic, by, value] = ['topic', 'by', 'value'].map((name) => query.get(name) ?? '')
   if (by === 'key') return ['queryMsgByKey', { topic, msgKey: value }]
   if (by === 'tag') return ['queryMsgByKey', { topic, msgKey: value, keyType: 'T' }]
@@ -131,8 +134,8 @@ function pageOf(response: Page | Message | readonly Message[]): Page {
 /** The distinguishing columns come first, so that they are visible on a phone. */
 const COLUMNS = ['', '~Body', '~Keys', '~Tag', 'Stored', 'Queue / offset']
 
-function PopScanResult({ query, isReadOnly }: Props): ComponentChild {
-  const [command, options] = questionOf(query)
+function SearchResults({ query, isReadOnly }: Props): ComponentChild {
+  const [command, options] = commandOf(query)
   const first = useResponse<Page | Message | Message[]>(command, options)
   // A client's unique id can look like an offset message id.
   const isOther = command === 'queryMsgById' && first.error !== undefined
@@ -140,7 +143,7 @@ function PopScanResult({ query, isReadOnly }: Props): ComponentChild {
   const [shown, setShown] = useState<Message>()
   const response = isOther ? other : first
   useSearchAgain(response.again)
-  return responded(response, (value) => {
+  return renderResponse(response, (value) => {
     const { messages, next } = pageOf(value)
     const rows = messages.map((message) => [
       html`<button onClick=${() => setShown(message)}>Show</button>`,
@@ -226,7 +229,7 @@ interface Reader {
 /** The consumption state of the message in each consumer group. */
 function Readers(options: { topic: string; msgId: string }): ComponentChild {
   const response = useResponse<{ readers: readonly Reader[] }>('queryMsgById', { ...options })
-  return responded(response, ({ readers }) => {
+  return renderResponse(response, ({ readers }) => {
     const rows = readers.map(({ group, state }) => [group, READ_STATES[state] ?? state])
     return table(['Consumer group', '~Status'], rows, 'No consumer group reads this topic.')
   })
@@ -245,5 +248,5 @@ function sendAgain({ topic, offsetMessageId }: Message): void {
     action: 'Resend',
     done: () => {},
   }
-  askToChange('resendDeadLetter', question, () => ({ group, msgId: offsetMessageId }))
+  confirmChange('resendDeadLetter', question, () => ({ group, msgId: offsetMessageId }))
 }

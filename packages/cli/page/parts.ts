@@ -1,9 +1,9 @@
 /** Components that several views share: tables, errors, and lists that load incrementally. */
 import type { ComponentChild } from 'preact'
 import { useState } from 'preact/hooks'
-import type { Responded } from './answers.ts'
 import type { Rejection } from './cluster-client.ts'
 import { html } from './html.ts'
+import type { ResponseState } from './use-response.ts'
 
 /** A column name that begins with > marks numbers, and one that begins with ~ text that wraps. */
 export function table(
@@ -37,8 +37,8 @@ const STYLES: Readonly<Record<string, string>> = { '>': 'number', '~': 'text' }
 /**
  * Renders a response. Until one arrives, only a loading or error state is shown, never a default.
  */
-export function responded<Response>(
-  { value, error }: Pick<Responded<Response>, 'value' | 'error'>,
+export function renderResponse<Response>(
+  { value, error }: Pick<ResponseState<Response>, 'value' | 'error'>,
   draw: (value: Response) => ComponentChild,
 ): ComponentChild {
   const waits = error === undefined && html`<p class="quiet">Loading …</p>`

@@ -1,13 +1,13 @@
 /** The topic pages: the list of topics, and one topic with its queues and consumer groups. */
 import type { ComponentChild } from 'preact'
 import { useState } from 'preact/hooks'
-import { useResponse } from './answers.ts'
-import { askToChange, type Field } from './dialogs.ts'
-import { Readers } from './groups-view.ts'
+import { Readers } from './consumer-groups-view.ts'
+import { confirmChange, type Field } from './dialogs.ts'
 import { html } from './html.ts'
-import { body, Names, responded, table } from './parts.ts'
-import { useCluster } from './rates.ts'
+import { body, Names, renderResponse, table } from './parts.ts'
 import { time, whole } from './texts.ts'
+import { useCluster } from './throughput.ts'
+import { useResponse } from './use-response.ts'
 
 /** A new topic appears once its broker has registered it with the name servers. */
 const LIST_EVERY_MS = 5_000
@@ -25,7 +25,7 @@ export function TopicsView({ isReadOnly }: { isReadOnly: boolean }): ComponentCh
       <label><input type="checkbox" onChange=${onSystem} /> include system topics</label>
       ${!isReadOnly && html`<button class="main" onClick=${() => create(clusters, response.again)}>New topic</button>`}
     </div>
-    ${responded(
+    ${renderResponse(
       response,
       (names) => html`<${Names} names=${names} what="topic" columns=${NAME} Rows=${TopicRows} />`,
     )}`
@@ -74,7 +74,7 @@ function create(clusters: readonly string[], done: () => void): void {
     { name: 'clusterName', label: 'Cluster', choices: clusters },
     ...queueFields(),
   ]
-  askToChange('updateTopic', { title: 'New topic', fields, action: 'Create', done }, (values) =>
+  confirmChange('updateTopic', { title: 'New topic', fields, action: 'Create', done }, (values) =>
     settings(values),
   )
 }
@@ -143,7 +143,7 @@ export function TopicView({
       ${!isReadOnly && route && topicButtons(topic, route, attributes, changed)}
     </div>
     ${attributesText(response.value?.attributes)}
-    ${responded(response, topicStatus)}`
+    ${renderResponse(response, topicStatus)}`
 }
 
 function attributesText(attributes: Attributes = {}): ComponentChild {
@@ -203,12 +203,12 @@ function topicButtons(
     },
   }
   const change = (): void =>
-    askToChange('updateTopic', resize, (values) => ({
+    confirmChange('updateTopic', resize, (values) => ({
       topic,
       clusterName,
       ...settings(values, attributes),
     }))
-  const remove = (): void => askToChange('deleteTopic', drop, () => ({ topic, clusterName }))
+  const remove = (): void => confirmChange('deleteTopic', drop, () => ({ topic, clusterName }))
   return html`
     <button onClick=${() => sendTo(topic, done)}>Send a message</button>
     <button onClick=${change}>Change</button>
@@ -222,5 +222,5 @@ function sendTo(topic: string, done: () => void): void {
     { name: 'key', label: 'Keys, separated by spaces', isOptional: true },
   ]
   const question = { title: `Send to ${topic}`, fields, action: 'Send', done }
-  askToChange('sendMessage', question, (values) => ({ topic, ...values }))
+  confirmChange('sendMessage', question, (values) => ({ topic, ...values }))
 }

@@ -48,7 +48,7 @@ export class AnonymousAccess {
   }
 
   async #renew(): Promise<Verdict> {
-    const verdict = await this.#withAdmin(askBrokers).catch(unreachable)
+    const verdict = await this.#withAdmin(probeBrokers).catch(unreachable)
     if (verdict.kind === 'unreachable' || verdict.kind === 'no broker')
       return this.#verdict ?? verdict
     this.#verdict = verdict
@@ -58,10 +58,10 @@ export class AnonymousAccess {
 }
 
 /** One broker group with authentication is enough, because name servers list the topics of all. */
-async function askBrokers(admin: Admin): Promise<Verdict> {
+async function probeBrokers(admin: Admin): Promise<Verdict> {
   const verdicts = await Promise.all(
     (await listedBrokers(admin)).map(({ addresses }) =>
-      Promise.any([...addresses.values()].map((address) => askBroker(admin, address))).catch(
+      Promise.any([...addresses.values()].map((address) => invokeBroker(admin, address))).catch(
         ({ errors }: AggregateError) => unreachable(errors[0]),
       ),
     ),
@@ -72,9 +72,9 @@ async function askBrokers(admin: Admin): Promise<Verdict> {
 }
 
 /** Every user may make this request, so only an unknown caller is rejected. */
-async function askBroker(admin: Admin, address: string): Promise<Verdict> {
+async function invokeBroker(admin: Admin, address: string): Promise<Verdict> {
   try {
-    await admin.askBroker(address, { code: RequestCode.GET_SYSTEM_TOPIC_LIST_FROM_BROKER })
+    await admin.invokeBroker(address, { code: RequestCode.GET_SYSTEM_TOPIC_LIST_FROM_BROKER })
   } catch (error) {
     if (!(error instanceof RejectedError)) throw error
     if (error.isUnknownCaller) return { kind: 'rejected', error }

@@ -56,12 +56,12 @@ export function consoleApp(settings: ConsoleSettings): Hono {
   app.get('/library/:name', (context) => send(context, libraryFile(context.req.param('name'))))
   addCommands(app, settings, signIns)
   addSignIn(app, settings, signIns)
-  app.onError(sayError)
+  app.onError(errorResponse)
   return app
 }
 
 function addCommands(app: Hono, settings: ConsoleSettings, signIns: SignIns): void {
-  const underWay = new Map<string, Promise<string>>()
+  const inFlight = new Map<string, Promise<string>>()
   const anonymous = new AnonymousAccess((ask) => withAdmin(settings, settings.credentials, ask))
   const run = async (context: Context, changes: boolean, values: Values): Promise<Response> => {
     const command = findCommand(context.req.param('name') ?? '', changes)
@@ -75,7 +75,7 @@ function addCommands(app: Hono, settings: ConsoleSettings, signIns: SignIns): vo
       return stringifyJson(await withAdmin(settings, credentials, run))
     }
     const question = JSON.stringify([credentials, command.name, values])
-    const json = changes ? await ask() : await shared(underWay, question, ask)
+    const json = changes ? await ask() : await shared(inFlight, question, ask)
     return context.body(json, 200, {
       'content-type': 'application/json',
       'cache-control': 'private, no-cache',
@@ -91,14 +91,14 @@ function addCommands(app: Hono, settings: ConsoleSettings, signIns: SignIns): vo
 
 /** Coalesces identical requests in flight, so that the brokers receive only one. */
 function shared(
-  underWay: Map<string, Promise<string>>,
+  inFlight: Map<string, Promise<string>>,
   question: string,
   ask: () => Promise<string>,
 ): Promise<string> {
-  const known = underWay.get(question)
+  const known = inFlight.get(question)
   if (known !== undefined) return known
-  const response = ask().finally(() => underWay.delete(question))
-  underWay.set(question, response)
+  const response = ask().finally(() => inFlight.delete(question))
+  inFlight.set(question, response)
   return response
 }
 
@@ -123,11 +123,11 @@ function addSignIn(app: Hono, settings: ConsoleSettings, signIns: SignIns): void
 }
 
 /** Opens new connections for each request, because `Admin` does not reconnect after an outage. */
-async function withAdmin<Answer>(
+async function withAdmin<Result>(
   { nameServers, tls }: ConsoleSettings,
   credentials: Credentials | undefined,
-  ask: (admin: Admin) => Promise<Answer>,
-): Promise<Answer> {
+  ask: (admin: Admin) => Promise<Result>,
+): Promise<Result> {
   const admin = new Admin(nameServers, { credentials, tls })
   try {
     return await ask(admin)
@@ -149,7 +149,7 @@ async function checkKeys(admin: Admin): Promise<void> {
       return
     } catch (error) {
       if (error instanceof RejectedError && error.isUnknownCaller) throw error
-      if (error instanceof RejectedError && error.lacksRight) return
+      if (error instanceof RejectedError && error.isAccessDenied) return
       silence ??= error
     }
   }
@@ -194,8 +194,8 @@ function send(context: Context, file: PageFile | undefined): Response {
 }
 
 /** Maps errors to HTTP statuses. A rejection by the cluster is not an internal error. */
-function sayError(error: Error, context: Context): Response {
-  if (error instanceof RejectedError && error.lacksRight) {
+function errorResponse(error: Error, context: Context): Response {
+  if (error instanceof RejectedError && error.isAccessDenied) {
     // The page shows the sign-in form for 401, and the missing permission for 403.
     const status = error.isUnknownCaller ? 401 : 403
     return context.json({ error: error.reason }, status)

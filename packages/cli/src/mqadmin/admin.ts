@@ -22,7 +22,7 @@ import {
 export const DEFAULT_NAME_SERVER = '127.0.0.1:9876'
 const DEFAULT_TIMEOUT_MS = 5_000
 
-export interface Question {
+export interface AdminRequest {
   readonly code: number
   readonly ext?: CommandInit['ext']
   readonly body?: Uint8Array
@@ -86,11 +86,11 @@ export class Admin {
    * Sends the request to the first name server that responds.
    * @throws AdminError when none responds, RejectedError when the request is rejected.
    */
-  async askNameServer(question: Question): Promise<RemotingCommand> {
+  async invokeNameServer(request: AdminRequest): Promise<RemotingCommand> {
     const failures: string[] = []
     for (const address of this.#nameServers.addresses) {
       try {
-        return this.#accepted(await this.#ask(address, question), address, question, 'name server')
+        return this.#accepted(await this.#invoke(address, request), address, request, 'name server')
       } catch (error) {
         if (!(error instanceof LedgerError)) throw error
         failures.push(reasonOf(error))
@@ -103,17 +103,17 @@ export class Admin {
    * Sends the request to every name server; `answer` is undefined for one that does not respond.
    * @throws AdminError when none responds, RejectedError when the request is rejected.
    */
-  async askNameServersOneByOne(
-    question: Question,
+  async invokeEachNameServer(
+    request: AdminRequest,
   ): Promise<{ readonly address: string; readonly answer: RemotingCommand | undefined }[]> {
     const failures: string[] = []
     const responses = []
     for (const address of this.#nameServers.addresses) {
       try {
-        const response = await this.#ask(address, question)
+        const response = await this.#invoke(address, request)
         responses.push({
           address,
-          answer: this.#accepted(response, address, question, 'name server'),
+          answer: this.#accepted(response, address, request, 'name server'),
         })
       } catch (error) {
         if (!(error instanceof LedgerError)) throw error
@@ -126,10 +126,10 @@ export class Admin {
   }
 
   /** Sends a change that every name server must apply. @throws AdminError, RejectedError */
-  async askEveryNameServer(question: Question): Promise<void> {
+  async updateAllNameServers(request: AdminRequest): Promise<void> {
     for (const address of this.#nameServers.addresses) {
       try {
-        this.#accepted(await this.#ask(address, question), address, question, 'name server')
+        this.#accepted(await this.#invoke(address, request), address, request, 'name server')
       } catch (error) {
         if (!(error instanceof LedgerError)) throw error
         throw this.#noNameServer([reasonOf(error)])
@@ -141,16 +141,16 @@ export class Admin {
    * Sends the request to a broker.
    * @throws AdminError when it does not respond, RejectedError when it rejects the request.
    */
-  async askBroker(address: string, question: Question): Promise<RemotingCommand> {
+  async invokeBroker(address: string, request: AdminRequest): Promise<RemotingCommand> {
     let response: RemotingCommand
     try {
-      response = await this.#ask(address, question)
+      response = await this.#invoke(address, request)
     } catch (error) {
       if (!(error instanceof LedgerError)) throw error
       const hint = 'list the brokers with: mqadmin clusterList'
       throw new AdminError(`the broker at ${address} does not respond: ${reasonOf(error)}`, hint)
     }
-    return this.#accepted(response, address, question, 'broker')
+    return this.#accepted(response, address, request, 'broker')
   }
 
   /** When the certificate of a connected server expires; undefined without TLS. */
@@ -174,12 +174,12 @@ export class Admin {
     for (const client of clients) if (client.status === 'fulfilled') await client.value.close()
   }
 
-  async #ask(address: string, question: Question): Promise<RemotingCommand> {
-    const { code, ext, body, timeoutMs = this.#timeoutMs } = question
+  async #invoke(address: string, request: AdminRequest): Promise<RemotingCommand> {
+    const { code, ext, body, timeoutMs = this.#timeoutMs } = request
     const client = await this.#connected(address, timeoutMs)
     // Name servers return producer routes to Java and Go clients.
-    const request = signed({ code, ext, body }, this.#credentials)
-    return client.request({ ...request, language: 'OTHER' }, timeoutMs)
+    const signedRequest = signed({ code, ext, body }, this.#credentials)
+    return client.request({ ...signedRequest, language: 'OTHER' }, timeoutMs)
   }
 
   #connected(address: string, timeoutMs: number): Promise<RemotingClient> {
@@ -194,10 +194,10 @@ export class Admin {
   #accepted(
     response: RemotingCommand,
     address: string,
-    question: Question,
+    request: AdminRequest,
     role: string,
   ): RemotingCommand {
-    if (response.code === ResponseCode.SUCCESS || question.accept?.includes(response.code)) {
+    if (response.code === ResponseCode.SUCCESS || request.accept?.includes(response.code)) {
       return response
     }
     const reason = response.remark?.trim() || 'no reason given'
@@ -205,7 +205,7 @@ export class Admin {
     const isUnsigned = this.#credentials === undefined && lacksPermission(response.code, reason)
     throw new RejectedError(
       response.code,
-      `the ${role} at ${address} rejected request ${question.code}: ${reason} (${name})`,
+      `the ${role} at ${address} rejected request ${request.code}: ${reason} (${name})`,
       reason,
       isUnsigned ? SIGN : undefined,
     )

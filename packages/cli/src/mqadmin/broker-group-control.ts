@@ -10,7 +10,7 @@ import type {
   RaftGroupView,
 } from '@ringledger/engine/internal'
 import { asJsonObject, parseJsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
-import type { Admin, Question } from './admin.ts'
+import type { Admin, AdminRequest } from './admin.ts'
 import { AdminError, RejectedError } from './errors.ts'
 import type { Broker } from './queries.ts'
 
@@ -48,12 +48,12 @@ export class BrokerGroupControl implements MembershipControl {
   }
 
   change({ kind, ...member }: MembershipChange): Promise<string> {
-    return this.#tell({ code: RequestCode.CHANGE_MEMBERS, ext: { change: kind, ...member } })
+    return this.#send({ code: RequestCode.CHANGE_MEMBERS, ext: { change: kind, ...member } })
   }
 
   handOver(): Promise<string> {
     const ext = { brokerId: -1, designateElect: true }
-    return this.#tell({ code: RequestCode.CONTROLLER_ELECT_MASTER, ext })
+    return this.#send({ code: RequestCode.CONTROLLER_ELECT_MASTER, ext })
   }
 
   async pause(): Promise<void> {
@@ -62,7 +62,7 @@ export class BrokerGroupControl implements MembershipControl {
 
   async #viewAt(address: string): Promise<{ view?: KnownBrokerGroup; leaderAddress: string }> {
     try {
-      const response = await this.#admin.askBroker(address, { code: RequestCode.GET_MEMBERS })
+      const response = await this.#admin.invokeBroker(address, { code: RequestCode.GET_MEMBERS })
       const body = asJsonObject(parseJsonBody(response.body), 'the membership configuration')
       const leaderAddress = String(body.leaderAddress ?? '')
       return { view: body as unknown as KnownBrokerGroup, leaderAddress }
@@ -74,13 +74,13 @@ export class BrokerGroupControl implements MembershipControl {
     }
   }
 
-  async #tell(question: Question): Promise<string> {
+  async #send(question: AdminRequest): Promise<string> {
     const [leader = ''] = this.#addresses
     try {
-      await this.#admin.askBroker(leader, { ...question, timeoutMs: STEP_LIMIT_MS })
+      await this.#admin.invokeBroker(leader, { ...question, timeoutMs: STEP_LIMIT_MS })
       return ''
     } catch (error) {
-      if (error instanceof RejectedError && error.lacksRight) throw error
+      if (error instanceof RejectedError && error.isAccessDenied) throw error
       if (error instanceof RejectedError) return error.reason
       if (!(error instanceof AdminError)) throw error
       this.#admin.forget(leader)

@@ -152,10 +152,10 @@ export class FakeCluster {
 
   async unregister(brokerName: string, brokerAddr: string): Promise<void> {
     const ext = { brokerName, brokerAddr, clusterName: 'RaftCluster', brokerId: '0' }
-    await this.askNameServer(RequestCode.UNREGISTER_BROKER, ext)
+    await this.invokeNameServer(RequestCode.UNREGISTER_BROKER, ext)
   }
 
-  async askNameServer(code: number, ext: Record<string, string>): Promise<RemotingCommand> {
+  async invokeNameServer(code: number, ext: Record<string, string>): Promise<RemotingCommand> {
     const link = new RemotingClient()
     await link.connect(this.nameServerAddress)
     this.#links.push(link)

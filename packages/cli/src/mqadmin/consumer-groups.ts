@@ -50,7 +50,7 @@ export async function consumerGroupProgress(
   for (const broker of brokers) {
     const address = respondingAddress(broker)
     if (address === undefined) continue
-    const response = await admin.askBroker(address, {
+    const response = await admin.invokeBroker(address, {
       code: RequestCode.GET_CONSUME_STATS,
       ext: { consumerGroup, topic },
       accept: [ResponseCode.TOPIC_NOT_EXIST, ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST],
@@ -90,7 +90,7 @@ export function totalDiff({ queues }: ConsumerGroupProgress): number {
   return queues.reduce((sum, queue) => sum + queue.diff, 0)
 }
 
-export interface GroupMember {
+export interface ConnectedClient {
   clientId: string
   clientAddr: string
   language: string
@@ -98,7 +98,7 @@ export interface GroupMember {
 }
 
 export interface ConsumerGroupConnections {
-  members: GroupMember[]
+  members: ConnectedClient[]
   consumeType: string | undefined
   messageModel: string | undefined
   consumeFromWhere: string | undefined
@@ -113,7 +113,7 @@ export async function consumerGroupConnections(
 ): Promise<ConsumerGroupConnections | undefined> {
   let found: ConsumerGroupConnections | undefined
   for (const address of addresses) {
-    const response = await admin.askBroker(address, {
+    const response = await admin.invokeBroker(address, {
       code: RequestCode.GET_CONSUMER_CONNECTION_LIST,
       ext: { consumerGroup },
       accept: [ResponseCode.CONSUMER_NOT_ONLINE],
@@ -129,7 +129,7 @@ export async function consumerGroupConnections(
 }
 
 /** A consumer is connected to every broker of its topics, but is listed once. */
-function addMembers(to: ConsumerGroupConnections, members: readonly GroupMember[]): void {
+function addMembers(to: ConsumerGroupConnections, members: readonly ConnectedClient[]): void {
   for (const member of members) {
     if (!to.members.some(({ clientId }) => clientId === member.clientId)) to.members.push(member)
   }
@@ -154,7 +154,7 @@ function readConnections(body: Record<string, unknown>): ConsumerGroupConnection
 }
 
 /** The clients in a broker's list of connections. */
-export function consumersIn(connectionSet: unknown): GroupMember[] {
+export function consumersIn(connectionSet: unknown): ConnectedClient[] {
   return (Array.isArray(connectionSet) ? connectionSet : []).map((value) => {
     const connection = asJsonObject(value, 'a connection')
     return {

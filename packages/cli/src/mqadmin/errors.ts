@@ -46,12 +46,12 @@ export class RejectedError extends AdminError {
   }
 
   /** Authentication or authorization failed. */
-  get lacksRight(): boolean {
+  get isAccessDenied(): boolean {
     return lacksPermission(this.code, this.message)
   }
 
   /** Authentication failed: the keys are missing or wrong. */
   get isUnknownCaller(): boolean {
-    return this.lacksRight && UNKNOWN_CALLER.test(this.reason)
+    return this.isAccessDenied && UNKNOWN_CALLER.test(this.reason)
   }
 }

@@ -10,13 +10,13 @@ import {
   RequestCode,
   ResponseCode,
 } from '@ringledger/protocol'
-import type { Admin, Question } from './admin.ts'
+import type { Admin, AdminRequest } from './admin.ts'
 
 /** By broker name. */
 export type KnownBrokers = ReadonlyMap<string, KnownBroker>
 
 /** Apache's name servers keep no such records. */
-const QUESTION: Question = {
+const REQUEST: AdminRequest = {
   code: RequestCode.GET_KVLIST_BY_NAMESPACE,
   ext: { namespace: KNOWN_BROKERS_NAMESPACE },
   accept: [ResponseCode.QUERY_NOT_FOUND],
@@ -25,7 +25,7 @@ const QUESTION: Question = {
 /** The merged records of all name servers. */
 export async function knownBrokers(admin: Admin, cluster?: string): Promise<KnownBrokers> {
   const known = new Map<string, KnownBroker>()
-  for (const { answer } of await admin.askNameServersOneByOne(QUESTION)) {
+  for (const { answer } of await admin.invokeEachNameServer(REQUEST)) {
     if (answer === undefined || answer.body.length === 0) continue
     const { table } = asJsonObject(parseJsonBody(answer.body), 'the known brokers')
     for (const [name, text] of Object.entries(asJsonObject(table ?? {}, 'table'))) {

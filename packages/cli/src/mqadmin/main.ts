@@ -47,7 +47,7 @@ export async function mqadminMain(
     await program.parseAsync(argv.map(withLongName), { from: 'user' })
     return exitCode
   } catch (error) {
-    return sayFailure(error, io.stderr)
+    return reportFailure(error, io.stderr)
   }
 }
 
@@ -161,7 +161,7 @@ function addOption(command: Command, { flags, description, required, parse }: Op
   command.addOption(option)
 }
 
-function sayFailure(error: unknown, stderr: TextSink): number {
+function reportFailure(error: unknown, stderr: TextSink): number {
   if (error instanceof CommanderError) return error.exitCode === 0 ? ExitCode.OK : ExitCode.USAGE
   if (error instanceof UsageError) {
     stderr.write(`mqadmin: ${error.message}\n`)

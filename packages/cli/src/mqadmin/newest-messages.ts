@@ -6,11 +6,11 @@ import { asJsonObject, RequestCode } from '@ringledger/protocol'
 import type { Admin } from './admin.ts'
 import type { MessageFacts } from './messages.ts'
 import { inParallel } from './parallel.ts'
-import { MESSAGES_A_PULL, pull, type ReadableQueue } from './pulls.ts'
+import { MESSAGES_PER_PULL, pull, type ReadableQueue } from './pulls.ts'
 import { respondingAddress, routeOf } from './queries.ts'
 import { queueEntries } from './queue-keys.ts'
 
-const QUESTIONS_AT_ONCE = 16
+const MAX_CONCURRENT_REQUESTS = 16
 /** Messages per read of a queue: with many queues, a page needs only a few from each. */
 const CHUNK = 16
 
@@ -36,7 +36,9 @@ export async function newestMessages(
   const queues = await queueTails(admin, topic, span)
   // These queues usually fill the whole page.
   const latest = queues.toSorted((left, right) => right.latestMs - left.latestMs)
-  await inParallel(latest.slice(0, QUESTIONS_AT_ONCE), QUESTIONS_AT_ONCE, (queue) => queue.load())
+  await inParallel(latest.slice(0, MAX_CONCURRENT_REQUESTS), MAX_CONCURRENT_REQUESTS, (queue) =>
+    queue.load(),
+  )
   const messages: MessageFacts[] = []
   let left = span.skip
   for (;;) {
@@ -127,7 +129,7 @@ class QueueTail {
         this.#admin,
         this.#place,
         next,
-        Math.min(end - next, MESSAGES_A_PULL),
+        Math.min(end - next, MESSAGES_PER_PULL),
       )
       messages.push(...pulled.messages.filter(({ queueOffset }) => queueOffset < end))
       if (pulled.next <= next) break
@@ -151,7 +153,7 @@ async function queueTails(admin: Admin, topic: string, span: Span): Promise<Queu
     const address = respondingAddress(broker)
     if (address === undefined) continue
     const question = { code: RequestCode.GET_TOPIC_STATS_INFO, ext: { topic } }
-    const response = await admin.askBroker(address, question)
+    const response = await admin.invokeBroker(address, question)
     for (const [{ queueId }, value] of queueEntries(response.body, 'offsetTable')) {
       const { minOffset, maxOffset, lastUpdateTimestamp } = asJsonObject(value, 'a queue')
       const offsets = { minOffset: Number(minOffset), maxOffset: Number(maxOffset) }
@@ -159,7 +161,7 @@ async function queueTails(admin: Admin, topic: string, span: Span): Promise<Queu
       if (stats.lastMs > 0) found.push({ place: { topic, address, queueId }, stats })
     }
   }
-  return await inParallel(found, QUESTIONS_AT_ONCE, async ({ place, stats }) => {
+  return await inParallel(found, MAX_CONCURRENT_REQUESTS, async ({ place, stats }) => {
     const maxOffset = await endOffset(admin, place, stats, span.endMs)
     return new QueueTail(admin, place, { ...stats, maxOffset }, span)
   })
@@ -175,6 +177,6 @@ async function endOffset(
   if (lastMs <= endMs) return maxOffset
   const code = RequestCode.SEARCH_OFFSET_BY_TIMESTAMP
   const ext = { topic, queueId, timestamp: endMs + 1 }
-  const response = await admin.askBroker(address, { code, ext })
+  const response = await admin.invokeBroker(address, { code, ext })
   return Math.min(maxOffset, Math.max(minOffset, Number(response.ext.offset)))
 }

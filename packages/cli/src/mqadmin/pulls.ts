@@ -5,7 +5,7 @@ import { type MessageFacts, readMessages } from './messages.ts'
 
 export const READER_GROUP = 'TOOLS_CONSUMER'
 /** The most that brokers return per pull; they return fewer when reading from disk. */
-export const MESSAGES_A_PULL = 32
+export const MESSAGES_PER_PULL = 32
 
 export interface ReadableQueue {
   readonly topic: string
@@ -28,7 +28,7 @@ export async function pull(
   maxMsgNums: number,
   consumerGroup: string = READER_GROUP,
 ): Promise<Pulled> {
-  const response = await admin.askBroker(address, {
+  const response = await admin.invokeBroker(address, {
     code: RequestCode.PULL_MESSAGE,
     ext: {
       consumerGroup,

@@ -46,7 +46,7 @@ export async function clusterBrokers(admin: Admin, cluster?: string): Promise<Br
 
 /** Like `clusterBrokers`, but the result may be empty. */
 export async function listedBrokers(admin: Admin, cluster?: string): Promise<Broker[]> {
-  const response = await admin.askNameServer({ code: RequestCode.GET_BROKER_CLUSTER_INFO })
+  const response = await admin.invokeNameServer({ code: RequestCode.GET_BROKER_CLUSTER_INFO })
   const all = readBrokers(response.body)
   const found = all.filter((broker) => cluster === undefined || broker.cluster === cluster)
   if (found.length === 0 && cluster !== undefined) throw noCluster(cluster, all)
@@ -97,7 +97,7 @@ export async function findRoute(
   topic: string,
   asRegistered = true,
 ): Promise<Route | undefined> {
-  const response = await admin.askNameServer({
+  const response = await admin.invokeNameServer({
     code: RequestCode.GET_ROUTEINFO_BY_TOPIC,
     ext: { topic, acceptStandardJsonOnly: true, asRegistered },
     accept: [ResponseCode.TOPIC_NOT_EXIST],

@@ -9,7 +9,7 @@ import type { KnownBrokers } from './known-brokers.ts'
 import type { Broker } from './queries.ts'
 import { peersIn } from './replica-names.ts'
 
-export interface MemberState {
+export interface ReplicaState {
   readonly cluster: string
   readonly broker: string
   /** 0: the leader; NOT_LISTED: the name server does not have it now. */
@@ -23,7 +23,7 @@ export interface MemberState {
   readonly refusal?: RejectedError
 }
 
-type Place = Omit<MemberState, 'runtime' | 'refusal'>
+type ReplicaLocation = Omit<ReplicaState, 'runtime' | 'refusal'>
 
 export const NOT_LISTED = -1
 
@@ -38,7 +38,7 @@ export async function runtimeInfo(
   ext: Readonly<Record<string, string>> = {},
 ): Promise<Record<string, string>> {
   const question = { code: RequestCode.GET_BROKER_RUNTIME_INFO, ext, timeoutMs }
-  const response = await admin.askBroker(address, question)
+  const response = await admin.invokeBroker(address, question)
   const body = asJsonObject(parseJsonBody(response.body), 'the runtime information')
   const table = asJsonObject(body.table ?? {}, 'table')
   return Object.fromEntries(Object.entries(table).map(([key, value]) => [key, String(value)]))
@@ -49,13 +49,13 @@ export async function listedReplicas(
   admin: Admin,
   brokers: readonly Broker[],
   known: KnownBrokers = new Map(),
-): Promise<MemberState[]> {
+): Promise<ReplicaState[]> {
   const places = brokers.flatMap(({ cluster, name: broker, addresses }) =>
     [...addresses].map(([id, address]) => {
       return { cluster, broker, id, address, selfId: known.get(broker)?.members[address] }
     }),
   )
-  return await Promise.all(places.map((place) => askMember(admin, place)))
+  return await Promise.all(places.map((place) => queryReplica(admin, place)))
 }
 
 /**
@@ -64,9 +64,9 @@ export async function listedReplicas(
  */
 export async function missingReplicas(
   admin: Admin,
-  listed: readonly MemberState[],
+  listed: readonly ReplicaState[],
   known: KnownBrokers,
-): Promise<MemberState[]> {
+): Promise<ReplicaState[]> {
   const isListed = (address: string): boolean => listed.some((one) => one.address === address)
   const there = Map.groupBy(listed, ({ broker }) => broker)
   const places = [...known].flatMap(([broker, { cluster, members }]) => {
@@ -74,9 +74,17 @@ export async function missingReplicas(
     return Object.entries(members)
       .filter(([address, selfId]) => !isListed(address) && (peers?.has(selfId) ?? true))
       .filter(([, selfId]) => !there.get(broker)?.some((one) => one.selfId === selfId))
-      .map(([address, selfId]): Place => ({ cluster, broker, id: NOT_LISTED, address, selfId }))
+      .map(
+        ([address, selfId]): ReplicaLocation => ({
+          cluster,
+          broker,
+          id: NOT_LISTED,
+          address,
+          selfId,
+        }),
+      )
   })
-  const states = places.map((place) => askMember(admin, place, MISSING_LIMIT_MS))
+  const states = places.map((place) => queryReplica(admin, place, MISSING_LIMIT_MS))
   const neverSeen = [...there].flatMap(([broker, members]) => unseenPeers(broker, members, known))
   return [...(await Promise.all(states)), ...neverSeen]
 }
@@ -84,9 +92,9 @@ export async function missingReplicas(
 /** Peers that no name server has ever seen. Only their replication address is known. */
 function unseenPeers(
   broker: string,
-  members: readonly MemberState[],
+  members: readonly ReplicaState[],
   known: KnownBrokers,
-): MemberState[] {
+): ReplicaState[] {
   const seen = new Set(Object.values(known.get(broker)?.members ?? {}))
   for (const { selfId } of members) seen.add(selfId ?? '')
   const [{ cluster = '' } = {}] = members
@@ -98,18 +106,22 @@ function unseenPeers(
 }
 
 /** The peers by id; undefined if no replica reports them. */
-function peersOf(members: readonly MemberState[] = []): ReadonlyMap<string, string> | undefined {
-  const teller = members.find(({ runtime }) => runtime?.dLegerPeers)
-  return teller && peersIn(teller.runtime?.dLegerPeers)
+function peersOf(members: readonly ReplicaState[] = []): ReadonlyMap<string, string> | undefined {
+  const reporter = members.find(({ runtime }) => runtime?.dLegerPeers)
+  return reporter && peersIn(reporter.runtime?.dLegerPeers)
 }
 
-async function askMember(admin: Admin, place: Place, timeoutMs?: number): Promise<MemberState> {
+async function queryReplica(
+  admin: Admin,
+  place: ReplicaLocation,
+  timeoutMs?: number,
+): Promise<ReplicaState> {
   try {
     const runtime = await runtimeInfo(admin, place.address, timeoutMs)
     return { ...place, selfId: selfIdOf(place, runtime), runtime }
   } catch (error) {
     const state = { ...place, selfId: selfIdOf(place), runtime: undefined }
-    if (error instanceof RejectedError && error.lacksRight) return { ...state, refusal: error }
+    if (error instanceof RejectedError && error.isAccessDenied) return { ...state, refusal: error }
     if (error instanceof AdminError) return state
     throw error
   }
@@ -117,7 +129,7 @@ async function askMember(admin: Admin, place: Place, timeoutMs?: number): Promis
 
 /** Older releases do not report their id, but follower `nK` has the broker id K + 1. */
 function selfIdOf(
-  { id, selfId }: Place,
+  { id, selfId }: ReplicaLocation,
   runtime?: Readonly<Record<string, string>>,
 ): string | undefined {
   if (runtime?.dLegerSelfId) return runtime.dLegerSelfId

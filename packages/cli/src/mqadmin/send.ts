@@ -34,7 +34,7 @@ export function sendTo(
   { broker, address }: { readonly broker: string; readonly address: string },
   { topic, queueId, bornTimestampMs, flag, properties, body }: NewMessage,
 ): Promise<RemotingCommand> {
-  return admin.askBroker(address, {
+  return admin.invokeBroker(address, {
     code: RequestCode.SEND_MESSAGE_V2,
     // The fields of this request have short names.
     ext: {

@@ -43,7 +43,7 @@ export async function consumerGroupsOfTopics(
   const found = await inParallel(topics, TOPICS_AT_ONCE, async (topic) => {
     const rows: TopicOfConsumerGroup[] = []
     for (const broker of await brokersOf(topic)) {
-      const groups = tables.get(broker.name)?.get(topic) ?? (await askBroker(topic, broker))
+      const groups = tables.get(broker.name)?.get(topic) ?? (await invokeBroker(topic, broker))
       for (const group of groups.length === 0 ? [undefined] : groups) {
         const row = { cluster: broker.cluster, topic, group }
         if (!rows.some((other) => other.cluster === row.cluster && other.group === group)) {
@@ -55,7 +55,7 @@ export async function consumerGroupsOfTopics(
   })
   return found.flat()
 
-  async function askBroker(topic: string, broker: Broker): Promise<readonly string[]> {
+  async function invokeBroker(topic: string, broker: Broker): Promise<readonly string[]> {
     const address = respondingAddress(broker)
     if (address === undefined || tables.has(broker.name)) return []
     return consumerGroupsOfTopic(admin, address, topic)
@@ -68,7 +68,7 @@ async function groupsOfAllTopics(
   address: string,
 ): Promise<GroupsOfTopics | undefined> {
   try {
-    const response = await admin.askBroker(address, {
+    const response = await admin.invokeBroker(address, {
       code: RequestCode.QUERY_TOPIC_CONSUME_BY_WHO,
     })
     const body = asJsonObject(
@@ -91,7 +91,7 @@ export async function consumerGroupsOfTopic(
 ): Promise<string[]> {
   try {
     const question = { code: RequestCode.QUERY_TOPIC_CONSUME_BY_WHO, ext: { topic } }
-    const response = await admin.askBroker(address, question)
+    const response = await admin.invokeBroker(address, question)
     const { groupList } = asJsonObject(
       parseJsonBody(response.body) ?? {},
       'the consumer group list',

@@ -102,7 +102,7 @@ export async function permissionsAt(
   address: string,
   ext: Record<string, string> = {},
 ): Promise<Fields[]> {
-  const { body } = await admin.askBroker(address, { code: RequestCode.AUTH_LIST_ACL, ext })
+  const { body } = await admin.invokeBroker(address, { code: RequestCode.AUTH_LIST_ACL, ext })
   return body.length === 0 ? [] : objectsIn(parseJsonBody(body))
 }
 
@@ -205,7 +205,7 @@ export const copyAcl: AdminCommand<CopyOptions> = {
       const name = String(acl.subject)
       if (wanted?.includes(name) === false) continue
       const question = { code: RequestCode.AUTH_CREATE_ACL, ext: { subject: name } }
-      await admin.askBroker(toBroker, { ...question, body: jsonBody(acl) })
+      await admin.invokeBroker(toBroker, { ...question, body: jsonBody(acl) })
       copied.push(name)
     }
     return copiedView('User', copied)

@@ -28,7 +28,7 @@ export const addBroker: AdminCommand<AddOptions> = {
   example: 'addBroker -c 10.0.0.1:10911 -b /etc/ringledger/broker-b.conf',
   async run(admin, { brokerContainerAddr, brokerConfigPath }) {
     const ext = { configPath: brokerConfigPath }
-    await admin.askBroker(brokerContainerAddr, { code: RequestCode.ADD_BROKER, ext })
+    await admin.invokeBroker(brokerContainerAddr, { code: RequestCode.ADD_BROKER, ext })
     const text = `add broker to ${brokerContainerAddr} success
 To keep the broker after a restart, add the file to the start command: mqbroker -c … -c ${brokerConfigPath}`
     return {
@@ -64,7 +64,7 @@ export const removeBroker: AdminCommand<RemoveOptions> = {
   example: 'removeBroker -c 10.0.0.1:10911 -b DefaultCluster:broker-b:0',
   async run(admin, { brokerContainerAddr, brokerIdentity }) {
     const ext = { ...brokerIdentity }
-    await admin.askBroker(brokerContainerAddr, { code: RequestCode.REMOVE_BROKER, ext })
+    await admin.invokeBroker(brokerContainerAddr, { code: RequestCode.REMOVE_BROKER, ext })
     const text = `remove broker from ${brokerContainerAddr} success`
     return {
       json: { process: brokerContainerAddr, ...brokerIdentity },

@@ -70,7 +70,7 @@ export const updateBrokerConfig: AdminCommand<ChangeOptions> = {
     const untilRestart: string[] = []
     const lines: string[] = []
     for (const address of addresses) {
-      const { code, remark } = await admin.askBroker(address, question)
+      const { code, remark } = await admin.invokeBroker(address, question)
       if (code === UNTIL_RESTART) untilRestart.push(address)
       lines.push(`${address}: ${remark || `${key}=${value}`}`)
     }
@@ -82,7 +82,7 @@ export const updateBrokerConfig: AdminCommand<ChangeOptions> = {
 }
 
 export async function brokerConfig(admin: Admin, address: string): Promise<Record<string, string>> {
-  const response = await admin.askBroker(address, { code: RequestCode.GET_BROKER_CONFIG })
+  const response = await admin.invokeBroker(address, { code: RequestCode.GET_BROKER_CONFIG })
   return settingsIn(response.body)
 }
 

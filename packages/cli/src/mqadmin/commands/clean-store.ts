@@ -41,7 +41,7 @@ function command(name: string, summary: string, code: number): AdminCommand<Opti
               ...broker.addresses.values(),
             ])
           : [options.brokerAddr]
-      for (const address of addresses) await admin.askBroker(address, { code })
+      for (const address of addresses) await admin.invokeBroker(address, { code })
       return {
         json: { brokers: addresses },
         sections: [{ kind: 'text', text: `success: ${addresses.join(', ')}` }],

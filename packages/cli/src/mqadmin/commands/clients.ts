@@ -5,7 +5,7 @@
 import { asJsonObject, parseJsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, OPTION } from '../command.ts'
-import { consumerGroupConnections, consumersIn, type GroupMember } from '../consumer-groups.ts'
+import { type ConnectedClient, consumerGroupConnections, consumersIn } from '../consumer-groups.ts'
 import { AdminError } from '../errors.ts'
 import { brokersOfGroup, respondingAddresses, routeOf } from '../queries.ts'
 import { queueEntries } from '../queue-keys.ts'
@@ -21,10 +21,10 @@ export const producerConnection: AdminCommand<{ producerGroup: string; topic: st
   ],
   example: 'producerConnection -g my_producers -t TopicTest',
   async run(admin, { producerGroup, topic }) {
-    const members = new Map<string, GroupMember>()
+    const members = new Map<string, ConnectedClient>()
     for (const broker of (await routeOf(admin, topic)).brokers) {
       for (const address of broker.addresses.values()) {
-        const response = await admin.askBroker(address, {
+        const response = await admin.invokeBroker(address, {
           code: RequestCode.GET_PRODUCER_CONNECTION_LIST,
           ext: { producerGroup },
           // No producer of this producer group is connected to the broker.
@@ -40,7 +40,7 @@ export const producerConnection: AdminCommand<{ producerGroup: string; topic: st
   },
 }
 
-function membersView(json: object, members: readonly GroupMember[], empty: string): View {
+function membersView(json: object, members: readonly ConnectedClient[], empty: string): View {
   const rows = members.map((member) => {
     return [member.clientId, member.clientAddr, member.language, member.version]
   })
@@ -57,7 +57,7 @@ export const producer: AdminCommand<{ broker: string }> = {
   options: [{ flags: '-b, --broker <address>', description: 'host:port', required: true }],
   example: 'producer -b 127.0.0.1:10911',
   async run(admin, { broker }) {
-    const response = await admin.askBroker(broker, { code: RequestCode.GET_ALL_PRODUCER_INFO })
+    const response = await admin.invokeBroker(broker, { code: RequestCode.GET_ALL_PRODUCER_INFO })
     const { data = {} } = asJsonObject(parseJsonBody(response.body), 'the producers')
     const groups = Object.entries(asJsonObject(data, 'data'))
     const producers = groups.flatMap(([group, clients]) =>
@@ -159,7 +159,7 @@ async function statusOf(
   asked: { readonly consumerGroup: string; readonly jstackEnable: boolean },
 ): Promise<MemberStatus | undefined> {
   for (const address of addresses) {
-    const response = await admin.askBroker(address, {
+    const response = await admin.invokeBroker(address, {
       code: RequestCode.GET_CONSUMER_RUNNING_INFO,
       ext: { ...asked, clientId },
       accept: [ResponseCode.SYSTEM_ERROR, ResponseCode.CONSUME_MSG_TIMEOUT],

@@ -5,7 +5,12 @@ import type { AdminCommand } from '../command.ts'
 import { knownBrokers } from '../known-brokers.ts'
 import { compare, listedBrokers } from '../queries.ts'
 import { isLearner, replicaName } from '../replica-names.ts'
-import { listedReplicas, type MemberState, missingReplicas, NOT_LISTED } from '../replica-states.ts'
+import {
+  listedReplicas,
+  missingReplicas,
+  NOT_LISTED,
+  type ReplicaState,
+} from '../replica-states.ts'
 import { columns, type Section, type View } from '../view.ts'
 
 interface Options {
@@ -41,8 +46,8 @@ export const clusterList: AdminCommand<Options> = {
 }
 
 /** Sorts by broker group, with the leader first and missing replicas last. */
-function inOrder(left: MemberState, right: MemberState): number {
-  const rank = ({ id }: MemberState): number => (id === NOT_LISTED ? Number.MAX_VALUE : id)
+function inOrder(left: ReplicaState, right: ReplicaState): number {
+  const rank = ({ id }: ReplicaState): number => (id === NOT_LISTED ? Number.MAX_VALUE : id)
   return (
     compare(left.cluster, right.cluster) ||
     compare(left.broker, right.broker) ||
@@ -51,7 +56,7 @@ function inOrder(left: MemberState, right: MemberState): number {
   )
 }
 
-function viewOf(states: readonly MemberState[], table: Section): View {
+function viewOf(states: readonly ReplicaState[], table: Section): View {
   const json = states.map(({ cluster, broker, id, address, selfId, runtime, refusal }) => ({
     cluster,
     broker,
@@ -68,7 +73,7 @@ function viewOf(states: readonly MemberState[], table: Section): View {
 
 const NO_BROKER = 'no broker has registered at this name server'
 
-function loadTable(states: readonly MemberState[]): Section {
+function loadTable(states: readonly ReplicaState[]): Section {
   return {
     kind: 'table',
     columns: columns(
@@ -107,7 +112,7 @@ function loadTable(states: readonly MemberState[]): Section {
   }
 }
 
-function dayTable(states: readonly MemberState[]): Section {
+function dayTable(states: readonly ReplicaState[]): Section {
   return {
     kind: 'table',
     columns: columns(

@@ -73,7 +73,7 @@ export const updateSubGroup: AdminCommand<GroupOptions> = {
     for (const address of await leadersOf(admin, options)) {
       const config = changed(await currentConfig(admin, address, options.groupName), options)
       const code = RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP
-      await admin.askBroker(address, { code, body: jsonBody(config) })
+      await admin.invokeBroker(address, { code, body: jsonBody(config) })
       written[address] = config
     }
     return {
@@ -123,7 +123,7 @@ async function currentConfig(
   group: string,
 ): Promise<SubscriptionGroupConfig> {
   const defaults = defaultSubscriptionGroupConfig(group)
-  const response = await admin.askBroker(address, {
+  const response = await admin.invokeBroker(address, {
     code: RequestCode.GET_SUBSCRIPTIONGROUP_CONFIG,
     ext: { group },
     accept: [ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST, ResponseCode.REQUEST_CODE_NOT_SUPPORTED],
@@ -204,7 +204,7 @@ export const resetOffsetByTime: AdminCommand<ResetOptions> = {
     const queues = []
     for (const address of broker === undefined ? brokers.map(leaderOf) : [broker]) {
       const question = { code: RequestCode.INVOKE_BROKER_TO_RESET_OFFSET, ext }
-      const response = await admin.askBroker(address, question)
+      const response = await admin.invokeBroker(address, question)
       for (const [{ brokerName, queueId }, to] of queueEntries(response.body, 'offsetTable')) {
         queues.push({ broker: brokerName, queueId, offset: Number(to) })
       }

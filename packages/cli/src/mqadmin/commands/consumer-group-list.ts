@@ -40,7 +40,7 @@ export async function allConsumerGroups(admin: Admin): Promise<string[]> {
   for (const broker of await clusterBrokers(admin)) {
     const address = respondingAddress(broker)
     if (address === undefined) continue
-    const response = await admin.askBroker(address, {
+    const response = await admin.invokeBroker(address, {
       code: RequestCode.GET_ALL_SUBSCRIPTIONGROUP_CONFIG,
       accept: [ResponseCode.NO_PERMISSION, ResponseCode.REQUEST_CODE_NOT_SUPPORTED],
     })
@@ -62,7 +62,7 @@ export const getConsumerConfig: AdminCommand<{ groupName: string }> = {
     for (const broker of await clusterBrokers(admin)) {
       const address = respondingAddress(broker)
       if (address === undefined) continue
-      const response = await admin.askBroker(address, {
+      const response = await admin.invokeBroker(address, {
         code: RequestCode.GET_SUBSCRIPTIONGROUP_CONFIG,
         ext: { group: groupName },
         accept: [ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST],

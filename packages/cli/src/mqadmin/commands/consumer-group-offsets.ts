@@ -27,7 +27,7 @@ export const cloneGroupOffset: AdminCommand<CloneOptions> = {
     const brokers = (await routeOf(admin, topic)).brokers.map(leaderOf)
     const ext = { srcGroup, destGroup, topic, offline: offline ?? false }
     for (const address of brokers) {
-      await admin.askBroker(address, { code: RequestCode.CLONE_GROUP_OFFSET, ext })
+      await admin.invokeBroker(address, { code: RequestCode.CLONE_GROUP_OFFSET, ext })
     }
     const text = `copied the offsets in ${topic} from ${srcGroup} to ${destGroup} (${brokers.join(', ')})`
     return { json: { ...ext, brokers }, sections: [{ kind: 'text', text }] }
@@ -68,7 +68,7 @@ export const setConsumeMode: AdminCommand<ModeOptions> = {
     const brokers = await leadersOf(admin, options)
     const change = { topic, consumerGroup, mode, popShareQueueNum }
     const question = { code: RequestCode.SET_MESSAGE_REQUEST_MODE, body: jsonBody(change) }
-    for (const address of brokers) await admin.askBroker(address, question)
+    for (const address of brokers) await admin.invokeBroker(address, question)
     const text = `${consumerGroup} consumes ${topic} in ${mode} mode after the next rebalance (${brokers.join(', ')})`
     return { json: { ...change, brokers }, sections: [{ kind: 'text', text }] }
   },

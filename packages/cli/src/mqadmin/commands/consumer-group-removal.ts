@@ -31,7 +31,7 @@ export const deleteSubGroup: AdminCommand<DeleteOptions> = {
     for (const address of targets) {
       // RocketMQ 4 uses a different field name.
       const ext = { groupName, cleanOffset: removeOffset, removeOffset }
-      await admin.askBroker(address, { code: RequestCode.DELETE_SUBSCRIPTIONGROUP, ext })
+      await admin.invokeBroker(address, { code: RequestCode.DELETE_SUBSCRIPTIONGROUP, ext })
     }
     const topics: string[] = []
     for (const topic of [retryTopicOf(groupName), dlqTopicOf(groupName)]) {

@@ -119,7 +119,7 @@ async function queueOwners(
   const addresses = respondingAddresses(brokers)
   const connections = await consumerGroupConnections(admin, addresses, consumerGroup)
   for (const { clientId, clientAddr } of connections?.members ?? []) {
-    const response = await admin.askBroker(addresses[0] ?? '', {
+    const response = await admin.invokeBroker(addresses[0] ?? '', {
       code: RequestCode.GET_CONSUMER_RUNNING_INFO,
       ext: { consumerGroup, clientId, jstackEnable: false },
       accept: [ResponseCode.SYSTEM_ERROR, ResponseCode.CONSUME_MSG_TIMEOUT],

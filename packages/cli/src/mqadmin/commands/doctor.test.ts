@@ -57,7 +57,10 @@ test('when all brokers are dead, doctor says so and ends with 1', async (t) => {
   assert.equal((await cluster.run('forgetBroker', '-b', 'b')).code, 0)
   assert.deepEqual(await kinds(), [0])
   const again = await cluster.run('forgetBroker', '-b', 'b')
-  assert.match(again.err, /no name server has a record of the broker group b\n {2}known broker groups: a\n/)
+  assert.match(
+    again.err,
+    /no name server has a record of the broker group b\n {2}known broker groups: a\n/,
+  )
 })
 
 test('doctor waits until a server is back, and says for whom', async (t) => {

@@ -30,10 +30,10 @@ import { findCorruption, findFullDisks } from '../doctor/store-findings.ts'
 import { ExitCode, NoNameServerError } from '../errors.ts'
 import type { TextSink, View } from '../view.ts'
 
-type Search = (facts: ClusterFacts) => Finding[]
+type Check = (facts: ClusterFacts) => Finding[]
 
 /** The most urgent first. */
-const SEARCHES: readonly Search[] = [
+const CHECKS: readonly Check[] = [
   findNoBroker,
   findDeadBrokerGroups,
   findMissingLeaders,
@@ -59,7 +59,7 @@ const SEARCHES: readonly Search[] = [
  * The checks that must pass before a rolling restart continues. Differing settings are excluded,
  * because a rolling restart is how some settings are changed.
  */
-const SERVER_SEARCHES: readonly Search[] = [
+const SERVER_CHECKS: readonly Check[] = [
   findNoBroker,
   findDeadBrokerGroups,
   findMissingLeaders,
@@ -99,7 +99,7 @@ export const doctor: AdminCommand<Options> = {
     if (options.wait !== undefined && progress !== undefined) {
       return await waitForServers(admin, options, progress)
     }
-    const { findings, answering } = await look(admin, options, SEARCHES)
+    const { findings, answering } = await check(admin, options, CHECKS)
     // An unreachable name server would cost another timeout.
     if (!findings.some(({ kind }) => kind === 'nameServerDown')) {
       progress?.write(await aliasHint(admin))
@@ -108,22 +108,22 @@ export const doctor: AdminCommand<Options> = {
   },
 }
 
-interface Look {
+interface CheckResult {
   readonly findings: readonly Finding[]
   /** `3 brokers respond` */
   readonly answering: string
 }
 
-async function look(
+async function check(
   admin: Admin,
   { clusterName, expect = [] }: Options,
-  searches: readonly Search[],
-): Promise<Look> {
+  checks: readonly Check[],
+): Promise<CheckResult> {
   try {
     const facts = await examine(admin, clusterName, expect)
     const answering = facts.nodes.filter(({ runtime }) => runtime !== undefined).length
     return {
-      findings: searches.flatMap((search) => search(facts)),
+      findings: checks.flatMap((find) => find(facts)),
       answering: answering === 1 ? '1 broker responds' : `${answering} brokers respond`,
     }
   } catch (error) {
@@ -138,7 +138,7 @@ async function waitForServers(admin: Admin, options: Options, progress: TextSink
   const endMs = performance.now() + (options.wait ?? 0) * 1_000
   let said = { kinds: '', atMs: 0 }
   for (;;) {
-    const { findings, answering } = await look(admin, options, SERVER_SEARCHES)
+    const { findings, answering } = await check(admin, options, SERVER_CHECKS)
     const nowMs = performance.now()
     if (findings.length === 0 || nowMs >= endMs) {
       return viewOf(findings, `Every server is up and has caught up: ${answering}.`)

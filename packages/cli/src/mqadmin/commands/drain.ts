@@ -13,7 +13,7 @@ import { type Broker, leaderOf, listedBrokers } from '../queries.ts'
 import { isDone, type Remaining, remainingAt } from '../scaling/remaining.ts'
 import { settleRoutes } from '../scaling/settle.ts'
 import {
-  amongOthers,
+  brokerGroupAndOthers,
   isOrdered,
   orderTable,
   putTopics,
@@ -32,8 +32,8 @@ interface Options {
   readonly skip?: readonly string[]
 }
 
-const LOOK_MS = 2_000
-const EMPTY_LOOKS = 3
+const SAMPLE_INTERVAL_MS = 2_000
+const EMPTY_SAMPLES = 3
 const PLAIN_INTERVAL_MS = 10_000
 const SHOWN_GROUPS = 5
 /** A stopping broker may keep forwarding its clients' sends for up to stopGraceMs. */
@@ -57,7 +57,7 @@ export const drain: AdminCommand<Options> = {
   async run(admin, { brokerName, stop = false, ordered = false, skip = [] }, progress) {
     const look = async (): Promise<Remaining> => {
       // The leader may have changed.
-      const { group, others } = await amongOthers(admin, brokerName)
+      const { group, others } = await brokerGroupAndOthers(admin, brokerName)
       await close(admin, group, others, ordered)
       return await remainingAt(admin, group, new Set(skip))
     }
@@ -66,7 +66,7 @@ export const drain: AdminCommand<Options> = {
     if (progress === undefined) {
       return view(brokerName, remainingText(brokerName, first, true), false)
     }
-    const say = teller(progress)
+    const say = reporter(progress)
     say(remainingText(brokerName, first, true))
     await untilEmpty(brokerName, look, say)
     say('')
@@ -74,9 +74,9 @@ export const drain: AdminCommand<Options> = {
       const next = `stop it with: mqadmin drain -b ${brokerName} --stop`
       return view(brokerName, `${brokerName} is empty: ${next}`, true)
     }
-    const { group, others } = await amongOthers(admin, brokerName)
+    const { group, others } = await brokerGroupAndOthers(admin, brokerName)
     await settleRoutes(admin, others)
-    await switchOff(admin, group)
+    await stopBrokerGroup(admin, group)
     // The clients' route refresh period starts when the last replica has stopped.
     await settleRoutes(admin, others)
     const files =
@@ -92,8 +92,8 @@ async function untilEmpty(
 ): Promise<void> {
   const beganMs = performance.now()
   // A new leader takes a moment to recover its state, so one check is not enough.
-  for (let empty = 0; empty < EMPTY_LOOKS; ) {
-    await wait(LOOK_MS)
+  for (let empty = 0; empty < EMPTY_SAMPLES; ) {
+    await wait(SAMPLE_INTERVAL_MS)
     // Clients keep sending here until their next route refresh.
     const isFresh = performance.now() - beganMs < ROUTE_INTERVAL_MS
     try {
@@ -109,7 +109,7 @@ async function untilEmpty(
 }
 
 /** Overwrites one line on a terminal, and prints periodically elsewhere; '' clears the line. */
-function teller(sink: TextSink): (line: string) => void {
+function reporter(sink: TextSink): (line: string) => void {
   let shownMs = Number.NEGATIVE_INFINITY
   return (line) => {
     if (sink.isTTY === true) sink.write(`\r\u001b[K${line}`)
@@ -146,7 +146,7 @@ async function close(
     )
   }
   if (open.length > 0) {
-    await giveTo(admin, others, open, all)
+    await createOnOthers(admin, others, open, all)
     const closed = open.map((topic) => ({
       ...topic,
       perm: topic.perm & ~TopicPerm.WRITE,
@@ -156,11 +156,11 @@ async function close(
   }
   // Covers the template for auto-created topics. A failover may make it writable again.
   const ext = { brokerName: group.name }
-  await admin.askEveryNameServer({ code: RequestCode.WIPE_WRITE_PERM_OF_BROKER, ext })
+  await admin.updateAllNameServers({ code: RequestCode.WIPE_WRITE_PERM_OF_BROKER, ext })
 }
 
 /** Creates on the other broker groups the topics that none of them accepts sends for. */
-async function giveTo(
+async function createOnOthers(
   admin: Admin,
   others: readonly Broker[],
   topics: readonly Topic[],
@@ -192,11 +192,11 @@ function remainingText(name: string, remaining: Remaining, isFresh: boolean): st
   return `${name} is waiting for ${parts.join('; ')}`
 }
 
-async function switchOff(admin: Admin, { cluster, name, addresses }: Broker): Promise<void> {
+async function stopBrokerGroup(admin: Admin, { cluster, name, addresses }: Broker): Promise<void> {
   // The leader stops last, to avoid an election.
   for (const [id, address] of [...addresses].reverse()) {
     const ext = { brokerClusterName: cluster, brokerName: name, brokerId: id }
-    await admin.askBroker(address, { code: RequestCode.REMOVE_BROKER, ext })
+    await admin.invokeBroker(address, { code: RequestCode.REMOVE_BROKER, ext })
   }
   const endMs = performance.now() + STOP_LIMIT_MS
   while ((await listedBrokers(admin)).some((broker) => broker.name === name)) {
@@ -206,7 +206,7 @@ async function switchOff(admin: Admin, { cluster, name, addresses }: Broker): Pr
         'see its logs',
       )
     }
-    await wait(LOOK_MS)
+    await wait(SAMPLE_INTERVAL_MS)
   }
   // Otherwise mqadmin doctor would report the broker group as down.
   if ((await knownBrokers(admin)).has(name)) await forgetBroker.run(admin, { brokerName: name })

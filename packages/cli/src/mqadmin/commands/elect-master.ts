@@ -43,7 +43,7 @@ export const electMaster: AdminCommand<Options> = {
       ...(brokerName === undefined ? {} : { brokerName }),
       ...(clusterName === undefined ? {} : { clusterName }),
     }
-    const response = await admin.askBroker(address, {
+    const response = await admin.invokeBroker(address, {
       code: RequestCode.CONTROLLER_ELECT_MASTER,
       ext,
     })

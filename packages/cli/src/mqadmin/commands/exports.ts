@@ -101,7 +101,7 @@ async function merged(
 ): Promise<Table> {
   const found: Table = {}
   for (const address of brokers) {
-    const response = await admin.askBroker(address, { code })
+    const response = await admin.invokeBroker(address, { code })
     const all = asJsonObject(parseJsonBody(response.body), 'the response')[table]
     for (const [name, value] of Object.entries(asJsonObject(all ?? {}, table))) {
       if (!isWanted(name)) continue
@@ -126,7 +126,7 @@ export const exportConfigs: AdminCommand<{ clusterName: string; filePath?: strin
   example: 'exportConfigs -c RaftCluster -f backup',
   async run(admin, { clusterName, filePath }) {
     const brokers = await clusterBrokers(admin, clusterName)
-    const nameServers = await admin.askNameServersOneByOne({ code: RequestCode.GET_NAMESRV_CONFIG })
+    const nameServers = await admin.invokeEachNameServer({ code: RequestCode.GET_NAMESRV_CONFIG })
     const brokerConfigs: Record<string, object> = {}
     for (const broker of brokers) {
       brokerConfigs[broker.name] = await brokerConfig(admin, leaderOf(broker))

@@ -21,7 +21,7 @@ export const forgetBroker: AdminCommand<{ brokerName: string }> = {
         names === '' ? undefined : `known broker groups: ${names}`,
       )
     }
-    await admin.askEveryNameServer({
+    await admin.updateAllNameServers({
       code: RequestCode.DELETE_KV_CONFIG,
       ext: { namespace: KNOWN_BROKERS_NAMESPACE, key: brokerName },
     })

@@ -55,7 +55,7 @@ function fromFile({ name, what, code, list, nameField, fields }: Kind): AdminCom
       const entries = entriesIn(options.filename, nameField)
       const brokers = await leadersOf(admin, options)
       const body = jsonBody({ [list]: entries })
-      for (const broker of brokers) await admin.askBroker(broker, { code, body })
+      for (const broker of brokers) await admin.invokeBroker(broker, { code, body })
       const names = entries.map((entry) => String(entry[nameField]))
       const text = `${names.length} ${what} at ${brokers.join(', ')}: ${names.join(', ')}`
       return { json: { names, brokers }, sections: [{ kind: 'text', text }] }

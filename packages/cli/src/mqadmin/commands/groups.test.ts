@@ -124,7 +124,10 @@ test('a group without a retry topic is searched on every broker', async (t) => {
   )
   const progress = await cluster.run('consumerProgress', '-g', 'new')
   assert.equal(progress.code, 0)
-  assert.match(progress.out, /^the consumer group new has no offsets on any broker: it has consumed nothing/)
+  assert.match(
+    progress.out,
+    /^the consumer group new has no offsets on any broker: it has consumed nothing/,
+  )
   assert.deepEqual(broker.asked(208), [{ consumerGroup: 'new' }])
 })
 

@@ -82,7 +82,11 @@ async function make(admin: Admin, { broker, account, isNewUser, rights }: Change
   const { accessKey: username, secretKey: password, isAdmin } = account
   if (isNewUser) {
     const body = jsonBody({ password, userType: isAdmin ? 'Super' : 'Normal' })
-    await admin.askBroker(broker, { code: RequestCode.AUTH_CREATE_USER, ext: { username }, body })
+    await admin.invokeBroker(broker, {
+      code: RequestCode.AUTH_CREATE_USER,
+      ext: { username },
+      body,
+    })
   }
   if (rights.length === 0) return
   const policies = rights.map(({ right: { policyType, ...entry } }) => ({
@@ -91,7 +95,7 @@ async function make(admin: Admin, { broker, account, isNewUser, rights }: Change
   }))
   const ext = { subject: `User:${username}` }
   const body = jsonBody({ ...ext, policies })
-  await admin.askBroker(broker, { code: RequestCode.AUTH_CREATE_ACL, ext, body })
+  await admin.invokeBroker(broker, { code: RequestCode.AUTH_CREATE_ACL, ext, body })
 }
 
 function viewOf(changes: readonly Change[], old: OldAcl, isDone: boolean): View {

@@ -34,7 +34,7 @@ import {
 } from './name-server-settings.ts'
 import { addWritePerm, updateTopicPerm, wipeWritePerm } from './permission.ts'
 import { printMsg, printMsgByQueue, queryCq, queryMsgByOffset } from './print-messages.ts'
-import { checkMsgSendRT, clusterRT, sendMsgStatus } from './send-times.ts'
+import { checkMsgSendRT, clusterRT, sendMsgStatus } from './send-latency.ts'
 import { spread } from './spread.ts'
 import { brokerConsumeStats, statsAll } from './statistics.ts'
 import { deleteTopic, updateTopic } from './topic-change.ts'

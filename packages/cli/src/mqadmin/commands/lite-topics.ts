@@ -22,7 +22,7 @@ interface Options {
   readonly clusterName?: string
 }
 
-interface LiteQuestion {
+interface LiteRequest {
   readonly name: string
   readonly summary: string
   readonly code: number
@@ -35,7 +35,7 @@ const PARENT = { flags: '-p, --parentTopic <topic>', description: 'parent topic'
 const GROUP = { flags: '-g, --group <group>', description: 'consumer group', required: true }
 const MOST_GROUPS = 20
 
-const QUESTIONS = {
+const REQUESTS = {
   getBrokerLiteInfo: {
     name: 'getBrokerLiteInfo',
     summary: 'Show how many lite topics and subscriptions brokers have.',
@@ -107,16 +107,15 @@ const QUESTIONS = {
     example: 'triggerLiteDispatch -p chats -g readers',
     ext: ({ group, clientId }) => ({ group, clientId }),
   },
-} satisfies Record<string, LiteQuestion>
+} satisfies Record<string, LiteRequest>
 
 function detail(flags: string): OptionSpec {
   return { flags, description: 'has no effect: everything is shown' }
 }
 
-export const liteCommands: readonly AdminCommand<Options>[] =
-  Object.values(QUESTIONS).map(commandOf)
+export const liteCommands: readonly AdminCommand<Options>[] = Object.values(REQUESTS).map(commandOf)
 
-function commandOf(question: LiteQuestion): AdminCommand<Options> {
+function commandOf(question: LiteRequest): AdminCommand<Options> {
   const { name, summary, options, example, code, ext } = question
   return {
     name,
@@ -126,7 +125,7 @@ function commandOf(question: LiteQuestion): AdminCommand<Options> {
     async run(admin, given) {
       const found: Record<string, Record<string, unknown>> = {}
       for (const address of await addressesFor(admin, given)) {
-        const response = await admin.askBroker(address, { code, ext: ext(given) })
+        const response = await admin.invokeBroker(address, { code, ext: ext(given) })
         found[address] =
           response.code === ResponseCode.SUCCESS && response.body.length > 0
             ? asJsonObject(parseJsonBody(response.body), 'the response')

@@ -111,15 +111,15 @@ async function change(
   progress: TextSink | undefined,
 ): Promise<View> {
   const control = new BrokerGroupControl(admin, await groupOf(admin, options))
-  const told = new StepTeller(progress)
+  const steps = new StepReporter(progress)
   try {
-    await reachGoal(goal, control, (step) => told.tell(step))
+    await reachGoal(goal, control, (step) => steps.report(step))
   } catch (error) {
     if (!(error instanceof LedgerError)) throw error
     const hint = 'the broker group is in a consistent state: run the same command again to resume'
     throw new AdminError(`the membership change did not complete: ${error.message}`, hint)
   } finally {
-    told.end()
+    steps.end()
   }
   return viewOf(await control.view())
 }
@@ -148,9 +148,9 @@ function viewOf(view: RaftGroupView | undefined): View {
 }
 
 /** Prints each step once, and the catch-up progress of a new replica. */
-class StepTeller {
+class StepReporter {
   readonly #sink: TextSink | undefined
-  #said = ''
+  #printed = ''
   #copying: Progress | undefined
   #totalBytes = 0
 
@@ -158,28 +158,28 @@ class StepTeller {
     this.#sink = sink
   }
 
-  tell(step: MembershipStep): void {
+  report(step: MembershipStep): void {
     if (step.kind === 'copies' && step.member.connected) {
       const { id, behindBytes } = step.member
       this.#totalBytes = Math.max(this.#totalBytes, behindBytes)
       if (this.#sink !== undefined) {
-        this.#say(`${id} is catching up`)
+        this.#print(`${id} is catching up`)
         this.#copying ??= new Progress(id, this.#sink)
-        this.#copying.tell(this.#totalBytes - behindBytes, this.#totalBytes)
+        this.#copying.report(this.#totalBytes - behindBytes, this.#totalBytes)
       }
       return
     }
     this.end()
-    this.#say(textOf(step))
+    this.#print(textOf(step))
   }
 
   end(): void {
     this.#copying?.end()
   }
 
-  #say(text: string): void {
-    if (text === '' || text === this.#said) return
-    this.#said = text
+  #print(text: string): void {
+    if (text === '' || text === this.#printed) return
+    this.#printed = text
     this.#sink?.write(`${text}\n`)
   }
 }

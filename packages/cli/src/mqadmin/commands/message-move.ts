@@ -8,7 +8,7 @@ import type { Admin } from '../admin.ts'
 import { type AdminCommand, count, OPTION, trueOrFalse } from '../command.ts'
 import { AdminError, UsageError } from '../errors.ts'
 import type { MessageFacts } from '../messages.ts'
-import { MESSAGES_A_PULL, pull, READER_GROUP, type ReadableQueue } from '../pulls.ts'
+import { MESSAGES_PER_PULL, pull, READER_GROUP, type ReadableQueue } from '../pulls.ts'
 import { leaderOf, respondingAddress, routeOf, writableQueues } from '../queries.ts'
 import { STORED, sendTo } from '../send.ts'
 import { parseTime } from '../time.ts'
@@ -225,7 +225,7 @@ async function readQueue(
     options.offset ??
     (await offsetAt(admin, options, queue, options.beginTimestamp, RequestCode.GET_MIN_OFFSET))
   while (next < end && messages.length < wanted) {
-    const most = Math.min(MESSAGES_A_PULL, wanted - messages.length)
+    const most = Math.min(MESSAGES_PER_PULL, wanted - messages.length)
     const pulled = await pull(admin, queue, next, most, options.consumerGroup)
     for (const message of pulled.messages) {
       if (message.queueOffset < end && messages.length < wanted) messages.push(message)
@@ -247,6 +247,6 @@ async function offsetAt(
   bound: number,
 ): Promise<number> {
   const code = timestamp === undefined ? bound : RequestCode.SEARCH_OFFSET_BY_TIMESTAMP
-  const response = await admin.askBroker(address, { code, ext: { topic, queueId, timestamp } })
+  const response = await admin.invokeBroker(address, { code, ext: { topic, queueId, timestamp } })
   return Number(response.ext.offset)
 }

@@ -49,13 +49,13 @@ export async function messageById(
   const { address, port, physicalOffset } = offsetIdParts(msgId)
   const home = address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`
   let lastError: unknown
-  for (const candidate of await placesOf(admin, home, topic)) {
+  for (const candidate of await candidateAddresses(admin, home, topic)) {
     try {
       const question = {
         code: RequestCode.VIEW_MESSAGE_BY_ID,
         ext: { topic, offset: physicalOffset },
       }
-      const response = await admin.askBroker(candidate, question)
+      const response = await admin.invokeBroker(candidate, question)
       const [message] = readMessages(response.body)
       if (message !== undefined) return message
     } catch (error) {
@@ -79,7 +79,7 @@ function offsetIdParts(msgId: string): ReturnType<typeof parseOffsetMessageId> {
  * The replica in the id, then the others of its broker group, which store the message at the same
  * offset.
  */
-async function placesOf(admin: Admin, home: string, topic: string): Promise<string[]> {
+async function candidateAddresses(admin: Admin, home: string, topic: string): Promise<string[]> {
   const route = await findRoute(admin, topic)
   const siblings = route?.brokers.find((broker) => [...broker.addresses.values()].includes(home))
   const only = route?.brokers.length === 1 ? route.brokers[0] : undefined
@@ -201,7 +201,7 @@ export async function query(
   for (const broker of brokers) {
     const address = respondingAddress(broker)
     if (address === undefined) continue
-    const response: RemotingCommand = await admin.askBroker(address, {
+    const response: RemotingCommand = await admin.invokeBroker(address, {
       code: RequestCode.QUERY_MESSAGE,
       ext: { topic, ...fields },
       accept: [ResponseCode.QUERY_NOT_FOUND],

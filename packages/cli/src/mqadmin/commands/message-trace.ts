@@ -24,7 +24,7 @@ interface Trace {
 }
 
 /** The field positions for one type of trace record. */
-interface Places {
+interface FieldPositions {
   readonly messageId: number
   readonly group: number
   readonly timestamp: number
@@ -32,7 +32,7 @@ interface Places {
   readonly success?: number
 }
 
-const PLACES: ReadonlyMap<string, Places> = new Map<string, Places>([
+const POSITIONS: ReadonlyMap<string, FieldPositions> = new Map<string, FieldPositions>([
   ['SubBefore', { messageId: 5, group: 3, timestamp: 1 }],
   ['SubAfter', { messageId: 2, group: 8, timestamp: 7, costMs: 3, success: 4 }],
   ['EndTransaction', { messageId: 5, group: 3, timestamp: 1 }],
@@ -40,9 +40,9 @@ const PLACES: ReadonlyMap<string, Places> = new Map<string, Places>([
 ])
 
 /** Old clients omit the offset id, which precedes `success`. */
-function placesOf(fields: readonly string[]): Places | undefined {
+function positionsOf(fields: readonly string[]): FieldPositions | undefined {
   const [type = ''] = fields
-  if (type !== 'Pub') return PLACES.get(type)
+  if (type !== 'Pub') return POSITIONS.get(type)
   const success = fields.length === 13 ? 12 : 13
   return { messageId: 5, group: 3, timestamp: 1, costMs: 10, success }
 }
@@ -116,14 +116,14 @@ function tracesIn({ body, bornHost }: MessageFacts, msgId: string): Trace[] {
   const traces: Trace[] = []
   for (const report of (body ?? '').split(REPORT_END)) {
     const fields = report.split(FIELD_END)
-    const places = placesOf(fields)
-    if (places === undefined || fields[places.messageId] !== msgId) continue
-    const { costMs, success } = places
+    const positions = positionsOf(fields)
+    if (positions === undefined || fields[positions.messageId] !== msgId) continue
+    const { costMs, success } = positions
     traces.push({
       type: fields[0] ?? '',
-      group: fields[places.group],
+      group: fields[positions.group],
       clientHost: bornHost,
-      timestamp: numberIn(fields[places.timestamp]),
+      timestamp: numberIn(fields[positions.timestamp]),
       costMs: costMs === undefined ? undefined : numberIn(fields[costMs]),
       success: success === undefined ? undefined : fields[success] === 'true',
     })

@@ -13,7 +13,7 @@ import { settingsIn } from './broker-status.ts'
 /** The KV namespace in which name servers list ordered topics. */
 export const ORDER_NAMESPACE = 'ORDER_TOPIC_CONFIG'
 
-function said(text: string, json: object): View {
+function textView(text: string, json: object): View {
   return { json, sections: [{ kind: 'text', text }] }
 }
 
@@ -23,7 +23,7 @@ export const getNamesrvConfig: AdminCommand = {
   options: [],
   example: 'getNamesrvConfig',
   async run(admin) {
-    const responses = await admin.askNameServersOneByOne({ code: RequestCode.GET_NAMESRV_CONFIG })
+    const responses = await admin.invokeEachNameServer({ code: RequestCode.GET_NAMESRV_CONFIG })
     const found = responses.map(({ address, answer }) => {
       return { address, settings: answer === undefined ? undefined : settingsIn(answer.body) }
     })
@@ -53,7 +53,7 @@ export const updateNamesrvConfig: AdminCommand<Pair> = {
   example: 'updateNamesrvConfig -k orderMessageEnable -v true',
   async run(admin, { key, value }) {
     if (/[\r\n]/.test(key + value)) throw new UsageError('a setting must not contain a line break')
-    const responses = await admin.askNameServersOneByOne({
+    const responses = await admin.invokeEachNameServer({
       code: RequestCode.UPDATE_NAMESRV_CONFIG,
       body: Buffer.from(`${key}=${value}\n`),
       // Applied, but not written to the file; the response's remark explains it.
@@ -63,7 +63,7 @@ export const updateNamesrvConfig: AdminCommand<Pair> = {
       return `${address}: ${answer === undefined ? 'NO RESPONSE' : (answer.remark ?? 'changed')}`
     })
     const exitCode = responses.every(({ answer }) => answer !== undefined) ? 0 : 1
-    return { ...said(lines.join('\n'), { key, value, answers: lines }), exitCode }
+    return { ...textView(lines.join('\n'), { key, value, answers: lines }), exitCode }
   },
 }
 
@@ -80,8 +80,8 @@ export const updateKvConfig: AdminCommand<Pair & { namespace: string }> = {
   example: 'updateKvConfig -s my_namespace -k colour -v blue',
   async run(admin, { namespace, key, value }) {
     const ext = { namespace, key, value }
-    await admin.askEveryNameServer({ code: RequestCode.PUT_KV_CONFIG, ext })
-    return said(`${namespace}: ${key}=${value}`, ext)
+    await admin.updateAllNameServers({ code: RequestCode.PUT_KV_CONFIG, ext })
+    return textView(`${namespace}: ${key}=${value}`, ext)
   },
 }
 
@@ -92,8 +92,8 @@ export const deleteKvConfig: AdminCommand<{ namespace: string; key: string }> = 
   example: 'deleteKvConfig -s my_namespace -k colour',
   async run(admin, { namespace, key }) {
     const ext = { namespace, key }
-    await admin.askEveryNameServer({ code: RequestCode.DELETE_KV_CONFIG, ext })
-    return said(`${namespace}: ${key} is deleted`, ext)
+    await admin.updateAllNameServers({ code: RequestCode.DELETE_KV_CONFIG, ext })
+    return textView(`${namespace}: ${key} is deleted`, ext)
   },
 }
 
@@ -126,17 +126,17 @@ export const updateOrderConf: AdminCommand<OrderOptions> = {
     if (method === 'put') {
       if (orderConf === undefined) throw new UsageError('-m put needs -v brokerName:queues')
       const value = { ...ext, value: orderConf }
-      await admin.askEveryNameServer({ code: RequestCode.PUT_KV_CONFIG, ext: value })
-      return said(`${topic}: ${orderConf}`, { topic, orderConf })
+      await admin.updateAllNameServers({ code: RequestCode.PUT_KV_CONFIG, ext: value })
+      return textView(`${topic}: ${orderConf}`, { topic, orderConf })
     }
     if (method === 'delete') {
-      await admin.askEveryNameServer({ code: RequestCode.DELETE_KV_CONFIG, ext })
-      return said(`${topic}: deleted`, { topic })
+      await admin.updateAllNameServers({ code: RequestCode.DELETE_KV_CONFIG, ext })
+      return textView(`${topic}: deleted`, { topic })
     }
     const accept = [ResponseCode.QUERY_NOT_FOUND]
-    const answer = await admin.askNameServer({ code: RequestCode.GET_KV_CONFIG, ext, accept })
+    const answer = await admin.invokeNameServer({ code: RequestCode.GET_KV_CONFIG, ext, accept })
     const { value } = answer.ext
-    if (value !== undefined) return said(`${topic}: ${value}`, { topic, orderConf: value })
+    if (value !== undefined) return textView(`${topic}: ${value}`, { topic, orderConf: value })
     throw new AdminError(`${topic} has no ordered topic configuration`)
   },
 }

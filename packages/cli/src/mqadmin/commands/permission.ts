@@ -50,7 +50,10 @@ export const updateTopicPerm: AdminCommand<TopicOptions> = {
       const sizes = { readQueueNums, writeQueueNums, topicSysFlag, topicFilterType: 'SINGLE_TAG' }
       const ext = { topic, defaultTopic: SystemTopic.AUTO_CREATE_TOPIC_KEY, perm, ...sizes }
       const question = { ...ext, order: false, force: false }
-      await admin.askBroker(address, { code: RequestCode.UPDATE_AND_CREATE_TOPIC, ext: question })
+      await admin.invokeBroker(address, {
+        code: RequestCode.UPDATE_AND_CREATE_TOPIC,
+        ext: question,
+      })
       changes.push({ broker: broker.name, address, before, after: Number(perm) })
     }
     return {
@@ -100,7 +103,7 @@ function brokerWrites(
     ],
     example: `${name} -b RaftNode00`,
     async run(admin, { brokerName }) {
-      await admin.askEveryNameServer({ code, ext: { brokerName } })
+      await admin.updateAllNameServers({ code, ext: { brokerName } })
       return {
         json: { brokerName },
         sections: [{ kind: 'text', text: `${brokerName} ${result}` }],

@@ -219,7 +219,7 @@ export const queryCq: AdminCommand<UnitOptions> = {
   example: 'queryCq -t TopicTest -q 0 -i 0',
   async run(admin, { topic, queue, index, count: most, broker, consumer }) {
     const address = broker ?? (await routeOf(admin, topic)).brokers.map(respondingAddress)[0]
-    const response = await admin.askBroker(address ?? '', {
+    const response = await admin.invokeBroker(address ?? '', {
       code: RequestCode.QUERY_CONSUME_QUEUE,
       ext: { topic, queueId: queue, index, count: most ?? DEFAULT_UNITS, consumerGroup: consumer },
     })

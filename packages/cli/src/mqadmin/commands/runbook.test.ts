@@ -55,9 +55,9 @@ test('settings and KV values of name servers are shown and changed', async (t) =
 
   const kv = { namespace: 'N', key: 'colour' }
   await cluster.json('updateKvConfig', '-s', 'N', '-k', 'colour', '-v', 'blue')
-  assert.equal((await cluster.askNameServer(RequestCode.GET_KV_CONFIG, kv)).ext.value, 'blue')
+  assert.equal((await cluster.invokeNameServer(RequestCode.GET_KV_CONFIG, kv)).ext.value, 'blue')
   await cluster.json('deleteKvConfig', '-s', 'N', '-k', 'colour')
-  assert.equal((await cluster.askNameServer(RequestCode.GET_KV_CONFIG, kv)).ext.value, undefined)
+  assert.equal((await cluster.invokeNameServer(RequestCode.GET_KV_CONFIG, kv)).ext.value, undefined)
 })
 
 test('updateOrderConf sets, shows and deletes the queues of an ordered topic', async (t) => {

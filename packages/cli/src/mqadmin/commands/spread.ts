@@ -13,7 +13,7 @@ import { AdminError, RejectedError } from '../errors.ts'
 import { type Broker, findRoute, leaderOf } from '../queries.ts'
 import { settleRoutes } from '../scaling/settle.ts'
 import {
-  amongOthers,
+  brokerGroupAndOthers,
   consumerGroupsAt,
   isOrdered,
   orderTable,
@@ -55,7 +55,7 @@ export const spread: AdminCommand<Options> = {
   ],
   example: 'spread -b broker-b',
   async run(admin, { brokerName, ordered = false, now = false }, progress) {
-    const { group, others } = await amongOthers(admin, brokerName)
+    const { group, others } = await brokerGroupAndOthers(admin, brokerName)
     const to = leaderOf(group)
     const users = await copyAccess(admin, others.map(leaderOf), to)
     const groups = await copyConsumerGroups(admin, others, to)
@@ -74,7 +74,7 @@ export const spread: AdminCommand<Options> = {
       await putTopics(admin, to, readable)
       if (waits) {
         await settleRoutes(admin, [group, ...others])
-        await untilClientsKnow(brokerName, topics, progress)
+        await waitForRouteRefresh(brokerName, topics, progress)
       }
     }
     await putTopics(admin, to, isHelped ? topics : topics.map(withoutAttributes))
@@ -84,14 +84,14 @@ export const spread: AdminCommand<Options> = {
       // The route refresh period starts when the last topic is created.
       await settle()
       // The brokers finish on their own, so the console does not wait.
-      if (progress !== undefined) await untilClientsKnow(brokerName, topics, progress)
+      if (progress !== undefined) await waitForRouteRefresh(brokerName, topics, progress)
     }
     const result = { brokerName, users, groups, topics: topics.map(nameOf), leftOut }
     return viewOf(result, isHelped && progress !== undefined)
   },
 }
 
-async function untilClientsKnow(
+async function waitForRouteRefresh(
   brokerName: string,
   topics: readonly Topic[],
   progress: TextSink | undefined,
@@ -196,7 +196,7 @@ async function hasUsers(admin: Admin, address: string): Promise<boolean> {
     return (await usersAt(admin, address)).length > 0
   } catch (error) {
     // Brokers without authentication settings return only a generic error.
-    if (error instanceof RejectedError && !error.lacksRight) return false
+    if (error instanceof RejectedError && !error.isAccessDenied) return false
     throw error
   }
 }
@@ -214,7 +214,7 @@ async function openForNewTopics(
   const topics = await topicsAt(admin, leaderOf(group), [group, ...others])
   if (![...topics.values()].every(({ perm }) => isWriteable(perm))) return
   const ext = { brokerName: group.name }
-  await admin.askEveryNameServer({ code: RequestCode.ADD_WRITE_PERM_OF_BROKER, ext })
+  await admin.updateAllNameServers({ code: RequestCode.ADD_WRITE_PERM_OF_BROKER, ext })
 }
 
 /** Name servers publish how many queues of an ordered topic each broker group has. */
@@ -226,7 +226,7 @@ async function putOrder(admin: Admin, group: Broker, topics: readonly Topic[]): 
       continue
     const value = `${queues};${group.name}:${writeQueueNums}`
     const ext = { namespace: ORDER_NAMESPACE, key: topicName, value }
-    await admin.askEveryNameServer({ code: RequestCode.PUT_KV_CONFIG, ext })
+    await admin.updateAllNameServers({ code: RequestCode.PUT_KV_CONFIG, ext })
   }
 }
 

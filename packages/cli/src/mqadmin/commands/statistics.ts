@@ -114,7 +114,7 @@ async function counted(
 ): Promise<{ tps: number; today: number }> {
   const sum = { tps: 0, today: 0 }
   for (const address of addresses) {
-    const response = await admin.askBroker(address, {
+    const response = await admin.invokeBroker(address, {
       code: RequestCode.VIEW_BROKER_STATS_DATA,
       ext: { statsName, statsKey },
       // Nothing was counted yet.
@@ -166,7 +166,7 @@ export const brokerConsumeStats: AdminCommand<StatsOptions> = {
   ],
   example: 'brokerConsumeStats -b 127.0.0.1:10911 -l 1000',
   async run(admin, { brokerAddr, timeoutMillis = 50_000, level = 0, order = false }) {
-    const response = await admin.askBroker(brokerAddr, {
+    const response = await admin.invokeBroker(brokerAddr, {
       code: RequestCode.GET_BROKER_CONSUME_STATS,
       ext: { isOrder: order },
       timeoutMs: timeoutMillis,

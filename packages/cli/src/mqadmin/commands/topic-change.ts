@@ -70,7 +70,7 @@ export const updateTopic: AdminCommand<UpdateOptions> = {
     const { targets, brokers } = await targetsOf(admin, options)
     const ext = topicHeader(options)
     for (const address of targets) {
-      await admin.askBroker(address, { code: RequestCode.UPDATE_AND_CREATE_TOPIC, ext })
+      await admin.invokeBroker(address, { code: RequestCode.UPDATE_AND_CREATE_TOPIC, ext })
     }
     if (options.order === true) await putOrderList(admin, options, brokers)
     const { topic, readQueueNums, writeQueueNums, perm, attributes } = ext
@@ -132,7 +132,7 @@ async function putOrderList(
 ): Promise<void> {
   const value = brokers.map(({ name }) => `${name}:${writeQueueNums ?? DEFAULT_QUEUES}`).join(';')
   const ext = { namespace: ORDER_NAMESPACE, key: topic, value }
-  await admin.askEveryNameServer({ code: RequestCode.PUT_KV_CONFIG, ext })
+  await admin.updateAllNameServers({ code: RequestCode.PUT_KV_CONFIG, ext })
 }
 
 export const deleteTopic: AdminCommand<{ topic: string; clusterName: string }> = {
@@ -147,12 +147,15 @@ export const deleteTopic: AdminCommand<{ topic: string; clusterName: string }> =
     const brokers = await clusterBrokers(admin, clusterName)
     const leaders = brokers.map(leaderOf)
     for (const address of leaders) {
-      await admin.askBroker(address, { code: RequestCode.DELETE_TOPIC_IN_BROKER, ext: { topic } })
+      await admin.invokeBroker(address, {
+        code: RequestCode.DELETE_TOPIC_IN_BROKER,
+        ext: { topic },
+      })
     }
     const ext = { topic, clusterName }
-    await admin.askEveryNameServer({ code: RequestCode.DELETE_TOPIC_IN_NAMESRV, ext })
+    await admin.updateAllNameServers({ code: RequestCode.DELETE_TOPIC_IN_NAMESRV, ext })
     const order = { namespace: ORDER_NAMESPACE, key: topic }
-    await admin.askEveryNameServer({ code: RequestCode.DELETE_KV_CONFIG, ext: order })
+    await admin.updateAllNameServers({ code: RequestCode.DELETE_KV_CONFIG, ext: order })
     const text = `deleted the topic ${topic} from ${clusterName} (${leaders.join(', ')})`
     return {
       json: { topic, cluster: clusterName, brokers: leaders },

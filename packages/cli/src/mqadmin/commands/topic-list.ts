@@ -62,7 +62,7 @@ export const topicList: AdminCommand<{ clusterModel?: boolean; user?: boolean }>
 
 /** Every topic registered at a name server, sorted. */
 export async function allTopics(admin: Admin): Promise<string[]> {
-  const response = await admin.askNameServer({
+  const response = await admin.invokeNameServer({
     code: RequestCode.GET_ALL_TOPIC_LIST_FROM_NAMESERVER,
   })
   const { topicList: topics } = asJsonObject(parseJsonBody(response.body), 'the topic list')
@@ -133,7 +133,7 @@ export const topicStatus: AdminCommand<{ topic: string; cluster?: string }> = {
       const address = respondingAddress(broker)
       if (address === undefined) continue
       const question = { code: RequestCode.GET_TOPIC_STATS_INFO, ext: { topic } }
-      const response = await admin.askBroker(address, question)
+      const response = await admin.invokeBroker(address, question)
       for (const [queue, value] of queueEntries(response.body, 'offsetTable')) {
         const offsets = asJsonObject(value, 'a queue')
         const { minOffset, maxOffset, lastUpdateTimestamp } = offsets
@@ -173,7 +173,7 @@ async function attributesOf(admin: Admin, address: string, topic: string): Promi
   try {
     const question = { code: RequestCode.GET_TOPIC_CONFIG, ext: { topic } }
     const config = asJsonObject(
-      parseJsonBody((await admin.askBroker(address, question)).body),
+      parseJsonBody((await admin.invokeBroker(address, question)).body),
       topic,
     )
     return asJsonObject(config.attributes ?? {}, 'the attributes')

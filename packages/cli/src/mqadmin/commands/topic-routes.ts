@@ -82,7 +82,7 @@ export const cleanUnusedTopic: AdminCommand<CleanOptions> = {
     const addresses =
       brokerAddr === undefined ? (await clusterBrokers(admin, cluster)).map(leaderOf) : [brokerAddr]
     const question = { code: RequestCode.CLEAN_UNUSED_TOPIC }
-    for (const address of addresses) await admin.askBroker(address, question)
+    for (const address of addresses) await admin.invokeBroker(address, question)
     const text = `success: ${addresses.join(', ')}`
     return { json: { brokers: addresses }, sections: [{ kind: 'text', text }] }
   },

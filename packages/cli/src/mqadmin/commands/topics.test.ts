@@ -144,12 +144,15 @@ test('an ordered topic is listed at the name servers until it is deleted', async
   const { address } = await cluster.addBroker('b', 0, ['A', 'N'], handlers)
   const broker = await cluster.run('updateTopic', '-b', address, '-t', 'N', '-w', '4', '-o', 'true')
   assert.equal(broker.code, 0)
-  const settings = await cluster.askNameServer(101, { namespace: 'ORDER_TOPIC_CONFIG', key: 'N' })
+  const settings = await cluster.invokeNameServer(101, {
+    namespace: 'ORDER_TOPIC_CONFIG',
+    key: 'N',
+  })
   assert.equal(settings.ext.value, 'b:4')
 
   const deleted = await cluster.run('deleteTopic', '-c', 'RaftCluster', '-t', 'N')
   assert.equal(deleted.out, `deleted the topic N from RaftCluster (${address})\n`)
-  const gone = await cluster.askNameServer(101, { namespace: 'ORDER_TOPIC_CONFIG', key: 'N' })
+  const gone = await cluster.invokeNameServer(101, { namespace: 'ORDER_TOPIC_CONFIG', key: 'N' })
   assert.equal(gone.code, 22)
   assert.deepEqual(await cluster.json('topicList'), ['A', 'SELF_TEST_TOPIC', 'TBW102'])
 })

@@ -41,7 +41,7 @@ export async function changeAt(
   const { code, ext, body } = question
   const brokers = await leadersOf(admin, options)
   for (const address of brokers) {
-    await admin.askBroker(
+    await admin.invokeBroker(
       address,
       body === undefined ? { code, ext } : { code, ext, body: jsonBody(body) },
     )
@@ -110,7 +110,7 @@ type User = Readonly<Record<string, unknown>>
 
 export async function usersAt(admin: Admin, address: string, filter?: string): Promise<User[]> {
   const ext = filter === undefined ? {} : { filter }
-  const { body } = await admin.askBroker(address, { code: RequestCode.AUTH_LIST_USER, ext })
+  const { body } = await admin.invokeBroker(address, { code: RequestCode.AUTH_LIST_USER, ext })
   const list = body.length === 0 ? [] : parseJsonBody(body)
   return Array.isArray(list) ? list.map((user) => asJsonObject(user, 'a user')) : []
 }
@@ -192,7 +192,7 @@ export const copyUser: AdminCommand<CopyOptions> = {
       const name = String(user.username)
       if (wanted?.includes(name) === false) continue
       const code = known.has(name) ? RequestCode.AUTH_UPDATE_USER : RequestCode.AUTH_CREATE_USER
-      await admin.askBroker(toBroker, { code, ext: { username: name }, body: jsonBody(user) })
+      await admin.invokeBroker(toBroker, { code, ext: { username: name }, body: jsonBody(user) })
       copied.push(name)
     }
     return copiedView('User', copied)

@@ -10,7 +10,7 @@ import { AdminError } from '../errors.ts'
 /** Empty if no name server has the alias, or this user may not read their settings. */
 export async function aliasHint(admin: Admin): Promise<string> {
   const responses = await admin
-    .askNameServersOneByOne({ code: RequestCode.GET_NAMESRV_CONFIG })
+    .invokeEachNameServer({ code: RequestCode.GET_NAMESRV_CONFIG })
     .catch((error: unknown) => {
       if (error instanceof AdminError) return []
       throw error

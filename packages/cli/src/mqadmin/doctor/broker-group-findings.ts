@@ -52,8 +52,8 @@ export function findMissingReplicas({ nodes }: ClusterFacts): Finding[] {
 
 /** After a membership change, brokers report the membership; before, broker.conf defines it. */
 function groupOf(members: readonly NodeFacts[]): Values {
-  const teller = members.find(({ runtime }) => runtime?.dLegerLearners !== undefined)
-  return teller?.runtime ?? members.find(({ config }) => config?.dLegerPeers)?.config ?? {}
+  const reporter = members.find(({ runtime }) => runtime?.dLegerLearners !== undefined)
+  return reporter?.runtime ?? members.find(({ config }) => config?.dLegerPeers)?.config ?? {}
 }
 
 /** Name servers keep a record of removed replicas, which must not be reported as down. */

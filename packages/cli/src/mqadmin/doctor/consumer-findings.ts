@@ -2,8 +2,8 @@
 import { dlqTopicOf, isSystemGroup } from '@ringledger/protocol'
 import {
   amount,
-  type BrokerGroupFacts,
   type ClusterFacts,
+  type ConsumerGroupFacts,
   durationText,
   type Finding,
   numberText,
@@ -59,7 +59,7 @@ export function findLaggingConsumerGroups({ groups }: ClusterFacts): Finding[] {
     }))
 }
 
-function backlog({ broker, waiting, waitingLater, oldestMs }: BrokerGroupFacts): string {
+function backlog({ broker, waiting, waitingLater, oldestMs }: ConsumerGroupFacts): string {
   const count = amount(waitingLater, 'message', 'messages')
   const age = oldestMs === undefined ? '' : `, the oldest ${durationText(oldestMs / 1_000)} old`
   const grows = waitingLater > waiting ? ', and growing' : ''

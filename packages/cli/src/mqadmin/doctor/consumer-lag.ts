@@ -12,10 +12,10 @@ import type { Admin } from '../admin.ts'
 import { consumerGroupConnections } from '../consumer-groups.ts'
 import { inParallel } from '../parallel.ts'
 import { pull } from '../pulls.ts'
-import type { BrokerGroupFacts, NodeFacts } from './facts.ts'
+import type { ConsumerGroupFacts, NodeFacts } from './facts.ts'
 import { orNothing } from './or-nothing.ts'
 
-const QUESTIONS_AT_ONCE = 16
+const MAX_CONCURRENT_REQUESTS = 16
 /** Only this many consumer groups, those with the largest backlogs, are examined in detail. */
 const MAX_GROUPS = 200
 /** The oldest message is searched for in this many queues, those with the largest backlogs. */
@@ -37,12 +37,12 @@ interface WaitingGroup {
 /** Keyed by broker and consumer group; only consumer groups with a backlog. */
 type Waiting = ReadonlyMap<string, WaitingGroup>
 
-export async function waitingOf(admin: Admin, leaders: readonly NodeFacts[]): Promise<Waiting> {
+export async function backlogsOf(admin: Admin, leaders: readonly NodeFacts[]): Promise<Waiting> {
   const waiting = new Map<string, WaitingGroup>()
   for (const node of leaders) {
     const code = RequestCode.GET_BROKER_CONSUME_STATS
     const response = await orNothing(
-      admin.askBroker(node.address, { code, ext: { isOrder: 'false' } }),
+      admin.invokeBroker(node.address, { code, ext: { isOrder: 'false' } }),
     )
     if (response === undefined) continue
     const { consumeStatsList } = asJsonObject(
@@ -74,26 +74,30 @@ function waitingQueues(stats: unknown): WaitingQueue[] {
 }
 
 /** `before` and `after` are two samples, taken a moment apart. */
-export async function groupsOf(
+export async function consumerGroupFacts(
   admin: Admin,
   leaders: readonly NodeFacts[],
   before: Waiting,
   after: Waiting,
-): Promise<BrokerGroupFacts[]> {
+): Promise<ConsumerGroupFacts[]> {
   const addresses = leaders.map(({ address }) => address)
   const longest = [...after].sort(([, left], [, right]) => right.messages - left.messages)
-  return inParallel(longest.slice(0, MAX_GROUPS), QUESTIONS_AT_ONCE, async ([key, waiting]) => {
-    const { node, group, messages } = waiting
-    const connections = await orNothing(consumerGroupConnections(admin, addresses, group))
-    return {
-      broker: node.broker,
-      group,
-      waiting: before.get(key)?.messages ?? 0,
-      waitingLater: messages,
-      oldestMs: await oldestMs(admin, waiting),
-      members: connections?.members.length ?? 0,
-    }
-  })
+  return inParallel(
+    longest.slice(0, MAX_GROUPS),
+    MAX_CONCURRENT_REQUESTS,
+    async ([key, waiting]) => {
+      const { node, group, messages } = waiting
+      const connections = await orNothing(consumerGroupConnections(admin, addresses, group))
+      return {
+        broker: node.broker,
+        group,
+        waiting: before.get(key)?.messages ?? 0,
+        waitingLater: messages,
+        oldestMs: await oldestMs(admin, waiting),
+        members: connections?.members.length ?? 0,
+      }
+    },
+  )
 }
 
 /** The age of the oldest unconsumed message; undefined if it cannot be read. */

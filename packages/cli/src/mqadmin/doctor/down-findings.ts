@@ -39,8 +39,8 @@ export function findDeadBrokerGroups({ nodes, known }: ClusterFacts): Finding[] 
       : `. If it was removed permanently: mqadmin forgetBroker -b ${broker}`
     return {
       kind: 'noLeader',
-      problem: `${broker} is down${time}: ${noneResponses(members)}. Its topics can be neither written nor read`,
-      advice: `${wayBack(members)}${isListed ? REACH : forget}`,
+      problem: `${broker} is down${time}: ${unresponsiveText(members)}. Its topics can be neither written nor read`,
+      advice: `${recoveryAdvice(members)}${isListed ? REACH : forget}`,
       ...(isListed ? {} : { missing: broker }),
     }
   })
@@ -57,13 +57,13 @@ function waitingGroup(broker: string, waitsFor: string): Finding {
   }
 }
 
-function noneResponses(members: readonly NodeFacts[]): string {
+function unresponsiveText(members: readonly NodeFacts[]): string {
   const names = members.map(({ selfId, address }) => replicaName(selfId, address)).sort()
   const [only = ''] = names
   return names.length === 1 ? `${only} does not respond` : `none of ${names.join(', ')} responds`
 }
 
-function wayBack(members: readonly NodeFacts[]): string {
+function recoveryAdvice(members: readonly NodeFacts[]): string {
   const isGroup = members.length > 2 && members.every(({ selfId }) => /^n\d/.test(selfId ?? ''))
   if (!isGroup) return 'restart it; its log shows why it exited'
   const most = Math.floor(members.length / 2) + 1
@@ -89,9 +89,9 @@ const FORCE = 'force-new-group'
 function blockedAdvice(members: readonly NodeFacts[]): string | undefined {
   const blocked = members.filter(({ runtime }) => runtime?.raftBlocked)
   const stuck = blocked.find(({ runtime }) => runtime?.raftBlocked?.includes(FORCE))
-  const teller = stuck ?? blocked[0]
-  if (teller === undefined) return undefined
-  const said = `${replicaName(teller.selfId, teller.address)} reports: ${teller.runtime?.raftBlocked}`
+  const reporter = stuck ?? blocked[0]
+  if (reporter === undefined) return undefined
+  const said = `${replicaName(reporter.selfId, reporter.address)} reports: ${reporter.runtime?.raftBlocked}`
   if (stuck === undefined) return said
   return `${said}. With that broker stopped: mqadmin store ${FORCE} -c <broker.conf>`
 }

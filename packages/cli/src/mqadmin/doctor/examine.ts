@@ -17,15 +17,15 @@ import { type Broker, readBrokers } from '../queries.ts'
 import { queueEntries } from '../queue-keys.ts'
 import { NOT_LISTED, runtimeInfo } from '../replica-states.ts'
 import { withoutRemovedReplicas } from './broker-group-findings.ts'
-import { groupsOf, waitingOf } from './consumer-lag.ts'
+import { backlogsOf, consumerGroupFacts } from './consumer-lag.ts'
 import type { ClusterFacts, NodeFacts } from './facts.ts'
 import { orNothing } from './or-nothing.ts'
 
 /** The interval between the two samples of offsets and backlogs. */
-const LOOK_MS = 2_000
-const QUESTIONS_AT_ONCE = 16
+const SAMPLE_INTERVAL_MS = 2_000
+const MAX_CONCURRENT_REQUESTS = 16
 /** At most this many dead-letter topics are examined. */
-const MAX_SINGLE_LOOKS = 200
+const MAX_DEAD_LETTER_TOPICS = 200
 
 /** @throws NoNameServerError */
 export async function examine(
@@ -33,33 +33,35 @@ export async function examine(
   cluster: string | undefined,
   expected: readonly string[],
 ): Promise<ClusterFacts> {
-  const nameServers = await askNameServers(admin, cluster)
+  const nameServers = await queryNameServers(admin, cluster)
   const known = await knownBrokers(admin, cluster)
-  const listed = placesOf(nameServers.flatMap(({ brokers }) => brokers ?? []))
+  const listed = locationsOf(nameServers.flatMap(({ brokers }) => brokers ?? []))
   const places = withKnown(listed, known)
-  const asked = await inParallel(places, QUESTIONS_AT_ONCE, (place) => askNode(admin, place))
+  const asked = await inParallel(places, MAX_CONCURRENT_REQUESTS, (place) =>
+    queryReplica(admin, place),
+  )
   const nodes = withoutRemovedReplicas(asked)
   const leaders = nodes.filter(({ id, runtime }) => id === 0 && runtime !== undefined)
-  const waiting = await waitingOf(admin, leaders)
+  const waiting = await backlogsOf(admin, leaders)
   const deadLetters = await deadLettersOf(admin, leaders)
   const startedMs = performance.now()
-  await sleep(LOOK_MS)
-  const later = await inParallel(nodes, QUESTIONS_AT_ONCE, async (node) => ({
+  await sleep(SAMPLE_INTERVAL_MS)
+  const later = await inParallel(nodes, MAX_CONCURRENT_REQUESTS, async (node) => ({
     ...node,
     later: node.runtime && (await orNothing(runtimeInfo(admin, node.address))),
   }))
   const lookMs = performance.now() - startedMs
-  const groups = await groupsOf(admin, leaders, waiting, await waitingOf(admin, leaders))
+  const groups = await consumerGroupFacts(admin, leaders, waiting, await backlogsOf(admin, leaders))
   return { nameServers, known, expected, nodes: later, lookMs, groups, deadLetters }
 }
 
-async function askNameServers(
+async function queryNameServers(
   admin: Admin,
   cluster: string | undefined,
 ): Promise<ClusterFacts['nameServers']> {
   const question = { code: RequestCode.GET_BROKER_CLUSTER_INFO }
-  const responses = await admin.askNameServersOneByOne(question)
-  return inParallel(responses, QUESTIONS_AT_ONCE, async ({ address, answer }) => {
+  const responses = await admin.invokeEachNameServer(question)
+  return inParallel(responses, MAX_CONCURRENT_REQUESTS, async ({ address, answer }) => {
     const brokers = answer && readBrokers(answer.body)
     return {
       address,
@@ -69,11 +71,11 @@ async function askNameServers(
   })
 }
 
-type Place = Pick<NodeFacts, 'broker' | 'id' | 'address' | 'selfId'>
+type ReplicaLocation = Pick<NodeFacts, 'broker' | 'id' | 'address' | 'selfId'>
 
 /** Each address once, with the broker id from the first name server that lists it. */
-function placesOf(brokers: readonly Broker[]): Place[] {
-  const places = new Map<string, Place>()
+function locationsOf(brokers: readonly Broker[]): ReplicaLocation[] {
+  const places = new Map<string, ReplicaLocation>()
   for (const { name, addresses } of brokers) {
     for (const [id, address] of addresses) {
       if (!places.has(address)) places.set(address, { broker: name, id, address })
@@ -86,7 +88,7 @@ function placesOf(brokers: readonly Broker[]): Place[] {
  * Adds previously registered replicas: an isolated replica has no leader, so no name server lists
  * it.
  */
-function withKnown(listed: readonly Place[], known: KnownBrokers): Place[] {
+function withKnown(listed: readonly ReplicaLocation[], known: KnownBrokers): ReplicaLocation[] {
   const places = new Map(listed.map((place) => [place.address, place]))
   for (const [broker, { members }] of known) {
     for (const [address, selfId] of Object.entries(members)) {
@@ -97,8 +99,8 @@ function withKnown(listed: readonly Place[], known: KnownBrokers): Place[] {
   return [...places.values()]
 }
 
-async function askNode(admin: Admin, place: Place): Promise<NodeFacts> {
-  const { runtime, waitsFor } = await askRuntime(admin, place.address)
+async function queryReplica(admin: Admin, place: ReplicaLocation): Promise<NodeFacts> {
+  const { runtime, waitsFor } = await queryRuntime(admin, place.address)
   const askedAtMs = Date.now()
   const config = runtime && (await orNothing(brokerConfig(admin, place.address)))
   const certificateEndsAtMs = runtime && (await admin.certificateEndsAtMs(place.address))
@@ -107,7 +109,7 @@ async function askNode(admin: Admin, place: Place): Promise<NodeFacts> {
 }
 
 /** Until a new broker group is complete, its replicas reject requests and name the missing ones. */
-async function askRuntime(
+async function queryRuntime(
   admin: Admin,
   address: string,
 ): Promise<Pick<NodeFacts, 'runtime' | 'waitsFor'>> {
@@ -124,8 +126,8 @@ async function deadLettersOf(
   admin: Admin,
   leaders: readonly NodeFacts[],
 ): Promise<ClusterFacts['deadLetters']> {
-  const topics = (await allTopics(admin)).filter(isDlqTopic).slice(0, MAX_SINGLE_LOOKS)
-  const counted = await inParallel(topics, QUESTIONS_AT_ONCE, async (topic) => {
+  const topics = (await allTopics(admin)).filter(isDlqTopic).slice(0, MAX_DEAD_LETTER_TOPICS)
+  const counted = await inParallel(topics, MAX_CONCURRENT_REQUESTS, async (topic) => {
     const group = groupOfRetryOrDlqTopic(topic) ?? topic
     let messages = 0
     for (const { address } of leaders)
@@ -137,7 +139,7 @@ async function deadLettersOf(
 
 async function messagesOf(admin: Admin, address: string, topic: string): Promise<number> {
   const question = { code: RequestCode.GET_TOPIC_STATS_INFO, ext: { topic } }
-  const answer = await orNothing(admin.askBroker(address, question))
+  const answer = await orNothing(admin.invokeBroker(address, question))
   if (answer === undefined) return 0
   return queueEntries(answer.body, 'offsetTable').reduce((sum, [, value]) => {
     const { minOffset, maxOffset } = asJsonObject(value, 'a queue')

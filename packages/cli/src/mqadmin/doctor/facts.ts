@@ -25,7 +25,7 @@ export interface NodeFacts {
   readonly later?: Values | undefined
 }
 
-export interface BrokerGroupFacts {
+export interface ConsumerGroupFacts {
   readonly broker: string
   readonly group: string
   readonly waiting: number
@@ -51,7 +51,7 @@ export interface ClusterFacts {
   readonly nodes: readonly NodeFacts[]
   /** The time between the two samples. */
   readonly lookMs: number
-  readonly groups: readonly BrokerGroupFacts[]
+  readonly groups: readonly ConsumerGroupFacts[]
   readonly deadLetters: readonly { readonly group: string; readonly messages: number }[]
 }
 

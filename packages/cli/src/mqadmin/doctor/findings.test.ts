@@ -67,7 +67,10 @@ test('a member that is down, and what the next failure does', () => {
   assert.deepEqual(of([alone(member(0)), slave]), [
     'broker-a 10.0.0.2:10911 is registered, but does not respond',
   ])
-  assert.match(of([alone(member(0)), { ...slave, id: -1 }])[0] ?? '', / was registered, but does not/)
+  assert.match(
+    of([alone(member(0)), { ...slave, id: -1 }])[0] ?? '',
+    / was registered, but does not/,
+  )
 })
 
 test('a group of which no member answers, whether name servers still list it or not', () => {

@@ -12,9 +12,11 @@ export function findSilentNameServers({ nameServers }: ClusterFacts): Finding[] 
 }
 
 /** A broker group's addresses by broker id, according to one name server. */
-type Told = ReadonlyMap<number, string>
+type RegisteredAddresses = ReadonlyMap<number, string>
 
-function toldOf(facts: ClusterFacts): { address: string; brokers: Map<string, Told> }[] {
+function registrationsOf(
+  facts: ClusterFacts,
+): { address: string; brokers: Map<string, RegisteredAddresses> }[] {
   return facts.nameServers.flatMap(({ address, brokers }) => {
     if (brokers === undefined) return []
     return { address, brokers: new Map(brokers.map(({ name, addresses }) => [name, addresses])) }
@@ -22,7 +24,7 @@ function toldOf(facts: ClusterFacts): { address: string; brokers: Map<string, To
 }
 
 export function findUnregisteredBrokers(facts: ClusterFacts): Finding[] {
-  const told = toldOf(facts)
+  const told = registrationsOf(facts)
   // Replicas without a leader are not expected to be registered.
   const alive = [...byBroker(facts.nodes).values()].flatMap((members) => {
     const running = members.filter(({ runtime }) => runtime !== undefined)
@@ -49,7 +51,7 @@ export function findUnregisteredBrokers(facts: ClusterFacts): Finding[] {
 /** Clients keep using an address for as long as a name server lists it. */
 export function findOldAddresses(facts: ClusterFacts): Finding[] {
   const responses = new Map(facts.nodes.map((node) => [node.address, node.runtime !== undefined]))
-  const told = toldOf(facts)
+  const told = registrationsOf(facts)
   return told.flatMap(({ address: nameServer, brokers }) =>
     [...brokers].flatMap(([broker, addresses]) =>
       [...addresses].flatMap(([id, address]) => {

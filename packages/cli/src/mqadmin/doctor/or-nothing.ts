@@ -9,7 +9,7 @@ export async function orNothing<T>(response: Promise<T>): Promise<T | undefined>
   try {
     return await response
   } catch (error) {
-    const isRejected = error instanceof RejectedError && error.lacksRight
+    const isRejected = error instanceof RejectedError && error.isAccessDenied
     if (error instanceof AdminError && !isRejected) return undefined
     throw error
   }

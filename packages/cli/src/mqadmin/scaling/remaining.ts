@@ -90,7 +90,7 @@ function isRetryOf(topic: string, group: string): boolean {
 }
 
 async function topicNames(admin: Admin, address: string): Promise<string[]> {
-  const { body } = await admin.askBroker(address, { code: RequestCode.GET_ALL_TOPIC_CONFIG })
+  const { body } = await admin.invokeBroker(address, { code: RequestCode.GET_ALL_TOPIC_CONFIG })
   const { topicConfigTable } = asJsonObject(parseJsonBody(body), 'the topics')
   const names = Object.keys(asJsonObject(topicConfigTable ?? {}, 'topicConfigTable'))
   return names.filter((name) => isRetryTopic(name) || isDlqTopic(name))
@@ -116,7 +116,7 @@ async function deadLettersAt(
   const wanted = topics.filter((topic) => isDlqTopic(topic) && !skipped.has(groupOf(topic)))
   const counts = await inParallel(wanted, GROUPS_AT_ONCE, async (topic) => {
     const question = { code: RequestCode.GET_TOPIC_STATS_INFO, ext: { topic } }
-    const queues = queueEntries((await admin.askBroker(address, question)).body, 'offsetTable')
+    const queues = queueEntries((await admin.invokeBroker(address, question)).body, 'offsetTable')
     return queues.reduce((sum, [, value]) => {
       const { maxOffset, minOffset } = asJsonObject(value, 'a queue')
       return sum + Number(maxOffset) - Number(minOffset)

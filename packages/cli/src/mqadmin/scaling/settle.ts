@@ -27,7 +27,7 @@ export async function settleRoutes(
       const leader = leaderOf(group)
       return [...group.addresses.values()].map(async (address) => {
         try {
-          const { code } = await admin.askBroker(address, { ...question, accept })
+          const { code } = await admin.invokeBroker(address, { ...question, accept })
           return code === ResponseCode.SUCCESS
         } catch (error) {
           // A follower needs the notification only if it becomes the leader.

@@ -32,7 +32,7 @@ export const ROUTE_INTERVAL_MS = 31_000
 const ENTRIES_PER_REQUEST = 1_000
 
 /** The named broker group, and the others in its cluster. @throws AdminError */
-export async function amongOthers(
+export async function brokerGroupAndOthers(
   admin: Admin,
   name: string,
 ): Promise<{ group: Broker; others: Broker[] }> {
@@ -89,7 +89,7 @@ async function tableAt(
   code: number,
   member: string,
 ): Promise<[string, Fields][]> {
-  const { body } = await admin.askBroker(address, { code })
+  const { body } = await admin.invokeBroker(address, { code })
   const table = asJsonObject(
     asJsonObject(parseJsonBody(body), 'the response')[member] ?? {},
     member,
@@ -104,7 +104,7 @@ export async function putTopics(
 ): Promise<void> {
   const code = RequestCode.UPDATE_AND_CREATE_TOPIC_LIST
   await putAll(topics, (part) => {
-    return admin.askBroker(address, { code, body: jsonBody({ topicConfigList: part }) })
+    return admin.invokeBroker(address, { code, body: jsonBody({ topicConfigList: part }) })
   })
 }
 
@@ -115,7 +115,7 @@ export async function putConsumerGroups(
 ): Promise<void> {
   const code = RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST
   await putAll(groups, (part) => {
-    return admin.askBroker(address, { code, body: jsonBody({ groupConfigList: part }) })
+    return admin.invokeBroker(address, { code, body: jsonBody({ groupConfigList: part }) })
   })
 }
 
@@ -130,7 +130,7 @@ async function putAll<Entry>(
 
 /** The queues of each ordered topic, as name servers list them: `broker-a:8;broker-b:8`. */
 export async function orderTable(admin: Admin): Promise<Map<string, string>> {
-  const { body } = await admin.askNameServer({
+  const { body } = await admin.invokeNameServer({
     code: RequestCode.GET_KVLIST_BY_NAMESPACE,
     ext: { namespace: ORDER_NAMESPACE },
     accept: [ResponseCode.QUERY_NOT_FOUND],

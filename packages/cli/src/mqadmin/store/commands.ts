@@ -128,7 +128,7 @@ async function withProgress(
 ): Promise<BackupInfo> {
   const progress = new Progress(what, io.stderr)
   try {
-    return await work((doneBytes, totalBytes) => progress.tell(doneBytes, totalBytes))
+    return await work((doneBytes, totalBytes) => progress.report(doneBytes, totalBytes))
   } finally {
     progress.end()
   }

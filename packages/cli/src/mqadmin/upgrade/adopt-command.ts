@@ -4,7 +4,7 @@ import type { Command } from 'commander'
 import { UsageError } from '../errors.ts'
 import { type AdminIo, columns, show, type View } from '../view.ts'
 import { UpgradeExit } from './compare-view.ts'
-import { asAdminError, sayRejected } from './failures.ts'
+import { asAdminError, reportRejection } from './failures.ts'
 import { Progress } from './progress.ts'
 
 interface AdoptArguments {
@@ -48,7 +48,7 @@ export function addAdopt(upgrade: Command, io: AdminIo, exit: (code: number) => 
         show(await run(store, options, io), io.stdout, options.json === true)
       } catch (error) {
         if (!(error instanceof AdoptRejected)) throw asAdminError(error)
-        sayRejected(error, options.json === true, io)
+        reportRejection(error, options.json === true, io)
         exit(UpgradeExit.DIFFERENT)
       }
     })
@@ -67,7 +67,7 @@ async function run(store: string, options: AdoptArguments, io: AdminIo): Promise
     const report = await adoptLog({
       ...paths,
       from: options.from,
-      onProgress: (done, total) => progress.tell(done, total),
+      onProgress: (done, total) => progress.report(done, total),
       onNote: (text) => io.stderr.write(`${text}\n`),
     })
     return adoptView(report)

@@ -20,7 +20,7 @@ import { UsageError } from '../errors.ts'
 import { type AdminIo, show, type View } from '../view.ts'
 import { type BrokerGroupKeys, unifiedDiff, withBrokerGroup } from './broker-conf-edit.ts'
 import { UpgradeExit } from './compare-view.ts'
-import { asAdminError, sayReasons } from './failures.ts'
+import { asAdminError, reportReasons } from './failures.ts'
 
 interface ApplyArguments {
   readonly group: string
@@ -98,7 +98,7 @@ function apply(
     return { path, diff, warnings, written: true, backup: replace(file, after) }
   } catch (error) {
     if (!(error instanceof LedgerError) || error.code !== 'BAD_CONFIG') throw asAdminError(error)
-    sayReasons(error.message.split('\n'), options.json === true, io)
+    reportReasons(error.message.split('\n'), options.json === true, io)
     exit(UpgradeExit.DIFFERENT)
     return undefined
   }

@@ -122,7 +122,7 @@ async function survey(store: string, options: ScanOptions, io: AdminIo): Promise
       ...(options.commitlog === undefined ? {} : { commitLog: options.commitlog }),
       ...(options.digestAt === undefined ? {} : { digestAt: options.digestAt }),
       ...(options.jobs === undefined ? {} : { jobs: options.jobs }),
-      onProgress: (done, total) => progress.tell(done, total),
+      onProgress: (done, total) => progress.report(done, total),
     })
   } catch (error) {
     throw asAdminError(error)

@@ -15,21 +15,21 @@ export function asAdminError(error: unknown): unknown {
 }
 
 /** Reports that a store was rejected and not changed. */
-export function sayRejected(
+export function reportRejection(
   { message, advice }: UpgradeRejected,
   asJson: boolean,
   io: AdminIo,
 ): void {
-  if (asJson) sayJson({ refused: message, advice }, io)
+  if (asJson) printJson({ refused: message, advice }, io)
   else io.stderr.write(`STOP  ${message}\n      ${advice}\n`)
 }
 
 /** Reports all reasons why a file was rejected and not changed. */
-export function sayReasons(reasons: readonly string[], asJson: boolean, io: AdminIo): void {
-  if (asJson) sayJson({ refused: reasons }, io)
+export function reportReasons(reasons: readonly string[], asJson: boolean, io: AdminIo): void {
+  if (asJson) printJson({ refused: reasons }, io)
   else io.stderr.write(`STOP  ${reasons.join('\nSTOP  ')}\nNothing was written.\n`)
 }
 
-function sayJson(json: object, io: AdminIo): void {
+function printJson(json: object, io: AdminIo): void {
   show({ json, sections: [] }, io.stdout, true)
 }

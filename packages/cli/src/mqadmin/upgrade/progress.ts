@@ -19,7 +19,7 @@ export class Progress {
     this.#sink = sink
   }
 
-  tell(doneBytes: number, totalBytes: number): void {
+  report(doneBytes: number, totalBytes: number): void {
     const nowMs = performance.now()
     const terminal = this.#sink.isTTY === true
     if (!terminal && nowMs - Math.max(this.#shownMs, this.#startedMs) < PLAIN_INTERVAL_MS) return

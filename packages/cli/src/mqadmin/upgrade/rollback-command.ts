@@ -26,7 +26,7 @@ import type { Command } from 'commander'
 import { AdminError } from '../errors.ts'
 import { type AdminIo, show, type TextSink } from '../view.ts'
 import { UpgradeExit } from './compare-view.ts'
-import { asAdminError, sayRejected } from './failures.ts'
+import { asAdminError, reportRejection } from './failures.ts'
 import { Progress } from './progress.ts'
 import { rollbackView } from './rollback-view.ts'
 
@@ -105,12 +105,12 @@ async function run(
       ...(options.commitlog === undefined ? {} : { commitLog: options.commitlog }),
       ...(options.dledgerCommitlog === undefined ? {} : { raftLog: options.dledgerCommitlog }),
       openBuilder: (request) => openBuilder(request, sizes, options, log),
-      onProgress: (done, total) => progress.tell(done, total),
+      onProgress: (done, total) => progress.report(done, total),
       onNote: log,
     })
   } catch (error) {
     if (!(error instanceof RollbackRejected)) throw asAdminError(error)
-    sayRejected(error, options.json === true, io)
+    reportRejection(error, options.json === true, io)
     exit(UpgradeExit.DIFFERENT)
     return undefined
   } finally {

@@ -2,7 +2,7 @@
 import { useCallback, useEffect, useState } from 'preact/hooks'
 import { type Options, type Rejection, read } from './cluster-client.ts'
 
-export interface Responded<Response> {
+export interface ResponseState<Response> {
   readonly value: Response | undefined
   readonly error: Rejection | undefined
   /** Reloads now. */
@@ -17,7 +17,7 @@ export function useResponse<Response>(
   command: string | undefined,
   options: Options = {},
   everyMs?: number,
-): Responded<Response> {
+): ResponseState<Response> {
   const [state, setState] = useState<{ value?: Response; error?: Rejection; of: string }>({
     of: '',
   })

@@ -1,11 +1,11 @@
 /** The consumer group pages: lag, consumers, settings and dead letters. */
 import type { ComponentChild } from 'preact'
-import { useResponse } from './answers.ts'
-import { askToChange, type Field } from './dialogs.ts'
+import { confirmChange, type Field } from './dialogs.ts'
 import { html } from './html.ts'
-import { body, failure, head, Names, responded, table } from './parts.ts'
-import { useCluster } from './rates.ts'
+import { body, failure, head, Names, renderResponse, table } from './parts.ts'
 import { time, whole } from './texts.ts'
+import { useCluster } from './throughput.ts'
+import { useResponse } from './use-response.ts'
 
 const RETRY = '%RETRY%'
 const COLUMNS = ['~Name', '>Consumers', '>Lag']
@@ -47,7 +47,7 @@ interface Settings {
   readonly config: ConsumerGroupConfig
 }
 
-export function GroupsView({ isReadOnly }: { isReadOnly: boolean }): ComponentChild {
+export function ConsumerGroupsView({ isReadOnly }: { isReadOnly: boolean }): ComponentChild {
   const response = useResponse<string[]>('groupList', {}, 10_000)
   const { nodes = [] } = useCluster()
   const clusters = [...new Set(nodes.map(({ cluster }) => cluster))]
@@ -56,7 +56,7 @@ export function GroupsView({ isReadOnly }: { isReadOnly: boolean }): ComponentCh
       <h1>Consumer groups</h1>
       ${!isReadOnly && html`<button class="main" onClick=${() => create(clusters, response.again)}>New consumer group</button>`}
     </div>
-    ${responded(
+    ${renderResponse(
       response,
       (names) =>
         html`<${Names} names=${names} what="consumer group" columns=${COLUMNS} Rows=${GroupRows} />`,
@@ -101,7 +101,7 @@ function create(clusters: readonly string[], done: () => void): void {
     { name: 'clusterName', label: 'Cluster', choices: clusters },
     ...settingFields(),
   ]
-  askToChange(
+  confirmChange(
     'updateSubGroup',
     { title: 'New consumer group', fields, action: 'Create', done },
     settings,
@@ -147,7 +147,7 @@ const QUEUE_COLUMNS = [
 ]
 const MEMBER_COLUMNS = ['~Client', 'Address', 'Language', 'Version']
 
-export function RaftGroupView({
+export function ConsumerGroupView({
   group,
   isReadOnly,
 }: {
@@ -173,8 +173,8 @@ export function RaftGroupView({
       ${!isReadOnly && current && settingButtons(group, current, settings.again)}
     </div>
     ${settings.error?.kind === 'failed' && failure(settings.error)}
-    <section class="card">${responded(progress, waiting)}</section>
-    <section class="card"><h2>Consumers</h2>${responded(connections, members)}</section>`
+    <section class="card">${renderResponse(progress, waiting)}</section>
+    <section class="card"><h2>Consumers</h2>${renderResponse(connections, members)}</section>`
 }
 
 function waiting({ diffTotal, queues }: Progress): ComponentChild {
@@ -218,11 +218,11 @@ function groupButtons(group: string, topics: readonly string[], again: () => voi
     done: again,
   }
   const move = (): void =>
-    askToChange('resetOffsetByTime', reset, ({ at = '', ...values }) => {
+    confirmChange('resetOffsetByTime', reset, ({ at = '', ...values }) => {
       return { group, ...values, timestamp: new Date(at).getTime() }
     })
   const drop = (): void =>
-    askToChange('skipAccumulatedMessage', skip, (values) => ({ group, ...values }))
+    confirmChange('skipAccumulatedMessage', skip, (values) => ({ group, ...values }))
   return html`
     <button disabled=${topics.length === 0} onClick=${move}>Reset offsets</button>
     <button disabled=${topics.length === 0} class="danger" onClick=${drop}>Skip backlog</button>`
@@ -245,9 +245,9 @@ function settingButtons(
     },
   }
   const onChange = (): void =>
-    askToChange('updateSubGroup', change, (values) => ({ ...place, ...settings(values) }))
+    confirmChange('updateSubGroup', change, (values) => ({ ...place, ...settings(values) }))
   const onDelete = (): void =>
-    askToChange('deleteSubGroup', drop, () => ({ ...place, removeOffset: true }))
+    confirmChange('deleteSubGroup', drop, () => ({ ...place, removeOffset: true }))
   return html`
     <button onClick=${onChange}>Change</button>
     <button class="danger" onClick=${onDelete}>Delete</button>`
