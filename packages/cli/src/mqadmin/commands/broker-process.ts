@@ -30,7 +30,7 @@ export const addBroker: AdminCommand<AddOptions> = {
     const ext = { configPath: brokerConfigPath }
     await admin.invokeBroker(brokerContainerAddr, { code: RequestCode.ADD_BROKER, ext })
     const text = `add broker to ${brokerContainerAddr} success
-To keep the broker after a restart, add the file to the start command: mqbroker -c … -c ${brokerConfigPath}`
+Add the file to the start command, so that a restart keeps it: mqbroker -c … -c ${brokerConfigPath}`
     return {
       json: { process: brokerContainerAddr, brokerConfigPath },
       sections: [{ kind: 'text', text }],
