@@ -12,7 +12,11 @@ const AREAS: readonly (readonly [string, number, number])[] = [
   ['tables of the checksum', layout.CRC_TABLES, 16 * 1024],
   ['powers of the checksum', layout.CRC_POWERS, 3 * 1024],
   ['scratch of the checksum', layout.CRC_SCRATCH, 48],
-  ['texts', layout.RESPONSE_TEXTS, 6 * layout.RESPONSE_TEXT_BYTES + 2 + layout.MAX_RESPONSE_TAIL_BYTES],
+  [
+    'texts',
+    layout.RESPONSE_TEXTS,
+    6 * layout.RESPONSE_TEXT_BYTES + 2 + layout.MAX_RESPONSE_TAIL_BYTES,
+  ],
   ['names', layout.SEND_FIELD_NAMES, 13 * layout.SEND_FIELD_NAME_BYTES],
   ['properties of the broker', layout.BROKER_PROPERTIES, layout.MAX_BROKER_PROPERTIES_BYTES],
   ['properties', layout.PROPERTIES, layout.MAX_PROPERTIES_BYTES + 16],

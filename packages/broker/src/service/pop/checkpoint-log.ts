@@ -161,8 +161,8 @@ export class CheckpointLog {
   }
 
   /**
-   * Calls back once a record has committed that was written after this call. Only then is an unknown
-   * receipt known to be old: a leader that was deposed unawares lacks its successor's checkpoints.
+   * Calls back once a record has committed that was written after this call. Only then is an
+   * unknown receipt known to be old: a deposed leader lacks its successor's checkpoints.
    */
   confirmLeadership(onWritten: OnWritten): void {
     this.#unconfirmed.push(onWritten)
