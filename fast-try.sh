@@ -1,6 +1,6 @@
 #!/bin/sh
-# A whole RingLedger cluster on this machine: ./fast-try.sh start. Needs Node 20 or newer with npm; everything
-# else is installed below this directory at the first call. ./fast-try.sh --help lists the verbs.
+# Runs a local RingLedger cluster: ./fast-try.sh start. Requires Node 20 or newer with npm; the first
+# run installs everything else into this directory. ./fast-try.sh --help lists the commands.
 set -e
 here=$(dirname -- "$(readlink -f -- "$0")")
 if ! command -v node >/dev/null 2>&1; then

@@ -27,7 +27,7 @@ test("RocketMQ's proxy in front of a secure quick start serves who signs, and no
   const [, endpoint = ''] = /proxy at (127\.0\.0\.1:\d+)/.exec(started.stdout) ?? []
   assert.match((await run('status')).stdout, /^proxy .* pid \d+$/m)
 
-  const [, keys = ''] = /the keys in\n(.*)\. In Java/.exec(started.stdout) ?? []
+  const [, keys = ''] = /the credentials in\n(.*)\. In Java/.exec(started.stdout) ?? []
   const secretKey = /secretKey: "(.+)"/.exec(readFileSync(keys, 'utf8'))?.[1]
   const client = (name: string, ROCKETMQ_SECRET_KEY?: string) => {
     const { command, args } = grpcClient(root)

@@ -1,6 +1,6 @@
 /**
  * Certificates of a quick-start cluster that was started with `--secure`. Its processes and clients
- * find them by one `tls.properties`. Owns the rule that such a cluster stays secure.
+ * locate them through one `tls.properties`. A cluster that was created with TLS keeps it.
  */
 
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
@@ -65,21 +65,21 @@ export function serverFiles({ directory }: Cluster): { certPath: string; keyPath
   return { certPath: path('server.pem'), keyPath: path('server.key') }
 }
 
-/** What `JAVA_OPT` must have for `mqadmin`; undefined if the cluster is not secure. */
+/** The `JAVA_OPT` that `mqadmin` needs; undefined if the cluster is not secure. */
 export function clientOptions(cluster: Cluster): string | undefined {
   if (!isSecure(cluster)) return undefined
   const path = propertiesPath(cluster)
   return `-Dtls.enable=true -Dtls.config.file=${/\s/.test(path) ? `"${path}"` : path}`
 }
 
-/** The same for the proxy, whose own ports demand TLS then. */
+/** JVM options for the proxy, which then requires TLS on its own ports. */
 export function proxyOptions(cluster: Cluster): string[] {
   if (!isSecure(cluster)) return []
   const file = `-Dtls.config.file=${propertiesPath(cluster)}`
   return ['-Dtls.enable=true', '-Dtls.server.mode=enforcing', file]
 }
 
-/** @throws LedgerError BAD_CONFIG when the certificates are damaged */
+/** @throws LedgerError BAD_CONFIG when the certificates are corrupt */
 export function clientTls(cluster: Cluster): TlsClientSettings | undefined {
   const remarks: ConfigRemarks = { problems: [], warnings: [] }
   const tls = readClientTls({ JAVA_OPT: clientOptions(cluster) }, false, remarks)

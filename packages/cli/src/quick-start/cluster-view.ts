@@ -1,4 +1,4 @@
-/** Asks the name server about the quick-start cluster, and creates the topic to try. */
+/** Queries the name server for the quick-start cluster's brokers, and creates the sample topic. */
 import { LedgerError } from '@ringledger/base'
 import { RemotingClient } from '@ringledger/network'
 import {
@@ -11,17 +11,20 @@ import {
 import { clientTls } from './certificates.ts'
 import { type ClusterLayout, HOST, nameServerAddress } from './layout.ts'
 
-export const TRY_TOPIC = 'TopicTest'
-const TRY_QUEUES = 8
+export const SAMPLE_TOPIC = 'TopicTest'
+const SAMPLE_QUEUES = 8
 const REQUEST_TIMEOUT_MS = 2_000
 const RETRY_MS = 50
 
-/** The broker id of every registered address. Each group has a leader with id 0. */
+/** The broker id of every registered address. The leader of each broker group has id 0. */
 export type Registrations = ReadonlyMap<string, number>
 
-/** Asks the name server once. @throws LedgerError when it does not answer. */
+/**
+ * Queries the name server once.
+ * @throws LedgerError if it does not respond.
+ */
 export async function registrations(layout: ClusterLayout): Promise<Registrations> {
-  const response = await ask(layout, nameServerAddress(layout), {
+  const response = await sendRequest(layout, nameServerAddress(layout), {
     code: RequestCode.GET_BROKER_CLUSTER_INFO,
     flag: 0,
   })
@@ -33,7 +36,7 @@ export async function registrations(layout: ClusterLayout): Promise<Registration
   return new Map(members.map(([id, address]) => [address, Number(id)]))
 }
 
-/** True when all brokers are registered and each group has a leader. */
+/** True when all brokers are registered and each broker group has a leader. */
 export function isComplete(layout: ClusterLayout, known: Registrations): boolean {
   const nodes = layout.brokers.flatMap((broker) => broker.nodes)
   const leaders = [...known.values()].filter((id) => id === 0)
@@ -41,8 +44,8 @@ export function isComplete(layout: ClusterLayout, known: Registrations): boolean
 }
 
 /**
- * Asks repeatedly until `accept` returns true for the answer, or until `limitMs` has passed. A
- * failed request counts as an empty answer. Returns the last answer and whether it was accepted.
+ * Polls until `accept` returns true or `limitMs` has passed. A failed request counts as an empty
+ * result. Returns the last result and whether it was accepted.
  */
 export async function waitForRegistrations(
   layout: ClusterLayout,
@@ -59,16 +62,16 @@ export async function waitForRegistrations(
   }
 }
 
-/** Asks the leader to create the topic of the quick start, if it does not exist. */
-export async function createTryTopic(layout: ClusterLayout, leader: string): Promise<void> {
-  await ask(layout, leader, {
+/** Creates the sample topic on the leader, if it does not exist. */
+export async function createSampleTopic(layout: ClusterLayout, leader: string): Promise<void> {
+  await sendRequest(layout, leader, {
     code: RequestCode.UPDATE_AND_CREATE_TOPIC,
     flag: 0,
     ext: {
-      topic: TRY_TOPIC,
+      topic: SAMPLE_TOPIC,
       defaultTopic: 'TBW102',
-      readQueueNums: String(TRY_QUEUES),
-      writeQueueNums: String(TRY_QUEUES),
+      readQueueNums: String(SAMPLE_QUEUES),
+      writeQueueNums: String(SAMPLE_QUEUES),
       perm: '6',
       topicFilterType: 'SINGLE_TAG',
       topicSysFlag: '0',
@@ -77,7 +80,7 @@ export async function createTryTopic(layout: ClusterLayout, leader: string): Pro
   })
 }
 
-async function ask(
+async function sendRequest(
   layout: ClusterLayout,
   address: string,
   request: Parameters<RemotingClient['request']>[0],

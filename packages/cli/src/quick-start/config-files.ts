@@ -11,12 +11,12 @@ import {
   type BrokerGroupReplica,
   CLUSTER_NAME,
   type ClusterLayout,
+  type ClusterProcess,
   HOST,
-  type Member,
   markerPath,
   nameServerAddress,
 } from './layout.ts'
-import type { Say } from './say.ts'
+import type { Output } from './output.ts'
 import { brokerUsers } from './users.ts'
 
 /**
@@ -27,9 +27,9 @@ const SEGMENT_BYTES = 64 * 1024 * 1024
 
 /**
  * Writes missing files. Existing ones are kept, because the user may have edited them. `command`
- * gives the command line of a verb of the quick start.
+ * formats a quick-start command line.
  */
-export function writeConfigFiles(layout: ClusterLayout, command: Say['command']): void {
+export function writeConfigFiles(layout: ClusterLayout, command: Output['command']): void {
   for (const member of [layout.nameServer, ...layout.brokers]) {
     mkdirSync(dirname(member.logPath), { recursive: true })
     mkdirSync(dirname(member.pidPath), { recursive: true })
@@ -46,7 +46,7 @@ export function writeConfigFiles(layout: ClusterLayout, command: Say['command'])
   }
 }
 
-/** Once brokers were added or removed: which ones there are. */
+/** Records the current brokers after one was added or removed. */
 export function writeMarker(layout: ClusterLayout): void {
   const { basePort, together, nodes, groups, brokers } = layout
   const numbers = brokers.map(({ id }) => Number(id.slice(1)))
@@ -55,11 +55,11 @@ export function writeMarker(layout: ClusterLayout): void {
   writeFileSync(markerPath(layout.directory), `${text}\n`)
 }
 
-/** For a broker that is to be added to the running group. */
+/** Writes the configuration of a replica that joins the running broker group. */
 export function writeAddedBroker(
   layout: ClusterLayout,
-  broker: Member,
-  command: Say['command'],
+  broker: ClusterProcess,
+  command: Output['command'],
 ): void {
   const joins = formatProperties([['joinsGroup', 'true']])
   for (const node of broker.nodes) {
@@ -90,15 +90,19 @@ function nameServerConfig(layout: ClusterLayout): string {
   ])
 }
 
-/** Where a broker keeps the data of one of its groups. */
-export function storeOf(layout: ClusterLayout, { id, nodes }: Member, groupName: string): string {
+/** The store directory of a process's replica in one broker group. */
+export function storeOf(
+  layout: ClusterLayout,
+  { id, nodes }: ClusterProcess,
+  groupName: string,
+): string {
   const isFirst = nodes[0]?.groupName === groupName
   return join(layout.directory, 'store', isFirst ? id : `${id}-${groupName}`)
 }
 
 function brokerConfig(
   layout: ClusterLayout,
-  broker: Member,
+  broker: ClusterProcess,
   { groupName, port, groupPort }: BrokerGroupReplica,
   restart: string,
 ): string {
@@ -106,7 +110,7 @@ function brokerConfig(
     const peer = nodes.find((node) => node.groupName === groupName)
     return `${id}-${HOST}:${peer?.peerPort}`
   })
-  const head = `# Node ${broker.id} of the quick start. To change it, edit this file and run: ${restart}\n`
+  const head = `# Quick-start replica ${broker.id}. To change it, edit this file and run: ${restart}\n`
   const settings = formatProperties([
     ['brokerClusterName', CLUSTER_NAME],
     ['brokerName', groupName],

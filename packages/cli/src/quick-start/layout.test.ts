@@ -8,7 +8,7 @@ import { loadBrokerConfig } from '../config/broker-config.ts'
 import { loadBrokerGroupConfigs } from '../config/broker-group-configs.ts'
 import { loadNameServerConfig } from '../config/name-server-config.ts'
 import { writeConfigFiles } from './config-files.ts'
-import { layoutOf, MAX_BASE_PORT, readChoices } from './layout.ts'
+import { layoutOf, MAX_BASE_PORT, readClusterOptions } from './layout.ts'
 import { removeData } from './stop.ts'
 
 function scratch(context: TestContext): string {
@@ -17,7 +17,7 @@ function scratch(context: TestContext): string {
   return join(directory, 'cluster')
 }
 
-const command = (verb: string): string => `quick-start ${verb}`
+const command = (action: string): string => `quick-start ${action}`
 
 test("the ports are those of RocketMQ's quick start, or near the base port", () => {
   const ports = (basePort: number, together: boolean) => {
@@ -51,7 +51,7 @@ test('every broker has a node of each group, and one process can run them', (con
   const choices = { basePort: 12_000, together: true, nodes: 3, groups: 3 }
   const layout = layoutOf(scratch(context), choices)
   writeConfigFiles(layout, command)
-  assert.deepEqual(readChoices(layout.directory), choices)
+  assert.deepEqual(readClusterOptions(layout.directory), choices)
   for (const { id, nodes } of layout.brokers) {
     const configs = loadBrokerGroupConfigs(nodes.map(({ configPath }) => configPath))
     assert.deepEqual(
@@ -72,13 +72,13 @@ test('every broker has a node of each group, and one process can run them', (con
 
 test('the directory keeps the options of its cluster, and edited files are not overwritten', (context) => {
   const directory = scratch(context)
-  assert.equal(readChoices(directory), undefined)
+  assert.equal(readClusterOptions(directory), undefined)
   const layout = layoutOf(directory, { basePort: 12_000, together: true, nodes: 1 })
   writeConfigFiles(layout, command)
   const path = layout.brokers[0]!.configPath
   writeFileSync(path, 'listenPort=1\n')
   writeConfigFiles(layout, command)
-  assert.deepEqual(readChoices(directory), { basePort: 12_000, together: true, nodes: 1 })
+  assert.deepEqual(readClusterOptions(directory), { basePort: 12_000, together: true, nodes: 1 })
   assert.equal(loadBrokerConfig(path).settings.listenPort, 1)
 })
 
@@ -87,14 +87,14 @@ test('a directory of an earlier version keeps its ports', (context) => {
   const layout = layoutOf(directory, { basePort: 12_000, together: true, nodes: 3 })
   writeConfigFiles(layout, command)
   writeFileSync(join(directory, 'cluster.json'), '{"basePort":12000,"nodes":3}\n')
-  assert.deepEqual(readChoices(directory), { basePort: 12_000, together: false, nodes: 3 })
+  assert.deepEqual(readClusterOptions(directory), { basePort: 12_000, together: false, nodes: 3 })
 })
 
 test('a damaged marker file is an error', (context) => {
   const directory = scratch(context)
   writeConfigFiles(layoutOf(directory, { basePort: 12_000, together: true, nodes: 1 }), command)
   writeFileSync(join(directory, 'cluster.json'), '{"basePort":')
-  assert.throws(() => readChoices(directory), LedgerError)
+  assert.throws(() => readClusterOptions(directory), LedgerError)
 })
 
 test('clean deletes only files that the quick start created', (context) => {
@@ -103,7 +103,7 @@ test('clean deletes only files that the quick start created', (context) => {
   writeConfigFiles(layout, command)
   writeFileSync(join(directory, 'notes.txt'), 'mine')
   removeData(layout)
-  assert.equal(readChoices(directory), undefined)
+  assert.equal(readClusterOptions(directory), undefined)
   writeConfigFiles(layout, command)
   rmSync(join(directory, 'notes.txt'))
   removeData(layout)

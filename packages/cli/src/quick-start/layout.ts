@@ -1,14 +1,14 @@
 /**
- * Directory, ports and names of a quick-start cluster. Every verb finds the cluster by its
- * directory. The file `cluster.json` there marks it as a quick-start cluster and keeps the options
- * of the first start.
+ * Directory, ports and names of a quick-start cluster. Every command locates the cluster by its
+ * directory, where `cluster.json` marks it as a quick-start cluster and records the options of the
+ * first start.
  */
 import { readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { LedgerError } from '@ringledger/base'
 
 export const DEFAULT_BASE_PORT = 9876
-/** Distances of the ports of the brokers n0, n1, … from the name server's port. */
+/** Offsets of the ports of brokers n0, n1, … from the name server's port. */
 interface PortPlan {
   readonly broker: number
   readonly brokerStep: number
@@ -16,7 +16,7 @@ interface PortPlan {
   readonly peerStep: number
   /** Of the first broker group's group address. */
   readonly groupAddress: number
-  /** Between the ports of two groups on one node. */
+  /** Offset between the ports of two broker groups in one process. */
   readonly groupStep: number
 }
 
@@ -31,7 +31,7 @@ const SAMPLE_PORTS: PortPlan = {
 }
 /**
  * Close to the name server's port, but with the ports next to each broker free: Apache's broker
- * listens there too, should it take over the files.
+ * listens there too, if it is started on the same store.
  */
 const PORTS_TOGETHER: PortPlan = {
   broker: 10,
@@ -41,7 +41,7 @@ const PORTS_TOGETHER: PortPlan = {
   groupAddress: 6,
   groupStep: 30,
 }
-/** The proxy's port for gRPC. The next one speaks the protocol of the brokers. */
+/** Offset of the proxy's gRPC port. The next port serves remoting. */
 const PROXY_DISTANCE = 2
 export const MAX_NODES = 3
 export const MAX_GROUPS = 3
@@ -55,7 +55,7 @@ export const CONSOLE_ID = 'console'
 export const PROXY_ID = 'proxy'
 const MARKER = 'cluster.json'
 
-/** A node of one group. A broker's process has one for each group. */
+/** A replica of one broker group. A broker process hosts one replica of each broker group. */
 export interface BrokerGroupReplica {
   readonly groupName: string
   readonly port: number
@@ -67,7 +67,7 @@ export interface BrokerGroupReplica {
 }
 
 /** One process of the cluster. */
-export interface Member {
+export interface ClusterProcess {
   /** `namesrv`, `n0`, `n1`, `n2`, `console` or `proxy`. */
   readonly id: string
   /** A file in `bin`, and its arguments; `java` for the proxy, whose arguments are found later. */
@@ -79,7 +79,7 @@ export interface Member {
   readonly configPath: string
   readonly logPath: string
   readonly pidPath: string
-  /** Those of a broker; the first one has the ports and the file above. */
+  /** The replicas of a broker process. The ports and the file above belong to the first. */
   readonly nodes: readonly BrokerGroupReplica[]
 }
 
@@ -87,36 +87,40 @@ export interface ClusterLayout {
   readonly directory: string
   readonly basePort: number
   readonly together: boolean
-  /** With how many brokers the cluster began. */
+  /** The initial number of brokers. */
   readonly nodes: number
   readonly groups: number
-  readonly nameServer: Member
-  readonly brokers: readonly Member[]
-  /** The web page. The cluster also runs without it. */
-  readonly console: Member
-  /** RocketMQ's own proxy, for clients that speak gRPC. Runs only if the user wants it. */
-  readonly proxy: Member
+  readonly nameServer: ClusterProcess
+  readonly brokers: readonly ClusterProcess[]
+  /** The web console. The cluster also runs without it. */
+  readonly console: ClusterProcess
+  /** Apache RocketMQ's proxy for gRPC clients. Runs only with `--proxy`. */
+  readonly proxy: ClusterProcess
 }
 
 /** The content of `cluster.json`. */
-export interface Choices {
+export interface ClusterOptions {
   readonly basePort: number
   /** True when all ports are near the base port; false for the distances of RocketMQ's sample. */
   readonly together: boolean
-  /** With how many brokers the cluster began. */
+  /** The initial number of brokers. */
   readonly nodes: number
-  /** Of brokers; each process has a node of every group. Default: 1. */
+  /** The number of broker groups; each process hosts a replica of each. Default: 1. */
   readonly groups?: number
-  /** The brokers that it has now, 3 for n3; absent: those with which it began. */
+  /** The numbers of the current brokers, such as 3 for n3. Default: the initial brokers. */
   readonly numbers?: readonly number[]
 }
 
-export function layoutOf(directory: string, choices: Choices): ClusterLayout {
+export function layoutOf(directory: string, choices: ClusterOptions): ClusterLayout {
   const { basePort, together, nodes, groups = 1 } = choices
   const numbers = choices.numbers ?? Array.from({ length: nodes }, (_, number) => number)
   const plan = together ? PORTS_TOGETHER : SAMPLE_PORTS
   const root = resolve(directory)
-  const member = (id: string, port: number, own: readonly BrokerGroupReplica[] = []): Member => {
+  const member = (
+    id: string,
+    port: number,
+    own: readonly BrokerGroupReplica[] = [],
+  ): ClusterProcess => {
     const [first] = own
     const configPath = first?.configPath ?? join(root, 'namesrv.conf')
     const files = first === undefined ? [configPath] : own.map((node) => node.configPath)
@@ -160,9 +164,10 @@ export function layoutOf(directory: string, choices: Choices): ClusterLayout {
 }
 
 /**
- * There are ports for so many brokers. Several groups lie too close together for more than began.
+ * The maximum number of brokers. With `--base-port`, the port ranges of several broker groups are
+ * too close for more than the initial three.
  */
-export function mostBrokers({ groups, together }: ClusterLayout): number {
+export function maxBrokers({ groups, together }: ClusterLayout): number {
   return groups > 1 && together ? MAX_NODES : 9
 }
 
@@ -171,7 +176,7 @@ export function nameServerAddress(layout: ClusterLayout): string {
 }
 
 /** Every process of the cluster itself, the name server first. */
-export function members(layout: ClusterLayout): Member[] {
+export function clusterProcesses(layout: ClusterLayout): ClusterProcess[] {
   return [layout.nameServer, ...layout.brokers]
 }
 
@@ -183,7 +188,7 @@ export function markerPath(directory: string): string {
  * The options of the cluster in `directory`; undefined when there is no cluster.
  * @throws LedgerError BAD_CONFIG when the marker cannot be read.
  */
-export function readChoices(directory: string): Choices | undefined {
+export function readClusterOptions(directory: string): ClusterOptions | undefined {
   const path = markerPath(directory)
   let text: string
   try {
@@ -198,7 +203,7 @@ export function readChoices(directory: string): Choices | undefined {
   const areNumbers = numbers === undefined || numbers.every(Number.isInteger)
   const isRight = (nodes === 1 || nodes === 3) && areGroups && areNumbers
   if (!isRight || !Number.isInteger(basePort)) {
-    throw new LedgerError('BAD_CONFIG', `${path} is damaged: delete the directory and start again`)
+    throw new LedgerError('BAD_CONFIG', `${path} is corrupt: delete the directory and start again`)
   }
   return {
     basePort,
@@ -209,9 +214,9 @@ export function readChoices(directory: string): Choices | undefined {
   }
 }
 
-function parseMarker(text: string): Omit<Choices, 'together'> & Partial<Choices> {
+function parseMarker(text: string): Omit<ClusterOptions, 'together'> & Partial<ClusterOptions> {
   try {
-    return JSON.parse(text) as Choices
+    return JSON.parse(text) as ClusterOptions
   } catch {
     return { basePort: Number.NaN, nodes: 0 }
   }

@@ -3,7 +3,7 @@ import { mqadminMain } from '../commands/mqadmin.ts'
 import { clientOptions } from './certificates.ts'
 import { type ClusterLayout, nameServerAddress } from './layout.ts'
 
-/** Prints the table of the cluster that its name server knows. */
+/** Prints the brokers that are registered with the cluster's name server. */
 export async function printClusterTable(layout: ClusterLayout): Promise<void> {
   const JAVA_OPT = clientOptions(layout) ?? process.env.JAVA_OPT
   await mqadminMain(['clusterList', '-n', nameServerAddress(layout)], { ...process.env, JAVA_OPT })

@@ -1,4 +1,4 @@
-/** Finds out whether a port is free, and which process uses it. */
+/** Checks whether a port is free, and identifies the process that uses it. */
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { basename } from 'node:path'

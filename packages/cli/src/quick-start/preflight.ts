@@ -1,32 +1,33 @@
-/**
- * Checks before a start: each finds a reason why the cluster could not start, and says what to do.
- */
+/** Preflight checks. Each detects one reason why the cluster cannot start, and names the remedy. */
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { LedgerError } from '@ringledger/base'
 import {
-  type Choices,
   type ClusterLayout,
+  type ClusterOptions,
+  type ClusterProcess,
+  clusterProcesses,
   HOST,
   layoutOf,
   MAX_BASE_PORT,
-  type Member,
-  members,
-  readChoices,
+  readClusterOptions,
 } from './layout.ts'
 import { isPortFree, portHolder } from './ports.ts'
 
 const BASE_PORT_STEP = 100
 
 /** @throws LedgerError BAD_CONFIG when the cluster in `--dir` was created with other options. */
-export function checkChoices(layout: ClusterLayout, there: Choices | undefined): void {
+export function checkClusterOptions(
+  layout: ClusterLayout,
+  there: ClusterOptions | undefined,
+): void {
   if (there === undefined) return
   const isSame = there.nodes === layout.nodes && (there.groups ?? 1) === layout.groups
   if (isSame && there.basePort === layout.basePort) return
-  const what = `${layout.directory} holds a cluster of ${there.nodes} on base port ${there.basePort}`
-  const way =
-    'start it without --nodes, --groups and --base-port, remove it with clean, or name another --dir'
-  throw new LedgerError('BAD_CONFIG', `${what}: ${way}`)
+  const what = `${layout.directory} already contains a cluster with --nodes ${there.nodes} on base port ${there.basePort}`
+  const remedy =
+    'start it without --nodes, --groups and --base-port, remove it with clean, or specify another --dir'
+  throw new LedgerError('BAD_CONFIG', `${what}: ${remedy}`)
 }
 
 /**
@@ -63,22 +64,25 @@ const REASONS: Readonly<Record<string, string>> = {
   EPERM: 'permission denied',
   EROFS: 'the file system is read-only',
   ENOSPC: 'the disk is full',
-  ENOTDIR: 'a file is in the way',
-  EEXIST: 'a file is in the way',
+  ENOTDIR: 'part of the path is a file',
+  EEXIST: 'part of the path is a file',
 }
 
 /** @throws LedgerError PORT_BUSY naming each busy port, its holder and a free base port. */
 export async function checkPorts(layout: ClusterLayout): Promise<void> {
-  const busy = await busyPorts(members(layout))
+  const busy = await busyPorts(clusterProcesses(layout))
   if (busy.length === 0) return
   const lines = busy.map(({ port, use }) => {
     const holder = portHolder(port)
-    return `port ${port} (${use}) is taken${holder === undefined ? '' : ` by ${holder}`}`
+    return `port ${port} (${use}) is in use${holder === undefined ? '' : ` by ${holder}`}`
   })
   const free = await freeBasePort(layout)
   if (free !== undefined) {
-    const other = readChoices(layout.directory) === undefined ? '' : ' --dir <another directory>'
-    lines.push(`stop what holds them, or use other ports: --base-port ${free}${other}`)
+    const other =
+      readClusterOptions(layout.directory) === undefined ? '' : ' --dir <another directory>'
+    lines.push(
+      `stop the processes that use them, or choose other ports: --base-port ${free}${other}`,
+    )
   }
   throw new LedgerError('PORT_BUSY', lines.join('\n'))
 }
@@ -88,7 +92,7 @@ interface BusyPort {
   readonly use: string
 }
 
-async function busyPorts(wanted: readonly Member[]): Promise<BusyPort[]> {
+async function busyPorts(wanted: readonly ClusterProcess[]): Promise<BusyPort[]> {
   const uses = wanted.flatMap(({ id, port, nodes }) => {
     if (nodes.length === 0) return [{ port, use: 'name server' }]
     return nodes.flatMap((node) => [
@@ -114,7 +118,7 @@ async function freeBasePort(layout: ClusterLayout): Promise<number | undefined> 
       nodes: layout.nodes,
       groups: layout.groups,
     })
-    if ((await busyPorts(members(other))).length === 0) return basePort
+    if ((await busyPorts(clusterProcesses(other))).length === 0) return basePort
   }
   return undefined
 }

@@ -9,8 +9,8 @@ import { writeConfigFiles } from './config-files.ts'
 import { type ClusterLayout, HOST, layoutOf } from './layout.ts'
 import { isPortFree, portHolder } from './ports.ts'
 import { checkPorts, checkWritable } from './preflight.ts'
-import { processStart, runningPid, signalMember, startProcess, waitGone } from './processes.ts'
-import { killMember, stopMember } from './stop.ts'
+import { processStart, runningPid, signalProcess, startProcess, waitForExit } from './processes.ts'
+import { killProcess, stopProcess } from './stop.ts'
 
 const notLinux = process.platform === 'linux' ? false : 'only Linux has /proc'
 
@@ -33,8 +33,8 @@ async function scratchLayout(context: TestContext): Promise<ClusterLayout> {
   const root = mkdtempSync(join(tmpdir(), 'quick-start-'))
   context.after(() => rmSync(root, { recursive: true, force: true }))
   const layout = layoutOf(join(root, 'c'), { basePort: await freePort(), together: true, nodes: 1 })
-  writeConfigFiles(layout, (verb) => verb)
-  context.after(() => killMember(layout.nameServer))
+  writeConfigFiles(layout, (action) => action)
+  context.after(() => killProcess(layout.nameServer))
   return layout
 }
 
@@ -46,8 +46,8 @@ test('a process starts detached, reports when it is listening, and ends on SIGTE
   started.release()
   assert.equal(runningPid(nameServer), started.pid)
   assert.equal(await isPortFree(HOST, nameServer.port), false)
-  assert.equal(await stopMember(nameServer), true)
-  assert.equal(await stopMember(nameServer), false)
+  assert.equal(await stopProcess(nameServer), true)
+  assert.equal(await stopProcess(nameServer), false)
   assert.equal(await isPortFree(HOST, nameServer.port), true)
   assert.match(readFileSync(nameServer.logPath, 'utf8'), /INFO {2}closed/)
 })
@@ -65,7 +65,7 @@ test('a pid that now belongs to another process gets no signal', async (context)
   const { nameServer } = await scratchLayout(context)
   writeFileSync(nameServer.pidPath, JSON.stringify({ pid: process.pid, started: 'long ago' }))
   assert.equal(runningPid(nameServer), undefined)
-  assert.equal(signalMember(nameServer, 'SIGKILL'), false)
+  assert.equal(signalProcess(nameServer, 'SIGKILL'), false)
   writeFileSync(nameServer.pidPath, '{"pid":')
   assert.equal(runningPid(nameServer), undefined)
 })
@@ -80,7 +80,7 @@ test('waiting for the end of a process has a time limit', async (context) => {
   const { nameServer } = await scratchLayout(context)
   const started = processStart(process.pid)
   writeFileSync(nameServer.pidPath, JSON.stringify({ pid: process.pid, started }))
-  assert.equal(await waitGone(nameServer, 1), false)
+  assert.equal(await waitForExit(nameServer, 1), false)
   rmSync(nameServer.pidPath)
 })
 
@@ -91,7 +91,7 @@ test('for a port in use the error names the process and what to do', async (cont
   await assert.rejects(checkPorts(layout), (error: Error) => {
     assert.match(
       error.message,
-      new RegExp(`port ${layout.nameServer.port} \\(name server\\) is taken`),
+      new RegExp(`port ${layout.nameServer.port} \\(name server\\) is in use`),
     )
     assert.match(error.message, /--base-port \d+ --dir/)
     if (process.platform === 'linux') assert.match(error.message, new RegExp(`pid ${process.pid} `))
@@ -123,7 +123,7 @@ test('a directory that cannot be created is refused before the start', async (co
   const { directory } = await scratchLayout(context)
   const file = join(directory, 'file')
   writeFileSync(file, '')
-  assert.throws(() => checkWritable(file), /a file is in the way; choose another directory/)
-  assert.throws(() => checkWritable(join(file, 'below')), /a file is in the way/)
+  assert.throws(() => checkWritable(file), /part of the path is a file; choose another directory/)
+  assert.throws(() => checkWritable(join(file, 'below')), /part of the path is a file/)
   assert.throws(() => checkWritable('/proc/ringledger'), /cannot write to \/proc\/ringledger/)
 })

@@ -1,20 +1,20 @@
 /**
- * The processes of a quick-start cluster. Owns the rule that signals go only to processes which the
- * quick start has started. The system reuses pids, so a pid file also has the start time of the
- * process.
+ * Starts, tracks and signals the processes of a quick-start cluster. Only processes that the quick
+ * start launched are signalled: pids are reused, so a pid file also records the process's start
+ * time.
  */
 import { spawn, spawnSync } from 'node:child_process'
 import { closeSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import type { Readable } from 'node:stream'
 import { fileURLToPath } from 'node:url'
-import type { Member } from './layout.ts'
+import type { ClusterProcess } from './layout.ts'
 
 /**
  * The file descriptor on which a started command reports its progress; see commands/lifecycle.ts.
  */
 const READY_DESCRIPTOR = 3
-const GONE_CHECK_MS = 20
+const EXIT_POLL_MS = 20
 
 interface PidFile {
   readonly pid: number
@@ -22,7 +22,7 @@ interface PidFile {
 }
 
 /**
- * A text that differs between this process and a later one with the same pid. Undefined when there
+ * A string that distinguishes this process from a later one with the same pid. Undefined if there
  * is no such process.
  */
 export function processStart(pid: number): string | undefined {
@@ -41,8 +41,8 @@ export function processStart(pid: number): string | undefined {
   return stdout?.trim() || undefined
 }
 
-/** The pid of a member; undefined when it is not running. */
-export function runningPid(member: Member): number | undefined {
+/** The pid of a process; undefined when it is not running. */
+export function runningPid(member: ClusterProcess): number | undefined {
   try {
     const { pid, started } = JSON.parse(readFileSync(member.pidPath, 'utf8')) as PidFile
     return processStart(pid) === started ? pid : undefined
@@ -52,26 +52,29 @@ export function runningPid(member: Member): number | undefined {
 }
 
 export interface StartedProcess {
-  readonly member: Member
+  readonly member: ClusterProcess
   readonly pid: number
-  /** Resolves with true when the process reaches the step, or with false if it ends before. */
+  /** Resolves with true when the process reaches the step, or with false if it exits first. */
   reached(step: 'listening' | 'serving'): Promise<boolean>
-  /** Stops watching the process, which goes on running. */
+  /** Stops watching the process, which keeps running. */
   release(): void
 }
 
 /**
- * Starts the command of a member, detached from this process and its terminal. Its output goes to
- * its log file.
+ * Starts a RingLedger command, detached from this process and its terminal. Its output goes to its
+ * log file.
  */
-export function startProcess(member: Member, environment: NodeJS.ProcessEnv = {}): StartedProcess {
+export function startProcess(
+  member: ClusterProcess,
+  environment: NodeJS.ProcessEnv = {},
+): StartedProcess {
   const bin = fileURLToPath(new URL(`../../bin/${member.command}.mjs`, import.meta.url))
   return startProgram(member, process.execPath, [bin, ...member.args], environment)
 }
 
-/** The same for a program that does not report its steps; its end is seen. */
+/** Starts any program. If it does not report its progress, only its exit is observed. */
 export function startProgram(
-  member: Member,
+  member: ClusterProcess,
   program: string,
   args: readonly string[],
   environment: NodeJS.ProcessEnv,
@@ -101,7 +104,7 @@ export function startProgram(
   }
 }
 
-/** The descriptor closes after the last step, or when the process ends for whatever reason. */
+/** The descriptor closes after the last step, or when the process exits for any reason. */
 function watchSteps(ready: Readable): StartedProcess['reached'] {
   let seen = ''
   let ended = false
@@ -131,8 +134,8 @@ function watchSteps(ready: Readable): StartedProcess['reached'] {
     })
 }
 
-/** Sends a signal to a member. False when the member was not running. */
-export function signalMember(member: Member, signal: NodeJS.Signals): boolean {
+/** Signals a process. Returns false if it was not running. */
+export function signalProcess(member: ClusterProcess, signal: NodeJS.Signals): boolean {
   const pid = runningPid(member)
   if (pid === undefined) return false
   try {
@@ -145,11 +148,10 @@ export function signalMember(member: Member, signal: NodeJS.Signals): boolean {
 }
 
 /**
- * Resolves with true when the member has ended, or with false after the time limit. The member is
- * not a child of this process, so there is no event for its end: this checks the process table
- * repeatedly.
+ * Resolves with true when the process has exited, or with false on timeout. Polls the process
+ * table, because the process is not a child of this one and so raises no exit event.
  */
-export function waitGone(member: Member, limitMs: number): Promise<boolean> {
+export function waitForExit(member: ClusterProcess, limitMs: number): Promise<boolean> {
   const endMs = performance.now() + limitMs
   return new Promise((resolve) => {
     const look = (): void => {
@@ -159,15 +161,15 @@ export function waitGone(member: Member, limitMs: number): Promise<boolean> {
       } else if (performance.now() >= endMs) {
         resolve(false)
       } else {
-        setTimeout(look, GONE_CHECK_MS)
+        setTimeout(look, EXIT_POLL_MS)
       }
     }
     look()
   })
 }
 
-/** The last lines of a member's log. */
-export function logTail(member: Member, lines: number): string {
+/** The last lines of a process's log. */
+export function logTail(member: ClusterProcess, lines: number): string {
   try {
     const all = readFileSync(member.logPath, 'utf8').trimEnd().split('\n')
     return all.slice(-lines).join('\n')

@@ -1,6 +1,6 @@
 /**
- * Finds what the proxy needs: Java, and the jars of RocketMQ's proxy. They are in a release that
- * the user has unpacked, or come through Maven, once for all clusters of this user.
+ * Locates Java and the jars of Apache RocketMQ's proxy. The jars come from a release that the user
+ * has unpacked, or are downloaded with Maven into a per-user cache.
  */
 import { spawnSync } from 'node:child_process'
 import {
@@ -46,8 +46,8 @@ export interface ProxyRelease {
 type Environment = Readonly<Record<string, string | undefined>>
 
 /**
- * `named` is the release that the user names; without it, that of ROCKETMQ_HOME counts.
- * @throws LedgerError BAD_CONFIG saying what is missing and how to get it
+ * `named` is the release directory that the user specified; the default is ROCKETMQ_HOME.
+ * @throws LedgerError BAD_CONFIG naming the missing prerequisite and how to get it
  */
 export function findProxyRelease(
   named: string | undefined,
@@ -60,7 +60,7 @@ export function findProxyRelease(
     const jars = [join(folder, 'lib'), folder].find(hasProxy)
     if (jars !== undefined) return { java, jars: resolve(jars) }
     const source = named === undefined ? `ROCKETMQ_HOME (${folder})` : folder
-    throw missing(`${source} has no lib/rocketmq-proxy-*.jar, as releases from 5.0 on have`)
+    throw missing(`${source} has no lib/rocketmq-proxy-*.jar; RocketMQ 5.0 or newer is required`)
   }
   const cache = environment.XDG_CACHE_HOME || join(homedir(), '.cache')
   const jars = join(cache, 'ringledger', `rocketmq-proxy-${VERSION}`)
@@ -83,19 +83,19 @@ function hasProxy(directory: string): boolean {
 }
 
 function missing(what: string): LedgerError {
-  const ways = [
-    `unpack ${RELEASE},\n    and name its folder: --proxy <folder>, or ROCKETMQ_HOME`,
-    'or install Maven (mvn), and start with --proxy alone: it fetches the proxy',
+  const remedies = [
+    `unpack ${RELEASE},\n    and specify its folder: --proxy <folder>, or ROCKETMQ_HOME`,
+    'or install Maven (mvn), and pass --proxy without a value to download the proxy',
   ]
-  return new LedgerError('BAD_CONFIG', `${what}\n  ${ways.join('\n  ')}`)
+  return new LedgerError('BAD_CONFIG', `${what}\n  ${remedies.join('\n  ')}`)
 }
 
-/** The directory is complete or not there, even if two clusters start at the same time. */
+/** The directory appears atomically, even if two clusters start at the same time. */
 function fetchJars(directory: string, onFetch: (text: string) => void): void {
   if (spawnSync('mvn', ['-version']).status !== 0) {
-    throw missing("RocketMQ's proxy is not on this machine, and mvn, which could fetch it, neither")
+    throw missing("neither RocketMQ's proxy nor mvn, which could download it, is installed")
   }
-  onFetch(`RocketMQ's proxy ${VERSION}, through Maven; this happens once`)
+  onFetch(`download of RocketMQ's proxy ${VERSION} with Maven (first use only)`)
   const parent = join(directory, '..')
   mkdirSync(parent, { recursive: true })
   const made = mkdtempSync(join(parent, 'new-'))
@@ -106,7 +106,7 @@ function fetchJars(directory: string, onFetch: (text: string) => void): void {
     const { status, stdout, stderr, error } = spawnSync('mvn', copy, options)
     if (status !== 0) {
       const output = `${stdout}${stderr}`.trim().split('\n').slice(0, SHOWN_LINES).join('\n    ')
-      throw missing(`mvn could not fetch RocketMQ's proxy: ${error?.message ?? output}`)
+      throw missing(`mvn could not download RocketMQ's proxy: ${error?.message ?? output}`)
     }
     if (!hasProxy(directory)) renameSync(join(made, 'jars'), directory)
   } finally {

@@ -1,34 +1,35 @@
 /**
- * RocketMQ's own proxy in front of a quick-start cluster, for clients that speak gRPC. In a secure
- * cluster it has the client's certificate, its ports speak TLS, and its clients must sign.
+ * Runs Apache RocketMQ's proxy in front of a quick-start cluster, for gRPC clients. In a secure
+ * cluster the proxy presents the client certificate, uses TLS on its ports, and requires signed
+ * requests.
  */
 import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { LedgerError } from '@ringledger/base'
 import { isSecure, proxyOptions, serverFiles } from './certificates.ts'
-import { TRY_TOPIC } from './cluster-view.ts'
-import { nodeLines } from './grpc-lines.ts'
+import { SAMPLE_TOPIC } from './cluster-view.ts'
+import { nodeSnippet } from './grpc-snippets.ts'
 import { CLUSTER_NAME, type ClusterLayout, HOST, nameServerAddress } from './layout.ts'
+import type { Output } from './output.ts'
 import { isPortFree, portHolder } from './ports.ts'
 import { logTail, runningPid, startProgram } from './processes.ts'
 import type { ProxyRelease } from './proxy-release.ts'
-import type { Say } from './say.ts'
 import { credentialsPath, hasUsers, proxyUsers } from './users.ts'
 
 const START_LIMIT_MS = 120_000
-const LOOK_MS = 50
+const POLL_MS = 50
 const LOG_LINES = 15
 const SERVES = 'startup successfully'
-/** It ends if a broker or name server takes more than 3 s to answer, as on a busy machine. */
+/** The proxy exits if a broker or name server takes more than 3 s to respond, as on a busy host. */
 const TOO_LATE = 'create system broadcast topic'
 const MAX_STARTS = 3
 const JVM_OPTIONS: readonly string[] = ['-Xms128m', '-Xmx384m', '-XX:+UseSerialGC']
-/** Only Java 9 and newer read them from the environment, and only these know them. */
+/** Passed in the environment, which only Java 9 and newer read: Java 8 rejects these options. */
 const OPENED_PACKAGES =
   '--add-opens=java.base/java.nio=ALL-UNNAMED --add-opens=java.base/sun.nio.ch=ALL-UNNAMED'
 
 /**
- * Resolves when the proxy serves.
+ * Resolves when the proxy is ready.
  * @throws LedgerError with the reason when it does not start
  */
 export async function startProxy(layout: ClusterLayout, release: ProxyRelease): Promise<void> {
@@ -48,7 +49,7 @@ export async function startProxy(layout: ClusterLayout, release: ProxyRelease): 
   }
 }
 
-/** Resolves with what this start has logged, once the proxy serves or has ended. */
+/** Resolves with the log output of this attempt, once the proxy is ready or has exited. */
 async function run(layout: ClusterLayout, home: string, release: ProxyRelease): Promise<string> {
   const { proxy } = layout
   const logStart = existsSync(proxy.logPath) ? statSync(proxy.logPath).size : 0
@@ -75,10 +76,10 @@ async function run(layout: ClusterLayout, home: string, release: ProxyRelease): 
   try {
     for (;;) {
       const isLast = hasEnded || performance.now() >= endMs
-      // It says so in its log alone.
+      // The proxy reports readiness only in its log.
       const log = readFileSync(proxy.logPath).subarray(logStart).toString()
       if (isLast || log.includes(SERVES)) return log
-      await new Promise((next) => setTimeout(next, LOOK_MS))
+      await new Promise((next) => setTimeout(next, POLL_MS))
     }
   } finally {
     started.release()
@@ -88,13 +89,13 @@ async function run(layout: ClusterLayout, home: string, release: ProxyRelease): 
 function notStarted({ proxy }: ClusterLayout): LedgerError {
   const log = logTail(proxy, LOG_LINES).replace(/^/gm, '    ')
   const isRunning = runningPid(proxy) !== undefined
-  const what = isRunning ? `does not serve after ${START_LIMIT_MS / 1_000} s` : 'ended'
-  const text = `the proxy ${what}; the cluster runs without it. The end of ${proxy.logPath}:\n${log}`
+  const what = isRunning ? `is not ready after ${START_LIMIT_MS / 1_000} s` : 'exited'
+  const text = `the proxy ${what}; the cluster runs without it. Last lines of ${proxy.logPath}:\n${log}`
   return new LedgerError(isRunning ? 'TIMEOUT' : 'CLOSED', text)
 }
 
 function withoutUsers({ directory }: ClusterLayout): LedgerError {
-  const text = `the cluster in ${directory} is older than the users of secure clusters, and its proxy would let everybody in; it runs without. Make another one: clean, then start --secure --proxy`
+  const text = `the cluster in ${directory} was created without users, so its proxy could not authenticate clients; the cluster runs without it. To recreate the cluster, run clean, then start --secure --proxy`
   return new LedgerError('BAD_CONFIG', text)
 }
 
@@ -103,7 +104,7 @@ async function checkPorts(port: number): Promise<void> {
     if (await isPortFree(HOST, each)) continue
     const holder = portHolder(each)
     const by = holder === undefined ? '' : ` by ${holder}`
-    const text = `port ${each} (proxy) is taken${by}; the cluster runs without its proxy. Stop what holds the port, and start again`
+    const text = `port ${each} (proxy) is in use${by}; the cluster runs without its proxy. Stop the process that uses the port, and start again`
     throw new LedgerError('PORT_BUSY', text)
   }
 }
@@ -115,7 +116,7 @@ function configOf(layout: ClusterLayout): string {
     localServeAddr: HOST,
     grpcServerPort: layout.proxy.port,
     remotingListenPort: layout.proxy.port + 1,
-    // How long it goes on asking a leader that is gone.
+    // Bounds how long the proxy keeps using a failed leader.
     topicRouteServiceCacheRefreshSeconds: 1,
     ...proxyUsers(layout),
     ...proxyCertificate(layout),
@@ -123,32 +124,34 @@ function configOf(layout: ClusterLayout): string {
   return `${JSON.stringify(settings, undefined, 2)}\n`
 }
 
-/** Of its port for gRPC; that for the protocol of the brokers has `tls.properties`. */
+/** The certificate of the gRPC port. The remoting port uses `tls.properties`. */
 function proxyCertificate(layout: ClusterLayout): Record<string, string | boolean> {
   if (!isSecure(layout)) return {}
   const { certPath, keyPath } = serverFiles(layout)
   return { tlsTestModeEnable: false, tlsCertPath: certPath, tlsKeyPath: keyPath }
 }
 
-/** What to tell a user whose proxy runs. */
-export function sayProxy(layout: ClusterLayout, say: Say): void {
+/** Prints how to connect to the running proxy. */
+export function printProxyInfo(layout: ClusterLayout, output: Output): void {
   const endpoint = `${HOST}:${layout.proxy.port}`
-  say.line(`\ngRPC clients connect to RocketMQ's proxy at ${endpoint}. It listens on every address`)
+  output.line(
+    `\ngRPC clients connect to RocketMQ's proxy at ${endpoint}. It listens on every address`,
+  )
   if (isSecure(layout)) {
-    say.line('of this machine, speaks TLS, and answers only to who signs with the keys in')
-    say.line(`${credentialsPath(layout)}. In Java:`)
-    say.line(javaLines(endpoint))
+    output.line('of this host, uses TLS, and accepts only requests signed with the credentials in')
+    output.line(`${credentialsPath(layout)}. In Java:`)
+    output.line(javaSnippet(endpoint))
     return
   }
-  say.line('of this machine. A first message, with the client for Node.js:')
-  say.line(nodeLines(endpoint))
+  output.line('of this host. To send a message with the Node.js client:')
+  output.line(nodeSnippet(endpoint))
 }
 
-function javaLines(endpoint: string): string {
+function javaSnippet(endpoint: string): string {
   return `  ClientServiceProvider provider = ClientServiceProvider.loadService();
   Producer producer = provider.newProducerBuilder().setClientConfiguration(
       ClientConfiguration.newBuilder().setEndpoints("${endpoint}").setCredentialProvider(
           new StaticSessionCredentialsProvider(accessKey, secretKey)).build()).build();
   producer.send(provider.newMessageBuilder()
-      .setTopic("${TRY_TOPIC}").setBody("hello".getBytes()).build());`
+      .setTopic("${SAMPLE_TOPIC}").setBody("hello".getBytes()).build());`
 }

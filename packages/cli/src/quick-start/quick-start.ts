@@ -1,4 +1,4 @@
-/** `fast-try.sh` and `ringledger`: run a whole cluster on this machine. */
+/** The command line of `fast-try.sh` and `ringledger`, which run a complete local cluster. */
 import { LedgerError, releaseText } from '@ringledger/base'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import {
@@ -8,31 +8,31 @@ import {
 } from '../commands/configure/configure.ts'
 import { type ConsoleOptions, consoleCommand, runConsole } from '../commands/console.ts'
 import { sayFailure } from '../commands/lifecycle.ts'
-import { add as addBroker, remove as removeBroker } from './broker-group-verbs.ts'
+import { clean, kill, logs, restart, start, status, stop } from './commands.ts'
 import {
-  type Choices,
   type ClusterLayout,
+  type ClusterOptions,
   DEFAULT_BASE_PORT,
   layoutOf,
   MAX_BASE_PORT,
   MAX_GROUPS,
   MAX_NODES,
-  readChoices,
+  readClusterOptions,
 } from './layout.ts'
-import { callerOf, type Say, terminalSay } from './say.ts'
-import { clean, kill, logs, restart, start, status, stop } from './verbs.ts'
+import { add as addBroker, remove as removeBroker } from './membership-commands.ts'
+import { callerOf, type Output, terminalOutput } from './output.ts'
 
 const PORT_HELP = `
 Ports on 127.0.0.1     by default              with --base-port P
   name server          9876                    P
-  console (web page)   9877                    P+1
+  web console          9877                    P+1
   proxy (gRPC)         9878                    P+2; the next port serves remoting
   brokers n0, n1, n2   30911, 30921, 30931     P+10, P+20, P+30
   their VIP ports      30909, 30919, 30929     P+8, P+18, P+28
   group address, VIP   30901, 30899            P+6, P+4
   DLedger n0, n1, n2   40911, 40912, 40913     P+15, P+25, P+35
-With --groups, each further broker group has ports 100 above, or 30 with --base-port.
-<id> is n0, n1, n2 or namesrv; kill also takes "leader", and logs takes console and proxy.`
+With --groups, the ports of each further broker group are 100 higher (30 with --base-port).
+<id> is n0, n1, n2 or namesrv; kill also accepts "leader", and logs accepts console and proxy.`
 
 interface Options {
   readonly dir?: string
@@ -44,7 +44,12 @@ interface Options {
   readonly proxy?: boolean | string
 }
 
-type Verb = (layout: ClusterLayout, say: Say, id: string, options: Options) => Promise<number>
+type Action = (
+  layout: ClusterLayout,
+  output: Output,
+  id: string,
+  options: Options,
+) => Promise<number>
 
 /** Resolves with the exit code. */
 export async function quickStartMain(argv: readonly string[]): Promise<number> {
@@ -54,7 +59,7 @@ export async function quickStartMain(argv: readonly string[]): Promise<number> {
     .version(releaseText())
     .addHelpText('after', PORT_HELP)
     .helpCommand(false)
-  const add = (usage: string, doc: string, verb: Verb): Command =>
+  const add = (usage: string, doc: string, action: Action): Command =>
     program
       .command(usage)
       .description(doc)
@@ -62,12 +67,12 @@ export async function quickStartMain(argv: readonly string[]): Promise<number> {
       .action(async (...args: unknown[]) => {
         const options = args.at(-2) as Options
         const id = typeof args[0] === 'string' ? args[0] : ''
-        exitCode = await runVerb(verb, id, options)
+        exitCode = await runAction(action, id, options)
       })
   add(
     'start',
     'start the cluster, and show it once it accepts messages',
-    (layout, say, _, options) => start(layout, say, options),
+    (layout, output, _, options) => start(layout, output, options),
   )
     .addOption(new Option('--nodes <n>', 'number of replicas, 1 or 3').argParser(parseNodes))
     .addOption(
@@ -76,31 +81,45 @@ export async function quickStartMain(argv: readonly string[]): Promise<number> {
         `number of broker groups, 1 to ${MAX_GROUPS}; every process has a replica of each`,
       ).argParser(parseGroups),
     )
-    .option('--base-port <port>', 'port of the name server; the others follow', parsePort)
+    .option(
+      '--base-port <port>',
+      'port of the name server; the other ports are derived from it',
+      parsePort,
+    )
     .option('--secure', 'create certificates, and require them on every port')
     .option(
       '--proxy [release]',
       "also start RocketMQ's proxy, for gRPC clients. Needs Java, and the folder of RocketMQ's release (here or in ROCKETMQ_HOME) or Maven",
     )
     .addHelpText('after', PORT_HELP)
-  add('status', 'show which processes are running and which replica is the leader', (layout, say) =>
-    status(layout, say),
+  add(
+    'status',
+    'show which processes are running and which replica is the leader',
+    (layout, output) => status(layout, output),
   )
-  add('kill <id>', 'kill one process with kill -9', (layout, say, id) => kill(layout, id, say))
-  add('restart <id>', 'stop one process if it is running, and start it', (layout, say, id) =>
-    restart(layout, id, say),
+  add('kill <id>', 'kill one process with kill -9', (layout, output, id) =>
+    kill(layout, id, output),
   )
-  add('add', 'add a replica to the running broker group', (layout, say) => addBroker(layout, say))
+  add('restart <id>', 'stop one process if it is running, and start it', (layout, output, id) =>
+    restart(layout, id, output),
+  )
+  add('add', 'add a replica to the running broker group', (layout, output) =>
+    addBroker(layout, output),
+  )
   add(
     'remove <id>',
     'remove a replica from the running broker group, and delete its data',
-    (layout, say, id) => removeBroker(layout, id, say),
+    (layout, output, id) => removeBroker(layout, id, output),
   )
-  add('logs <id>', 'print the end of its log', (layout, _, id, { follow }) => {
-    return logs(layout, id, follow === true)
-  }).option('-f, --follow', 'also print new lines')
-  add('stop', 'stop all processes and keep the data', (layout, say) => stop(layout, say))
-  add('clean', 'stop all processes and delete the data', (layout, say) => clean(layout, say))
+  add(
+    'logs <id>',
+    'print the last lines of the log of one process',
+    (layout, _, id, { follow }) => {
+      return logs(layout, id, follow === true)
+    },
+  ).option('-f, --follow', 'also print new lines')
+  add('stop', 'stop all processes and keep the data', (layout, output) => stop(layout, output))
+  add('clean', 'stop all processes and delete the data', (layout, output) => clean(layout, output))
   consoleCommand(program.command('console')).action(async (options: ConsoleOptions) => {
     exitCode = await runConsole(options)
   })
@@ -113,18 +132,18 @@ export async function quickStartMain(argv: readonly string[]): Promise<number> {
   return exitCode
 }
 
-async function runVerb(verb: Verb, id: string, options: Options): Promise<number> {
+async function runAction(action: Action, id: string, options: Options): Promise<number> {
   const caller = callerOf()
   const directory = options.dir ?? caller.defaultDirectory
   try {
-    const there = readChoices(directory)
+    const there = readClusterOptions(directory)
     const layout = layoutOf(directory, {
       ...portsOf(options, there),
       nodes: options.nodes ?? there?.nodes ?? MAX_NODES,
       groups: options.groups ?? there?.groups ?? 1,
       ...(there?.numbers === undefined ? {} : { numbers: there.numbers }),
     })
-    return await verb(layout, terminalSay(options.dir, caller), id, options)
+    return await action(layout, terminalOutput(options.dir, caller), id, options)
   } catch (error) {
     if (error instanceof LedgerError) return sayFailure(caller.name, error)
     throw error
@@ -134,8 +153,8 @@ async function runVerb(verb: Verb, id: string, options: Options): Promise<number
 /** A cluster keeps the ports with which it was created. */
 function portsOf(
   { basePort }: Options,
-  there: Choices | undefined,
-): Pick<Choices, 'basePort' | 'together'> {
+  there: ClusterOptions | undefined,
+): Pick<ClusterOptions, 'basePort' | 'together'> {
   if (there !== undefined) {
     return { basePort: basePort ?? there.basePort, together: there.together }
   }
@@ -145,7 +164,9 @@ function portsOf(
 
 function parseNodes(text: string): number {
   if (text === '1' || text === '3') return Number(text)
-  throw new InvalidArgumentError('It must be 1 or 3: two nodes survive no more failures than one.')
+  throw new InvalidArgumentError(
+    'It must be 1 or 3: two replicas tolerate no more failures than one.',
+  )
 }
 
 function parseGroups(text: string): number {

@@ -1,79 +1,86 @@
-/** Starts a cluster or one of its members, and waits until it is ready. */
+/** Starts a cluster or one of its processes, and waits until it is ready. */
 import { LedgerError } from '@ringledger/base'
 import { VIP_PORT_DISTANCE } from '../config/broker-group-conflicts.ts'
 import { clientOptions, isSecure, makeCertificates } from './certificates.ts'
 import {
-  createTryTopic,
+  createSampleTopic,
   isComplete,
   type Registrations,
-  TRY_TOPIC,
+  SAMPLE_TOPIC,
   waitForRegistrations,
 } from './cluster-view.ts'
 import { groupAddressesOf, writeConfigFiles } from './config-files.ts'
-import { type ClusterLayout, HOST, type Member, members, readChoices } from './layout.ts'
-import { checkChoices, checkPorts, checkWritable } from './preflight.ts'
+import {
+  type ClusterLayout,
+  type ClusterProcess,
+  clusterProcesses,
+  HOST,
+  readClusterOptions,
+} from './layout.ts'
+import type { Output } from './output.ts'
+import { checkClusterOptions, checkPorts, checkWritable } from './preflight.ts'
 import { logTail, runningPid, type StartedProcess, startProcess } from './processes.ts'
-import type { Say } from './say.ts'
 import { makeUsers } from './users.ts'
 
 const READY_LIMIT_MS = 30_000
 const LOG_LINES = 15
 
 /**
- * Starts all members. @throws LedgerError with the reason and what to do. Members that were started
- * before the error keep running.
+ * Starts all processes. Those that were started before an error keep running.
+ * @throws LedgerError with the cause and the remedy
  */
 export async function startCluster(
   layout: ClusterLayout,
-  say: Say,
+  output: Output,
   secure: boolean,
 ): Promise<void> {
-  const there = readChoices(layout.directory)
-  checkChoices(layout, there)
+  const there = readClusterOptions(layout.directory)
+  checkClusterOptions(layout, there)
   const makesSecure = secure && !isSecure(layout)
-  if (makesSecure && there !== undefined) throw notSecure(layout, say)
-  const running = members(layout).filter((member) => runningPid(member) !== undefined)
-  if (running.length === members(layout).length) {
-    say.line('The cluster is already running.')
+  if (makesSecure && there !== undefined) throw notSecure(layout, output)
+  const running = clusterProcesses(layout).filter((member) => runningPid(member) !== undefined)
+  if (running.length === clusterProcesses(layout).length) {
+    output.line('The cluster is already running.')
     return
   }
-  if (running.length > 0) throw halfStopped(layout, running, say)
+  if (running.length > 0) throw partiallyRunning(layout, running, output)
   checkWritable(layout.directory)
   await checkPorts(layout)
   if (makesSecure) {
     makeCertificates(layout)
     makeUsers(layout)
   }
-  writeConfigFiles(layout, say.command)
-  say.step(`name server on ${HOST}:${layout.nameServer.port}`)
+  writeConfigFiles(layout, output.command)
+  output.step(`name server on ${HOST}:${layout.nameServer.port}`)
   await startListening(layout.nameServer)
   const count = layout.brokers.length
-  const groups = layout.groups === 1 ? 'one Raft group' : `${layout.groups} Raft groups`
-  say.step(`${count === 1 ? 'one broker' : `${count} brokers`} of ${groups}`)
-  sayPorts(layout, say)
+  const groups = layout.groups === 1 ? 'one broker group' : `${layout.groups} broker groups`
+  output.step(`${count === 1 ? 'one broker' : `${count} brokers`} in ${groups}`)
+  printPorts(layout, output)
   const known = await startBrokers(layout, layout.brokers, (now) => isComplete(layout, now))
-  say.line(`  creating the topic ${TRY_TOPIC}`)
-  await makeTryTopic(layout, leaderOf(known), say)
+  output.line(`  creating the topic ${SAMPLE_TOPIC}`)
+  await ensureSampleTopic(layout, leaderOf(known), output)
 }
 
-/**
- * Creates the topic to try. A failure does not matter much, because the first message creates the
- * topic too.
- */
-async function makeTryTopic(layout: ClusterLayout, leader: string, say: Say): Promise<void> {
+/** Creates the sample topic. A failure is not fatal, because the first send also creates it. */
+async function ensureSampleTopic(
+  layout: ClusterLayout,
+  leader: string,
+  output: Output,
+): Promise<void> {
   try {
-    await createTryTopic(layout, leader)
+    await createSampleTopic(layout, leader)
   } catch (error) {
     if (!(error instanceof LedgerError)) throw error
-    say.line(`  cannot create the topic (${error.message}); the first message will create it`)
+    output.line(`  cannot create the topic (${error.message}); the first message will create it`)
   }
 }
 
 /**
- * Starts one member that is not running. Returns false when it is listening but there is still no
- * majority, so that no node can lead.
+ * Starts one stopped process. Returns false if it is listening but no majority is running, so that
+ * no leader can be elected.
  */
-export async function startMember(layout: ClusterLayout, member: Member): Promise<boolean> {
+export async function startOne(layout: ClusterLayout, member: ClusterProcess): Promise<boolean> {
   if (member.peerPort === undefined) {
     await startListening(member)
     return true
@@ -88,41 +95,48 @@ export async function startMember(layout: ClusterLayout, member: Member): Promis
   return true
 }
 
-function sayPorts(layout: ClusterLayout, say: Say): void {
+function printPorts(layout: ClusterLayout, output: Output): void {
   const nodes = layout.brokers.flatMap((broker) => broker.nodes)
   const ports = nodes.map(({ port }) => port)
   const vipPorts = ports.map((port) => port - VIP_PORT_DISTANCE)
   const peerPorts = nodes.map(({ peerPort }) => peerPort)
   const list = [ports, vipPorts, peerPorts].map((each) => each.join(', '))
-  say.line(`    ports: clients ${list[0]}; VIP ${list[1]}; DLedger ${list[2]}`)
+  output.line(`    ports: clients ${list[0]}; VIP ${list[1]}; DLedger ${list[2]}`)
   const addresses = groupAddressesOf(layout)
   if (addresses.length === 0) return
-  say.line(`    group address, which always reaches the leader: ${addresses.join(', ')}`)
+  output.line(`    group address, which always reaches the leader: ${addresses.join(', ')}`)
 }
 
-function notSecure({ directory }: ClusterLayout, say: Say): LedgerError {
-  const way = `remove it with ${say.command('clean')}, or name another --dir`
-  return new LedgerError('BAD_CONFIG', `${directory} holds a cluster without certificates: ${way}`)
+function notSecure({ directory }: ClusterLayout, output: Output): LedgerError {
+  const remedy = `remove it with ${output.command('clean')}, or specify another --dir`
+  return new LedgerError(
+    'BAD_CONFIG',
+    `${directory} contains a cluster without certificates: ${remedy}`,
+  )
 }
 
-function halfStopped(layout: ClusterLayout, running: readonly Member[], say: Say): LedgerError {
-  const dead = members(layout).filter((member) => !running.includes(member))
-  const names = (list: readonly Member[]): string => list.map(({ id }) => id).join(', ')
-  const ways = [
-    `${say.command(`restart ${dead[0]!.id}`)}   starts one of them again`,
-    `${say.command('stop')}   stops the others; then start again`,
-    `${say.command('clean')}   stops the others and deletes the data`,
+function partiallyRunning(
+  layout: ClusterLayout,
+  running: readonly ClusterProcess[],
+  output: Output,
+): LedgerError {
+  const dead = clusterProcesses(layout).filter((member) => !running.includes(member))
+  const names = (list: readonly ClusterProcess[]): string => list.map(({ id }) => id).join(', ')
+  const remedies = [
+    `${output.command(`restart ${dead[0]!.id}`)}   restarts one stopped process`,
+    `${output.command('stop')}   stops the running processes; then run start again`,
+    `${output.command('clean')}   stops the running processes and deletes the data`,
   ]
-  const what = `an earlier cluster is half stopped: ${names(running)} run, ${names(dead)} do not`
-  return new LedgerError('BAD_REQUEST', `${what}\n  ${ways.join('\n  ')}`)
+  const what = `the cluster is partially running (running: ${names(running)}; stopped: ${names(dead)})`
+  return new LedgerError('BAD_REQUEST', `${what}\n  ${remedies.join('\n  ')}`)
 }
 
-/** Starts a broker that waits to be added to the group. */
-export async function startJoining(broker: Member): Promise<void> {
+/** Starts a broker that waits to be added to the broker group. */
+export async function startJoining(broker: ClusterProcess): Promise<void> {
   await startListening(broker)
 }
 
-async function startListening(member: Member): Promise<void> {
+async function startListening(member: ClusterProcess): Promise<void> {
   const started = startProcess(member)
   const listens = await started.reached('listening')
   started.release()
@@ -131,12 +145,13 @@ async function startListening(member: Member): Promise<void> {
 
 async function startBrokers(
   layout: ClusterLayout,
-  brokers: readonly Member[],
+  brokers: readonly ClusterProcess[],
   accept: (known: Registrations) => boolean,
 ): Promise<Registrations> {
   const started = brokers.map((broker) => startProcess(broker))
-  let dead: Member | undefined
-  // A broker on a new disk registers before it is admitted, and the group cannot spare another one.
+  let dead: ClusterProcess | undefined
+  // A replica with an empty store registers before it is admitted. Until then, the broker group
+  // cannot tolerate another failure.
   const waiting = new Set(brokers)
   for (const { member, reached } of started) {
     void reached('serving').then((serves) => {
@@ -162,28 +177,28 @@ async function startBrokers(
 }
 
 /**
- * Waits until the brokers are listening. They register only after that, so there is no need to ask
- * the name server earlier.
+ * Waits until the brokers are listening. They register only after that, so there is no need to
+ * query the name server earlier.
  */
 async function firstSteps(started: readonly StartedProcess[]): Promise<void> {
   await Promise.all(started.map(({ reached }) => reached('listening')))
 }
 
-function ended(member: Member): LedgerError {
+function ended(member: ClusterProcess): LedgerError {
   const log = logTail(member, LOG_LINES).replace(/^/gm, '    ')
-  const text = `${member.id} failed to start. The end of ${member.logPath}:\n${log}`
+  const text = `${member.id} failed to start. Last lines of ${member.logPath}:\n${log}`
   return new LedgerError('CLOSED', text)
 }
 
 function notReady(
   layout: ClusterLayout,
   known: Registrations,
-  waiting: readonly Member[],
+  waiting: readonly ClusterProcess[],
 ): LedgerError {
   const missing = layout.brokers.filter(({ port }) => !known.has(`${HOST}:${port}`))
   const names = missing.map(({ id }) => id).join(', ')
   const problems = [
-    ...(names === '' ? [] : [`${names} did not register at the name server`]),
+    ...(names === '' ? [] : [`${names} did not register with the name server`]),
     ...([...known.values()].includes(0) ? [] : ['no broker is the leader']),
     ...waiting.filter((one) => !missing.includes(one)).map(({ id }) => `${id} has not caught up`),
   ]
@@ -197,7 +212,10 @@ function leaderOf(known: Registrations): string {
   throw new LedgerError('BAD_REQUEST', 'no broker is the leader')
 }
 
-/** Starts the web page; undefined where it cannot start, which does not matter to the cluster. */
+/**
+ * Starts the web console and returns its URL; undefined if it fails, which does not affect the
+ * cluster.
+ */
 export async function startConsole(layout: ClusterLayout): Promise<string | undefined> {
   const { console: page } = layout
   const url = `http://${HOST}:${page.port}`

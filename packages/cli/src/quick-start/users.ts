@@ -1,7 +1,7 @@
 /**
- * The users of a secure cluster. Clients of the brokers show a certificate instead, but RocketMQ's
- * proxy cannot ask gRPC clients for one, so these sign. Owns the rule that secrets are in files for
- * the cluster's owner alone.
+ * The users of a secure cluster. Remoting clients authenticate with a certificate, but RocketMQ's
+ * proxy cannot require one from gRPC clients, so those sign their requests. Secrets are stored only
+ * in files that the cluster's owner alone can read.
  */
 import { randomBytes } from 'node:crypto'
 import { existsSync, writeFileSync } from 'node:fs'
@@ -18,12 +18,12 @@ const NAMES = ['admin', 'node'] as const
 type Name = (typeof NAMES)[number]
 const SECRET_BYTES = 18
 
-/** What `mqadmin --credentials` takes. */
+/** The file for `mqadmin --credentials`. */
 export function credentialsPath({ directory }: Cluster, name: Name = 'admin'): string {
   return join(directory, CERTIFICATES, `${name}.yml`)
 }
 
-/** False for a cluster that is not secure, or is older than its users. */
+/** False for a cluster that is not secure, or was created by a release without users. */
 export function hasUsers(cluster: Cluster): boolean {
   return NAMES.every((name) => existsSync(credentialsPath(cluster, name)))
 }
@@ -46,7 +46,7 @@ export function brokerUsers(cluster: Cluster): [string, string][] {
   ]
 }
 
-/** What makes RocketMQ's proxy ask its clients for a signature, and the brokers for its secret. */
+/** Proxy settings that require signed requests, and look up the secrets on the brokers. */
 export function proxyUsers(cluster: Cluster): Record<string, string | boolean> {
   if (!hasUsers(cluster)) return {}
   return {

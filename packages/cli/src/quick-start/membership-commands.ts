@@ -1,4 +1,6 @@
-/** The verbs that change the group of a quick-start cluster while it runs: add, remove. */
+/**
+ * The `add` and `remove` commands, which change the membership of a running quick-start cluster.
+ */
 import { rmSync } from 'node:fs'
 import { LedgerError } from '@ringledger/base'
 import { mqadminMain } from '../commands/mqadmin.ts'
@@ -6,38 +8,38 @@ import { clientOptions } from './certificates.ts'
 import { storeOf, writeAddedBroker, writeMarker } from './config-files.ts'
 import {
   type ClusterLayout,
+  type ClusterProcess,
   HOST,
   layoutOf,
-  type Member,
-  mostBrokers,
+  maxBrokers,
   nameServerAddress,
 } from './layout.ts'
 import { printClusterTable } from './mqadmin-table.ts'
+import type { Output } from './output.ts'
 import { runningPid } from './processes.ts'
-import type { Say } from './say.ts'
 import { startJoining } from './start.ts'
-import { stopMember } from './stop.ts'
+import { stopProcess } from './stop.ts'
 import { credentialsPath, hasUsers } from './users.ts'
 
-/** Starts one more broker, which copies the log and then gets a vote. */
-export async function add(layout: ClusterLayout, say: Say): Promise<number> {
-  requireRunning(layout, say)
+/** Starts another replica, which catches up as a learner and then becomes a voter. */
+export async function add(layout: ClusterLayout, output: Output): Promise<number> {
+  requireRunning(layout, output)
   const numbers = numbersOf(layout)
-  const most = mostBrokers(layout)
+  const most = maxBrokers(layout)
   const free = Array.from({ length: most }, (_, at) => at).find((at) => !numbers.includes(at))
   if (free === undefined) {
-    throw new LedgerError('BAD_REQUEST', `this cluster has ports for no more than ${most} brokers`)
+    throw new LedgerError('BAD_REQUEST', `this cluster has ports for at most ${most} brokers`)
   }
   const larger = layoutOf(layout.directory, { ...layout, numbers: [...numbers, free].sort() })
   const broker = larger.brokers.find(({ id }) => id === `n${free}`)!
-  writeAddedBroker(larger, broker, say.command)
-  say.step(`broker ${broker.id} on port ${broker.port}`)
+  writeAddedBroker(larger, broker, output.command)
+  output.step(`broker ${broker.id} on port ${broker.port}`)
   await startJoining(broker)
   for (const { groupName, peerPort } of broker.nodes) {
     const address = `${HOST}:${peerPort}`
     const code = await mqadmin(layout, groupName, 'addMember', '-i', broker.id, '-m', address)
     if (code === 0) continue
-    await stopMember(broker)
+    await stopProcess(broker)
     removeData(larger, broker)
     return code
   }
@@ -46,9 +48,9 @@ export async function add(layout: ClusterLayout, say: Say): Promise<number> {
   return 0
 }
 
-/** Removes a broker from the group, stops it, and deletes its data. */
-export async function remove(layout: ClusterLayout, id: string, say: Say): Promise<number> {
-  requireRunning(layout, say)
+/** Removes a replica from its broker groups, stops it, and deletes its data. */
+export async function remove(layout: ClusterLayout, id: string, output: Output): Promise<number> {
+  requireRunning(layout, output)
   const broker = layout.brokers.find((one) => one.id === id)
   if (broker === undefined) {
     const ids = layout.brokers.map((one) => one.id).join(', ')
@@ -61,11 +63,11 @@ export async function remove(layout: ClusterLayout, id: string, say: Say): Promi
     const code = await mqadmin(layout, groupName, 'removeMember', '-i', id)
     if (code !== 0) return code
   }
-  await stopMember(broker)
+  await stopProcess(broker)
   removeData(layout, broker)
   const numbers = numbersOf(layout).filter((number) => `n${number}` !== id)
   writeMarker(layoutOf(layout.directory, { ...layout, numbers }))
-  say.line(`${id} is stopped, and its data is deleted.`)
+  output.line(`Stopped ${id} and deleted its data.`)
   return 0
 }
 
@@ -73,13 +75,13 @@ function numbersOf({ brokers }: ClusterLayout): number[] {
   return brokers.map(({ id }) => Number(id.slice(1)))
 }
 
-function requireRunning(layout: ClusterLayout, say: Say): void {
+function requireRunning(layout: ClusterLayout, output: Output): void {
   if (runningPid(layout.nameServer) !== undefined) return
-  const way = say.command('start')
-  throw new LedgerError('BAD_REQUEST', `the cluster is not running; first run: ${way}`)
+  const remedy = output.command('start')
+  throw new LedgerError('BAD_REQUEST', `the cluster is not running; first run: ${remedy}`)
 }
 
-function removeData(layout: ClusterLayout, broker: Member): void {
+function removeData(layout: ClusterLayout, broker: ClusterProcess): void {
   for (const { groupName, configPath } of broker.nodes) {
     rmSync(storeOf(layout, broker, groupName), { recursive: true, force: true })
     rmSync(configPath, { force: true })

@@ -1,11 +1,11 @@
-/** The output of the quick start: short lines, and commands that can be pasted into a shell. */
+/** Terminal output of the quick start. Printed commands can be pasted into a shell unchanged. */
 import { homedir } from 'node:os'
 import { basename, delimiter, dirname, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
 const CHECKOUT = new URL('../../../../', import.meta.url)
 
-/** How the user calls the quick start and `mqadmin`, and where the cluster is by default. */
+/** How the user invokes the quick start and `mqadmin`, and where the cluster is by default. */
 export interface Caller {
   /** For usage and errors: `fast-try.sh` or `ringledger`. */
   readonly name: string
@@ -30,7 +30,7 @@ export function callerOf(
       defaultDirectory: fileURLToPath(new URL('.ringledger/RaftCluster', CHECKOUT)),
     }
   }
-  const before = wayTo(dirname(command), path)
+  const before = commandPrefix(dirname(command), path)
   const name = basename(command)
   return {
     name,
@@ -40,21 +40,21 @@ export function callerOf(
   }
 }
 
-/** What to type before the name of a command that is in `directory`. */
-function wayTo(directory: string, path: string): string {
-  // npm and npx add such directories for the time of their run.
+/** The prefix that is needed to run a command in `directory`. */
+function commandPrefix(directory: string, path: string): string {
+  // npm and npx add such directories only while they run.
   const own = path.split(delimiter).filter((entry) => !entry.endsWith('node_modules/.bin'))
   if (own.includes(resolve(directory))) return ''
   if (resolve(directory) === resolve('node_modules', '.bin')) return 'npx '
   return `${shellWord(directory)}/`
 }
 
-export interface Say {
+export interface Output {
   line(text: string): void
   /** Prints a part of the cluster that is being started now. */
   step(text: string): void
-  /** The command line that runs a verb on this cluster. */
-  command(verb: string): string
+  /** The command line that runs a quick-start command on this cluster. */
+  command(action: string): string
   /** The command line of `mqadmin` with these arguments. */
   mqadmin(args: string): string
 }
@@ -63,12 +63,12 @@ export interface Say {
  * `directory` is the value of `--dir`, which the printed commands must repeat; undefined for the
  * default.
  */
-export function terminalSay(directory: string | undefined, caller: Caller = callerOf()): Say {
+export function terminalOutput(directory: string | undefined, caller: Caller = callerOf()): Output {
   const suffix = directory === undefined ? '' : ` --dir ${shellWord(directory)}`
   return {
     line: (text) => process.stdout.write(`${text}\n`),
     step: (text) => process.stdout.write(`  starting: ${text}\n`),
-    command: (verb) => `${caller.quickStart} ${verb}${suffix}`,
+    command: (action) => `${caller.quickStart} ${action}${suffix}`,
     mqadmin: (args) => `${caller.mqadmin} ${args}`,
   }
 }

@@ -1,0 +1,220 @@
+/** The commands of the quick start. Each returns its exit code. */
+import { spawn } from 'node:child_process'
+import { existsSync } from 'node:fs'
+import { LedgerError } from '@ringledger/base'
+import { clientOptions } from './certificates.ts'
+import { isComplete, registrations, SAMPLE_TOPIC } from './cluster-view.ts'
+import { groupAddressesOf } from './config-files.ts'
+import { nodeSnippet, pythonSnippet } from './grpc-snippets.ts'
+import {
+  type ClusterLayout,
+  type ClusterProcess,
+  clusterProcesses,
+  HOST,
+  nameServerAddress,
+  readClusterOptions,
+} from './layout.ts'
+import { printClusterTable } from './mqadmin-table.ts'
+import type { Output } from './output.ts'
+import { logTail, runningPid } from './processes.ts'
+import { printProxyInfo, startProxy } from './proxy.ts'
+import { findProxyRelease } from './proxy-release.ts'
+import { startCluster, startConsole, startOne } from './start.ts'
+import { killProcess, removeData, stopCluster, stopProcess } from './stop.ts'
+import { credentialsPath, hasUsers } from './users.ts'
+
+/** The cluster is not running, or only in part. */
+const EXIT_NOT_RUNNING = 3
+const LOG_LINES = 200
+
+export interface StartOptions {
+  readonly secure?: boolean
+  /** True, or the folder of a release of RocketMQ. */
+  readonly proxy?: boolean | string
+}
+
+export async function start(
+  layout: ClusterLayout,
+  output: Output,
+  { secure = false, proxy = false }: StartOptions,
+): Promise<number> {
+  const named = typeof proxy === 'string' ? proxy : undefined
+  const release = proxy === false ? undefined : findProxyRelease(named, output.step)
+  const startMs = performance.now()
+  await startCluster(layout, output, secure)
+  const page = await startConsole(layout)
+  if (release !== undefined) {
+    output.step(`RocketMQ's proxy on port ${layout.proxy.port}`)
+    await startProxy(layout, release)
+  }
+  const seconds = ((performance.now() - startMs) / 1_000).toFixed(1)
+  output.line(`Ready in ${seconds} s. Data, logs and configuration: ${layout.directory}
+`)
+  await printClusterTable(layout)
+  printNextSteps(layout, output, page)
+  return 0
+}
+
+function printNextSteps(layout: ClusterLayout, output: Output, page: string | undefined): void {
+  const address = nameServerAddress(layout)
+  const first = layout.brokers[0]!.id
+  const commands: [string, string][] = [
+    [output.mqadmin(`sendMessage -n ${address} -t ${SAMPLE_TOPIC} -p hello`), 'send a message'],
+    [output.mqadmin(`consumeMessage -n ${address} -t ${SAMPLE_TOPIC}`), 'consume it'],
+    ...layout.brokers[0]!.nodes.slice(1).map(({ groupName }): [string, string] => {
+      const what = 'scale out the topics to the next broker group'
+      return [output.mqadmin(`spread -n ${address} -b ${groupName}`), what]
+    }),
+    [output.command('kill leader'), 'kill the leader with kill -9'],
+    [output.command('status'), 'show the new leader'],
+    [output.command(`restart ${first}`), 'restart a killed replica'],
+    [output.command('add'), 'add a replica to the running cluster'],
+    [output.command('stop'), 'stop the cluster; "clean" also deletes the data'],
+  ]
+  const width = Math.max(...commands.map(([command]) => command.length))
+  const tls = clientOptions(layout)
+  if (tls !== undefined) {
+    output.line('\nAll ports require TLS and a client certificate. For mqadmin, first run:')
+    output.line(`  export JAVA_OPT='${tls}'`)
+    output.line('Java clients need the same two options.')
+    if (hasUsers(layout)) {
+      output.line('To create more users as admin, run mqadmin createUser with the option')
+      output.line(`  --credentials ${credentialsPath(layout)}`)
+    }
+  }
+  output.line('\nWhat to try next:')
+  for (const [command, doc] of commands) output.line(`  ${command.padEnd(width)}  ${doc}`)
+  output.line(`Any RocketMQ client can connect: name server ${address}, topic ${SAMPLE_TOPIC}.`)
+  if (tls === undefined) {
+    const own = layout.brokers.map(({ port }) => `${HOST}:${port}`).join(';')
+    const [endpoints = own] = groupAddressesOf(layout)
+    output.line(`gRPC clients: endpoints ${endpoints}`)
+    const [endpoint = ''] = endpoints.split(';')
+    output.line('To send a message with the Node.js client or the Python client:')
+    output.line(nodeSnippet(endpoint))
+    output.line(pythonSnippet(endpoint))
+  }
+  const why = `did not start; see ${layout.console.logPath}`
+  output.line(`Web console: ${page ?? why}`)
+  if (runningPid(layout.proxy) !== undefined) printProxyInfo(layout, output)
+}
+
+export async function status(layout: ClusterLayout, output: Output): Promise<number> {
+  const all = clusterProcesses(layout)
+  for (const member of all) {
+    const pid = runningPid(member)
+    const ports = member.peerPort === undefined ? '' : `  DLedger ${HOST}:${member.peerPort}`
+    const state = pid === undefined ? 'not running' : `pid ${pid}`
+    output.line(`${member.id.padEnd(8)}${HOST}:${member.port}${ports}  ${state}`)
+  }
+  const proxyPid = runningPid(layout.proxy)
+  if (proxyPid !== undefined) output.line(`proxy   ${HOST}:${layout.proxy.port}  pid ${proxyPid}`)
+  if (runningPid(layout.nameServer) === undefined) return EXIT_NOT_RUNNING
+  output.line('')
+  await printClusterTable(layout)
+  const running = all.every((member) => runningPid(member) !== undefined)
+  return running && isComplete(layout, await registrations(layout)) ? 0 : EXIT_NOT_RUNNING
+}
+
+export async function kill(layout: ClusterLayout, id: string, output: Output): Promise<number> {
+  const member = findProcess(layout, await leaderName(layout, id))
+  if (!(await killProcess(member))) {
+    output.line(
+      `${member.id} is not running. Start it with: ${output.command(`restart ${member.id}`)}`,
+    )
+    return EXIT_NOT_RUNNING
+  }
+  output.line(
+    `${member.id} killed (kill -9). To see the new leader, run: ${output.command('status')}`,
+  )
+  return 0
+}
+
+export async function restart(layout: ClusterLayout, id: string, output: Output): Promise<number> {
+  requireCluster(layout, output)
+  const member = findProcess(layout, id)
+  const others = member.peerPort !== undefined && runningPid(layout.nameServer) === undefined
+  if (others) {
+    const remedy = output.command('restart namesrv')
+    throw new LedgerError('BAD_REQUEST', `the name server is not running; first run: ${remedy}`)
+  }
+  const startMs = performance.now()
+  const ran = await stopProcess(member)
+  const joined = await startOne(layout, member)
+  const seconds = ((performance.now() - startMs) / 1_000).toFixed(1)
+  const waits = joined ? '' : '; it is waiting for a majority, so restart another replica too'
+  output.line(`${member.id} ${ran ? 'restarted' : 'started'} in ${seconds} s${waits}`)
+  return 0
+}
+
+export async function logs(layout: ClusterLayout, id: string, follow: boolean): Promise<number> {
+  const { console: page, proxy } = layout
+  const member = findProcess(layout, id, [...clusterProcesses(layout), page, proxy])
+  if (!existsSync(member.logPath)) {
+    throw new LedgerError('BAD_REQUEST', `${member.id} has no log: ${member.logPath}`)
+  }
+  if (!follow) {
+    process.stdout.write(`${logTail(member, LOG_LINES)}\n`)
+    return 0
+  }
+  const args = ['-n', String(LOG_LINES), '-F', member.logPath]
+  const tail = spawn('tail', args, { stdio: 'inherit' })
+  return await new Promise((resolve, reject) => {
+    tail.on('error', reject)
+    tail.on('close', (code) => resolve(code ?? 0))
+  })
+}
+
+export async function stop(layout: ClusterLayout, output: Output): Promise<number> {
+  const count = await stopCluster(layout)
+  const kept = 'The data is kept; clean deletes it.'
+  output.line(
+    count === 0
+      ? `No process of the cluster in ${layout.directory} was running.`
+      : `Stopped. ${kept}`,
+  )
+  return 0
+}
+
+export async function clean(layout: ClusterLayout, output: Output): Promise<number> {
+  if (readClusterOptions(layout.directory) === undefined) {
+    output.line(`There is no cluster in ${layout.directory}.`)
+    return 0
+  }
+  await stopCluster(layout)
+  removeData(layout)
+  output.line(`Stopped and removed ${layout.directory}.`)
+  return 0
+}
+
+function requireCluster(layout: ClusterLayout, output: Output): void {
+  if (readClusterOptions(layout.directory) !== undefined) return
+  const text = `there is no cluster in ${layout.directory}; first run: ${output.command('start')}`
+  throw new LedgerError('BAD_REQUEST', text)
+}
+
+function findProcess(
+  layout: ClusterLayout,
+  id: string,
+  all: readonly ClusterProcess[] = clusterProcesses(layout),
+): ClusterProcess {
+  const found = all.find((member) => member.id === id)
+  if (found !== undefined) return found
+  const names = all.map((member) => member.id)
+  throw new LedgerError(
+    'BAD_REQUEST',
+    `there is no ${id} in this cluster, which has ${names.join(', ')}`,
+  )
+}
+
+/** Resolves the alias `leader` to a process id, and returns any other id unchanged. */
+async function leaderName(layout: ClusterLayout, id: string): Promise<string> {
+  if (id !== 'leader') return id
+  for (const [address, brokerId] of await registrations(layout)) {
+    const member = layout.brokers.find(({ nodes }) => {
+      return nodes.some(({ port }) => address === `${HOST}:${port}`)
+    })
+    if (brokerId === 0 && member !== undefined) return member.id
+  }
+  throw new LedgerError('BAD_REQUEST', 'no broker is currently the leader')
+}
