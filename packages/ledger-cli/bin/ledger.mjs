@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /**
  * Starts `ledger` from the built files of the package, or from the sources in a checkout. Plain
- * JavaScript, so that an old Node can read it and say which version is needed.
+ * JavaScript, so that an old Node can parse it and report the required version.
  */
 import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
@@ -27,7 +27,7 @@ async function main() {
     return
   }
   nodeModule.enableCompileCache?.()
-  // The reader of the pipe has ended, as with `ledger tail | head`.
+  // The reader of the pipe has exited, as with `ledger tail | head`.
   process.stdout.on('error', (error) => {
     if (error.code !== 'EPIPE') throw error
     process.exit(0)

@@ -81,8 +81,8 @@ test('a write that may be in the log ends with 2 and says what to do', async (co
   assert.equal(plain.code, 2)
   assert.equal(
     plain.err,
-    'ledger: n0 answered TERM_CHANGED (501): no reason given\n' +
-      'ledger: the write may be in the log or not; look (ledger tail) before you repeat it\n',
+    'ledger: n0 responded with TERM_CHANGED (501): no reason given\n' +
+      'ledger: the outcome of the write is unknown; check with ledger tail before you repeat it\n',
   )
   const asJson = await runLedger(['append', ...where, '--json', 'x'])
   assert.deepEqual([asJson.code, JSON.parse(asJson.err).mayCommit], [2, true])
@@ -108,9 +108,9 @@ test('status lists the problems of a member below the table', async (context) =>
   const [, row, ...lines] = out.trim().split('\n')
   assert.match(row ?? '', /^n0 .* halted +3 +- .* failed$/)
   assert.deepEqual(lines, [
-    'n0 has left the group: /n0/data/0: EIO',
-    'n0 has 2 damaged entries and is getting good copies from the others',
-    'n0 lacks entries it once acknowledged, and does not vote until it has them again',
+    'n0 has left the Raft group: /n0/data/0: EIO',
+    'n0 has 2 corrupt entries and is repairing them from its peers',
+    'n0 lacks entries that it had acknowledged, and does not vote until it has caught up',
   ])
 })
 
@@ -142,9 +142,9 @@ test('a member is added, and removed when it leads', async (context) => {
   const addresses = `n0-127.0.0.1:${n0.clientPort};n1-127.0.0.1:${n1.clientPort}`
   const where = ['--group', 'g', '--clients', addresses]
   const added = await runLedger(['add', ...where, `n1-127.0.0.1:${second}`])
-  assert.deepEqual([added.code, added.out], [0, 'n1 is a member\n'], added.err)
+  assert.deepEqual([added.code, added.out], [0, 'n1 has joined the Raft group\n'], added.err)
   const removed = await runLedger(['remove', ...where, 'n0'])
-  assert.deepEqual([removed.code, removed.out], [0, 'n0 is removed\n'], removed.err)
+  assert.deepEqual([removed.code, removed.out], [0, 'n0 was removed\n'], removed.err)
   assert.equal((await runLedger(['append', ...where, 'after the change'])).code, 0)
 })
 
@@ -242,7 +242,7 @@ describe('commands with a running server', () => {
     const asJson = await run('get', '1000000', '--json')
     assert.deepEqual([asJson.code, JSON.parse(asJson.err).mayCommit], [1, false])
     const group = await runLedger(['get', '1', '--group', 'other', ...where.slice(2)])
-    assert.match(group.err, /this is a member of group g, not other/)
+    assert.match(group.err, /this replica belongs to Raft group g, not other/)
   })
 
   it('shows the members, also one that does not answer', async () => {
@@ -259,7 +259,7 @@ describe('commands with a running server', () => {
     assert.match(members[1].error, /ECONNREFUSED/)
     const gone = await runLedger(['status', '--clients', 'n1-127.0.0.1:1'])
     assert.equal(gone.code, 1)
-    assert.match(gone.out, /n1 does not answer: /)
+    assert.match(gone.out, /n1 does not respond: /)
   })
 
   it('does not check a store that is in use', async () => {

@@ -1,7 +1,6 @@
 /**
- * Members and their addresses, in the form of DLedger's command line: `n0-host:port;n1-host:port`.
- * By default a member listens for clients 1000 ports above its port for peers, so one list is
- * enough for both.
+ * Parses replica lists in DLedger's command-line format: `n0-host:port;n1-host:port`. By default a
+ * replica's client port is 1000 above its peer port, so one list covers both.
  */
 import { LedgerError } from '@ringledger/base'
 
@@ -51,7 +50,10 @@ export function parseClients(text: string, option: string): MemberAddress[] {
   return members
 }
 
-/** The default client addresses of these members. @throws LedgerError BAD_CONFIG */
+/**
+ * The default client addresses of these replicas.
+ * @throws LedgerError BAD_CONFIG
+ */
 export function clientsOfPeers(peers: readonly MemberAddress[]): MemberAddress[] {
   return peers.map(({ id, host, port }) => {
     const clientPort = port + CLIENT_PORT_DISTANCE

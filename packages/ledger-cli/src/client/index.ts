@@ -1,4 +1,4 @@
-/** The client of a group of `ledger server` processes, for programs outside of the group. */
+/** The client for a Raft group of `ledger server` processes. */
 export {
   type MemberAddress,
   parseClients,

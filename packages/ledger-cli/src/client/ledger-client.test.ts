@@ -166,8 +166,8 @@ test('after an attempt that may have succeeded, a later refusal still says so', 
   assert.equal(error.mayStillCommit, true)
   assert.equal(
     error.message,
-    'n0 answered UNEXPECTED_ARGUMENT (411): no reason given ' +
-      '(an earlier attempt: n0 answered TERM_CHANGED (501): no reason given)',
+    'n0 responded with UNEXPECTED_ARGUMENT (411): no reason given ' +
+      '(an earlier attempt: n0 responded with TERM_CHANGED (501): no reason given)',
   )
 })
 
@@ -181,14 +181,14 @@ test('without a leader the error says what each member answered', async (context
   assert.equal(error.mayStillCommit, false)
   assert.match(
     error.message,
-    /^no leader was found: 127\.0\.0\.1:\d+ knows no leader; n1: no connection/,
+    /^no leader was found: 127\.0\.0\.1:\d+ reports no leader; n1: no connection/,
   )
 })
 
 test('a member of another group fails the call at once', async (context) => {
   const n0 = await server(context, 'n0', () => ({ code: 400, mayCommit: false }))
   const error = await failure(clientOf(context, [n0.address]).append([Buffer.from('x')]))
-  assert.match(error.message, /n0 answered UNKNOWN_GROUP \(400\)/)
+  assert.match(error.message, /n0 responded with UNKNOWN_GROUP \(400\)/)
   assert.deepEqual(n0.asked, [METADATA])
 })
 

@@ -1,7 +1,7 @@
 /**
- * A client for a group of `ledger server` processes. DLedger's servers work too, without the parts
- * that only RingLedger has. Owns two rules: a write is sent again only when it cannot be in the
- * log, unless the caller accepts duplicates; and every call ends within its time limit.
+ * A client for a Raft group of `ledger server` processes. It also works with Apache DLedger
+ * servers, without RingLedger's extensions. A write is retried only if it cannot be in the log,
+ * unless the caller accepts duplicates. Every call completes within its deadline.
  */
 import { knownAcrossCopies, LedgerError } from '@ringledger/base'
 import type { Appended, LedgerStatus, MemberProgress } from '@ringledger/engine'
@@ -12,34 +12,34 @@ import { codeText, DledgerCode, DledgerRequest, mayCommitAfter } from '../wire/c
 import { entriesOf, needed, peersOf, statusOf, type WireEntry } from '../wire/messages.ts'
 import { type LinkResponse, NoResponse, ReplicaLink } from './replica-link.ts'
 
-/** What `changeMembers` takes. */
+/** The argument of `changeMembers`. */
 export interface MembersRequest {
   readonly change: 'add' | 'remove' | 'replace'
   readonly memberId: string
-  /** `host:port` for the other members; not for `remove`. */
+  /** `host:port` for the other replicas; not for `remove`. */
   readonly address?: string
-  /** With `replace`: the member that leaves. */
+  /** With `replace`: the replica to remove. */
   readonly oldId?: string
-  /** With `add`: it stays a copy without a vote. */
+  /** With `add`: the replica remains a learner. */
   readonly learner?: boolean
 }
 
-/** A refusal is certain after some seconds, and a group may have no leader for longer. */
+/** A rejection can take several seconds, and the Raft group may be leaderless for longer. */
 const MEMBERS_TIMEOUT_MS = 40_000
 
 export interface LedgerClientOptions {
-  /** At least one member, from which the client learns of the others. */
+  /** At least one replica, from which the client discovers the others. */
   readonly members: readonly MemberAddress[]
   readonly group: string
   /** Time limit of one request. Default 3000, as in DLedger's client. */
   readonly requestTimeoutMs?: number
-  /** Time limit of a whole call, in which it looks for a leader and repeats. Default 10,000. */
+  /** Deadline of a whole call, including leader discovery and retries. Default 10,000. */
   readonly deadlineMs?: number
-  /** Absent: in clear text. */
+  /** Absent: plaintext. */
   readonly tls?: TlsClientSettings | undefined
 }
 
-/** A call failed. `mayCommit` says whether a write may have succeeded nevertheless. */
+/** A call failed. `mayCommit` indicates whether a write may have succeeded nevertheless. */
 export class ClientError extends LedgerError {
   /** A write may be in the log, once or more often. */
   readonly mayCommit: boolean
@@ -56,7 +56,7 @@ export class ClientError extends LedgerError {
 
 knownAcrossCopies(ClientError, 'ClientError')
 
-/** What one member reports about itself, or why it did not answer. */
+/** The status of one replica, or the reason why it did not respond. */
 export interface MemberReport {
   readonly id: string
   readonly address: string
@@ -79,7 +79,7 @@ const FIRST_PAUSE_MS = 20
 const LONGEST_PAUSE_MS = 400
 
 /**
- * Codes after which the request may succeed at another member, or at the same one a little later.
+ * Codes after which the request may succeed at another replica, or at the same one a little later.
  */
 const TRY_AGAIN: ReadonlySet<number> = new Set<number>([
   DledgerCode.NOT_LEADER,
@@ -110,10 +110,10 @@ export class LedgerClient {
   }
 
   /**
-   * Appends entries with no other entry between them. Resolves with the place of the last one. With
-   * `retryUnsure` it also repeats writes that may have succeeded, so entries can be in the log more
-   * than once.
-   * @throws ClientError, which says whether they may be in the log
+   * Appends entries with no other entry between them. Resolves with the index, term and position of
+   * the last one. With `retryUnsure` it also repeats writes that may have succeeded, so entries can
+   * be in the log more than once.
+   * @throws ClientError, which indicates whether they may be in the log
    */
   async append(
     bodies: readonly Buffer[],
@@ -121,7 +121,7 @@ export class LedgerClient {
   ): Promise<Appended> {
     const encoded = bodies.map((body) => body.toString('base64'))
     const request = encoded.length === 1 ? { body: encoded[0] } : { batchMsgs: encoded }
-    const { body } = await this.#askLeader(DledgerRequest.APPEND, request, {
+    const { body } = await this.#requestLeader(DledgerRequest.APPEND, request, {
       isWrite: true,
       retryUnsure,
     })
@@ -137,7 +137,7 @@ export class LedgerClient {
    * which a leader opens its term.
    */
   async get(index: number): Promise<WireEntry | undefined> {
-    const answer = await this.#askLeader(DledgerRequest.GET, { beginIndex: index })
+    const answer = await this.#requestLeader(DledgerRequest.GET, { beginIndex: index })
     return entriesOf(answer).find((entry) => entry.index === index)
   }
 
@@ -147,7 +147,7 @@ export class LedgerClient {
    */
   async read(index: number, maxBytes: number, waitMs: number): Promise<EntriesRead> {
     const request = { beginIndex: index, maxSize: maxBytes, waitMs }
-    const answer = await this.#askLeader(DledgerRequest.GET, request, {
+    const answer = await this.#requestLeader(DledgerRequest.GET, request, {
       extraTimeoutMs: waitMs,
       accept: DledgerCode.INDEX_OUT_OF_RANGE,
     })
@@ -158,7 +158,7 @@ export class LedgerClient {
     return { entries, nextIndex: next, remark: answer.remark }
   }
 
-  /** Asks every known member, and every further one that they name, for its status. */
+  /** Requests the status of every known replica, and of any replica that those name. */
   async members(): Promise<MemberReport[]> {
     const known = this.#links.length
     const first = await Promise.all(this.#links.map((link) => this.#report(link)))
@@ -167,7 +167,7 @@ export class LedgerClient {
   }
 
   /**
-   * Hands leadership to `target`, or to the follower with the longest log. Resolves with the
+   * Transfers leadership to `target`, or to the follower with the longest log. Resolves with the
    * previous leader.
    * @throws ClientError
    */
@@ -175,7 +175,7 @@ export class LedgerClient {
     const leader = await this.#findLeader(performance.now() + this.#deadlineMs)
     const { term } = await this.#metadata(leader)
     const request = { transferId: leader.id, transfereeId: target, term }
-    const answer = await this.#ask(
+    const answer = await this.#request(
       leader,
       DledgerRequest.LEADERSHIP_TRANSFER,
       request,
@@ -187,8 +187,9 @@ export class LedgerClient {
   }
 
   /**
-   * Changes the members of the group. Resolves when they are as wanted; `onProgress` hears how far
-   * a new one has copied. @throws ClientError
+   * Changes the membership of the Raft group, and resolves when the change is complete.
+   * `onProgress` receives the catch-up progress of a new replica.
+   * @throws ClientError
    */
   async changeMembers(
     change: MembersRequest,
@@ -196,7 +197,7 @@ export class LedgerClient {
   ): Promise<void> {
     for (;;) {
       const how = { extraTimeoutMs: MEMBERS_TIMEOUT_MS }
-      const { body } = await this.#askLeader(DledgerRequest.CHANGE_MEMBERS, { ...change }, how)
+      const { body } = await this.#requestLeader(DledgerRequest.CHANGE_MEMBERS, { ...change }, how)
       if (body.done === true) return
       if (typeof body.copying === 'object') onProgress(body.copying as MemberProgress)
     }
@@ -213,7 +214,7 @@ export class LedgerClient {
       if (performance.now() + pauseMs > deadlineMs) {
         throw new ClientError(
           'NOT_SERVING',
-          `${leader.name} leads but does not serve yet; try again in a moment`,
+          `${leader.name} is the leader but is not serving yet; retry shortly`,
           false,
         )
       }
@@ -229,14 +230,14 @@ export class LedgerClient {
     return { first: status?.first.index ?? 0, last: status?.committed.index ?? -1 }
   }
 
-  /** Ends calls under way with CLOSED. */
+  /** Rejects in-flight calls with CLOSED. */
   async close(): Promise<void> {
     this.#closed = true
     await Promise.all(this.#links.map((link) => link.close()))
   }
 
   /** Sends a request to the leader, and again to a new one if leadership moves. */
-  async #askLeader(code: number, request: Body, how: How = {}): Promise<LinkResponse> {
+  async #requestLeader(code: number, request: Body, how: How = {}): Promise<LinkResponse> {
     const deadlineMs = performance.now() + this.#deadlineMs + (how.extraTimeoutMs ?? 0)
     let unsure = ''
     let pauseMs = FIRST_PAUSE_MS
@@ -245,7 +246,7 @@ export class LedgerClient {
       try {
         const leader = await this.#findLeader(deadlineMs)
         const timeoutMs = this.#requestTimeoutMs + (how.extraTimeoutMs ?? 0)
-        const answer = await this.#ask(leader, code, request, timeoutMs)
+        const answer = await this.#request(leader, code, request, timeoutMs)
         if (answer.code === DledgerCode.SUCCESS || answer.code === how.accept) return answer
         this.#setLeader(answer)
         const mayCommit = how.isWrite === true && (answer.mayCommit ?? mayCommitAfter(answer.code))
@@ -305,7 +306,7 @@ export class LedgerClient {
   ): Promise<ReplicaLink | undefined> {
     try {
       this.#setLeader(await this.#metadata(link))
-      if (this.#leader === undefined) seen.set(link.address, `${link.address} knows no leader`)
+      if (this.#leader === undefined) seen.set(link.address, `${link.address} reports no leader`)
     } catch (error) {
       if (!(error instanceof NoResponse)) throw error
       seen.set(link.address, error.message)
@@ -313,17 +314,20 @@ export class LedgerClient {
     return this.#leader
   }
 
-  /** @throws NoResponse; ClientError when the member belongs to another group or has another id */
+  /**
+   * @throws NoResponse; ClientError when the replica belongs to another Raft group or has another
+   * id
+   */
   async #metadata(link: ReplicaLink): Promise<LinkResponse> {
-    const answer = await this.#ask(link, DledgerRequest.METADATA, {}, this.#requestTimeoutMs)
+    const answer = await this.#request(link, DledgerRequest.METADATA, {}, this.#requestTimeoutMs)
     if (answer.code !== DledgerCode.SUCCESS) throw rejected(link, answer, false)
     link.identify(statusOf(answer)?.selfId ?? '')
     this.#addMembers(answer)
     return answer
   }
 
-  #ask(link: ReplicaLink, code: number, body: Body, timeoutMs: number): Promise<LinkResponse> {
-    return link.ask(code, { ...body, group: this.#group }, timeoutMs)
+  #request(link: ReplicaLink, code: number, body: Body, timeoutMs: number): Promise<LinkResponse> {
+    return link.request(code, { ...body, group: this.#group }, timeoutMs)
   }
 
   async #report(link: ReplicaLink): Promise<MemberReport> {
@@ -337,7 +341,7 @@ export class LedgerClient {
     }
   }
 
-  /** Adds members that an answer names and that the client did not know. */
+  /** Adds the unknown replicas that a response names. */
   #addMembers(answer: LinkResponse): void {
     for (const [id, address] of peersOf(answer)) {
       if (this.#links.some((link) => link.id === id || link.address === address)) continue
@@ -365,13 +369,13 @@ interface How {
   readonly accept?: number
 }
 
-/** A read can fail because of a damaged entry, which its member then gets from the others. */
+/** A read can fail on a corrupt entry, which the replica then repairs from its peers. */
 function mayRecover(code: number, { isWrite }: How): boolean {
   return TRY_AGAIN.has(code) || (isWrite !== true && code === DledgerCode.INTERNAL_ERROR)
 }
 
 function rejected(link: ReplicaLink, answer: LinkResponse, mayCommit: boolean): ClientError {
-  const text = `${link.name} answered ${codeText(answer.code)}: ${answer.remark ?? 'no reason given'}`
+  const text = `${link.name} responded with ${codeText(answer.code)}: ${answer.remark ?? 'no reason given'}`
   return new ClientError('BUSY', text, mayCommit)
 }
 

@@ -1,7 +1,6 @@
 /**
- * One member as the client sees it: its address, and a connection that is opened when it is needed.
- * Owns the answer to the question that matters after an error: can the request have been carried
- * out?
+ * The client's link to one replica: its address and a lazily opened connection. Every failure
+ * reports whether the request may have been executed.
  */
 import { LedgerError } from '@ringledger/base'
 import { RemotingClient, type TlsClientSettings } from '@ringledger/network'
@@ -9,11 +8,11 @@ import { addressText, type MemberAddress } from '../peers.ts'
 import { type Body, writeBody } from '../wire/body.ts'
 import { readResponse, type WireResponse } from '../wire/messages.ts'
 
-/** What a server may want that closes a connection without ever answering. */
-const DEMANDS_TLS = '; perhaps it demands TLS (--tls)'
-const DEMANDS_CERTIFICATE = '; perhaps it demands a certificate that it trusts (--tls-cert)'
+/** Likely causes when a server closes a connection without ever responding. */
+const DEMANDS_TLS = '; the server may require TLS (--tls)'
+const DEMANDS_CERTIFICATE = '; the server may require a trusted client certificate (--tls-cert)'
 
-/** There was no answer. With `mayBeDone` the request was sent, so it may have been carried out. */
+/** No response arrived. If `mayBeDone` is set, the request was sent and may have been executed. */
 export class NoResponse extends LedgerError {
   readonly mayBeDone: boolean
 
@@ -27,7 +26,7 @@ export class NoResponse extends LedgerError {
   }
 }
 
-/** An answer with the remark from its header. */
+/** A response with the remark from its header. */
 export interface LinkResponse extends WireResponse {
   readonly remark: string | undefined
 }
@@ -47,12 +46,12 @@ export class ReplicaLink {
     this.address = addressText(member)
   }
 
-  /** Empty until the member has reported its id. */
+  /** Empty until the replica has reported its id. */
   get id(): string {
     return this.#id
   }
 
-  /** Takes the id that the member reports, unless the user has given one. */
+  /** Adopts the id that the replica reports, unless the user specified one. */
   identify(id: string): void {
     if (this.#id === '') this.#id = id
   }
@@ -63,10 +62,10 @@ export class ReplicaLink {
   }
 
   /**
-   * Sends one request and waits for its answer, whatever its code.
+   * Sends one request and waits for its response, whatever the response code.
    * @throws NoResponse
    */
-  async ask(code: number, body: Body, timeoutMs: number): Promise<LinkResponse> {
+  async request(code: number, body: Body, timeoutMs: number): Promise<LinkResponse> {
     const client = await this.#connected(timeoutMs)
     const remoteId = this.id === '' ? undefined : this.id
     try {
@@ -78,7 +77,7 @@ export class ReplicaLink {
       if (response.body.length === 0) {
         throw new LedgerError(
           'BAD_REQUEST',
-          response.remark ?? `it answered code ${response.code} without a body`,
+          response.remark ?? `the response has code ${response.code} and no body`,
         )
       }
       return { ...readResponse(response.body), remark: response.remark }

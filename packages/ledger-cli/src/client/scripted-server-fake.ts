@@ -1,10 +1,12 @@
-/** A member whose answers a test scripts. */
+/** A fake replica with scripted responses. */
 import { RemotingListener } from '@ringledger/network'
 import { decodeCommand, encodeCommand, RESPONSE_FLAG } from '@ringledger/protocol'
 import type { MemberAddress } from '../peers.ts'
 import { type Body, readBody, writeBody } from '../wire/body.ts'
 
-/** Returns the body of the answer. `silent` sends no answer, `hang up` closes the connection. */
+/**
+ * Returns the body of the response. `silent` sends no response, `hang up` closes the connection.
+ */
 export type Script = (code: number, request: Body) => Body | 'silent' | 'hang up'
 
 export class ScriptedServer {

@@ -35,9 +35,9 @@ Examples:
   ledger append --file picture.png
   tail -F app.log | ledger append --lines --batch 100
 
-It prints index, term and position of every batch's last entry. A write is sent again only when it
-cannot be in the log. When that is unknown the exit status is 2: look (ledger tail) before you
-repeat the write.`
+The command prints the index, term and position of each batch's last entry. A write is retried only
+if it cannot be in the log. If its outcome is unknown, the exit status is 2: check with ledger tail
+before you repeat the write.`
 
 export const addAppend: AddCommand = (program, io, ended) => {
   withClientOptions(program.command('append'))
@@ -128,9 +128,9 @@ async function appendAll(
   const send = async (): Promise<void> => {
     if (batch.length === 0) return
     try {
-      const place = await client.append(batch, { retryUnsure: options.retryUnsure === true })
+      const appended = await client.append(batch, { retryUnsure: options.retryUnsure === true })
       done += batch.length
-      report({ ...place, count: batch.length }, options, io)
+      report({ ...appended, count: batch.length }, options, io)
     } catch (error) {
       if (done > 0) io.stderr.write(`ledger: ${done} entries were appended before this error:\n`)
       throw error
@@ -146,11 +146,11 @@ async function appendAll(
 }
 
 function report(
-  place: { index: number; term: number; position: number; count: number },
+  appended: { index: number; term: number; position: number; count: number },
   options: Options,
   io: CommandIo,
 ): void {
-  const { index, term, position, count: entries } = place
+  const { index, term, position, count: entries } = appended
   if (options.json === true) {
     io.stdout.write(`${JSON.stringify({ index, term, position, entries })}\n`)
     return

@@ -18,7 +18,7 @@ export const ExitCode = {
   FAILED: 1,
   /** A write may be in the log or not. */
   UNSURE: 2,
-  /** `verify` found damage. */
+  /** `verify` found corruption. */
   DAMAGED: 3,
   /** The command line or an address in it is invalid. */
   USAGE: 64,
@@ -77,7 +77,10 @@ export function withClientOptions(command: Command): Command {
   return withClientTls(named).option('--json', 'print JSON, one document per line')
 }
 
-/** Where clients reach the members. @throws LedgerError BAD_CONFIG */
+/**
+ * Where clients reach the replicas.
+ * @throws LedgerError BAD_CONFIG
+ */
 export function clientAddresses({
   peers,
   clients,
@@ -117,7 +120,7 @@ export function sayFailure(error: unknown, stderr: TextSink, asJson: boolean): E
     stderr.write(`ledger: ${error.message}\n`)
     if (mayCommit)
       stderr.write(
-        'ledger: the write may be in the log or not; look (ledger tail) before you repeat it\n',
+        'ledger: the outcome of the write is unknown; check with ledger tail before you repeat it\n',
       )
   }
   if (error.code === 'BAD_CONFIG') return ExitCode.USAGE

@@ -37,7 +37,7 @@ test('backup, restore, force-new-group and confirm-moved on the command line', a
   for (const input of [[], ['no\n']]) {
     assert.match((await run(1, force, { input })).err, /are lost.*nothing was changed/s)
   }
-  assert.match((await run(0, force, { input: ['ye', 's\n'] })).out, /leads alone/)
+  assert.match((await run(0, force, { input: ['ye', 's\n'] })).out, /leader as the only voter/)
   assert.equal(JSON.parse((await run(0, [...force, '--yes', '--json'])).out).isForced, true)
 
   cpSync(store, moved, { recursive: true })

@@ -54,8 +54,8 @@ Examples:
 
 The replica must be stopped.
   --as replica     it rejoins the running Raft group from which the backup was taken
-  --as new-group   it starts a new group with the --peers of its server, each of which must be
-                   restored likewise or be empty. It never contacts the original group.
+  --as new-group   it starts a new Raft group with the --peers of its server, each of which must be
+                   restored likewise or be empty. It never contacts the original Raft group.
 After an interruption the server does not start until the command has been repeated.`
 
 const FORCE_HELP = `
@@ -63,7 +63,8 @@ Examples:
   ledger force-new-group ./n0 --voters n0-localhost:20911
 
 Only for a Raft group whose majority is lost permanently: acknowledged entries that this replica
-lacks are lost. The replica must be stopped. The command shows what may be lost, and asks.`
+lacks are lost. The replica must be stopped. The command shows what may be lost, and prompts for
+confirmation.`
 
 const MOVED_HELP = `
 Examples:
@@ -181,7 +182,7 @@ async function restore(
   const next =
     as === 'replica'
       ? 'it votes once the leader has admitted it'
-      : 'the new group elects a leader once all its --peers run, restored or empty'
+      : 'the new Raft group elects a leader once all its --peers are running, restored or empty'
   const start = `start ${selfId} with --segment-bytes ${info.segmentBytes}; ${next}`
   return { json: info, text: `${directory}: restored ${describe(info)}\n${start}` }
 }
@@ -198,13 +199,13 @@ async function force(path: string, options: ForceOptions, io: CommandIo): Promis
     },
   })
   if (!result.isForced) {
-    throw new LedgerError('ABORTED', 'not confirmed, so nothing was changed; scripts pass --yes')
+    throw new LedgerError('ABORTED', 'not confirmed, so nothing was changed; use --yes in scripts')
   }
   const next =
     result.voters.length === 1
-      ? 'it leads alone, and "ledger add" adds replicas'
-      : 'the new group elects a leader once all its voters run, each forced or empty'
-  return { json: result, text: `${ledger.selfId} has left its old group. Start it: ${next}` }
+      ? 'it becomes the leader as the only voter, and "ledger add" adds replicas'
+      : 'the new Raft group elects a leader once all its voters are running, each forced or empty'
+  return { json: result, text: `${ledger.selfId} has left its old Raft group. Start it: ${next}` }
 }
 
 /** The first line of the input; empty if the user interrupts the command. */

@@ -45,7 +45,7 @@ export const addDump: AddCommand = (program, io, ended) => {
     })
 }
 
-/** False when an entry that was acknowledged is damaged. */
+/** False when an entry that was acknowledged is corrupt. */
 function dump(store: StoreDirectory, options: Options, io: CommandIo): boolean {
   const mark = readMark(store.markPath)
   const data = new SegmentReader(store.dataDirectory, mark.segmentBytes)

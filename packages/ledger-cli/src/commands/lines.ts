@@ -1,6 +1,6 @@
 /**
- * Splits a byte stream into lines. A line beyond a fixed length is refused, which bounds the
- * memory.
+ * Splits a byte stream into lines. Lines above a fixed length are rejected, which bounds memory
+ * use.
  */
 import { LedgerError } from '@ringledger/base'
 

@@ -1,4 +1,4 @@
-/** `ledger add`, `remove` and `replace`: change the members of a group while it runs. */
+/** `ledger add`, `remove` and `replace`: online membership changes of a Raft group. */
 import type { Command } from 'commander'
 import type { MembersRequest } from '../client/ledger-client.ts'
 import { addressText, parsePeers } from '../peers.ts'
@@ -12,7 +12,7 @@ import {
   withClientOptions,
 } from './command.ts'
 
-const GOES_ON = `
+const RESUME_HELP = `
 A new replica catches up first, and then becomes a voter. If this command is interrupted, run it
 again and it resumes.`
 
@@ -21,10 +21,10 @@ export const addAdd: AddCommand = (program, io, ended) => {
     .description('Add a replica to the running Raft group. Start it with: ledger server --join.')
     .argument('<member>', 'id-host:port, as in --peers')
     .option('--learner', 'keep it as a learner, without a vote')
-    .addHelpText('after', `\nExamples:\n  ledger add n3-10.0.0.4:20911\n${GOES_ON}`)
+    .addHelpText('after', `\nExamples:\n  ledger add n3-10.0.0.4:20911\n${RESUME_HELP}`)
     .action((member: string, options: ClientOptions & { readonly learner?: boolean }) => {
       const learner = options.learner === true
-      return change(() => ({ change: 'add', ...placeOf(member), learner }), options, io, ended)
+      return change(() => ({ change: 'add', ...parseReplica(member), learner }), options, io, ended)
     })
 }
 
@@ -45,15 +45,15 @@ export const addReplace: AddCommand = (program, io, ended) => {
     .description('Replace one replica of the running Raft group with another.')
     .argument('<id>', 'id of the replica to remove; it may be down')
     .argument('<member>', 'the new replica, id-host:port as in --peers')
-    .addHelpText('after', `\nExamples:\n  ledger replace n2 n3-10.0.0.4:20911\n${GOES_ON}`)
+    .addHelpText('after', `\nExamples:\n  ledger replace n2 n3-10.0.0.4:20911\n${RESUME_HELP}`)
     .action((oldId: string, member: string, options: ClientOptions) =>
-      change(() => ({ change: 'replace', oldId, ...placeOf(member) }), options, io, ended),
+      change(() => ({ change: 'replace', oldId, ...parseReplica(member) }), options, io, ended),
     )
 }
 
 /** @throws LedgerError BAD_CONFIG */
-function placeOf(text: string): { memberId: string; address: string } {
-  const [member] = parsePeers(text, 'the member')
+function parseReplica(text: string): { memberId: string; address: string } {
+  const [member] = parsePeers(text, '<member>')
   return { memberId: member!.id, address: addressText(member!) }
 }
 
@@ -69,15 +69,18 @@ async function change(
     await withClient(options, async (client) => {
       await client.changeMembers(wanted, ({ id, connected, behindBytes }) => {
         const text = connected
-          ? `${id} has ${behindBytes} bytes of the log to copy`
-          : `${id} is not there yet: start it with ledger server --join`
+          ? `${id} has ${behindBytes} bytes left to replicate`
+          : `${id} is not connected yet: start it with ledger server --join`
         io.stderr.write(
           isJson ? `${JSON.stringify({ id, connected, behindBytes })}\n` : `${text}\n`,
         )
       })
     })
     const { memberId } = wanted
-    const text = wanted.change === 'remove' ? `${memberId} is removed` : `${memberId} is a member`
+    const text =
+      wanted.change === 'remove'
+        ? `${memberId} was removed`
+        : `${memberId} has joined the Raft group`
     io.stdout.write(isJson ? `${JSON.stringify({ done: true, memberId })}\n` : `${text}\n`)
   } catch (error) {
     ended(sayFailure(error, io.stderr, isJson))

@@ -1,4 +1,4 @@
-/** `ledger status`: prints a table of the members and their state. */
+/** `ledger status`: prints a table of the replicas and their state. */
 import { type Cell, columns, formatTable } from '@ringledger/base'
 import type { LedgerStatus } from '@ringledger/engine'
 import type { MemberReport } from '../client/ledger-client.ts'
@@ -19,7 +19,7 @@ Examples:
   ledger status --json | jq .leaderId
 
 First, Committed and End are indexes. Behind is how many bytes of the leader's log are not on the
-disk of a follower yet. The exit status is 0 when a leader serves, else 1.`
+disk of a follower yet. The exit status is 0 when a leader is serving, otherwise 1.`
 
 interface ReplicaView {
   readonly id: string
@@ -93,20 +93,20 @@ function printTable(members: readonly ReplicaView[], io: CommandIo): void {
   }
 }
 
-/** Problems of a member that have no column in the table, one per line. */
+/** Problems of a replica that have no column in the table, one per line. */
 function problemsOf({ id, address, status, error }: ReplicaView): string[] {
-  if (error !== undefined) return [`${id === '' ? address : id} does not answer: ${error}`]
+  if (error !== undefined) return [`${id === '' ? address : id} does not respond: ${error}`]
   const lines: string[] = []
   if (status?.failure !== undefined) {
     const { file, error: cause } = status.failure
-    lines.push(`${id} has left the group: ${file === '' ? '' : `${file}: `}${cause}`)
+    lines.push(`${id} has left the Raft group: ${file === '' ? '' : `${file}: `}${cause}`)
   }
   const corrupt = status?.damagedEntries ?? 0
   if (corrupt > 0)
-    lines.push(`${id} has ${corrupt} damaged entries and is getting good copies from the others`)
+    lines.push(`${id} has ${corrupt} corrupt entries and is repairing them from its peers`)
   if (status?.healing === true) {
     lines.push(
-      `${id} lacks entries it once acknowledged, and does not vote until it has them again`,
+      `${id} lacks entries that it had acknowledged, and does not vote until it has caught up`,
     )
   }
   // Older releases do not send it.
@@ -115,7 +115,7 @@ function problemsOf({ id, address, status, error }: ReplicaView): string[] {
 }
 
 function rowOf({ id, address, status, behindBytes }: ReplicaView): Cell[] {
-  if (status === undefined) return [id, address, 'no answer']
+  if (status === undefined) return [id, address, 'no response']
   const isReady = status.role !== 'leader' || status.serving
   return [
     id,

@@ -31,8 +31,8 @@ Examples:
   ledger tail --from 0 > all.txt
   ledger tail -f -n 0 --max 1     wait for the next entry
 
-Every line is an index and a body. When leadership moves, -f continues without gaps or duplicates.
-End it with Ctrl-C.`
+Every line is an index and a body. After a failover, -f continues without gaps or duplicates.
+Stop it with Ctrl-C.`
 
 export const addTail: AddCommand = (program, io, ended) => {
   withClientOptions(program.command('tail'))

@@ -56,9 +56,12 @@ test('a server that demands certificates serves only clients with one', async (c
     keyPath,
   ]
   const trusting = ['--tls-trust', server.certPath]
-  assert.match((await append()).err, /perhaps it demands TLS \(--tls\)/)
+  assert.match((await append()).err, /the server may require TLS \(--tls\)/)
   for (const wrong of [['--tls'], [...trusting, ...showing(stranger)]]) {
-    assert.match((await append(...wrong)).err, /perhaps it demands a certificate/)
+    assert.match(
+      (await append(...wrong)).err,
+      /the server may require a trusted client certificate/,
+    )
   }
   const elsewhere = await append('--tls-trust', stranger.certPath, ...showing(client))
   assert.match(elsewhere.err, /self-signed certificate/)

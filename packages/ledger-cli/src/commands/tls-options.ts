@@ -42,8 +42,20 @@ export function withClientTls(command: Command): Command {
     new Option(flags, what).env(variable)
   return command
     .option('--tls', 'use TLS to the servers, even without a CA certificate to verify them')
-    .addOption(file('--tls-trust <file>', 'authority of the servers (PEM)', 'LEDGER_TLS_TRUST'))
-    .addOption(file('--tls-cert <file>', 'certificate to show, if asked', 'LEDGER_TLS_CERT'))
+    .addOption(
+      file(
+        '--tls-trust <file>',
+        'CA certificate that verifies the servers (PEM)',
+        'LEDGER_TLS_TRUST',
+      ),
+    )
+    .addOption(
+      file(
+        '--tls-cert <file>',
+        'client certificate, if the server requests one',
+        'LEDGER_TLS_CERT',
+      ),
+    )
     .addOption(file('--tls-key <file>', 'key of that certificate', 'LEDGER_TLS_KEY'))
 }
 
@@ -51,10 +63,13 @@ export function withClientTls(command: Command): Command {
 export function serverTlsOf({ tls, ...options }: ServerTlsOptions): TlsServerSettings {
   const { tlsCert = '', tlsKey = '', tlsTrust = '' } = options
   if (tls === 'disabled' && tlsCert + tlsKey + tlsTrust !== '') {
-    throw new LedgerError('BAD_CONFIG', '--tls disabled, but there is a certificate: remove one')
+    throw new LedgerError(
+      'BAD_CONFIG',
+      '--tls disabled conflicts with the certificate options: remove one of them',
+    )
   }
   if (tlsTrust !== '' && tls !== 'enforcing') {
-    const why = 'clients in clear text show no certificate'
+    const why = 'plaintext clients present no certificate'
     throw new LedgerError('BAD_CONFIG', `--tls-trust needs --tls enforcing: ${why}`)
   }
   return {
@@ -69,7 +84,7 @@ export function serverTlsOf({ tls, ...options }: ServerTlsOptions): TlsServerSet
   }
 }
 
-/** Undefined: in clear text. A named file asks for TLS, too. */
+/** Undefined for plaintext. Any certificate option implies TLS. */
 export function clientTlsOf(options: ClientTlsOptions): TlsClientSettings | undefined {
   const { tls = false, tlsCert = '', tlsKey = '', tlsTrust = '' } = options
   if (!tls && tlsCert + tlsKey + tlsTrust === '') return undefined

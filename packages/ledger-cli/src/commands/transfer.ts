@@ -1,4 +1,4 @@
-/** `ledger transfer`: hands leadership to another member without errors for clients. */
+/** `ledger transfer`: transfers leadership to another replica without client errors. */
 import type { Command } from 'commander'
 import {
   type AddCommand,
@@ -34,7 +34,10 @@ export const addTransfer: AddCommand = (program, io, ended) => {
           const { leaderId, term } = await client.awaitLeader()
           const done = { from, leaderId, term }
           if (options.json === true) io.stdout.write(`${JSON.stringify(done)}\n`)
-          else io.stdout.write(`${leaderId} leads term ${term} (before: ${from})\n`)
+          else
+            io.stdout.write(
+              `${leaderId} is the leader in term ${term} (previous leader: ${from})\n`,
+            )
         })
       } catch (error) {
         ended(sayFailure(error, io.stderr, options.json === true))

@@ -55,20 +55,20 @@ function print(report: StoreReport, io: CommandIo): void {
     `${report.directory}: ${entries} entries in ${segments} data files${range}`,
     `  the log ends at position ${report.endPosition}; ${report.bodyBytes} bytes of bodies`,
     `  term ${report.term ?? 'unknown'}, vote for ${report.votedFor ?? 'nobody'}, ` +
-      (report.closedInOrder ? 'closed properly' : 'not closed properly'),
+      (report.closedInOrder ? 'clean shutdown' : 'unclean shutdown'),
   ]
   if (report.unsealed > 0)
     lines.push(`  ${report.unsealed} entries were written by Apache DLedger and have no checksums`)
   for (const note of notes) lines.push(`  note: ${note}`)
   if (damage.length === 0) {
-    lines.push('no damage')
+    lines.push('no corruption found')
   } else {
     const rows = damage.map(({ kind, file, position, index, lastIndex, reason }) => {
       const which = index < 0 ? '' : index === lastIndex ? index : `${index}–${lastIndex}`
       return [kind, file, position < 0 ? '' : position, which, reason]
     })
     const style = io.stdout.isTTY === true ? 'terminal' : 'plain'
-    const heads = columns('Damaged', 'File', '>Position', '>Index', 'What')
+    const heads = columns('Corrupt', 'File', '>Position', '>Index', 'Reason')
     lines.push('', ...formatTable(heads, rows, style))
   }
   io.stdout.write(`${lines.join('\n')}\n`)

@@ -1,6 +1,6 @@
 /**
- * Requests that wait at the end of the log for the next entry. Invariant: each ends exactly once,
- * by an entry, by its time limit or when this node stops leading.
+ * Long polls for the next committed entry. Each completes exactly once: on a commit, on timeout, or
+ * when this replica loses leadership.
  */
 import { LedgerError } from '@ringledger/base'
 import type { Ledger, LogPoint } from '@ringledger/engine'
@@ -69,6 +69,7 @@ export class CommitWaiters {
 }
 
 function notLeader(leaderId: string | undefined): LedgerError {
-  const who = leaderId === undefined ? 'no new leader is known yet' : `the new one is ${leaderId}`
-  return new LedgerError('NOT_LEADER', `this node is no longer the leader; ${who}`)
+  const who =
+    leaderId === undefined ? 'no new leader is known yet' : `the new leader is ${leaderId}`
+  return new LedgerError('NOT_LEADER', `this replica is no longer the leader; ${who}`)
 }

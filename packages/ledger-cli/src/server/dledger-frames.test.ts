@@ -83,6 +83,6 @@ describe("frames of DLedger's client", () => {
     socket.write(toUs)
     const { remark, body } = await readFrame(socket)
     assert.equal(readBody(body, 'the answer').code, 303)
-    assert.match(remark ?? '', /request 51004 is not for clients/)
+    assert.match(remark ?? '', /request 51004 is not a client request/)
   })
 })

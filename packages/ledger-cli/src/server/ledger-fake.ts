@@ -1,4 +1,6 @@
-/** A ledger of one node in memory. A test can delay its answers or replace them with errors. */
+/**
+ * An in-memory ledger with one replica. Tests can delay its results or replace them with errors.
+ */
 import type {
   AddMemberOptions,
   Appended,
@@ -65,7 +67,7 @@ export class FakeLedger implements Ledger {
     return appended
   }
 
-  /** Makes another member the leader. */
+  /** Makes another replica the leader. */
   stepDown(leaderId: string): void {
     this.role = 'follower'
     this.leaderId = leaderId

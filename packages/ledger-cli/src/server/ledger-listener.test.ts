@@ -42,7 +42,7 @@ test('as with DLedger, the code in the header of an answer is always 200', async
   assert.deepEqual([good.code, JSON.parse(good.body.toString()).code], [200, 200])
   const bad = await client.request({ code: 50001, body: Buffer.from('{"body":7}') }, LIMIT_MS)
   assert.deepEqual([bad.code, JSON.parse(bad.body.toString()).code], [200, 411])
-  assert.equal(bad.remark, 'body must be a Base64 text')
+  assert.equal(bad.remark, 'body must be a Base64 string')
 })
 
 test('a body that is not a JSON object gets an answer with the reason', async (context) => {

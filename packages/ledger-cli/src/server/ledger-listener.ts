@@ -1,7 +1,6 @@
 /**
- * The port of a `ledger server` for clients. Bounds the open requests of each connection, and the
- * bytes of all open requests. A connection beyond a bound is not read until an earlier request is
- * answered.
+ * The client port of a `ledger server`. Bounds the in-flight requests per connection, and their
+ * total size. A connection at a limit is not read until an earlier request completes.
  */
 import { LedgerError } from '@ringledger/base'
 import {
@@ -29,7 +28,7 @@ export interface LedgerListenerOptions {
   readonly service: LedgerService
   readonly log: NetworkLog
   readonly limits?: Partial<ClientLimits>
-  /** Absent: only clear text. */
+  /** Absent: plaintext only. */
   readonly tls?: TlsServerSettings | undefined
 }
 
@@ -52,7 +51,7 @@ export class LedgerListener {
   readonly #listener: RemotingListener
   /** The number of open requests of each connection. */
   readonly #requests = new Map<Connection, number>()
-  /** Connections that hold a frame back until there is room for it. */
+  /** Connections that hold a frame back until there is capacity for it. */
   readonly #waiting = new Set<Connection>()
   #requestBytes = 0
 
@@ -84,7 +83,7 @@ export class LedgerListener {
     await this.#listener.close()
   }
 
-  /** Returns false when there is no room: the frame is offered again after `resume`. */
+  /** Returns false when there is no capacity: the frame is offered again after `resume`. */
   #onFrame(connection: Connection, buffer: Buffer, start: number, end: number): boolean {
     const requests = this.#requests.get(connection)
     if (requests === undefined) return true
@@ -115,7 +114,7 @@ export class LedgerListener {
     const what = `request ${command.code}`
     let response: ServiceResponse
     try {
-      response = await service.answer(command.code, readBody(command.body, what))
+      response = await service.respond(command.code, readBody(command.body, what))
     } catch (error) {
       if (!(error instanceof LedgerError)) throw error
       const body = { code: DledgerCode.UNEXPECTED_ARGUMENT, mayCommit: false, term: -1 }

@@ -1,6 +1,6 @@
 /**
- * One `ledger server`: a member of a group, and a port for clients. When it closes, leadership
- * moves and open requests are answered before the port closes.
+ * One `ledger server`: a replica of a Raft group, and a client port. On shutdown, leadership is
+ * transferred and in-flight requests complete before the port closes.
  */
 import { LedgerError } from '@ringledger/base'
 import { type Ledger, type LedgerLog, type LedgerOptions, openLedger } from '@ringledger/engine'
@@ -12,12 +12,12 @@ import { LedgerService } from './ledger-service.ts'
 export interface LedgerServerOptions {
   /** The options for `openLedger`. */
   readonly ledger: LedgerOptions & { readonly group: string; readonly selfId: string }
-  /** The client address of every member. This one listens on its own. */
+  /** The client address of every replica. This one listens on its own. */
   readonly clients: readonly MemberAddress[]
-  /** The local address to listen on for clients. Default: this member's host in `clients`. */
+  /** The local address to listen on for clients. Default: this replica's host in `clients`. */
   readonly bindAddress?: string
   readonly limits?: Partial<ClientLimits>
-  /** TLS with clients; absent: only clear text. */
+  /** TLS with clients; absent: plaintext only. */
   readonly tls?: TlsServerSettings
   readonly log: LedgerLog
 }
@@ -36,9 +36,9 @@ export async function startLedgerServer(
   const { group, selfId } = options.ledger
   const own = clients.find(({ id }) => id === selfId)
   if (own === undefined) {
-    throw new LedgerError('BAD_CONFIG', `--clients has no address for this member, ${selfId}`)
+    throw new LedgerError('BAD_CONFIG', `--clients has no address for this replica, ${selfId}`)
   }
-  // Before the log is opened: certificates that cannot be used refuse the start.
+  // Unusable certificates must fail the start before the log is opened.
   if (tls !== undefined && tls.mode !== 'disabled' && !tls.selfSigned) readPemFiles(tls)
   const ledger = await openLedger({ ...options.ledger, log })
   const addresses = new Map(clients.map((client) => [client.id, addressText(client)]))
@@ -54,7 +54,7 @@ export async function startLedgerServer(
   const close = async (): Promise<void> => {
     await ledger.close()
     service.close()
-    // Answers are sent at the end of a turn of the event loop: wait for that.
+    // Responses are sent at the end of a turn of the event loop: wait for that.
     await new Promise((resolve) => setImmediate(() => setImmediate(resolve)))
     await listener.close()
   }

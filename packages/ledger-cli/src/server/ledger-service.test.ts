@@ -17,7 +17,7 @@ function serving(): {
     ['n1', 'localhost:21912'],
   ])
   const service = new LedgerService({ ledger, group: 'g1', selfId: 'n0', clients })
-  return { ledger, ask: (code, body) => service.answer(code, body) }
+  return { ledger, ask: (code, body) => service.respond(code, body) }
 }
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64')

@@ -1,7 +1,7 @@
 /**
- * Answers the requests of clients. They are those of Apache DLedger (METADATA, APPEND, GET and
- * LEADERSHIP_TRANSFER) and CHANGE_MEMBERS. Owns two rules: a GET is linearizable, which it is not
- * in DLedger, and a refusal says whether the write may still commit.
+ * Handles client requests: Apache DLedger's METADATA, APPEND, GET and LEADERSHIP_TRANSFER, and
+ * RingLedger's CHANGE_MEMBERS. Unlike in DLedger, a GET is linearizable, and every error response
+ * indicates whether the write may still commit.
  */
 import { LedgerError } from '@ringledger/base'
 import {
@@ -22,28 +22,28 @@ export interface LedgerServiceOptions {
   readonly ledger: Ledger
   readonly group: string
   readonly selfId: string
-  /** The client address of each member, `host:port` by id. */
+  /** The client address of each replica, `host:port` by id. */
   readonly clients: ReadonlyMap<string, string>
 }
 
-/** An answer: its body, and a remark for people if something went wrong. */
+/** A response body, and a human-readable remark on failure. */
 export interface ServiceResponse {
   readonly body: Body
   readonly remark?: string
 }
 
-/** Limit for all bodies in the answer to a GET. A single entry may be longer. */
+/** Limit for all bodies in the response to a GET. A single entry may be longer. */
 export const MAX_GET_BYTES: number = 1024 * 1024
 /**
- * How many GETs are answered at a time. Each needs memory for its entries and their Base64 text.
+ * How many GETs are served concurrently. Each needs memory for its entries and their Base64 text.
  */
 const MAX_READS = 8
-/** After this time a client hears how far a new member is. */
+/** The interval at which a client receives the progress of a new replica. */
 const MEMBERS_WAIT_MS = 1_000
 /** The longest time that a GET waits for the next entry. */
 export const MAX_WAIT_MS = 30_000
 
-/** A refusal with a code of DLedger that has no LedgerError. */
+/** A rejection with a DLedger code that has no LedgerError equivalent. */
 class Rejected extends Error {
   readonly code: number
 
@@ -65,8 +65,8 @@ export class LedgerService {
     this.#waiters = new CommitWaiters(options.ledger)
   }
 
-  /** Answers one request. It never rejects, whatever the client sent. */
-  async answer(code: number, request: Body): Promise<ServiceResponse> {
+  /** Handles one request. It never rejects, whatever the client sent. */
+  async respond(code: number, request: Body): Promise<ServiceResponse> {
     try {
       this.#checkReceiver(request)
       return await this.#handle(code, request)
@@ -75,7 +75,7 @@ export class LedgerService {
     }
   }
 
-  /** Ends the requests that wait for new entries. */
+  /** Fails the long polls for new entries. */
   close(): void {
     this.#waiters.close()
   }
@@ -93,8 +93,8 @@ export class LedgerService {
       case DledgerRequest.CHANGE_MEMBERS:
         return await this.#changeMembers(request)
       default: {
-        const why = `request ${code} is not for clients: members of a group use a protocol`
-        throw new Rejected(DledgerCode.UNSUPPORTED, `${why} of RingLedger on their peer ports`)
+        const why = `request ${code} is not a client request: replicas use RingLedger's peer protocol`
+        throw new Rejected(DledgerCode.UNSUPPORTED, `${why} on their peer ports`)
       }
     }
   }
@@ -103,11 +103,11 @@ export class LedgerService {
     const { group, selfId } = this.#options
     const wantedId = textIn(request, 'remoteId')
     if (wantedId !== undefined && wantedId !== selfId) {
-      throw new Rejected(DledgerCode.UNKNOWN_MEMBER, `this is member ${selfId}, not ${wantedId}`)
+      throw new Rejected(DledgerCode.UNKNOWN_MEMBER, `this is replica ${selfId}, not ${wantedId}`)
     }
     const wantedGroup = textIn(request, 'group')
     if (wantedGroup !== undefined && wantedGroup !== group) {
-      const why = `this is a member of group ${group}, not ${wantedGroup}`
+      const why = `this replica belongs to Raft group ${group}, not ${wantedGroup}`
       throw new Rejected(DledgerCode.UNKNOWN_GROUP, why)
     }
   }
@@ -119,7 +119,7 @@ export class LedgerService {
     return { body }
   }
 
-  /** Members that were added listen for clients where they do by default. */
+  /** Replicas that were added later are assumed to use the default client port. */
   #clients(): [string, string][] {
     const { clients } = this.#options
     const members = this.#ledger.members().filter(({ port }) => port > 0)
@@ -131,8 +131,8 @@ export class LedgerService {
   }
 
   /**
-   * Answers when the members are as wanted, or after a moment with how far a new one has copied.
-   * The client then asks again.
+   * Responds when the membership change is complete, or after a short wait with the new replica's
+   * progress. The client then repeats the request.
    */
   async #changeMembers(request: Body): Promise<ServiceResponse> {
     const ledger = this.#ledger
@@ -175,7 +175,10 @@ export class LedgerService {
     return this.#appended(appended.at(-1)!, bodies.length)
   }
 
-  /** As in DLedger, a batch is answered with its last entry; the others are right before it. */
+  /**
+   * As in DLedger, the response to a batch describes its last entry; the others directly precede
+   * it.
+   */
   #appended({ index, term, position }: Appended, count: number): ServiceResponse {
     const { selfId } = this.#options
     return { body: { ...this.#success(term), leaderId: selfId, index, pos: position, count } }
@@ -228,7 +231,7 @@ export class LedgerService {
     if (from !== undefined && from !== selfId) {
       throw new Rejected(
         DledgerCode.UNEXPECTED_ARGUMENT,
-        `transferId is ${from}, but this member is ${selfId}`,
+        `transferId is ${from}, but this replica is ${selfId}`,
       )
     }
     const members = new Map(this.#clients())
@@ -236,7 +239,7 @@ export class LedgerService {
       const known = [...members.keys()].join(', ')
       throw new Rejected(
         DledgerCode.UNKNOWN_MEMBER,
-        `${target} is not a member; the members are ${known}`,
+        `${target} is not in the Raft group; its replicas are ${known}`,
       )
     }
     if (role !== 'leader')

@@ -1,10 +1,10 @@
 /**
- * Walks through the entries of a stopped store from its first to its last byte, and continues after
- * damage: with the next entry that names its own position and whose body matches its checksum.
+ * Iterates over all entries of a stopped store. After corruption it resumes at the next entry that
+ * records its own position and whose body matches its checksum.
  *
- * What an entry must be is the same code as in a running node. Where the entries are is found out
- * anew: from the log's bytes alone, without the index, the resume mark and the holes that recovery
- * goes by, all of which may be wrong as well.
+ * Entries are validated by the same code as in a running replica. They are located from the log's
+ * bytes alone, because the index, the recovery checkpoint and the recorded holes may be corrupt
+ * too.
  */
 import { ReadWindow } from '@ringledger/base'
 import {
@@ -35,7 +35,7 @@ export interface WalkedEntry {
   readonly body: Buffer
 }
 
-/** Damage: a place where an entry should be but none can be read. */
+/** Corruption: a position where an entry is expected but none can be read. */
 export interface WalkedBreak {
   readonly position: number
   /** The index that the entry here should have; -1 when unknown. */
@@ -62,15 +62,15 @@ const PADDING_WINDOW_BYTES: number = 64 * 1024
 const MAGIC_LAST_BYTE: Buffer = Buffer.of(MAGIC_NORMAL)
 const MAGIC_LAST_AT = 3
 
-/** Texts for the reasons why an entry is damaged. */
+/** Texts for the reasons why an entry is corrupt. */
 const REASONS: Readonly<Record<string, string>> = {
   unused: 'zeros where an entry should be',
   blank: 'zeros where an entry should be',
   short: 'the file ends inside the entry',
   magic: 'no entry begins here',
-  size: 'its length is impossible',
-  position: 'it belongs to another place',
-  index: 'it has another index',
+  size: 'its length is invalid',
+  position: 'its recorded position is wrong',
+  index: 'its index is wrong',
   bodyCrc: 'its body fails its checksum',
   chainCrc: 'its header checksum does not match the entry before',
   term: 'its term is below that of the entry before',
@@ -83,7 +83,7 @@ export class EntryWalk {
   readonly #data: SegmentReader
   readonly #visitor: WalkVisitor
   readonly #scan: EntryScan
-  /** For blanks, so that the entry behind them stays in the other window. */
+  /** For padding, so that the entry after it stays in the other window. */
   readonly #paddings: ReadWindow
 
   constructor(data: SegmentReader, visitor: WalkVisitor) {
@@ -138,7 +138,7 @@ export class EntryWalk {
     }
   }
 
-  /** Reports damage and looks for the next intact entry. False when there is none. */
+  /** Reports corruption and looks for the next intact entry. False when there is none. */
   #passCorruption(): boolean {
     const scan = this.#scan
     const { nextPosition: position, stop, term } = scan
@@ -161,7 +161,7 @@ export class EntryWalk {
     this.#visitor.broken({ position, index, reason: REASONS[reason] ?? reason, resumed })
   }
 
-  /** The end of an entry whose body alone is damaged, if the next entry starts there. */
+  /** The end of an entry whose body alone is corrupt, if the next entry starts there. */
   #afterBody(index: number): number | undefined {
     const { stop, nextPosition, window, offset } = this.#scan
     if (stop !== 'bodyCrc' || index < 0) return undefined
@@ -185,7 +185,7 @@ export class EntryWalk {
     return -1
   }
 
-  /** A blank has only zeros after its header. */
+  /** Padding has only zeros after its header. */
   #checkPadding(position: number): void {
     const { entryPosition, index } = this.#scan
     if (this.#paddings.isZero(position + BLANK_HEADER_BYTES, entryPosition)) return

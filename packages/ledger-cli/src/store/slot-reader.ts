@@ -42,8 +42,8 @@ export interface MarkRecord extends SlotRecord {
 
 export interface LostRecord extends SlotRecord {
   /**
-   * The node once had the log up to here and has not got all of it back yet. Undefined when nothing
-   * is missing.
+   * The replica had the log up to this position and has not yet recovered all of it. Undefined if
+   * nothing is missing.
    */
   readonly untilPosition: number | undefined
 }
@@ -113,7 +113,7 @@ function readSlots(path: string, magic: number, minPayloadBytes: number): SlotRe
   return { exists: true, badSlots, payload }
 }
 
-/** Undefined when the slot is damaged. */
+/** Undefined when the slot is corrupt. */
 function payloadOf(slot: Buffer, magic: number): Buffer | undefined {
   if (sequenceOfSlot(slot) === 0 || slot.readUInt32BE(0) !== magic) return undefined
   return slot.subarray(PAYLOAD_AT, PAYLOAD_AT + slot.readUInt32BE(PAYLOAD_BYTES_AT))

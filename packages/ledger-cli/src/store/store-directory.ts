@@ -1,4 +1,4 @@
-/** Finds the files of a stopped node's store. */
+/** Finds the files of a stopped replica's store. */
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { LedgerError } from '@ringledger/base'
@@ -16,7 +16,7 @@ export interface StoreDirectory {
 }
 
 /**
- * `path` is the node's directory (`dledger-n0`) or the store directory that contains it.
+ * `path` is the replica's directory (`dledger-n0`) or the store directory that contains it.
  * @throws LedgerError BAD_REQUEST
  */
 export function findStore(path: string, dataDirectory?: string): StoreDirectory {
@@ -41,7 +41,10 @@ function nodeDirectory(path: string, dataDirectory: string | undefined): string 
   if (nodes.length === 1) return join(path, nodes[0]!)
   if (nodes.length > 1) {
     const names = nodes.map((name) => join(path, name)).join(', ')
-    throw new LedgerError('BAD_REQUEST', `${path} has several stores; name one of them: ${names}`)
+    throw new LedgerError(
+      'BAD_REQUEST',
+      `${path} has several stores; specify one of them: ${names}`,
+    )
   }
   const what = 'it has neither data/ nor dledger-<id>/'
   throw new LedgerError('BAD_REQUEST', `${path} is not a store directory: ${what}`)

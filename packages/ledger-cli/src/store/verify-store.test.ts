@@ -162,7 +162,7 @@ describe('verifyStore', () => {
       writeFileSync(join(store, 'ringledger-lost'), slotFile(0x52_4c_4c_4c, payload))
     })
     assert.deepEqual(notes, [
-      'this store is a new disk; it does not vote until a leader has admitted it',
+      'this store was created empty; the replica does not vote until a leader has admitted it',
     ])
   })
 
@@ -175,8 +175,8 @@ describe('verifyStore', () => {
     })
     assert.deepEqual(report.damage, [])
     assert.deepEqual(report.notes, [
-      'this log was reset and lacks entries it once had, up to position 123456; ' +
-        'the node does not vote until it has them again',
+      'this log was reset and lacks entries that it had before, up to position 123456; ' +
+        'the replica does not vote until it has caught up',
     ])
   })
 

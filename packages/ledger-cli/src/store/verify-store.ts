@@ -1,8 +1,8 @@
 /**
- * Checks a stopped store from its first to its last byte. Owns the difference between damage and
- * leftovers of a crash. An entry that was on disk once, by the mark or an index unit, and cannot be
- * read now is damaged. Anything after the last such entry was never acknowledged, and the next
- * start removes it.
+ * Verifies every byte of a stopped store, and distinguishes corruption from torn writes. An
+ * unreadable entry is corrupt if the recovery checkpoint or an index unit proves that it was
+ * durable. Anything after the last such entry was never acknowledged, and the next start truncates
+ * it.
  */
 import { ReadWindow, UNKNOWN_LOSS } from '@ringledger/base'
 import { INDEX_UNIT_BYTES, type IndexUnit, MAGIC_NORMAL, readIndexUnit } from '@ringledger/protocol'
@@ -18,7 +18,7 @@ import {
 } from './slot-reader.ts'
 import type { StoreDirectory } from './store-directory.ts'
 
-/** One damaged part of the store. */
+/** One corrupt part of the store. */
 export interface StoreDamage {
   readonly kind:
     | 'entry'
@@ -29,7 +29,7 @@ export interface StoreDamage {
     | 'lost'
     | 'identity'
     | 'segment'
-  /** Relative to the node's directory. */
+  /** Relative to the replica's directory. */
   readonly file: string
   /** The position in the log; -1 when it does not apply. */
   readonly position: number
@@ -58,14 +58,14 @@ export interface StoreReport {
   readonly votedFor: string | undefined
   readonly closedInOrder: boolean
   readonly damage: readonly StoreDamage[]
-  /** Findings that are no damage. */
+  /** Findings that are not corruption. */
   readonly notes: readonly string[]
 }
 
 export interface VerifyOptions {
   /** Called from time to time with how much of the data was read. */
   readonly onProgress?: (doneBytes: number, totalBytes: number) => void
-  /** The most damages to list. Further ones are counted in a note. */
+  /** The maximum number of findings to list. Further ones are counted in a note. */
   readonly maxDamage?: number
 }
 
@@ -98,7 +98,7 @@ class Verification {
   #lastTerm = -1
   /**
    * First and last index of neighbouring entries whose index units are wrong: they are reported as
-   * one damage.
+   * one finding.
    */
   #wrongUnits: [number, number] | undefined
 
@@ -163,7 +163,7 @@ class Verification {
     const [index, lastIndex] = this.#wrongUnits
     this.#wrongUnits = undefined
     const reason =
-      'the index does not match the entries (delete index/: the next start builds it again)'
+      'the index does not match the entries (delete index/: the next start rebuilds it)'
     this.#add({
       kind: 'index',
       file: this.#units.nameAt(index),
@@ -174,7 +174,7 @@ class Verification {
     })
   }
 
-  /** A break is damage if the mark or an index unit proves that the entry was on disk. */
+  /** A break is corruption if the mark or an index unit proves that the entry was on disk. */
   #judgeBreaks(): void {
     const { position: markPosition } = this.#mark
     const lastUnit = this.#units.lastIndex
@@ -192,7 +192,7 @@ class Verification {
     }
   }
 
-  /** Finds a log that ends too early without a damaged byte. */
+  /** Finds a log that ends too early without a corrupt byte. */
   #checkEnd(end: { position: number; index: number }): void {
     const { position, index } = this.#mark
     const lastUnit = this.#units.lastIndex
@@ -232,11 +232,13 @@ class Verification {
     }
     if (lost.untilPosition === undefined) return
     if (lost.untilPosition === UNKNOWN_LOSS) {
-      this.#notes.push('this store is a new disk; it does not vote until a leader has admitted it')
+      this.#notes.push(
+        'this store was created empty; the replica does not vote until a leader has admitted it',
+      )
       return
     }
-    const what = `this log was reset and lacks entries it once had, up to position ${lost.untilPosition}`
-    this.#notes.push(`${what}; the node does not vote until it has them again`)
+    const what = `this log was reset and lacks entries that it had before, up to position ${lost.untilPosition}`
+    this.#notes.push(`${what}; the replica does not vote until it has caught up`)
   }
 
   #checkFiles(): void {
@@ -262,7 +264,9 @@ class Verification {
       })
     }
     for (const name of this.#data.foreignNames) {
-      this.#notes.push(`data/${name} is not a segment; Apache DLedger refuses to start with it`)
+      this.#notes.push(
+        `data/${name} is not a segment; Apache DLedger cannot start while it is there`,
+      )
     }
   }
 
@@ -275,7 +279,7 @@ class Verification {
   }
 
   #report(end: { position: number; index: number }): StoreReport {
-    if (this.#more > 0) this.#notes.push(`${this.#more} more damaged places are not listed`)
+    if (this.#more > 0) this.#notes.push(`${this.#more} more corrupt ranges are not listed`)
     return {
       directory: this.#store.directory,
       segments: this.#data.files.length,

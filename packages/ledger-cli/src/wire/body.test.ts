@@ -55,12 +55,12 @@ test('values of the wrong type are refused with their name', () => {
     code: 'BAD_REQUEST',
     message: 'd must be a whole number below 2^53',
   })
-  assert.throws(() => textIn(body, 'b'), { code: 'BAD_REQUEST', message: 'b must be a text' })
+  assert.throws(() => textIn(body, 'b'), { code: 'BAD_REQUEST', message: 'b must be a string' })
   assert.throws(() => listIn(body, 'c'), { code: 'BAD_REQUEST', message: 'c must be a list' })
   for (const value of ['AA', 'A===', '****', 7, null]) {
     assert.throws(() => bytesOf(value, 'body'), {
       code: 'BAD_REQUEST',
-      message: 'body must be a Base64 text',
+      message: 'body must be a Base64 string',
     })
   }
   for (const text of ['', '[]', '{', 'null']) {

@@ -25,7 +25,7 @@ export function writeBody(body: Body): Buffer {
 export function textIn(body: Body, name: string): string | undefined {
   const value = body[name]
   if (value === undefined || value === null) return undefined
-  if (typeof value !== 'string') throw new LedgerError('BAD_REQUEST', `${name} must be a text`)
+  if (typeof value !== 'string') throw new LedgerError('BAD_REQUEST', `${name} must be a string`)
   return value
 }
 
@@ -49,7 +49,7 @@ export function integerIn(body: Body, name: string): number | undefined {
  */
 export function bytesOf(value: unknown, name: string): Buffer {
   if (typeof value !== 'string' || value.length % 4 !== 0 || !BASE64.test(value)) {
-    throw new LedgerError('BAD_REQUEST', `${name} must be a Base64 text`)
+    throw new LedgerError('BAD_REQUEST', `${name} must be a Base64 string`)
   }
   return Buffer.from(value, 'base64')
 }

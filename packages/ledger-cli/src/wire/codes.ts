@@ -16,7 +16,7 @@ export const DledgerRequest = {
   USER_DEFINE_REQUEST: 59999,
 } as const
 
-/** The `code` in the body of an answer. The code in its header is always SUCCESS. */
+/** The `code` in the body of a response. The code in its header is always SUCCESS. */
 export const DledgerCode = {
   SUCCESS: 200,
   TIMEOUT: 300,
@@ -91,7 +91,7 @@ const NOTHING_WRITTEN: ReadonlySet<number> = new Set<number>([
   DledgerCode.LEADER_TRANSFERRING,
 ])
 
-/** Whether a write that was answered with this code may be in the log. */
+/** Whether a write that failed with this code may be in the log. */
 export function mayCommitAfter(code: number): boolean {
   return !NOTHING_WRITTEN.has(code)
 }

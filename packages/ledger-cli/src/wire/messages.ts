@@ -1,6 +1,6 @@
 /**
- * The answers of a `ledger server`, as objects. They have DLedger's fields, and a few more that
- * DLedger's clients ignore. Owns the checks of an answer before a client uses it.
+ * The responses of a `ledger server`: DLedger's fields, and extensions that DLedger's clients
+ * ignore. A response is validated here before a client uses it.
  */
 import { LedgerError } from '@ringledger/base'
 import type { LedgerStatus } from '@ringledger/engine'
@@ -15,14 +15,14 @@ export interface WireEntry {
   readonly body: Buffer
 }
 
-/** The fields that every answer has. */
+/** The fields that every response has. */
 export interface WireResponse {
   readonly code: number
   readonly term: number
   readonly leaderId: string | undefined
   /**
-   * Whether a refused write may be in the log. DLedger does not have this field, so it is undefined
-   * in answers from DLedger.
+   * Whether a rejected write may be in the log. DLedger does not have this field, so it is
+   * undefined in responses from DLedger.
    */
   readonly mayCommit: boolean | undefined
   readonly body: Body
@@ -49,9 +49,9 @@ export function entryBody(entry: {
   }
 }
 
-/** @throws LedgerError BAD_REQUEST when it is not an answer of a ledger */
+/** @throws LedgerError BAD_REQUEST when it is not a valid response */
 export function readResponse(bytes: Buffer): WireResponse {
-  const body = readBody(bytes, 'the answer')
+  const body = readBody(bytes, 'the response')
   const { mayCommit } = body
   return {
     code: integerIn(body, 'code') ?? 200,
@@ -62,7 +62,10 @@ export function readResponse(bytes: Buffer): WireResponse {
   }
 }
 
-/** The entries of a GET answer. @throws LedgerError BAD_REQUEST */
+/**
+ * The entries of a GET response.
+ * @throws LedgerError BAD_REQUEST
+ */
 export function entriesOf({ body }: WireResponse): WireEntry[] {
   return (listIn(body, 'entries') ?? []).map((value) => {
     const entry = objectOf(value, 'an entry')
@@ -75,20 +78,26 @@ export function entriesOf({ body }: WireResponse): WireEntry[] {
   })
 }
 
-/** The value of a number that the answer must have. @throws LedgerError BAD_REQUEST */
+/**
+ * The value of a number that the response must have.
+ * @throws LedgerError BAD_REQUEST
+ */
 export function needed(body: Body, name: string): number {
   const value = integerIn(body, name)
   if (value === undefined) throw new LedgerError('BAD_REQUEST', `${name} is missing`)
   return value
 }
 
-/** The client address of each member, by id. @throws LedgerError BAD_REQUEST */
+/**
+ * The client address of each replica, by id.
+ * @throws LedgerError BAD_REQUEST
+ */
 export function peersOf({ body }: WireResponse): ReadonlyMap<string, string> {
   const peers = objectOf(body.peers ?? {}, 'peers')
   return new Map(Object.entries(peers).map(([id, address]) => [id, String(address)]))
 }
 
-/** The status that a member reports about itself. DLedger's servers do not send one. */
+/** The status that a replica reports about itself. DLedger's servers do not send one. */
 export function statusOf({ body }: WireResponse): LedgerStatus | undefined {
   const { status } = body
   return typeof status === 'object' && status !== null ? (status as LedgerStatus) : undefined
