@@ -1,19 +1,19 @@
 /**
- * The body of a batch: one element after another, each its size, magic and checksum (both 0), the
- * message's flag, its body behind the body's length, its properties behind theirs. Owns the rule
- * that a batch is read whole before anything of it is laid into the log.
+ * Parses and appends batch sends. Each element has its size, magic and checksum (both 0), flag,
+ * length-prefixed body and length-prefixed properties. A batch is validated completely before any
+ * of it is appended.
  */
 import { BATCH_KEY_BYTES, BATCH_KEYS, MAX_BATCH_MESSAGES, NEEDS_SIGNATURES } from '../src/layout'
-import { cell, copyOver, readInt32 } from './bytes'
-import { specialBytes } from './json'
 import {
+  appendMessage,
   beginEntry,
+  claimQueueOffset,
   fixedMessageBytes,
   headerBytes,
-  mayBeEntry,
-  placeMessage,
-  takeQueueOffset,
-} from './place'
+  isEntrySizeAllowed,
+} from './append-entries'
+import { cell, copyOver, readInt32 } from './bytes'
+import { specialBytes } from './json'
 import { keyBytes, keyStart, propertiesAt } from './properties'
 
 /** An element without body and properties. */
@@ -53,23 +53,23 @@ export function readBatch(start: usize, end: usize, topicBytes: u32): u64 {
     const next = at + elementBytes
     if (checksQueues && mayNameOtherQueues(next - propertiesBytes, next)) return 0
     const entryBytes = fixedEntryBytes + bodyBytes + propertiesBytes
-    if (!mayBeEntry(entryBytes)) return 0
+    if (!isEntrySizeAllowed(entryBytes)) return 0
     logBytes += entryBytes
     at = next
   }
   return logBytes
 }
 
-/** Lays the messages of a batch that was read; returns the offset of the first in its queue. */
-export function takeBatch(start: usize, end: usize, queueSlot: u32, pendingSlot: u32): u64 {
-  // Its own key is in no message, but in the answer.
+/** Appends the messages of a parsed batch. Returns the queue offset of the first. */
+export function appendBatch(start: usize, end: usize, queueSlot: u32, pendingSlot: u32): u64 {
+  // Its own key is in no message, but in the response.
   copyOver(BATCH_KEYS + pendingSlot * BATCH_KEY_BYTES, propertiesAt + keyStart, keyBytes)
   let firstOffset: u64 = 0
   for (let at = start; at < end; ) {
     const elementBytes = readInt32(at)
     const entryBytes = fixedEntryBytes + elementBytes - ELEMENT_BYTES
     const physicalOffset = beginEntry(entryBytes)
-    const queueOffset = takeQueueOffset(queueSlot)
+    const queueOffset = claimQueueOffset(queueSlot)
     if (at === start) {
       firstOffset = queueOffset
       firstPhysicalOffset = physicalOffset
@@ -79,7 +79,7 @@ export function takeBatch(start: usize, end: usize, queueSlot: u32, pendingSlot:
     const next = at + elementBytes
     const flag = <i32>readInt32(at + 12)
     const messageBytes = entryBytes - headerBytes
-    placeMessage(messageBytes, body, bodyEnd, bodyEnd + 2, next, false, 0, 0, flag, queueOffset)
+    appendMessage(messageBytes, body, bodyEnd, bodyEnd + 2, next, false, 0, 0, flag, queueOffset)
     at = next
   }
   return firstOffset
@@ -101,7 +101,7 @@ function propertiesOf(at: usize): u32 {
   return <u32>bswap<u16>(load<u16>(at))
 }
 
-/** Whether the key that was read last needs no escapes in the answer. */
+/** Whether the key that was read last needs no escapes in the response. */
 export function isPlainKey(): bool {
   for (let at: u32 = 0; at < keyBytes; at += 16) {
     const found = specialBytes(v128.load(propertiesAt + keyStart + at))

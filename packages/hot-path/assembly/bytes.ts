@@ -1,6 +1,6 @@
-/** Bytes in memory: compared, copied, and numbers in the order of the network. */
+/** Compares and copies bytes, and reads and writes big-endian integers. */
 
-/** Reads up to seven bytes behind both. */
+/** Reads up to seven bytes after both. */
 export function areEqual(first: usize, second: usize, sizeBytes: u32): bool {
   let at: u32 = 0
   for (; at + 8 <= sizeBytes; at += 8) {
@@ -12,7 +12,7 @@ export function areEqual(first: usize, second: usize, sizeBytes: u32): bool {
 }
 
 /**
- * Sixteen at a time: up to 15 bytes behind the target are overwritten. Fill it from front to back.
+ * Sixteen at a time: up to 15 bytes after the target are overwritten. Fill it from front to back.
  */
 export function copyOver(target: usize, source: usize, sizeBytes: u32): void {
   for (let at: u32 = 0; at < sizeBytes; at += 16) {

@@ -1,8 +1,8 @@
 /**
- * CRC-32 as zlib computes it. Long ranges go without tables: x^300 + x^155 + x^117 + x^89 + 1 is a
- * multiple of the polynomial, so a bit of the stream can be taken away there and added 145, 183,
- * 211 and 300 bits further on, 128 bits at a time. What remains at the end, and short ranges, go
- * through tables of sixteen bytes a step.
+ * CRC-32, compatible with zlib. Long ranges are folded without tables: x^300 + x^155 + x^117 + x^89
+ * + 1 is a multiple of the polynomial, so a bit of the stream can be removed and added 145, 183,
+ * 211 and 300 bits later, 128 bits at a time. The remainder and short ranges use slicing-by-16
+ * tables.
  */
 import { CRC_POWERS, CRC_SCRATCH, CRC_TABLES } from '../src/layout'
 
@@ -118,8 +118,8 @@ export function crc32(start: usize, end: usize, seed: u32): u32 {
 }
 
 /**
- * CRC-32 of [start, end), which is copied to `target` on the way. Copies sixteen bytes at a time:
- * up to 15 behind the target's end are overwritten, and read behind `end`.
+ * CRC-32 of [start, end), which is copied to `target` in the same pass. Copies sixteen bytes at a
+ * time: up to 15 after the target's end are overwritten, and read after `end`.
  */
 export function copyWithCrc(start: usize, end: usize, target: usize): u32 {
   if (end - start >= MIN_SHIFTED_BYTES) return shiftedCrc(start, end, target, ~0)
@@ -136,7 +136,7 @@ function shiftedCrc(start: usize, end: usize, copyTo: usize, state: u32): u32 {
   const copies = copyTo !== 0
   let at = start
   let to = copyTo
-  /** What the next vector gets, and parts for those behind it. */
+  /** What the next vector gets, and parts for those after it. */
   let next = i64x2.replace_lane(i64x2.splat(0), 0, <u64>state)
   let crossed = i64x2.splat(0)
   let sameLaneLater = i64x2.splat(0)

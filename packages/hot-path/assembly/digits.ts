@@ -4,7 +4,7 @@ const ZERO: u32 = 0x30
 const MINUS: u8 = 0x2d
 const BILLION: u64 = 1000000000
 
-/** In decimal; returns the address behind the last digit. */
+/** In decimal; returns the address after the last digit. */
 export function writeDecimal(target: usize, value: u64): usize {
   if (value < BILLION) return writeShortDecimal(target, <u32>value)
   const next = writeDecimal(target, value / BILLION)

@@ -1,4 +1,4 @@
-/** Checksums of an entry of the log. */
+/** The body checksum and chained checksum of a log entry. */
 import { readInt32, writeInt32 } from './bytes'
 import { continueCrc, crc32 } from './crc32'
 

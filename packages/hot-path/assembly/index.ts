@@ -1,14 +1,15 @@
 /**
- * The work per message, compiled to WebAssembly. All state lies in the shared memory that
- * `src/layout.ts` draws; the module has no memory, no runtime and no data of its own.
+ * The per-message work, compiled to WebAssembly. All state is in the shared memory that
+ * `src/layout.ts` defines; the module has no memory, runtime or data segments of its own.
  */
-export { answerSends } from './answer'
+
+export { takeSends } from './accept-sends'
 export { initializeCrc } from './crc32'
+export { answerSends } from './encode-responses'
 export { sealEntry } from './entry'
 export { filterMessages } from './filter/messages'
 export { planEntries } from './plan'
 export { meetKey } from './seen-keys'
 export { prepareKey } from './signature'
-export { takeSends } from './take'
 export { hashName } from './topics'
 export { verifyEntries } from './verify'

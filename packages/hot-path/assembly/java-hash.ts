@@ -1,6 +1,6 @@
 /**
- * Java's hash of a text, `hash * 31 + character`, over ASCII bytes. Consumers' tags and the key
- * index are found by it.
+ * Java's `String.hashCode`, `hash * 31 + character`, over ASCII bytes. Used for tag filters and the
+ * key index.
  */
 
 /** False once a text was met that is not ASCII: its hash is wrong then. */

@@ -1,7 +1,7 @@
 /**
- * Reads the few forms of JSON that clients write headers in. A function returns the address behind
- * what it read, or 0 for anything unusual, which the broker thread then reads. Numbers may be read
- * beyond the header's end: whoever called compares where the whole header ended.
+ * Parses the subset of JSON that clients use in headers. Each function returns the address after
+ * the parsed value, or 0 for anything unusual, which the broker thread then parses. A number may be
+ * read past the header's end, so the caller checks where the header ended.
  */
 
 /** What {@link readInteger} and its like found. */
@@ -88,7 +88,7 @@ export function readQuotedLong(start: usize): usize {
 }
 
 /** `true` or `false`, in quotes or not. */
-export function readQuotedTruth(start: usize): usize {
+export function readQuotedBoolean(start: usize): usize {
   const quotes: usize = load<u8>(start) === QUOTE ? 1 : 0
   let at = start + quotes
   const word = load<u32>(at)

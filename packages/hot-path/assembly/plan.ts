@@ -1,9 +1,9 @@
 /**
- * Reads committed entries and says what consume queues and key index get from each. Owns the rule
- * that a plan says the same as `EntryPlan` of the broker; at anything that is not an ordinary
- * message of a known topic it stops, and JavaScript looks at that entry. The log's writer may
- * overwrite what is read here: no length is believed that leads out of the range, and the caller
- * checks afterwards that the entries were still there.
+ * Parses committed entries into dispatch plans for the consume queues and the key index. A plan
+ * must equal the broker's `EntryPlan`. Planning stops at any entry that is not an ordinary message
+ * of a known topic, which JavaScript then handles. The writer may overwrite the bytes concurrently:
+ * every length is bounds-checked, and the caller verifies afterwards that the entries were still
+ * there.
  */
 import {
   MAX_PLAN_KEYS,
@@ -105,7 +105,7 @@ function planMessage(message: usize, messageBytes: u32, physicalOffset: u64, pla
   return true
 }
 
-/** Writes the hashes of the message's keys behind the plan; returns how many it has. */
+/** Writes the hashes of the message's keys after the plan; returns how many it has. */
 function planKeys(plan: usize, prefixHash: i32): u32 {
   let count: u32 = 0
   if (uniqueKeyEnd > uniqueKey) {

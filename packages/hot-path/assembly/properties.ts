@@ -1,6 +1,6 @@
 /**
- * Copies a message's properties out of their JSON string and looks through them on the way: whether
- * the core thread may store the message by itself, and where its unique key is.
+ * Unescapes a message's properties from their JSON string. The same pass determines whether the
+ * message qualifies for the fast path, and locates its unique key.
  */
 import { MAX_PROPERTIES_BYTES, PROPERTIES } from '../src/layout'
 import { copyOver } from './bytes'
@@ -30,14 +30,14 @@ export function writePropertiesTo(at: usize): void {
 }
 
 /** Writes what is known of the properties to `to`, in 16 bytes. */
-export function keepProperties(to: usize): void {
+export function saveProperties(to: usize): void {
   store<u32>(to, <u32>propertiesAt)
   store<u32>(to, propertiesBytes, 4)
   store<u32>(to, keyStart, 8)
   store<u32>(to, (keyBytes << 1) | <u32>isTerminated, 12)
 }
 
-export function recallProperties(from: usize): void {
+export function restoreProperties(from: usize): void {
   propertiesAt = load<u32>(from)
   propertiesBytes = load<u32>(from, 4)
   keyStart = load<u32>(from, 8)
@@ -46,14 +46,14 @@ export function recallProperties(from: usize): void {
 }
 
 /** Before a message without properties. */
-export function forgetProperties(): void {
+export function resetProperties(): void {
   propertiesBytes = 0
   keyStart = 0
   keyBytes = 0
   isTerminated = true
 }
 
-/** `start` is behind the opening quote. Returns the address behind the closing one, or 0. */
+/** `start` is after the opening quote. Returns the address after the closing one, or 0. */
 export function readProperties(start: usize, end: usize): usize {
   const limit = propertiesAt + MAX_PROPERTIES_BYTES - 16
   let at = start
@@ -91,10 +91,10 @@ export function copyProperties(start: usize, sizeBytes: u32): bool {
 
 /** False: the broker thread must look at them. */
 function lookThrough(end: usize): bool {
-  forgetProperties()
+  resetProperties()
   propertiesBytes = <u32>(end - propertiesAt)
   let name = propertiesAt
-  /** Behind the name of the property that is read; 0 while in the name. */
+  /** After the name of the property that is read; 0 while in the name. */
   let nameEnd: usize = 0
   for (let block = propertiesAt; block < end; block += 16) {
     const bytes = v128.load(block)
@@ -127,7 +127,7 @@ function noteKey(name: usize, nameEnd: usize, valueEnd: usize): void {
 
 /** False for names that begin as those do that only the broker thread can serve. */
 function isForCore(name: usize, nameEnd: usize): bool {
-  // Of a short name, without the bytes behind it.
+  // Of a short name, without the bytes after it.
   const nameBytes = <u32>(nameEnd - name)
   const word = load<u64>(name) & (nameBytes < 8 ? ((<u64>1) << (nameBytes << 3)) - 1 : <u64>-1)
   switch (<u32>word & 0xff) {

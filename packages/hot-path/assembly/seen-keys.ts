@@ -1,7 +1,7 @@
 /**
- * The hashes of keys that were sent lately, in two tables that take turns: when the newer one has
- * `SEEN_KEYS_LIMIT`, the older one is emptied and becomes the newer one. Two threads add keys at
- * the same time. Owns the rule that of two threads that meet a new key, at most one hears so.
+ * Hashes of recently sent keys, in two alternating tables: when the newer reaches
+ * `SEEN_KEYS_LIMIT`, the older is cleared and becomes the newer. Two threads insert concurrently.
+ * If both insert the same new key, at most one sees it as new.
  */
 import {
   SEEN_COUNT,

@@ -1,7 +1,7 @@
 /**
- * Reads the header of a send (codes 310, 320 and 10) as the Java, Go, C++ and Node.js clients write
- * it, in JSON or in RocketMQ's binary form. Owns one rule: it agrees with `readSendRequest` of the
- * broker thread in every field, or refuses, and the broker thread reads the frame.
+ * Parses the header of a send (codes 310, 320 and 10) as the Java, Go, C++ and Node.js clients
+ * write it, in JSON or RocketMQ's binary format. The result equals that of the broker thread's
+ * `readSendRequest` in every field, or the frame is deferred to the broker thread.
  */
 import { SEND_FIELD_NAME_BYTES, SEND_FIELD_NAMES } from '../src/layout'
 import { areEqual, readInt32 } from './bytes'
@@ -10,24 +10,24 @@ import {
   integer,
   long,
   readInteger,
+  readQuotedBoolean,
   readQuotedInteger,
   readQuotedLong,
-  readQuotedTruth,
   truth,
 } from './json'
 import {
   copyProperties,
-  forgetProperties,
-  keepProperties,
   propertiesAt,
   propertiesBytes,
   readProperties,
-  recallProperties,
+  resetProperties,
+  restoreProperties,
+  saveProperties,
 } from './properties'
-import { forgetFields, noteField } from './signed-fields'
+import { noteField, resetFields } from './signed-fields'
 
 export let opaque: i32 = 0
-/** Of the remoting header; bit 1 set: no answer is wanted. */
+/** Of the remoting header; bit 1 set: no response is wanted. */
 export let flag: i32 = 0
 export let topicStart: usize = 0
 export let topicEnd: usize = 0
@@ -82,7 +82,7 @@ let seen: u32 = 0
 /** Whether the fields are noted for their signature. */
 let isNoting: bool = false
 
-/** Behind the frame at `at`; 0 while it is not complete. */
+/** After the frame at `at`; 0 while it is not complete. */
 export function endOfFrame(at: usize, end: usize): usize {
   if (end - at < 8) return 0
   const sizeBytes = readInt32(at)
@@ -108,8 +108,8 @@ export function readSendHeader(frame: usize, end: usize): bool {
   flag = 0
   reconsumeTimes = 0
   isBatch = false
-  forgetProperties()
-  if (isNoting) forgetFields()
+  resetProperties()
+  if (isNoting) resetFields()
   const form = load<u8>(frame, 4)
   const isRead = form === JSON_FORM ? readJson(frame + 8, end) : readBinary(frame + 8, end)
   return isRead && form <= BINARY_FORM && isComplete()
@@ -134,7 +134,7 @@ function readJson(start: usize, end: usize): bool {
 }
 
 /**
- * Code, language, version, number of the request and flag; behind their lengths the remark and the
+ * Code, language, version, number of the request and flag; after their lengths the remark and the
  * fields, and of each field name and value.
  */
 function readBinary(start: usize, end: usize): bool {
@@ -174,7 +174,7 @@ function readBinaryField(name: usize, nameBytes: u32, value: usize, valueBytes: 
     if (!copyProperties(value, valueBytes)) return false
   } else if (IS_NUMBER & (1 << field)) {
     if (load<u8>(value) === QUOTE) return false
-    // A number ends where no digit follows, and the byte behind it may be one.
+    // A number ends where no digit follows, and the byte after it may be one.
     const behind = load<u8>(end)
     store<u8>(end, 0)
     const isWhole = readField(field, value, end) === end
@@ -186,7 +186,7 @@ function readBinaryField(name: usize, nameBytes: u32, value: usize, valueBytes: 
 }
 
 /** Writes what was read to `to`, in 64 bytes. */
-export function keepHeader(to: usize): void {
+export function saveHeader(to: usize): void {
   store<i32>(to, opaque)
   store<i32>(to, flag, 4)
   store<u32>(to, <u32>topicStart, 8)
@@ -197,11 +197,11 @@ export function keepHeader(to: usize): void {
   store<i32>(to, messageFlag, 32)
   store<i32>(to, reconsumeTimes, 36)
   store<u32>(to, <u32>isBatch, 40)
-  keepProperties(to + 48)
+  saveProperties(to + 48)
 }
 
 /** As if the header that was kept there had just been read. */
-export function recallHeader(from: usize): void {
+export function restoreHeader(from: usize): void {
   opaque = load<i32>(from)
   flag = load<i32>(from, 4)
   topicStart = load<u32>(from, 8)
@@ -212,7 +212,7 @@ export function recallHeader(from: usize): void {
   messageFlag = load<i32>(from, 32)
   reconsumeTimes = load<i32>(from, 36)
   isBatch = load<u32>(from, 40) !== 0
-  recallProperties(from + 48)
+  restoreProperties(from + 48)
 }
 
 function isComplete(): bool {
@@ -258,7 +258,7 @@ function skipString(start: usize, end: usize): usize {
   return next === 0 ? 0 : next + 1
 }
 
-/** The fields of the send; `start` is behind their brace. */
+/** The fields of the send; `start` is after their brace. */
 function readFields(start: usize, end: usize): usize {
   let at = start
   while (at < end) {
@@ -347,9 +347,9 @@ function readField(field: u32, start: usize, end: usize): usize {
       return next
     }
     case 10:
-      return readQuotedTruth(start)
+      return readQuotedBoolean(start)
     case 12: {
-      const next = readQuotedTruth(start)
+      const next = readQuotedBoolean(start)
       isBatch = truth
       return next
     }

@@ -1,7 +1,6 @@
 /**
- * SHA-1 of four texts at once, one in each lane of a vector. The texts lie at `SIGNED_TEXTS`,
- * padded by whoever wrote them; the state of lane n is the nth number of each vector at
- * `SHA1_STATE`.
+ * SHA-1 of four inputs at once, one per SIMD lane. The caller writes the padded inputs at
+ * `SIGNED_TEXTS`. The state of lane n is element n of each vector at `SHA1_STATE`.
  */
 import { SHA1_ROUNDS, SHA1_STATE, SHA1_WORDS, SIGNED_TEXT_BYTES, SIGNED_TEXTS } from '../src/layout'
 
@@ -128,7 +127,7 @@ function round(a: v128, mixed: v128, e: v128, key: v128, word: usize): v128 {
   return lastRound(a, mixed, e, key, word)
 }
 
-/** The one that is 16 behind `word`. */
+/** The one that is 16 after `word`. */
 function makeWord(word: usize): void {
   const near = v128.xor(v128.load(word + 208), v128.load(word + 128))
   const far = v128.xor(v128.load(word + 32), v128.load(word))

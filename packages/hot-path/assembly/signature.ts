@@ -1,8 +1,8 @@
 /**
- * Checks what clients of a protected broker sign: the HMAC-SHA1 of the values of all fields and of
- * the body, up to four sends at once. Owns the rule that a send passes only with the signature of a
- * user whom the broker thread has allowed to send to this topic from this address; the broker
- * thread looks at every other.
+ * Verifies request signatures on a broker with authentication: the HMAC-SHA1 of all field values
+ * and the body, for up to four sends at once. A send passes only if it is signed by a user whom the
+ * broker thread has authorized for this topic and client address. All others are deferred to the
+ * broker thread.
  */
 import {
   BORN_HOST,
@@ -31,9 +31,9 @@ import {
   bodyOf,
   endOfFrame,
   flag,
-  keepHeader,
   noteFields,
   readSendHeader,
+  saveHeader,
   topicEnd,
   topicStart,
 } from './send-header'
@@ -55,7 +55,7 @@ const DIGEST_BYTES: u32 = 20
 const SIGNATURE_BYTES: u32 = 28
 /** At most a block, and the nine bytes that every text ends with. */
 const PADDING_BYTES: u32 = 80
-/** Padding, and what vector instructions write behind a value. */
+/** Padding, and what vector instructions write after a value. */
 const TEXT_SLACK_BYTES: u32 = 96
 const ACCESS_KE: u64 = 0x4163636573734b65
 const SIGNATUR: u64 = 0x5369676e61747572
@@ -97,7 +97,7 @@ export function endOfSigned(start: usize, end: usize): usize {
 }
 
 /**
- * Makes of a secret key what each signature begins with: the state behind its first block, inside
+ * Makes of a secret key what each signature begins with: the state after its first block, inside
  * and outside. JavaScript has written both blocks as the first two texts.
  */
 export function prepareKey(key: usize): void {
@@ -117,7 +117,7 @@ function layText(frame: usize, frameEnd: usize, lane: u32): bool {
   writePropertiesTo(SIGNED_PROPERTIES + lane * SIGNED_PROPERTIES_BYTES)
   const isSend = readSendHeader(frame, body)
   if (!isSend || !areFieldsClear || flag & ~KNOWN_FLAGS) return false
-  keepHeader(SIGNED_HEADERS + lane * SIGNED_HEADER_BYTES)
+  saveHeader(SIGNED_HEADERS + lane * SIGNED_HEADER_BYTES)
   const text = SIGNED_TEXTS + lane * SIGNED_TEXT_BYTES
   const limit = text + SIGNED_TEXT_BYTES - TEXT_SLACK_BYTES
   let user: usize = 0
@@ -149,7 +149,7 @@ function layText(frame: usize, frameEnd: usize, lane: u32): bool {
   return true
 }
 
-/** Ends a text behind the key's block as SHA-1 wants it; returns how many blocks it has. */
+/** Ends a text after the key's block as SHA-1 wants it; returns how many blocks it has. */
 function pad(text: usize, textBytes: u32): u32 {
   const blocks = (textBytes + 9 + BLOCK_BYTES - 1) / BLOCK_BYTES
   const to = text + textBytes

@@ -1,10 +1,10 @@
 /**
- * The fields of a send's header in the order of their names, in which their values are signed. Owns
- * the rule that a name which comes twice is left to the broker thread.
+ * Sorts the fields of a send's header by name, the order in which their values are signed. A header
+ * with a duplicate name is deferred to the broker thread.
  */
 import { MAX_SIGNED_FIELDS, SIGNED_FIELD_BYTES, SIGNED_FIELDS } from '../src/layout'
 
-/** Behind the last field. */
+/** After the last field. */
 export let fieldsEnd: usize = SIGNED_FIELDS
 /** False: too many fields, or two with one name. */
 export let areFieldsClear: bool = true
@@ -16,7 +16,7 @@ const VALUE_AT: usize = 16
 const VALUE_BYTES_AT: usize = 20
 const LAST_FIELD: usize = SIGNED_FIELDS + (MAX_SIGNED_FIELDS - 1) * SIGNED_FIELD_BYTES
 
-export function forgetFields(): void {
+export function resetFields(): void {
   fieldsEnd = SIGNED_FIELDS
   areFieldsClear = true
 }
@@ -72,7 +72,7 @@ function firstLetters(name: usize, nameBytes: u32): u64 {
   return nameBytes === 0 ? 0 : letters & ((<u64>-1) << ((8 - nameBytes) << 3))
 }
 
-/** Of names with the same first letters: above 0 when the field's name comes behind the other. */
+/** Of names with the same first letters: above 0 when the field's name comes after the other. */
 function compareNames(field: usize, other: usize, otherBytes: u32): i32 {
   const name = load<u32>(field, NAME_AT)
   const nameBytes = load<u32>(field, NAME_BYTES_AT)

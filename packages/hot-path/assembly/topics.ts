@@ -1,6 +1,6 @@
 /**
- * Topics by the bytes of their names, in a hash table that JavaScript fills. A cell holds, in words
- * of four bytes: address and size of the name, and five values that belong to whoever asks.
+ * Looks up topics by name in a hash table that JavaScript fills. A cell has 4-byte words: the
+ * name's address and length, and five caller-defined values.
  */
 import { TOPIC_CELL_BYTES } from '../src/layout'
 import { areEqual } from './bytes'

@@ -1,8 +1,7 @@
 /**
- * Checks the entries that a leader sent before anything of them is copied: place, sizes, checksums
- * and order. Owns the rule that it accepts nothing that `checkPayload` of the consensus package
- * refuses. It knows entries of one term only, without blanks between them; JavaScript checks the
- * others.
+ * Verifies the position, sizes, checksums and order of a leader's entries before any are copied. It
+ * accepts nothing that the consensus package's `checkPayload` rejects. It handles only runs of one
+ * term without padding; JavaScript verifies the others.
  */
 import {
   CHECKED_CHAIN_CRC,
@@ -17,7 +16,7 @@ import { chainedCrc, ENTRY_HEADER_BYTES } from './entry'
 
 /**
  * The cells hold the position of the first entry and the chained checksum of the one before it, and
- * then the same for what comes behind. Returns the address behind the last entry that is right.
+ * then the same for what comes after. Returns the address after the last entry that is right.
  */
 export function verifyEntries(start: usize, end: usize): usize {
   if (<u32>(end - start) < ENTRY_HEADER_BYTES) return start

@@ -19,7 +19,7 @@ export class EntryCheck {
 
   /**
    * Whether `payload[start..end)` is a run of whole entries of one term, the first at `position`
-   * behind an entry with the chained checksum `previousChainCrc`. False leaves it open.
+   * after an entry with the chained checksum `previousChainCrc`. False leaves it open.
    */
   isRun(
     payload: Buffer,

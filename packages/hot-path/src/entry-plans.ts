@@ -1,7 +1,4 @@
-/**
- * Plans what consume queues and key index get from committed entries, with the module; see
- * `assembly/plan.ts`. For the broker thread.
- */
+/** The broker thread's interface to `assembly/plan.ts`: dispatch plans for committed entries. */
 import {
   ARENA,
   MAX_PLANS,

@@ -1,7 +1,7 @@
 /**
- * How a filter is written for the module: a head, the properties that it names, and its nodes, each
- * of `NODE_BYTES`. Texts and nodes are named by their distance from the start. Both sides read this
- * file, so all values are plain literals.
+ * The binary format of a compiled filter: a header, the referenced properties, and nodes of
+ * `NODE_BYTES` each. Strings and nodes are addressed by their offset from the start. JavaScript and
+ * AssemblyScript both read this file, so all values are literals.
  */
 
 /** The head: how many properties there are, and the node that decides. */
@@ -15,14 +15,14 @@ export const MAX_FILTER_PROPERTIES = 16
 export const NODES_AT = 264
 export const NODE_BYTES = 32
 
-/** SQL's three answers, and what the module leaves to JavaScript. */
+/** SQL's three truth values, and the result that defers to JavaScript. */
 export const FALSE = 0
 export const TRUE = 1
 export const NULL = 2
 export const UNDECIDED = 3
 
-/** Kinds of nodes. Behind the kind: the values that its comment names. */
-/** an answer */
+/** Kinds of nodes. After the kind: the values that its comment names. */
+/** a result */
 export const CONSTANT = 0
 /** a node */
 export const NOT = 1

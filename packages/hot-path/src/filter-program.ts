@@ -1,6 +1,6 @@
 /**
- * Writes a filter for the module, node by node; see `filter-kinds.ts`. Owns the rule that a filter
- * is whole and fits into its area, or is none: the caller then evaluates it in JavaScript.
+ * Compiles a filter for the module, node by node; see `filter-kinds.ts`. A filter that does not fit
+ * its memory area yields no program, and the caller evaluates it in JavaScript.
  */
 import {
   AND,
@@ -21,10 +21,10 @@ import {
 } from './filter-kinds.ts'
 import { MAX_FILTER_BYTES } from './layout.ts'
 
-/** The place of a node in its program. */
+/** The offset of a node in its program. */
 export type FilterNode = number
 
-/** Vector instructions read behind a text. */
+/** Vector instructions read after a text. */
 const SLACK_BYTES = 16
 
 export class FilterProgram {

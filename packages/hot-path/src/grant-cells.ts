@@ -1,6 +1,6 @@
 /**
- * Who may send what, as the module finds it on a protected broker; see `assembly/signature.ts`.
- * Keeps no secret key, but what HMAC-SHA1 makes of it before it sees a text.
+ * The send permissions that the module checks on a broker with authentication; see
+ * `assembly/signature.ts`. Stores precomputed HMAC-SHA1 states, not secret keys.
  */
 import { createHash } from 'node:crypto'
 import {
@@ -41,7 +41,7 @@ export class GrantCells {
 
   /**
    * `name`: the client's address in hexadecimal digits, the user, a zero and the topic. One that
-   * finds no room is left to JavaScript.
+   * finds no space is left to JavaScript.
    */
   put(name: string, secretKey: string): void {
     if (this.#count === MAX_GRANTS) return

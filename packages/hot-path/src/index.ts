@@ -1,4 +1,6 @@
-/** The work per message of a replicated log, as one WebAssembly module on its shared memory. */
+/**
+ * The per-message work of a replicated log, as one WebAssembly module on the log's shared memory.
+ */
 export { EntryCheck } from './entry-check.ts'
 export { EntryPlans, MAX_PLANS } from './entry-plans.ts'
 export { EntrySeal } from './entry-seal.ts'

@@ -1,14 +1,14 @@
 /**
- * Where everything lies in the one shared memory that the WebAssembly module works on. Both sides
+ * The layout of the shared memory that the WebAssembly module operates on. Both sides
  * read this file: the module when it is compiled, JavaScript when it runs. So all values are plain
  * literals; `layout.test.ts` checks that the areas touch each other and do not overlap.
  *
  *   0x0000000  unused: address 0 means "none"
  *   0x0001000  state of the core thread, one cell of 8 bytes a value
  *   0x0002000  state of the broker thread
- *   0x0003000  state of the keys that were sent lately, for both threads
+ *   0x0003000  state of the keys that were sent recently, for both threads
  *   0x0004000  tables of the checksum, written once
- *   0x0009000  texts: pieces of answers, and what the broker adds to each message's properties
+ *   0x0009000  texts: pieces of responses, and what the broker adds to each message's properties
  *   0x0010000  properties of the message that is being taken
  *   0x0020000  topics of the core thread: cells of a hash table, then their names
  *   0x0A20000  topics of the broker thread, the same
@@ -19,10 +19,10 @@
  *   0x1E60000  keys of batches that wait
  *   0x2060000  a filter, and the messages that it is to look at
  *   0x2100000  staging: bytes that a socket brought
- *   0x4000000  who may send what, where sends need a signature: cells of a hash table, their names
+ *   0x4000000  send permissions, with authentication: cells of a hash table, then their names
  *   0x4a00000  keys of signatures, and the texts that are signed
  *   0x5000000  blocks of the log's files, for readers that are further back than the arena
- *   0x5800000  keys that were sent lately: two tables
+ *   0x5800000  keys that were sent recently: two tables
  *   0x6800000  the log arena, up to the end
  */
 
@@ -38,9 +38,9 @@ export const NOW_MS = 0x1020
 /** 1 in plain mode: messages have no entries around them. */
 export const IS_PLAIN = 0x1028
 export const CHAIN_CRC = 0x1030
-/** Room that the next send needs where `takeSends` stopped for want of it, else 0. */
+/** Arena space that the next send needs, if `takeSends` stopped for lack of it; else 0. */
 export const NEEDED_BYTES = 0x1038
-/** Of the sends that wait: the place for the next one, and how many more there is room for. */
+/** Pending sends: the next slot, and the remaining capacity. */
 export const PENDING_NEXT = 0x1040
 export const PENDING_CAPACITY = 0x1048
 /** The connection whose bytes are taken. */
@@ -57,7 +57,7 @@ export const UNIQUE_ID_COUNT = 0x1088
 export const ARENA_BYTES = 0x1090
 /** What `answerSends` has written. */
 export const RESPONSE_BYTES = 0x1098
-/** Whose answers those are. */
+/** Whose responses those are. */
 export const RESPONDED_CONNECTION = 0x10c8
 /** Of the entries that `verifyEntries` found right: where they end, and the last one's values. */
 export const CHECKED_POSITION = 0x10a0
@@ -65,13 +65,13 @@ export const CHECKED_INDEX = 0x10a8
 export const CHECKED_TERM = 0x10b0
 export const CHECKED_CHAIN_CRC = 0x10b8
 export const MAX_ENTRY_BYTES = 0x10c0
-/** 1 on a protected broker. */
+/** 1 on a broker with authentication. */
 export const NEEDS_SIGNATURES = 0x10d0
 export const GRANT_MASK = 0x10d8
 export const GRANT_SEED = 0x10e0
 /** 1: some send was not signed by a user who may send there. */
 export const IS_DENIED = 0x10e8
-/** How many sends `takeSends` may leave behind and go on, and then how many it has left. */
+/** Input: how many sends `takeSends` may defer and continue. Output: how many it deferred. */
 export const LEFT_COUNT = 0x10f0
 /** Addresses and ports of the client and of this broker: IPv4 or IPv6. */
 export const BORN_HOST_BYTES = 0x10f8
@@ -102,7 +102,9 @@ export const CRC_POWERS = 0x8000
 /** 64 bytes in which the last steps of a checksum are taken. */
 export const CRC_SCRATCH = 0x8f00
 
-/** Texts of an answer: each its length in two bytes, then its letters; the last one may be long. */
+/**
+ * Texts of a response: each its length in two bytes, then its letters; the last one may be long.
+ */
 export const RESPONSE_TEXTS = 0x9000
 export const RESPONSE_TEXT_BYTES = 64
 export const MAX_RESPONSE_TAIL_BYTES = 640
@@ -144,7 +146,7 @@ export const PENDING_KIND = 0x1e00000
 
 export const RESPONSES = 0x1e20000
 export const RESPONSES_BYTES = 0x20000
-/** Answers list an id for each message of a batch. */
+/** Responses list an id for each message of a batch. */
 export const MAX_BATCH_MESSAGES = 2048
 
 /** Records of `PLAN_BYTES`, `MAX_PLANS` of them. */
@@ -153,7 +155,7 @@ export const PLAN_BYTES = 64
 export const MAX_PLANS = 1024
 export const MAX_PLAN_KEYS = 5
 
-/** Keys of the batches that wait, one for each place. */
+/** Keys of the batches that wait, one per slot. */
 export const BATCH_KEYS = 0x1e60000
 export const BATCH_KEY_BYTES = 64
 
@@ -205,7 +207,7 @@ export const LOG_BLOCKS_BYTES = 0x800000
 /** Hash tables of integers, which are half full at most. */
 export const SEEN_TABLES = 0x5800000
 export const SEEN_TABLE_BYTES = 0x800000
-/** How many keys a table gets before the older one is emptied and takes its place. */
+/** How many keys a table gets before the older one is emptied and replaces it. */
 export const SEEN_KEYS_LIMIT = 1048576
 
 export const ARENA = 0x6800000

@@ -1,6 +1,6 @@
 /**
- * The one shared memory of a node's log: the work area that `layout.ts` draws, and the log arena
- * behind it. Every thread is given it and runs the WebAssembly module on it.
+ * Allocates a replica's shared memory: the work area of `layout.ts`, followed by the log arena.
+ * Every thread runs the WebAssembly module on this memory.
  */
 import { assert } from '@ringledger/base'
 import { ARENA } from './layout.ts'
@@ -9,7 +9,7 @@ import { Memory, type SharedMemory } from './webassembly.ts'
 const PAGE_BYTES = 65_536
 /** What a WebAssembly module can address. */
 const MAX_MEMORY_BYTES = 4 * 1024 * 1024 * 1024
-/** Vector instructions read and write this far behind a value. */
+/** Vector instructions read and write this far after a value. */
 const SLACK_BYTES = 64
 
 /** False where the environment says `RINGLEDGER_WASM=off`: JavaScript then does all the work. */

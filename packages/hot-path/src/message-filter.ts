@@ -1,6 +1,4 @@
-/**
- * Says of many stored messages in one call which pass a filter; see `assembly/filter/messages.ts`.
- */
+/** Applies a filter to many stored messages in one call; see `assembly/filter/messages.ts`. */
 import { assert } from '@ringledger/base'
 import { FALSE, NULL, TRUE } from './filter-kinds.ts'
 import {
@@ -26,7 +24,7 @@ const DOUBLES = FILTER_MESSAGE_BYTES / 8
 const INTEGERS = FILTER_MESSAGE_BYTES / 4
 
 export class MessageFilterWork {
-  /** Room for pieces of the log's files. */
+  /** Space for pieces of the log's files. */
   readonly blocks: Buffer
   readonly #module: WorkModule
   readonly #doubles: Float64Array

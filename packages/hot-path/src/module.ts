@@ -1,6 +1,6 @@
 /**
- * The WebAssembly module of `assembly/` on a thread. Owns the way between both sides: cells of the
- * state as float64, everything else as bytes.
+ * Instantiates the WebAssembly module of `assembly/` on a thread. State cells cross the boundary as
+ * float64, and everything else as bytes.
  */
 import { readFileSync } from 'node:fs'
 import { CRC_TABLES } from './layout.ts'

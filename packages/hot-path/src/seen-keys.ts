@@ -1,6 +1,6 @@
 /**
- * The keys that were sent lately, which core thread and broker thread share; see
- * `assembly/seen-keys.ts`. For the broker thread.
+ * The broker thread's view of the recently sent keys, which it shares with the core thread; see
+ * `assembly/seen-keys.ts`.
  */
 import { SEEN_UNPUBLISHED } from './layout.ts'
 import type { WorkModule } from './module.ts'

@@ -1,7 +1,7 @@
 /**
- * Takes sends and answers them with the module; see `assembly/take.ts` and `assembly/answer.ts`.
- * For the thread that has the log. Its caller claims the room, and gives the broker thread what is
- * left.
+ * Appends fast sends and encodes their responses with the module; see `assembly/accept-sends.ts` and
+ * `assembly/encode-responses.ts`. Runs on the thread that owns the log. The caller reserves arena space, and
+ * passes deferred frames to the broker thread.
  */
 import { assert } from '@ringledger/base'
 import { GrantCells } from './grant-cells.ts'
@@ -70,7 +70,7 @@ const FIELD_NAMES: readonly string[] = [
   'maxReconsumeTimes',
   'batch',
 ]
-/** Vector instructions write this far behind an entry. */
+/** Vector instructions write this far after an entry. */
 const RUN_SLACK_BYTES = 16
 const UNIQUE_KEY_NAME = Buffer.from('UNIQ_KEY\u0001')
 const UNIQUE_ID_BYTES = 32
@@ -87,20 +87,20 @@ export interface SendWorkOptions {
   readonly isPlain: boolean
   /** What the broker adds to each message's properties. */
   readonly brokerProperties: Buffer
-  /** How each answer ends, from the quote that closes the field before it. */
+  /** How each response ends, from the quote that closes the field before it. */
   readonly answerTail: Buffer
   /** Makes ids for messages that come without; another one than JavaScript uses beside it. */
   readonly uniqueIds: { write(target: Buffer, offset: number, nowMs: number): void }
 }
 
-/** What the caller has made room for. */
+/** The capacity that the caller has reserved. */
 export interface SendCapacity {
-  /** Of the arena, behind the log's end. */
+  /** Of the arena, after the log's end. */
   readonly roomBytes: number
   /** How many more sends may wait for their commit, and the place of the next one. */
   readonly sends: number
   readonly nextAt: number
-  /** Whether to go on behind frames that are for the broker thread, see `SendWork.leftAt`. */
+  /** Whether to continue after frames that are for the broker thread, see `SendWork.leftAt`. */
   readonly mayLeave: boolean
 }
 
@@ -113,7 +113,7 @@ export interface ClaimedRun {
   readonly sizeBytes: number
 }
 
-/** The log behind which sends are laid, and after a call where it ends. */
+/** The log that sends are appended to. A call advances its end. */
 export interface LogRun {
   readonly term: number
   endPosition: number
@@ -179,8 +179,8 @@ export class SendWork {
   }
 
   /**
-   * Takes sends from `input[start..end)` and lays them behind the end of `log`, which it moves.
-   * Returns where it stopped.
+   * Appends the sends in `input[start..end)` to `log` and advances its end. Returns where it
+   * stopped.
    */
   take(
     input: Buffer,
@@ -226,7 +226,7 @@ export class SendWork {
     return (this.#module.cells[PENDING_NEXT / 8] as number) - next
   }
 
-  /** Room that the next send needs, where the last `take` stopped for want of it; else 0. */
+  /** Arena space that the next send needs, if the last `take` stopped for lack of it; else 0. */
   get neededBytes(): number {
     return this.#module.cells[NEEDED_BYTES / 8] as number
   }
@@ -247,14 +247,14 @@ export class SendWork {
   }
 
   /**
-   * Writes the answers to the oldest of `count` sends that wait from `slot` on, as far as they
-   * ended at or below `committed` and belong to one connection. Returns how many are done.
+   * Encodes responses for the oldest of `count` pending sends from `slot` on, while they end at or
+   * below `committed` and belong to one connection. Returns how many were completed.
    */
   answer(slot: number, count: number, committed: number): number {
     return this.#module.run.answerSends(slot, count, committed)
   }
 
-  /** Whose answers they are. */
+  /** The connection that the responses belong to. */
   get answeredConnection(): number {
     return this.#module.cells[RESPONDED_CONNECTION / 8] as number
   }

@@ -1,7 +1,6 @@
 /**
- * Topics as the module finds them: a hash table over the bytes of their names. Owns the invariants:
- * a table is at most half full; a topic that has no room is not in it, and its messages are then
- * handled in JavaScript.
+ * The module's topic table, a hash table keyed by name. It is at most half full. A topic that does
+ * not fit is omitted, and JavaScript handles its messages.
  */
 import { randomInt } from 'node:crypto'
 import { MAX_TOPIC_CELLS, MAX_TOPIC_NAMES_BYTES, TOPIC_CELL_BYTES } from './layout.ts'

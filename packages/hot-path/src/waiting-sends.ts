@@ -1,4 +1,4 @@
-/** The sends that wait for their commit, as arrays in the memory that the module works on. */
+/** Sends that await their commit, as arrays in the module's memory. */
 import {
   PENDING_CONNECTION_ID,
   PENDING_END_POSITION,
@@ -12,7 +12,7 @@ import {
 } from './layout.ts'
 import type { SharedMemory } from './webassembly.ts'
 
-/** One value for each place in a ring; see `PendingSends` of the broker for their meaning. */
+/** One value per slot of a ring; see `PendingSends` of the broker for their meaning. */
 export interface WaitingSendArrays {
   readonly endPosition: Float64Array
   readonly physicalOffset: Float64Array

@@ -1,7 +1,7 @@
 /**
- * Evaluates a filter on the values that `messages.ts` found, with SQL's three answers. Owns the
- * rule that it decides only where a value is what it is usually: plain digits for a number.
- * JavaScript knows how Java reads all the others.
+ * Evaluates a filter with SQL's three-valued logic on the values that `messages.ts` found. It
+ * decides only common cases, such as plain digits for a number, and defers the rest to JavaScript,
+ * which implements Java's parsing.
  */
 import {
   AND,
@@ -57,7 +57,7 @@ export function evaluate(node: usize): u32 {
   return kind === IS_TRUE ? FALSE : UNDECIDED
 }
 
-/** AND is decided by one `false`, OR by one `true`; otherwise one NULL makes the answer NULL. */
+/** AND is decided by one `false`, OR by one `true`; otherwise one NULL makes the result NULL. */
 function decide(by: u32, node: usize): u32 {
   const first = evaluate(FILTER + load<u32>(node, 4))
   if (first === by || first === UNDECIDED) return first

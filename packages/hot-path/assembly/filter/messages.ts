@@ -1,8 +1,7 @@
 /**
- * Says which stored messages pass a filter. Owns the rule that it says the same as `passesFilter`
- * of the broker, and that what decides about a message from a file counts only with its checksum;
- * what is unusual is left to JavaScript. The bytes may be overwritten meanwhile: see
- * `parts.ts`.
+ * Applies a filter to stored messages. The result must equal that of the broker's `passesFilter`,
+ * and bytes from a file count only if their checksum matches. Unusual messages are deferred to
+ * JavaScript. The bytes may be overwritten concurrently: see `parts.ts`.
  */
 import { ROOT_AT, UNDECIDED } from '../../src/filter-kinds'
 import {
@@ -28,13 +27,13 @@ const UNUSUAL_SYS_FLAGS: u32 = 0xf0
  */
 const MIN_SKIPPED_BYTES: u32 = 384
 
-/** Of a message's record: where its bytes are, how many, and the answer. */
+/** Of a message's record: where its bytes are, how many, and the result. */
 const QUEUE_OFFSET_AT: usize = 8
 const ADDRESS_AT: usize = 16
 const SIZE_AT: usize = 20
 const RESPONSE_AT: usize = 24
 
-/** Writes the answer into the record of each of the first `count` messages. */
+/** Writes the result into the record of each of the first `count` messages. */
 export function filterMessages(count: u32): void {
   const end: usize = FILTER_MESSAGES + count * FILTER_MESSAGE_BYTES
   for (let record: usize = FILTER_MESSAGES; record < end; record += FILTER_MESSAGE_BYTES) {
@@ -66,9 +65,9 @@ function offsetAt(at: usize): u64 {
 }
 
 /**
- * Whether the entry around a message from a file is the right one, and undamaged but perhaps for a
- * long body. No answer depends on that, so it is not read: the checksum that the message has of its
- * body stands for it in that of the entry. Whoever delivers the message checks the whole.
+ * Whether the entry around a message from a file is the expected one and intact, except possibly
+ * for a long body. The result does not depend on the body, so it is not read: the message's body
+ * checksum substitutes for it in the entry's checksum. Delivery verifies the whole entry.
  */
 function isRight(message: usize, messageBytes: u32, physicalOffset: u64): bool {
   const entry = message - ENTRY_HEADER_BYTES

@@ -1,9 +1,8 @@
 /**
- * Finds the parts of a stored message, and the properties that the filter names. As in
- * `../plan.ts`, the bytes may be overwritten meanwhile: no length is believed that leads out of the
- * message, and the caller checks afterwards that it was still there.
- * `../plan.ts` knows its three names beforehand and has a loop of its own: with a table of names it
- * takes a third longer for each message that is stored.
+ * Locates the parts of a stored message, and the properties that the filter references. As in
+ * `../plan.ts`, the bytes may be overwritten concurrently: every length is bounds-checked, and the
+ * caller verifies afterwards that the message was still there. `../plan.ts` has a separate loop for
+ * its three fixed names, because a name table costs a third more per stored message.
  */
 import { PROPERTIES_AT, PROPERTY_BYTES } from '../../src/filter-kinds'
 import { FILTER } from '../../src/layout'
@@ -23,7 +22,7 @@ export let topicBytes: u32 = 0
 export let propertiesAt: usize = 0
 
 /**
- * False where no message of this size and place stands at `message`, or one with a flag that the
+ * False where no message of this size and position stands at `message`, or one with a flag that the
  * caller leaves to JavaScript.
  */
 export function findParts(

@@ -1,7 +1,7 @@
 /**
- * Lays messages behind the log's end: as sealed entries, or in plain mode as they are. Owns the
- * log's end while a call lasts, and the rule that what does not fit into the rest of a segment
- * begins the next one, behind a blank. JavaScript has claimed the room in the arena before.
+ * Appends messages to the log: as sealed entries, or unwrapped in plain mode. Holds the log's end
+ * position during a call. An entry that does not fit into the current segment starts the next one,
+ * after padding. JavaScript has reserved the arena space beforehand.
  */
 import {
   ARENA,
@@ -73,15 +73,15 @@ function nextMultiple(sizeBytes: u64): u64 {
 }
 
 /** Whether an entry of `entryBytes` is short enough for a segment, and for all who read it. */
-export function mayBeEntry(entryBytes: u32): bool {
+export function isEntrySizeAllowed(entryBytes: u32): bool {
   const withPadding = <u64>entryBytes + BLANK_HEADER_BYTES
   return <u64>entryBytes <= cell(MAX_ENTRY_BYTES) && withPadding <= cell(SEGMENT_BYTES)
 }
 
 /** Whether so many entries of together `sizeBytes` end within what was claimed. */
-export function hasRoom(sizeBytes: u64, entries: u32): bool {
+export function hasCapacity(sizeBytes: u64, entries: u32): bool {
   let neededBytes = sizeBytes
-  // A blank is shorter than the entry that did not fit, with a header of its own.
+  // Padding is shorter than the entry that did not fit, with a header of its own.
   if (logEnd + sizeBytes + BLANK_HEADER_BYTES > segmentEnd) {
     neededBytes += sizeBytes + BLANK_HEADER_BYTES * entries
   }
@@ -91,7 +91,7 @@ export function hasRoom(sizeBytes: u64, entries: u32): bool {
 }
 
 /** The offset for the next message of a queue, which is thereby used up. */
-export function takeQueueOffset(queueSlot: u32): u64 {
+export function claimQueueOffset(queueSlot: u32): u64 {
   const at: usize = QUEUE_OFFSETS + (queueSlot << 3)
   const queueOffset = cell(at)
   setCell(at, queueOffset + 1)
@@ -99,8 +99,8 @@ export function takeQueueOffset(queueSlot: u32): u64 {
 }
 
 /**
- * Where the next message will begin in the log, if its entry takes `entryBytes`. What is left of a
- * segment that is too short for it is filled.
+ * The log position of the next message, if its entry takes `entryBytes`. Pads the segment if the
+ * entry does not fit.
  */
 export function beginEntry(entryBytes: u32): u64 {
   if (logEnd + entryBytes + BLANK_HEADER_BYTES > segmentEnd) layPadding()
@@ -118,7 +118,7 @@ function layPadding(): void {
   segmentEnd += cell(SEGMENT_BYTES)
 }
 
-/** An entry that crosses the end of a lap stays whole: the arena has room for one behind it. */
+/** An entry that crosses the end of a lap stays whole: the arena has space for one after it. */
 function addressOfEnd(): usize {
   return ARENA + <usize>(logEnd + cell(ARENA_BYTES) - lapEnd)
 }
@@ -130,7 +130,7 @@ function moveEnd(sizeBytes: u32): void {
   lapEnd += cell(ARENA_BYTES)
 }
 
-/** What messages of one send share; the others are arguments of `placeMessage`. */
+/** What messages of one send share; the others are arguments of `appendMessage`. */
 export let sharedTopic: usize = 0
 let topicBytes: u32 = 0
 let queueId: i32 = 0
@@ -152,11 +152,10 @@ export function shareParts(
 }
 
 /**
- * Lays one message of `messageBytes`, for which `beginEntry` has made room; its properties are
- * those in [properties, propertiesEnd), a separator where `addsSeparator` says so, and those in
- * [added, addedEnd).
+ * Appends one message of `messageBytes`, after `beginEntry`. Its properties are [properties,
+ * propertiesEnd), a separator if `addsSeparator`, and [added, addedEnd).
  */
-export function placeMessage(
+export function appendMessage(
   messageBytes: u32,
   body: usize,
   bodyEnd: usize,
@@ -183,7 +182,7 @@ export function placeMessage(
   if (addsSeparator) store<u8>(at++, VALUE_END)
   copyOver(at, added, <u32>(addedEnd - added))
   at += addedEnd - added
-  // Late: copies write a little behind their end.
+  // Late: copies write a little after their end.
   store<u16>(lengthAt, bswap<u16>(<u16>(at - lengthAt - 2)))
   writeHead(message, messageBytes, bodyCrc, bodyBytes, flag, queueOffset)
   if (headerBytes !== 0) {

@@ -1,6 +1,6 @@
 /**
- * Writes the answers to sends that have committed, all of one connection in one call. Owns the rule
- * that they say what the broker thread would. It can answer all that `takeSends` takes.
+ * Encodes the responses to committed sends, all of one connection in one call. The responses must
+ * equal those of the broker thread, for every send that `takeSends` accepts.
  */
 import {
   ARENA,
@@ -36,10 +36,10 @@ const BATCH_CLIENT_WAITS = 3
 const ENTRY_PADDING_MAGIC: u32 = 0xffffffff
 const PLAIN_PADDING_MAGIC: u32 = 0xcbd43194
 const FRAME_HEADER_BYTES: usize = 8
-/** More than the longest answer has beside its key. */
+/** More than the longest response has beside its key. */
 const MAX_REST_BYTES: u32 = 1024
 
-/** Texts by number; the last one ends the answer. */
+/** Texts by number; the last one ends the response. */
 const OPENING = 0
 const QUEUE_ID = 1
 const MESSAGE_ID = 2
@@ -51,8 +51,8 @@ const TAIL = 6
 const MESSAGE_ID_BYTES: u32 = 57
 
 /**
- * Answers the oldest of `count` sends that wait from `first` on, as far as they ended at or below
- * `committed` and belong to one connection. Returns how many are done.
+ * Encodes responses for the oldest of `count` pending sends from `first` on, while they end at or
+ * below `committed` and belong to one connection. Returns how many were completed.
  */
 export function answerSends(first: u32, count: u32, committed: f64): u32 {
   let done: u32 = 0
@@ -79,7 +79,7 @@ export function answerSends(first: u32, count: u32, committed: f64): u32 {
   return done
 }
 
-/** The answer to the send in `slot`; returns its end, 0 when there is no room for it now. */
+/** Encodes the response to the send in `slot`. Returns its end, or 0 if the buffer is full. */
 function writeResponse(start: usize, slot: u32): usize {
   const keyBytes = load<u32>(PENDING_KEY_BYTES + (slot << 2))
   const areaEnd: usize = RESPONSES + RESPONSES_BYTES
@@ -109,7 +109,7 @@ function writeResponse(start: usize, slot: u32): usize {
   return at
 }
 
-/** Where a byte of the log lies in the arena, if an entry or a blank begins there. */
+/** Where a byte of the log lies in the arena, if an entry or padding begins there. */
 function addressOf(position: u64): usize {
   return ARENA + <usize>(position % cell(ARENA_BYTES))
 }
@@ -124,7 +124,7 @@ function messageAt(physicalOffset: u64): usize {
   return addressOf(physicalOffset - headerBytes()) + headerBytes()
 }
 
-/** Of the messages behind the first one of a batch, which follow one another. */
+/** Of the messages after the first one of a batch, which follow one another. */
 function writeOtherIds(target: usize, firstOffset: u64, messages: u32): usize {
   let at = target
   let physicalOffset = firstOffset
@@ -137,7 +137,7 @@ function writeOtherIds(target: usize, firstOffset: u64, messages: u32): usize {
   return at
 }
 
-/** The physical offset of the first message behind `position`, where another one ends. */
+/** The physical offset of the first message after `position`, where another one ends. */
 function nextMessage(position: u64): u64 {
   const at = addressOf(position)
   const first = readInt32(at)

@@ -1,7 +1,7 @@
 /**
- * Takes the sends that a socket brought and lays them behind the log's end, all in one call. Owns
- * the rule that a send is taken whole or not at all: whatever is unusual is left, before anything
- * of it was written, for the broker thread.
+ * The fast path for sends: parses the frames of one socket read and appends their messages to the
+ * log in one call. A send is accepted completely or not at all: an unusual one is deferred to the
+ * broker thread before anything is written.
  */
 import {
   BROKER_PROPERTIES,
@@ -33,22 +33,22 @@ import {
   TOPICS,
   UNIQUE_ID_COUNT,
 } from '../src/layout'
-import { batchMessages, firstPhysicalOffset, isPlainKey, readBatch, takeBatch } from './batch'
-import { cell, setCell } from './bytes'
-import { beginHashes, continueHash, isAscii, nonNegative } from './java-hash'
 import {
+  appendMessage,
   beginEntry,
+  claimQueueOffset,
   closeRun,
   fixedMessageBytes,
-  hasRoom,
+  hasCapacity,
   headerBytes,
+  isEntrySizeAllowed,
   logEnd,
-  mayBeEntry,
   openRun,
-  placeMessage,
   shareParts,
-  takeQueueOffset,
-} from './place'
+} from './append-entries'
+import { appendBatch, batchMessages, firstPhysicalOffset, isPlainKey, readBatch } from './batch'
+import { cell, setCell } from './bytes'
+import { beginHashes, continueHash, isAscii, nonNegative } from './java-hash'
 import { isTerminated, keyBytes, keyStart, propertiesAt, propertiesBytes } from './properties'
 import { meetKey } from './seen-keys'
 import {
@@ -61,8 +61,8 @@ import {
   opaque,
   queueId,
   readSendHeader,
-  recallHeader,
   reconsumeTimes,
+  restoreHeader,
   sysFlag,
   topicEnd,
   topicStart,
@@ -74,7 +74,7 @@ import { findTopic } from './topics'
 const TAKEN = 0
 /** The broker thread has to look at it. */
 const LEFT = 1
-/** It needs more room than was claimed, or too many wait for their commit. */
+/** It needs more space than was claimed, or too many wait for their commit. */
 const NO_ROOM = 2
 
 const MAX_TOPIC_BYTES: u32 = 127
@@ -100,8 +100,8 @@ let pendingNext: u32 = 0
 let pendingRoom: u32 = 0
 
 /**
- * Takes the frames in [start, end) in order. Those that it leaves are noted, as far as the caller
- * allows it. Returns the address of the first frame that was neither taken nor noted.
+ * Processes the frames in [start, end) in order, and records the deferred ones as far as the caller
+ * allows. Returns the address of the first frame that was neither accepted nor recorded.
  */
 export function takeSends(start: usize, end: usize): usize {
   openRun()
@@ -109,7 +109,7 @@ export function takeSends(start: usize, end: usize): usize {
   pendingRoom = <u32>cell(PENDING_CAPACITY)
   const mostLeft = <u32>cell(LEFT_COUNT)
   let left: u32 = 0
-  // On an open broker nothing has to be signed.
+  // Without authentication, no signature is needed.
   let signedEnd = cell(NEEDS_SIGNATURES) === 0 ? end : start
   let keptHeader: usize = 0
   let at = start
@@ -123,7 +123,7 @@ export function takeSends(start: usize, end: usize): usize {
     const result = at === signedEnd ? LEFT : takeSend(at, frameEnd, keptHeader)
     if (result === NO_ROOM || (result === LEFT && left === mostLeft)) break
     if (result === LEFT) store<u32>(LEFT_FRAMES + (left++ << 2), <u32>at)
-    // Behind a frame that was not signed, signatures are looked at anew.
+    // After a frame that was not signed, signatures are looked at anew.
     if (at === signedEnd) signedEnd = frameEnd
     at = frameEnd
     if (keptHeader !== 0) keptHeader += SIGNED_HEADER_BYTES
@@ -141,7 +141,7 @@ function takeSend(frame: usize, frameEnd: usize, keptHeader: usize): i32 {
   if (body === 0) return LEFT
   const bodyBytes = <u32>(frameEnd - body)
   if (bodyBytes > <u32>cell(MAX_BODY_BYTES)) return LEFT
-  if (keptHeader !== 0) recallHeader(keptHeader)
+  if (keptHeader !== 0) restoreHeader(keptHeader)
   else if (!readSendHeader(frame, body)) return LEFT
   if (reconsumeTimes !== 0 || <u32>sysFlag & UNUSUAL_SYS_FLAGS) return LEFT
   const topicBytes = <u32>(topicEnd - topicStart)
@@ -171,7 +171,7 @@ function mayBeRepeated(topic: usize): bool {
   return meetKey(hash)
 }
 
-/** `onceTopic`: the topic if it stores a message once, else 0. */
+/** `onceTopic`: the topic if it has deduplication enabled, else 0. */
 function takeOne(
   body: usize,
   bodyEnd: usize,
@@ -185,13 +185,13 @@ function takeOne(
   if (<i32>allPropertiesBytes > MAX_PROPERTIES_BYTES || !isPlainKey()) return LEFT
   const messageBytes = fixedMessageBytes + <u32>(bodyEnd - body) + topicBytes + allPropertiesBytes
   const entryBytes = headerBytes + messageBytes
-  if (!mayBeEntry(entryBytes)) return LEFT
-  if (!hasRoom(entryBytes, 1)) return NO_ROOM
+  if (!isEntrySizeAllowed(entryBytes)) return LEFT
+  if (!hasCapacity(entryBytes, 1)) return NO_ROOM
   if (onceTopic !== 0 && mayBeRepeated(onceTopic)) return LEFT
   if (keyStart === 0) countUniqueId()
   const physicalOffset = beginEntry(entryBytes)
-  const queueOffset = takeQueueOffset(queueSlot)
-  placeMessage(
+  const queueOffset = claimQueueOffset(queueSlot)
+  appendMessage(
     messageBytes,
     body,
     bodyEnd,
@@ -212,13 +212,13 @@ function takeOne(
   return TAKEN
 }
 
-/** A batch: its messages follow one another in one queue, and are answered together. */
+/** A batch: its messages follow one another in one queue, and get one response. */
 function takeMany(body: usize, bodyEnd: usize, topicBytes: u32, queueSlot: u32): i32 {
   const logBytes = readBatch(body, bodyEnd, topicBytes)
   if (logBytes === 0) return LEFT
-  if (!hasRoom(logBytes, batchMessages)) return NO_ROOM
+  if (!hasCapacity(logBytes, batchMessages)) return NO_ROOM
   const slot = pendingNext & (PENDING_SENDS - 1)
-  const queueOffset = takeBatch(body, bodyEnd, queueSlot, slot)
+  const queueOffset = appendBatch(body, bodyEnd, queueSlot, slot)
   setCell(PENDING_SEQUENCE + (slot << 3), batchMessages)
   notePending(BATCH_CLIENT, firstPhysicalOffset, queueOffset, 0, keyBytes)
   return TAKEN
