@@ -1,7 +1,7 @@
 /**
- * Copies bytes between shared regions in the way that is fastest for their number: a loop for few,
- * and `Buffer.copy` for many, which is a memmove behind a call of about 50 ns. `TypedArray.set` is
- * not used because V8 copies shared memory element by element there.
+ * Copies bytes between shared regions: a loop for short ranges, and `Buffer.copy`, a memmove with
+ * about 50 ns of call overhead, for long ones. `TypedArray.set` is avoided because V8 copies shared
+ * memory element by element.
  */
 
 /** Up to this size a loop beats the call into native code. */

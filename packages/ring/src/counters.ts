@@ -1,7 +1,7 @@
 /**
- * Named counters for metrics: one thread writes them, any thread reads them. Owns the invariant
- * "one writer per block": each thread allocates its own. Counting is a plain addition, not an
- * atomic one, so a reader may see a value that is a few nanoseconds old.
+ * Named counters for metrics: one thread writes them, any thread reads them. Each block has one
+ * writer: every thread allocates its own. Counting is a plain addition, not an atomic one, so a
+ * reader may see a value that is a few nanoseconds old.
  */
 import { assert } from '@ringledger/base'
 import { allocateRegion } from './region.ts'

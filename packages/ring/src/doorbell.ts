@@ -1,9 +1,8 @@
 /**
- * How a thread sleeps and how other threads wake it: one bell per sleeping thread (its owner), any
- * number of threads that ring. Owns the invariant "no wake-up is lost": the owner sets its parked
- * flag *before* it looks for work for the last time, and a ringing thread publishes its work
- * *before* it reads the flag, so at least one of the two sees the other. Work must be published by
- * an Atomics store.
+ * Thread parking and wake-up: one doorbell per sleeping thread (its owner), which any thread can
+ * ring. No wake-up is lost: the owner sets its parked flag *before* its last check for work, and a
+ * ringing thread publishes its work *before* it reads the flag, so at least one sees the other.
+ * Work must be published by an Atomics store.
  */
 import { assert } from '@ringledger/base'
 import { DOORBELL_STATE_WORD, PAGE_BYTES } from './layout.ts'

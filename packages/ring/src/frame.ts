@@ -1,6 +1,6 @@
 /**
- * Frames with named fields, declared once for the writer and the reader of a ring. For what is
- * rare: each takes an object to write and makes one when it is read. Frames that are sent for every
+ * Frames with named fields, declared once for the writer and the reader of a ring. For infrequent
+ * frames: each is written from an object and read into a new one. Frames that are sent for every
  * message write their bytes themselves.
  *
  * In the ring the numbers and the lengths of texts come first, in the order of the declaration,
@@ -31,7 +31,7 @@ export type FrameValues<Shape extends FrameShape> = {
 
 type Value = number | boolean | string | Buffer
 
-/** Adds a frame to the ring's batch; `publish` sends it. False when there is no room. */
+/** Adds a frame to the ring's batch; `publish` sends it. False when there is no space. */
 export function writeFrame<Shape extends FrameShape>(
   ring: SpscRing,
   shape: Shape,

@@ -1,14 +1,14 @@
 /**
- * A histogram in shared memory: one thread counts, any thread reads. Owns the invariant "one writer
- * per block", as `Counters` does. Counting allocates nothing. A reader may see a value in the sum
- * that is not in its bucket yet.
+ * A histogram in shared memory: one thread counts, any thread reads. Each block has one writer, as
+ * in `Counters`. Counting allocates nothing. A reader may see a value in the sum that is not in its
+ * bucket yet.
  */
 import { assert } from '@ringledger/base'
 import { allocateRegion } from './region.ts'
 
 /** Passed to other threads in `workerData`. */
 export interface HistogramShared {
-  /** Highest value of each bucket, ascending. Higher values are counted behind the last one. */
+  /** Highest value of each bucket, ascending. Higher values are counted after the last one. */
   readonly bounds: readonly number[]
   readonly words: SharedArrayBuffer
 }

@@ -1,5 +1,5 @@
 /**
- * The byte layout of all shared regions. Owns the invariant "one writer per cache line".
+ * The byte layout of all shared regions. Invariant: "one writer per cache line".
  *
  * A ring is one region: a control page, followed by the data, which starts on a page of its own.
  *
@@ -75,7 +75,7 @@ export const ARENA_LAP_END_STRIDE: number = LINE_LONGS
  */
 export const ARENA_LAP_END_SLOTS = 4
 /**
- * A blank, which fills the end of a segment file, may be this much longer than the longest entry.
+ * Padding, which fills the end of a segment file, may be this much longer than the longest entry.
  */
 export const ARENA_PADDING_EXTRA_BYTES = 8
 

@@ -1,6 +1,6 @@
 /**
  * The newest part of the log in shared memory, in the format in which it is written to disk. One
- * thread writes, any thread reads. Owns these invariants:
+ * thread writes, any thread reads. Invariants:
  * - An entry is contiguous.
  * - The bytes from `oldest` to `appended` are intact.
  * - `oldest` is raised *before* bytes are overwritten. A reader copies first and calls `holds`
@@ -59,11 +59,11 @@ export class LogArena {
   #appendedSeen: number
   #oldestSeen: number
   #durableSeen: number
-  /** Below this position, sockets may still read bytes of a suffix that was cut off. */
+  /** Below this position, sockets may still read bytes of a suffix that was truncated. */
   #cutBelow = 0
 
   /**
-   * `sizeBytes` is a multiple of the page size and has room for at least four of the longest
+   * `sizeBytes` is a multiple of the page size and has space for at least four of the longest
    * entries; `maxEntryBytes` counts the header and body of the longest entry.
    */
   static allocate(options: {
@@ -124,7 +124,7 @@ export class LogArena {
     storePosition(this.#words, ARENA_APPENDED, position)
   }
 
-  /** End of the part that a majority of the group holds. The writer sets it. */
+  /** End of the part that a majority of the Raft group has. The writer sets it. */
   get committed(): number {
     return loadPosition(this.#words, ARENA_COMMITTED)
   }
@@ -143,7 +143,7 @@ export class LogArena {
     storePosition(this.#words, ARENA_OLDEST, position)
   }
 
-  /** End of the part that is on this node's disk. The IO thread sets it. */
+  /** End of the part that is on this replica's disk. The IO thread sets it. */
   get durable(): number {
     return loadPosition(this.#words, ARENA_DURABLE)
   }
@@ -163,7 +163,7 @@ export class LogArena {
     storePosition(this.#words, ARENA_DISPATCHED, position)
   }
 
-  /** The offset in {@link bytes} of an entry (or blank) that starts at `position`. */
+  /** The offset in {@link bytes} of an entry (or padding) that starts at `position`. */
   offsetOf(position: number): number {
     return position % this.sizeBytes
   }
@@ -187,10 +187,10 @@ export class LogArena {
   }
 
   /**
-   * Writer: reserves room for one entry or blank at `position`, which is the end of the last claim
-   * or the start of an earlier one that is not yet appended; claims from there on are then void.
-   * Returns its offset in {@link bytes}, or -1 while the bytes that it would overwrite are pinned
-   * or not durable.
+   * Writer: reserves space for one entry or padding at `position`, which is the end of the last
+   * claim or the start of an earlier one that is not yet appended; claims from there on are then
+   * void. Returns its offset in {@link bytes}, or -1 while the bytes that it would overwrite are
+   * pinned or not durable.
    */
   claim(position: number, sizeBytes: number): number {
     assert(
@@ -202,7 +202,7 @@ export class LogArena {
 
   /**
    * Writer: the same for a run of entries, which may turn out shorter: the next claim then begins
-   * where it really ends. If it goes on into the next lap, `endLap` must follow.
+   * where it really ends. If it continues into the next lap, `endLap` must follow.
    */
   claimRun(position: number, sizeBytes: number): number {
     assert(sizeBytes > 0 && sizeBytes < this.sizeBytes, 'a run is shorter than a lap')
@@ -230,7 +230,7 @@ export class LogArena {
 
   /**
    * Writer: claims within [position, end) succeed only when no byte below the returned position is
-   * {@link pinned}. Where a suffix was cut off, sockets may still read the old bytes of the same
+   * {@link pinned}. Where a suffix was truncated, sockets may still read the old bytes of the same
    * positions.
    */
   pinFloor(position: number, end: number): number {
@@ -239,7 +239,7 @@ export class LogArena {
 
   /**
    * Writer: from now on the log ends at `position`. Append beyond it only after the IO thread has
-   * cut its files and lowered `durable`; until then `durable` covers bytes that are gone.
+   * truncated its files and lowered `durable`; until then `durable` covers bytes that are gone.
    */
   truncate(position: number): void {
     assert(position <= this.#end, 'truncation does not lengthen the log')

@@ -1,7 +1,7 @@
 /**
- * Allocation of shared memory. Owns the invariant "every region starts on a page", which direct
- * disk writes need. V8 aligns only growable buffers to pages, so a region is a growable buffer
- * whose maximum length is its length.
+ * Allocation of shared memory. Every region is page-aligned, which direct disk writes need. V8
+ * aligns only growable buffers to pages, so a region is a growable buffer whose maximum length is
+ * its length.
  */
 import { assert } from '@ringledger/base'
 import { PAGE_BYTES } from './layout.ts'

@@ -1,8 +1,7 @@
 /**
- * A byte ring between one producer thread and one consumer thread. Owns the invariants: frames are
- * contiguous and come out in the order in which they went in; the consumer sees a frame only after
- * `publish`; the producer never overwrites a frame that is not consumed. Nothing here blocks,
- * allocates or wakes a thread; {@link Doorbell} is for that.
+ * A single-producer, single-consumer byte ring. Frames are contiguous and FIFO; the consumer sees a
+ * frame only after `publish`; the producer never overwrites an unconsumed frame. Nothing here
+ * blocks, allocates or wakes a thread: see {@link Doorbell}.
  */
 import { assert, LedgerError } from '@ringledger/base'
 import {
@@ -34,8 +33,8 @@ export type OnFrame =
 export interface SpscRingOptions {
   /**
    * Producer: while the consumer keeps up, frames return to the start of the ring after so many
-   * bytes. So a large ring takes little memory until it is needed. Until the consumer has looked
-   * at the ring again, only the part before has room. By default the whole ring is used.
+   * bytes. So a large ring takes little memory until it is needed. Until the consumer has looked at
+   * the ring again, only the part before has space. By default the whole ring is used.
    */
   readonly startOverBytes?: number
 }
@@ -103,9 +102,9 @@ export class SpscRing {
   }
 
   /**
-   * Producer: reserves room for a payload of `sizeBytes` in one piece. Returns its offset in {@link
-   * bytes}, or -1 when the ring is full; {@link takeStarved} then tells the consumer, once it has
-   * made room, that the producer waits. The next claim replaces one that was not committed.
+   * Producer: reserves space for a payload of `sizeBytes` in one piece. Returns its offset in
+   * {@link bytes}, or -1 when the ring is full; {@link takeStarved} then tells the consumer, once
+   * it has made space, that the producer waits. The next claim replaces one that was not committed.
    * @throws LedgerError TOO_LARGE above {@link maxPayloadBytes}; nothing was written.
    */
   claim(sizeBytes: number, type: number): number {
@@ -157,8 +156,8 @@ export class SpscRing {
   }
 
   /**
-   * Producer: hands the committed batch to the consumer. Returns whether there was anything; if so,
-   * ring the consumer's doorbell.
+   * Producer: publishes the committed batch to the consumer. Returns whether there was anything; if
+   * so, ring the consumer's doorbell.
    */
   publish(): boolean {
     if (this.#claimed === this.#published) return false
@@ -184,7 +183,7 @@ export class SpscRing {
   }
 
   /**
-   * Consumer: calls `onFrame` for at most `maxFrames` published frames and frees their room.
+   * Consumer: calls `onFrame` for at most `maxFrames` published frames and frees their space.
    * Returns how many were consumed. If `onFrame` returns false or throws, its frame stays in the
    * ring and the drain ends; the frames before it are consumed.
    */
@@ -211,8 +210,8 @@ export class SpscRing {
           frames++
         }
         sequence = sequenceAdvance(sequence, frameBytes)
-        // During a long drain, room is freed on the way, so that the producer need not wait for the
-        // end.
+        // During a long drain, space is freed incrementally, so that the producer need not wait for
+        // the end.
         if (sequenceDistance(sequence, this.#consumed) >= this.capacityBytes >> 2) {
           this.#release(sequence)
         }
@@ -253,8 +252,8 @@ export class SpscRing {
     if (sequenceDistance(this.#claimed, this.#consumedSeen) <= limit) return true
     this.#consumedSeen = Atomics.load(this.#control, RING_CONSUMED_WORD)
     if (sequenceDistance(this.#claimed, this.#consumedSeen) <= limit) return true
-    // The flag is set before the last look at `consumed`: if the consumer frees room in between,
-    // either this look finds the room or the consumer finds the flag.
+    // The flag is set before the last look at `consumed`: if the consumer frees space in between,
+    // either this look finds the space or the consumer finds the flag.
     Atomics.store(this.#control, RING_STARVED_WORD, 1)
     this.#consumedSeen = Atomics.load(this.#control, RING_CONSUMED_WORD)
     return sequenceDistance(this.#claimed, this.#consumedSeen) <= limit
