@@ -1,6 +1,6 @@
-/** One gRPC call, as those who answer it see it. */
+/** The server's view of one gRPC call. */
 
-/** The numbers of gRPC that a server needs. What RocketMQ has to say stands inside the answers. */
+/** The gRPC status codes that a server needs. RocketMQ's own status is inside the response. */
 export type GrpcStatus = (typeof GrpcStatus)[keyof typeof GrpcStatus]
 export const GrpcStatus = {
   OK: 0,
@@ -17,12 +17,12 @@ export interface Call {
   readonly path: string
   /** Whether the client has gone, or the call has ended. */
   readonly isOver: boolean
-  /** Free for use by whoever answers the call. */
+  /** Reserved for the call's handler. */
   attachment: unknown
   header(name: string): string | undefined
   /** Sends messages that have their gRPC prefixes. The bytes may be used again at once. */
   write(messages: Uint8Array): void
-  /** Answers with the messages in `bytes[start..end)`, and ends the call, which has succeeded. */
+  /** Responds with the messages in `bytes[start..end)`, and ends the call, which has succeeded. */
   answer(bytes: Buffer, start: number, end: number): void
   /** Ends the call; without a status it has succeeded. */
   end(status?: GrpcStatus, reason?: string): void
@@ -35,9 +35,9 @@ export interface CallHandler {
   onTooLong?(call: Call, reason: string): Buffer | undefined
   /** The client will send nothing more. */
   onLastMessage(call: Call): void
-  /** The client gave up, or its connection is closed. Not after `end`. */
+  /** The client cancelled the call, or its connection closed. Not called after `end`. */
   onCancel(call: Call): void
-  /** Everything that one read of the socket brought has been handed over. */
+  /** All calls of one socket read have been delivered. */
   onReadEnd(): void
 }
 

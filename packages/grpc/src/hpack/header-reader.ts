@@ -1,8 +1,7 @@
 /**
- * Reads the header blocks of one connection (HPACK, RFC 7541). Owns two invariants: the table that
- * both sides keep is the one that the client has, so every block must be read, in order, also those
- * of refused requests; and neither it nor the headers of one request grow beyond a limit, however
- * short the bytes are that ask for it.
+ * Decodes the header blocks of one connection (HPACK, RFC 7541). The dynamic table must match the
+ * client's, so every block is decoded in order, including those of rejected requests. The table and
+ * the decoded headers of a request are bounded, however well the input compresses.
  */
 import { type Header, newHeader, shared, withValue } from './header.ts'
 import { readHuffman } from './huffman.ts'
@@ -60,9 +59,10 @@ export class HeaderReader {
       return header
     }
     if (first < 0x20) return this.#literal(4)
-    if (!isFirst) throw new HeaderError('a change of the table among the headers')
+    if (!isFirst) throw new HeaderError('a table size update follows a header')
     this.#limitBytes = this.#number(5)
-    if (this.#limitBytes > MAX_TABLE_BYTES) throw new HeaderError('a table above the limit')
+    if (this.#limitBytes > MAX_TABLE_BYTES)
+      throw new HeaderError('the dynamic table size exceeds the limit')
     this.#forget()
     return undefined
   }
@@ -72,7 +72,7 @@ export class HeaderReader {
     if (fixed !== undefined) return fixed
     const place = this.#table.length - (index - STATIC_TABLE.length)
     const header = index === 0 || place < this.#oldest ? undefined : this.#table[place]
-    if (header === undefined) throw new HeaderError(`there is no header ${index}`)
+    if (header === undefined) throw new HeaderError(`header index ${index} is not in the table`)
     return header
   }
 
@@ -111,19 +111,19 @@ export class HeaderReader {
       rest += (byte & 0x7f) << shift
       if (byte < 0x80) return most + rest
     }
-    throw new HeaderError('a number without an end')
+    throw new HeaderError('an integer is truncated or too long')
   }
 
   #text(): string {
-    if (this.#at >= this.#end) throw new HeaderError('headers without an end')
+    if (this.#at >= this.#end) throw new HeaderError('the header block is truncated')
     const isHuffman = (this.#bytes[this.#at] as number) >= 0x80
     const length = this.#number(7)
     const start = this.#at
     this.#at += length
-    if (this.#at > this.#end) throw new HeaderError('a header that is longer than its block')
+    if (this.#at > this.#end) throw new HeaderError('a header is longer than its block')
     if (!isHuffman) return this.#bytes.toString('latin1', start, this.#at)
     const text = readHuffman(this.#bytes, start, this.#at)
-    if (text === undefined) throw new HeaderError('a text that is not in the Huffman code')
+    if (text === undefined) throw new HeaderError('a string has an invalid Huffman encoding')
     return text
   }
 }

@@ -1,4 +1,4 @@
-/** One header of a request, and what HTTP/2 says about its name. */
+/** A request header, classified by HTTP/2's rules for its name. */
 
 /** Bits, so that a request's headers can be checked with one number. */
 export type HeaderKind = (typeof HeaderKind)[keyof typeof HeaderKind]
@@ -8,7 +8,7 @@ export const HeaderKind = {
   SCHEME: 2,
   PATH: 4,
   AUTHORITY: 8,
-  /** Upper case, a header of HTTP/1 connections, or one that only answers have. */
+  /** Upper case, a header of HTTP/1 connections, or one that only responses have. */
   FORBIDDEN: 16,
 } as const
 

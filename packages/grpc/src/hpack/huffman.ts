@@ -78,7 +78,7 @@ export function readHuffman(bytes: Buffer, start: number, end: number): string |
   return text.toString('latin1', 0, characters)
 }
 
-/** The next 32 bits, with ones behind the end. */
+/** The next 32 bits, with ones after the end. */
 function bitsAt(bytes: Buffer, bit: number, end: number): number {
   const at = bit >>> 3
   const shift = bit & 7

@@ -180,18 +180,18 @@ test('a client that opens no window has its answers kept up to a limit', () => {
     send(FrameType.DATA, 0, id, prefixed(Buffer.of(1)))
   }
   flush()
-  assert.deepEqual(failures, ['HTTP/2: it leaves its answers unread'])
+  assert.deepEqual(failures, ['HTTP/2: the client does not read its responses'])
   assert.deepEqual(handler.cancelled.length > 0, true)
 })
 
 test('floods end the connection, with the reason', () => {
   const floods = {
-    'a flood of frames that bring nothing': (send) => send(FrameType.PING, 0, 0, Buffer.alloc(8)),
-    'it gives up too many calls': (send, n) => {
+    'too many frames without request data': (send) => send(FrameType.PING, 0, 0, Buffer.alloc(8)),
+    'the client cancelled too many calls': (send, n) => {
       send(FrameType.HEADERS, WHOLE & ~FrameFlag.END_STREAM, 2 * n + 1, HEADERS)
       send(FrameType.RST_STREAM, 0, 2 * n + 1, Buffer.alloc(4))
     },
-    'headers without an end': (send, n) => {
+    'the header block is too large': (send, n) => {
       const type = n === 0 ? FrameType.HEADERS : FrameType.CONTINUATION
       send(type, 0, 1, Buffer.alloc(1_000, 0x84))
     },

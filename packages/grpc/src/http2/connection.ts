@@ -1,8 +1,7 @@
 /**
- * gRPC's server side of one HTTP/2 connection (RFC 9113). All calls of one read are handed over
- * before it returns. Owns these invariants: neither side has more data under way than the other one
- * allowed; whatever a client does, it occupies a bounded amount of memory, and one read of its
- * socket causes a bounded amount of work.
+ * The server side of one gRPC connection over HTTP/2 (RFC 9113). All calls of a socket read are
+ * delivered before the read returns. Neither side exceeds the other's flow-control window. Whatever
+ * a client does, its memory use and the work per read are bounded.
  */
 import { type Call, type CallHandler, GrpcStatus, MESSAGE_PREFIX_BYTES } from '../call.ts'
 import { areRequestHeaders, type Header, HeaderKind } from '../hpack/header.ts'
@@ -30,16 +29,16 @@ const MAX_STREAMS = 4_096
 const MAX_HEADER_BLOCK_BYTES = 32 * 1_024
 /** Frames of one read that bring nothing but have to be looked at or answered. */
 const MAX_EMPTY_FRAMES = 256
-/** Calls that a client gave up, beyond those that ended. Each may have caused work. */
+/** Cancelled calls in excess of completed ones. Each may have caused work. */
 const MAX_RESETS = 1_000
 const NO_PAYLOAD = Buffer.alloc(0)
-/** Of data and headers: there is more in front of the payload, or behind it. */
+/** Of data and headers: there is more in front of the payload, or after it. */
 const UNUSUAL_FLAGS = FrameFlag.PADDED | FrameFlag.PRIORITY
-const NOT_CONTINUED = 'headers that are not continued'
+const NOT_CONTINUED = 'expected a CONTINUATION frame'
 
 export interface ConnectionLimits {
   readonly maxMessageBytes: number
-  /** Answers that the client leaves without room. */
+  /** Response bytes that are blocked by the client's flow-control window. */
   readonly maxWaitingBytes: number
   /** For messages that arrive in parts. */
   readonly budget: MemoryBudget
@@ -66,7 +65,7 @@ export class Http2Connection implements StreamOwner {
   readonly #parts: Http2ConnectionDependencies
   readonly #headers = new HeaderReader()
   readonly #streams = new Map<number, Stream>()
-  /** So that no message has to wait for more room, which would cost a round trip. */
+  /** So that no message has to wait for a window update, which would cost a round trip. */
   readonly #ownStreamWindow: number
   readonly #ownWindow: number
   #streamWindow = FIRST_WINDOW_BYTES
@@ -136,7 +135,9 @@ export class Http2Connection implements StreamOwner {
   onWaiting(changeBytes: number): void {
     this.#waitingBytes += changeBytes
     if (this.#waitingBytes <= this.#parts.limits.maxWaitingBytes || this.#isClosed) return
-    this.#fail(new FrameError(Http2Error.ENHANCE_YOUR_CALM, 'it leaves its answers unread'))
+    this.#fail(
+      new FrameError(Http2Error.ENHANCE_YOUR_CALM, 'the client does not read its responses'),
+    )
   }
 
   onEnded(stream: Stream): void {
@@ -169,7 +170,7 @@ export class Http2Connection implements StreamOwner {
     let at = start
     if (!this.#hasGreeted) {
       const greeting = bytes.toString('latin1', at, Math.min(at + PREFACE.length, end))
-      if (!PREFACE.startsWith(greeting)) throw protocolError('it does not begin as HTTP/2 does')
+      if (!PREFACE.startsWith(greeting)) throw protocolError('invalid HTTP/2 connection preface')
       if (greeting.length < PREFACE.length) return at
       this.#hasGreeted = true
       at += PREFACE.length
@@ -177,7 +178,10 @@ export class Http2Connection implements StreamOwner {
     while (end - at >= FRAME_HEADER_BYTES) {
       const sizeBytes = payloadBytesOf(bytes, at)
       if (sizeBytes > MAX_FRAME_BYTES) {
-        throw new FrameError(Http2Error.FRAME_SIZE_ERROR, `a frame of ${sizeBytes} bytes`)
+        throw new FrameError(
+          Http2Error.FRAME_SIZE_ERROR,
+          `a frame of ${sizeBytes} bytes is too large`,
+        )
       }
       const next = at + FRAME_HEADER_BYTES + sizeBytes
       if (next > end) break
@@ -241,7 +245,7 @@ export class Http2Connection implements StreamOwner {
   #countEmpty(): void {
     this.#emptyFrames += 1
     if (this.#emptyFrames <= MAX_EMPTY_FRAMES) return
-    throw new FrameError(Http2Error.ENHANCE_YOUR_CALM, 'a flood of frames that bring nothing')
+    throw new FrameError(Http2Error.ENHANCE_YOUR_CALM, 'too many frames without request data')
   }
 
   #onHeaders(flags: number, id: number, bytes: Buffer, start: number, end: number): void {
@@ -254,9 +258,9 @@ export class Http2Connection implements StreamOwner {
     const isLast = (flags & FrameFlag.END_STREAM) !== 0
     const known = this.#streams.get(id)
     if (known !== undefined) {
-      // Headers behind the messages, which gRPC's clients do not use.
+      // Headers after the messages, which gRPC's clients do not use.
       const areTrailers = isLast && headers.every(({ kind }) => kind === HeaderKind.REGULAR)
-      if (!areTrailers) throw protocolError('more headers for an open stream')
+      if (!areTrailers) throw protocolError('unexpected HEADERS on an open stream')
       this.#onClientDone(known)
       return
     }
@@ -266,11 +270,11 @@ export class Http2Connection implements StreamOwner {
 
   #onMoreHeaders(flags: number, id: number, bytes: Buffer, start: number, end: number): void {
     const open = this.#open
-    if (open?.id !== id) throw protocolError('a continuation of nothing')
+    if (open?.id !== id) throw protocolError('CONTINUATION without HEADERS')
     open.parts.push(Buffer.from(bytes.subarray(start, end)))
     open.sizeBytes += end - start
     if (open.sizeBytes > MAX_HEADER_BLOCK_BYTES) {
-      throw new FrameError(Http2Error.ENHANCE_YOUR_CALM, 'headers without an end')
+      throw new FrameError(Http2Error.ENHANCE_YOUR_CALM, 'the header block is too large')
     }
     if ((flags & FrameFlag.END_HEADERS) === 0) return
     this.#open = undefined
@@ -279,9 +283,9 @@ export class Http2Connection implements StreamOwner {
   }
 
   #begin(id: number, headers: readonly Header[]): Stream | undefined {
-    if (id % 2 === 0) throw protocolError('a stream with an even number')
+    if (id % 2 === 0) throw protocolError('the client used an even stream id')
     if (id <= this.#lastStreamId) {
-      throw new FrameError(Http2Error.STREAM_CLOSED, 'headers for a stream that is closed')
+      throw new FrameError(Http2Error.STREAM_CLOSED, 'HEADERS on a closed stream')
     }
     this.#lastStreamId = id
     const isFull = this.#streams.size >= MAX_STREAMS
@@ -312,9 +316,9 @@ export class Http2Connection implements StreamOwner {
     }
     const stream = this.#streams.get(id)
     if (stream === undefined || stream.isClientDone) {
-      if (id > this.#lastStreamId) throw protocolError('data for a stream that is not open')
+      if (id > this.#lastStreamId) throw protocolError('DATA on an idle stream')
       if (stream !== undefined)
-        throw new FrameError(Http2Error.STREAM_CLOSED, 'data behind its end')
+        throw new FrameError(Http2Error.STREAM_CLOSED, 'DATA after END_STREAM')
       writeNumberFrame(this.sink, FrameType.RST_STREAM, id, Http2Error.STREAM_CLOSED)
       return
     }
@@ -351,7 +355,7 @@ export class Http2Connection implements StreamOwner {
   }
 
   #onClientDone(stream: Stream): void {
-    if (stream.isClientDone) throw new FrameError(Http2Error.STREAM_CLOSED, 'a second end')
+    if (stream.isClientDone) throw new FrameError(Http2Error.STREAM_CLOSED, 'duplicate END_STREAM')
     stream.isClientDone = true
     if (stream.isOver) return
     if (!stream.hasSaidLength) {
@@ -364,7 +368,7 @@ export class Http2Connection implements StreamOwner {
   }
 
   #onReset(id: number): void {
-    if (id > this.#lastStreamId) throw protocolError('a reset of a stream that is not open')
+    if (id > this.#lastStreamId) throw protocolError('RST_STREAM on an idle stream')
     const stream = this.#streams.get(id)
     if (stream === undefined) return
     this.#countReset()
@@ -374,7 +378,7 @@ export class Http2Connection implements StreamOwner {
   #countReset(): void {
     this.#resets += 1
     if (this.#resets <= MAX_RESETS) return
-    throw new FrameError(Http2Error.ENHANCE_YOUR_CALM, 'it gives up too many calls')
+    throw new FrameError(Http2Error.ENHANCE_YOUR_CALM, 'the client cancelled too many calls')
   }
 
   #cancel(stream: Stream): void {
@@ -391,12 +395,12 @@ export class Http2Connection implements StreamOwner {
 
   #onWindow(id: number, more: number): void {
     const stream = this.#streams.get(id)
-    if (more === 0) throw protocolError('a window that does not grow')
-    if (id > this.#lastStreamId) throw protocolError('a window of a stream that is not open')
+    if (more === 0) throw protocolError('WINDOW_UPDATE with an increment of 0')
+    if (id > this.#lastStreamId) throw protocolError('WINDOW_UPDATE on an idle stream')
     if (id === 0) {
       this.window += more
       if (this.window > MAX_WINDOW_BYTES) {
-        throw new FrameError(Http2Error.FLOW_CONTROL_ERROR, 'a window that is too large')
+        throw new FrameError(Http2Error.FLOW_CONTROL_ERROR, 'the flow-control window is too large')
       }
       this.#goOn()
     } else if (stream !== undefined) {
@@ -423,14 +427,14 @@ export class Http2Connection implements StreamOwner {
       const setting = bytes.readUInt16BE(at)
       const value = bytes.readUInt32BE(at + 2)
       if (setting === Setting.ENABLE_PUSH && value > 1) {
-        throw protocolError('a setting that is neither yes nor no')
+        throw protocolError('SETTINGS_ENABLE_PUSH is not 0 or 1')
       }
       if (setting === Setting.MAX_FRAME_SIZE && (value < MAX_FRAME_BYTES || value >= 2 ** 24)) {
-        throw protocolError('an impossible length of frames')
+        throw protocolError('SETTINGS_MAX_FRAME_SIZE is out of range')
       }
       if (setting !== Setting.INITIAL_WINDOW_SIZE) continue
       if (value > MAX_WINDOW_BYTES) {
-        throw new FrameError(Http2Error.FLOW_CONTROL_ERROR, 'a window that is too large')
+        throw new FrameError(Http2Error.FLOW_CONTROL_ERROR, 'the flow-control window is too large')
       }
       for (const stream of this.#streams.values()) stream.window += value - this.#streamWindow
       this.#streamWindow = value

@@ -1,4 +1,4 @@
-/** A server that gives back what it gets, and Node.js's own HTTP/2 client in front of it. */
+/** An echo server for tests, connected to Node.js's own HTTP/2 client. */
 import { type ClientHttp2Session, connect } from 'node:http2'
 import { duplexPair } from 'node:stream'
 import { type Call, type CallHandler, prefixed } from '../call.ts'
@@ -52,7 +52,7 @@ export class FakeSink implements ByteSink {
 export class EchoHandler implements CallHandler {
   readonly calls: Call[] = []
   readonly cancelled: number[] = []
-  /** Answers a message; without it, the message is the answer. */
+  /** Responds to a message; without it, the message is the response. */
   answer: ((call: Call, message: Buffer) => void) | undefined
 
   onMessage(call: Call, bytes: Buffer, start: number, end: number): void {

@@ -1,4 +1,4 @@
-/** What HTTP/2 demands of each frame before anybody looks at its payload. */
+/** Validates an HTTP/2 frame's size, stream id and padding before its payload is used. */
 import { FrameFlag, FrameType, Http2Error } from './frames.ts'
 
 /** The client broke the protocol or a limit; its connection ends. */
@@ -50,28 +50,30 @@ export function payloadOf(
     type === FrameType.SETTINGS &&
     (sizeBytes % 6 !== 0 || ((flags & FrameFlag.ACK) !== 0 && sizeBytes > 0))
   if (isOddSettings || sizeBytes !== (SIZES.get(type) ?? sizeBytes)) {
-    throw new FrameError(Http2Error.FRAME_SIZE_ERROR, `a frame ${type} of ${sizeBytes} bytes`)
+    throw new FrameError(
+      Http2Error.FRAME_SIZE_ERROR,
+      `frame type ${type} has an invalid size of ${sizeBytes} bytes`,
+    )
   }
   if (id === 0 ? OF_STREAMS.has(type) : OF_CONNECTIONS.has(type)) {
-    throw broken(`a frame ${type} on stream ${id}`)
+    throw broken(`frame type ${type} is not allowed on stream ${id}`)
   }
-  if (type === FrameType.PUSH_PROMISE) throw broken('a push by a client')
+  if (type === FrameType.PUSH_PROMISE) throw broken('the client sent PUSH_PROMISE')
   let start = from
   let end = to
   const isLong = type === FrameType.DATA || type === FrameType.HEADERS
   if (isLong && (flags & FrameFlag.PADDED) !== 0) {
-    if (start === end) throw broken('a padded frame without padding')
+    if (start === end) throw broken('a padded frame has no pad length')
     end -= bytes[start] as number
     start += 1
   }
   const hasPriority = type === FrameType.HEADERS && (flags & FrameFlag.PRIORITY) !== 0
   if (type === FrameType.PRIORITY || hasPriority) {
-    if (start + PRIORITY_BYTES > end) throw broken('a frame without its priority')
-    if ((bytes.readUInt32BE(start) & STREAM_ID) === id)
-      throw broken('a stream that waits for itself')
+    if (start + PRIORITY_BYTES > end) throw broken('the priority fields are truncated')
+    if ((bytes.readUInt32BE(start) & STREAM_ID) === id) throw broken('a stream depends on itself')
     start += PRIORITY_BYTES
   }
-  if (start > end) throw broken('more padding than payload')
+  if (start > end) throw broken('the padding exceeds the payload')
   return { start, end }
 }
 

@@ -44,7 +44,7 @@ export const Http2Error = {
 /** Where frames are written: the outbox of a connection. */
 export interface ByteSink {
   readonly bytes: Buffer
-  /** Reserves room, and returns where it begins in `bytes`, which may be another buffer then. */
+  /** Reserves space, and returns where it begins in `bytes`, which may be another buffer then. */
   claim(sizeBytes: number): number
   /** The first `sizeBytes` of the last claim will be sent. */
   commit(sizeBytes: number): void

@@ -1,8 +1,7 @@
 /**
- * Finds the messages in the data of one call. A message that arrives whole is handed on where it
- * lies; others are put together first. Owns the invariant that what has arrived of them is counted
- * against a budget, which all connections share: a client cannot occupy memory by messages that it
- * never finishes.
+ * Splits the data of one call into gRPC messages. A complete message is delivered in place; a
+ * fragmented one is reassembled. Buffered fragments count against a budget that all connections
+ * share, so a client cannot exhaust memory with messages that it never finishes.
  */
 import { gunzipSync } from 'node:zlib'
 import { GrpcStatus, MESSAGE_PREFIX_BYTES } from '../call.ts'
@@ -29,7 +28,7 @@ const NO_GZIP: Problem = {
   status: GrpcStatus.UNIMPLEMENTED,
   reason: 'the message is compressed, and grpc-encoding is not gzip',
 }
-const CORRUPT: Problem = { status: GrpcStatus.INTERNAL, reason: 'the message is no valid gzip' }
+const CORRUPT: Problem = { status: GrpcStatus.INTERNAL, reason: 'the message is not valid gzip' }
 
 function tooLong(maxBytes: number): Problem {
   const reason = `the message is longer than ${maxBytes} bytes`

@@ -1,4 +1,4 @@
-/** The headers of answers, written once: they are the same for nearly all calls. */
+/** Response headers and trailers, encoded once because nearly all calls share them. */
 import { GrpcStatus } from '../call.ts'
 
 /** `:status: 200` is number 8 of HPACK's static table. */
@@ -11,7 +11,7 @@ export const RESPONSE_HEADERS: Buffer = Buffer.concat([
 ])
 const SUCCESS = literal('grpc-status', String(GrpcStatus.OK))
 
-/** What stands behind the messages of an answer, or instead of them. */
+/** What stands after the messages of a response, or instead of them. */
 export function lastHeaders(status: GrpcStatus, reason: string): Buffer {
   if (status === GrpcStatus.OK) return SUCCESS
   const parts = [literal('grpc-status', String(status))]

@@ -1,6 +1,6 @@
 /**
- * One stream of an HTTP/2 connection, as the call that it carries. Owns the invariant that the
- * client never gets more data than it has room for: the rest waits here.
+ * One HTTP/2 stream and the gRPC call that it carries. Data beyond the client's flow-control window
+ * is queued here.
  */
 import { type Call, GrpcStatus } from '../call.ts'
 import type { Header } from '../hpack/header.ts'
@@ -28,7 +28,7 @@ export interface StreamOwner {
   onEnded(stream: Stream): void
 }
 
-/** What most answers begin and end with, but for the number of their stream. */
+/** What most responses begin and end with, but for the number of their stream. */
 const FIRST_FRAME = headersFrame(FrameFlag.END_HEADERS, RESPONSE_HEADERS)
 const LAST_FRAME = headersFrame(
   FrameFlag.END_HEADERS | FrameFlag.END_STREAM,
@@ -53,7 +53,7 @@ export class Stream implements Call {
   readonly #owner: StreamOwner
   #saidLength: string | undefined
   #hasBegun = false
-  /** Most answers find room. */
+  /** Most responses fit into the window. */
   #waiting: Buffer[] | undefined
   #lastHeaders: Buffer | undefined
 
@@ -121,7 +121,7 @@ export class Stream implements Call {
     this.#endIfSent()
   }
 
-  /** The client has made room. */
+  /** The client has increased its window. */
   goOn(): void {
     const waiting = this.#waiting ?? []
     while (waiting.length > 0) {
@@ -162,7 +162,7 @@ export class Stream implements Call {
     this.#owner.onEnded(this)
   }
 
-  /** Sends as much as the client has room for, and returns how much that was. */
+  /** Sends as much as the window allows, and returns the byte count. */
   #send(data: Uint8Array): number {
     const { sink } = this.#owner
     let sentBytes = 0

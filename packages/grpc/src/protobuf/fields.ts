@@ -1,6 +1,6 @@
 /**
- * Steps through the fields of a protobuf message where it lies:
- * `while (fields.next()) switch (fields.number) …`. Nothing is copied but what its caller keeps.
+ * Iterates over the fields of a protobuf message in place: `while (fields.next()) switch
+ * (fields.number) …`. Only values that the caller keeps are copied.
  */
 import { LedgerError } from '@ringledger/base'
 
@@ -42,7 +42,7 @@ export class Fields {
   next(): boolean {
     if (this.#at >= this.#limit) return false
     const tag = this.#varint()
-    if (tag > MAX_TAG) throw broken(`a field with the number ${Math.floor(tag / 8)}`)
+    if (tag > MAX_TAG) throw broken(`the invalid field number ${Math.floor(tag / 8)}`)
     this.number = tag >>> 3
     this.value = 0
     this.start = this.#at
@@ -52,7 +52,7 @@ export class Fields {
     else if (type === SIZED) this.#skipSized()
     else if (type === FIXED64) this.#at += 8
     else if (type === FIXED32) this.#at += 4
-    else throw broken(`a field of type ${type}`)
+    else throw broken(`a field of the unsupported wire type ${type}`)
     this.end = this.#at
     if (this.#at > this.#limit) throw broken('a field that is longer than its message')
     return true
@@ -106,17 +106,17 @@ export class Fields {
     let value = 0
     this.#lowest = 0
     for (let shift = 0, weight = 1; shift < 70; shift += 7, weight *= 128) {
-      if (this.#at >= this.#limit) throw broken('a number without an end')
+      if (this.#at >= this.#limit) throw broken('a truncated varint')
       const byte = bytes[this.#at] as number
       this.#at += 1
       value += (byte & 0x7f) * weight
       if (shift < 32) this.#lowest |= (byte & 0x7f) << shift
       if (byte < 0x80) return value
     }
-    throw broken('a number that is too long')
+    throw broken('a varint that is too long')
   }
 }
 
 function broken(what: string): LedgerError {
-  return new LedgerError('BAD_REQUEST', `the message is no protobuf: it has ${what}`)
+  return new LedgerError('BAD_REQUEST', `the message is not valid protobuf: it has ${what}`)
 }

@@ -1,7 +1,7 @@
 /**
- * Writes a protobuf message from its last byte to its first, so that every length is known when its
- * turn comes, and nothing is moved. On the wire, fields may stand in any order; repeated ones have
- * to be written with the last one first.
+ * Encodes a protobuf message back to front, so that every length is known when it is written and
+ * nothing is moved. Fields may appear in any order on the wire, but repeated fields must be written
+ * last element first.
  */
 
 const VARINT = 0
