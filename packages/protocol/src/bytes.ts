@@ -1,7 +1,7 @@
 /**
- * 64-bit integers as JavaScript numbers, and ranges of bytes. Owns the invariant: every integer
- * that is written is a safe one (below 2^53). A larger integer that is read is rounded, so callers
- * compare what they read with what they expect.
+ * 64-bit integers as JavaScript numbers, and ranges of bytes. Invariant: every integer that is
+ * written is a safe one (below 2^53). A larger integer that is read is rounded, so callers compare
+ * what they read with what they expect.
  */
 
 const TWO_TO_32 = 0x1_0000_0000

@@ -1,6 +1,6 @@
 /**
- * Names of topics and groups: which ones are allowed, which are reserved, and how retry and
- * dead-letter topics are named.
+ * Topic and consumer group names: valid names, reserved names, and the names of retry and
+ * dead-letter topics.
  */
 
 export const RETRY_TOPIC_PREFIX = '%RETRY%'

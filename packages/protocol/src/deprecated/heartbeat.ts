@@ -5,7 +5,7 @@
  */
 import { javaHashCode } from '../message/tags.ts'
 import type { MessageQueue, SubscriptionData } from '../remoting/bodies.ts'
-import { CONSUME_FROM, CONSUME_TYPES, MESSAGE_MODELS } from '../remoting/consumer-words.ts'
+import { CONSUME_FROM, CONSUME_TYPES, MESSAGE_MODELS } from '../remoting/consumer-enums.ts'
 import { asJsonObject, parseJsonBody } from '../remoting/json.ts'
 import {
   booleanMember,

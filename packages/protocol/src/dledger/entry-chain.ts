@@ -1,8 +1,7 @@
 /**
- * What must be true of an entry that continues a log. Owns the rule where a log ends: at the first
- * entry that does not stand behind the last one, with the next index, no lower term and checksums
- * that continue its own, whatever follows. All who go through entries use it: recovery, scrubs,
- * followers, `ledger verify`, rollbacks.
+ * Defines where a log ends: at the first entry that does not directly follow its predecessor with
+ * the next index, a term that is not lower, and a matching chained checksum, whatever comes after
+ * it. Recovery, scrubs, followers, `ledger verify` and rollbacks all use this rule.
  */
 import {
   type EntryCheck,
@@ -13,7 +12,7 @@ import {
   entryTerm,
 } from './entry.ts'
 
-/** Stands for the `chainCrc` of an entry that is damaged or was deleted. */
+/** Stands for the `chainCrc` of an entry that is corrupt or was deleted. */
 export const UNKNOWN_CHAIN = -1
 
 /** The end of a log, or of a part of it. */
@@ -44,7 +43,7 @@ export function endBeforeFirst(position: number, firstIndex: number): ChainEnd {
  * Why an entry does not continue the log.
  * - `term`: its term is lower than that of the entry before.
  * - `unsealed`: it has no checksums, but the one before has.
- * - The others are those of `checkEntry`. A blank has a wrong `size` unless it alone fills the end
+ * - The others are those of `checkEntry`. Padding has a wrong `size` unless it alone fills the end
  *   of the segment.
  */
 export type ChainBreak = Exclude<EntryCheck, 'ok' | 'legacy' | 'blank'> | 'term' | 'unsealed'
@@ -60,7 +59,7 @@ export class EntryChain implements ChainEnd {
   chainCrc = 0
   /** Where the last entry begins. */
   entryPosition = 0
-  /** Where the next entry begins: at `position`, or behind a blank. */
+  /** Where the next entry begins: at `position`, or after padding. */
   nextPosition = 0
   readonly #segmentBytes: number
   readonly #expected: ExpectedEntry = { position: 0 }
@@ -69,7 +68,7 @@ export class EntryChain implements ChainEnd {
     this.#segmentBytes = segmentBytes
   }
 
-  /** Goes on behind `end`. */
+  /** Continues after `end`. */
   follow({ position, index, term, chainCrc }: ChainEnd): void {
     this.#begin(position, term, chainCrc)
     this.index = index
@@ -100,8 +99,8 @@ export class EntryChain implements ChainEnd {
   }
 
   /**
-   * Goes past the entry or blank at `nextPosition`, if it continues the log. It begins at `offset`,
-   * and `found` is what `checkEntry` says about it.
+   * Goes past the entry or padding at `nextPosition`, if it continues the log. It begins at
+   * `offset`, and `found` is what `checkEntry` says about it.
    */
   take(found: EntryCheck, view: DataView, offset: number): ChainStep {
     if (found === 'blank') return this.#takePadding(entrySize(view, offset))

@@ -1,6 +1,6 @@
 /**
- * Reads a log entry by entry from its files and checks each one. `EntryChain` says which entries
- * belong to the log; this class brings their bytes.
+ * Reads and verifies a log's entries from its files. `EntryChain` decides which entries belong to
+ * the log; this class supplies their bytes.
  */
 import { type ReadByPosition, ReadWindow } from '@ringledger/base'
 import {
@@ -26,7 +26,7 @@ export interface ScannedLog extends ReadByPosition {
 /**
  * Why there is no next entry.
  * - `unused`: there are only zeros where it would be.
- * - `blank`: there are only zeros behind a blank.
+ * - `blank`: there are only zeros after padding.
  * - The others say what is wrong with it.
  */
 export type ScanStop = ChainBreak | 'blank'
@@ -41,7 +41,7 @@ export class EntryScan extends EntryChain {
   offset = 0
   /** Why `next` has found no entry; the entry would begin at `nextPosition`. */
   stop: ScanStop = 'unused'
-  /** Without it, the first header of a trimmed log is checked only for its place and size. */
+  /** Without it, the first header of a trimmed log is checked only for its position and size. */
   anchor: ChainAnchor | undefined
   readonly #segmentBytes: number
 
@@ -85,7 +85,7 @@ export class EntryScan extends EntryChain {
   }
 
   /**
-   * The end of the entry that starts at `position`; undefined if it is damaged. `chainCrc` is
+   * The end of the entry that starts at `position`; undefined if it is corrupt. `chainCrc` is
    * checked only if `previousChainCrc` is given.
    */
   single(position: number, previousChainCrc?: number): ChainEnd | undefined {
@@ -101,9 +101,9 @@ export class EntryScan extends EntryChain {
   }
 
   /**
-   * The first entry of a log whose files begin at `position`; undefined if it is damaged. If newer
-   * versions of DLedger delete the first entries of a log, they start its first segment with a
-   * blank that ends at the first remaining entry.
+   * The first entry of a log whose files begin at `position`; undefined if it is corrupt. If newer
+   * versions of DLedger delete the first entries of a log, they start its first segment with
+   * padding that ends at the first remaining entry.
    */
   firstEntry(position: number): { position: number; index: number } | undefined {
     let at = position

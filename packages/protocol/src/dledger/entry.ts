@@ -1,9 +1,9 @@
 /**
- * The entries of a DLedger log, each a 48-byte header and a body, and the blanks that fill the ends
- * of segments. Owns the two checksums that RingLedger adds. `bodyCrc` is the CRC-32 of the body.
- * `chainCrc` is the CRC-32 of the header without this field, seeded with the `chainCrc` of the
- * previous entry: where two logs have the same `chainCrc`, their whole history up to there is the
- * same.
+ * The entries of a DLedger log, each a 48-byte header and a body, and the padding that fills the
+ * ends of segments. Owns the two checksums that RingLedger adds. `bodyCrc` is the CRC-32 of the
+ * body. `chainCrc` is the CRC-32 of the header without this field, seeded with the `chainCrc` of
+ * the previous entry: where two logs have the same `chainCrc`, their whole history up to there is
+ * the same.
  */
 import { LedgerError } from '@ringledger/base'
 import { getInt64, setInt64 } from '../bytes.ts'
@@ -57,7 +57,7 @@ export function entryMagic(view: DataView, offset: number): number {
   return view.getInt32(offset)
 }
 
-/** Size of the whole entry, header included, or of the whole blank. */
+/** Size of the whole entry, header included, or of the whole padding. */
 export function entrySize(view: DataView, offset: number): number {
   return view.getInt32(offset + SIZE_AT)
 }
@@ -146,7 +146,7 @@ export function sealEntry(
  * The result of `checkEntry`.
  * - `legacy`: a valid entry whose checksums are both 0, as Apache writes it. Recovery accepts it
  *   only before the first entry that has checksums.
- * - `blank`: a valid header of a blank.
+ * - `blank`: a valid header of padding.
  * - `unused`: magic and size are 0, as in preallocated space.
  * - `short`: the bytes end within the entry.
  * - The others name the field that is wrong.
@@ -215,9 +215,9 @@ export function checkEntry(
 }
 
 /**
- * Size of the blank that must be written at `positionInSegment` before an entry of `entryBytes`
- * bytes; 0 if the entry fits into the segment. Room for a blank's header is kept behind every
- * entry, so that every full segment ends with a blank. Throws `TOO_LARGE` when no segment can hold
+ * Size of the padding that must be written at `positionInSegment` before an entry of `entryBytes`
+ * bytes; 0 if the entry fits into the segment. Space for the padding header is kept after every
+ * entry, so that every full segment ends with padding. Throws `TOO_LARGE` when no segment can hold
  * the entry.
  */
 export function blankNeeded(
@@ -235,7 +235,7 @@ export function blankNeeded(
   return entryBytes + BLANK_HEADER_BYTES > remainingBytes ? remainingBytes : 0
 }
 
-/** Writes a blank of `sizeBytes` (at least 8): its header, then zeros. */
+/** Writes padding of `sizeBytes` (at least 8): its header, then zeros. */
 export function writeBlank(bytes: Buffer, view: DataView, offset: number, sizeBytes: number): void {
   view.setInt32(offset, MAGIC_BLANK)
   view.setInt32(offset + SIZE_AT, sizeBytes)

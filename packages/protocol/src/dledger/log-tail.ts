@@ -1,5 +1,6 @@
 /**
- * What consensus must know of the disk. It is here because consensus and io do not know each other.
+ * The disk state that consensus needs. Defined here because consensus and io must not import each
+ * other.
  */
 import type { Memberships } from './member-list.ts'
 
@@ -7,7 +8,7 @@ import type { Memberships } from './member-list.ts'
 export interface TermSpan {
   readonly term: number
   /**
-   * Where the entry before the span ends. A blank before the span's first entry thus belongs to the
+   * Where the entry before the span ends. Padding before the span's first entry thus belongs to the
    * span.
    */
   readonly firstPosition: number
@@ -31,8 +32,8 @@ export interface LogTail {
 /** The state that a Raft node must never forget. */
 export interface HardState {
   readonly term: number
-  /** The member for which this node has voted in `term`; null if there is none. */
+  /** The replica that this one voted for in `term`; null if there is none. */
   readonly votedFor: string | null
-  /** Absent while the members of the group have never changed. */
+  /** Absent if the membership has never changed. */
   readonly lists?: Memberships
 }

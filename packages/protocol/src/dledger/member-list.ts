@@ -1,17 +1,17 @@
 /**
- * The members of a group whose members have changed. It is here because consensus decides on them,
- * io keeps them, and neither knows the other.
+ * The membership configuration of a Raft group whose membership has changed. Defined here because
+ * consensus decides it, io persists it, and neither imports the other.
  */
 
 export interface Member {
   readonly id: string
-  /** Where the other members reach it, as host:port; empty if only their configuration says it. */
+  /** Its peer address, host:port; empty if only the peers' configuration files have it. */
   readonly address: string
-  /** False for a learner: it copies the log, and no majority counts it. */
+  /** False for a learner, which replicates the log but does not count towards a majority. */
   readonly votes: boolean
 }
 
-/** Who belongs to the group from one entry of the log on. */
+/** The membership of the Raft group from one log entry on. */
 export interface Membership {
   /** Where the entry before that one ends; -1 for the members that a node was configured with. */
   readonly firstPosition: number
@@ -20,7 +20,7 @@ export interface Membership {
   readonly members: readonly Member[]
 }
 
-/** What a node keeps of them. Only one change is under way at any time, so two lists are enough. */
+/** The persisted configurations. Only one change is in progress at a time, so two are enough. */
 export interface Memberships {
   /** The newest one that is known to be committed. */
   readonly committed: Membership

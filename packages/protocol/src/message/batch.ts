@@ -1,7 +1,7 @@
 /**
- * The body of a batch send (request code 320). It holds one element after another, each `int32
- * total size, int32 magic 0, int32 CRC 0, int32 flag, int32 body length, body, int16 properties
- * length, properties`.
+ * The body of a batch send (request code 320). It holds a sequence of elements, each `int32 total
+ * size, int32 magic 0, int32 CRC 0, int32 flag, int32 body length, body, int16 properties length,
+ * properties`.
  */
 import { LedgerError } from '@ringledger/base'
 

@@ -1,7 +1,7 @@
 /**
- * Writes a stored message directly into its place in the log (layout: `layout.ts`). Owns the choice
- * of the format version and the body checksum. Allocates nothing except a buffer view for the
- * checksum.
+ * Writes a stored message directly into its position in the log (layout: `layout.ts`). Owns the
+ * choice of the format version and the body checksum. Allocates nothing except a buffer view for
+ * the checksum.
  */
 import { LedgerError } from '@ringledger/base'
 import { copyBytes, setInt64, writeInt64 } from '../bytes.ts'
@@ -166,7 +166,7 @@ function writeTail(target: Buffer, offset: number, parts: MessageParts): void {
 }
 
 /**
- * Writes the message at `offset` of `target`, which must have `messageSize(parts)` bytes of room;
+ * Writes the message at `offset` of `target`, which must have `messageSize(parts)` bytes of space;
  * returns that size. Queue offset, physical offset and store time can be set later by
  * `patchMessage`.
  */
@@ -196,7 +196,7 @@ export function encodeMessage(target: Buffer, offset: number, parts: MessagePart
   return sizeBytes
 }
 
-/** Sets the fields that are known only once the message has its place in the log. */
+/** Sets the fields that are known only once the message has its position in the log. */
 export function patchMessage(
   view: DataView,
   offset: number,

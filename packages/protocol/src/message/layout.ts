@@ -1,6 +1,6 @@
 /**
  * The layout of a stored message. Owns the offset of every field. IPv6 hosts are longer than IPv4
- * ones, so the offsets of all fields behind them depend on `sysFlag`.
+ * ones, so the offsets of all fields after them depend on `sysFlag`.
  */
 import { MessageSysFlag } from './sys-flag.ts'
 
@@ -9,7 +9,7 @@ export const MESSAGE_MAGIC_V1: number = 0xdaa320a7 | 0
 export const MESSAGE_MAGIC_V2: number = 0xdaa320ab | 0
 /** The bytes with which the magic of both versions starts. */
 export const MESSAGE_MAGIC_START: Buffer = Buffer.from([0xda, 0xa3, 0x20])
-/** Magic of the blank at the end of a file of a plain commit log (see `plain-blank.ts`). */
+/** Magic of the padding at the end of a file of a plain commit log (see `plain-blank.ts`). */
 export const PLAIN_LOG_BLANK_MAGIC: number = 0xcbd43194 | 0
 
 export const MAX_TOPIC_BYTES_V1 = 127

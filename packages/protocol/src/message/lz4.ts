@@ -1,7 +1,7 @@
 /**
- * Reads LZ4 frames, for which Node.js has no decoder. Owns the rule that no input makes it read
- * outside of the frame or produce more than the limit. It skips the checksums of a frame: a stored
- * body has a CRC of its own.
+ * Reads LZ4 frames, for which Node.js has no decoder. Invariant: no input makes it read outside of
+ * the frame or produce more than the limit. It skips the checksums of a frame: a stored body has a
+ * CRC of its own.
  */
 import { LedgerError } from '@ringledger/base'
 

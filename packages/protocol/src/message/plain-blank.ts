@@ -1,6 +1,6 @@
 /**
  * A plain commit log is that of a broker without Raft. When the next message does not fit into one
- * of its files, a blank fills the end of the file: an int32 with the size of the blank, an int32
+ * of its files, padding fills the end of the file: an int32 with the size of the padding, an int32
  * magic, and unused bytes.
  */
 import { PLAIN_LOG_BLANK_MAGIC } from './layout.ts'
@@ -13,7 +13,7 @@ export function writePlainLogBlank(bytes: Buffer, at: number, sizeBytes: number)
   bytes.writeInt32BE(PLAIN_LOG_BLANK_MAGIC, at + 4)
 }
 
-/** Whether there is a blank of this size at `at`. Its first 8 bytes must be in `bytes`. */
+/** Whether there is padding of this size at `at`. Its first 8 bytes must be in `bytes`. */
 export function isPlainLogBlank(bytes: Buffer, at: number, sizeBytes: number): boolean {
   return bytes.readInt32BE(at + 4) === PLAIN_LOG_BLANK_MAGIC && bytes.readInt32BE(at) === sizeBytes
 }

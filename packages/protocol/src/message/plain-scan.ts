@@ -1,15 +1,14 @@
 /**
- * Reads a plain commit log from its files and says what stands at a place. Owns the rule what
- * counts as a message there: it is whole, its body fits its checksum, and it names its own
- * position, so that what an older use of the file left never counts. Damage hides nothing behind
- * it.
+ * Reads a plain commit log and classifies the bytes at a position. A message is valid only if it is
+ * complete, its body matches its checksum, and it records its own position, which excludes stale
+ * data from an earlier use of the file. The scan resumes after corruption.
  */
 import { type ReadByPosition, ReadWindow } from '@ringledger/base'
 import { checkMessage, type MessageCheck, msgPhysicalOffset, msgTotalSize } from './decode.ts'
 import { MESSAGE_MAGIC_START } from './layout.ts'
 import { isPlainLogBlank, PLAIN_LOG_BLANK_BYTES } from './plain-blank.ts'
 
-/** Far above any message: a larger size is damage and not a reason to allocate. */
+/** Far above any message: a larger size is corruption and not a reason to allocate. */
 const MAX_MESSAGE_BYTES = 64 * 1024 * 1024
 const MAGIC_AT = 4
 const CHECK = { verifyBodyCrc: true }

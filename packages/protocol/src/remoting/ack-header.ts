@@ -1,8 +1,8 @@
 /**
  * Reads the JSON header of a POP acknowledgement (200051) directly from its bytes, without making
  * objects or strings: there is one for each message. It understands only the form in which Java
- * clients and RocketMQ's proxy write it. Owns the invariant: either the result agrees with
- * `decodeCommand`, or `scanAckHeader` returns false and the caller uses `decodeCommand`.
+ * clients and RocketMQ's proxy write it. Invariant: either the result agrees with `decodeCommand`,
+ * or `scanAckHeader` returns false and the caller uses `decodeCommand`.
  */
 import { ByteRange } from '../bytes.ts'
 import { RequestCode } from './codes.ts'
@@ -33,7 +33,7 @@ const MAX_INT_DIGITS = 9
 const MAX_LONG_DIGITS = 15
 
 const HEAD = Buffer.from(`{"code":${RequestCode.ACK_MESSAGE},"extFields":{`)
-/** A request that wants an answer. */
+/** A request that wants a response. */
 const FLAG = Buffer.from('},"flag":0,"language":')
 const OPAQUE = Buffer.from(',"opaque":')
 const VERSION = Buffer.from(',"serializeTypeCurrentRPC":"JSON","version":')
@@ -52,7 +52,7 @@ let valueEnd = 0
 /** An array, because assigning a number beyond int32 to a variable would allocate memory. */
 const value = new Float64Array(1)
 
-/** The position behind `word`, which must begin at `at`. */
+/** The position after `word`, which must begin at `at`. */
 function skip(bytes: Buffer, at: number, end: number, word: Buffer): number {
   if (at + word.length > end) return FAILED
   for (let i = 0; i < word.length; i++) if (bytes[at + i] !== word[i]) return FAILED

@@ -69,8 +69,8 @@ export interface SubscriptionGroupConfig {
 }
 
 /**
- * A field beside a group's configuration that a broker gives: there is no such group, and its first
- * consumer would create it like this. An extension of RingLedger.
+ * RingLedger extension of the consumer group configuration response: the consumer group does not
+ * exist, and its first consumer would create it with this configuration.
  */
 export const NEW_GROUP_FIELD = 'newGroup'
 

@@ -169,13 +169,13 @@ export const RequestCode = {
   GET_LITE_CLIENT_INFO: 200_077,
   GET_LITE_GROUP_INFO: 200_078,
   TRIGGER_LITE_DISPATCH: 200_079,
-  /** RingLedger's own: a call of a gRPC client, which any node answers, or the leader alone. */
+  /** RingLedger extensions: a gRPC call that any replica serves, or only the leader. */
   GRPC_CALL: 900_001,
   GRPC_CALL_FOR_LEADER: 900_002,
-  /** RingLedger's own: the members of the broker's group, and one step of a change of them. */
+  /** RingLedger extensions: the broker group's membership, and one step of a membership change. */
   GET_MEMBERS: 900_003,
   CHANGE_MEMBERS: 900_004,
-  /** RingLedger's own: clients learn now of groups of brokers that come or go. */
+  /** RingLedger extension: makes clients pick up added or removed broker groups now. */
   SETTLE_ROUTES: 900_005,
   BATCH_ACK_MESSAGE: 200_151,
 } as const

@@ -62,7 +62,7 @@ function decodeJsonHeader(text: string, body: Buffer): RemotingCommand {
   return command
 }
 
-/** Malformed JSON means a damaged frame here, not a bad request. */
+/** Malformed JSON means a corrupt frame here, not a bad request. */
 function decodeJsonFrame(frame: Buffer, headerEnd: number, body: Buffer): RemotingCommand {
   try {
     return decodeJsonHeader(frame.toString('utf8', FRAME_HEADER_AT, headerEnd), body)
@@ -81,7 +81,7 @@ export function decodeCommand(frame: Buffer): RemotingCommand {
   if (frame.length < FRAME_HEADER_AT) corrupt('the frame is too short')
   const lengthBytes = frame.readUInt32BE(0)
   if (lengthBytes > MAX_FRAME_BYTES || lengthBytes + 4 !== frame.length) {
-    corrupt(`the frame has ${frame.length} bytes, its length field says ${lengthBytes + 4}`)
+    corrupt(`the frame has ${frame.length} bytes, but its length field implies ${lengthBytes + 4}`)
   }
   const headerEnd = FRAME_HEADER_AT + frameHeaderBytes(frame, 0)
   if (headerEnd > frame.length) corrupt('it is longer than the frame')
@@ -124,8 +124,7 @@ export function encodeCommand(command: CommandInit): Buffer {
 
 /**
  * Writes a whole frame with a JSON header at `offset`; returns its size. Throws `TOO_LARGE`, and
- * writes nothing, when `target` has too little room.
- * @deprecated Use `encodeCommand`.
+ * writes nothing, when `target` has too little space. @deprecated Use `encodeCommand`.
  */
 export function encodeInto(target: Buffer, offset: number, command: CommandInit): number {
   const header = Buffer.from(headerText(command))

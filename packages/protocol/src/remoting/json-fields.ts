@@ -1,8 +1,8 @@
 /**
- * Reads the members of JSON objects that peers send. Apache's servers read them with fastjson,
- * which converts what it can, and clients count on it: that of C++ writes versions as texts and
- * choices as numbers. Owns the rule that what one part of a server reads in a request, every part
- * reads alike.
+ * Reads the members of JSON objects from peers. Apache's servers use fastjson, which coerces types,
+ * and clients rely on that: the C++ client sends versions as strings and enums as numbers. All
+ * parts of a server must read a request through these functions, so that they interpret it
+ * identically.
  */
 import { LedgerError } from '@ringledger/base'
 import { asJsonObject } from './json.ts'
@@ -37,7 +37,7 @@ export function memberOf(object: JsonObject, name: string): unknown {
 /** @throws LedgerError BAD_REQUEST when the member is missing */
 export function textMember(object: JsonObject, name: string): string {
   const value = optionalTextMember(object, name)
-  if (value === undefined) throw illTyped(name, 'a text')
+  if (value === undefined) throw illTyped(name, 'a string')
   return value
 }
 
@@ -48,7 +48,7 @@ export function optionalTextMember(object: JsonObject, name: string): string | u
 }
 
 /**
- * A whole number; what stands behind the point is dropped. Those above 2^53 lose their last digits.
+ * A whole number; what stands after the point is dropped. Those above 2^53 lose their last digits.
  * Only versions in nanoseconds are so large, and those are only compared.
  * @throws LedgerError BAD_REQUEST when it is no number
  */

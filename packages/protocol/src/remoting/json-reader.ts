@@ -6,7 +6,7 @@ import { LedgerError } from '@ringledger/base'
 import { stringifyJson } from './json-writer.ts'
 
 const MAX_DEPTH = 200
-/** Longer numbers are refused: converting an integer takes more than linear time. */
+/** Longer numbers are rejected: converting an integer takes more than linear time. */
 const MAX_NUMBER_CHARACTERS = 400
 const PADDINGS = /[ \t\r\n]*/y
 const NUMBER = /-?(?:0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?/y
@@ -95,7 +95,7 @@ export class LenientJsonReader {
     const found = this.#match(NUMBER)
     if (found === null) this.#fail('a value is missing')
     const value = Number(found[0])
-    if (found[0].length > MAX_NUMBER_CHARACTERS) this.#fail('a number without end')
+    if (found[0].length > MAX_NUMBER_CHARACTERS) this.#fail('a number is too long')
     const isInteger = found[1] === undefined && found[2] === undefined
     return isInteger && !Number.isSafeInteger(value) ? BigInt(found[0]) : value
   }
@@ -107,7 +107,7 @@ export class LenientJsonReader {
     let start = this.#at
     for (;;) {
       const character = this.#text[this.#at]
-      if (character === undefined) this.#fail('a string does not end')
+      if (character === undefined) this.#fail('a string is not terminated')
       if (character !== quote && character !== '\\') {
         this.#at++
         continue

@@ -21,7 +21,7 @@ export function objectKeyMap(
 }
 
 /**
- * Deeper values come only from hostile input. They are refused because they would overflow the
+ * Deeper values come only from hostile input. They are rejected because they would overflow the
  * stack.
  */
 const MAX_DEPTH = 250

@@ -1,7 +1,7 @@
 /**
  * Reads the JSON dialect of fastjson. Java peers write keys without quotes, objects as keys, and
- * integers beyond 2^53; other clients write what Apache's servers take besides. Owns the invariant
- * "no integer loses digits".
+ * integers beyond 2^53; other clients write what Apache's servers take besides. No integer loses
+ * digits.
  */
 import { LedgerError } from '@ringledger/base'
 import { LenientJsonReader } from './json-reader.ts'

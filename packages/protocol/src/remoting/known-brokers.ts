@@ -1,6 +1,6 @@
 /**
- * What a name server remembers of the groups of brokers that registered with it, also when all of
- * their members are gone: a namespace of its KV configuration, with a value for each broker name.
+ * The name server's record of the broker groups that have registered, kept even when all their
+ * replicas are down: a namespace of its KV configuration, with one value per broker name.
  */
 import { parseLenientJson } from './json.ts'
 

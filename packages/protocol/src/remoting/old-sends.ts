@@ -1,6 +1,6 @@
 /**
- * What brokers once read sends and answered them with, for programs that do so with this package.
- * `decodeCommand` and `encodeCommand` do the same.
+ * Deprecated codecs for sends and their responses, kept for programs that use this package. Use
+ * `decodeCommand` and `encodeCommand` instead.
  */
 import { ByteRange } from '../bytes.ts'
 import { offsetMessageIdOfHost } from '../message/ids.ts'
@@ -64,7 +64,7 @@ const CODES: readonly number[] = [
   RequestCode.SEND_BATCH_MESSAGE,
 ]
 const REJECTED = -1
-/** Room for an answer without its ids. */
+/** Space for a response without its ids. */
 const RESPONSE_BYTES = 320
 const MESSAGE_ID_BYTES = 57
 const MAX_ESCAPED_BYTES = 6
@@ -142,7 +142,7 @@ function findValue(
 
 /**
  * Writes the JSON text `bytes[start..end)`, the inside of a string, to `target` without its
- * escapes. Returns the size written, or -1 when the text is malformed or finds no room.
+ * escapes. Returns the size written, or -1 when the text is malformed or finds no space.
  * @deprecated use `JSON.parse`
  */
 export function unescapeJson(

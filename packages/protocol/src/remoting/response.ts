@@ -1,7 +1,6 @@
 /**
- * Writes responses that many clients wait for at once byte by byte from constants and digits,
- * because making strings would cost too much. Each is a complete frame with a JSON header and
- * without a body.
+ * Encodes high-volume responses directly from constants and digits, because creating strings would
+ * be too slow. Each is a complete frame with a JSON header and no body.
  */
 import { copyBytes } from '../bytes.ts'
 import { decimalDigits, writeDecimal } from '../digits.ts'

@@ -1,7 +1,7 @@
 /**
  * Signatures of requests, as RocketMQ's clients make them with an access key and its secret: the
- * HMAC-SHA1 of all fields but the signature, in the order of their names, and of the body. Owns the
- * rule that a signature is compared in constant time.
+ * HMAC-SHA1 of all fields but the signature, in the order of their names, and of the body.
+ * Invariant: a signature is compared in constant time.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto'
 import type { CommandInit } from './command-types.ts'

@@ -1,6 +1,6 @@
 /**
- * How a group consumes, in the words of heartbeats. Each list has the order of Apache's enum,
- * because the client of C++ sends the numbers.
+ * The enums with which heartbeats describe a consumer group. Each list has the order of Apache's
+ * enum, because the C++ client sends ordinals.
  */
 export const CONSUME_TYPES = ['CONSUME_ACTIVELY', 'CONSUME_PASSIVELY', 'CONSUME_POP'] as const
 export const MESSAGE_MODELS = ['BROADCASTING', 'CLUSTERING', 'LITE_SELECTIVE'] as const

@@ -1,6 +1,7 @@
 /**
- * Why RingLedger does not answer a request that RocketMQ 5.5 or 4.9 knows. Together with the
- * handlers, these lists have every request code; test/house/remoting-doc.test.ts compares.
+ * The requests of RocketMQ 5.5 and 4.9 that RingLedger does not support, with the reasons. These
+ * lists and the handlers together cover every request code, which test/house/remoting-doc.test.ts
+ * checks.
  */
 import { RequestCode } from './codes.ts'
 
