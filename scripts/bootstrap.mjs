@@ -1,9 +1,9 @@
 /**
- * Installs everything that this checkout needs on a machine with Node 20 or newer and npm: pnpm,
- * the Node version that RingLedger runs with, and the dependencies in the lockfile. A second call
- * returns at once, because a stamp in node_modules records what was installed. With `--start`, as
- * the commands in bin/ call it, only a new checkout is installed: a server that starts again must
- * not fetch anything. Plain JavaScript without dependencies.
+ * Installs everything that this checkout needs, given Node 20 or newer and npm: pnpm, the pinned
+ * Node version, and the dependencies in the lockfile. A stamp in node_modules makes repeated calls
+ * return immediately. With `--start`, as the commands in bin/ call it, only a fresh checkout is
+ * installed, because a restarting server must not download anything. Plain JavaScript without
+ * dependencies.
  */
 import { spawn } from 'node:child_process'
 import { createHash } from 'node:crypto'
@@ -19,7 +19,7 @@ const STAMP = join(ROOT, 'node_modules', '.ringledger-stamp')
 export const NODE = join(ROOT, 'node_modules', '.bin', 'node')
 
 const NO_REGISTRY =
-  'cannot reach the npm registry: check the network, or set a proxy (npm config set proxy …).\n  A server needs no registry: install the package on it, as docs/operate/three-servers.md says'
+  'cannot reach the npm registry: check the network, or set a proxy (npm config set proxy …).\n  A server needs no registry: install the package on it, as described in docs/operate/three-servers.md'
 const FAILED = 'the install failed'
 const ONE_SHORT_TRY = ['--fetch-retries=0', '--fetch-timeout=10000']
 
@@ -77,7 +77,7 @@ function explain(output) {
     return 'pnpm-lock.yaml does not match the package.json files: undo the change, or run pnpm install'
   }
   if (/libatomic/.test(output)) {
-    return 'Node.js needs a library that is not here: apt-get install libatomic1, or dnf install libatomic'
+    return 'Node.js needs a library that is not installed: apt-get install libatomic1, or dnf install libatomic'
   }
   return FAILED
 }
@@ -135,8 +135,8 @@ function refuse({ why, output }) {
 }
 
 /**
- * Whatever was fetched on this machine before is used without asking the registry. Otherwise one
- * short question tells whether it can be reached: npm and pnpm would repeat theirs for minutes.
+ * Cached packages are used without contacting the registry. Otherwise one short request checks that
+ * it is reachable, because npm and pnpm would retry for minutes.
  */
 async function install(pnpm) {
   const args = ['install', '--frozen-lockfile', '--reporter=append-only']

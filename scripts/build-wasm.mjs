@@ -1,7 +1,7 @@
 /**
- * Compiles packages/hot-path/assembly to packages/hot-path/hot-path.wasm, which is in the
- * repository: only who changes the module needs this. With `--check` nothing is written, and it
- * fails when the module in the repository is not what the sources give.
+ * Compiles packages/hot-path/assembly to packages/hot-path/hot-path.wasm. The output is committed,
+ * so this is needed only after a change to the module. `--check` writes nothing, and fails if the
+ * committed module differs from a fresh build.
  */
 import { spawnSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -34,7 +34,7 @@ function compile(target) {
     stdio: ['ignore', 'inherit', 'inherit'],
   })
   if (error !== undefined) throw error
-  if (status !== 0) throw new Error(`the compiler ended with ${status}`)
+  if (status !== 0) throw new Error(`the compiler exited with ${status}`)
 }
 
 const scratch = mkdtempSync(join(tmpdir(), 'ringledger-wasm-'))
@@ -46,9 +46,7 @@ try {
     writeFileSync(MODULE, built)
     process.stdout.write(`${MODULE}: ${built.length} bytes\n`)
   } else if (!built.equals(readFileSync(MODULE))) {
-    process.stderr.write(
-      'hot-path.wasm is not what its sources give: node scripts/build-wasm.mjs\n',
-    )
+    process.stderr.write('hot-path.wasm is out of date; run node scripts/build-wasm.mjs\n')
     process.exitCode = 1
   }
 } finally {

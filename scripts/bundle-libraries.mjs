@@ -1,6 +1,6 @@
 /**
- * Puts the libraries of a package into its tarball, as `bundleDependencies`: so it installs on a
- * server without a registry, and npm still lists and audits them. Only what runs is copied.
+ * Adds a package's libraries to its tarball as `bundleDependencies`, so that it installs on a host
+ * without a registry while npm still lists and audits them. Only runtime files are copied.
  */
 import { cpSync, existsSync, readFileSync, realpathSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
@@ -44,7 +44,8 @@ export function bundleLibraries(directory, from, unpackOwn = () => false) {
     }
     const before = copied.get(name)
     if (before === found) return
-    if (before !== undefined) throw new Error(`${before} and ${found}: one version is possible`)
+    if (before !== undefined)
+      throw new Error(`${before} and ${found}: only one version can be bundled`)
     copied.set(name, found)
     const manifest = manifestOf(found)
     // Without `exports` this is the only file that runs, wherever it lies.

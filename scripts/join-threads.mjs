@@ -1,6 +1,6 @@
 /**
- * Joins the JavaScript of each thread into one file. A broker has three threads, and each would
- * load hundreds of small files: that takes three times as long to start, and a third more memory.
+ * Bundles each thread's JavaScript into one file. Otherwise each of a broker's three threads would
+ * load hundreds of small files, which triples the startup time and uses a third more memory.
  */
 import { readFileSync } from 'node:fs'
 import { dirname, relative } from 'node:path'

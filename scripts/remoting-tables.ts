@@ -1,6 +1,6 @@
 /**
- * The tables of docs/reference/requests.md, made from the handlers themselves, so that the document
- * cannot claim a request that nobody answers. `npm run docs` writes them, test/house compares.
+ * Generates the tables of docs/reference/requests.md from the handlers, so that the page cannot
+ * list an unsupported request as supported. `npm run docs` writes them, and test/house checks them.
  */
 import { TestBroker } from '../packages/broker/src/service/broker-agent-fake.ts'
 import type { BrokerContext } from '../packages/broker/src/service/context/context.ts'
@@ -15,7 +15,7 @@ import {
   UNANSWERED_REQUESTS,
 } from '../packages/protocol/src/index.ts'
 
-/** Handlers that only say why not; what they answer is asked of them. */
+/** Handlers that always reject. The reason is obtained by calling them. */
 const REFUSING: readonly number[] = [RequestCode.GET_BROKER_HA_STATUS]
 const NOTES: ReadonlyMap<number, string> = new Map<number, string>([
   [
@@ -55,7 +55,7 @@ export function withTables(document: string): string {
   for (const [name, table] of Object.entries(tables())) {
     const start = text.indexOf(BEGIN(name))
     const end = text.indexOf(END(name))
-    if (start < 0 || end < start) throw new Error(`the document has no place for "${name}"`)
+    if (start < 0 || end < start) throw new Error(`the document has no marker for "${name}"`)
     text = `${text.slice(0, start)}${BEGIN(name)}${table}${text.slice(end)}`
   }
   return text
@@ -113,7 +113,10 @@ function noteOf(code: number): string {
   return `always ${response} \`${name}\``
 }
 
-/** The code that a handler throws whatever it is asked. @throws Error when it answers now. */
+/**
+ * The code with which a handler rejects every request.
+ * @throws Error if it serves the request.
+ */
 function rejectionOf(code: number): number {
   const ticket = { connectionId: 1, opaque: 1, oneWay: false, code }
   const request = { ticket, code, version: 0, language: 'JAVA', ext: {}, body: Buffer.alloc(0) }
@@ -124,7 +127,7 @@ function rejectionOf(code: number): number {
     if (error instanceof RequestError) return error.code
     throw error
   }
-  throw new Error(`${code} does not refuse every request any more`)
+  throw new Error(`${code} no longer rejects every request`)
 }
 
 /** Asks the core thread's look at what sockets bring. */
@@ -146,12 +149,12 @@ function disagreements(isResponded: (code: number) => boolean): string[] {
     const request = `${code} ${name}`
     if (isResponded(code) && listed.has(name)) {
       problems.push(
-        `${request} is answered now: delete it from packages/protocol/src/remoting/unanswered.ts, then npm run docs`,
+        `${request} has a handler now: delete it from packages/protocol/src/remoting/unsupported-requests.ts, then npm run docs`,
       )
     }
     if (!isResponded(code) && !listed.has(name)) {
       problems.push(
-        `${request} has no handler: say why in packages/protocol/src/remoting/unanswered.ts, then npm run docs`,
+        `${request} has no handler: state the reason in packages/protocol/src/remoting/unsupported-requests.ts, then npm run docs`,
       )
     }
   }

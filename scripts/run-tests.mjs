@@ -1,8 +1,8 @@
 /**
- * `npm test`: says within ten minutes whether RingLedger works. With `--all` (`npm run test:all`)
- * everything that takes longer follows, with `--unit` there are only the unit tests. Goes on
- * however many fail. At the end stand the names of what failed, and `N passed, N failed, N
- * skipped`. Each stage has a time limit, so that the whole is bounded.
+ * `npm test`: checks RingLedger within ten minutes. `--all` (`npm run test:all`) adds the slower
+ * suites, and `--unit` runs only the unit tests. The run continues after failures, and ends with
+ * their names and `N passed, N failed, N skipped`. Each stage has a time limit, so the total is
+ * bounded.
  */
 import { spawn } from 'node:child_process'
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
@@ -126,7 +126,7 @@ function tests(name, seconds, files, { limitMinutes, testMinutes, filesPerProces
     failures.push(...result.failures)
     if (!ok && counts.failed === 0) {
       counts.failed = 1
-      failures.push(`${name}: did not end as it should`)
+      failures.push(`${name}: exited abnormally`)
     }
     for (const key of Object.keys(total)) total[key] += counts[key]
   }
@@ -235,7 +235,9 @@ async function main() {
   for (const [at, { name, begin }] of stages.entries()) {
     if (interrupted) return
     const minutes = forecast(stages.slice(at), stages.slice(0, at), Date.now() - startMs)
-    process.stdout.write(`\n== ${at + 1} of ${stages.length}: ${name} (some ${minutes} min left)\n`)
+    process.stdout.write(
+      `\n== ${at + 1} of ${stages.length}: ${name} (about ${minutes} min left)\n`,
+    )
     await begin()
   }
 }

@@ -1,7 +1,7 @@
 /**
- * Loaded before each test file that `run` of node:test starts. Gives it a NODE_TEST_WORKER_ID that
- * no other file has at the same time, as `node --test` does, so that files take different ports.
- * Sees to it that none of its results is lost.
+ * Preloaded into each test file that `run` of node:test starts. Assigns a NODE_TEST_WORKER_ID that
+ * is unique among the running files, as `node --test` does, so that they use different ports. Also
+ * ensures that no result is lost at exit.
  */
 import { createServer } from 'node:net'
 import { isMainThread } from 'node:worker_threads'

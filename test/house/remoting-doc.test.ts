@@ -15,11 +15,11 @@ test('a request that is answered now, or no longer, has to be moved in the docum
   const problems = handProblems((code) => code === POP_ROLLBACK)
   assert.match(
     problems.join('\n'),
-    /^200056 POP_ROLLBACK is answered now: delete it from packages/m,
+    /^200056 POP_ROLLBACK has a handler now: delete it from packages/m,
   )
   assert.match(
     problems.join('\n'),
-    new RegExp(`^${HEART_BEAT} HEART_BEAT has no handler: say`, 'm'),
+    new RegExp(`^${HEART_BEAT} HEART_BEAT has no handler: state the reason`, 'm'),
   )
 })
 
