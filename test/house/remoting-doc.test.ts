@@ -33,5 +33,5 @@ test('a table that is out of date is noticed, and one without a place is refused
   const stale = text.replace(/^\| 34 .*\n/m, '')
   assert.notEqual(stale, text)
   assert.equal(withTables(stale), text)
-  assert.throws(() => withTables('no tables'), /no place for "broker"/)
+  assert.throws(() => withTables('no tables'), /no marker for "broker"/)
 })

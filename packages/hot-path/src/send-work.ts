@@ -1,7 +1,7 @@
 /**
- * Appends fast sends and encodes their responses with the module; see `assembly/accept-sends.ts` and
- * `assembly/encode-responses.ts`. Runs on the thread that owns the log. The caller reserves arena space, and
- * passes deferred frames to the broker thread.
+ * Appends fast sends and encodes their responses with the module; see `assembly/accept-sends.ts`
+ * and `assembly/encode-responses.ts`. Runs on the thread that owns the log. The caller reserves
+ * arena space, and passes deferred frames to the broker thread.
  */
 import { assert } from '@ringledger/base'
 import { GrantCells } from './grant-cells.ts'

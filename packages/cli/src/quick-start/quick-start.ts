@@ -69,6 +69,20 @@ export async function quickStartMain(argv: readonly string[]): Promise<number> {
         const id = typeof args[0] === 'string' ? args[0] : ''
         exitCode = await runAction(action, id, options)
       })
+  addClusterCommands(add)
+  consoleCommand(program.command('console')).action(async (options: ConsoleOptions) => {
+    exitCode = await runConsole(options)
+  })
+  configureCommand(program.command('configure')).action(
+    (servers: string[], options: ConfigureOptions) => {
+      exitCode = runConfigure(servers, options)
+    },
+  )
+  await program.parseAsync(argv as string[], { from: 'user' })
+  return exitCode
+}
+
+function addClusterCommands(add: (usage: string, doc: string, action: Action) => Command): void {
   add(
     'start',
     'start the cluster, and show it once it accepts messages',
@@ -120,16 +134,6 @@ export async function quickStartMain(argv: readonly string[]): Promise<number> {
   ).option('-f, --follow', 'also print new lines')
   add('stop', 'stop all processes and keep the data', (layout, output) => stop(layout, output))
   add('clean', 'stop all processes and delete the data', (layout, output) => clean(layout, output))
-  consoleCommand(program.command('console')).action(async (options: ConsoleOptions) => {
-    exitCode = await runConsole(options)
-  })
-  configureCommand(program.command('configure')).action(
-    (servers: string[], options: ConfigureOptions) => {
-      exitCode = runConfigure(servers, options)
-    },
-  )
-  await program.parseAsync(argv as string[], { from: 'user' })
-  return exitCode
 }
 
 async function runAction(action: Action, id: string, options: Options): Promise<number> {

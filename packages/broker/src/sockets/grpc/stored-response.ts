@@ -1,6 +1,7 @@
 /**
  * Turns the answer to a send into a `SendMessageResponse`. Nearly all answers say that the message
- * is stored, in the same words (`hot-path/assembly/encode-responses.ts`); those are read where they lie.
+ * is stored, in the same words (`hot-path/assembly/encode-responses.ts`); those are read where they
+ * lie.
  */
 import { MESSAGE_PREFIX_BYTES, MessageWriter } from '@ringledger/grpc'
 import { FRAME_HEADER_AT } from '@ringledger/protocol'
