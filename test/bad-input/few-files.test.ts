@@ -63,5 +63,5 @@ test('a node that may open few files goes on while more clients connect than fit
   const codes = new Set((await Promise.all(sends)).map(({ code }) => code))
   const log = readFileSync(logPath, 'utf8')
   assert.deepEqual([...codes], [0], log)
-  assert.match(log, /may open 300 files, so at most 150 clients can connect/)
+  assert.match(log, /open file limit of 300 allows at most 150 clients/)
 })

@@ -44,7 +44,7 @@ function strangerLines(id: string): number {
 }
 
 function isAboutStranger(line: string): boolean {
-  return line.includes('no peer connection with 127.0.0.1:')
+  return line.includes('peer connection with 127.0.0.1:')
 }
 
 test('garbage closes the connection and gives one line in the log for each kind', async () => {

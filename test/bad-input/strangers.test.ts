@@ -26,7 +26,7 @@ test('clients go on beside 200 that never finish TLS, and 200 that send garbage'
   const lines = cluster().logOf(leader).split('\n')
   assert.ok(lines.some((line) => line.includes('its TLS handshake was not finished within')))
   assert.ok(
-    lines.some((line) => /\d+ more connections/.test(line)),
+    lines.some((line) => /suppressed \d+ |repeated \d+ times/.test(line)),
     'they are counted',
   )
   assert.ok(lines.length < COUNT, `${lines.length} lines for ${2 * COUNT} connections`)

@@ -88,6 +88,14 @@ export const BANS: readonly Ban[] = [
     instead: 'the log function that the component is given; stdout belongs to commands',
   },
   {
+    name: 'warning or error without an event code',
+    pattern:
+      /\b(log|say|report)(\?\.)?\(\s*'(warn|error)'|\blog\.(warn|error)\(|\blog\[level\]|'log',\s+level: '/g,
+    view: 'uncommented',
+    where: (path) => packageOf(path) !== undefined && !isTest(path),
+    instead: 'logEvent or an EventLog, with a code of base/src/log/events.ts',
+  },
+  {
     name: 'process.exit',
     pattern: /\bprocess\.exit\(/g,
     where: isLibrary,

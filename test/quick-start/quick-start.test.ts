@@ -65,7 +65,7 @@ test('three nodes start, survive the loss of one, stop, and start again', async 
   assert.match(alone.stdout, /waiting for a majority/)
   for (const node of ['n1', 'n2']) assert.equal((await run(`restart ${node}`)).code, 0)
   const log = await run(`logs ${id}`)
-  assert.match(log.stdout, /listens/)
+  assert.match(log.stdout, /is listening/)
   assert.equal((await run('stop')).code, 0)
   assert.equal((await run('status')).code, 3)
 

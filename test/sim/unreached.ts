@@ -46,7 +46,7 @@ export const UNREACHED: readonly Unreached[] = [
     reason: 'rejects malformed messages; the simulated network does not change bytes',
     places: [
       'consensus/src/payload-check.ts refuse',
-      'consensus/src/rejection-lines.ts',
+
       'consensus/src/replica.ts onPeerMessage #onPayload',
     ],
   },
@@ -56,6 +56,7 @@ export const UNREACHED: readonly Unreached[] = [
       'consensus/src/core/admission.ts isLearning',
       'consensus/src/core/log-view.ts spans',
       'consensus/src/core/message-text.ts',
+      'consensus/src/raft-debug.ts',
       'consensus/src/core/raft.ts termStartPosition effects preferLeader planHolds',
       'consensus/src/entry-writer.ts claimRun sealRun',
       'consensus/src/replica.ts term handingOver committedPosition claimedPosition',

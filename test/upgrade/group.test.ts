@@ -106,7 +106,7 @@ describe('one copy lacks the end, one server is empty', () => {
 
   test('both are completed before they count for a majority, and all three are equal', async () => {
     assertEqualLogs(cluster())
-    assert.match(cluster().logOf('n2'), /the rest comes from (n1 or )?n0/)
+    assert.match(cluster().logOf('n2'), /fetching the rest from (n1 or )?n0/)
     assert.match(cluster().logOf('n1'), /the old commit log is complete up to 937021/)
     await assertEveryLeaderServes(cluster())
   })

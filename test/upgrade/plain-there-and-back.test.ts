@@ -108,6 +108,6 @@ describe(`a plain store of Apache's ${VERSION}`, { skip }, () => {
   test("is served here once more, with what Apache's broker wrote meanwhile", async () => {
     await cluster().restart(NODE)
     await assertServes(cluster().addressOf(NODE), served)
-    assert.match(cluster().logOf(NODE), /another broker has run on this store since/)
+    assert.match(cluster().logOf(NODE), /another broker has run on this store:/)
   })
 })

@@ -23,6 +23,14 @@ export {
   textSetting,
 } from './config/config-schema.ts'
 export { type ErrorCode, knownAcrossCopies, LedgerError } from './errors.ts'
+export { type EventCode, LOG_EVENTS } from './log/events.ts'
+export * from './log/log.ts'
+export {
+  type CompletedRequest,
+  DebugLog,
+  LogRateLimiter,
+  type LogRateOptions,
+} from './log/rate-limiter.ts'
 export { makeDirectory } from './make-directory.ts'
 export { openFileLimit } from './open-file-limit.ts'
 export { type Random, randomBetween, seededRandom } from './random.ts'

@@ -17,10 +17,11 @@ const LEVEL_NAMES: Readonly<Record<number, string>> = {
 }
 const STDOUT = 1
 
-/** Opens a log that writes to stdout. */
+/** Opens a log that writes to stdout. It passes every level: the servers apply `logLevel`. */
 export function openLog(): Logger {
-  if (process.env.RINGLEDGER_LOG === 'json') return pino(pino.destination({ dest: 1, sync: true }))
-  return pino({ base: null }, { write: (line) => writeFully(formatLine(line)) })
+  if (process.env.RINGLEDGER_LOG === 'json')
+    return pino({ level: 'debug' }, pino.destination({ dest: 1, sync: true }))
+  return pino({ base: null, level: 'debug' }, { write: (line) => writeFully(formatLine(line)) })
 }
 
 /** The first line of a server's log. */

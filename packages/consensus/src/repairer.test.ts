@@ -91,7 +91,7 @@ test('a peer that lacks the entry or does not answer is skipped, and after the l
   assert.equal(sent.length, 2)
   for (let tick = 0; tick < 90; tick++) repairer.tick()
   assert.equal(sent.length, 2, 'no peer is asked in a loop')
-  assert.equal(log.filter((line) => /no connected member has an intact copy/.test(line)).length, 1)
+  assert.equal(log.filter((line) => /no connected replica has an intact copy/.test(line)).length, 1)
   for (let tick = 0; tick < 90; tick++) repairer.tick()
   assert.equal(sent.length, 3)
 })

@@ -5,6 +5,7 @@
  * - At most one request and one repair are in progress.
  * - There is a pause before a peer is asked again.
  */
+import { type LogSink, logEvent } from '@ringledger/base'
 import { checkEntry, ENTRY_HEADER_BYTES, entrySize } from '@ringledger/protocol'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import type { LogPiece } from './ports.ts'
@@ -45,7 +46,7 @@ export interface RepairerOptions {
    * Reads [from, to) to the start of `target`. Rejects if the entry is damaged or no longer there.
    */
   readEntry(from: number, to: number, target: Buffer): Promise<void>
-  log(level: 'info' | 'warn' | 'error', line: string): void
+  log: LogSink
 }
 
 interface Wanted extends DamagedEntry {
@@ -88,13 +89,15 @@ export class Repairer {
     if (rejection === '') {
       this.#wanted.delete(position)
       if (wanted !== undefined) {
-        this.#options.log('info', `entry ${wanted.index} at position ${position} is repaired`)
+        this.#options.log('info', `repaired entry ${wanted.index} at position ${position}`)
       }
     } else if (wanted !== undefined) {
       const from = this.#asked?.peer ?? 'memory'
-      this.#options.log(
-        'warn',
-        `the copy of entry ${wanted.index} from ${from} was refused: ${rejection}`,
+      logEvent(
+        this.#options.log,
+        `repair of entry ${wanted.index} failed: the copy from ${from} was rejected: ${rejection}`,
+        'disk.repair_rejected',
+        { peer: from, index: wanted.index, position },
       )
       wanted.tried.add(from)
     }
@@ -193,11 +196,12 @@ export class Repairer {
     if (wanted.isLogged || this.#ticks < RESPONSE_TICKS) return
     wanted.isLogged = true
     const { index, position } = wanted
-    this.#options.log(
-      'error',
-      `entry ${index} at position ${position} is damaged here, and no connected member has an ` +
-        'intact copy: it cannot be read. This node keeps asking. Start the other members or, if ' +
-        'all of them have lost the entry, restore a copy of the store',
+    logEvent(
+      this.#options.log,
+      `entry ${index} at position ${position} is corrupt, and no connected replica has an intact copy; retrying. ` +
+        'Start the other replicas or, if all of them have lost the entry, restore a backup',
+      'disk.repair_unavailable',
+      { index, position },
     )
   }
 

@@ -1,4 +1,5 @@
 /** The options of a replica: what it works with, and what it reports to its owner. */
+import type { DebugLog, LogSink } from '@ringledger/base'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import type { ChangeEnded, PeerMessage, Raft, Role } from './core/index.ts'
 import type { LogEnd } from './entry-writer.ts'
@@ -33,7 +34,9 @@ export interface ReplicaHooks {
    * but state that depends on it must be fetched from another member.
    */
   onLogReset?(firstPosition: number, firstIndex: number): void
-  log(level: 'info' | 'warn' | 'error', line: string): void
+  log: LogSink
+  /** Absent: no debug output. */
+  debug?: DebugLog | undefined
 }
 
 export interface ReplicaOptions {

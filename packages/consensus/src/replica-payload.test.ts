@@ -108,13 +108,13 @@ test('entries that are refused again and again are logged once in a while, with 
   const other = new OtherLog()
   const end = other.append(3, 100)
   const reject = (): void => node.receive(other.message('n1', 3, 0, end), Buffer.alloc(end))
-  const lines = (): string[] => node.log.filter((line) => line.startsWith('refused entries'))
+  const lines = (): string[] => node.log.filter((line) => line.startsWith('rejected entries'))
   for (let times = 0; times < 5; times++) reject()
   assert.equal(lines().length, 1)
-  for (let ticks = 0; ticks < 400; ticks++) node.replica.tick()
+  for (let ticks = 0; ticks < 2_400; ticks++) node.replica.tick()
   reject()
-  assert.equal(lines().length, 2)
-  assert.match(lines().at(-1) ?? '', /\(5 times since the last such line\)$/)
+  assert.equal(lines().length, 3)
+  assert.match(lines()[1] ?? '', /; repeated 4 times$/)
 })
 
 test('an entry or a blank that is longer than this node accepts is refused, not copied', () => {

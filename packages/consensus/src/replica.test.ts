@@ -286,7 +286,7 @@ test('a peer that does not read is disconnected, and gets what it missed from th
     node.accept('n2', reached)
   }
   assert.ok(reads > 2)
-  assert.match(node.log.join(), /cannot read the log for n2: EIO/)
+  assert.match(node.log.join(), /reading the log for n2 failed: EIO/)
 })
 
 test('a peer that is far behind gets a limited amount per tick while clients write', async () => {

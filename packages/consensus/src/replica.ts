@@ -8,8 +8,13 @@
  * - Entries that are refused change nothing.
  */
 
-import type { ReplicaIdentity } from '@ringledger/base'
-import { assert } from '@ringledger/base'
+import {
+  assert,
+  eventLogOf,
+  LogRateLimiter,
+  logEvent,
+  type ReplicaIdentity,
+} from '@ringledger/base'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { BoundaryLog, type CommittedBoundary } from './boundary-log.ts'
 import {
@@ -24,7 +29,7 @@ import {
 } from './core/index.ts'
 import { ClaimRefusal, EntryWriter, type LogEnd } from './entry-writer.ts'
 import { checkPayload } from './payload-check.ts'
-import { RejectionLines } from './rejection-lines.ts'
+import { RaftDebug } from './raft-debug.ts'
 import type { ReplicaOptions } from './replica-options.ts'
 import { Replicator } from './replicator.ts'
 
@@ -33,6 +38,8 @@ import { Replicator } from './replicator.ts'
  * disk may be behind the commit position, so that a limit for uncommitted entries is not enough.
  */
 const MAX_UNSYNCED_PART = 0.75
+/** The replica has no clock, so the log's rate limit counts ticks of this nominal length. */
+const TICK_MS = 25
 
 export class Replica {
   readonly raft: Raft
@@ -56,7 +63,9 @@ export class Replica {
   #truncating = false
   #halted = false
   #ticks = 0
-  readonly #rejections: RejectionLines
+  /** A leader sends rejected entries again over every new connection. */
+  readonly #rejections: LogRateLimiter
+  readonly #debug: RaftDebug | undefined
 
   constructor(options: ReplicaOptions) {
     const { arena, segmentBytes, end, entrySeal } = options
@@ -70,7 +79,10 @@ export class Replica {
     this.#soundPosition = options.soundPosition ?? Number.POSITIVE_INFINITY
     this.#visible = Math.min(options.committedPosition, this.#soundPosition)
     this.#replicator = new Replicator(options)
-    this.#rejections = new RejectionLines((line) => options.hooks.log('error', line))
+    const { log, debug } = options.hooks
+    const clock = { monotonicMs: () => this.#ticks * TICK_MS }
+    this.#rejections = new LogRateLimiter(eventLogOf(log), { clock })
+    this.#debug = debug && new RaftDebug(debug, this.raft)
   }
 
   get leading(): boolean {
@@ -207,6 +219,7 @@ export class Replica {
     this.raft.flushCommit()
     this.#act()
     this.#replicator.tick()
+    if (this.#debug?.isOn) this.#debug.onTick()
   }
 
   /** `readsLists`: whether the peer understands changes of members. Older releases have no `identity`. */
@@ -239,10 +252,16 @@ export class Replica {
   ): void {
     if (this.#halted) return
     if (!isPeerMessage(message)) {
-      this.#options.hooks.log('error', 'a peer sent a malformed message; its connection is closed')
+      logEvent(
+        this.#options.hooks.log,
+        `peer ${from} sent a malformed message; closing its connection`,
+        'raft.message_malformed',
+        { peer: from },
+      )
       this.#options.peers.drop(from, 'malformed message')
       return
     }
+    if (this.#debug?.isOn) this.#debug.onMessage(message)
     // An Append that announces entries but has none is also checked as a payload, and refused.
     const announced = message.type === 'append' && message.endPosition !== message.prevPosition
     if (message.type !== 'append' || (end === start && !announced)) {
@@ -376,7 +395,10 @@ export class Replica {
       run.spans.every((span, at) => span.term === message.spans[at]?.term)
     if (!agrees) {
       const problem = run.problem || 'the message and its bytes disagree'
-      this.#rejections.add(this.#ticks, message.from, problem)
+      const peer = message.from
+      const line = `rejected entries from ${peer}: ${problem}`
+      const fields = { peer, position: message.prevPosition }
+      this.#rejections.logOncePerMinute(peer, line, 'raft.entries_rejected', fields)
       this.#options.peers.drop(message.from, problem)
       return
     }
@@ -412,6 +434,7 @@ export class Replica {
   #actOn(effects: Effects): boolean {
     const { hooks, peers } = this.#options
     let again = false
+    if (this.#debug?.isOn) this.#debug.onEffects(effects)
     if (effects.halted !== undefined) {
       this.#halted = true
       this.#leading = false
@@ -452,12 +475,12 @@ export class Replica {
     const { hooks, storage } = this.#options
     if (learns !== undefined) {
       storage.learns?.(learns)
-      hooks.log('info', 'this replica is on a new disk: it votes once a leader has admitted it')
+      hooks.log('info', 'this replica is on a new disk: it does not vote until a leader admits it')
     }
     if (identity !== undefined) storage.saveIdentity?.(identity)
     if (healed === true) {
       storage.healed()
-      hooks.log('info', 'this node has everything again that it once acknowledged, and votes again')
+      hooks.log('info', 'this replica has recovered all acknowledged entries and votes again')
     }
     if (persist !== undefined) {
       const { id, ...hardState } = persist
@@ -540,10 +563,11 @@ export class Replica {
 
   #resetLog({ position, index, untilPosition, term }: NonNullable<Effects['reset']>): void {
     const { storage, hooks } = this.#options
-    hooks.log(
-      'warn',
-      'the leader has deleted entries that this node lacks: the log starts empty at position ' +
-        `${position}; this node does not vote until it has caught up`,
+    logEvent(
+      hooks.log,
+      `log reset to position ${position}: the leader has deleted entries that this replica lacks; it does not vote until it has caught up`,
+      'raft.log_reset',
+      { position, index },
     )
     this.#publishedEnd = this.#writer.endPosition
     this.#truncating = true

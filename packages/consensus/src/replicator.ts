@@ -5,7 +5,7 @@
  * - A peer that does not read them for too long is disconnected, so that it never stops the writer.
  * - At most one file is being read for each peer.
  */
-import { assert, LedgerError } from '@ringledger/base'
+import { assert, LedgerError, type LogSink, logEvent } from '@ringledger/base'
 import { entryIndex, entryMagic, entrySize, MAGIC_BLANK } from '@ringledger/protocol'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { CatchUpBuffers } from './catch-up-buffers.ts'
@@ -28,7 +28,7 @@ export interface ReplicatorOptions {
   peers: PeerTransport<PeerMessage>
   peerIds: readonly string[]
   reader: CatchUpReader
-  hooks: { log(level: 'info' | 'warn' | 'error', line: string): void }
+  hooks: { log: LogSink }
   /** Requests that `endTurn` is called soon. */
   wake(): void
 }
@@ -109,7 +109,12 @@ export class Replicator {
     const floor = arena.pinFloor(position, endPosition)
     for (const id of this.#served) {
       if (peers.unflushedPosition(id) >= floor) continue
-      hooks.log('warn', `${id} does not read its entries; its connection is closed`)
+      logEvent(
+        hooks.log,
+        `peer ${id} reads entries too slowly; closing its connection`,
+        'raft.peer_slow',
+        { peer: id },
+      )
       peers.drop(id, 'too slow')
     }
     this.pin()
@@ -216,7 +221,12 @@ export class Replicator {
           this.#reading.delete(plan.to)
           return
         }
-        this.#options.hooks.log('error', `cannot read the log for ${plan.to}: ${reason}`)
+        logEvent(
+          this.#options.hooks.log,
+          `reading the log for ${plan.to} failed: ${reason}`,
+          'raft.replication_read_failed',
+          { peer: plan.to },
+        )
         // It is tried again in a later turn. Calling `wake` would try in a loop while the files
         // cannot be read.
         done()
@@ -227,7 +237,10 @@ export class Replicator {
   /** The entries that the peer needs are damaged in the files: the peer waits for their repair. */
   #waitForRepair(plan: AppendPlan, reason: string): void {
     const { hooks, raft } = this.#options
-    if (this.#blocked.size === 0) hooks.log('error', `cannot serve ${plan.to}: ${reason}`)
+    if (this.#blocked.size === 0) {
+      const line = `replication to ${plan.to} is waiting for a repair: ${reason}`
+      logEvent(hooks.log, line, 'raft.replication_read_failed', { peer: plan.to })
+    }
     this.#blocked.set(plan.to, this.#ticks + CORRUPTION_RETRY_TICKS)
     const { commitPosition, endPosition } = raft
     if (commitPosition === endPosition) return

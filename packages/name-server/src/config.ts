@@ -5,7 +5,10 @@
  */
 import {
   booleanSetting,
+  choiceSetting,
   integerSetting,
+  LOG_LEVELS,
+  type LogLevel,
   type Setting,
   type SettingValues,
   textSetting,
@@ -17,6 +20,11 @@ const flag = (defaultValue: boolean, doc: string): Setting<boolean> =>
 
 /** What may change while the server runs. */
 class LiveSchema {
+  readonly logLevel: Setting<LogLevel> = choiceSetting<LogLevel>({
+    doc: 'Least severe level that is logged. debug adds requests (docs/operate/logs.md). RingLedger only.',
+    defaultValue: 'info',
+    choices: LOG_LEVELS,
+  })
   readonly orderMessageEnable: Setting<boolean> = flag(
     false,
     'Include the order configuration of a topic (mqadmin updateOrderConf) in its route.',

@@ -4,7 +4,7 @@
  * Owns two invariants: it is written only when a member is new, or a group comes or goes; and a
  * registration counts even if it cannot be written down.
  */
-import { type Clock, LedgerError } from '@ringledger/base'
+import { type Clock, type EventLog, LedgerError } from '@ringledger/base'
 import {
   formatKnownBroker,
   KNOWN_BROKERS_NAMESPACE,
@@ -12,7 +12,6 @@ import {
   parseKnownBroker,
 } from '@ringledger/protocol'
 import type { KvConfig } from './kv.ts'
-import type { Log } from './log.ts'
 
 /** More than the groups of any cluster; whoever invents names must not fill the table. */
 const MAX_GROUPS = 1_000
@@ -32,10 +31,10 @@ export interface Registered {
 export class KnownBrokers {
   readonly #kv: KvConfig
   readonly #clock: Clock
-  readonly #log: Log
+  readonly #log: EventLog
   #hasFailed = false
 
-  constructor(kv: KvConfig, clock: Clock, log: Log) {
+  constructor(kv: KvConfig, clock: Clock, log: EventLog) {
     this.#kv = kv
     this.#clock = clock
     this.#log = log
@@ -68,7 +67,10 @@ export class KnownBrokers {
     } catch (error) {
       if (!(error instanceof LedgerError)) throw error
       if (!this.#hasFailed) {
-        this.#log.warn({ reason: error.message }, 'cannot write down which brokers are here')
+        this.#log('saving the list of known brokers failed', 'namesrv.save_failed', {
+          brokerName,
+          reason: error.message,
+        })
       }
       this.#hasFailed = true
     }

@@ -3,11 +3,22 @@
  * disconnected brokers. Owns two invariants: a one-way request gets no answer, and no request,
  * however malformed, stops the process.
  */
-import { type Clock, defaultValues, InvariantError, systemClock } from '@ringledger/base'
+import {
+  type Clock,
+  DebugLog,
+  defaultValues,
+  type EventLog,
+  eventLogOf,
+  InvariantError,
+  isLogged,
+  LogRateLimiter,
+  type LogSink,
+  sinkOf,
+  systemClock,
+} from '@ringledger/base'
 import type { ConfigOrigin } from '@ringledger/base/internal'
 import {
   type Connection,
-  RejectionPace,
   RemotingListener,
   type RemotingListenerOptions,
   type TlsServerSettings,
@@ -90,7 +101,8 @@ export async function runNameServer(options: NameServerOptions = {}): Promise<Ru
 }
 
 class NameServer implements RunningNameServer {
-  readonly #log: Log
+  readonly #log: EventLog
+  readonly #debug: DebugLog
   readonly #context: HandlerContext
   readonly #timers: Timers
   readonly #listener: RemotingListener
@@ -98,17 +110,24 @@ class NameServer implements RunningNameServer {
   readonly #waitingRoutes: WaitingRoutes
   readonly #classifier: ClientClassifier
   readonly #users: readonly Credentials[] | undefined
-  readonly #pace: RejectionPace
+  /** For lines that any client can cause. */
+  readonly #lines: LogRateLimiter
   #cancelScan = (): void => {}
   #closing = false
 
   constructor(options: NameServerOptions) {
     const clock = options.clock ?? systemClock
     const settings = { ...defaultValues<NameServerSettings>(liveSchema), ...options.settings }
-    this.#log = options.log ?? silentLog
+    const sink = sinkOf(options.log ?? silentLog)
+    // `settings` is changed in place at run time.
+    const log: LogSink = (level, line, event) => {
+      if (isLogged(level, settings.logLevel)) sink(level, line, event)
+    }
+    this.#log = eventLogOf(log)
+    this.#debug = new DebugLog(sink, () => settings.logLevel === 'debug', clock)
     this.#users = options.users
     this.#timers = options.timers ?? systemTimers
-    this.#pace = new RejectionPace(clock)
+    this.#lines = new LogRateLimiter(this.#log, { clock, usesTimer: true })
     const kv = KvConfig.open(options.kvConfigPath)
     this.#context = {
       routes: new Routes(clock, settings, options.limits ?? DEFAULT_ROUTE_LIMITS),
@@ -129,7 +148,7 @@ class NameServer implements RunningNameServer {
         onOpen: (connection) => this.#connections.set(connection.id, connection),
         onClose: (connection) => this.#onClose(connection),
       },
-      listenerOptions(options, this.#log),
+      listenerOptions(options, log),
     )
   }
 
@@ -140,9 +159,13 @@ class NameServer implements RunningNameServer {
   async listen(): Promise<void> {
     await this.#listener.listen()
     this.#armScan()
-    this.#log.info({ port: this.port }, 'name server is listening')
+    this.#log('name server is listening', 'namesrv.listening', { port: this.port })
     if (this.#context.settings.current.standInEnable) {
-      this.#log.warn({}, 'standInEnable=true is deprecated; see docs/operate/failover-alias.md')
+      this.#log(
+        'standInEnable=true is deprecated; see docs/operate/failover-alias.md',
+        'config.warning',
+        { key: 'standInEnable' },
+      )
     }
   }
 
@@ -152,6 +175,7 @@ class NameServer implements RunningNameServer {
     this.#waitingRoutes.close()
     this.#classifier.close()
     await this.#listener.close()
+    this.#lines.close()
   }
 
   #armScan(): void {
@@ -164,7 +188,10 @@ class NameServer implements RunningNameServer {
 
   #expireBrokers(): void {
     for (const { brokerName, brokerAddr, connectionId } of this.#context.routes.expire()) {
-      this.#log.warn({ brokerName, brokerAddr }, 'removed a broker that was silent for too long')
+      this.#log('removed a broker: its heartbeat expired', 'namesrv.broker_expired', {
+        brokerName,
+        brokerAddr,
+      })
       this.#noteGone(brokerName)
       this.#connections.get(connectionId)?.close('its broker was silent for too long')
     }
@@ -176,7 +203,7 @@ class NameServer implements RunningNameServer {
     this.#classifier.onClosed(connection.id)
     if (this.#closing) return
     for (const { brokerName, brokerAddr } of this.#context.routes.connectionClosed(connection.id)) {
-      this.#log.info({ brokerName, brokerAddr }, 'broker disconnected')
+      this.#log('broker disconnected', 'namesrv.broker_disconnected', { brokerName, brokerAddr })
       this.#noteGone(brokerName)
     }
   }
@@ -192,7 +219,11 @@ class NameServer implements RunningNameServer {
       request = decodeCommand(buffer.subarray(start, end))
     } catch (error) {
       const fields = { remote: connection.remoteAddress, reason: reasonOf(error) }
-      this.#log.warn(fields, 'closed a connection that sent a malformed frame')
+      this.#lines.log(
+        'closed a connection that sent a malformed frame',
+        'network.bad_frame',
+        fields,
+      )
       connection.close('malformed frame')
       return
     }
@@ -201,17 +232,18 @@ class NameServer implements RunningNameServer {
       return
     }
     this.#classifier.onRequest(connection.id, request.code)
+    const receivedMs = this.#debug.isOn ? this.#context.clock.monotonicMs() : undefined
     if (request.code === RequestCode.GET_ROUTEINFO_BY_TOPIC) {
       // The bytes of the frame are gone when it is answered later.
-      this.#giveRoute({ ...request, body: NO_BODY }, connection)
+      this.#giveRoute({ ...request, body: NO_BODY }, connection, receivedMs)
       return
     }
-    this.#reply(request, connection)
+    this.#reply(request, connection, receivedMs)
     if (request.code === RequestCode.REGISTER_BROKER) this.#waitingRoutes.onRegistered()
   }
 
-  #giveRoute(request: RemotingCommand, connection: Connection): void {
-    const reply = (): void => this.#reply(request, connection)
+  #giveRoute(request: RemotingCommand, connection: Connection, receivedMs?: number): void {
+    const reply = (): void => this.#reply(request, connection, receivedMs)
     const knowingWho = (): void => {
       const { standInEnable } = this.#context.settings.current
       if (!standInEnable || !this.#classifier.ask(connection, request, reply)) reply()
@@ -219,8 +251,17 @@ class NameServer implements RunningNameServer {
     if (!this.#waitingRoutes.hold(connection.id, request.ext.topic, knowingWho)) knowingWho()
   }
 
-  #reply(request: RemotingCommand, connection: Connection): void {
+  /** `receivedMs` is set only while debug output is on. */
+  #reply(request: RemotingCommand, connection: Connection, receivedMs?: number): void {
     const reply = this.#response(request, connection)
+    if (receivedMs !== undefined) {
+      this.#debug.request({
+        request: requestName(request.code),
+        client: connection.remoteAddress,
+        responseCode: reply.code,
+        durationMs: this.#context.clock.monotonicMs() - receivedMs,
+      })
+    }
     if (isOneway(request)) return
     connection.outbox.write(
       encodeCommand({ ...reply, opaque: request.opaque, flag: RESPONSE_FLAG }),
@@ -255,10 +296,9 @@ class NameServer implements RunningNameServer {
   }
 
   #tell(code: number, remote: string, reason: string): void {
-    const due = this.#pace.due(remote.replace(/:\d+$/, ''), reason)
-    if (due === undefined) return
-    const fields = { remote, request: requestName(code), reason, ...due }
-    this.#log.warn(fields, 'refused a request')
+    const key = `${remote.replace(/:\d+$/, '')} ${reason}`
+    const fields = { remote, request: requestName(code), reason, repeated: 0 }
+    this.#lines.logOncePerMinute(key, 'rejected a request', 'namesrv.request_rejected', fields)
   }
 }
 
@@ -266,7 +306,7 @@ function reasonOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error)
 }
 
-function listenerOptions(options: NameServerOptions, log: Log): RemotingListenerOptions {
+function listenerOptions(options: NameServerOptions, log: LogSink): RemotingListenerOptions {
   return {
     host: options.host ?? DEFAULTS.bindAddress,
     port: options.listenPort ?? DEFAULTS.listenPort,
@@ -274,7 +314,7 @@ function listenerOptions(options: NameServerOptions, log: Log): RemotingListener
     idleMs: idleMsOf(options),
     readBufferBytes: READ_BUFFER_BYTES,
     tls: options.tls,
-    log: (level, line) => log[level]({}, line),
+    log,
   }
 }
 

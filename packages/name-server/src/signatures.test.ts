@@ -44,6 +44,26 @@ test('a protected name server takes changes only from its users, and tells every
   assert.equal((await client.request({ code: 106 })).body.includes('127.0.0.1:1'), true)
   const told = lines.filter((line) => line.includes('"reason":"username cannot be null.'))
   assert.equal(told.length, 1, lines.join('\n'))
-  assert.match(told[0] ?? '', /^refused a request .*"request":"PUT_KV_CONFIG \(100\)"/)
+  assert.match(told[0] ?? '', /^rejected a request .*"request":"PUT_KV_CONFIG \(100\)"/)
   assert.doesNotMatch(lines.join(), /secret/)
+})
+
+test('logLevel changes at run time, and debug lines name requests without their content', async (t) => {
+  const lines: string[] = []
+  const say = (fields) => lines.push(JSON.stringify(fields))
+  const log = { info: say, warn: say, error: say, debug: say }
+  const server = await runNameServer({ listenPort: 0, host: '127.0.0.1', log })
+  t.after(() => server.close())
+  const client = await RawClient.connect(server.port)
+  t.after(() => client.close())
+  const loggedAt = async (level: string) => {
+    await client.request({ code: 318, body: Buffer.from(`logLevel=${level}`) })
+    lines.length = 0
+    await client.request({ code: 216, ext: { topic: 'T', Signature: 'secret' } })
+    assert.doesNotMatch(lines.join(), /secret/)
+    return lines.map((line) => JSON.parse(line).code)
+  }
+  assert.deepEqual(await loggedAt('debug'), ['namesrv.topic_deleted', 'request.completed'])
+  assert.deepEqual(await loggedAt('info'), ['namesrv.topic_deleted'])
+  assert.deepEqual(await loggedAt('warn'), [])
 })

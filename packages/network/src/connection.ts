@@ -4,12 +4,14 @@
  * - While a client has too many responses unread (the high-water mark), nothing is read from it.
  * - `onClose` is called exactly once.
  */
+
 import type { BlockList, Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
+import type { LogRateLimiter } from '@ringledger/base'
 import { MAX_FRAME_BYTES } from '@ringledger/protocol'
 import { closeInOrder, reset, resetWhenKilled } from './abrupt-end.ts'
 import { FrameReader, NEED_MORE, NOT_A_FRAME, type ReadBudget } from './frame-reader.ts'
-import type { LineLimiter } from './line-limiter.ts'
+
 import { Outbox } from './outbox.ts'
 import type { ReadBuffers } from './read-buffers.ts'
 import { hostBytes, hostText } from './remote-host.ts'
@@ -17,7 +19,7 @@ import { type ByteTaker, readByEvents } from './socket-reader.ts'
 import { TLS_HANDSHAKE, type TlsAcceptor } from './tls/acceptor.ts'
 import { Entrance, type ForwardedGate } from './tls/entrance.ts'
 import { isLoadBalancer } from './tls/proxy-header.ts'
-import type { Rejections } from './tls/rejections.ts'
+
 import type { Turn } from './turn.ts'
 
 const LENGTH_BYTES = 4
@@ -103,9 +105,7 @@ export interface ConnectionContext {
   /** Clients that speak HTTP/2 are reset at their first bytes. */
   rejectsHttp2?: boolean
   /** For log lines that clients can cause. */
-  readonly lines: LineLimiter
-  /** For those that the clients of a port with TLS can cause before they may send frames. */
-  readonly refusals: Rejections
+  readonly lines: LogRateLimiter
   /** The number of the current check for idle connections. */
   readonly sweep: { count: number }
   /** Unread responses of all connections together. Small amounts are not counted. */
@@ -194,7 +194,10 @@ export class Connection implements ByteTaker {
       },
       onSecure: (secure) => this.#onSecure(secure),
       onRefused: (reason) => {
-        this.#context.refusals.tell(this.#remoteAddress, reason)
+        const client = this.#remoteAddress
+        const key = `${client.replace(/:\d+$/, '')} ${reason}`
+        const line = `closed the connection of ${client}: ${reason}`
+        this.#context.lines.logOncePerMinute(key, line, 'network.handshake_failed', { client })
         this.close(reason)
       },
     })
@@ -409,11 +412,14 @@ export class Connection implements ByteTaker {
   #reject(failure: 'not-a-frame' | 'no-memory'): void {
     const reason =
       failure === 'no-memory'
-        ? 'the memory for large frames is used up'
+        ? 'the buffer memory for large frames is exhausted'
         : this.#reader.firstByte === TLS_HANDSHAKE && !this.#taken
-          ? 'the client speaks TLS, which this port does not'
-          : `a frame with impossible lengths (limit ${MAX_FRAME_BYTES} bytes)`
-    this.#context.lines.warn(`closed the connection of ${this.#remoteAddress}: ${reason}`)
+          ? 'the client uses TLS, but this port does not'
+          : `invalid frame length (limit ${MAX_FRAME_BYTES} bytes)`
+    const client = this.#remoteAddress
+    this.#context.lines.log(`closed the connection of ${client}: ${reason}`, 'network.bad_frame', {
+      client,
+    })
     this.close(reason)
   }
 
@@ -443,8 +449,9 @@ export class Connection implements ByteTaker {
     this.#countBacklog(queuedBytes > socketMark ? queuedBytes : 0)
     if (queuedBytes <= Math.max(outboxHighWaterBytes, socketMark)) return
     if (queuedBytes > outboxMaxBytes || backlog.totalBytes > backlogMaxBytes) {
-      const whole = `${queuedBytes} bytes of responses unread; all connections together: ${backlog.totalBytes}`
-      lines.warn(`closed the connection of ${this.#remoteAddress}: it left ${whole}`)
+      const client = this.#remoteAddress
+      const unread = `${queuedBytes} bytes of responses unread (${backlog.totalBytes} on all connections)`
+      lines.log(`closed the connection of ${client}: ${unread}`, 'network.slow_client', { client })
       this.close('responses unread')
     } else {
       this.#pause(PAUSED_BY_OUTBOX)

@@ -87,9 +87,9 @@ test('bytes that are not a frame close their connection, and no other, with one 
   const received = receiving(bystander)
   const cases: [Buffer, RegExp][] = [
     [Buffer.from([0x16, 3, 1, 2, 0, 1, 0, 1]), /TLS/],
-    [Buffer.from('GET / HTTP/1.1\r\n\r\n'), /impossible lengths/],
-    [Buffer.from([0x01, 0, 0, 1]), /impossible lengths/],
-    [Buffer.from([0, 0, 0, 9, 0, 0xff, 0xff, 0xff]), /impossible lengths/],
+    [Buffer.from('GET / HTTP/1.1\r\n\r\n'), /invalid frame length/],
+    [Buffer.from([0x01, 0, 0, 1]), /invalid frame length/],
+    [Buffer.from([0, 0, 0, 9, 0, 0xff, 0xff, 0xff]), /invalid frame length/],
   ]
   for (const [bytes, expected] of cases) {
     const socket = await dial(t, listener.port)
@@ -211,7 +211,7 @@ test('a connection with too many unread responses is closed', async (t) => {
   socket.pause()
   socket.write(frame('give'))
   assert.equal(await closed.promise, 'responses unread')
-  assert.match(lines.join(), /left \d+ bytes of responses unread/)
+  assert.match(lines.join(), /: \d+ bytes of responses unread/)
 })
 
 test('the unread responses of all connections together are limited', async (t) => {
@@ -274,7 +274,7 @@ test('many bad connections cause few log lines, and one with their number', asyn
   }
   await closed.promise
   await listener.close()
-  const counts = lines.map((line) => Number(/^(\d+) more connections/.exec(line)?.[1] ?? 0))
+  const counts = lines.map((line) => Number(/suppressed (\d+) /.exec(line)?.[1] ?? 0))
   const told = counts.filter((count) => count === 0).length
   const kept = counts.reduce((sum, count) => sum + count, 0)
   assert.equal(told + kept, 30)
@@ -343,7 +343,7 @@ test('clients leave the process files of its own, and the start says how many ca
   const lines: string[] = []
   const log = (_level, line) => lines.push(line)
   const listener = await listening(t, echo, { openFileLimit: 12, ownFiles: 10, log })
-  assert.match(lines.join(), /may open 12 files, so at most 6 clients can connect; allow more/)
+  assert.match(lines.join(), /limit of 12 allows at most 6 clients; raise it/)
   for (let count = 0; count < 6; count++) await spoken(t, listener.port)
   const rejected = await dial(t, listener.port)
   await once(rejected.resume(), 'close')

@@ -6,7 +6,7 @@
  * - After `close`, nothing remains on the event loop.
  */
 import { createServer, type Server, type Socket } from 'node:net'
-import { openFileLimit } from '@ringledger/base'
+import { logEvent, openFileLimit } from '@ringledger/base'
 import {
   Connection,
   type ConnectionContext,
@@ -14,15 +14,15 @@ import {
   NO_HTTP2,
 } from './connection.ts'
 import { ReadBudget } from './frame-reader.ts'
-import { LineLimiter } from './line-limiter.ts'
+
 import { type ListenAddress, listenOn } from './listen.ts'
-import { type NetworkLog, silentLog } from './log.ts'
+import { connectionLogLimiter, type NetworkLog, silentLog } from './log.ts'
 import { ReadBuffers } from './read-buffers.ts'
 import { readAccepted, takeoverWorks } from './socket-reader.ts'
 import { TlsAcceptor, type TlsAcceptorOptions } from './tls/acceptor.ts'
 import type { ForwardedGate } from './tls/entrance.ts'
 import { loadBalancers } from './tls/proxy-header.ts'
-import { Rejections } from './tls/rejections.ts'
+
 import type { TlsServerSettings } from './tls/settings.ts'
 import { Turn } from './turn.ts'
 
@@ -94,7 +94,7 @@ export class RemotingListener {
     this.#options = options
     this.#log = options.log ?? silentLog
     this.#maxConnections = connectionsWithin(options)
-    const lines = new LineLimiter(this.#log)
+    const lines = connectionLogLimiter(this.#log)
     this.#nextId = options.connectionIds?.first ?? 1
     this.connections = this.#connections
     this.turn = options.turn ?? new Turn()
@@ -103,7 +103,7 @@ export class RemotingListener {
       tls: makeAcceptor(options, this.#log, handlers.onHttp2 !== undefined),
       balancers: options.tls?.loadBalancers && loadBalancers(options.tls.loadBalancers),
       lines,
-      refusals: new Rejections(lines),
+
       sweep: { count: 0 },
       backlog: { totalBytes: 0 },
       buffers: READS_AT_ONCE
@@ -141,9 +141,11 @@ export class RemotingListener {
   async listen(): Promise<void> {
     this.#takeover = await takeoverWorks()
     if (!this.#takeover) {
-      this.#log(
-        'warn',
-        'accepted sockets cannot read into given buffers with this version of Node; reading is slower',
+      logEvent(
+        this.#log,
+        'this Node.js version cannot read accepted sockets into reused buffers; reads are slower',
+        'network.slow_reads',
+        { node: process.versions.node },
       )
     }
     this.#port = await this.#open(this.#options)
@@ -192,9 +194,11 @@ export class RemotingListener {
     const clients = this.#maxConnections * (connectionIds?.step ?? 1)
     if (clients >= Math.min(maxConnections, MANY_CONNECTIONS)) return
     if (connectionIds !== undefined && connectionIds.first !== connectionIds.step) return
-    this.#log(
-      'warn',
-      `this process may open ${limitOf(this.#options)} files, so at most ${clients} clients can connect; allow more with LimitNOFILE= in a systemd unit, --ulimit nofile= for a container, ulimit -n in a shell`,
+    logEvent(
+      this.#log,
+      `the open file limit of ${limitOf(this.#options)} allows at most ${clients} clients; raise it with LimitNOFILE= in a systemd unit, --ulimit nofile= for a container, or ulimit -n in a shell`,
+      'network.file_limit_low',
+      { maxConnections: clients },
     )
   }
 
@@ -203,7 +207,14 @@ export class RemotingListener {
       this.#accept(socket),
     )
     const port = await listenOn(server, address)
-    server.on('error', (error) => this.#log('error', `accepting failed: ${error.message}`))
+    server.on('error', (error) =>
+      logEvent(
+        this.#log,
+        `accepting a connection failed: ${error.message}`,
+        'network.accept_failed',
+        { port },
+      ),
+    )
     this.#servers.push(server)
     return port
   }
@@ -214,7 +225,7 @@ export class RemotingListener {
    */
   async close(): Promise<void> {
     clearInterval(this.#sweeper)
-    this.#context.refusals.close()
+
     this.#context.lines.close()
     this.#context.tls?.close()
     const serversClosed = this.#servers.map(
@@ -232,7 +243,12 @@ export class RemotingListener {
     while (this.#connections.size + this.#reservedFiles + files > this.#maxConnections) {
       if (this.#endSilent()) continue
       if (!this.#refusing) {
-        this.#log('warn', `refusing connections: ${this.#maxConnections} are open already`)
+        logEvent(
+          this.#log,
+          `rejecting new connections: the limit of ${this.#maxConnections} is reached`,
+          'network.connection_limit',
+          { port: this.#port, maxConnections: this.#maxConnections },
+        )
       }
       this.#refusing = true
       return false

@@ -247,7 +247,7 @@ test('a newer connection of the same peer replaces the older one', async (t) => 
   await twice
   assert.deepEqual(order, ['disconnected', 'connected'])
   await older
-  assert.match(n0.lines.join('\n'), /connected again/)
+  assert.match(n0.lines.join('\n'), /reconnected/)
   assert.equal(n0.hub.isConnected('n1'), true)
 })
 

@@ -12,11 +12,16 @@
  */
 import { randomUUID } from 'node:crypto'
 import { createServer, type Server, type Socket } from 'node:net'
-import type { Random } from '@ringledger/base'
-import { NO_IDENTITY, type ReplicaIdentity } from '@ringledger/base'
-import { LineLimiter } from './line-limiter.ts'
+import {
+  type LogRateLimiter,
+  logEvent,
+  NO_IDENTITY,
+  type Random,
+  type ReplicaIdentity,
+} from '@ringledger/base'
+
 import { listenOn } from './listen.ts'
-import { type NetworkLog, silentLog } from './log.ts'
+import { connectionLogLimiter, type NetworkLog, silentLog } from './log.ts'
 import type { PeerPiece } from './peer-batch.ts'
 import type { PeerMessage } from './peer-codec.ts'
 import { type DialerOptions, type PeerAddress, PeerDialer } from './peer-dialer.ts'
@@ -102,7 +107,7 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
   readonly #handlers: PeerHubHandlers<Message>
   readonly #log: NetworkLog
   /** Limits the log lines that anyone who reaches the port can cause. */
-  readonly #strangerLines: LineLimiter
+  readonly #strangerLines: LogRateLimiter
   readonly #server: Server
   readonly #peers = new Map<string, PeerAddress>()
   readonly #dialers = new Map<string, PeerDialer>()
@@ -132,7 +137,7 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
     this.selfId = options.selfId
     this.maxQueuedBytes = options.maxQueuedBytes ?? DEFAULT_MAX_QUEUED_BYTES
     this.#log = options.log ?? silentLog
-    this.#strangerLines = new LineLimiter(this.#log)
+    this.#strangerLines = connectionLogLimiter(this.#log)
     const { tls } = options
     this.#tls = tls && tls.mode !== 'disabled' ? new PeerTls(tls, this.#log) : undefined
     this.#isListed = options.joins === true
@@ -157,7 +162,14 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
   async listen(): Promise<void> {
     this.#takeover = await takeoverWorks()
     this.#port = await listenOn(this.#server, this.#options)
-    this.#server.on('error', (error) => this.#log('error', `accepting peers: ${error.message}`))
+    this.#server.on('error', (error) =>
+      logEvent(
+        this.#log,
+        `accepting a peer connection failed: ${error.message}`,
+        'network.accept_failed',
+        { port: this.#port },
+      ),
+    )
     this.#lastTickMs = performance.now()
     this.#ticker = setInterval(() => this.#tick(), this.#tickMs())
     for (const peer of this.#peers.values()) this.#startDialer(peer, this.selfId > peer.id)
@@ -277,7 +289,7 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
       link.sendHello(refusal ? { ...this.#hello(id), refusal } : this.#helloWithGreeting(id))
     }
     if (refusal) {
-      this.#logOnce(link, 'warn', refusal)
+      this.#logOnce(link, refusal, true)
       this.#rejected.add(link)
       link.closeAfterFlush(refusal)
       return
@@ -319,7 +331,7 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
       this.#log('info', `peer ${link.peerId} disconnected (${link.address}): ${reason}`)
       this.#handlers.onDisconnected(link.peerId)
     } else if (!link.wasUp && !this.#rejected.has(link)) {
-      this.#logOnce(link, link.peerId === '' ? 'warn' : 'info', reason)
+      this.#logOnce(link, reason, false)
     }
     const dialer = this.#dialers.get(link.peerId)
     if (dialer?.owns(link)) dialer.retry(this.#rejected.has(link))
@@ -368,9 +380,11 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
     const older = this.#links.get(link.peerId)
     this.#links.set(link.peerId, link)
     if (!older) return
-    this.#log(
-      'warn',
-      `peer ${link.peerId} connected again; its older link (${older.address}) is closed`,
+    logEvent(
+      this.#log,
+      `peer ${link.peerId} reconnected; closing its previous connection (${older.address})`,
+      'raft.peer_reconnected',
+      { peer: link.peerId, address: link.address },
     )
     older.close('replaced by a newer connection')
     this.#handlers.onDisconnected(link.peerId)
@@ -462,15 +476,17 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
   }
 
   /** Logs each problem only once, however often the connection is tried again. */
-  #logOnce(link: PeerLink, level: 'info' | 'warn', reason: string): void {
+  #logOnce(link: PeerLink, reason: string, isRejected: boolean): void {
     const problem = `${link.peerId || link.address.replace(/:\d+$/, '')} ${reason}`
     if (this.#loggedReasons.has(problem)) return
     if (this.#loggedReasons.size >= MAX_REMEMBERED_REASONS) this.#loggedReasons.clear()
     this.#loggedReasons.add(problem)
     const other = link.peerId === '' ? link.address : `${link.peerId} (${link.address})`
-    const line = `no peer connection with ${other}: ${reason}`
-    if (link.peerId === '') this.#strangerLines.warn(line)
-    else this.#log(level, line)
+    const line = `peer connection with ${other} failed: ${reason}`
+    const { peerId: peer, address } = link
+    if (peer === '') this.#strangerLines.log(line, 'raft.peer_rejected', { address })
+    else if (isRejected) logEvent(this.#log, line, 'raft.peer_rejected', { peer, address })
+    else this.#log('info', line)
   }
 }
 

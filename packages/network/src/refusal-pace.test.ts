@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FakeClock } from '@ringledger/base'
-import { otherRejections, RejectionPace } from './refusal-pace.ts'
+import { otherRefusals, RefusalPace } from './refusal-pace.ts'
 
 test('each client and reason is told once a minute, with how often it was repeated', () => {
   const clock = new FakeClock()
-  const pace = new RejectionPace(clock)
+  const pace = new RefusalPace(clock)
   const texts = (client: string, reason: string) => {
     const due = pace.due(client, reason)
-    return due && otherRejections(due)
+    return due && otherRefusals(due)
   }
   assert.deepEqual([texts('a', 'x'), texts('a', 'x'), texts('a', 'x')], ['', undefined, undefined])
   assert.deepEqual([texts('b', 'x'), texts('a', 'y')], ['', ''])
@@ -19,7 +19,7 @@ test('each client and reason is told once a minute, with how often it was repeat
 
 test('clients that invent reasons fill neither the log nor the memory', () => {
   const clock = new FakeClock()
-  const pace = new RejectionPace(clock)
+  const pace = new RefusalPace(clock)
   const told = (from: number) =>
     Array.from({ length: 1_000 }, (_, at) => pace.due('a', `reason ${from + at}`)).filter(Boolean)
   assert.equal(told(0).length, 100)

@@ -9,14 +9,15 @@ const MINUTE_MS = 60_000
 const MAX_TOLD = 100
 const MAX_REASON_LENGTH = 256
 
-export interface DueRejection {
+export interface DueRefusal {
   /** How often the same was refused since it was told last. */
   readonly repeated: number
   /** Refusals since the last line that were not told at all, because there were too many. */
   readonly untold: number
 }
 
-export class RejectionPace {
+/** @deprecated Use `LogRateLimiter` of `@ringledger/base`. */
+export class RefusalPace {
   readonly #clock: Clock
   /** By client and reason; the one that was told first is the first. */
   readonly #told = new Map<string, { atMs: number; repeated: number }>()
@@ -27,7 +28,7 @@ export class RejectionPace {
   }
 
   /** `client` without a port, which is another one each time. Undefined: nothing is told now. */
-  due(client: string, reason: string): DueRejection | undefined {
+  due(client: string, reason: string): DueRefusal | undefined {
     const nowMs = this.#clock.monotonicMs()
     const key = `${client}\n${reason.slice(0, MAX_REASON_LENGTH)}`
     const known = this.#told.get(key)
@@ -58,8 +59,8 @@ export class RejectionPace {
   }
 }
 
-/** The end of a line: what else was refused. Empty, if nothing was. */
-export function otherRejections({ repeated, untold }: DueRejection): string {
+/** @deprecated `LogRateLimiter` of `@ringledger/base` writes its own summaries. */
+export function otherRefusals({ repeated, untold }: DueRefusal): string {
   const same = repeated > 0 ? `; ${repeated} more of them since the last such line` : ''
   return untold > 0 ? `${same}; ${untold} other refusals were not told` : same
 }

@@ -1,4 +1,5 @@
 /** What the broker says of itself to its plain log. */
+import type { LogSink } from '@ringledger/base'
 import type { LedgerSettings } from '@ringledger/engine/internal'
 
 /** Where a node keeps its logs and tables. */
@@ -25,7 +26,7 @@ export interface OldLogSettings {
 
 /** What the take-over needs the broker for. */
 export interface OldLogBroker {
-  log(level: 'info' | 'warn' | 'error', line: string): void
+  log: LogSink
   /** Shown as what the broker is busy with. */
   readonly work: {
     /** Something without a measure. */

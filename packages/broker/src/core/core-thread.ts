@@ -3,7 +3,14 @@
  * clients' sockets in the same event loop, with `threads=separate` the rings of the network
  * workers. Everything that runs per message is in other files; this one only connects them.
  */
-import { type Clock, releaseStartMemory, systemClock } from '@ringledger/base'
+import {
+  type Clock,
+  DebugLog,
+  type LogEvent,
+  type LogLevel,
+  releaseStartMemory,
+  systemClock,
+} from '@ringledger/base'
 import { formatHostPort } from '@ringledger/base/internal'
 import type { MembershipChange } from '@ringledger/consensus'
 import {
@@ -18,6 +25,7 @@ import { ENTRY_HEADER_BYTES, patchMessage, sendExtConstants } from '@ringledger/
 import { Counters, Doorbell, Histogram, SpscRing } from 'sharedarraybuffer-ringbuffer'
 import { CoreCounters, type REJECTION_NAMES } from '../metrics/core-counters.ts'
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
+import { debugSwitch } from '../settings/log-level.ts'
 import {
   countReplicas,
   followerBrokerId,
@@ -153,7 +161,7 @@ export class CoreThread {
     const address = own === undefined ? 'host:port' : formatHostPort(own)
     this.#log(
       'info',
-      `waits to be added to its group: mqadmin addMember --brokerName ${brokerName} -i ${id} -m ${address}`,
+      `waiting to be added to the broker group: mqadmin addMember --brokerName ${brokerName} -i ${id} -m ${address}`,
     )
   }
 
@@ -211,6 +219,11 @@ export class CoreThread {
     const { forwardingKey } = settings
     const hooks: LedgerCoreHooks = {
       ...this.#makeHooks(),
+      debug: new DebugLog(
+        (level, line, event) => this.#log(level, line, event),
+        debugSwitch(settings),
+        this.#clock,
+      ),
       greeting: () => forwardingKey && `${ownAddress(settings)} ${forwardingKey}`,
       onGreeting: (id, greeting) => this.#note({ kind: 'greeting', id, greeting }),
     }
@@ -290,7 +303,7 @@ export class CoreThread {
         if (!done) this.#agent.onTransferEnded(false, reason)
         this.#note({ kind: 'transferred', done, reason })
       },
-      log: (level, line) => this.#log(level, line),
+      log: (level, line, event) => this.#log(level, line, event),
     }
   }
 
@@ -422,7 +435,7 @@ export class CoreThread {
       requestLimitBytes: requestLimitBytes(settings),
       grpc: grpcLimits(settings),
       touch: () => this.#agent.touch(),
-      log: (level, line) => this.#log(level, line),
+      log: (level, line, event) => this.#log(level, line, event),
     })
     this.#gate = gate
     this.#clientPort = new ClientPort(gate, settings, {
@@ -431,7 +444,7 @@ export class CoreThread {
       turn: this.#turn,
       tls: settings.tls?.server,
       ...clientLimits(settings, 1),
-      log: (level, line) => this.#log(level, line),
+      log: (level, line, event) => this.#log(level, line, event),
     })
     return { clients: gate, connections, bulk }
   }
@@ -463,7 +476,7 @@ export class CoreThread {
     return { clients, connections, bulk }
   }
 
-  #log(level: 'info' | 'warn' | 'error', line: string): void {
-    this.#note({ kind: 'log', level, line })
+  #log(level: LogLevel, line: string, event?: LogEvent): void {
+    this.#note({ kind: 'log', level, line, event })
   }
 }

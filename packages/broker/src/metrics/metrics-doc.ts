@@ -63,10 +63,7 @@ Apache's \`rocketmq-exporter\` works too, both when it queries brokers and as a 
 
 ## Logs
 
-Brokers and name servers log to standard output, one line per event with a UTC timestamp. Log
-rotation is left to journald or the container runtime. With the environment variable
-\`RINGLEDGER_LOG=json\`, each line is a JSON object. There is no log level setting. Log texts can
-change between releases, so alert on metrics.
+[Logs](logs.md) describes log levels, formats, and alerting on event codes.
 
 ## Metric reference
 

@@ -9,7 +9,7 @@ import type { AddressInfo } from 'node:net'
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { createGunzip } from 'node:zlib'
-import { LedgerError, systemClock } from '@ringledger/base'
+import { type EventLog, LedgerError, systemClock } from '@ringledger/base'
 import { CONTENT_TYPE } from './exposition.ts'
 import { ScrapeResponse, type ScrapeText } from './scrape-response.ts'
 
@@ -62,7 +62,7 @@ export class MetricsServer {
    * is free, after a warning.
    * @throws LedgerError PORT_BUSY for a port that the operator named
    */
-  async listen(address: MetricsAddress, warn: (line: string) => void): Promise<number> {
+  async listen(address: MetricsAddress, log: EventLog): Promise<number> {
     const { host, port, isPortNamed } = address
     const ports = isPortNamed ? 1 : PORTS_TRIED
     let problem = ''
@@ -79,7 +79,7 @@ export class MetricsServer {
     }
     const way = 'metricsPromExporterPort names another port, metricsExporterType=DISABLE none'
     if (isPortNamed) throw new LedgerError('PORT_BUSY', `${problem}; ${way}`)
-    warn(`${problem}; ${way}`)
+    log(`${problem}; ${way}`, 'network.listen_failed', { host: address.host })
     return 0
   }
 

@@ -3,6 +3,7 @@
  * share, and the rings to the core thread and the broker thread. This file
  * only connects them.
  */
+import type { LogEvent, LogLevel } from '@ringledger/base'
 import { Turn } from '@ringledger/network'
 import { Doorbell, SpscRing } from 'sharedarraybuffer-ringbuffer'
 import { BrokerPort } from '../shared/broker-port.ts'
@@ -77,7 +78,7 @@ export class NetworkThread {
       tls: settings.tls?.server,
       connectionIds: { first: workers + number, step: workers },
       ...clientLimits(settings, workers),
-      log: (level, line) => this.#log(level, line),
+      log: (level, line, event) => this.#log(level, line, event),
     })
   }
 
@@ -111,7 +112,7 @@ export class NetworkThread {
       requestLimitBytes: requestLimitBytes(settings),
       grpc: grpcLimits(settings),
       touch: () => this.#agent.touch(),
-      log: (level, line) => this.#log(level, line),
+      log: (level, line, event) => this.#log(level, line, event),
     })
     const agent = new NetworkAgent({
       brokerPort,
@@ -123,7 +124,7 @@ export class NetworkThread {
     return { agent, gate }
   }
 
-  #log(level: 'info' | 'warn' | 'error', line: string): void {
-    this.#note({ kind: 'log', level, line })
+  #log(level: LogLevel, line: string, event?: LogEvent): void {
+    this.#note({ kind: 'log', level, line, event })
   }
 }

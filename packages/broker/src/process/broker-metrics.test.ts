@@ -21,7 +21,7 @@ async function scrape(port: number): Promise<Map<string, number>> {
 
 /** Each node has a port of its own, which it names in its log. */
 function metricsPort(group: TestNodes, id: string): number {
-  const line = group.lines.find((each) => each.startsWith(`${id} info metrics at`))
+  const line = group.lines.find((each) => each.startsWith(`${id} info serving metrics at`))
   return Number(/:(\d+)\/metrics/.exec(line ?? '')?.[1])
 }
 

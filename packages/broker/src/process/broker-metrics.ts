@@ -2,6 +2,7 @@
  * Answers Prometheus and probes from the main thread. Owns the rule that the broker thread is asked
  * once for all scrapes that come together, and that a scrape never waits long for it.
  */
+import { eventLogOf, type LogSink } from '@ringledger/base'
 import { exposition } from '../metrics/exposition.ts'
 import { MetricsServer } from '../metrics/metrics-server.ts'
 import { joinPieces, MetricSamples, type SamplePiece } from '../metrics/samples.ts'
@@ -25,7 +26,7 @@ export interface BrokerMetricsDependencies {
   readonly status: () => NodeState
   /** Asks the broker thread for its figures; `onPiece` gets them. */
   readonly ask: (maxSeries: number) => void
-  readonly log: (level: 'info' | 'warn', line: string) => void
+  readonly log: LogSink
 }
 
 export class BrokerMetrics {
@@ -53,8 +54,8 @@ export class BrokerMetrics {
   /** @throws LedgerError PORT_BUSY */
   async listen(): Promise<void> {
     const { metrics, log } = this.#parts
-    const port = await this.#server.listen(metrics, (line) => log('warn', line))
-    if (port > 0) log('info', `metrics at http://${metrics.host}:${port}/metrics`)
+    const port = await this.#server.listen(metrics, eventLogOf(log))
+    if (port > 0) log('info', `serving metrics at http://${metrics.host}:${port}/metrics`)
   }
 
   /** The other threads begin. */

@@ -2,8 +2,10 @@
  * Opens this node's log before any other thread starts: the Raft log with the old log below it, or
  * a plain log in plain mode. The IO thread that is started here holds the store's lock.
  */
+
 import { join } from 'node:path'
 import type { Worker } from 'node:worker_threads'
+import { type LogSink, logEvent, writeNote } from '@ringledger/base'
 import { startIoWorker } from '@ringledger/engine/internal'
 import { type Recovered, rejectPartialRestore, storeLayout, waitForHolder } from '@ringledger/io'
 import {
@@ -26,15 +28,13 @@ import { recordsOf } from '../state/joined-tables.ts'
 import type { BrokerThreads } from './broker-threads.ts'
 import { WaitingPort } from './waiting-port.ts'
 
-type Log = (level: 'info' | 'warn' | 'error', line: string) => void
-
 /**
  * Waits while it is not clear whether another container still has the store.
  * @throws LedgerError BAD_CONFIG if the store is partly restored
  */
 export async function waitForStore(
   settings: NodeSettings,
-  log: Log,
+  log: LogSink,
   tellProgress: TellProgress,
 ): Promise<void> {
   if (!isPlain(settings)) rejectPartialRestore(ledgerSettingsOf(settings).store)
@@ -42,8 +42,8 @@ export async function waitForStore(
     ? join(settings.storePathRootDir, 'ringledger-lock')
     : storeLayout(ledgerSettingsOf(settings).store).lockPath
   await waitForHolder(path, (line) => {
-    log('warn', line)
-    tellProgress('waits for the store')
+    logEvent(log, line, 'disk.store_locked', { path })
+    tellProgress('waiting for the store lock')
   })
 }
 
@@ -53,7 +53,7 @@ export async function waitForStore(
  */
 export async function findOldLog(
   settings: NodeSettings,
-  log: Log,
+  log: LogSink,
   tellProgress: TellProgress,
   onWaits: () => void,
 ): Promise<OldLog> {
@@ -84,7 +84,7 @@ export function startIoThread(
   shared: SharedParts,
   oldLog: OldLog,
   threads: BrokerThreads,
-  log: Log,
+  log: LogSink,
 ): Promise<OpenedLog> {
   return isPlain(settings)
     ? startPlainIo(settings, shared, threads, log)
@@ -96,7 +96,7 @@ async function startRaftIo(
   shared: SharedParts,
   oldLog: OldLog,
   threads: BrokerThreads,
-  log: Log,
+  log: LogSink,
 ): Promise<OpenedLog> {
   const { store } = ledgerSettingsOf(settings)
   const data = {
@@ -115,7 +115,7 @@ async function startPlainIo(
   settings: NodeSettings,
   shared: SharedParts,
   threads: BrokerThreads,
-  log: Log,
+  log: LogSink,
 ): Promise<OpenedLog> {
   const paths = logPathsOf(settings)
   rejectRaftLog(paths)
@@ -135,7 +135,7 @@ async function startPlainIo(
     until: 'recovered',
     onNote: (note) => {
       if (note.kind === 'recovered') recovered = note.recovered
-      else log(note.level, note.line)
+      else writeNote(note, log)
     },
   })
   return { io, recovered }

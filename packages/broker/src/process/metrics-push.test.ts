@@ -170,7 +170,7 @@ test('the log of a broker gets them as lines, and a collector that is lost is na
   isBroken = true
   while (!lines.at(-1)?.startsWith('warn')) await once(written, 'line')
   isBroken = false
-  while (!lines.at(-1)?.includes('again')) await once(written, 'line')
+  while (!lines.at(-1)?.includes('resumed')) await once(written, 'line')
   await pusher.close()
-  assert.equal(lines.filter((line) => line.includes('takes no metrics: broken')).length, 1)
+  assert.equal(lines.filter((line) => line.includes('failed: broken')).length, 1)
 })

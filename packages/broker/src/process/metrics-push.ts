@@ -4,6 +4,7 @@
  * that the log says once when it is lost and once when it is back.
  */
 
+import { type LogSink, logEvent } from '@ringledger/base'
 import type { OtlpMessages } from '../metrics/otlp.ts'
 import type { Exporter } from '../metrics/otlp-export.ts'
 import type { SamplePiece } from '../metrics/samples.ts'
@@ -21,7 +22,7 @@ export interface MetricsSnapshot {
 export interface MetricsPushDependencies {
   readonly push: PushSettings
   readonly figures: () => Promise<MetricsSnapshot>
-  readonly log: (level: 'info' | 'warn', line: string) => void
+  readonly log: LogSink
 }
 
 interface Open {
@@ -74,11 +75,17 @@ export class MetricsPush {
       const { exporter, messages } = await this.#open
       const { samples, common } = await figures()
       for (const message of messages.of(samples, common, Date.now())) await exporter.send(message)
-      if (this.#isLost) log('info', `${where} takes metrics again`)
+      if (this.#isLost) log('info', `metrics export to ${where} resumed`)
       this.#isLost = false
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error)
-      if (!this.#isLost) log('warn', `${where} takes no metrics: ${reason}; it is tried again`)
+      if (!this.#isLost)
+        logEvent(
+          log,
+          `metrics export to ${where} failed: ${reason}; retrying`,
+          'metrics.export_failed',
+          { target: where },
+        )
       this.#isLost = true
     }
   }

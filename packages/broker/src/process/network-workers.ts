@@ -3,11 +3,11 @@
  * give up their clients before the core and broker threads end, and end after them.
  */
 import type { Worker } from 'node:worker_threads'
-import { whenEnded, workerUrl } from '@ringledger/base'
+import { type LogSink, whenEnded, workerUrl, writeNote } from '@ringledger/base'
 import { probePort } from '@ringledger/network'
 import { groupListenPortOf } from '../settings/group-address.ts'
 import type { NodeSettings } from '../settings/node-settings.ts'
-import { vipPortOf, vipPortText } from '../shared/vip-port.ts'
+import { logVipPortFailure, vipPortOf } from '../shared/vip-port.ts'
 import type {
   ClientPortCommand,
   NetworkCommand,
@@ -17,8 +17,6 @@ import type {
 } from '../shared/wiring.ts'
 import type { BrokerThreads } from './broker-threads.ts'
 
-type Log = (level: 'info' | 'warn' | 'error', line: string) => void
-
 interface NetworkWorker {
   readonly thread: Worker
   readonly drained: Promise<void>
@@ -26,10 +24,10 @@ interface NetworkWorker {
 
 export class NetworkWorkers {
   readonly #threads: BrokerThreads
-  readonly #log: Log
+  readonly #log: LogSink
   #workers: NetworkWorker[] = []
 
-  constructor(threads: BrokerThreads, log: Log) {
+  constructor(threads: BrokerThreads, log: LogSink) {
     this.#threads = threads
     this.#log = log
   }
@@ -54,7 +52,7 @@ export class NetworkWorkers {
     try {
       return await probePort({ host: settings.bindAddress, port })
     } catch (error) {
-      this.#log('warn', vipPortText(port, error))
+      logVipPortFailure(this.#log, port, error)
       return 0
     }
   }
@@ -95,7 +93,7 @@ export class NetworkWorkers {
       data,
       until: 'listening',
       onNote: (note) => {
-        if (note.kind === 'log') this.#log(note.level, note.line)
+        if (note.kind === 'log') writeNote(note, this.#log)
         if (note.kind === 'drained') onDrained()
       },
     })

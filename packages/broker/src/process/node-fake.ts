@@ -107,10 +107,11 @@ export class TestNodes {
   }
 
   async #startOne(id: string, settings: NodeSettings): Promise<TestNode> {
-    const broker = await startBroker(settings, (level, line) => {
+    const log = (level: string, line: string): void => {
       this.lines.push(`${id} ${level} ${line}`)
       for (const look of this.#looking.splice(0)) look()
-    })
+    }
+    const broker = await startBroker(settings, log, undefined, undefined, undefined, log)
     return { settings, broker }
   }
 

@@ -119,7 +119,7 @@ test('a dead connection is replaced by a new one', async (t) => {
   first.resume()
   server.on('connection', responseAll)
   await registered.promise
-  assert.match(lines[0] ?? '', /does not take the registration: no response from/)
+  assert.match(lines[0] ?? '', /registration with name server .* failed: no response from/)
   assert.equal(lines.length, 2)
 })
 
@@ -179,7 +179,7 @@ test('a name server has more time for the registration of ten thousand topics', 
   const response = await arrived.promise
   t.mock.timers.tick(5_000)
   response()
-  assert.match(await said.promise, /^registered at/)
+  assert.match(await said.promise, /^registered with/)
 })
 
 test('topics are registered by parts, each with a version of its own', async (t) => {

@@ -4,6 +4,7 @@
  * term, so that a deposed leader never gets broker id 0 back; a name server that does not answer
  * never delays another one.
  */
+import { type LogSink, logEvent } from '@ringledger/base'
 import { RemotingClient, type RequestInit, type TlsClientSettings } from '@ringledger/network'
 import { type Credentials, parseLenientJson, RequestCode, signed } from '@ringledger/protocol'
 import { type Registration, RegistrationBodies, topicCommand } from './registration.ts'
@@ -47,7 +48,7 @@ export interface RegistrarOptions extends RegisteredAddresses {
   onOrderTopics?(topics: readonly string[]): void
   /** Whether a name server lists the failover alias. */
   onStandIns?(nameServer: string, areGiven: boolean): void
-  log(level: 'info' | 'warn', line: string): void
+  log: LogSink
 }
 
 const DEFAULT_REQUEST_TIMEOUT_MS = 3_000
@@ -286,11 +287,13 @@ class NameServerLink {
     if (this.#reachable === reachable) return
     this.#reachable = reachable
     const { log } = this.#options
-    if (reachable) log('info', `registered at name server ${this.#address}`)
+    if (reachable) log('info', `registered with name server ${this.#address}`)
     else
-      log(
-        'warn',
-        `name server ${this.#address} does not take the registration: ${problem}; trying on`,
+      logEvent(
+        log,
+        `registration with name server ${this.#address} failed: ${problem}; retrying`,
+        'broker.registration_failed',
+        { nameServer: this.#address },
       )
   }
 }

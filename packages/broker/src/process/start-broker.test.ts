@@ -48,7 +48,7 @@ for (const threads of ['folded', 'separate'] as const) {
     const listenPort = settings.listenPort + 2
     await other.start(1, { threads, networkThreads: 2, listenPort })
     const rejected = new RegExp(
-      `warn Java clients up to 4.4.0 .* port ${settings.listenPort} .* in use`,
+      `warn cannot listen on the VIP channel port ${settings.listenPort}: .* in use`,
     )
     assert.equal(other.lines.filter((line) => rejected.test(line)).length, 1)
     await (await other.client(await other.leader())).store('orders', 0, 'c')

@@ -7,11 +7,21 @@
 import { randomBytes } from 'node:crypto'
 import { flushCompileCache } from 'node:module'
 import type { Worker } from 'node:worker_threads'
-import { LedgerError, whenEnded, workerUrl } from '@ringledger/base'
+import {
+  type DebugSink,
+  isLogged,
+  LedgerError,
+  type LogSink,
+  logEvent,
+  whenEnded,
+  workerUrl,
+  writeNote,
+} from '@ringledger/base'
 import type { ReplicaView } from '@ringledger/engine/internal'
 import { ResponseCode } from '@ringledger/protocol'
 import { Doorbell } from 'sharedarraybuffer-ringbuffer'
 import { groupListenPortOf } from '../settings/group-address.ts'
+import { currentLevel, withSharedLevel } from '../settings/log-level.ts'
 import { followerBrokerId, isAlone, isPlain, type NodeSettings } from '../settings/node-settings.ts'
 import type { BrokerGroupChange, ChangeBrokerGroups } from '../shared/broker-group-changes.ts'
 import { moveOwnHost, withSharedHost } from '../shared/own-host.ts'
@@ -38,7 +48,7 @@ import { type RegisteredAddresses, Registrar } from './registrar.ts'
 import type { Registration } from './registration.ts'
 import { SharedPortClaim } from './shared-port-claim.ts'
 
-export type BrokerLog = (level: 'info' | 'warn' | 'error', line: string) => void
+export type BrokerLog = LogSink
 
 /**
  * How long a deposed leader waits before it registers as a follower. A new leader needs far less to
@@ -79,7 +89,8 @@ export interface RunningBroker {
  * `tellProgress` is called with what the start is doing, until the promise resolves; later the
  * status has it. `onWaits` is called while a new group waits for members: clients can connect by
  * then, and are told so. `changeGroups` carries out what administrators want of the process, if it
- * can have several groups. Throws LedgerError: PORT_BUSY, CORRUPT, BAD_REQUEST (another process has
+ * can have several groups. `debugLog` gets the debug lines, `log` all others.
+ * Throws LedgerError: PORT_BUSY, CORRUPT, BAD_REQUEST (another process has
  * the store), BAD_CONFIG, DISK_FULL (a start needs a little space).
  */
 export async function startBroker(
@@ -88,8 +99,9 @@ export async function startBroker(
   tellProgress: TellProgress = () => {},
   onWaits: () => void = () => {},
   changeGroups: ChangeBrokerGroups = rejectChange,
+  debugLog?: DebugSink,
 ): Promise<RunningBroker> {
-  const broker = new BrokerProcess(settings, log, { tellProgress, changeGroups })
+  const broker = new BrokerProcess(settings, log, { tellProgress, changeGroups, debugLog })
   await broker.start(onWaits)
   return broker
 }
@@ -102,6 +114,7 @@ async function rejectChange(): ReturnType<ChangeBrokerGroups> {
 interface Program {
   readonly tellProgress: TellProgress
   readonly changeGroups: ChangeBrokerGroups
+  readonly debugLog: DebugSink | undefined
 }
 
 /** How long a node that has to end may take to give its clients their last answers. */
@@ -165,13 +178,15 @@ class BrokerProcess implements RunningBroker {
   constructor(settings: NodeSettings, log: BrokerLog, program: Program) {
     this.#isMember = !settings.joinsGroup
     this.#settings = {
-      ...withSharedHost(settings),
+      ...withSharedLevel(withSharedHost(settings)),
       memberCount: new SharedArrayBuffer(4),
       ...(settings.groupAddress !== '' && { forwardingKey: randomBytes(32).toString('hex') }),
     }
-    this.#log = log
+    this.#log = (level, line, event) => {
+      if (isLogged(level, currentLevel(this.#settings))) log(level, line, event)
+    }
     this.#program = program
-    this.#networkWorkers = new NetworkWorkers(this.#threads, log)
+    this.#networkWorkers = new NetworkWorkers(this.#threads, this.#log)
     this.#metrics = this.#makeMetrics()
     this.whenServing = new Promise((resolve) => {
       this.#onServing = resolve
@@ -238,7 +253,12 @@ class BrokerProcess implements RunningBroker {
     return new SharedPortClaim(bindAddress, group.port, (isBlocked) => {
       if (isBlocked) {
         const cause = `another process, probably a paused leader, holds the group address ${groupAddress}`
-        this.#log('warn', `${cause}: routes name this replica's own address until it is free`)
+        logEvent(
+          this.#log,
+          `${cause}: routes use this replica's own address until it is free`,
+          'network.group_address_busy',
+          { address: groupAddress },
+        )
       }
       this.#registrar.useGroupAddress(isBlocked ? '' : groupAddress)
     })
@@ -259,7 +279,7 @@ class BrokerProcess implements RunningBroker {
 
   #onLeaderless(isLeaderless: boolean): void {
     this.#hasResetClients = false
-    if (isLeaderless) this.#log('info', 'no leader is known: clients are sent to other replicas')
+    if (isLeaderless) this.#log('info', 'no leader is known: redirecting clients to other replicas')
     this.#tell(this.#broker, { kind: 'leaderless', isLeaderless })
     this.#brokerBell?.ring()
     if (!this.#closing) this.#registrar.setLeaderless(isLeaderless)
@@ -272,7 +292,12 @@ class BrokerProcess implements RunningBroker {
   #onOtherLeader(address: string): void {
     if (!this.#clientRouting.isLeaderless || this.#hasResetClients) return
     this.#hasResetClients = true
-    this.#log('warn', `cut off from the leader at ${address}: resetting all client connections`)
+    logEvent(
+      this.#log,
+      `partitioned from the leader at ${address}: resetting all client connections`,
+      'raft.leader_unreachable',
+      { address },
+    )
     this.#tellClientPorts({ kind: 'resetClients' })
   }
 
@@ -333,7 +358,7 @@ class BrokerProcess implements RunningBroker {
       if (!settings.joinsGroup) this.#announce()
       onWaits()
     })
-    this.#program.tellProgress('starts its threads')
+    this.#program.tellProgress('starting threads')
     const shared = allocateShared(settings)
     this.#brokerBell = new Doorbell(shared.brokerBell)
     this.#metrics?.start(shared)
@@ -384,7 +409,10 @@ class BrokerProcess implements RunningBroker {
     if (this.#closing) return
     this.#closing = true
     this.#failure = reason
-    this.#log('error', `${reason}; this process stops`)
+    logEvent(this.#log, `${reason}; stopping the broker`, 'process.thread_failed', {
+      replica: this.#settings.dLegerSelfId,
+      cause: code,
+    })
     const fail = (): void => this.#onFailed(new LedgerError(code, reason))
     const limit = setTimeout(fail, LAST_RESPONSES_LIMIT_MS)
     void this.#closeClients().then(() => {
@@ -402,7 +430,7 @@ class BrokerProcess implements RunningBroker {
   #onCoreNote(note: CoreNote): void {
     switch (note.kind) {
       case 'log':
-        this.#log(note.level, note.line)
+        writeNote(note, this.#log, this.#program.debugLog)
         break
       case 'joined':
         this.#ports.peer = note.peerPort
@@ -445,12 +473,12 @@ class BrokerProcess implements RunningBroker {
   #onBrokerNote(note: BrokerNote): void {
     switch (note.kind) {
       case 'log':
-        this.#log(note.level, note.line)
+        writeNote(note, this.#log, this.#program.debugLog)
         break
       case 'serving':
         this.#servingTerm = note.term
         this.#routeClients()
-        this.#log('info', `leads term ${note.term} and takes writes`)
+        this.#log('info', `accepting writes as the leader of term ${note.term}`)
         this.#onServing()
         this.#register()
         break
@@ -502,11 +530,15 @@ class BrokerProcess implements RunningBroker {
     this.#isMember = isMember
     this.#routeClients()
     if (isMember) {
-      this.#log('info', `${selfId} belongs to the group ${group} now`)
+      this.#log('info', `${selfId} joined the broker group ${group}`)
       this.#register()
     } else {
-      const then = 'it takes part in nothing any more, and can be stopped'
-      this.#log('warn', `${selfId} was removed from the group ${group}: ${then}`)
+      logEvent(
+        this.#log,
+        `${selfId} was removed from the broker group ${group} and can be stopped`,
+        'raft.replica_removed',
+        { replica: selfId },
+      )
       this.#registrar.withdraw(this.#followerId)
     }
   }
@@ -663,7 +695,7 @@ class BrokerProcess implements RunningBroker {
   async #outlastOldRoutes(): Promise<void> {
     const { stopGraceMs } = this.#settings
     if (stopGraceMs === 0 || isAlone(this.#settings) || this.#core === undefined) return
-    this.#log('info', `hands on for ${stopGraceMs / 1_000} s what clients still send to it`)
+    this.#log('info', `forwarding client requests for ${stopGraceMs / 1_000} s before stopping`)
     const timeout = Promise.withResolvers<void>()
     const timer = setTimeout(timeout.resolve, stopGraceMs)
     // As a leader it would be in nobody's route.

@@ -4,6 +4,7 @@
  * start the second. Owns the rule that no request is carried out here: each is answered that the
  * node is not available yet.
  */
+import { type LogSink, logEvent } from '@ringledger/base'
 import { type Connection, RemotingListener } from '@ringledger/network'
 import {
   decodeCommand,
@@ -16,16 +17,16 @@ import {
 import type { NodeSettings } from '../settings/node-settings.ts'
 import { ignoresFailure } from '../shared/leader-requests.ts'
 
-type Log = (level: 'info' | 'warn' | 'error', line: string) => void
-
 export class WaitingPort {
   readonly #listener: RemotingListener
-  readonly #log: Log
+  readonly #log: LogSink
+  readonly #port: number
   #opened: Promise<void> | undefined
   #remark = ''
 
-  constructor({ bindAddress, listenPort, tls }: NodeSettings, log: Log) {
+  constructor({ bindAddress, listenPort, tls }: NodeSettings, log: LogSink) {
     this.#log = log
+    this.#port = listenPort
     this.#listener = new RemotingListener(
       {
         onFrame: (connection, buffer, start, end) => this.#onFrame(connection, buffer, start, end),
@@ -51,7 +52,7 @@ export class WaitingPort {
       await this.#listener.listen()
     } catch (error) {
       // If the port is still taken when the members have met, the start fails.
-      this.#log('warn', (error as Error).message)
+      logEvent(this.#log, (error as Error).message, 'network.listen_failed', { port: this.#port })
     }
   }
 

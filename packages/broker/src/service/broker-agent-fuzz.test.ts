@@ -151,7 +151,7 @@ test('bad input cannot flood the log', (t) => {
   broker.advance(1_000)
   broker.deliver(Buffer.from('not a frame at all'))
   broker.run()
-  assert.match(broker.logLines.join('\n'), /480 more lines/)
+  assert.match(broker.logLines.join('\n'), /suppressed 480 /)
 })
 
 test('an answer to a request that was never made is ignored', (t) => {

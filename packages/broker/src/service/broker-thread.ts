@@ -2,7 +2,14 @@
  * Builds the broker thread: the rings to the other threads, the store, and the agent. `step` is one
  * round of its loop, so a worker and a simulation run the same code. This file only connects them.
  */
-import type { Clock, Random } from '@ringledger/base'
+import {
+  type Clock,
+  type EventLog,
+  eventLogOf,
+  type LogEvent,
+  type LogLevel,
+  type Random,
+} from '@ringledger/base'
 import { isNoSpace } from '@ringledger/base/internal'
 import { openWorkModule } from '@ringledger/hot-path'
 import type { Disk } from '@ringledger/io/readers'
@@ -61,6 +68,7 @@ export class BrokerThread {
   readonly #arena: LogArena
   /** The same agent. The store reports records while it is opened, before there is one. */
   readonly #listener: BrokerAgent | undefined
+  readonly #events: EventLog = eventLogOf((level, line, event) => this.#log(level, line, event))
   #dispatchedBefore = -1
   #isClosing = false
   #isDraining = false
@@ -124,7 +132,11 @@ export class BrokerThread {
     } catch (error) {
       if (!isNoSpace(error)) throw error
       this.store.abandon()
-      this.#log('warn', `closed without space: ${String(error)}`)
+      this.#events(
+        `closed the store without a checkpoint: ${String(error)}`,
+        'store.out_of_space',
+        { path: this.#data.settings.storePathRootDir },
+      )
     }
     this.#environment.note({ kind: 'closed' })
   }
@@ -169,7 +181,7 @@ export class BrokerThread {
     // The core thread, which starts later, writes here when the log begins at another position.
     const logStartWord = new BigInt64Array(shared.coreState, LOG_START_WORD_AT, 1)
     Atomics.store(logStartWord, 0, BigInt(firstPosition))
-    const log = (line: string): void => this.#log('info', line)
+    const log = this.#events
     const work = new StartProgress((text) => note({ kind: 'work', text }), log)
     return BrokerStore.open(
       {
@@ -193,7 +205,11 @@ export class BrokerThread {
         log,
         onProgress: (position, endPosition) => {
           const doneBytes = position - firstPosition
-          work.progress('builds queues and index', doneBytes, endPosition - firstPosition)
+          work.progress(
+            'building consume queues and key index',
+            doneBytes,
+            endPosition - firstPosition,
+          )
           if (position >= endPosition) note({ kind: 'work', text: '' })
         },
       },
@@ -212,7 +228,7 @@ export class BrokerThread {
     const corruptWord = new Int32Array(shared.coreState, CORRUPT_WORD_AT, 1)
     const usersReadWord = new Int32Array(shared.coreState, USERS_READ_WORD_AT, 1)
     const diskFullWord = new Int32Array(shared.coreState, DISK_FULL_WORD_AT, 1)
-    const warn = (line: string): void => this.#log('warn', line)
+
     return new BrokerAgent({
       settings: { ...settings, storePathDLedgerCommitLog: directory },
       clock,
@@ -221,7 +237,7 @@ export class BrokerThread {
       store,
       takeOver: isPlain(settings)
         ? []
-        : readMigrationRecords(settings.storePathRootDir, warn, disk),
+        : readMigrationRecords(settings.storePathRootDir, this.#events, disk),
       processId,
       damagedEntries: () => Atomics.load(corruptWord, 0),
       segments,
@@ -238,12 +254,13 @@ export class BrokerThread {
         askCluster: (questions) => note({ kind: 'askCluster', questions }),
         changeGroups: (id, change) => note({ kind: 'changeGroups', id, change }),
         metrics: (piece, isLast, workMs) => note({ kind: 'metrics', piece, isLast, workMs }),
-        log: (level, line) => this.#log(level, line),
+        log: (level, line, event) => this.#log(level, line, event),
+        debugLog: (level, line, event) => this.#log(level, line, event),
       },
     })
   }
 
-  #log(level: 'info' | 'warn' | 'error', line: string): void {
-    this.#environment.note({ kind: 'log', level, line })
+  #log(level: LogLevel, line: string, event?: LogEvent): void {
+    this.#environment.note({ kind: 'log', level, line, event })
   }
 }

@@ -1,11 +1,18 @@
 /** Creates the broker thread's tables and joins them to the `BrokerContext`. */
-import { type Clock, LedgerError, type Random } from '@ringledger/base'
-import { UniqueIds } from '@ringledger/protocol'
+import {
+  type Clock,
+  DebugLog,
+  eventLogOf,
+  LedgerError,
+  LogRateLimiter,
+  type Random,
+} from '@ringledger/base'
+import { requestName, UniqueIds } from '@ringledger/protocol'
 import type { Histogram } from 'sharedarraybuffer-ringbuffer'
 import { LiveSettings } from '../settings/live-settings.ts'
+import { debugSwitch } from '../settings/log-level.ts'
 import { isPlain, type NodeSettings } from '../settings/node-settings.ts'
 import type { CorePort } from '../shared/core-port-api.ts'
-import { LogLimiter } from '../shared/log-limiter.ts'
 import { ownHost } from '../shared/own-host.ts'
 import { type Response, type Ticket, writeResponse } from '../shared/response-frames.ts'
 import { isAccessRecord } from '../state/access-tables.ts'
@@ -99,7 +106,8 @@ export function createContext(parts: AgentDependencies, role: RoleView): BrokerC
   const calls = new ClientCalls({ port, clock, connections })
   const counted = createStats({ ...parts, queues: store.queues, role })
   const { stats, requestTimes } = counted
-  const limiter = new LogLimiter(clock, (line) => report.log('warn', line))
+  const { log } = new LogRateLimiter(eventLogOf(report.log), { clock })
+  requestTimes.logTo(debugLogOf(parts), connections)
   return {
     settings,
     liveSettings: new LiveSettings(settings, clock),
@@ -137,7 +145,7 @@ export function createContext(parts: AgentDependencies, role: RoleView): BrokerC
     retention: new Retention({
       ...parts,
       openTransactionPosition: () => openTransactionPosition(store),
-      log: (line) => report.log('info', line),
+      log: eventLogOf(report.log),
     }),
     deferred: new ByteBudget(MAX_DEFERRED_BYTES),
     uniqueIds: new UniqueIds(storeHost.subarray(0, 4), parts.processId, random),
@@ -145,9 +153,13 @@ export function createContext(parts: AgentDependencies, role: RoleView): BrokerC
     startedAtMs: clock.wallMs(),
     diskFull: parts.diskFull,
     damagedEntries: parts.damagedEntries,
-    answer: answerer({ port, connections, stats, requestTimes }, limiter),
-    log: (line) => limiter.log(line),
+    answer: answerer({ port, connections, stats, requestTimes, log }),
+    log,
   }
+}
+
+function debugLogOf({ report, settings, clock }: AgentDependencies): DebugLog {
+  return new DebugLog(report.debugLog ?? (() => {}), debugSwitch(settings), clock)
 }
 
 /** Each of the two asks the other. */
@@ -155,8 +167,8 @@ function createTopics(
   { store, port, settings, report }: AgentDependencies,
   changes: StateChanges,
 ): Pick<BrokerContext, 'topics' | 'deduplicator'> {
-  const warn = (line: string): void => report.log('warn', line)
-  const deduplicator = new Deduplicator(sentMessages(store, () => topics.onSentKeys(), warn))
+  const log = eventLogOf(report.log)
+  const deduplicator = new Deduplicator(sentMessages(store, () => topics.onSentKeys(), log))
   const topics: Topics = new Topics({
     table: store.state.topics,
     changes,
@@ -171,8 +183,7 @@ function createTopics(
 
 /** Sends answers to clients that want them. */
 function answerer(
-  parts: Pick<BrokerContext, 'port' | 'connections' | 'stats' | 'requestTimes'>,
-  limiter: LogLimiter,
+  parts: Pick<BrokerContext, 'port' | 'connections' | 'stats' | 'requestTimes' | 'log'>,
 ): BrokerContext['answer'] {
   const { port, connections, stats, requestTimes } = parts
   return (ticket, response) => {
@@ -184,7 +195,7 @@ function answerer(
     requestTimes.answered(ticket, response.code)
     if (ticket.oneWay || !connections.has(ticket.connectionId)) return
     if (response.code === SUCCESS || !ticket.ignoresFailure) sendResponse(port, ticket, response)
-    else limiter.log(unansweredText(ticket, response, connections))
+    else logDroppedResponse(parts, ticket, response)
   }
 }
 
@@ -203,14 +214,16 @@ function checkChange(
   throw new LedgerError('BAD_REQUEST', reason)
 }
 
-function unansweredText(
+function logDroppedResponse(
+  { connections, log }: Pick<BrokerContext, 'connections' | 'log'>,
   { connectionId, code }: Ticket,
   response: Response,
-  connections: Connections,
-): string {
+): void {
   const client = connections.addressOf(connectionId)
   const reason = response.remark ?? `code ${response.code}`
-  return `${client}: request ${code} failed and is not answered, the client would not see it: ${reason}`
+  const request = requestName(code)
+  const line = `${request} from ${client} failed; sending no response, because the client would ignore the error: ${reason}`
+  log(line, 'request.response_dropped', { client, request, responseCode: response.code })
 }
 
 function sendResponse(port: CorePort, ticket: Ticket, response: Response): void {

@@ -4,7 +4,7 @@
  * they are complete: a leader that finds a part of them starts again.
  */
 import { join } from 'node:path'
-import { type Clock, LedgerError } from '@ringledger/base'
+import { type Clock, type EventLog, LedgerError } from '@ringledger/base'
 import { type Disk, NodeDisk, readText } from '@ringledger/io/readers'
 import { TAKEN_OVER_FILE } from '@ringledger/plain-log/readers'
 import type { CorePort } from '../shared/core-port-api.ts'
@@ -53,7 +53,7 @@ export class MigrationRecords {
  */
 export function readMigrationRecords(
   rootDirectory: string,
-  log: (line: string) => void,
+  log: EventLog,
   disk: Disk = new NodeDisk(),
 ): StateRecord[] {
   const path = join(rootDirectory, 'config', TAKEN_OVER_FILE)

@@ -81,7 +81,8 @@ export class RequestRouter {
   #closeUnreadable(connectionId: number, error: unknown): void {
     const { connections, port, log } = this.#context
     const reason = error instanceof LedgerError ? error.message : String(error)
-    log(`${connections.addressOf(connectionId)}: ${reason}; the connection is closed`)
+    const client = connections.addressOf(connectionId)
+    log(`closed the connection of ${client}: ${reason}`, 'network.bad_frame', { client })
     port.close(connectionId)
   }
 }

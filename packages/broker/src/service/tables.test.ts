@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FakeClock, randomBetween, seededRandom } from '@ringledger/base'
 import { decodeCommand, javaHashCode, type RemotingCommand } from '@ringledger/protocol'
-import { LogLimiter } from '../shared/log-limiter.ts'
 import { ConsumerGroups, type Member } from './groups/consumer-groups.ts'
 import { LOCK_EXPIRY_MS, QueueLocks } from './groups/locks.ts'
 import { ID_RESERVATION_MS, Producers } from './groups/producers.ts'
@@ -207,15 +206,4 @@ test('a call to a client ends once: by its answer, its deadline or its connectio
   calls.onClosed(2)
   calls.duty(startMs + 1_000)
   assert.deepEqual(ended, ['first:0', 'second:none', 'third:none'])
-})
-
-test('log lines above the rate are counted, not written', () => {
-  const clock = new FakeClock()
-  const lines: string[] = []
-  const limiter = new LogLimiter(clock, (line) => lines.push(line))
-  for (let count = 0; count < 50; count++) limiter.log('x')
-  assert.equal(lines.length, 20)
-  clock.advance(1_000)
-  limiter.log('y')
-  assert.deepEqual(lines.slice(20), ['30 more lines of this kind', 'y'])
 })

@@ -7,6 +7,8 @@ import {
   booleanSetting,
   choiceSetting,
   integerSetting,
+  LOG_LEVELS,
+  type LogLevel,
   type Setting,
   type SettingValues,
   textSetting,
@@ -114,6 +116,12 @@ class AddressSchema {
     min: 1_000,
     max: MAX_INT,
     takesNearest: true,
+    isLive: true,
+  })
+  readonly logLevel: Setting<LogLevel> = choiceSetting<LogLevel>({
+    doc: 'Least severe level that is logged. debug adds Raft events and requests (docs/operate/logs.md). RingLedger only.',
+    defaultValue: 'info',
+    choices: LOG_LEVELS,
     isLive: true,
   })
   readonly rocketmqHome: Setting<string> = textSetting({

@@ -38,7 +38,7 @@ export function findConflicts(
 function checkMetrics(keys: BrokerKeys, say: Say): void {
   if (keys.metricsExporterType !== 'OTLP_GRPC' || keys.metricsGrpcExporterTarget !== '') return
   const message =
-    'metricsExporterType=OTLP_GRPC: no metrics are sent, because metricsGrpcExporterTarget does not say where to'
+    'metricsExporterType=OTLP_GRPC: no metrics are exported, because metricsGrpcExporterTarget is not set'
   say('warnings', 'metricsExporterType', message)
 }
 
@@ -50,7 +50,7 @@ function checkAccess(keys: BrokerKeys, { access, peers }: NodeSettings, say: Say
   }
   if (keys.aclEnable && peers.length > 1 && access?.innerCredentials === undefined) {
     const message =
-      'aclEnable=true without innerClientAuthenticationCredentials: white lists do not count for requests that a follower hands on, since it cannot vouch for their address'
+      'aclEnable=true without innerClientAuthenticationCredentials: address allowlists do not apply to requests that a follower forwards, because their source address cannot be authenticated'
     say('warnings', 'aclEnable', message)
   }
   if (keys.authorizationEnabled && !keys.authenticationEnabled) {
@@ -95,7 +95,7 @@ function checkPlain(keys: BrokerKeys, settings: NodeSettings, say: Say): void {
     const message = `${key}=${keys[key]} with ${mode}: this broker is always a Master and copies from no other; enableDLegerCommitLog=true makes a group with copies`
     say('problems', key, message)
   }
-  const message = `${mode}: nothing is replicated, and RocketMQ's Slaves cannot copy from this broker`
+  const message = `${mode}: nothing is replicated, and RocketMQ's Slaves cannot replicate from this broker`
   say('warnings', 'enableDLegerCommitLog', message)
 }
 
@@ -127,7 +127,7 @@ function checkGroup(keys: BrokerKeys, settings: NodeSettings, say: Say): void {
     say('problems', 'heartbeatIntervalMs', message)
   }
   if (ids.length > 1 && ids.length % 2 === 0 && !settings.joinsGroup) {
-    const message = `a group of ${ids.length} survives no more failures than one of ${ids.length - 1}`
+    const message = `a broker group of ${ids.length} replicas tolerates no more failures than one of ${ids.length - 1}`
     say('warnings', 'dLegerPeers', message)
   }
 }
@@ -196,7 +196,7 @@ function checkPromises(
   if (keys.enableDLegerCommitLog) checkIgnored(keys, say, lineOf)
   const others = settings.peers.filter((peer) => peer.id !== settings.dLegerSelfId)
   if (isLoopback(settings.brokerIP1) && others.some((peer) => !isLoopback(peer.host))) {
-    const message = `brokerIP1=${settings.brokerIP1}: clients on other machines will be sent to themselves; set the address of this machine`
+    const message = `brokerIP1=${settings.brokerIP1}: clients on other hosts would connect to their own loopback address; set the address of this host`
     say('warnings', 'brokerIP1', message)
   }
   if (settings.nameServers.length === 0) {
@@ -213,7 +213,7 @@ function checkIgnored(keys: BrokerKeys, say: Say, lineOf: (key: string) => numbe
     say('warnings', 'brokerId', message)
   }
   if (lineOf('brokerRole') > 0) {
-    const message = `brokerRole=${keys.brokerRole} is ignored: the group elects its leader`
+    const message = `brokerRole=${keys.brokerRole} is ignored: the broker group elects its leader`
     say('warnings', 'brokerRole', message)
   }
 }

@@ -4,6 +4,7 @@ import { type Change, keepChange, liveKeys, readChange, rejection } from '@ringl
 import type { DataVersion } from '@ringledger/protocol'
 import { type BrokerKeys, brokerSchema } from './broker-keys.ts'
 import { findConflicts } from './conflicts.ts'
+import { publishLevel } from './log-level.ts'
 import type { NodeSettings } from './node-settings.ts'
 
 export class LiveSettings {
@@ -48,6 +49,7 @@ export class LiveSettings {
     const problems = [...change.problems, ...this.#newConflicts(change.values)]
     if (problems.length > 0) return rejection(problems)
     Object.assign(this.#settings, change.values)
+    publishLevel(this.#settings)
     for (const [key, text] of change.texts) this.#shown.set(key, text)
     const { counter, stateVersion } = this.#version
     this.#version = { counter: counter + 1, stateVersion, timestamp: this.#clock.wallMs() }

@@ -52,6 +52,8 @@ export interface NodeSettings
   readonly ownHost?: SharedArrayBuffer
   /** How many members the group has by now, shared by all threads; 0: those of `peers`. */
   readonly memberCount?: SharedArrayBuffer
+  /** The index of the current log level, shared by all threads (log-level.ts). */
+  readonly sharedLevel?: Int32Array
   /** With a group address: followers sign the addresses of forwarded clients with it. */
   readonly forwardingKey?: string
   /** Every key and value in effect, as `mqadmin getBrokerConfig` shows them. */

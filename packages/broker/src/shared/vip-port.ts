@@ -3,6 +3,8 @@
  * (`vipChannelEnabled`), and commit offsets there. RocketMQ's broker has it for all requests but
  * pulls; here it does not differ from the first. Invariant: a broker starts without it, too.
  */
+import { type LogSink, logEvent } from '@ringledger/base'
+
 const DISTANCE = 2
 
 /** 0: the broker has none. */
@@ -13,17 +15,18 @@ export function vipPortOf({ listenPort }: { listenPort: number }): number {
 export async function openVipPort(
   listener: { listenAlso(port: number): Promise<void> },
   port: number,
-  warn: (line: string) => void,
+  log: LogSink,
 ): Promise<void> {
   if (port === 0) return
   try {
     await listener.listenAlso(port)
   } catch (error) {
-    warn(vipPortText(port, error))
+    logVipPortFailure(log, port, error)
   }
 }
 
-export function vipPortText(port: number, error: unknown): string {
+export function logVipPortFailure(log: LogSink, port: number, error: unknown): void {
   const reason = error instanceof Error ? error.message : String(error)
-  return `Java clients up to 4.4.0 cannot send to this broker, unless they set vipChannelEnabled=false, because it has not got port ${port}: ${reason}`
+  const line = `cannot listen on the VIP channel port ${port}: ${reason}; Java clients up to 4.4.0 must set vipChannelEnabled=false`
+  logEvent(log, line, 'network.listen_failed', { port })
 }

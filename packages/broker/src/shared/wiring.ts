@@ -2,6 +2,7 @@
  * What the threads of one broker process are given: shared memory and settings. Plain data, it
  * travels in workerData.
  */
+import type { LogNote } from '@ringledger/base'
 import type { LedgerShared, ReplicaView } from '@ringledger/engine/internal'
 import type { Recovered } from '@ringledger/io'
 import type { GroupRouting } from '@ringledger/network'
@@ -108,7 +109,7 @@ export type CoreNote =
   | { kind: 'transferred'; done: boolean; reason: string }
   | { kind: 'members'; members: readonly ReplicaView[]; leads: boolean }
   | { kind: 'closed' }
-  | { kind: 'log'; level: 'info' | 'warn' | 'error'; line: string }
+  | LogNote
 
 /** Main thread to the threads with clients' sockets. */
 export type ClientPortCommand =
@@ -147,7 +148,7 @@ export type BrokerNote =
   /** Nobody waits for an answer that may never come. */
   | { kind: 'drained' }
   | { kind: 'closed' }
-  | { kind: 'log'; level: 'info' | 'warn' | 'error'; line: string }
+  | LogNote
 
 /** Main thread to broker thread, which reads them when its bell rings. */
 export type BrokerCommand =
@@ -169,7 +170,7 @@ export type NetworkNote =
   | { kind: 'listening'; port: number }
   /** No client is left; the rings are still drained until the thread is ended. */
   | { kind: 'drained' }
-  | { kind: 'log'; level: 'info' | 'warn' | 'error'; line: string }
+  | LogNote
 
 /** Main thread to network worker. */
 export type NetworkCommand = ClientPortCommand | { kind: 'close' } | { kind: 'end' }

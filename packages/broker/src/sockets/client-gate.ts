@@ -4,7 +4,7 @@
  * finds no room stays with its connection, which stops reading; a full ring never makes the event
  * loop spin.
  */
-import { assert } from '@ringledger/base'
+import { assert, eventLogOf, LogRateLimiter, type LogSink, systemClock } from '@ringledger/base'
 import type { Connection } from '@ringledger/network'
 import { decodeCommand, encodeCommand, isOneway, ResponseCode } from '@ringledger/protocol'
 import type { BrokerPort, ClientCommands } from '../shared/broker-port.ts'
@@ -26,23 +26,27 @@ export interface ClientGateDependencies {
   requestLimitBytes: number
   /** Call it for every event: the turn's end must follow. */
   touch(): void
-  log(level: 'info' | 'warn' | 'error', line: string): void
+  log: LogSink
 }
 
 export class ClientGate implements ClientCommands, LeftFrames {
   readonly #parts: ClientGateDependencies
   /** Connections that stopped reading because of a full ring. */
+  readonly #lines: LogRateLimiter
   readonly #paused = new Set<ClientConnection>()
 
   constructor(parts: ClientGateDependencies) {
     this.#parts = parts
+    this.#lines = new LogRateLimiter(eventLogOf(parts.log), { clock: systemClock })
   }
 
   onOpen(connection: ClientConnection): void {
     const { id, remoteAddress, remoteHost } = connection
     if (!this.#parts.brokerPort.connected(id, remoteAddress, remoteHost)) {
-      const reason = 'too many connections and requests come at once'
-      this.#parts.log('warn', `${remoteAddress}: closed, ${reason}`)
+      const reason = 'the request queue is full'
+      this.#lines.log(`closed the connection of ${remoteAddress}: ${reason}`, 'broker.overloaded', {
+        client: remoteAddress,
+      })
       connection.close(reason)
       return
     }
@@ -153,7 +157,8 @@ export class ClientGate implements ClientCommands, LeftFrames {
     const opaque = opaqueOf(frame, start, end)
     const limitBytes = this.#parts.requestLimitBytes
     const remark = `a request of ${end - start} bytes is over the limit of ${limitBytes}`
-    this.#parts.log('warn', `${connection.remoteAddress}: ${remark}`)
+    const client = connection.remoteAddress
+    this.#lines.log(`rejected a request from ${client}: ${remark}`, 'request.too_large', { client })
     if (opaque === undefined) {
       connection.close(remark)
       return

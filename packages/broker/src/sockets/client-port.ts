@@ -43,7 +43,7 @@ export class ClientPort {
   /** @throws LedgerError PORT_BUSY, BAD_CONFIG */
   async listen(vipPort: number): Promise<void> {
     await this.#listener.listen()
-    await openVipPort(this.#listener, vipPort, (line) => this.#options.log('warn', line))
+    await openVipPort(this.#listener, vipPort, this.#options.log)
     await this.#group?.listen()
   }
 

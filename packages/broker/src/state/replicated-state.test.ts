@@ -253,7 +253,7 @@ describe('the replicated state', () => {
       const lines: string[] = []
       const { appliedPosition } = new StateFiles(directory, (line) => lines.push(line)).load()
       assert.equal(appliedPosition, 0)
-      assert.match(lines.join('\n'), /consumerOffset\.json is not used: .*ringledgerChecksum/)
+      assert.match(lines.join('\n'), /ignoring .*consumerOffset\.json: .*ringledgerChecksum/)
       const text = readFileSync(path, 'utf8').replace(/,"ringledgerChecksum":"[0-9a-f]+"/, '')
       writeFileSync(path, text)
       assert.deepEqual(new StateFiles(directory).load().offsets, [['T', 'g', 0, 6]])

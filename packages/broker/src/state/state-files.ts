@@ -5,7 +5,7 @@
  * that position on may be applied again.
  */
 import { join } from 'node:path'
-import { LedgerError } from '@ringledger/base'
+import { type EventLog, LedgerError } from '@ringledger/base'
 import { type Disk, NodeDisk, readText, replaceText } from '@ringledger/io/readers'
 import { parseLenientJson } from '@ringledger/protocol'
 import { TABLES_NOTE } from '../settings/plain-log-settings.ts'
@@ -50,18 +50,14 @@ const NO_RECORDS = { term: 0, leaderAddress: '', snapshotPosition: 0, takenOver:
 export class StateFiles {
   readonly #disk: Disk
   readonly #directory: string
-  readonly #log: (line: string) => void
+  readonly #log: EventLog
   #saved: Versions | undefined
   #savedPosition = 0
   /** The versions that were loaded while no file says yet which records the tables contain. */
   #unnoted: Versions | undefined
 
   /** `directory`: `<storePathRootDir>/config` */
-  constructor(
-    directory: string,
-    log: (line: string) => void = () => {},
-    disk: Disk = new NodeDisk(),
-  ) {
+  constructor(directory: string, log: EventLog = () => {}, disk: Disk = new NodeDisk()) {
     this.#disk = disk
     this.#directory = directory
     this.#log = log

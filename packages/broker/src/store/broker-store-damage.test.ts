@@ -112,7 +112,8 @@ describe('a damaged broker store', () => {
           drain(opened.store)
           opened.store.scrubQueues()
           assertSame(opened.store, world)
-          if (/damaged and is repaired|built again/.test(opened.seen.lines.join())) repaired++
+          if (/repaired the corrupt unit|rebuilding consume/.test(opened.seen.lines.join()))
+            repaired++
           opened.store.close()
         }),
         { numRuns: 60 },

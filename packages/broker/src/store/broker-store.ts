@@ -5,7 +5,7 @@
  */
 
 import { join } from 'node:path'
-import { assert, LedgerError, systemClock } from '@ringledger/base'
+import { assert, type EventLog, LedgerError, systemClock } from '@ringledger/base'
 import { EntryPlans, MessageFilterWork, SharedSeenKeys } from '@ringledger/hot-path'
 import { isNoSpace, NodeDisk } from '@ringledger/io/readers'
 import { DISPATCH_NOTE, QUEUE_LIST } from '../settings/plain-log-settings.ts'
@@ -244,7 +244,9 @@ export class BrokerStore {
     this.#lacksSpace = false
     this.#stuck = false
     this.#options.log?.(
-      this.#waitsForRepair ? 'dispatch goes on' : 'queues, index and tables have space again',
+      this.#waitsForRepair
+        ? 'dispatch resumed after a repair'
+        : 'dispatch resumed: the disk has space again',
     )
     this.#waitsForRepair = false
   }
@@ -255,7 +257,12 @@ export class BrokerStore {
    */
   #waitForSpace(error: unknown): void {
     if (error instanceof CorruptLogError) {
-      if (!this.#lacksSpace) this.#options.log?.(`dispatch waits for a repair: ${error.message}`)
+      if (!this.#lacksSpace)
+        this.#options.log?.(
+          `dispatch is waiting for a repair: ${error.message}`,
+          'store.dispatch_blocked',
+          { position: this.#dispatcher.position },
+        )
       this.#lacksSpace = true
       this.#waitsForRepair = true
       return
@@ -264,7 +271,11 @@ export class BrokerStore {
     this.#keeper.saveSoon()
     if (this.#lacksSpace) return
     this.#lacksSpace = true
-    this.#options.log?.(`queues, index and tables wait for space: ${(error as Error).message}`)
+    this.#options.log?.(
+      `writing consume queues, key index and metadata failed; waiting for disk space: ${(error as Error).message}`,
+      'store.out_of_space',
+      { path: this.#options.rootDirectory },
+    )
   }
 
   /**
@@ -367,7 +378,7 @@ export class BrokerStore {
     this.#marks.close(false)
   }
 
-  #recover(bootId: string, log: (line: string) => void): RecoveryResult {
+  #recover(bootId: string, log: EventLog): RecoveryResult {
     const { logFirstPosition, logEndPosition, lightQueues = false } = this.#options
     const { asyncFlush = false, eagerQueues = DEFAULT_EAGER_QUEUES } = this.#options
     const lostPower = this.#checkpoint.found?.bootId !== bootId
@@ -401,7 +412,7 @@ export class BrokerStore {
     queues.storesOnce = (topic) => isDeduplicated(state.topics.get(topic))
   }
 
-  #makeFirstLook(log: (line: string) => void): LegacyLogScan | undefined {
+  #makeFirstLook(log: EventLog): LegacyLogScan | undefined {
     const { plain } = this.#options.files
     if (plain === undefined) return undefined
     // In plain mode the log grows on. What comes from now on is dispatched by this store.
@@ -419,7 +430,7 @@ export class BrokerStore {
     })
   }
 
-  #makeKeeper(log: (line: string) => void): StateKeeper {
+  #makeKeeper(log: EventLog): StateKeeper {
     const { rootDirectory, arena, logFirstPosition, logEndPosition, limits } = this.#options
     const { disk, clock } = this.#options
     const directory = join(rootDirectory, 'config')
@@ -508,7 +519,7 @@ export class BrokerStore {
 
 function queueOptions(
   options: ResolvedStoreOptions,
-  log: (line: string) => void,
+  log: EventLog,
 ): ConstructorParameters<typeof ConsumeQueues>[0] {
   return {
     directory: join(options.rootDirectory, 'consumequeue'),
@@ -524,7 +535,7 @@ function queueOptions(
 
 function indexOptions(
   options: ResolvedStoreOptions,
-  log: (line: string) => void,
+  log: EventLog,
 ): ConstructorParameters<typeof KeyIndex>[0] {
   return {
     directory: join(options.rootDirectory, 'index'),

@@ -99,9 +99,9 @@ test('lack of space and its end are each logged once', () => {
     }
     const logged = (): string[] => seen.lines.filter((line) => line.includes('space'))
     assert.equal(logged().length, 1)
-    assert.match(logged()[0] ?? '', /wait for space: .*no space left/)
+    assert.match(logged()[0] ?? '', /waiting for disk space: .*no space left/)
     store.tick(9 * RETRY_MS, true)
-    assert.equal(logged().at(-1), 'queues, index and tables have space again')
+    assert.equal(logged().at(-1), 'dispatch resumed: the disk has space again')
     store.close()
   })
 })

@@ -204,6 +204,6 @@ test("the search for damage in another broker's log ends, and finds none", (cont
   node.write(1000)
   node.tick()
   assert.ok(!existsSync(note))
-  assert.match(node.lines.join('\n'), /is looked through: 0 units of damaged messages/)
+  assert.match(node.lines.join('\n'), /old commit log: skipped 0 units of corrupt messages/)
   assert.doesNotMatch(node.lines.join('\n'), /has no message/)
 })

@@ -92,7 +92,7 @@ describe('a store of RocketMQ 5.4.0', () => {
     const lines: string[] = []
     const store = openSample(sample, lines)
     assert.equal(store.rebuilding, true)
-    assert.match(lines.join('\n'), /built again from the log: there is no checkpoint/)
+    assert.match(lines.join('\n'), /rebuilding .* from the log: there is no checkpoint/)
     drain(store)
     assertUnits(store.queues, sample.messages)
     for (const message of sample.messages) {

@@ -1,5 +1,5 @@
 /** What a BrokerStore is opened with, and the events that it reports. */
-import type { Clock, Random } from '@ringledger/base'
+import type { Clock, EventLog, Random } from '@ringledger/base'
 import type { WorkModule } from '@ringledger/hot-path'
 import type { Disk } from '@ringledger/io/readers'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
@@ -71,7 +71,7 @@ export interface BrokerStoreOptions {
    * start then counts as one after a power loss.
    */
   bootId?: string
-  log?: (line: string) => void
+  log?: EventLog
   /**
    * Queues and key index that another broker left are kept when its log is at least this long,
    * default 1 GiB; for a shorter log they are built again.

@@ -3,7 +3,7 @@
  * they had there. Owns the rule: what cannot be proved complete is deleted and built again from the
  * log, which is the only truth.
  */
-import { LedgerError } from '@ringledger/base'
+import { type EventLog, LedgerError } from '@ringledger/base'
 import type { Checkpoint, DispatchMark } from './dispatch/checkpoint-file.ts'
 import type { KeyIndex } from './index/key-index.ts'
 import type { LegacyPart } from './legacy/legacy-store.ts'
@@ -27,7 +27,7 @@ export interface RecoveryInput {
   mayHaveStaleUnits: boolean
   /** With up to this many queues, all are opened. */
   eagerQueues: number
-  log: (line: string) => void
+  log: EventLog
   /** What another broker may have left. */
   found: LegacyPart | undefined
 }
@@ -64,7 +64,11 @@ export function recoverStore(input: RecoveryInput): RecoveryResult {
   } catch (error) {
     if (!(error instanceof LedgerError) || error.code !== 'CORRUPT') throw error
     if (input.logEndPosition > logFirstPosition) {
-      log(`consume queues and key index are built again from the log: ${error.message}`)
+      log(
+        `rebuilding consume queues and key index from the log: ${error.message}`,
+        'store.rebuilding',
+        { position: logFirstPosition },
+      )
     }
   }
   queues.clear()

@@ -40,14 +40,14 @@ test('until a name is known, and while it is not, clients get what is known', as
   assert.equal(await found.find(), '10.0.0.1')
   assert.equal(await found.find(), '10.0.0.1')
   assert.deepEqual(lines, [
-    'brokerIP1=mq cannot be looked up (ENOTFOUND); clients are told 10.9.9.9',
-    'brokerIP1=mq is found again; clients are told 10.0.0.1',
-    'brokerIP1=mq cannot be looked up (ENOTFOUND); clients are told 10.0.0.1',
+    'brokerIP1=mq cannot be resolved (ENOTFOUND); advertising 10.9.9.9',
+    'brokerIP1=mq resolves again; advertising 10.0.0.1',
+    'brokerIP1=mq cannot be resolved (ENOTFOUND); advertising 10.0.0.1',
   ])
 })
 
 test('a name that only this machine can use is said', async () => {
   const { found, lines } = host('vm', [['127.0.1.1']])
   assert.equal(await found.find(), '127.0.1.1')
-  assert.match(lines[0]!, /leads clients on other machines to themselves/)
+  assert.match(lines[0]!, /is a loopback address, unreachable from other hosts/)
 })

@@ -2,8 +2,10 @@
  * Finds the address of a host name in `brokerIP1`, which clients and message ids need. Looks it up
  * again while the broker runs, since it can change. Runs on the main thread.
  */
+
 import { lookup } from 'node:dns/promises'
 import { isIP } from 'node:net'
+import { logEvent, sinkOf } from '@ringledger/base'
 import type { Logger } from '../log.ts'
 
 export type LookUp = (name: string) => Promise<string[]>
@@ -35,7 +37,7 @@ export class AdvertisedHost {
     if (isIP(this.#name) !== 0) return this.#address
     const addresses = await this.#lookUp(this.#name).catch(
       (error: NodeJS.ErrnoException): string[] => {
-        this.#report(`cannot be looked up (${error.code ?? error.message})`)
+        this.#report(`cannot be resolved (${error.code ?? error.message})`)
         return []
       },
     )
@@ -43,7 +45,7 @@ export class AdvertisedHost {
     if (first === undefined) return this.#address
     if (!addresses.includes(this.#address)) this.#address = first
     const isHere = this.#address.startsWith('127.') && this.#name !== 'localhost'
-    this.#report(isHere ? 'leads clients on other machines to themselves' : '')
+    this.#report(isHere ? 'is a loopback address, unreachable from other hosts' : '')
     return this.#address
   }
 
@@ -54,7 +56,7 @@ export class AdvertisedHost {
     const timer = setInterval(async () => {
       const address = await this.find()
       if (address === known) return
-      this.#log.info({}, `brokerIP1=${this.#name} moved from ${known} to ${address}`)
+      this.#log.info({}, `brokerIP1=${this.#name} changed from ${known} to ${address}`)
       known = address
       onMoved(address)
     }, PERIOD_MS)
@@ -65,8 +67,8 @@ export class AdvertisedHost {
   #report(problem: string): void {
     if (problem === this.#problem) return
     this.#problem = problem
-    const state = problem === '' ? 'is found again' : problem
-    const level = problem === '' ? 'info' : 'warn'
-    this.#log[level]({}, `brokerIP1=${this.#name} ${state}; clients are told ${this.#address}`)
+    const line = `brokerIP1=${this.#name} ${problem || 'resolves again'}; advertising ${this.#address}`
+    if (problem === '') this.#log.info({}, line)
+    else logEvent(sinkOf(this.#log), line, 'process.host_lookup_failed', { host: this.#name })
   }
 }

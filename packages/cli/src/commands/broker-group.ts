@@ -1,5 +1,7 @@
 /** One group of a process, as its configuration file says: its start, its failure and its end. */
+
 import { chmodSync, existsSync } from 'node:fs'
+import { sinkOf } from '@ringledger/base'
 import type { ChangeBrokerGroups, NodeSettings, RunningBroker } from '@ringledger/broker'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { withPreferredLeader } from '../config/broker-group-configs.ts'
@@ -49,19 +51,20 @@ export class BrokerGroup {
     const brokerIP1 = await host.find()
     const broker = await this.#startBroker(
       { ...settings, brokerIP1 },
-      (level, line) => this.#log[level]({}, line),
+      sinkOf(this.#log),
       (text) => {
         this.#work = text
       },
       onWaits,
       changeGroups,
+      sinkOf(this.#log),
     )
     this.#broker = broker
     if (this.config.settings !== settings) this.shareProcess()
     this.#stopFollowing = host.follow((address) => broker.moveTo(address))
     const address = `${brokerIP1}:${settings.listenPort}`
     const id = settings.dLegerSelfId
-    this.#log.info({ id, address }, `broker ${settings.brokerName} listens`)
+    this.#log.info({ id, address }, `broker ${settings.brokerName} is listening`)
     if (settings.tls !== undefined) this.#log.info({}, sayTls(settings.tls.server))
     void broker.whenServing.then(() => this.#log.info({ id }, 'broker serves'))
     return broker

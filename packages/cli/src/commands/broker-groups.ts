@@ -3,7 +3,7 @@
  * others, and is started again unless its disk failed; a process without any group ends.
  */
 import { resolve } from 'node:path'
-import { LedgerError } from '@ringledger/base'
+import { LedgerError, logEvent, sinkOf } from '@ringledger/base'
 import type { BrokerGroupChange, BrokerGroupChanged, RunningBroker } from '@ringledger/broker'
 import { ResponseCode } from '@ringledger/protocol'
 import type { BrokerConfig } from '../config/broker-config.ts'
@@ -118,11 +118,17 @@ export class BrokerGroups implements Closeable {
     const { brokerName } = config.settings
     const group = new BrokerGroup(config, log.child({ group: brokerName }), startBroker)
     this.#running.add(group)
-    log.info({}, `an administrator adds ${brokerName} (${configPath})`)
-    for (const line of config.warnings) log.warn({}, line)
+    log.info({}, `adding broker group ${brokerName} (${configPath}) at an administrator's request`)
+    for (const line of config.warnings)
+      logEvent(sinkOf(log), line, 'config.warning', { group: brokerName })
     const start = this.#startOne(group).catch((error: unknown) => {
       this.#running.delete(group)
-      log.error({ group: brokerName }, `does not start: ${String(error)}`)
+      logEvent(
+        sinkOf(log),
+        `broker group failed to start: ${String(error)}`,
+        'process.broker_group_failed',
+        { group: brokerName },
+      )
       throw error
     })
     await soon(start)
@@ -144,7 +150,7 @@ export class BrokerGroups implements Closeable {
     if (group === undefined) {
       return { code: ResponseCode.BROKER_NOT_EXIST, remark: 'Broker not exist' }
     }
-    this.#options.log.info({}, `an administrator removes ${brokerName}`)
+    this.#options.log.info({}, `removing broker group ${brokerName} at an administrator's request`)
     this.#running.delete(group)
     clearTimeout(this.#pauses.get(group))
     // It can only answer while it runs.
@@ -156,7 +162,7 @@ export class BrokerGroups implements Closeable {
   async #end(group: BrokerGroup): Promise<void> {
     await group.close()
     if (this.#running.size > 0 || this.#isClosing) return
-    this.#options.log.info({}, 'no group is left: the process ends')
+    this.#options.log.info({}, 'no broker group is left: exiting')
     this.#options.onEnd(0)
   }
 
@@ -176,7 +182,12 @@ export class BrokerGroups implements Closeable {
     if (this.#isClosing || !this.#running.has(group)) return
     const reason = error instanceof Error ? error.message : String(error)
     const { log } = this.#options
-    log.error({ group: group.name }, `${reason}; starts again in ${pauseMs / 1_000} s`)
+    logEvent(
+      sinkOf(log),
+      `${reason}; restarting in ${pauseMs / 1_000} s`,
+      'process.broker_group_failed',
+      { group: group.name },
+    )
     const pause = setTimeout(() => {
       this.#pauses.delete(group)
       this.#startOne(group).catch((next: unknown) => {
@@ -193,7 +204,12 @@ function readConfig(path: string, log: Logger): BrokerConfig {
     const [config, another] = loadBrokerGroupConfigs([path])
     if (config !== undefined && another === undefined) return config
   } catch (error) {
-    log.error({}, `cannot add a group: ${error instanceof Error ? error.message : String(error)}`)
+    logEvent(
+      sinkOf(log),
+      `adding a broker group failed: ${error instanceof Error ? error.message : String(error)}`,
+      'process.broker_group_failed',
+      { path },
+    )
     throw new LedgerError('BAD_CONFIG', `${path} is no file for a group: the log says why`)
   }
   throw new LedgerError('BAD_CONFIG', `${path} lists files; add one after another`)

@@ -4,7 +4,7 @@
  */
 import { spawn } from 'node:child_process'
 import { closeSync, writeSync } from 'node:fs'
-import { LedgerError } from '@ringledger/base'
+import { LedgerError, logEvent, sinkOf } from '@ringledger/base'
 import type { Logger } from '../log.ts'
 
 export interface Closeable {
@@ -24,14 +24,24 @@ export function closeOnSignals(
   let closing = false
   const onSignal = (signal: keyof typeof SIGNAL_EXIT_CODES): void => {
     if (closing) {
-      log.warn({}, 'second signal: the process ends without closing')
+      logEvent(
+        sinkOf(log),
+        'second signal: exiting without a clean shutdown',
+        'process.shutdown_forced',
+        { signal },
+      )
       process.exit(SIGNAL_EXIT_CODES[signal])
     }
     closing = true
     const limitMs = CLOSE_LIMIT_MS + graceMs()
-    log.info({ signal }, 'closing; a second signal ends at once')
+    log.info({ signal }, 'closing; a second signal exits immediately')
     const limit = setTimeout(() => {
-      log.error({}, `not closed after ${limitMs / 1000} s: the process ends`)
+      logEvent(
+        sinkOf(log),
+        `shutdown timed out after ${limitMs / 1000} s: exiting`,
+        'process.shutdown_failed',
+        { limitMs },
+      )
       process.exit(1)
     }, limitMs)
     limit.unref()
@@ -41,7 +51,7 @@ export function closeOnSignals(
         process.exit(0)
       },
       (error: unknown) => {
-        log.error({ err: error }, 'closing failed')
+        logEvent(sinkOf(log), 'shutdown failed', 'process.shutdown_failed', { err: error as Error })
         process.exit(1)
       },
     )

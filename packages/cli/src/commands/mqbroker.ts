@@ -1,5 +1,5 @@
 /** `mqbroker`: runs nodes of broker groups, one for each file, until a signal ends them. */
-import { allowRelease, steadyHeapGrowth } from '@ringledger/base'
+import { allowRelease, logEvent, sinkOf, steadyHeapGrowth } from '@ringledger/base'
 import { Option } from 'commander'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { loadBrokerGroupConfigs } from '../config/broker-group-configs.ts'
@@ -43,7 +43,7 @@ async function start(configs: readonly BrokerConfig[], warnings: readonly string
   const log = openLog()
   sayRelease(log)
   for (const line of [...warnings, ...configs.flatMap((config) => config.warnings)]) {
-    log.warn({}, line)
+    logEvent(sinkOf(log), line, 'config.warning')
   }
   const groups = new BrokerGroups({
     log,

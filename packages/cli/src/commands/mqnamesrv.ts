@@ -1,6 +1,6 @@
 /** `mqnamesrv`: runs a name server until a signal ends it. */
 import { dirname } from 'node:path'
-import { LedgerError, makeDirectory } from '@ringledger/base'
+import { LedgerError, logEvent, makeDirectory, sinkOf } from '@ringledger/base'
 import { runNameServer } from '@ringledger/name-server'
 import { loadNameServerConfig } from '../config/name-server-config.ts'
 import { sayTls } from '../config/tls/tls-config.ts'
@@ -30,7 +30,7 @@ export async function mqnamesrvMain(argv: readonly string[]): Promise<number | u
 async function start(config: ReturnType<typeof loadNameServerConfig>): Promise<void> {
   const log = openLog()
   sayRelease(log)
-  for (const line of config.warnings) log.warn({}, line)
+  for (const line of config.warnings) logEvent(sinkOf(log), line, 'config.warning')
   makeConfigDirectory(dirname(config.options.kvConfigPath))
   const server = await runNameServer({ ...config.options, log })
   closeOnSignals(server, log)

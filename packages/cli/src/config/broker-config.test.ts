@@ -100,7 +100,7 @@ test('RocketMQ settings without effect are accepted, each with one line', () => 
   )
   assert.deepEqual(warnings, [
     'broker.conf:2: "haListenPort" is a RocketMQ setting that RingLedger does not use; it has no effect',
-    'broker.conf:3: brokerRole=ASYNC_MASTER is ignored: the group elects its leader',
+    'broker.conf:3: brokerRole=ASYNC_MASTER is ignored: the broker group elects its leader',
     'broker.conf:4: brokerId=0 is ignored: the leader is 0, a follower nK is K + 1',
   ])
 })
@@ -186,10 +186,10 @@ test('a member finds itself by its address, which clients then get, or by its ho
 
 test('what an operator should think about is a warning', () => {
   const loopback = `${GROUP.replaceAll('n2-127.0.0.1', 'n2-10.0.0.9')}brokerIP1=127.0.0.1`
-  assert.match(read(loopback).warnings[0]!, /:13: brokerIP1=127.0.0.1: clients on other machines/)
+  assert.match(read(loopback).warnings[0]!, /:13: brokerIP1=127.0.0.1: clients on other hosts/)
   assert.match(read(`${GROUP}flushDiskType=ASYNC_FLUSH`).warnings[0]!, /may be lost/)
   const four = `${GROUP}dLegerPeers=n0-a:1;n1-b:1;n2-c:1;n3-d:1`
-  assert.ok(read(four).warnings.some((line) => /a group of 4 survives no more/.test(line)))
+  assert.ok(read(four).warnings.some((line) => /group of 4 replicas tolerates no more/.test(line)))
 })
 
 test('paths: home directories are filled in, anything else in ${} is refused', () => {
@@ -329,7 +329,7 @@ test('metrics: on by default, with labels, or off', () => {
     intervalMs: 60_000,
     collector: { ...collector, timeoutMs: 3_000 },
   })
-  assert.match(read(otlp).warnings.join(), /metricsGrpcExporterTarget does not say where to/)
+  assert.match(read(otlp).warnings.join(), /metricsGrpcExporterTarget is not set/)
   assert.throws(() => read(`${otlp}metricsGrpcExporterTarget=a b\n`), /"a b" is not host:port/)
 })
 

@@ -111,10 +111,10 @@ test('a member that starts with damaged entries gets good copies from the others
   assert.ok(logOf(started, victim, end).equals(expected))
   assert.ok(
     victim.log.includes(
-      'this node lacks entries it once acknowledged: it does not vote until others have sent them',
+      'this replica has lost acknowledged entries: it does not vote until it has replicated them again',
     ),
   )
-  assert.ok(victim.log.some((line) => /everything again/.test(line)))
+  assert.ok(victim.log.some((line) => /recovered all acknowledged/.test(line)))
 })
 
 test('with a damaged entry at the start of a segment, a member acknowledges up to the entry before it', async (t) => {
@@ -237,7 +237,7 @@ test('no leader is elected while an entry is damaged on a majority', async (t) =
   for (const member of [first, second]) flip(started, member, end - 700)
   await Promise.all([first.start(), second.start()])
   await group.until(() =>
-    [first, second].every((m) => m.log.some((l) => /no connected member/.test(l))),
+    [first, second].every((m) => m.log.some((l) => /no connected replica/.test(l))),
   )
   assert.ok(!first.leading && !second.leading)
   await third.start()

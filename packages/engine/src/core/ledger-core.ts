@@ -5,7 +5,7 @@
  * turn. Invariant: only this object writes the arena.
  */
 
-import { assert } from '@ringledger/base'
+import { assert, type DebugLog, logEvent } from '@ringledger/base'
 import {
   type CatchUpReader,
   type ChangeEnded,
@@ -114,6 +114,8 @@ export interface LedgerCoreHooks
   /** The answer to `scrub`. */
   onScrubbed?(): void
   log: NetworkLog
+  /** Absent: no debug output. */
+  debug?: DebugLog | undefined
 }
 
 export class LedgerCore {
@@ -395,7 +397,10 @@ export class LedgerCore {
     const { blocked } = this
     if (blocked === this.#loggedBlock) return
     this.#loggedBlock = blocked
-    if (blocked !== '') this.#hooks.log('warn', blocked)
+    if (blocked !== '')
+      logEvent(this.#hooks.log, blocked, 'raft.election_blocked', {
+        replica: this.#settings.selfId,
+      })
   }
 
   #useMembers(): void {
@@ -445,8 +450,13 @@ export class LedgerCore {
     const where = position < 0 ? path : `${path}, position ${position}`
     const then = repaired
       ? ''
-      : '; the entry is not served until another member has sent a good copy'
-    this.#hooks.log(repaired ? 'warn' : 'error', `damage in ${where}: ${reason}${then}`)
+      : '; the entry is not served until another replica has sent an intact copy'
+    logEvent(
+      this.#hooks.log,
+      `corruption in ${where}: ${reason}${then}`,
+      repaired ? 'disk.corruption_repaired' : 'disk.corruption',
+      { path, position },
+    )
     this.#hooks.onFound?.(finding)
   }
 
@@ -490,14 +500,21 @@ export class LedgerCore {
     const hub = this.#hub
     const { log } = this.#hooks
     for (const { position, index, reason } of recovered.holes) {
-      log('error', `entry ${index} at position ${position} is damaged here (${reason})`)
+      logEvent(
+        log,
+        `entry ${index} at position ${position} is corrupt (${reason})`,
+        'disk.corruption',
+        { index, position },
+      )
     }
     const { healing = null } = healingOf(recovered)
     if (isRecovering(healing)) log('info', 'this replica is not admitted yet, and does not vote')
     else if (healing !== null) {
-      log(
-        'error',
-        'this node lacks entries it once acknowledged: it does not vote until others have sent them',
+      logEvent(
+        log,
+        'this replica has lost acknowledged entries: it does not vote until it has replicated them again',
+        'raft.entries_lost',
+        { replica: settings.selfId },
       )
     }
     return new Repairer(
@@ -565,10 +582,11 @@ export class LedgerCore {
         this.#happens()
         const readsLists = this.#hub.readsMembers?.(id) ?? true
         if (!readsLists && this.#members.firstPosition >= 0) {
-          const why = 'does not know that the members have changed'
-          this.#hooks.log(
-            'warn',
-            `${id} runs an older release, which ${why}: it gets no new entries`,
+          logEvent(
+            this.#hooks.log,
+            `replication to ${id} is suspended: it runs an older release without membership changes`,
+            'raft.peer_outdated',
+            { peer: id },
           )
         }
         this.replica.onPeerConnected(id, readsLists, identity)
@@ -692,9 +710,11 @@ export class LedgerCore {
       onDiskFull: () => {
         hooks.onDiskFull(true)
         replica.onDiskFull(true)
-        hooks.log(
-          'error',
-          'the disk is full: new writes are refused, and those under way wait, until you free space',
+        logEvent(
+          hooks.log,
+          'the disk is full: new writes are rejected, and writes in flight wait until space is freed',
+          'disk.full',
+          { path: this.#settings.store.rootDirectory },
         )
       },
       onDiskOk: () => {

@@ -218,7 +218,7 @@ test('every note is counted as taken and reaches its handler', async () => {
   handle.onNote({ kind: 'diskFull', full: false })
   const event = { role: 'candidate', term: 3, leaderId: undefined, reason: 'silence' }
   assert.deepEqual(seen, [event, true, 40])
-  assert.deepEqual(played.lines, ['n0 asks for votes after term 3: silence', 'a line'])
+  assert.deepEqual(played.lines, ['n0 requests votes after term 3: silence', 'a line'])
   assert.equal(played.state.notesTaken, 5)
   await played.close()
   await played.handle.close()

@@ -3,7 +3,7 @@
  * through rings, reads come from shared memory and files, everything rare goes by message. It
  * settles every open promise when the ledger closes, halts or loses one of its threads.
  */
-import { LedgerError } from '@ringledger/base'
+import { type DebugSink, LedgerError, type LogSink, logEvent, writeNote } from '@ringledger/base'
 import type { Doorbell } from 'sharedarraybuffer-ringbuffer'
 import type {
   AddMemberOptions,
@@ -49,7 +49,8 @@ import { appendChannel, commitChannel, type LedgerTrace, roleChannel } from './t
 
 export interface LedgerHandleDependencies {
   readonly settings: LedgerSettings
-  readonly log: (level: 'info' | 'warn' | 'error', line: string) => void
+  readonly log: LogSink
+  readonly debugLog?: DebugSink | undefined
   readonly queue: RequestQueue
   readonly reads: LogReads
   readonly state: LedgerStateReader
@@ -373,7 +374,7 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
     this.#parts.state.noteTaken()
     switch (note.kind) {
       case 'log':
-        this.#parts.log(note.level, note.line)
+        writeNote(note, this.#parts.log, this.#parts.debugLog)
         return
       case 'role':
         this.#onRole(note)
@@ -497,7 +498,9 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
     const message = `this node has left its group: ${reason}`
     this.#parts.queue.end((mayCommit) => new AppendError('HALTED', message, mayCommit))
     this.#failCommands(new LedgerError('HALTED', message))
-    this.#parts.log('error', message)
+    logEvent(this.#parts.log, `this replica has halted: ${reason}`, 'raft.halted', {
+      replica: this.#name.selfId,
+    })
     for (const { onHalted } of this.#handlers) onHalted?.(reason)
   }
 
@@ -554,8 +557,8 @@ function electionLine(selfId: string, event: RoleEvent): string {
   const roles: Readonly<Record<LedgerRole, string>> = {
     leader: `${selfId} is the leader of term ${term}`,
     follower: `${selfId} follows ${leaderId ?? 'no leader yet'} in term ${term}`,
-    candidate: `${selfId} asks for votes after term ${term}`,
-    halted: `${selfId} has left its group in term ${term}`,
+    candidate: `${selfId} requests votes after term ${term}`,
+    halted: `${selfId} has halted in term ${term}`,
   }
   return `${roles[role]}: ${reason}`
 }

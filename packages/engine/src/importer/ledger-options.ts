@@ -39,6 +39,7 @@ const TYPES: Readonly<Record<keyof LedgerOptions, OptionType>> = {
   minimumFreeBytes: 'number',
   durability: 'string',
   log: 'function',
+  debugLog: 'function',
   snapshot: 'function',
 }
 /** For these, null has always meant the default. */

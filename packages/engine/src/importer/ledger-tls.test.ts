@@ -60,7 +60,7 @@ test('a group goes from clear text to TLS member by member, and then admits nobo
     lines.length = 0
     options.tls = other
     await group.start(outsider!)
-    while (!lines.some((line) => line.startsWith('no peer connection'))) {
+    while (!lines.some((line) => line.startsWith('peer connection with'))) {
       await leader.append(Buffer.from('the others go on'))
     }
     const peer = leader.status().peers.find(({ id }) => id === outsider)

@@ -3,7 +3,14 @@
  * consensus thread. Owns the order of a start, and the clean-up when a start fails.
  */
 import type { Worker } from 'node:worker_threads'
-import { asLedgerError, LedgerError, startWorker, whenEnded, workerUrl } from '@ringledger/base'
+import {
+  asLedgerError,
+  LedgerError,
+  logEvent,
+  startWorker,
+  whenEnded,
+  workerUrl,
+} from '@ringledger/base'
 import {
   type Recovered,
   rejectPartialRestore,
@@ -86,6 +93,7 @@ interface Program {
   /** Called when the files are no longer used. */
   onClosed(): void
   readonly snapshot: LedgerOptions['snapshot']
+  readonly debugLog: LedgerOptions['debugLog']
 }
 
 /** Without a `log`, a full disk or damage would stop a program without a word. */
@@ -99,8 +107,12 @@ async function openIn(options: LedgerOptions, onClosed: () => void): Promise<Led
   const settings = settingsOf(options)
   const { log = warnOfErrors } = options
   try {
-    const say: LedgerLog = (level, line) => log?.(level, withOptionNames(line))
-    return await open(settings, say, { onClosed, snapshot: options.snapshot })
+    const say: LedgerLog = (level, line, event) => log?.(level, withOptionNames(line), event)
+    return await open(settings, say, {
+      onClosed,
+      snapshot: options.snapshot,
+      debugLog: options.debugLog ?? undefined,
+    })
   } catch (error) {
     throw errorWithOptionNames(error)
   }
@@ -113,7 +125,9 @@ async function open(
 ): Promise<LedgerHandle> {
   rejectPartialRestore(settings.store)
   const { lockPath } = storeLayout(settings.store)
-  await waitForHolder(lockPath, (line) => log('warn', line))
+  await waitForHolder(lockPath, (line) =>
+    logEvent(log, line, 'disk.store_locked', { path: lockPath }),
+  )
   const shared = allocateLedgerShared(settings)
   const io = await startIoWorker({
     config: settings.store,
@@ -205,6 +219,7 @@ class Opening {
       rings: this.#rings,
       state: this.#state,
       recovered,
+      hasDebugLog: program.debugLog !== undefined,
     } satisfies LedgerWorkerData)
   }
 
@@ -254,6 +269,7 @@ class Opening {
     return new LedgerHandle({
       settings,
       log: this.#log,
+      debugLog: this.#program.debugLog,
       queue,
       reads,
       state,

@@ -1,4 +1,5 @@
 /** The rare messages between a ledger's threads, sent with `postMessage`: plain data only. */
+import type { LogNote } from '@ringledger/base'
 import type { MembershipChange } from '@ringledger/consensus'
 import type { Recovered } from '@ringledger/io'
 import type { ForeignMessage } from './foreign-message.ts'
@@ -14,6 +15,7 @@ export interface LedgerWorkerData {
   readonly rings: LedgerRings
   readonly state: LedgerStateShared
   readonly recovered: Recovered
+  readonly hasDebugLog?: boolean
 }
 
 /** Consensus thread to importer. */
@@ -35,7 +37,7 @@ export type LedgerNote =
   | { kind: 'groupView'; id: number; view: RaftGroupView }
   /** Another member's importer says something. */
   | { kind: 'told'; message: ForeignMessage; bytes: Uint8Array }
-  | { kind: 'log'; level: 'info' | 'warn' | 'error'; line: string }
+  | LogNote
 
 /** Importer to consensus thread. */
 export type LedgerCommand =

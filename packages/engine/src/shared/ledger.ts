@@ -2,11 +2,12 @@
  * What `openLedger` takes and returns. There are only types here, with the promises that every
  * implementation keeps.
  */
+import type { DebugSink, LogSink } from '@ringledger/base'
 
 export type LedgerRole = 'leader' | 'follower' | 'candidate' | 'halted'
 
-/** Takes the log lines that the node writes for its operators. */
-export type LedgerLog = (level: 'info' | 'warn' | 'error', line: string) => void
+/** Receives log lines. Every warning and error has an `event` with a stable code. */
+export type LedgerLog = LogSink
 
 export interface LedgerMember {
   /** Letters, digits and _, such as `n0`. All members must be given the same ids. */
@@ -131,6 +132,8 @@ export interface LedgerOptions {
    * such as a full disk, are warnings of the process, and the others are dropped.
    */
   readonly log?: LedgerLog
+  /** Turns on rate-limited debug output of Raft, and receives it. */
+  readonly debugLog?: DebugSink | undefined
   /**
    * Gives this member's newest snapshot to a member that calls `fetchSnapshot`. At most 1 GiB.
    */

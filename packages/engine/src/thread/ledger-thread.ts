@@ -4,6 +4,7 @@
  * the importer, new entries to disk and peers, then the state that readers see, then answers, then
  * the importer's doorbell.
  */
+import { DebugLog, type LogEvent, type LogLevel, logEvent, systemClock } from '@ringledger/base'
 import { type RaftStatus, Role } from '@ringledger/consensus'
 import { IoClient } from '@ringledger/io'
 import { Turn } from '@ringledger/network'
@@ -240,7 +241,8 @@ export class LedgerThread {
         this.#showFirst(firstPosition, firstIndex)
         this.#send({ kind: 'snapshotNeeded', firstIndex })
       },
-      log: (level, line) => this.#log(level, line),
+      log: (level, line, event) => this.#log(level, line, event),
+      debug: this.#makeDebugLog(),
     }
   }
 
@@ -321,17 +323,25 @@ export class LedgerThread {
     }
   }
 
-  #log(level: 'info' | 'warn' | 'error', line: string): void {
+  #makeDebugLog(): DebugLog | undefined {
+    if (this.#data.hasDebugLog !== true) return undefined
+    return new DebugLog(this.#log.bind(this), () => true, systemClock)
+  }
+
+  #log(level: LogLevel, line: string, event?: LogEvent): void {
     if (((this.#notesSent - this.#state.notesTaken) | 0) > MAX_UNTAKEN_NOTES) {
       this.#linesDropped += 1
       return
     }
     if (this.#linesDropped > 0) {
-      const droppedLines = `${this.#linesDropped} log lines were dropped: the program did not read them in time`
+      const count = this.#linesDropped
+      const dropped = `${count} log lines were dropped: the program did not read them in time`
       this.#linesDropped = 0
-      this.#send({ kind: 'log', level: 'warn', line: droppedLines })
+      logEvent((level, line, event) => this.#log(level, line, event), dropped, 'log.dropped', {
+        count,
+      })
     }
-    this.#send({ kind: 'log', level, line })
+    this.#send({ kind: 'log', level, line, event })
   }
 
   #send(note: LedgerNote): void {

@@ -89,7 +89,7 @@ test('a container that was killed and starts again waits until its last run coun
   const say = (line: string): unknown => said.push(line)
   await waitForHolder(path, say, async (pauseMs) => t.mock.timers.tick(pauseMs))
   assert.equal(said.length, 1)
-  assert.match(said[0] ?? '', /another container.* waits up to 7 s /)
+  assert.match(said[0] ?? '', /another container.* waiting up to 7 s /)
   lockStore(path).release()
 })
 

@@ -134,8 +134,7 @@ export async function waitForHolder(
   const first = unseenHolder(path)
   if (first === undefined || first.leftMs <= 0) return
   say(
-    `${path} is held by a process in another container, which cannot be looked up from here: ` +
-      `waits up to ${secondsText(first.leftMs)} to see whether it is gone`,
+    `${path} is held by a process in another container; waiting up to ${secondsText(first.leftMs)} for the lock to expire`,
   )
   let now: UnseenHolder | undefined = first
   while (now !== undefined && now.leftMs > 0 && now.refreshedMs === first.refreshedMs) {

@@ -3,7 +3,7 @@
  * replaced file, or the backup of a text file, is complete.
  */
 import { dirname } from 'node:path'
-import { LedgerError } from '@ringledger/base'
+import { type EventLog, LedgerError } from '@ringledger/base'
 import { type Disk, DiskError, type DiskFile, OpenMode } from './disk.ts'
 
 export function withFile<Result>(
@@ -92,7 +92,7 @@ export function replaceText(disk: Disk, path: string, text: string, permissions?
 export function readText<Value>(
   disk: Disk,
   path: string,
-  log: (line: string) => void,
+  log: EventLog,
   parse: (text: string) => Value,
 ): Value | undefined {
   let failure: unknown
@@ -103,7 +103,7 @@ export function readText<Value>(
       return parse(text)
     } catch (error) {
       failure = error
-      log(`${candidate} is not used: ${String(error)}`)
+      log(`ignoring ${candidate}: ${String(error)}`, 'store.file_ignored', { path: candidate })
     }
   }
   if (failure === undefined) return undefined

@@ -131,5 +131,5 @@ function writeUnit(search: SpanSearch, index: number, unit: UnitCursor): void {
   search.index.writeAt(index * INDEX_UNIT_BYTES, bytes, 0, INDEX_UNIT_BYTES)
   search.index.sync()
   const at = search.index.pathOf(index * INDEX_UNIT_BYTES)
-  search.report.push(`${at}: the unit of entry ${index} was damaged and was rewritten`)
+  search.report.push(`${at}: rewrote the corrupt index unit of entry ${index}`)
 }

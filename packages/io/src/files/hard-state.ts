@@ -56,13 +56,13 @@ export class HardStateFile {
     else this.#slots.create(encode(this.#current), this.#layout.directory)
     const report: string[] = []
     if (corrupt > 0) {
-      report.push(`a damaged copy of term and vote in ${this.#layout.hardStatePath} was rewritten`)
+      report.push(`rewrote a corrupt copy of term and vote in ${this.#layout.hardStatePath}`)
     }
     if (!imported) return report
     const vote = this.#current.votedFor ?? 'nobody'
     return [
       ...report,
-      `took term ${this.#current.term} and the vote for ${vote} from Apache's currterm`,
+      `imported term ${this.#current.term} and the vote for ${vote} from Apache's currterm`,
     ]
   }
 

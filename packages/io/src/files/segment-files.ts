@@ -329,7 +329,7 @@ export class SegmentFiles {
       }
       file.setLength(this.segmentBytes)
       file.syncMetadata()
-      report.push(`${file.path} had ${sizeBytes} bytes and was extended to its full length`)
+      report.push(`extended ${file.path} from ${sizeBytes} bytes to its full length`)
     }
     return report
   }

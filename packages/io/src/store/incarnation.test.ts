@@ -153,7 +153,7 @@ test('one corrupt copy of the identity is rewritten; two make the store a new di
     corrupt(slot)
     const { identity, report } = start(disk)
     assert.deepEqual(identity, MEMBER)
-    assert.match(report.join(), /a corrupt copy in .*ringledger-identity was rewritten/)
+    assert.match(report.join(), /rewrote a corrupt copy in .*ringledger-identity/)
   }
   for (const slot of [0, 1]) corrupt(slot)
   assert.equal(readIdentity(CONFIG, disk), undefined)

@@ -62,7 +62,7 @@ export function settleIdentity(dependencies: IncarnationDependencies): ReplicaId
   const address = origin.address || (before?.origin.address ?? '')
   const record = { identity, origin: { ...origin, address } }
   if (JSON.stringify(record) !== JSON.stringify(before)) file.replace(record)
-  else if (file.mend()) report.push(`a corrupt copy in ${layout.identityPath} was rewritten`)
+  else if (file.mend()) report.push(`rewrote a corrupt copy in ${layout.identityPath}`)
   return identity
 }
 

@@ -254,7 +254,7 @@ class Recovery {
     const { end } = mark
     this.#data.cut(end.position)
     this.#index.cut((end.index + 1) * INDEX_UNIT_BYTES)
-    this.#report.push(`finished an interrupted cut of the log at ${end.position}`)
+    this.#report.push(`finished an interrupted truncation of the log at position ${end.position}`)
   }
 
   #findLog(mark: ResumeMark | undefined): FoundLog {
@@ -366,7 +366,7 @@ class Recovery {
     while (this.#isDurable(result)) {
       if (new PaddingRepair(this.#data, this.#table, this.#scan).mend(result.end)) {
         this.#scan.forget()
-        this.#report.push(`a damaged blank after ${result.end.position} was rewritten`)
+        this.#report.push(`rewrote corrupt padding after position ${result.end.position}`)
         result = this.#indexing.run(result.end)
       } else {
         const { end, stop, stopPosition } = result
@@ -417,7 +417,7 @@ class Recovery {
     if (stop !== 'unused') {
       this.#corruption.push({ position: stopPosition, index: next, reason: stop })
       this.#report.push(
-        `cut the log at ${end.position}: entry ${next}, never acknowledged, is incomplete (${stop})`,
+        `truncated the log at position ${end.position}: entry ${next}, never acknowledged, is incomplete (${stop})`,
       )
     }
     if (entries > 0) {

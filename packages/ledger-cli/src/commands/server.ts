@@ -1,6 +1,17 @@
 /** `ledger server`: runs one member of a group until SIGINT or SIGTERM. */
-import { LedgerError, releaseText, visible } from '@ringledger/base'
-import type { LedgerLog, LedgerOptions, LedgerTls, RoleEvent } from '@ringledger/engine'
+import {
+  type DebugSink,
+  isLogged,
+  LedgerError,
+  LOG_LEVELS,
+  type LogEvent,
+  type LogLevel,
+  type LogSink,
+  logEvent,
+  releaseText,
+  visible,
+} from '@ringledger/base'
+import type { LedgerOptions, LedgerTls, RoleEvent } from '@ringledger/engine'
 import { Option } from 'commander'
 import { addressText, clientsOfPeers, type MemberAddress, parsePeers } from '../peers.ts'
 import type { RunningLedgerServer } from '../server/ledger-server.ts'
@@ -28,6 +39,7 @@ interface Options extends ServerTlsOptions {
   readonly electionTimeout?: number
   readonly heartbeat?: number
   readonly json?: boolean
+  readonly logLevel: LogLevel
 }
 
 /** In Base64 and with its frame an entry must fit into 16 MiB. */
@@ -94,6 +106,11 @@ export const addServer: AddCommand = (program, io, ended) => {
       count(200),
     )
     .option('--heartbeat <ms>', "interval between the leader's heartbeats", count(25))
+    .addOption(
+      new Option('--log-level <level>', 'least severe level that is logged')
+        .choices(LOG_LEVELS)
+        .default('info'),
+    )
     .option('--json', 'log JSON, one document per line')
     .addHelpText('after', EXAMPLES)
     .action(async (options: Options) => {
@@ -106,34 +123,38 @@ export const addServer: AddCommand = (program, io, ended) => {
 }
 
 async function run(options: Options, io: CommandIo): Promise<void> {
-  const say = logTo(io, options.json === true)
+  const { say, log } = logTo(io, options)
   const { members, clients } = membersOf(options)
-  const ledger = ledgerOptions(options, members)
+  const debugLog = options.logLevel === 'debug' ? log : undefined
+  const ledger = { ...ledgerOptions(options, members), debugLog }
   const release = releaseText()
-  say('info', `ledger ${release}, Node.js ${process.versions.node}`, { event: 'start', release })
+  say(`ledger ${release}, Node.js ${process.versions.node}`, { event: 'start', release })
   const { startLedgerServer } = await import('../server/ledger-server.ts')
   const server = await startLedgerServer({
     ledger,
     clients,
     ...(options.bind === undefined ? {} : { bindAddress: options.bind }),
     tls: serverTlsOf(options),
-    log: (level, line) => say(level, line),
+    log,
   })
-  closeOnAbort(server, io, say)
+  closeOnAbort(server, io, { say, log })
   const peerPort = members?.find(({ id }) => id === options.id)?.port
   const listening = { event: 'listening', clientPort: server.clientPort, peerPort }
   const peerText = peerPort === undefined ? '' : `, for peers on port ${peerPort}`
   const own = clients.find(({ id }) => id === options.id)!
   const address = addressText({ host: own.host, port: server.clientPort })
-  say('info', `listening for clients on ${address}${peerText}`, listening)
+  say(`listening for clients on ${address}${peerText}`, listening)
   const onRole = ({ role, term, leaderId, reason }: RoleEvent): void => {
     const why = reason === '' ? '' : ` (${reason})`
-    say('info', `${role} in term ${term}${why}`, { event: 'role', role, term, leaderId })
+    say(`${role} in term ${term}${why}`, { event: 'role', role, term, leaderId })
   }
   server.ledger.subscribe({
     onRole,
     onHalted: (reason) =>
-      say('error', `this node has left its group: ${reason}`, { event: 'halted' }),
+      logEvent(log, `this replica has halted: ${reason}`, 'raft.halted', {
+        event: 'halted',
+        replica: options.id,
+      }),
   })
   const { role, term, leaderId } = server.ledger.status()
   onRole({ role, term, leaderId, reason: '' })
@@ -204,36 +225,50 @@ function given<Name extends string, Value>(
   return (value === undefined ? {} : { [name]: value }) as { [Key in Name]?: Value }
 }
 
-type Say = (
-  level: Parameters<LedgerLog>[0],
-  line: string,
-  fields?: Readonly<Record<string, unknown>>,
-) => void
+interface ServerLog {
+  /** Logs at `info`. Only the JSON format shows the fields. */
+  say(line: string, fields: object): void
+  readonly log: LogSink & DebugSink
+}
 
-function logTo(io: CommandIo, asJson: boolean): Say {
-  return (level, line, fields) => {
+function logTo(io: CommandIo, { json, logLevel }: Options): ServerLog {
+  const write = (level: LogLevel, line: string, fields: object, suffix = ''): void => {
+    if (!isLogged(level, logLevel)) return
     const time = new Date().toISOString()
-    if (asJson) io.stdout.write(`${JSON.stringify({ time, level, message: line, ...fields })}\n`)
-    else io.stdout.write(`${time} ${level.toUpperCase().padEnd(5)} ${visible(line)}\n`)
+    if (json) io.stdout.write(`${JSON.stringify({ time, level, message: line, ...fields })}\n`)
+    else io.stdout.write(`${time} ${level.toUpperCase().padEnd(5)} ${visible(line + suffix)}\n`)
+  }
+  return {
+    say: (line, fields) => write('info', line, fields),
+    log: (level: LogLevel, line: string, event?: LogEvent) => {
+      const fields = { code: event?.code, ...event?.fields }
+      const pairs = Object.entries(fields).filter(([, value]) => value !== undefined)
+      write(level, line, fields, pairs.map(([key, value]) => ` ${key}=${value}`).join(''))
+    },
   }
 }
 
 /** The first signal closes the server. A second one, or a close that hangs, ends the process. */
-function closeOnAbort(server: RunningLedgerServer, io: CommandIo, say: Say): void {
+function closeOnAbort(server: RunningLedgerServer, io: CommandIo, { say, log }: ServerLog): void {
   const stop = (): void => {
-    say('info', 'closing; a leader first hands leadership over', { event: 'closing' })
+    say('closing; a leader first transfers leadership', { event: 'closing' })
     const limit = setTimeout(() => {
-      say('error', `closing took more than ${CLOSE_LIMIT_MS / 1000} s: the process ends without it`)
+      logEvent(
+        log,
+        `shutdown timed out after ${CLOSE_LIMIT_MS / 1000} s: exiting`,
+        'process.shutdown_failed',
+        { limitMs: CLOSE_LIMIT_MS },
+      )
       process.exit(ExitCode.FAILED)
     }, CLOSE_LIMIT_MS)
     limit.unref()
     server.close().then(
       () => {
         clearTimeout(limit)
-        say('info', 'closed', { event: 'closed' })
+        say('closed', { event: 'closed' })
       },
       (error: unknown) => {
-        say('error', `closing failed: ${String(error)}`)
+        logEvent(log, `shutdown failed: ${String(error)}`, 'process.shutdown_failed')
         process.exit(ExitCode.FAILED)
       },
     )

@@ -97,7 +97,7 @@ test('bytes that are not a frame close the connection, and the log says why', as
   assert.equal(log.length, 2)
   assert.match(
     log[0] ?? '',
-    /^closed the connection of 127\.0\.0\.1:\d+: a frame with impossible lengths \(limit 16777216 bytes\)$/,
+    /^closed the connection of 127\.0\.0\.1:\d+: invalid frame length \(limit 16777216 bytes\)$/,
   )
   assert.match(log[1] ?? '', /closed the connection of 127\.0\.0\.1:\d+: .*header/)
 })

@@ -2,7 +2,14 @@
  * The client port of a `ledger server`. Bounds the in-flight requests per connection, and their
  * total size. A connection at a limit is not read until an earlier request completes.
  */
-import { LedgerError } from '@ringledger/base'
+import {
+  DebugLog,
+  type DebugSink,
+  eventLogOf,
+  LedgerError,
+  LogRateLimiter,
+  systemClock,
+} from '@ringledger/base'
 import {
   type Connection,
   type NetworkLog,
@@ -27,6 +34,8 @@ export interface LedgerListenerOptions {
   readonly port: number
   readonly service: LedgerService
   readonly log: NetworkLog
+  /** Absent: requests are not logged. */
+  readonly debugLog?: DebugSink | undefined
   readonly limits?: Partial<ClientLimits>
   /** Absent: plaintext only. */
   readonly tls?: TlsServerSettings | undefined
@@ -53,12 +62,16 @@ export class LedgerListener {
   readonly #requests = new Map<Connection, number>()
   /** Connections that hold a frame back until there is capacity for it. */
   readonly #waiting = new Set<Connection>()
+  readonly #lines: LogRateLimiter
+  readonly #debug: DebugLog | undefined
   #requestBytes = 0
 
   constructor(options: LedgerListenerOptions) {
     this.#options = options
     this.#limits = { ...DEFAULT_LIMITS, ...options.limits }
-    const { host, port, log, tls } = options
+    const { host, port, log, debugLog, tls } = options
+    this.#lines = new LogRateLimiter(eventLogOf(log), { clock: systemClock, usesTimer: true })
+    this.#debug = debugLog && new DebugLog(debugLog, () => true, systemClock)
     this.#listener = new RemotingListener(
       {
         onFrame: (connection, buffer, start, end) => this.#onFrame(connection, buffer, start, end),
@@ -81,6 +94,7 @@ export class LedgerListener {
 
   async close(): Promise<void> {
     await this.#listener.close()
+    this.#lines.close()
   }
 
   /** Returns false when there is no capacity: the frame is offered again after `resume`. */
@@ -112,6 +126,7 @@ export class LedgerListener {
   async #serve(connection: Connection, command: RemotingCommand): Promise<void> {
     const { service } = this.#options
     const what = `request ${command.code}`
+    const receivedMs = this.#debug === undefined ? 0 : systemClock.monotonicMs()
     let response: ServiceResponse
     try {
       response = await service.respond(command.code, readBody(command.body, what))
@@ -120,6 +135,12 @@ export class LedgerListener {
       const body = { code: DledgerCode.UNEXPECTED_ARGUMENT, mayCommit: false, term: -1 }
       response = { body, remark: error.message }
     }
+    this.#debug?.request({
+      request: what,
+      client: connection.remoteAddress,
+      responseCode: Number(response.body.code),
+      durationMs: systemClock.monotonicMs() - receivedMs,
+    })
     if (isOneway(command) || connection.closed) return
     const { body, remark } = response
     connection.outbox.write(
@@ -135,8 +156,10 @@ export class LedgerListener {
 
   #rejectFrame(connection: Connection, error: unknown): void {
     if (!(error instanceof LedgerError)) throw error
-    const line = `closed the connection of ${connection.remoteAddress}: ${error.message}`
-    this.#options.log('warn', line)
+    const client = connection.remoteAddress
+    this.#lines.log(`closed the connection of ${client}: ${error.message}`, 'network.bad_frame', {
+      client,
+    })
     connection.close(error.message)
   }
 

@@ -48,6 +48,7 @@ export async function startLedgerServer(
     port: own.port,
     service,
     log,
+    debugLog: options.ledger.debugLog,
     tls,
     ...(options.limits === undefined ? {} : { limits: options.limits }),
   })

@@ -16,15 +16,20 @@ export const registerBroker: Handler = (request, context, requester) => {
   const { brokerName, brokerAddr, brokerId, refusedTopics } = registration
   if (refusedTopics > 0) {
     const fields = { brokerName, brokerAddr, refusedTopics }
-    context.log.warn(fields, 'ignored topics with an invalid name or queue number')
+    context.log(
+      'ignored topics with an invalid name or queue count',
+      'namesrv.topics_ignored',
+      fields,
+    )
   }
   const known = context.routes.brokers.get(brokerName)?.addresses.get(brokerId)
   const outcome = context.routes.register(registration, requester.connectionId)
   if (outcome.kind === 'outdated') {
     const fields = { brokerName, brokerAddr, brokerId, holder: known }
-    context.log.warn(
-      fields,
+    context.log(
       'ignored a registration: another broker holds this id with a newer term',
+      'namesrv.registration_outdated',
+      fields,
     )
     return registeredReply({}, undefined, registration.replica !== undefined)
   }
@@ -32,7 +37,12 @@ export const registerBroker: Handler = (request, context, requester) => {
     return { code: ResponseCode.SYSTEM_ERROR, remark: 'register broker failed' }
   }
   if (known !== brokerAddr) {
-    context.log.info({ brokerName, brokerAddr, brokerId, before: known }, 'broker registered')
+    context.log('broker registered', 'namesrv.broker_registered', {
+      brokerName,
+      brokerAddr,
+      brokerId,
+      before: known,
+    })
   }
   context.knownBrokers.registered(registration)
   const reply = registeredReply(
@@ -68,7 +78,7 @@ export const unregisterBroker: Handler = (request, context) => {
   const brokerAddr = requireAddress(request.ext, 'brokerAddr')
   context.routes.unregister({ brokerName, brokerAddr })
   if (!context.routes.brokers.has(brokerName)) context.knownBrokers.gone(brokerName)
-  context.log.info({ brokerName, brokerAddr }, 'broker unregistered')
+  context.log('broker unregistered', 'namesrv.broker_unregistered', { brokerName, brokerAddr })
   return SUCCESS
 }
 

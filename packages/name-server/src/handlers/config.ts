@@ -62,7 +62,7 @@ export const updateSettings: Handler = (request, context) => {
   }
   const { result, text } = context.settings.change(entries)
   if (result === 'refused') throw new LedgerError('BAD_REQUEST', text)
-  context.log.info({}, `changed by an administrator: ${text}`)
+  context.log(`configuration changed by an administrator: ${text}`, 'config.changed')
   // RocketMQ's tools show a remark only with a code for "done, but not on disk".
   const code = result === 'kept' ? ResponseCode.SUCCESS : ResponseCode.FLUSH_DISK_TIMEOUT
   return { code, remark: text }

@@ -2,12 +2,12 @@
  * Types of the request handlers, which are plain functions. When one throws a LedgerError, the
  * client gets code 1.
  */
-import type { Clock } from '@ringledger/base'
+import type { Clock, EventLog } from '@ringledger/base'
 import type { RemotingCommand } from '@ringledger/protocol'
 import type { ClientClassifier } from '../failover-alias/client-classifier.ts'
 import type { KnownBrokers } from '../known-brokers.ts'
 import type { KvConfig } from '../kv.ts'
-import type { Log } from '../log.ts'
+
 import type { Routes } from '../routes.ts'
 import type { SettingsStore } from '../settings-store.ts'
 
@@ -17,7 +17,7 @@ export interface HandlerContext {
   readonly knownBrokers: KnownBrokers
   readonly settings: SettingsStore
   readonly clock: Clock
-  readonly log: Log
+  readonly log: EventLog
   /** When the server was created, in monotonic milliseconds. */
   readonly startedMs: number
 }

@@ -80,7 +80,7 @@ export const deleteTopic: Handler = (request, context) => {
   const topic = requireExt(request.ext, 'topic')
   const clusterName = request.ext.clusterName
   context.routes.deleteTopic(topic, clusterName === '' ? undefined : clusterName)
-  context.log.info({ topic, clusterName }, 'topic deleted')
+  context.log('topic deleted', 'namesrv.topic_deleted', { topic, clusterName })
   return SUCCESS
 }
 

@@ -4,7 +4,7 @@
  * Invariant on a shared port: while a leader listens, new connections reach no follower.
  */
 import { createServer, isIPv4, type Server, type Socket } from 'node:net'
-import { LedgerError } from '@ringledger/base'
+import { LedgerError, logEvent } from '@ringledger/base'
 import { LISTEN_BACKLOG, type ListenAddress, listenOn } from '../listen.ts'
 import type { NetworkLog } from '../log.ts'
 
@@ -75,14 +75,26 @@ export class GroupSockets {
     await this.#listen(address)
     if (vipPort === 0) return
     await this.#listen({ ...address, port: vipPort }).catch((error: Error) => {
-      log('warn', `Java clients up to 4.4.0 cannot use the group address: ${error.message}`)
+      logEvent(
+        log,
+        `Java clients up to 4.4.0 cannot use the group address: ${error.message}`,
+        'network.listen_failed',
+        { port: vipPort },
+      )
     })
   }
 
   async #listen(address: ListenAddress): Promise<void> {
     const server = this.#createServer()
     await listenOn(server, address)
-    server.on('error', (error) => this.#options.log('error', `accepting failed: ${error.message}`))
+    server.on('error', (error) =>
+      logEvent(
+        this.#options.log,
+        `accepting a connection failed: ${error.message}`,
+        'network.accept_failed',
+        { port: address.port },
+      ),
+    )
     this.#permanent.push(server)
   }
 
@@ -100,7 +112,12 @@ export class GroupSockets {
     server.on('error', (error) => {
       failures++
       if (failures === QUICK_RETRIES && port === this.#options.port) {
-        this.#options.log('warn', `cannot listen on the group address: ${error.message}; retrying`)
+        logEvent(
+          this.#options.log,
+          `cannot listen on the group address: ${error.message}; retrying`,
+          'network.group_address_busy',
+          { port },
+        )
       }
       setTimeout(listen, failures < QUICK_RETRIES ? QUICK_RETRY_MS : SLOW_RETRY_MS).unref()
     })

@@ -198,7 +198,7 @@ test('a client that comes back all the time gets two lines in the log', async (t
   }
   await listener.close()
   assert.equal(lines.length, 2)
-  assert.match(lines[1]!, /^closed 4 more connections of 127.0.0.1: it does not speak TLS/)
+  assert.match(lines[1]!, /127.0.0.1:\d+: it does not speak TLS.*; repeated 4 times$/)
 })
 
 test('a new certificate is used without a restart, a broken one is not', async (t) => {
@@ -216,10 +216,10 @@ test('a new certificate is used without a restart, a broken one is not', async (
   }
   const first = await serial()
   authority.writeGarbage(files.certPath)
-  assert.match(await told.promise, /the old certificate stays in use/)
+  assert.match(await told.promise, /reload failed, keeping the previous one/)
   assert.equal(await serial(), first)
   told = signal<string>()
-  const isNew = (line: string) => line.startsWith('new certificate')
+  const isNew = (line: string) => line.startsWith('TLS certificate reloaded')
   authority.sign('broker')
   while (!isNew(await told.promise)) told = signal<string>()
   assert.notEqual(await serial(), first)

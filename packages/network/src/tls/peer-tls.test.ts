@@ -91,18 +91,18 @@ test('who has no certificate of the group gets no link, whoever connects', async
   const stranger: TlsFiles = new TestCa(t, 'Other CA').sign('group')
   const enforcing = { ...group, mode: 'enforcing' } as const
   const clear = await pair(t, enforcing, undefined)
-  await clear.n0.told(/no peer connection with 127.0.0.1:\d+: it does not speak TLS/)
+  await clear.n0.told(/peer connection with 127.0.0.1:\d+ failed: it does not speak TLS/)
   const other = await pair(t, enforcing, {
     ...stranger,
     trustCertPath: group.certPath,
     mode: 'enforcing',
   })
-  await other.n1.told(/no peer connection with n0 .*certificate/)
+  await other.n1.told(/peer connection with n0 .*certificate/)
   const deceived = { ...stranger, trustCertPath: group.trustCertPath, mode: 'enforcing' } as const
   const third = await pair(t, enforcing, deceived)
-  await third.n0.told(/no peer connection with 127.0.0.1:\d+: its certificate is not trusted/)
+  await third.n0.told(/peer connection with 127.0.0.1:\d+ failed: its certificate is not trusted/)
   const old = await pair(t, undefined, enforcing)
-  await old.n0.told(/no peer connection with 127.0.0.1:\d+: it speaks TLS, which the peer port/)
+  await old.n0.told(/peer connection with 127.0.0.1:\d+ failed: it speaks TLS, which the peer port/)
   for (const { n0, n1 } of [clear, other, third, old]) {
     assert.equal(n0.hub.isConnected('n1') || n1.hub.isConnected('n0'), false)
   }

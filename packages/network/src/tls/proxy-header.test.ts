@@ -95,5 +95,5 @@ test('a load balancer is believed, in front of TLS and of clear text, and nobody
   const liar = await dial(t, strict.port)
   liar.write(TEXT)
   await once(liar.resume(), 'close')
-  assert.match(lines.join(), /closed the connection of 127.0.0.1:\d+: a frame with impossible/)
+  assert.match(lines.join(), /closed the connection of 127.0.0.1:\d+: invalid frame length/)
 })

@@ -2,8 +2,10 @@
  * The certificate of a port. Its files are read again when they change. Owns the rule that a broken
  * new certificate leaves the old one in use, with a line in the log.
  */
+
 import { unwatchFile, watchFile } from 'node:fs'
 import type { SecureContextOptions } from 'node:tls'
+import { logEvent } from '@ringledger/base'
 import type { NetworkLog } from '../log.ts'
 import { readPemFiles } from './pem-files.ts'
 import { makeSelfSigned } from './self-signed.ts'
@@ -38,10 +40,15 @@ export function followFiles(
   const read = (): void => {
     try {
       onChange(readPemFiles(files))
-      log('info', `new certificate in use: ${files.certPath}`)
+      log('info', `TLS certificate reloaded from ${files.certPath}`)
     } catch (error) {
       const reason = (error as Error).message
-      log('warn', `the old certificate stays in use, for the new one is broken: ${reason}`)
+      logEvent(
+        log,
+        `TLS certificate reload failed, keeping the previous one: ${reason}`,
+        'tls.reload_failed',
+        { path: files.certPath },
+      )
     }
   }
   for (const path of new Set(paths)) {

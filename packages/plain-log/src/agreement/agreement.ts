@@ -5,7 +5,7 @@
  */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { LedgerError } from '@ringledger/base'
+import { LedgerError, logEvent } from '@ringledger/base'
 import type { ForeignMessage } from '@ringledger/engine/internal'
 import { PeerHub, type PeerMessage } from '@ringledger/network'
 import type { OldLogBroker, OldLogSettings, TableTexts } from '../settings.ts'
@@ -44,7 +44,7 @@ export class OldLogAgreement {
       .map(({ id }) => id)
       .filter((id) => id !== selfId && !settings.withoutIds.includes(id))
     this.#copy = new OldLogCopy(settings.paths, (done, total) => {
-      broker.work.progress('looks through its old commit log', done, total)
+      broker.work.progress('scanning the old commit log', done, total)
     })
     this.#hub = this.#makeHub()
     this.#exchange = new OldLogExchange(selfId, this.#copy, (to, message, pieces) =>
@@ -108,8 +108,8 @@ export class OldLogAgreement {
         peers: members,
         joins: joins === true,
         tls,
-        log: (level, line) => {
-          if (level !== 'info') this.#broker.log(level, line)
+        log: (level, line, event) => {
+          if (level !== 'info') this.#broker.log(level, line, event)
         },
       },
       {
@@ -124,7 +124,12 @@ export class OldLogAgreement {
   /** If the connection is lost before the answer, the peer is asked again once it is back. */
   async #hear(id: string): Promise<void> {
     if (!this.#hub.oldLogs(id)) {
-      this.#broker.log('warn', `${id} runs a release that cannot compare old commit logs`)
+      logEvent(
+        this.#broker.log,
+        `${id} runs a release that cannot compare old commit logs`,
+        'migration.peer_failed',
+        { peer: id },
+      )
       return
     }
     try {
@@ -133,7 +138,13 @@ export class OldLogAgreement {
       await this.#hearState(id)
     } catch (error) {
       const { message, code } = error as LedgerError
-      if (code !== 'CLOSED') this.#broker.log('warn', `the old commit log of ${id}: ${message}`)
+      if (code !== 'CLOSED')
+        logEvent(
+          this.#broker.log,
+          `comparing the old commit log of ${id} failed: ${message}`,
+          'migration.peer_failed',
+          { peer: id },
+        )
     }
   }
 
@@ -160,8 +171,7 @@ export class OldLogAgreement {
     const from = `from ${sources.join(' or ')}`
     this.#broker.log(
       'info',
-      `this copy of the old commit log ends at ${own.report.endOffset}, the group's at ` +
-        `${reference.report.endOffset}: the rest comes ${from}`,
+      `the old commit log ends at ${own.report.endOffset} on this replica and at ${reference.report.endOffset} in the broker group: fetching the rest ${from}`,
     )
     await completeCopy({
       directories: this.#settings.paths.commitLog,
@@ -169,8 +179,8 @@ export class OldLogAgreement {
       own: own.report,
       read: (position, sizeBytes) => this.#read(sources, position, sizeBytes),
       onProgress: (done, total) =>
-        this.#broker.work.progress(`completes its old commit log ${from}`, done, total),
-      log: (level, line) => this.#broker.log(level, line),
+        this.#broker.work.progress(`fetching the old commit log ${from}`, done, total),
+      log: (level, line, event) => this.#broker.log(level, line, event),
     })
     this.#copy.forget()
     this.#broker.log('info', `the old commit log is complete up to ${reference.report.endOffset}`)
@@ -187,7 +197,12 @@ export class OldLogAgreement {
         try {
           return await this.#readFrom(source, position, sizeBytes)
         } catch (error) {
-          this.#broker.log('warn', `reading the old commit log: ${(error as Error).message}`)
+          logEvent(
+            this.#broker.log,
+            `reading the old commit log from ${source} failed: ${(error as Error).message}`,
+            'migration.peer_failed',
+            { peer: source, position },
+          )
         }
       }
       await changed
@@ -247,7 +262,7 @@ export class OldLogAgreement {
    * wait.
    */
   async #wait(changed: Promise<void>, ids: readonly string[]): Promise<void> {
-    this.#broker.work.at(`waits for ${ids.join(', ')}, to compare old commit logs`)
+    this.#broker.work.at(`waiting for ${ids.join(', ')} to compare old commit logs`)
     this.#broker.waitsFor(ids)
     const timer = setTimeout(() => this.#logWait(ids), LOG_WAIT_AFTER_MS)
     await changed
@@ -260,8 +275,8 @@ export class OldLogAgreement {
     this.#loggedWait = missing
     this.#broker.log(
       'info',
-      `first start of this node: waits for ${missing}, to compare what they have of an old commit log ` +
-        `(oldCommitLogWithout=${ids.join(';')} starts without)`,
+      `first start of this replica: waiting for ${missing} to compare old commit logs ` +
+        `(oldCommitLogWithout=${ids.join(';')} starts without them)`,
     )
   }
 }

@@ -154,7 +154,7 @@ describe('a copy gets what it lacks', () => {
       if (read === 2) bytes[500]! ^= 1
       return bytes
     })
-    assert.match(lines.join('\n'), /came with another digest; it is fetched again/)
+    assert.match(lines.join('\n'), /digest mismatch in .*; fetching it again/)
     assert.deepEqual(filesOf(own), filesOf(whole))
   })
 

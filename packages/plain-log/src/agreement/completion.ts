@@ -20,7 +20,7 @@ import {
   utimesSync,
 } from 'node:fs'
 import { basename, join } from 'node:path'
-import { LedgerError } from '@ringledger/base'
+import { LedgerError, type LogSink, logEvent } from '@ringledger/base'
 import { onDisk, onSync, syncDirectory, writeFully } from '@ringledger/base/internal'
 import { PLAIN_LOG_BLANK_BYTES, writePlainLogBlank } from '@ringledger/protocol'
 import { type FileReport, type StoreReport, surveyFile } from '@ringledger/upgrade'
@@ -39,7 +39,7 @@ export interface CompletionOptions {
   /** Reads from a copy that is equal to the reference; waits until a peer with one is connected. */
   read(position: number, sizeBytes: number): Promise<Buffer>
   onProgress(doneBytes: number, totalBytes: number): void
-  log(level: 'info' | 'warn', line: string): void
+  log: LogSink
 }
 
 /**
@@ -92,7 +92,12 @@ async function completeFile(
       return
     }
     rmSync(path)
-    options.log('warn', `${file.name} came with another digest; it is fetched again`)
+    logEvent(
+      options.log,
+      `digest mismatch in ${file.name}; fetching it again`,
+      'migration.digest_mismatch',
+      { path },
+    )
   }
   throw new LedgerError(
     'CORRUPT',

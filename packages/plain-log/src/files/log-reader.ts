@@ -92,9 +92,9 @@ export class PlainLogReader implements PlainLog {
     const what = this.isWholeLog ? 'commit log' : 'old commit log'
     const path = this.fileAt(from)?.path
     return path === undefined
-      ? `${what}: no file holds positions ${from} to ${to}; what was there is missing`
+      ? `${what}: no file contains positions ${from} to ${to}; their messages are missing`
       : `${what}: ${path} has no message at positions ${from} to ${to} (${reason}); ` +
-          'what was there is missing, what follows is served'
+          'skipping to the next message'
   }
 
   /**

@@ -4,12 +4,12 @@
  */
 import { renameSync, rmSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { LedgerError, makeDirectory } from '@ringledger/base'
+import { LedgerError, type LogSink, logEvent, makeDirectory } from '@ringledger/base'
 import { onDisk, syncDirectory } from '@ringledger/base/internal'
 import type { PlainLogFile } from '../plain-log.ts'
 import { hasMessage, isUnused } from './file-end.ts'
 
-export type Report = (level: 'info' | 'warn' | 'error', line: string) => void
+export type Report = LogSink
 
 /** Keeps bytes that are not served. RocketMQ ignores directories beside its files. */
 export const ASIDE_DIRECTORY = 'ringledger-aside'
@@ -48,12 +48,17 @@ function clearAway(file: PlainLogFile, report: Report): void {
   onDisk(`clearing away ${file.path}`, () => {
     if (isUnused(file)) {
       rmSync(file.path)
-      report('info', `removed ${file.path}, which was made in advance and never used`)
+      report('info', `removed the unused preallocated file ${file.path}`)
     } else {
       makeDirectory(join(directory, ASIDE_DIRECTORY))
       const aside = join(directory, ASIDE_DIRECTORY, basename(file.path))
       renameSync(file.path, aside)
-      report('warn', `${file.path} lies behind the last message and holds none: moved to ${aside}`)
+      logEvent(
+        report,
+        `moved ${file.path} to ${aside}: it follows the last message and contains none`,
+        'store.tail_discarded',
+        { path: file.path },
+      )
     }
     syncDirectory(directory)
   })

@@ -7,7 +7,7 @@
  * next start does the same again.
  */
 import { closeSync, fsyncSync, openSync, readSync } from 'node:fs'
-import { LedgerError } from '@ringledger/base'
+import { LedgerError, logEvent } from '@ringledger/base'
 import { onDisk, onSync, writeFully } from '@ringledger/base/internal'
 import { NodeDisk, type StoreConfig, storeLayout } from '@ringledger/io'
 import { PLAIN_LOG_BLANK_BYTES, writePlainLogBlank } from '@ringledger/protocol'
@@ -67,10 +67,12 @@ function filesBelow(
   const last = below.at(-1)
   if (last === undefined) return NO_OLD_LOG
   if (fileEnd(last) !== raftFirstPosition) {
-    report(
-      'warn',
+    logEvent(
+      report,
       `the old commit log ends at ${fileEnd(last)}, but the Raft log begins at ` +
         `${raftFirstPosition}: the files between are missing, and so are their messages`,
+      'store.messages_missing',
+      { position: fileEnd(last) },
     )
   }
   return { files: below, raftFirstPosition }
@@ -85,7 +87,7 @@ function closeOldLog(files: readonly PlainLogFile[], segmentBytes: number, repor
   const raftFirstPosition = fileEnd(last)
   report(
     'info',
-    `takes over the old commit log: ${used.length} files from ${used[0]!.position} on; ` +
+    `migrating the old commit log: ${used.length} files from position ${used[0]!.position}; ` +
       `the Raft log begins at ${raftFirstPosition}`,
   )
   return { files: used, raftFirstPosition }
@@ -103,11 +105,12 @@ function closeFile(file: PlainLogFile, report: Report): void {
     try {
       if (reason !== 'unused') {
         readSync(descriptor, blank, 0, PLAIN_LOG_BLANK_BYTES, at)
-        report(
-          'warn',
-          `${file.path}: behind the last message, at position ${end}, lie bytes that are no message ` +
-            `(${reason}; ${blank.toString('hex')}…): one that was not finished, or an older use of the ` +
-            'file. They are not served',
+        logEvent(
+          report,
+          `${file.path}: ignoring invalid bytes after the last message, at position ${end} ` +
+            `(${reason}; ${blank.toString('hex')}…): an incomplete write or stale file contents`,
+          'store.tail_discarded',
+          { path: file.path, position: end },
         )
       }
       writePlainLogBlank(blank, 0, leftBytes)

@@ -22,7 +22,9 @@ export async function prepareOldLog(
   const layout = storeLayout(ledger.store)
   const agreedPath = join(layout.directory, 'ringledger-agreed')
   const takeOver = (): OldLog =>
-    migrateOldLog(paths.commitLog, ledger.store, (level, line) => broker.log(level, line))
+    migrateOldLog(paths.commitLog, ledger.store, (level, line, event) =>
+      broker.log(level, line, event),
+    )
   const isFirst =
     plainLogFiles(layout.dataDirectory).length === 0 &&
     !existsSync(layout.markPath) &&

@@ -28,7 +28,7 @@ test('our notes count until the broker of Apache has started on the store', (con
   utimesSync(join(root, 'lock'), new Date(), new Date(Date.now() + 5000))
   assert.equal(start(), false)
   assert.equal(lines.length, 2)
-  assert.match(lines[0] ?? '', /another broker has run on this store since/)
+  assert.match(lines[0] ?? '', /another broker has run on this store:/)
 })
 
 test('the process that holds a lock on a file is found in /proc/locks', () => {

@@ -32,8 +32,7 @@ export function forgetForeignRun(
   for (const name of noted) disk.removeAll(join(root, name))
   if (noted.length > 0) {
     log(
-      'another broker has run on this store since: its tables are used as they are, its queues and ' +
-        'key index after a check',
+      'another broker has run on this store: using its metadata, and verifying its consume queues and key index',
     )
   }
   replaceText(disk, join(root, SEEN), `${lockTime}\n`)

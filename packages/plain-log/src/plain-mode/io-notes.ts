@@ -2,6 +2,7 @@
  * What the IO thread of a plain log is given, and what it reports. Plain data, because it travels
  * between threads.
  */
+import type { LogNote } from '@ringledger/base'
 import type { LogArenaShared } from 'sharedarraybuffer-ringbuffer'
 import type { PlainIoConfig } from './io-agent.ts'
 import type { PlainIoShared } from './io-words.ts'
@@ -19,6 +20,4 @@ export interface PlainIoWorkerData {
 }
 
 /** From the IO thread to the main thread. */
-export type PlainIoNote =
-  | { kind: 'recovered'; recovered: PlainRecovered }
-  | { kind: 'log'; level: 'info' | 'warn' | 'error'; line: string }
+export type PlainIoNote = { kind: 'recovered'; recovered: PlainRecovered } | LogNote

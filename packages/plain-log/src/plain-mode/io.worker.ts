@@ -23,8 +23,8 @@ makeDirectory(root)
 const lock = disk.lock(join(root, 'ringledger-lock'))
 try {
   rejectRunningApache(root)
-  const recovered = recoverPlainLog(config.directories, config.fileBytes, (level, line) =>
-    note({ kind: 'log', level, line }),
+  const recovered = recoverPlainLog(config.directories, config.fileBytes, (level, line, event) =>
+    note({ kind: 'log', level, line, event }),
   )
   forgetForeignRun(root, notes, (line) => note({ kind: 'log', level: 'info', line }))
   const nowMs = (): number => performance.now()

@@ -4,6 +4,7 @@
  * Owns the invariant that readers see nothing before that. Has the interface by which the broker's
  * core thread uses a Raft log, too.
  */
+import { logEvent } from '@ringledger/base'
 import { Role } from '@ringledger/consensus'
 import type { LedgerCoreHooks } from '@ringledger/engine/internal'
 import { Doorbell, LogArena, type LogArenaShared } from 'sharedarraybuffer-ringbuffer'
@@ -99,7 +100,12 @@ export class PlainCore {
     this.#full = this.#io.full
     hooks.onDiskFull(this.#full)
     if (this.#full)
-      hooks.log('error', 'the disk is full: new writes are refused until space returns')
-    else hooks.log('info', 'the disk has space again: writes are taken')
+      logEvent(
+        hooks.log,
+        'the disk is full: new writes are rejected until space is freed',
+        'disk.full',
+        { replica: this.#parts.selfId },
+      )
+    else hooks.log('info', 'the disk has space again: new writes are accepted')
   }
 }

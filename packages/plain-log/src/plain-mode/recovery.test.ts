@@ -94,7 +94,7 @@ test('a torn end is kept aside and zeroed before new messages are written there'
   overwrite(directory, last + 200, Buffer.alloc(100, 7))
   const { endPosition: end, lines } = recover(directory)
   assert.equal(end, last)
-  assert.match(lines[0] ?? '', /behind the last message, at position \d+, lay bytes/)
+  assert.match(lines[0] ?? '', /invalid bytes after the last message, at position \d+/)
   const file = readFileSync(join(directory, fileNameOfOffset(0)))
   assert.ok(file.subarray(last).every((byte) => byte === 0))
   const [aside] = readdirSync(join(directory, 'ringledger-aside'))

@@ -6,7 +6,7 @@
  */
 import { closeSync, fsyncSync, openSync, readSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { LedgerError, makeDirectory } from '@ringledger/base'
+import { LedgerError, logEvent, makeDirectory } from '@ringledger/base'
 import { onDisk, onSync, syncDirectory, writeFully } from '@ringledger/base/internal'
 import { fileNameOfOffset } from '@ringledger/protocol'
 import { findMessagesEnd } from '../files/file-end.ts'
@@ -43,7 +43,7 @@ export function recoverPlainLog(
   const endPosition = endOf(last, report)
   report(
     'info',
-    `plain commit log: ${used.length} files from ${used[0]!.position} on; it goes on at ${endPosition}`,
+    `plain commit log: ${used.length} files from position ${used[0]!.position}; resuming at ${endPosition}`,
   )
   return { firstPosition: used[0]!.position, endPosition }
 }
@@ -73,11 +73,12 @@ function clear(file: PlainLogFile, end: number, reason: string, report: Report):
       closeSync(descriptor)
     }
   })
-  report(
-    'warn',
-    `${file.path}: behind the last message, at position ${end}, lay bytes that are no message ` +
-      `(${reason}): one that was not finished, or an older use of the file. They are not served, and ` +
-      `kept in ${aside}`,
+  logEvent(
+    report,
+    `${file.path}: moved invalid bytes after the last message, at position ${end}, to ${aside} ` +
+      `(${reason}): an incomplete write or stale file contents`,
+    'store.tail_discarded',
+    { path: file.path, position: end },
   )
 }
 

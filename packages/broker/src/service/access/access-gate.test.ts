@@ -296,6 +296,6 @@ test('refusals are counted, and told once a minute for each client without secre
   assert.match(world.lines[1] ?? '', /user "a\\nb" was refused: [^;]*$/)
   world.clock.advance(60_000)
   world.ask(310, 'normal', { secretKey: 'wrong-secret' })
-  assert.match(world.lines[2] ?? '', /"normal" .*; 4 more of them since/)
+  assert.match(world.lines[2] ?? '', /"normal" .*; repeated 4 times/)
   assert.doesNotMatch(world.lines.join(), /secret/)
 })

@@ -3,7 +3,7 @@
  * what it asks? Owns the rule that whatever cannot be decided is refused. Refusals are counted; the
  * log gets one line a minute.
  */
-import type { Clock } from '@ringledger/base'
+import type { Clock, EventLog } from '@ringledger/base'
 import {
   ACCESS_KEY_FIELD,
   isSignedWith,
@@ -31,7 +31,7 @@ export interface AccessGateDependencies {
   readonly connections: Pick<Connections, 'addressOf'>
   /** Hears of requests that came straight from their client and were admitted. */
   readonly grants: Pick<SendGrants, 'onAdmitted'>
-  log(line: string): void
+  log: EventLog
 }
 
 /** What stands before the handlers of a broker that has users. */

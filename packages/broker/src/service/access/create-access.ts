@@ -1,5 +1,5 @@
 /** Puts the access gate and its companions together; none where the settings protect nothing. */
-import type { Clock } from '@ringledger/base'
+import { type Clock, eventLogOf } from '@ringledger/base'
 import { decodeMessage, isSystemTopic, PropertyName } from '@ringledger/protocol'
 import type { NodeSettings } from '../../settings/node-settings.ts'
 import type { CorePort } from '../../shared/core-port-api.ts'
@@ -38,7 +38,7 @@ export function createAccess(parts: Parts): Access | undefined {
     },
     clock,
     connections,
-    log: (line: string) => report.log('warn', line),
+    log: eventLogOf(report.log),
   }
   const gate: RequestGate =
     aclFiles === undefined

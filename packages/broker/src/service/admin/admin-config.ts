@@ -21,7 +21,7 @@ export const handleUpdateBrokerConfig: Handler<'liveSettings' | 'log'> = (reques
     problem === '' ? context.liveSettings.change(entries) : { result: 'refused', text: problem }
   // NO_PERMISSION would make tools ask for another user.
   if (result === 'refused') throw new RequestError(ResponseCode.SYSTEM_ERROR, text)
-  context.log(`changed by an administrator: ${text}`)
+  context.log(`configuration changed by an administrator: ${text}`, 'config.changed')
   // RocketMQ's tools show a remark only with a code for "done, but not on disk".
   const code = result === 'kept' ? ResponseCode.SUCCESS : ResponseCode.FLUSH_DISK_TIMEOUT
   return { code, remark: text }

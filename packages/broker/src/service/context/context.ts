@@ -2,7 +2,7 @@
  * What handlers and services work with: the broker's tables, and ways to answer, to change the
  * replicated state and to reach clients. Invariant: only the broker thread uses any of it.
  */
-import type { Clock, Random } from '@ringledger/base'
+import type { Clock, EventLog, Random } from '@ringledger/base'
 import type { UniqueIds } from '@ringledger/protocol'
 import type { LiveSettings } from '../../settings/live-settings.ts'
 import type { NodeSettings } from '../../settings/node-settings.ts'
@@ -125,8 +125,8 @@ export interface BrokerContext {
   /** Damaged entries of this node's log that are not repaired yet. */
   damagedEntries(): number
   answer(ticket: Ticket, response: Response): void
-  /** One line for the operator. */
-  log(line: string): void
+  /** Rate limited. */
+  log: EventLog
 }
 
 /** A number of bytes that stays below a limit. */

@@ -13,7 +13,11 @@ export function failureResponse(context: Needs<'log'>, error: unknown): Response
     return { code: ResponseCode.SYSTEM_ERROR, remark: error.message }
   }
   const text = error instanceof Error ? `${error.name}: ${error.message}` : String(error)
-  context.log(`a request failed: ${error instanceof Error ? (error.stack ?? text) : text}`)
+  context.log(
+    `request failed: ${error instanceof Error ? (error.stack ?? text) : text}`,
+    'request.failed',
+    { protocol: 'remoting' },
+  )
   return { code: ResponseCode.SYSTEM_ERROR, remark: text }
 }
 

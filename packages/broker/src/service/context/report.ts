@@ -1,3 +1,4 @@
+import type { DebugSink, LogSink } from '@ringledger/base'
 import type { SamplePiece } from '../../metrics/samples.ts'
 import type { BrokerGroupChange } from '../../shared/broker-group-changes.ts'
 import type { ClusterQuestions } from '../../shared/cluster-questions.ts'
@@ -23,5 +24,7 @@ export interface BrokerReport {
   askCluster(questions: ClusterQuestions): void
   /** The answer comes to `BrokerService.onGroupsChanged`, with this id. */
   changeGroups(id: number, change: BrokerGroupChange): void
-  log(level: 'info' | 'warn' | 'error', line: string): void
+  log: LogSink
+  /** Absent: no debug output. */
+  debugLog?: DebugSink
 }

@@ -145,7 +145,10 @@ export class GrpcCall {
     }
     const text = error instanceof Error ? error.message : String(error)
     const isClients = (error as { code?: unknown }).code === 'BAD_REQUEST'
-    if (!isClients) this.context.log(`a gRPC call failed: ${(error as Error).stack ?? text}`)
+    if (!isClients)
+      this.context.log(`gRPC call failed: ${(error as Error).stack ?? text}`, 'request.failed', {
+        protocol: 'grpc',
+      })
     return { code: isClients ? GrpcCode.BAD_REQUEST : GrpcCode.INTERNAL_SERVER_ERROR, text }
   }
 }

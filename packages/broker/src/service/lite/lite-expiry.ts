@@ -75,7 +75,7 @@ export class LiteExpiry implements BrokerService {
     // One that cannot be deleted now is found again at the next check.
     const rejection = changes.propose({ kind: 'deleteTopic', topic: queueName }, (failure) => {
       this.#deleting -= 1
-      if (failure === undefined) log(`${queueName} got no message for long and was deleted`)
+      if (failure === undefined) log(`deleted the expired lite topic ${queueName}`)
     })
     if (rejection === undefined) this.#deleting += 1
   }

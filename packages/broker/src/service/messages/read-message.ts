@@ -64,7 +64,11 @@ export function readAhead(
   try {
     store.reader.expect(physicalOffsets, sizesBytes, count)
   } catch (error) {
-    log(`messages from ${physicalOffsets[0]} on cannot be read together: ${String(error)}`)
+    log(
+      `batch read from physical offset ${physicalOffsets[0]} failed: ${String(error)}`,
+      'store.read_failed',
+      { position: physicalOffsets[0] },
+    )
   }
 }
 
@@ -79,7 +83,11 @@ export function readInto(
   try {
     return context.store.reader.read(physicalOffset, sizeBytes, target, targetOffset)
   } catch (error) {
-    context.log(`the message at ${physicalOffset} cannot be read: ${String(error)}`)
+    context.log(
+      `reading the message at physical offset ${physicalOffset} failed: ${String(error)}`,
+      'store.read_failed',
+      { position: physicalOffset },
+    )
     return false
   }
 }

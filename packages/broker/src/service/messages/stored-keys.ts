@@ -3,6 +3,7 @@
  * replica knows them when it leads. Dispatch adds the keys of later messages. Owns the rule that no
  * key is skipped silently.
  */
+import type { EventLog } from '@ringledger/base'
 import { SEEN_KEYS_LIMIT } from '@ringledger/hot-path'
 import { keyIndexHash, keyIndexKey, PropertyName, type StoredMessage } from '@ringledger/protocol'
 import { isDeduplicated } from '../../state/configs.ts'
@@ -25,7 +26,7 @@ export interface StoredKeysDependencies {
   readonly store: StoreView
   /** Undefined when it is corrupt, deleted or not known to be committed. */
   messageAt(physicalOffset: number): StoredMessage | undefined
-  log(line: string): void
+  log: EventLog
 }
 
 export class StoredKeys {
@@ -123,6 +124,8 @@ export class StoredKeys {
     if (this.#skipped === 0) return
     this.#parts.log(
       `store.once: ${this.#skipped} messages are corrupt and were not repaired within ${REPAIR_MS / 1000} s; if a producer resends one, it is stored again`,
+      'broker.deduplication_incomplete',
+      { count: this.#skipped },
     )
   }
 }

@@ -72,7 +72,7 @@ test('on a node that is alone, a damaged message keeps neither others nor the lo
     repair()
   }
   assert.deepEqual(delivered(broker), ['next', 'next'])
-  assert.match(broker.logLines.join('\n'), /no other node has it, so it is lost/)
+  assert.match(broker.logLines.join('\n'), /there is no other replica, so it is lost/)
   const { timers } = broker.store
   assert.equal(timers.floor, timers.maxOffset, 'nothing waits')
 })

@@ -39,8 +39,10 @@ export function readWaiting(
   }
   const isLost = isAlone(context.settings)
   context.log(
-    `the message of ${topic}, queue ${queueId}, offset ${queueOffset} cannot be read: ` +
-      (isLost ? 'no other node has it, so it is lost' : 'it waits until the group repaired it'),
+    `reading the message of ${topic}, queue ${queueId}, offset ${queueOffset} failed: ` +
+      (isLost ? 'there is no other replica, so it is lost' : 'waiting for its repair'),
+    'store.read_failed',
+    { topic, queueId, queueOffset },
   )
   return isLost ? 'gone' : 'unreadable'
 }

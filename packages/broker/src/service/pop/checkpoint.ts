@@ -348,7 +348,7 @@ export class PopQuota {
     const nowMs = clock.monotonicMs()
     if (share === undefined || nowMs - share.loggedAtMs >= LOG_INTERVAL_MS) {
       if (share !== undefined) share.loggedAtMs = nowMs
-      log(remark)
+      log(remark, 'pop.quota_exceeded', { consumerGroup: group })
     }
     return remark
   }

@@ -243,7 +243,11 @@ export class PopScan {
     if (physicalOffset < store.queues.logMinPosition) return queueOffset + 1
     const { topic, queueId } = queue
     if (!store.repairUnit(topic, queueId, queueOffset)) {
-      log(`the message of ${topic}, queue ${queueId}, offset ${queueOffset} cannot be popped yet`)
+      log(
+        `pop of ${topic}, queue ${queueId}, offset ${queueOffset} failed: the message is unreadable; retrying`,
+        'store.read_failed',
+        { topic, queueId, queueOffset },
+      )
     }
     return queueOffset
   }

@@ -110,7 +110,12 @@ export class Redelivery {
   #create(retryTopic: string, onDone: (isThere: boolean) => void): void {
     const { topics, log } = this.#context
     const onCreated: OnChange = (failure) => {
-      if (failure !== undefined) log(`${retryTopic} could not be created yet: ${failure.message}`)
+      if (failure !== undefined)
+        log(
+          `creating topic ${retryTopic} failed: ${failure.message}; retrying`,
+          'broker.topic_creation_failed',
+          { topic: retryTopic },
+        )
       onDone(failure === undefined)
     }
     const config = defaultTopicConfig(retryTopic, 1, TopicPerm.READ_WRITE)

@@ -48,5 +48,5 @@ test('a record that nobody can repair does not stop consumers for ever', (t) => 
   for (let seconds = 0; seconds < 60; seconds++) broker.advance(1_000)
   send(broker, 'b')
   assert.ok(texts(pop(broker)).includes('b'))
-  assert.ok(broker.logLines.some((line) => line.includes('was not repaired')))
+  assert.ok(broker.logLines.some((line) => line.includes('skipped the corrupt record')))
 })

@@ -99,7 +99,9 @@ export class ReviveQueue {
     if (this.#unreadable?.offset !== offset) this.#unreadable = { offset, sinceMs: nowMs }
     if (nowMs - this.#unreadable.sinceMs >= REPAIR_MS) {
       log(
-        `record ${offset} of ${this.#topic} was not repaired: what it says was popped may be lost`,
+        `skipped the corrupt record ${offset} of ${this.#topic}: its popped messages may not be redelivered`,
+        'pop.checkpoint_lost',
+        { topic: this.#topic, queueOffset: offset },
       )
       return false
     }

@@ -109,7 +109,7 @@ test('above diskMaxUsedSpaceRatio expired segments are deleted at any hour', (t)
   const broker = started(t, { fileReservedTime: 2 })
   broker.usedRatios = { log: 0.76, rest: 0.1 }
   assert.deepEqual(deleted(broker), [])
-  assert.match(broker.logLines.join('\n'), /used to 76 %, and no segment .* may be deleted/)
+  assert.match(broker.logLines.join('\n'), /usage is 76%, but no segment can be deleted/)
   broker.advance(HOUR_MS * 3)
   assert.deepEqual(deleted(broker).slice(0, 3), OLDEST)
 })

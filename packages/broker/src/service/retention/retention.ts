@@ -6,7 +6,7 @@
  * transaction is deleted only from a full disk; the segment that
  * is being written is never deleted; readers stop seeing a part before it is deleted.
  */
-import type { Clock } from '@ringledger/base'
+import type { Clock, EventLog } from '@ringledger/base'
 import type { NodeSettings } from '../../settings/node-settings.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { StoreView } from '../context/store-view.ts'
@@ -29,7 +29,7 @@ export interface RetentionDependencies {
   diskFull(): boolean
   /** Where the oldest transaction stands that may be open; Infinity when there is none. */
   openTransactionPosition(): number
-  log(line: string): void
+  log: EventLog
 }
 
 /** Consecutive segments that are due for deletion, the first of which is still needed. */
@@ -111,9 +111,9 @@ export class Retention implements BrokerService {
     const hour = new Date(clock.wallMs()).getHours()
     const isManual = this.#manualRounds > 0
     if (isManual) this.#manualRounds -= 1
-    if (lacksSpace || atOnce) this.#why = `the disk is used to ${Math.round(usedRatio * 100)} %`
-    else if (isManual) this.#why = 'asked for'
-    else if (isHour(settings.deleteWhen, hour)) this.#why = `it is ${hour} o'clock`
+    if (lacksSpace || atOnce) this.#why = `disk usage is ${Math.round(usedRatio * 100)}%`
+    else if (isManual) this.#why = 'requested by an administrator'
+    else if (isHour(settings.deleteWhen, hour)) this.#why = `deleteWhen hour ${hour}`
     else return
     this.#choose(atOnce)
     if (this.#ends.length === 0 && (lacksSpace || atOnce)) this.#logStuck()
@@ -160,11 +160,15 @@ export class Retention implements BrokerService {
     this.#nextEndMs = nowMs + settings.deleteCommitLogFilesInterval
     this.#loggedStuck = false
     if (openTransactionPosition() < position) {
-      log(`the disk is full: transactions that are open below ${position} are rolled back`)
+      log(
+        `the disk is full: rolling back open transactions below position ${position}`,
+        'transaction.rolled_back',
+        { position },
+      )
     }
     store.logFirstPosition = Math.max(store.logFirstPosition, position)
     segments.removeBelow(position)
-    log(`the log is deleted below ${position}: ${this.#why}`)
+    log(`retention: the log is deleted below position ${position} (${this.#why})`)
     if (this.#ends.length === 0) this.#cleaner.begin(nowMs)
     return true
   }
@@ -174,11 +178,13 @@ export class Retention implements BrokerService {
     this.#loggedStuck = true
     const { store, log } = this.#parts
     let cause = ''
-    if (this.#giveUpPosition > 0) cause = ': the leader has to give up open transactions first'
+    if (this.#giveUpPosition > 0) cause = ': the leader must abandon open transactions first'
     else if (store.timers.oldestPosition < (this.#blocked?.endPositions[0] ?? 0)) {
-      cause = ': timer messages wait in the oldest one'
+      cause = ': the oldest one contains pending timer messages'
     }
-    log(`${this.#why}, and no segment of the log may be deleted yet${cause}`)
+    log(`retention: ${this.#why}, but no segment can be deleted yet${cause}`, 'retention.blocked', {
+      position: store.logFirstPosition,
+    })
   }
 }
 

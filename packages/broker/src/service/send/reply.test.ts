@@ -148,7 +148,7 @@ test('a client that has the reply counts, whether or not it could be stored', (t
   broker.follow(2)
   isDelivered()
   assert.equal(broker.store.queues.maxOffset(REPLY_TOPIC, 0), 0)
-  assert.match(broker.logLines.join('\n'), /a reply was not stored in DefaultCluster_REPLY_TOPIC/)
+  assert.match(broker.logLines.join('\n'), /storing a reply in DefaultCluster_REPLY_TOPIC failed/)
 })
 
 test('a follower that does not know the client says so with a code for another try', (t) => {

@@ -117,7 +117,10 @@ function store(
   }
   const { topic } = send
   const finish = (result: AppendResult): void => {
-    if (!result.ok) context.log(`a reply was not stored in ${topic}: ${result.code}`)
+    if (!result.ok)
+      context.log(`storing a reply in ${topic} failed: ${result.code}`, 'broker.reply_not_stored', {
+        topic,
+      })
     onDone(result)
   }
   try {
@@ -125,7 +128,9 @@ function store(
     appendMessage(context, topic, queueId, bytes, finish)
   } catch (error) {
     if (!(error instanceof RequestError)) throw error
-    context.log(`a reply was not stored in ${topic}: ${error.message}`)
+    context.log(`storing a reply in ${topic} failed: ${error.message}`, 'broker.reply_not_stored', {
+      topic,
+    })
     onDone(undefined)
   }
 }

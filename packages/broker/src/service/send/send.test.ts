@@ -270,7 +270,7 @@ test('a Go consumer gets no answer when its message was not taken back', (t) => 
   broker.follow(2)
   assert.equal(back('GO'), undefined)
   assert.equal(back('JAVA'), 14)
-  assert.match(broker.logLines.at(-1) ?? '', /request 36 failed and is not answered/)
+  assert.match(broker.logLines.at(-1) ?? '', /\(36\) from .* failed; sending no response/)
 })
 
 test('a send that a full log refuses is answered as busy, one to a full disk with its cause', (t) => {

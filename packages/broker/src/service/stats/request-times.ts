@@ -3,8 +3,8 @@
  * answer. Invariant: counting allocates only for a kind of request and answer that is new, and
  * there are few kinds: codes without a name count as one.
  */
-import type { Clock } from '@ringledger/base'
-import { RequestCode, ResponseCode } from '@ringledger/protocol'
+import type { Clock, DebugLog } from '@ringledger/base'
+import { RequestCode, ResponseCode, requestName } from '@ringledger/protocol'
 import type { Histogram } from 'sharedarraybuffer-ringbuffer'
 import { bucketOf, CREATION_TIME_BOUNDS_MS, REQUEST_TIME_BOUNDS_MS } from '../../metrics/bounds.ts'
 import type { Ticket } from '../context/request.ts'
@@ -49,6 +49,10 @@ export interface RequestKind extends Times {
   readonly isOneWay: boolean
 }
 
+interface ClientAddresses {
+  addressOf(connectionId: number): string
+}
+
 export class RequestTimes {
   /** By whether it succeeded. */
   readonly topicCreations: ReadonlyMap<boolean, Times> = creations()
@@ -57,11 +61,19 @@ export class RequestTimes {
   readonly #sends: Histogram
   readonly #kinds = new Map<number, RequestKind>()
   #handled: Ticket | undefined
+  #debug: DebugLog | undefined
+  #connections: ClientAddresses | undefined
 
   /** Messages that were stored are counted in `sends`. */
   constructor(clock: Clock, sends: Histogram) {
     this.#clock = clock
     this.#sends = sends
+  }
+
+  /** Also logs each request while debug output is on. */
+  logTo(debug: DebugLog, connections: ClientAddresses): void {
+    this.#debug = debug
+    this.#connections = connections
   }
 
   kinds(): Iterable<RequestKind> {
@@ -81,6 +93,10 @@ export class RequestTimes {
     const { code, receivedMs, oneWay } = ticket
     if (receivedMs === undefined) return
     const timeMs = this.#clock.monotonicMs() - receivedMs
+    if (this.#debug?.isOn) {
+      const client = this.#connections?.addressOf(ticket.connectionId) ?? ''
+      this.#debug.request({ request: requestName(code), client, responseCode, durationMs: timeMs })
+    }
     const isDone = responseCode === ResponseCode.SUCCESS
     if (isDone && SENDS.has(code)) {
       this.#sends.add(timeMs)

@@ -289,7 +289,9 @@ export class DelaySchedule implements BrokerService {
 
   #skip(level: LevelState, reason: string): void {
     this.#context.log(
-      `the delayed message ${level.next} of level ${level.level} is skipped: ${reason}`,
+      `skipped delayed message ${level.next} of level ${level.level}: ${reason}`,
+      'timer.message_dropped',
+      { delayLevel: level.level, queueOffset: level.next },
     )
     level.next += 1
     level.hasSkipped = true

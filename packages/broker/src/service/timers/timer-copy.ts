@@ -76,7 +76,11 @@ export function timerTombstoneOf(
   { queueOffset, properties }: StoredMessage,
 ): TimerCopy {
   const topic = properties.get(PropertyName.REAL_TOPIC)
-  context.log(`the timer message ${queueOffset} is dropped: it cannot be stored in topic ${topic}`)
+  context.log(
+    `dropped timer message ${queueOffset}: it cannot be stored in topic ${topic}`,
+    'timer.message_dropped',
+    { topic, queueOffset },
+  )
   const bytes = timerTombstoneMessage(context, queueOffset, '')
   return { topic: SystemTopic.TIMER, queueId: 0, bytes }
 }

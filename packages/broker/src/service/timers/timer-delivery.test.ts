@@ -84,7 +84,7 @@ test('a message whose topic was deleted is dropped, and the next ones arrive', (
   broker.run()
   broker.advance(1_000)
   assert.deepEqual(delivered(broker), ['kept'])
-  assert.match(broker.logLines.join('\n'), /timer message 0 is dropped/)
+  assert.match(broker.logLines.join('\n'), /dropped timer message 0/)
   broker.run()
   const { timers } = broker.store
   assert.equal(timers.floor, timers.maxOffset, 'nothing waits')

@@ -164,7 +164,7 @@ export class TimerMigration implements BrokerService {
       takeOver.next = next
       if (!isLast) return
       this.#takeOver = undefined
-      this.#context.log(`${found.length} timer messages of RocketMQ's broker were looked through`)
+      this.#context.log(`migration: scanned ${found.length} timer messages of RocketMQ's broker`)
     })
   }
 
@@ -208,7 +208,11 @@ export class TimerMigration implements BrokerService {
       })
     } catch (error) {
       if (!(error instanceof RequestError)) throw error
-      this.#context.log(`the timer message ${queueOffset} is dropped: ${error.message}`)
+      this.#context.log(
+        `dropped timer message ${queueOffset}: ${error.message}`,
+        'timer.message_dropped',
+        { queueOffset },
+      )
       return undefined
     }
   }

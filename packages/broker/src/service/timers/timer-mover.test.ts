@@ -105,7 +105,7 @@ for (const [name, ratios, usedRatio, isMoved] of [
     if (isMoved) assert.ok(broker.store.logFirstPosition >= 5 * SEGMENT_BYTES)
     else {
       assert.deepEqual(broker.port.trims, [])
-      assert.match(broker.logLines.join('\n'), /timer messages wait in the oldest one/)
+      assert.match(broker.logLines.join('\n'), /the oldest one contains pending timer messages/)
     }
     assertIdleAndDelivered(broker, bodies)
   })

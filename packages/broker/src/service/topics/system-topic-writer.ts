@@ -53,7 +53,11 @@ export class SystemTopicWriter implements BrokerService {
       if (known !== undefined && config.topicName !== SystemTopic.SCHEDULE) continue
       topics.create(config, (failure) => {
         if (failure === undefined) return
-        log(`the topic ${config.topicName} could not be created yet: ${failure.message}`)
+        log(
+          `creating topic ${config.topicName} failed: ${failure.message}`,
+          'broker.topic_creation_failed',
+          { topic: config.topicName },
+        )
       })
     }
   }

@@ -111,7 +111,7 @@ export class CheckBack {
         return
       }
       if (isRead && !this.#endings.isEnding(offset)) {
-        if (!this.#giveUp(half, 'because its segment of the log is to be deleted')) {
+        if (!this.#giveUp(half, 'because retention is deleting its log segment')) {
           eviction.dueMs = nowMs + RETRY_MS
           return
         }
@@ -186,8 +186,9 @@ export class CheckBack {
       this.#endings.end(half, givenUp(half, this.#checksOf(half)), (failure) => {
         if (failure !== undefined) return
         log(
-          `the transaction of message ${key} is given up ${reason}; its message is in ` +
-            SystemTopic.TRANS_CHECK_MAX_TIME,
+          `abandoned the transaction of message ${key} ${reason}; moved the message to ${SystemTopic.TRANS_CHECK_MAX_TIME}`,
+          'transaction.abandoned',
+          { messageId: key, topic: half.properties.get(PropertyName.REAL_TOPIC) },
         )
       })
       return true

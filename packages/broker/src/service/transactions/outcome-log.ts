@@ -97,7 +97,9 @@ export class OutcomeLog {
     table.beginAt(offset)
     const count = openBefore - table.countOpen(end)
     this.#context.log(
-      `${count} open transactions are rolled back: half messages below offset ${offset} were deleted`,
+      `rolled back ${count} open transactions: half messages below offset ${offset} were deleted`,
+      'transaction.rolled_back',
+      { count, queueOffset: offset },
     )
     this.saveLater()
   }

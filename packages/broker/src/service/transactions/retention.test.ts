@@ -58,7 +58,7 @@ test('an open transaction is given up before its segment is deleted, and can be 
     copies.map(({ body }) => body.toString()),
     open,
   )
-  assert.match(broker.logLines.join('\n'), /open-0 is given up because its segment/)
+  assert.match(broker.logLines.join('\n'), /abandoned .* open-0 because retention/)
   assert.equal(broker.agent.context.openWork.transactions(), 1)
 
   const msgId = offsetMessageIdOfHost(broker.storeHost, copies[0].physicalOffset)
@@ -79,7 +79,7 @@ test('a follower keeps the segment of an open transaction', (t) => {
   broker.usedRatios = NEARLY_FULL
   rounds(broker)
   assert.deepEqual(broker.port.trims, [])
-  assert.match(broker.logLines.join('\n'), /the leader has to give up open transactions first/)
+  assert.match(broker.logLines.join('\n'), /the leader must abandon open transactions first/)
   broker.lead(3)
   rounds(broker)
   assert.equal(givenUp(broker).length, 1)
@@ -106,7 +106,7 @@ test('a full disk is freed although a transaction is open, and the log says so',
   rounds(broker)
   assert.ok(broker.store.logFirstPosition >= 3 * SEGMENT_BYTES)
   const log = broker.logLines.join('\n')
-  assert.match(log, /the disk is full: transactions that are open below 65536 are rolled back/)
-  assert.match(log, /1 open transactions are rolled back/)
+  assert.match(log, /the disk is full: rolling back open transactions below position 65536/)
+  assert.match(log, /rolled back 1 open transactions/)
   assert.equal(broker.agent.context.openWork.transactions(), 0)
 })

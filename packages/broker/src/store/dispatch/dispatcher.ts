@@ -4,7 +4,7 @@
  * (`arena.dispatched` for other threads). It never skips an entry that it cannot read: it throws
  * LedgerError `CORRUPT`. After a CorruptLogError it may be called again once the file is repaired.
  */
-import { LedgerError } from '@ringledger/base'
+import { type EventLog, LedgerError } from '@ringledger/base'
 import type { EntryPlans } from '@ringledger/hot-path'
 import {
   BATCH_ELEMENT_MIN_BYTES,
@@ -40,7 +40,7 @@ export interface DispatcherOptions {
   position: number
   /** The end of the newest state record below that; 0 when there is none. */
   stateEnd?: number
-  log?: (line: string) => void
+  log?: EventLog
   /** Looks at many entries in one call; absent: each is looked at by itself. */
   plans?: EntryPlans | undefined
   /** Gets the keys of topics that store a message once. */
@@ -60,7 +60,7 @@ export class Dispatcher {
   readonly #listener: DispatchListener
   readonly #plan: EntryPlan
   readonly #bulk: BulkDispatch | undefined
-  readonly #log: (line: string) => void
+  readonly #log: EventLog
   readonly #lastUnit: ConsumeQueueUnit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
   /** Bytes that dispatch may have found missing in earlier runs. */
   readonly #unknownGapBytes: number
@@ -256,7 +256,11 @@ export class Dispatcher {
     // The message may have taken more offsets than were counted.
     this.#walk.gapBytes += (sizeBytes * MIN_MESSAGE_BYTES) / BATCH_ELEMENT_MIN_BYTES
     const { topic, queueId } = queue
-    this.#log(`the batch at ${physicalOffset} in ${topic}/${queueId}: ${batchProblem}`)
+    this.#log(
+      `invalid batch at physical offset ${physicalOffset} in ${topic}/${queueId}: ${batchProblem}`,
+      'store.queue_inconsistent',
+      { topic, queueId, position: physicalOffset },
+    )
   }
 
   /**
@@ -274,9 +278,10 @@ export class Dispatcher {
     this.#walk.gapBytes += this.#plan.entryBytes
     const { topic, queueId, maxOffset } = queue
     this.#log(
-      `old commit log: the message at position ${this.#position} says that it has offset ` +
-        `${queueOffset} in ${topic}/${queueId}, where ${maxOffset} is next: its header is damaged, ` +
-        'it is in no queue',
+      `old commit log: skipped the message at position ${this.#position}: its header is corrupt ` +
+        `(offset ${queueOffset} in ${topic}/${queueId}, expected ${maxOffset})`,
+      'store.messages_missing',
+      { topic, queueId, position: this.#position },
     )
     return true
   }

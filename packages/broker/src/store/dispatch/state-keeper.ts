@@ -4,7 +4,7 @@
  * replaced by a snapshot from the log, and every start that finds them incomplete looks for one
  * again.
  */
-import type { Clock } from '@ringledger/base'
+import type { Clock, EventLog } from '@ringledger/base'
 import type { Disk } from '@ringledger/io/readers'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { DelayProgress } from '../../state/delay-progress.ts'
@@ -24,7 +24,7 @@ export interface StateKeeperOptions {
   limits?: StateLimits | undefined
   disk: Disk
   clock: Clock
-  log(line: string): void
+  log: EventLog
 }
 
 /** What the tables need of the rest of the store. */
@@ -147,7 +147,7 @@ export class StateKeeper {
     this.#replay(from, to, Replay.ALL)
     this.#foundSnapshot = -1
     this.#lackingTo = -1
-    this.#options.log(`the tables were taken from the log's snapshot of position ${from}`)
+    this.#options.log(`restored metadata from the snapshot at log position ${from}`)
     this.#store.onStateReplaced()
   }
 
@@ -186,7 +186,11 @@ export class StateKeeper {
     // Another broker left these tables. Its messages carry no marks that could be applied.
     if (isPlain && content.appliedPosition < 0) content.appliedPosition = logEndPosition
     if (content.appliedPosition > logEndPosition) {
-      log(`config/ is of log position ${content.appliedPosition}, the log ends before`)
+      log(
+        `the metadata in config/ is at position ${content.appliedPosition}, beyond the end of the log`,
+        'store.metadata_ahead',
+        { position: content.appliedPosition, logEndPosition },
+      )
       content.appliedPosition = isPlain ? logEndPosition : logFirstPosition
     }
     return new ReplicatedState(content, limits, () => clock.wallMs())

@@ -3,7 +3,7 @@
  * the Raft log. Owns the rule that a step has checked everything it returns. Damage of a plain log
  * is a step of its own: it is reported and means nothing, because nobody can repair it.
  */
-import { ReadWindow } from '@ringledger/base'
+import { type EventLog, ReadWindow } from '@ringledger/base'
 import type { PlainWalk } from '@ringledger/plain-log'
 import {
   BLANK_HEADER_BYTES,
@@ -22,14 +22,14 @@ const MAX_ENTRY_BYTES = 64 * 1024 * 1024
 export class LogWalk {
   readonly #files: LogFiles
   readonly #plan: EntryPlan
-  readonly #log: (line: string) => void
+  readonly #log: EventLog
   readonly #window: ReadWindow
   readonly #plainWalk: PlainWalk | undefined
   /** Bytes of the plain log that were no message, so that messages may be missing. */
   gapBytes = 0
 
   /** Every step fills `plan`. */
-  constructor(files: LogFiles, plan: EntryPlan, log: (line: string) => void) {
+  constructor(files: LogFiles, plan: EntryPlan, log: EventLog) {
     this.#files = files
     this.#plan = plan
     this.#log = log
@@ -102,6 +102,6 @@ export class LogWalk {
   #reportGap(position: number, sizeBytes: number, reason: string): void {
     this.gapBytes += sizeBytes
     const line = this.#files.plain!.describeGap(position, position + sizeBytes, reason)
-    if (line !== '') this.#log(line)
+    if (line !== '') this.#log(line, 'store.messages_missing', { position, sizeBytes })
   }
 }

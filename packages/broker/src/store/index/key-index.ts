@@ -5,7 +5,7 @@
  * written; a full one is flushed and then only read.
  */
 import { join } from 'node:path'
-import { type Clock, LedgerError, systemClock } from '@ringledger/base'
+import { type Clock, type EventLog, LedgerError, systemClock } from '@ringledger/base'
 import { type Disk, NodeDisk, OpenMode, syncOrFail, withFile } from '@ringledger/io/readers'
 import {
   KEY_INDEX_DEFAULT_ENTRIES,
@@ -35,7 +35,7 @@ export interface KeyIndexOptions {
   entries?: number
   disk?: Disk
   clock?: Clock
-  log?: (line: string) => void
+  log?: EventLog
 }
 
 /**
@@ -52,7 +52,7 @@ export class KeyIndex {
   readonly #shape: IndexShape
   readonly #disk: Disk
   readonly #clock: Clock
-  readonly #log: (line: string) => void
+  readonly #log: EventLog
   /** Oldest first. The writer has the last one open, if there is a writer. */
   #names: string[] = []
   #writer: IndexWriter | undefined
@@ -272,7 +272,11 @@ export class KeyIndex {
     const { slots, entries } = this.#shape
     withFile(this.#disk, path, OpenMode.READ, (file) => {
       if (file.sizeBytes() !== keyIndexFileBytes(slots, entries)) {
-        this.#log(`${path} was made with another maxHashSlotNum or maxIndexNum; not searched`)
+        this.#log(
+          `skipped key index file ${path}: it has another maxHashSlotNum or maxIndexNum`,
+          'store.file_ignored',
+          { path },
+        )
         return
       }
       const header = readHeader(file)

@@ -54,8 +54,8 @@ for (const name of ['plain-4.9.4', 'kill9-5.4.0'] as const) {
 
     test('what the broker left is kept', () => {
       const logged = assertWhole(copy())
-      assert.match(logged, /have every message below position \d+/)
-      assert.doesNotMatch(logged, /built again/)
+      assert.match(logged, /are complete below position \d+/)
+      assert.doesNotMatch(logged, /rebuilding consume/)
     })
 
     test('messages that the broker had not dispatched are added', () => {
@@ -63,7 +63,7 @@ for (const name of ['plain-4.9.4', 'kill9-5.4.0'] as const) {
       const cut = sample.messages[Math.floor(sample.messages.length / 2)]!
       const queue = join(queuesOf(sample), cut.topic, String(cut.queueId))
       cutQueue(queue, cut.queueOffset)
-      assert.match(assertWhole(sample), /lack messages|have every message below position \d+/)
+      assert.match(assertWhole(sample), /lack messages|are complete below position \d+/)
     })
 
     test('a missing queue is built again', () => {
@@ -75,14 +75,14 @@ for (const name of ['plain-4.9.4', 'kill9-5.4.0'] as const) {
     test('all queues are gone', () => {
       const sample = copy()
       rmSync(queuesOf(sample), { recursive: true })
-      assert.match(assertWhole(sample), /built again/)
+      assert.match(assertWhole(sample), /rebuilding consume/)
     })
 
     test('an index file is gone', () => {
       const sample = copy()
       const index = join(sample.root, 'index')
       rmSync(join(index, readdirSync(index).sort()[0]!))
-      assert.match(assertWhole(sample), /the key index that was found .*\n.*built again/s)
+      assert.match(assertWhole(sample), /the existing key index .*\n.*rebuilding consume/s)
     })
 
     test('queues that were mixed up are built again', () => {
@@ -93,7 +93,7 @@ for (const name of ['plain-4.9.4', 'kill9-5.4.0'] as const) {
       renameSync(left, `${left}0000`)
       renameSync(right, left)
       renameSync(`${left}0000`, right)
-      assert.match(assertWhole(sample), /built again/)
+      assert.match(assertWhole(sample), /rebuilding consume/)
     })
 
     test('damage in a log that was not read is found while there is no other work', () => {
@@ -103,7 +103,7 @@ for (const name of ['plain-4.9.4', 'kill9-5.4.0'] as const) {
       for (const { physicalOffset } of corrupt) flipByte(sample, physicalOffset + 100)
       const left = sample.messages.filter((message) => !corrupt.includes(message))
       const first = openPlain(sample, USE_ALWAYS)
-      assert.match(first.lines.join('\n'), /have every message below/)
+      assert.match(first.lines.join('\n'), /are complete below/)
       assertReadable(first.store, left)
       const { topic, queueId, queueOffset } = corrupt[0]!
       assert.ok(first.store.repairUnit(topic, queueId, queueOffset), 'a reader passes over it')
@@ -111,7 +111,7 @@ for (const name of ['plain-4.9.4', 'kill9-5.4.0'] as const) {
       const { store, lines } = openPlain(sample, USE_ALWAYS)
       const note = join(sample.root, 'ringledger-unread')
       for (let nowMs = Date.now(); existsSync(note); nowMs += 1000) store.tick(nowMs, true)
-      assert.match(lines.join('\n'), /looked through: 1 units of damaged messages/)
+      assert.match(lines.join('\n'), /old commit log: skipped 1 units of corrupt messages/)
       const unit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
       for (const message of corrupt) {
         const queue = store.queues.find(message.topic, message.queueId)!

@@ -5,7 +5,7 @@
  */
 
 import { join } from 'node:path'
-import type { Clock } from '@ringledger/base'
+import type { Clock, EventLog } from '@ringledger/base'
 import type { Disk } from '@ringledger/io/readers'
 import type { PlainLog } from '@ringledger/plain-log'
 import {
@@ -45,7 +45,7 @@ interface FoundStoreOptions {
   readonly indexShape: IndexShape
   readonly queues: ConsumeQueues
   readonly delayLevelsMs: readonly number[]
-  readonly log: (line: string) => void
+  readonly log: EventLog
 }
 
 const USE_FOUND_FROM_BYTES = 1024 * 1024 * 1024
@@ -80,7 +80,7 @@ export interface LegacyPartOptions {
 export function findLeftQueues(
   options: LegacyPartOptions,
   queues: ConsumeQueues,
-  log: (line: string) => void,
+  log: EventLog,
 ): LegacyPart | undefined {
   const { rootDirectory, disk, clock, files, delayLevelsMs = DEFAULT_DELAY_LEVELS_MS } = options
   const { plain } = files
@@ -114,29 +114,29 @@ function findStore(options: FoundStoreOptions): LegacyStore | undefined {
   const { rootDirectory, disk, clock, plain, indexShape, log } = options
   const index = LegacyIndex.open(disk, join(rootDirectory, 'index'), indexShape)
   if (index === undefined) {
-    log('the key index that was found cannot be used')
+    log('the existing key index is unusable')
     return undefined
   }
   if (!isKeyless(index.unindexed(plain.firstPosition), options)) {
-    log('the key index that was found lacks messages')
+    log('the existing key index is incomplete')
     return undefined
   }
   const limit = Math.min(index.lastOffset, plain.raftFirstPosition)
   if (!isMessageAt(plain, limit)) {
-    log(`the key index that was found ends at position ${limit}, where no message is`)
+    log(`the existing key index ends at position ${limit}, which is not a message`)
     return undefined
   }
   const startedMs = clock.monotonicMs()
   const found = lookAtQueues(options, limit)
   const { position } = found
   if (position <= plain.firstPosition) {
-    log('the consume queues that were found lack messages of the first file of the log')
+    log('the existing consume queues lack messages of the first commit log file')
     return undefined
   }
   const seconds = ((clock.monotonicMs() - startedMs) / 1000).toFixed(1)
   log(
-    `the consume queues and the key index that were found have every message below position ` +
-      `${position}: ${found.unitBytes / CQ_UNIT_BYTES} units were read in ${seconds} s`,
+    `the existing consume queues and key index are complete below position ` +
+      `${position}: verified ${found.unitBytes / CQ_UNIT_BYTES} units in ${seconds} s`,
   )
   return { position, queueEnds: found.ends, index: index.markBelow(position) }
 }
@@ -155,7 +155,7 @@ function lookAtQueues(
       const nowMs = clock.monotonicMs()
       if (nowMs - loggedMs < LOG_EVERY_MS) return
       loggedMs = nowMs
-      log(`reads the consume queues that were found: ${done} of ${total}`)
+      log(`verifying the existing consume queues: ${done} of ${total}`)
     },
   })
 }

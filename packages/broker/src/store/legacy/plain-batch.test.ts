@@ -141,7 +141,7 @@ describe('inner batches of an old store', () => {
     assert.deepEqual(firstOffsets(store), offsetsOf(batches))
     assert.match(
       lines.join('\n'),
-      /the batch at \d+ in BcqTopic\/0: INNER_NUM is "9", of 6 elements in the body/,
+      /invalid batch at physical offset \d+ in BcqTopic\/0: INNER_NUM is "9", of 6 elements in the body/,
     )
     store.close()
   })
@@ -151,7 +151,7 @@ describe('inner batches of an old store', () => {
     const sample = copy()
     change(sample, corrupt.physicalOffset + QUEUE_OFFSET_AT + 4, Buffer.from([1]))
     const { store, lines } = openPlain(sample)
-    assert.match(lines.join('\n'), /in BcqTopic\/0, where 4 is next: its header is damaged/)
+    assert.match(lines.join('\n'), /header is corrupt .* in BcqTopic\/0, expected 4\)/)
     assert.deepEqual(firstOffsets(store), offsetsOf(batches.filter((batch) => batch !== corrupt)))
     store.close()
   })

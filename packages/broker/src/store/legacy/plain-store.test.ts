@@ -120,7 +120,7 @@ describe('an old log that is not whole', () => {
       for (const { physicalOffset } of corrupt.slice(0, 2)) {
         assert.match(lines.join('\n'), new RegExp(`no message at positions ${physicalOffset} to`))
       }
-      assert.match(lines.join('\n'), /behind the last message, at position \d+, lie bytes/)
+      assert.match(lines.join('\n'), /invalid bytes after the last message, at position \d+/)
       store.close()
     })
   }
@@ -131,7 +131,7 @@ describe('an old log that is not whole', () => {
     const corrupt = messages.filter(({ topic }) => topic === 'FixTopicB')[60]!
     flip(sample, corrupt.physicalOffset + 22)
     const { store, lines } = open(sample)
-    assert.match(lines.join('\n'), /in FixTopicB\/0, where 60 is next: its header is damaged/)
+    assert.match(lines.join('\n'), /header is corrupt .* in FixTopicB\/0, expected 60\)/)
     assertReadable(
       store,
       messages.filter((message) => message !== corrupt),
@@ -145,7 +145,7 @@ describe('an old log that is not whole', () => {
     const { messages, segmentBytes } = sample
     rmSync(fileOf(sample, segmentBytes))
     const { store, lines } = open(sample)
-    assert.match(lines.join('\n'), /no file holds positions 262144 to 524288/)
+    assert.match(lines.join('\n'), /no file contains positions 262144 to 524288/)
     const left = messages.filter(
       ({ physicalOffset }) => Math.floor(physicalOffset / segmentBytes) !== 1,
     )

@@ -320,12 +320,16 @@ export class ConsumeQueue {
     const unit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
     const known = this.unitAt(queueOffset, unit)
     if (queueOffset < this.#first || (known && queueOffset === 0 && differs())) {
-      this.#restartAt(queueOffset, 'its offsets start again in the log')
+      this.#restartAt(queueOffset, 'offsets restart in the log')
       return false
     }
     if (known && differs()) {
       const places = `${unit.physicalOffset} and ${physicalOffset}`
-      this.#storage.log(`queue ${this.#name()}: offset ${queueOffset} given twice, at ${places}`)
+      this.#storage.log(
+        `queue ${this.#name()}: duplicate offset ${queueOffset}, at physical offsets ${places}`,
+        'store.queue_inconsistent',
+        { topic: this.topic, queueId: this.queueId, queueOffset },
+      )
     }
     this.#overwrite(queueOffset, physicalOffset, sizeBytes, tagsCode)
     return true
@@ -347,7 +351,11 @@ export class ConsumeQueue {
       this.#restartAt(queueOffset, `begins at offset ${queueOffset}`)
       return
     }
-    storage.log(`queue ${this.#name()}: offsets ${this.#max} to ${queueOffset - 1} are missing`)
+    storage.log(
+      `queue ${this.#name()}: offsets ${this.#max} to ${queueOffset - 1} are missing`,
+      'store.queue_inconsistent',
+      { topic: this.topic, queueId: this.queueId, queueOffset: this.#max },
+    )
     this.#fillers(queueOffset)
   }
 

@@ -148,7 +148,7 @@ describe('consume queues', () => {
       assert.deepEqual(allUnits(queues, 'T', 0), before)
       assert.deepEqual(lines, [])
       queues.append('T', 0, 50, 5000, 6, 7)
-      assert.match(lines[0] ?? '', /T\/0: offset 50 given twice, at 500 and 5000/)
+      assert.match(lines[0] ?? '', /T\/0: duplicate offset 50, at physical offsets 500 and 5000/)
       assert.deepEqual(allUnits(queues, 'T', 0)[50], [50, 5000, 6, 7])
       queues.close()
     })

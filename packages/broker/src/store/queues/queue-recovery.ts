@@ -102,7 +102,8 @@ function listFiles(storage: QueueStorage, directory: string, knownEnd: number): 
   for (const name of storage.disk.list(directory)) {
     const start = offsetOfFileName(name)
     if (start === undefined) {
-      storage.log(`${join(directory, name)} is no file of a consume queue; left alone`)
+      const path = join(directory, name)
+      storage.log(`ignoring ${path}: not a consume queue file`, 'store.file_ignored', { path })
       continue
     }
     const path = `${directory}${sep}${name}`

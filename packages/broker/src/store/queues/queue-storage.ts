@@ -6,7 +6,7 @@
  */
 
 import { join } from 'node:path'
-import { assert, LedgerError, openFileLimit, type Random } from '@ringledger/base'
+import { assert, type EventLog, LedgerError, openFileLimit, type Random } from '@ringledger/base'
 import { type Disk, NodeDisk } from '@ringledger/io/readers'
 import { CQ_UNIT_BYTES, fileNameOfOffset } from '@ringledger/protocol'
 import { AddedMessages } from './added-messages.ts'
@@ -58,7 +58,7 @@ export interface QueueStorageOptions {
    * Limit for all unwritten units together. Above it, queues write more often instead of growing.
    */
   bufferLimitBytes?: number
-  log?: (line: string) => void
+  log?: EventLog
 }
 
 export class QueueStorage {
@@ -68,7 +68,7 @@ export class QueueStorage {
   readonly unitsPerFile: number
   readonly files: OpenFiles
   readonly list: QueueList | undefined
-  readonly log: (line: string) => void
+  readonly log: EventLog
   readonly bufferLimitBytes: number
   bufferBytes = 0
   unitTotal = 0

@@ -7,7 +7,7 @@
  */
 
 import { join } from 'node:path'
-import type { Clock } from '@ringledger/base'
+import type { Clock, EventLog } from '@ringledger/base'
 import { type Disk, replaceFile } from '@ringledger/io/readers'
 import type { QueueRepair } from './queue-repair.ts'
 
@@ -35,7 +35,7 @@ export interface LegacyLogScanOptions {
   /** The part of the plain log to look through. */
   readonly firstPosition: number
   readonly endPosition: number
-  readonly log: (line: string) => void
+  readonly log: EventLog
 }
 
 export class LegacyLogScan {
@@ -84,7 +84,7 @@ export class LegacyLogScan {
     const { firstPosition, endPosition, log } = this.#options
     this.#logAt = this.#position + LOG_EVERY_BYTES
     const share = (this.#position - firstPosition) / (endPosition - firstPosition)
-    log(`the old commit log is looked through up to ${Math.floor(share * 100)} %`)
+    log(`scanning the old commit log: ${Math.floor(share * 100)}%`)
   }
 
   #finish(): void {
@@ -92,8 +92,7 @@ export class LegacyLogScan {
     this.#isOver = true
     disk.removeAll(this.#path)
     log(
-      `the old commit log is looked through: ${repair.dropped} units of damaged messages are ` +
-        `passed over, ${repair.repairs} were wrong and are repaired`,
+      `scanned the old commit log: skipped ${repair.dropped} units of corrupt messages, repaired ${repair.repairs} units`,
     )
   }
 }

@@ -2,7 +2,7 @@
  * Compares consume queues with the log, and corrects units that do not stand for their message.
  * Owns the rule that the log decides: a unit is only ever replaced by what its message says.
  */
-import { LedgerError } from '@ringledger/base'
+import { type EventLog, LedgerError } from '@ringledger/base'
 import { type ConsumeQueueUnit, CQ_FILLER_SIZE, ENTRY_HEADER_BYTES } from '@ringledger/protocol'
 import { EntryPlan, PlanKind } from '../entries/entry-plan.ts'
 import { LogWalk } from '../entries/log-walk.ts'
@@ -20,7 +20,7 @@ export interface QueueRepairOptions {
   readonly files: LogFiles
   readonly queues: ConsumeQueues
   readonly delayLevelsMs: readonly number[]
-  readonly log: (line: string) => void
+  readonly log: EventLog
 }
 
 export class QueueRepair {
@@ -51,7 +51,11 @@ export class QueueRepair {
       queue.rewriteUnit(queueOffset, found.physicalOffset, found.sizeBytes, found.tagsCode)
     } catch (error) {
       if (!(error instanceof LedgerError) || error.code !== 'CORRUPT') throw error
-      this.#options.log(`queue ${nameOf(queue)}, offset ${queueOffset}: ${error.message}`)
+      this.#options.log(
+        `queue ${nameOf(queue)}: repair of offset ${queueOffset} failed: ${error.message}`,
+        'store.check_incomplete',
+        { topic: queue.topic, queueId: queue.queueId, queueOffset },
+      )
       return false
     }
     this.#noteRepair(queue, queueOffset)
@@ -61,7 +65,9 @@ export class QueueRepair {
   #noteRepair(queue: ConsumeQueue, queueOffset: number): void {
     this.repairs++
     this.#options.log(
-      `queue ${nameOf(queue)}: the unit of offset ${queueOffset} was damaged and is repaired`,
+      `queue ${nameOf(queue)}: repaired the corrupt unit of offset ${queueOffset}`,
+      'store.queue_repaired',
+      { topic: queue.topic, queueId: queue.queueId, queueOffset },
     )
   }
 

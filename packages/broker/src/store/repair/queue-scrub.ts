@@ -2,7 +2,7 @@
  * Walks slowly through the committed log, again and again, and checks each message's unit in its
  * consume queue: a damaged one would hide its message or deliver another. Owns the pace.
  */
-import { LedgerError } from '@ringledger/base'
+import { type EventLog, LedgerError } from '@ringledger/base'
 import type { QueueRepair } from './queue-repair.ts'
 
 /** At most 256 KiB of the log each second, which takes a thousandth of a processor. */
@@ -13,11 +13,11 @@ const REST_MS = 60 * 60 * 1000
 
 export class QueueScrub {
   readonly #repair: QueueRepair
-  readonly #log: (line: string) => void
+  readonly #log: EventLog
   #position: number
   #dueMs = 0
 
-  constructor(repair: QueueRepair, fromPosition: number, log: (line: string) => void) {
+  constructor(repair: QueueRepair, fromPosition: number, log: EventLog) {
     this.#repair = repair
     this.#position = fromPosition
     this.#log = log
@@ -44,7 +44,11 @@ export class QueueScrub {
       if (!(error instanceof LedgerError) || error.code !== 'CORRUPT') throw error
       // The log's own scrub finds and repairs the damage. This pass ends here; a later one comes
       // here again.
-      this.#log(`consume queues are not checked beyond ${this.#position}: ${error.message}`)
+      this.#log(
+        `consume queue scrub stopped at position ${this.#position}: ${error.message}`,
+        'store.check_incomplete',
+        { position: this.#position },
+      )
       return false
     }
     return this.#position < end

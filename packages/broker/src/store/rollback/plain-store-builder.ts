@@ -9,7 +9,7 @@
  */
 import { cpSync } from 'node:fs'
 import { join } from 'node:path'
-import { LedgerError } from '@ringledger/base'
+import { type EventLog, LedgerError } from '@ringledger/base'
 import {
   type Disk,
   DiskError,
@@ -51,7 +51,7 @@ export interface PlainStoreBuilderOptions {
   readonly resume?: { readonly mark: BuilderMark; readonly endOffset: number }
   /** Messages of the timer get no queue. They stay in the log, but nothing delivers them. */
   readonly dropTimers?: boolean
-  readonly log?: (line: string) => void
+  readonly log?: EventLog
 }
 
 /** What must be remembered in addition to the files; plain JSON. */

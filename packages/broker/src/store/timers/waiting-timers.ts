@@ -7,7 +7,7 @@
  */
 
 import { join } from 'node:path'
-import type { Clock } from '@ringledger/base'
+import type { Clock, EventLog } from '@ringledger/base'
 import { type Disk, readText, replaceText } from '@ringledger/io/readers'
 import {
   type ConsumeQueueUnit,
@@ -53,7 +53,7 @@ export interface WaitingTimersDependencies {
   readonly reader: MessageReader
   readonly repair: QueueRepair
   readonly logEndPosition: number
-  log(line: string): void
+  log: EventLog
 }
 
 type VisitWaiting = (
@@ -250,7 +250,9 @@ export class WaitingTimers {
       this.#savedPosition = saved.position
       this.#done = saved.done
     } catch (error) {
-      log(`which timer messages are done is read from the log again: ${String(error)}`)
+      log(`rebuilding the timer state from the log: ${String(error)}`, 'store.rebuilding', {
+        path: this.#path,
+      })
     }
   }
 

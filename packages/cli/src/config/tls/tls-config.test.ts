@@ -28,7 +28,7 @@ test('without settings a port takes TLS with a certificate of its own, as in Roc
   const { server, client, problems, warnings } = read('listenPort=1')
   assert.deepEqual([server.mode, server.selfSigned, client], ['permissive', true, undefined])
   assert.deepEqual([problems, warnings], [[], []])
-  assert.match(sayTls(server), /^TLS: permissive, with a certificate that is made/)
+  assert.match(sayTls(server), /^TLS: permissive, with a self-signed certificate/)
 })
 
 test('the file of the server counts more than tls.properties, and that more than JAVA_OPT', (t) => {
@@ -75,8 +75,8 @@ test('less protection than the settings ask for is refused', (t) => {
     )
   }
   const any = `${files}tls.server.need.client.auth=require`
-  assert.match(read(any).warnings[0]!.message, /clients may show any certificate/)
-  assert.match(read(`${files}tls.test.mode.enable=true`).warnings[0]!.message, /is not used/)
+  assert.match(read(any).warnings[0]!.message, /clients may present any certificate/)
+  assert.match(read(`${files}tls.test.mode.enable=true`).warnings[0]!.message, /is ignored/)
 })
 
 test('a client speaks TLS when an option or JAVA_OPT says so', () => {

@@ -56,7 +56,7 @@ export function readTlsSettings(
 export function sayTls({ mode, selfSigned, certPath }: TlsSettings['server']): string {
   if (mode === 'disabled') return 'TLS: disabled'
   const certificate = selfSigned
-    ? 'a certificate that is made at the first connection, which no client can check'
+    ? 'a self-signed certificate, generated at the first connection, which clients cannot verify'
     : `the certificate in ${certPath}`
   return `TLS: ${mode}, with ${certificate}`
 }
@@ -175,7 +175,7 @@ function serverSettings(keys: TlsKeys, remarks: ConfigRemarks): TlsSettings['ser
     }
     if (files.certPath !== '') {
       warn(
-        `tls.test.mode.enable=true: ${files.certPath} is not used, but a certificate that no client can check`,
+        `tls.test.mode.enable=true: ${files.certPath} is ignored in favour of a self-signed certificate, which clients cannot verify`,
       )
     }
     return { ...server, mode }
@@ -187,11 +187,11 @@ function serverSettings(keys: TlsKeys, remarks: ConfigRemarks): TlsSettings['ser
   }
   if (clientCertificate === 'require' && !verifiesClients) {
     warn(
-      'clients may show any certificate, also one that they made: tls.server.authClient=true checks it',
+      'clients may present any certificate, even a self-signed one: tls.server.authClient=true verifies it',
     )
   }
   if (clientCertificate === 'require' && mode === 'permissive') {
-    warn('clients in clear text need no certificate: tls.server.mode=enforcing refuses them')
+    warn('plaintext clients need no certificate: tls.server.mode=enforcing rejects them')
   }
   checkFiles('tls.server', files, remarks)
   return { ...server, mode }

@@ -130,7 +130,7 @@ test('files are read again when they change, and broken ones are not used', () =
   }
   write(places.file, `accounts:\n${account('shop', 'defaultTopicPerm: [')}`)
   look()
-  assert.match(world.lines.at(-1) ?? '', /stays in force.*plain_acl.yml:5: /s)
+  assert.match(world.lines.at(-1) ?? '', /keeping the previous rules.*plain_acl.yml:5: /s)
   assert.equal(world.send('T', secretOf('shop')), undefined)
   assert.equal(world.gate.filesDigest, digest)
   write(places.file, `accounts:\n${account('shop')}`)

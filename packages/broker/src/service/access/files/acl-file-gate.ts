@@ -80,11 +80,14 @@ export class AclFileGate implements RequestGate, BrokerService {
       this.#stamp = stamp
       const rules = readUsableAclFiles(places)
       this.#use(rules)
-      log(`access control files were changed; ${rules.accounts.length} accounts count now`)
-      for (const warning of rules.warnings) log(warning)
+      log(`ACL files reloaded: ${rules.accounts.length} accounts`)
+      for (const warning of rules.warnings)
+        log(warning, 'access.files_warning', { path: places.directory })
     } catch (error) {
       const reason = (error as Error).message
-      log(`the old access control stays in force, for its files cannot be used: ${reason}`)
+      log(`ACL file reload failed, keeping the previous rules: ${reason}`, 'access.reload_failed', {
+        path: places.directory,
+      })
     }
     return false
   }

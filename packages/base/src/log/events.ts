@@ -1,0 +1,410 @@
+/**
+ * Every log event: its code, its level, and what an operator should know. `npm run docs` generates
+ * docs/reference/log-events.md from this table. Invariant: operators alert on the codes, so a
+ * released code keeps its name and meaning.
+ */
+export const LOG_EVENTS = {
+  'process.thread_failed': {
+    level: 'error',
+    meaning:
+      'A thread of the broker failed, and the broker stops. The line names the cause; for a disk error, replace the disk.',
+  },
+  'process.broker_group_failed': {
+    level: 'error',
+    meaning:
+      'One broker group of the process failed or did not start. Correct the cause that the line names.',
+  },
+  'process.shutdown_forced': {
+    level: 'warn',
+    meaning:
+      'A second signal ended the process without a clean shutdown. The next start runs recovery.',
+  },
+  'process.shutdown_failed': {
+    level: 'error',
+    meaning: 'The shutdown failed or timed out. The next start runs recovery; check the disk.',
+  },
+  'process.host_lookup_failed': {
+    level: 'warn',
+    meaning:
+      'The host name in `brokerIP1` does not resolve, so clients get the last known address. Check DNS.',
+  },
+  'config.warning': {
+    level: 'warn',
+    meaning: 'A setting is ignored, deprecated or risky. Correct the setting that the line names.',
+  },
+  'config.changed': {
+    level: 'info',
+    meaning: 'An administrator changed settings at run time.',
+  },
+  'log.suppressed': {
+    level: 'warn',
+    meaning: 'The rate limit dropped `count` lines of the event `suppressed`. See that event.',
+  },
+  'log.dropped': {
+    level: 'warn',
+    meaning:
+      'A program that embeds the log blocked its event loop for so long that lines were lost.',
+  },
+  'log.debug_suppressed': {
+    level: 'debug',
+    meaning: 'The rate limit dropped `count` debug lines of the event `suppressed`.',
+  },
+  'raft.halted': {
+    level: 'error',
+    meaning:
+      'The replica left its Raft group, usually after a disk error. Correct the cause and restart it.',
+  },
+  'raft.election_blocked': {
+    level: 'warn',
+    meaning:
+      'No leader can be elected. The line names the replicas to start, or the recovery procedure.',
+  },
+  'raft.peer_rejected': {
+    level: 'warn',
+    meaning:
+      'A replica connection failed its handshake. Compare the settings and certificates of both sides.',
+  },
+  'raft.peer_reconnected': {
+    level: 'warn',
+    meaning:
+      'A replica opened a second connection, which replaces the first. If it recurs, look for a duplicate replica id.',
+  },
+  'raft.peer_slow': {
+    level: 'warn',
+    meaning:
+      'A follower does not read its entries fast enough and is disconnected. Check its CPU, disk and network.',
+  },
+  'raft.peer_outdated': {
+    level: 'warn',
+    meaning:
+      'A replica runs a release without membership changes and receives no entries. Upgrade it.',
+  },
+  'raft.message_malformed': {
+    level: 'error',
+    meaning:
+      'A replica sent an invalid message and is disconnected. Check its release and the network.',
+  },
+  'raft.entries_rejected': {
+    level: 'error',
+    meaning:
+      'Replicated entries failed verification. Check the memory and disk of the sender, and the network.',
+  },
+  'raft.replication_read_failed': {
+    level: 'error',
+    meaning: 'The leader cannot read the entries that a follower needs. Check its disk.',
+  },
+  'raft.log_reset': {
+    level: 'warn',
+    meaning:
+      'The replica fell behind the retention of the leader and replicates from an empty log. Wait for it to catch up.',
+  },
+  'raft.entries_lost': {
+    level: 'error',
+    meaning:
+      'The replica lost acknowledged entries, and does not vote until it has them again. Keep the others running; check its disk.',
+  },
+  'raft.replica_removed': {
+    level: 'warn',
+    meaning: 'The replica was removed from its broker group. Stop it, or add it again.',
+  },
+  'raft.leader_unreachable': {
+    level: 'warn',
+    meaning:
+      'The name servers know a leader that this replica cannot reach. Check the network between the replicas.',
+  },
+  'raft.role_changed': {
+    level: 'debug',
+    meaning: 'The role, term or leader changed.',
+  },
+  'raft.message_sent': {
+    level: 'debug',
+    meaning: 'A vote, leadership transfer or membership message was sent.',
+  },
+  'raft.message_received': {
+    level: 'debug',
+    meaning: 'A vote, leadership transfer or membership message was received.',
+  },
+  'raft.membership': {
+    level: 'debug',
+    meaning: 'The membership configuration, when it changes.',
+  },
+  'raft.log_truncated': {
+    level: 'debug',
+    meaning: 'Uncommitted entries that conflict with the log of the leader are removed.',
+  },
+  'raft.replication_state': {
+    level: 'debug',
+    meaning: 'The replication state of a follower changed, as seen by the leader.',
+  },
+  'disk.full': {
+    level: 'error',
+    meaning:
+      'The disk is full, and writes are rejected or wait. Free space; the replica resumes automatically.',
+  },
+  'disk.store_locked': {
+    level: 'warn',
+    meaning:
+      'A process in another container may hold the store. The start waits for its lock to expire.',
+  },
+  'disk.corruption': {
+    level: 'error',
+    meaning:
+      'An entry is corrupt and is not served until another replica supplies a copy. If it recurs, replace the disk.',
+  },
+  'disk.corruption_repaired': {
+    level: 'warn',
+    meaning: 'Corruption was found and repaired locally. If it recurs, replace the disk.',
+  },
+  'disk.repair_rejected': {
+    level: 'warn',
+    meaning: 'The copy of a corrupt entry failed verification too. Another replica is asked.',
+  },
+  'disk.repair_unavailable': {
+    level: 'error',
+    meaning:
+      'No connected replica has an intact copy of an entry. Start the others, or restore a backup.',
+  },
+  'store.out_of_space': {
+    level: 'warn',
+    meaning: 'Consume queues, key index or metadata cannot be written. Free disk space.',
+  },
+  'store.dispatch_blocked': {
+    level: 'warn',
+    meaning:
+      'Consumers get no new messages from this replica until a corrupt entry is repaired. Keep the other replicas running.',
+  },
+  'store.rebuilding': {
+    level: 'warn',
+    meaning:
+      'Data derived from the log is unusable and is rebuilt. The start takes longer; no message is lost.',
+  },
+  'store.file_ignored': {
+    level: 'warn',
+    meaning:
+      'A file in the store is unreadable or unexpected, and is not used. Inspect the file that the line names.',
+  },
+  'store.metadata_ahead': {
+    level: 'warn',
+    meaning:
+      'The saved metadata is newer than the end of the log. Check whether log files were removed.',
+  },
+  'store.queue_inconsistent': {
+    level: 'warn',
+    meaning:
+      'The queue offsets in the log have a gap, a duplicate or an invalid batch. Check the queue for missing messages.',
+  },
+  'store.queue_repaired': {
+    level: 'warn',
+    meaning:
+      'A consume queue unit was corrupt and was rebuilt from the log. If it recurs, replace the disk.',
+  },
+  'store.check_incomplete': {
+    level: 'warn',
+    meaning:
+      'A consume queue cannot be verified or repaired, because the log is corrupt there. See `disk.corruption`.',
+  },
+  'store.messages_missing': {
+    level: 'warn',
+    meaning:
+      'Part of a commit log in the format of RocketMQ is missing or corrupt. Its messages are not served.',
+  },
+  'store.tail_discarded': {
+    level: 'warn',
+    meaning: 'Bytes after the last message of a commit log are not served. Expected after a crash.',
+  },
+  'store.read_failed': {
+    level: 'warn',
+    meaning: 'A message cannot be read. With other replicas it is repaired; check the disk.',
+  },
+  'retention.blocked': {
+    level: 'warn',
+    meaning:
+      'Disk usage is high, but no segment can be deleted. Add space, or shorten the retention period.',
+  },
+  'migration.peer_failed': {
+    level: 'warn',
+    meaning:
+      'The migrated commit log of another replica cannot be compared or read. Check that replica and its release.',
+  },
+  'migration.digest_mismatch': {
+    level: 'warn',
+    meaning:
+      'A commit log file was corrupted in transfer and is fetched again. If it recurs, check disks and network.',
+  },
+  'network.listen_failed': {
+    level: 'warn',
+    meaning: 'An additional or temporary port cannot be opened. Stop the process that uses it.',
+  },
+  'network.accept_failed': {
+    level: 'error',
+    meaning:
+      'The operating system failed to accept a connection. Check the open file limit and memory.',
+  },
+  'network.file_limit_low': {
+    level: 'warn',
+    meaning: 'The open file limit restricts the number of clients. Raise it.',
+  },
+  'network.slow_reads': {
+    level: 'warn',
+    meaning: 'This Node.js version does not support the fast read path. Use a supported version.',
+  },
+  'network.connection_limit': {
+    level: 'warn',
+    meaning:
+      'New connections are rejected. Look for a client that leaks connections, or raise the limit.',
+  },
+  'network.bad_frame': {
+    level: 'warn',
+    meaning:
+      'A connection sent an invalid frame, or one that exceeds the free buffer memory, and was closed. Check the client.',
+  },
+  'network.slow_client': {
+    level: 'warn',
+    meaning: 'A client did not read its responses and was disconnected. Check the client.',
+  },
+  'network.handshake_failed': {
+    level: 'warn',
+    meaning:
+      'A TLS handshake or PROXY header was rejected. Check the settings of the client or load balancer.',
+  },
+  'network.group_address_busy': {
+    level: 'warn',
+    meaning:
+      'Another process, usually a paused leader, holds the group address. Resume or stop it.',
+  },
+  'tls.reload_failed': {
+    level: 'warn',
+    meaning:
+      'A changed certificate is invalid, and the previous one stays in use. Correct the files.',
+  },
+  'request.failed': {
+    level: 'warn',
+    meaning:
+      'A request failed with an unexpected error. Report the line, which contains the stack trace.',
+  },
+  'request.too_large': {
+    level: 'warn',
+    meaning: 'A request exceeds the size limit. Send smaller messages, or raise `maxMessageSize`.',
+  },
+  'request.response_dropped': {
+    level: 'warn',
+    meaning:
+      'A request failed, and its client would mistake the error response for success. The client times out instead.',
+  },
+  'request.completed': {
+    level: 'debug',
+    meaning: 'A request was processed.',
+  },
+  'access.denied': {
+    level: 'warn',
+    meaning:
+      'Authentication or authorization failed. Correct the credentials or ACLs, or investigate the client.',
+  },
+  'access.files_warning': {
+    level: 'warn',
+    meaning: 'The RocketMQ 4 ACL files contain a questionable entry. Correct it.',
+  },
+  'access.reload_failed': {
+    level: 'warn',
+    meaning:
+      'The changed RocketMQ 4 ACL files are invalid, and the previous rules stay in effect. Correct the files.',
+  },
+  'broker.overloaded': {
+    level: 'warn',
+    meaning:
+      'A new connection was closed because the request queue is full. Reduce the load, or scale out.',
+  },
+  'broker.registration_failed': {
+    level: 'warn',
+    meaning:
+      'A name server is unreachable or rejects the broker. Check `namesrvAddr` and the credentials.',
+  },
+  'broker.topic_creation_failed': {
+    level: 'warn',
+    meaning: 'A system or retry topic could not be created yet. Expected during a failover.',
+  },
+  'broker.reply_not_stored': {
+    level: 'warn',
+    meaning: 'A reply message was not stored in its topic. Expected during a failover or overload.',
+  },
+  'broker.deduplication_incomplete': {
+    level: 'warn',
+    meaning:
+      'Corrupt messages are unknown to deduplication, so a retried send may be stored twice.',
+  },
+  'pop.quota_exceeded': {
+    level: 'warn',
+    meaning:
+      'A consumer group has too many unacknowledged pops. Check its consumers, or raise `maxOpenPops`.',
+  },
+  'pop.checkpoint_lost': {
+    level: 'warn',
+    meaning:
+      'A corrupt POP record was skipped, so its messages may not be redelivered. Reset the offsets to consume them again.',
+  },
+  'timer.message_dropped': {
+    level: 'warn',
+    meaning:
+      'A delayed or timer message cannot be delivered and was dropped. Check that its topic exists.',
+  },
+  'transaction.abandoned': {
+    level: 'warn',
+    meaning:
+      'A transaction was never committed or rolled back. Check the transaction listener of the producer.',
+  },
+  'transaction.rolled_back': {
+    level: 'warn',
+    meaning:
+      'Retention deletes the half messages of open transactions. Add disk space, and check the producers.',
+  },
+  'metrics.export_failed': {
+    level: 'warn',
+    meaning:
+      'The OTLP collector does not accept metrics. Check `metricsGrpcExporterTarget` and the collector.',
+  },
+  'namesrv.listening': {
+    level: 'info',
+    meaning: 'The name server accepts connections.',
+  },
+  'namesrv.broker_registered': {
+    level: 'info',
+    meaning: 'A broker registered a new address.',
+  },
+  'namesrv.broker_unregistered': {
+    level: 'info',
+    meaning: 'A broker unregistered.',
+  },
+  'namesrv.broker_disconnected': {
+    level: 'info',
+    meaning: 'The connection of a broker closed, and the broker was removed from the routes.',
+  },
+  'namesrv.topic_deleted': {
+    level: 'info',
+    meaning: 'A topic was deleted from the routes.',
+  },
+  'namesrv.broker_expired': {
+    level: 'warn',
+    meaning:
+      'A broker missed its heartbeats and was removed from the routes. Check its host and the network.',
+  },
+  'namesrv.registration_outdated': {
+    level: 'warn',
+    meaning:
+      'A former leader registered after its successor and was ignored. Expected during a failover.',
+  },
+  'namesrv.topics_ignored': {
+    level: 'warn',
+    meaning:
+      'A registration contains topics with an invalid name or queue count. Check the topics of that broker.',
+  },
+  'namesrv.request_rejected': {
+    level: 'warn',
+    meaning: 'A request was invalid or not authorized. Check the client that the line names.',
+  },
+  'namesrv.save_failed': {
+    level: 'warn',
+    meaning: 'The list of known brokers cannot be saved. Check `kvConfigPath` and its disk.',
+  },
+} as const
+
+export type EventCode = keyof typeof LOG_EVENTS
