@@ -14,6 +14,9 @@ const HEADER_BYTES = 32
 const MAX_HEADERS_BYTES = 64 * 1_024
 /** Headers that were forgotten are kept until there are so many. */
 const MAX_FORGOTTEN = 256
+const MAX_LAST_LITERALS = 8
+/** Also keeps the length of a name within one byte. */
+const MAX_LAST_LITERAL_BYTES = 128
 const NO_BYTES = Buffer.alloc(0)
 
 /** The block cannot be read, and neither can any later one of its connection. */
@@ -30,12 +33,16 @@ export class HeaderReader {
   #bytes: Buffer = NO_BYTES
   #at = 0
   #end = 0
+  /** A client repeats the names that it does not index in each block, in the same order. */
+  readonly #lastLiterals: (Header | undefined)[] = []
+  #literals = 0
 
   /** @throws HeaderError */
   read(bytes: Buffer, start: number, end: number): readonly Header[] {
     this.#bytes = bytes
     this.#at = start
     this.#end = end
+    this.#literals = 0
     const headers: Header[] = []
     let sizeBytes = 0
     while (this.#at < end) {
@@ -79,8 +86,27 @@ export class HeaderReader {
   #literal(prefixBits: number): Header {
     const index = this.#number(prefixBits)
     if (index !== 0) return withValue(this.#known(index), this.#text())
-    const name = this.#text()
-    return newHeader(name, this.#text())
+    const like = this.#skipName(this.#lastLiterals[this.#literals])
+    const header = like ? withValue(like, this.#text()) : newHeader(this.#text(), this.#text())
+    if (this.#literals < MAX_LAST_LITERALS && like === undefined) {
+      const isShort = sizeOf(header) <= MAX_LAST_LITERAL_BYTES
+      this.#lastLiterals[this.#literals] = isShort ? header : undefined
+    }
+    this.#literals += 1
+    return header
+  }
+
+  /** Returns `header` and skips the next string, if that is its name without Huffman coding. */
+  #skipName(header: Header | undefined): Header | undefined {
+    if (header === undefined) return undefined
+    const { name } = header
+    const start = this.#at + 1
+    if (this.#bytes[this.#at] !== name.length || start + name.length > this.#end) return undefined
+    for (let at = 0; at < name.length; at++) {
+      if (this.#bytes[start + at] !== name.charCodeAt(at)) return undefined
+    }
+    this.#at = start + name.length
+    return header
   }
 
   #remember(header: Header): void {

@@ -22,6 +22,7 @@ import {
 } from './frames.ts'
 import { type MemoryBudget, MessageReader } from './message-reader.ts'
 import { Stream, type StreamOwner } from './stream.ts'
+import { StreamTable } from './stream-table.ts'
 
 const FIRST_WINDOW_BYTES = 65_535
 const MAX_WINDOW_BYTES = 2 ** 31 - 1
@@ -64,7 +65,7 @@ export class Http2Connection implements StreamOwner {
   window: number = FIRST_WINDOW_BYTES
   readonly #parts: Http2ConnectionDependencies
   readonly #headers = new HeaderReader()
-  readonly #streams = new Map<number, Stream>()
+  readonly #streams = new StreamTable<Stream>()
   /** So that no message has to wait for a window update, which would cost a round trip. */
   readonly #ownStreamWindow: number
   readonly #ownWindow: number
@@ -124,7 +125,7 @@ export class Http2Connection implements StreamOwner {
   /** The connection is gone. */
   close(): void {
     this.#isClosed = true
-    for (const stream of [...this.#streams.values()]) this.#cancel(stream)
+    for (const stream of this.#streams.all()) this.#cancel(stream)
   }
 
   /** Asks the client to begin no more calls here. */
@@ -296,7 +297,7 @@ export class Http2Connection implements StreamOwner {
       return undefined
     }
     const stream = new Stream(id, headers, this.#streamWindow, this)
-    this.#streams.set(id, stream)
+    this.#streams.add(stream)
     return stream
   }
 
@@ -416,7 +417,7 @@ export class Http2Connection implements StreamOwner {
 
   #goOn(): void {
     if (this.#waitingBytes === 0) return
-    for (const stream of [...this.#streams.values()]) {
+    for (const stream of this.#streams.all()) {
       if (this.window <= 0) return
       stream.goOn()
     }
@@ -436,7 +437,7 @@ export class Http2Connection implements StreamOwner {
       if (value > MAX_WINDOW_BYTES) {
         throw new FrameError(Http2Error.FLOW_CONTROL_ERROR, 'the flow-control window is too large')
       }
-      for (const stream of this.#streams.values()) stream.window += value - this.#streamWindow
+      for (const stream of this.#streams.all()) stream.window += value - this.#streamWindow
       this.#streamWindow = value
     }
     writeFrame(this.sink, FrameType.SETTINGS, FrameFlag.ACK, 0, NO_PAYLOAD)

@@ -14,6 +14,7 @@ import {
   PropertyName,
   RequestCode,
   SystemTopic,
+  writeDecimal,
 } from '@ringledger/protocol'
 import { MessageType } from '../../shared/grpc/message-types.ts'
 import { Encoding, proto } from '../../shared/grpc/schema.ts'
@@ -378,15 +379,7 @@ export class PlainSends {
 
   #numberField(name: string, value: number): void {
     const valueAt = this.#beginField(name)
-    let digits = 1
-    for (let rest = value; rest >= 10; rest /= 10) digits += 1
-    let rest = value
-    for (let at = valueAt + digits - 1; at >= valueAt; at--) {
-      const next = Math.floor(rest / 10)
-      this.bytes[at] = 0x30 + rest - next * 10
-      rest = next
-    }
-    this.#at = valueAt + digits
+    this.#at = valueAt + writeDecimal(this.bytes, valueAt, value)
     this.#endField(valueAt)
   }
 
