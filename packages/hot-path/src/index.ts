@@ -12,6 +12,8 @@ export { allocateWorkMemory, usesWebAssembly } from './memory.ts'
 export { MAX_FILTER_MESSAGES, MessageFilterWork } from './message-filter.ts'
 export { openWorkModule, type WorkExports, type WorkModule } from './module.ts'
 export { SharedSeenKeys } from './seen-keys.ts'
+/** @deprecated Use `SendCapacity`. */
+export type { SendCapacity as SendRoom } from './send-work.ts'
 export {
   type ClaimedRun,
   type LogRun,

@@ -11,6 +11,9 @@ export * from './dledger/entry-chain.ts'
 export * from './dledger/entry-scan.ts'
 export * from './dledger/index-unit.ts'
 export * from './dledger/log-tail.ts'
+/** @deprecated Use `Membership`. */
+/** @deprecated Use `Memberships`. */
+export type { Membership as MemberList, Memberships as MemberLists } from './dledger/member-list.ts'
 export * from './dledger/member-list.ts'
 export * from './message/batch.ts'
 export * from './message/compression.ts'
