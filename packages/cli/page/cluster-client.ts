@@ -1,4 +1,6 @@
 /** The HTTP client for the console's server, which forwards each command to the cluster. */
+import { t } from './language.ts'
+
 export type Options = Readonly<Record<string, string | number | boolean | undefined>>
 
 /**
@@ -59,7 +61,7 @@ async function request(path: string, init?: RequestInit): Promise<unknown> {
   try {
     response = await fetch(path, init)
   } catch {
-    throw new Rejection('The console is not running. Restart it with: ringledger console')
+    throw new Rejection(t('The console is not running. Restart it with: ringledger console'))
   }
   const answer = (await response.json()) as { error?: string; hint?: string }
   if (response.ok) return answer

@@ -3,7 +3,8 @@ import type { ComponentChild } from 'preact'
 import { confirmChange } from './dialogs.ts'
 import { Findings } from './findings.ts'
 import { html } from './html.ts'
-import { failure, renderResponse, table } from './parts.ts'
+import { t } from './language.ts'
+import { type Column, failure, renderResponse, table } from './parts.ts'
 import { Plot } from './plot.ts'
 import { clock, since, size, tenths, whole } from './texts.ts'
 import { type BrokerNode, useCluster } from './throughput.ts'
@@ -16,15 +17,16 @@ export function ClusterView({ isReadOnly }: { isReadOnly: boolean }): ComponentC
   const missing = nodes.filter(({ answers, refusal }) => !answers && refusal === undefined)
   const trouble = [...missing, ...leaderless(groups)].map(({ name }) => name).join()
   const stale =
-    error && html`<p class="bad">Stale data, last updated at ${clock(atSeconds ?? 0)}.</p>`
+    error &&
+    html`<p class="bad">${t('Stale data, last updated at {time}.', { time: clock(atSeconds ?? 0) })}</p>`
   return html`
     ${failure(error)}
     ${error ? stale : html`<${Findings} trouble=${trouble} isReadOnly=${isReadOnly} />`}
     <div class=${error ? 'stale' : ''}>
       <div class="plots">
-        <${Plot} title="Inbound messages/s" times=${times} values=${puts} />
-        <${Plot} title="Outbound messages/s" times=${times} values=${gots} />
-        <${Plot} title="Send latency p99, ms" times=${times} values=${sends}
+        <${Plot} title=${t('Inbound messages/s')} times=${times} values=${puts} />
+        <${Plot} title=${t('Outbound messages/s')} times=${times} values=${gots} />
+        <${Plot} title=${t('Send latency p99, ms')} times=${times} values=${sends}
           text=${tenths} />
       </div>
       ${[...groups].map(([name, members]) => group(name, members, isReadOnly))}
@@ -36,14 +38,14 @@ function leaderless(groups: ReadonlyMap<string, readonly BrokerNode[]>): BrokerN
   return [...groups.values()].filter((members) => !members.some(({ id }) => id === 0)).flat()
 }
 
-const COLUMNS = ['Replica', 'Role', '>Lag', '>Disk', 'Release', 'Uptime', '']
+const COLUMNS: Column[] = ['Replica', 'Role', '>Replication lag', '>Disk', 'Release', 'Uptime', '']
 
 function group(name: string, members: readonly BrokerNode[], isReadOnly: boolean): ComponentChild {
   const leader = members.find(({ id }) => id === 0)
   const term = leader?.runtime?.raftTerm
   return html`<section class="card" aria-label=${name}>
-    <h2>${name} <span class="quiet">${term !== undefined && `term ${term}`}</span></h2>
-    ${leader === undefined && html`<p class="bad">No leader: this broker group rejects sends.</p>`}
+    <h2>${name} <span class="quiet">${term !== undefined && t('term {term}', { term })}</span></h2>
+    ${leader === undefined && html`<p class="bad">${t('No leader: this broker group rejects sends.')}</p>`}
     ${table(
       COLUMNS,
       members.map((member) => row(member, leader, isReadOnly)),
@@ -62,11 +64,14 @@ function row(
   if (refusal !== undefined) {
     return [
       name,
-      html`<span class="quiet" title=${refusal}>no permission to read its metrics</span>`,
+      html`<span class="quiet" title=${refusal}>${t('no permission to read its metrics')}</span>`,
     ]
   }
   if (runtime === undefined) {
-    return [html`<b class="bad" title=${address}>${member.name}</b>`, html`<b class="bad">down</b>`]
+    return [
+      html`<b class="bad" title=${address}>${member.name}</b>`,
+      html`<b class="bad">${t('down')}</b>`,
+    ]
   }
   const disk = Number(runtime.commitLogDiskRatio)
   const votes = runtime.raftRole !== undefined && member.learner !== true
@@ -78,14 +83,15 @@ function row(
     disk >= 0 ? `${whole(disk * 100)} %` : '',
     runtime.release ?? runtime.brokerVersionDesc,
     since(Number(runtime.bootTimestamp)),
-    canLead && html`<button onClick=${() => makeLeader(member)}>Make leader</button>`,
+    canLead && html`<button onClick=${() => makeLeader(member)}>${t('Make leader')}</button>`,
   ]
 }
 
 function role({ id, learner }: BrokerNode): ComponentChild {
-  if (id === 0) return html`<b class="good">leader</b>`
-  if (learner === true) return html`<span title="Replicates the log without voting.">learner</span>`
-  return id > 0 ? 'follower' : html`<span class="bad">running, no leader</span>`
+  if (id === 0) return html`<b class="good">${t('leader')}</b>`
+  if (learner === true)
+    return html`<span title=${t('Replicates the log without voting.')}>${t('learner')}</span>`
+  return id > 0 ? t('follower') : html`<span class="bad">${t('running, no leader')}</span>`
 }
 
 function behind(
@@ -102,9 +108,9 @@ function makeLeader({ broker, cluster, id, name }: BrokerNode): void {
   confirmChange(
     'electMaster',
     {
-      title: `Make ${name} the leader?`,
-      text: 'Clients switch to the new leader within a fraction of a second.',
-      action: 'Make leader',
+      title: t('Make {name} the leader?', { name }),
+      text: t('Clients switch to the new leader within a fraction of a second.'),
+      action: t('Make leader'),
       done: () => {},
     },
     () => ({ brokerId: id, brokerName: broker, clusterName: cluster }),

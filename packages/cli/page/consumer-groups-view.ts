@@ -2,13 +2,14 @@
 import type { ComponentChild } from 'preact'
 import { confirmChange, type Field } from './dialogs.ts'
 import { html } from './html.ts'
-import { body, failure, head, Names, renderResponse, table } from './parts.ts'
+import { t } from './language.ts'
+import { body, type Column, failure, head, Names, renderResponse, table } from './parts.ts'
 import { time, whole } from './texts.ts'
 import { useCluster } from './throughput.ts'
 import { useResponse } from './use-response.ts'
 
 const RETRY = '%RETRY%'
-const COLUMNS = ['~Name', '>Consumers', '>Lag']
+const COLUMNS: Column[] = ['~Name', '>Consumers', '>Lag']
 
 interface Progress {
   readonly consumeTps: number
@@ -53,37 +54,43 @@ export function ConsumerGroupsView({ isReadOnly }: { isReadOnly: boolean }): Com
   const clusters = [...new Set(nodes.map(({ cluster }) => cluster))]
   return html`
     <div class="row">
-      <h1>Consumer groups</h1>
-      ${!isReadOnly && html`<button class="main" onClick=${() => create(clusters, response.again)}>New consumer group</button>`}
+      <h1>${t('Consumer groups')}</h1>
+      ${!isReadOnly && html`<button class="main" onClick=${() => create(clusters, response.again)}>${t('New consumer group')}</button>`}
     </div>
     ${renderResponse(
       response,
       (names) =>
-        html`<${Names} names=${names} what="consumer group" columns=${COLUMNS} Rows=${GroupRows} />`,
+        html`<${Names} names=${names} prompt=${t('Find a consumer group')} columns=${COLUMNS} Rows=${GroupRows} />`,
     )}`
 }
 
-const IN_ORDER = 'ordered (FIFO)'
+const IN_ORDER = 'ordered'
 
 /** Prefilled with the consumer group's settings, or with RocketMQ's defaults. */
 function settingFields(config?: ConsumerGroupConfig): readonly Field[] {
   return [
     {
       name: 'retryMaxTimes',
-      label: 'Retries before a message becomes a dead letter',
+      label: t('Retries before a message becomes a dead letter'),
       type: 'number',
       value: config?.retryMaxTimes ?? 16,
     },
     {
       name: 'order',
-      label: 'Delivery order',
-      choices: ['concurrent', IN_ORDER],
+      label: t('Delivery order'),
+      choices: [
+        ['concurrent', t('concurrent')],
+        [IN_ORDER, t('ordered (FIFO)')],
+      ],
       value: config?.consumeMessageOrderly === true ? IN_ORDER : 'concurrent',
     },
     {
       name: 'consumeEnable',
-      label: 'Consumption enabled',
-      choices: ['yes', 'no'],
+      label: t('Consumption enabled'),
+      choices: [
+        ['yes', t('yes')],
+        ['no', t('no')],
+      ],
       value: config?.consumeEnable === false ? 'no' : 'yes',
     },
   ]
@@ -97,13 +104,13 @@ function settings(values: Record<string, string>): Record<string, string | boole
 
 function create(clusters: readonly string[], done: () => void): void {
   const fields: Field[] = [
-    { name: 'groupName', label: 'Name' },
-    { name: 'clusterName', label: 'Cluster', choices: clusters },
+    { name: 'groupName', label: t('Name') },
+    { name: 'clusterName', label: t('Cluster'), choices: clusters },
     ...settingFields(),
   ]
   confirmChange(
     'updateSubGroup',
-    { title: 'New consumer group', fields, action: 'Create', done },
+    { title: t('New consumer group'), fields, action: t('Create'), done },
     settings,
   )
 }
@@ -116,10 +123,10 @@ interface Summary {
 
 /** The consumer groups that read a topic. */
 export function Readers({ names }: { names: readonly string[] }): ComponentChild {
-  return html`<section class="card"><h2>Consumer groups</h2>
+  return html`<section class="card"><h2>${t('Consumer groups')}</h2>
     ${
       names.length === 0
-        ? html`<p class="quiet">No consumer group has read this topic.</p>`
+        ? html`<p class="quiet">${t('No consumer group has read this topic.')}</p>`
         : html`<div class="wide"><table>${head(COLUMNS)}<${GroupRows} names=${names} /></table></div>`
     }
   </section>`
@@ -136,7 +143,7 @@ function GroupRows({ names }: { names: readonly string[] }): ComponentChild {
   return body(COLUMNS, rows)
 }
 
-const QUEUE_COLUMNS = [
+const QUEUE_COLUMNS: Column[] = [
   '~Topic',
   '>Queue',
   '>Lag',
@@ -145,7 +152,7 @@ const QUEUE_COLUMNS = [
   'Last consumed',
   'Broker',
 ]
-const MEMBER_COLUMNS = ['~Client', 'Address', 'Language', 'Version']
+const MEMBER_COLUMNS: Column[] = ['~Client', 'Address', 'Language', 'Version']
 
 export function ConsumerGroupView({
   group,
@@ -165,16 +172,16 @@ export function ConsumerGroupView({
   const topics = topicsOf(progress.value?.queues ?? [])
   const letters = `#/messages?topic=${encodeURIComponent(`%DLQ%${group}`)}`
   return html`
-    <p><a href="#/groups">All consumer groups</a></p>
+    <p><a href="#/groups">${t('All consumer groups')}</a></p>
     <div class="row">
       <h1>${group}</h1>
-      <a href=${letters}>Dead letters</a>
+      <a href=${letters}>${t('Dead letters')}</a>
       ${!isReadOnly && groupButtons(group, topics, progress.again)}
       ${!isReadOnly && current && settingButtons(group, current, settings.again)}
     </div>
     ${settings.error?.kind === 'failed' && failure(settings.error)}
     <section class="card">${renderResponse(progress, waiting)}</section>
-    <section class="card"><h2>Consumers</h2>${renderResponse(connections, members)}</section>`
+    <section class="card"><h2>${t('Consumers')}</h2>${renderResponse(connections, members)}</section>`
 }
 
 function waiting({ diffTotal, queues }: Progress): ComponentChild {
@@ -187,13 +194,13 @@ function waiting({ diffTotal, queues }: Progress): ComponentChild {
     time(queue.lastTimestamp),
     queue.broker,
   ])
-  return html`<h2>Backlog: ${whole(diffTotal)} messages</h2>
-    ${table(QUEUE_COLUMNS, rows, 'This consumer group has no offsets yet.')}`
+  return html`<h2>${t('Backlog: {count} messages', { count: whole(diffTotal) })}</h2>
+    ${table(QUEUE_COLUMNS, rows, t('This consumer group has no offsets yet.'))}`
 }
 
 function members({ members: all }: Connections): ComponentChild {
   const rows = all.map((one) => [one.clientId, one.clientAddr, one.language, one.version])
-  return table(MEMBER_COLUMNS, rows, 'No consumer is online.')
+  return table(MEMBER_COLUMNS, rows, t('No consumer is online.'))
 }
 
 function topicsOf(queues: Progress['queues']): string[] {
@@ -201,19 +208,21 @@ function topicsOf(queues: Progress['queues']): string[] {
 }
 
 function groupButtons(group: string, topics: readonly string[], again: () => void): ComponentChild {
-  const topic = { name: 'topic', label: 'Topic', choices: topics }
+  const topic = { name: 'topic', label: t('Topic'), choices: topics }
   const reset = {
-    title: `Reset the offsets of ${group}`,
-    text: 'Consumption resumes at the first message stored at that time, replaying or skipping messages.',
-    fields: [topic, { name: 'at', label: 'Time', type: 'datetime-local' as const }],
-    action: 'Reset',
+    title: t('Reset the offsets of {group}', { group }),
+    text: t(
+      'Consumption resumes at the first message stored at that time, replaying or skipping messages.',
+    ),
+    fields: [topic, { name: 'at', label: t('Time'), type: 'datetime-local' as const }],
+    action: t('Reset'),
     isDanger: true,
     done: again,
   }
   const skip = {
-    title: `Skip the backlog of ${group}?`,
+    title: t('Skip the backlog of {group}?', { group }),
     fields: [topic],
-    action: 'Skip',
+    action: t('Skip'),
     isDanger: true,
     done: again,
   }
@@ -224,8 +233,8 @@ function groupButtons(group: string, topics: readonly string[], again: () => voi
   const drop = (): void =>
     confirmChange('skipAccumulatedMessage', skip, (values) => ({ group, ...values }))
   return html`
-    <button disabled=${topics.length === 0} onClick=${move}>Reset offsets</button>
-    <button disabled=${topics.length === 0} class="danger" onClick=${drop}>Skip backlog</button>`
+    <button disabled=${topics.length === 0} onClick=${move}>${t('Reset offsets')}</button>
+    <button disabled=${topics.length === 0} class="danger" onClick=${drop}>${t('Skip backlog')}</button>`
 }
 
 function settingButtons(
@@ -234,11 +243,16 @@ function settingButtons(
   done: () => void,
 ): ComponentChild {
   const place = { groupName: group, clusterName: cluster }
-  const change = { title: `Change ${group}`, fields: settingFields(config), action: 'Change', done }
+  const change = {
+    title: t('Change {name}', { name: group }),
+    fields: settingFields(config),
+    action: t('Change'),
+    done,
+  }
   const drop = {
-    title: `Delete ${group}?`,
-    text: 'Its offsets and dead letters are also deleted.',
-    action: 'Delete',
+    title: t('Delete {name}?', { name: group }),
+    text: t('Its offsets and dead letters are also deleted.'),
+    action: t('Delete'),
     isDanger: true,
     done: () => {
       location.hash = '#/groups'
@@ -249,6 +263,6 @@ function settingButtons(
   const onDelete = (): void =>
     confirmChange('deleteSubGroup', drop, () => ({ ...place, removeOffset: true }))
   return html`
-    <button onClick=${onChange}>Change</button>
-    <button class="danger" onClick=${onDelete}>Delete</button>`
+    <button onClick=${onChange}>${t('Change')}</button>
+    <button class="danger" onClick=${onDelete}>${t('Delete')}</button>`
 }

@@ -3,13 +3,15 @@ import { type ComponentChild, render } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { change, type Options } from './cluster-client.ts'
 import { html } from './html.ts'
+import { t } from './language.ts'
 
 export interface Field {
   readonly name: string
   readonly label: string
   readonly value?: string | number
   readonly type?: 'text' | 'number' | 'password' | 'datetime-local' | 'area'
-  readonly choices?: readonly string[]
+  /** Values, or values with their labels. */
+  readonly choices?: readonly (string | readonly [value: string, label: string])[]
   readonly isOptional?: boolean
 }
 
@@ -73,7 +75,7 @@ function Dialog({ question, close }: { question: DialogSpec; close(): void }): C
       ${fields.map(labelled)}
       ${error && html`<div role="alert">${error}</div>`}
       <div class="row">
-        <button type="button" onClick=${close}>Cancel</button>
+        <button type="button" onClick=${close}>${t('Cancel')}</button>
         <button class=${isDanger ? 'danger' : 'main'} disabled=${isBusy}>${action}</button>
       </div>
     </form>
@@ -89,7 +91,10 @@ function input({ name, type = 'text', value, choices, isOptional }: Field): Comp
   const required = isOptional !== true
   if (choices !== undefined) {
     return html`<select name=${name} value=${value}>
-      ${choices.map((choice) => html`<option>${choice}</option>`)}
+      ${choices.map((choice) => {
+        const [key, label] = typeof choice === 'string' ? [choice, choice] : choice
+        return html`<option value=${key}>${label}</option>`
+      })}
     </select>`
   }
   if (type === 'area') {

@@ -3,6 +3,7 @@ import type { ComponentChild } from 'preact'
 import { useEffect } from 'preact/hooks'
 import { confirmChange } from './dialogs.ts'
 import { html } from './html.ts'
+import { t } from './language.ts'
 import { renderResponse } from './parts.ts'
 import { useResponse } from './use-response.ts'
 
@@ -31,8 +32,8 @@ export function Findings({ trouble, isReadOnly }: Props): ComponentChild {
   useEffect(again, [trouble])
   if (value?.length === 0) {
     return trouble === ''
-      ? html`<p class="good">The cluster is healthy.</p>`
-      : html`<p class="bad">A replica or leader is missing; diagnosing …</p>`
+      ? html`<p class="good">${t('The cluster is healthy.')}</p>`
+      : html`<p class="bad">${t('A replica or leader is missing; diagnosing …')}</p>`
   }
   return renderResponse(response, (found) => {
     const entries = found.map(
@@ -40,29 +41,29 @@ export function Findings({ trouble, isReadOnly }: Props): ComponentChild {
         html`<p><b class="bad">${finding.problem}</b><br />${remedy(finding)}
           ${!isReadOnly && finding.missing && forgetButton(finding.missing, again)}</p>`,
     )
-    return html`<section class="card" aria-label="Problems">${entries}</section>`
+    return html`<section class="card" aria-label=${t('Problems')}>${entries}</section>`
   })
 }
 
 /** The remedy, as a link instead of a command where the page has an equivalent. */
 function remedy({ kind, advice, topic, group }: Finding): ComponentChild {
   if (topic !== undefined) {
-    return html`<a href=${`#/messages?topic=${encodeURIComponent(topic)}`}>Show the messages</a>`
+    return html`<a href=${`#/messages?topic=${encodeURIComponent(topic)}`}>${t('Show the messages')}</a>`
   }
   if (group === undefined) return advice.replace(/\. If it was removed permanently.*/s, '.')
   const place = `#/groups/${encodeURIComponent(group)}`
   return kind === 'nobodyConsumes'
-    ? html`Start its consumers, or <a href=${place}>delete the consumer group</a>.`
-    : html`<a href=${place}>Show the lag per queue</a>`
+    ? html`<a href=${place}>${t('Start its consumers, or delete the consumer group')}</a>`
+    : html`<a href=${place}>${t('Show the lag per queue')}</a>`
 }
 
 function forgetButton(brokerName: string, done: () => void): ComponentChild {
   const question = {
-    title: `Forget ${brokerName}?`,
-    text: 'It is no longer reported as down. If it restarts, it registers again.',
-    action: 'Forget',
+    title: t('Forget {name}?', { name: brokerName }),
+    text: t('It is no longer reported as down. If it restarts, it registers again.'),
+    action: t('Forget'),
     done,
   }
   const ask = (): void => confirmChange('forgetBroker', question, () => ({ brokerName }))
-  return html`<button onClick=${ask}>Mark as removed</button>`
+  return html`<button onClick=${ask}>${t('Mark as removed')}</button>`
 }

@@ -5,13 +5,21 @@ import { type About, about, signOut } from './cluster-client.ts'
 import { ClusterView } from './cluster-view.ts'
 import { ConsumerGroupsView, ConsumerGroupView } from './consumer-groups-view.ts'
 import { html } from './html.ts'
+import { LANGUAGE, switchLanguage, t } from './language.ts'
 import { MessagesView } from './messages-view.ts'
 import { SignIn } from './sign-in.ts'
 import { watch } from './throughput.ts'
 import { TopicsView, TopicView } from './topics-view.ts'
 
-const VIEWS = { cluster: 'Cluster', topics: 'Topics', groups: 'Consumers', messages: 'Messages' }
+const VIEWS = {
+  cluster: t('Cluster'),
+  topics: t('Topics'),
+  groups: t('Consumers'),
+  messages: t('Messages'),
+}
 const SIGN_IN = 'sign-in'
+/** In that language itself, so that its readers find it. */
+const OTHER_LANGUAGE = LANGUAGE === 'en' ? '中文' : 'English'
 
 function Page(): ComponentChild {
   const [hash, setHash] = useState(location.hash)
@@ -39,6 +47,7 @@ function Page(): ComponentChild {
           html`<a href=${`#/${key}`} aria-current=${key === current ? 'page' : undefined}>${title}</a>`,
       )}</nav>
       <span class="quiet">${facts.nameServers.join(', ')}</span>
+      <button class="plain" onClick=${switchLanguage}>${OTHER_LANGUAGE}</button>
       ${account(facts)}
     </header>
     <main key=${facts.user}>
@@ -82,9 +91,11 @@ function show({ view, name, query }: Route, { isReadOnly }: About): ComponentChi
 function account({ user }: About): ComponentChild {
   const leave = (): void => void signOut().then(() => dispatchEvent(new Event('signed')))
   return user === undefined
-    ? html`<a href=${`#/${SIGN_IN}`}>Sign in</a>`
-    : html`<button onClick=${leave}>Sign out ${user}</button>`
+    ? html`<a href=${`#/${SIGN_IN}`}>${t('Sign in')}</a>`
+    : html`<button onClick=${leave}>${t('Sign out {user}', { user })}</button>`
 }
 
+document.documentElement.lang = LANGUAGE
+document.title = t('RingLedger console')
 render(html`<${Page} />`, document.body)
 void watch()

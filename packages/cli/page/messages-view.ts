@@ -7,7 +7,8 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { Options } from './cluster-client.ts'
 import { confirmChange } from './dialogs.ts'
 import { html } from './html.ts'
-import { renderResponse, table } from './parts.ts'
+import { t } from './language.ts'
+import { type Column, renderResponse, table } from './parts.ts'
 import { readable, time } from './texts.ts'
 import { useResponse } from './use-response.ts'
 
@@ -31,10 +32,10 @@ interface Message {
 }
 
 const MODE_NAMES = {
-  time: 'by time',
-  key: 'by key',
-  tag: 'by tag',
-  id: 'by id',
+  time: t('by time'),
+  key: t('by key'),
+  tag: t('by tag'),
+  id: t('by id'),
 } as const
 type SearchMode = keyof typeof MODE_NAMES
 
@@ -66,17 +67,17 @@ export function MessagesView({ query, isReadOnly }: Props): ComponentChild {
     setMode((event.target as HTMLSelectElement).value as SearchMode)
   const topic = query.get('topic') ?? ''
   return html`
-    <div class="row"><h1>Messages</h1></div>
+    <div class="row"><h1>${t('Messages')}</h1></div>
     <form class="row card" onSubmit=${submit}>
-      <input type="search" name="topic" aria-label="Topic" placeholder="Topic" required
+      <input type="search" name="topic" aria-label=${t('Topic')} placeholder=${t('Topic')} required
         defaultValue=${topic} />
-      <select name="by" aria-label="Search mode" value=${mode} onChange=${onMode}>
+      <select name="by" aria-label=${t('Search mode')} value=${mode} onChange=${onMode}>
         ${Object.entries(MODE_NAMES).map(
           ([key, name]) => html`<option value=${key}>${name}</option>`,
         )}
       </select>
       ${mode === 'time' ? span(query) : valueField(mode, query)}
-      <button class="main">Find</button>
+      <button class="main">${t('Find')}</button>
     </form>
     ${topic !== '' && html`<${SearchResults} query=${query} isReadOnly=${isReadOnly} />`}`
 }
@@ -87,8 +88,8 @@ function addressPart([name, text]: readonly [string, string]): [string, string] 
 }
 
 function span(query: URLSearchParams): ComponentChild {
-  const field = (name: string): ComponentChild =>
-    html`<label>${name} <input type="datetime-local" name=${name} step="1"
+  const field = (name: 'from' | 'to'): ComponentChild =>
+    html`<label>${t(name)} <input type="datetime-local" name=${name} step="1"
       defaultValue=${localText(query.get(name))} /></label>`
   return html`${field('from')}${field('to')}`
 }
@@ -132,7 +133,7 @@ function pageOf(response: Page | Message | readonly Message[]): Page {
 }
 
 /** The distinguishing columns come first, so that they are visible on a phone. */
-const COLUMNS = ['', '~Body', '~Keys', '~Tag', 'Stored', 'Queue / offset']
+const COLUMNS: Column[] = ['', '~Body', '~Keys', '~Tag', 'Stored', 'Queue / offset']
 
 function SearchResults({ query, isReadOnly }: Props): ComponentChild {
   const [command, options] = commandOf(query)
@@ -146,8 +147,8 @@ function SearchResults({ query, isReadOnly }: Props): ComponentChild {
   return renderResponse(response, (value) => {
     const { messages, next } = pageOf(value)
     const rows = messages.map((message) => [
-      html`<button onClick=${() => setShown(message)}>Show</button>`,
-      (message.body ?? `${message.bodyBytes} bytes`).slice(0, 120),
+      html`<button onClick=${() => setShown(message)}>${t('Show')}</button>`,
+      (message.body ?? t('{count} bytes', { count: message.bodyBytes })).slice(0, 120),
       message.keys,
       message.tags,
       time(message.storeTimestamp),
@@ -155,7 +156,7 @@ function SearchResults({ query, isReadOnly }: Props): ComponentChild {
     ])
     return html`
       ${shown && html`<${OneMessage} message=${shown} isReadOnly=${isReadOnly} />`}
-      <section class="card">${table(COLUMNS, rows, 'No message found.')}
+      <section class="card">${table(COLUMNS, rows, t('No message found.'))}
         ${pages(query, next)}</section>`
   })
 }
@@ -177,8 +178,8 @@ function pages(query: URLSearchParams, next: Page['next']): ComponentChild {
     older.set('skip', String(next.skip))
   }
   return html`<p class="row">
-    ${query.has('before') && html`<a href=${`#/messages?${newest}`}>Newest</a>`}
-    ${next && html`<a href=${`#/messages?${older}`}>Older</a>`}</p>`
+    ${query.has('before') && html`<a href=${`#/messages?${newest}`}>${t('Newest')}</a>`}
+    ${next && html`<a href=${`#/messages?${older}`}>${t('Older')}</a>`}</p>`
 }
 
 function OneMessage({
@@ -194,31 +195,37 @@ function OneMessage({
   useLayoutEffect(() => place.current?.scrollIntoView({ block: 'nearest' }), [message])
   const isLetter = topic.startsWith(DEAD_LETTERS) && !isReadOnly
   const facts = [
-    ['Id', message.messageId],
-    ['Offset id', message.offsetMessageId],
-    ['Topic', topic],
-    ['Queue / offset', `${message.queueId} / ${message.queueOffset}`],
-    ['Sent', `${time(message.bornTimestamp)} from ${message.bornHost}`],
-    ['Stored', `${time(message.storeTimestamp)} at ${message.storeHost}`],
-    ['Times redelivered', message.reconsumeTimes],
+    [t('Id'), message.messageId],
+    [t('Offset id'), message.offsetMessageId],
+    [t('Topic'), topic],
+    [t('Queue / offset'), `${message.queueId} / ${message.queueOffset}`],
+    [
+      t('Sent'),
+      t('{time} from {host}', { time: time(message.bornTimestamp), host: message.bornHost }),
+    ],
+    [
+      t('Stored'),
+      t('{time} at {host}', { time: time(message.storeTimestamp), host: message.storeHost }),
+    ],
+    [t('Times redelivered'), message.reconsumeTimes],
   ]
-  return html`<section class="card" aria-label="Message" ref=${place}>
+  return html`<section class="card" aria-label=${t('Message')} ref=${place}>
     <div class="row"><h2>${message.messageId}</h2>
-      <a href=${linkTo(message)}>Link</a>
-      ${isLetter && html`<button onClick=${() => sendAgain(message)}>Resend</button>`}</div>
+      <a href=${linkTo(message)}>${t('Link')}</a>
+      ${isLetter && html`<button onClick=${() => sendAgain(message)}>${t('Resend')}</button>`}</div>
     ${table(['Field', '~Value'], [...facts, ...Object.entries(properties)], '')}
-    <h2>Body</h2>
-    <pre>${body === undefined ? `not text; in base64:\n${bodyBase64}` : readable(body)}</pre>
+    <h2>${t('Body')}</h2>
+    <pre>${body === undefined ? `${t('not text; in base64:')}\n${bodyBase64}` : readable(body)}</pre>
     <${Readers} topic=${topic} msgId=${message.offsetMessageId} />
   </section>`
 }
 
 const READ_STATES: Readonly<Record<string, string>> = {
-  CONSUMED: 'consumed',
-  CONSUMED_BUT_FILTERED: 'filtered out by tag',
-  NOT_CONSUME_YET: 'not consumed yet',
-  NOT_ONLINE: 'not consumed; no consumer is online',
-  PULL: 'pull consumer',
+  CONSUMED: t('consumed'),
+  CONSUMED_BUT_FILTERED: t('filtered out by tag'),
+  NOT_CONSUME_YET: t('not consumed yet'),
+  NOT_ONLINE: t('not consumed; no consumer is online'),
+  PULL: t('pull consumer'),
 }
 
 interface Reader {
@@ -231,7 +238,7 @@ function Readers(options: { topic: string; msgId: string }): ComponentChild {
   const response = useResponse<{ readers: readonly Reader[] }>('queryMsgById', { ...options })
   return renderResponse(response, ({ readers }) => {
     const rows = readers.map(({ group, state }) => [group, READ_STATES[state] ?? state])
-    return table(['Consumer group', '~Status'], rows, 'No consumer group reads this topic.')
+    return table(['Consumer group', '~Status'], rows, t('No consumer group reads this topic.'))
   })
 }
 
@@ -243,9 +250,9 @@ function linkTo({ topic, offsetMessageId }: Message): string {
 function sendAgain({ topic, offsetMessageId }: Message): void {
   const group = topic.slice(DEAD_LETTERS.length)
   const question = {
-    title: `Resend this message to ${group}?`,
-    text: 'Only this consumer group receives it. It also stays in the dead-letter queue.',
-    action: 'Resend',
+    title: t('Resend this message to {group}?', { group }),
+    text: t('Only this consumer group receives it. It also stays in the dead-letter queue.'),
+    action: t('Resend'),
     done: () => {},
   }
   confirmChange('resendDeadLetter', question, () => ({ group, msgId: offsetMessageId }))

@@ -3,11 +3,14 @@ import type { ComponentChild } from 'preact'
 import { useState } from 'preact/hooks'
 import type { Rejection } from './cluster-client.ts'
 import { html } from './html.ts'
+import { type Text, t } from './language.ts'
 import type { ResponseState } from './use-response.ts'
 
-/** A column name that begins with > marks numbers, and one that begins with ~ text that wraps. */
+/** The heading in English. One that begins with > marks numbers, and with ~ text that wraps. */
+export type Column = `${'' | '>' | '~'}${Text}` | ''
+
 export function table(
-  columns: readonly string[],
+  columns: readonly Column[],
   rows: readonly (readonly unknown[])[],
   empty: string,
 ): ComponentChild {
@@ -15,15 +18,19 @@ export function table(
   return html`<div class="wide"><table>${head(columns)}${body(columns, rows)}</table></div>`
 }
 
-export function head(columns: readonly string[]): ComponentChild {
+export function head(columns: readonly Column[]): ComponentChild {
   return html`<thead><tr>${columns.map(
-    (column) => html`<th class=${STYLES[column[0] ?? '']}>${column.replace(/^[>~]/, '')}</th>`,
+    (column) => html`<th class=${STYLES[column[0] ?? '']}>${heading(column)}</th>`,
   )}</tr></thead>`
+}
+
+function heading(column: Column): string {
+  return column === '' ? '' : t(column.replace(/^[>~]/, '') as Text)
 }
 
 /** A table body; a table may have several. */
 export function body(
-  columns: readonly string[],
+  columns: readonly Column[],
   rows: readonly (readonly unknown[])[],
 ): ComponentChild {
   const styles = columns.map((column) => STYLES[column[0] ?? ''])
@@ -41,7 +48,7 @@ export function renderResponse<Response>(
   { value, error }: Pick<ResponseState<Response>, 'value' | 'error'>,
   draw: (value: Response) => ComponentChild,
 ): ComponentChild {
-  const waits = error === undefined && html`<p class="quiet">Loading …</p>`
+  const waits = error === undefined && html`<p class="quiet">${t('Loading …')}</p>`
   return html`${failure(error)}${value === undefined ? waits : draw(value)}`
 }
 
@@ -49,11 +56,11 @@ export function failure(error: Rejection | undefined): ComponentChild {
   // The sign-in form is shown instead.
   if (error === undefined || error.kind === 'unsigned') return undefined
   if (error.kind === 'forbidden') {
-    return html`<p class="quiet">Permission denied: ${error.message}</p>`
+    return html`<p class="quiet">${t('Permission denied: {reason}', { reason: error.message })}</p>`
   }
   const isElsewhere = !/^(#\/cluster.*)?$/.test(location.hash)
   return html`<div role="alert">${error.message}
-    ${isElsewhere && html`<br /><a href="#/cluster">Check the cluster's health</a>`}</div>`
+    ${isElsewhere && html`<br /><a href="#/cluster">${t("Check the cluster's health")}</a>`}</div>`
 }
 
 const BLOCK_ROWS = 25
@@ -65,11 +72,11 @@ const FIRST_BLOCKS = 2
  */
 export function Names(props: {
   names: readonly string[]
-  what: string
-  columns: readonly string[]
+  prompt: string
+  columns: readonly Column[]
   Rows(props: { names: readonly string[] }): ComponentChild
 }): ComponentChild {
-  const { names, what, columns, Rows } = props
+  const { names, prompt, columns, Rows } = props
   const [wanted, setWanted] = useState('')
   const [count, setCount] = useState(FIRST_BLOCKS)
   const found = names.filter((name) => name.toLowerCase().includes(wanted.toLowerCase()))
@@ -83,17 +90,17 @@ export function Names(props: {
     found.slice(at * BLOCK_ROWS, (at + 1) * BLOCK_ROWS)
   return html`<div class="card">
     <div class="row">
-      <input type="search" placeholder=${`Find a ${what}`} aria-label=${`Find a ${what}`}
+      <input type="search" placeholder=${prompt} aria-label=${prompt}
         value=${wanted} onInput=${onInput} />
-      <span class="quiet">${found.length} of ${names.length}</span>
+      <span class="quiet">${t('{count} of {total}', { count: found.length, total: names.length })}</span>
     </div>
     ${
       found.length === 0
-        ? html`<p class="quiet">No ${what} found.</p>`
+        ? html`<p class="quiet">${t('Nothing found.')}</p>`
         : html`<div class="wide"><table>${head(columns)}
             ${blocks.slice(0, count).map((at) => html`<${Rows} key=${at} names=${block(at)} />`)}
           </table></div>`
     }
-    ${blocks.length > count && html`<p><button onClick=${more}>Show more</button></p>`}
+    ${blocks.length > count && html`<p><button onClick=${more}>${t('Show more')}</button></p>`}
   </div>`
 }

@@ -4,10 +4,11 @@ import { useState } from 'preact/hooks'
 import { signIn } from './cluster-client.ts'
 import { labelled } from './dialogs.ts'
 import { html } from './html.ts'
+import { t } from './language.ts'
 
 const FIELDS = [
-  { name: 'accessKey', label: 'Access key' },
-  { name: 'secretKey', label: 'Secret key', type: 'password' },
+  { name: 'accessKey', label: t('Access key') },
+  { name: 'secretKey', label: t('Secret key'), type: 'password' },
 ] as const
 
 /** `isDemanded`: the cluster rejects visitors who have not signed in. */
@@ -29,11 +30,10 @@ export function SignIn({ isDemanded }: { isDemanded: boolean }): ComponentChild 
     }
   }
   return html`<form class="card narrow" onSubmit=${submit}>
-    <h1>Sign in</h1>
-    <p>${isDemanded ? 'This cluster requires authentication.' : 'For clusters with authentication.'} Your keys are
-      kept only in the console's memory.</p>
+    <h1>${t('Sign in')}</h1>
+    <p>${isDemanded ? t('This cluster requires authentication.') : t('For clusters with authentication.')} ${t("Your keys are kept only in the console's memory.")}</p>
     ${FIELDS.map(labelled)}
-    ${error && html`<div role="alert">Sign-in failed: ${error}</div>`}
-    <p><button class="main" disabled=${isBusy}>Sign in</button></p>
+    ${error && html`<div role="alert">${t('Sign-in failed: {reason}', { reason: error })}</div>`}
+    <p><button class="main" disabled=${isBusy}>${t('Sign in')}</button></p>
   </form>`
 }

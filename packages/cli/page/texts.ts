@@ -1,7 +1,11 @@
 /** Formats numbers, sizes and times for display. */
-const WHOLE = new Intl.NumberFormat(undefined, { maximumFractionDigits: 0 })
-const TENTHS = new Intl.NumberFormat(undefined, { maximumFractionDigits: 1 })
-const TIME = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' })
+import { LANGUAGE, t } from './language.ts'
+
+/** English follows the browser's region, for example in the order of day and month. */
+const LOCALE = LANGUAGE === 'en' && navigator.language.startsWith('en') ? undefined : LANGUAGE
+const WHOLE = new Intl.NumberFormat(LOCALE, { maximumFractionDigits: 0 })
+const TENTHS = new Intl.NumberFormat(LOCALE, { maximumFractionDigits: 1 })
+const TIME = new Intl.DateTimeFormat(LOCALE, { dateStyle: 'medium', timeStyle: 'medium' })
 const CLOCK = new Intl.DateTimeFormat('en-GB', { timeStyle: 'medium' })
 const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB'] as const
 
@@ -24,7 +28,7 @@ export function size(bytes: number): string {
 }
 
 export function time(timestampMs: number | undefined): string {
-  return timestampMs !== undefined && timestampMs > 0 ? TIME.format(timestampMs) : 'never'
+  return timestampMs !== undefined && timestampMs > 0 ? TIME.format(timestampMs) : t('never')
 }
 
 const SPANS = [
@@ -38,7 +42,8 @@ export function since(timestampMs: number): string {
   const seconds = (Date.now() - timestampMs) / 1_000
   const [unit, unitSeconds] = SPANS.find(([, length]) => seconds >= length) ?? ['second', 1]
   const count = Math.max(0, Math.floor(seconds / unitSeconds))
-  return Number.isNaN(count) ? '' : `${count} ${unit}${count === 1 ? '' : 's'}`
+  if (Number.isNaN(count)) return ''
+  return count.toLocaleString(LOCALE, { style: 'unit', unit, unitDisplay: 'long' })
 }
 
 /** Pretty-prints JSON, and returns other text unchanged. */

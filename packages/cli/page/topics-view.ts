@@ -4,7 +4,8 @@ import { useState } from 'preact/hooks'
 import { Readers } from './consumer-groups-view.ts'
 import { confirmChange, type Field } from './dialogs.ts'
 import { html } from './html.ts'
-import { body, Names, renderResponse, table } from './parts.ts'
+import { t } from './language.ts'
+import { body, type Column, Names, renderResponse, table } from './parts.ts'
 import { time, whole } from './texts.ts'
 import { useCluster } from './throughput.ts'
 import { useResponse } from './use-response.ts'
@@ -21,17 +22,18 @@ export function TopicsView({ isReadOnly }: { isReadOnly: boolean }): ComponentCh
   const onSystem = (event: Event): void => setWithSystem((event.target as HTMLInputElement).checked)
   return html`
     <div class="row">
-      <h1>Topics</h1>
-      <label><input type="checkbox" onChange=${onSystem} /> include system topics</label>
-      ${!isReadOnly && html`<button class="main" onClick=${() => create(clusters, response.again)}>New topic</button>`}
+      <h1>${t('Topics')}</h1>
+      <label><input type="checkbox" onChange=${onSystem} /> ${t('include system topics')}</label>
+      ${!isReadOnly && html`<button class="main" onClick=${() => create(clusters, response.again)}>${t('New topic')}</button>`}
     </div>
     ${renderResponse(
       response,
-      (names) => html`<${Names} names=${names} what="topic" columns=${NAME} Rows=${TopicRows} />`,
+      (names) =>
+        html`<${Names} names=${names} prompt=${t('Find a topic')} columns=${NAME} Rows=${TopicRows} />`,
     )}`
 }
 
-const NAME = ['~Name']
+const NAME: Column[] = ['~Name']
 
 function TopicRows({ names }: { names: readonly string[] }): ComponentChild {
   const link = (topic: string): ComponentChild =>
@@ -44,9 +46,9 @@ function TopicRows({ names }: { names: readonly string[] }): ComponentChild {
 
 /** By RocketMQ's permission bits. */
 const PERMISSIONS: ReadonlyMap<number, string> = new Map([
-  [6, 'read and write'],
-  [4, 'read only'],
-  [2, 'write only'],
+  [6, t('read and write')],
+  [4, t('read only')],
+  [2, t('write only')],
 ])
 
 /** Prefilled with the topic's settings. */
@@ -57,11 +59,11 @@ function queueFields(
   const choices = [...PERMISSIONS.values()]
   const value = PERMISSIONS.get(perm & 6) ?? choices[0]!
   return [
-    { name: 'queues', label: 'Queues on each broker', type: 'number', value: readQueueNums },
-    { name: 'perm', label: 'Permission', choices, value },
+    { name: 'queues', label: t('Queues on each broker'), type: 'number', value: readQueueNums },
+    { name: 'perm', label: t('Permission'), choices, value },
     {
       name: 'attributes',
-      label: 'Attributes, such as retention.time=12h',
+      label: t('Attributes, such as retention.time=12h'),
       value: textOf(attributes),
       isOptional: true,
     },
@@ -70,12 +72,14 @@ function queueFields(
 
 function create(clusters: readonly string[], done: () => void): void {
   const fields: Field[] = [
-    { name: 'topic', label: 'Name' },
-    { name: 'clusterName', label: 'Cluster', choices: clusters },
+    { name: 'topic', label: t('Name') },
+    { name: 'clusterName', label: t('Cluster'), choices: clusters },
     ...queueFields(),
   ]
-  confirmChange('updateTopic', { title: 'New topic', fields, action: 'Create', done }, (values) =>
-    settings(values),
+  confirmChange(
+    'updateTopic',
+    { title: t('New topic'), fields, action: t('Create'), done },
+    (values) => settings(values),
   )
 }
 
@@ -112,7 +116,7 @@ interface Route {
   readonly queueDatas: readonly QueueData[]
 }
 
-const QUEUE_COLUMNS = [
+const QUEUE_COLUMNS: Column[] = [
   'Broker',
   '>Queue',
   '>Messages',
@@ -136,10 +140,10 @@ export function TopicView({
     readRoute()
   }
   return html`
-    <p><a href="#/topics">All topics</a></p>
+    <p><a href="#/topics">${t('All topics')}</a></p>
     <div class="row">
       <h1>${topic}</h1>
-      <a href=${`#/messages?topic=${encodeURIComponent(topic)}`}>Messages</a>
+      <a href=${`#/messages?topic=${encodeURIComponent(topic)}`}>${t('Messages')}</a>
       ${!isReadOnly && route && topicButtons(topic, route, attributes, changed)}
     </div>
     ${attributesText(response.value?.attributes)}
@@ -179,8 +183,8 @@ function topicStatus({ queues, groups }: TopicStatus): ComponentChild {
     maxOffset,
     time(lastUpdateTimestamp),
   ])
-  return html`<section class="card"><h2>${whole(total)} messages</h2>
-      ${table(QUEUE_COLUMNS, rows, 'This topic has no queues.')}</section>
+  return html`<section class="card"><h2>${t('{count} messages', { count: whole(total) })}</h2>
+      ${table(QUEUE_COLUMNS, rows, t('This topic has no queues.'))}</section>
     <${Readers} names=${groups} />`
 }
 
@@ -192,11 +196,11 @@ function topicButtons(
 ): ComponentChild {
   const clusterName = route.brokerDatas[0]?.cluster
   const fields = queueFields(route.queueDatas[0], attributes)
-  const resize = { title: `Change ${topic}`, fields, action: 'Change', done }
+  const resize = { title: t('Change {name}', { name: topic }), fields, action: t('Change'), done }
   const drop = {
-    title: `Delete ${topic}?`,
-    text: 'Its messages become unreadable.',
-    action: 'Delete',
+    title: t('Delete {name}?', { name: topic }),
+    text: t('Its messages become unreadable.'),
+    action: t('Delete'),
     isDanger: true,
     done: () => {
       location.hash = '#/topics'
@@ -210,17 +214,17 @@ function topicButtons(
     }))
   const remove = (): void => confirmChange('deleteTopic', drop, () => ({ topic, clusterName }))
   return html`
-    <button onClick=${() => sendTo(topic, done)}>Send a message</button>
-    <button onClick=${change}>Change</button>
-    <button class="danger" onClick=${remove}>Delete</button>`
+    <button onClick=${() => sendTo(topic, done)}>${t('Send a message')}</button>
+    <button onClick=${change}>${t('Change')}</button>
+    <button class="danger" onClick=${remove}>${t('Delete')}</button>`
 }
 
 function sendTo(topic: string, done: () => void): void {
   const fields: Field[] = [
-    { name: 'body', label: 'Message', type: 'area' },
-    { name: 'tags', label: 'Tag', isOptional: true },
-    { name: 'key', label: 'Keys, separated by spaces', isOptional: true },
+    { name: 'body', label: t('Message'), type: 'area' },
+    { name: 'tags', label: t('Tag'), isOptional: true },
+    { name: 'key', label: t('Keys, separated by spaces'), isOptional: true },
   ]
-  const question = { title: `Send to ${topic}`, fields, action: 'Send', done }
+  const question = { title: t('Send to {topic}', { topic }), fields, action: t('Send'), done }
   confirmChange('sendMessage', question, (values) => ({ topic, ...values }))
 }

@@ -1,0 +1,87 @@
+/** The compiler rejects a text of `t` without a translation. These tests find texts that bypass `t`. */
+import assert from 'node:assert/strict'
+import { readdirSync, readFileSync } from 'node:fs'
+import { test } from 'node:test'
+
+const PAGE = new URL('../../page/', import.meta.url)
+const { CHINESE } = await import(new URL('zh-cn.ts', PAGE).href)
+const SOURCES = readdirSync(PAGE)
+  .filter((name) => name.endsWith('.ts') && name !== 'zh-cn.ts')
+  .map((name) => ({ name, code: withoutComments(readFileSync(new URL(name, PAGE), 'utf8')) }))
+/** The same in every language. */
+const NAMES = new Set(['RingLedger', 'English'])
+
+function withoutComments(text) {
+  return text.replace(/\/\*\*.*?\*\//gs, '').replace(/^\s*\/\/.*$/gm, '')
+}
+
+/** The string literals of `code`, and its templates with § for each interpolation. */
+function literalsOf(code) {
+  const found = []
+  const template = (from) => {
+    let text = ''
+    let at = from + 1
+    for (; code[at] !== '`'; at++) {
+      if (code.startsWith('${', at)) [text, at] = [`${text}§`, expression(at + 2)]
+      else text += code[at]
+    }
+    found.push({ text, kind: code.endsWith('html', from) ? 'html' : 'template' })
+    return at
+  }
+  const expression = (from) => {
+    let at = from
+    for (; at < code.length && code[at] !== '}'; at++) {
+      const [, , text] = /^(['"])(.*?)\1/.exec(code.slice(at, at + 400)) ?? []
+      if (text !== undefined) found.push({ text, kind: 'string', before: code.slice(0, at) })
+      if (text !== undefined) at += text.length + 1
+      else if (code[at] === '`') at = template(at)
+      else if (code[at] === '{') at = expression(at + 1)
+    }
+    return at
+  }
+  assert.equal(expression(0), code.length, 'a regular expression has a lone brace or quote')
+  return found
+}
+
+/** The texts that a visitor would see in English on the Chinese page. */
+function untranslated(code) {
+  return literalsOf(code)
+    .flatMap(({ text, kind, before }) => {
+      if (kind === 'html') {
+        const labels = [...text.matchAll(/(?:title|label|placeholder)="([^"]*)"/g)]
+        const parts = [...text.split(/<[^>]*>|§/), ...labels.map(([, label]) => label)]
+        return parts.map((part) => part.trim()).filter((part) => /[a-z]{2}/i.test(part))
+      }
+      const isProse = /^[>~]?[A-Z][a-z]+(\s|$)|[a-z§] [a-z]{2}|[a-z]{2} §/.test(text)
+      if (kind === 'template') return isProse ? [text] : []
+      if (/class(=\$\{[^}]*|Name = )$/.test(before.slice(-200))) return []
+      const isKnown = Object.hasOwn(CHINESE, text.replace(/^[>~]/, ''))
+      const isShownAsIs = /\b(title|label|action|text|placeholder): $/.test(before.slice(-20))
+      return (isProse && !isKnown) || (isShownAsIs && isKnown) ? [text] : []
+    })
+    .filter((text) => !NAMES.has(text))
+}
+
+test('texts that bypass the translation are noticed', () => {
+  const code = [
+    'html`<p title="A hint">Plain ${t("Topics")}</p>`',
+    "const dialog = { title: `Drop ${name}`, action: 'Delete', text: t('Not in the table') }",
+  ].join('\n')
+  const expected = ['Plain', 'A hint', 'Drop §', 'Delete', 'Not in the table']
+  assert.deepEqual(untranslated(code), expected)
+})
+
+test('every text of the page has a Chinese translation', () => {
+  const found = SOURCES.flatMap(({ name, code }) => untranslated(code).map((text) => [name, text]))
+  assert.deepEqual(found, [])
+})
+
+test('every translation is used, and has the placeholders of its English text', () => {
+  const literals = SOURCES.flatMap(({ code }) => literalsOf(code))
+  const used = new Set(literals.map(({ text }) => text.replace(/^[>~]/, '')))
+  const placeholders = (text) => (text.match(/\{\w+\}/g) ?? []).sort()
+  for (const [english, chinese] of Object.entries(CHINESE)) {
+    assert.ok(used.has(english), `unused: ${english}`)
+    assert.deepEqual(placeholders(chinese), placeholders(english), english)
+  }
+})
