@@ -181,7 +181,8 @@ export function ConsumerGroupView({
     </div>
     ${settings.error?.kind === 'failed' && failure(settings.error)}
     <section class="card">${renderResponse(progress, waiting)}</section>
-    <section class="card"><h2>${t('Consumers')}</h2>${renderResponse(connections, members)}</section>`
+    <section class="card"><h2>${t('Consumers')}</h2>
+      ${renderResponse(connections, members)}</section>`
 }
 
 function waiting({ diffTotal, queues }: Progress): ComponentChild {
@@ -234,7 +235,8 @@ function groupButtons(group: string, topics: readonly string[], again: () => voi
     confirmChange('skipAccumulatedMessage', skip, (values) => ({ group, ...values }))
   return html`
     <button disabled=${topics.length === 0} onClick=${move}>${t('Reset offsets')}</button>
-    <button disabled=${topics.length === 0} class="danger" onClick=${drop}>${t('Skip backlog')}</button>`
+    <button disabled=${topics.length === 0} class="danger"
+      onClick=${drop}>${t('Skip backlog')}</button>`
 }
 
 function settingButtons(

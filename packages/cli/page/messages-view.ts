@@ -194,6 +194,7 @@ function OneMessage({
   // The clicked row may be far down in the list.
   useLayoutEffect(() => place.current?.scrollIntoView({ block: 'nearest' }), [message])
   const isLetter = topic.startsWith(DEAD_LETTERS) && !isReadOnly
+  const text = body === undefined ? `${t('not text; in base64:')}\n${bodyBase64}` : readable(body)
   const facts = [
     [t('Id'), message.messageId],
     [t('Offset id'), message.offsetMessageId],
@@ -215,7 +216,7 @@ function OneMessage({
       ${isLetter && html`<button onClick=${() => sendAgain(message)}>${t('Resend')}</button>`}</div>
     ${table(['Field', '~Value'], [...facts, ...Object.entries(properties)], '')}
     <h2>${t('Body')}</h2>
-    <pre>${body === undefined ? `${t('not text; in base64:')}\n${bodyBase64}` : readable(body)}</pre>
+    <pre>${text}</pre>
     <${Readers} topic=${topic} msgId=${message.offsetMessageId} />
   </section>`
 }

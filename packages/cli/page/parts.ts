@@ -92,7 +92,8 @@ export function Names(props: {
     <div class="row">
       <input type="search" placeholder=${prompt} aria-label=${prompt}
         value=${wanted} onInput=${onInput} />
-      <span class="quiet">${t('{count} of {total}', { count: found.length, total: names.length })}</span>
+      <span class="quiet">
+        ${t('{count} of {total}', { count: found.length, total: names.length })}</span>
     </div>
     ${
       found.length === 0
