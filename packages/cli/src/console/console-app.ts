@@ -122,7 +122,7 @@ function addSignIn(app: Hono, settings: ConsoleSettings, signIns: SignIns): void
   })
 }
 
-/** Opens new connections for each request, because `Admin` does not reconnect after an outage. */
+/** Each request has its own connections, because visitors sign with different credentials. */
 async function withAdmin<Result>(
   { nameServers, tls }: ConsoleSettings,
   credentials: Credentials | undefined,

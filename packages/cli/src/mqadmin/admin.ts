@@ -155,7 +155,7 @@ export class Admin {
 
   /** When the certificate of a connected server expires; undefined without TLS. */
   async certificateEndsAtMs(address: string): Promise<number | undefined> {
-    return (await this.#clients.get(address))?.certificateEndsAtMs
+    return (await this.#clients.get(address)?.catch(() => undefined))?.certificateEndsAtMs
   }
 
   /** Closes the connection, so that the next request to this server opens a new one. */
@@ -187,8 +187,26 @@ export class Admin {
     if (connected === undefined) {
       connected = dial(address, timeoutMs, this.#tls)
       this.#clients.set(address, connected)
+      this.#redialAfterFailure(address, connected)
     }
     return connected
+  }
+
+  /**
+   * Commands that wait must see a server come back. A failed attempt is remembered for as long as
+   * it took, so that an unreachable host does not cost every request a timeout.
+   */
+  #redialAfterFailure(address: string, connected: Promise<RemotingClient>): void {
+    const startedMs = performance.now()
+    const drop = (): void => {
+      if (this.#clients.get(address) === connected) this.#clients.delete(address)
+    }
+    connected.then(
+      (client) => {
+        client.onClose = drop
+      },
+      () => setTimeout(drop, performance.now() - startedMs).unref(),
+    )
   }
 
   #accepted(

@@ -41,7 +41,7 @@ export class FakeBroker {
   readonly handlers: Map<number, BrokerHandler>
   readonly #listener: RemotingListener
 
-  constructor(handlers: Iterable<readonly [number, BrokerHandler]>) {
+  constructor(handlers: Iterable<readonly [number, BrokerHandler]>, port = 0) {
     this.handlers = new Map(handlers)
     this.#listener = new RemotingListener(
       {
@@ -54,7 +54,7 @@ export class FakeBroker {
           connection.outbox.write(encodeCommand({ ...response, opaque, flag: RESPONSE_FLAG }))
         },
       },
-      { host: HOST, port: 0 },
+      { host: HOST, port },
     )
   }
 

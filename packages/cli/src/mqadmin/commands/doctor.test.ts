@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { type BrokerHandler, captured, FakeCluster, runAdmin } from '../cluster-fake.ts'
+import { type BrokerHandler, captured, FakeBroker, FakeCluster, runAdmin } from '../cluster-fake.ts'
+import { mqadminMain } from '../main.ts'
 
 /** Answers as a broker of Apache RocketMQ, that has just started. */
 const APACHE: readonly (readonly [number, BrokerHandler])[] = [
@@ -76,6 +77,20 @@ test('doctor waits until a server is back, and says for whom', async (t) => {
   assert.equal(code, 0)
   assert.equal(out, 'Every server is up and has caught up: 1 broker responds.\n')
   assert.match(err, /^waiting: b is down/)
+})
+
+test('doctor --wait sees a broker that returns at the address that it found closed', async (t) => {
+  const cluster = await started(t)
+  const lost = await cluster.addBroker('b', 0, ['A'], APACHE)
+  const back = new FakeBroker(APACHE, Number(lost.address.split(':')[1]))
+  await lost.close()
+  t.after(() => back.close())
+  const isMissed = Promise.withResolvers()
+  const io = { stdout: { write: () => {} }, stderr: { write: isMissed.resolve } }
+  const waiting = mqadminMain(['doctor', '--wait', '600', '-n', cluster.nameServerAddress], io)
+  assert.match(await isMissed.promise, /^waiting: b is down/)
+  await back.listen()
+  assert.equal(await waiting, 0)
 })
 
 test('without a name server doctor says what that means', async () => {
