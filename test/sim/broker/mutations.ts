@@ -212,8 +212,8 @@ const IN_DELIVERY: readonly BrokerMutation[] = [
     'lite-offsets-from-zero',
     'a new leader numbers the messages of a lite topic from 0 again',
     'service/messages/light-queues.ts',
-    '{ next, stored: next, underWay: 0 }',
-    '{ next: 0, stored: 0, underWay: 0 }',
+    '{ next, stored: next, inFlight: 0 }',
+    '{ next: 0, stored: 0, inFlight: 0 }',
   ),
   bug(
     'lite-counters-stale',

@@ -1,6 +1,6 @@
 /**
- * A whole broker agent for tests: the real agent and store, a fake core thread, a clock that stands
- * still. Nothing runs by itself; `run()` does duties until there is nothing to do.
+ * A complete broker agent for tests: the real agent and store, a fake core thread and a manual
+ * clock. Nothing runs automatically; `run()` performs duties until the agent is idle.
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -35,7 +35,7 @@ export interface TestRequest {
   readonly body?: Buffer | string
   readonly connectionId?: number
   readonly oneWay?: boolean
-  /** A follower has handed it on for a client on this host. */
+  /** A follower forwarded the request for a client on this host. */
   readonly forwardedFrom?: string
   readonly version?: number
   readonly language?: Language
@@ -142,7 +142,7 @@ export class TestBroker {
     return { store, agent }
   }
 
-  /** The fake arena is never full, so it takes the place of the segment files as well. */
+  /** The fake arena never fills, so it also replaces the segment files. */
   #readLog(position: number, target: Buffer, offset: number, maxBytes: number): number {
     const { arena } = this.port
     const end = Math.min(arena.appended, position + maxBytes)
@@ -202,7 +202,7 @@ export class TestBroker {
     this.writeRecord({ kind: 'barrier', term, nodeId: 'n0' })
   }
 
-  /** As another leader does. */
+  /** Appends a state record as another leader would. */
   writeRecord(record: StateRecord): void {
     this.port.write(-1, encodeStateMessage(record, this.storeHost, this.clock.wallMs()))
   }
@@ -228,7 +228,7 @@ export class TestBroker {
     })
   }
 
-  /** Sends a request and returns its answer, if there is one yet. `frames()` has other frames. */
+  /** Sends a request and returns its response, if there is one yet. `frames()` has other frames. */
   request(request: TestRequest): RemotingCommand | undefined {
     const opaque = this.post(request)
     this.run()
@@ -252,7 +252,7 @@ export class TestBroker {
     return opaque
   }
 
-  /** A client answers a request of the broker. */
+  /** Delivers a client's response to a request of the broker. */
   respondToCall(connectionId: number, opaque: number, body: Buffer): void {
     this.deliver(encodeCommand({ code: 0, opaque, flag: 1, body }), connectionId)
     this.run()
@@ -266,7 +266,7 @@ export class TestBroker {
     return index < 0 ? undefined : this.#others.splice(index, 1)[0]?.command
   }
 
-  /** Answers that `request` did not return, and the broker's own requests. */
+  /** Responses that `request` did not return, and the broker's own requests. */
   frames(): SentFrame[] {
     this.#others.push(...this.port.takeFrames())
     return this.#others.splice(0)

@@ -1,7 +1,7 @@
 /**
- * The broker thread's loop: applies the committed log, takes what other threads sent, and lets
- * every service work. Owns the node's role: it serves only after everything up to the leader's own
- * first entry has been applied here.
+ * The broker thread's loop: applies the committed log, polls the other threads' rings, and runs
+ * every service. Invariant: a leader serves only after it has applied everything up to its own
+ * first entry.
  */
 import type { ReplicaView } from '@ringledger/engine/internal'
 import type { BrokerGroupChanged } from '../shared/broker-group-changes.ts'
@@ -19,11 +19,11 @@ import { requestHandlers } from './registry.ts'
 import { RequestRouter } from './request-router.ts'
 import { MetricsCollector } from './stats/metrics-collector.ts'
 
-/** Entries applied in one duty before requests are looked at again. */
+/** Entries applied in one duty before requests are polled again. */
 const DISPATCHED_PER_DUTY = 1_024
-/** After so long without work the store may take its time for what it writes. */
+/** After this idle time, the store may do longer write-backs. */
 const QUIET_MS = 10
-/** Services and the store's write-back are asked at least this often. */
+/** Services and the store's write-back run at least this often. */
 const MAX_WAIT_MS = 500
 
 export class BrokerAgent {
@@ -32,7 +32,7 @@ export class BrokerAgent {
   readonly handlers: ReadonlyMap<number, Handler>
   readonly metrics: MetricsCollector
   readonly #role = new RoleState()
-  readonly #takeOver: MigrationRecords
+  readonly #migration: MigrationRecords
   readonly #router: RequestRouter
   readonly #services: readonly BrokerService[]
   readonly #followerServices: readonly BrokerService[]
@@ -41,13 +41,13 @@ export class BrokerAgent {
   readonly #events: CoreEvents
   #busyAtMs = Number.NEGATIVE_INFINITY
   #hasUnwritten = false
-  /** This node was removed from its group. */
+  /** This replica was removed from its broker group. */
   #hasLeft = false
   #caughtUpTerm = -1
 
   constructor(parts: AgentDependencies) {
     this.context = createContext(parts, this.#role)
-    this.#takeOver = new MigrationRecords({
+    this.#migration = new MigrationRecords({
       records: parts.takeOver ?? [],
       port: parts.port,
       clock: parts.clock,
@@ -95,7 +95,7 @@ export class BrokerAgent {
     }
   }
 
-  /** One round of everything there is to do, in bounded pieces; true: the next is due at once. */
+  /** Runs one bounded round of all work. Returns true if the next round is due immediately. */
   duty(): boolean {
     const { store, port, clock } = this.context
     const hasApplied = store.duty(DISPATCHED_PER_DUTY)
@@ -119,14 +119,14 @@ export class BrokerAgent {
     return Math.max(0, nextMs - nowMs)
   }
 
-  /** The store has more to write, but other threads may have the processor first. */
+  /** The store has more to write, but other threads may use the CPU first. */
   get hasUnwritten(): boolean {
     return this.#hasUnwritten
   }
 
   /**
-   * Nobody waits for what commits next, so it may be applied a little later, many entries at once.
-   * Requests that come meanwhile are answered after that.
+   * Whether nothing waits for the next commit, so entries may be applied slightly later in a batch.
+   * Requests that arrive meanwhile are handled after that batch.
    */
   get mayNap(): boolean {
     const { held, popLongPolls, liteClients, changes, deduplicator, role } = this.context
@@ -136,14 +136,14 @@ export class BrokerAgent {
     return waiting === 0 && changes.size === 0 && !isBecomingLeader
   }
 
-  /** Connections are about to close: from the next duty on no client waits for an answer. */
+  /** Connections are about to close: all long polls complete in the next duty. */
   drain(): void {
     this.context.held.drain()
     this.context.popLongPolls.wakeAll()
     this.context.liteClients.wakeAll()
   }
 
-  /** No message will come while this node has no leader, so waiting consumers are sent on. */
+  /** A replica without a leader receives no messages, so long polls are redirected. */
   setLeaderless(isLeaderless: boolean): void {
     this.#role.leaderlessSinceMs = isLeaderless ? this.context.clock.monotonicMs() : undefined
     if (isLeaderless) this.context.held.wakeAll()
@@ -176,7 +176,7 @@ export class BrokerAgent {
     for (const service of this.#services) service.onReplaced?.()
   }
 
-  /** One that has left gets no new messages, so consumers are sent on as by one that stops. */
+  /** A removed replica receives no messages, so it redirects consumers as a stopping one does. */
   #onMembers(members: readonly ReplicaView[]): void {
     const { held, settings } = this.context
     const hadLeft = this.#hasLeft
@@ -205,7 +205,7 @@ export class BrokerAgent {
     if (store.dispatchedPosition < role.barrierEnd) return
     if (this.#caughtUpTerm !== role.term) port.caughtUp(role.term)
     this.#caughtUpTerm = role.term
-    if (!this.#takeOver.complete(role.term)) return
+    if (!this.#migration.complete(role.term)) return
     port.serving(role.term, topics.nextOffsets())
     role.serving = true
     this.#running = this.#services

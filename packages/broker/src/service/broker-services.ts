@@ -1,7 +1,7 @@
 /**
- * All services of the broker thread, in the order of a round: first grants that changes have
- * ended, then answers to these changes, last notifications that the other services may have caused.
- * A new service needs one line here.
+ * Lists the broker thread's services in the order in which they run: first the revocation of grants
+ * after state changes, then the responses to those changes, and last the notifications that other
+ * services may have caused. A new service needs one line here.
  */
 import { isPlain } from '../settings/node-settings.ts'
 import { AclFileGate } from './access/files/acl-file-gate.ts'
@@ -9,7 +9,7 @@ import { FirstUsers } from './access/first-users.ts'
 import { BrokerContainerRequests } from './admin/broker-container-requests.ts'
 import { ClientExpiry } from './client-expiry.ts'
 import type { BrokerService } from './context/broker-service.ts'
-import type { BrokerContext } from './context/context.ts'
+import type { BrokerContext, Needs } from './context/context.ts'
 import type { BrokerReport } from './context/report.ts'
 import { InitialOffsets } from './groups/initial-offsets.ts'
 import { RetryTopics } from './groups/retry-topics.ts'
@@ -46,8 +46,8 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
   const leaderTransfer = new LeaderTransfer(context)
   const groupRequests = new BrokerContainerRequests(context, report)
   const groupMembers = new MembershipRequests(context)
-  const relayTarget = new ForwardingTarget(context, report)
-  const routeChange = new RouteChange(context, relayTarget)
+  const forwardingTarget = new ForwardingTarget(context, report)
+  const routeChange = new RouteChange(context, forwardingTarget)
   const grpc = new GrpcService(context, { pop, lite, transactions })
   const all = [
     ...(context.access === undefined ? [] : [context.access.grants]),
@@ -63,7 +63,7 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     groupRequests,
     groupMembers,
     grpc,
-    relayTarget,
+    forwardingTarget,
     routeChange,
     context.consumerWaker,
     new InitialOffsets(context, report),
@@ -98,7 +98,9 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
 }
 
 /** A plain log has no state records, so no snapshots of them either. */
-function snapshotWriter(context: BrokerContext): BrokerService[] {
+function snapshotWriter(
+  context: Needs<'changes' | 'clock' | 'role' | 'settings' | 'store'>,
+): BrokerService[] {
   const { store, changes, role, clock, settings } = context
   if (isPlain(settings)) return []
   const segmentBytes = settings.mappedFileSizeCommitLog

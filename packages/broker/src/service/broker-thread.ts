@@ -1,6 +1,6 @@
 /**
- * Builds the broker thread: the rings to the other threads, the store, and the agent. `step` is one
- * round of its loop, so a worker and a simulation run the same code. This file only connects them.
+ * Wires up the broker thread: the rings to the other threads, the store and the agent. `step` is
+ * one round of its loop, so a worker and a simulation run the same code.
  */
 import {
   type Clock,
@@ -38,7 +38,7 @@ import { topicsNote } from './topics/topics-note.ts'
 
 /** Longest time for which committed entries wait to be applied, while nobody waits for them. */
 const NAP_MS = 2
-/** The same while so little comes that waking up costs more than applying it. */
+/** The same under a load so low that waking up costs more than applying the entries. */
 const LONG_NAP_MS = 20
 const LITTLE_BYTES: number = 64 * 1024
 /** Time between two pieces of the store's write-back while messages come. */
@@ -104,7 +104,7 @@ export class BrokerThread {
     return false
   }
 
-  /** Looks for a command of the main thread. True once this thread is to close. */
+  /** Polls for a command from the main thread. Returns true once this thread must close. */
   takeCommand(): boolean {
     const command = this.#environment.receive()
     const agent = this.#listener

@@ -1,6 +1,6 @@
 /**
- * Entry of the broker thread. It has no event loop: it works and sleeps on its doorbell in turn,
- * and looks for commands of the main thread when the bell rings.
+ * Entry point of the broker thread. It has no event loop: it alternates between working and
+ * sleeping on its doorbell, and polls for the main thread's commands when the bell rings.
  */
 import { flushCompileCache } from 'node:module'
 import { parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads'
@@ -12,9 +12,9 @@ import { BrokerThread } from './broker-thread.ts'
 
 assert(parentPort !== null, 'the broker thread is started as a worker')
 const mainPort = parentPort
-/** Without work for so long, the thread has started and is not needed. */
+/** After this idle time, startup is over and its memory can be released. */
 const CALM_MS = 2_000
-/** Infinity: what the start has taken was given back, which is enough once. */
+/** Infinity once the startup memory has been released. */
 let calmSinceMs = systemClock.monotonicMs()
 const data = workerData as BrokerWorkerData
 const thread = new BrokerThread(data, {
@@ -41,7 +41,7 @@ try {
     }
   }
 } catch (error) {
-  // While closing, an answer may find a full ring that nobody empties any more.
+  // While closing, a response may find a full ring that nobody empties any more.
   if (!thread.isClosing || !(error instanceof LedgerError) || error.code !== 'CLOSED') throw error
 }
 thread.close()

@@ -1,18 +1,22 @@
 /**
- * Removes clients that are gone. Owns the rules that a closed connection belongs to no group, and
- * that a client without heartbeats loses its connection.
+ * Removes disconnected and silent clients. Invariants: a closed connection belongs to no consumer
+ * group or producer group; a client without heartbeats loses its connection.
  */
 import type { BrokerService } from './context/broker-service.ts'
-import type { BrokerContext } from './context/context.ts'
+import type { Needs } from './context/context.ts'
 
 const SCAN_MS = 10_000
 
+type ClientExpiryContext = Needs<
+  'groups' | 'popConsumers' | 'port' | 'producers' | 'rebalanceNotifier' | 'settings'
+>
+
 export class ClientExpiry implements BrokerService {
   readonly runsOn = 'every node'
-  readonly #context: BrokerContext
+  readonly #context: ClientExpiryContext
   nextMs = 0
 
-  constructor(context: BrokerContext) {
+  constructor(context: ClientExpiryContext) {
     this.#context = context
   }
 

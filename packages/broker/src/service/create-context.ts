@@ -1,4 +1,4 @@
-/** Creates the broker thread's tables and joins them to the `BrokerContext`. */
+/** Creates the broker thread's tables and assembles the `BrokerContext`. */
 import {
   type Clock,
   DebugLog,
@@ -53,11 +53,11 @@ import { OrderTopics } from './topics/order-topics.ts'
 import { Topics } from './topics/topics.ts'
 import { openTransactionPosition } from './transactions/outcome-log.ts'
 
-/** Pulls that wait at once; more are answered as if there were no message. */
+/** Limit of concurrent long polls; further requests get an empty response immediately. */
 const MAX_PULL_LONG_POLLS = 50_000
 /** Bodies that wait for a topic's creation. */
 const MAX_DEFERRED_BYTES = 64 * 1024 * 1024
-/** The largest body of an answer: what a frame may hold, less room for its header. */
+/** The largest response body: the frame limit minus space for the header. */
 const MAX_RESPONSE_BODY_BYTES = 16 * 1024 * 1024 - 128 * 1024
 const SUCCESS = 0
 const SYSTEM_ERROR = 1
@@ -70,20 +70,20 @@ export interface AgentDependencies {
   readonly port: CorePort
   readonly store: StoreView
   readonly report: BrokerReport
-  /** The tables that the group takes over from brokers before it; absent: none. */
+  /** The tables that the broker group migrates from earlier brokers, if any. */
   readonly takeOver?: readonly StateRecord[]
   readonly processId: number
-  /** The files of this node's log. */
+  /** The files of this replica's log. */
   readonly segments: LogSegments
   /** How full their disk is, and that of the rest of the store; 0 to 1. */
   usedRatios(): { readonly log: number; readonly rest: number }
-  /** Every member of the group can read records of users and rights. */
+  /** Whether every replica of the broker group can read user and ACL records. */
   everyMemberReadsUsers(): boolean
-  /** This node's disk has no space for more of the log. */
+  /** This replica's disk has no space for more of the log. */
   diskFull(): boolean
-  /** Damaged entries of this node's log that are not repaired yet. */
+  /** Damaged entries of this replica's log that are not repaired yet. */
   damagedEntries(): number
-  /** Milliseconds until sends were answered that did not reach this thread. */
+  /** Latency in milliseconds of fast-path sends, which do not reach this thread. */
   readonly fastSendTimes: Histogram
 }
 
@@ -153,7 +153,7 @@ export function createContext(parts: AgentDependencies, role: RoleView): BrokerC
     startedAtMs: clock.wallMs(),
     diskFull: parts.diskFull,
     damagedEntries: parts.damagedEntries,
-    answer: answerer({ port, connections, stats, requestTimes, log }),
+    answer: createResponder({ port, connections, stats, requestTimes, log }),
     log,
   }
 }
@@ -181,8 +181,8 @@ function createTopics(
   return { topics, deduplicator }
 }
 
-/** Sends answers to clients that want them. */
-function answerer(
+/** Creates the function that sends responses, except to one-way requests and closed connections. */
+function createResponder(
   parts: Pick<BrokerContext, 'port' | 'connections' | 'stats' | 'requestTimes' | 'log'>,
 ): BrokerContext['answer'] {
   const { port, connections, stats, requestTimes } = parts
@@ -199,7 +199,7 @@ function answerer(
   }
 }
 
-/** An older node would stop at a record of users, and what stands in the log has to be read. */
+/** An older replica would halt at a user record, and could not skip it once it is in the log. */
 function checkChange(
   record: StateRecord,
   { store, everyMemberReadsUsers }: AgentDependencies,
@@ -210,7 +210,7 @@ function checkChange(
     return
   }
   const reason =
-    'users can be created once every node of the group runs a release that knows them, and all are connected'
+    'users can be created only when every replica of the broker group is connected and runs a version that supports them'
   throw new LedgerError('BAD_REQUEST', reason)
 }
 
@@ -232,6 +232,6 @@ function sendResponse(port: CorePort, ticket: Ticket, response: Response): void 
     writeResponse(port, ticket, response)
     return
   }
-  const remark = `the answer of ${bodyBytes} bytes is larger than a frame`
+  const remark = `the response of ${bodyBytes} bytes is larger than a frame`
   writeResponse(port, ticket, { code: SYSTEM_ERROR, remark })
 }

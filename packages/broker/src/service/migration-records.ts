@@ -1,7 +1,7 @@
 /**
- * Writes to the log the tables that a group takes over from the brokers before it: topics, groups
- * and offsets. The first leader does that before it serves. Owns the rule that they count only when
- * they are complete: a leader that finds a part of them starts again.
+ * Writes the tables that a broker group migrates from earlier brokers to the log: topics, consumer
+ * groups and offsets. The first leader does so before it serves. Invariant: the records count only
+ * when they are complete; a leader that finds only some of them starts again.
  */
 import { join } from 'node:path'
 import { type Clock, type EventLog, LedgerError } from '@ringledger/base'
@@ -39,7 +39,7 @@ export class MigrationRecords {
     while (this.#next < records.length) {
       const record = records[this.#next] as StateRecord
       const message = encodeStateMessage(record, storeHost, clock.wallMs())
-      // Refused: this node does not lead any more, and the next leader starts again.
+      // Rejected: this replica is no longer the leader, and the next leader starts again.
       if (!port.append(-1, message, () => {})) return false
       this.#next++
     }

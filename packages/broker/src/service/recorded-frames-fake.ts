@@ -1,6 +1,6 @@
 /**
- * Requests and answers recorded from Apache RocketMQ 5.4.0 and its clients
- * (`testdata/remoting/*.json`), and the comparison of our answers with the recorded ones. Offsets
+ * Requests and responses recorded from Apache RocketMQ 5.4.0 and its clients
+ * (`testdata/remoting/*.json`), and the comparison of our responses with the recorded ones. Offsets
  * in the log, times and hosts always differ and are not compared.
  */
 import assert from 'node:assert/strict'
@@ -47,7 +47,7 @@ export function recorded(name: string): RecordedFrames {
   return found
 }
 
-/** Sends the recorded request and returns our answer. */
+/** Sends the recorded request and returns our response. */
 export function replay(
   broker: TestBroker,
   name: string,

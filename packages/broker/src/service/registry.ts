@@ -1,4 +1,6 @@
-/** Which handler answers which request code: one list for each subject, and no code in two. */
+/**
+ * Maps request codes to handlers, with one list per subject. Invariant: each code has one handler.
+ */
 import { assert } from '@ringledger/base'
 import { ACCESS_HANDLERS } from './access/handlers.ts'
 import type { BrokerContainerRequests } from './admin/broker-container-requests.ts'
@@ -17,7 +19,7 @@ import { SEND_HANDLERS } from './send/handlers.ts'
 import { RECALL_HANDLERS } from './timers/recall.ts'
 import type { Transactions } from './transactions/transactions.ts'
 
-/** Services that answer requests with what they keep themselves. */
+/** Services whose handlers use the service's own state. */
 export interface RespondingServices {
   readonly pop: PopService
   readonly lite: LiteService

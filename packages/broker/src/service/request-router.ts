@@ -1,7 +1,7 @@
 /**
- * Takes frames of clients: a request goes to the handler for its code, an answer to the call that
- * waits for it. Whatever a handler throws becomes an answer. Invariant: on a protected broker no
- * handler sees a request that the access gate has not admitted.
+ * Routes client frames: a request to the handler for its code, a response to the pending call. An
+ * error that a handler throws becomes the response. Invariant: with authentication, no handler sees
+ * a request that the access gate has not admitted.
  */
 import { LedgerError } from '@ringledger/base'
 import {
@@ -58,26 +58,28 @@ export class RequestRouter {
     requestTimes.handled()
   }
 
-  /** Gives a request to its handler, if its user has the right to it. */
+  /** Passes a request to its handler, if its user has the permission. */
   #handle(request: BrokerRequest, command: ClientCommand): Response | undefined {
     const { access } = this.#context
     try {
-      if (access === undefined) return this.#response(request)
+      if (access === undefined) return this.#dispatch(request)
       const signed = isGrpcCall(request.code) ? withSignature(request, this.#context) : request
-      return this.#response({ ...signed, caller: access.gate.admit(signed, command) })
+      return this.#dispatch({ ...signed, caller: access.gate.admit(signed, command) })
     } catch (error) {
       return failureResponse(this.#context, error)
     }
   }
 
-  #response(request: BrokerRequest): Response | undefined {
+  #dispatch(request: BrokerRequest): Response | undefined {
     const handler = this.#handlers.get(request.code)
     if (handler !== undefined) return handler(request, this.#context)
     const remark = notSupportedRemark(request.code)
     return { code: ResponseCode.REQUEST_CODE_NOT_SUPPORTED, remark }
   }
 
-  /** Without a header it is not known which request to answer; Apache's broker closes, too. */
+  /**
+   * Without a header there is no request to respond to. Apache's broker also closes the connection.
+   */
   #closeUnreadable(connectionId: number, error: unknown): void {
     const { connections, port, log } = this.#context
     const reason = error instanceof LedgerError ? error.message : String(error)

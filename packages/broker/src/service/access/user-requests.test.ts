@@ -220,7 +220,7 @@ test('no user is written before every member can read it, and the settings count
   broker.everyMemberReadsUsers = false
   broker.lead()
   assert.equal(ask(broker, 'root', 28).code, 0)
-  assert.match(createUser(broker, 'anna').remark ?? '', /once every node of the group/)
+  assert.match(createUser(broker, 'anna').remark ?? '', /every replica of the broker group/)
   assert.equal(broker.store.state.access.users.size, 0)
   broker.everyMemberReadsUsers = true
   broker.advance(1_000)

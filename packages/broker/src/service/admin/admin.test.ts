@@ -201,7 +201,7 @@ test('a follower shows everything and changes nothing', (t) => {
   ]) {
     const response = replay(broker, name)
     assert.equal(response?.code, 16, name)
-    assert.match(response?.remark ?? '', /leader of the group, n0/, name)
+    assert.match(response?.remark ?? '', /leader of the broker group, n0/, name)
   }
   assert.equal(replay(broker, 'br-222-reset-offset')?.code, 1)
   for (const name of ['br-202-topic-stats', 'br-208-consume-stats', 'br-28-runtime-info']) {

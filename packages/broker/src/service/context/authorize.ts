@@ -1,7 +1,7 @@
 /**
  * Permissions for resources that a request reaches without naming them in its header: through a
- * message property, a stored message or another client's id. Owns the rule that the code which
- * resolves such a resource checks it, before it changes or reveals anything.
+ * message property, a stored message or another client's id. Invariant: the code which resolves
+ * such a resource checks it, before it changes or reveals anything.
  */
 import { groupOfRetryOrDlqTopic, isRetryTopic } from '@ringledger/protocol'
 import type { Action } from '../../state/access-rows.ts'
@@ -13,7 +13,7 @@ export type RequestOrigin = Pick<BrokerRequest, 'code' | 'ticket' | 'caller'>
 
 export interface Authorizer {
   /**
-   * Checks a further need of a request that was admitted.
+   * Checks a further permission for an admitted request.
    * @throws RequestError
    */
   demand(request: RequestOrigin, need: Need): void
@@ -28,7 +28,7 @@ export function authorize(
   access?.gate.demand(request, need)
 }
 
-/** The retry topic of a consumer group belongs to the group. */
+/** A retry topic is authorized as its consumer group. */
 export function topicNeed(topic: string, actions: readonly Action[]): Need {
   return isRetryTopic(topic)
     ? consumerGroupNeed(topic, actions)

@@ -1,5 +1,5 @@
 /**
- * A subject that the broker thread works on by itself, at certain times or after certain events.
+ * The interface of the broker thread's background services, which run on deadlines or events.
  * `broker-services.ts` lists all of them.
  */
 import type { RaftGroupView } from '@ringledger/engine/internal'
@@ -12,9 +12,9 @@ import type { StateRecord } from '../../state/records.ts'
 export interface BrokerService {
   /** With 'leader', `duty` and `nextMs` are used only between `start` and `stop`. */
   readonly runsOn: 'every node' | 'leader'
-  /** This node begins to serve as the leader; it has applied all that earlier leaders wrote. */
+  /** This replica starts serving as leader, and has applied all entries of earlier leaders. */
   start?(): void
-  /** This node no longer serves. */
+  /** This replica no longer serves. */
   stop?(): void
   /**
    * Does a bounded part of what is due. Called in every round of the thread, at least twice a
@@ -25,8 +25,8 @@ export interface BrokerService {
   readonly nextMs: number
 
   /**
-   * Offered every frame before it is decoded, unless the broker is protected. True: the service has
-   * taken it. The bytes are valid during the call only.
+   * Fast path: offered every frame before decoding, unless authentication is enabled. Returns true
+   * if the service handles the frame. The bytes are valid only during the call.
    */
   takeFrame?(connectionId: number, frame: Buffer, start: number, end: number): boolean
   /** A state record was applied. */
@@ -35,15 +35,15 @@ export interface BrokerService {
   onReplaced?(): void
   /** The connection of a client was closed: nothing may be kept for it. */
   onClosed?(connectionId: number): void
-  /** What `BrokerReport.askCluster` asked for. */
+  /** The result of `BrokerReport.askCluster`. */
   onClusterResponses?(responses: ClusterResponses): void
-  /** What `BrokerReport.changeGroups` asked for. */
+  /** The result of `BrokerReport.changeGroups`. */
   onGroupsChanged?(id: number, response: BrokerGroupChanged): void
-  /** Figures of this service for metrics, asked for at each scrape; it takes microseconds. */
+  /** Adds this service's metrics. Called at each scrape, and must take only microseconds. */
   measure?(samples: MetricSamples): void
   onRole?(role: RoleName, term: number, leaderId: string): void
-  /** Leadership was handed over, or was not, for this reason. */
+  /** A leadership transfer completed, or failed for this reason. */
   onTransferEnded?(done: boolean, reason: string): void
-  /** The answer to `CorePort.askMembers`. */
+  /** The response to `CorePort.askMembers`. */
   onMembers?(question: number, rejection: string, view: RaftGroupView): void
 }

@@ -1,6 +1,6 @@
 /**
- * Functions for all admin handlers. Owns the rule that a change is answered only after it was
- * applied on this node, or with the reason why it was not.
+ * Helpers for admin handlers that change state. Invariant: a change is confirmed only after this
+ * replica has applied it; otherwise the response names the failure.
  */
 import { type MessageQueue, ResponseCode } from '@ringledger/protocol'
 import type { StateRecord } from '../../state/records.ts'
@@ -11,8 +11,8 @@ import { whoLeads } from './role.ts'
 import type { ChangeFailure } from './state-changes.ts'
 
 /**
- * @throws RequestError unless this node serves: NO_PERMISSION on a follower, as a slave of RocketMQ
- * answers, and SERVICE_NOT_AVAILABLE on a leader that is not ready.
+ * @throws RequestError unless this replica is the serving leader: NO_PERMISSION on a follower, as
+ * from a RocketMQ slave, and SERVICE_NOT_AVAILABLE on a leader that is not ready.
  */
 export function requireServing(context: Needs<'role'>): void {
   const { serving, role, leaderId } = context.role
@@ -27,8 +27,8 @@ export function requireServing(context: Needs<'role'>): void {
 }
 
 /**
- * Proposes the records in order and answers when all were applied. If one fails, the answer is its
- * failure, and the records before it may have taken effect.
+ * Proposes the records in order and responds when all are applied. If one fails, the response is
+ * its error, and earlier records may have taken effect.
  */
 export function respondWhenApplied(
   ticket: Ticket,

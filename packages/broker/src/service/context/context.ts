@@ -1,6 +1,8 @@
 /**
- * What handlers and services work with: the broker's tables, and ways to answer, to change the
- * replicated state and to reach clients. Invariant: only the broker thread uses any of it.
+ * The shared dependencies of handlers and services: the broker's tables, and the means to respond,
+ * to change replicated state and to call clients. Code declares the members that it uses with
+ * `Needs`. The list of members is closed: pass a new dependency to the constructor that needs it.
+ * Invariant: only the broker thread uses the context.
  */
 import type { Clock, EventLog, Random } from '@ringledger/base'
 import type { UniqueIds } from '@ringledger/protocol'
@@ -44,10 +46,10 @@ import type { StateChanges } from './state-changes.ts'
 import type { StoreView } from './store-view.ts'
 
 /**
- * Answers requests of one code. Returns the answer, or undefined when `context.answer` follows
- * later. An error is answered, too: a RequestError with its code, a LedgerError BAD_REQUEST with
- * code 1, any other one with code 1 and a log line. Answers to one-way requests are dropped, so
- * handlers need not check for them.
+ * Handles requests of one code. Returns the response, or undefined if it calls `context.answer`
+ * later. A thrown error becomes the response: a RequestError with its code, a LedgerError
+ * BAD_REQUEST with code 1, and any other with code 1 and a log line. Responses to one-way requests
+ * are dropped, so handlers need not check for them.
  */
 export type Handler<Part extends ContextPart = ContextPart> = (
   request: BrokerRequest,
@@ -55,10 +57,10 @@ export type Handler<Part extends ContextPart = ContextPart> = (
 ) => Response | undefined
 
 type ContextPart = keyof BrokerContext
-/** The parts of the context that a function uses; with more than four of them it takes all. */
+/** The members of the context that a class or function uses. Prefer it up to about eight. */
 export type Needs<Part extends ContextPart> = Pick<BrokerContext, Part>
 
-/** What stands between requests and handlers where users are known. */
+/** Authentication and authorization of requests. */
 export interface Access {
   readonly gate: RequestGate
   readonly grants: SendGrants
@@ -67,12 +69,12 @@ export interface Access {
 export interface BrokerContext {
   readonly settings: NodeSettings
   readonly liveSettings: LiveSettings
-  /** Absent: everybody may do everything. */
+  /** Undefined if authentication is disabled. */
   readonly access: Access | undefined
   readonly clock: Clock
   readonly random: Random
   readonly port: CorePort
-  /** This node's part in the Raft group. Writes of clients need `serving`. */
+  /** This replica's Raft role. Client writes require `serving`. */
   readonly role: RoleView
   /** 4 address bytes and the port to which clients connect; part of every offset message id. */
   readonly storeHost: Buffer
@@ -105,7 +107,7 @@ export interface BrokerContext {
   readonly putCounts: PutCounts
   /** Of stored messages; `putCounts` counts them. */
   readonly messageSizes: TopicHistograms
-  /** Seconds from the birth of a transaction to its commit. */
+  /** Seconds from a half message's born time to its commit. */
   readonly transactionTimes: TopicHistograms
   readonly openWork: OpenWork
   readonly requestTimes: RequestTimes
@@ -120,16 +122,16 @@ export interface BrokerContext {
   readonly delayLevelsMs: readonly number[]
   /** Wall time at which this thread started. */
   readonly startedAtMs: number
-  /** This node's disk has no space for more of the log. */
+  /** This replica's disk has no space for more of the log. */
   diskFull(): boolean
-  /** Damaged entries of this node's log that are not repaired yet. */
+  /** The number of corrupt entries in this replica's log that are not repaired yet. */
   damagedEntries(): number
   answer(ticket: Ticket, response: Response): void
   /** Rate limited. */
   log: EventLog
 }
 
-/** A number of bytes that stays below a limit. */
+/** A bounded count of reserved bytes. */
 export class ByteBudget {
   readonly #limitBytes: number
   #usedBytes = 0
@@ -138,7 +140,7 @@ export class ByteBudget {
     this.#limitBytes = limitBytes
   }
 
-  /** False: that would be too many, and nothing was reserved. */
+  /** Returns false, and reserves nothing, if the limit would be exceeded. */
   reserve(sizeBytes: number): boolean {
     if (this.#usedBytes + sizeBytes > this.#limitBytes) return false
     this.#usedBytes += sizeBytes

@@ -1,4 +1,4 @@
-/** Turns errors into answers, for all handlers. */
+/** Converts errors to responses, for all handlers. */
 import { LedgerError } from '@ringledger/base'
 import { ResponseCode } from '@ringledger/protocol'
 import type { TopicConfig } from '../../state/configs.ts'
@@ -6,7 +6,7 @@ import type { Needs } from './context.ts'
 import { RequestError, type Response, type Ticket } from './request.ts'
 import type { ChangeFailure } from './state-changes.ts'
 
-/** The answer for anything that a handler threw; unexpected errors are logged as well. */
+/** The response for anything that a handler threw; unexpected errors are logged as well. */
 export function failureResponse(context: Needs<'log'>, error: unknown): Response {
   if (error instanceof RequestError) return { code: error.code, remark: error.message }
   if (error instanceof LedgerError && error.code === 'BAD_REQUEST') {
@@ -21,7 +21,7 @@ export function failureResponse(context: Needs<'log'>, error: unknown): Response
   return { code: ResponseCode.SYSTEM_ERROR, remark: text }
 }
 
-/** Runs what answers a request later on. What it throws becomes the answer. */
+/** Runs the deferred part of a request. An error that it throws becomes the response. */
 export function respondLater(
   context: Needs<'answer' | 'log'>,
   ticket: Ticket,

@@ -1,4 +1,7 @@
-/** A client may be connected to the leader twice: by its own address and by the group address. */
+/**
+ * Deduplicates clients, which may be connected to the leader twice: through its own address and
+ * through the group address.
+ */
 export function oncePerClient<Member extends { readonly clientId: string }>(
   members: Iterable<Member>,
   { groupAddress }: { readonly groupAddress: string },

@@ -1,11 +1,11 @@
 /**
- * What keeps a group from being switched off, besides messages that nobody has read. The leader's
- * services count it; followers know of none.
+ * Unfinished work, besides the backlog, that prevents removing a broker group. The leader's
+ * services count it; followers report none.
  */
 export class OpenWork {
   transactions: () => number = () => 0
   /** Pops with messages that are not acknowledged yet. */
   pops: () => number = () => 0
-  /** Consumer groups that have so many of those that they get no further messages. */
+  /** Consumer groups that have reached their quota of such pops, and get no further messages. */
   popLimitedGroups: () => string[] = () => []
 }

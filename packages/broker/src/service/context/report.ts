@@ -4,8 +4,8 @@ import type { BrokerGroupChange } from '../../shared/broker-group-changes.ts'
 import type { ClusterQuestions } from '../../shared/cluster-questions.ts'
 
 /**
- * What the broker thread reports to the main thread, which registers the node at name servers and
- * writes the log.
+ * The broker thread's reports to the main thread, which registers the replica with name servers and
+ * writes log lines.
  */
 export interface BrokerReport {
   /**
@@ -13,16 +13,13 @@ export interface BrokerReport {
    * all topics.
    */
   topicsChanged(names: ReadonlySet<string>): void
-  /** This node leads `term` and takes writes. */
+  /** This replica leads `term` and takes writes. */
   serving(term: number): void
-  /**
-   * A part of the figures that `MetricsCollector.request` asked for; all of them have taken
-   * `workMs` so far.
-   */
+  /** A piece of the metrics from `MetricsCollector.request`. `workMs` is the total time so far. */
   metrics(piece: SamplePiece, isLast: boolean, workMs: number): void
-  /** The answers come to `BrokerService.onClusterResponses`. */
+  /** The responses come to `BrokerService.onClusterResponses`. */
   askCluster(questions: ClusterQuestions): void
-  /** The answer comes to `BrokerService.onGroupsChanged`, with this id. */
+  /** The response comes to `BrokerService.onGroupsChanged`, with this id. */
   changeGroups(id: number, change: BrokerGroupChange): void
   log: LogSink
   /** Absent: no debug output. */

@@ -1,6 +1,6 @@
 /**
- * A request as handlers see it, and the answers they give.
- * Invariant: a ticket is answered at most once, a one-way ticket never.
+ * Requests as handlers see them, and their responses. Invariant: a ticket gets at most one
+ * response, and a one-way ticket gets none.
  */
 import { asJsonObject, type JsonObject, parseJsonBody } from '@ringledger/protocol'
 import type { Response, Ticket } from '../../shared/response-frames.ts'
@@ -16,7 +16,7 @@ export interface Caller {
 }
 
 export interface BrokerRequest {
-  /** To answer later, keep this and not the request. */
+  /** To respond later, keep the ticket and not the request. */
   readonly ticket: Ticket
   readonly code: number
   /** The client's RocketMQ version, as the number that `RocketMqVersion` gives it. */
@@ -26,11 +26,11 @@ export interface BrokerRequest {
   readonly ext: Readonly<Record<string, string>>
   /** Valid only while the handler runs; copy what must live longer. */
   readonly body: Buffer
-  /** Another node of the group has handed it on. */
+  /** Another replica of the broker group forwarded the request. */
   readonly isForwarded?: boolean
-  /** The client's host, as that node says; for rights see `clientHost`. */
+  /** The client's host according to the forwarding replica. For permissions use `clientHost`. */
   readonly forwardedFrom?: string | undefined
-  /** Absent where nobody has to sign. */
+  /** Absent if authentication is disabled. */
   readonly caller?: Caller | undefined
 }
 
@@ -41,7 +41,7 @@ export function bodyObject(request: Pick<BrokerRequest, 'body'>): JsonObject {
   return asJsonObject(parseJsonBody(request.body), 'the body')
 }
 
-/** Thrown by a handler to answer with a RocketMQ error code; nothing is logged. */
+/** Thrown by a handler to respond with a RocketMQ error code; nothing is logged. */
 export class RequestError extends Error {
   override readonly name = 'RequestError'
   readonly code: number

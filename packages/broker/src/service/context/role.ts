@@ -1,4 +1,4 @@
-/** This node's part in its Raft group, as the broker thread last heard of it. */
+/** This replica's Raft role, as last reported to the broker thread. */
 import type { ReplicaStanding, ReplicaView } from '@ringledger/engine/internal'
 import type { RoleName } from '../../shared/core-port-api.ts'
 
@@ -7,13 +7,13 @@ export interface RoleView {
   readonly term: number
   /** Empty while no leader is known. */
   readonly leaderId: string
-  /** This node leads, and has applied everything up to its own first entry. */
+  /** This replica leads, and has applied everything up to its own first entry. */
   readonly serving: boolean
-  /** Monotonic time at which this node last heard of another leader. */
+  /** Monotonic time of the last reported change of role or leader. */
   readonly changedMs: number
-  /** Monotonic time since which it sheds its clients for lack of a leader, if it does. */
+  /** Monotonic time since which this replica has shed clients for lack of a leader, if it does. */
   readonly leaderlessSinceMs?: number | undefined
-  /** Empty while the members are those of the configuration. */
+  /** Empty while the membership is the one in the configuration file. */
   readonly members: readonly ReplicaView[]
   /** Undefined in plain mode, and until there is something to report. */
   readonly standing?: ReplicaStanding | undefined
@@ -32,19 +32,19 @@ export class RoleState implements RoleView {
   barrierEnd = 0
 }
 
-/** Twice the time after which the Java client asks for the route again. */
+/** Twice the Java client's route refresh interval. */
 const OLD_ROUTE_MS = 60_000
 
 const FIRST_TERM = 1
 
-/** Whether clients may still have the route from before the last change of leader. */
+/** Whether clients may still have the route from before the last failover. */
 export function mayHaveOldRoute({ changedMs, term }: RoleView, nowMs: number): boolean {
   return term > FIRST_TERM && nowMs - changedMs <= OLD_ROUTE_MS
 }
 
-/** For answers to changes that only the leader can make. */
+/** The remark for a change that only the leader can make. */
 export function whoLeads(leaderId: string): string {
   return leaderId === ''
     ? 'no leader is known at the moment'
-    : `the change is made at the leader of the group, ${leaderId}`
+    : `send the change to the leader of the broker group, ${leaderId}`
 }

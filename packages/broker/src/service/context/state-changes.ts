@@ -1,39 +1,38 @@
 /**
- * Proposes state records and tells when they took effect. Owns the rule that a change counts as
- * done only after its record has committed and was applied on this node. A plain log has no state
- * records: there a change takes effect in the next duty, and is saved with the tables as Apache
- * saves it.
+ * Proposes state records and reports when they take effect. Invariant: a change is complete only
+ * after its record has committed and this replica has applied it. A plain log has no state records:
+ * there a change takes effect in the next duty, and is saved with the tables as in Apache RocketMQ.
  */
 import { type Clock, type ErrorCode, LedgerError } from '@ringledger/base'
 import type { AppendResult, CorePort } from '../../shared/core-port-api.ts'
 import { encodeStateMessage, type StateRecord } from '../../state/records.ts'
 import type { BrokerService } from './broker-service.ts'
 
-/** Undefined: applied. Otherwise why not; LEADERSHIP_LOST and CLOSED may still take effect. */
+/** Undefined if applied. After LEADERSHIP_LOST or CLOSED the change may still take effect. */
 export type ChangeFailure = { readonly code: ErrorCode; readonly message: string } | undefined
 export type OnChange = (failure: ChangeFailure) => void
 
 interface WrittenChange {
   /** Where the record ends in the log. */
   readonly endPosition: number
-  /** With a plain log: what is to take effect. */
+  /** With a plain log: the record to apply. */
   readonly record?: StateRecord
   readonly onDone: OnChange
 }
 
-/** Changes that may be under way at once. */
-const MAX_UNDER_WAY = 10_000
-const BUSY: ChangeFailure = { code: 'BUSY', message: 'too many changes are under way' }
+/** Changes that may be in flight at once. */
+const MAX_IN_FLIGHT = 10_000
+const BUSY: ChangeFailure = { code: 'BUSY', message: 'too many changes are in flight' }
 
 export interface StateChangesDependencies {
   readonly port: CorePort
   readonly clock: Clock
   readonly storeHost: Buffer
-  /** Refuses a record that would break a limit. */
+  /** Throws for a record that would exceed a limit. */
   check(record: StateRecord): void
   /** With a plain log: the record takes effect now. */
   applyHere?: ((record: StateRecord) => void) | undefined
-  /** Position up to which this node has applied the log. */
+  /** Position up to which this replica has applied the log. */
   dispatchedPosition(): number
 }
 
@@ -42,7 +41,7 @@ export class StateChanges implements BrokerService {
   readonly #parts: StateChangesDependencies
   /** Written, but perhaps not applied here; in log order, as appends complete in that order. */
   #written: WrittenChange[] = []
-  #underWay = 0
+  #inFlight = 0
   /** One element for each deletion of a topic that is in flight. */
   readonly #deletions = new Set<{ readonly topic: string }>()
 
@@ -55,12 +54,12 @@ export class StateChanges implements BrokerService {
     return isDue ? 0 : Number.POSITIVE_INFINITY
   }
 
-  /** Changes under way. */
+  /** The number of changes in flight. */
   get size(): number {
-    return this.#underWay
+    return this.#inFlight
   }
 
-  /** Topics whose deletion is on its way into the log, or not applied here yet. */
+  /** Topics whose deletion is in flight or not applied here yet. */
   topicsBeingDeleted(): Set<string> {
     return new Set(Array.from(this.#deletions, ({ topic }) => topic))
   }
@@ -84,19 +83,19 @@ export class StateChanges implements BrokerService {
     const { port, clock, storeHost, applyHere } = this.#parts
     const rejection = this.#rejection(record)
     if (rejection !== undefined) return rejection
-    if (this.#underWay >= MAX_UNDER_WAY) return BUSY
+    if (this.#inFlight >= MAX_IN_FLIGHT) return BUSY
     if (applyHere !== undefined) {
-      this.#underWay += 1
+      this.#inFlight += 1
       this.#written.push({ endPosition: 0, record, onDone })
       return undefined
     }
     const message = encodeStateMessage(record, storeHost, clock.wallMs())
     if (!port.append(-1, message, (result) => this.#onAppended(result, onDone))) return BUSY
-    this.#underWay += 1
+    this.#inFlight += 1
     return undefined
   }
 
-  /** Calls back for every record that has been applied here. */
+  /** Calls back forevery record that has been applied here. */
   duty(): boolean {
     if (this.#written.length === 0) return false
     const position = this.#parts.dispatchedPosition()
@@ -108,7 +107,7 @@ export class StateChanges implements BrokerService {
     if (count === 0) return false
     const applied = this.#written.slice(0, count)
     this.#written = this.#written.slice(count)
-    this.#underWay -= count
+    this.#inFlight -= count
     for (const { record, onDone } of applied) {
       if (record !== undefined) this.#parts.applyHere?.(record)
       onDone(undefined)
@@ -121,7 +120,7 @@ export class StateChanges implements BrokerService {
       this.#written.push({ endPosition: result.endPosition, onDone })
       return
     }
-    this.#underWay -= 1
+    this.#inFlight -= 1
     // The new leader's log may have a record that was appended before leadership moved.
     const lost = result.code === 'LEADERSHIP_LOST' || result.code === 'CLOSED'
     const message = lost

@@ -52,11 +52,11 @@ export interface StoreView {
   readonly dispatchedPosition: number
   /** Messages below it can be read. After a start it lags until a leader is known. */
   readonly committedPosition: number
-  /** The end of the log. What lies behind `dispatchedPosition` may not be committed yet. */
+  /** The end of the log. Entries after `dispatchedPosition` may not be committed yet. */
   readonly appendedPosition: number
   /** Committed, but not in the consume queues yet. */
   readonly undispatchedBytes: number
-  /** Appended to the log, but not on this node's disk yet. */
+  /** Appended to the log, but not on this replica's disk yet. */
   readonly unsyncedBytes: number
   /** Where the log begins for readers. */
   logFirstPosition: number
@@ -66,7 +66,7 @@ export interface StoreView {
   syncSoon(): void
   /** The tables lack records that are no longer in the log, so a snapshot is needed. */
   readonly lacksState: boolean
-  /** Repairs a damaged unit of a consume queue from the log; false when that is not possible. */
+  /** Repairs a corrupt unit of a consume queue from the log; false when that is not possible. */
   repairUnit(topic: string, queueId: number, queueOffset: number): boolean
   /** With a plain log, which has no state records: a record takes effect. */
   applyHere(record: StateRecord): void

@@ -1,7 +1,6 @@
 /**
- * Decides whether a message passes a filter, with SQL's three answers: true, false and NULL. As
- * with RocketMQ, a comparison with a text that is not the number it should be ends the whole
- * evaluation, and the message does not pass, whatever else the filter says.
+ * Evaluates a filter with SQL's three-valued logic: true, false and NULL. As in RocketMQ, a numeric
+ * comparison with a non-numeric string aborts the whole evaluation, and the message does not match.
  */
 import type { Expression, OrderSign, Property, TextTest, Value } from './expression.ts'
 import { compareNumbers, readNumber } from './numbers.ts'
@@ -9,7 +8,7 @@ import { compareNumbers, readNumber } from './numbers.ts'
 /** The property's value in a message; undefined when the message has none. */
 export type ReadProperty = (property: Property) => string | undefined
 
-/** Thrown often, so there is one of it. */
+/** Thrown often, so it is allocated once. */
 const NOT_COMPARABLE = new Error('these values cannot be compared')
 
 export function passes(filter: Expression, read: ReadProperty): boolean {
@@ -28,7 +27,7 @@ function evaluate(expression: Expression, read: ReadProperty): Value {
     case 'property':
       return read(expression)
     case 'isTrue':
-      // A property is a text, which is never TRUE.
+      // A property is a string, which is never TRUE.
       return read(expression.property) === undefined ? undefined : false
     case 'minus':
       return negative(evaluate(expression.operand, read))
@@ -52,7 +51,7 @@ function evaluate(expression: Expression, read: ReadProperty): Value {
     case 'textTest': {
       if (expression.wanted === '') return false
       const value = evaluate(expression.operand, read)
-      // Also false when negated: what is no text neither contains this one nor lacks it.
+      // Also false when negated: a non-string neither contains the string nor lacks it.
       if (typeof value !== 'string') return false
       return testText(value, expression.test, expression.wanted) !== expression.isNegated
     }
@@ -63,7 +62,7 @@ function evaluate(expression: Expression, read: ReadProperty): Value {
   }
 }
 
-/** AND is decided by one `false`, OR by one `true`; otherwise one NULL makes the answer NULL. */
+/** One `false` decides AND, and one `true` decides OR; otherwise a NULL makes the result NULL. */
 function decide(by: boolean, left: Expression, right: Expression, read: ReadProperty): Value {
   const first = evaluate(left, read)
   if (first === by) return by
@@ -95,10 +94,10 @@ function compareOrdered(left: NonNullable<Value>, right: NonNullable<Value>): nu
   return compareNumbers(numberIn(left, 'double'), numberIn(right, 'double'))
 }
 
-/** Values of which at most one is a text. It is read as the type of the other one. */
+/** At most one of the values is a string, which is parsed as the type of the other. */
 function compare(left: NonNullable<Value>, right: NonNullable<Value>): number {
   if (typeof left === 'boolean') {
-    // RocketMQ fails to read the text here, though it can where the text stands on the left.
+    // RocketMQ fails to convert a string on the right, although it converts one on the left.
     if (typeof right === 'string') throw NOT_COMPARABLE
     return typeof right === 'boolean' ? Number(left) - Number(right) : -1
   }

@@ -1,4 +1,4 @@
-/** A parsed filter: a tree of comparisons, each with the meaning that RocketMQ gives it. */
+/** The syntax tree of an SQL92 filter, with RocketMQ's semantics. */
 
 /** The types of numbers in Java. A property is read as the type that it is compared with. */
 export type NumberType = 'int' | 'long' | 'double'
@@ -25,7 +25,7 @@ export type Expression =
   | Property
   | { readonly kind: 'constant'; readonly value: Value }
   | { readonly kind: 'minus' | 'not'; readonly operand: Expression }
-  /** A property in the place of a condition. */
+  /** A property used as a condition. */
   | { readonly kind: 'isTrue'; readonly property: Property }
   | { readonly kind: 'and' | 'or' | 'equal'; readonly left: Expression; readonly right: Expression }
   | {
@@ -57,7 +57,7 @@ export function isCondition(expression: Expression): boolean {
   return kind !== 'property' && kind !== 'minus'
 }
 
-/** Whether `<` and the like can compare it: properties, numbers, and what has a minus. */
+/** Whether `<` and similar operators accept it: properties, numbers and negations. */
 export function hasOrder(expression: Expression): boolean {
   if (expression.kind === 'constant') return typeof expression.value === 'object'
   return expression.kind === 'property' || expression.kind === 'minus'

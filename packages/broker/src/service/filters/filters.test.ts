@@ -200,22 +200,22 @@ test('odd filters pass the messages that they pass with RocketMQ', () => {
 
 test('a filter that cannot be parsed is refused with the place', () => {
   const cases = [
-    ['a = = 1', 'Expected a property, a number or a text, but found = at line 1, column 5.'],
+    ['a = = 1', 'Expected a property, a number or a string, but found = at line 1, column 5.'],
     [
       'a = 1 AND\n',
-      'Expected a property, a number or a text, but found the end at line 2, column 1.',
+      'Expected a property, a number or a string, but found the end at line 2, column 1.',
     ],
-    ['a = 1 AND\r\n  b != 2', 'Unknown sign ! at line 2, column 5.'],
-    ['a = 1;', 'Unknown sign ; at line 1, column 6.'],
-    ["a = 'x", 'This text has no end at line 1, column 5.'],
-    ['a IN (1)', "Expected a text in '…', but found 1 at line 1, column 7."],
+    ['a = 1 AND\r\n  b != 2', 'Unexpected character ! at line 2, column 5.'],
+    ['a = 1;', 'Unexpected character ; at line 1, column 6.'],
+    ["a = 'x", 'Unterminated string at line 1, column 5.'],
+    ['a IN (1)', "Expected a string in '…', but found 1 at line 1, column 7."],
     ['a IS 3', 'Expected NULL, but found 3 at line 1, column 6.'],
     ['(a = 1', 'Expected ), but found the end at line 1, column 7.'],
-    ["'x' IN ('x')", 'There must be a property before IN at line 1, column 5.'],
-    ['a = NULL', 'NULL is compared by IS NULL, not = at line 1, column 3.'],
+    ["'x' IN ('x')", 'Expected a property before IN at line 1, column 5.'],
+    ['a = NULL', 'Compare with NULL using IS NULL, not = at line 1, column 3.'],
     ["a > 'x'", 'Only properties and numbers can be compared by > at line 1, column 3.'],
-    ['a = 1 AND 2', 'There must be a condition, not only 2 at line 1, column 11.'],
-    ['a BETWEEN 5 AND 3', 'The lower number must come first behind BETWEEN at line 1, column 3.'],
+    ['a = 1 AND 2', 'Expected a condition, but found only 2 at line 1, column 11.'],
+    ['a BETWEEN 5 AND 3', 'The lower number must come first after BETWEEN at line 1, column 3.'],
     [
       'a = 9223372036854775808',
       'This number is too large: 9223372036854775808 at line 1, column 5.',

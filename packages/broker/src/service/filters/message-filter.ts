@@ -1,6 +1,6 @@
 /**
- * The filter of a subscription that is not one by tags. Each text is parsed once, because
- * heartbeats and some pulls bring the same one again and again.
+ * Compiles and caches the SQL92 filters of subscriptions. Heartbeats and some pulls repeat the same
+ * expression, so it is parsed only once.
  */
 import { ByteRange, findProperty, msgPropertiesRange } from '@ringledger/protocol'
 import { passes } from './evaluate.ts'
@@ -10,14 +10,14 @@ import { filterProgram } from './program.ts'
 import { FilterError } from './tokens.ts'
 
 export const EXPRESSION_SQL92 = 'SQL92'
-/** Texts whose filters are remembered. */
+/** Capacity of the cache. */
 const MAX_KNOWN = 100
 
-/** A filter, or why the text is none. */
+/** A compiled filter, or the reason why the expression is invalid. */
 export type MessageFilter =
   | {
       readonly condition: Expression
-      /** The same for the WebAssembly module, if that knows all of it. */
+      /** The program for the WebAssembly module, if that supports the whole filter. */
       readonly program: Buffer | undefined
       readonly problem?: undefined
     }
@@ -26,10 +26,10 @@ export type MessageFilter =
 const known = new Map<string, MessageFilter>()
 
 export function messageFilter(type: string | undefined, text: string | undefined): MessageFilter {
-  if (type !== EXPRESSION_SQL92) return { problem: `There are no filters of type ${type}.` }
+  if (type !== EXPRESSION_SQL92) return { problem: `Unsupported filter type ${type}.` }
   if (text === undefined || text === '') return { problem: 'The filter is empty.' }
   const filter = known.get(text) ?? parse(text)
-  // The one used last stands at the end, and the first is forgotten.
+  // LRU order: the most recently used entry is last, and the first is evicted.
   known.delete(text)
   known.set(text, filter)
   if (known.size > MAX_KNOWN) known.delete(known.keys().next().value as string)

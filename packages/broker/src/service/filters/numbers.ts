@@ -1,4 +1,4 @@
-/** Numbers in texts, as Java reads and compares them. */
+/** Parses and compares numbers with Java's semantics, as RocketMQ's filters do. */
 import type { NumberType } from './expression.ts'
 
 const INT_MAX = 2_147_483_647
@@ -9,11 +9,11 @@ const NUMERAL = /^\p{Nd}$/u
 const DECIMAL = /^([+-]?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?)[fFdD]?$/
 const HEXADECIMAL = /^([+-]?)0[xX]([\da-f]*)\.?([\da-f]*)[pP]([+-]?\d+)[fFdD]?$/i
 const NO_DIGITS = /^[+-]?(?:NaN|Infinity)$/
-/** Hexadecimal digits behind these change nothing. */
+/** Further hexadecimal digits do not change the value. */
 const MAX_HEXADECIMAL_DIGITS = 256
 const SPACE = 0x20
 
-/** Undefined when Java cannot read the text as a number of this type. */
+/** Undefined when Java cannot parse the string as this type. */
 export function readNumber(text: string, type: NumberType): number | bigint | undefined {
   if (type === 'double') return readDouble(text)
   if (!INTEGER.test(text)) {
@@ -34,7 +34,7 @@ function readDouble(text: string): number | undefined {
   return NO_DIGITS.test(trimmed) ? Number(trimmed) : readHexadecimal(trimmed)
 }
 
-/** Java takes away control characters as well, but no space beyond ASCII. */
+/** Java also trims control characters, but no non-ASCII white space. */
 function withoutSpaces(text: string): string {
   let start = 0
   let end = text.length
@@ -63,7 +63,7 @@ function withPlainDigits(text: string): string | undefined {
   return plain
 }
 
-/** The ten digits of a script stand in a row, and nothing like them before. */
+/** The ten digits of a script are consecutive code points, with no other digit before them. */
 function digitOf(code: number): number {
   let digit = 0
   while (NUMERAL.test(String.fromCharCode(code - digit - 1))) digit++

@@ -1,6 +1,6 @@
 /**
- * Parses filters. It takes every filter that RocketMQ takes, also where that is odd: `NOT` binds
- * closer than `=`, and text behind a complete condition is ignored.
+ * Parser for SQL92 filters. It accepts every filter that RocketMQ accepts, including the quirks:
+ * `NOT` binds tighter than `=`, and text after a complete condition is ignored.
  */
 import {
   type Expression,
@@ -10,7 +10,7 @@ import {
   type TextTest,
 } from './expression.ts'
 import { compareNumbers, integerType, readNumber } from './numbers.ts'
-import { FilterError, lastLineOf, placeOf, type Token, tokenAt } from './tokens.ts'
+import { FilterError, lastLineOf, positionText, type Token, tokenAt } from './tokens.ts'
 
 /** Longer filters would keep all other clients waiting. */
 const MAX_CHARACTERS = 128 * 1024
@@ -85,10 +85,10 @@ class Parser {
 
   #equal(left: Expression, sign: Token): Expression {
     const right = this.#comparison()
-    if (isNull(left) || isNull(right)) this.#reject('NULL is compared by IS NULL, not', sign)
+    if (isNull(left) || isNull(right)) this.#reject('Compare with NULL using IS NULL, not', sign)
     const areConstants = left.kind === 'constant' && right.kind === 'constant'
     if (areConstants && isCondition(left) && !isCondition(right)) {
-      this.#reject('TRUE and FALSE cannot be compared with this', sign)
+      this.#reject('TRUE and FALSE cannot be compared with a number or a string by', sign)
     }
     return { kind: 'equal', left, right }
   }
@@ -124,12 +124,12 @@ class Parser {
     return { kind: 'order', sign, left, right }
   }
 
-  /** What begins with a word; undefined when none of these words comes next. */
+  /** Parses a comparison with a keyword operator; undefined if none comes next. */
   #textComparison(left: Expression, isNegated: boolean): Expression | undefined {
     const operator = this.#token
     if (this.#take('BETWEEN')) return this.#between(left, isNegated, operator)
     if (this.#take('IN')) {
-      if (left.kind !== 'property') this.#reject('There must be a property before', operator)
+      if (left.kind !== 'property') this.#reject('Expected a property before', operator)
       return { kind: 'in', property: left, texts: this.#texts(), isNegated }
     }
     for (const test of ['CONTAINS', 'STARTSWITH', 'ENDSWITH'] satisfies TextTest[]) {
@@ -147,7 +147,7 @@ class Parser {
       const below = this.#order(value, '<', low, operator)
       return { kind: 'or', left: below, right: this.#order(value, '>', high, operator) }
     }
-    if (areSwapped(low, high)) this.#reject('The lower number must come first behind', operator)
+    if (areSwapped(low, high)) this.#reject('The lower number must come first after', operator)
     const above = this.#order(value, '>=', low, operator)
     return { kind: 'and', left: above, right: this.#order(value, '<=', high, operator) }
   }
@@ -165,7 +165,7 @@ class Parser {
 
   #text(): string {
     const { kind, text } = this.#token
-    if (kind !== 'text') this.#unexpected("a text in '…'")
+    if (kind !== 'text') this.#unexpected("a string in '…'")
     this.#next()
     return text.slice(1, -1).replaceAll("''", "'")
   }
@@ -208,7 +208,7 @@ class Parser {
     if (this.#take('TRUE')) return { kind: 'constant', value: true }
     if (this.#take('FALSE')) return { kind: 'constant', value: false }
     if (this.#take('NULL')) return { kind: 'constant', value: undefined }
-    return this.#unexpected('a property, a number or a text')
+    return this.#unexpected('a property, a number or a string')
   }
 
   #number(token: Token): Expression {
@@ -221,14 +221,14 @@ class Parser {
     return { kind: 'constant', value: { type: isInteger ? integerType(value) : 'double', value } }
   }
 
-  /** The expression that starts at `start`, in the place of a condition. */
+  /** Converts the expression that begins at `start` to a condition. */
   #condition(expression: Expression, start: Token): Expression {
     if (isCondition(expression)) return expression
     if (expression.kind === 'property') return { kind: 'isTrue', property: expression }
-    return this.#reject('There must be a condition, not only', start)
+    return this.#reject('Expected a condition, but found only', start)
   }
 
-  /** Goes on if the next token is this keyword or sign. */
+  /** Consumes the next token if it is this keyword or symbol. */
   #take(text: string): boolean {
     const { kind } = this.#token
     if (this.#token.text !== text || (kind !== 'keyword' && kind !== 'sign')) return false
@@ -254,7 +254,7 @@ class Parser {
 
   #reject(problem: string, { kind, text, start }: Token): never {
     const found = kind === 'end' ? 'the end' : text
-    throw new FilterError(`${problem} ${found} ${placeOf(this.#filter, start)}.`)
+    throw new FilterError(`${problem} ${found} ${positionText(this.#filter, start)}.`)
   }
 }
 

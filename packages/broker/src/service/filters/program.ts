@@ -1,6 +1,6 @@
 /**
- * Writes a filter for the WebAssembly module, which looks at many messages in one call. Undefined
- * where the filter has a part that only `evaluate.ts` knows.
+ * Compiles a filter for the WebAssembly module, which evaluates many messages per call. A filter
+ * with a construct that only `evaluate.ts` supports gets no program.
  */
 import { FilterKind, type FilterNode, FilterProgram } from '@ringledger/hot-path'
 import type { Expression, OrderSign, TextTest, Value } from './expression.ts'
@@ -23,10 +23,10 @@ const TESTS: Readonly<Record<TextTest, number>> = {
   STARTSWITH: FilterKind.STARTS_WITH,
   ENDSWITH: FilterKind.ENDS_WITH,
 }
-/** The module looks through a list; JavaScript has a table. */
+/** The module searches a list linearly; JavaScript uses a hash set. */
 const MAX_LISTED_TEXTS = 32
 
-/** Thrown where a part of the filter is for JavaScript. */
+/** Thrown for a construct that must be evaluated in JavaScript. */
 const NOT_KNOWN = new Error('the module has no such comparison')
 
 export function filterProgram(condition: Expression): Buffer | undefined {
@@ -42,7 +42,7 @@ export function filterProgram(condition: Expression): Buffer | undefined {
 function write(expression: Expression, program: FilterProgram): FilterNode {
   switch (expression.kind) {
     case 'constant':
-      return program.constant(responseOf(expression.value))
+      return program.constant(truthValueOf(expression.value))
     case 'isTrue':
       return program.isTrue(expression.property.name)
     case 'not':
@@ -71,7 +71,7 @@ function write(expression: Expression, program: FilterProgram): FilterNode {
   }
 }
 
-function responseOf(value: Value): number {
+function truthValueOf(value: Value): number {
   if (value === undefined) return FilterKind.NULL
   if (typeof value !== 'boolean') throw NOT_KNOWN
   return value ? FilterKind.TRUE : FilterKind.FALSE
@@ -96,7 +96,7 @@ function writeOrder(
   return writeComparison(right.name, SIGNS[TURNED[sign]], constantOf(left), program)
 }
 
-/** Of a constant, or of one behind a minus. */
+/** The value of a constant or a negated constant. */
 function constantOf(expression: Expression): Value {
   if (expression.kind === 'constant') return expression.value
   if (expression.kind !== 'minus') throw NOT_KNOWN
@@ -115,9 +115,7 @@ function writeComparison(
   return program.compare(property, sign, TYPES[wanted.type], wanted.value)
 }
 
-/**
- * Texts are compared by their bytes, which is the same only where each text has bytes of its own.
- */
+/** The module compares UTF-8 bytes, which is equivalent only for strings that encode losslessly. */
 function exact(text: string): string {
   if (!text.isWellFormed() || text.includes('\ufffd')) throw NOT_KNOWN
   return text

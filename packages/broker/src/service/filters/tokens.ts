@@ -1,6 +1,6 @@
-/** Words and signs of RocketMQ's filter language. Keywords may be written in any case. */
+/** Tokenizer for RocketMQ's SQL92 filter language. Keywords are case-insensitive. */
 
-/** `end` stands behind the text. */
+/** `end` marks the end of the input. */
 export type TokenKind = 'text' | 'decimal' | 'integer' | 'name' | 'keyword' | 'sign' | 'end'
 
 export interface Token {
@@ -11,7 +11,7 @@ export interface Token {
   readonly end: number
 }
 
-/** A filter that cannot be used; the message names the place. */
+/** An invalid filter. The message includes the position of the error. */
 export class FilterError extends Error {
   override readonly name = 'FilterError'
 }
@@ -32,9 +32,9 @@ const KEYWORDS: ReadonlySet<string> = new Set([
 ])
 
 /** White space, and comments as in SQL. One that begins with `--` needs an end of line. */
-const PADDING = /[ \t\n\r\f]+|--[^\n\r]*[\n\r]|\/\*[\s\S]*?\*\//y
-/** The same in the last line: each `--` there would be followed to the end in vain. */
-const PADDING_IN_LAST_LINE = /[ \t\f]+|\/\*[\s\S]*?\*\//y
+const WHITESPACE = /[ \t\n\r\f]+|--[^\n\r]*[\n\r]|\/\*[\s\S]*?\*\//y
+/** For the last line, where each `--` would be scanned to the end in vain. */
+const WHITESPACE_IN_LAST_LINE = /[ \t\f]+|\/\*[\s\S]*?\*\//y
 
 /** In this order, because `5.5` also begins with an integer. */
 const KINDS: readonly (readonly [TokenKind, RegExp])[] = [
@@ -50,9 +50,12 @@ export function lastLineOf(filter: string): number {
   return Math.max(filter.lastIndexOf('\n'), filter.lastIndexOf('\r')) + 1
 }
 
-/** The first token at or behind `from`. @throws FilterError */
+/**
+ * The first token at or after `from`.
+ * @throws FilterError
+ */
 export function tokenAt(filter: string, from: number, lastLine: number): Token {
-  const start = behindPaddings(filter, from, lastLine)
+  const start = skipWhitespace(filter, from, lastLine)
   if (start === filter.length) return { kind: 'end', text: '', start, end: start }
   for (const [kind, pattern] of KINDS) {
     pattern.lastIndex = start
@@ -64,22 +67,22 @@ export function tokenAt(filter: string, from: number, lastLine: number): Token {
     return { kind, text, start, end }
   }
   const character = String.fromCodePoint(filter.codePointAt(start) ?? 0)
-  const problem = character === "'" ? 'This text has no end' : `Unknown sign ${character}`
-  throw new FilterError(`${problem} ${placeOf(filter, start)}.`)
+  const problem = character === "'" ? 'Unterminated string' : `Unexpected character ${character}`
+  throw new FilterError(`${problem} ${positionText(filter, start)}.`)
 }
 
-function behindPaddings(filter: string, from: number, lastLine: number): number {
+function skipWhitespace(filter: string, from: number, lastLine: number): number {
   let end = from
   for (;;) {
-    const blank = end < lastLine ? PADDING : PADDING_IN_LAST_LINE
-    blank.lastIndex = end
-    if (!blank.test(filter)) return end
-    end = blank.lastIndex
+    const whitespace = end < lastLine ? WHITESPACE : WHITESPACE_IN_LAST_LINE
+    whitespace.lastIndex = end
+    if (!whitespace.test(filter)) return end
+    end = whitespace.lastIndex
   }
 }
 
 /** As in `at line 1, column 5`; both count from 1. */
-export function placeOf(filter: string, at: number): string {
+export function positionText(filter: string, at: number): string {
   const lines = filter.slice(0, at).split(/\r\n|\n|\r/)
   return `at line ${lines.length}, column ${(lines.at(-1)?.length ?? 0) + 1}`
 }

@@ -252,6 +252,6 @@ test('a client learns whether its filter can be used', (t) => {
   assert.deepEqual(check(filtering, 'SQL92', 'a > 1'), [0, undefined])
   assert.deepEqual(check(filtering, 'SQL92', 'a > > 1'), [
     23,
-    'Expected a property, a number or a text, but found > at line 1, column 5.',
+    'Expected a property, a number or a string, but found > at line 1, column 5.',
   ])
 })

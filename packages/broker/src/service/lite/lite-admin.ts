@@ -1,11 +1,11 @@
 /**
- * What administrators ask of lite topics, with `mqadmin` of RocketMQ 5.5: the whole broker
- * (200074), a parent (200075), a lite topic (200076), a client (200077), a group (200078); and to
- * look at once for messages that a group has not got (200079).
+ * Admin requests for lite topics from `mqadmin` of RocketMQ 5.5: information on the broker
+ * (200074), a parent topic (200075), a lite topic (200076), a client (200077) or a consumer group
+ * (200078), and triggering dispatch to a consumer group (200079).
  */
 import { extInt, jsonBody, RequestCode, ResponseCode, requireExt } from '@ringledger/protocol'
 import { authorize, consumerGroupNeed, topicNeed } from '../context/authorize.ts'
-import type { BrokerContext, Handler } from '../context/context.ts'
+import type { Handler, Needs } from '../context/context.ts'
 import { RequestError, SUCCESS } from '../context/request.ts'
 import type { QueueView } from '../context/store-view.ts'
 import { checkLiteConsumerGroup, invalid } from '../pop/acknowledgements.ts'
@@ -20,7 +20,7 @@ import {
 } from '../topics/lite-names.ts'
 
 const MAX_RETURNED = 10_000
-/** Each needs a look into the log. */
+/** Each timestamp needs a read from the log. */
 const MAX_TIMES = 1_000
 
 interface Lag {
@@ -30,7 +30,9 @@ interface Lag {
   readonly next: number
 }
 
-const handleBroker: Handler = (_request, context) => {
+const handleBroker: Handler<
+  'lightQueues' | 'liteClients' | 'settings' | 'store' | 'subscriptionGroups' | 'topics'
+> = (_request, context) => {
   const { lightQueues, liteClients, settings, store, topics, subscriptionGroups } = context
   const topicMeta: Record<string, number> = {}
   for (const config of topics.all()) {
@@ -64,7 +66,10 @@ const handleBroker: Handler = (_request, context) => {
   return { code: ResponseCode.SUCCESS, body: jsonBody(body) }
 }
 
-const handleParent: Handler = ({ ext }, context) => {
+const handleParent: Handler<'lightQueues' | 'store' | 'subscriptionGroups' | 'topics'> = (
+  { ext },
+  context,
+) => {
   const topic = requireParent(requireExt(ext, 'topic'), context)
   const groups = [...context.subscriptionGroups.all()].filter(
     (group) => boundTopicOf(group) === topic,
@@ -79,7 +84,7 @@ const handleParent: Handler = ({ ext }, context) => {
   return { code: ResponseCode.SUCCESS, body: jsonBody(body) }
 }
 
-const handleTopic: Handler = ({ ext }, context) => {
+const handleTopic: Handler<'liteClients' | 'store' | 'topics'> = ({ ext }, context) => {
   const parentTopic = requireParent(requireExt(ext, 'parentTopic'), context)
   const liteTopic = requireExt(ext, 'liteTopic')
   const queueName = liteQueueOf(parentTopic, liteTopic)
@@ -98,13 +103,15 @@ const handleTopic: Handler = ({ ext }, context) => {
       maxOffset,
       lastUpdateTimestamp: maxOffset > 0 ? storeTimeAt(context, queue, maxOffset - 1) : 0,
     },
-    // This broker takes whatever lite topic a client sends to it.
+    // This broker accepts every lite topic that a client sends to it.
     shardingToBroker: true,
   }
   return { code: ResponseCode.SUCCESS, body: jsonBody(body) }
 }
 
-const handleClient: Handler = (request, context) => {
+const handleClient: Handler<
+  'access' | 'clock' | 'liteClients' | 'subscriptionGroups' | 'topics'
+> = (request, context) => {
   const { ext } = request
   const parentTopic = requireParent(requireExt(ext, 'parentTopic'), context)
   const group = requireExt(ext, 'group')
@@ -114,15 +121,15 @@ const handleClient: Handler = (request, context) => {
   if (client !== undefined) authorize(request, consumerGroupNeed(client.group, ['Get']), context)
   const most = Math.min(extInt(ext, 'maxCount', MAX_RETURNED), MAX_RETURNED)
   const { clock } = context
-  const heardAtMs =
-    client === undefined ? -1 : clock.wallMs() - (clock.monotonicMs() - client.heardAtMs)
+  const lastSeenMs =
+    client === undefined ? -1 : clock.wallMs() - (clock.monotonicMs() - client.lastSeenMs)
   const isWhole = client !== undefined && takesWholeParent(context.subscriptionGroups.get(group))
   const queueNames = isWhole ? [`${parentTopic}@${group}`] : [...(client?.queues ?? [])]
   const body = {
     parentTopic,
     group,
     clientId,
-    lastAccessTime: heardAtMs,
+    lastAccessTime: lastSeenMs,
     lastConsumeTime: 0,
     liteTopicCount: client === undefined ? -1 : queueNames.length,
     liteTopicSet: queueNames.slice(0, Math.max(0, most)),
@@ -130,11 +137,14 @@ const handleClient: Handler = (request, context) => {
   return { code: ResponseCode.SUCCESS, body: jsonBody(body) }
 }
 
-const handleGroup: Handler = (request, context) => {
+const handleGroup: Handler<'access' | 'offsets' | 'store' | 'subscriptionGroups'> = (
+  request,
+  context,
+) => {
   const { ext } = request
   const group = requireExt(ext, 'group')
   const parentTopic = requireLiteGroup(group, context)
-  // Whoever may update the group can bind it to any topic.
+  // Whoever may update the consumer group can bind it to any topic.
   authorize(request, topicNeed(parentTopic, ['Sub', 'Get']), context)
   const { liteTopic } = ext
   if (liteTopic) return lagIn(group, parentTopic, liteTopic, context)
@@ -162,7 +172,12 @@ const handleGroup: Handler = (request, context) => {
   return { code: ResponseCode.SUCCESS, body: jsonBody(body) }
 }
 
-function lagIn(group: string, parentTopic: string, liteTopic: string, context: BrokerContext) {
+function lagIn(
+  group: string,
+  parentTopic: string,
+  liteTopic: string,
+  context: Needs<'offsets' | 'store'>,
+) {
   const queue = context.store.queues.find(liteQueueOf(parentTopic, liteTopic), 0)
   const names = { group, parentTopic, liteTopic }
   if (queue === undefined || queue.maxOffset === 0) {
@@ -184,7 +199,7 @@ function lagIn(group: string, parentTopic: string, liteTopic: string, context: B
   return { code: ResponseCode.SUCCESS, body: jsonBody(body) }
 }
 
-const handleTrigger: Handler = ({ ext }, context) => {
+const handleTrigger: Handler<'liteClients' | 'subscriptionGroups'> = ({ ext }, context) => {
   const group = requireExt(ext, 'group')
   requireLiteGroup(group, context)
   const { liteClients } = context
@@ -195,7 +210,7 @@ const handleTrigger: Handler = ({ ext }, context) => {
   return SUCCESS
 }
 
-function lagOf(queue: QueueView, group: string, { offsets }: BrokerContext): Lag {
+function lagOf(queue: QueueView, group: string, { offsets }: Needs<'offsets'>): Lag {
   const committed = offsets.query(queue.topic, group, 0)
   const next = committed < 0 ? queue.maxOffset : Math.max(committed, queue.minOffset)
   const { liteTopic = '' } = namesIn(queue.topic) ?? {}
@@ -203,7 +218,7 @@ function lagOf(queue: QueueView, group: string, { offsets }: BrokerContext): Lag
 }
 
 /** The lite topics that have messages. */
-export function queuesBelow(parent: string, { store }: Pick<BrokerContext, 'store'>): QueueView[] {
+export function queuesBelow(parent: string, { store }: Needs<'store'>): QueueView[] {
   const queues: QueueView[] = []
   store.queues.forEachEnd((topic, queueId, maxOffset) => {
     if (maxOffset > 0 && namesIn(topic)?.parent === parent)
@@ -212,18 +227,21 @@ export function queuesBelow(parent: string, { store }: Pick<BrokerContext, 'stor
   return queues
 }
 
-function expirationOf({ topics }: BrokerContext, parent: string): number {
+function expirationOf({ topics }: Needs<'topics'>, parent: string): number {
   return Number(topics.get(parent)?.attributes['lite.topic.expiration'] ?? -1)
 }
 
-function requireParent(name: string, { topics }: BrokerContext): string {
+function requireParent(name: string, { topics }: Needs<'topics'>): string {
   const config = topics.get(name)
   if (config === undefined) throw topicMissing(name)
   if (!isLiteParent(config)) throw invalid(`Topic [${name}] type not match.`)
   return name
 }
 
-function requireLiteGroup(name: string, { subscriptionGroups }: BrokerContext): string {
+function requireLiteGroup(
+  name: string,
+  { subscriptionGroups }: Needs<'subscriptionGroups'>,
+): string {
   const group = subscriptionGroups.get(name)
   if (group === undefined) {
     throw new RequestError(ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST, `Group [${name}] not exist.`)

@@ -1,4 +1,4 @@
-/** Clients of lite topics for tests: the parent topic is `P`, and its group `G`. */
+/** Lite topic clients for tests: the parent topic is `P`, and its consumer group is `G`. */
 import assert from 'node:assert/strict'
 import { decodeMessage } from '@ringledger/protocol'
 import type { NodeSettings } from '../../settings/node-settings.ts'
@@ -16,7 +16,7 @@ interface LeaderOptions {
   readonly settings?: Partial<NodeSettings>
 }
 
-/** A leader with the parent topic `P` and its group `G`. */
+/** A leader with the parent topic `P` and its consumer group `G`. */
 export function leader(
   t: { after(callback: () => void): void },
   { topic = '', group = {}, settings = {} }: LeaderOptions = {},
@@ -100,7 +100,7 @@ export function ack(broker: TestBroker, { receipt }: Got): number | undefined {
   return broker.request({ code: 200_051, ext: receipt })?.code
 }
 
-/** The body of the answer, of any form. */
+/** The body of the response, of any form. */
 // biome-ignore lint/suspicious/noExplicitAny: tests look at what they expect
 export function ask(broker: TestBroker, code: number, ext: Fields): any {
   const response = broker.request({ code, ext })

@@ -1,7 +1,7 @@
 /**
- * Which clients want which lite topics, and which of these may have messages for them. Owns the
- * invariants: a queue that somebody subscribed to reports its messages; a pop waits in the heap of
- * deadlines and in the set of its client, or in neither; the numbers of both are bounded.
+ * Lite topic subscriptions per client, the queues that may have messages for each, and their long
+ * polls. Invariants: a subscribed queue reports its messages; a pop is in the deadline heap and its
+ * client's set, or in neither; the numbers of subscriptions and long polls are bounded.
  */
 import type { Clock } from '@ringledger/base'
 import type { StateRecord } from '../../state/records.ts'
@@ -13,15 +13,15 @@ import { namesIn } from '../topics/lite-names.ts'
 
 /** RocketMQ's `maxLiteSubscriptionCount`. */
 export const MAX_SUBSCRIPTIONS = 100_000
-/** Also those that have no subscription yet. */
+/** Includes clients without a subscription. */
 export const MAX_CLIENTS = 100_000
-const MAX_HELD = 50_000
-/** A client that was not heard of for so long is gone. */
+const MAX_LONG_POLLS = 50_000
+/** A client expires after this time without a request. */
 const SILENCE_MS = 180_000
 const CHECK_MS = 30_000
 
 export interface LitePopLongPoll extends LongPoll {
-  /** That of the `LiteClient` whose messages it wants. */
+  /** The id of the `LiteClient` whose messages it waits for. */
   readonly clientId: string
   readonly connectionId: number
 }
@@ -30,20 +30,23 @@ export interface LiteClient {
   readonly id: string
   readonly group: string
   readonly parent: string
-  /** It stands for all clients of a group that gets every lite topic of its parent. */
+  /**
+   * Represents all clients of a wildcard consumer group, which receives every lite topic of its
+   * parent.
+   */
   readonly isWholeGroup: boolean
-  /** That of the proxy that speaks for it. */
+  /** The connection of the client's proxy. */
   connectionId: number
-  heardAtMs: number
+  lastSeenMs: number
   /** The light queues of its lite topics. */
   readonly queues: Set<string>
-  /** Those that may have messages for it. */
-  readonly news: Set<string>
-  /** What its last pop got, if that had a name. */
+  /** The subscribed queues that may have messages for it. */
+  readonly readyQueues: Set<string>
+  /** The queues of its last pop, if that had an attempt id. */
   lastPop?: { readonly attemptId: string; readonly queues: readonly string[] }
-  /** Subscriptions that began or ended since the log last had all of them. */
+  /** Subscriptions that were added or removed since the last record. */
   readonly unrecorded: Set<string>
-  /** Where the log has all of its subscriptions; -1: nowhere. */
+  /** Queue offset of the last record with all its subscriptions, or -1. */
   recordOffset: number
   /** Wall time of that record. */
   recordedAtMs: number
@@ -65,7 +68,7 @@ export class LiteClients implements BrokerService {
   readonly #clients = new Map<string, LiteClient>()
   readonly #queues = new Map<string, Subscribed>()
   readonly #pops = new Map<string, Set<LitePopLongPoll>>()
-  readonly #held = new LongPolls<LitePopLongPoll>((pop) => this.#forget(pop))
+  readonly #polls = new LongPolls<LitePopLongPoll>((pop) => this.#forget(pop))
   readonly #wholeGroups = new Set<LiteClient>()
   #changed = new Set<LiteClient>()
   #subscriptionCount = 0
@@ -75,9 +78,9 @@ export class LiteClients implements BrokerService {
     this.#parts = parts
   }
 
-  /** How many pops wait. */
+  /** The number of suspended pops. */
   get heldCount(): number {
-    return this.#held.size
+    return this.#polls.size
   }
 
   get clientCount(): number {
@@ -88,7 +91,7 @@ export class LiteClients implements BrokerService {
     return this.#subscriptionCount
   }
 
-  /** Somebody wants to hear of messages. */
+  /** Whether any queue has a subscriber. */
   get watchesQueues(): boolean {
     return this.#queues.size > 0
   }
@@ -109,8 +112,8 @@ export class LiteClients implements BrokerService {
     return this.#clients.values()
   }
 
-  /** The client, which was just heard of. */
-  hear(
+  /** Registers the client or refreshes its expiry, and returns it. */
+  touch(
     id: string,
     group: string,
     parent: string,
@@ -126,13 +129,13 @@ export class LiteClients implements BrokerService {
       if (isWholeGroup) this.#wholeGroups.add(client)
     }
     client.connectionId = connectionId
-    client.heardAtMs = nowMs
+    client.lastSeenMs = nowMs
     this.#checkAtMs = Math.min(this.#checkAtMs, nowMs + CHECK_MS)
     return client
   }
 
-  /** Stands for all clients of the group. `lightQueues`: the names of all there are. */
-  hearGroup(
+  /** The same for a wildcard consumer group. `lightQueues` lists all existing light queues. */
+  touchGroup(
     group: string,
     parent: string,
     connectionId: number,
@@ -140,7 +143,7 @@ export class LiteClients implements BrokerService {
   ): LiteClient {
     const id = `*@${group}`
     const isKnown = this.#clients.get(id)?.parent === parent
-    const client = this.hear(id, group, parent, connectionId, true)
+    const client = this.touch(id, group, parent, connectionId, true)
     if (isKnown) return client
     for (const name of lightQueues()) {
       if (namesIn(name)?.parent === parent) this.#join(client, name)
@@ -168,7 +171,7 @@ export class LiteClients implements BrokerService {
 
   unsubscribe(client: LiteClient, queueName: string): void {
     if (!client.queues.delete(queueName)) return
-    client.news.delete(queueName)
+    client.readyQueues.delete(queueName)
     if (!client.isWholeGroup) {
       this.#subscriptionCount -= 1
       this.#noteChange(client, queueName)
@@ -188,7 +191,7 @@ export class LiteClients implements BrokerService {
     if (!client.isWholeGroup) this.#changed.add(client)
   }
 
-  /** Clients whose subscriptions have changed since the last call, or who are gone. */
+  /** Clients that were removed, or whose subscriptions changed, since the last call. */
   takeChanged(): Iterable<LiteClient> {
     const changed = this.#changed
     if (changed.size > 0) this.#changed = new Set()
@@ -197,26 +200,26 @@ export class LiteClients implements BrokerService {
 
   /** A message became readable. */
   onMessage({ topic }: WatchedQueue): void {
-    for (const client of this.#queues.get(topic)?.clients ?? []) this.#tell(client, topic)
+    for (const client of this.#queues.get(topic)?.clients ?? []) this.#markReady(client, topic)
   }
 
-  /** The group may pop from this queue again. */
+  /** The consumer group may pop from this queue again. */
   wake(queueName: string, group: string): void {
     for (const client of this.#queues.get(queueName)?.clients ?? []) {
-      if (client.group === group) this.#tell(client, queueName)
+      if (client.group === group) this.#markReady(client, queueName)
     }
   }
 
-  /** All that these clients subscribed to may have messages. */
+  /** Marks all subscribed queues of these clients as possibly having messages. */
   wakeClients(clients: Iterable<LiteClient>): void {
     for (const client of clients)
-      for (const queueName of client.queues) this.#tell(client, queueName)
+      for (const queueName of client.queues) this.#markReady(client, queueName)
   }
 
-  /** False: too many wait already. */
+  /** Returns false at the limit of long polls. */
   hold(pop: LitePopLongPoll): boolean {
-    if (this.#held.size >= MAX_HELD) return false
-    this.#held.add(pop)
+    if (this.#polls.size >= MAX_LONG_POLLS) return false
+    this.#polls.add(pop)
     const pops = this.#pops.get(pop.clientId)
     if (pops === undefined) this.#pops.set(pop.clientId, new Set([pop]))
     else pops.add(pop)
@@ -224,22 +227,22 @@ export class LiteClients implements BrokerService {
   }
 
   wakeAll(): void {
-    for (const pops of [...this.#pops.values()]) for (const pop of [...pops]) this.#held.wake(pop)
+    for (const pops of [...this.#pops.values()]) for (const pop of [...pops]) this.#polls.wake(pop)
   }
 
   get nextMs(): number {
-    return Math.min(this.#held.nextMs, this.#checkAtMs)
+    return Math.min(this.#polls.nextMs, this.#checkAtMs)
   }
 
   duty(nowMs: number): boolean {
     if (nowMs >= this.#checkAtMs) {
-      for (const { id, heardAtMs } of [...this.#clients.values()]) {
-        if (nowMs - heardAtMs >= SILENCE_MS) this.remove(id)
+      for (const { id, lastSeenMs } of [...this.#clients.values()]) {
+        if (nowMs - lastSeenMs >= SILENCE_MS) this.remove(id)
       }
       if (this.#wholeGroups.size > 0) this.#joinMissed()
       this.#checkAtMs = this.#clients.size > 0 ? nowMs + CHECK_MS : Number.POSITIVE_INFINITY
     }
-    return this.#held.duty(nowMs)
+    return this.#polls.duty(nowMs)
   }
 
   onRecord(record: StateRecord): void {
@@ -250,12 +253,12 @@ export class LiteClients implements BrokerService {
     }
   }
 
-  /** All queues are other ones now. */
+  /** All queue objects were replaced. */
   onReplaced(): void {
     this.#clear()
   }
 
-  /** This node leads no more. */
+  /** Called when this replica loses leadership. */
   stop(): void {
     this.#clear()
   }
@@ -264,13 +267,13 @@ export class LiteClients implements BrokerService {
     for (const pops of [...this.#pops.values()]) {
       for (const pop of [...pops]) {
         if (pop.connectionId !== connectionId) continue
-        this.#held.drop(pop)
+        this.#polls.drop(pop)
         this.#forget(pop)
       }
     }
-    // Others may wait for what these were to get.
-    for (const { clientId } of this.#held.dropWoken((pop) => pop.connectionId === connectionId)) {
-      if (this.#clients.get(clientId)?.news.size) this.#wakeOne(clientId)
+    // Other pops may be waiting for the messages that woke these.
+    for (const { clientId } of this.#polls.dropWoken((pop) => pop.connectionId === connectionId)) {
+      if (this.#clients.get(clientId)?.readyQueues.size) this.#wakeOne(clientId)
     }
   }
 
@@ -300,10 +303,10 @@ export class LiteClients implements BrokerService {
     known.clients.add(client)
     client.queues.add(queueName)
     const consumed = Math.max(0, state.offset(queueName, client.group, 0))
-    if (known.queue.maxOffset > consumed) this.#tell(client, queueName)
+    if (known.queue.maxOffset > consumed) this.#markReady(client, queueName)
   }
 
-  /** A lite topic may have been deleted while a message was on its way to it. */
+  /** A lite topic may have been deleted while a message to it was in flight. */
   #joinMissed(): void {
     this.#parts.store.queues.forEachEnd((topic) => {
       const parent = namesIn(topic)?.parent
@@ -316,14 +319,14 @@ export class LiteClients implements BrokerService {
     this.#changed.add(client)
   }
 
-  #tell(client: LiteClient, queueName: string): void {
-    client.news.add(queueName)
+  #markReady(client: LiteClient, queueName: string): void {
+    client.readyQueues.add(queueName)
     this.#wakeOne(client.id)
   }
 
   #wakeOne(clientId: string): void {
     for (const pop of this.#pops.get(clientId) ?? []) {
-      this.#held.wake(pop)
+      this.#polls.wake(pop)
       return
     }
   }
@@ -341,9 +344,9 @@ function newClient(id: string, group: string, parent: string, isWholeGroup: bool
     parent,
     isWholeGroup,
     connectionId: 0,
-    heardAtMs: 0,
+    lastSeenMs: 0,
     queues: new Set(),
-    news: new Set(),
+    readyQueues: new Set(),
     unrecorded: new Set(),
     recordOffset: -1,
     recordedAtMs: 0,

@@ -1,7 +1,7 @@
 /**
- * Hands out messages of lite topics. Each lite topic is consumed in order, with the check points of
- * ordered queues: a client gets messages only after their check point has committed, and the next
- * ones once all are acknowledged or their time is over. One pop takes from several lite topics.
+ * Delivers messages of lite topics; one pop reads from several of them. Each is consumed in order,
+ * with the checkpoints of ordered queues. Invariant: a client receives messages only after their
+ * checkpoint has committed, and the next ones only after all are acknowledged or have timed out.
  */
 import type { ErrorCode } from '@ringledger/base'
 import { ResponseCode } from '@ringledger/protocol'
@@ -22,7 +22,7 @@ import type { LitePop, LitePopParameters } from './lite-requests.ts'
 
 const EVERYTHING = tagSubscription('', '*', 0) as Subscription
 
-interface Given extends ScannedQueue {
+interface DeliveredLiteQueue extends ScannedQueue {
   /** How often each message was popped before. */
   readonly counts: readonly number[]
 }
@@ -38,27 +38,27 @@ export class LiteDelivery {
     this.#scan = new PopScan(context, ordered)
   }
 
-  /** Answers now or later. */
+  /** Responds immediately or after a long poll. */
   pop(pop: LitePop, ticket: Ticket): void {
     const { connections } = this.#context
     if (ticket.oneWay || !connections.has(ticket.connectionId)) return
     const client = this.#clientOf(pop, ticket)
     const found = client === undefined ? [] : this.#find(pop, client)
-    if (client !== undefined && found.length > 0) this.#give(pop, client, found, ticket)
+    if (client !== undefined && found.length > 0) this.#deliver(pop, client, found, ticket)
     else if (this.#ordered.quota.isFull(pop.group)) this.#reject(pop, ticket)
     else this.#wait(pop, client?.id ?? pop.clientId, ticket)
   }
 
-  /** Whose lite topics are looked at; undefined: nobody knows yet what the client wants. */
+  /** The client whose subscriptions apply; undefined if it has not subscribed yet. */
   #clientOf({ clientId, group, parent }: LitePop, ticket: Ticket): LiteClient | undefined {
     const { connections, lightQueues, liteClients, subscriptionGroups } = this.#context
     const { connectionId } = ticket
     if (takesWholeParent(subscriptionGroups.get(group))) {
-      return liteClients.hearGroup(group, parent, connectionId, () => lightQueues.names())
+      return liteClients.touchGroup(group, parent, connectionId, () => lightQueues.names())
     }
     const client = liteClients.get(clientId)
     if (client?.group !== group) return undefined
-    // A new leader knows its subscriptions from the log, and not its connection.
+    // A new leader restores subscriptions from the log, but not connections.
     if (!connections.has(client.connectionId)) client.connectionId = connectionId
     return client
   }
@@ -71,11 +71,11 @@ export class LiteDelivery {
     for (const queueName of candidates(pop, client)) {
       if (left <= 0 || leftBytes <= 0) break
       if (this.#ordered.exceedsQuota(queueName, pop.group, 0)) continue
-      client.news.delete(queueName)
+      client.readyQueues.delete(queueName)
       const { queues, restCount, hasUnread } = this.#scan.run(asOrdered(pop, queueName, left))
       const [queue] = queues
       if (queue === undefined) {
-        // What is damaged will be repaired.
+        // A corrupt message will be repaired, so check the queue again.
         if (hasUnread || restCount > 0) unread.push(queueName)
         continue
       }
@@ -83,36 +83,36 @@ export class LiteDelivery {
       left -= queue.offsets.length
       leftBytes -= queue.bytes.length
     }
-    for (const queueName of unread) client.news.add(queueName)
+    for (const queueName of unread) client.readyQueues.add(queueName)
     return found
   }
 
-  #give(pop: LitePop, client: LiteClient, found: readonly ScannedQueue[], ticket: Ticket): void {
+  #deliver(pop: LitePop, client: LiteClient, found: readonly ScannedQueue[], ticket: Ticket): void {
     const { clock, deferred } = this.#context
     const sizeBytes = found.reduce((sum, { bytes }) => sum + bytes.length, 0)
     if (!deferred.reserve(sizeBytes)) {
-      for (const { topic } of found) client.news.add(topic)
+      for (const { topic } of found) client.readyQueues.add(topic)
       this.#scan.release(found)
       throw appendFailure('BUSY')
     }
     const { attemptId } = pop
-    // The client may ask again before this is answered.
+    // The client may retry before it gets this response.
     if (attemptId) client.lastPop = { attemptId, queues: found.map(({ topic }) => topic) }
     const popTimeMs = clock.wallMs()
-    const given: Given[] = []
+    const delivered: DeliveredLiteQueue[] = []
     let failure: ErrorCode = 'BUSY'
     let waiting = found.length
     for (const queue of found) {
       const onWritten = (result: AppendResult, counts: readonly number[]): void => {
-        if (result.ok) given.push({ ...queue, counts })
+        if (result.ok) delivered.push({ ...queue, counts })
         else {
           failure = result.code
-          client.news.add(queue.topic)
+          client.readyQueues.add(queue.topic)
         }
         waiting -= 1
         if (waiting > 0) return
         deferred.release(sizeBytes)
-        if (given.length > 0) this.#response(pop, popTimeMs, given)
+        if (delivered.length > 0) this.#respond(pop, popTimeMs, delivered)
         else this.#context.answer(ticket, failureResponse(this.#context, appendFailure(failure)))
         this.#scan.release(found)
       }
@@ -120,11 +120,11 @@ export class LiteDelivery {
     }
   }
 
-  #response(pop: LitePop, popTimeMs: number, given: readonly Given[]): void {
+  #respond(pop: LitePop, popTimeMs: number, delivered: readonly DeliveredLiteQueue[]): void {
     const { stats } = this.#context
     const { parent, group } = pop
-    pop.onPopped({ popTimeMs, reviveQueueId: ORDERED_QUEUE_ID, restCount: 0, queues: given })
-    for (const { offsets, bytes } of given) {
+    pop.onPopped({ popTimeMs, reviveQueueId: ORDERED_QUEUE_ID, restCount: 0, queues: delivered })
+    for (const { offsets, bytes } of delivered) {
       stats.pulled(parent, group, offsets.length, bytes.length)
     }
   }
@@ -156,12 +156,15 @@ export class LiteDelivery {
   }
 }
 
-/** A client that had no answer to its last pop asks again with the same name. */
-function* candidates({ attemptId }: LitePop, { lastPop, news }: LiteClient): Generator<string> {
+/** The queues to scan. A client that lost its last response retries with the same attempt id. */
+function* candidates(
+  { attemptId }: LitePop,
+  { lastPop, readyQueues }: LiteClient,
+): Generator<string> {
   const again = attemptId && lastPop?.attemptId === attemptId ? lastPop.queues : []
   yield* again
   // There may be thousands, of which a pop needs a few.
-  for (const queueName of news) if (!again.includes(queueName)) yield queueName
+  for (const queueName of readyQueues) if (!again.includes(queueName)) yield queueName
 }
 
 function asOrdered(pop: LitePop, queueName: string, maxMessages: number): PopRequest {

@@ -1,63 +1,64 @@
 /**
- * Deletes lite topics that got no message for the time that their parent allows
- * (`lite.topic.expiration`, in minutes), with the places of all groups in them. Looks at a few at a
- * time, because each look may read the disk.
+ * Deletes lite topics, with their consumer offsets, that received no message within their parent's
+ * `lite.topic.expiration` (minutes). Checks a few per duty, because each check may read the disk.
  */
 import { orWhenCorrupt } from '../../store/log/log-files.ts'
 import type { BrokerService } from '../context/broker-service.ts'
-import type { BrokerContext } from '../context/context.ts'
+import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'
 import { storeTimeAt } from '../stats/store-time.ts'
 import { isLiteParent, namesIn } from '../topics/lite-names.ts'
 
 /** RocketMQ's `liteTtlCheckInterval`. */
 const CHECK_MS = 120_000
-const LOOKS_PER_DUTY = 16
+const CHECKS_PER_DUTY = 16
 /** Every replica syncs several files for a deletion, and serves no request meanwhile. */
 const MAX_DELETING = 4
 const MINUTE_MS = 60_000
 /** None is deleted sooner: RocketMQ's `minLiteTTl`. */
 const SHORTEST_MS = 15 * MINUTE_MS
 
+type LiteExpiryContext = Needs<'changes' | 'clock' | 'lightQueues' | 'log' | 'store' | 'topics'>
+
 export class LiteExpiry implements BrokerService {
   readonly runsOn = 'leader'
-  readonly #context: BrokerContext
-  /** Names of the queues that this check has not looked at yet, the next one last. */
-  #looks: string[] = []
+  readonly #context: LiteExpiryContext
+  /** Queues that this pass has not checked yet, the next one last. */
+  #unchecked: string[] = []
   #deleting = 0
   #checkAtMs = Number.POSITIVE_INFINITY
 
-  constructor(context: BrokerContext) {
+  constructor(context: LiteExpiryContext) {
     this.#context = context
   }
 
   start(): void {
-    this.#looks = []
+    this.#unchecked = []
     this.#checkAtMs = this.#context.clock.monotonicMs() + CHECK_MS
   }
 
   get nextMs(): number {
-    if (this.#looks.length === 0) return this.#checkAtMs
+    if (this.#unchecked.length === 0) return this.#checkAtMs
     return this.#deleting < MAX_DELETING ? 0 : Number.POSITIVE_INFINITY
   }
 
   duty(nowMs: number): boolean {
-    if (this.#looks.length === 0 && nowMs >= this.#checkAtMs) {
+    if (this.#unchecked.length === 0 && nowMs >= this.#checkAtMs) {
       this.#checkAtMs = nowMs + CHECK_MS
       this.#context.store.queues.forEachEnd((topic, _queueId, maxOffset) => {
-        if (maxOffset > 0 && this.#keptMs(topic) !== undefined) this.#looks.push(topic)
+        if (maxOffset > 0 && this.#keptMs(topic) !== undefined) this.#unchecked.push(topic)
       })
-      this.#looks.reverse()
+      this.#unchecked.reverse()
     }
-    for (let count = 0; count < LOOKS_PER_DUTY && this.#deleting < MAX_DELETING; count++) {
-      const queueName = this.#looks.pop()
+    for (let count = 0; count < CHECKS_PER_DUTY && this.#deleting < MAX_DELETING; count++) {
+      const queueName = this.#unchecked.pop()
       if (queueName === undefined) break
-      this.#look(queueName)
+      this.#check(queueName)
     }
-    return this.#looks.length > 0 && this.#deleting < MAX_DELETING
+    return this.#unchecked.length > 0 && this.#deleting < MAX_DELETING
   }
 
-  /** Undefined: it is no lite topic, or never expires. */
+  /** The expiration time; undefined if the queue is not a lite topic or never expires. */
   #keptMs(queueName: string): number | undefined {
     const parent = namesIn(queueName)?.parent
     const config = parent === undefined ? undefined : this.#context.topics.get(parent)
@@ -66,7 +67,7 @@ export class LiteExpiry implements BrokerService {
     return Math.max(SHORTEST_MS, minutes * MINUTE_MS)
   }
 
-  #look(queueName: string): void {
+  #check(queueName: string): void {
     const { store, clock, changes, lightQueues, log } = this.#context
     const queue = store.queues.find(queueName, 0)
     const keptMs = this.#keptMs(queueName)

@@ -1,7 +1,7 @@
-/** The header of a pop of lite topics (200070), and what is checked before anything is read. */
+/** Parses and validates the header of POP_LITE_MESSAGE (200070). */
 import { extInt, extLong, isReadable, ResponseCode, requireExt } from '@ringledger/protocol'
 import { authorize, consumerGroupNeed, type RequestOrigin } from '../context/authorize.ts'
-import type { BrokerContext } from '../context/context.ts'
+import type { Needs } from '../context/context.ts'
 import { type BrokerRequest, RequestError } from '../context/request.ts'
 import { appendFailure } from '../messages/put-message.ts'
 import { checkLiteConsumerGroup, invalid } from '../pop/acknowledgements.ts'
@@ -29,7 +29,10 @@ export interface LitePop extends LitePopParameters {
   readonly onPopped: OnPopped
 }
 
-export function readLitePop(request: BrokerRequest, context: BrokerContext): LitePopParameters {
+export function readLitePop(
+  request: BrokerRequest,
+  context: Needs<'clock' | 'settings'>,
+): LitePopParameters {
   const { ext } = request
   return {
     maxMessages: checkMaxMessages(extInt(ext, 'maxMsgNum'), context),
@@ -46,7 +49,7 @@ export function readLitePop(request: BrokerRequest, context: BrokerContext): Lit
 export function checkLitePop(
   { parent, group, clientId }: LitePopParameters,
   origin: RequestOrigin,
-  context: BrokerContext,
+  context: Needs<'access' | 'liteClients' | 'role' | 'settings' | 'subscriptionGroups' | 'topics'>,
 ): void {
   if (!context.role.serving) throw appendFailure('NOT_LEADER')
   checkLiteParent(parent, context)
@@ -55,19 +58,23 @@ export function checkLitePop(
 }
 
 /**
- * Subscriptions are kept by client id alone, so a request with the id of another consumer group's
- * client would replace or end that one's. @throws RequestError
+ * Subscriptions are keyed by client id alone, so a request with the id of another consumer group's
+ * client would replace or remove that client's subscriptions.
+ * @throws RequestError
  */
 export function authorizeClientId(
   request: RequestOrigin,
   clientId: string,
-  context: BrokerContext,
+  context: Needs<'access' | 'liteClients'>,
 ): void {
   const client = context.liteClients.get(clientId)
   if (client !== undefined) authorize(request, consumerGroupNeed(client.group, ['Sub']), context)
 }
 
-export function checkLiteParent(name: string, { settings, topics }: BrokerContext): void {
+export function checkLiteParent(
+  name: string,
+  { settings, topics }: Needs<'settings' | 'topics'>,
+): void {
   const config = topics.get(name)
   if (config === undefined) throw topicMissing(name)
   if (!isReadable(settings.brokerPermission) || !isReadable(config.perm)) {

@@ -1,4 +1,4 @@
-/** Puts a message that names a lite topic into its light queue. */
+/** Routes a message that names a lite topic to its light queue. */
 import { PropertyName, ResponseCode } from '@ringledger/protocol'
 import type { TopicConfig } from '../../state/configs.ts'
 import type { Needs } from '../context/context.ts'
@@ -14,21 +14,21 @@ export function nameLiteQueue(
 ): void {
   if (!isLiteParent(config)) return
   const liteTopic = properties.get(PropertyName.LITE_TOPIC)
-  if (isBatch) throw illegal('a batch cannot go to lite topics')
-  if (!liteTopic) throw illegal(`a message to ${config.topicName} names its lite topic`)
+  if (isBatch) throw illegal('a batch cannot be sent to a lite topic')
+  if (!liteTopic) throw illegal(`a message to ${config.topicName} must name its lite topic`)
   if (!isLiteName(liteTopic)) {
-    throw illegal('the name of a lite topic has only letters, digits, - and _')
+    throw illegal('a lite topic name may contain only letters, digits, - and _')
   }
   if (!lightQueues.isOn) {
     throw illegal(
-      'lite topics need enableLmq=true and enableMultiDispatch=true in the configuration of the broker',
+      'lite topics require enableLmq=true and enableMultiDispatch=true in the broker configuration',
     )
   }
   const queueName = liteQueueOf(config.topicName, liteTopic)
   if (!lightQueues.admits(queueName)) {
     throw new RequestError(
       ResponseCode.LMQ_QUOTA_EXCEEDED,
-      `[LMQ_CONSUME_QUEUE_NUM_EXCEEDED] there are ${settings.maxLmqConsumeQueueNum} light queues, as many as maxLmqConsumeQueueNum allows`,
+      `[LMQ_CONSUME_QUEUE_NUM_EXCEEDED] the limit of ${settings.maxLmqConsumeQueueNum} light queues (maxLmqConsumeQueueNum) is reached`,
     )
   }
   properties.set(PropertyName.INNER_MULTI_DISPATCH, queueName)

@@ -1,6 +1,6 @@
 /**
- * Answers pops of lite topics (200070), and requests about subscriptions to them (200071) once the
- * log has them, so that the next leader knows what clients were told that they have.
+ * Serves POP_LITE_MESSAGE (200070) and LITE_SUBSCRIPTION_CTL (200071) on the leader. A subscription
+ * change is confirmed after its record commits, so that it survives a failover.
  */
 import type { ErrorCode } from '@ringledger/base'
 import { RequestCode } from '@ringledger/protocol'
@@ -25,7 +25,7 @@ import {
 import { LiteSubscriptionLog } from './lite-subscription-log.ts'
 import { applyChange, readChanges, type SubscriptionChange } from './lite-subscriptions.ts'
 
-interface Leading {
+interface LeaderState {
   readonly delivery: LiteDelivery
   readonly log: LiteSubscriptionLog
   readonly waiting: DeferredRequests
@@ -35,7 +35,7 @@ export class LiteService implements BrokerService {
   readonly runsOn = 'leader'
   readonly #context: BrokerContext
   readonly #pop: PopService
-  #leading: Leading | undefined
+  #leading: LeaderState | undefined
   readonly handlers: ReadonlyMap<number, Handler> = new Map<number, Handler>([
     ...LITE_ADMIN_HANDLERS,
     [RequestCode.POP_LITE_MESSAGE, (request) => this.#onPop(request)],
@@ -68,7 +68,7 @@ export class LiteService implements BrokerService {
   }
 
   duty(nowMs: number): boolean {
-    const { log, waiting } = this.#leading as Leading
+    const { log, waiting } = this.#leading as LeaderState
     const hasRead = log.duty(nowMs)
     if (log.isRead) waiting.proceed()
     return hasRead

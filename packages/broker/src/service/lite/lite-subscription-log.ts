@@ -1,8 +1,8 @@
 /**
- * What the log keeps of subscriptions to lite topics. Clients repeat them only every half a minute,
- * so a new leader reads them from here and goes on at once. They are ordinary messages, which nodes
- * of every release store and copy. Owns the rule that the log has all subscriptions of a client in
- * records that are young, so that there is little to read and none is deleted with old segments.
+ * Persists lite topic subscriptions. Clients repeat them only every 30 s, so a new leader restores
+ * them from the log and resumes delivery immediately. The records are ordinary messages, which
+ * replicas of every version store and replicate. Invariant: all subscriptions of a client are in
+ * recent records, so the replay is short and retention deletes none that is needed.
  */
 import type { ErrorCode } from '@ringledger/base'
 import { asJsonObject, decodeMessage, PropertyName } from '@ringledger/protocol'
@@ -11,34 +11,34 @@ import { encodeReviveRecord, ReviveQueue } from '../pop/revive-queue.ts'
 import { boundTopicOf, isLiteName, liteQueueOf, namesIn } from '../topics/lite-names.ts'
 import type { LiteClient } from './lite-clients.ts'
 
-/** The check points are in the first one. */
+/** Queue 0 has the checkpoints. */
 const QUEUE_ID = 1
 const TAG = 'lite'
 const NAMES_PER_RECORD = 1_000
-/** Other requests wait no longer than for these. */
+/** Bounds the time for which the replay delays other requests. */
 const READ_PER_DUTY = 16
 const RESTORED_PER_DUTY = 1_000
 /** All subscriptions of a client are written again after so many records, or this time. */
 const MAX_RECORDS_BEHIND = 20_000
 const MAX_AGE_MS = 3_600_000
 const SAVE_MS = 30_000
-/** Until the client is heard of, nobody can be told anything for it. */
+/** A restored client cannot be notified until it sends a request. */
 const NO_CONNECTION = -1
 
-/** Undefined: everything is in the log. */
+/** Without a failure, all records are committed. */
 export type OnRecorded = (failure?: ErrorCode) => void
 
 interface SubscriptionRecord {
   readonly client: string
   readonly group: string
   readonly topic: string
-  /** `whole`: what earlier records say of the client does not count. `gone`: it has ended. */
+  /** `whole` supersedes the client's earlier records. `gone` removes the client. */
   readonly is: 'whole' | 'change' | 'gone'
   readonly added: readonly string[]
   readonly removed: readonly string[]
 }
 
-/** The subscriptions of a client, as the records say. */
+/** A client's subscriptions according to the replayed records. */
 interface KnownClient {
   readonly group: string
   readonly parent: string
@@ -60,7 +60,7 @@ export class LiteSubscriptionLog {
     this.#saveAtMs = context.clock.monotonicMs() + SAVE_MS
   }
 
-  /** The clients of earlier leaders are known. */
+  /** The subscriptions from earlier leaders have been restored. */
   get isRead(): boolean {
     return this.#queue.isRead && this.#known.size === 0
   }
@@ -70,7 +70,9 @@ export class LiteSubscriptionLog {
     return this.isRead ? this.#saveAtMs : 0
   }
 
-  /** Reads on, or restores subscriptions; later saves from where on the records still count. */
+  /**
+   * Continues the replay or the restore; afterwards saves the offset of the oldest needed record.
+   */
   duty(nowMs: number): boolean {
     if (!this.#queue.isRead) {
       return this.#queue.readMore(READ_PER_DUTY, (recordOffset, bytes) =>
@@ -84,7 +86,7 @@ export class LiteSubscriptionLog {
     return next !== undefined
   }
 
-  /** All subscriptions of the client should be written again. */
+  /** Whether all subscriptions of the client should be rewritten. */
   isOld({ recordOffset, recordedAtMs }: LiteClient): boolean {
     const ageMs = this.#context.clock.wallMs() - recordedAtMs
     const behind = this.#queue.end - recordOffset
@@ -175,7 +177,7 @@ export class LiteSubscriptionLog {
   #restore(id: string, { group, parent, names, recordOffset, recordedAtMs }: KnownClient): boolean {
     const { liteClients, lightQueues, subscriptionGroups } = this.#context
     if (!lightQueues.isOn || boundTopicOf(subscriptionGroups.get(group)) !== parent) return true
-    const client = liteClients.hear(id, group, parent, NO_CONNECTION)
+    const client = liteClients.touch(id, group, parent, NO_CONNECTION)
     let left = RESTORED_PER_DUTY
     for (const name of names) {
       if (left === 0) break

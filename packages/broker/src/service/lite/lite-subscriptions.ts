@@ -1,7 +1,7 @@
 /**
- * What a request about subscriptions to lite topics (200071) changes: a client adds or removes
- * some, or says all that it has. In an exclusive group the newest subscriber of a lite topic has it
- * alone, and the others are told (200073).
+ * Applies LITE_SUBSCRIPTION_CTL (200071): a client adds, removes or replaces its subscriptions to
+ * lite topics. In an exclusive consumer group, the newest subscriber of a lite topic displaces the
+ * others, which get NOTIFY_UNSUBSCRIBE_LITE (200073).
  */
 import {
   asJsonObject,
@@ -15,7 +15,7 @@ import {
   ResponseCode,
   textMember,
 } from '@ringledger/protocol'
-import type { BrokerContext } from '../context/context.ts'
+import type { Needs } from '../context/context.ts'
 import { type BrokerRequest, bodyObject, RequestError } from '../context/request.ts'
 import { checkLiteConsumerGroup, invalid } from '../pop/acknowledgements.ts'
 import { checkId } from '../pop/pop-request.ts'
@@ -31,7 +31,7 @@ const FROM_FIRST = 1
 const FROM_END = 2
 
 export interface SubscriptionChange {
-  /** Undefined: one that is not known here. */
+  /** Undefined for an unknown action. */
   readonly action: (typeof ACTIONS)[number] | undefined
   readonly clientId: string
   readonly group: string
@@ -46,7 +46,7 @@ export interface OffsetOption {
   readonly value: number
 }
 
-/** Where a group goes on in a lite topic. */
+/** An offset reset of a consumer group in a lite topic. */
 export interface Move {
   readonly queueName: string
   readonly group: string
@@ -81,18 +81,27 @@ function readOffsetOption(option: JsonObject): OffsetOption {
 /** @throws RequestError when a name is illegal, or there are too many */
 export function liteQueuesOf(parent: string, names: readonly string[]): string[] {
   if (names.length > MAX_PER_REQUEST) {
-    throw invalid(`a request names at most ${MAX_PER_REQUEST} lite topics`)
+    throw invalid(`a request may name at most ${MAX_PER_REQUEST} lite topics`)
   }
   const wrong = names.find((name) => typeof name !== 'string' || !isLiteName(name))
-  if (wrong !== undefined) throw invalid(`a lite topic cannot be called ${JSON.stringify(wrong)}`)
+  if (wrong !== undefined) throw invalid(`invalid lite topic name ${JSON.stringify(wrong)}`)
   return names.map((name) => liteQueueOf(parent, name))
 }
 
-/** Returns where the group goes on elsewhere. */
+/** Returns the offset resets that the change requires. */
 export function applyChange(
   change: SubscriptionChange,
   connectionId: number,
-  context: BrokerContext,
+  context: Needs<
+    | 'calls'
+    | 'lightQueues'
+    | 'liteClients'
+    | 'offsets'
+    | 'settings'
+    | 'store'
+    | 'subscriptionGroups'
+    | 'topics'
+  >,
 ): Move[] {
   const { action, clientId, group, parent, queues } = change
   const { liteClients, subscriptionGroups } = context
@@ -105,10 +114,10 @@ export function applyChange(
   if (liteClients.clientCount >= MAX_CLIENTS && liteClients.get(clientId) === undefined) {
     throw new RequestError(
       ResponseCode.LITE_SUBSCRIPTION_QUOTA_EXCEEDED,
-      `${MAX_CLIENTS} clients subscribe to lite topics here, and there can be no more`,
+      `the limit of ${MAX_CLIENTS} lite topic clients on this broker is reached`,
     )
   }
-  const client = liteClients.hear(clientId, group, parent, connectionId)
+  const client = liteClients.touch(clientId, group, parent, connectionId)
   if (takesWholeParent(subscriptionGroups.get(group))) {
     subscribeToAll(client, action)
     return []
@@ -131,16 +140,16 @@ export function applyChange(
       return isReset ? known.map((queueName) => ({ queueName, group, offset: 0 })) : []
     }
     default:
-      throw invalid(`the action is one of ${ACTIONS.join(', ')}`)
+      throw invalid(`the action must be one of ${ACTIONS.join(', ')}`)
   }
 }
 
-/** Its pops get what comes to any lite topic, so it has no subscriptions of its own. */
+/** A wildcard consumer group receives all lite topics, so its clients have no subscriptions. */
 function subscribeToAll(client: LiteClient, action: SubscriptionChange['action']): void {
   if (action !== 'PARTIAL_ADD') return
   throw new RequestError(
     ResponseCode.ILLEGAL_OPERATION,
-    `the group [${client.group}] gets all lite topics (lite.sub.wildcard), so its clients subscribe to none`,
+    `consumer group [${client.group}] receives all lite topics (lite.sub.wildcard), so its clients cannot subscribe to individual ones`,
   )
 }
 
@@ -148,7 +157,15 @@ function add(
   client: LiteClient,
   queueName: string,
   from: OffsetOption | undefined,
-  context: BrokerContext,
+  context: Needs<
+    | 'calls'
+    | 'lightQueues'
+    | 'liteClients'
+    | 'offsets'
+    | 'settings'
+    | 'store'
+    | 'subscriptionGroups'
+  >,
 ): Move[] {
   const { group } = client
   const moves: Move[] = []
@@ -166,18 +183,22 @@ function add(
   return moves.slice(-1)
 }
 
-function subscribe(client: LiteClient, queueName: string, context: BrokerContext): void {
+function subscribe(
+  client: LiteClient,
+  queueName: string,
+  context: Needs<'lightQueues' | 'liteClients' | 'settings'>,
+): void {
   const { liteClients, lightQueues, settings } = context
   if (!lightQueues.isOn) {
     throw new RequestError(
       ResponseCode.ILLEGAL_OPERATION,
-      'lite topics need enableLmq=true and enableMultiDispatch=true in the configuration of the broker',
+      'lite topics require enableLmq=true and enableMultiDispatch=true in the broker configuration',
     )
   }
   if (!lightQueues.admits(queueName)) {
     throw new RequestError(
       ResponseCode.LMQ_QUOTA_EXCEEDED,
-      `there are ${settings.maxLmqConsumeQueueNum} light queues, as many as maxLmqConsumeQueueNum allows`,
+      `the limit of ${settings.maxLmqConsumeQueueNum} light queues (maxLmqConsumeQueueNum) is reached`,
     )
   }
   if (liteClients.subscribe(client, queueName)) return
@@ -187,7 +208,11 @@ function subscribe(client: LiteClient, queueName: string, context: BrokerContext
   )
 }
 
-function exclude(client: LiteClient, queueName: string, context: BrokerContext): void {
+function exclude(
+  client: LiteClient,
+  queueName: string,
+  context: Needs<'calls' | 'liteClients'>,
+): void {
   context.liteClients.unsubscribe(client, queueName)
   context.calls.notify(client.connectionId, RequestCode.NOTIFY_UNSUBSCRIBE_LITE, {
     clientId: client.id,
@@ -196,15 +221,15 @@ function exclude(client: LiteClient, queueName: string, context: BrokerContext):
   })
 }
 
-/** Undefined: the group goes on where it is. Times are not supported, as in RocketMQ. */
+/** Undefined: keep the current offset. Timestamps are not supported, as in RocketMQ. */
 function offsetOf(
   { type, value }: OffsetOption,
   queueName: string,
   group: string,
-  { store, offsets }: BrokerContext,
+  { store, offsets }: Needs<'offsets' | 'store'>,
 ): number | undefined {
   if (!Number.isSafeInteger(value) || value < 0) {
-    throw invalid('the value of offsetOption is a number from 0 on')
+    throw invalid('the value of offsetOption must be a non-negative integer')
   }
   const current = offsets.query(queueName, group, 0)
   if (type === 'OFFSET') return value
@@ -214,6 +239,11 @@ function offsetOf(
   return value === FROM_END ? store.queues.maxOffset(queueName, 0) : undefined
 }
 
-function has(group: string, name: string, value: string, context: BrokerContext): boolean {
+function has(
+  group: string,
+  name: string,
+  value: string,
+  context: Needs<'subscriptionGroups'>,
+): boolean {
   return context.subscriptionGroups.get(group)?.attributes[name] === value
 }

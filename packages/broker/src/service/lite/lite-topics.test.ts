@@ -316,7 +316,7 @@ test('administrators see lite topics, their groups and clients', (t) => {
 test('requests that fit nothing are refused with their reason', (t) => {
   const broker = leader(t, { settings: { maxLmqConsumeQueueNum: 1 } })
   const rejections: [ReturnType<typeof send>, number, RegExp][] = [
-    [send(broker, '', 'x'), 13, /names its lite topic/],
+    [send(broker, '', 'x'), 13, /must name its lite topic/],
     [send(broker, 'a/b', 'x'), 13, /only letters, digits/],
     [subscribe(broker, 'c1', ['a', 'b']), 2017, /maxLmqConsumeQueueNum/],
     [subscribe(broker, 'c1', ['a'], { topic: 'TBW102' }), INVALID_PARAMETER, /not LITE/],
@@ -359,23 +359,23 @@ test('what does not fit into one pop comes with the next', (t) => {
 
 test('without light queues messages to lite topics are refused, and not lost', (t) => {
   const broker = leader(t, { settings: { enableLmq: false } })
-  assert.match(send(broker, 'a', 'x')?.remark ?? '', /need enableLmq=true/)
-  assert.match(subscribe(broker, 'c1', ['a'])?.remark ?? '', /need enableLmq=true/)
+  assert.match(send(broker, 'a', 'x')?.remark ?? '', /require enableLmq=true/)
+  assert.match(subscribe(broker, 'c1', ['a'])?.remark ?? '', /require enableLmq=true/)
 })
 
 test('clients without subscriptions are limited, too', (t) => {
   const broker = leader(t)
-  const hear = (first: number, count: number) => {
+  const touch = (first: number, count: number) => {
     const subscriptionSet = Array.from({ length: count }, (_, at) => {
       const clientId = `client-${first + at}`
       return { action: 'COMPLETE_ADD', clientId, group: 'G', topic: 'P', liteTopicSet: [] }
     })
     return broker.request({ code: 200_071, body: JSON.stringify({ subscriptionSet }) })
   }
-  for (let first = 0; first < 100_000; first += 10_000) assert.equal(hear(first, 10_000)?.code, 0)
-  const rejected = hear(100_000, 1)
-  assert.match(rejected?.remark ?? '', /100000 clients subscribe to lite topics here/)
-  assert.equal(hear(5, 1)?.code, 0, 'those that are known go on')
+  for (let first = 0; first < 100_000; first += 10_000) assert.equal(touch(first, 10_000)?.code, 0)
+  const rejected = touch(100_000, 1)
+  assert.match(rejected?.remark ?? '', /limit of 100000 lite topic clients/)
+  assert.equal(touch(5, 1)?.code, 0, 'those that are known go on')
 })
 
 test('a client asks again while its pop is under way: it gets the messages at once', (t) => {

@@ -1,12 +1,12 @@
 /**
  * The log's copy of the queue locks. Every grant, renewal and release is an ordinary message in the
- * revive topic, which replicas of every version store. Owns the rule that a new leader restores
- * every lock that may still be valid. Wall clocks play no part: a replica counts the age of a
- * record from the moment when it had applied it.
+ * revive topic, which replicas of every version store. Invariant: a new leader restores every lock
+ * that may still be valid. Wall clocks play no part: a replica counts the age of a record from the
+ * moment when it had applied it.
  */
 import type { ErrorCode } from '@ringledger/base'
 import { asJsonObject, decodeMessage, PropertyName } from '@ringledger/protocol'
-import type { BrokerContext } from '../context/context.ts'
+import type { Needs } from '../context/context.ts'
 import { LOCK_EXPIRY_MS, type LockedQueue } from '../groups/locks.ts'
 import { encodeReviveRecord, ReviveQueue, reviveTopicOf } from '../pop/revive-queue.ts'
 
@@ -33,8 +33,12 @@ interface Mark {
   atMs: number
 }
 
+type LockLogContext = Needs<
+  'clock' | 'locks' | 'log' | 'offsets' | 'port' | 'settings' | 'store' | 'storeHost' | 'topics'
+>
+
 export class LockLog {
-  readonly #context: BrokerContext
+  readonly #context: LockLogContext
   readonly #topic: string
   #marks: Mark[] = []
   /** The locks of all records below this offset have expired. */
@@ -43,7 +47,7 @@ export class LockLog {
   /** Only on the leader. */
   #queue: ReviveQueue | undefined
 
-  constructor(context: BrokerContext) {
+  constructor(context: LockLogContext) {
     this.#context = context
     this.#topic = reviveTopicOf(context)
   }

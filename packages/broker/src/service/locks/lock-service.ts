@@ -1,7 +1,7 @@
 /**
- * LOCK_BATCH_MQ (41) and UNLOCK_BATCH_MQ (42) of orderly consumers. Owns the rules that only a
- * leader which has restored the earlier locks grants one, and that it responds after the commit:
- * so a lock survives a failover, and a deposed leader cannot renew one.
+ * LOCK_BATCH_MQ (41) and UNLOCK_BATCH_MQ (42) of orderly consumers. Invariants: only a leader which
+ * has restored the earlier locks grants one, and that it responds after the commit: so a lock
+ * survives a failover, and a deposed leader cannot renew one.
  */
 import { type ErrorCode, LedgerError } from '@ringledger/base'
 import {
@@ -92,10 +92,10 @@ export class LockService implements BrokerService {
     })
   }
 
-  #unlock({ ticket, group, clientId, queues: held }: LockRequest): void {
+  #unlock({ ticket, group, clientId, queues: requested }: LockRequest): void {
     const { role, locks, answer } = this.#context
     if (!role.serving) throw appendFailure('NOT_LEADER')
-    const queues = locks.unlock(group, clientId, held)
+    const queues = locks.unlock(group, clientId, requested)
     this.#log.write({ group, clientId, isLocked: false, queues }, (failure) => {
       // The queues are free while this replica leads; the next leader would await the expiry.
       if (failure === undefined || failure === 'DISK_FULL' || failure === 'BUSY') {
@@ -114,7 +114,7 @@ function readLockRequest(request: BrokerRequest): LockRequest {
   const group = textMember(body, 'consumerGroup')
   const clientId = textMember(body, 'clientId')
   if (group.length > MAX_NAME_CHARS || clientId.length > MAX_NAME_CHARS) {
-    const reason = `"consumerGroup" and "clientId" have at most ${MAX_NAME_CHARS} characters`
+    const reason = `"consumerGroup" and "clientId" may have at most ${MAX_NAME_CHARS} characters`
     throw new LedgerError('BAD_REQUEST', reason)
   }
   const queues = objectsMember(body, 'mqSet', MAX_QUEUES_PER_REQUEST).map(readQueue)
@@ -123,7 +123,8 @@ function readLockRequest(request: BrokerRequest): LockRequest {
 
 function readQueue(data: JsonObject): QueueName {
   const queueId = numberMember(data, 'queueId', -1)
-  if (!Number.isSafeInteger(queueId)) throw new LedgerError('BAD_REQUEST', 'a bad queueId')
+  if (!Number.isSafeInteger(queueId))
+    throw new LedgerError('BAD_REQUEST', '"queueId" must be an integer')
   return {
     brokerName: textMember(data, 'brokerName'),
     queueId,

@@ -1,7 +1,7 @@
 /**
- * Messages of topics with `store.once=true`. Owns the rule that a message is written only by who
- * has claimed its key: then no other one with that key is in flight, and the log does not have the
- * same message.
+ * Deduplication for topics with `store.once=true`. Invariant: a message is written only by the
+ * holder of its key's claim, so no other message with that key is in flight, and the log does not
+ * already contain the same message.
  */
 import { keyIndexHash, keyIndexKey, type StoredMessage } from '@ringledger/protocol'
 import type { BrokerService } from '../context/broker-service.ts'
@@ -21,35 +21,35 @@ export interface MessageKey {
 
 /** Exactly one of these is called. */
 export interface Claimant {
-  /** The key is theirs: they write the message, and then release the key. */
+  /** The claim is granted: write the message, then release the key. */
   write(): void
   onStored(message: StoredMessage): void
-  /** Neither is known, or `write` has thrown this. */
+  /** The lookup failed, or `write` threw this error. */
   onFailure(error: unknown): void
 }
 
 export interface DeduplicatorDependencies extends StoredKeysDependencies {
-  /** In the log as far as this node has read it. */
+  /** Searches the log as far as this replica has dispatched it. */
   find(wanted: MessageKey): StoredMessage | undefined
   /** `knowsEarlier` has changed. */
   onEarlierKnown(): void
-  /** Too many keys are claimed. */
+  /** The error for too many claimed keys. */
   refusal(): Error
 }
 
 interface Waiting {
   readonly position: number
-  readonly look: () => void
+  readonly lookup: () => void
 }
 
 export class Deduplicator implements BrokerService {
   readonly runsOn = 'every node'
   readonly #parts: DeduplicatorDependencies
-  /** What is to be done once the key is free. */
+  /** Per claimed key, the callbacks to run when it is released. */
   readonly #claims = new Map<string, (() => void)[]>()
-  /** Until this node has read the log up to there. */
+  /** Lookups that wait for dispatch to reach their position. */
   #waiting: Waiting[] = []
-  /** The core thread may still be adding what they look for. */
+  /** Lookups whose keys the core thread may still be adding. */
   #unsettled: (() => void)[] = []
   #earlier: StoredKeys | undefined
 
@@ -58,12 +58,12 @@ export class Deduplicator implements BrokerService {
     this.#earlier = new StoredKeys(parts)
   }
 
-  /** This node knows the keys from before its start. */
+  /** Whether the keys stored before this replica's start have been loaded. */
   get knowsEarlier(): boolean {
     return this.#earlier === undefined
   }
 
-  /** Claims that wait until this node has read the log. */
+  /** The number of claims that wait for dispatch. */
   get waitingCount(): number {
     return this.#waiting.length + this.#unsettled.length
   }
@@ -73,8 +73,8 @@ export class Deduplicator implements BrokerService {
   }
 
   /**
-   * May call back at once, or when this node has read the log up to here. @throws RequestError when
-   * there are too many; then it does not call back.
+   * Calls back immediately, or once dispatch has reached the current end of the log.
+   * @throws RequestError when there are too many claims; then it does not call back.
    */
   claim(wanted: MessageKey, claimant: Claimant): void {
     const others = this.#claims.get(idOf(wanted))
@@ -95,17 +95,17 @@ export class Deduplicator implements BrokerService {
     const { seenKeys } = this.#parts.store
     const isSeen = seenKeys.meet(keyIndexHash(keyIndexKey(wanted.topic, wanted.key)))
     const isNew = !isSeen && !wanted.isDelayed && this.#earlier === undefined
-    const look = (): void => this.#proceed(wanted, claimant, isNew)
-    if (isNew) look()
-    else if (seenKeys.isSettled) this.#lookLater(look)
-    else this.#unsettled.push(look)
+    const lookup = (): void => this.#proceed(wanted, claimant, isNew)
+    if (isNew) lookup()
+    else if (seenKeys.isSettled) this.#lookupAfterDispatch(lookup)
+    else this.#unsettled.push(lookup)
   }
 
-  /** Once this node has read what the log has now. */
-  #lookLater(look: () => void): void {
+  /** Runs the lookup once dispatch has reached the current end of the log. */
+  #lookupAfterDispatch(lookup: () => void): void {
     const { appendedPosition: position, dispatchedPosition } = this.#parts.store
-    if (position <= dispatchedPosition) look()
-    else this.#waiting.push({ position, look })
+    if (position <= dispatchedPosition) lookup()
+    else this.#waiting.push({ position, lookup })
   }
 
   #proceed(claimed: MessageKey, claimant: Claimant, isNew: boolean): void {
@@ -122,7 +122,7 @@ export class Deduplicator implements BrokerService {
     this.release(claimed)
   }
 
-  /** The message is written, or will not be. */
+  /** Call when the message has been written, or will not be. */
   release(claimed: MessageKey): void {
     const id = idOf(claimed)
     const others = this.#claims.get(id) ?? []
@@ -137,30 +137,30 @@ export class Deduplicator implements BrokerService {
     }
     const { seenKeys, dispatchedPosition } = this.#parts.store
     if (this.#unsettled.length > 0 && seenKeys.isSettled) {
-      for (const look of this.#unsettled.splice(0)) this.#lookLater(look)
+      for (const lookup of this.#unsettled.splice(0)) this.#lookupAfterDispatch(lookup)
     }
     return (
-      this.#lookUpTo(dispatchedPosition) ||
+      this.#runLookupsUpTo(dispatchedPosition) ||
       (this.#earlier !== undefined && nowMs >= this.#earlier.nextMs)
     )
   }
 
-  /** This node leads no more. Whoever waits hears so when it writes. */
+  /** Leadership was lost. Waiting claimants get the error when they write. */
   stop(): void {
-    for (const look of this.#unsettled.splice(0)) look()
-    this.#lookUpTo(Number.POSITIVE_INFINITY)
+    for (const lookup of this.#unsettled.splice(0)) lookup()
+    this.#runLookupsUpTo(Number.POSITIVE_INFINITY)
   }
 
-  /** Tables or queues are others than before. */
+  /** Reloads the keys after the tables or queues were replaced. */
   onReplaced(): void {
     this.#earlier = new StoredKeys(this.#parts)
     this.#parts.onEarlierKnown()
   }
 
-  #lookUpTo(position: number): boolean {
+  #runLookupsUpTo(position: number): boolean {
     const later = this.#waiting.findIndex((waiting) => waiting.position > position)
     const ready = this.#waiting.splice(0, later < 0 ? this.#waiting.length : later)
-    for (const { look } of ready) look()
+    for (const { lookup } of ready) lookup()
     return ready.length > 0
   }
 }

@@ -1,8 +1,8 @@
 /**
- * Requests that wait until a new leader has read what earlier ones wrote. Owns the invariant that
- * each of them runs once, and is answered if that fails.
+ * Requests that are deferred until a new leader has replayed the records of earlier leaders.
+ * Invariant: each runs once, and gets an error response if it throws.
  */
-import type { BrokerContext } from '../context/context.ts'
+import type { Needs } from '../context/context.ts'
 import { respondLater } from '../context/failures.ts'
 import type { Ticket } from '../context/request.ts'
 import { appendFailure } from './put-message.ts'
@@ -14,11 +14,13 @@ interface LaterRequest {
   readonly run: () => void
 }
 
+type DeferredRequestsContext = Needs<'answer' | 'log'>
+
 export class DeferredRequests {
-  readonly #context: BrokerContext
+  readonly #context: DeferredRequestsContext
   #waiting: LaterRequest[] = []
 
-  constructor(context: BrokerContext) {
+  constructor(context: DeferredRequestsContext) {
     this.#context = context
   }
 
@@ -26,13 +28,13 @@ export class DeferredRequests {
     return this.#waiting.length
   }
 
-  /** `run` may throw what the client is told. */
+  /** An error that `run` throws becomes the response. */
   add(ticket: Ticket, run: () => void): void {
     if (this.#waiting.length >= MAX_WAITING) throw appendFailure('BUSY')
     this.#waiting.push({ ticket, run })
   }
 
-  /** Runs all. */
+  /** Runs all deferred requests. */
   proceed(): void {
     if (this.#waiting.length === 0) return
     const waiting = this.#waiting

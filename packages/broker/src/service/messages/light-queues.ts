@@ -1,8 +1,8 @@
 /**
- * Puts messages into light queues (LMQ). A message names them in INNER_MULTI_DISPATCH; here it gets
- * INNER_MULTI_QUEUE_OFFSET, its offset in each, from which every node builds these queues. Owns the
- * invariants: no two messages of a light queue get the same offset; there are never more light
- * queues than the settings allow. An offset whose message could not be stored may stay empty.
+ * Assigns offsets in light queues (LMQ). A message names its queues in INNER_MULTI_DISPATCH and
+ * gets its offset in each as INNER_MULTI_QUEUE_OFFSET, from which every replica builds the queues.
+ * Invariants: offsets in a light queue are unique; the number of light queues stays within the
+ * configured limit. A failed write may leave a gap.
  */
 import {
   isRetryTopic,
@@ -24,7 +24,7 @@ const SEPARATOR = ','
 const NAME = /^%LMQ%[^/@\p{Cc}]+$/u
 const MAX_NAME_BYTES = 255
 /** An offset and a separator. */
-const MAX_PLACE_BYTES = 17
+const MAX_OFFSET_BYTES = 17
 const SYSTEM_PREFIX = 'rmq_sys_'
 
 interface Dispatched {
@@ -33,18 +33,18 @@ interface Dispatched {
   preparedTransactionOffset?: number
 }
 
-/** The next offset of one light queue, as far as this leader has given them. */
+/** Offset allocation for one light queue on this leader. */
 interface Counter {
   next: number
-  /** Behind the last message that is stored for sure. */
+  /** The offset after the last message that is known to be stored. */
   stored: number
-  underWay: number
+  inFlight: number
 }
 
-/** The places of one message, which are its own once it was handed to the log. */
+/** The offsets of one message. `take` reserves them once the log has accepted the append. */
 export interface LightOffsets {
   take(): void
-  /** After `take`: what became of the message. */
+  /** Reports the outcome of the append, after `take`. */
   settle(isStored: boolean): void
 }
 
@@ -61,7 +61,7 @@ export class LightQueues implements BrokerService {
   #counters = new Map<string, Counter>()
   /** Deleted queues that have a counter, with the end of the log at their deletion. */
   readonly #deleted = new Map<string, number>()
-  /** All light queues there are; undefined: not counted yet. */
+  /** All existing light queues; undefined until first needed. */
   #names: Set<string> | undefined
 
   constructor(parts: LightQueuesDependencies) {
@@ -78,7 +78,7 @@ export class LightQueues implements BrokerService {
     return this.#names.size
   }
 
-  /** Also of those whose first message is on its way. */
+  /** Includes queues whose first message is still in flight. */
   names(): Iterable<string> {
     this.#names ??= this.#countNames()
     return this.#names
@@ -109,7 +109,7 @@ export class LightQueues implements BrokerService {
     if (record.kind !== 'deleteTopic') return
     this.#names = undefined
     this.#deleted.delete(record.topic)
-    if (this.#counters.get(record.topic)?.underWay === 0) {
+    if (this.#counters.get(record.topic)?.inFlight === 0) {
       this.#deleted.set(record.topic, this.#parts.store.appendedPosition)
     }
   }
@@ -119,8 +119,8 @@ export class LightQueues implements BrokerService {
   }
 
   /**
-   * False: it is no name of a light queue, or there are as many as there may be. While light queues
-   * were off, such a name may have become that of an ordinary topic, which it stays.
+   * Returns false for an invalid name, or at the limit of light queues. An ordinary topic that was
+   * created with such a name while light queues were disabled stays an ordinary topic.
    */
   admits(name: string): boolean {
     if (!isLightName(name) || this.#parts.topics.get(name) !== undefined) return false
@@ -131,22 +131,22 @@ export class LightQueues implements BrokerService {
     return true
   }
 
-  /** Whether a message is on its way to this queue. */
+  /** Whether a message for this queue is in flight or not dispatched yet. */
   awaitsMessage(name: string): boolean {
     const counter = this.#counters.get(name)
     if (counter === undefined) return false
-    return counter.underWay > 0 || counter.stored > this.#parts.store.queues.maxOffset(name, 0)
+    return counter.inFlight > 0 || counter.stored > this.#parts.store.queues.maxOffset(name, 0)
   }
 
-  /** @throws RequestError when the message needs a light queue more than there may be. */
+  /** @throws RequestError when one of the message's light queues cannot be created. */
   check({ topic, properties }: Dispatched): void {
     for (const name of this.#wanted(topic, properties)) {
       if (!isLightName(name) || this.admits(name)) continue
       const { settings, topics } = this.#parts
       const reason =
         topics.get(name) === undefined
-          ? `[LMQ_CONSUME_QUEUE_NUM_EXCEEDED] there are ${settings.maxLmqConsumeQueueNum} light queues, as many as maxLmqConsumeQueueNum allows`
-          : 'there is an ordinary topic of this name'
+          ? `[LMQ_CONSUME_QUEUE_NUM_EXCEEDED] the limit of ${settings.maxLmqConsumeQueueNum} light queues (maxLmqConsumeQueueNum) is reached`
+          : 'an ordinary topic with this name exists'
       throw new RequestError(
         ResponseCode.SYSTEM_ERROR,
         `${name} cannot be a light queue: ${reason}`,
@@ -155,25 +155,25 @@ export class LightQueues implements BrokerService {
   }
 
   /**
-   * Writes the message's offsets into its properties. It must be handed to the log before the next
-   * call. Undefined when it is in no light queue.
+   * Writes the message's offsets into its properties. Append the message before the next call.
+   * Returns undefined if it is in no light queue.
    */
   place(message: Dispatched): LightOffsets | undefined {
     const names = this.#wanted(message.topic, message.properties)
     if (names.length === 0) return undefined
     const counters = names.map((name) => (this.admits(name) ? this.#counterOf(name) : undefined))
-    const places = counters.map((counter) => counter?.next ?? '')
-    message.properties.set(PropertyName.INNER_MULTI_QUEUE_OFFSET, places.join(SEPARATOR))
+    const offsets = counters.map((counter) => counter?.next ?? '')
+    message.properties.set(PropertyName.INNER_MULTI_QUEUE_OFFSET, offsets.join(SEPARATOR))
     message.preparedTransactionOffset ??= LIGHT_MARK
-    return placesIn(new Set(counters.filter((counter) => counter !== undefined)))
+    return reserveOffsets(new Set(counters.filter((counter) => counter !== undefined)))
   }
 
-  /** Room for the offsets that a message gets when it does not wait any more. */
+  /** Bytes to reserve for the offsets that a delayed or half message gets on delivery. */
   laterBytes({ topic, properties }: Dispatched): number {
     const names = properties.get(PropertyName.INNER_MULTI_DISPATCH)
     if (!names || !this.isOn || isShownElsewhere(topic) || isRetryTopic(topic)) return 0
     const count = names.split(SEPARATOR).length
-    return PropertyName.INNER_MULTI_QUEUE_OFFSET.length + 2 + count * MAX_PLACE_BYTES
+    return PropertyName.INNER_MULTI_QUEUE_OFFSET.length + 2 + count * MAX_OFFSET_BYTES
   }
 
   #wanted(topic: string, properties: ReadonlyMap<string, string>): string[] {
@@ -186,7 +186,7 @@ export class LightQueues implements BrokerService {
     let counter = this.#counters.get(name)
     if (counter === undefined) {
       const next = this.#parts.store.queues.maxOffset(name, 0)
-      counter = { next, stored: next, underWay: 0 }
+      counter = { next, stored: next, inFlight: 0 }
       this.#counters.set(name, counter)
     }
     return counter
@@ -201,13 +201,13 @@ export class LightQueues implements BrokerService {
   }
 }
 
-function placesIn(counters: ReadonlySet<Counter>): LightOffsets {
+function reserveOffsets(counters: ReadonlySet<Counter>): LightOffsets {
   const offsets = Array.from(counters, ({ next }) => next)
   return {
     take() {
       for (const counter of counters) {
         counter.next += 1
-        counter.underWay += 1
+        counter.inFlight += 1
       }
     },
     settle(isStored) {
@@ -215,8 +215,8 @@ function placesIn(counters: ReadonlySet<Counter>): LightOffsets {
       for (const counter of counters) {
         const end = (offsets[at++] as number) + 1
         if (isStored) counter.stored = Math.max(counter.stored, end)
-        counter.underWay -= 1
-        if (counter.underWay === 0) counter.next = counter.stored
+        counter.inFlight -= 1
+        if (counter.inFlight === 0) counter.next = counter.stored
       }
     },
   }
@@ -226,7 +226,7 @@ function isLightName(name: string): boolean {
   return NAME.test(name) && Buffer.byteLength(name) <= MAX_NAME_BYTES
 }
 
-/** As in RocketMQ, a message is not in light queues while it waits, nor when it is tried again. */
+/** As in RocketMQ, delayed messages, half messages and retries are not in light queues. */
 function isShownElsewhere(topic: string): boolean {
   const isWaiting = topic === SystemTopic.SCHEDULE || topic === SystemTopic.TRANS_HALF
   return !isWaiting && !isRetryTopic(topic) && !topic.startsWith(SYSTEM_PREFIX)

@@ -1,12 +1,12 @@
 /**
  * How long the messages of one queue have waited: since their store time, but at least since this
- * node first saw them, on the monotonic clock. The store time alone is not enough, because the wall
- * clock may have been set back since, or the leader that wrote it was ahead. Invariant: a wall
+ * replica first saw them, on the monotonic clock. The store time alone is not enough, because the
+ * wall clock may have been set back since, or the leader that wrote it was ahead. Invariant: a wall
  * clock that goes back neither makes a message look older than it is, nor stops it from aging.
  */
 import type { Clock } from '@ringledger/base'
 
-/** Without its own sighting a message uses a later one, and only waits longer. */
+/** A message whose sighting was evicted uses a later one, and only waits longer. */
 const MAX_SIGHTINGS = 1_024
 
 /** All messages below `endOffset` existed at the monotonic time `atMs`. */
@@ -24,7 +24,7 @@ export class MessageAges {
     this.#clock = clock
   }
 
-  /** `endOffset`: the offset behind the newest message of the queue. */
+  /** `endOffset` is the offset after the newest message of the queue. */
   ageMs(queueOffset: number, storeTimestampMs: number, endOffset: number): number {
     const sightings = this.#sightings
     const nowMs = this.#clock.monotonicMs()

@@ -1,7 +1,7 @@
 /**
- * Writes messages of the broker thread to the log: sends delayed ones to the schedule topic,
- * encodes, appends, and turns failures into RocketMQ's codes. Owns the rule that the core thread
- * gets no message above a size limit.
+ * The broker thread's write path: routes delayed messages to the schedule topic, encodes, appends,
+ * and maps failures to RocketMQ's response codes. Invariant: the core thread never receives a
+ * message above a size limit.
  */
 import { type ErrorCode, LedgerError } from '@ringledger/base'
 import {
@@ -58,8 +58,8 @@ export function routeDelayed(message: OutgoingMessage, levels: number): void {
 }
 
 /**
- * `laterBytes`: room that its properties will need when it has waited. @throws RequestError when
- * the message is above a limit
+ * `laterBytes` is reserved for properties that are added on a later delivery.
+ * @throws RequestError when the message exceeds a limit
  */
 export function encodeOutgoing(
   context: Needs<'settings' | 'storeHost'>,
@@ -78,8 +78,8 @@ export function encodeOutgoing(
 }
 
 /**
- * What the broker adds to a message, the least useful first. Where the format has no room for all
- * of it, the first ones are left out: the message was taken, so it must not be lost for them.
+ * Properties that the broker adds, least useful first. They are dropped in this order if the
+ * format's size limit requires it, because an accepted message must not be lost for their sake.
  */
 const DISPENSABLE = [
   PropertyName.TIMER_ENQUEUE_MS,
@@ -92,7 +92,7 @@ const DISPENSABLE = [
   PropertyName.INNER_MULTI_QUEUE_OFFSET,
 ] as const
 
-/** Encodes a message that was stored before and has got other properties since. */
+/** Encodes a stored message whose properties have changed since. */
 export function encodeAgain(
   context: Needs<'storeHost'>,
   init: MessageInit & { readonly properties: ReadonlyMap<string, string> },
@@ -143,14 +143,14 @@ export function appendFailure(code: ErrorCode): RequestError {
         '[PCBUSY_CLEAN_QUEUE]broker busy, start flow control for a while',
       )
     case 'TOO_LARGE':
-      return illegal('the message is larger than the log takes')
+      return illegal('the message exceeds the size limit of a log entry')
     case 'NOT_LEADER':
     case 'NOT_SERVING':
     case 'LEADERSHIP_LOST':
     case 'CLOSED':
       return new RequestError(
         ResponseCode.SERVICE_NOT_AVAILABLE,
-        `service not available now, this broker does not take writes: ${code}`,
+        `service not available now, this broker does not accept writes: ${code}`,
       )
     case 'DISK_FULL':
       return new RequestError(

@@ -1,4 +1,4 @@
-/** Reads stored messages: one at an offset from a client, or those that a queue leads to. */
+/** Reads stored messages by physical offset, by unique key or through a consume queue unit. */
 import {
   ByteRange,
   decodeMessage,
@@ -16,12 +16,12 @@ import type { Needs } from '../context/context.ts'
 import { isLightTopic } from '../topics/light-topics.ts'
 
 const STATE_TOPIC = Buffer.from(SystemTopic.STATE)
-/** A producer sends a message again when it got no answer. */
+/** A producer resends a message when the response is lost. */
 const MAX_SAME_KEY = 64
 
 /**
- * A copy of the message that starts there, at any number; undefined when none does. State records,
- * which may hold secrets, are no messages.
+ * A copy of the message at this untrusted offset; undefined if none starts there. State records may
+ * contain secrets and are never returned.
  */
 export function readStoredMessage(
   context: Needs<'store'>,
@@ -48,13 +48,13 @@ export function* messagesWithKey(
     const bytes = readStoredMessage(context, offset)
     if (bytes === undefined) continue
     const message = decodeMessage(bytes, 0)
-    // The index knows only hashes.
+    // The index stores only hashes.
     const isMeant = message.topic === topic && message.properties.get(PropertyName.UNIQ_KEY) === key
     if (isMeant) yield message
   }
 }
 
-/** A message that cannot be read is reported when it is its turn. */
+/** Prefetches messages. An unreadable one is reported when it is actually read. */
 export function readAhead(
   physicalOffsets: Float64Array,
   sizesBytes: Int32Array,
@@ -72,7 +72,7 @@ export function readAhead(
   }
 }
 
-/** Copies a message; false when it is not there. A failing disk is logged and counts as that. */
+/** Copies a message; returns false if it is missing. A disk error is logged and returns false. */
 export function readInto(
   physicalOffset: number,
   sizeBytes: number,
@@ -93,8 +93,8 @@ export function readInto(
 }
 
 /**
- * Whether the message belongs to this place of the queue; a damaged unit may lead to another one.
- * The queues of light topics hold messages of other topics, so there it cannot be checked.
+ * Whether the message belongs at this queue offset; a corrupt unit may point to another message.
+ * Light queues contain messages of other topics, so they cannot be checked.
  */
 export function isOfQueue(
   bytes: Buffer,

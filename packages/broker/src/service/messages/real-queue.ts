@@ -1,6 +1,6 @@
 /**
- * Where a message belongs that waits in a system topic: RocketMQ keeps its topic and queue in the
- * properties.
+ * The destination of a message that waits in a system topic. RocketMQ keeps the real topic and
+ * queue in its properties.
  */
 import { PropertyName, type StoredMessage } from '@ringledger/protocol'
 import type { Needs } from '../context/context.ts'
@@ -12,8 +12,7 @@ export interface RealQueue {
 }
 
 /**
- * The message's own queue, or the first one if the topic lost that; undefined when there is no such
- * topic.
+ * The message's real queue, or queue 0 if that no longer exists; undefined if the topic is gone.
  */
 export function realQueueOf(
   { topic: waitsIn, properties }: StoredMessage,

@@ -1,8 +1,8 @@
 /**
  * Decides whether a send repeats a stored message with the same unique key. The key alone does not
  * prove that: clients keep it when a `Message` object is refilled or a dead letter is resent, and
- * Go clients in two containers can generate the same one. Owns the rule that a repetition equals
- * the stored message in everything that its producer chose, except the queue.
+ * Go clients in two containers can generate the same one. Invariant: a repetition equals the stored
+ * message in everything that its producer chose, except the queue.
  */
 import { PropertyName } from '@ringledger/protocol'
 

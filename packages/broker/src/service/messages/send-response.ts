@@ -1,4 +1,4 @@
-/** Fields that every answer to a send has, errors included. */
+/** Fields of every send response, including errors. */
 import { offsetMessageIdOfHost } from '@ringledger/protocol'
 import type { Needs } from '../context/context.ts'
 import type { Response } from '../context/request.ts'

@@ -1,4 +1,4 @@
-/** How `Deduplicator` finds messages that were sent before. */
+/** The store lookups with which `Deduplicator` finds previously sent messages. */
 import { decodeMessage, PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
 import { orWhenCorrupt } from '../../store/log/log-files.ts'
 import type { StoreView } from '../context/store-view.ts'
@@ -6,7 +6,7 @@ import type { DeduplicatorDependencies, MessageKey } from './deduplicator.ts'
 import { appendFailure } from './put-message.ts'
 import { messagesWithKey, readStoredMessage } from './read-message.ts'
 
-/** Where a message waits until its time has come. */
+/** System topics in which delayed messages wait until they are due. */
 const WAITING_TOPICS: readonly string[] = [SystemTopic.SCHEDULE, SystemTopic.TIMER]
 
 export function sentMessages(
@@ -20,12 +20,12 @@ export function sentMessages(
     onEarlierKnown,
     log,
     find: ({ topic, key, isDelayed, repeats }: MessageKey): StoredMessage | undefined => {
-      for (const place of isDelayed ? [...WAITING_TOPICS, topic] : [topic]) {
+      for (const storedTopic of isDelayed ? [...WAITING_TOPICS, topic] : [topic]) {
         // The oldest, so that every response names the same offset when batches overlap.
         let oldest: StoredMessage | undefined
-        for (const message of messagesWithKey(context, place, key)) {
+        for (const message of messagesWithKey(context, storedTopic, key)) {
           const realTopic = message.properties.get(PropertyName.REAL_TOPIC)
-          if ((place === topic || realTopic === topic) && repeats(message)) oldest = message
+          if ((storedTopic === topic || realTopic === topic) && repeats(message)) oldest = message
         }
         if (oldest !== undefined) return oldest
       }

@@ -1,7 +1,7 @@
 /**
  * After a start, reads the keys of the newest messages of topics with `store.once`, so that this
- * replica knows them when it leads. Dispatch adds the keys of later messages. Owns the rule that no
- * key is skipped silently.
+ * replica knows them when it leads. Dispatch adds the keys of later messages. Invariant: no key is
+ * skipped silently.
  */
 import type { EventLog } from '@ringledger/base'
 import { SEEN_KEYS_LIMIT } from '@ringledger/hot-path'
@@ -18,7 +18,7 @@ const REPAIR_MS = 30_000
 interface Unread {
   readonly queue: QueueView
   offset: number
-  /** Of the message there. */
+  /** The position of the message at `offset`. */
   physicalOffset: number
 }
 
@@ -130,7 +130,7 @@ export class StoredKeys {
   }
 }
 
-/** To the message before; false when there is none. */
+/** Steps to the previous message; returns false if there is none. */
 function goBack(unread: Unread): boolean {
   const { queue } = unread
   const unit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }

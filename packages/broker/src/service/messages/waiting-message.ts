@@ -1,7 +1,6 @@
 /**
- * Reads a message that waits in a system topic until the broker writes it elsewhere. Owns the rule
- * that damage on this node's disk makes no message disappear: while the group can repair it, the
- * message goes on waiting.
+ * Reads a message that waits in a system topic until the broker writes it elsewhere. Invariant:
+ * local corruption loses no message while the broker group can repair it.
  */
 import { decodeMessage, type StoredMessage } from '@ringledger/protocol'
 import { isAlone } from '../../settings/node-settings.ts'
@@ -9,10 +8,10 @@ import { orWhenCorrupt } from '../../store/log/log-files.ts'
 import type { Needs } from '../context/context.ts'
 import { isOfQueue } from './read-message.ts'
 
-/** A damaged unit may name any size. */
+/** A corrupt unit may name any size. */
 const MAX_MESSAGE_BYTES = 256 * 1024 * 1024
 
-/** Gone: the log does not have it any more. Unreadable: it is to be tried again later. */
+/** `gone`: no longer in the log. `unreadable`: retry later. */
 export type Missing = 'gone' | 'unreadable'
 
 export function readWaiting(
@@ -33,7 +32,7 @@ export function readWaiting(
       return decodeMessage(bytes, 0)
     }
   }
-  // Not the message but the way to it may be damaged.
+  // The consume queue unit may be corrupt, rather than the message.
   if (context.store.repairUnit(topic, queueId, queueOffset)) {
     return readWaiting(context, topic, queueId, queueOffset)
   }

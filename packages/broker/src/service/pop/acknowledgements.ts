@@ -1,7 +1,8 @@
 /**
- * What consumers say of popped messages: they are done (200051, many at once 200151), or should
- * stay invisible for another time (200053). A late or repeated acknowledgement is answered like the
- * first one.
+ * Acknowledgement of popped messages: ACK_MESSAGE (200051), BATCH_ACK_MESSAGE (200151) and
+ * CHANGE_MESSAGE_INVISIBLETIME (200053), for ordinary and lite topics. Contains request parsing and
+ * validation, the general path (`AckRequests`) and the fast path for single acknowledgements
+ * (`FastAcks`). Invariant: a late or repeated acknowledgement gets the same response as the first.
  */
 import { type ErrorCode, LedgerError } from '@ringledger/base'
 import {
@@ -24,7 +25,7 @@ import {
 } from '@ringledger/protocol'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import { writeSuccesses } from '../../shared/response-frames.ts'
-import type { BrokerContext } from '../context/context.ts'
+import type { Needs } from '../context/context.ts'
 import { failureResponse } from '../context/failures.ts'
 import {
   type BrokerRequest,
@@ -47,7 +48,7 @@ import type { OnWritten } from './revive-queue.ts'
 const MAX_ACKS_PER_BATCH = 10_000
 /** Other requests wait while these are looked up. */
 const MAX_MESSAGES_PER_BATCH = 32_768
-/** A pop looks at 801 offsets of a queue at most. */
+/** A pop scans at most 801 offsets of a queue. */
 const MAX_BIT_SET_BYTES = 128
 
 /** A message and its receipt. */
@@ -61,26 +62,26 @@ export interface PoppedMessage {
 
 export interface TimeChange {
   readonly invisibleMs: number
-  /** The client puts off what it got, and has not tried it. */
+  /** The client postpones the message without having tried to consume it. */
   readonly isSuspended: boolean
   /**
-   * Only for changes that the broker makes on a consumer's behalf: the time that these set. A
-   * message to which the consumer has given another one since is left alone.
+   * Only for renewals that the broker makes on a consumer's behalf: the invisible time that they
+   * set. A message whose time the consumer has changed since is not renewed.
    */
   readonly renewedMs?: number | undefined
 }
 
-/** `wasOpen` false: nothing changed, for the message was acknowledged or has returned. */
+/** If `wasOpen` is false, nothing changed: the message was already acknowledged or redelivered. */
 export type OnChanged = (receipt: Receipt, wasOpen: boolean) => void
 
-/** About messages of one pop; it is written at the end of the turn. */
+/** A pending record that acknowledges messages of one pop; written at the end of the duty. */
 interface OpenRecord {
   readonly message: PoppedMessage
   readonly checkpoint: Checkpoint
   readonly marks: OpenMarks
 }
 
-export type OnResponse = (response: Response) => void
+export type OnResponse = (respond: Response) => void
 
 export function readPopped({ ext }: BrokerRequest): PoppedMessage {
   return {
@@ -93,7 +94,10 @@ export function readPopped({ ext }: BrokerRequest): PoppedMessage {
 }
 
 /** @throws RequestError when there is no such queue or offset */
-export function checkPopped(message: PoppedMessage, context: BrokerContext): PoppedMessage {
+export function checkPopped(
+  message: PoppedMessage,
+  context: Needs<'store' | 'topics'>,
+): PoppedMessage {
   const { topic, queueId, offset } = message
   const config = context.topics.get(topic)
   if (config === undefined) throw topicMissing(topic)
@@ -104,7 +108,7 @@ export function checkPopped(message: PoppedMessage, context: BrokerContext): Pop
     )
   }
   const { queues } = context.store
-  // What expired for readers after it was popped can still be acknowledged.
+  // A message that expired after it was popped can still be acknowledged.
   const [min, max] = [queues.loggedMinOffset(topic, queueId), queues.maxOffset(topic, queueId)]
   if (offset < min || offset > max) {
     throw new RequestError(
@@ -116,7 +120,7 @@ export function checkPopped(message: PoppedMessage, context: BrokerContext): Pop
 }
 
 /**
- * The messages that the body of a batch names; RocketMQ has a short and a long name for each field.
+ * Parses the body of a batch acknowledgement. RocketMQ has a short and a long name for each field.
  */
 export function readBatch(request: BrokerRequest): PoppedMessage[] {
   const acks = objectsMember(bodyObject(request), 'acks', MAX_ACKS_PER_BATCH)
@@ -127,7 +131,7 @@ export function readBatch(request: BrokerRequest): PoppedMessage[] {
     if (messages.length <= MAX_MESSAGES_PER_BATCH) continue
     throw new RequestError(
       ResponseCode.INVALID_PARAMETER,
-      `the batch names more than ${MAX_MESSAGES_PER_BATCH} messages: acknowledge them with several`,
+      `the batch has more than ${MAX_MESSAGES_PER_BATCH} messages: split it into several requests`,
     )
   }
   return messages
@@ -137,7 +141,8 @@ function readBatchElement(ack: JsonObject): PoppedMessage[] {
   const group = textMember(ack, 'c')
   const mark = textMember(ack, 'r')
   const topic = markedTopic(textMember(ack, 't'), group, mark)
-  if (topic === undefined) throw new LedgerError('BAD_REQUEST', `"${mark}" marks no topic`)
+  if (topic === undefined)
+    throw new LedgerError('BAD_REQUEST', `"${mark}" is not a valid retry topic mark`)
   const receipt = {
     startOffset: numberOf(ack, 'so'),
     popTimeMs: numberOf(ack, 'pt'),
@@ -154,7 +159,7 @@ function readBatchElement(ack: JsonObject): PoppedMessage[] {
 function numberOf(ack: JsonObject, name: string): number {
   const value = numberMember(ack, name, -1)
   if (!Number.isSafeInteger(value) || value < 0) {
-    throw new LedgerError('BAD_REQUEST', `"${name}" is no number from 0 on`)
+    throw new LedgerError('BAD_REQUEST', `"${name}" must be a non-negative integer`)
   }
   return value
 }
@@ -163,7 +168,10 @@ function numberOf(ack: JsonObject, name: string): number {
 function setBits(bytes: Buffer): number[] {
   const set: number[] = []
   if (bytes.length > MAX_BIT_SET_BYTES) {
-    throw new LedgerError('BAD_REQUEST', `"b" has ${bytes.length} bytes, more than any pop gives`)
+    throw new LedgerError(
+      'BAD_REQUEST',
+      `"b" has ${bytes.length} bytes, the limit is ${MAX_BIT_SET_BYTES}`,
+    )
   }
   for (let at = 0; at < bytes.length; at++) {
     for (let rest = bytes[at] as number, bit = at * 8; rest !== 0; rest >>= 1, bit++) {
@@ -173,26 +181,30 @@ function setBits(bytes: Buffer): number[] {
   return set
 }
 
+type AckRequestsContext = Needs<'clock' | 'log'>
+
 export class AckRequests {
-  readonly #context: BrokerContext
+  readonly #context: AckRequestsContext
   readonly #log: CheckpointLog
   readonly #ordered: OrderedQueues
 
-  constructor(context: BrokerContext, log: CheckpointLog, ordered: OrderedQueues) {
+  constructor(context: AckRequestsContext, log: CheckpointLog, ordered: OrderedQueues) {
     this.#context = context
     this.#log = log
     this.#ordered = ordered
   }
 
-  /** Whether the receipt still stands for a message that is neither acknowledged nor returned. */
+  /** Whether the receipt's message is neither acknowledged nor redelivered. */
   isOpen(message: PoppedMessage): boolean {
     return (this.#find(message)?.openBit(message.offset) ?? 0) !== 0
   }
 
-  /** One answer for all, once everything is in the log. `onClosed` hears of those not open. */
+  /**
+   * Responds once, after all records commit. `onClosed` is called for messages that are not open.
+   */
   acknowledge<Message extends PoppedMessage>(
     messages: readonly Message[],
-    response: OnResponse,
+    respond: OnResponse,
     onClosed?: (message: Message) => void,
   ): void {
     let waiting = 1
@@ -200,7 +212,7 @@ export class AckRequests {
     const onDone = (done?: AppendResult): void => {
       waiting -= 1
       if (done?.ok === false) result = this.#failure(done.code)
-      if (waiting === 0) response(result)
+      if (waiting === 0) respond(result)
     }
     let last: OpenRecord | undefined
     for (const message of messages) {
@@ -213,8 +225,8 @@ export class AckRequests {
   }
 
   /**
-   * Calls back at once if the log knows already that the message is done. Returns the record that
-   * will say so, to which others of the same pop can be added.
+   * Calls back immediately if the acknowledgement is already in the log. Otherwise returns the
+   * pending record, to which other messages of the same pop can be added.
    */
   #acknowledgeOne(
     message: PoppedMessage,
@@ -242,9 +254,9 @@ export class AckRequests {
     return checkpoint.order === undefined ? { message, checkpoint, marks } : undefined
   }
 
-  /** Whether the record about `message` says that this one is done, too. */
+  /** Adds the message to the pending record. Returns false if it does not belong there. */
   #acknowledgeToo({ receipt, offset }: PoppedMessage, open: OpenRecord): boolean {
-    // Those of one element of a batch have the same receipt.
+    // Messages of one batch element share their receipt.
     if (receipt !== open.message.receipt) return false
     const bit = open.checkpoint.openBit(offset)
     if (bit === 0) return false
@@ -261,7 +273,7 @@ export class AckRequests {
     const { invisibleMs, isSuspended } = change
     const { topic, group, queueId, offset, receipt } = message
     const old = this.#find(message)
-    const bit = old === undefined || isConsumers(old, change) ? 0 : old.openBit(offset)
+    const bit = old === undefined || wasChangedByConsumer(old, change) ? 0 : old.openBit(offset)
     if (receipt.reviveQueueId === ORDERED_QUEUE_ID) {
       this.#keepClosed(message, bit === 0 ? undefined : old, change, onChanged, fail)
       return
@@ -271,7 +283,7 @@ export class AckRequests {
       else fail(this.#failure(result.code))
     }
     if (old !== undefined && this.#log.awaitReplaced(old, again)) return
-    // Later than the receipts that it had, so that all differ.
+    // Later than the message's earlier receipts, so that all are distinct.
     const lastMs = Math.max(receipt.popTimeMs, old?.popTimeMs ?? 0)
     const popTimeMs = Math.max(this.#context.clock.wallMs(), lastMs + 1)
     const changed = { ...receipt, startOffset: offset, popTimeMs, invisibleMs }
@@ -279,7 +291,7 @@ export class AckRequests {
       this.#reportClosed(changed, onChanged, fail)
       return
     }
-    // One of several messages gets a further check point: 32 for each pop would exceed any quota.
+    // Splitting off a message adds a checkpoint, and 32 per pop would exceed any quota.
     const { quota } = this.#log
     if (old.openMask !== bit && quota.isFull(group)) {
       fail({ code: ResponseCode.SYSTEM_BUSY, remark: quota.reject(group) })
@@ -298,7 +310,7 @@ export class AckRequests {
     if (!isAccepted) fail(this.#failure('BUSY'))
   }
 
-  /** The receipt stays as it is, but for the time. */
+  /** Changes the invisible time in an ordered queue. The rest of the receipt stays the same. */
   #keepClosed(
     { topic, offset, receipt }: PoppedMessage,
     checkpoint: Checkpoint | undefined,
@@ -318,7 +330,7 @@ export class AckRequests {
       if (result.ok) onChanged(changed, true)
       else fail(this.#failure(result.code))
     }
-    // In other queues RocketMQ looks at the time alone.
+    // In other queues RocketMQ ignores the suspend flag.
     const isAccepted =
       isSuspended && isLiteQueue(topic)
         ? this.#ordered.suspend(checkpoint, untilMs, onWritten)
@@ -347,8 +359,10 @@ export class AckRequests {
   }
 }
 
-/** Whether a renewal would undo what the consumer has asked for, perhaps at another replica. */
-function isConsumers(checkpoint: Checkpoint, { renewedMs }: TimeChange): boolean {
+/**
+ * Whether a renewal would undo a change that the consumer made, possibly through another replica.
+ */
+function wasChangedByConsumer(checkpoint: Checkpoint, { renewedMs }: TimeChange): boolean {
   if (renewedMs === undefined) return false
   const { former, invisibleMs, writtenOrder } = checkpoint
   return writtenOrder?.isSuspended === true || (former !== undefined && invisibleMs !== renewedMs)
@@ -371,31 +385,32 @@ export function readTimeChange({ ext }: BrokerRequest): TimeChange {
 }
 
 /** Acknowledgements of one client that the same record makes durable. */
-interface Together {
+interface AckBatch {
   readonly checkpoint: Checkpoint
   readonly connectionId: number
   readonly opaques: number[]
   readonly marks: OpenMarks
 }
 
+type FastAcksContext = Needs<'answer' | 'log' | 'port' | 'store' | 'topics'>
+
 /**
- * Acknowledgements of single messages: with POP there is one request for each message, more than of
- * any other kind. What consumers usually send is read from its bytes, and answered together with
- * the others of the same check point. Everything else is left to `AckRequests`, whose answers are
- * the same.
+ * Fast path for single acknowledgements, the most frequent request under POP. Scans the usual
+ * header without decoding it, and batches the responses for one checkpoint. Everything else falls
+ * back to `AckRequests`, which gives the same responses.
  */
 export class FastAcks {
-  readonly #context: BrokerContext
+  readonly #context: FastAcksContext
   readonly #log: CheckpointLog
   readonly #header = new AckHeader()
-  #last: Together | undefined
+  #last: AckBatch | undefined
 
-  constructor(context: BrokerContext, log: CheckpointLog) {
+  constructor(context: FastAcksContext, log: CheckpointLog) {
     this.#context = context
     this.#log = log
   }
 
-  /** True: the request is taken, and will be answered. */
+  /** Returns true if the fast path accepted the request and will respond to it. */
   take(connectionId: number, frame: Buffer, start: number, end: number): boolean {
     const header = this.#header
     if (frame[start + 4] !== SerializeType.JSON) return false
@@ -414,8 +429,8 @@ export class FastAcks {
     return this.#begin(connectionId, frame)
   }
 
-  /** Whether it names the same check point, and the record about that is still to be written. */
-  #isOf({ checkpoint, marks }: Together, frame: Buffer): boolean {
+  /** Whether the header names the same checkpoint, and its record is still pending. */
+  #isOf({ checkpoint, marks }: AckBatch, frame: Buffer): boolean {
     if (marks.isWritten) return false
     const { queue } = checkpoint
     const { popTimeMs, startOffset, queueId, topic, group } = this.#header
@@ -441,13 +456,13 @@ export class FastAcks {
     if (startOffset < store.queues.loggedMinOffset(topic, queueId)) return false
     const opaques = [opaque]
     const marks = this.#log.done(checkpoint, bit, (result) => {
-      this.#response(connectionId, opaques, result)
+      this.#respond(connectionId, opaques, result)
     })
     this.#last = { checkpoint, connectionId, opaques, marks }
     return true
   }
 
-  #response(connectionId: number, opaques: readonly number[], result: AppendResult): void {
+  #respond(connectionId: number, opaques: readonly number[], result: AppendResult): void {
     if (result.ok) {
       writeSuccesses(this.#context.port, connectionId, opaques)
       return
@@ -472,14 +487,14 @@ function isText(bytes: Buffer, start: number, end: number, text: string): boolea
   return true
 }
 
-// Acknowledgements (200051) and changes of the time (200053) that name a lite topic. Which lite
-// topics a group may have is checked here for all requests.
-
-/** The same message as one of a lite topic below its topic. @throws RequestError */
+/**
+ * Maps the message to the queue of a lite topic under its parent topic.
+ * @throws RequestError
+ */
 export function inLiteTopic(
   { topic: parent, group, queueId, offset, receipt }: PoppedMessage,
   liteTopic: string,
-  context: BrokerContext,
+  context: Needs<'store' | 'subscriptionGroups'>,
 ): PoppedMessage {
   checkLiteConsumerGroup(group, parent, context)
   const topic = isLiteName(liteTopic) ? liteQueueOf(parent, liteTopic) : ''
@@ -487,11 +502,11 @@ export function inLiteTopic(
   if (!isLightTopic(topic) || offset < 0 || offset >= max) {
     throw new RequestError(
       ResponseCode.NO_MESSAGE,
-      `the lite topic ${liteTopic} of ${parent} has no message ${offset}`,
+      `the lite topic ${liteTopic} of ${parent} has no message at offset ${offset}`,
     )
   }
   if (queueId !== 0 || receipt.reviveQueueId !== ORDERED_QUEUE_ID) {
-    throw invalid(`the receipt is not that of a message of a lite topic`)
+    throw invalid(`the receipt does not belong to a lite topic message`)
   }
   return { topic, group, queueId: 0, offset, receipt }
 }
@@ -499,7 +514,7 @@ export function inLiteTopic(
 export function checkLiteConsumerGroup(
   name: string,
   parent: string,
-  { subscriptionGroups }: BrokerContext,
+  { subscriptionGroups }: Needs<'subscriptionGroups'>,
 ): void {
   const group = subscriptionGroups.get(name)
   if (group === undefined) {
@@ -513,8 +528,10 @@ export function checkLiteConsumerGroup(
   }
   const bound = boundTopicOf(group)
   if (bound === parent) return
-  const is = bound === undefined ? 'no lite topics' : `the lite topics of ${bound}`
-  throw invalid(`the group [${name}] consumes ${is}, and not those of ${parent}: lite.bind.topic`)
+  const boundTo = bound ?? 'no parent topic'
+  throw invalid(
+    `consumer group [${name}] is bound to ${boundTo}, not to ${parent}: see lite.bind.topic`,
+  )
 }
 
 export function invalid(reason: string): RequestError {

@@ -1,12 +1,14 @@
 /**
- * The check points of the leader, in memory and in the log. A new leader reads from the revive
- * topic what earlier ones wrote; how far that is used up is kept as the offset of a consumer group,
- * as RocketMQ does. Owns the rules that a message counts as done once its record has committed, and
- * that a new leader has a bounded number of records to read.
+ * Persists the leader's POP checkpoints and recovers them after a failover. `CheckpointLog` writes
+ * checkpoints and acknowledgements to the revive topic and replays those of earlier leaders;
+ * `RecordOrder` tracks the oldest record still needed, which is saved as a consumer offset, as in
+ * RocketMQ; `PopOffsetRecovery` rebuilds the consumer groups' offsets from the records. Invariants:
+ * a message is acknowledged once its record has committed; a new leader replays a bounded number of
+ * records.
  */
 import { decodeMessage } from '@ringledger/protocol'
 import type { AppendResult } from '../../shared/core-port-api.ts'
-import type { BrokerContext, Needs } from '../context/context.ts'
+import type { Needs } from '../context/context.ts'
 import {
   Checkpoint,
   CheckpointTable,
@@ -30,57 +32,63 @@ const QUEUE_ID = 0
 const READ_PER_DUTY = 512
 /** Progress is saved after this time. */
 const SAVE_MS = 1_000
-/** An open check point is written again when so many records have followed it … */
+/** An open checkpoint is rewritten once this many records have followed it … */
 const MIN_RECORDS_BEHIND = 20_000
 /**
- * … and so many more for each open one. Writing them all again then frees more records than it
- * adds, so it ends, and costs at most one record for each that clients cause.
+ * … plus this many per open checkpoint. Rewriting all of them then frees more records than it adds,
+ * so it terminates, and costs at most one record for each that clients cause.
  */
 const RECORDS_BEHIND_PER_OPEN = 2
 const WRITTEN_AGAIN_AT_ONCE = 64
 const MAX_MARKS_PER_RECORD = 2_000
 
-/** Messages of one check point that the next record says are done. */
+const MIN_DROPPED = 512
+
+/** Messages of one checkpoint that the next record marks as done. */
 export interface OpenMarks {
   mask: number
   readonly waiting: OnWritten[]
-  /** The record is under way: nothing can be added. */
+  /** The record is in flight, so nothing can be added. */
   isWritten: boolean
 }
+
+type CheckpointLogContext = Needs<
+  'clock' | 'log' | 'offsets' | 'port' | 'settings' | 'store' | 'storeHost' | 'topics'
+>
 
 export class CheckpointLog {
   readonly quota: PopQuota
   readonly table: CheckpointTable
-  readonly #context: BrokerContext
+  readonly #context: CheckpointLogContext
   readonly #queue: ReviveQueue
   readonly #order = new RecordOrder()
   #marks = new Map<Checkpoint, OpenMarks>()
-  /** The same of the records under way. */
+  /** The marks of the records in flight. */
   #marksWritten = new Map<Checkpoint, OpenMarks>()
-  /** Check points whose first record is under way, and who waits for it. */
+  /** Checkpoints whose first record is in flight, with the callbacks that wait for it. */
   readonly #replacing = new Map<Checkpoint, OnWritten[]>()
-  /** Records with marks whose results have not come. What is done meanwhile shares the next one. */
-  #marksUnderWay = 0
+  /** Records with marks in flight. Acknowledgements that arrive meanwhile share the next record. */
+  #marksInFlight = 0
   #writtenAgain = 0
   /** Callers of `confirmLeadership`, which wait for the next record with marks. */
   readonly #unconfirmed: OnWritten[] = []
-  /** While the log is read. */
+  /** Used only during replay. */
   readonly #byId = new Map<number, Checkpoint>()
-  /** As the records of earlier leaders say. */
-  readonly places: PopOffsetRecovery
-  /** Groups that were moved since. */
+  /** Consumer offsets according to the records of earlier leaders. */
+  readonly recovery: PopOffsetRecovery
+  /** Offset resets that happened during replay. */
   #moved: OffsetReset[] = []
   #saveAtMs = Number.POSITIVE_INFINITY
 
-  constructor(context: BrokerContext) {
+  constructor(context: CheckpointLogContext) {
     this.#context = context
     this.quota = new PopQuota(context)
     this.table = new CheckpointTable(this.quota)
     this.#queue = new ReviveQueue(context, QUEUE_ID)
-    this.places = new PopOffsetRecovery(context)
+    this.recovery = new PopOffsetRecovery(context)
   }
 
-  /** Everything that earlier leaders wrote was read. */
+  /** The records of earlier leaders have been replayed. */
   get isRead(): boolean {
     return this.#queue.isRead
   }
@@ -91,10 +99,10 @@ export class CheckpointLog {
   }
 
   get #hasMarksToWrite(): boolean {
-    return this.#marks.size + this.#unconfirmed.length > 0 && this.#marksUnderWay === 0
+    return this.#marks.size + this.#unconfirmed.length > 0 && this.#marksInFlight === 0
   }
 
-  /** Reads on; later writes what is done, and saves progress when it is time. */
+  /** Continues the replay; afterwards writes pending acknowledgements and saves progress. */
   duty(nowMs: number): boolean {
     if (!this.isRead) {
       const hasRead = this.#queue.readMore(READ_PER_DUTY, (recordOffset, bytes) =>
@@ -110,14 +118,14 @@ export class CheckpointLog {
     return hasMarks
   }
 
-  /** The next leader must know, too, which may have started again since. */
+  /** Logs an offset reset, because the next leader may have restarted since and must know of it. */
   noteMoved(moved: OffsetReset): void {
     if (!this.isRead) this.#moved.push(moved)
     this.#append(encodeMoved(this.#context, moved), () => {})
   }
 
   /**
-   * All messages of the check point lie below this position in the log. Infinity when it is not
+   * All messages of the checkpoint lie below this position in the log. Infinity when it is not
    * known: a duplicate is better than a loss.
    */
   firstRecordPosition({ id, position }: Checkpoint): number {
@@ -147,7 +155,7 @@ export class CheckpointLog {
     })
   }
 
-  /** The messages are written as done together with others, in the next duty. */
+  /** Marks messages as done. Their record is batched with others and written in the next duty. */
   done(checkpoint: Checkpoint, mask: number, onWritten: OnWritten): OpenMarks {
     let open = this.#marks.get(checkpoint)
     if (open === undefined) {
@@ -168,7 +176,7 @@ export class CheckpointLog {
     this.#unconfirmed.push(onWritten)
   }
 
-  /** The same for further messages, about which somebody is called back already. */
+  /** Like `done`, for further messages that an already registered callback covers. */
   doneToo(checkpoint: Checkpoint, mask: number, open: OpenMarks): void {
     checkpoint.markDone(mask)
     if (checkpoint.isDone && checkpoint.order === undefined) this.table.settle(checkpoint)
@@ -176,8 +184,8 @@ export class CheckpointLog {
   }
 
   /**
-   * Calls back when the log says that the message is done, if a record about it is still to be
-   * written or under way. False: there is none.
+   * Calls back when the message's pending or in-flight acknowledgement commits. Returns false if
+   * there is none.
    */
   awaitDone(checkpoint: Checkpoint, offset: number, onWritten: OnWritten): boolean {
     const bit = checkpoint.bitOf(offset)
@@ -191,8 +199,8 @@ export class CheckpointLog {
   }
 
   /**
-   * One message gets a check point of its own, with another time. Its former receipt finds that at
-   * once. False: nothing was written, and `onWritten` will not be called.
+   * Moves one message to its own checkpoint with another invisible time. Its former receipt finds
+   * the new checkpoint immediately. False: nothing was written, and `onWritten` will not be called.
    */
   replace(old: Checkpoint, mask: number, checkpoint: Checkpoint, onWritten: OnWritten): boolean {
     const { messages, isSuspended } = checkpoint
@@ -217,14 +225,14 @@ export class CheckpointLog {
     return true
   }
 
-  /** Calls back when the message has its new time. False: that is not under way. */
+  /** Calls back when the in-flight change of the invisible time completes. False: there is none. */
   awaitReplaced(checkpoint: Checkpoint, onWritten: OnWritten): boolean {
     const waiting = this.#replacing.get(checkpoint)
     waiting?.push(onWritten)
     return waiting !== undefined
   }
 
-  /** Calls back everybody who waits. */
+  /** Fails all pending callbacks. */
   close(): void {
     const marks = this.#marks
     this.#marks = new Map()
@@ -252,9 +260,9 @@ export class CheckpointLog {
         open.isWritten = true
         return { id, mask: open.mask }
       })
-      this.#marksUnderWay += 1
+      this.#marksInFlight += 1
       const onDone: OnWritten = (result) => {
-        this.#marksUnderWay -= 1
+        this.#marksInFlight -= 1
         for (const [checkpoint, { mask, waiting }] of part) {
           this.#marksWritten.delete(checkpoint)
           this.#onMarked(checkpoint, mask, result)
@@ -268,7 +276,7 @@ export class CheckpointLog {
     }
   }
 
-  /** A record that says that these messages are done is in the log, or could not be written. */
+  /** Handles the result of writing a record that marks these messages as done. */
   #onMarked(checkpoint: Checkpoint, mask: number, { ok }: AppendResult): void {
     checkpoint.unwritten -= 1
     if (!ok) checkpoint.markOpen(mask)
@@ -277,7 +285,9 @@ export class CheckpointLog {
     else if (checkpoint.isDone && checkpoint.unwritten === 0) this.table.remove(checkpoint)
   }
 
-  /** So a new leader need not read everything since the oldest message that is still open. */
+  /**
+   * Rewrites old checkpoints, so that a new leader need not replay from the oldest open message.
+   */
   #writeOldAgain(): void {
     const { end } = this.#queue
     const oldest = this.#order.oldest() ?? end
@@ -306,12 +316,12 @@ export class CheckpointLog {
     const message = decodeMessage(bytes, 0)
     const read = reviveRecordOf(message)
     if (read?.kind === 'done') for (const mark of read.marks) this.#apply(mark)
-    if (read?.kind === 'moved') this.places.forget(read.moved)
+    if (read?.kind === 'moved') this.recovery.forget(read.moved)
     if (read?.kind !== 'check point') return
     const recordedAt = message.physicalOffset
     const { record } = read
     if (record.replaces !== undefined) this.#apply(record.replaces)
-    this.places.note(record, recordedAt)
+    this.recovery.note(record, recordedAt)
     const id = record.id ?? recordOffset
     // A record from the future counts as written just now, so no message stays invisible for longer
     // than its consumer asked for.
@@ -329,7 +339,7 @@ export class CheckpointLog {
     if (record.order !== undefined) {
       checkpoint.order = shifted(record.order, nowMs - Math.max(wallMs, message.bornTimestampMs))
       checkpoint.writtenOrder = checkpoint.order
-      this.places.noteOrdered(checkpoint, recordedAt)
+      this.recovery.noteOrdered(checkpoint, recordedAt)
     }
     this.#order.push(checkpoint, recordOffset)
   }
@@ -339,7 +349,7 @@ export class CheckpointLog {
   }
 
   #finishReading(): void {
-    for (const moved of this.#moved) this.places.forget(moved)
+    for (const moved of this.#moved) this.recovery.forget(moved)
     this.#moved = []
     for (const checkpoint of this.#byId.values()) {
       if (!checkpoint.isDone && checkpoint.order === undefined) this.table.add(checkpoint)
@@ -349,18 +359,15 @@ export class CheckpointLog {
   }
 }
 
-/** The same times on another clock, as the whole numbers from 0 on that a record may have. */
+/** Converts the times to another clock, as the non-negative integers that a record allows. */
 function shifted(order: OrderState, byMs: number): OrderState {
   const visibleAtMs = order.visibleAtMs.map((atMs) => Math.max(0, Math.round(atMs + byMs)))
   return { ...order, visibleAtMs }
 }
 
-const MIN_DROPPED = 512
-
 /**
- * The records of check points in the order of the log. Owns the place of the oldest one that a new
- * leader still needs: of each check point only the newest record counts, until nothing of it is
- * open or about to be written.
+ * Checkpoint records in log order. Tracks the oldest one that a new leader still needs: only a
+ * checkpoint's newest record counts, and only while it has open messages or pending writes.
  */
 export class RecordOrder {
   // Two lists, because an object for each record would take twice the memory.
@@ -391,8 +398,8 @@ export class RecordOrder {
   }
 
   /**
-   * Open check points among the oldest `count` records, if those stand below `recordOffset`. Not
-   * those of which a record is under way: nobody knows yet what will be done.
+   * Open checkpoints among the oldest `count` records below `recordOffset`. Excludes those with a
+   * record in flight, whose outcome is unknown.
    */
   openBelow(recordOffset: number, count: number): Checkpoint[] {
     const open: Checkpoint[] = []
@@ -411,14 +418,14 @@ export class RecordOrder {
   }
 }
 
-/** Where a group goes on in a queue. */
+/** A consumer group's next offset in a queue. */
 export interface ReadPosition extends PoppedQueue {
   readonly nextOffset: number
 }
 
-/** What was popped at once. */
+/** A range of offsets that was popped. */
 interface Piece {
-  /** Up to there all was in the log by then. */
+  /** All earlier offsets had committed checkpoints at that time. */
   readonly recordedTo: number
   readonly fromOffset: number
   readonly nextOffset: number
@@ -438,15 +445,14 @@ interface NotedCheckpoint {
 type KnownOffset = (topic: string, group: string, queueId: number) => number
 
 /**
- * Where groups go on in their queues, as the records of earlier leaders say, whose last offsets may
- * be missing. Owns the rules that the place never passes a message that no record has, and that a
- * record does not count for what came after it: a topic that was created anew, or a group that an
- * administrator moved.
+ * Recovers consumer offsets from the checkpoints of earlier leaders, whose last offset updates may
+ * be missing. Invariants: a recovered offset never passes a message without a checkpoint; a record
+ * does not apply to a topic that was recreated, or an offset that was reset, after it.
  */
 export class PopOffsetRecovery {
   readonly #context: Needs<'store'>
   readonly #queues = new Map<string, NotedQueue>()
-  /** Of queues that are consumed in order: each has one check point at a time. */
+  /** For ordered queues, which have one checkpoint at a time. */
   readonly #ordered = new Map<string, NotedCheckpoint>()
 
   constructor(context: Needs<'store'>) {
@@ -456,7 +462,7 @@ export class PopOffsetRecovery {
   note(record: CheckpointRecord, notedAt: number): void {
     const { messages, nextOffset, isMoved } = record
     if (nextOffset === undefined) return
-    // What an older node wrote goes on where the last piece ended.
+    // A record of an older version continues where the last piece ended.
     const fromOffset = record.fromOffset ?? 0
     const recordedTo = record.recordedTo ?? fromOffset
     const { topic, group, queueId } = messages
@@ -468,7 +474,7 @@ export class PopOffsetRecovery {
     }
     const { pieces } = queue
     const last = pieces.at(-1)
-    // Nearly always one piece follows the other.
+    // Consecutive pieces are nearly always contiguous.
     const isNext = last !== undefined && last.fromOffset <= fromOffset
     if (isNext && fromOffset <= last.nextOffset && last.nextOffset <= nextOffset) {
       pieces.pop()
@@ -477,11 +483,11 @@ export class PopOffsetRecovery {
     } else pieces.push({ recordedTo, fromOffset, nextOffset, notedAt })
   }
 
-  /** The newest check point of a queue counts. */
+  /** The newest checkpoint of a queue counts. */
   noteOrdered(checkpoint: Checkpoint, notedAt: number): void {
     const key = keyOf(checkpoint.queue)
     const last = this.#ordered.get(key)?.checkpoint
-    // An old one may have been written again while the next one was under way.
+    // An old one may have been written again while the next one was in flight.
     if (last !== undefined && last.id > checkpoint.id) {
       checkpoint.finish()
       return
@@ -490,7 +496,7 @@ export class PopOffsetRecovery {
     this.#ordered.set(key, { checkpoint, notedAt })
   }
 
-  /** What was noted of these queues until now does not count. */
+  /** Discards what was recorded for these queues so far. */
   forget({ group, topic, queueIds }: OffsetReset): void {
     const isMeant = (queue: PoppedQueue): boolean =>
       queue.group === group &&
@@ -504,7 +510,7 @@ export class PopOffsetRecovery {
     }
   }
 
-  /** Places that are behind those that `known` gives. Only the first call returns them. */
+  /** Recovered offsets that are ahead of those from `known`. Only the first call returns them. */
   takePositions(known: KnownOffset): ReadPosition[] {
     const positions: ReadPosition[] = []
     for (const queue of this.#queues.values()) {
@@ -516,7 +522,7 @@ export class PopOffsetRecovery {
       let nextOffset = knownOffset
       for (const { recordedTo } of pieces) nextOffset = Math.max(nextOffset, recordedTo)
       for (const piece of pieces) {
-        // A record in between could not be written, so nobody has got those messages.
+        // A record in between was not written, so no consumer received those messages.
         if (piece.fromOffset > nextOffset) break
         nextOffset = Math.max(nextOffset, piece.nextOffset)
       }
@@ -537,7 +543,7 @@ export class PopOffsetRecovery {
     return ordered
   }
 
-  /** Else the topic is gone, or another one has its name now. */
+  /** False if the topic was deleted or recreated. */
   #hadMessage({ topic, queueId }: PoppedQueue, offset: number, notedAt: number): boolean {
     const queue = this.#context.store.queues.find(topic, queueId)
     if (queue === undefined || queue.maxOffset <= offset) return false

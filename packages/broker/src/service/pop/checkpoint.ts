@@ -1,7 +1,8 @@
 /**
- * Check points: messages of one queue that were popped together, and which of them are done. Owns
- * the invariants: a check point in the heap of deadlines is in the table, too; each one in the
- * table counts against the quota of its consumer group.
+ * The leader's in-memory POP state. A `Checkpoint` has the messages that were popped together from
+ * one queue and which of them are done; `CheckpointTable` indexes checkpoints by receipt and
+ * deadline; `PopQuota` limits their number per consumer group. Invariants: a checkpoint in the
+ * deadline heap is also in the table; every checkpoint in the table counts against its quota.
  */
 import { type Deadlined, DeadlineHeap } from '../../shared/deadline-heap.ts'
 import type { Needs } from '../context/context.ts'
@@ -9,7 +10,16 @@ import type { Needs } from '../context/context.ts'
 /** A bit for each message. RocketMQ allows no more in one pop. */
 export const MAX_MESSAGES_PER_POP = 32
 
-/** A queue from which a group pops. */
+/**
+ * A consumer group with fewer than these may use the reserve, however many consumer groups are
+ * stuck.
+ */
+const MIN_SHARE = 100
+/** Part of `maxOpenPops`, on top of it. */
+const RESERVE_RATIO = 1 / 8
+const LOG_INTERVAL_MS = 60_000
+
+/** A queue from which a consumer group pops. */
 export interface PoppedQueue {
   readonly topic: string
   readonly group: string
@@ -17,11 +27,11 @@ export interface PoppedQueue {
 }
 
 export interface PoppedMessages extends PoppedQueue {
-  /** Ascending. The first one names the check point. */
+  /** Ascending. The first one identifies the checkpoint. */
   readonly offsets: readonly number[]
   readonly popTimeMs: number
   readonly invisibleMs: number
-  /** The receipt with which a consumer asked for this time. It goes on standing for the message. */
+  /** The receipt with which the consumer changed the invisible time. It stays valid. */
   readonly former?: FormerReceipt | undefined
 }
 
@@ -30,9 +40,9 @@ export interface FormerReceipt {
   readonly popTimeMs: number
 }
 
-/** Only for messages that are consumed in order; both lists go with the offsets. */
+/** Only for ordered consumption. Both lists are parallel to the offsets. */
 export interface OrderState {
-  /** The client's name for its pop, which it repeats if it got no answer. */
+  /** The client's id for its pop, which it reuses when it retries after a lost response. */
   readonly attemptId: string | undefined
   /** How often each message was popped before. */
   readonly counts: readonly number[]
@@ -41,13 +51,13 @@ export interface OrderState {
    * `CheckpointLog` converts between the two.
    */
   readonly visibleAtMs: readonly number[]
-  /** The client put the queue off, so this pop counts as no attempt. */
+  /** The client suspended the queue, so this pop does not count as an attempt. */
   readonly isSuspended?: boolean | undefined
 }
 
-/** There may be very many, so they have few objects of their own. */
+/** Checkpoints can be very numerous, so each allocates few objects. */
 export class Checkpoint implements Deadlined {
-  /** One object for all check points in the table that have the same. */
+  /** Shared by all checkpoints of this queue in the table. */
   queue: PoppedQueue
   readonly startOffset: number
   readonly popTimeMs: number
@@ -55,25 +65,25 @@ export class Checkpoint implements Deadlined {
   readonly former: FormerReceipt | undefined
   /** The next one in the table that begins with the same message. */
   next: Checkpoint | undefined
-  /** Where the log has its first record; acknowledgements there name it by this. */
+  /** Queue offset of its first record, by which acknowledgement records refer to it. */
   id = -1
   /** The physical offset of that record; -1 when this leader has only read a later one. */
   position = -1
-  /** Where the log has its newest record. */
+  /** Queue offset of its newest record. */
   recordOffset = -1
-  /** Monotonic time at which the messages that are not done return. */
+  /** Monotonic time at which the unacknowledged messages are redelivered. */
   deadlineMs: number
   heapIndex = -1
-  /** Its messages return to their own queue, and not through another topic. */
+  /** Set for ordered messages, which are redelivered from their own queue and not a retry topic. */
   order: OrderState | undefined
-  /** What the newest record says of this, which may be under way. */
+  /** The order state in the newest record, which may still be in flight. */
   writtenOrder: OrderState | undefined
-  /** The client put the message off: when it returns, this was no attempt. */
+  /** The client postponed the message, so its redelivery does not count as an attempt. */
   isSuspended = false
-  /** Records under way that say which messages are done. */
+  /** The number of pending or in-flight records that mark its messages as done. */
   unwritten = 0
   readonly #count: number
-  /** Undefined while they follow one another, as they nearly always do. */
+  /** Undefined if the offsets are consecutive, as they nearly always are. */
   readonly #offsets: readonly number[] | undefined
   #doneMask = 0
 
@@ -135,7 +145,7 @@ export class Checkpoint implements Deadlined {
     this.#doneMask &= ~mask
   }
 
-  /** Another check point has taken its place. */
+  /** Marks all messages as done, because another checkpoint has replaced this one. */
   finish(): void {
     this.#doneMask = fullMask(this.#count) | 0
   }
@@ -145,7 +155,7 @@ export class Checkpoint implements Deadlined {
   }
 }
 
-/** Of the message `offsets[index]`. */
+/** The bit of the message `offsets[index]`. */
 export function bitAt(index: number): number {
   return (1 << index) >>> 0
 }
@@ -154,15 +164,15 @@ function fullMask(count: number): number {
   return count >= MAX_MESSAGES_PER_POP ? 0xffffffff : 2 ** count - 1
 }
 
-/** What a group has popped from a queue. */
+/** A consumer group's open checkpoints in one queue. */
 interface OpenQueue extends PoppedQueue {
-  /** By the first offset; `next` leads to others with the same. */
+  /** By start offset; `next` chains checkpoints with the same start offset. */
   readonly checkpoints: Map<number, Checkpoint>
 }
 
 export class CheckpointTable {
   readonly #queues = new Map<string, OpenQueue>()
-  /** By the receipt that it had before, and the offset of its only message. */
+  /** Keyed by the former receipt and the offset of the checkpoint's only message. */
   readonly #byFormerReceipt = new Map<string, Checkpoint>()
   readonly #deadlines = new DeadlineHeap<Checkpoint>()
   readonly #quota: Pick<PopQuota, 'add' | 'remove'>
@@ -176,12 +186,12 @@ export class CheckpointTable {
     return this.#size
   }
 
-  /** Monotonic time at which the next messages return. */
+  /** Monotonic time of the next redelivery. */
   get nextMs(): number {
     return this.#deadlines.nextMs
   }
 
-  /** Also one that is there already: then it gets its deadline back. */
+  /** Adding a checkpoint that is already in the table reschedules its deadline. */
   add(checkpoint: Checkpoint): void {
     const queue = this.#obtain(checkpoint.queue)
     const { checkpoints } = queue
@@ -211,7 +221,7 @@ export class CheckpointTable {
     return found
   }
 
-  /** The one that has this message now, whose time may have been changed since. */
+  /** The checkpoint that has this message now, following a change of its invisible time. */
   findNewest(queue: PoppedQueue, receipt: FormerReceipt, offset: number): Checkpoint | undefined {
     const { startOffset, popTimeMs } = receipt
     const changed = this.#byFormerReceipt.get(formerKey(queue, receipt, offset))
@@ -227,12 +237,12 @@ export class CheckpointTable {
     this.#unlink(checkpoint)
   }
 
-  /** Its messages are done. Receipts find it until `remove`, but it is not due any more. */
+  /** Cancels the deadline of a finished checkpoint. Receipts still find it until `remove`. */
   settle(checkpoint: Checkpoint): void {
     this.#deadlines.remove(checkpoint)
   }
 
-  /** Still in the table, but not due again before `add`. */
+  /** The checkpoint stays in the table, but is not due again until `add`. */
   takeDue(nowMs: number): Checkpoint | undefined {
     return this.#deadlines.takeDue(nowMs)
   }
@@ -278,22 +288,16 @@ function keyOf({ topic, group, queueId }: PoppedQueue): string {
   return `${queueId} ${group} ${topic}`
 }
 
-/** A group with fewer than these may use the reserve, however many groups are stuck. */
-const MIN_SHARE = 100
-/** Part of `maxOpenPops`, on top of it. */
-const RESERVE_RATIO = 1 / 8
-const LOG_INTERVAL_MS = 60_000
-
 interface Share {
   count: number
   loggedAtMs: number
 }
 
 /**
- * Counts the open check points of each consumer group, ordered ones included, and shares the
- * leader's memory for them. A group may open another one while it holds fewer than are free: alone
- * it gets half of `maxOpenPops`, and stuck groups leave capacity for the others. Invariant: no pop
- * is admitted once `maxOpenPops` and the reserve are used up.
+ * Counts the open checkpoints of each consumer group, ordered ones included, and shares the
+ * leader's memory for them. A consumer group may open another one while it holds fewer than are
+ * free: alone it gets half of `maxOpenPops`, and stuck consumer groups leave capacity for the
+ * others. Invariant: no pop is admitted once `maxOpenPops` and the reserve are used up.
  */
 export class PopQuota {
   readonly #context: Needs<'clock' | 'log' | 'settings'>
@@ -304,7 +308,7 @@ export class PopQuota {
     this.#context = context
   }
 
-  /** Open check points of all groups. */
+  /** Open checkpoints of all consumer groups. */
   get size(): number {
     return this.#size
   }
@@ -327,7 +331,7 @@ export class PopQuota {
     return this.#shares.get(group)?.count ?? 0
   }
 
-  /** Those with open check points. */
+  /** The consumer groups with open checkpoints. */
   groups(): Iterable<string> {
     return this.#shares.keys()
   }
@@ -338,12 +342,12 @@ export class PopQuota {
     return this.countOf(group) >= Math.max(MIN_SHARE, maxOpenPops - this.#size)
   }
 
-  /** The remark for a request that is rejected because the group is full. It is logged, too. */
+  /** Returns and logs the remark for a request that exceeds the consumer group's quota. */
   reject(group: string): string {
     const { clock, log, settings } = this.#context
     const remark =
       `consumer group ${group} has reached its share of maxOpenPops=${settings.maxOpenPops} with ` +
-      `${this.countOf(group)} unacknowledged pops: acknowledge messages, or wait until they return`
+      `${this.countOf(group)} unacknowledged pops: acknowledge messages, or wait for their redelivery`
     const share = this.#shares.get(group)
     const nowMs = clock.monotonicMs()
     if (share === undefined || nowMs - share.loggedAtMs >= LOG_INTERVAL_MS) {

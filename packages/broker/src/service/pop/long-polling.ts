@@ -1,9 +1,8 @@
 /**
- * Pops that wait for a message in any queue of their topic (long polling), and requests that only
- * want to know of one. A new message wakes one pop of each group, and all of the others. Owns the
- * invariants: a held pop is in one watch, in the deadline heap and in its connection's set, or in
- * none of them; a watch counts once in the `waiters` of its queues; the number of held pops is
- * bounded.
+ * Long polling for pops and notification requests, across all queues of a topic. A new message
+ * wakes one pop per consumer group and every notification request. Invariants: a suspended pop is
+ * in one watch, the deadline heap and its connection's set, or in none of them; a watch counts once
+ * in the `waiters` of its queues; the number of suspended pops is bounded.
  */
 import type { StateRecord } from '../../state/records.ts'
 import type { BrokerService } from '../context/broker-service.ts'
@@ -24,7 +23,7 @@ export interface PopLongPoll extends LongPoll {
   /** -1: any queue. */
   readonly queueId: number
   readonly subscription: Subscription
-  /** It only wants to know of messages, and leaves them to others. */
+  /** A notification request, which does not consume messages. */
   readonly isNotice?: boolean
 }
 
@@ -33,46 +32,46 @@ interface Watch {
   readonly retryTopics: readonly string[]
   readonly queues: readonly PopQueue[]
   readonly pops: Set<PopLongPoll>
-  /** How many of them only want to know. Without any, a message concerns one pop of thousands. */
+  /** The number of notification requests. If 0, waking can stop at the first matching pop. */
   noticeCount: number
 }
 
 export class PopLongPolls implements BrokerService {
   readonly runsOn = 'every node'
-  readonly #maxHeld: number
+  readonly #maxSuspended: number
   readonly #watches = new Map<string, Watch>()
   readonly #byQueue = new Map<WatchedQueue, Set<Watch>>()
   readonly #byConnection = new Map<number, Set<PopLongPoll>>()
-  readonly #held = new LongPolls<PopLongPoll>((pop) => this.#forget(pop))
+  readonly #polls = new LongPolls<PopLongPoll>((pop) => this.#forget(pop))
 
-  constructor(maxHeld: number) {
-    this.#maxHeld = maxHeld
+  constructor(maxSuspended: number) {
+    this.#maxSuspended = maxSuspended
   }
 
   get size(): number {
-    return this.#held.size
+    return this.#polls.size
   }
 
   get nextMs(): number {
-    return this.#held.nextMs
+    return this.#polls.nextMs
   }
 
-  /** How many pops of the group wait for this queue, -1: for any one. */
+  /** How many pops of the consumer group wait for this queue, -1: for any one. */
   count(topic: string, group: string, queueId: number): number {
     const pops = this.#watches.get(keyOf(topic, group))?.pops ?? new Set<PopLongPoll>()
     return [...pops].filter((pop) => !pop.isNotice && pop.queueId === queueId).length
   }
 
   /**
-   * `queues`: those of the topic and of the ones through which messages return. False: too many are
-   * held already.
+   * `queues` returns the queues of the topic and its retry topics. Returns false at the limit of
+   * long polls.
    */
   hold(
     pop: PopLongPoll,
     retryTopics: readonly string[],
     queues: () => readonly PopQueue[],
   ): boolean {
-    if (this.#held.size >= this.#maxHeld) return false
+    if (this.#polls.size >= this.#maxSuspended) return false
     const key = keyOf(pop.topic, pop.group)
     let watch = this.#watches.get(key)
     if (watch === undefined) {
@@ -82,29 +81,29 @@ export class PopLongPolls implements BrokerService {
     }
     watch.pops.add(pop)
     if (pop.isNotice) watch.noticeCount += 1
-    this.#held.add(pop)
+    this.#polls.add(pop)
     const ofConnection = this.#byConnection.get(pop.connectionId)
     if (ofConnection === undefined) this.#byConnection.set(pop.connectionId, new Set([pop]))
     else ofConnection.add(pop)
     return true
   }
 
-  /** A message became readable. One pop of each group that wants it runs in the next `duty`. */
+  /** Wakes one matching pop per consumer group for a newly readable message. */
   onMessage(queue: PopQueue, tagsCode: number): void {
     for (const watch of [...(this.#byQueue.get(queue) ?? [])]) {
       let isTaken = false
       for (const pop of watch.pops) {
         if (isTaken && watch.noticeCount === 0) break
         if ((isTaken && !pop.isNotice) || !wants(pop, queue, tagsCode)) continue
-        this.#held.wake(pop)
+        this.#polls.wake(pop)
         if (!pop.isNotice) isTaken = true
       }
     }
   }
 
   /**
-   * There are messages left for the group in this queue, as far as is known; -1: in any one. Wakes
-   * one pop, but none that waits for another queue only, and those that want to know.
+   * Call when the consumer group probably has messages left in this queue (-1: in any queue). Wakes
+   * all notification requests and one pop that can read the queue.
    */
   wakeOne(topic: string, group: string, queueId: number): void {
     const watch = this.#watches.get(keyOf(topic, group))
@@ -121,7 +120,7 @@ export class PopLongPolls implements BrokerService {
         asked.add(pop.queueId)
         isTaken = takesAny || queueId >= 0
       }
-      this.#held.wake(pop)
+      this.#polls.wake(pop)
     }
   }
 
@@ -131,12 +130,12 @@ export class PopLongPolls implements BrokerService {
   }
 
   duty(nowMs: number): boolean {
-    return this.#held.duty(nowMs)
+    return this.#polls.duty(nowMs)
   }
 
-  /** The topic may have other queues now, or the group another place in them. */
+  /** The topic's queues or a consumer group's offsets may have changed. */
   onRecord(record: StateRecord): void {
-    if (this.#held.size === 0) return
+    if (this.#polls.size === 0) return
     if (record.kind === 'topic') this.#wakeTopic(record.config.topicName)
     else if (record.kind === 'deleteTopic' || record.kind === 'resetOffset') {
       this.#wakeTopic(record.topic)
@@ -147,7 +146,7 @@ export class PopLongPolls implements BrokerService {
     this.wakeAll()
   }
 
-  /** This node leads no more. */
+  /** Called when this replica loses leadership. */
   stop(): void {
     this.wakeAll()
   }
@@ -158,17 +157,17 @@ export class PopLongPolls implements BrokerService {
 
   onClosed(connectionId: number): void {
     for (const pop of this.#byConnection.get(connectionId) ?? []) {
-      this.#held.drop(pop)
+      this.#polls.drop(pop)
       this.#forget(pop)
     }
     this.#dropWoken((pop) => pop.connectionId === connectionId)
   }
 
-  /** Nobody waits for the answer to this request any more. False: it is not held. */
+  /** Cancels a long poll without responding. Returns false if the request is not suspended. */
   cancel(ticket: Ticket): boolean {
     for (const pop of this.#byConnection.get(ticket.connectionId) ?? []) {
       if (pop.ticket !== ticket) continue
-      this.#held.drop(pop)
+      this.#polls.drop(pop)
       this.#forget(pop)
       return true
     }
@@ -176,8 +175,8 @@ export class PopLongPolls implements BrokerService {
   }
 
   #dropWoken(isGone: (pop: PopLongPoll) => boolean): boolean {
-    const gone = this.#held.dropWoken(isGone)
-    // What woke them is still there for others.
+    const gone = this.#polls.dropWoken(isGone)
+    // The messages that woke them are still available to other pops.
     for (const { topic, group, queueId } of gone) this.wakeOne(topic, group, queueId)
     return gone.length > 0
   }
@@ -189,7 +188,7 @@ export class PopLongPolls implements BrokerService {
   }
 
   #wakeWatch(watch: Watch): void {
-    for (const pop of [...watch.pops]) this.#held.wake(pop)
+    for (const pop of [...watch.pops]) this.#polls.wake(pop)
   }
 
   #forget(pop: PopLongPoll): void {
@@ -220,7 +219,7 @@ export class PopLongPolls implements BrokerService {
   }
 }
 
-/** What returned to the group has passed its filter before. */
+/** Messages in a retry topic have already passed the consumer group's filter. */
 function wants(pop: PopLongPoll, queue: PopQueue, tagsCode: number): boolean {
   if (queue.topic !== pop.topic) return true
   if (pop.queueId >= 0 && pop.queueId !== queue.queueId) return false

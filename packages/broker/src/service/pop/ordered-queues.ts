@@ -1,13 +1,13 @@
 /**
- * Queues that a group consumes in order. What was popped last from a queue keeps it closed until
- * all of it is acknowledged, or its time is over; then the same messages are popped again. Owns the
- * invariants: a queue has at most one open check point; the group's offset never passes a message
- * that is not acknowledged.
+ * Ordered consumption by POP. A pop blocks its queue until all its messages are acknowledged or
+ * their invisible time expires; in the latter case they are popped again. Invariants: a queue has
+ * at most one open checkpoint per consumer group; the consumer offset never passes an
+ * unacknowledged message.
  */
 
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import { DeadlineHeap } from '../../shared/deadline-heap.ts'
-import type { BrokerContext } from '../context/context.ts'
+import type { Needs } from '../context/context.ts'
 import { isLiteQueue } from '../topics/lite-names.ts'
 import { Checkpoint, type OrderState, type PopQuota } from './checkpoint.ts'
 import type { CheckpointLog } from './checkpoint-log.ts'
@@ -15,20 +15,24 @@ import type { PopRequest } from './pop-request.ts'
 import type { ScannedQueue, ScanPositions } from './pop-scan.ts'
 import type { OnWritten } from './revive-queue.ts'
 
+type OrderedQueuesContext = Needs<'clock' | 'liteClients' | 'offsets' | 'popLongPolls'>
+
 export class OrderedQueues implements ScanPositions {
-  readonly #context: BrokerContext
+  readonly #context: OrderedQueuesContext
   readonly #log: CheckpointLog
   readonly #open = new Map<string, Checkpoint>()
   readonly #closedUntil = new DeadlineHeap<Checkpoint>()
-  /** Not in the log yet, and their clients have asked for them again. */
-  readonly #askedAgain = new Set<Checkpoint>()
+  /** Uncommitted checkpoints whose clients have already retried the pop. */
+  readonly #retried = new Set<Checkpoint>()
 
-  constructor(context: BrokerContext, log: CheckpointLog) {
+  constructor(context: OrderedQueuesContext, log: CheckpointLog) {
     this.#context = context
     this.#log = log
   }
 
-  /** The newest of each queue from earlier leaders, whose last offsets may be missing. */
+  /**
+   * Restores each queue's newest checkpoint. Earlier leaders' last offset updates may be missing.
+   */
   restore(checkpoints: readonly Checkpoint[]): void {
     for (const checkpoint of checkpoints) {
       const { topic, group, queueId } = checkpoint.queue
@@ -40,12 +44,12 @@ export class OrderedQueues implements ScanPositions {
     }
   }
 
-  /** Monotonic time at which the next queue opens by itself. */
+  /** Monotonic time at which the next blocked queue's invisible time expires. */
   get nextMs(): number {
     return this.#closedUntil.nextMs
   }
 
-  /** Wakes pops that wait for a queue whose time is over. */
+  /** Wakes pops that wait for a queue whose invisible time has expired. */
   duty(nowMs: number): void {
     let open = this.#closedUntil.takeDue(nowMs)
     while (open !== undefined) {
@@ -58,7 +62,7 @@ export class OrderedQueues implements ScanPositions {
     return this.#log.quota
   }
 
-  /** A pop would need a further check point, and the group may not have one. */
+  /** Whether a pop would need another checkpoint beyond the consumer group's quota. */
   exceedsQuota(topic: string, group: string, queueId: number): boolean {
     return this.quota.isFull(group) && !this.#open.has(keyOf(topic, group, queueId))
   }
@@ -80,7 +84,7 @@ export class OrderedQueues implements ScanPositions {
     if (last === undefined) return this.quota.isFull(group)
     const isSamePop = attemptId !== undefined && last.order?.attemptId === attemptId
     if (last.id < 0) {
-      if (isSamePop) this.#askedAgain.add(last)
+      if (isSamePop) this.#retried.add(last)
       return true
     }
     if (isSamePop) return false
@@ -88,7 +92,7 @@ export class OrderedQueues implements ScanPositions {
   }
 
   /** Whether another attempt has messages of the queue. Changes nothing. */
-  isHeldByOthers(
+  isBlockedByOthers(
     topic: string,
     group: string,
     queueId: number,
@@ -101,7 +105,7 @@ export class OrderedQueues implements ScanPositions {
     return !isSamePop && (last.id < 0 || last.deadlineMs > this.#context.clock.monotonicMs())
   }
 
-  /** Closes the queue. Calls back also with how often each message was popped before. */
+  /** Blocks the queue. The callback also receives how often each message was popped before. */
   take(
     pop: PopRequest,
     { topic, queueId, offsets }: ScannedQueue,
@@ -119,29 +123,29 @@ export class OrderedQueues implements ScanPositions {
     checkpoint.writtenOrder = order
     this.#put(checkpoint)
     const onDone: OnWritten = (result) => {
-      const wasAskedAgain = this.#askedAgain.delete(checkpoint)
+      const wasRetried = this.#retried.delete(checkpoint)
       if (result.ok) last?.finish()
       else if (this.#open.get(key) === checkpoint) {
         this.#drop(key)
         if (last !== undefined) this.#put(last)
       } else last?.finish()
       onWritten(result, counts)
-      // Others who wait have found the queue closed.
-      if (wasAskedAgain) this.#context.popLongPolls.wakeGroup(topic, group)
-      if (wasAskedAgain || !result.ok) this.#wake(checkpoint)
+      // Other long polls have found the queue blocked.
+      if (wasRetried) this.#context.popLongPolls.wakeGroup(topic, group)
+      if (wasRetried || !result.ok) this.#wake(checkpoint)
     }
     if (!this.#log.write(checkpoint, { messages, doneMask: 0, order }, onDone)) {
       onDone({ ok: false, code: 'BUSY' })
     }
   }
 
-  /** The check point that has this message; undefined when it was popped again since. */
+  /** The checkpoint that has this message; undefined when it was popped again since. */
   find(topic: string, group: string, queueId: number, popTimeMs: number): Checkpoint | undefined {
     const open = this.#open.get(keyOf(topic, group, queueId))
     return open?.popTimeMs === popTimeMs ? open : undefined
   }
 
-  /** A message of it is done, also in the log. */
+  /** Called once an acknowledgement of one of its messages has committed. */
   onDone(checkpoint: Checkpoint): void {
     const { topic, group, queueId } = checkpoint.queue
     const key = keyOf(topic, group, queueId)
@@ -171,8 +175,8 @@ export class OrderedQueues implements ScanPositions {
   }
 
   /**
-   * The client wants nothing from the queue until then, and has not tried what it got. False:
-   * nothing was written.
+   * Blocks the queue until `untilMs` without counting the pop as an attempt. False: nothing was
+   * written.
    */
   suspend(checkpoint: Checkpoint, untilMs: number, onWritten: OnWritten): boolean {
     const visibleAtMs = checkpoint.offsets.map(() => untilMs)
@@ -184,7 +188,7 @@ export class OrderedQueues implements ScanPositions {
     change: Pick<OrderState, 'visibleAtMs' | 'isSuspended'>,
     onWritten: OnWritten,
   ): boolean {
-    // Several messages may get another time at once.
+    // Several changes of the invisible time may be in flight.
     const { messages, id, doneMask, writtenOrder: last } = checkpoint
     const order: OrderState = {
       attemptId: last?.attemptId,
@@ -204,7 +208,7 @@ export class OrderedQueues implements ScanPositions {
     return isAccepted
   }
 
-  /** They are gone with their topic or group. */
+  /** Drops the checkpoints of a deleted topic or consumer group. */
   forget(isGone: (checkpoint: Checkpoint) => boolean): void {
     for (const [key, checkpoint] of this.#open) {
       if (isGone(checkpoint)) this.#drop(key)
@@ -227,7 +231,7 @@ export class OrderedQueues implements ScanPositions {
     this.#close(checkpoint)
   }
 
-  /** Until the last of its open messages may be popped again. */
+  /** Blocks the queue until the last of its open messages becomes visible. */
   #close(checkpoint: Checkpoint): void {
     const { offsets, order } = checkpoint
     let untilMs = 0
@@ -250,7 +254,7 @@ export class OrderedQueues implements ScanPositions {
   }
 }
 
-/** The first message that is not acknowledged, or the one behind them. */
+/** The first unacknowledged offset, or the offset after the checkpoint. */
 function nextOf(checkpoint: Checkpoint): number {
   const [firstOpen] = checkpoint.openOffsets()
   return firstOpen ?? (checkpoint.offsets.at(-1) as number) + 1

@@ -1,7 +1,4 @@
-/**
- * A consumer by POP on a `TestBroker`. It finds the receipts in the answers as the Java client
- * does.
- */
+/** A POP consumer for tests with a `TestBroker`. Builds receipts as the Java client does. */
 import { decodeMessage, type RemotingCommand, type StoredMessage } from '@ringledger/protocol'
 import type { NodeSettings } from '../../settings/node-settings.ts'
 import { defaultTopicConfig } from '../../state/configs.ts'
@@ -59,7 +56,7 @@ export function pop(broker: TestBroker, more: Readonly<Record<string, string>> =
   return poppedIn(response, more.topic)
 }
 
-/** The messages of an answer; none when it has none. */
+/** The messages of a response; none when it has none. */
 export function poppedIn(response: RemotingCommand, topic = 'T'): Popped[] {
   if (response.code === 210) return []
   if (response.code !== 0) throw new Error(`pop: ${response.code} ${response.remark}`)
@@ -102,7 +99,7 @@ export function ackRequest({ message, receipt, topic }: Popped, group = 'G'): Te
   return { code: 200051, ext: { ...ext, offset: String(queueOffset) } }
 }
 
-/** The answer's code; undefined when there is none yet. */
+/** The response's code; undefined when there is none yet. */
 export function ack(broker: TestBroker, popped: Popped): number | undefined {
   return broker.request(ackRequest(popped))?.code
 }

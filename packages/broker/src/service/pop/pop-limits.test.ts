@@ -25,7 +25,7 @@ test('the name of an attempt has a bound, because the broker keeps it', (t) => {
     broker.request(popRequest({ order: 'true', attemptId: 'x'.repeat(length) }))
   const rejected = attempt(256)
   assert.equal(rejected?.code, INVALID_PARAMETER)
-  assert.match(rejected?.remark ?? '', /attemptId has 256 characters, and may have 255/)
+  assert.match(rejected?.remark ?? '', /attemptId has 256 characters, the limit is 255/)
   assert.equal(attempt(255)?.code, 0)
 })
 
@@ -37,7 +37,7 @@ for (const order of ['false', 'true']) {
     assert.ok(message)
     const rejected = broker.request(changeTimeRequest(message, 9e15))
     assert.equal(rejected?.code, INVALID_PARAMETER)
-    assert.match(rejected?.remark ?? '', /must be from 0 ms to 3 days/)
+    assert.match(rejected?.remark ?? '', /must be between 0 ms and 3 days/)
     broker.advance(10_000)
     assert.equal(pop(broker, { order })[0]?.text, 'a')
   })

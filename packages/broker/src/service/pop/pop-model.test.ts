@@ -20,7 +20,7 @@ class RandomGroup {
   readonly #random: () => number
   readonly #mayFail: boolean
   readonly #stepsClock: boolean
-  readonly #held: { message: Popped; untilMs: number }[] = []
+  readonly #polls: { message: Popped; untilMs: number }[] = []
   readonly #done = new Set<string>()
   /** Acknowledged after their time. That counts if the message could not be written to return. */
   readonly #late = new Set<string>()
@@ -84,12 +84,12 @@ class RandomGroup {
       const isRepeated = this.#done.has(message.text)
       // A failure between the copy of a message and its mark makes it return twice.
       if (!this.#mayFail) assert.ok(!isRepeated, `${message.text} was acknowledged before`)
-      this.#held.push({ message, untilMs })
+      this.#polls.push({ message, untilMs })
     }
   }
 
   #acknowledge(): void {
-    const [held] = this.#held.splice(Math.floor(this.#random() * this.#held.length), 1)
+    const [held] = this.#polls.splice(Math.floor(this.#random() * this.#polls.length), 1)
     if (held === undefined) return
     const isInTime = this.#broker.clock.monotonicMs() < held.untilMs
     // If it could not return yet, it is acknowledged, and nobody can tell.
@@ -101,7 +101,7 @@ class RandomGroup {
   }
 
   #takeLonger(): void {
-    const held = this.#held[Math.floor(this.#random() * this.#held.length)]
+    const held = this.#polls[Math.floor(this.#random() * this.#polls.length)]
     if (held === undefined || this.#broker.clock.monotonicMs() >= held.untilMs) return
     try {
       const changed = changeTime(this.#broker, held.message, 8_000)
@@ -123,12 +123,12 @@ class RandomGroup {
 
   /** All that is left is popped and acknowledged at once. */
   #finish(): void {
-    this.#held.length = 0
+    this.#polls.length = 0
     for (let quiet = 0; quiet < 3; ) {
       this.#broker.advance(10_000)
       this.#pop()
-      quiet = this.#held.length === 0 ? quiet + 1 : 0
-      while (this.#held.length > 0) this.#acknowledge()
+      quiet = this.#polls.length === 0 ? quiet + 1 : 0
+      while (this.#polls.length > 0) this.#acknowledge()
     }
   }
 }

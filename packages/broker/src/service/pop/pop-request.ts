@@ -1,3 +1,4 @@
+/** Parses and validates the parameters of POP_MESSAGE (200050) and NOTIFICATION (200054). */
 import {
   extBool,
   extInt,
@@ -7,7 +8,7 @@ import {
   requireExt,
 } from '@ringledger/protocol'
 import { isBatchTopic, type TopicConfig } from '../../state/configs.ts'
-import type { BrokerContext, Needs } from '../context/context.ts'
+import type { Needs } from '../context/context.ts'
 import { type BrokerRequest, RequestError } from '../context/request.ts'
 import type { PopClient } from '../groups/pop-consumers.ts'
 import type { Subscription } from '../groups/subscription.ts'
@@ -17,14 +18,14 @@ import { MAX_MESSAGES_PER_POP } from './checkpoint.ts'
 
 /** No client waits longer. */
 const MAX_POLL_MS = 120_000
-/** A request that is this much older than its time to wait has no client any more. */
+/** A request that arrives this long after its poll time has been abandoned by its client. */
 const LATE_MS = 500
 /** Twelve hours are the most that RocketMQ's clients ask for. */
 export const MAX_INVISIBLE_MS: number = 3 * 24 * 3_600_000
 const FROM_FIRST = 0
-/** The broker keeps such names for thousands of queues. RocketMQ's clients use 36 characters. */
+/** The broker keeps such ids for thousands of queues. RocketMQ's clients use 36 characters. */
 const MAX_ID_LENGTH = 255
-/** In RocketMQ `enablePropertyFilter` counts for pulls alone. */
+/** In RocketMQ `enablePropertyFilter` applies only to pulls. */
 const WITH_FILTERS = { settings: { enablePropertyFilter: true } }
 
 export interface PopRequest {
@@ -37,14 +38,14 @@ export interface PopRequest {
   /** Monotonic time until which it may wait for messages. */
   readonly deadlineMs: number
   readonly subscription: Subscription
-  /** A new group begins with the first message of a queue, and not with the newest. */
+  /** A new consumer group starts at a queue's first message instead of its newest. */
   readonly fromFirst: boolean
   readonly isOrdered: boolean
-  /** The client asks again with the same id when it got no answer. */
+  /** The client reuses this id when it retries after a lost response. */
   readonly attemptId: string | undefined
 }
 
-/** What a consumer waits for, in whichever protocol it said so. */
+/** The protocol-independent parameters of a long poll. */
 export interface PollParameters {
   readonly group: string
   readonly topic: string
@@ -60,7 +61,10 @@ export interface PopParameters
   extends PollParameters,
     Pick<PopRequest, 'maxMessages' | 'invisibleMs' | 'fromFirst' | 'isOrdered' | 'attemptId'> {}
 
-export function readPop(request: BrokerRequest, context: BrokerContext): PopParameters {
+export function readPop(
+  request: BrokerRequest,
+  context: Needs<'clock' | 'settings'>,
+): PopParameters {
   const { ext } = request
   return {
     maxMessages: checkMaxMessages(extInt(ext, 'maxMsgNums'), context),
@@ -72,12 +76,12 @@ export function readPop(request: BrokerRequest, context: BrokerContext): PopPara
   }
 }
 
-/** A name that a client gave to itself or to its pop. */
+/** Validates a client id or an attempt id. */
 export function checkId<Id extends string | undefined>(field: string, id: Id): Id {
   if (id === undefined || id.length <= MAX_ID_LENGTH) return id
   throw new RequestError(
     ResponseCode.INVALID_PARAMETER,
-    `${field} has ${id.length} characters, and may have ${MAX_ID_LENGTH}`,
+    `${field} has ${id.length} characters, the limit is ${MAX_ID_LENGTH}`,
   )
 }
 
@@ -89,17 +93,20 @@ export function checkMaxMessages(wanted: number, { settings }: Needs<'settings'>
   )
 }
 
-/** `leastMs`: 0 lets a message return at once. */
+/** A `leastMs` of 0 allows immediate redelivery. */
 export function checkInvisibleTime(invisibleMs: number, leastMs: 0 | 1 = 1): number {
   if (invisibleMs >= leastMs && invisibleMs <= MAX_INVISIBLE_MS) return invisibleMs
   throw new RequestError(
     ResponseCode.INVALID_PARAMETER,
-    `invisibleTime is ${invisibleMs} ms, and must be from ${leastMs} ms to 3 days`,
+    `invisibleTime is ${invisibleMs} ms, but must be between ${leastMs} ms and 3 days`,
   )
 }
 
 /** The fields of requests that wait for messages: pops and notifications. */
-export function readPoll(request: BrokerRequest, context: BrokerContext): PollParameters {
+export function readPoll(
+  request: BrokerRequest,
+  context: Needs<'clock' | 'settings'>,
+): PollParameters {
   const { ext, ticket, language, version } = request
   return {
     group: requireExt(ext, 'consumerGroup'),
@@ -115,7 +122,9 @@ export function readPoll(request: BrokerRequest, context: BrokerContext): PollPa
 /** Creates the consumer group if it is new. @throws RequestError */
 export function checkPoll(
   poll: PollParameters,
-  context: BrokerContext,
+  context: Needs<
+    'clock' | 'groups' | 'popConsumers' | 'role' | 'settings' | 'subscriptionGroups' | 'topics'
+  >,
 ): Pick<PopRequest, 'group' | 'topic' | 'queueId' | 'deadlineMs' | 'subscription'> {
   const { group, topic: topicName, queueId, waitMs, expression, expressionType, client } = poll
   if (!context.role.serving) throw appendFailure('NOT_LEADER')
@@ -132,7 +141,7 @@ export function checkPoll(
   )
   const nowMs = context.clock.monotonicMs()
   const member = context.groups.get(group)?.members.get(client.connectionId)
-  // Most are members by their heartbeats.
+  // Most consumers are already registered by their heartbeats.
   if (member?.clientId !== client.clientId) {
     context.popConsumers.note(client, group, subscription, nowMs)
   }
@@ -140,10 +149,13 @@ export function checkPoll(
 }
 
 /** How long the request may wait from now on. */
-export function waitOf({ ext }: BrokerRequest, { clock, settings }: BrokerContext): number {
+export function waitOf(
+  { ext }: BrokerRequest,
+  { clock, settings }: Needs<'clock' | 'settings'>,
+): number {
   const pollMs = Math.min(extLong(ext, 'pollTime', 0), MAX_POLL_MS)
   const bornMs = extLong(ext, 'bornTime', 0)
-  // The proxy does not say when the request was born.
+  // The proxy does not send `bornTime`.
   if (bornMs <= 0) return Math.max(0, pollMs)
   const leftMs = bornMs + pollMs - clock.wallMs()
   if (leftMs < -LATE_MS) {
@@ -156,7 +168,11 @@ export function waitOf({ ext }: BrokerRequest, { clock, settings }: BrokerContex
   return Math.max(0, Math.min(leftMs, pollMs))
 }
 
-export function checkTopic(name: string, queueId: number, context: BrokerContext): TopicConfig {
+export function checkTopic(
+  name: string,
+  queueId: number,
+  context: Needs<'settings' | 'topics'>,
+): TopicConfig {
   const { settings, topics } = context
   const topic = topics.get(name)
   if (topic === undefined) throw topicMissing(name)
@@ -181,7 +197,7 @@ export function checkTopic(name: string, queueId: number, context: BrokerContext
   return topic
 }
 
-export function checkGroup(name: string, context: BrokerContext): void {
+export function checkGroup(name: string, context: Needs<'subscriptionGroups'>): void {
   const group = context.subscriptionGroups.findOrCreate(name)
   if (group === undefined) {
     throw new RequestError(

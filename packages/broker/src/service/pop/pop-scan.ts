@@ -1,7 +1,9 @@
 /**
- * Finds the messages of one pop: in the queues of the topic from a random one on, or by their
- * priority, and in the topic through which messages return to the group, which has its turn first
- * now and then. Reads them, so that only what this node can read is handed out.
+ * Finds the messages of a pop and builds its response. `PopScan` reads the topic's queues, from a
+ * random one or by priority, and the retry topics, which sometimes come first. `PopPositions`
+ * tracks each consumer group's next offset, and `PopResponses` encodes the result with the fields
+ * from which clients build receipts. Invariants: only messages that this replica could read are
+ * delivered; a consumer offset never passes a message whose checkpoint has not committed.
  */
 import {
   ByteRange,
@@ -15,7 +17,7 @@ import {
   PropertyName,
   ResponseCode,
 } from '@ringledger/protocol'
-import type { BrokerContext, Needs } from '../context/context.ts'
+import type { Needs } from '../context/context.ts'
 import type { Response } from '../context/request.ts'
 import type { QueueView } from '../context/store-view.ts'
 import { beginsAtFirst } from '../groups/initial-offsets.ts'
@@ -34,17 +36,22 @@ const MAX_STARTS = 2
 const TAGS = Buffer.from(PropertyName.TAGS)
 const range = new ByteRange()
 
+/** Capacity for the messages of a typical pop. */
+const MIN_BODY_BYTES = 64 * 1024
+const MAX_KEPT_BYTES = 512 * 1024
+const NOTHING = Buffer.alloc(0)
+
 export interface ScannedQueue {
   readonly topic: string
   readonly queueId: number
   readonly offsets: readonly number[]
-  /** The messages, one behind the other. */
+  /** The messages, concatenated. */
   readonly bytes: Buffer
-  /** What holds them, until `release`. */
+  /** The buffer behind `bytes`, valid until `release`. */
   readonly buffer: Buffer
-  /** Where the group was. */
+  /** The consumer group's offset before this pop. */
   readonly fromOffset: number
-  /** Where the group goes on. */
+  /** The consumer group's offset after this pop. */
   readonly nextOffset: number
 }
 
@@ -56,13 +63,17 @@ export interface PopScanResult {
   readonly hasUnread: boolean
 }
 
-/** Where a group goes on in each queue, and which queues are closed to it. */
+/** A consumer group's next offset in each queue, and which queues are blocked for it. */
 export interface ScanPositions extends Pick<PopPositions, 'next' | 'skipTo'> {
   isClosed?(pop: PopRequest, queueId: number): boolean
 }
 
+type PopScanContext = Needs<
+  'clock' | 'log' | 'random' | 'settings' | 'store' | 'subscriptionGroups' | 'topics'
+>
+
 export class PopScan {
-  readonly #context: BrokerContext
+  readonly #context: PopScanContext
   readonly #positions: ScanPositions
   readonly #buffers = new ReadBuffers()
   readonly #scan = new PullScan()
@@ -73,12 +84,12 @@ export class PopScan {
   #restCount = 0
   #hasUnread = false
 
-  constructor(context: BrokerContext, positions: ScanPositions) {
+  constructor(context: PopScanContext, positions: ScanPositions) {
     this.#context = context
     this.#positions = positions
   }
 
-  /** Nobody reads these messages any more. */
+  /** Returns the buffers of these messages to the pool. */
   release(queues: readonly ScannedQueue[]): void {
     for (const { buffer } of queues) this.#buffers.give(buffer)
   }
@@ -95,14 +106,14 @@ export class PopScan {
       ? settings.popFromRetryProbabilityForPriority
       : settings.popFromRetryProbability
     const isRetryFirst = random() * 100 < retryFirst
-    const returned = pop.isOrdered
+    const retryTopics = pop.isOrdered
       ? []
       : popRetryTopicsOf(pop.topic.topicName, pop.group).filter((name) => topics.get(name))
-    if (isRetryFirst) for (const topic of returned) this.#take(pop, topic, 0)
+    if (isRetryFirst) for (const topic of retryTopics) this.#take(pop, topic, 0)
     if (pop.queueId >= 0) this.#take(pop, pop.topic.topicName, pop.queueId)
     else if (byPriority) this.#takeByPriority(pop)
     else this.#takeAny(pop)
-    if (!isRetryFirst) for (const topic of returned) this.#take(pop, topic, 0)
+    if (!isRetryFirst) for (const topic of retryTopics) this.#take(pop, topic, 0)
     return { queues: this.#found, restCount: this.#restCount, hasUnread: this.#hasUnread }
   }
 
@@ -149,13 +160,13 @@ export class PopScan {
     }
   }
 
-  /** Written down: the first messages may come while the group pauses. */
+  /** Stores offset 0, because the first messages may arrive while the consumer group is idle. */
   #beginEmpty({ group, topic: { topicName } }: PopRequest, topic: string, queueId: number): void {
     const isNew = topic === topicName && this.#positions.next(topic, group, queueId) < 0
     if (isNew) this.#positions.skipTo(topic, group, queueId, 0)
   }
 
-  /** Where a group begins that has never been at this queue. */
+  /** The initial offset of a consumer group that has never read this queue. */
   #firstOffset({ group, topic, fromFirst }: PopRequest, queue: QueueView): number {
     const isFromFirst =
       fromFirst ||
@@ -166,12 +177,12 @@ export class PopScan {
     return offset
   }
 
-  /** Returns where the group goes on. */
+  /** Returns the consumer group's next offset. */
   #read(pop: PopRequest, queue: QueueView, from: number, limits: PullLimits): number {
     const scan = this.#scan
     const { topic, queueId } = queue
-    const isReturned = topic !== pop.topic.topicName
-    const subscription = isReturned ? this.#everything : pop.subscription
+    const isRetry = topic !== pop.topic.topicName
+    const subscription = isRetry ? this.#everything : pop.subscription
     let queueOffset = from
     for (let start = 0; start < MAX_STARTS; start++) {
       if (subscription.filter === undefined) scan.run(queue, queueOffset, subscription, limits)
@@ -182,7 +193,7 @@ export class PopScan {
       if (scan.code !== ResponseCode.PULL_OFFSET_MOVED) break
       queueOffset = scan.nextBeginOffset
     }
-    if (scan.damagedOffset >= 0) this.#context.store.repairUnit(topic, queueId, scan.damagedOffset)
+    if (scan.corruptOffset >= 0) this.#context.store.repairUnit(topic, queueId, scan.corruptOffset)
     if (scan.code === ResponseCode.SUCCESS) return this.#readFound(pop, queue, from, subscription)
     if (scan.nextBeginOffset !== from) {
       this.#positions.skipTo(topic, pop.group, queueId, scan.nextBeginOffset)
@@ -200,9 +211,9 @@ export class PopScan {
     const scan = this.#scan
     const { topic, queueId } = queue
     const offsets: number[] = []
-    let roomBytes = 0
-    for (let at = 0; at < scan.count; at++) roomBytes += scan.sizesBytes[at] as number
-    const buffer = this.#buffers.take(roomBytes)
+    let capacityBytes = 0
+    for (let at = 0; at < scan.count; at++) capacityBytes += scan.sizesBytes[at] as number
+    const buffer = this.#buffers.take(capacityBytes)
     let sizeBytes = 0
     let nextOffset = scan.nextBeginOffset
     readAhead(scan.physicalOffsets, scan.sizesBytes, scan.count, this.#context)
@@ -214,7 +225,7 @@ export class PopScan {
         readInto(physicalOffset, messageBytes, buffer, sizeBytes, this.#context) &&
         isOfQueue(buffer, sizeBytes, queue, queueOffset)
       if (!isThere) {
-        nextOffset = this.#behindMissing(queue, queueOffset, physicalOffset)
+        nextOffset = this.#offsetAfterMissing(queue, queueOffset, physicalOffset)
         break
       }
       if (tags.length > 0 && !hasTag(buffer, sizeBytes, tags)) continue
@@ -237,8 +248,8 @@ export class PopScan {
     return nextOffset
   }
 
-  /** A message that was deleted is left out. A damaged one is repaired, and the group waits. */
-  #behindMissing(queue: QueueView, queueOffset: number, physicalOffset: number): number {
+  /** Skips a deleted message. For a corrupt one, the consumer group waits for the repair. */
+  #offsetAfterMissing(queue: QueueView, queueOffset: number, physicalOffset: number): number {
     const { store, log } = this.#context
     if (physicalOffset < store.queues.logMinPosition) return queueOffset + 1
     const { topic, queueId } = queue
@@ -265,19 +276,19 @@ export interface PopReservation {
   readonly group: string
   readonly queueId: number
   nextOffset: number
-  /** Where the check points begin that are under way. */
-  readonly underWay: number[]
+  /** Start offsets of the checkpoints in flight. */
+  readonly inFlight: number[]
 }
 
 /**
- * Where a group goes on in each queue when it pops. That is its consumer offset, which moves once
- * the check point is in the log; until then the place is known here only. Owns the rule that the
- * offset in the log never passes a message whose check point is not there.
+ * A consumer group's next offset to pop in each queue. The consumer offset advances when the
+ * checkpoint commits; until then only this class knows the position. Invariant: the offset in the
+ * log never passes a message whose checkpoint is not in the log.
  */
 export class PopPositions {
   readonly #context: Needs<'clock' | 'offsets'>
-  readonly #takings = new Map<string, PopReservation>()
-  /** Queues in which an administrator moved the group, until a check point says so. */
+  readonly #reservations = new Map<string, PopReservation>()
+  /** Queues with an offset reset that no checkpoint has recorded yet. */
   readonly #moved = new Set<string>()
   #isClosed = false
 
@@ -285,70 +296,74 @@ export class PopPositions {
     this.#context = context
   }
 
-  /** The next offset to pop; -1 when the group has none. */
+  /** The next offset to pop; -1 when the consumer group has none. */
   next(topic: string, group: string, queueId: number): number {
     const { offsets } = this.#context
     const key = keyOf(topic, group, queueId)
     if (offsets.takeReset(topic, group, queueId) !== undefined) {
-      this.#takings.delete(key)
+      this.#reservations.delete(key)
       this.#moved.add(key)
     }
     const known = offsets.query(topic, group, queueId)
-    return Math.max(known, this.#takings.get(key)?.nextOffset ?? -1)
+    return Math.max(known, this.#reservations.get(key)?.nextOffset ?? -1)
   }
 
-  /** Nobody wants the messages before `nextOffset`. */
+  /** Skips the messages before `nextOffset`. */
   skipTo(topic: string, group: string, queueId: number, nextOffset: number): void {
-    const taking = this.#takings.get(keyOf(topic, group, queueId))
-    if (taking !== undefined) taking.nextOffset = Math.max(taking.nextOffset, nextOffset)
+    const reservation = this.#reservations.get(keyOf(topic, group, queueId))
+    if (reservation !== undefined)
+      reservation.nextOffset = Math.max(reservation.nextOffset, nextOffset)
     else this.#commit({ topic, group, queueId, nextOffset })
   }
 
-  /** Call `written` or `failed` when the check point is in the log, or is not. */
+  /** Reserves a range. Call `written` or `failed` with the outcome of its checkpoint. */
   take(
     { topic, group, queueId }: PoppedQueue,
     { fromOffset, nextOffset }: { readonly fromOffset: number; readonly nextOffset: number },
   ): PopReservation {
     const key = keyOf(topic, group, queueId)
-    let taking = this.#takings.get(key)
-    if (taking === undefined) {
-      taking = { topic, group, queueId, nextOffset, underWay: [] }
-      this.#takings.set(key, taking)
+    let reservation = this.#reservations.get(key)
+    if (reservation === undefined) {
+      reservation = { topic, group, queueId, nextOffset, inFlight: [] }
+      this.#reservations.set(key, reservation)
     }
-    taking.nextOffset = nextOffset
-    taking.underWay.push(fromOffset)
-    return taking
+    reservation.nextOffset = nextOffset
+    reservation.inFlight.push(fromOffset)
+    return reservation
   }
 
-  /** The group was moved since its last check point of this queue. */
+  /** Whether the offset was reset since the consumer group's last checkpoint in this queue. */
   takeMoved(topic: string, group: string, queueId: number): boolean {
     return this.#moved.size > 0 && this.#moved.delete(keyOf(topic, group, queueId))
   }
 
-  written(taking: PopReservation, fromOffset: number): void {
-    this.#end(taking, fromOffset)
+  written(reservation: PopReservation, fromOffset: number): void {
+    this.#end(reservation, fromOffset)
   }
 
   /** The messages from `fromOffset` on are popped again. */
-  failed(taking: PopReservation, fromOffset: number): void {
-    taking.nextOffset = Math.min(taking.nextOffset, fromOffset)
-    this.#end(taking, fromOffset)
+  failed(reservation: PopReservation, fromOffset: number): void {
+    reservation.nextOffset = Math.min(reservation.nextOffset, fromOffset)
+    this.#end(reservation, fromOffset)
   }
 
-  /** From the log of earlier leaders, whose last offsets may be missing. */
-  restore(places: PopOffsetRecovery): void {
+  /**
+   * Restores offsets from earlier leaders' checkpoints; their last offset updates may be missing.
+   */
+  restore(recovery: PopOffsetRecovery): void {
     const { offsets } = this.#context
     const known = (topic: string, group: string, queueId: number): number =>
       offsets.query(topic, group, queueId)
-    for (const position of places.takePositions(known)) this.#commit(position)
+    for (const position of recovery.takePositions(known)) this.#commit(position)
   }
 
-  /** With their topic or group. What is under way then would bring their offsets back. */
-  forget(isGone: (taking: PopReservation) => boolean): void {
-    for (const [key, taking] of this.#takings) if (isGone(taking)) this.#takings.delete(key)
+  /** For a deleted topic or consumer group, whose offsets in-flight checkpoints would recreate. */
+  forget(isGone: (reservation: PopReservation) => boolean): void {
+    for (const [key, reservation] of this.#reservations)
+      if (isGone(reservation)) this.#reservations.delete(key)
   }
 
-  /** This node leads no more, so it changes no offset. */
+  /** Stops offset updates after this replica has lost leadership. */
   close(): void {
     this.#isClosed = true
   }
@@ -358,30 +373,31 @@ export class PopPositions {
     if (!this.#isClosed) offsets.update(topic, group, queueId, nextOffset, clock.monotonicMs())
   }
 
-  #isCurrent(taking: PopReservation): boolean {
-    return this.#takings.get(keyOf(taking.topic, taking.group, taking.queueId)) === taking
+  #isCurrent(reservation: PopReservation): boolean {
+    return (
+      this.#reservations.get(keyOf(reservation.topic, reservation.group, reservation.queueId)) ===
+      reservation
+    )
   }
 
-  /** Check points that began earlier may be under way still, or again. */
-  #end(taking: PopReservation, fromOffset: number): void {
-    const { topic, group, queueId, underWay } = taking
-    underWay.splice(underWay.indexOf(fromOffset), 1)
-    if (!this.#isCurrent(taking)) return
-    this.#commit({ topic, group, queueId, nextOffset: Math.min(taking.nextOffset, ...underWay) })
-    if (underWay.length === 0) this.#takings.delete(keyOf(topic, group, queueId))
+  /** Checkpoints with lower offsets may still be in flight, or in flight again. */
+  #end(reservation: PopReservation, fromOffset: number): void {
+    const { topic, group, queueId, inFlight } = reservation
+    inFlight.splice(inFlight.indexOf(fromOffset), 1)
+    if (!this.#isCurrent(reservation)) return
+    this.#commit({
+      topic,
+      group,
+      queueId,
+      nextOffset: Math.min(reservation.nextOffset, ...inFlight),
+    })
+    if (inFlight.length === 0) this.#reservations.delete(keyOf(topic, group, queueId))
   }
 }
 
 function keyOf(topic: string, group: string, queueId: number): string {
   return `${topic}@${group}@${queueId}`
 }
-
-// Answers to pops, in the form in which clients find the receipts of the messages.
-
-/** Room for the messages of a usual pop. */
-const MIN_BODY_BYTES = 64 * 1024
-const MAX_KEPT_BYTES = 512 * 1024
-const NOTHING = Buffer.alloc(0)
 
 export interface PopHead {
   readonly popTimeMs: number
@@ -401,9 +417,9 @@ export interface Popped extends PopHead {
 
 export type OnPopped = (popped: Popped) => void
 
-type Asked = Pick<PopParameters, 'topic' | 'invisibleMs' | 'isOrdered'>
+type RequestedPop = Pick<PopParameters, 'topic' | 'invisibleMs' | 'isOrdered'>
 
-/** Each answer must be sent before the next one is made: their bodies share memory. */
+/** Builds pop responses. Their bodies share memory, so send each before building the next. */
 export class PopResponses {
   readonly #brokerName: string
   readonly #rewriter = new MessageRewriter()
@@ -414,7 +430,7 @@ export class PopResponses {
     this.#brokerName = brokerName
   }
 
-  make(pop: Asked, popped: Popped): Response {
+  make(pop: RequestedPop, popped: Popped): Response {
     const ext = foundExt(pop, popped)
     return {
       code: ResponseCode.SUCCESS,
@@ -424,7 +440,7 @@ export class PopResponses {
     }
   }
 
-  #bodyOf(pop: Asked, { queues, popTimeMs, reviveQueueId }: Popped): Buffer {
+  #bodyOf(pop: RequestedPop, { queues, popTimeMs, reviveQueueId }: Popped): Buffer {
     const topicName = pop.topic
     const [first] = queues
     if (queues.length === 1 && first?.topic === topicName) return first.bytes
@@ -433,15 +449,19 @@ export class PopResponses {
       const startOffset = queue.offsets[0] as number
       const receipt = { startOffset, popTimeMs, invisibleMs: pop.invisibleMs, reviveQueueId }
       if (queue.topic === topicName) this.#add(queue.bytes, 0, queue.bytes.length)
-      else this.#addReturned(queue, Buffer.from(topicName), receipt)
+      else this.#addRedelivered(queue, Buffer.from(topicName), receipt)
     }
     const body = this.#body.subarray(0, this.#bodyBytes)
     if (this.#body.length > MAX_KEPT_BYTES) this.#body = NOTHING
     return body
   }
 
-  /** Messages that returned, under the topic that was asked for and with their receipts. */
-  #addReturned({ topic, queueId, offsets, bytes }: ScannedQueue, asked: Buffer, of: Receipt): void {
+  /** Adds redelivered messages under the requested topic's name, each with its receipt. */
+  #addRedelivered(
+    { topic, queueId, offsets, bytes }: ScannedQueue,
+    requestedTopic: Buffer,
+    of: Receipt,
+  ): void {
     let at = 0
     for (const offset of offsets) {
       const text = receiptText(of, topic, this.#brokerName, queueId, offset)
@@ -450,14 +470,14 @@ export class PopResponses {
       const parts = this.#rewriter.read(bytes, at)
       const propertiesBytes = parts.propertiesEnd - parts.propertiesStart + 1 + property.length
       if (propertiesBytes <= MAX_PROPERTIES_BYTES) {
-        parts.topic = asked
+        parts.topic = requestedTopic
         parts.topicStart = 0
-        parts.topicEnd = asked.length
+        parts.topicEnd = requestedTopic.length
         parts.brokerProperties = property
-        this.#makeRoom(messageSize(parts))
+        this.#ensureCapacity(messageSize(parts))
         this.#bodyBytes += encodeMessage(this.#body, this.#bodyBytes, parts)
       } else {
-        // Under the name of the topic through which it returned, a message needs no receipt.
+        // A message that keeps its retry topic's name needs no receipt property.
         this.#add(bytes, at, end)
       }
       at = end
@@ -465,11 +485,11 @@ export class PopResponses {
   }
 
   #add(bytes: Buffer, start: number, end: number): void {
-    this.#makeRoom(end - start)
+    this.#ensureCapacity(end - start)
     this.#bodyBytes += bytes.copy(this.#body, this.#bodyBytes, start, end)
   }
 
-  #makeRoom(sizeBytes: number): void {
+  #ensureCapacity(sizeBytes: number): void {
     const neededBytes = this.#bodyBytes + sizeBytes
     if (neededBytes <= this.#body.length) return
     const larger = Buffer.allocUnsafeSlow(Math.max(MIN_BODY_BYTES, 2 * neededBytes))
@@ -478,13 +498,13 @@ export class PopResponses {
   }
 }
 
-/** Clients read the numbers from these answers, too. */
+/** Clients parse the numeric fields of empty responses too. */
 export function emptyResponse(pop: PopRequest, head: PopHead, code: number): Response {
   const ext = { ...headExt(pop, head), startOffsetInfo: '', msgOffsetInfo: '' }
   return { code, remark: 'NO_MESSAGE_IN_QUEUE', ext }
 }
 
-function foundExt(pop: Asked, popped: Popped): Record<string, string> {
+function foundExt(pop: RequestedPop, popped: Popped): Record<string, string> {
   const { queues } = popped
   const ext = headExt(pop, popped)
   ext.startOffsetInfo = queues
@@ -498,9 +518,9 @@ function foundExt(pop: Asked, popped: Popped): Record<string, string> {
 }
 
 /** A count for each message that was popped before, and the lowest one of each queue. */
-function countInfo(given: readonly DeliveredQueue[]): string {
+function countInfo(delivered: readonly DeliveredQueue[]): string {
   const parts: string[] = []
-  for (const { topic, queueId, offsets, counts = [] } of given) {
+  for (const { topic, queueId, offsets, counts = [] } of delivered) {
     const mark = topicMark(topic)
     for (const [at, count] of counts.entries()) {
       if (count > 0) parts.push(`${mark} qo${queueId}%${offsets[at]} ${count}`)
@@ -511,7 +531,7 @@ function countInfo(given: readonly DeliveredQueue[]): string {
 }
 
 function headExt(
-  { invisibleMs }: Pick<Asked, 'invisibleMs'>,
+  { invisibleMs }: Pick<RequestedPop, 'invisibleMs'>,
   { popTimeMs, reviveQueueId, restCount }: PopHead,
 ): Record<string, string> {
   return {

@@ -1,7 +1,9 @@
 /**
- * POP: consumers ask for messages of a topic and not of a queue, and acknowledge each one. It needs
- * no division of queues among consumers. RocketMQ's proxy consumes like this for all of its
- * clients. Only the leader does it; docs/design/pop.md says how the next one goes on.
+ * POP consumption: consumers request messages of a topic instead of a queue and acknowledge each
+ * one, so there is no rebalancing. RocketMQ's proxy consumes this way for all its clients.
+ * `PopService` routes the requests and owns the state of one leader term, `PopDelivery` serves
+ * pops, and `PeekHandler` serves the read-only requests. Invariant: only the leader serves POP, and
+ * only after replaying earlier leaders' checkpoints. docs/design/pop.md describes failover.
  */
 import { assert, type ErrorCode } from '@ringledger/base'
 import { extBool, extInt, RequestCode, ResponseCode, requireExt } from '@ringledger/protocol'
@@ -54,14 +56,18 @@ import { ORDERED_QUEUE_ID, popRetryTopicsOf } from './receipt.ts'
 import { Redelivery } from './redelivery.ts'
 import type { OnWritten } from './revive-queue.ts'
 
-interface Leading {
+/** All checkpoints are in queue 0 of the revive topic. */
+const REVIVE_QUEUE_ID = 0
+const NOTHING: PopScanResult = { queues: [], restCount: 0, hasUnread: false }
+
+interface LeaderState {
   readonly log: CheckpointLog
   readonly positions: PopPositions
   readonly ordered: OrderedQueues
   readonly delivery: PopDelivery
   readonly acks: AckRequests
   readonly fastAcks: FastAcks
-  readonly looking: PeekHandler
+  readonly peeks: PeekHandler
   readonly revive: Redelivery
   readonly waiting: DeferredRequests
 }
@@ -70,15 +76,15 @@ export class PopService implements BrokerService {
   readonly runsOn = 'leader'
   readonly #context: BrokerContext
   readonly #responses: PopResponses
-  #leading: Leading | undefined
+  #leading: LeaderState | undefined
   readonly handlers: ReadonlyMap<number, Handler> = new Map<number, Handler>([
     [RequestCode.POP_MESSAGE, (request) => this.#onPop(request)],
     [RequestCode.ACK_MESSAGE, (request) => this.#onAck(request)],
     [RequestCode.BATCH_ACK_MESSAGE, (request) => this.#onBatchAck(request)],
     [RequestCode.CHANGE_MESSAGE_INVISIBLETIME, (request) => this.#onChangeTime(request)],
-    [RequestCode.NOTIFICATION, (request) => this.#onLook('notify', request)],
-    [RequestCode.PEEK_MESSAGE, (request) => this.#onLook('peek', request)],
-    [RequestCode.POLLING_INFO, (request) => this.#onLook('countWaiting', request)],
+    [RequestCode.NOTIFICATION, (request) => this.#onReadOnly('notify', request)],
+    [RequestCode.PEEK_MESSAGE, (request) => this.#onReadOnly('peek', request)],
+    [RequestCode.POLLING_INFO, (request) => this.#onReadOnly('countWaiting', request)],
   ])
 
   constructor(context: BrokerContext) {
@@ -100,7 +106,7 @@ export class PopService implements BrokerService {
       delivery: new PopDelivery(context, log, positions, ordered),
       acks: new AckRequests(context, log, ordered),
       fastAcks: new FastAcks(context, log),
-      looking: new PeekHandler(context, positions, ordered),
+      peeks: new PeekHandler(context, positions, ordered),
       revive: new Redelivery(context, log),
       waiting: new DeferredRequests(context),
     }
@@ -122,8 +128,8 @@ export class PopService implements BrokerService {
     const hasRead = log.duty(nowMs)
     if (!log.isRead) return hasRead
     if (!wasRead) {
-      positions.restore(log.places)
-      ordered.restore(log.places.takeOrdered())
+      positions.restore(log.recovery)
+      ordered.restore(log.recovery.takeOrdered())
     }
     ordered.duty(nowMs)
     waiting.proceed()
@@ -141,8 +147,8 @@ export class PopService implements BrokerService {
   get #openPops(): number {
     const leading = this.#leading
     if (leading === undefined) return 0
-    // Until then it is not known whether there are any.
-    return leading.log.isRead ? leading.log.table.size + leading.revive.underWay : 1
+    // Until the replay completes, assume that there are open pops.
+    return leading.log.isRead ? leading.log.table.size + leading.revive.inFlight : 1
   }
 
   get #limitedGroups(): string[] {
@@ -150,14 +156,14 @@ export class PopService implements BrokerService {
     return quota === undefined ? [] : [...quota.groups()].filter((group) => quota.isFull(group))
   }
 
-  /** RocketMQ has several queues for this; the first stands for all. */
+  /** RocketMQ reports several revive queues; queue 0 represents all of them here. */
   measure(samples: MetricSamples): void {
     const leading = this.#leading
     if (!leading?.log.isRead) return
     const { quota, table } = leading.log
     const lateMs = Math.max(0, this.#context.clock.monotonicMs() - table.nextMs)
     samples.add('rocketmq_pop_checkpoint_buffer_size', table.size)
-    samples.add('rocketmq_pop_revive_lag_milliseconds', leading.revive.underWay, '0')
+    samples.add('rocketmq_pop_revive_lag_milliseconds', leading.revive.inFlight, '0')
     samples.add('rocketmq_pop_revive_latency_milliseconds', lateMs, '0')
     for (const group of quota.groups()) {
       samples.add('ringledger_open_pops', quota.countOf(group), group)
@@ -183,7 +189,7 @@ export class PopService implements BrokerService {
 
   /** Only between `start` and `stop`. */
   get orderedQueues(): OrderedQueues {
-    assert(this.#leading !== undefined, 'queues are popped in order while this node leads')
+    assert(this.#leading !== undefined, 'ordered queues exist only on the leader')
     return this.#leading.ordered
   }
 
@@ -215,14 +221,14 @@ export class PopService implements BrokerService {
     this.whenRead(ticket, ({ delivery }) => delivery.pop(pop, ticket))
   }
 
-  /** `onClosed` hears of messages that were acknowledged before, or have returned. */
+  /** `onClosed` is called for messages that were already acknowledged or redelivered. */
   acknowledge<Message extends PoppedMessage>(
     messages: readonly Message[],
     ticket: Ticket,
     onClosed?: (message: Message) => void,
   ): void {
     this.whenRead(ticket, ({ acks }) =>
-      acks.acknowledge(messages, this.#responseTo(ticket), onClosed),
+      acks.acknowledge(messages, this.#responderFor(ticket), onClosed),
     )
   }
 
@@ -234,10 +240,13 @@ export class PopService implements BrokerService {
     onChanged: OnChanged,
   ): void {
     if (message.offset >= this.#context.store.queues.maxOffset(message.topic, message.queueId)) {
-      throw new RequestError(ResponseCode.NO_MESSAGE, `there is no message ${message.offset}`)
+      throw new RequestError(
+        ResponseCode.NO_MESSAGE,
+        `there is no message at offset ${message.offset}`,
+      )
     }
     this.whenRead(ticket, ({ acks }) => {
-      acks.changeTime(message, change, onChanged, this.#responseTo(ticket))
+      acks.changeTime(message, change, onChanged, this.#responderFor(ticket))
     })
   }
 
@@ -276,17 +285,17 @@ export class PopService implements BrokerService {
     return checkPopped(message, this.#context)
   }
 
-  #onLook(what: 'notify' | 'peek' | 'countWaiting', request: BrokerRequest): undefined {
-    // Its body would be gone, but these have none.
-    this.whenRead(request.ticket, ({ looking }) => looking[what](request))
+  #onReadOnly(what: 'notify' | 'peek' | 'countWaiting', request: BrokerRequest): undefined {
+    // A deferred request loses its body, but these requests have none.
+    this.whenRead(request.ticket, ({ peeks }) => peeks[what](request))
   }
 
-  #responseTo(ticket: Ticket): (answer: Response) => void {
+  #responderFor(ticket: Ticket): (answer: Response) => void {
     return (answer) => this.#context.answer(ticket, answer)
   }
 
-  /** A new leader first reads what earlier ones wrote. */
-  whenRead(ticket: Ticket, run: (leading: Leading) => void): void {
+  /** Defers `run` until a new leader has replayed the records of earlier leaders. */
+  whenRead(ticket: Ticket, run: (leading: LeaderState) => void): void {
     const proceed = (): void => {
       if (this.#leading === undefined) throw appendFailure('NOT_LEADER')
       run(this.#leading)
@@ -296,10 +305,6 @@ export class PopService implements BrokerService {
     else leading.waiting.add(ticket, proceed)
   }
 }
-
-/** Everything is in the first queue of the revive topic. */
-const REVIVE_QUEUE_ID = 0
-const NOTHING: PopScanResult = { queues: [], restCount: 0, hasUnread: false }
 
 export interface Pop extends PopRequest {
   /** Gets the messages. Every other outcome goes to the ticket. */
@@ -311,8 +316,8 @@ function reviveQueueOf({ isOrdered }: PopRequest): number {
 }
 
 /**
- * Hands out messages to pops. Owns the rule that a client gets a message only after its check point
- * has committed, so that the message returns whatever becomes of the client and of this node.
+ * Delivers messages to pops. Invariant: a client receives a message only after its checkpoint has
+ * committed, so the message is redelivered even if the client or this replica fails.
  */
 export class PopDelivery {
   readonly #context: BrokerContext
@@ -336,14 +341,14 @@ export class PopDelivery {
     this.#orderedScan = new PopScan(context, ordered)
   }
 
-  /** Answers now or later. */
+  /** Responds immediately or after a long poll. */
   pop(pop: Pop, ticket: Ticket): void {
     const { connections } = this.#context
     if (ticket.oneWay || !connections.has(ticket.connectionId)) return
     const isFull = this.#log.quota.isFull(pop.group)
-    // Ordered messages that are popped again need no further check point.
+    // Ordered messages that are popped again need no further checkpoint.
     const found = isFull && !pop.isOrdered ? NOTHING : this.#scanOf(pop).run(pop)
-    if (found.queues.length > 0) this.#give(pop, ticket, found)
+    if (found.queues.length > 0) this.#deliver(pop, ticket, found)
     else if (isFull) this.#reject(pop, ticket)
     else this.#wait(pop, ticket, found)
   }
@@ -352,7 +357,7 @@ export class PopDelivery {
     return isOrdered ? this.#orderedScan : this.#scan
   }
 
-  /** Clients pause after this code. An empty response would say that there is no message. */
+  /** Clients back off after this code. An empty response would claim that there is no message. */
   #reject(pop: PopRequest, ticket: Ticket): void {
     const { answer, clock } = this.#context
     const head = { popTimeMs: clock.wallMs(), reviveQueueId: reviveQueueOf(pop), restCount: 0 }
@@ -363,8 +368,8 @@ export class PopDelivery {
   #wait(pop: Pop, ticket: Ticket, { restCount, hasUnread }: PopScanResult): void {
     const { held, popLongPolls, clock } = this.#context
     const isOver = clock.monotonicMs() >= pop.deadlineMs || held.isDraining
-    const isHeld = !isOver && this.#hold(pop, ticket)
-    if (isHeld) {
+    const isWaiting = !isOver && this.#hold(pop, ticket)
+    if (isWaiting) {
       // The rest is read in the next round, after other requests.
       if (hasUnread) popLongPolls.wakeOne(pop.topic.topicName, pop.group, pop.queueId)
       return
@@ -378,18 +383,18 @@ export class PopDelivery {
     return startLongPoll(this.#context, pop, ticket, () => this.#resume(pop, ticket))
   }
 
-  #resume(held: Pop, ticket: Ticket): void {
+  #resume(suspended: Pop, ticket: Ticket): void {
     const { role, topics, answer } = this.#context
-    const topic = topics.get(held.topic.topicName)
+    const topic = topics.get(suspended.topic.topicName)
     if (!role.serving || topic === undefined) {
       const code = topic === undefined ? 'CLOSED' : 'NOT_LEADER'
       answer(ticket, failureResponse(this.#context, appendFailure(code)))
       return
     }
-    respondLater(this.#context, ticket, () => this.pop({ ...held, topic }, ticket))
+    respondLater(this.#context, ticket, () => this.pop({ ...suspended, topic }, ticket))
   }
 
-  #give(pop: Pop, ticket: Ticket, found: PopScanResult): void {
+  #deliver(pop: Pop, ticket: Ticket, found: PopScanResult): void {
     const { clock, deferred, popLongPolls } = this.#context
     const scan = this.#scanOf(pop)
     const sizeBytes = found.queues.reduce((sum, { bytes }) => sum + bytes.length, 0)
@@ -398,24 +403,24 @@ export class PopDelivery {
       throw appendFailure('BUSY')
     }
     const popTimeMs = clock.wallMs()
-    const given: DeliveredQueue[] = []
+    const delivered: DeliveredQueue[] = []
     let failure: ErrorCode = 'BUSY'
     let waiting = 1
     const finish = (): void => {
       waiting -= 1
       if (waiting > 0) return
       deferred.release(sizeBytes)
-      if (given.length === 0) {
+      if (delivered.length === 0) {
         this.#context.answer(ticket, failureResponse(this.#context, appendFailure(failure)))
-      } else this.#response(pop, popTimeMs, given, found.restCount)
+      } else this.#respond(pop, popTimeMs, delivered, found.restCount)
       scan.release(found.queues)
-      const hasRest = found.restCount > 0 || given.length < found.queues.length
+      const hasRest = found.restCount > 0 || delivered.length < found.queues.length
       if (hasRest) popLongPolls.wakeOne(pop.topic.topicName, pop.group, pop.queueId)
     }
     for (const queue of found.queues) {
       waiting += 1
       const onWritten = (result: AppendResult, counts?: readonly number[]): void => {
-        if (result.ok) given.push({ ...queue, counts })
+        if (result.ok) delivered.push({ ...queue, counts })
         else failure = result.code
         finish()
       }
@@ -444,28 +449,28 @@ export class PopDelivery {
     if (!this.#log.write(checkpoint, record, onDone)) onDone({ ok: false, code: 'BUSY' })
   }
 
-  #response(
+  #respond(
     pop: Pop,
     popTimeMs: number,
-    given: readonly DeliveredQueue[],
+    delivered: readonly DeliveredQueue[],
     restCount: number,
   ): void {
     const { stats } = this.#context
-    pop.onPopped({ popTimeMs, reviveQueueId: reviveQueueOf(pop), restCount, queues: given })
-    for (const { topic, offsets, bytes } of given) {
+    pop.onPopped({ popTimeMs, reviveQueueId: reviveQueueOf(pop), restCount, queues: delivered })
+    for (const { topic, offsets, bytes } of delivered) {
       stats.pulled(topic, pop.group, offsets.length, bytes.length)
     }
   }
 }
 
-interface Question extends WaitingRequest {
+interface Notification extends WaitingRequest {
   readonly isOrdered: boolean
   readonly attemptId: string | undefined
 }
 
 /**
- * Looks at what a group could pop, and takes nothing: whether there are messages (200054), which
- * ones (200052), and how many pops wait for them (200055).
+ * Read-only POP requests: whether there are messages (NOTIFICATION, 200054), which ones
+ * (PEEK_MESSAGE, 200052), and how many pops are long-polling (POLLING_INFO, 200055).
  */
 export class PeekHandler {
   readonly #context: BrokerContext
@@ -477,15 +482,15 @@ export class PeekHandler {
     this.#context = context
     this.#ordered = ordered
     this.#positions = positions
-    const places = {
+    const readOnly = {
       next: (topic: string, group: string, queueId: number) =>
         positions.next(topic, group, queueId),
       skipTo: () => {},
     }
-    this.#scan = new PopScan(context, places)
+    this.#scan = new PopScan(context, readOnly)
   }
 
-  /** Answers when there is a message, or when the time is up. */
+  /** Responds when there is a message, or at the deadline. */
   notify(request: BrokerRequest): void {
     const { ext, ticket } = request
     const waiting = checkPoll(readPoll(request, this.#context), this.#context)
@@ -536,7 +541,7 @@ export class PeekHandler {
     return { name, group, queueId }
   }
 
-  #notify(wanted: Question, ticket: Ticket): void {
+  #notify(wanted: Notification, ticket: Ticket): void {
     const { clock, held, answer } = this.#context
     if (this.#hasMessage(wanted)) {
       answer(ticket, noticeResponse(true, false))
@@ -548,21 +553,22 @@ export class PeekHandler {
     answer(ticket, noticeResponse(false, mayWait))
   }
 
-  #resume(held: Question, ticket: Ticket): void {
+  #resume(suspended: Notification, ticket: Ticket): void {
     respondLater(this.#context, ticket, () => {
-      const topic = checkTopic(held.topic.topicName, held.queueId, this.#context)
-      this.#notify({ ...held, topic }, ticket)
+      const topic = checkTopic(suspended.topic.topicName, suspended.queueId, this.#context)
+      this.#notify({ ...suspended, topic }, ticket)
     })
   }
 
-  /** Whether it passes the group's filter is not looked at, as in RocketMQ. */
-  #hasMessage({ group, topic, queueId, isOrdered, attemptId }: Question): boolean {
+  /** Ignores the consumer group's filter, as RocketMQ does. */
+  #hasMessage({ group, topic, queueId, isOrdered, attemptId }: Notification): boolean {
     const { topicName, readQueueNums } = topic
     const first = queueId < 0 ? 0 : queueId
     const end = queueId < 0 ? readQueueNums : queueId + 1
     for (let id = first; id < end; id++) {
-      const isHeld = isOrdered && this.#ordered.isHeldByOthers(topicName, group, id, attemptId)
-      if (!isHeld && this.#isBehind(topicName, group, id)) return true
+      const isBlocked =
+        isOrdered && this.#ordered.isBlockedByOthers(topicName, group, id, attemptId)
+      if (!isBlocked && this.#isBehind(topicName, group, id)) return true
     }
     if (isOrdered) return false
     return popRetryTopicsOf(topicName, group).some((name) => this.#isBehind(name, group, 0))
@@ -586,7 +592,7 @@ type WaitingRequest = Pick<
   'group' | 'topic' | 'queueId' | 'deadlineMs' | 'subscription'
 >
 
-/** Waits for a message in any queue that the request may read. False: too many wait already. */
+/** Long-polls all queues that the request may read. Returns false at the limit of long polls. */
 function startLongPoll(
   { popLongPolls, store, topics }: Needs<'popLongPolls' | 'store' | 'topics'>,
   { group, topic, queueId, deadlineMs, subscription }: WaitingRequest,
@@ -596,7 +602,7 @@ function startLongPoll(
 ): boolean {
   const { topicName, readQueueNums } = topic
   const retryTopics = popRetryTopicsOf(topicName, group)
-  const held = {
+  const poll = {
     connectionId: ticket.connectionId,
     ticket,
     topic: topicName,
@@ -608,7 +614,7 @@ function startLongPoll(
     isNotice,
     resume,
   }
-  return popLongPolls.hold(held, retryTopics, () => {
+  return popLongPolls.hold(poll, retryTopics, () => {
     const queues = Array.from({ length: readQueueNums }, (_, id) =>
       store.queues.obtain(topicName, id),
     )

@@ -1,17 +1,17 @@
 /**
  * The receipt of a popped message, which RocketMQ calls extra info or POP_CK. The client builds it
- * from the answer to its pop and gives it back with the acknowledgement. Also the names of the
- * topics through which messages return, as receipts mark them.
+ * from the pop response and sends it with the acknowledgement. Also defines the names of POP's
+ * retry topics, and their marks in receipts.
  */
 import { LedgerError } from '@ringledger/base'
 import { isRetryTopic, retryTopicOf } from '@ringledger/protocol'
 
-/** Stands for the revive queue in receipts of messages that are consumed in order. */
+/** The revive queue id in receipts of ordered messages. */
 export const ORDERED_QUEUE_ID = 999
 const FIELDS = 5
 
 export interface Receipt {
-  /** The first offset of the check point that has the message. */
+  /** The first offset of the checkpoint that has the message. */
   readonly startOffset: number
   readonly popTimeMs: number
   readonly invisibleMs: number
@@ -23,7 +23,10 @@ export function readReceipt(text: string): Receipt {
   const fields = text.split(' ')
   const numbers = fields.slice(0, FIELDS - 1).map(Number)
   if (fields.length < FIELDS || !numbers.every(Number.isSafeInteger)) {
-    throw new LedgerError('BAD_REQUEST', `the header field 'extraInfo' is no receipt: '${text}'`)
+    throw new LedgerError(
+      'BAD_REQUEST',
+      `the header field 'extraInfo' is not a valid receipt: '${text}'`,
+    )
   }
   const [startOffset, popTimeMs, invisibleMs, reviveQueueId] = numbers as [
     number,
@@ -46,20 +49,20 @@ export function receiptText(
   return `${startOffset} ${times} ${topicMark(topic)} ${brokerName} ${queueId} ${queueOffset}`
 }
 
-/** 0: the topic itself, 1: messages that returned, 2: the same under RocketMQ's second name. */
+/** 0: the topic itself, 1: its retry topic, 2: its retry topic in RocketMQ's V2 naming. */
 export function topicMark(topic: string): '0' | '1' | '2' {
   if (!isRetryTopic(topic)) return '0'
   return topic.includes('+') ? '2' : '1'
 }
 
-/** The first of the names below. */
+/** The retry topic's V1 name. */
 export function popRetryTopicOf(topic: string, group: string): string {
   return `${retryTopicOf(group)}_${topic}`
 }
 
 /**
- * The topics through which messages return that a group popped and did not acknowledge. The second
- * is used with `enableRetryTopicV2`. As that may change, consumers get the messages of both.
+ * The retry topics for messages that a consumer group popped and did not acknowledge. The second is
+ * used with `enableRetryTopicV2`. That setting can change, so consumers read both.
  */
 export function popRetryTopicsOf(topic: string, group: string): readonly [string, string] {
   return [popRetryTopicOf(topic, group), `${retryTopicOf(group)}+${topic}`]
@@ -72,9 +75,7 @@ export function markedTopic(topic: string, group: string, mark: string): string 
   return mark === '2' ? `${retryTopicOf(group)}+${topic}` : undefined
 }
 
-/**
- * The topic whose messages return to the group through `topic`; any other topic stands for itself.
- */
+/** The original topic of a POP retry topic; any other topic is returned unchanged. */
 export function poppedTopicOf(topic: string, group: string): string {
   const start = retryTopicOf(group)
   const isOfPops = topic.startsWith(`${start}_`) || topic.startsWith(`${start}+`)

@@ -1,7 +1,7 @@
 /**
- * Messages that were popped and not acknowledged in time return: they are written to the group's
- * retry topic, with one attempt more. Owns the invariant that a message is done only after its copy
- * has committed.
+ * Redelivers popped messages whose invisible time expired. `Redelivery` schedules the writes to the
+ * consumer group's retry topic, and `RedeliveryCopies` builds the copies, with one more attempt
+ * counted. Invariant: a message is marked as done only after its copy has committed.
  */
 import {
   checkMessage,
@@ -20,7 +20,7 @@ import {
 } from '@ringledger/protocol'
 import { defaultTopicConfig } from '../../state/configs.ts'
 import { CorruptLogError } from '../../store/log/log-files.ts'
-import type { BrokerContext, Needs } from '../context/context.ts'
+import type { Needs } from '../context/context.ts'
 import type { OnChange } from '../context/state-changes.ts'
 import { readAhead } from '../messages/read-message.ts'
 import { StatName } from '../stats/stats.ts'
@@ -28,35 +28,47 @@ import { bitAt, type Checkpoint, MAX_MESSAGES_PER_POP } from './checkpoint.ts'
 import type { CheckpointLog } from './checkpoint-log.ts'
 import { popRetryTopicsOf } from './receipt.ts'
 
-const MAX_UNDER_WAY = 1_024
-/** The log's memory is for what clients send, too. */
-const MAX_UNDER_WAY_BYTES = 4 * 1024 * 1024
+const MAX_IN_FLIGHT = 1_024
+/** Leaves log memory for producers. */
+const MAX_IN_FLIGHT_BYTES = 4 * 1024 * 1024
 const MAX_PER_DUTY = 256
 /** Pause after a message that could not be read or written. */
 const RETRY_MS = 500
 const NOBODY_WAITS = (): void => {}
 
+const KEPT_BYTES = 128 * 1024
+/** The copy is a message of its own. */
+const DROPPED_FLAGS: number = MessageSysFlag.TRANSACTION_MASK | MessageSysFlag.INNER_BATCH
+const FIRST_POP_TIME = Buffer.from(PropertyName.FIRST_POP_TIME)
+const UNIQ_KEY = Buffer.from(PropertyName.UNIQ_KEY)
+const STRUCTURE_ONLY = { verifyBodyCrc: false }
+const NOTHING = Buffer.alloc(0)
+
+type RedeliveryContext = Needs<
+  'log' | 'port' | 'settings' | 'stats' | 'store' | 'storeHost' | 'topics'
+>
+
 export class Redelivery {
-  readonly #context: BrokerContext
+  readonly #context: RedeliveryContext
   readonly #log: CheckpointLog
   readonly #copies: RedeliveryCopies
-  #underWay = 0
-  #underWayBytes = 0
+  #inFlight = 0
+  #inFlightBytes = 0
 
-  constructor(context: BrokerContext, log: CheckpointLog) {
+  constructor(context: RedeliveryContext, log: CheckpointLog) {
     this.#context = context
     this.#log = log
     this.#copies = new RedeliveryCopies(context)
   }
 
-  /** Messages that are being written to where they return. */
-  get underWay(): number {
-    return this.#underWay
+  /** The number of messages being written to retry topics. */
+  get inFlight(): number {
+    return this.#inFlight
   }
 
   duty(nowMs: number): boolean {
     let left = MAX_PER_DUTY
-    while (left > 0 && this.#hasRoom) {
+    while (left > 0 && this.#hasCapacity) {
       const checkpoint = this.#log.table.takeDue(nowMs)
       if (checkpoint === undefined) break
       left -= Math.max(1, bitCount(checkpoint.openMask))
@@ -65,17 +77,17 @@ export class Redelivery {
     return left < MAX_PER_DUTY
   }
 
-  /** Monotonic time at which the next message returns. */
+  /** Monotonic time of the next redelivery. */
   get nextMs(): number {
-    return this.#hasRoom ? this.#log.table.nextMs : Number.POSITIVE_INFINITY
+    return this.#hasCapacity ? this.#log.table.nextMs : Number.POSITIVE_INFINITY
   }
 
-  get #hasRoom(): boolean {
-    return this.#underWay < MAX_UNDER_WAY && this.#underWayBytes < MAX_UNDER_WAY_BYTES
+  get #hasCapacity(): boolean {
+    return this.#inFlight < MAX_IN_FLIGHT && this.#inFlightBytes < MAX_IN_FLIGHT_BYTES
   }
 
   #revive(checkpoint: Checkpoint, nowMs: number): void {
-    // If one of its messages cannot return now, all that are open by then are looked at again.
+    // If a message cannot be redelivered now, all that are still open are retried at this time.
     checkpoint.deadlineMs = nowMs + RETRY_MS
     const { topic, group } = checkpoint.queue
     const retryTopic = this.#retryTopicOf(topic, group)
@@ -138,8 +150,8 @@ export class Redelivery {
     const isAccepted =
       slot >= 0 &&
       port.appendAsOne(slot, copies, ({ ok }) => {
-        this.#underWay -= count
-        this.#underWayBytes -= sizeBytes
+        this.#inFlight -= count
+        this.#inFlightBytes -= sizeBytes
         if (ok) {
           const { topic, group } = checkpoint.queue
           stats.add(StatName.POP_RETURNED_NUMS, `${topic}@${group}`, count, count)
@@ -151,8 +163,8 @@ export class Redelivery {
       onDone()
       return
     }
-    this.#underWay += count
-    this.#underWayBytes += sizeBytes
+    this.#inFlight += count
+    this.#inFlightBytes += sizeBytes
   }
 
   /** Some may have been acknowledged meanwhile. */
@@ -168,31 +180,23 @@ function bitCount(mask: number): number {
   return count
 }
 
-const KEPT_BYTES = 128 * 1024
-/** The copy is a message of its own. */
-const DROPPED_FLAGS: number = MessageSysFlag.TRANSACTION_MASK | MessageSysFlag.INNER_BATCH
-const FIRST_POP_TIME = Buffer.from(PropertyName.FIRST_POP_TIME)
-const UNIQ_KEY = Buffer.from(PropertyName.UNIQ_KEY)
-const STRUCTURE_ONLY = { verifyBodyCrc: false }
-const NOTHING = Buffer.alloc(0)
-
 /**
- * Makes the copies under which popped messages return. Reads those of a check point together, and
- * writes the copies back to back into memory that is kept, because thousands return at a time.
+ * Builds the retry topic copies of popped messages. Reads a checkpoint's messages together and
+ * encodes the copies back to back into reused buffers, because thousands can expire at once.
  */
 export class RedeliveryCopies {
-  /** Messages that the log has no more, as bits of the check point. */
+  /** Messages that are no longer in the log, as bits of the checkpoint. */
   goneMask = 0
-  /** Those of the copies that `next` returned last. */
+  /** The bits of the copies that `next` returned last. */
   copiedMask = 0
   readonly #context: Needs<'log' | 'store' | 'storeHost'>
   readonly #rewriter = new MessageRewriter()
   #kept: { readonly read: Buffer; readonly written: Buffer } | undefined
   #topic: Buffer = NOTHING
   #firstPopTime: Buffer = NOTHING
-  /** How many this pop counts as. */
+  /** The number of attempts that this pop counts as. */
   #attempts = 1
-  /** What was found, by rising offset. */
+  /** The messages found, by ascending offset. */
   readonly #physicalOffsets = new Float64Array(MAX_MESSAGES_PER_POP)
   readonly #sizesBytes = new Int32Array(MAX_MESSAGES_PER_POP)
   readonly #bits = new Uint32Array(MAX_MESSAGES_PER_POP)
@@ -206,8 +210,8 @@ export class RedeliveryCopies {
   }
 
   /**
-   * Finds the open messages of a check point. `next` gives their copies. Messages behind
-   * `recordPosition` were not popped: they belong to a topic that was deleted and created again.
+   * Finds the open messages of a checkpoint; `next` returns their copies. Messages after
+   * `recordPosition` were not popped: they belong to a topic that was deleted and recreated.
    */
   begin(checkpoint: Checkpoint, retryTopic: string, recordPosition: number): void {
     const { popTimeMs, isSuspended } = checkpoint
@@ -221,11 +225,11 @@ export class RedeliveryCopies {
   }
 
   /**
-   * As many copies as fit into the kept memory, until the next call. Undefined: that was all.
-   * Messages that cannot be read now are left out.
+   * As many copies as fit into the reused buffer, valid until the next call; undefined at the end.
+   * Omits messages that cannot be read now.
    */
   next(): Buffer | undefined {
-    // Most nodes never need it.
+    // Allocated lazily, because most replicas never redeliver.
     this.#kept ??= {
       read: Buffer.allocUnsafeSlow(KEPT_BYTES),
       written: Buffer.allocUnsafeSlow(KEPT_BYTES),
@@ -311,7 +315,7 @@ export class RedeliveryCopies {
     try {
       return this.#context.store.reader.read(physicalOffset, sizeBytes, target, 0)
     } catch (error) {
-      // The group repairs that part of the log.
+      // The broker group repairs that part of the log.
       if (error instanceof CorruptLogError) return false
       throw error
     }
@@ -333,7 +337,7 @@ export class RedeliveryCopies {
     return copy
   }
 
-  /** A message without an id is known by where it was stored first. */
+  /** A message without a unique key is identified by its original offset id. */
   #firstProperties(original: MessageParts): Buffer {
     const { properties, propertiesStart: start, propertiesEnd: end } = original
     if (findProperty(properties, start, end, UNIQ_KEY) !== undefined) return this.#firstPopTime

@@ -1,12 +1,16 @@
 /**
- * A queue of RocketMQ's revive topic, in which a leader notes what the next one must know. Owns the
- * rule that a new leader reads from the first record that still counts. Where that is, is the
- * offset of a consumer group, as in RocketMQ.
+ * RocketMQ's revive topic, in which a leader records state for its successor. `ReviveQueue` appends
+ * to and replays one of its queues; the functions below encode and decode POP's records. Invariant:
+ * a new leader replays from the first record that is still needed. As in RocketMQ, that position is
+ * saved as a consumer offset.
+ *
+ * Checkpoints use RocketMQ's format with a few extra fields. Acknowledgements use a batched format
+ * that RocketMQ skips, so after a rollback its brokers redeliver a message rather than lose it.
  */
 import { MAX_FRAME_BYTES, PropertyName, type StoredMessage } from '@ringledger/protocol'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import { orWhenCorrupt } from '../../store/log/log-files.ts'
-import type { BrokerContext, Needs } from '../context/context.ts'
+import type { Needs } from '../context/context.ts'
 import { encodeStored } from '../messages/put-message.ts'
 import { readInto } from '../messages/read-message.ts'
 import {
@@ -18,15 +22,25 @@ import {
 
 const GROUP = 'CID_RMQ_SYS_REVIVE_GROUP'
 
-/** A record that cannot be read is tried again after this time: the group repairs it. */
+/** Retry interval for an unreadable record, while the broker group repairs it. */
 const RETRY_MS = 100
-/** After this time it is left out. A node without others has nobody who could repair it. */
+/** The record is skipped after this time. A single replica has no peer to repair from. */
 const REPAIR_MS = 30_000
+
+const CHECKPOINT_TAG = 'ck'
+/** RocketMQ skips it. It finds these messages by the consumer offset, which has not passed them. */
+const ORDERED_TAG = 'ordered'
+const DONE_TAG = 'done'
+const MOVED_TAG = 'moved'
 
 export type OnWritten = (result: AppendResult) => void
 
+type ReviveQueueContext = Needs<
+  'clock' | 'log' | 'offsets' | 'port' | 'settings' | 'store' | 'topics'
+>
+
 export class ReviveQueue {
-  readonly #context: BrokerContext
+  readonly #context: ReviveQueueContext
   readonly #topic: string
   readonly #queueId: number
   #readTo: number
@@ -35,34 +49,34 @@ export class ReviveQueue {
   #readAtMs = 0
   #unreadable: { readonly offset: number; readonly sinceMs: number } | undefined
 
-  constructor(context: BrokerContext, queueId: number) {
+  constructor(context: ReviveQueueContext, queueId: number) {
     const { queues, state } = context.store
     this.#context = context
     this.#topic = reviveTopicOf(context)
     this.#queueId = queueId
-    // RocketMQ's brokers keep the last offset that is used up, and not the next one.
+    // RocketMQ's brokers store the last consumed offset, not the next one.
     const next = state.offset(this.#topic, GROUP, queueId) + 1
     this.#readTo = Math.max(next, queues.minOffset(this.#topic, queueId))
     this.#readEnd = queues.maxOffset(this.#topic, queueId)
     this.#end = this.#readEnd
   }
 
-  /** Everything that earlier leaders wrote was read. */
+  /** The records of earlier leaders have been replayed. */
   get isRead(): boolean {
     return this.#readTo >= this.#readEnd
   }
 
-  /** RocketMQ's `reviveQueueNum` may have left fewer of them. */
+  /** Whether the queue exists. A migrated store with a low `reviveQueueNum` may lack it. */
   get isThere(): boolean {
     return this.#slot >= 0
   }
 
-  /** The offset behind the newest record. */
+  /** The offset after the newest record. */
   get end(): number {
     return this.#end
   }
 
-  /** Monotonic time at which `readMore` goes on. */
+  /** Monotonic time at which `readMore` can continue. */
   get nextReadMs(): number {
     return this.#readAtMs
   }
@@ -91,7 +105,9 @@ export class ReviveQueue {
     return this.#readTo > start
   }
 
-  /** Without it, messages would be lost that it says were popped. */
+  /**
+   * Whether to wait for the record's repair. Skipping it would lose the messages that it covers.
+   */
   #isAwaited(offset: number, physicalOffset: number): boolean {
     const { clock, log, store } = this.#context
     if (physicalOffset < store.logFirstPosition) return false
@@ -132,7 +148,7 @@ export class ReviveQueue {
     return isIntact ? physicalOffset : undefined
   }
 
-  /** Nobody needs the records before `next`. */
+  /** Saves `next` as the start of the next leader's replay. */
   release(next: number, nowMs: number): void {
     if (next > 0) this.#context.offsets.update(this.#topic, GROUP, this.#queueId, next - 1, nowMs)
   }
@@ -142,18 +158,7 @@ export class ReviveQueue {
   }
 }
 
-// What the log keeps of popped messages: records in RocketMQ's revive topic. A check point is
-// written as RocketMQ's own brokers write and read it, with a few fields more. Acknowledgements are
-// shorter here: many fit into one record, which RocketMQ skips. So its brokers, which may get the
-// store back, deliver a message once more rather than lose it.
-
-const CHECKPOINT_TAG = 'ck'
-/** RocketMQ skips it. It finds these messages by the consumer offset, which has not passed them. */
-const ORDERED_TAG = 'ordered'
-const DONE_TAG = 'done'
-const MOVED_TAG = 'moved'
-
-/** Messages of one check point that are done. */
+/** Messages of one checkpoint that are done. */
 export interface DoneMark {
   readonly id: number
   readonly mask: number
@@ -161,25 +166,25 @@ export interface DoneMark {
 
 export interface CheckpointRecord {
   readonly messages: PoppedMessages
-  /** Of a check point that was written before; absent: the record's own place is its id. */
+  /** Set when a checkpoint is rewritten. Absent: the record's own queue offset is the id. */
   readonly id?: number | undefined
   readonly doneMask: number
-  /** Where the group was before. Older nodes do not say it. */
+  /** The consumer group's offset before this pop. Older versions omit it. */
   readonly fromOffset?: number | undefined
-  /** Up to there all is in the log; absent: up to `fromOffset`. */
+  /** All lower offsets have committed checkpoints. Absent: equal to `fromOffset`. */
   readonly recordedTo?: number | undefined
-  /** The group goes on behind these messages: the next offset. Absent: it did so before. */
+  /** The consumer group's offset after this pop. Absent: the record does not advance it. */
   readonly nextOffset?: number | undefined
-  /** An administrator moved the group, so what earlier records say of its place does not count. */
+  /** The offset was reset, so the offsets in earlier records no longer apply. */
   readonly isMoved?: boolean | undefined
-  /** A message of another check point that this one takes over. */
+  /** The message of another checkpoint that moves to this one. */
   readonly replaces?: DoneMark | undefined
   readonly order?: OrderState | undefined
-  /** It returns without one attempt more. RocketMQ has the same field. */
+  /** Redelivery does not count as an attempt. RocketMQ has the same field. */
   readonly isSuspended?: boolean | undefined
 }
 
-/** An administrator moved a group, so earlier records do not count for its place in the queues. */
+/** An administrative offset reset, which invalidates the offsets in earlier records. */
 export interface OffsetReset {
   readonly group: string
   /** Undefined: all of them. */
@@ -236,7 +241,7 @@ export function encodeDone(context: Encoding, marks: readonly DoneMark[]): Buffe
   return encodeReviveRecord(context, 0, DONE_TAG, marksText(marks))
 }
 
-/** Nodes that do not know such a record leave it out. */
+/** Older versions skip this record. */
 export function encodeMoved(context: Encoding, { group, topic, queueIds }: OffsetReset): Buffer {
   const body = { c: group, t: topic, q: queueIds }
   return encodeReviveRecord(context, 0, MOVED_TAG, JSON.stringify(body))

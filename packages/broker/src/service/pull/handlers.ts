@@ -1,4 +1,4 @@
-/** Requests that read messages, or ask where they are. */
+/** Handlers for the requests that read messages or look up queue offsets. */
 import { RequestCode } from '@ringledger/protocol'
 import type { Handler } from '../context/context.ts'
 import { handleQueryMessage, handleViewMessage } from './message-query.ts'

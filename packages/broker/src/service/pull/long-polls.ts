@@ -1,11 +1,11 @@
 /**
- * Requests that wait (long polling), by deadline, and those that may run now. Invariant: a request
- * runs once, in `duty`, or not at all if it was dropped.
+ * Long polls ordered by deadline, and those that are ready to resume. Invariant: a request resumes
+ * once, in `duty`, or never if it was dropped.
  */
 import { type Deadlined, DeadlineHeap } from '../../shared/deadline-heap.ts'
 
 export interface LongPoll extends Deadlined {
-  /** Answers the request. Called once: for a message, or at the deadline. */
+  /** Responds to the request. Called once: when a message arrives, or at the deadline. */
   readonly resume: () => void
 }
 
@@ -14,12 +14,12 @@ export class LongPolls<Request extends LongPoll> {
   readonly #onWoken: (request: Request) => void
   #ready: Request[] = []
 
-  /** `onWoken`: the request waits no longer, and runs in the next `duty`. */
+  /** `onWoken` is called when a request stops waiting; the request resumes in the next `duty`. */
   constructor(onWoken: (request: Request) => void) {
     this.#onWoken = onWoken
   }
 
-  /** How many wait. */
+  /** The number of suspended requests. */
   get size(): number {
     return this.#deadlines.size
   }
@@ -38,19 +38,19 @@ export class LongPolls<Request extends LongPoll> {
     this.#ready.push(request)
   }
 
-  /** It is not answered any more. */
+  /** Removes the request without responding to it. */
   drop(request: Request): void {
     this.#deadlines.remove(request)
   }
 
-  /** Drops those that were woken and `isGone`, and returns them. */
+  /** Drops and returns the woken requests that match `isGone`. */
   dropWoken(isGone: (request: Request) => boolean): readonly Request[] {
     const gone = this.#ready.filter(isGone)
     if (gone.length > 0) this.#ready = this.#ready.filter((request) => !isGone(request))
     return gone
   }
 
-  /** Runs those that were woken, and those whose deadline has come. False: there was none. */
+  /** Resumes woken and expired requests. Returns false if there were none. */
   duty(nowMs: number): boolean {
     let due = this.#deadlines.takeDue(nowMs)
     while (due !== undefined) {

@@ -1,4 +1,7 @@
-/** Finds messages by offset id (33), by key, tag and unique id (12). */
+/**
+ * Message lookup: VIEW_MESSAGE_BY_ID (33) by offset id, and QUERY_MESSAGE (12) by key, tag or
+ * unique key.
+ */
 import {
   decodeMessage,
   extBool,
@@ -17,9 +20,9 @@ import { findByTag } from './tag-query.ts'
 
 const MAX_UNIQUE_KEY_RESULTS = 32
 const MAX_RESULTS = 64
-/** `indexType` of a query; others look for keys. */
+/** The `indexType` of a query by tag; any other value queries by key. */
 const BY_TAG = 'T'
-/** Largest answer with more than one message. */
+/** Size limit of a response with more than one message. */
 const MAX_RESULT_BYTES = 4 * 1024 * 1024
 
 export const handleViewMessage: Handler<'store' | 'clock'> = (request, context) => {
@@ -88,7 +91,7 @@ function readMatching(
   return found
 }
 
-/** Its topic does not keep messages for so long. */
+/** Whether the message is older than its topic's retention period. */
 function isExpired(
   { topic, storeTimestampMs }: StoredMessage,
   { store, clock }: Needs<'store' | 'clock'>,

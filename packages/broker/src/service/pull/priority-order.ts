@@ -1,16 +1,16 @@
 /**
- * In which order a group gets messages with priorities: each priority has a queue, and the highest
- * comes first. Pops read the queues in that order. Clients that pull ask for all queues at the same
- * time, so pulls of lower ones wait. Owns the rule that no queue waits for one that its group does
- * not read.
+ * Delivery order of priority messages: each priority has a queue, and the highest comes first. POP
+ * reads the queues in that order. Pull consumers poll all queues concurrently, so pulls of lower
+ * priorities are suspended. Invariant: no queue waits for one that its consumer group does not
+ * read.
  */
 import type { ConsumerGroupConfig, TopicConfig } from '../../state/configs.ts'
 import type { StoreView } from '../context/store-view.ts'
 
-/** A client with enough messages of a queue asks for more only after it has worked on them. */
-const PATIENCE_MS = 10_000
-/** A client that begins asks for its queues one after the other. */
-const BEGINNING_MS = 1_000
+/** A client that has buffered enough messages of a queue pulls again only after consuming them. */
+const IDLE_QUEUE_MS = 10_000
+/** A starting client sends the first pulls for its queues sequentially. */
+const STARTUP_MS = 1_000
 const MAX_QUEUES = 100_000
 
 interface Groups {
@@ -31,8 +31,8 @@ interface Reader {
 }
 
 /**
- * `priority.factor` of a group says how many requests of a hundred go by priority. The others get
- * what comes, so that messages of low priority are not left for ever.
+ * A consumer group's `priority.factor` is the percentage of requests served in priority order. The
+ * others ignore priority, so that low priorities do not starve.
  */
 export function readsByPriority(
   { topic, group }: Reader,
@@ -44,12 +44,12 @@ export function readsByPriority(
 }
 
 export class PriorityOrder {
-  /** How far groups have read queues, and when they last asked for more. */
+  /** Each consumer group's pull offset per queue, and the time of its last pull. */
   readonly #read = new Map<string, { readonly offset: number; readonly atMs: number }>()
-  /** When groups began to read topics. */
+  /** When consumer groups began to read topics. */
   readonly #begun = new Map<string, number>()
 
-  /** The group asks for messages from `offset` on. */
+  /** Records a pull from `offset`. */
   note({ topic, group }: Reader, queueId: number, offset: number, nowMs: number): void {
     if (this.#read.size >= MAX_QUEUES) {
       this.#read.clear()
@@ -60,7 +60,7 @@ export class PriorityOrder {
     this.#read.set(`${reader}@${queueId}`, { offset, atMs: nowMs })
   }
 
-  /** Whether the group still has messages to read that come before those of this queue. */
+  /** Whether the consumer group has unread messages of a higher priority than this queue's. */
   isBefore(
     { topic, group }: Reader,
     queueId: number,
@@ -69,11 +69,11 @@ export class PriorityOrder {
   ): boolean {
     const { topicName, readQueueNums } = topic
     const begunMs = this.#begun.get(`${topicName}@${group}`) ?? nowMs
-    const isBeginning = nowMs - begunMs < BEGINNING_MS
+    const isBeginning = nowMs - begunMs < STARTUP_MS
     const step = settings.priorityOrderAsc ? 1 : -1
     for (let other = queueId + step; other >= 0 && other < readQueueNums; other += step) {
       const read = this.#read.get(`${topicName}@${group}@${other}`)
-      if (read === undefined ? !isBeginning : nowMs - read.atMs > PATIENCE_MS) continue
+      if (read === undefined ? !isBeginning : nowMs - read.atMs > IDLE_QUEUE_MS) continue
       const offset = read?.offset ?? offsets.query(topicName, group, other)
       if (Math.max(0, offset) < store.queues.maxOffset(topicName, other)) return true
     }

@@ -1,8 +1,7 @@
 /**
- * Pulls whose subscription has a filter: the messages of the queue are looked at in steps, and
- * those that pass are kept. Owns the rule that one pull looks at a bounded part of the queue. If
- * nothing passed there, the client goes on behind it, and other clients have had their turn in
- * between.
+ * Pulls with an SQL92 filter: scans the queue in steps and keeps the matching messages. Invariant:
+ * one pull scans a bounded part of the queue. If nothing matches, the client continues after that
+ * part, so other clients are served in between.
  */
 import { MAX_FILTER_MESSAGES } from '@ringledger/hot-path'
 import { ResponseCode } from '@ringledger/protocol'
@@ -15,17 +14,17 @@ import { isOfQueue, readAhead, readInto } from '../messages/read-message.ts'
 import type { PullRequest } from './pull-request.ts'
 import { type PullLimits, PullScan } from './pull-scan.ts'
 
-/** A pull ends behind the step with which it has looked at so many messages, */
+/** A pull stops after the step that reaches this number of scanned messages, */
 const MAX_MESSAGES = 4_096
-/** or has taken this long, as from a slow disk. */
-const MAX_LOOKING_MS = 4
-/** The first step; each further one is up to four times as long while that is quick. */
+/** or this duration, for example on a slow disk. */
+const MAX_SCAN_MS = 4
+/** Size of the first step. Later steps grow up to fourfold while they stay fast. */
 const FIRST_STEP_MESSAGES = 32
 const STEP_GROWTH = 4
 const QUICK_STEP_MS = 1
 const STEP_BYTES = 512 * 1024
 const LOG_PART_BYTES = 1024 * 1024
-/** A pull that has looked at fewer goes on in the next part of the log. */
+/** A pull that has scanned fewer messages continues into the next part of the log. */
 const MIN_MESSAGES = 256
 
 /** Larger messages get a buffer of their own. */
@@ -55,13 +54,13 @@ export function runFiltered(
   const { program } = filter
   const isPrepared =
     program !== undefined && context.store.reader.prepareFilter({ program, topic, queueId })
-  const pace = new Pace(context.clock.monotonicMs(), limits)
+  const sizer = new StepSizer(context.clock.monotonicMs(), limits)
   let next = pull.queueOffset
   do {
-    step.run(queue, next, subscription, pace.stepLimits)
+    step.run(queue, next, subscription, sizer.stepLimits)
     if (step.code !== ResponseCode.SUCCESS) {
-      if (pace.lookedAt === 0) {
-        scan.damagedOffset = step.damagedOffset
+      if (sizer.scannedCount === 0) {
+        scan.corruptOffset = step.corruptOffset
         scan.end(step.code, step.remark, step.nextBeginOffset)
         return
       }
@@ -74,19 +73,19 @@ export function runFiltered(
       break
     }
     next = step.nextBeginOffset
-  } while (pace.goesOn(scan, context))
+  } while (sizer.shouldContinue(scan, context))
   if (scan.count > 0) scan.end(ResponseCode.SUCCESS, 'FOUND', next)
   else scan.end(ResponseCode.PULL_RETRY_IMMEDIATELY, 'NO_MATCHED_MESSAGE', next)
 }
 
-/** Decides how much of the queue the next step looks at, and whether there is one. */
-class Pace {
+/** Decides whether another step follows, and how much of the queue it scans. */
+class StepSizer {
   readonly stepLimits = {
     maxMessages: FIRST_STEP_MESSAGES,
     maxBytes: STEP_BYTES,
     logPartBytes: LOG_PART_BYTES,
   }
-  lookedAt = 0
+  scannedCount = 0
   readonly #startMs: number
   readonly #wanted: number
   #stepMs: number
@@ -97,21 +96,24 @@ class Pace {
     this.#stepMs = nowMs
   }
 
-  /** Call it after each step, with what was found so far. */
-  goesOn({ unitCount }: PullScan, { clock, store }: Reading): boolean {
+  /** Call after each step, with the matches so far. */
+  shouldContinue({ unitCount }: PullScan, { clock, store }: Reading): boolean {
     const nowMs = clock.monotonicMs()
-    this.lookedAt += step.count
+    this.scannedCount += step.count
     if (nowMs - this.#stepMs < QUICK_STEP_MS) {
-      // What lies behind the last message that is wanted would be looked at in vain.
-      const likelyEnd = Math.ceil((this.lookedAt * (this.#wanted - unitCount)) / unitCount)
+      // Scanning past the last requested match would be wasted work.
+      const likelyEnd = Math.ceil((this.scannedCount * (this.#wanted - unitCount)) / unitCount)
       const longest = Math.min(STEP_GROWTH * this.stepLimits.maxMessages, MAX_FILTER_MESSAGES)
       this.stepLimits.maxMessages = Math.max(FIRST_STEP_MESSAGES, Math.min(likelyEnd, longest))
     }
     this.#stepMs = nowMs
-    if (this.lookedAt >= MAX_MESSAGES || nowMs - this.#startMs >= MAX_LOOKING_MS) return false
-    // What others have read lately is there for the queues behind them, which so catch up.
+    if (this.scannedCount >= MAX_MESSAGES || nowMs - this.#startMs >= MAX_SCAN_MS) return false
+    // Parts of the log that other pulls read recently are cached, which lets lagging queues catch
+    // up.
     return (
-      this.lookedAt < MIN_MESSAGES || step.nextPartAt < 0 || store.reader.isNear(step.nextPartAt)
+      this.scannedCount < MIN_MESSAGES ||
+      step.nextPartAt < 0 ||
+      store.reader.isNear(step.nextPartAt)
     )
   }
 }
@@ -142,7 +144,7 @@ function keepPassing(
   return step.count
 }
 
-/** Also true for a message that cannot be read, so that the damage is reported and repaired. */
+/** Also true for an unreadable message, so that the corruption is reported and repaired. */
 function isWanted(condition: Expression, at: number, pull: ReadQueue, context: Reading): boolean {
   const sizeBytes = step.sizesBytes[at] as number
   const bytes = sizeBytes <= usualMessage.length ? usualMessage : Buffer.allocUnsafe(sizeBytes)

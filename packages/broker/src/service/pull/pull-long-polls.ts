@@ -1,7 +1,7 @@
 /**
- * Pulls that wait for a message (long polling). Owns the invariants: a held pull is in exactly one
- * queue's set, in the deadline heap and in its connection's set, or in none of them; a queue's
- * `waiters` is the size of its set; the number of held pulls is bounded.
+ * Long polling for pulls. Invariants: a suspended pull is in exactly one queue's set, the deadline
+ * heap and its connection's set, or in none of them; a queue's `waiters` is the size of its set;
+ * the number of suspended pulls is bounded.
  */
 import type { StateRecord } from '../../state/records.ts'
 import type { BrokerService } from '../context/broker-service.ts'
@@ -26,55 +26,55 @@ export interface PullLongPoll extends LongPoll {
 
 export class PullLongPolls implements BrokerService {
   readonly runsOn = 'every node'
-  readonly #maxHeld: number
+  readonly #maxSuspended: number
   readonly #byQueue = new Map<WatchedQueue, Set<PullLongPoll>>()
   readonly #byConnection = new Map<number, Set<PullLongPoll>>()
-  readonly #held = new LongPolls<PullLongPoll>((pull) => this.#forget(pull))
+  readonly #polls = new LongPolls<PullLongPoll>((pull) => this.#forget(pull))
   #isDraining = false
 
-  constructor(maxHeld: number) {
-    this.#maxHeld = maxHeld
+  constructor(maxSuspended: number) {
+    this.#maxSuspended = maxSuspended
   }
 
   get size(): number {
-    return this.#held.size
+    return this.#polls.size
   }
 
-  /** This node is about to close its connections, or gets no messages any more. */
+  /** This replica is about to close its connections, or no longer receives messages. */
   get isDraining(): boolean {
     return this.#isDraining
   }
 
   get nextMs(): number {
-    return this.#held.nextMs
+    return this.#polls.nextMs
   }
 
-  /** False: too many are held already, so the pull is to be answered at once. */
+  /** Returns false at the limit of long polls; the caller must then respond immediately. */
   hold(pull: PullLongPoll): boolean {
-    if (this.#held.size >= this.#maxHeld) return false
-    this.#held.add(pull)
+    if (this.#polls.size >= this.#maxSuspended) return false
+    this.#polls.add(pull)
     addTo(this.#byQueue, pull.queue, pull)
     addTo(this.#byConnection, pull.ticket.connectionId, pull)
     pull.queue.waiters += 1
     return true
   }
 
-  /** A message became readable. The pulls that want it run in the next `duty`. */
+  /** Wakes the pulls that match a newly readable message. They resume in the next `duty`. */
   onMessage(queue: WatchedQueue, queueOffset: number, tagsCode: number): void {
     const pulls = this.#byQueue.get(queue)
     if (pulls === undefined) return
     for (const pull of pulls) {
       if (queueOffset < pull.queueOffset || !passesTags(pull.subscription, tagsCode)) continue
-      this.#held.wake(pull)
+      this.#polls.wake(pull)
     }
   }
 
-  /** Runs the pulls that a message woke, and those whose deadline has come. */
+  /** Resumes woken and expired pulls. */
   duty(nowMs: number): boolean {
-    return this.#held.duty(nowMs)
+    return this.#polls.duty(nowMs)
   }
 
-  /** Every pull of a topic runs again when its configuration or a consumer's offset was changed. */
+  /** Wakes all pulls of a topic after a change of its configuration or an offset reset. */
   onRecord(record: StateRecord): void {
     if (record.kind === 'topic') this.#wakeTopic(record.config.topicName)
     else if (record.kind === 'deleteTopic' || record.kind === 'resetOffset') {
@@ -86,7 +86,7 @@ export class PullLongPolls implements BrokerService {
     this.wakeAll()
   }
 
-  /** No pull may wait here from now on; with false, they may again. */
+  /** Disables long polling; `false` enables it again. */
   drain(isDraining = true): void {
     this.#isDraining = isDraining
     this.wakeAll()
@@ -94,20 +94,20 @@ export class PullLongPolls implements BrokerService {
 
   onClosed(connectionId: number): void {
     for (const pull of this.#byConnection.get(connectionId) ?? []) {
-      this.#held.drop(pull)
+      this.#polls.drop(pull)
       this.#forget(pull)
     }
-    this.#held.dropWoken((pull) => pull.ticket.connectionId === connectionId)
+    this.#polls.dropWoken((pull) => pull.ticket.connectionId === connectionId)
   }
 
   #wakeTopic(topic: string): void {
     for (const [queue, pulls] of this.#byQueue) {
-      if (queue.topic === topic) for (const pull of pulls) this.#held.wake(pull)
+      if (queue.topic === topic) for (const pull of pulls) this.#polls.wake(pull)
     }
   }
 
   wakeAll(): void {
-    for (const pulls of this.#byQueue.values()) for (const pull of pulls) this.#held.wake(pull)
+    for (const pulls of this.#byQueue.values()) for (const pull of pulls) this.#polls.wake(pull)
   }
 
   #forget(pull: PullLongPoll): void {

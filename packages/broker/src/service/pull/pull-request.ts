@@ -1,4 +1,4 @@
-/** The header of a pull (11, 361), and what is checked before anything is read. */
+/** Parses and validates the header of PULL_MESSAGE (11) and LITE_PULL_MESSAGE (361). */
 import {
   extInt,
   extLong,
@@ -70,7 +70,7 @@ export interface CheckedPull {
 /** Why a pull is forbidden, for the ext field `forbiddenType`. */
 const Forbidden = { BROKER: 1, GROUP: 2, TOPIC: 3, BROADCASTING: 4 } as const
 
-/** A refusal that carries `forbiddenType`. */
+/** A rejection that carries `forbiddenType`. */
 export class PullForbidden extends RequestError {
   readonly forbiddenType: number
 
@@ -80,7 +80,18 @@ export class PullForbidden extends RequestError {
   }
 }
 
-export function checkPull(request: BrokerRequest, context: BrokerContext): CheckedPull {
+export function checkPull(
+  request: BrokerRequest,
+  context: Needs<
+    | 'connections'
+    | 'groups'
+    | 'lightQueues'
+    | 'settings'
+    | 'store'
+    | 'subscriptionGroups'
+    | 'topics'
+  >,
+): CheckedPull {
   const pull = readPullRequest(request)
   const { settings } = context
   if (!isReadable(settings.brokerPermission)) {
@@ -101,7 +112,7 @@ export function checkPull(request: BrokerRequest, context: BrokerContext): Check
   return { connectionId, pull, topic, group, subscription: subscriptionOf(pull, group, context) }
 }
 
-/** What a pull that was held wants now: its group may have another subscription since. */
+/** The subscription for a resumed long poll: the consumer group may have changed it meanwhile. */
 export function currentSubscription(
   { pull, group, subscription }: CheckedPull,
   context: Needs<'groups' | 'settings'>,
@@ -109,7 +120,7 @@ export function currentSubscription(
   return isNamed(pull) ? subscription : subscriptionOf(pull, group, context)
 }
 
-/** Whether the request has its own subscription. Otherwise the one of the group counts. */
+/** Whether the request carries its own subscription. Otherwise the consumer group's applies. */
 function isNamed(pull: PullRequest): boolean {
   return (pull.sysFlag & PullSysFlag.SUBSCRIPTION) !== 0
 }
@@ -176,7 +187,7 @@ export function topicMissing(topic: string): RequestError {
   )
 }
 
-/** The request has its own expression, so the group need not be known here. */
+/** The request carries its own expression, so the consumer group need not be registered here. */
 export function namedSubscription(
   pull: Pick<PullRequest, 'topic' | 'subscriptionText' | 'subVersion' | 'expressionType'>,
   context: FilterSetting,

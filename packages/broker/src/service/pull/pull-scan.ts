@@ -1,8 +1,8 @@
 /**
- * Finds the messages of one pull in a consume queue, within the limits of the pull and its tags;
- * the codes are those of the table in docs/reference/remoting.md, "Pulls". An inner batch has
- * several units and is found once; as with RocketMQ, each of its messages counts. One instance is
- * used for all pulls, so nothing is allocated per message.
+ * Scans a consume queue for the messages of one pull, applying its limits and tags. The response
+ * codes are listed in docs/reference/remoting.md, "Pulls". An inner batch has several units and is
+ * returned once; as in RocketMQ, each of its messages counts against the limit. All pulls share one
+ * instance, so nothing is allocated per message.
  */
 import {
   type ConsumeQueueUnit,
@@ -14,7 +14,7 @@ import {
 import type { QueueView } from '../context/store-view.ts'
 import { passesTags, type Subscription } from '../groups/subscription.ts'
 
-/** Units that one pull looks at; more when it asks for more messages. */
+/** Units scanned per pull, unless it requests more messages than that. */
 const MIN_SCANNED_UNITS = 800
 const MAX_MESSAGES = 1_024
 
@@ -22,14 +22,14 @@ export interface PullLimits {
   readonly maxMessages: number
   readonly maxBytes: number
   /**
-   * The scan ends where a part of the log of this size ends, so that consumers of several queues,
-   * which want neighbouring messages, find them in memory. Absent: it does not.
+   * Stops the scan at a log boundary of this size, so that consumers of several queues find
+   * neighbouring messages in the cache. Absent: no such boundary.
    */
   readonly logPartBytes?: number
 }
 
 export class PullScan {
-  /** Where the found messages lie; the first `count` elements count. */
+  /** Locations of the messages found; the first `count` elements are valid. */
   readonly physicalOffsets: Float64Array = new Float64Array(MAX_MESSAGES)
   readonly sizesBytes: Int32Array = new Int32Array(MAX_MESSAGES)
   readonly queueOffsets: Float64Array = new Float64Array(MAX_MESSAGES)
@@ -45,9 +45,9 @@ export class PullScan {
   nextBeginOffset = 0
   minOffset = 0
   maxOffset = 0
-  /** The scan ended at this unit because no message can have such a unit; -1: none was found. */
-  damagedOffset = -1
-  /** The scan ended before this message, with which a part of the log begins; -1: it did not. */
+  /** Queue offset of the corrupt unit at which the scan stopped, or -1. */
+  corruptOffset = -1
+  /** Physical offset of the message before which the scan stopped at a log boundary, or -1. */
   nextPartAt = -1
 
   readonly #unit: ConsumeQueueUnit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
@@ -57,7 +57,7 @@ export class PullScan {
   #logPartBytes = Number.POSITIVE_INFINITY
   /** Where the part of the first message ends. */
   #partEnd = Number.POSITIVE_INFINITY
-  /** Where the scan ended early; -1: it did not. */
+  /** Queue offset at which the scan stopped early, or -1. */
   #endedAt = -1
   /** The message seen last, and whether it passed. */
   #lastOffset = -1
@@ -80,12 +80,12 @@ export class PullScan {
     } else this.#scan(queue, offset, subscription, limits)
   }
 
-  /** Nothing is found yet in this queue. */
+  /** Resets the result for a scan of this queue. */
   clear(queue: QueueView | undefined): void {
     this.count = 0
     this.unitCount = 0
     this.totalBytes = 0
-    this.damagedOffset = -1
+    this.corruptOffset = -1
     this.minOffset = queue?.minOffset ?? 0
     this.maxOffset = queue?.maxOffset ?? 0
   }
@@ -123,15 +123,15 @@ export class PullScan {
     if (this.#endedAt < 0 && scannedTo < end) {
       scannedTo = queue.read(scannedTo, end - scannedTo, this.#visit)
     }
-    const next = this.#endedAt >= 0 ? this.#endedAt : this.#behind(queue, offset, scannedTo)
+    const next = this.#endedAt >= 0 ? this.#endedAt : this.#offsetAfter(queue, offset, scannedTo)
     if (this.count > 0) this.end(ResponseCode.SUCCESS, 'FOUND', next)
     else if (next > offset) {
       this.end(ResponseCode.PULL_RETRY_IMMEDIATELY, 'NO_MATCHED_MESSAGE', next)
     } else this.end(ResponseCode.PULL_NOT_FOUND, 'OFFSET_FOUND_NULL', offset)
   }
 
-  /** Where the next pull goes on when the scan ended at its limit, perhaps within a batch. */
-  #behind(queue: QueueView, offset: number, scannedTo: number): number {
+  /** The next pull's offset when the scan stopped at its limit, possibly inside a batch. */
+  #offsetAfter(queue: QueueView, offset: number, scannedTo: number): number {
     if (scannedTo >= this.maxOffset || this.#lastOffset < 0) return Math.max(scannedTo, offset)
     const unit = this.#unit
     if (!queue.unitAt(scannedTo, unit) || unit.physicalOffset !== this.#lastOffset) return scannedTo
@@ -175,7 +175,7 @@ export class PullScan {
       return false
     }
     if (sizeBytes < MIN_MESSAGE_BYTES || sizeBytes > MAX_FRAME_BYTES) {
-      this.damagedOffset = queueOffset
+      this.corruptOffset = queueOffset
       this.#endedAt = queueOffset
       return false
     }
@@ -203,7 +203,7 @@ export class PullScan {
     return true
   }
 
-  /** In a queue without messages offset 0 waits for the first one, and any other is wrong. */
+  /** In an empty queue, offset 0 waits for the first message and any other offset is invalid. */
   #outside(offset: number, remark: string): void {
     const code = offset === 0 ? ResponseCode.PULL_NOT_FOUND : ResponseCode.PULL_OFFSET_MOVED
     this.end(code, remark, 0)

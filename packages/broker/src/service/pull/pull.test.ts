@@ -232,7 +232,7 @@ test('an answer ends before the first message that cannot be read', (t) => {
   }
   const unreadable = pull(broker)
   assert.equal(unreadable?.code, 1)
-  assert.match(unreadable?.remark ?? '', /offset 0 cannot be read on this node/)
+  assert.match(unreadable?.remark ?? '', /offset 0 cannot be read on this replica/)
   assert.match(broker.logLines.join('\n'), /the disk is gone/)
 })
 

@@ -1,8 +1,8 @@
 /**
- * Pulls (11, 361): reads messages, or holds the request until there are some. Messages are read
- * from the log straight into the answer's place in the ring. Every node answers pulls; but only the
- * leader says that an offset is wrong, because other nodes may just not have applied the log so
- * far.
+ * PULL_MESSAGE (11) and LITE_PULL_MESSAGE (361): reads messages, or long-polls until there are
+ * some. Messages are copied from the log directly into the response's slot in the ring. Every
+ * replica serves pulls. Invariant: only the leader reports an offset as invalid, because a follower
+ * may simply be lagging.
  */
 import { PullSysFlag, ResponseCode } from '@ringledger/protocol'
 import { isAlone } from '../../settings/node-settings.ts'
@@ -15,7 +15,6 @@ import { type Subscription, tagSubscription } from '../groups/subscription.ts'
 import { isBatchOf, isOfQueue, readAhead, readInto } from '../messages/read-message.ts'
 import { StatName, WHOLE_BROKER } from '../stats/stats.ts'
 import { topicToRead } from '../topics/light-topics.ts'
-import { LEADERLESS_HOLD_MS, nextNode, nodeAfterThis, nodeWithLeader } from './next-node.ts'
 import { readsByPriority } from './priority-order.ts'
 import { runFiltered } from './pull-filter.ts'
 import {
@@ -27,15 +26,24 @@ import {
   topicMissing,
 } from './pull-request.ts'
 import { type PullLimits, PullScan } from './pull-scan.ts'
+import {
+  brokerIdWhenDraining,
+  brokerIdWhenLeaderless,
+  LEADERLESS_SUSPEND_MS,
+  suggestedBrokerId,
+} from './suggested-broker.ts'
 
-/** Clients ask again some seconds after this. */
-const STOPPING: Response = { code: ResponseCode.SERVICE_NOT_AVAILABLE, remark: 'this node stops' }
+/** Clients retry a few seconds after this response. */
+const STOPPING: Response = {
+  code: ResponseCode.SERVICE_NOT_AVAILABLE,
+  remark: 'this replica is shutting down',
+}
 
 /** No client waits longer for a pull. */
-const MAX_HOLD_MS = 120_000
+const MAX_SUSPEND_MS = 120_000
 
-/** How often a pull looks whether its turn has come. */
-const TURN_MS = 20
+/** Interval at which a pull that waits for higher priorities is checked again. */
+const PRIORITY_RECHECK_MS = 20
 
 /** Whether a pull that finds no message may wait for one, may not, or has waited already. */
 type Waiting = 'allowed' | 'not allowed' | 'over'
@@ -47,7 +55,11 @@ export const handlePull: Handler = (request, context) => {
   } catch (error) {
     const isUnknown =
       error instanceof RequestError && error.code === ResponseCode.SUBSCRIPTION_NOT_EXIST
-    if (isUnknown && context.role.leaderlessSinceMs !== undefined && sendOn(request, context))
+    if (
+      isUnknown &&
+      context.role.leaderlessSinceMs !== undefined &&
+      redirectWhenLeaderless(request, context)
+    )
       return undefined
     if (!(error instanceof PullForbidden)) throw error
     return {
@@ -59,26 +71,30 @@ export const handlePull: Handler = (request, context) => {
   commitOffset(checked, request.ticket, context)
   const waiting = waitingOf(checked, request)
   if (!readsByPriority(readerOf(checked), context)) {
-    return responsePull(checked, request.ticket, context, waiting)
+    return servePull(checked, request.ticket, context, waiting)
   }
   const { queueId, queueOffset } = checked.pull
   const nowMs = context.clock.monotonicMs()
   context.priorityOrder.note(readerOf(checked), queueId, queueOffset, nowMs)
   const deadlineMs = waiting === 'allowed' ? deadlineOf(checked, context) : nowMs
-  return responseInTurn(checked, request.ticket, context, waiting, deadlineMs)
+  return serveByPriority(checked, request.ticket, context, waiting, deadlineMs)
 }
 
 /**
- * A leaderless node has reset its connections, and so lost the subscriptions. An error would keep
- * the consumer here until its next heartbeat. False: the pull cannot be held.
+ * Redirects a consumer after a short long poll. A leaderless replica has reset its connections and
+ * lost their subscriptions; an error would keep the consumer here until its next heartbeat. Returns
+ * false if the pull cannot be suspended.
  */
-function sendOn(request: BrokerRequest, context: BrokerContext): boolean {
+function redirectWhenLeaderless(
+  request: BrokerRequest,
+  context: Needs<'answer' | 'clock' | 'groups' | 'held' | 'role' | 'settings' | 'store'>,
+): boolean {
   const { ticket } = request
   const { topic, queueId, queueOffset, sysFlag } = readPullRequest(request)
   const queue = context.store.queues.obtain(topic, queueId)
   const resume = (): void => {
     const ext = {
-      suggestWhichBrokerId: String(nodeWithLeader(sysFlag, context)),
+      suggestWhichBrokerId: String(brokerIdWhenLeaderless(sysFlag, context)),
       nextBeginOffset: String(queueOffset),
       minOffset: String(queue.minOffset),
       maxOffset: String(queue.maxOffset),
@@ -86,7 +102,7 @@ function sendOn(request: BrokerRequest, context: BrokerContext): boolean {
     const remark = 'this replica has no leader'
     context.answer(ticket, { code: ResponseCode.PULL_RETRY_IMMEDIATELY, remark, ext })
   }
-  const deadlineMs = context.clock.monotonicMs() + LEADERLESS_HOLD_MS
+  const deadlineMs = context.clock.monotonicMs() + LEADERLESS_SUSPEND_MS
   const subscription = tagSubscription(topic, undefined, 0) as Subscription
   // No message ends this wait.
   const never = { queueOffset: Number.POSITIVE_INFINITY, subscription }
@@ -99,10 +115,10 @@ function readerOf({ topic, pull }: CheckedPull): { topic: TopicConfig; group: st
 }
 
 /**
- * Messages of a higher priority come first. At its deadline the pull gets what there is, so that a
- * low priority does not wait for ever.
+ * Serves higher priorities first. At its deadline the pull is served anyway, so that a low priority
+ * does not starve.
  */
-function responseInTurn(
+function serveByPriority(
   checked: CheckedPull,
   ticket: Ticket,
   context: BrokerContext,
@@ -116,7 +132,7 @@ function responseInTurn(
     nowMs < deadlineMs &&
     !held.isDraining &&
     priorityOrder.isBefore(readerOf(checked), pull.queueId, nowMs, context)
-  const isHeld =
+  const isSuspended =
     mustWait &&
     held.hold({
       ticket,
@@ -124,15 +140,15 @@ function responseInTurn(
       // No message of its own queue ends this wait.
       queueOffset: Number.POSITIVE_INFINITY,
       subscription: checked.subscription,
-      deadlineMs: Math.min(deadlineMs, nowMs + TURN_MS),
+      deadlineMs: Math.min(deadlineMs, nowMs + PRIORITY_RECHECK_MS),
       heapIndex: -1,
       resume: () =>
         respondLater(context, ticket, () => {
-          const response = responseInTurn(checked, ticket, context, waiting, deadlineMs)
+          const response = serveByPriority(checked, ticket, context, waiting, deadlineMs)
           if (response !== undefined) context.answer(ticket, response)
         }),
     })
-  return isHeld ? undefined : responsePull(checked, ticket, context, waiting)
+  return isSuspended ? undefined : servePull(checked, ticket, context, waiting)
 }
 
 function waitingOf({ pull }: CheckedPull, { ticket }: BrokerRequest): Waiting {
@@ -140,7 +156,7 @@ function waitingOf({ pull }: CheckedPull, { ticket }: BrokerRequest): Waiting {
   return isWanted && !ticket.oneWay ? 'allowed' : 'not allowed'
 }
 
-/** Some clients send the offset to commit along with a pull; only the leader takes it. */
+/** Some clients attach an offset commit to a pull; only the leader applies it. */
 function commitOffset(
   { pull }: CheckedPull,
   { connectionId }: Ticket,
@@ -155,7 +171,7 @@ function commitOffset(
 
 const scan = new PullScan()
 
-function responsePull(
+function servePull(
   checked: CheckedPull,
   ticket: Ticket,
   context: BrokerContext,
@@ -177,7 +193,7 @@ function responsePull(
     return
   }
   context.stats.add(StatName.BROKER_GET_MISSES, WHOLE_BROKER, 1)
-  if (scan.damagedOffset >= 0) return corruptResponse(checked, scan.damagedOffset, context)
+  if (scan.corruptOffset >= 0) return corruptResponse(checked, scan.corruptOffset, context)
   if (scan.code === ResponseCode.PULL_OFFSET_MOVED && !context.role.serving) {
     return pullResponse(
       context,
@@ -188,8 +204,8 @@ function responsePull(
     )
   }
   if (waiting !== 'not allowed' && scan.code === ResponseCode.PULL_NOT_FOUND) {
-    if (context.held.isDraining) return askAnother(checked, context)
-    if (waiting === 'allowed' && holdPull(checked, ticket, context)) return undefined
+    if (context.held.isDraining) return redirectWhenDraining(checked, context)
+    if (waiting === 'allowed' && suspendPull(checked, ticket, context)) return undefined
   }
   return pullResponse(context, checked, scan.code, scan.remark, scan.nextBeginOffset)
 }
@@ -204,12 +220,13 @@ function limitsOf({ pull }: CheckedPull, { settings }: Needs<'settings'>): PullL
 function deadlineOf({ pull }: CheckedPull, context: Needs<'clock' | 'settings' | 'role'>): number {
   const { longPollingEnable, shortPollingTimeMills } = context.settings
   const holdMs = longPollingEnable ? pull.suspendTimeoutMs : shortPollingTimeMills
-  const limitMs = context.role.leaderlessSinceMs === undefined ? MAX_HOLD_MS : LEADERLESS_HOLD_MS
+  const limitMs =
+    context.role.leaderlessSinceMs === undefined ? MAX_SUSPEND_MS : LEADERLESS_SUSPEND_MS
   return context.clock.monotonicMs() + Math.min(holdMs, limitMs)
 }
 
-/** True: the answer comes later. */
-function holdPull(
+/** Returns true if the pull was suspended and gets its response later. */
+function suspendPull(
   checked: CheckedPull,
   ticket: Ticket,
   context: BrokerContext,
@@ -228,17 +245,17 @@ function holdPull(
 }
 
 function resumePull(
-  held: CheckedPull,
+  suspended: CheckedPull,
   ticket: Ticket,
   context: BrokerContext,
   deadlineMs: number,
 ): void {
   let response: Response | undefined
   try {
-    const topic = topicToRead(context, held.pull.topic)
-    if (topic === undefined) throw topicMissing(held.pull.topic)
-    const checked = { ...held, topic, subscription: currentSubscription(held, context) }
-    response = responsePull(checked, ticket, context, 'over')
+    const topic = topicToRead(context, suspended.pull.topic)
+    if (topic === undefined) throw topicMissing(suspended.pull.topic)
+    const checked = { ...suspended, topic, subscription: currentSubscription(suspended, context) }
+    response = servePull(checked, ticket, context, 'over')
     if (response !== undefined && keepsWaiting(checked, response, ticket, context, deadlineMs))
       return
   } catch (error) {
@@ -248,8 +265,8 @@ function resumePull(
 }
 
 /**
- * A pull with a filter is woken by every message. If none passed, it waits for the next one until
- * its deadline, so that the client need not ask again for each.
+ * Every message wakes a pull with a filter. If none matched, the pull is suspended again until its
+ * deadline, which saves the client a round trip per message.
  */
 function keepsWaiting(
   checked: CheckedPull,
@@ -265,7 +282,7 @@ function keepsWaiting(
   if (!noneHasPassed || scan.nextBeginOffset !== scan.maxOffset) return false
   if (context.clock.monotonicMs() >= deadlineMs) return false
   const pull = { ...checked.pull, queueOffset: scan.nextBeginOffset }
-  return holdPull({ ...checked, pull }, ticket, context, deadlineMs)
+  return suspendPull({ ...checked, pull }, ticket, context, deadlineMs)
 }
 
 function sendFound(checked: CheckedPull, ticket: Ticket, context: BrokerContext): undefined {
@@ -273,7 +290,7 @@ function sendFound(checked: CheckedPull, ticket: Ticket, context: BrokerContext)
   const announced = pullResponse(context, checked, scan.code, scan.remark, scan.nextBeginOffset)
   if (ticket.oneWay) return
   readAhead(scan.physicalOffsets, scan.sizesBytes, scan.count, context)
-  // From here on an answer must be sent.
+  // From here on a response must be sent.
   const response = new BodyResponse(context.port, ticket, announced, scan.totalBytes)
   context.requestTimes.answered(ticket, scan.code)
   let bodyBytes = 0
@@ -306,7 +323,7 @@ function sendFound(checked: CheckedPull, ticket: Ticket, context: BrokerContext)
   context.stats.pulled(pull.topic, pull.group, scan.unitCount, bodyBytes)
 }
 
-/** The answer ends before a message that could not be read, or says why if that is the first. */
+/** Ends the response before an unreadable message, or reports the error if that is the first. */
 function shortenedResponse(
   checked: CheckedPull,
   readCount: number,
@@ -323,7 +340,7 @@ function shortenedResponse(
   return corruptResponse(checked, missing, context)
 }
 
-/** Damage of a unit or a message on this node never makes a consumer skip the message. */
+/** A corrupt unit or message on this replica never makes a consumer skip the message. */
 function corruptResponse(
   checked: CheckedPull,
   queueOffset: number,
@@ -342,21 +359,24 @@ function corruptResponse(
   return {
     code: ResponseCode.SYSTEM_ERROR,
     remark:
-      `the message of ${topic}, queue ${queueId}, offset ${queueOffset} cannot be read on this node ` +
-      'now: see its log for the damage and its repair; another node has it',
+      `the message of ${topic}, queue ${queueId}, offset ${queueOffset} cannot be read on this replica ` +
+      'now: see its log for the corruption and its repair; another replica has the message',
   }
 }
 
 /**
- * For a pull that would wait while this node closes its connections. Without an answer the Java
- * client 4.9 would look again only after 30 s.
+ * Redirects a pull that would long-poll while this replica closes its connections. Without a
+ * response, the Java client 4.9 would retry only after 30 s.
  */
-function askAnother(checked: CheckedPull, context: BrokerContext): Response {
+function redirectWhenDraining(
+  checked: CheckedPull,
+  context: Needs<'clock' | 'groups' | 'role' | 'settings' | 'store'>,
+): Response {
   if (isAlone(context.settings)) return STOPPING
   const { queueOffset, sysFlag } = checked.pull
   const code = ResponseCode.PULL_RETRY_IMMEDIATELY
   const { ext, ...response } = pullResponse(context, checked, code, 'THIS_NODE_STOPS', queueOffset)
-  const suggestWhichBrokerId = String(nodeAfterThis(sysFlag, context))
+  const suggestWhichBrokerId = String(brokerIdWhenDraining(sysFlag, context))
   return { ...response, ext: { ...ext, suggestWhichBrokerId } }
 }
 
@@ -371,7 +391,9 @@ function pullResponse(
 ): Response {
   const isStuck =
     context.role.leaderlessSinceMs !== undefined && code === ResponseCode.PULL_NOT_FOUND
-  const next = isStuck ? nodeWithLeader(checked.pull.sysFlag, context) : nextNode(checked, context)
+  const next = isStuck
+    ? brokerIdWhenLeaderless(checked.pull.sysFlag, context)
+    : suggestedBrokerId(checked, context)
   return {
     code,
     remark,

@@ -1,4 +1,7 @@
-/** A queue's next offset (30), first offset (31), offset by time (29), time of the first (32). */
+/**
+ * Queue offset lookups: GET_MAX_OFFSET (30), GET_MIN_OFFSET (31), SEARCH_OFFSET_BY_TIMESTAMP (29)
+ * and GET_EARLIEST_MSG_STORETIME (32).
+ */
 import { extInt, extLong, RequestCode, ResponseCode, requireExt } from '@ringledger/protocol'
 import type { Handler, Needs } from '../context/context.ts'
 import type { BrokerRequest, Response } from '../context/request.ts'
@@ -13,7 +16,7 @@ function offsetResponse(offset: number): Response {
   return { code: ResponseCode.SUCCESS, ext: { offset: String(offset) } }
 }
 
-/** For unknown topics and queues 0, as RocketMQ answers. */
+/** Returns 0 for unknown topics and queues, as RocketMQ does. */
 export const handleMaxOffset: Handler<'store'> = (request, context) =>
   offsetResponse(queueOf(request, context)?.maxOffset ?? 0)
 

@@ -1,7 +1,7 @@
 /**
- * Finds the newest messages of a topic with a tag. RocketMQ's broker has tags in its key index;
- * here the hash in each unit of the consume queues tells them, so that a busy tag costs nothing to
- * store. Owns the rule that a search looks at a bounded number of units.
+ * Finds a topic's newest messages with a tag. RocketMQ keeps tags in its key index; this search
+ * uses the tag hash in the consume queue units, so a frequent tag costs no storage. Invariant: a
+ * search reads a bounded number of units.
  */
 import { tagsCode } from '@ringledger/protocol'
 import type { Needs } from '../context/context.ts'

@@ -1,7 +1,7 @@
 /**
- * How far the timer of RocketMQ's broker was when it ended, as its file `config/timercheck` says.
- * Numbers are int64: at 0 the time up to which all messages were delivered, at 16 the offset in the
- * timer topic's queue up to which it had read.
+ * Reads the timer progress of a stopped Apache RocketMQ broker from `config/timercheck`. The fields
+ * are int64: at byte 0 the time up to which all messages were delivered, at byte 16 the offset up
+ * to which it had read the timer topic's queue.
  */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,10 +1,10 @@
 /**
- * Timer messages in the form in which they will be written, from shortly before their time on, so
- * that many may be due at once. In the order of their times, and bounded.
+ * A bounded queue of timer messages, ordered by due time. They are encoded shortly before they are
+ * due, so that a burst can be delivered on time.
  */
 import type { TimerCopy } from './timer-copy.ts'
 
-/** How long before its time a message is made ready. */
+/** How long before its due time a message is prepared. */
 export const READY_AHEAD_MS = 1_000
 const MAX_MESSAGES = 8_192
 const MAX_BYTES = 16 * 1024 * 1024
@@ -22,7 +22,7 @@ export class ReadyTimers {
   #taken = 0
   #sizeBytes = 0
 
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     return this.#items.length - this.#taken < MAX_MESSAGES && this.#sizeBytes < MAX_BYTES
   }
 
@@ -31,7 +31,7 @@ export class ReadyTimers {
     return this.#items[this.#taken]?.dueMs ?? Number.POSITIVE_INFINITY
   }
 
-  /** Nearly always it is due last. */
+  /** The new item is nearly always the last one due. */
   add(item: ReadyTimer): void {
     let at = this.#items.length
     while (at > this.#taken && this.#items[at - 1]!.dueMs > item.dueMs) at--

@@ -1,6 +1,6 @@
 /**
- * A producer takes back a message before its time of delivery: by RECALL_MESSAGE (370), or by a
- * message with TIMER_DEL_UNIQKEY. Codes, remarks and what is stored are those of RocketMQ.
+ * Recall of a timer message before it is due: by RECALL_MESSAGE (370), or by a message with
+ * TIMER_DEL_UNIQKEY. Codes, remarks and stored messages match RocketMQ's.
  */
 import type { ErrorCode } from '@ringledger/base'
 import {
@@ -11,7 +11,7 @@ import {
   SystemTopic,
 } from '@ringledger/protocol'
 import type { AppendResult } from '../../shared/core-port-api.ts'
-import type { BrokerContext, Handler } from '../context/context.ts'
+import type { Handler, Needs } from '../context/context.ts'
 import { failureResponse } from '../context/failures.ts'
 import { RequestError, type Response } from '../context/request.ts'
 import { appendFailure, encodeOutgoing, type OutgoingMessage } from '../messages/put-message.ts'
@@ -47,7 +47,9 @@ const handleRecall: Handler = ({ ext, ticket }, context) => {
 export function recall(
   wanted: Recall,
   connectionId: number,
-  context: BrokerContext,
+  context: Needs<
+    'clock' | 'connections' | 'port' | 'recalls' | 'role' | 'settings' | 'storeHost' | 'topics'
+  >,
   onDone: (failure: RequestError | undefined, messageId: string) => void,
 ): void {
   const handle = checkedHandle(wanted, context)
@@ -59,15 +61,15 @@ export function recall(
 }
 
 /**
- * Stores a message whose TIMER_DEL_UNIQKEY names another one, and takes that back if it waits.
- * @throws RequestError when the message is above a limit
+ * Stores a message with TIMER_DEL_UNIQKEY, and cancels the pending timer message that it names.
+ * @throws RequestError when the message exceeds a limit
  */
 export function cancelTimer(
-  context: BrokerContext,
+  context: Needs<'port' | 'recalls' | 'settings' | 'storeHost' | 'topics'>,
   message: OutgoingMessage,
   onDone: (result: AppendResult) => void,
 ): void {
-  // What is above a limit is refused before anything waits for it.
+  // Rejects an oversized message before anything waits for it.
   encodeOutgoing(context, message)
   context.recalls.add({
     name: message.properties.get(PropertyName.TIMER_DEL_UNIQKEY) ?? '',
@@ -79,7 +81,10 @@ export function cancelTimer(
   })
 }
 
-function checkedHandle({ topic, handle: text }: Recall, context: BrokerContext): RecallHandle {
+function checkedHandle(
+  { topic, handle: text }: Recall,
+  context: Needs<'clock' | 'role' | 'settings' | 'topics'>,
+): RecallHandle {
   const { settings, role, topics, clock } = context
   if (!settings.recallMessageEnable) {
     throw rejected(ResponseCode.NO_PERMISSION, 'operation is forbidden')
@@ -118,7 +123,7 @@ function recallMessage(
   { producerGroup }: Recall,
   connectionId: number,
   handle: RecallHandle,
-  { clock, connections }: BrokerContext,
+  { clock, connections }: Needs<'clock' | 'connections'>,
 ): OutgoingMessage {
   return {
     topic: handle.topic,

@@ -1,10 +1,9 @@
 /**
- * Delivers delayed messages on the leader: a message of SCHEDULE_TOPIC_XXXX that is due is written
- * to its real topic. That copy carries a mark with level and offset of the delayed message
- * (`delay-levels.ts`). So one log entry holds both the message and the progress, and after a change
- * of leader each message is still delivered once. Owns the invariants: the messages of a level are
- * written in order; progress never passes a message that was not written; the number of writes
- * under way is bounded.
+ * Delivers delayed messages on the leader: a due message of SCHEDULE_TOPIC_XXXX is copied to its
+ * real topic. The copy carries a mark with the level and offset of the original
+ * (`delay-levels.ts`), so one log entry holds both message and progress, and delivery is exactly
+ * once across a failover. Invariants: the messages of a level are written in order; progress never
+ * passes an unwritten message; the number of writes in flight is bounded.
  */
 import { MessageSysFlag, type StoredMessage, SystemTopic } from '@ringledger/protocol'
 import type { AppendResult } from '../../shared/core-port-api.ts'
@@ -18,10 +17,10 @@ import { encodeAgain, encodeStored } from '../messages/put-message.ts'
 import { type RealQueue, realQueueOf } from '../messages/real-queue.ts'
 import { readWaiting } from '../messages/waiting-message.ts'
 
-const MAX_UNDER_WAY = 512
-const MAX_UNDER_WAY_BYTES = 16 * 1024 * 1024
+const MAX_IN_FLIGHT = 512
+const MAX_IN_FLIGHT_BYTES = 16 * 1024 * 1024
 const MAX_PER_DUTY = 64
-/** Pause after a write that was refused. */
+/** Backoff after a rejected write. */
 const RETRY_MS = 100
 const SKIP_SCAN_UNITS = 10_000
 /** Flags that the delivered copy does not have; it is one message with one queue offset. */
@@ -30,7 +29,7 @@ const DROPPED_FLAGS: number = MessageSysFlag.TRANSACTION_MASK | MessageSysFlag.I
 interface LevelState {
   readonly level: number
   readonly delayMs: number
-  /** The level's queue, kept because it is looked at in every duty. */
+  /** The level's queue, cached because every duty checks it. */
   queue: QueueView
   ages: MessageAges
   /** Next offset of the level's queue to write. */
@@ -39,13 +38,13 @@ interface LevelState {
   floor: number
   /** Offsets above `floor` whose messages were written. */
   readonly ahead: Set<number>
-  underWay: number
-  /** Lowest offset whose write failed, or -1. Writing starts there again when none is under way. */
+  inFlight: number
+  /** Lowest offset whose write failed, or -1. Writing resumes there once no write is in flight. */
   failedAt: number
-  /** Messages before `next` were skipped. No mark says so, so a state record has to. */
+  /** Messages before `next` were skipped. No mark records that, so a state record must. */
   hasSkipped: boolean
-  /** That record is under way. */
-  isRecordUnderWay: boolean
+  /** That record is in flight. */
+  isRecordInFlight: boolean
   /** Monotonic, like all times here. */
   retryAtMs: number
 }
@@ -58,8 +57,8 @@ export class DelaySchedule implements BrokerService {
   #levels: LevelState[] = []
   /** Grows with every start and stop, so that results of earlier writes are ignored. */
   #epoch = 0
-  #underWay = 0
-  #underWayBytes = 0
+  #inFlight = 0
+  #inFlightBytes = 0
   #firstLevel = 0
   /** This leader's progress is in the log; before that nothing is delivered. */
   #announced = false
@@ -73,8 +72,8 @@ export class DelaySchedule implements BrokerService {
   start(): void {
     const { clock, delayLevelsMs, store } = this.#context
     this.#epoch += 1
-    this.#underWay = 0
-    this.#underWayBytes = 0
+    this.#inFlight = 0
+    this.#inFlightBytes = 0
     this.#announced = false
     this.#levels = delayLevelsMs.map((delayMs, index) => {
       const next = store.state.delayOffset(index + 1)
@@ -86,10 +85,10 @@ export class DelaySchedule implements BrokerService {
         next,
         floor: next,
         ahead: new Set(store.delayProgress.deliveredEarly(index + 1, next)),
-        underWay: 0,
+        inFlight: 0,
         failedAt: -1,
         hasSkipped: false,
-        isRecordUnderWay: false,
+        isRecordInFlight: false,
         retryAtMs: 0,
       }
     })
@@ -114,8 +113,8 @@ export class DelaySchedule implements BrokerService {
   }
 
   /**
-   * Nodes may disagree about the progress if they were upgraded from different RocketMQ stores. A
-   * mark counts only where it follows the progress, so all nodes take over that of the leader.
+   * Replicas that were migrated from different RocketMQ stores may disagree about the progress. A
+   * mark counts only if it follows the progress, so all replicas adopt the leader's.
    */
   #announce(): boolean {
     const started = this.#levels.filter(({ next }) => next > 0)
@@ -133,7 +132,7 @@ export class DelaySchedule implements BrokerService {
 
   get nextMs(): number {
     let earliestMs = Number.POSITIVE_INFINITY
-    if (!this.#hasMessages() || !this.#hasRoom()) return earliestMs
+    if (!this.#hasMessages() || !this.#hasCapacity()) return earliestMs
     const nowMs = this.#context.clock.monotonicMs()
     for (const level of this.#levels) earliestMs = Math.min(earliestMs, this.#dueOf(level, nowMs))
     return earliestMs
@@ -148,8 +147,8 @@ export class DelaySchedule implements BrokerService {
   }
 
   #dueOf(level: LevelState, nowMs: number): number {
-    if (level.isRecordUnderWay || level.failedAt >= 0) return Number.POSITIVE_INFINITY
-    if (level.hasSkipped) return level.underWay > 0 ? Number.POSITIVE_INFINITY : level.retryAtMs
+    if (level.isRecordInFlight || level.failedAt >= 0) return Number.POSITIVE_INFINITY
+    if (level.hasSkipped) return level.inFlight > 0 ? Number.POSITIVE_INFINITY : level.retryAtMs
     const queue = this.#queueOf(level)
     if (level.next >= queue.maxOffset) return Number.POSITIVE_INFINITY
     if (!queue.unitAt(level.next, this.#unit)) return level.retryAtMs
@@ -166,14 +165,14 @@ export class DelaySchedule implements BrokerService {
 
   #runLevel(level: LevelState, nowMs: number, budget: number): number {
     const queue = this.#queueOf(level)
-    if (level.isRecordUnderWay || level.failedAt >= 0) return 0
+    if (level.isRecordInFlight || level.failedAt >= 0) return 0
     if (nowMs < level.retryAtMs) return 0
     if (level.hasSkipped) {
-      if (level.underWay === 0) this.#writeProgress(level)
+      if (level.inFlight === 0) this.#writeProgress(level)
       return 0
     }
     let written = 0
-    while (written < budget && level.next < queue.maxOffset && this.#hasRoom()) {
+    while (written < budget && level.next < queue.maxOffset && this.#hasCapacity()) {
       if (level.ahead.has(level.next) || !queue.unitAt(level.next, this.#unit)) {
         this.#skipGap(level, queue)
         break
@@ -185,8 +184,8 @@ export class DelaySchedule implements BrokerService {
     return written
   }
 
-  #hasRoom(): boolean {
-    return this.#underWay < MAX_UNDER_WAY && this.#underWayBytes < MAX_UNDER_WAY_BYTES
+  #hasCapacity(): boolean {
+    return this.#inFlight < MAX_IN_FLIGHT && this.#inFlightBytes < MAX_IN_FLIGHT_BYTES
   }
 
   /** False: it was not written now. A message that can never be written is skipped. */
@@ -203,8 +202,8 @@ export class DelaySchedule implements BrokerService {
       return false
     }
     const { topic } = target
-    const places = this.#context.lightQueues.place({ topic, properties: delayed.properties })
-    const bytes = this.#encode(level, delayed, target, places !== undefined)
+    const lightOffsets = this.#context.lightQueues.place({ topic, properties: delayed.properties })
+    const bytes = this.#encode(level, delayed, target, lightOffsets !== undefined)
     if (bytes === undefined) {
       this.#skip(level, 'it cannot be stored')
       return false
@@ -213,32 +212,32 @@ export class DelaySchedule implements BrokerService {
     const offset = level.next
     const sizeBytes = bytes.length
     const isAccepted = port.append(target.slot, bytes, (result) => {
-      places?.settle(result.ok)
+      lightOffsets?.settle(result.ok)
       if (epoch === this.#epoch) this.#written(level, offset, sizeBytes, result)
     })
     if (!isAccepted) {
       level.retryAtMs = nowMs + RETRY_MS
       return false
     }
-    places?.take()
+    lightOffsets?.take()
     level.next += 1
-    level.underWay += 1
-    this.#underWay += 1
-    this.#underWayBytes += sizeBytes
+    level.inFlight += 1
+    this.#inFlight += 1
+    this.#inFlightBytes += sizeBytes
     return true
   }
 
   #written(level: LevelState, offset: number, sizeBytes: number, result: AppendResult): void {
-    level.underWay -= 1
-    this.#underWay -= 1
-    this.#underWayBytes -= sizeBytes
+    level.inFlight -= 1
+    this.#inFlight -= 1
+    this.#inFlightBytes -= sizeBytes
     if (!result.ok) {
       level.failedAt = level.failedAt < 0 ? offset : Math.min(level.failedAt, offset)
     } else {
       level.ahead.add(offset)
       while (level.ahead.delete(level.floor)) level.floor += 1
     }
-    if (level.underWay > 0 || level.failedAt < 0) return
+    if (level.inFlight > 0 || level.failedAt < 0) return
     level.next = level.failedAt
     level.failedAt = -1
     level.retryAtMs = this.#context.clock.monotonicMs() + RETRY_MS
@@ -297,7 +296,7 @@ export class DelaySchedule implements BrokerService {
     level.hasSkipped = true
   }
 
-  /** Only while no write is under way: progress must not pass a message whose write may fail. */
+  /** Only while no write is in flight: progress must not pass a message whose write may fail. */
   #writeProgress(level: LevelState): void {
     const { changes, clock } = this.#context
     const epoch = this.#epoch
@@ -305,7 +304,7 @@ export class DelaySchedule implements BrokerService {
     const entries: [number, number][] = [[level.level, next]]
     const failure = changes.propose({ kind: 'delay', entries }, (outcome) => {
       if (epoch !== this.#epoch) return
-      level.isRecordUnderWay = false
+      level.isRecordInFlight = false
       if (outcome !== undefined) {
         level.retryAtMs = clock.monotonicMs() + RETRY_MS
         return
@@ -314,12 +313,12 @@ export class DelaySchedule implements BrokerService {
       level.floor = next
       for (const offset of level.ahead) if (offset < next) level.ahead.delete(offset)
     })
-    level.isRecordUnderWay = failure === undefined
+    level.isRecordInFlight = failure === undefined
     if (failure !== undefined) level.retryAtMs = clock.monotonicMs() + RETRY_MS
   }
 }
 
-/** Until the level's next message is due. Its unit has the store time plus the delay. */
+/** Time until the level's next message is due. Its unit has the store time plus the delay. */
 function leftMs({ ages, delayMs, next, queue }: LevelState, { tagsCode }: Unit): number {
   return delayMs - ages.ageMs(next, tagsCode - delayMs, queue.maxOffset)
 }

@@ -1,4 +1,4 @@
-/** What becomes of a message of the timer topic: it is read, and written again in another form. */
+/** Reads a message of the timer topic, and encodes its delivered copy or its tombstone. */
 import {
   formatProperties,
   MessageSysFlag,
@@ -7,7 +7,7 @@ import {
   SystemTopic,
 } from '@ringledger/protocol'
 import { isWaitingMark, timerMark } from '../../state/timer-marks.ts'
-import type { BrokerContext, Needs } from '../context/context.ts'
+import type { Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
 import type { LightOffsets } from '../messages/light-queues.ts'
 import { encodeAgain, encodeStored } from '../messages/put-message.ts'
@@ -21,11 +21,11 @@ export interface TimerCopy {
   readonly topic: string
   readonly queueId: number
   readonly bytes: Buffer
-  /** In light queues; then it has to be written before any other message is made ready. */
-  readonly places?: LightOffsets | undefined
+  /** Its offsets in light queues. If set, append the copy before preparing another message. */
+  readonly lightOffsets?: LightOffsets | undefined
 }
 
-/** Gone also: it never waited. */
+/** Also returns `gone` for a message that is not a pending timer message. */
 export function readTimer(
   context: Needs<'log' | 'settings' | 'store'>,
   queueOffset: number,
@@ -49,7 +49,7 @@ export function deliveredCopy(
   properties.delete(PropertyName.REAL_QUEUE_ID)
   properties.set(PropertyName.TIMER_ENQUEUE_MS, String(waiting.storeTimestampMs))
   properties.set(PropertyName.TIMER_DEQUEUE_MS, String(deliveredMs))
-  const places = context.lightQueues.place({ topic, properties })
+  const lightOffsets = context.lightQueues.place({ topic, properties })
   try {
     const bytes = encodeAgain(context, {
       topic,
@@ -63,16 +63,16 @@ export function deliveredCopy(
       reconsumeTimes: waiting.reconsumeTimes,
       preparedTransactionOffset: timerMark(false, waiting.queueOffset),
     })
-    return { topic, queueId, bytes, places }
+    return { topic, queueId, bytes, lightOffsets }
   } catch (error) {
     if (error instanceof RequestError) return undefined
     throw error
   }
 }
 
-/** Says in the timer topic that a message is never delivered. */
+/** Logs an undeliverable message as dropped, and returns its tombstone. */
 export function timerTombstoneOf(
-  context: BrokerContext,
+  context: Needs<'clock' | 'log' | 'storeHost'>,
   { queueOffset, properties }: StoredMessage,
 ): TimerCopy {
   const topic = properties.get(PropertyName.REAL_TOPIC)
@@ -86,8 +86,9 @@ export function timerTombstoneOf(
 }
 
 /**
- * A message for the timer topic that is never delivered, but says that another one there is done.
- * RocketMQ's timer stops at a message without a time. It passes this one, which takes back nothing.
+ * A tombstone: a message of the timer topic that marks another one as done and is never delivered.
+ * RocketMQ's timer stalls at a message without a time, so this is a cancellation that matches
+ * nothing.
  */
 export function timerTombstoneMessage(
   { clock, storeHost }: Needs<'clock' | 'storeHost'>,

@@ -1,8 +1,8 @@
 /**
- * Delivers timer messages on the leader: one that is due is written to its real topic. That copy
- * carries a mark that the message in the timer topic is done (`timer-marks.ts`), so that a change
- * of leader neither loses nor repeats it. Owns the invariants: nothing is written before its time;
- * a message that cannot be written now is tried again; the number of writes under way is bounded.
+ * Delivers timer messages on the leader: a due message is copied to its real topic. The copy
+ * carries a mark that the original is done (`timer-marks.ts`), so a failover neither loses nor
+ * repeats it. Invariants: nothing is delivered early; a failed write is retried; the number of
+ * writes in flight is bounded.
  */
 import { SystemTopic } from '@ringledger/protocol'
 import type { MetricSamples } from '../../metrics/samples.ts'
@@ -21,15 +21,15 @@ import {
 } from './timer-copy.ts'
 import { TimerWindow } from './timer-window.ts'
 
-const MAX_UNDER_WAY = 8_192
-const MAX_UNDER_WAY_BYTES = 16 * 1024 * 1024
+const MAX_IN_FLIGHT = 8_192
+const MAX_IN_FLIGHT_BYTES = 16 * 1024 * 1024
 const MAX_PER_DUTY = 2_048
 const MADE_READY_PER_DUTY = 64
 /** Labels of metrics. */
 const STORAGE = ['local', 'disk'] as const
-/** Pause after a write that was refused. */
+/** Backoff after a rejected write. */
 const RETRY_MS = 100
-/** The group repairs damaged messages about so fast. */
+/** Roughly the time in which the broker group repairs a corrupt message. */
 const REPAIR_MS = 1_000
 
 export class TimerDelivery implements BrokerService {
@@ -39,12 +39,12 @@ export class TimerDelivery implements BrokerService {
   #ready = new ReadyTimers()
   /** Grows with every start and stop, so that results of earlier writes are ignored. */
   #epoch = 0
-  #underWay = 0
-  #underWayBytes = 0
+  #inFlight = 0
+  #inFlightBytes = 0
   /** Queue offsets of messages that could not be written. */
   #again: number[] = []
   #againAtMs = 0
-  /** Of messages that are damaged. There may be many, so one of them is looked at for all. */
+  /** Queue offsets of corrupt messages. There may be many, so one is probed for all. */
   #corrupt: number[] = []
   #corruptAtMs = 0
 
@@ -55,8 +55,8 @@ export class TimerDelivery implements BrokerService {
   /** All that earlier leaders delivered has been dispatched here. */
   start(): void {
     this.#epoch += 1
-    this.#underWay = 0
-    this.#underWayBytes = 0
+    this.#inFlight = 0
+    this.#inFlightBytes = 0
     this.#again = []
     this.#corrupt = []
     this.#ready = new ReadyTimers()
@@ -75,7 +75,7 @@ export class TimerDelivery implements BrokerService {
     samples.add('rocketmq_timing_messages', timers.size, ...STORAGE, SystemTopic.TIMER)
     const nextMs = Math.min(this.#ready.nextMs, this.#window.nextMs)
     const lateMs = Math.max(0, this.#context.clock.wallMs() - nextMs)
-    const lag = this.#underWay + this.#again.length
+    const lag = this.#inFlight + this.#again.length
     samples.add('rocketmq_timer_dequeue_lag', lag, ...STORAGE)
     samples.add('rocketmq_timer_dequeue_latency_milliseconds', lateMs, ...STORAGE)
   }
@@ -86,7 +86,7 @@ export class TimerDelivery implements BrokerService {
     const { timers } = store
     if (window === undefined) return false
     if (timers.floor >= timers.maxOffset) {
-      // What was to be tried again has been recalled.
+      // The messages that awaited a retry have been recalled.
       this.#again = []
       this.#corrupt = []
       return false
@@ -106,7 +106,7 @@ export class TimerDelivery implements BrokerService {
       for (const queueOffset of again) this.#deliver(queueOffset, nowMs)
       left -= again.length
     }
-    while (left > 0 && this.#hasRoom()) {
+    while (left > 0 && this.#hasCapacity()) {
       const ready = this.#ready.takeDue(nowMs)
       const queueOffset = ready === undefined ? window.takeDue(nowMs) : ready.queueOffset
       if (queueOffset < 0) break
@@ -130,7 +130,7 @@ export class TimerDelivery implements BrokerService {
 
   #makeReady(window: TimerWindow, nowMs: number): boolean {
     let count = 0
-    while (count < MADE_READY_PER_DUTY && this.#ready.hasRoom) {
+    while (count < MADE_READY_PER_DUTY && this.#ready.hasCapacity) {
       const dueMs = window.nextMs
       if (dueMs <= nowMs) break
       const queueOffset = window.takeDue(nowMs + READY_AHEAD_MS)
@@ -149,36 +149,37 @@ export class TimerDelivery implements BrokerService {
       this.#again.length > 0 ? this.#againAtMs : Number.POSITIVE_INFINITY,
       this.#corrupt.length > 0 ? this.#corruptAtMs : Number.POSITIVE_INFINITY,
     )
-    if (window === undefined || timers.floor >= timers.maxOffset || !this.#hasRoom()) return againMs
-    const aheadMs = this.#ready.hasRoom ? READY_AHEAD_MS : 0
+    if (window === undefined || timers.floor >= timers.maxOffset || !this.#hasCapacity())
+      return againMs
+    const aheadMs = this.#ready.hasCapacity ? READY_AHEAD_MS : 0
     const nextMs = Math.min(this.#ready.nextMs, window.nextMs - aheadMs, window.searchMs)
     return Math.min(againMs, clock.monotonicMs() + nextMs - clock.wallMs())
   }
 
-  #hasRoom(): boolean {
-    const count = this.#underWay + this.#again.length
-    return count < MAX_UNDER_WAY && this.#underWayBytes < MAX_UNDER_WAY_BYTES
+  #hasCapacity(): boolean {
+    const count = this.#inFlight + this.#again.length
+    return count < MAX_IN_FLIGHT && this.#inFlightBytes < MAX_IN_FLIGHT_BYTES
   }
 
-  /** Without a copy it is due at that time, and has to be looked at again. */
+  /** A result without a copy is read again when it is due. */
   #prepare(queueOffset: number, dueMs: number): ReadyTimer {
     const waiting = readTimer(this.#context, queueOffset)
     const copy =
       typeof waiting === 'string' ? undefined : deliveredCopy(this.#context, waiting, dueMs)
-    return { dueMs, queueOffset, copy: copy?.places === undefined ? copy : undefined }
+    return { dueMs, queueOffset, copy: copy?.lightOffsets === undefined ? copy : undefined }
   }
 
   #deliver(queueOffset: number, nowMs: number, ready?: TimerCopy): void {
     const { store, recalls } = this.#context
     if (store.timers.isDone(queueOffset)) return
-    if (recalls.isUnderWay(queueOffset)) {
+    if (recalls.isInFlight(queueOffset)) {
       this.#tryAgain(queueOffset)
       return
     }
     if (ready !== undefined && this.#write(queueOffset, ready)) return
     const waiting = readTimer(this.#context, queueOffset)
     if (waiting === 'gone') {
-      // Else the log would be kept for it for ever.
+      // Otherwise it would block log retention permanently.
       if (isAlone(this.#context.settings)) this.#write(queueOffset, this.#endOf(queueOffset))
       return
     }
@@ -186,7 +187,7 @@ export class TimerDelivery implements BrokerService {
       this.#corrupt.push(queueOffset)
       return
     }
-    // When it was looked up it could not be read, so that nobody knew its time.
+    // The message was unreadable when it was scanned, so its due time was unknown.
     const dueMs = timerDueMs(waiting.propertiesText, waiting.storeTimestampMs)
     if (dueMs > nowMs) {
       this.#window?.add(dueMs, queueOffset)
@@ -204,16 +205,16 @@ export class TimerDelivery implements BrokerService {
   }
 
   /** False when there is no such queue. */
-  #write(queueOffset: number, { topic, queueId, bytes, places }: TimerCopy): boolean {
+  #write(queueOffset: number, { topic, queueId, bytes, lightOffsets }: TimerCopy): boolean {
     const slot = this.#context.topics.slotOf(topic, queueId)
     if (slot < 0) return false
     const epoch = this.#epoch
     const sizeBytes = bytes.length
     const isAccepted = this.#context.port.append(slot, bytes, (result) => {
-      places?.settle(result.ok)
+      lightOffsets?.settle(result.ok)
       if (epoch !== this.#epoch) return
-      this.#underWay -= 1
-      this.#underWayBytes -= sizeBytes
+      this.#inFlight -= 1
+      this.#inFlightBytes -= sizeBytes
       this.#context.recalls.release(queueOffset, result.ok)
       if (result.ok) {
         this.#context.store.timers.add(queueOffset)
@@ -221,10 +222,10 @@ export class TimerDelivery implements BrokerService {
       } else this.#tryAgain(queueOffset)
     })
     if (isAccepted) {
-      places?.take()
+      lightOffsets?.take()
       this.#context.recalls.hold(queueOffset)
-      this.#underWay += 1
-      this.#underWayBytes += sizeBytes
+      this.#inFlight += 1
+      this.#inFlightBytes += sizeBytes
     } else this.#tryAgain(queueOffset)
     return true
   }

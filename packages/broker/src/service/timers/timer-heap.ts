@@ -1,9 +1,8 @@
 /**
- * Queue offsets of timer messages by the time when they are due, at most `capacity` of them. Two
- * numbers each, without objects. Of those that are due at the same time, the lower offset comes
- * first.
+ * A min-heap of at most `capacity` timer messages, ordered by due time and then by queue offset.
+ * Stores both numbers in typed arrays, without an object per message.
  */
-const FIRST_ROOM = 1_024
+const INITIAL_CAPACITY = 1_024
 
 export interface TimerKey {
   readonly dueMs: number
@@ -12,8 +11,8 @@ export interface TimerKey {
 
 export class TimerHeap {
   readonly #capacity: number
-  #dues = new Float64Array(FIRST_ROOM)
-  #offsets = new Float64Array(FIRST_ROOM)
+  #dues = new Float64Array(INITIAL_CAPACITY)
+  #offsets = new Float64Array(INITIAL_CAPACITY)
   #size = 0
 
   constructor(capacity: number) {
@@ -42,7 +41,7 @@ export class TimerHeap {
       this.#move(above, at)
       at = above
     }
-    this.#place(at, dueMs, queueOffset)
+    this.#set(at, dueMs, queueOffset)
   }
 
   /** Removes the first one and returns its queue offset. There must be one. */
@@ -61,11 +60,11 @@ export class TimerHeap {
       this.#move(below, at)
       at = below
     }
-    this.#place(at, dueMs, queueOffset)
+    this.#set(at, dueMs, queueOffset)
     return first
   }
 
-  /** Drops the later half. Returns the first one that was dropped. There must be two at least. */
+  /** Drops the later half and returns the earliest dropped key. Requires at least two entries. */
   dropLaterHalf(): TimerKey {
     const size = this.#size
     const kept = size >> 1
@@ -94,15 +93,15 @@ export class TimerHeap {
     this.#offsets[to] = this.#offsets[from]!
   }
 
-  #place(at: number, dueMs: number, queueOffset: number): void {
+  #set(at: number, dueMs: number, queueOffset: number): void {
     this.#dues[at] = dueMs
     this.#offsets[at] = queueOffset
   }
 
   #grow(): void {
-    const room = Math.min(this.#dues.length * 2, Math.max(this.#capacity, this.#size + 1))
-    const dues = new Float64Array(room)
-    const offsets = new Float64Array(room)
+    const length = Math.min(this.#dues.length * 2, Math.max(this.#capacity, this.#size + 1))
+    const dues = new Float64Array(length)
+    const offsets = new Float64Array(length)
     dues.set(this.#dues)
     offsets.set(this.#offsets)
     this.#dues = dues

@@ -1,7 +1,6 @@
 /**
- * Messages that a producer wants delivered at some time: what makes one, how it is stored in the
- * timer topic, and the handle by which its producer can recall it. Texts and properties are those
- * of RocketMQ.
+ * The format of timer messages: the properties that request a delivery time, routing to the timer
+ * topic, and the recall handle. Remarks and properties match RocketMQ's.
  */
 import { isRetryTopic, PropertyName, ResponseCode, SystemTopic } from '@ringledger/protocol'
 import { timerMark } from '../../state/timer-marks.ts'
@@ -12,28 +11,28 @@ import type { OutgoingMessage } from '../messages/put-message.ts'
 
 const HANDLE_VERSION = 'v1'
 
-/** What a recall handle says. */
+/** The decoded fields of a recall handle. */
 export interface RecallHandle {
   readonly topic: string
   readonly brokerName: string
-  /** TIMER_OUT_MS and 1 ms, which is rounded down to the same again. */
+  /** TIMER_OUT_MS plus 1 ms, which rounds down to TIMER_OUT_MS again. */
   readonly timeMs: number
   readonly uniqueKey: string
 }
 
-/** The first one that a message has counts. */
+/** In order of precedence. */
 const WANTED = [
   PropertyName.TIMER_DELAY_SEC,
   PropertyName.TIMER_DELAY_MS,
   PropertyName.TIMER_DELIVER_MS,
 ] as const
 
-/** A message with TIMER_OUT_MS was delivered by a timer once, and is now sent on. */
+/** A message with TIMER_OUT_MS was already delivered by a timer, and is being forwarded. */
 export function isTimerMessage(properties: ReadonlyMap<string, string>): boolean {
   return !properties.has(PropertyName.TIMER_OUT_MS) && WANTED.some((name) => properties.has(name))
 }
 
-/** The message takes another one back, whose time it has. */
+/** Whether the message cancels another one with the same delivery time. */
 export function isTimerCancellation(properties: ReadonlyMap<string, string>): boolean {
   return properties.has(PropertyName.TIMER_DEL_UNIQKEY)
 }
@@ -43,8 +42,9 @@ export function dropTimerProperties(properties: Map<string, string>): void {
 }
 
 /**
- * Sends a timer message to the timer topic, with its own topic in its properties. One that is due
- * already stays as it is. @throws RequestError when its time is no number or too far away
+ * Routes a timer message to the timer topic, with its real topic in its properties. A message that
+ * is already due is unchanged.
+ * @throws RequestError when its time is not a number or too far ahead
  */
 export function routeTimer(
   message: OutgoingMessage,
@@ -75,7 +75,7 @@ export function routeTimer(
   message.preparedTransactionOffset = timerMark(true, -1)
 }
 
-/** NaN when it is no number. */
+/** NaN if the property is not a number. */
 function deliverTimeMs(properties: ReadonlyMap<string, string>, nowMs: number): number {
   const name = WANTED.find((wanted) => properties.has(wanted))
   const text = name === undefined ? '' : (properties.get(name) ?? '')
@@ -115,7 +115,7 @@ export function recallHandleOf(
   return base64.replaceAll('+', '-').replaceAll('/', '_')
 }
 
-/** Undefined when it is none. */
+/** Undefined for an invalid handle. */
 export function readRecallHandle(text: string): RecallHandle | undefined {
   if (!/^[\w-]+={0,2}$/.test(text)) return undefined
   const parts = Buffer.from(text, 'base64url').toString().split(' ')

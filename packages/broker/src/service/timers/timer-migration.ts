@@ -1,8 +1,8 @@
 /**
- * Timer messages that RocketMQ's broker left waiting in a store: the first leader here writes them
- * into the timer topic once more, with the mark by which they wait here. A last message says that
- * this is done. Owns the rule that nothing is delivered twice: neither what RocketMQ delivered, nor
- * what an earlier leader here had written again when it died.
+ * Migrates the pending timer messages of an Apache RocketMQ store: the first leader rewrites them
+ * to the timer topic with this broker's waiting mark, and a final message records completion.
+ * Invariant: nothing is delivered twice, neither a message that RocketMQ delivered nor one that an
+ * earlier leader rewrote before it failed.
  */
 import {
   type ConsumeQueueUnit,
@@ -15,84 +15,88 @@ import { isAlone } from '../../settings/node-settings.ts'
 import { timerMark } from '../../state/timer-marks.ts'
 import { orWhenCorrupt } from '../../store/log/log-files.ts'
 import type { BrokerService } from '../context/broker-service.ts'
-import type { BrokerContext } from '../context/context.ts'
+import type { Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
 import { encodeAgain } from '../messages/put-message.ts'
 import { messagesWithKey } from '../messages/read-message.ts'
 import { type ApacheTimers, readApacheTimers } from './apache-timers.ts'
 import { timerTombstoneMessage } from './timer-copy.ts'
 
-/** RocketMQ writes a message again when it has waited for so long. */
+/** RocketMQ rolls (rewrites) a message that has waited this long. */
 const LONGEST_WAIT_MS = 7 * 24 * 3_600_000
 const READ_PER_DUTY = 256
 const MAX_BATCH_MESSAGES = 64
 const MAX_BATCH_BYTES = 512 * 1024
-const MAX_TAKEN_BACK = 1_000_000
+const MAX_CANCELLED = 1_000_000
 const RETRY_MS = 100
 /** A client may have put something else between messages of this broker. */
 const NEIGHBOURS = 16
 const DONE_KEY = 'RINGLEDGER_TIMERS_TAKEN_OVER'
 
-interface TakeOver {
+interface Migration {
   readonly apache: ApacheTimers
-  /** Messages of the timer topic from here to `end` are still to be looked at. */
+  /** Offsets of the timer topic from here to `end` remain to be scanned. */
   at: number
   readonly end: number
-  /** Queue offsets of those that may wait. */
+  /** Queue offsets of messages that may be pending. */
   readonly found: number[]
-  /** What was taken back: its time, topic and unique key. */
-  readonly takenBack: Set<string>
-  /** Up to here `found` is written. */
+  /** Cancelled messages, by time, topic and unique key. */
+  readonly cancelled: Set<string>
+  /** The index in `found` of the next message to write. */
   next: number
 }
 
+type TimerMigrationContext = Needs<
+  'clock' | 'log' | 'port' | 'settings' | 'store' | 'storeHost' | 'topics'
+>
+
 export class TimerMigration implements BrokerService {
   readonly runsOn = 'leader'
-  readonly #context: BrokerContext
+  readonly #context: TimerMigrationContext
   readonly #unit: ConsumeQueueUnit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
   /** Undefined: there is nothing to do. */
-  #takeOver: TakeOver | 'not begun' | undefined
-  #isUnderWay = false
+  #migration: Migration | 'not begun' | undefined
+  #isInFlight = false
   #retryAtMs = 0
   #epoch = 0
 
-  constructor(context: BrokerContext) {
+  constructor(context: TimerMigrationContext) {
     this.#context = context
   }
 
   start(): void {
     this.#epoch += 1
-    this.#isUnderWay = false
-    this.#takeOver = 'not begun'
+    this.#isInFlight = false
+    this.#migration = 'not begun'
     this.#retryAtMs = 0
   }
 
   stop(): void {
     this.#epoch += 1
-    this.#takeOver = undefined
+    this.#migration = undefined
   }
 
   get nextMs(): number {
-    const waits = this.#takeOver === undefined || this.#isUnderWay
+    const waits = this.#migration === undefined || this.#isInFlight
     return waits ? Number.POSITIVE_INFINITY : this.#retryAtMs
   }
 
   duty(nowMs: number): boolean {
-    if (this.#takeOver === undefined || this.#isUnderWay || nowMs < this.#retryAtMs) return false
-    const hasWorked = orWhenCorrupt(false, () => this.#goOn(this.#takeOver))
-    // What cannot be read now must not count as delivered, nor as a message of RocketMQ.
+    if (this.#migration === undefined || this.#isInFlight || nowMs < this.#retryAtMs) return false
+    const hasWorked = orWhenCorrupt(false, () => this.#advance(this.#migration))
+    // An unreadable message must count neither as delivered nor as written by RocketMQ.
     if (!hasWorked) this.#retryAtMs = nowMs + RETRY_MS
     return hasWorked
   }
 
-  #goOn(takeOver: TakeOver | 'not begun' | undefined): true {
-    if (takeOver === undefined || takeOver === 'not begun') this.#takeOver = this.#begin()
-    else if (takeOver.at < takeOver.end) this.#look(takeOver)
-    else this.#write(takeOver)
+  #advance(migration: Migration | 'not begun' | undefined): true {
+    if (migration === undefined || migration === 'not begun') this.#migration = this.#begin()
+    else if (migration.at < migration.end) this.#scan(migration)
+    else this.#write(migration)
     return true
   }
 
-  #begin(): TakeOver | undefined {
+  #begin(): Migration | undefined {
     const { store, settings } = this.#context
     const queue = store.queues.find(SystemTopic.TIMER, 0)
     if (queue === undefined) return undefined
@@ -104,10 +108,10 @@ export class TimerMigration implements BrokerService {
     const newestMs = timeOf(this.#unit.physicalOffset, this.#unit.sizeBytes)
     const at = queue.offsetByTime(newestMs - LONGEST_WAIT_MS, 'lower', timeOf)
     const apache = readApacheTimers(settings.storePathRootDir)
-    return { apache, at, end, found: [], takenBack: new Set(), next: 0 }
+    return { apache, at, end, found: [], cancelled: new Set(), next: 0 }
   }
 
-  /** RocketMQ's messages come first. */
+  /** Finds the first message that this broker wrote. RocketMQ's messages all precede it. */
   #firstOfOurs(first: number, end: number): number {
     const nextOfOurs = (from: number): number => {
       for (let at = from; at < Math.min(from + NEIGHBOURS, end); at++) {
@@ -125,29 +129,29 @@ export class TimerMigration implements BrokerService {
     return nextOfOurs(low)
   }
 
-  #look(takeOver: TakeOver): void {
-    const end = Math.min(takeOver.at + READ_PER_DUTY, takeOver.end)
-    for (; takeOver.at < end; takeOver.at++) {
-      const message = this.#read(takeOver.at)
+  #scan(migration: Migration): void {
+    const end = Math.min(migration.at + READ_PER_DUTY, migration.end)
+    for (; migration.at < end; migration.at++) {
+      const message = this.#read(migration.at)
       const outMs = message?.properties.get(PropertyName.TIMER_OUT_MS)
       if (message === undefined || outMs === undefined) continue
-      const takenBack = message.properties.get(PropertyName.TIMER_DEL_UNIQKEY)
-      if (takenBack !== undefined) {
-        if (takeOver.takenBack.size < MAX_TAKEN_BACK) takeOver.takenBack.add(outMs + takenBack)
-      } else if (!takeOver.apache.hasDelivered(takeOver.at, Number(outMs))) {
-        takeOver.found.push(takeOver.at)
+      const cancelled = message.properties.get(PropertyName.TIMER_DEL_UNIQKEY)
+      if (cancelled !== undefined) {
+        if (migration.cancelled.size < MAX_CANCELLED) migration.cancelled.add(outMs + cancelled)
+      } else if (!migration.apache.hasDelivered(migration.at, Number(outMs))) {
+        migration.found.push(migration.at)
       }
     }
   }
 
-  /** The next ones in one piece, or the message that ends it all. */
-  #write(takeOver: TakeOver): void {
-    const { found } = takeOver
+  /** Writes the next batch of copies, or the completion message. */
+  #write(migration: Migration): void {
+    const { found } = migration
     const copies: Buffer[] = []
     let sizeBytes = 0
-    let { next } = takeOver
+    let { next } = migration
     while (next < found.length && copies.length < MAX_BATCH_MESSAGES) {
-      const copy = this.#copyOf(found[next] as number, takeOver)
+      const copy = this.#copyOf(found[next] as number, migration)
       next += 1
       if (copy === undefined) continue
       copies.push(copy)
@@ -155,15 +159,15 @@ export class TimerMigration implements BrokerService {
       if (sizeBytes >= MAX_BATCH_BYTES) break
     }
     const isLast = copies.length === 0 && next >= found.length
-    if (isLast) copies.push(timerTombstoneMessage(this.#context, takeOver.end - 1, DONE_KEY))
+    if (isLast) copies.push(timerTombstoneMessage(this.#context, migration.end - 1, DONE_KEY))
     if (copies.length === 0) {
-      takeOver.next = next
+      migration.next = next
       return
     }
     this.#append(Buffer.concat(copies), () => {
-      takeOver.next = next
+      migration.next = next
       if (!isLast) return
-      this.#takeOver = undefined
+      this.#migration = undefined
       this.#context.log(`migration: scanned ${found.length} timer messages of RocketMQ's broker`)
     })
   }
@@ -179,22 +183,22 @@ export class TimerMigration implements BrokerService {
       slot >= 0 &&
       port.appendBatch(slot, messages, (results) => {
         if (epoch !== this.#epoch) return
-        this.#isUnderWay = false
+        this.#isInFlight = false
         if (results.every(({ ok }) => ok)) onStored()
         else tryLater()
       })
-    this.#isUnderWay = isAccepted
+    this.#isInFlight = isAccepted
     if (!isAccepted) tryLater()
   }
 
-  #copyOf(queueOffset: number, { takenBack }: TakeOver): Buffer | undefined {
+  #copyOf(queueOffset: number, { cancelled }: Migration): Buffer | undefined {
     const message = this.#read(queueOffset)
     if (message === undefined) return undefined
     const properties = new Map(message.properties)
     const outMs = properties.get(PropertyName.TIMER_OUT_MS) ?? ''
     const key = properties.get(PropertyName.UNIQ_KEY) ?? ''
     const topic = properties.get(PropertyName.REAL_TOPIC) ?? ''
-    if (takenBack.has(`${outMs}${topic}+${key}`) || takenBack.has(outMs + key)) return undefined
+    if (cancelled.has(`${outMs}${topic}+${key}`) || cancelled.has(outMs + key)) return undefined
     const isWrittenAgain = (): boolean => key !== '' && this.#isWrittenAgain(message, topic, key)
     if (this.#unlessLost(false, isWrittenAgain)) return undefined
     properties.set(PropertyName.TIMER_ROLL_TIMES, String(rollTimesOf(message) + 1))
@@ -217,7 +221,7 @@ export class TimerMigration implements BrokerService {
     }
   }
 
-  /** Delivered, or in the timer topic once more because it waits for long or was taken over. */
+  /** Whether the message was delivered, rolled or already migrated. */
   #isWrittenAgain(message: StoredMessage, topic: string, key: string): boolean {
     const { physicalOffset } = message
     for (const other of messagesWithKey(this.#context, SystemTopic.TIMER, key)) {
@@ -230,7 +234,10 @@ export class TimerMigration implements BrokerService {
     return false
   }
 
-  /** Undefined: the log does not have it any more. @throws CorruptLogError */
+  /**
+   * Undefined if the message is no longer in the log.
+   * @throws CorruptLogError
+   */
   #read(queueOffset: number): StoredMessage | undefined {
     const { queues, reader } = this.#context.store
     const unit = this.#unit
@@ -242,7 +249,7 @@ export class TimerMigration implements BrokerService {
     })
   }
 
-  /** Nobody repairs what is damaged on a node that is alone. */
+  /** A single replica has no peer to repair corruption from. */
   #unlessLost<T>(otherwise: T, read: () => T): T {
     return isAlone(this.#context.settings) ? orWhenCorrupt(otherwise, read) : read()
   }

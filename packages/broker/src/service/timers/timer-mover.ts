@@ -1,17 +1,17 @@
 /**
- * Makes way for the deletion of old segments: the leader writes timer messages that still wait
- * there to the end of the log once more. The copy carries the mark that the old message is done,
- * and waits itself. Owns the rule: only a small part of the log is written again. What mostly waits
- * stays where it is, because moving it would free no space.
+ * Unblocks retention: the leader copies pending timer messages from old segments to the end of the
+ * log. The copy is itself pending, and marks the original as done. Invariant: only a small fraction
+ * of the log is rewritten. Segments that are mostly pending stay, because moving them frees no
+ * space.
  */
 import { PropertyName, SystemTopic } from '@ringledger/protocol'
 import { timerMark } from '../../state/timer-marks.ts'
 import type { BrokerService } from '../context/broker-service.ts'
-import type { BrokerContext } from '../context/context.ts'
+import type { BrokerContext, Needs } from '../context/context.ts'
 import { encodeAgain } from '../messages/put-message.ts'
 import { readTimer } from './timer-copy.ts'
 
-/** Waiting messages are moved when they are at most this part of what can be deleted then. */
+/** Pending messages are moved if they take at most 1/SHARE of the space that becomes deletable. */
 const SHARE = 4
 /** The same when the disk is about to be full. */
 const URGENT_SHARE = 2
@@ -19,12 +19,12 @@ const URGENT_SHARE = 2
 const SOON_MS = 30_000
 const UNITS_PER_DUTY = 8_192
 const MOVED_PER_DUTY = 64
-/** After a search without a result the next one waits this many times as long as it took. */
+/** After a fruitless search, the next one waits this many times the search's duration. */
 const PAUSE_FACTOR = 20
 
 type Blocked = NonNullable<ReturnType<BrokerContext['retention']['takeBlocked']>>
 
-/** Adds up what waits in the segments that retention wants to delete. */
+/** Sums the pending messages in the segments that retention wants to delete. */
 interface Search {
   readonly blocked: Blocked
   readonly startedMs: number
@@ -42,24 +42,28 @@ interface Move {
   leftBytes: number
 }
 
+type TimerMoverContext = Needs<
+  'clock' | 'log' | 'port' | 'recalls' | 'retention' | 'settings' | 'store' | 'storeHost' | 'topics'
+>
+
 export class TimerMover implements BrokerService {
   readonly runsOn = 'leader'
-  /** Retention asks for it, which is no event: the next round is soon enough. */
+  /** Retention's request is polled; the next round is soon enough. */
   readonly nextMs: number = Number.POSITIVE_INFINITY
-  readonly #context: BrokerContext
+  readonly #context: TimerMoverContext
   #search: Search | undefined
   #searchAtMs = 0
   #moving: Move | undefined
-  #underWay = 0
+  #inFlight = 0
   #epoch = 0
 
-  constructor(context: BrokerContext) {
+  constructor(context: TimerMoverContext) {
     this.#context = context
   }
 
   start(): void {
     this.#epoch += 1
-    this.#underWay = 0
+    this.#inFlight = 0
   }
 
   stop(): void {
@@ -69,7 +73,7 @@ export class TimerMover implements BrokerService {
   }
 
   duty(nowMs: number): boolean {
-    if (this.#underWay > 0) return false
+    if (this.#inFlight > 0) return false
     if (this.#moving !== undefined) this.#moveOn(this.#moving)
     else {
       this.#search ??= this.#beginSearch(nowMs)
@@ -134,7 +138,7 @@ export class TimerMover implements BrokerService {
 
   #move(queueOffset: number): void {
     const { store, recalls, clock, port, topics } = this.#context
-    if (store.timers.isDone(queueOffset) || recalls.isUnderWay(queueOffset)) return
+    if (store.timers.isDone(queueOffset) || recalls.isInFlight(queueOffset)) return
     const waiting = readTimer(this.#context, queueOffset)
     if (typeof waiting === 'string') return
     const properties = new Map(waiting.properties)
@@ -151,19 +155,19 @@ export class TimerMover implements BrokerService {
     const epoch = this.#epoch
     const isAccepted = port.append(topics.slotOf(SystemTopic.TIMER, 0), bytes, ({ ok }) => {
       if (epoch !== this.#epoch) return
-      this.#underWay -= 1
+      this.#inFlight -= 1
       if (ok) store.timers.add(queueOffset)
       recalls.release(queueOffset)
     })
     if (!isAccepted) return
-    this.#underWay += 1
+    this.#inFlight += 1
     recalls.hold(queueOffset)
   }
 }
 
 /**
- * The end of the segments that are worth emptying. One in which much waits is judged together with
- * those behind it, because it holds up their deletion too.
+ * The end of the segments that are worth emptying. A segment with many pending messages is judged
+ * together with the following ones, because it blocks their deletion too.
  */
 function worthMovingTo({ blocked, sizesBytes }: Search, share: number): number {
   let position = blocked.fromPosition

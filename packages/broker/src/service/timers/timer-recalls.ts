@@ -1,7 +1,6 @@
 /**
- * Takes back timer messages that still wait. What is stored for it carries the mark that the
- * message which it takes back is done. Owns the rule: a message whose recall was answered with
- * success is never delivered.
+ * Cancels pending timer messages. The stored recall carries a mark that its target is done.
+ * Invariant: a message whose recall was confirmed is never delivered.
  */
 import { decodeMessage, PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
 import type { AppendResult } from '../../shared/core-port-api.ts'
@@ -10,9 +9,9 @@ import { orWhenCorrupt } from '../../store/log/log-files.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { StoreView } from '../context/store-view.ts'
 
-/** Messages with the same unique key: a producer sends one again when it got no answer. */
+/** Messages with the same unique key: a producer resends when the response is lost. */
 const MAX_SAME_KEY = 64
-/** Recalls that wait until dispatch has come as far as the log was. */
+/** Recalls that wait for dispatch to reach the log's end at their arrival. */
 const MAX_WAITING = 10_000
 
 /** The message was delivered before the recall could take effect. */
@@ -21,9 +20,9 @@ export const DELIVERED = 'BAD_REQUEST'
 type OnDone = (result: AppendResult) => void
 
 export interface Recall {
-  /** `<topic>+<unique key>` of the message to take back. */
+  /** `<topic>+<unique key>` of the message to recall. */
   readonly name: string
-  /** Stores what the producer sent, with this mark. False: not now, `onDone` is not called. */
+  /** Stores the recall with this mark. False: rejected for now, and `onDone` is not called. */
   write(mark: number, onDone: OnDone): boolean
   readonly onDone: OnDone
 }
@@ -36,14 +35,14 @@ export function recallTargetOf(name: string): { readonly topic: string; readonly
 
 export class TimerRecalls implements BrokerService {
   readonly runsOn = 'leader'
-  /** What it waits for is dispatch, which wakes the thread. */
+  /** Recalls wait only for dispatch, which wakes the thread. */
   readonly nextMs: number = Number.POSITIVE_INFINITY
   readonly #store: StoreView
   #waiting: { readonly position: number; readonly recall: Recall }[] = []
   /** Queue offsets of messages that are being recalled, moved or delivered. */
-  readonly #underWay = new Set<number>()
-  /** Recalls of such messages, which are the `targets`. */
-  #held: { readonly recall: Recall; readonly targets: readonly number[] }[] = []
+  readonly #inFlight = new Set<number>()
+  /** Recalls that are blocked because one of their `targets` is in flight. */
+  #blocked: { readonly recall: Recall; readonly targets: readonly number[] }[] = []
   /** Messages that were delivered or moved while recalls waited, with the log's end at that time. */
   readonly #released = new Map<number, { position: number; isDelivered: boolean }>()
 
@@ -51,25 +50,25 @@ export class TimerRecalls implements BrokerService {
     this.#store = store
   }
 
-  /** It must not be delivered now. */
-  isUnderWay(queueOffset: number): boolean {
-    return this.#underWay.has(queueOffset)
+  /** Whether the message is being recalled, moved or delivered, and must not be delivered now. */
+  isInFlight(queueOffset: number): boolean {
+    return this.#inFlight.has(queueOffset)
   }
 
-  /** The message is being moved or delivered. Until `release` nobody else may do that. */
+  /** Locks the message for a move or a delivery, until `release`. */
   hold(queueOffset: number): void {
-    this.#underWay.add(queueOffset)
+    this.#inFlight.add(queueOffset)
   }
 
   release(queueOffset: number, isDelivered = false): void {
-    this.#underWay.delete(queueOffset)
+    this.#inFlight.delete(queueOffset)
     if (this.#waiting.length > 0) {
       this.#released.set(queueOffset, { position: this.#store.appendedPosition, isDelivered })
     }
-    if (this.#held.length === 0) return
-    const held = this.#held
-    this.#held = []
-    for (const { recall, targets } of held) {
+    if (this.#blocked.length === 0) return
+    const blocked = this.#blocked
+    this.#blocked = []
+    for (const { recall, targets } of blocked) {
       if (isDelivered && targets.includes(queueOffset))
         recall.onDone({ ok: false, code: DELIVERED })
       else this.#wait(recall)
@@ -77,14 +76,14 @@ export class TimerRecalls implements BrokerService {
   }
 
   stop(): void {
-    this.#underWay.clear()
+    this.#inFlight.clear()
     this.#released.clear()
     const recalls = [
       ...this.#waiting.map(({ recall }) => recall),
-      ...this.#held.map(({ recall }) => recall),
+      ...this.#blocked.map(({ recall }) => recall),
     ]
     this.#waiting = []
-    this.#held = []
+    this.#blocked = []
     for (const { onDone } of recalls) onDone({ ok: false, code: 'NOT_LEADER' })
   }
 
@@ -103,7 +102,7 @@ export class TimerRecalls implements BrokerService {
   }
 
   add(recall: Recall): void {
-    const count = this.#waiting.length + this.#held.length
+    const count = this.#waiting.length + this.#blocked.length
     const { appendedPosition, dispatchedPosition } = this.#store
     if (appendedPosition <= dispatchedPosition && count === 0) this.#write(recall)
     else if (count >= MAX_WAITING) recall.onDone({ ok: false, code: 'BUSY' })
@@ -111,8 +110,8 @@ export class TimerRecalls implements BrokerService {
   }
 
   /**
-   * The other message may not be in the key index yet. The followers alone can commit it, so it may
-   * even lie behind what this replica has synced and shows as committed.
+   * The target may not be in the key index yet. The followers alone can commit it, so it may even
+   * lie beyond what this replica has synced and shows as committed.
    */
   #wait(recall: Recall): void {
     this.#waiting.push({ position: this.#store.appendedPosition, recall })
@@ -132,8 +131,8 @@ export class TimerRecalls implements BrokerService {
       return
     }
     const found = meant.filter((queueOffset) => !timers.isDone(queueOffset))
-    if (found.some((queueOffset) => this.#underWay.has(queueOffset))) {
-      this.#held.push({ recall, targets: found })
+    if (found.some((queueOffset) => this.#inFlight.has(queueOffset))) {
+      this.#blocked.push({ recall, targets: found })
       return
     }
     // The time in the handle does not rule this out: a leader whose clock was ahead delivers early.
@@ -144,20 +143,20 @@ export class TimerRecalls implements BrokerService {
     }
     const targets = found.length > 0 ? found : [-1]
     let left = targets.length
-    let response: AppendResult | undefined
+    let outcome: AppendResult | undefined
     for (const target of targets) {
       const finish: OnDone = (result) => {
         if (result.ok && target >= 0) this.#store.timers.add(target)
         this.release(target)
-        if (response === undefined || !result.ok) response = result
-        if (--left === 0) recall.onDone(response)
+        if (outcome === undefined || !result.ok) outcome = result
+        if (--left === 0) recall.onDone(outcome)
       }
-      this.#underWay.add(target)
+      this.#inFlight.add(target)
       if (!recall.write(timerMark(false, target), finish)) finish({ ok: false, code: 'BUSY' })
     }
   }
 
-  /** Queue offsets of the timer messages that are meant, done or not. */
+  /** Queue offsets of the matching timer messages, done or not. */
   #find(name: string): number[] {
     const { topic, key } = recallTargetOf(name)
     const isMeant = ({ preparedTransactionOffset, properties }: StoredMessage): boolean =>

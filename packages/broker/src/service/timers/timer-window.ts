@@ -1,15 +1,14 @@
 /**
- * Those timer messages that are due next, in memory; all others stay in the timer topic's consume
- * queue. Looks through that queue for the next ones before they are needed. Invariant: of the
- * messages below `#read`, outside of the part that is still to be looked through, each waiting one
- * that is due before `#end` is in the heap or was taken.
+ * Keeps the timer messages that are due next in memory, and refills ahead of time by scanning the
+ * timer topic's consume queue. Invariant: below `#read`, and outside the range still to be scanned,
+ * every pending message that is due before `#end` is in the heap or was taken.
  */
 import type { TimersView } from '../context/store-view.ts'
 import { TimerHeap, type TimerKey } from './timer-heap.ts'
 
-/** Messages are in memory from this time before they are due. */
+/** Messages are loaded this long before they are due. */
 const AHEAD_MS = 5 * 60_000
-/** The next ones are looked for when those in memory reach no further than this. */
+/** A refill starts when the window reaches no further ahead than this. */
 const LOW_MS = 60_000
 const MAX_IN_MEMORY = 128 * 1024
 /** What one turn reads of the queue: some hundred microseconds. */
@@ -51,11 +50,11 @@ export class TimerWindow {
     return this.#heap.nextMs
   }
 
-  /** When `advance` has to look for the next ones, even if no message came. */
+  /** When `advance` must refill, even if no message has arrived. */
   get searchMs(): number {
-    // Half of them are left when there were too many. Those have to be delivered first.
-    const hasRoom = this.#heap.size * 4 <= this.#capacity
-    const isNeeded = hasRoom && this.#timers.floor < this.#read
+    // After an overflow the heap is half full. Those messages must be delivered first.
+    const hasCapacity = this.#heap.size * 4 <= this.#capacity
+    const isNeeded = hasCapacity && this.#timers.floor < this.#read
     return isNeeded ? this.#end.dueMs - LOW_MS : Number.POSITIVE_INFINITY
   }
 
@@ -93,7 +92,7 @@ export class TimerWindow {
     if (search.at >= to && this.#search === search) this.#search = undefined
   }
 
-  /** One that waits after all; those that are due late are found again when it is time. */
+  /** Adds a pending message. One that is due after the window is found by a later refill. */
   add(dueMs: number, queueOffset: number): void {
     if (!isBefore(dueMs, queueOffset, this.#end)) return
     this.#heap.add(dueMs, queueOffset)

@@ -1,7 +1,7 @@
 /**
- * Asks producers how their open transactions ended (39), in rounds. Each round goes once through
- * the open half messages, a bounded number at a time. Owns the rules of when and how often a
- * producer is asked, and when a transaction is given up.
+ * Transaction check-back on the leader: sends CHECK_TRANSACTION_STATE (39) to producers. Each round
+ * passes once over the open half messages, a bounded number per duty. Decides when and how often a
+ * transaction is checked, and when it is abandoned.
  */
 import { PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
 import { CorruptLogError } from '../../store/log/log-files.ts'
@@ -10,24 +10,24 @@ import { RequestError } from '../context/request.ts'
 import type { QueueView } from '../context/store-view.ts'
 import { MessageAges } from '../messages/message-ages.ts'
 import { readWaiting } from '../messages/waiting-message.ts'
-import type { TransactionCompletions } from './completions.ts'
-import { givenUp, hasGivenUpTopic } from './given-up.ts'
-import { ownImmunityMs } from './half-message.ts'
-import type { OutcomeLog } from './outcome-log.ts'
+import { abandoned, hasAbandonedTopic } from './abandoned.ts'
 import {
-  ASKED_BYTES_PER_MS,
-  askProducer,
+  CHECK_BYTES_PER_MS,
   halfAt,
   MAX_BYTES_AT_ONCE,
-  producersToAsk,
-} from './producer-questions.ts'
+  producersToCheck,
+  sendCheck,
+} from './check-requests.ts'
+import type { TransactionCompletions } from './completions.ts'
+import { ownImmunityMs } from './half-message.ts'
+import type { OutcomeLog } from './outcome-log.ts'
 
 const MAX_PER_DUTY = 64
-/** Pause after a message that could not be given up. */
+/** Backoff after a transaction could not be abandoned. */
 const RETRY_MS = 100
 const HOUR_MS = 3_600_000
 
-/** Transactions that are given up because retention wants to delete their half messages. */
+/** Transactions that are abandoned because retention wants to delete their half messages. */
 interface Eviction {
   readonly belowPosition: number
   next: number
@@ -37,24 +37,24 @@ interface Eviction {
 export class CheckBack {
   readonly #context: BrokerContext
   readonly #outcomes: OutcomeLog
-  readonly #endings: TransactionCompletions
+  readonly #completions: TransactionCompletions
   readonly #halves: QueueView
   readonly #ages: MessageAges
-  /** The round that is under way ends there; -1 between rounds. */
+  /** End offset of the current round; -1 between rounds. */
   #roundEnd = -1
   #next = 0
   #dueMs: number
-  /** Asked in this duty. */
-  #asked: number[] = []
-  #askedBytes = 0
-  /** Producers of a group take turns. */
+  /** Offsets of the half messages that were checked in this duty. */
+  #checked: number[] = []
+  #sentBytes = 0
+  /** Round-robin counter over the producers of a producer group. */
   #turn = 0
   #eviction: Eviction | undefined
 
-  constructor(context: BrokerContext, outcomes: OutcomeLog, endings: TransactionCompletions) {
+  constructor(context: BrokerContext, outcomes: OutcomeLog, completions: TransactionCompletions) {
     this.#context = context
     this.#outcomes = outcomes
-    this.#endings = endings
+    this.#completions = completions
     this.#halves = context.store.queues.obtain(SystemTopic.TRANS_HALF, 0)
     this.#ages = new MessageAges(context.clock)
     this.#dueMs = context.clock.monotonicMs() + context.settings.transactionCheckInterval
@@ -82,12 +82,12 @@ export class CheckBack {
     }
     if (nowMs < this.#roundMs) return false
     if (this.#roundEnd < 0) this.#beginRound()
-    const isDone = this.#goOn()
-    if (this.#asked.length > 0) this.#outcomes.countChecks(this.#asked)
-    const pauseMs = isDone ? Math.ceil(this.#askedBytes / ASKED_BYTES_PER_MS) : RETRY_MS
+    const isDone = this.#advance()
+    if (this.#checked.length > 0) this.#outcomes.countChecks(this.#checked)
+    const pauseMs = isDone ? Math.ceil(this.#sentBytes / CHECK_BYTES_PER_MS) : RETRY_MS
     this.#dueMs = nowMs + pauseMs
-    this.#asked = []
-    this.#askedBytes = 0
+    this.#checked = []
+    this.#sentBytes = 0
     if (this.#next < this.#roundEnd) return true
     this.#roundEnd = -1
     this.#dueMs = nowMs + this.#context.settings.transactionCheckInterval
@@ -110,29 +110,29 @@ export class CheckBack {
         this.#eviction = undefined
         return
       }
-      if (isRead && !this.#endings.isEnding(offset)) {
-        if (!this.#giveUp(half, 'because retention is deleting its log segment')) {
+      if (isRead && !this.#completions.isEnding(offset)) {
+        if (!this.#abandon(half, 'because retention is deleting its log segment')) {
           eviction.dueMs = nowMs + RETRY_MS
           return
         }
         sizeBytes += half.totalSize
       }
-      // Nobody can repair it, and it would keep the log for ever.
+      // The message is beyond repair, and would block retention permanently.
       if (half === 'gone') this.#outcomes.end(offset, () => {})
       eviction.next = offset + 1
     }
   }
 
-  /** Looks at the next open half messages. False: one of them has to be looked at again. */
-  #goOn(): boolean {
+  /** Processes the next open half messages. Returns false if one must be retried. */
+  #advance(): boolean {
     let sizeBytes = 0
     for (let count = 0; count < MAX_PER_DUTY && sizeBytes < MAX_BYTES_AT_ONCE; count++) {
       this.#next = this.#outcomes.table.nextOpen(this.#next, this.#roundEnd)
       if (this.#next >= this.#roundEnd) return true
-      const half = this.#endings.isEnding(this.#next)
+      const half = this.#completions.isEnding(this.#next)
         ? undefined
         : halfAt(this.#context, this.#next)
-      if (half !== undefined && !this.#look(half)) return false
+      if (half !== undefined && !this.#check(half)) return false
       sizeBytes += half?.totalSize ?? 0
       this.#next += 1
     }
@@ -145,18 +145,18 @@ export class CheckBack {
     this.#roundEnd = this.#halves.maxOffset
   }
 
-  /** False: it has to be looked at again. */
-  #look(half: StoredMessage): boolean {
+  /** Returns false if the half message must be retried. */
+  #check(half: StoredMessage): boolean {
     const { settings } = this.#context
     const ageMs = this.#ages.ageMs(half.queueOffset, half.storeTimestampMs, this.#halves.maxOffset)
     const checks = this.#checksOf(half)
     const isExpired = ageMs > settings.fileReservedTime * HOUR_MS
     if (isExpired || checks >= settings.transactionCheckMax) {
-      return this.#giveUp(half, `after ${checks} checks`)
+      return this.#abandon(half, `after ${checks} checks`)
     }
     if (ageMs <= (ownImmunityMs(half) ?? settings.transactionTimeOut)) return true
-    this.#ask(half, checks + 1)
-    this.#asked.push(half.queueOffset)
+    this.#sendCheck(half, checks + 1)
+    this.#checked.push(half.queueOffset)
     return true
   }
 
@@ -165,25 +165,25 @@ export class CheckBack {
     return before + this.#outcomes.table.checksOf(queueOffset)
   }
 
-  /** It counts as asked even if no producer is there, as with RocketMQ. */
-  #ask(half: StoredMessage, checks: number): void {
+  /** The check counts even if no producer is connected, as in RocketMQ. */
+  #sendCheck(half: StoredMessage, checks: number): void {
     const connectionId = this.#producerOf(half)
     if (connectionId === undefined) return
-    this.#askedBytes += askProducer(this.#context, connectionId, half, checks)
+    this.#sentBytes += sendCheck(this.#context, connectionId, half, checks)
   }
 
   #producerOf(half: StoredMessage): number | undefined {
-    const producers = producersToAsk(half, this.#context)
+    const producers = producersToCheck(half, this.#context)
     this.#turn += 1
     return producers[this.#turn % producers.length]
   }
 
-  #giveUp(half: StoredMessage, reason: string): boolean {
-    if (!hasGivenUpTopic(this.#context)) return false
+  #abandon(half: StoredMessage, reason: string): boolean {
+    if (!hasAbandonedTopic(this.#context)) return false
     const { log } = this.#context
     const key = half.properties.get(PropertyName.UNIQ_KEY)
     try {
-      this.#endings.end(half, givenUp(half, this.#checksOf(half)), (failure) => {
+      this.#completions.end(half, abandoned(half, this.#checksOf(half)), (failure) => {
         if (failure !== undefined) return
         log(
           `abandoned the transaction of message ${key} ${reason}; moved the message to ${SystemTopic.TRANS_CHECK_MAX_TIME}`,
@@ -194,7 +194,7 @@ export class CheckBack {
       return true
     } catch (error) {
       if (error instanceof RequestError) return false
-      // Whether it ended before cannot be read now. The next round asks again.
+      // An earlier outcome is unreadable for now. The next round retries.
       if (error instanceof CorruptLogError) return true
       throw error
     }

@@ -1,12 +1,12 @@
 /**
- * Ends transactions: writes what becomes of the half message, and behind it the op message. Owns
- * the rules that one transaction is ended once, however often that is asked, and that the op
+ * Completes transactions: writes the committed or abandoned message, if any, and then the op
+ * message. Invariants: a transaction is completed once, however often that is requested; the op
  * message is written only after the message itself has committed.
  */
 import { PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import { isDeduplicated } from '../../state/configs.ts'
-import type { BrokerContext } from '../context/context.ts'
+import type { Needs } from '../context/context.ts'
 import {
   appendFailure,
   appendMessage,
@@ -14,36 +14,42 @@ import {
   type OutgoingMessage,
 } from '../messages/put-message.ts'
 import { isSameMessage } from '../messages/same-message.ts'
-import { wasGivenUp } from './given-up.ts'
+import { wasAbandoned } from './abandoned.ts'
 import { isCopy, wasCommitted } from './half-message.ts'
 import type { OutcomeLog } from './outcome-log.ts'
 
-const MAX_UNDER_WAY = 10_000
-const MAX_UNDER_WAY_BYTES = 64 * 1024 * 1024
+const MAX_IN_FLIGHT = 10_000
+const MAX_IN_FLIGHT_BYTES = 64 * 1024 * 1024
 const MAX_WAITERS = 64
 const MAX_LATE = 10_000
-/** Pause after an op message that was refused. */
+/** Backoff after a rejected op message. */
 const RETRY_MS = 100
 
 /** Undefined: the transaction has ended, now or before. */
 export type OnEnded = (failure: Error | undefined) => void
 
+type TransactionCompletionsContext = Needs<
+  'clock' | 'deduplicator' | 'lightQueues' | 'port' | 'store' | 'storeHost' | 'topics'
+>
+
 export class TransactionCompletions {
-  readonly #context: BrokerContext
+  readonly #context: TransactionCompletionsContext
   readonly #outcomes: OutcomeLog
   /** By offset of the half message. */
-  readonly #underWay = new Map<number, OnEnded[]>()
-  #underWayBytes = 0
-  /** Committed after they were given up. */
+  readonly #inFlight = new Map<number, OnEnded[]>()
+  #inFlightBytes = 0
+  /** Transactions that were committed after being abandoned. */
   readonly #late = new Set<number>()
-  /** Given up by this leader, with the log position from which the key index shows that. */
-  readonly #givenUp = new Map<number, number>()
+  /**
+   * Transactions abandoned by this leader, with the log position from which the key index shows it.
+   */
+  readonly #abandoned = new Map<number, number>()
   /** Their messages are written, but no op message yet. */
   #owed: number[] = []
   #retryAtMs = Number.POSITIVE_INFINITY
   #isClosed = false
 
-  constructor(context: BrokerContext, outcomes: OutcomeLog) {
+  constructor(context: TransactionCompletionsContext, outcomes: OutcomeLog) {
     this.#context = context
     this.#outcomes = outcomes
   }
@@ -53,52 +59,52 @@ export class TransactionCompletions {
   }
 
   isEnding(halfOffset: number): boolean {
-    return this.#underWay.has(halfOffset)
+    return this.#inFlight.has(halfOffset)
   }
 
   /**
-   * Ends a transaction; `result` takes the place of its half message, if anything does. @throws
-   * RequestError when nothing was written; then `onEnded` is not called.
+   * Completes a transaction; `result`, if any, replaces its half message.
+   * @throws RequestError when nothing was written; then `onEnded` is not called.
    */
   end(half: StoredMessage, result: OutgoingMessage | undefined, onEnded: OnEnded): void {
     const { queueOffset } = half
-    const waiters = this.#underWay.get(queueOffset)
+    const waiters = this.#inFlight.get(queueOffset)
     if (waiters !== undefined) {
       if (waiters.length >= MAX_WAITERS) throw appendFailure('BUSY')
       waiters.push((failure) => {
-        const isOvertaken = result !== undefined && this.#givenUp.has(queueOffset)
+        const isOvertaken = result !== undefined && this.#abandoned.has(queueOffset)
         if (failure === undefined && isOvertaken) this.#endLate(half, result, onEnded)
         else onEnded(failure)
       })
       return
     }
-    const isFull = this.#underWayBytes > MAX_UNDER_WAY_BYTES
-    if (isFull || this.#underWay.size >= MAX_UNDER_WAY) throw appendFailure('BUSY')
+    const isFull = this.#inFlightBytes > MAX_IN_FLIGHT_BYTES
+    if (isFull || this.#inFlight.size >= MAX_IN_FLIGHT) throw appendFailure('BUSY')
     if (this.#outcomes.table.hasEnded(queueOffset)) {
-      if (result === undefined || !this.#isGivenUp(half)) {
+      if (result === undefined || !this.#isAbandoned(half)) {
         onEnded(undefined)
         return
       }
       this.#write(queueOffset, result, () => this.#finishLate(queueOffset))
-      this.#underWay.set(queueOffset, [onEnded])
+      this.#inFlight.set(queueOffset, [onEnded])
       return
     }
     const mayBeDone = queueOffset < this.#outcomes.ownFrom || isCopy(half)
     const isDone = mayBeDone && wasCommitted(this.#context, half)
     if (result !== undefined && !isDone) {
       this.#write(queueOffset, result, () => {
-        if (this.#givenUp.size >= 2 * MAX_UNDER_WAY)
-          this.#givenUp.delete(this.#givenUp.keys().next().value as number)
+        if (this.#abandoned.size >= 2 * MAX_IN_FLIGHT)
+          this.#abandoned.delete(this.#abandoned.keys().next().value as number)
         if (result.topic === SystemTopic.TRANS_CHECK_MAX_TIME)
-          this.#givenUp.set(queueOffset, this.#context.store.appendedPosition)
+          this.#abandoned.set(queueOffset, this.#context.store.appendedPosition)
         this.#writeOp(queueOffset)
       })
     }
-    this.#underWay.set(queueOffset, [onEnded])
+    this.#inFlight.set(queueOffset, [onEnded])
     if (result === undefined || isDone) this.#writeOp(queueOffset)
   }
 
-  /** Writes op messages that were refused before. */
+  /** Retries rejected op messages. */
   duty(nowMs: number): boolean {
     if (nowMs < this.#retryAtMs) return false
     this.#retryAtMs = Number.POSITIVE_INFINITY
@@ -108,15 +114,15 @@ export class TransactionCompletions {
     return true
   }
 
-  /** This node leads no more. What was under way may or may not take effect. */
+  /** Leadership was lost. Writes in flight may or may not take effect. */
   close(): void {
     this.#isClosed = true
-    for (const offset of [...this.#underWay.keys()]) {
+    for (const offset of [...this.#inFlight.keys()]) {
       this.#finish(offset, appendFailure('LEADERSHIP_LOST'))
     }
   }
 
-  /** A commit that arrived while the transaction was being given up has had no effect yet. */
+  /** A commit that arrived while the transaction was being abandoned has had no effect yet. */
   #endLate(half: StoredMessage, result: OutgoingMessage, onEnded: OnEnded): void {
     try {
       this.end(half, result, onEnded)
@@ -125,26 +131,26 @@ export class TransactionCompletions {
     }
   }
 
-  /** As with RocketMQ, a producer may still commit what was given up. */
-  #isGivenUp(half: StoredMessage): boolean {
+  /** As in RocketMQ, a producer may still commit an abandoned transaction. */
+  #isAbandoned(half: StoredMessage): boolean {
     if (this.#late.has(half.queueOffset)) return false
-    const indexedAt = this.#givenUp.get(half.queueOffset) ?? 0
-    const isGivenUp =
-      this.#context.store.dispatchedPosition < indexedAt || wasGivenUp(half, this.#context)
-    return isGivenUp && !wasCommitted(this.#context, half)
+    const indexedAt = this.#abandoned.get(half.queueOffset) ?? 0
+    const isAbandoned =
+      this.#context.store.dispatchedPosition < indexedAt || wasAbandoned(half, this.#context)
+    return isAbandoned && !wasCommitted(this.#context, half)
   }
 
   #finishLate(halfOffset: number): void {
     // Older ones are in the key index by now.
     if (this.#late.size >= MAX_LATE) this.#late.clear()
     this.#late.add(halfOffset)
-    this.#givenUp.delete(halfOffset)
+    this.#abandoned.delete(halfOffset)
     this.#finish(halfOffset, undefined)
   }
 
   /**
-   * Of a topic that stores a message once, two half messages may be the same: the producer sent it
-   * again because it got no answer.
+   * In a topic with deduplication, two half messages may be the same message, which the producer
+   * resent after a lost response.
    */
   #write(halfOffset: number, message: OutgoingMessage, onWritten: () => void): void {
     const { topic, properties } = message
@@ -174,18 +180,18 @@ export class TransactionCompletions {
     onDone?: () => void,
   ): void {
     const { topic, queueId } = message
-    const places = this.#context.lightQueues.place(message)
+    const lightOffsets = this.#context.lightQueues.place(message)
     const bytes = encodeAgain(this.#context, message)
     appendMessage(this.#context, topic, queueId, bytes, (result) => {
-      places?.settle(result.ok)
-      this.#underWayBytes -= bytes.length
+      lightOffsets?.settle(result.ok)
+      this.#inFlightBytes -= bytes.length
       onDone?.()
       if (this.#isClosed) return
       if (result.ok) onWritten()
       else this.#finish(halfOffset, appendFailure(result.code))
     })
-    places?.take()
-    this.#underWayBytes += bytes.length
+    lightOffsets?.take()
+    this.#inFlightBytes += bytes.length
   }
 
   #writeOp(halfOffset: number): void {
@@ -203,8 +209,8 @@ export class TransactionCompletions {
   }
 
   #finish(halfOffset: number, failure: Error | undefined): void {
-    const waiters = this.#underWay.get(halfOffset) ?? []
-    this.#underWay.delete(halfOffset)
+    const waiters = this.#inFlight.get(halfOffset) ?? []
+    this.#inFlight.delete(halfOffset)
     for (const onEnded of waiters) onEnded(failure)
   }
 }

@@ -1,7 +1,7 @@
 /**
- * A follower asks the producers that are connected to it, and that the leader cannot reach, how
- * their open transactions ended. Their answers go to the leader, which alone counts how often was
- * asked, and gives transactions up. Owns the rule that a follower writes nothing.
+ * Transaction check-back on a follower, for producers that are connected only to it. Their
+ * responses are forwarded to the leader, which alone counts checks and abandons transactions.
+ * Invariant: a follower writes nothing.
  */
 import { PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
 import type { StateRecord } from '../../state/records.ts'
@@ -9,15 +9,15 @@ import { CorruptLogError } from '../../store/log/log-files.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { MessageAges } from '../messages/message-ages.ts'
-import { ownImmunityMs } from './half-message.ts'
-import { OutcomeLog } from './outcome-log.ts'
 import {
-  ASKED_BYTES_PER_MS,
-  askProducer,
+  CHECK_BYTES_PER_MS,
   halfAt,
   MAX_BYTES_AT_ONCE,
-  producersToAsk,
-} from './producer-questions.ts'
+  producersToCheck,
+  sendCheck,
+} from './check-requests.ts'
+import { ownImmunityMs } from './half-message.ts'
+import { OutcomeLog } from './outcome-log.ts'
 
 const MAX_PER_DUTY = 64
 
@@ -29,12 +29,12 @@ interface Round {
 export class FollowerCheckBack implements BrokerService {
   readonly runsOn = 'every node'
   readonly #context: BrokerContext
-  /** Connections of producers that know no other node. */
+  /** Connections of producers that know no other replica. */
   readonly #producers: ReadonlySet<number>
   #round: Round | undefined
   #ages: MessageAges
   #dueMs = 0
-  /** Producers of a topic take turns. */
+  /** Round-robin counter over the producers. */
   #turn = 0
 
   constructor(context: BrokerContext, producers: ReadonlySet<number>) {
@@ -54,13 +54,13 @@ export class FollowerCheckBack implements BrokerService {
     }
     if (nowMs < this.#dueMs) return false
     this.#round ??= this.#begin()
-    if (this.#round !== undefined && this.#goOn(this.#round, nowMs)) return true
+    if (this.#round !== undefined && this.#advance(this.#round, nowMs)) return true
     this.#round = undefined
     this.#dueMs = nowMs + this.#context.settings.transactionCheckInterval
     return true
   }
 
-  /** The tables of another log were taken over. */
+  /** The tables were replaced with those of another log. */
   onReplaced(): void {
     this.#round = undefined
     this.#ages = new MessageAges(this.#context.clock)
@@ -85,35 +85,35 @@ export class FollowerCheckBack implements BrokerService {
   }
 
   /** False: the round is over. */
-  #goOn(round: Round, nowMs: number): boolean {
+  #advance(round: Round, nowMs: number): boolean {
     const { outcomes } = round
     if (!outcomes.isRead) {
       outcomes.duty(nowMs)
       if (!outcomes.isRead) this.#dueMs = Math.max(nowMs, outcomes.nextMs)
       return true
     }
-    // What came later is younger than the time after which producers are asked.
+    // Later half messages are too young to be checked.
     const end = outcomes.ownFrom
     let sizeBytes = 0
-    let askedBytes = 0
+    let sentBytes = 0
     for (let count = 0; count < MAX_PER_DUTY && sizeBytes < MAX_BYTES_AT_ONCE; count++) {
       round.next = outcomes.table.nextOpen(round.next, end)
       if (round.next >= end) return false
       try {
         const half = halfAt(this.#context, round.next)
-        if (half !== undefined) askedBytes += this.#look(half, outcomes.table.checksOf(round.next))
+        if (half !== undefined) sentBytes += this.#check(half, outcomes.table.checksOf(round.next))
         sizeBytes += half?.totalSize ?? 0
       } catch (error) {
         if (!(error instanceof CorruptLogError)) throw error
       }
       round.next += 1
     }
-    this.#dueMs = nowMs + Math.ceil(askedBytes / ASKED_BYTES_PER_MS)
+    this.#dueMs = nowMs + Math.ceil(sentBytes / CHECK_BYTES_PER_MS)
     return true
   }
 
-  /** Returns how many bytes its producer got. */
-  #look(half: StoredMessage, checksHere: number): number {
+  /** Returns the number of bytes sent to the producer. */
+  #check(half: StoredMessage, checksHere: number): number {
     const { settings, store } = this.#context
     const { properties, queueOffset, storeTimestampMs } = half
     const waitMs = ownImmunityMs(half) ?? settings.transactionTimeOut
@@ -122,11 +122,11 @@ export class FollowerCheckBack implements BrokerService {
     const connectionId = this.#producerOf(half)
     if (connectionId === undefined) return 0
     const before = Number(properties.get(PropertyName.TRANSACTION_CHECK_TIMES) ?? 0) || 0
-    return askProducer(this.#context, connectionId, half, before + checksHere + 1)
+    return sendCheck(this.#context, connectionId, half, before + checksHere + 1)
   }
 
   #producerOf(half: StoredMessage): number | undefined {
-    const all = producersToAsk(half, this.#context)
+    const all = producersToCheck(half, this.#context)
     const producers = all.filter((connectionId) => this.#producers.has(connectionId))
     this.#turn += 1
     return producers[this.#turn % producers.length]

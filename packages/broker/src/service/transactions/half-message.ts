@@ -1,6 +1,6 @@
 /**
- * Half messages: a message of a transaction as it lies in the half topic until the transaction
- * ends, and what becomes of it then. Fields and properties are those of RocketMQ 5.
+ * Half messages: the form in which a transactional message waits in the half topic, and its
+ * conversion when the transaction ends. Fields and properties match RocketMQ 5.
  */
 import {
   decodeMessage,
@@ -18,7 +18,7 @@ import { dropTimerProperties } from '../timers/timer-message.ts'
 const { TRANSACTION_MASK, TRANSACTION_COMMIT_TYPE } = MessageSysFlag
 
 /**
- * The message as its transaction begins. It has neither delay nor time of delivery: RocketMQ's
+ * Converts a sent message to a half message. Drops its delay level and delivery time; RocketMQ's
  * clients drop the delay as well.
  */
 export function toHalfMessage(message: OutgoingMessage, producerGroup: string): OutgoingMessage {
@@ -90,8 +90,8 @@ export function isCopy({ properties }: StoredMessage): boolean {
 }
 
 /**
- * Whether an earlier leader wrote the committed message, but not the op message behind it. RocketMQ
- * puts half messages back with another offset, so for such a copy the time of birth counts.
+ * Whether an earlier leader wrote the committed message but not its op message. RocketMQ rewrites
+ * half messages at new offsets, so such a copy is matched by its born time.
  */
 export function wasCommitted(context: Needs<'store'>, half: StoredMessage): boolean {
   const { properties, bornTimestampMs, physicalOffset } = half
@@ -105,7 +105,7 @@ export function wasCommitted(context: Needs<'store'>, half: StoredMessage): bool
   })
 }
 
-/** The message's own time until its producer is asked; undefined when it has none. */
+/** The message's own check immunity time; undefined if it has none. */
 export function ownImmunityMs({ properties }: StoredMessage): number | undefined {
   const text = properties.get(PropertyName.CHECK_IMMUNITY_TIME_IN_SECONDS)
   return text !== undefined && /^\d{1,9}$/.test(text) ? Number(text) * 1_000 : undefined

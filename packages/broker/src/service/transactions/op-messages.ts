@@ -1,8 +1,8 @@
 /**
- * Op messages: what was decided about half messages, in RMQ_SYS_TRANS_OP_HALF_TOPIC. The body of
- * one is the half message's offset there, as all versions of RocketMQ read it. The checks of open
- * transactions are counted in messages of the same topic that end none: RocketMQ skips the offset
- * -1, and ignores the property with the offsets.
+ * Op messages in RMQ_SYS_TRANS_OP_HALF_TOPIC record the outcomes of transactions. The body is the
+ * half message's queue offset, which all versions of RocketMQ can read. Check-backs are counted by
+ * op messages that end no transaction: RocketMQ skips their offset -1, and ignores the property
+ * with the checked offsets.
  */
 import { PropertyName, parseProperties, SystemTopic } from '@ringledger/protocol'
 import type { Needs } from '../context/context.ts'
@@ -12,13 +12,13 @@ const REMOVE_TAG = 'd'
 const NO_OFFSET = '-1'
 const CHECKED_PROPERTY = 'CHECKED_HALF_OFFSETS'
 const SEPARATOR = ','
-/** Op messages that are forgotten together. */
+/** Op messages that are released together. */
 const BLOCK_MESSAGES = 256
 
 export interface OpContent {
   /** Half messages whose transactions have ended. */
   readonly ended: readonly number[]
-  /** Those whose producers were asked. */
+  /** Half messages whose transactions were checked back. */
   readonly checked: readonly number[]
 }
 
@@ -48,7 +48,7 @@ function encodeOp(
   })
 }
 
-/** RocketMQ 5 puts several offsets into one body, each with a comma behind it. */
+/** RocketMQ 5 puts several offsets into one body, each followed by a comma. */
 export function readOp(body: Buffer, propertiesText: string): OpContent {
   const checked = parseProperties(propertiesText).get(CHECKED_PROPERTY) ?? ''
   return { ended: offsetsIn(body.toString('latin1')), checked: offsetsIn(checked) }
@@ -62,8 +62,8 @@ function offsetsIn(text: string): number[] {
 }
 
 /**
- * How far the op topic is used up: a new leader begins to read there. Owns the invariant that no
- * message from there on was forgotten that speaks of a half message from the floor on.
+ * The offset in the op topic at which a new leader starts its replay. Invariant: it never passes an
+ * op message that refers to a half message at or above the floor.
  */
 export class OpProgress {
   readonly #blocks: { end: number; messages: number; highestHalf: number }[] = []

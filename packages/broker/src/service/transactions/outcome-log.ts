@@ -1,12 +1,11 @@
 /**
- * The outcomes of transactions on the leader, in memory and in the log. A new leader reads from the
- * op topic what earlier ones wrote; how far that is used up is kept as the offsets of a consumer
- * group, as RocketMQ does. Owns the rule that a transaction counts as ended once its op message has
- * committed.
+ * Persists transaction outcomes in the op topic, and replays them on a new leader. Progress is
+ * saved as consumer offsets, as in RocketMQ. Invariant: a transaction has ended once its op message
+ * has committed.
  */
 import { type StoredMessage, SystemTopic } from '@ringledger/protocol'
 import type { AppendResult } from '../../shared/core-port-api.ts'
-import type { BrokerContext } from '../context/context.ts'
+import type { Needs } from '../context/context.ts'
 import type { StoreView } from '../context/store-view.ts'
 import { readWaiting } from '../messages/waiting-message.ts'
 import { encodeChecked, encodeEnded, OpProgress, readOp } from './op-messages.ts'
@@ -20,7 +19,7 @@ const RETRY_MS = 100
 
 /**
  * The physical offset of the oldest half message that is open according to the saved progress,
- * which every node has; Infinity when there is none.
+ * which every replica has; Infinity when there is none.
  */
 export function openTransactionPosition({ queues, state }: StoreView): number {
   const halves = queues.find(SystemTopic.TRANS_HALF, 0)
@@ -31,19 +30,23 @@ export function openTransactionPosition({ queues, state }: StoreView): number {
   return halves.unitAt(floor, unit) ? unit.physicalOffset : 0
 }
 
+type OutcomeLogContext = Needs<
+  'clock' | 'log' | 'offsets' | 'port' | 'settings' | 'store' | 'storeHost' | 'topics'
+>
+
 export class OutcomeLog {
   readonly table: OutcomeTable
   /** Half messages below came from earlier leaders. */
   readonly ownFrom: number
-  readonly #context: BrokerContext
+  readonly #context: OutcomeLogContext
   readonly #progress: OpProgress
   #readTo: number
   readonly #readEnd: number
   #saveAtMs = Number.POSITIVE_INFINITY
-  /** Reading goes on then, after an outcome that the group has to repair first. */
+  /** When the replay resumes after an op message that the broker group must repair first. */
   #readAtMs = 0
 
-  constructor(context: BrokerContext) {
+  constructor(context: OutcomeLogContext) {
     this.#context = context
     this.ownFrom = context.store.queues.maxOffset(SystemTopic.TRANS_HALF, 0)
     this.table = new OutcomeTable(this.#savedOffset(SystemTopic.TRANS_HALF))
@@ -52,7 +55,7 @@ export class OutcomeLog {
     this.#progress = new OpProgress(this.#readTo)
   }
 
-  /** Everything that earlier leaders wrote was read. */
+  /** The op messages of earlier leaders have been replayed. */
   get isRead(): boolean {
     return this.#readTo >= this.#readEnd
   }
@@ -62,7 +65,7 @@ export class OutcomeLog {
     return this.isRead ? this.#saveAtMs : this.#readAtMs
   }
 
-  /** Reads on, and saves progress when it is time. */
+  /** Continues the replay; afterwards saves progress periodically. */
   duty(nowMs: number): boolean {
     if (!this.isRead) {
       if (nowMs < this.#readAtMs) return false
@@ -74,7 +77,7 @@ export class OutcomeLog {
     return true
   }
 
-  /** False: too much is under way, nothing was written. */
+  /** Returns false under backpressure; then nothing was written. */
   end(halfOffset: number, onDone: (result: AppendResult) => void): boolean {
     return this.#append(encodeEnded(this.#context, halfOffset), [halfOffset], (result) => {
       if (result.ok) this.table.end(halfOffset)
@@ -82,7 +85,7 @@ export class OutcomeLog {
     })
   }
 
-  /** If the record is not written, only a later leader counts less. */
+  /** If the record is lost, the only effect is that a later leader counts fewer checks. */
   countChecks(halfOffsets: readonly number[]): void {
     for (const offset of halfOffsets) this.table.countCheck(offset)
     this.#append(encodeChecked(this.#context, halfOffsets), halfOffsets, () => {})
@@ -104,7 +107,7 @@ export class OutcomeLog {
     this.saveLater()
   }
 
-  /** Every node keeps its log from the saved progress on. */
+  /** Every replica keeps its log from the saved progress on. */
   saveLater(afterMs: number = SAVE_MS): void {
     this.#saveAtMs = Math.min(this.#saveAtMs, this.#context.clock.monotonicMs() + afterMs)
   }
@@ -145,7 +148,7 @@ export class OutcomeLog {
 
   #take(opOffset: number, { body, propertiesText }: StoredMessage): void {
     const { ended, checked } = readOp(body, propertiesText)
-    // What names a half message that does not exist is wrong, and would take memory.
+    // An offset without a half message is invalid, and would use memory.
     const known = ended.filter((offset) => offset < this.ownFrom)
     const asked = checked.filter((offset) => offset < this.ownFrom)
     for (const offset of known) this.table.end(offset)
@@ -154,8 +157,8 @@ export class OutcomeLog {
   }
 
   /**
-   * The op topic is used up only as far as the saved progress of the half topic allows. So a new
-   * leader never finds one without the other.
+   * The op topic's offset advances only as far as the half topic's saved offset allows, so a new
+   * leader always finds the two consistent.
    */
   #save(nowMs: number): void {
     const { offsets, store } = this.#context

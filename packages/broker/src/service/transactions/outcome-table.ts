@@ -1,8 +1,7 @@
 /**
- * What is known of each half message, by its offset in the half topic: whether its transaction has
- * ended, and how often its producer was asked. Takes two bytes for each one from the oldest open
- * transaction on, and nothing for long runs that have ended. Owns the invariant that every
- * transaction below `floor` has ended.
+ * The state of each half message by queue offset: whether its transaction has ended, and its number
+ * of check-backs. Takes two bytes per message from the oldest open transaction on, and nothing for
+ * long runs that have ended. Invariant: every transaction below `floor` has ended.
  */
 const CHUNK_OFFSETS = 256
 const ENDED = 0xffff

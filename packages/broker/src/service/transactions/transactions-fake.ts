@@ -28,7 +28,7 @@ export function transactionLeader(
   return broker
 }
 
-/** Undefined: the broker refused it. */
+/** Undefined: the broker rejected it. */
 export function sendHalf(
   broker: TestBroker,
   body: string,
@@ -45,7 +45,7 @@ export function sendHalf(
   return { offset: Number(queueOffset), physicalOffset, key: body }
 }
 
-/** The answer's code; undefined when there is none yet. */
+/** The response's code; undefined when there is none yet. */
 export function end(
   broker: TestBroker,
   half: Half,
@@ -97,7 +97,7 @@ export interface Question extends Half {
   readonly message: StoredMessage
 }
 
-/** What producers were asked since the last call. */
+/** The check-backs that producers received since the last call. */
 export function questions(broker: TestBroker): Question[] {
   return broker
     .frames()

@@ -1,8 +1,7 @@
 /**
- * Transactions on the leader: END_TRANSACTION (37) ends one, and producers are asked about those
- * that stay open. Everything that is kept for them belongs to one term of this node as the leader;
- * the next leader builds it from the log. Owns the rule that no transaction is ended before all
- * earlier outcomes are known.
+ * Transactions on the leader: END_TRANSACTION (37) completes one, and those that stay open are
+ * checked back. All state belongs to one leader term; the next leader rebuilds it from the log.
+ * Invariant: no transaction is completed before all earlier outcomes are known.
  */
 import {
   extBool,
@@ -26,9 +25,9 @@ import { type BrokerRequest, RequestError, type Response, SUCCESS } from '../con
 import { appendFailure, type OutgoingMessage } from '../messages/put-message.ts'
 import { realQueueOf } from '../messages/real-queue.ts'
 import { StatName } from '../stats/stats.ts'
+import { resumeCheck } from './abandoned.ts'
 import { CheckBack } from './check-back.ts'
 import { TransactionCompletions } from './completions.ts'
-import { resumeCheck } from './given-up.ts'
 import { ownImmunityMs, readHalf, toCommitted } from './half-message.ts'
 import { OutcomeLog } from './outcome-log.ts'
 
@@ -37,9 +36,9 @@ const ROLLBACK = MessageSysFlag.TRANSACTION_ROLLBACK_TYPE
 /** Requests that wait for the outcomes, or for their half messages. */
 const MAX_WAITING = 10_000
 
-interface Leading {
+interface LeaderState {
   readonly outcomes: OutcomeLog
-  readonly endings: TransactionCompletions
+  readonly completions: TransactionCompletions
   readonly checkBack: CheckBack
   readonly waiting: (() => void)[]
 }
@@ -52,7 +51,7 @@ export interface EndRequest {
   /** Offsets alone could fit a transaction of another broker group. Absent: not compared. */
   readonly uniqueKey?: string
   readonly isCommit: boolean
-  /** The producer was asked for it. */
+  /** The request is the producer's reply to a check-back. */
   readonly fromCheck: boolean
 }
 
@@ -60,7 +59,7 @@ export class Transactions implements BrokerService {
   readonly runsOn = 'leader'
   readonly handlers: ReadonlyMap<number, Handler>
   readonly #context: BrokerContext
-  #leading: Leading | undefined
+  #leading: LeaderState | undefined
 
   constructor(context: BrokerContext) {
     this.#context = context
@@ -75,35 +74,35 @@ export class Transactions implements BrokerService {
     const outcomes = new OutcomeLog(this.#context)
     // The last leader may not have saved its progress.
     if (outcomes.ownFrom > 0) outcomes.saveLater(this.#context.settings.transactionCheckInterval)
-    const endings = new TransactionCompletions(this.#context, outcomes)
-    const checkBack = new CheckBack(this.#context, outcomes, endings)
-    this.#leading = { outcomes, endings, checkBack, waiting: [] }
+    const completions = new TransactionCompletions(this.#context, outcomes)
+    const checkBack = new CheckBack(this.#context, outcomes, completions)
+    this.#leading = { outcomes, completions, checkBack, waiting: [] }
   }
 
   stop(): void {
     const leading = this.#leading
     this.#leading = undefined
-    leading?.endings.close()
+    leading?.completions.close()
     for (const proceed of leading?.waiting ?? []) proceed()
   }
 
   duty(nowMs: number): boolean {
     const leading = this.#leading
     if (leading === undefined) return false
-    const { outcomes, endings, checkBack, waiting } = leading
+    const { outcomes, completions, checkBack, waiting } = leading
     let hasWorked = outcomes.duty(nowMs)
     if (!outcomes.isRead) return hasWorked
     if (waiting.length > 0) for (const proceed of waiting.splice(0)) proceed()
-    if (endings.duty(nowMs)) hasWorked = true
+    if (completions.duty(nowMs)) hasWorked = true
     return checkBack.duty(nowMs) || hasWorked
   }
 
   get nextMs(): number {
     const leading = this.#leading
     if (leading === undefined) return Number.POSITIVE_INFINITY
-    const { outcomes, endings, checkBack } = leading
+    const { outcomes, completions, checkBack } = leading
     if (!outcomes.isRead) return outcomes.nextMs
-    return Math.min(outcomes.nextMs, endings.nextMs, checkBack.nextMs)
+    return Math.min(outcomes.nextMs, completions.nextMs, checkBack.nextMs)
   }
 
   measure(samples: MetricSamples): void {
@@ -118,7 +117,7 @@ export class Transactions implements BrokerService {
     return this.#leading?.outcomes.table.countOpen(end)
   }
 
-  /** If an administrator deletes one of the topics, it begins again. */
+  /** Restarts if an administrator deletes the half topic or the op topic. */
   onRecord(record: StateRecord): void {
     if (this.#leading === undefined || record.kind !== 'deleteTopic') return
     const isOurs =
@@ -138,7 +137,7 @@ export class Transactions implements BrokerService {
       isCommit: outcome === COMMIT,
       fromCheck: extBool(ext, 'fromTransactionCheck', false),
     }
-    // The producer does not know yet. It will be asked.
+    // The outcome is still unknown, and will be checked back.
     if (outcome !== COMMIT && outcome !== ROLLBACK) return SUCCESS
     this.endTransaction(end)
     return undefined
@@ -147,24 +146,24 @@ export class Transactions implements BrokerService {
   /** Authorizes the topic of the half message. The result goes to the ticket. */
   endTransaction(end: EndRequest): void {
     const { ticket } = end.origin
-    const response = (failure: unknown): void => {
+    const respond = (failure: unknown): void => {
       const context = this.#context
       context.answer(ticket, failure === undefined ? SUCCESS : failureResponse(context, failure))
     }
     const proceed = (): void => {
       try {
         if (this.#mustWait(end)) this.#wait(proceed)
-        else this.#end(end, response)
+        else this.#end(end, respond)
       } catch (error) {
-        response(error)
+        respond(error)
       }
     }
     proceed()
   }
 
   /**
-   * A half message may be acknowledged, because it is on the disks of others, before this node's
-   * readers see it.
+   * A half message may be acknowledged, because other replicas have synced it, before this replica
+   * has dispatched it.
    */
   #mustWait({ physicalOffset }: EndRequest): boolean {
     if (this.#leading === undefined) return false
@@ -179,21 +178,21 @@ export class Transactions implements BrokerService {
     waiting.push(proceed)
   }
 
-  #end(end: EndRequest, response: (failure: unknown) => void): void {
+  #end(end: EndRequest, respond: (failure: unknown) => void): void {
     const leading = this.#leading
     if (leading === undefined) {
       throw new RequestError(
         ResponseCode.SLAVE_NOT_AVAILABLE,
-        'a transaction is ended at the leader of the group, and this node does not lead',
+        'only the leader of the broker group can end a transaction, and this replica is not the leader',
       )
     }
     const half = this.#halfOf(end)
     const topic = half.properties.get(PropertyName.REAL_TOPIC) ?? ''
     const name = end.isCommit ? StatName.COMMITTED_NUMS : StatName.ROLLED_BACK_NUMS
     const isFirst = !leading.outcomes.table.hasEnded(half.queueOffset)
-    leading.endings.end(half, end.isCommit ? this.#committed(half) : undefined, (failure) => {
+    leading.completions.end(half, end.isCommit ? this.#committed(half) : undefined, (failure) => {
       if (failure === undefined && isFirst) this.#count(name, topic, half.bornTimestampMs)
-      response(failure)
+      respond(failure)
     })
   }
 
@@ -222,13 +221,16 @@ export class Transactions implements BrokerService {
     if (!end.fromCheck && this.#isLate(half)) {
       throw new RequestError(
         ResponseCode.ILLEGAL_OPERATION,
-        'the transaction is older than its CHECK_IMMUNITY_TIME_IN_SECONDS, its producer is asked',
+        'the transaction is older than its CHECK_IMMUNITY_TIME_IN_SECONDS; only a check-back can end it',
       )
     }
     return half
   }
 
-  /** With an immunity time of its own, only that time is the producer's. */
+  /**
+   * With its own immunity time, a transaction may be ended without a check-back only within that
+   * time.
+   */
   #isLate(half: StoredMessage): boolean {
     const immunityMs = ownImmunityMs(half)
     if (immunityMs === undefined) return false

@@ -1,7 +1,7 @@
 /**
- * Tells a consumer which node to ask next, by the broker id that its route has for it; 0 is the
- * leader. A consumer keeps an old route for up to 30 s, in which that may be a node that has ended.
- * Invariant: whatever route it has, the id leads it to a node that runs.
+ * Chooses `suggestWhichBrokerId`, the replica from which a consumer pulls next; 0 is the leader. A
+ * consumer caches its route for up to 30 s, so id 0 may still point to a stopped replica.
+ * Invariant: the suggested id leads to a running replica, whichever route the consumer has.
  */
 import { PullSysFlag } from '@ringledger/protocol'
 import { followerBrokerId, isAlone } from '../../settings/node-settings.ts'
@@ -11,25 +11,25 @@ import type { CheckedPull } from './pull-request.ts'
 
 const LEADER = 0
 /** Not 0: consumers that find no other replica would pull again without a pause. */
-export const LEADERLESS_HOLD_MS = 500
+export const LEADERLESS_SUSPEND_MS = 500
 
 type Context = Needs<'settings' | 'role' | 'clock' | 'groups'>
 
-export function nextNode(checked: CheckedPull, context: Context): number {
+export function suggestedBrokerId(checked: CheckedPull, context: Context): number {
   const { settings, role, clock } = context
-  // The group address is right in every route, and unlike this node's own it survives a failover.
+  // The group address is valid in every route and, unlike this replica's own, survives a failover.
   if (settings.groupAddress !== '') return LEADER
   if (!mayHaveOldRoute(role, clock.monotonicMs()) || isAlone(settings)) return LEADER
-  // Consumers commit offsets with a pull only at the node that they take for the leader.
+  // Consumers attach an offset commit only to pulls from the replica that they consider the leader.
   const isKnownAsLeader = (checked.pull.sysFlag & PullSysFlag.COMMIT_OFFSET) !== 0
   if (isKnownAsLeader || isNewcomer(checked, context)) return LEADER
-  // In an old route a new leader still has the id that it had as a follower.
+  // In a stale route, a new leader still has the id that it had as a follower.
   return followerBrokerId(settings.dLegerSelfId)
 }
 
 /**
- * It came when this node led already, and has no offset that it could commit. In its route the old
- * id of this node is missing, so that Java would go to the follower with the next one.
+ * Whether the consumer joined after this replica became leader, and has no offset to commit. Its
+ * route lacks this replica's old id, so the Java client would use the follower with the next id.
  */
 function isNewcomer({ pull, connectionId }: CheckedPull, { role, groups }: Context): boolean {
   const joinedMs = groups.get(pull.group)?.members.get(connectionId)?.joinedMs
@@ -39,10 +39,13 @@ function isNewcomer({ pull, connectionId }: CheckedPull, { role, groups }: Conte
 }
 
 /**
- * Where to go when this node has no leader, and nothing more for the consumer. Depending on the age
- * of its route any id may lead back here, so each further pull gets the next one.
+ * The broker id to suggest when this replica has no leader and no more messages. Depending on the
+ * age of the consumer's route, any id may lead back here, so successive pulls rotate through them.
  */
-export function nodeWithLeader(sysFlag: number, { settings, role, clock }: Context): number {
+export function brokerIdWhenLeaderless(
+  sysFlag: number,
+  { settings, role, clock }: Context,
+): number {
   const peers = role.members.length > 0 ? role.members : settings.peers
   const others = peers.filter(({ id }) => id !== settings.dLegerSelfId)
   const isKnownAsLeader = (sysFlag & PullSysFlag.COMMIT_OFFSET) !== 0
@@ -51,12 +54,12 @@ export function nodeWithLeader(sysFlag: number, { settings, role, clock }: Conte
     ...others.map(({ id }) => followerBrokerId(id)),
   ]
   const nowMs = clock.monotonicMs()
-  const turn = Math.floor((nowMs - (role.leaderlessSinceMs ?? nowMs)) / LEADERLESS_HOLD_MS)
+  const turn = Math.floor((nowMs - (role.leaderlessSinceMs ?? nowMs)) / LEADERLESS_SUSPEND_MS)
   return ids[turn % ids.length] ?? LEADER
 }
 
-/** Where to go when this node closes its connections in a moment. `sysFlag` is that of the pull. */
-export function nodeAfterThis(sysFlag: number, { settings, role, clock }: Context): number {
+/** The broker id to suggest when this replica is about to close its connections. */
+export function brokerIdWhenDraining(sysFlag: number, { settings, role, clock }: Context): number {
   const { dLegerSelfId } = settings
   const peers = role.members.length > 0 ? role.members : settings.peers
   const isKnownAsLeader = (sysFlag & PullSysFlag.COMMIT_OFFSET) !== 0

@@ -1,4 +1,4 @@
-/** Asks a producer how its transaction ended (39). */
+/** Selects producers for a check-back, and sends them CHECK_TRANSACTION_STATE (39). */
 import {
   offsetMessageIdOfHost,
   PropertyName,
@@ -7,26 +7,30 @@ import {
   SystemTopic,
 } from '@ringledger/protocol'
 import { topicNeed } from '../context/authorize.ts'
-import type { BrokerContext, Needs } from '../context/context.ts'
+import type { Needs } from '../context/context.ts'
 import { encodeAgain } from '../messages/put-message.ts'
 import { readWaiting } from '../messages/waiting-message.ts'
 
 /** A producer that gets more than it can read loses its connection. */
-export const ASKED_BYTES_PER_MS: number = 10 * 1024
+export const CHECK_BYTES_PER_MS: number = 10 * 1024
 /** Half messages that are read at a time. */
 export const MAX_BYTES_AT_ONCE: number = 1024 * 1024
 
 /** The half message at this offset of the half topic; undefined when it cannot be read now. */
-export function halfAt(context: BrokerContext, offset: number): StoredMessage | undefined {
+export function halfAt(
+  context: Needs<'log' | 'settings' | 'store'>,
+  offset: number,
+): StoredMessage | undefined {
   const half = readWaiting(context, SystemTopic.TRANS_HALF, 0, offset)
   return typeof half === 'string' ? undefined : half
 }
 
 /**
- * The connections that may be asked about a half message. Any user can join any producer group,
- * and the question holds the whole message, so only those count who may end the transaction.
+ * The connections that may receive a half message's check-back. Any user can join any producer
+ * group, and the request contains the whole message, so only those who may end the transaction
+ * qualify.
  */
-export function producersToAsk(
+export function producersToCheck(
   { properties }: StoredMessage,
   { access, producers }: Needs<'access' | 'producers'>,
 ): number[] {
@@ -37,9 +41,9 @@ export function producersToAsk(
     .map(({ connectionId }) => connectionId)
 }
 
-/** `checks`: how often producers were asked, with this time. Returns how many bytes were sent. */
-export function askProducer(
-  context: BrokerContext,
+/** `checks` is the number of check-backs including this one. Returns the bytes sent. */
+export function sendCheck(
+  context: Needs<'calls' | 'settings' | 'storeHost'>,
   connectionId: number,
   half: StoredMessage,
   checks: number,

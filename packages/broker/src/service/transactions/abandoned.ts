@@ -1,6 +1,6 @@
 /**
- * Transactions whose producer never said how they ended. Their messages lie in
- * TRANS_CHECK_MAX_TIME_TOPIC, from where an administrator can bring one back (323).
+ * Abandoned transactions, whose producer never reported an outcome. Their messages are kept in
+ * TRANS_CHECK_MAX_TIME_TOPIC, from which RESUME_CHECK_HALF_MESSAGE (323) reopens them.
  */
 import {
   decodeMessage,
@@ -13,7 +13,7 @@ import {
   TopicPerm,
 } from '@ringledger/protocol'
 import { defaultTopicConfig } from '../../state/configs.ts'
-import type { BrokerContext, Needs } from '../context/context.ts'
+import type { Needs } from '../context/context.ts'
 import { failureResponse } from '../context/failures.ts'
 import { type BrokerRequest, RequestError, type Response, SUCCESS } from '../context/request.ts'
 import {
@@ -27,22 +27,22 @@ import { movedHalf } from './half-message.ts'
 
 const TOPIC = SystemTopic.TRANS_CHECK_MAX_TIME
 
-export function givenUp(half: StoredMessage, checks: number): OutgoingMessage {
+export function abandoned(half: StoredMessage, checks: number): OutgoingMessage {
   return movedHalf(half, TOPIC, checks)
 }
 
 /** False: the topic is being created. */
-export function hasGivenUpTopic({ topics }: Needs<'topics'>): boolean {
+export function hasAbandonedTopic({ topics }: Needs<'topics'>): boolean {
   if (topics.get(TOPIC) !== undefined) return true
   // If that fails, it is tried again with the next message.
   topics.create(defaultTopicConfig(TOPIC, 1, TopicPerm.READ_WRITE), () => {})
   return false
 }
 
-/** Puts a message back into the half topic, and its producer is asked again from the start. */
+/** Copies a message back to the half topic, which restarts its check-backs. */
 export function resumeCheck(
   { ext, ticket }: BrokerRequest,
-  context: BrokerContext,
+  context: Needs<'answer' | 'log' | 'port' | 'role' | 'store' | 'storeHost' | 'topics'>,
 ): Response | undefined {
   if (!context.role.serving) throw appendFailure('NOT_LEADER')
   const msgId = requireExt(ext, 'msgId')
@@ -63,13 +63,13 @@ export function resumeCheck(
   return undefined
 }
 
-/** Whether the transaction was given up, and no administrator has opened it again. */
-export function wasGivenUp(half: StoredMessage, context: Needs<'store'>): boolean {
+/** Whether the transaction was abandoned, and no administrator has reopened it. */
+export function wasAbandoned(half: StoredMessage, context: Needs<'store'>): boolean {
   const [message] = copiesIn(TOPIC, half, context)
   return message !== undefined && !wasResumed(message, context)
 }
 
-/** A message that is brought back twice could be committed twice. */
+/** A transaction that is reopened twice could be committed twice. */
 function wasResumed(message: StoredMessage, context: Needs<'store'>): boolean {
   const { physicalOffset } = message
   return copiesIn(SystemTopic.TRANS_HALF, message, context).some(
