@@ -120,7 +120,7 @@ test(
       await group.crash([id], { kept: 0 })
       await cluster.restart(id)
       const log = cluster.logOf(id)
-      assert.doesNotMatch(log, /built anew|checking the whole log|rebuilding/)
+      assert.doesNotMatch(log, /built anew|verifying the whole log|rebuilding/)
     } finally {
       await group.stop(false)
       rmSync(layers, { recursive: true, force: true })

@@ -12,5 +12,5 @@ export function ensure(condition: boolean, promise: string): asserts condition {
 export function isCausedLine(level: string, line: string, rots: boolean): boolean {
   if (level !== 'error' || rots || line.startsWith('the disk is full')) return true
   if (line.startsWith('this replica has lost acknowledged entries')) return true
-  return line.startsWith('reading the log for') && /injected|do not hold/.test(line)
+  return line.startsWith('reading the log for') && /injected|do not contain/.test(line)
 }

@@ -1,4 +1,4 @@
-/** What a thread needs that does not write the log: it loads more quickly than `index.ts`. */
+/** The read-only subset of `index.ts`, which loads faster. */
 export {
   type Disk,
   DiskError,

@@ -1,6 +1,7 @@
 /**
- * The commit log in RocketMQ's own layout, without Raft: read, taken over below a Raft log, agreed
- * on among members, and written in plain mode. `PlainLog` is what the broker's store knows of it.
+ * The commit log in RocketMQ's own layout, without Raft: reading it, migrating it below a Raft log,
+ * reconciling it among replicas, and writing it in plain mode. The broker's store uses it through
+ * `PlainLog`.
  */
 
 export type { OldLogExchange } from './agreement/exchange.ts'

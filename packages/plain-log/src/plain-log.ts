@@ -1,18 +1,17 @@
 /**
- * A commit log in RocketMQ's own layout as the broker's store reads it: messages one behind the
- * other, without the entries of a Raft log around them. It is either the old log of a group, from
- * before DLedger mode, and ends where the Raft log begins; or the whole log of a broker in plain
- * mode, and grows. This interface is all that the store knows of such a log.
+ * The store's interface to a commit log in RocketMQ's own layout: consecutive messages without Raft
+ * entry headers. This is either a broker group's pre-DLedger log, which ends where the Raft log
+ * begins, or the entire, growing log of a broker in plain mode.
  */
 
 export interface PlainLog {
   /** Plain mode: there is no Raft log, and this one grows. */
   readonly isWholeLog: boolean
-  /** Where the oldest file that is left begins; the log's end when none is left. */
+  /** The start of the oldest retained file; the end of the log if there is none. */
   readonly firstPosition: number
-  /** What lies below can be read. */
+  /** Positions below this are readable. */
   readonly endPosition: number
-  /** Where the Raft log begins; higher than any position in plain mode. */
+  /** The start of the Raft log; in plain mode, higher than any position. */
   readonly raftFirstPosition: number
   /** The files that are left, oldest first. */
   readonly files: readonly PlainLogFile[]
@@ -34,17 +33,17 @@ export interface PlainLogFile {
   readonly sizeBytes: number
 }
 
-/** Looks at one position after another. The fields describe what the last look found. */
+/** A cursor over the log. The fields describe the record found by the last step. */
 export interface PlainWalk {
   /** `position` is below the log's end. */
   look(position: number): void
   /**
-   * `blank`: the unused end of a file, in order. `gap`: bytes that are no message, up to the next
-   * message or the end of the file; or a missing file.
+   * `blank`: valid padding at the end of a file. `gap`: invalid bytes up to the next message or the
+   * end of the file, or a missing file.
    */
   readonly kind: 'message' | 'blank' | 'gap'
   readonly sizeBytes: number
-  /** A message lies in `bytes` at `offset`, whole and checked. */
+  /** For a message, `bytes` contains it at `offset`, complete and verified. */
   readonly bytes: Buffer
   readonly view: DataView
   readonly offset: number

@@ -1,4 +1,4 @@
-/** What a thread needs that only reads the log: a part of `index.ts` that loads quickly. */
+/** The read-only subset of `index.ts`, which loads faster. */
 export { TAKEN_OVER_FILE } from './agreement/table-files.ts'
 export { JoinedLog } from './files/joined-log.ts'
 export { PlainLogReader } from './files/log-reader.ts'

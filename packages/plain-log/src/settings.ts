@@ -1,8 +1,8 @@
-/** What the broker says of itself to its plain log. */
+/** The settings and callbacks that the broker passes to its plain log. */
 import type { LogSink } from '@ringledger/base'
 import type { LedgerSettings } from '@ringledger/engine/internal'
 
-/** Where a node keeps its logs and tables. */
+/** The directories of a replica's logs and tables. */
 export interface LogPaths {
   /** storePathRootDir */
   readonly root: string
@@ -20,11 +20,11 @@ export interface LogPaths {
 export interface OldLogSettings {
   readonly paths: LogPaths
   readonly ledger: LedgerSettings
-  /** Members whose copies a first start does not wait for (oldCommitLogWithout). */
+  /** The replicas that a first start does not wait for (oldCommitLogWithout). */
   readonly withoutIds: readonly string[]
 }
 
-/** What the take-over needs the broker for. */
+/** The broker functions that the migration needs. */
 export interface OldLogBroker {
   log: LogSink
   /** Shown as what the broker is busy with. */
@@ -33,11 +33,9 @@ export interface OldLogBroker {
     at(what: string): void
     progress(what: string, doneBytes: number, totalBytes: number): void
   }
-  /**
-   * This first start cannot go on before these members are there. Called again when they change.
-   */
+  /** Reports the replicas that this first start is waiting for. Called again when they change. */
   waitsFor(ids: readonly string[]): void
-  /** The tables of all members made into those of the group, as the text of a file. */
+  /** Merges the tables of all replicas into those of the broker group, as the text of a file. */
   joinTables(members: readonly TableTexts[]): string
 }
 

@@ -115,7 +115,7 @@ test('an entry with a flipped bit in its file is never returned', async (t) => {
   closeSync(file)
   // The entry lies before the resume mark, so the start does not check it.
   const again = await open(t, { directory, segmentBytes })
-  const corrupt = { code: 'CORRUPT', message: /damaged at position \d+ \(bodyCrc\)/ }
+  const corrupt = { code: 'CORRUPT', message: /corrupt at position \d+ \(bodyCrc\)/ }
   await assert.rejects(again.get(victim.index), corrupt)
   const seen: number[] = []
   const reading = (async () => {

@@ -219,7 +219,7 @@ test('a replica restored from a backup does not help to overwrite what it acknow
 
   await start(['n2'], 'disk')
   const [restored] = await start(['n1'], 'backup')
-  await servers.logged('n1', /is a copy: it counts as a new disk/)
+  await servers.logged('n1', /is a copy: it is treated as a new disk/)
   // The second failure is that of a campaign which began with the copy connected.
   await assertBlocked(
     servers,

@@ -14,7 +14,7 @@ import {
 import {
   type Recovered,
   rejectPartialRestore,
-  removeLeftLock,
+  removeStaleLock,
   startIoWorker,
   storeLayout,
   waitForHolder,
@@ -306,7 +306,7 @@ class Opening {
   async #terminate(): Promise<void> {
     await Promise.all([this.#io.terminate(), this.#core.terminate()])
     // Other processes may not be able to see that the thread is gone.
-    removeLeftLock(storeLayout(this.#settings.store).lockPath)
+    removeStaleLock(storeLayout(this.#settings.store).lockPath)
     this.#program.onClosed()
   }
 }

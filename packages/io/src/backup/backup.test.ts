@@ -191,7 +191,7 @@ test('a failed or interrupted backup leaves nothing, and a used directory is rej
   await assert.rejects(backup(), /is not empty/)
   assert.deepEqual(readdirSync(to), ['precious'])
   await assert.rejects(backup({ to: join(dataDirectory, 'x') }), /inside the store/)
-  await assert.rejects(backupStore(configOf('n5'), { to }), /holds no RingLedger store/)
+  await assert.rejects(backupStore(configOf('n5'), { to }), /contains no RingLedger store/)
 })
 
 test('a store is replaced only on request, when stopped, and by an intact backup', async (t) => {
@@ -246,7 +246,7 @@ test('a restored store is a new disk, whatever its backup says', async (t) => {
   assert.deepEqual([groupId, restored], ['', true])
   store.closeClean()
   await restore('n0', { replace: true })
-  await assert.rejects(confirmStoreMoved(config), /counts as a new disk/)
+  await assert.rejects(confirmStoreMoved(config), /is treated as a new disk/)
   const { identity } = recover(config)
   assert.deepEqual([identity.groupId, identity.standing], ['g0', 'new'])
   assert.notEqual(identity.diskId, MEMBER.diskId)

@@ -59,7 +59,7 @@ export interface TableSnapshot {
   readonly neededPosition: number
 }
 
-/** What a broker stores beside its Raft log. */
+/** The data that a broker stores besides its Raft log. */
 export interface BrokerSource {
   readonly brokerName: string
   readonly oldLogDirectories: readonly string[]
@@ -119,7 +119,9 @@ export function backupStore(config: StoreConfig, request: BackupRequest): Promis
   })
 }
 
-/** `config` with the segment size of its store, so that a caller need not know it. */
+/**
+ * Returns `config` with the segment size read from the store, so that callers need not supply it.
+ */
 export function withStoredSegmentBytes(config: StoreConfig): StoreConfig {
   const segmentBytes = readMark(storeLayout(config))?.segmentBytes
   return segmentBytes === undefined ? config : { ...config, segmentBytes }
@@ -250,7 +252,7 @@ async function copySnapshot(
   }
   await write(Part.TABLES, tables)
   await write(Part.STATE, state)
-  const advice = `back up another replica than that in ${directory}`
+  const advice = `back up a replica other than the one in ${directory}`
   const extent = { segmentBytes, endPosition, lastIndex }
   const { firstIndex, end } = await checkLog(join(to, Part.LOG), extent, meter, advice)
   for (const file of files) {

@@ -38,7 +38,7 @@ export async function checkLog(
       await nextTurn()
     }
     if (scan.position !== endPosition || scan.index !== lastIndex) {
-      const reason = scan.position < endPosition ? scan.stop : `it is not entry ${lastIndex}`
+      const reason = scan.position < endPosition ? scan.stop : `expected entry ${lastIndex}`
       const found = `the log is corrupt at position ${scan.nextPosition} (${reason})`
       throw new LedgerError('CORRUPT', `${found}; ${advice}`)
     }

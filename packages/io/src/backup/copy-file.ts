@@ -8,7 +8,7 @@ import { type FileHandle, open } from 'node:fs/promises'
 import { isAbsolute, relative, sep } from 'node:path'
 import { promisify } from 'node:util'
 import { LedgerError } from '@ringledger/base'
-import { saysNoSpace } from '../disk/disk.ts'
+import { hasNoSpaceCode } from '../disk/disk.ts'
 
 export const CHUNK_BYTES: number = 1024 ** 2
 /** Logs and tables of a broker contain the secrets of its users. */
@@ -157,12 +157,12 @@ export async function withDiskErrors<Result>(
     return await work()
   } catch (error) {
     if ((error as NodeJS.ErrnoException | undefined)?.syscall === undefined) throw error
-    const code = saysNoSpace(error) ? 'DISK_FULL' : 'DISK_FAILED'
+    const code = hasNoSpaceCode(error) ? 'DISK_FULL' : 'DISK_FAILED'
     throw new LedgerError(code, `${what} failed: ${(error as Error).message}`, { cause: error })
   }
 }
 
-/** Whether `path` is `directory` or lies below it. */
+/** Whether `path` is `directory` or inside it. */
 export function isWithin(path: string, directory: string): boolean {
   const way = relative(directory, path)
   return way !== '..' && !way.startsWith(`..${sep}`) && !isAbsolute(way)

@@ -1,4 +1,7 @@
-/** The operations with which an operator overrides what a stopped replica knows of its group. */
+/**
+ * Operator overrides of a stopped replica's Raft group identity: forcing a new Raft group, and
+ * confirming that a store was moved.
+ */
 import { statSync } from 'node:fs'
 import { LedgerError, Standing } from '@ringledger/base'
 import type { Disk } from '../disk/disk.ts'
@@ -15,23 +18,23 @@ import { OpenSegments } from './open-segments.ts'
 import { readGroupId } from './replica-state.ts'
 import { isCatchingUp, readProgress, requireStore } from './store-reader.ts'
 
-/** What a surviving replica has, and what forcing a new group from it means. */
+/** The state of a surviving replica, and the consequences of forcing a new Raft group from it. */
 export interface SurvivorReport {
   readonly directory: string
-  /** The group that the replica leaves; empty if it had no id yet. */
+  /** The Raft group that the replica leaves; empty if it had no id yet. */
   readonly groupId: string
-  /** The last entry; -1 if there is none. The new group keeps the log up to here. */
+  /** The last entry; -1 if there is none. The new Raft group keeps the log up to this index. */
   readonly lastIndex: number
   readonly lastTerm: number
   /** The last entry that the replica has recorded as committed; -1 if there is none. */
   readonly committedIndex: number
   /** When its log was last written, in ISO 8601; empty if it has no log. */
   readonly lastWriteAt: string
-  /** The replica itself knows that it lacks entries. */
+  /** The replica has recorded that it is missing entries. */
   readonly isCatchingUp: boolean
-  /** The voters of the new group, as `id-host:port`. */
+  /** The voters of the new Raft group, as `id-host:port`. */
   readonly voters: readonly string[]
-  /** What may be lost, for an operator to read. */
+  /** A description of the possible data loss, for the operator. */
   readonly warning: string
 }
 
@@ -49,7 +52,7 @@ export interface ForceResult extends SurvivorReport {
 
 /** @throws LedgerError BAD_REQUEST, BAD_CONFIG, IN_USE, CORRUPT, DISK_FULL, DISK_FAILED */
 export function forceStore(config: StoreConfig, request: ForceRequest): Promise<ForceResult> {
-  return withDiskErrors('forcing a new group', () => {
+  return withDiskErrors('forcing a new Raft group', () => {
     const layout = existingStore(config)
     return withStoppedStore(layout, [layout.dataDirectory], async (disk) => {
       const voters = request.voters?.map(({ id, address }) => `${id}-${address}`)
@@ -85,13 +88,13 @@ function requireVote(layout: StoreLayout, disk: Disk): void {
     const { record } = identity
     if (record === undefined) return
     if (record.identity.standing === Standing.new) {
-      reject('counts as a new disk, because it was restored or has been started here')
+      reject('is treated as a new disk, because it was restored or has already been started here')
     }
     hardState.open()
     const { address } = originOf(disk, layout)
     const before = record.origin.address
     if (hardState.current.lists !== undefined && address && before && address !== before) {
-      reject(`is known to its group at ${before}, not at ${address}`)
+      reject(`is registered in its Raft group at ${before}, not at ${address}`)
     }
   } finally {
     identity.close()
@@ -132,7 +135,10 @@ function warningOf(facts: Omit<SurvivorReport, 'warning'>): string {
   const { directory, lastIndex, lastTerm, committedIndex, lastWriteAt, voters } = facts
   const lines =
     lastIndex < 0
-      ? [`The log in ${directory} is EMPTY.`, '- Everything that the old group stored is lost.']
+      ? [
+          `The log in ${directory} is EMPTY.`,
+          '- Everything that the old Raft group stored is lost.',
+        ]
       : [
           `The log in ${directory} ends with entry ${lastIndex} of term ${lastTerm}, ` +
             `last written at ${lastWriteAt}.`,
@@ -148,9 +154,9 @@ function warningOf(facts: Omit<SurvivorReport, 'warning'>): string {
     )
   }
   lines.push(
-    '- The old replicas are rejected permanently. If a majority of them comes back, it continues ' +
-      'as a separate group: keep them stopped.',
-    `Voters of the new group: ${voters.join(', ')}.`,
+    '- The old replicas are rejected permanently. If a majority of them restarts, it continues ' +
+      'as a separate Raft group: keep them stopped.',
+    `Voters of the new Raft group: ${voters.join(', ')}.`,
   )
   return lines.join('\n')
 }

@@ -31,13 +31,13 @@ export interface BackupFile {
   readonly sha256: string
 }
 
-/** What a backup contains. */
+/** Describes the contents of a backup. */
 export interface BackupInfo {
   /** When the backup was started, in ISO 8601. */
   readonly createdAt: string
   /** The replica from which it was taken. */
   readonly selfId: string
-  /** Empty if the replica's group had no id yet. */
+  /** Empty if the replica's Raft group had no id yet. */
   readonly groupId: string
   /** Empty unless it is the backup of a broker. */
   readonly brokerName: string

@@ -1,4 +1,4 @@
-/** What the operations on a stopped store share: its lock, and the owner of its files. */
+/** Shared by the operations on a stopped store: locking it and preserving file ownership. */
 import { existsSync, lchownSync, readdirSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { LedgerError } from '@ringledger/base'
@@ -37,8 +37,9 @@ class LockedDisk extends NodeDisk {
 }
 
 /**
- * Runs `work` with the store's lock. If root runs it, the files in `directories` are given to the
- * owner of the store afterwards: a replica that runs as another user could not open them.
+ * Runs `work` under the store's lock. When run as root, changes the owner of the files in
+ * `directories` to the store's owner afterwards, so that a replica running as that user can open
+ * them.
  * @throws LedgerError IN_USE
  */
 export async function withStoppedStore<Result>(

@@ -1,6 +1,6 @@
 /**
- * Term, vote, membership configuration and identity in a backup. Owns the invariant that a restored
- * store never has the standing of the disk from which the backup was taken.
+ * Term, vote, membership configuration and identity in a backup. Invariant: a restored store never
+ * inherits the voting status of the disk from which the backup was taken.
  */
 import { readFileSync } from 'node:fs'
 import { basename } from 'node:path'
@@ -32,8 +32,8 @@ export function readStateFiles(layout: StoreLayout): Map<string, Buffer> {
 }
 
 /**
- * Makes a restored store a new disk of its group. A start would not always notice the copy: an
- * older release saves no fingerprint, and a file system may reuse the inode of the deleted store.
+ * Marks a restored store as a new disk in its Raft group. Startup would not always detect the copy:
+ * older releases save no fingerprint, and a file system may reuse the inode of the deleted store.
  */
 export function markAsNewDisk(layout: StoreLayout, disk: Disk): void {
   const file = new IdentityFile(disk, layout)

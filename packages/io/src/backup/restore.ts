@@ -28,12 +28,12 @@ import { namesIn } from './open-segments.ts'
 import { markAsNewDisk } from './replica-state.ts'
 
 /**
- * - `replica`: a replica of the group from which the backup was taken, which is still running.
- * - `new-group`: a replica of a new group, which never contacts the original one.
+ * - `replica`: a replica of the original Raft group, which is still running.
+ * - `new-group`: a replica of a new Raft group, which never contacts the original one.
  */
 export type RestoreMode = 'replica' | 'new-group'
 
-/** Where a broker stores what is not in its Raft log. */
+/** The locations of a broker's data outside its Raft log. */
 export interface BrokerTarget {
   readonly brokerName: string
   readonly tablesDirectory: string

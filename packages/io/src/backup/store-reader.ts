@@ -35,8 +35,8 @@ export interface LogProgress {
 export function requireStore({ directory, hardStatePath }: StoreLayout): void {
   if (existsSync(hardStatePath)) return
   const others = namesIn(dirname(directory)).filter((name) => name.startsWith('dledger-'))
-  const hint = others.length === 0 ? 'the path' : `the replica id: there is ${others.join(', ')}`
-  throw new LedgerError('BAD_REQUEST', `${directory} holds no RingLedger store; check ${hint}`)
+  const hint = others.length === 0 ? 'the path' : `the replica id (found: ${others.join(', ')})`
+  throw new LedgerError('BAD_REQUEST', `${directory} contains no RingLedger store; check ${hint}`)
 }
 
 export function readMark(layout: StoreLayout): ResumeMark | undefined {
@@ -59,7 +59,7 @@ export function isCatchingUp(layout: StoreLayout): boolean {
   }
 }
 
-/** `appliedPosition`: the caller knows that the log is committed at least up to there. */
+/** `appliedPosition` is a known lower bound of the commit position. */
 export function readProgress(layout: StoreLayout, appliedPosition = 0): LogProgress {
   // Commit first, units second: the unit of an uncommitted entry may be replaced at any time.
   const checkpoint = readPropertyFile(new ReadOnlyDisk(), layout.checkpointPath)

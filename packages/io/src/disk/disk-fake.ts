@@ -1,9 +1,9 @@
 /**
- * A faulty disk in memory, for tests. Owns the guarantee that is all a real disk gives: what was
- * synced survives a `crash`. Of the rest, a random part survives: whole sectors of written data,
- * file lengths, and the first changes in each directory. On request, calls fail (a write is done in
- * part, a sync discards the written pages), space runs out, and bits flip. Everything follows from
- * one seed.
+ * An in-memory disk with fault injection, for tests. It guarantees only what a real disk does:
+ * synced data survives a `crash`. A random subset of the rest survives: whole sectors of written
+ * data, file lengths, and a prefix of each directory's changes. It can inject failed calls (partial
+ * writes, syncs that discard dirty pages), a full disk and bit flips. Deterministic for a given
+ * seed.
  */
 import { dirname, join } from 'node:path'
 import { assert, LedgerError, type Random, randomBetween } from '@ringledger/base'
@@ -46,7 +46,7 @@ export interface FakeFault {
 
 /** The content of a file: as programs see it now, and as it would be after a crash. */
 class Inode {
-  /** Assigned when it is first asked for. */
+  /** Assigned on first use. */
   fingerprint = ''
   modifiedMs = 0
   now: Buffer = Buffer.alloc(0)
@@ -66,7 +66,7 @@ export class FakeDisk implements Disk {
   capacityBytes: number = Number.POSITIVE_INFINITY
   /** Block size of direct writes; 0 if they are not supported. */
   directBlockBytes = 0
-  /** After this many direct writes, all further ones are refused. */
+  /** After this many direct writes, all further ones are rejected. */
   directWritesLeft: number = Number.POSITIVE_INFINITY
   /** The result of `usedRatio`. */
   shownUsedRatio = 0
@@ -120,7 +120,7 @@ export class FakeDisk implements Disk {
   /** Flips one bit, both on the disk and in the page cache. */
   flipBit(path: string, position: number, bit: number): void {
     const inode = this.#inode(path)
-    assert(position < inode.now.length, 'the bit lies in the file')
+    assert(position < inode.now.length, 'the bit is within the file')
     inode.now[position]! ^= 1 << bit
     inode.durable[position]! ^= 1 << bit
   }
@@ -136,8 +136,8 @@ export class FakeDisk implements Disk {
   }
 
   /**
-   * Puts durable copies of all files, as programs see them now, on `target`. `rename` gives the
-   * path of each.
+   * Creates durable copies of all files on `target`, with their currently visible contents.
+   * `rename` maps each path.
    */
   copyTo(target: FakeDisk, rename: (path: string) => string = (path) => path): void {
     for (const [path, { now, allocated, modifiedMs }] of this.#names.files()) {
@@ -290,7 +290,7 @@ export class FakeDisk implements Disk {
     }
   }
 
-  /** How much of a failing write is done. */
+  /** The number of bytes that a failing write completes. */
   partOf(sizeBytes: number): number {
     const dice = this.#random()
     if (dice < 0.5) return 0

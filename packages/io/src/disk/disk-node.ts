@@ -1,6 +1,6 @@
 /**
- * The real disk. It uses the synchronous calls of `node:fs`, because the slowest calls of fdatasync
- * take ten times as long in libuv's thread pool as in a thread of their own.
+ * The real disk. It uses the synchronous calls of `node:fs`, because the tail latency of fdatasync
+ * is ten times higher in libuv's thread pool than on a dedicated thread.
  */
 import { randomBytes } from 'node:crypto'
 import {
@@ -49,7 +49,7 @@ const OPEN_FLAGS: Record<OpenMode, string | number> = {
 /** The unit of `Stats.blocks`. */
 const STAT_BLOCK_BYTES = 512
 const DIRECT_FLAGS: number = constants.O_RDWR | constants.O_DIRECT | constants.O_DSYNC
-/** The errors with which a file system refuses direct writes, or this particular one. */
+/** The errors with which a file system rejects direct I/O, or one particular direct write. */
 const REJECTED_CODES: ReadonlySet<string> = new Set(['EINVAL', 'EOPNOTSUPP', 'ENOTSUP'])
 
 function attempt<Result>(operation: string, path: string, call: () => Result): Result {
@@ -199,8 +199,8 @@ function remainingParts(parts: readonly Uint8Array[], count: number): readonly U
 }
 
 /**
- * Without statx, Node.js gives the time of the last change as that of the creation. Files in /proc
- * have none, so they show which one it is.
+ * Without statx, Node.js reports the change time as the birth time. Files in /proc have no birth
+ * time, so they reveal which one is reported.
  */
 function reportsBirthTimes(): boolean {
   return statSync('/proc/self', { throwIfNoEntry: false })?.birthtimeMs === 0

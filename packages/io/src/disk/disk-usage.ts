@@ -1,6 +1,6 @@
 /**
- * How full a file system is, computed like RocketMQ: a whole percentage, rounded up, of the space
- * that ordinary processes may use.
+ * File system usage, computed as in RocketMQ: a percentage, rounded up, of the space available to
+ * unprivileged processes.
  */
 import { statfsSync } from 'node:fs'
 

@@ -10,7 +10,7 @@ import { LedgerError } from '@ringledger/base'
 const NO_SPACE_CODES: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT'])
 
 /** Whether an error of Node.js means lack of space. */
-export function saysNoSpace(error: unknown): boolean {
+export function hasNoSpaceCode(error: unknown): boolean {
   return NO_SPACE_CODES.has((error as NodeJS.ErrnoException).code ?? '')
 }
 
@@ -87,7 +87,7 @@ export interface DiskFile {
   sync(): void
   /** Makes the bytes and the length durable (fsync). */
   syncMetadata(): void
-  /** Cuts the file, or extends it with zeros that occupy no space. */
+  /** Truncates the file, or extends it sparsely with zeros. */
   setLength(sizeBytes: number): void
   sizeBytes(): number
   close(): void
@@ -154,9 +154,9 @@ export interface Disk {
   removeAll(path: string): void
   /** Makes it durable which files the directory contains. */
   syncDirectory(directory: string): void
-  /** How many bytes an ordinary process can still use on the directory's file system. */
+  /** The bytes available to an unprivileged process on the directory's file system. */
   freeBytes(directory: string): number
-  /** How full the directory's file system is, from 0 to 1; -1 if it is unknown. */
+  /** The usage of the directory's file system, from 0 to 1; -1 if unknown. */
   usedRatio(directory: string): number
   /**
    * @throws LedgerError BAD_REQUEST, which names the holder, if another living process has the lock

@@ -8,7 +8,7 @@ import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { Worker } from 'node:worker_threads'
 import { LedgerError } from '@ringledger/base'
-import { lockStore, removeLeftLock, waitForHolder } from './lock.ts'
+import { lockStore, removeStaleLock, waitForHolder } from './lock.ts'
 
 const MODULE = fileURLToPath(new URL('./lock.ts', import.meta.url))
 
@@ -29,7 +29,7 @@ function rejected(path: string, pattern: RegExp): void {
 test('a store can be locked only once, and again after its release', async (t) => {
   const path = await lockPath(t)
   const lock = lockStore(path)
-  rejected(path, new RegExp(`this process .${process.pid}., which has it open already`))
+  rejected(path, new RegExp(`this process .${process.pid}., which already has it open`))
   lock.refresh()
   lock.release()
   lockStore(path).release()
@@ -65,7 +65,7 @@ test('a holder in another container counts as gone only when it has been silent 
   const holder = JSON.parse(await readFile(path, 'utf8'))
   lock.release()
   await writeFile(path, JSON.stringify({ ...holder, namespace: 'pid:[1]' }))
-  rejected(path, /another container .*another \d+ s/)
+  rejected(path, /another container .the lock expires in \d+ s unless it is refreshed/)
   const longAgo = new Date(Date.now() - 60_000)
   await utimes(path, longAgo, longAgo)
   lockStore(path).release()
@@ -147,7 +147,7 @@ test('the lock of a terminated thread is free, and that of a running one is not'
   const worker = new Worker(code, { eval: true })
   await once(worker, 'message')
   rejected(path, /this process/)
-  removeLeftLock(path)
+  removeStaleLock(path)
   rejected(path, /this process/)
   await worker.terminate()
   lockStore(path).release()
@@ -173,7 +173,7 @@ test('the file of a released or left lock is used again, so that a full disk can
   again.release()
   await rename(`${path}-spare`, path)
   await writeFile(path, left.replace(/"processId":\d+/, '"processId":999999999'))
-  removeLeftLock(path)
+  removeStaleLock(path)
   lockStore(path).release()
   assert.equal((await stat(`${path}-spare`)).ino, ino)
 })

@@ -1,11 +1,11 @@
 /**
- * Ensures that only one thread of one process uses a store. Node has no fcntl locks, so the lock is
- * a file. It is created with `link`, so that it is never incomplete, and describes its holder:
- * process id, start time, boot of the machine, and process-id namespace. The holder also keeps the
- * file open: Node closes the files of a thread when it ends, so a lock that its process no longer
- * has open was left by a terminated thread. Owns the invariant that a lock is taken over only if
- * its holder is certainly gone. A holder in another container cannot be looked up and counts as
- * gone when it has not refreshed the lock for a while.
+ * Ensures that only one thread of one process uses a store. Node.js has no fcntl locks, so this is
+ * a lock file. It is created atomically with `link` and identifies its holder: process id, start
+ * time, boot id and PID namespace. The holder also keeps the file open. Node.js closes a thread's
+ * files when the thread exits, so a lock that its process no longer has open is stale.
+ *
+ * Invariant: a lock is broken only if its holder is certainly dead. A holder in another container
+ * cannot be inspected, and is considered dead once it has stopped refreshing the lock.
  */
 import {
   closeSync,
@@ -26,7 +26,7 @@ import {
 } from 'node:fs'
 import { setTimeout as pauseFor } from 'node:timers/promises'
 import { LedgerError } from '@ringledger/base'
-import { type StoreLock, saysNoSpace } from './disk.ts'
+import { hasNoSpaceCode, type StoreLock } from './disk.ts'
 
 /** How often the holder must call `refresh`. */
 export const LOCK_REFRESH_MS = 5_000
@@ -39,8 +39,8 @@ const SILENCE_MS = 20_000
 interface Holder {
   readonly processId: number
   /**
-   * Field 22 of /proc/<pid>/stat, in clock ticks since boot. It tells whether a process id was
-   * reused. Empty if there is no /proc.
+   * Field 22 of /proc/<pid>/stat, in clock ticks since boot. Detects reuse of a process id. Empty
+   * if there is no /proc.
    */
   readonly startTime: string
   readonly bootId: string
@@ -61,9 +61,9 @@ export function lockStore(path: string): StoreLock {
   let isTaken = tryLink(unique, path)
   try {
     if (!isTaken) {
-      takeOver(path, holder, `${unique}.stale`)
+      breakLock(path, holder, `${unique}.stale`)
       isTaken = tryLink(unique, path)
-      if (!isTaken) throw held(path, 'another process that took it just now')
+      if (!isTaken) throw held(path, 'another process that has just acquired it')
     }
   } finally {
     if (!isTaken) closeSync(file)
@@ -74,8 +74,8 @@ export function lockStore(path: string): StoreLock {
 }
 
 /**
- * What a released lock leaves behind: a file that has its block already. Without it nobody could
- * lock a store on a full disk, to read it or to delete old entries.
+ * A released lock leaves this spare file, whose block is already allocated. Without it, a store on
+ * a full disk could not be locked to read it or to delete old entries.
  */
 function spareOf(path: string): string {
   return `${path}-spare`
@@ -86,9 +86,9 @@ function prepare(path: string, unique: string, text: string, self: Holder): numb
   try {
     return writeSpare(path, unique, text)
   } catch (error) {
-    if (!saysNoSpace(error)) throw error
+    if (!hasNoSpaceCode(error)) throw error
     // The lock of a holder that is gone has a block, too.
-    takeOver(path, self, `${unique}.stale`)
+    breakLock(path, self, `${unique}.stale`)
     return writeSpare(path, unique, text)
   }
 }
@@ -111,20 +111,24 @@ function writeSpare(path: string, unique: string, text: string): number {
   }
 }
 
-/** Removes the lock if the thread that held it has ended. Otherwise it stays as it is. */
-export function removeLeftLock(path: string): void {
+/** Removes the lock if the thread that held it has exited. */
+export function removeStaleLock(path: string): void {
   try {
-    takeOver(path, describe(process.pid), `${path}.${process.pid}.${process.hrtime.bigint()}.stale`)
+    breakLock(
+      path,
+      describe(process.pid),
+      `${path}.${process.pid}.${process.hrtime.bigint()}.stale`,
+    )
   } catch (error) {
     if (!(error instanceof LedgerError)) throw error
   }
 }
 
 /**
- * Waits while the lock is held by a process in another container that may be gone: a container that
- * was killed and starts again finds the lock of its last run. Returns when {@link lockStore} can
- * tell: the holder has been silent for long enough, or has shown that it is alive. `say` gets a
- * line for the operator if there is something to wait for.
+ * Waits while the lock is held by a possibly dead process in another container: a container that
+ * restarts after a kill finds the lock of its previous run. Returns once {@link lockStore} can
+ * decide, because the lock has either expired or been refreshed. Calls `say` with a message for the
+ * operator if it has to wait.
  */
 export async function waitForHolder(
   path: string,
@@ -186,7 +190,7 @@ class HeldLock implements StoreLock {
     } else if (found !== this.#text) {
       throw new LedgerError(
         'DISK_FAILED',
-        `the lock ${this.#path} was taken away: another process may have opened this store`,
+        `the lock ${this.#path} was removed or replaced: another process may have opened this store`,
       )
     }
     const now = new Date()
@@ -214,7 +218,7 @@ function hasFlippedBit(found: string, text: string): boolean {
 /**
  * Removes the lock of a holder that is gone. Does nothing if the lock has vanished in the meantime.
  */
-function takeOver(path: string, self: Holder, aside: string): void {
+function breakLock(path: string, self: Holder, aside: string): void {
   const found = readIfThere(path)
   if (found === undefined) return
   const rejection = rejectionFor(path, found, self)
@@ -241,13 +245,13 @@ function rejectionFor(path: string, text: string, self: Holder): string | undefi
   if (holder.namespace !== self.namespace) {
     const { leftMs } = silenceOf(path)
     if (leftMs <= 0) return undefined
-    return `a process in another container (gone if silent for another ${secondsText(leftMs)})`
+    return `a process in another container (the lock expires in ${secondsText(leftMs)} unless it is refreshed)`
   }
   const startTime = startTimeOf(holder.processId)
   if (startTime === undefined || startTime !== holder.startTime) return undefined
   if (holder.isOpen && !isOpenIn(holder.processId, path)) return undefined
   return holder.processId === process.pid
-    ? `this process (${process.pid}), which has it open already`
+    ? `this process (${process.pid}), which already has it open`
     : `process ${holder.processId}, which is running`
 }
 
@@ -340,7 +344,7 @@ function tryLink(from: string, to: string): boolean {
   }
 }
 
-/** A path that cannot be read holds nobody back here: `lockStore` reports what is wrong with it. */
+/** An unreadable path does not cause a wait: `lockStore` reports the error. */
 function readIfPossible(path: string): string {
   try {
     return readFileSync(path, 'utf8')

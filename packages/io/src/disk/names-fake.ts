@@ -1,7 +1,7 @@
 /**
- * The directory tree of `FakeDisk`, as programs see it and as a crash would leave it. Owns the
- * rule: a change of a name is durable once its directory is synced, and a crash keeps the oldest
- * few of the other changes. A directory whose own name is lost takes its content with it.
+ * The directory tree of `FakeDisk`, both as currently visible and as a crash would leave it.
+ * Invariant: a change to a directory is durable once the directory is synced, and a crash keeps a
+ * prefix of the unsynced changes. A directory whose own entry is lost loses its contents too.
  */
 import { basename, dirname } from 'node:path'
 

@@ -85,9 +85,9 @@ export function replaceText(disk: Disk, path: string, text: string, permissions?
 }
 
 /**
- * What `parse` makes of the file, or of its `.bak` when the file is missing, empty or rejected by
- * `parse`; undefined when neither exists.
- * @throws LedgerError CORRUPT when there is text but none of it can be used
+ * Parses the file, or its `.bak` if the file is missing, empty or rejected by `parse`. Returns
+ * undefined if neither exists.
+ * @throws LedgerError CORRUPT if there is text but none of it is usable
  */
 export function readText<Value>(
   disk: Disk,

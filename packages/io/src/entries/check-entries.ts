@@ -1,6 +1,6 @@
 /**
- * Checks whole entries that were read from files before they are passed on. Owns the rule that no
- * byte of the log leaves a node unchecked.
+ * Verifies entries read from files before they are used. Invariant: no byte of the log leaves a
+ * replica unverified.
  */
 import { BLANK_HEADER_BYTES, checkEntry, EntryChain } from '@ringledger/protocol'
 
@@ -13,7 +13,7 @@ export interface CheckedPosition {
 }
 
 export interface CheckedRun {
-  /** Where the first damaged entry starts; -1 if there is none. */
+  /** The position of the first corrupt entry; -1 if there is none. */
   readonly damagedAt: number
   readonly reason: string
   /** `chainCrc` of the last entry. */
@@ -35,7 +35,7 @@ export function checkEntries(
     const available = Math.min(chain.segmentRest, to - chain.nextPosition)
     const step = chain.take(checkEntry(bytes, view, at, available, chain.expected), view, at)
     if (step === 'entry') continue
-    // After an entry that has checksums, a blank contains only zeros.
+    // After a checksummed entry, padding contains only zeros.
     const isGood = step === 'blank' && chain.nextPosition < to
     const paddingEnd = chain.nextPosition - from
     if (isGood && (chain.chainCrc === 0 || isZero(bytes, at + BLANK_HEADER_BYTES, paddingEnd)))

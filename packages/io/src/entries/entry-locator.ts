@@ -1,8 +1,8 @@
 /**
- * Finds the places of entries in the log. Owns the rule that no index unit is trusted alone,
- * because units have no checksum: it must agree with the header of its entry. If they disagree, the
- * search continues entry by entry from the nearest one whose unit and header agree, using the
- * entries' checksums. The damaged place is reported, so that the unit is rewritten.
+ * Locates entries in the log. Invariant: an index unit is never trusted on its own, because units
+ * have no checksum; it must match its entry's header. On a mismatch, the lookup scans forward from
+ * the nearest entry whose unit and header match, verifying checksums. The corrupt position is
+ * reported, so that the unit is rewritten.
  */
 import {
   type ChainEnd,
@@ -23,12 +23,12 @@ import {
 import type { IndexTable } from '../files/index-table.ts'
 import { isPlausible, possibleStarts } from './holes.ts'
 
-/** How far such a search goes at most. It blocks the thread that needs the result. */
+/** The limit of such a scan, which blocks the calling thread. */
 const MAX_WALK_BYTES: number = 16 * 1024 ** 2
-/** How many units next to a damaged one are tried to find an intact one. */
+/** The number of neighbours of a corrupt unit that are tried to find an intact one. */
 const MAX_UNITS_TRIED = 256
 
-/** The place of an entry. The object is reused, so take its values at once. */
+/** The location of an entry. The object is reused, so read its values immediately. */
 export interface EntryLocation {
   index: number
   position: number
@@ -50,7 +50,9 @@ export interface EntryLocatorDependencies {
   /** For reading entry by entry. `forget` is called before each search. */
   readonly scan: EntryScan
   first(): FirstEntry | undefined
-  /** The entry at `position` or its unit is damaged. Called at most once per lookup. */
+  /**
+   * Reports that the entry at `position` or its unit is corrupt. Called at most once per lookup.
+   */
   damaged(position: number): void
 }
 
@@ -68,8 +70,7 @@ export class EntryLocator {
   }
 
   /**
-   * Whether the unit and the header of entry `index` agree. If so, {@link place} contains its
-   * place.
+   * Whether the unit and the header of entry `index` match. If so, {@link place} is its location.
    */
   sound(index: number): boolean {
     const { table } = this.#parts
@@ -89,10 +90,7 @@ export class EntryLocator {
     return true
   }
 
-  /**
-   * Finds entry `index`. Returns false if there is none, or if it cannot be reached because of
-   * damage.
-   */
+  /** Finds entry `index`. Returns false if it does not exist or corruption makes it unreachable. */
   byIndex(index: number): boolean {
     if (this.sound(index)) return true
     this.#begin()
@@ -108,8 +106,8 @@ export class EntryLocator {
   }
 
   /**
-   * Finds the last entry that starts at or before `position`. Returns false if there is none, or if
-   * it cannot be reached because of damage.
+   * Finds the last entry that starts at or before `position`. Returns false if there is none or
+   * corruption makes it unreachable.
    */
   byPosition(position: number): boolean {
     const { table, first } = this.#parts
@@ -180,8 +178,9 @@ export class EntryLocator {
   }
 
   /**
-   * Goes on to the next entry. If it is damaged, its unit is used, provided that it fits the entry
-   * before. Returns false at the end of the log, and if neither is usable.
+   * Advances to the next entry. If that is corrupt, uses its unit, provided that the unit is
+   * consistent with the previous entry. Returns false at the end of the log or if neither is
+   * usable.
    */
   #step(): boolean {
     const { scan, table, data } = this.#parts
@@ -237,7 +236,7 @@ export function findFirst(
   const { view } = header
   let position = data.firstPosition
   if (!header.read(position)) return undefined
-  // Only a log whose first entries Apache has deleted starts with a blank, and never with two.
+  // A log starts with padding only if Apache deleted its first entries, and then with one record.
   if (entryMagic(view, 0) === MAGIC_BLANK) {
     position += Math.max(0, entrySize(view, 0))
     if (!header.read(position)) return undefined
@@ -259,7 +258,7 @@ export function findFirst(
   return own === undefined ? undefined : { position, index: own.index }
 }
 
-/** Reads single headers, also at positions that come from damaged data. */
+/** Reads single headers, including at positions derived from corrupt data. */
 class HeaderReader {
   readonly view: DataView
   readonly #bytes: Buffer = Buffer.alloc(ENTRY_HEADER_BYTES)

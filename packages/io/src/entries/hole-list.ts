@@ -1,6 +1,6 @@
 /**
- * The entries of this log that are known to be damaged. Owns the rule that the resume mark stays
- * before those that recovery has found, so that the next start finds them again.
+ * The known corrupt entries (holes) of this log. Invariant: the resume mark stays before the holes
+ * that recovery found, so that the next start finds them again.
  */
 import { type ChainEnd, UNKNOWN_CHAIN } from '@ringledger/protocol'
 import { type Hole, soundPositionOf } from '../files/recovered.ts'
@@ -18,12 +18,12 @@ export class HoleList {
     if (found.length > 0) this.#markHeldAt = sound
   }
 
-  /** The resume mark must not lie beyond this; undefined if there is no limit. */
+  /** The upper bound of the resume mark; undefined if there is none. */
   get markHeldAt(): ChainEnd | undefined {
     return this.#markHeldAt
   }
 
-  /** Where the last entry before the first hole ends; Infinity if there is no hole. */
+  /** The end of the last entry before the first hole; Infinity if there is no hole. */
   get soundPosition(): number {
     return soundPositionOf(this.#holes.values())
   }
@@ -41,7 +41,7 @@ export class HoleList {
     return this.#holes.get(position)
   }
 
-  /** The end of the log, if it is cut after a hole that ends at `position`. */
+  /** The end of the log after a truncation directly after a hole that ends at `position`. */
   endingAt(position: number): ChainEnd | undefined {
     for (const { endPosition, index, term } of this.#holes.values()) {
       if (endPosition === position) return { position, index, term, chainCrc: UNKNOWN_CHAIN }
@@ -64,7 +64,7 @@ export class HoleList {
     this.#markHeldAt = undefined
   }
 
-  /** The log was cut at `cutAt`, or now starts at `first`. */
+  /** The log was truncated at `cutAt`, or now starts at `first`. */
   forget(cutAt: number, first = 0): void {
     for (const at of [...this.#holes.keys()]) if (at >= cutAt || at < first) this.remove(at)
   }

@@ -1,14 +1,14 @@
 /**
- * Finds the start and end of an entry that cannot be read from what surrounds it: its index unit,
- * the unit of the next entry, or the resume mark. Owns the rule that a hole is exactly one entry
- * whose place is certain. If the place of a damaged entry is uncertain, there is no hole.
+ * Derives the bounds of an unreadable entry from its index unit, the next entry's unit or the
+ * resume mark. Invariant: a hole is exactly one entry with known bounds. A corrupt entry with
+ * uncertain bounds does not become a hole.
  */
 import { type ChainEnd, ENTRY_HEADER_BYTES } from '@ringledger/protocol'
 import type { IndexTable, UnitCursor } from '../files/index-table.ts'
 import type { Hole } from '../files/recovered.ts'
 
-/** After an entry there is always room for the header of a blank. */
-const ROOM_AFTER_BYTES = 8
+/** An entry always leaves space for a padding header after it. */
+const PADDING_RESERVE_BYTES = 8
 
 export interface HoleSearch {
   readonly table: IndexTable
@@ -17,13 +17,18 @@ export interface HoleSearch {
   readonly proven: readonly ChainEnd[]
 }
 
-/** Where the entry after `position` may start: there, or in the next segment, after a blank. */
+/**
+ * The possible starts of the entry after `position`: there, or in the next segment after padding.
+ */
 export function possibleStarts(position: number, segmentBytes: number): readonly number[] {
   const inSegment = position % segmentBytes
   return inSegment === 0 ? [position] : [position, position + segmentBytes - inSegment]
 }
 
-/** The entry after `end`, which is damaged for `reason`; undefined if its place is uncertain. */
+/**
+ * The hole for the entry after `end`, which is corrupt for `reason`; undefined if its bounds are
+ * uncertain.
+ */
 export function findHole(search: HoleSearch, end: ChainEnd, reason: string): Hole | undefined {
   const { table, segmentBytes, proven } = search
   const index = end.index + 1
@@ -44,7 +49,7 @@ export function findHole(search: HoleSearch, end: ChainEnd, reason: string): Hol
   return holeBefore(end, next, marked, search, reason)
 }
 
-/** The entry's own unit is damaged, too. What follows the entry tells where it ends. */
+/** The entry's own unit is also corrupt, so its end is derived from what follows it. */
 function holeBefore(
   end: ChainEnd,
   next: UnitCursor | undefined,
@@ -57,7 +62,7 @@ function holeBefore(
   if (endPosition === undefined) return undefined
   const term = marked?.term ?? (next?.term === end.term ? end.term : undefined)
   if (term === undefined) return undefined
-  // If there may be a blank before or after the entry, its start or end is uncertain.
+  // If padding may precede or follow the entry, its start or end is uncertain.
   const starts = possibleStarts(end.position, segmentBytes).filter((start) => start < endPosition)
   const position = starts.at(-1)
   if (position === undefined) return undefined
@@ -78,7 +83,7 @@ export function isPlausible(unit: UnitCursor, end: ChainEnd, segmentBytes: numbe
   return (
     possibleStarts(end.position, segmentBytes).includes(position) &&
     sizeBytes >= ENTRY_HEADER_BYTES &&
-    (position % segmentBytes) + sizeBytes + ROOM_AFTER_BYTES <= segmentBytes &&
+    (position % segmentBytes) + sizeBytes + PADDING_RESERVE_BYTES <= segmentBytes &&
     term >= end.term
   )
 }

@@ -1,7 +1,7 @@
 /**
- * Reads the log from its files, on any thread, while the IO thread writes them. It keeps a limited
- * number of files open. It does not know where the log ends: read only positions before the arena's
- * `durable`. Call `forget` after a cut, or it may still read a deleted file.
+ * Reads the log files from any thread while the I/O thread writes them, with a bounded number of
+ * open files. It does not track the end of the log: read only positions before the arena's
+ * `durable`. Call `forget` after a truncation, or it may read a deleted file.
  */
 import { join } from 'node:path'
 import { assert, LedgerError } from '@ringledger/base'
@@ -25,11 +25,9 @@ import { checkEntries } from './check-entries.ts'
 import { EntryLocator, type FirstEntry, findFirst } from './entry-locator.ts'
 
 const MAX_OPEN_FILES = 4
-/**
- * How much {@link LogFileReader.readEntriesPastCache} may read before and after a range, in total.
- */
+/** The most that {@link LogFileReader.readEntriesPastCache} reads around a range, in total. */
 export const BLOCKS_AROUND_BYTES: number = 2 * BLOCK_BYTES
-/** How much is read at a time if index units are damaged. */
+/** The read size for scanning when index units are corrupt. */
 const SCAN_BYTES: number = 64 * 1024
 
 interface OpenSegment {
@@ -163,20 +161,19 @@ export class LogFileReader {
   readonly #index: SegmentView
   readonly #table: IndexTable
   readonly #header: Buffer = Buffer.alloc(ENTRY_HEADER_BYTES)
-  readonly #places: EntryLocator
+  readonly #locator: EntryLocator
   readonly #scan: EntryScan
   /** Undefined until it is looked up after a `forget`. */
   #first: FirstEntry | undefined
   /** Position of the first file when `#first` was looked up. */
   #firstFile = 0
   /**
-   * The end and the last index of the last range. A peer that catches up asks for the range after
-   * it.
+   * The end and last index of the previous range. A peer that is catching up requests the next one.
    */
   #lastEnd = -1
   #lastIndex = -1
 
-  /** Called with the position of bytes that are damaged. */
+  /** Called with the position of corrupt bytes. */
   readonly #onCorruption: (position: number) => void
   readonly #segmentBytes: number
   /** The end and `chainCrc` of the last entry that was read and found intact. */
@@ -198,7 +195,7 @@ export class LogFileReader {
     this.#index = new SegmentView(disk, layout.indexDirectory, layout.indexSegmentBytes)
     this.#table = new IndexTable(this.#index)
     this.#scan = new EntryScan(this.#data, Math.min(SCAN_BYTES, layout.segmentBytes))
-    this.#places = new EntryLocator({
+    this.#locator = new EntryLocator({
       data: this.#data,
       table: this.#table,
       scan: this.#scan,
@@ -208,9 +205,10 @@ export class LogFileReader {
   }
 
   /**
-   * Copies up to `maxBytes` of the log, from `position` on, into `target`, across segments. Nothing
-   * is checked: the caller checks what it uses and calls {@link damaged} if it is wrong. Returns
-   * the number of bytes, which is less than `maxBytes` where the files end. @throws DiskError
+   * Copies up to `maxBytes` of the log from `position` into `target`, across segments. Nothing is
+   * verified: the caller verifies what it uses and calls {@link damaged} on a mismatch. Returns the
+   * number of bytes, which is less than `maxBytes` at the end of the files.
+   * @throws DiskError
    */
   read(position: number, target: Uint8Array, targetOffset: number, maxBytes: number): number {
     return this.#data.read(position, target, targetOffset, maxBytes)
@@ -228,10 +226,9 @@ export class LogFileReader {
   }
 
   /**
-   * Like {@link readAsync}, for whole entries. Their checksums and their place are checked, and
-   * their chain if the entry before is readable.
-   * @throws LedgerError CORRUPT, too, if they are damaged. The damage is also reported to the IO
-   * thread.
+   * Like {@link readAsync}, for whole entries. Verifies their checksums and positions, and their
+   * checksum chain if the previous entry is readable.
+   * @throws LedgerError CORRUPT if they are corrupt, which is also reported to the I/O thread
    */
   async readEntriesAsync(from: number, to: number, target: Buffer): Promise<void> {
     await this.readAsync(from, to, target)
@@ -281,42 +278,41 @@ export class LogFileReader {
     this.#checkedChainCrc = checked.chainCrc
   }
 
-  /** Reports that the bytes at `position` are damaged. Returns the error to throw. */
+  /** Reports that the bytes at `position` are corrupt. Returns the error to throw. */
   damaged(position: number, reason: string): LedgerError {
     this.#onCorruption(position)
     this.#lastEnd = -1
     return new LedgerError(
       'CORRUPT',
-      `${this.#data.pathOf(position)}: the log is damaged at position ${position} (${reason})`,
+      `${this.#data.pathOf(position)}: the log is corrupt at position ${position} (${reason})`,
     )
   }
 
   /**
-   * Where entry `index` starts; -1 if the files do not contain it, or if it cannot be found because
-   * of damage.
+   * The position of entry `index`; -1 if it is not in the files or corruption makes it unreachable.
    */
   entryPositionOfIndex(index: number): number {
-    return this.#places.byIndex(index) ? this.#places.place.position : -1
+    return this.#locator.byIndex(index) ? this.#locator.place.position : -1
   }
 
   /**
-   * Index of the entry that contains `position`. A blank counts as part of the next entry. Returns
-   * -1 if the files do not contain it, or if it cannot be found because of damage.
+   * The index of the entry that contains `position`. Padding counts as part of the next entry.
+   * Returns -1 if it is not in the files or corruption makes it unreachable.
    */
   indexOfPosition(position: number): number {
     const first = this.#lookUpFirst()
     if (first === undefined || position < this.#data.firstPosition) return -1
     if (position < first.position) return first.index
-    if (!this.#places.byPosition(position)) return -1
-    const { place } = this.#places
+    if (!this.#locator.byPosition(position)) return -1
+    const { place } = this.#locator
     if (position < place.position + place.sizeBytes) return place.index
     const next = place.index + 1
-    return this.#places.byIndex(next) && place.position > position ? next : -1
+    return this.#locator.byIndex(next) && place.position > position ? next : -1
   }
 
   /**
    * As many whole entries after `from` as fit into `maxBytes`, but at least one, and none beyond
-   * `limit`. Near a damaged index unit there may be fewer. `from` must be the end of an entry or
+   * `limit`. There may be fewer near a corrupt index unit. `from` must be the end of an entry or
    * the start of the log.
    * @throws LedgerError BAD_REQUEST if the files do not contain it, CORRUPT if it cannot be found
    */
@@ -324,8 +320,8 @@ export class LogFileReader {
     const first = from === this.#lastEnd ? this.#lastIndex + 1 : this.indexOfPosition(from)
     const end = Math.min(limit, from + maxBytes)
     const last = first < 0 ? -1 : Math.max(first, this.#table.lastWithin(first, end))
-    const { place } = this.#places
-    const isFound = last >= 0 && (this.#places.sound(last) || this.#places.byIndex(first))
+    const { place } = this.#locator
+    const isFound = last >= 0 && (this.#locator.sound(last) || this.#locator.byIndex(first))
     if (!isFound) {
       const isKnownToBe = limit < Number.POSITIVE_INFINITY && from >= this.#data.firstPosition
       if (!isKnownToBe) throw gone(from)
@@ -333,7 +329,7 @@ export class LogFileReader {
     }
     const endPosition = place.position + place.sizeBytes
     if (endPosition <= from || endPosition > Math.max(limit, from)) {
-      throw this.damaged(from, 'an index unit belongs to another place')
+      throw this.damaged(from, 'an index unit points to the wrong position')
     }
     this.#lastIndex = place.index
     this.#lastEnd = endPosition
@@ -341,17 +337,14 @@ export class LogFileReader {
   }
 
   /**
-   * Where {@link range} ends if there is no limit.
+   * The end of {@link range} without a limit.
    * @deprecated Use {@link range}.
    */
   rangeEnd(from: number, maxBytes: number): number {
     return this.range(from, Number.POSITIVE_INFINITY, maxBytes).endPosition
   }
 
-  /**
-   * The log was cut at `position`, or segments were deleted: forgets everything known about what
-   * follows.
-   */
+  /** Invalidates cached state after a truncation at `position` or a deletion of segments. */
   forget(position: number): void {
     this.#data.forget(position)
     this.#blocks.forget(position)
@@ -369,12 +362,12 @@ export class LogFileReader {
   #chainCrcBefore(from: number, entries: Buffer): number {
     if (from === 0) return 0
     if (from === this.#checkedEnd) return this.#checkedChainCrc
-    if (!this.#places.byPosition(from - 1)) {
+    if (!this.#locator.byPosition(from - 1)) {
       if (entries.length < ENTRY_HEADER_BYTES) return UNKNOWN_CHAIN
       const first = new DataView(entries.buffer, entries.byteOffset, ENTRY_HEADER_BYTES)
       return anchoredChainCrc(this.#readAnchor(), first, 0) ?? UNKNOWN_CHAIN
     }
-    const { index, position, sizeBytes } = this.#places.place
+    const { index, position, sizeBytes } = this.#locator.place
     if (position + sizeBytes !== from) return UNKNOWN_CHAIN
     const header = this.#header
     const count = this.#data.read(position, header, 0, ENTRY_HEADER_BYTES)
@@ -394,5 +387,5 @@ export class LogFileReader {
 }
 
 function gone(position: number): LedgerError {
-  return new LedgerError('BAD_REQUEST', `the log files do not hold position ${position}`)
+  return new LedgerError('BAD_REQUEST', `the log files do not contain position ${position}`)
 }

@@ -1,7 +1,7 @@
 /**
- * Finds the spans of equal terms in a log by binary search in the index units. Owns the rule that a
- * unit is used only if it agrees with its entry: units have no checksum, and with a wrong term this
- * node would accept a wrong history.
+ * Finds the spans of equal terms in a log by binary search of the index units. Invariant: a unit is
+ * used only if it matches its entry. Units have no checksum, and a wrong term would make this
+ * replica accept a wrong history.
  */
 import {
   type ChainEnd,
@@ -35,13 +35,13 @@ export function findSpans(search: SpanSearch): TermSpan[] | undefined {
   const spans: TermSpan[] = []
   let last = end.index
   while (last >= firstIndex) {
-    const unit = soundUnit(search, last)
+    const unit = verifiedUnit(search, last)
     if (unit === undefined) return undefined
     const first = firstOfTerm(search, unit.term, last)
     if (first < 0) return undefined
     let startPosition = firstPosition
     if (first > firstIndex) {
-      const before = soundUnit(search, first - 1)
+      const before = verifiedUnit(search, first - 1)
       if (before === undefined) return undefined
       startPosition = before.position + before.sizeBytes
     }
@@ -60,7 +60,7 @@ function firstOfTerm(search: SpanSearch, term: number, high: number): number {
   let to = high
   while (from < to) {
     const middle = Math.floor((from + to) / 2)
-    const unit = soundUnit(search, middle)
+    const unit = verifiedUnit(search, middle)
     if (unit === undefined) return -1
     if (unit.term >= term) to = middle
     else from = middle + 1
@@ -72,7 +72,7 @@ function firstOfTerm(search: SpanSearch, term: number, high: number): number {
  * The unit of entry `index`, which agrees with the entry. If necessary, it is rewritten from the
  * entry.
  */
-function soundUnit(search: SpanSearch, index: number): UnitCursor | undefined {
+function verifiedUnit(search: SpanSearch, index: number): UnitCursor | undefined {
   const { table, scan } = search
   const unit = table.read(index) ? { ...table.unit } : undefined
   if (unit !== undefined && agrees(scan, unit, index)) return unit
@@ -88,7 +88,7 @@ function soundUnit(search: SpanSearch, index: number): UnitCursor | undefined {
     writeUnit(search, index, made)
     return made
   }
-  // The entry itself is damaged. Use its unit if it fits the entries before and after.
+  // The entry itself is corrupt. Use its unit if that is consistent with the adjacent entries.
   if (unit === undefined || !isPlausible(unit, before, search.data.segmentBytes)) return undefined
   const endPosition = unit.position + unit.sizeBytes
   const next = index < search.end.index && table.read(index + 1) ? { ...table.unit } : undefined
@@ -113,7 +113,7 @@ function agrees(scan: EntryScan, unit: UnitCursor, index: number): boolean {
   )
 }
 
-/** Where the entry before `index` ends. `chainCrc` is set only if that entry is intact. */
+/** The end of the entry before `index`. `chainCrc` is set only if that entry is intact. */
 function previousEnd(search: SpanSearch, index: number): ChainEnd | undefined {
   const { table, scan, firstIndex, firstPosition } = search
   if (index === firstIndex) return endBeforeFirst(firstPosition, firstIndex)

@@ -1,7 +1,7 @@
 /**
- * Where the files of a store are, and how long they are. Paths, names and sizes are those of Apache
- * DLedger, except that its MultiPath option is not supported. RingLedger adds the `ringledger-*`
- * files. Plain data, so that it can be passed in `workerData`.
+ * The paths and sizes of a store's files. They match Apache DLedger's, except that its MultiPath
+ * option is not supported. RingLedger adds the `ringledger-*` files. Plain data, so that it can be
+ * passed in `workerData`.
  */
 import { join } from 'node:path'
 import { assert, LedgerError } from '@ringledger/base'
@@ -18,40 +18,37 @@ export interface StoreConfig {
   readonly rootDirectory: string
   /** `dLegerSelfId`, for example `n0`. */
   readonly selfId: string
-  /** The members in this replica's settings. They show that a store was restored elsewhere. */
+  /**
+   * The replicas in this replica's settings. Used to detect a store that was restored elsewhere.
+   */
   readonly members?: readonly MemberAddress[]
   /**
    * `storePathDLedgerCommitLog`: a separate directory for the data segments. Default: `data` in the
    * node's directory.
    */
   readonly dataDirectory?: string
-  /**
-   * `mappedFileSizeCommitLog`. It must be the same on all members of the Raft group. Default 1 GiB.
-   */
+  /** `mappedFileSizeCommitLog`. Must be the same on all replicas. Default 1 GiB. */
   readonly segmentBytes?: number
   /** In Apache's DLedger this is fixed; use another value only in tests. Default 160 MiB. */
   readonly indexSegmentBytes?: number
   /**
-   * Where a new log starts, as a multiple of `segmentBytes`: the end of the plain commit log that
-   * it continues. Default 0.
+   * The start of a new log, a multiple of `segmentBytes`: the end of the plain commit log that it
+   * continues. Default 0.
    */
   readonly beginsAt?: number
   /**
-   * Space to leave free on the disk. If there is less, new writes are refused, but those already
+   * The free space to reserve on the disk. Below it, new writes are rejected, while those already
    * accepted still fit. Default 256 MiB.
    */
   readonly minimumFreeBytes?: number
   /**
-   * If a larger part of the disk than this is in use, new writes are refused, too, until it is at
-   * most `fullUntilRatio`. The fuller one of the file systems of the data and of the root directory
-   * counts. Default 1: never.
+   * Above this disk usage, new writes are also rejected, until usage is at most `fullUntilRatio`.
+   * The higher usage of the data and root directories' file systems applies. Default 1: never.
    */
   readonly fullAboveRatio?: number
   /** Default: `fullAboveRatio`. */
   readonly fullUntilRatio?: number
-  /**
-   * How much zero-filled space to keep after the end of the log. Default {@link ZERO_AHEAD_BYTES}.
-   */
+  /** The zero-filled space to keep after the end of the log. Default {@link ZERO_AHEAD_BYTES}. */
   readonly zeroAheadBytes?: number
   /**
    * The resume mark is moved each time the log has grown by this much. After a crash, recovery has
@@ -59,9 +56,9 @@ export interface StoreConfig {
    */
   readonly markEveryBytes?: number
   /**
-   * How fast the files are checked for damage; 0: only on request. Default 1.5 MiB/s, which is 130
-   * GB a day and takes 0.1 % of a core (0.55 ms per MiB with entries of 1 KiB). A higher rate
-   * finishes a pass sooner, but takes more of the disk from the log.
+   * The scrub throughput; 0 scrubs only on request. Default 1.5 MiB/s, which is 130 GB a day and
+   * costs 0.1% of a core (0.55 ms per MiB with 1 KiB entries). A higher value finishes a pass
+   * sooner, but leaves less disk bandwidth for the log.
    */
   readonly scrubBytesPerSecond?: number
   /**
@@ -112,7 +109,7 @@ export const DEFAULT_SCRUB_BYTES_PER_SECOND: number = 1.5 * 1024 ** 2
 export const DEFAULT_SCRUB_INTERVAL_MS: number = 24 * 3600 * 1000
 export const ZERO_AHEAD_BYTES: number = 8 * 1024 ** 2
 
-/** The smallest data segment has room for the headers of an entry and a blank, and a short body. */
+/** The smallest data segment fits an entry header, a padding header and a short body. */
 const MIN_SEGMENT_BYTES = 1024
 
 /**
@@ -123,15 +120,12 @@ export function storeLayout(config: StoreConfig): StoreLayout {
   const segmentBytes = config.segmentBytes ?? DEFAULT_SEGMENT_BYTES
   const indexSegmentBytes = config.indexSegmentBytes ?? DEFAULT_INDEX_SEGMENT_BYTES
   if (!/^[^/\\\0-]+$/.test(config.selfId)) {
-    throw new LedgerError(
-      'BAD_CONFIG',
-      `dLegerSelfId "${config.selfId}" is not a valid name for a node`,
-    )
+    throw new LedgerError('BAD_CONFIG', `dLegerSelfId "${config.selfId}" is not a valid replica id`)
   }
   if (!Number.isInteger(segmentBytes) || segmentBytes < MIN_SEGMENT_BYTES) {
     throw new LedgerError(
       'BAD_CONFIG',
-      `mappedFileSizeCommitLog ${segmentBytes} is not a whole number of at least ${MIN_SEGMENT_BYTES}`,
+      `mappedFileSizeCommitLog ${segmentBytes} is not an integer of at least ${MIN_SEGMENT_BYTES}`,
     )
   }
   const beginsAt = config.beginsAt ?? 0
@@ -139,7 +133,7 @@ export function storeLayout(config: StoreConfig): StoreLayout {
   if (indexSegmentBytes <= 0 || indexSegmentBytes % INDEX_UNIT_BYTES !== 0) {
     throw new LedgerError(
       'BAD_CONFIG',
-      `an index segment of ${indexSegmentBytes} bytes does not hold a whole number of units`,
+      `the index segment size of ${indexSegmentBytes} bytes is not a multiple of the index unit size`,
     )
   }
   return {

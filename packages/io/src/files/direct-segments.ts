@@ -1,8 +1,7 @@
 /**
- * Appends to the segment files without the page cache. This needs one system call and copies the
- * data once less, which is most of the processor time of a write. Owns the file descriptor for
- * that, and the rule that a refusal by the file system is final: from then on the page cache is
- * used.
+ * Appends to segment files with direct I/O. This takes one system call and saves one copy of the
+ * data, which is most of a write's CPU time. Invariant: once the file system has rejected a direct
+ * write, all further writes use the page cache.
  */
 import { allocateRegion, regionBuffer } from 'sharedarraybuffer-ringbuffer'
 import type { DirectFile, Disk } from '../disk/disk.ts'
@@ -53,9 +52,9 @@ export class DirectSegments {
   }
 
   /**
-   * Writes zeros after the end of the log, in the segment at `base`. They start with the next
-   * block, because the rest of the log's last block is zero already. Durable when it returns true.
-   * False: write them in another way.
+   * Writes zeros after the end of the log, in the segment at `base`. Starts at the next block,
+   * because the rest of the log's last block is already zero. Returns true once they are durable,
+   * or false if the caller must fall back to a buffered write.
    */
   writeZeros(base: number, position: number, sizeBytes: number): boolean {
     const file = this.#open(base)

@@ -1,8 +1,8 @@
 /**
- * The saved term and vote, with the lists of members of a group whose members have changed. Owns
- * the invariant that they survive a loss of power, a torn write and one damaged copy once `save`
- * has returned. RingLedger's own file counts. Apache's `currterm` is updated later, and is used
- * only where it is ahead, because Apache's DLedger ran in the meantime.
+ * The persistent term and vote, plus the membership configurations once membership has changed.
+ * Invariant: after `save` returns, they survive a power loss, a torn write and one corrupt copy.
+ * RingLedger's file is authoritative. Apache's `currterm` is updated lazily, and is used only if it
+ * is ahead because Apache's DLedger ran in the meantime.
  */
 import { assert } from '@ringledger/base'
 import { getInt64, type HardState, type Memberships, setInt64 } from '@ringledger/protocol'
@@ -36,19 +36,19 @@ export class HardStateFile {
   }
 
   /**
-   * Reads the state. Takes over Apache's if there is none of RingLedger's, or if Apache's is newer.
-   * It is durable on return. Returns lines for the report.
+   * Reads the state, or imports Apache's if RingLedger's is missing or older. The state is durable
+   * on return. Returns lines for the recovery report.
    * @throws LedgerError CORRUPT if both copies are unreadable
    */
   open(): string[] {
     const { state, payload } = this.#slots.read()
     if (state === SlotFileState.LOST) throw rejectLost(this.#layout.hardStatePath, 'term and vote')
     if (state === SlotFileState.VALID) this.#current = decode(payload)
-    const corrupt = state === SlotFileState.VALID ? this.#slots.damagedCopies() : 0
+    const corrupt = state === SlotFileState.VALID ? this.#slots.corruptCopies() : 0
     const text = readCurrentTerm(this.#disk, this.#layout.currentTermPath)
     const imported = text !== undefined && isAhead(text, this.#current)
     if (text === undefined || imported || !equal(text, this.#current)) this.#textBehind = true
-    // Apache's file knows no lists.
+    // Apache's file has no membership configurations.
     if (imported) this.#current = { ...this.#current, ...text }
     // Written again even if it has not changed: a killed process may have left it only in the page
     // cache.
@@ -80,9 +80,9 @@ export class HardStateFile {
     this.#textBehind = true
   }
 
-  /** Rewrites both copies if one is damaged. Returns whether that was the case. */
-  mend(): boolean {
-    if (this.#slots.damagedCopies() === 0) return false
+  /** Rewrites both copies if one is corrupt. Returns whether it did. */
+  repair(): boolean {
+    if (this.#slots.corruptCopies() === 0) return false
     this.#slots.writeBoth(encode(this.#current))
     return true
   }
@@ -125,7 +125,7 @@ function equal(a: HardState, b: HardState): boolean {
 
 function encode(state: HardState): Buffer {
   const vote = state.votedFor === null ? Buffer.alloc(0) : Buffer.from(state.votedFor, 'utf8')
-  assert(vote.length <= MAX_VOTE_BYTES, 'the id of a member is short')
+  assert(vote.length <= MAX_VOTE_BYTES, 'a replica id is within the length limit')
   assert(Number.isSafeInteger(state.term) && state.term >= 0, 'a term is a whole number')
   const lists = encodeLists(state.lists)
   const payload = Buffer.alloc(VOTE_AT + vote.length + lists.length)
@@ -138,8 +138,8 @@ function encode(state: HardState): Buffer {
 }
 
 /**
- * As JSON. Releases that know no changes would go by the members in their configuration. They must
- * not open such a store, so blanks make its record longer than they can read.
+ * Encodes as JSON. Releases without membership changes would use the replicas in their settings.
+ * They must not open such a store, so the record is padded beyond the length that they can read.
  */
 function encodeLists(lists: Memberships | undefined): Buffer {
   if (lists === undefined) return Buffer.alloc(0)
@@ -159,7 +159,7 @@ function decode(payload: Buffer): HardState {
   return hardStateOf(term, votedFor, payload.toString('utf8', voteEnd))
 }
 
-/** `lists`: the lists of members as JSON; empty if there are none. */
+/** `lists` contains the membership configurations as JSON; empty if there are none. */
 export function hardStateOf(term: number, votedFor: string | null, lists: string): HardState {
   if (lists === '') return { term, votedFor }
   return { term, votedFor, lists: JSON.parse(lists) as Memberships }

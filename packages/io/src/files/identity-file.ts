@@ -1,7 +1,7 @@
 /**
- * The file `ringledger-identity`: which group the store belongs to, which incarnation of the
- * replica's disk it is, and where it was last opened. Older releases ignore it. Owns the invariant
- * that a saved identity survives a loss of power, a torn write and one corrupt copy.
+ * The file `ringledger-identity`: the store's Raft group, the incarnation of the replica's disk,
+ * and where it was last opened. Older releases ignore it. Invariant: a saved identity survives a
+ * power loss, a torn write and one corrupt copy.
  */
 import { assert, isReplicaIdentity, type ReplicaIdentity } from '@ringledger/base'
 import { type Disk, OpenMode } from '../disk/disk.ts'
@@ -10,7 +10,7 @@ import { newestPayload, SLOT_FILE_BYTES, SlotFile, SlotFileState } from './slot-
 
 const IDENTITY_MAGIC = 0x52_4c_49_44
 
-/** What a copy of the store, or a start at another address, does not preserve. */
+/** The properties that change when the store is copied or started at another address. */
 export interface StoreOrigin {
   /** See `Disk.fingerprint`. Of the file with term and vote, which changes with every start. */
   readonly fingerprint: string
@@ -59,8 +59,8 @@ export class IdentityFile {
   }
 
   /** Rewrites both copies if one is corrupt. Returns whether that was the case. */
-  mend(): boolean {
-    if (this.#record === undefined || this.#slots.damagedCopies() === 0) return false
+  repair(): boolean {
+    if (this.#record === undefined || this.#slots.corruptCopies() === 0) return false
     this.replace(this.#record)
     return true
   }

@@ -1,7 +1,7 @@
 /**
- * The index files as a table. Unit k, at byte k * 32, contains the place of entry k. Units have no
- * checksum, but each contains its own index, which is checked here. An unused unit counts as one
- * beyond the end of the log.
+ * The index files as a table. Unit k, at byte k * 32, contains the location of entry k. Units have
+ * no checksum, but each contains its own index, which is verified here. An unused unit is treated
+ * as beyond the end of the log.
  */
 import { assert } from '@ringledger/base'
 import {
@@ -13,7 +13,7 @@ import {
   writeIndexUnit,
 } from '@ringledger/protocol'
 
-/** Where units are read from: the segment files of the store, or a read-only view of them. */
+/** The source of units: the store's segment files, or a read-only view of them. */
 export interface UnitSource {
   readonly firstPosition: number
   readonly endPosition: number
@@ -42,7 +42,7 @@ export class IndexTable {
     this.#view = new DataView(this.#block.buffer, this.#block.byteOffset, this.#block.length)
   }
 
-  /** The index of the last unit that the files have room for. */
+  /** The index of the last unit that fits in the files. */
   get lastIndex(): number {
     return Math.floor(this.#source.endPosition / INDEX_UNIT_BYTES) - 1
   }
@@ -74,9 +74,9 @@ export class IndexTable {
   }
 
   /**
-   * The largest index, but at least `low`, whose entry starts at or before `position`. Its unit is
-   * then in {@link unit}. Returns -1 if there is none. A single damaged unit can mislead the
-   * search; {@link EntryLocator} detects that.
+   * The largest index, at least `low`, whose entry starts at or before `position`; -1 if there is
+   * none. Its unit is then in {@link unit}. A single corrupt unit can mislead the search, which
+   * {@link EntryLocator} detects.
    */
   indexAt(position: number, low: number): number {
     let found = -1

@@ -1,8 +1,8 @@
 /**
- * The file `ringledger-lost`. It records which part of its log this node has given up when it had
- * to start an empty one, and may have acknowledged before. Owns the invariant that the record is
- * durable before the first byte is deleted, and is kept until the node has everything again.
- * Without it, this node could vote for a leader that lacks committed entries.
+ * The file `ringledger-lost`. It records the possibly acknowledged part of the log that this
+ * replica discarded when it had to reset its log. Invariant: the record is durable before the first
+ * byte is deleted, and is kept until the replica has caught up. Without it, this replica could vote
+ * for a leader that is missing committed entries.
  */
 import { assert } from '@ringledger/base'
 import { getInt64, setInt64 } from '@ringledger/protocol'
@@ -21,7 +21,7 @@ const LostState = {
 } as const
 type LostState = (typeof LostState)[keyof typeof LostState]
 
-/** Where the new log starts. */
+/** The start of the new log. */
 export interface LogStart {
   readonly position: number
   readonly index: number
@@ -72,12 +72,12 @@ export class LostFile {
     if (!this.#isThere) this.#write(LostState.NONE)
   }
 
-  /** What is still missing; undefined if there is nothing. */
+  /** The range that is still missing; undefined if there is none. */
   get lost(): LostLog | undefined {
     return this.#state === LostState.NONE ? undefined : this.#lost
   }
 
-  /** Where the new log must start, if an interrupted reset has to be finished. */
+  /** The start of the new log, if an interrupted reset must be completed. */
   get resetTo(): LogStart | undefined {
     return this.#state === LostState.RESETTING ? this.#start : undefined
   }
@@ -102,9 +102,9 @@ export class LostFile {
     if (this.#state !== LostState.NONE) this.#write(LostState.NONE)
   }
 
-  /** Rewrites both copies if one is damaged. Returns whether that was the case. */
-  mend(): boolean {
-    if (!this.#isThere || this.#slots.damagedCopies() === 0) return false
+  /** Rewrites both copies if one is corrupt. Returns whether it did. */
+  repair(): boolean {
+    if (!this.#isThere || this.#slots.corruptCopies() === 0) return false
     this.#write(this.#state)
     return true
   }

@@ -1,4 +1,4 @@
-/** The result of recovery. Plain data, which the IO thread sends to other threads. */
+/** The result of recovery. Plain data, which the I/O thread sends to other threads. */
 
 import type { ReplicaIdentity } from '@ringledger/base'
 import { LedgerError } from '@ringledger/base'
@@ -12,25 +12,25 @@ export interface Damage {
   readonly reason: string
 }
 
-/** An entry that was durable, but cannot be read any more. Its place in the log is certain. */
+/** An entry that was durable but is now unreadable. Its position and size are known. */
 export interface Hole extends Damage {
-  /** Where the entry before ends. A blank between that entry and `position` belongs to the hole. */
+  /** The end of the previous entry. Padding between it and `position` belongs to the hole. */
   readonly previousEndPosition: number
   /** The hole reaches from `position` to here. */
   readonly endPosition: number
   readonly term: number
 }
 
-/** Where the last entry before the first hole ends; Infinity if there is no hole. */
+/** The end of the last entry before the first hole; Infinity if there is no hole. */
 export function soundPositionOf(holes: Iterable<Hole>): number {
   let sound = Number.POSITIVE_INFINITY
   for (const hole of holes) sound = Math.min(sound, hole.previousEndPosition)
   return sound
 }
 
-/** The part of its log that this node has given up. It may have acknowledged entries in it. */
+/** The part of its log that this replica discarded. It may have acknowledged entries in it. */
 export interface LostLog {
-  /** Where the log once ended. */
+  /** The previous end of the log. */
   readonly untilPosition: number
   /** The saved term at that time. */
   readonly term: number
@@ -56,10 +56,7 @@ export interface Recovered {
   readonly cleanShutdown: boolean
   /** Lines for the operator. */
   readonly report: readonly string[]
-  /**
-   * The end of the log that was cut off because it was incomplete. None of it had been
-   * acknowledged.
-   */
+  /** The incomplete tail of the log that was truncated. None of it had been acknowledged. */
   readonly damage: readonly Damage[]
   /**
    * Entries that were durable and are unreadable now. They must not be served, and nothing beyond
@@ -70,7 +67,7 @@ export interface Recovered {
   readonly lost?: LostLog
 }
 
-/** The error for damage that prevents a start, because it is not certain what was lost. */
+/** The error for corruption that prevents startup because the extent of the loss is unknown. */
 export function rejectCorruption(
   path: string,
   layout: StoreLayout,
@@ -80,8 +77,8 @@ export function rejectCorruption(
   return new LedgerError(
     'CORRUPT',
     `${path}: entry ${index} at position ${position} was acknowledged ` +
-      `as durable and is not readable (${reason}). Dropping it could lose committed data, so ` +
-      'this node does not start; nothing was dropped. If a majority of the group is healthy, ' +
-      `move ${layout.directory} away and start this node empty: it gets the log from the others.`,
+      `as durable but is unreadable (${reason}). Dropping it could lose committed data, so this ` +
+      'replica does not start; nothing was dropped. If a majority of the Raft group is healthy, ' +
+      `move ${layout.directory} away and start this replica empty: it catches up from the others.`,
   )
 }

@@ -12,9 +12,9 @@ import { SlotFile, SlotFileState } from './slot-file.ts'
 export const MarkState = {
   /** The log continues after `position`. */
   RUNNING: 0,
-  /** A cut at `position` has started. Whatever follows does not belong to the log. */
+  /** A truncation at `position` has started. Later bytes are not part of the log. */
   TRUNCATING: 1,
-  /** The store was closed properly: the log ends at `position`, and only zeros follow. */
+  /** The store was shut down cleanly: the log ends at `position`, and only zeros follow. */
   CLEAN: 2,
 } as const
 export type MarkState = (typeof MarkState)[keyof typeof MarkState]
@@ -72,9 +72,9 @@ export class MarkFile {
     this.#slots.writeBoth(this.#payload)
   }
 
-  /** The number of damaged copies. */
-  damagedCopies(): number {
-    return this.#slots.damagedCopies()
+  /** The number of corrupt copies. */
+  corruptCopies(): number {
+    return this.#slots.corruptCopies()
   }
 
   close(): void {

@@ -1,9 +1,9 @@
 /**
- * A long sequence of bytes in files of equal length. Each file is named after the position of its
- * first byte. Owns these invariants:
+ * A byte sequence stored in segment files of equal length, each named after the position of its
+ * first byte. Invariants:
  * - There are no gaps between the files.
- * - Each file has its full length from the start (sparse, as Apache expects).
- * - Bytes after a `cut` read as zeros until they are written again.
+ * - Each file has its full length from creation (sparse, as Apache expects).
+ * - Truncated bytes read as zeros until they are written again.
  */
 import { join } from 'node:path'
 import { assert, LedgerError } from '@ringledger/base'
@@ -11,7 +11,7 @@ import { fileNameOfOffset, offsetOfFileName } from '@ringledger/protocol'
 import { type Disk, DiskError, type DiskFile, OpenMode } from '../disk/disk.ts'
 import { DirectSegments, ZEROS } from './direct-segments.ts'
 
-/** How many files are kept open at most, in addition to those that must be synced. */
+/** The maximum number of open files, in addition to those that must be synced. */
 const MAX_OPEN_FILES = 6
 const COPY_BYTES: number = 1024 ** 2
 
@@ -34,7 +34,7 @@ export class SegmentFiles {
     if (!directWrites) return
     const readLog = (position: number, target: Uint8Array, sizeBytes: number): void => {
       const count = this.read(position, target, 0, sizeBytes)
-      assert(count === sizeBytes, 'what the log ends with can be read')
+      assert(count === sizeBytes, 'the tail of the log is readable')
     }
     this.#direct = new DirectSegments(disk, segmentBytes, (base) => this.#path(base), readLog)
   }
@@ -59,9 +59,9 @@ export class SegmentFiles {
   }
 
   /**
-   * Reads which files are in the directory. Returns lines for the report. The last file may be too
-   * short after a crash during its creation or during a cut, and then gets its full length. If it
-   * is not certain that the store has this segment length, only an empty file is extended.
+   * Lists the segment files, and returns lines for the recovery report. The last file may be too
+   * short after a crash during its creation or truncation, and is then extended. If the store's
+   * segment length is not confirmed, only an empty file is extended.
    * @throws LedgerError CORRUPT for unknown files, gaps and wrong lengths; nothing was changed
    */
   load(lengthIsKnown: boolean): string[] {
@@ -132,8 +132,8 @@ export class SegmentFiles {
   }
 
   /**
-   * Like {@link writeAt}, for bytes at the end of a log. In `bytes` they must have the same place
-   * relative to pages as in the log. Durable after the next `sync`, or earlier.
+   * Like {@link writeAt}, for bytes at the end of a log. They must have the same page alignment in
+   * `bytes` as in the log. Durable after the next `sync` at the latest.
    */
   append(position: number, bytes: Buffer, offset: number, sizeBytes: number): void {
     let done = 0

@@ -1,9 +1,8 @@
 /**
  * A small record that is overwritten in place and survives torn writes. The file has two slots, 4
- * KiB apart, for copies of the record, each with a checksum and a sequence number. The valid copy
- * with the higher number counts. Owns the invariant that a write never touches the only valid copy.
- * Before one slot is overwritten, the other one is synced and read back, because it may have been
- * damaged.
+ * KiB apart, each with a copy of the record, a checksum and a sequence number. The valid copy with
+ * the higher number wins. Invariant: a write never touches the only valid copy. Before one slot is
+ * overwritten, the other is synced and read back, because it may be corrupt.
  */
 import { assert, LedgerError } from '@ringledger/base'
 import { crc32 } from '@ringledger/protocol'
@@ -111,9 +110,7 @@ export class SlotFile {
     this.#unsynced = true
   }
 
-  /**
-   * Overwrites both copies with `payload`. Durable on return, even if one copy is damaged later.
-   */
+  /** Overwrites both copies with `payload`. Durable on return, even if one is corrupted later. */
   writeBoth(payload: Buffer): void {
     const file = this.#opened()
     if (this.#unsynced) file.sync()
@@ -130,11 +127,8 @@ export class SlotFile {
     this.#file = undefined
   }
 
-  /**
-   * The number of damaged copies in the file. A record that was written only once has two intact
-   * ones.
-   */
-  damagedCopies(): number {
+  /** The number of corrupt copies. A record that was written only once has two intact ones. */
+  corruptCopies(): number {
     let corrupt = 0
     for (let slot = 0; slot < SLOTS; slot++) {
       const isRecord = this.#readSlot(this.#opened(), slot) > 0
@@ -149,10 +143,7 @@ export class SlotFile {
     return this.#file
   }
 
-  /**
-   * A write that is torn by a loss of power must leave a valid copy, so overwrite the damaged one
-   * first.
-   */
+  /** A torn write must leave a valid copy, so the corrupt copy is overwritten first. */
   #avoidOnlyValid(file: DiskFile): void {
     const other = 1 - this.#next
     if (this.#readSlot(file, other) === 0) this.#next = other
@@ -213,7 +204,7 @@ function checksumOfSlot(slot: Buffer, payloadBytes: number): number {
 export function rejectLost(path: string, what: string): LedgerError {
   return new LedgerError(
     'CORRUPT',
-    `neither copy of the ${what} in ${path} is readable: this node cannot know what it has ` +
-      'promised. Move its directory away and let it join again empty.',
+    `neither copy of the ${what} in ${path} is readable, so this replica cannot tell what it ` +
+      'voted for or acknowledged. Move its directory away and restart it empty.',
   )
 }

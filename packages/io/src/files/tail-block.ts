@@ -1,7 +1,7 @@
 /**
- * Divides the bytes that are appended to a log into whole blocks for direct writes. Owns the block
- * in which the log ends. The next append writes this block again, with the same bytes followed by
- * the new ones. The rest of the block is filled with zeros, as it must be after the end of the log.
+ * Splits appended bytes into whole blocks for direct I/O, and caches the log's last block. The next
+ * append rewrites that block with the same bytes followed by the new ones. Invariant: the rest of
+ * the block, after the end of the log, is zero.
  */
 import { assert } from '@ringledger/base'
 import { allocateRegion, regionBuffer } from 'sharedarraybuffer-ringbuffer'
@@ -19,7 +19,7 @@ export class TailBlock {
    */
   #block: Buffer
   #nextBlock: Buffer
-  /** Where the log ends in `#block`; -1 if the content of the block is not known. */
+  /** The end of the log in `#block`; -1 if the block's content is unknown. */
   #end = -1
   readonly #parts: Buffer[] = []
 
@@ -30,18 +30,16 @@ export class TailBlock {
     this.#nextBlock = regionBuffer(allocateRegion(blockBytes)).subarray(0, blockBytes)
   }
 
-  /**
-   * Others have written to the log or cut it: its last block must be read again before the next
-   * append.
-   */
+  /** Invalidates the cached block after the log was written or truncated by another path. */
   forget(): void {
     this.#end = -1
   }
 
   /**
-   * Writes `bytes[offset, offset + sizeBytes)` at position `position` of the log, with one call.
-   * `file` starts at position `base`. `offset` and `position` must have the same place within a
-   * block. Durable when it returns true. For false see {@link DirectFile.write}. @throws DiskError
+   * Writes `bytes[offset, offset + sizeBytes)` at log position `position`, with one call. `file`
+   * starts at position `base`. `offset` and `position` must have the same block alignment. Durable
+   * if it returns true; for false, see {@link DirectFile.write}.
+   * @throws DiskError
    */
   append(
     file: DirectFile,
@@ -53,7 +51,7 @@ export class TailBlock {
   ): boolean {
     const blockBytes = this.#blockBytes
     const inBlock = position % blockBytes
-    assert(offset % blockBytes === inBlock, 'memory and log lie on blocks alike')
+    assert(offset % blockBytes === inBlock, 'memory and log have the same block alignment')
     if (inBlock > 0 && this.#end !== position) {
       this.#readLog(position - inBlock, this.#block, inBlock)
     }

@@ -25,12 +25,12 @@ import type { SegmentFiles } from './segment-files.ts'
 export const ZERO_STEP_BYTES: number = MAX_ZEROS_BYTES
 
 /**
- * If batches are larger than this on average, nothing is zeroed: there are few syncs then, and if
- * processor time is scarce, writing every byte twice costs more than syncing unwritten blocks.
- * Measured with three nodes and the load generator on two cores, 1 KiB messages and 4 connections
- * with 64 messages in flight: 53,000 msg/s and 4.8 µs of the IO thread per message with zeroing,
- * 80,000 to 83,000 msg/s and 2.3 µs without (p99 9.1 and 7.1 ms). With one message in flight, the
- * p50 is 0.62 and 0.59 ms.
+ * Above this average batch size, nothing is zeroed: syncs are then rare, and when CPU is the
+ * bottleneck, writing every byte twice costs more than syncing unwritten blocks. Measured with
+ * three replicas and the load generator on two cores, 1 KiB messages and 4 connections with 64
+ * messages in flight: 53,000 msg/s and 4.8 µs of I/O thread time per message with zeroing, 80,000
+ * to 83,000 msg/s and 2.3 µs without (p99 9.1 and 7.1 ms). With one message in flight, p50 is 0.62
+ * and 0.59 ms.
  */
 const SMALL_BATCH_BYTES = 32 * 1024
 const BATCHES_REMEMBERED = 16
@@ -45,7 +45,7 @@ export class ZeroAhead {
 
   constructor(data: SegmentFiles, windowBytes: number, zeroedTo: number) {
     this.#data = data
-    // At most one segment after the one in use, because Apache refuses a store with more empty
+    // At most one segment after the active one, because Apache rejects a store with more empty
     // ones.
     this.#windowBytes = Math.min(windowBytes, data.segmentBytes)
     this.#stepBytes = Math.min(this.#windowBytes, ZERO_STEP_BYTES)

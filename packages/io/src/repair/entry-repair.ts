@@ -1,7 +1,6 @@
 /**
- * Replaces a damaged entry by a copy from a peer. Owns the proof that it is the same entry: it has
- * the index and term of the damaged one, and it continues the chain of the entry before, or the
- * next entry continues its chain.
+ * Replaces a corrupt entry with a peer's copy. Invariant: the copy is provably the same entry. It
+ * has the same index and term, and its checksum chains to the previous or the next entry.
  */
 import {
   anchorOfEntry,
@@ -16,7 +15,7 @@ import type { Hole } from '../files/recovered.ts'
 import type { RepairDependencies } from './repair-dependencies.ts'
 
 /**
- * Returns why `bytes` are refused, or '' if the entry is now repaired, durably.
+ * Returns why `bytes` are rejected, or '' if the entry is now durably repaired.
  * @throws DiskError
  */
 export function repairEntry(parts: RepairDependencies, hole: Hole, bytes: Buffer): string {
@@ -50,12 +49,12 @@ function rejectEntry(parts: RepairDependencies, hole: Hole, bytes: Buffer): stri
   const next = judgeByNextEntry(parts, hole, entryChainCrc(view, 0))
   if (next === 'refused') return 'the next entry does not follow it'
   const chained = checkEntry(bytes, view, 0, bytes.length, { ...place, previousChainCrc: before })
-  // If the next entry proves it, then `before`, the checksum of the entry before, must be damaged.
+  // If the next entry confirms the copy, then `before`, the previous entry's checksum, is corrupt.
   const isProven = next === 'proven' || chained === 'ok' || chained === 'legacy'
   return isProven ? '' : `its ${chained} is wrong`
 }
 
-/** `chainCrc` of the entry before; undefined if that one is damaged, too, or was deleted. */
+/** The previous entry's `chainCrc`; undefined if that entry is also corrupt or was deleted. */
 function chainBefore(
   { table, scan, first, holes }: RepairDependencies,
   hole: Hole,

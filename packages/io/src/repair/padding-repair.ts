@@ -1,14 +1,14 @@
 /**
- * Repairs damaged blanks. The content of a blank is always known: it reaches from the end of an
- * entry to the end of the segment and contains zeros. Owns the rule that it is rewritten only if
- * the entry after it, in the next segment, continues the chain.
+ * Repairs corrupt padding. Its content is always known: zeros from the end of an entry to the end
+ * of the segment. Invariant: padding is rewritten only if the first entry of the next segment
+ * continues the checksum chain.
  */
 import { BLANK_HEADER_BYTES, type ChainEnd, type EntryScan, writeBlank } from '@ringledger/protocol'
 import { possibleStarts } from '../entries/holes.ts'
 import type { IndexTable } from '../files/index-table.ts'
 import type { SegmentFiles } from '../files/segment-files.ts'
 
-/** A blank may be as long as the longest entry, so it is read in parts. */
+/** Padding can be as long as the largest entry, so it is read in chunks. */
 const PART_BYTES = 64 * 1024
 
 export class PaddingRepair {
@@ -27,8 +27,8 @@ export class PaddingRepair {
     this.#found = Buffer.alloc(partBytes)
   }
 
-  /** Returns whether the blank after `end` was damaged and is now repaired, durably. */
-  mend(end: ChainEnd): boolean {
+  /** Returns whether the padding after `end` was corrupt and is now durably repaired. */
+  repair(end: ChainEnd): boolean {
     const next = possibleStarts(end.position, this.#data.segmentBytes)[1]
     if (next === undefined || next >= this.#data.endPosition) return false
     const index = end.index + 1
@@ -37,7 +37,7 @@ export class PaddingRepair {
     return entry?.index === index && this.fill(end.position)
   }
 
-  /** Like {@link mend}, for a blank that is known to start at `from`. */
+  /** Like {@link repair}, for padding that is known to start at `from`. */
   fill(from: number): boolean {
     const to = possibleStarts(from, this.#data.segmentBytes)[1]
     if (to === undefined || this.#isWhole(from, to)) return false
@@ -60,8 +60,7 @@ export class PaddingRepair {
   }
 
   /**
-   * Puts the right content of the part at `at`, for a blank [from, to), into `#expected`. Returns
-   * its size.
+   * Fills `#expected` with the correct chunk at `at` of the padding [from, to). Returns its size.
    */
   #expect(at: number, from: number, to: number): number {
     const expected = this.#expected

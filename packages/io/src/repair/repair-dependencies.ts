@@ -1,4 +1,4 @@
-/** The parts of a store that repairs and scrubs use. They belong to the IO thread. */
+/** The components of a store that repair and scrub depend on. Used only on the I/O thread. */
 import type { ChainAnchor, ChainEnd, EntryScan } from '@ringledger/protocol'
 import type { EntryLocator } from '../entries/entry-locator.ts'
 import type { HoleList } from '../entries/hole-list.ts'
@@ -6,10 +6,10 @@ import type { IndexTable } from '../files/index-table.ts'
 import type { SegmentFiles } from '../files/segment-files.ts'
 import type { PaddingRepair } from './padding-repair.ts'
 
-/** Damage that was found. */
+/** Detected corruption. */
 export interface Finding {
   readonly path: string
-  /** Position in the log; -1 if the damage is elsewhere. */
+  /** The position in the log; -1 if the corruption is in another file. */
   readonly position: number
   readonly index: number
   readonly reason: string
@@ -31,9 +31,8 @@ export interface RepairDependencies {
   first(): { readonly position: number; readonly index: number }
   saveAnchor(anchor: ChainAnchor): void
   /**
-   * Rewrites damaged copies of term, vote and resume mark. Returns the paths of the files
-   * concerned.
+   * Rewrites corrupt copies of term, vote and resume mark. Returns the paths of the affected files.
    */
-  mendSlots(): string[]
+  repairSlots(): string[]
   found(finding: Finding): void
 }

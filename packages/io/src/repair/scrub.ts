@@ -1,10 +1,9 @@
 /**
- * Checks a whole store for bytes that have changed since they were written: entries by their
- * checksums and their chain, blanks, index units by their entries, zeros after the end of the log,
- * and the copies of term, vote and resume mark. What follows from other data is rewritten at once.
- * A damaged entry becomes a hole, which a peer can fill. Owns the position of the scrub, which
- * remains valid after cuts and deletions, and the invariant that everything found intact in a pass
- * is durable.
+ * Scans a whole store for silent corruption: entry checksums and their chain, padding, index units,
+ * the zeros after the end of the log, and the copies of term, vote and resume mark. Derivable data
+ * is rewritten immediately. A corrupt entry becomes a hole, which a peer can fill. Invariants: the
+ * scrub position stays valid across truncation and deletion, and everything that a pass found
+ * intact is durable.
  */
 import { assert } from '@ringledger/base'
 import {
@@ -21,9 +20,9 @@ import type { RepairDependencies } from './repair-dependencies.ts'
 
 const MAX_UNITS = 4096
 const ZERO_PART_BYTES: number = 256 * 1024
-/** How much a single check may read if it has to start at the beginning of the log. */
+/** The read limit of a single check that has to start at the beginning of the log. */
 const MAX_CHECK_BYTES: number = 16 * 1024 ** 2
-/** How many index units are tried to find the next entry after damage of unknown extent. */
+/** The number of index units tried to find the next entry after corruption of unknown extent. */
 const MAX_UNITS_TRIED = 65_536
 
 const Phase = { ENTRIES: 0, DATA_TAIL: 1, INDEX_TAIL: 2, SLOTS: 3, DONE: 4 } as const
@@ -64,7 +63,10 @@ export class Scrub {
     this.#at = this.#start()
   }
 
-  /** The log was cut to `end`. Seen from an entry that is gone, the new ones would seem damaged. */
+  /**
+   * The log was truncated to `end`. New entries would not chain to a truncated one, and would
+   * appear corrupt.
+   */
   cut(end: ChainEnd): void {
     if (this.#at.position >= end.position) this.#at = end
   }
@@ -82,8 +84,8 @@ export class Scrub {
     }
     if (phase === Phase.SLOTS) {
       this.#phase = Phase.DONE
-      for (const path of parts.mendSlots()) {
-        const reason = 'a damaged copy was rewritten'
+      for (const path of parts.repairSlots()) {
+        const reason = 'a corrupt copy was rewritten'
         parts.found({ path, position: -1, index: -1, reason, repaired: true })
       }
     }
@@ -91,8 +93,8 @@ export class Scrub {
   }
 
   /**
-   * Checks the entries around `position` now. Returns false if it is not known where one starts, so
-   * that only a whole pass can find the damage.
+   * Verifies the entries around `position` immediately. Returns false if no entry boundary is known
+   * there, so that only a full pass can find the corruption.
    */
   check(position: number): boolean {
     const { parts, before } = { parts: this.#parts, before: this.#goodEntryBefore(position) }
@@ -120,8 +122,7 @@ export class Scrub {
       return position - first.position < MAX_CHECK_BYTES ? first : undefined
     }
     const found = places.place.index
-    // Not the entry directly before: if its own checksum is damaged, the next one seems to be
-    // damaged.
+    // Skip the directly preceding entry: if its checksum is corrupt, the next one appears corrupt.
     for (let index = found - 2; index > first.index && index > found - 5; index--) {
       if (!table.read(index)) continue
       scan.forget()
@@ -151,7 +152,7 @@ export class Scrub {
 
   /**
    * If a process is killed during a repair, the repaired bytes may be only in the page cache. They
-   * look intact, but the damage would return after a loss of power.
+   * appear intact, but the corruption would return after a power loss.
    */
   #makeDurable(from: number, to: number): void {
     const { data, index } = this.#parts
@@ -160,7 +161,7 @@ export class Scrub {
   }
 
   /**
-   * Checks the entries, from the current position on, that start before `limit`. Stops at damage.
+   * Verifies the entries from the current position that start before `limit`. Stops at corruption.
    */
   #walk(limit: number): void {
     const { scan, blanks, found } = this.#parts
@@ -184,14 +185,14 @@ export class Scrub {
 
   #reportPadding(position: number, found: RepairDependencies['found']): void {
     const path = this.#parts.data.pathOf(position)
-    const reason = 'a damaged blank was rewritten'
+    const reason = 'corrupt padding was rewritten'
     found({ path, position, index: -1, reason, repaired: true })
   }
 
   #corrupt(end: ChainEnd, stop: ScanStop, stopPosition: number): void {
     const { table, data, blanks, holes, found } = this.#parts
     this.#parts.scan.forget()
-    if (blanks.mend(end)) {
+    if (blanks.repair(end)) {
       this.#reportPadding(end.position, found)
       return
     }
@@ -216,7 +217,7 @@ export class Scrub {
   }
 
   /**
-   * After damage of unknown extent: the place before the next entry that can be found by its unit.
+   * After corruption of unknown extent: the position before the next entry that its unit locates.
    */
   #nextKnownEntry(end: ChainEnd): ChainEnd {
     const { table, scan } = this.#parts
@@ -247,11 +248,11 @@ export class Scrub {
     this.#firstUnit += this.#unitCount
     this.#unitCount = 0
     const count = index.read(at, this.#stored, 0, sizeBytes)
-    assert(count <= sizeBytes, 'no more is read than was asked for')
+    assert(count <= sizeBytes, 'a read returns at most the requested size')
     if (count === sizeBytes && this.#units.compare(this.#stored, 0, count, 0, count) === 0) return
     index.writeAt(at, this.#units, 0, sizeBytes)
     index.sync()
-    const reason = 'damaged index units were rewritten'
+    const reason = 'corrupt index units were rewritten'
     found({ path: index.pathOf(at), position: -1, index: firstUnit, reason, repaired: true })
   }
 

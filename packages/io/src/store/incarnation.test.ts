@@ -113,7 +113,7 @@ test('a copy becomes a new disk once, and keeps its group, log and vote', () => 
   assertNewDisk(identity)
   assert.deepEqual([identity.groupId, tail.lastIndex], ['group', ENTRIES - 1])
   assert.deepEqual(hardState, { term: 3, votedFor: 'n1', lists: LISTS })
-  assert.match(report.join(), /is a copy: it counts as a new disk/)
+  assert.match(report.join(), /is a copy: it is treated as a new disk/)
   assert.deepEqual(start(copy).identity, identity)
 })
 
@@ -122,7 +122,7 @@ test('a relocated store becomes a new disk, and forgets every former address', (
   assertNewDisk(identity)
   const addresses = hardState.lists?.committed.members.map(({ address }) => address)
   assert.deepEqual(addresses, ['n0.there:40911', 'n1.there:40911', ''])
-  assert.match(report.join(), /at another address before/)
+  assert.match(report.join(), /previously opened at another address/)
 })
 
 test('no power loss lets a copied or relocated store pass for the original', () => {

@@ -1,8 +1,8 @@
 /**
- * Decides at each start whether the store is still the disk that the group knows. Owns the
- * invariant: a store that is empty, was copied, or is opened at another address gets a new disk id
- * and loses its standing before it takes part in anything. A copy may be older than the promises
- * that the original has made.
+ * Decides at each start whether the store is still the disk that is registered in the Raft group.
+ * Invariant: a store that is empty, was copied or is opened at another address gets a new disk id
+ * and loses its voting status before it participates. A copy may predate votes and acknowledgements
+ * of the original.
  */
 import { inferStanding, NO_IDENTITY, type ReplicaIdentity, Standing } from '@ringledger/base'
 import type { Membership, Memberships } from '@ringledger/protocol'
@@ -30,7 +30,7 @@ export function originOf(disk: Disk, { hardStatePath, selfId, members }: StoreLa
 }
 
 /** The identity with which the replica starts. It is durable on return. */
-export function settleIdentity(dependencies: IncarnationDependencies): ReplicaIdentity {
+export function resolveIdentity(dependencies: IncarnationDependencies): ReplicaIdentity {
   const { disk, layout, file, hardState, lastTerm, lost, report } = dependencies
   const state = file.open()
   const before = file.record
@@ -47,26 +47,29 @@ export function settleIdentity(dependencies: IncarnationDependencies): ReplicaId
     cause = `the store in ${layout.directory} is a copy`
   }
   const relocates = lists !== undefined && isRelocated(before?.origin, layout, lists)
-  if (relocates) cause = `the store in ${layout.directory} was opened at another address before`
+  if (relocates) cause = `the store in ${layout.directory} was previously opened at another address`
   if (cause !== '') {
     identity = { ...identity, diskId: disk.uniqueId(), standing: Standing.new }
-    report.push(`${cause}: it counts as a new disk (docs/operate/disaster-recovery.md)`)
+    report.push(`${cause}: it is treated as a new disk (docs/operate/disaster-recovery.md)`)
   }
   if (relocates) {
-    // The stored addresses may be the only evidence, so the standing is given up before them. The
-    // former origin stays until they are replaced, so that an interrupted start is repeated.
+    // The stored addresses may be the only evidence, so the voting status is dropped first. The
+    // previous origin stays until they are replaced, so that an interrupted start is repeated.
     file.replace({ identity, origin: before?.origin ?? { ...origin, address: '' } })
     hardState.save({ ...hardState.current, lists: withAddresses(lists, layout.members) })
   }
-  // Tools that open the store do not know its address.
+  // Tools open the store without an address.
   const address = origin.address || (before?.origin.address ?? '')
   const record = { identity, origin: { ...origin, address } }
   if (JSON.stringify(record) !== JSON.stringify(before)) file.replace(record)
-  else if (file.mend()) report.push(`rewrote a corrupt copy in ${layout.identityPath}`)
+  else if (file.repair()) report.push(`rewrote a corrupt copy in ${layout.identityPath}`)
   return identity
 }
 
-/** Only stored addresses can lead a clone to the original group: others come from its settings. */
+/**
+ * Only stored addresses can connect a clone to the original Raft group: the others come from its
+ * settings.
+ */
 function isRelocated(
   before: StoreOrigin | undefined,
   { selfId, members }: StoreLayout,
@@ -75,13 +78,13 @@ function isRelocated(
   const own = members.find(({ id }) => id === selfId)
   if (own === undefined) return false
   if (before?.selfId === selfId && before.address !== '') return before.address !== own.address
-  // A replica that knows only itself may name itself differently than the group does.
+  // A replica configured with only itself may use another address than the Raft group has for it.
   const stored = new Set(committed.members.map(({ address }) => address))
   const named = members.filter(({ id }) => committed.members.some((one) => one.id === id))
   return named.length > 1 && !stored.has('') && !members.some(({ address }) => stored.has(address))
 }
 
-/** A member that the settings do not name has no address, and is not dialled. */
+/** A replica that is missing from the settings has no address and is not dialled. */
 function withAddresses(lists: Memberships, members: readonly MemberAddress[]): Memberships {
   const addresses = new Map(members.map(({ id, address }) => [id, address]))
   const moved = (list: Membership): Membership => ({

@@ -1,8 +1,7 @@
 /**
- * Scans the log of a store that is being opened and writes the index units of the entries found,
- * replacing any old ones. Owns the order: the entries are synced before their units are written. A
- * killed process may have left entries only in the page cache, and there must never be a unit
- * without its entry.
+ * Scans the log during recovery and rewrites the index units of the entries found. Invariant:
+ * entries are synced before their units are written. A killed process may have left entries only in
+ * the page cache, and a unit must never exist without its entry.
  */
 import type { ChainEnd, EntryScan, ScanStop } from '@ringledger/protocol'
 import { type IndexTable, IndexWriter } from '../files/index-table.ts'
@@ -12,7 +11,7 @@ export interface ScanResult {
   readonly end: ChainEnd
   readonly entries: number
   readonly stop: ScanStop
-  /** Where the entry that ended the scan would begin: at `end.position`, or behind a blank. */
+  /** The start of the entry at which the scan stopped: `end.position`, or after padding. */
   readonly stopPosition: number
 }
 

@@ -1,6 +1,6 @@
 /**
- * Empties a log and starts it again at another position, which a member does if its leader no
- * longer has the entries that it needs. It can be repeated after a crash at any point.
+ * Empties a log and restarts it at another position. A replica does this when its leader no longer
+ * has the entries that it needs. Idempotent after a crash at any point.
  */
 import {
   BLANK_HEADER_BYTES,

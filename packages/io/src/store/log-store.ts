@@ -1,9 +1,8 @@
 /**
- * An open store: data and index segments, term and vote, resume mark. Owns the order of writes on
- * which recovery relies: data, a sync of the data, index units, and from time to time a sync of the
- * index and a new resume mark. A unit thus proves that its entry was durable. Only one thread may
- * use it. Every method may throw `DiskError`; after that, only those that threw `DISK_FULL` may be
- * called again.
+ * An open store: data and index segments, term and vote, resume mark. Recovery relies on its write
+ * order: data, data sync, index units, and periodically an index sync and a new resume mark. A unit
+ * therefore proves that its entry was durable. Not thread-safe. Every method may throw `DiskError`;
+ * only a call that failed with `DISK_FULL` may be retried.
  */
 import { assert, LedgerError, type ReplicaIdentity } from '@ringledger/base'
 import {
@@ -45,8 +44,8 @@ import type { Finding, RepairDependencies } from '../repair/repair-dependencies.
 import { Scrub } from '../repair/scrub.ts'
 import { resetLog } from './log-reset.ts'
 
-/** How much of the log a scrub reads at a time. */
-const CARE_WINDOW_BYTES: number = 256 * 1024
+/** The read size of a scrub. */
+const SCRUB_WINDOW_BYTES: number = 256 * 1024
 
 export interface StoreDependencies {
   readonly disk: Disk
@@ -60,9 +59,9 @@ export interface StoreDependencies {
   readonly identity: IdentityFile
   readonly anchor: ChainAnchor | undefined
   readonly holes: readonly Hole[]
-  /** Where the last entry before the first hole ends. */
+  /** The end of the last entry before the first hole. */
   readonly sound: ChainEnd
-  /** Where the oldest entry that was not deleted starts. */
+  /** The position of the oldest retained entry. */
   readonly firstPosition: number
   readonly firstIndex: number
   readonly end: ChainEnd
@@ -77,9 +76,9 @@ export class LogStore {
   readonly zeroAhead: ZeroAhead
   readonly holes: HoleList
   readonly scrub: Scrub
-  /** Called for damage that was found. */
+  /** Called when corruption is detected. */
   onFinding: (finding: Finding) => void = () => {}
-  readonly #repairParts: RepairDependencies
+  readonly #repairDependencies: RepairDependencies
   readonly #lost: LostFile
   readonly #identity: IdentityFile
   readonly #disk: Disk
@@ -125,9 +124,9 @@ export class LogStore {
     this.#lost = parts.lost
     this.#identity = parts.identity
     this.holes = new HoleList(parts.holes, parts.sound)
-    this.#repairParts = this.#makeRepairParts()
-    this.#repairParts.scan.anchor = parts.anchor
-    this.scrub = new Scrub(this.#repairParts)
+    this.#repairDependencies = this.#makeRepairDependencies()
+    this.#repairDependencies.scan.anchor = parts.anchor
+    this.scrub = new Scrub(this.#repairDependencies)
   }
 
   /** The end of the durable log. All its index units are written. */
@@ -162,7 +161,7 @@ export class LogStore {
    * `previousChainCrc` the entry's header is trusted as it is.
    */
   anchorFirstEntry(previousChainCrc?: number): void {
-    const { scan } = this.#repairParts
+    const { scan } = this.#repairDependencies
     if (this.#firstIndex === 0 || this.#end.index < this.#firstIndex) return
     scan.forget()
     if (scan.look({ position: this.#firstPosition }) !== 'ok') return
@@ -172,13 +171,13 @@ export class LogStore {
   }
 
   #saveAnchor(anchor: ChainAnchor): void {
-    this.#repairParts.scan.anchor = anchor
+    this.#repairDependencies.scan.anchor = anchor
     writeAnchor(this.#disk, this.layout, anchor)
   }
 
   /**
-   * Cuts the log at `position`, the end of an entry. Durable on return: what was cut never comes
-   * back.
+   * Truncates the log at `position`, the end of an entry. Durable on return: truncated entries
+   * never reappear.
    */
   truncate(position: number): ChainEnd {
     assert(position <= this.#end.position, 'truncation does not lengthen the log')
@@ -247,19 +246,19 @@ export class LogStore {
   }
 
   /**
-   * Replaces the damaged entry at `position` by a copy from a peer, durably. Returns why it
-   * refuses, or '' if the entry is now repaired.
+   * Durably replaces the corrupt entry at `position` with a peer's copy. Returns why the copy is
+   * rejected, or '' if the entry is now repaired.
    */
   repair(position: number, bytes: Buffer): string {
     const hole = this.holes.at(position)
-    if (hole === undefined) return 'nothing is known to be damaged there'
-    const rejection = repairEntry(this.#repairParts, hole, bytes)
+    if (hole === undefined) return 'no corrupt entry is known at this position'
+    const rejection = repairEntry(this.#repairDependencies, hole, bytes)
     if (rejection === '' && hole.index === this.#end.index)
       this.#end = this.#endAt(hole.endPosition)
     return rejection
   }
 
-  /** Records what the Raft group has committed, for the next start and for Apache. */
+  /** Records the commit position, for the next start and for Apache. */
   checkpoint(committedPosition: number, committedIndex: number): void {
     if (committedIndex === this.#committedIndex) return
     this.#committedPosition = committedPosition
@@ -267,12 +266,12 @@ export class LogStore {
     this.#checkpointBehind = true
   }
 
-  /** How many bytes of the log recovery would have to scan now. */
+  /** The number of log bytes that recovery would have to scan now. */
   get unmarkedBytes(): number {
     return this.#end.position - this.#markedEnd.position
   }
 
-  /** How many bytes of the log have index units that are not synced. */
+  /** The number of log bytes whose index units are not synced. */
   get unsyncedIndexBytes(): number {
     return this.#end.position - this.#indexSyncedTo.position
   }
@@ -317,10 +316,7 @@ export class LogStore {
     return this.#disk.freeBytes(this.#data.directory)
   }
 
-  /**
-   * How full the disk is: that of the data, or that of the other files of the store if it is
-   * fuller.
-   */
+  /** The higher disk usage of the data directory and of the store's other files. */
   usedRatio(): number {
     const others = this.#disk.usedRatio(this.layout.directory)
     return Math.max(this.#disk.usedRatio(this.#data.directory), others)
@@ -344,7 +340,7 @@ export class LogStore {
     if (this.#data.removeBelow(position) > 0) {
       const start = this.#data.firstPosition
       const before = this.#table.indexAt(start - 1, this.#firstIndex)
-      const first = findFirst(this.#data, this.#table, this.#repairParts.scan)
+      const first = findFirst(this.#data, this.#table, this.#repairDependencies.scan)
       this.#firstIndex = first?.index ?? Math.max(this.#firstIndex, before + 1)
       this.#firstPosition = start
       this.#index.removeBelow(this.#firstIndex * INDEX_UNIT_BYTES)
@@ -359,7 +355,7 @@ export class LogStore {
   #lastEntryBelow(position: number): ChainEnd | undefined {
     const { segmentBytes, endPosition } = this.#data
     const start = Math.min(position - (position % segmentBytes), endPosition - segmentBytes)
-    const { scan, places } = this.#repairParts
+    const { scan, places } = this.#repairDependencies
     if (start <= this.#firstPosition || !places.byPosition(start - 1)) return undefined
     if (this.holes.at(places.place.position) !== undefined) return undefined
     scan.forget()
@@ -401,7 +397,7 @@ export class LogStore {
     if (position === this.#firstPosition) return endBeforeFirst(position, firstIndex)
     const found = this.#entryEndingAt(position) ?? this.holes.endingAt(position)
     if (found !== undefined) return found
-    // Index units have no checksum. This rewrites damaged ones.
+    // Index units have no checksum. This rewrites corrupt ones.
     this.scrub.check(position - 1)
     const again = this.#entryEndingAt(position) ?? this.holes.endingAt(position)
     if (again !== undefined) return again
@@ -412,40 +408,40 @@ export class LogStore {
   }
 
   #entryEndingAt(position: number): ChainEnd | undefined {
-    const { scan, places } = this.#repairParts
+    const { scan, places } = this.#repairDependencies
     if (!places.byPosition(position - 1)) return undefined
     scan.forget()
     const end = scan.single(places.place.position)
     return end?.position === position && end.index === places.place.index ? end : undefined
   }
 
-  #makeRepairParts(): RepairDependencies {
+  #makeRepairDependencies(): RepairDependencies {
     const { data, index, table } = { data: this.#data, index: this.#index, table: this.#table }
-    const scan = new EntryScan(data, Math.min(CARE_WINDOW_BYTES, data.segmentBytes))
+    const scan = new EntryScan(data, Math.min(SCRUB_WINDOW_BYTES, data.segmentBytes))
     const first = (): FirstEntry => ({ position: this.#firstPosition, index: this.#firstIndex })
     return {
       data,
       index,
       table,
       scan,
-      // After a failed lookup, the callers check for damage themselves.
+      // After a failed lookup, the callers check for corruption themselves.
       places: new EntryLocator({ data, table, scan, first, damaged: () => {} }),
       blanks: new PaddingRepair(data, table, scan),
       holes: this.holes,
       end: () => this.#end,
       first,
       saveAnchor: (anchor) => this.#saveAnchor(anchor),
-      mendSlots: () => this.#mendSlots(),
+      repairSlots: () => this.#repairSlots(),
       found: (finding) => this.onFinding(finding),
     }
   }
 
-  #mendSlots(): string[] {
+  #repairSlots(): string[] {
     const repaired: string[] = []
-    if (this.hardState.mend()) repaired.push(this.layout.hardStatePath)
-    if (this.#lost.mend()) repaired.push(this.layout.lostPath)
-    if (this.#identity.mend()) repaired.push(this.layout.identityPath)
-    if (this.#mark.damagedCopies() > 0) {
+    if (this.hardState.repair()) repaired.push(this.layout.hardStatePath)
+    if (this.#lost.repair()) repaired.push(this.layout.lostPath)
+    if (this.#identity.repair()) repaired.push(this.layout.identityPath)
+    if (this.#mark.corruptCopies() > 0) {
       this.#mark.replace(this.#markOf(MarkState.RUNNING, this.#markedEnd))
       repaired.push(this.layout.markPath)
     }
@@ -458,7 +454,7 @@ export class LogStore {
   }
 
   /**
-   * A piece consists of whole entries and blanks, because the arena is divided only between them.
+   * A piece consists of whole entries and padding, because the arena is split only between them.
    */
   readonly #addUnits = (position: number, offset: number, sizeBytes: number): void => {
     assert(this.#arena !== undefined, 'pieces are of an arena')
@@ -471,10 +467,10 @@ export class LogStore {
       const magic = entryMagic(view, at)
       assert(entryBytes >= BLANK_HEADER_BYTES, 'an entry in the arena has a sane size')
       if (magic !== MAGIC_BLANK) {
-        assert(magic === MAGIC_NORMAL, 'the arena holds entries and blanks only')
+        assert(magic === MAGIC_NORMAL, 'the arena contains only entries and padding')
         const index = entryIndex(view, at)
         assert(index === walked.index + 1, 'entries in the arena follow one another')
-        assert(entryPosition(view, at) === position + done, 'an entry lies at its position')
+        assert(entryPosition(view, at) === position + done, 'an entry is stored at its position')
         const term = entryTerm(view, at)
         assert(term >= walked.term, 'terms never decrease along the log')
         this.#indexWriter.add(position + done, entryBytes, index, term)

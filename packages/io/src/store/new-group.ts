@@ -1,6 +1,6 @@
 /**
- * An operator's decisions about the identity of a store that is not in use. Owns the invariant:
- * after a crash in any step, the store counts in its former group no more than it did before.
+ * Operator actions on the identity of a stopped store. Invariant: a crash in any step never
+ * increases the store's voting status in its former Raft group.
  */
 import { LedgerError, NO_IDENTITY, type ReplicaIdentity } from '@ringledger/base'
 import type { Disk } from '../disk/disk.ts'
@@ -20,9 +20,9 @@ export function readIdentity(
 }
 
 /**
- * Detaches the store from its group permanently. Its log becomes that of a new group, whose voters
- * are `members`, or without them those in the replica's settings. That group starts when all of
- * them run, each one empty or detached in the same way. Returns the store as it was found.
+ * Permanently detaches the store from its Raft group. Its log becomes that of a new Raft group,
+ * whose voters are `members`, or by default the replicas in its settings. The new group starts when
+ * all of them run, each either empty or detached likewise. Returns the store's prior state.
  * @throws LedgerError IN_USE; CORRUPT if entries are unreadable; BAD_REQUEST
  */
 export function forceNewGroup(
@@ -32,7 +32,7 @@ export function forceNewGroup(
 ): Recovered {
   requireStore(config, disk)
   if (members !== undefined && !members.some(({ id }) => id === config.selfId)) {
-    throw new LedgerError('BAD_REQUEST', `the new group must include ${config.selfId} itself`)
+    throw new LedgerError('BAD_REQUEST', `the new Raft group must include ${config.selfId} itself`)
   }
   const { store, recovered } = openStore(config, disk)
   try {
@@ -47,7 +47,7 @@ export function forceNewGroup(
     }
     store.saveIdentity({ ...NO_IDENTITY, diskId: disk.uniqueId(), restored: true })
     const { term, votedFor } = recovered.hardState
-    // Position 0 is before every change that the new group will make.
+    // Position 0 precedes every membership change of the new Raft group.
     const voters = members?.map(({ id, address }) => ({ id, address, votes: true }))
     const lists = voters && {
       committed: { firstPosition: 0, term: 0, members: voters },

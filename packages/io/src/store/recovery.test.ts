@@ -188,7 +188,7 @@ test('a tail without index units is cut, reported and zeroed', () => {
 test('missing segments and unknown files are refused', () => {
   const { disk } = killedStore(60)
   disk.remove(segmentPath(16 * 1024))
-  rejects(disk, /entry 29|files are missing|is not readable/)
+  rejects(disk, /entry 29|files are missing|is unreadable/)
   const other = killedStore(10)
   other.disk.open(`${HOME}/data/notes.txt`, OpenMode.CREATE).close()
   rejects(other.disk, /notes\.txt/)

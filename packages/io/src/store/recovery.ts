@@ -1,12 +1,12 @@
 /**
- * Opens a store. Owns the rule what a start may delete: only the end of the log, as far as it was
- * never known to be durable. An entry was durable if the resume mark includes it, or if there is an
- * index unit of it or of a later entry, because units are written after the sync. If such an entry
- * is now unreadable, it is kept as a hole in the log, to be repaired later. If its place is
- * uncertain, the node does not start (CORRUPT).
+ * Opens and recovers a store. Invariant: recovery deletes only a tail of the log that was never
+ * known to be durable. An entry was durable if the resume mark covers it, or if it or a later entry
+ * has an index unit, because units are written after the sync. If such an entry is now unreadable,
+ * it is kept as a hole for later repair. If its bounds are uncertain, the replica does not start
+ * (CORRUPT).
  *
- * What is kept is synced before it is reported, because a killed process may have left it only in
- * the page cache. What is deleted is overwritten with zeros, durably, so that it never comes back.
+ * Retained data is synced before it is reported, because a killed process may have left it only in
+ * the page cache. Truncated data is durably zeroed, so that it never reappears.
  */
 import { LedgerError, type ReplicaIdentity } from '@ringledger/base'
 import {
@@ -33,7 +33,7 @@ import { MarkFile, MarkState, type ResumeMark } from '../files/resume-mark.ts'
 import { SegmentFiles } from '../files/segment-files.ts'
 import { rejectLost, SlotFileState } from '../files/slot-file.ts'
 import { PaddingRepair } from '../repair/padding-repair.ts'
-import { settleIdentity } from './incarnation.ts'
+import { resolveIdentity } from './incarnation.ts'
 import { IndexingScan, type ScanResult } from './indexing-scan.ts'
 import { resetLog } from './log-reset.ts'
 import { LogStore } from './log-store.ts'
@@ -43,7 +43,7 @@ import { LogStore } from './log-store.ts'
  * contain.
  */
 const PROOF_UNITS = 262_144
-/** If there are more damaged entries than this, the disk has lost its data. */
+/** With more corrupt entries than this, the disk is considered to have lost its data. */
 const MAX_HOLES = 1024
 const SCAN_WINDOW_BYTES: number = 4 * 1024 ** 2
 const SINGLE_WINDOW_BYTES: number = 64 * 1024
@@ -83,7 +83,7 @@ interface FoundLog {
   readonly scannedFrom: number
   readonly result: ScanResult
   readonly holes: readonly Hole[]
-  /** Where the last entry before the first hole ends. The resume mark must not move beyond it. */
+  /** The end of the last entry before the first hole. The resume mark must not move beyond it. */
   readonly sound: ChainEnd
 }
 
@@ -137,9 +137,9 @@ class Recovery {
     const mark = this.#finishReset(noted)
     this.#marked = mark
     if (state === SlotFileState.LOST) {
-      this.#report.push(`${this.#layout.markPath} is unreadable: checking the whole log`)
+      this.#report.push(`${this.#layout.markPath} is unreadable: verifying the whole log`)
     }
-    if (mark?.state === MarkState.TRUNCATING) this.#finishCut(mark)
+    if (mark?.state === MarkState.TRUNCATING) this.#finishTruncation(mark)
     const found = this.#findLog(mark)
     const end = found.result.end
     const clean = mark?.state === MarkState.CLEAN && found.result.entries === 0
@@ -180,7 +180,7 @@ class Recovery {
   }
 
   #settleIdentity(end: ChainEnd): ReplicaIdentity {
-    return settleIdentity({
+    return resolveIdentity({
       disk: this.#disk,
       layout: this.#layout,
       file: this.#identity,
@@ -225,7 +225,7 @@ class Recovery {
     throw new LedgerError(
       'BAD_CONFIG',
       `mappedFileSizeCommitLog is ${configured}, but the store in ${this.#layout.directory} was ` +
-        `made with ${mark.segmentBytes}; it must stay as it is, and be equal on all nodes`,
+        `created with ${mark.segmentBytes}; it cannot change, and must be equal on all replicas`,
     )
   }
 
@@ -244,12 +244,10 @@ class Recovery {
   }
 
   /**
-   * A crash has interrupted a cut that was not reported yet. What follows it does not belong to the
-   * log.
+   * A crash interrupted a truncation before it was reported. Later bytes are not part of the log.
    */
-  #finishCut(mark: ResumeMark): void {
-    // This mark may be only in the page cache, and an older one would expect entries that are cut
-    // now.
+  #finishTruncation(mark: ResumeMark): void {
+    // This mark may be only in the page cache, and an older one would expect the truncated entries.
     this.#markFile.replace(mark)
     const { end } = mark
     this.#data.cut(end.position)
@@ -268,7 +266,7 @@ class Recovery {
       const resumed = this.#resume(mark.end)
       if (resumed !== undefined) return resumed
       this.#report.push(
-        `the log does not match its resume mark at ${mark.end.position}: checking all of it`,
+        `the log does not match its resume mark at ${mark.end.position}: verifying the whole log`,
       )
     }
     const found = this.#scanAll()
@@ -295,8 +293,7 @@ class Recovery {
   }
 
   /**
-   * Where to start scanning: after the entry at the mark, or before it if this entry or its unit is
-   * damaged.
+   * The start of the scan: after the entry at the mark, or before it if it or its unit is corrupt.
    */
   #resumeFrom(marked: ChainEnd, firstPosition: number): ChainEnd | undefined {
     if (marked.term < 0) {
@@ -315,8 +312,8 @@ class Recovery {
   }
 
   /**
-   * The first entry, or its place according to its index unit. There is no entry before it that
-   * confirms the index in its header, so the unit must agree.
+   * The first entry, or its location according to its index unit. No previous entry confirms the
+   * index in its header, so the unit must match.
    */
   #firstEntry(): { position: number; index: number } | undefined {
     const start = this.#data.firstPosition
@@ -345,7 +342,7 @@ class Recovery {
   #scanAll(): FoundLog {
     const first = this.#firstEntry()
     const firstPosition = first?.position ?? this.#data.firstPosition
-    // If the first entry after a deletion is damaged, its index unit still contains its index.
+    // If the first entry after a deletion is corrupt, its index unit still contains its index.
     const firstIndex = first?.index ?? Math.max(0, this.#table.indexAt(firstPosition, 0))
     if (!this.#indexReaches(firstIndex)) this.#index.removeAll()
     const scanned = this.#scanWithHoles(endBeforeFirst(firstPosition, firstIndex))
@@ -353,8 +350,7 @@ class Recovery {
   }
 
   /**
-   * Continues the scan after entries that were durable and are damaged, as long as their place is
-   * certain.
+   * Continues the scan past corrupt entries that were durable, as long as their bounds are known.
    */
   #scanWithHoles(from: ChainEnd): Pick<FoundLog, 'result' | 'holes' | 'sound'> {
     const proven = this.#marked === undefined ? [] : [this.#marked.end]
@@ -364,7 +360,7 @@ class Recovery {
     let sound = result.end
     let entries = result.entries
     while (this.#isDurable(result)) {
-      if (new PaddingRepair(this.#data, this.#table, this.#scan).mend(result.end)) {
+      if (new PaddingRepair(this.#data, this.#table, this.#scan).repair(result.end)) {
         this.#scan.forget()
         this.#report.push(`rewrote corrupt padding after position ${result.end.position}`)
         result = this.#indexing.run(result.end)
@@ -383,7 +379,7 @@ class Recovery {
     return { result: { ...result, entries }, holes, sound }
   }
 
-  /** Whether the entry that ended the scan was durable before. */
+  /** Whether the entry at which the scan stopped had been durable. */
   #isDurable({ end }: ScanResult): boolean {
     const mark = this.#marked
     if (mark === undefined && !this.#disk.exists(this.#layout.markPath)) return false
@@ -410,7 +406,7 @@ class Recovery {
     return position >= this.#index.firstPosition && position <= this.#index.endPosition
   }
 
-  /** Reports what follows the end of the log, cuts it off, and makes durable what is kept. */
+  /** Reports and truncates the bytes after the end of the log, and syncs the rest. */
   #settleTail(found: FoundLog, state: SlotFileState): void {
     const { end, entries, stop, stopPosition } = found.result
     const next = end.index + 1
@@ -425,8 +421,8 @@ class Recovery {
         `checked ${entries} entries from position ${found.scannedFrom} to ${end.position}`,
       )
     }
-    // If there was a second crash without a mark, the next start would find a file that is too
-    // short, and could not know that it was only being cut.
+    // After a second crash without a mark, the next start would find a short file and could not
+    // attribute it to a truncation.
     if (state !== SlotFileState.VALID) {
       this.#index.sync()
       this.#markFile.create(this.#markOf(MarkState.TRUNCATING, end, NOTHING_COMMITTED))
@@ -449,7 +445,7 @@ class Recovery {
     this.#index.sync()
     const rebuilt = this.#trySpans(again.firstIndex, again.firstPosition, again.result.end)
     if (rebuilt === undefined) {
-      throw this.#corrupt(firstPosition, firstIndex, 'the index just built is unreadable')
+      throw this.#corrupt(firstPosition, firstIndex, 'the rebuilt index is unreadable')
     }
     return rebuilt
   }
@@ -470,8 +466,8 @@ class Recovery {
   }
 
   /**
-   * What is certainly committed, according to the resume mark or else to Apache's checkpoint, but
-   * no more than the log contains.
+   * The known commit position, from the resume mark or else Apache's checkpoint, capped at the end
+   * of the log.
    */
   #committed(mark: ResumeMark | undefined, found: FoundLog): Committed {
     const { end } = found.result

@@ -1,6 +1,6 @@
 /**
- * Takes the place of the core thread in tests: appends entries and blanks to an arena, as the
- * consensus package does.
+ * Replaces the core thread in tests: appends entries and padding to an arena, as the consensus
+ * package does.
  */
 import { assert } from '@ringledger/base'
 import {
@@ -25,9 +25,7 @@ export class CoreFake {
     this.arena.reset(end.position)
   }
 
-  /**
-   * Appends an entry whose body consists of equal bytes. Returns false if the arena has no room.
-   */
+  /** Appends an entry whose body repeats one byte. Returns false if the arena is full. */
   append(term: number, bodyBytes: number, fill: number): boolean {
     const { arena, end } = this
     const entryBytes = ENTRY_HEADER_BYTES + bodyBytes
@@ -49,9 +47,9 @@ export class CoreFake {
     return true
   }
 
-  /** The log was cut and ends at `end`. */
+  /** The log was truncated to `end`. */
   cut(end: ChainEnd): void {
-    assert(end.position <= this.end.position, 'a cut does not lengthen the log')
+    assert(end.position <= this.end.position, 'a truncation does not extend the log')
     this.arena.truncate(end.position)
     this.end = end
   }

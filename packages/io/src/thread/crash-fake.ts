@@ -1,7 +1,7 @@
 /**
- * The log of a node on a faulty disk, with random operations, and a model of what must hold. Owns
- * these properties: after any crash, the log is the first part of what was appended; it contains
- * everything that was reported as durable; and nothing that was cut comes back.
+ * Runs random operations on a log on a faulty disk, and checks them against a model. Invariants:
+ * after any crash, the log is a prefix of what was appended, it contains everything that was
+ * reported durable, and no truncated entry reappears.
  */
 import assert from 'node:assert/strict'
 import { FakeClock, type Random, randomBetween, seededRandom } from '@ringledger/base'
@@ -45,9 +45,9 @@ export class CrashFake {
   #durableIndex = -1
   #term = 1
   #hardStates: HardState[] = [{ term: 0, votedFor: null }]
-  #cutPending: number | undefined
+  #truncationPending: number | undefined
   /**
-   * Entries up to this index are committed. They are never cut, but the first ones may be deleted.
+   * Entries up to this index are committed. They are never truncated, but a prefix may be deleted.
    */
   #committedIndex = -1
   /**
@@ -109,9 +109,9 @@ export class CrashFake {
 
   #step(): void {
     const dice = this.#random()
-    if (this.#cutPending !== undefined) return
+    if (this.#truncationPending !== undefined) return
     if (dice < 0.65) this.#append()
-    else if (dice < 0.75) this.#cut()
+    else if (dice < 0.75) this.#truncate()
     else if (dice < 0.85) this.#vote()
     else if (dice < 0.95) this.#clock.advance(randomBetween(this.#random, 0, 5_000))
     else this.#commit()
@@ -139,10 +139,10 @@ export class CrashFake {
     this.#client.removeBelow(this.#endAt(below).position)
   }
 
-  #cut(): void {
+  #truncate(): void {
     if (this.#ends.length === 0) return
     const index = randomBetween(this.#random, this.#committedIndex, this.#ends.length)
-    this.#cutPending = index
+    this.#truncationPending = index
     this.#client.truncate(this.#endAt(index).position, index)
   }
 
@@ -184,8 +184,8 @@ export class CrashFake {
     this.#ends.length = truncated.id + 1
     this.#durableIndex = truncated.id
     this.#core.cut(end)
-    this.#cutPending = undefined
-    // New entries must not look like those that were cut.
+    this.#truncationPending = undefined
+    // New entries must differ from the truncated ones.
     this.#term++
   }
 
@@ -214,7 +214,7 @@ export class CrashFake {
     this.#client = started.client
     this.#agent = started.agent
     const { tail, lastChainCrc, hardState } = this.recovered
-    const needed = Math.min(this.#durableIndex, this.#cutPending ?? Number.POSITIVE_INFINITY)
+    const needed = Math.min(this.#durableIndex, this.#truncationPending ?? Number.POSITIVE_INFINITY)
     assert.ok(tail.lastIndex >= needed, `kept ${tail.lastIndex} of durable ${needed}`)
     assert.ok(tail.lastIndex < appended, 'there is nothing that was not appended')
     assert.ok(tail.firstIndex >= this.#firstIndex && tail.firstIndex <= this.#lastFirstIndex)
@@ -234,7 +234,7 @@ export class CrashFake {
     this.#hardStates = [hardState]
     this.#ends.length = tail.lastIndex + 1
     this.#durableIndex = tail.lastIndex
-    this.#cutPending = undefined
+    this.#truncationPending = undefined
     this.#term++
     this.#checkSpans()
     this.#checkFiles()

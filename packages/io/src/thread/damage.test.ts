@@ -280,7 +280,7 @@ test('a damaged entry is no longer requested once retention has deleted it', () 
   const [heard] = io.settle().filter((each) => each.kind === 'removed')
   assert.deepEqual(heard, { kind: 'removed', firstIndex: heard?.firstIndex, ...removed })
   assert.equal(store.holes.count, 0)
-  assert.match(store.repair(0, logOf(files).subarray(0, endPosition)), /nothing is known/)
+  assert.match(store.repair(0, logOf(files).subarray(0, endPosition)), /no corrupt entry is known/)
 })
 
 /** The sample without its first segment. `corrupt` runs before or after the deletion. */

@@ -1,6 +1,6 @@
 /**
- * The process that `kill.test.ts` kills. It appends entries to the store named by its arguments,
- * without end, and prints a line for each durable position. A line that was received is thus true.
+ * The process that `kill.test.ts` kills. It appends entries indefinitely to the store named by its
+ * arguments, and prints each position after it has become durable.
  */
 import { writeSync } from 'node:fs'
 import { NodeDisk } from '../disk/disk-node.ts'

@@ -1,11 +1,10 @@
 /**
- * The work of the IO thread: it reads commands, writes batches of entries to disk, and answers with
- * events. Owns these rules:
- * - Group commit: everything that was appended during a sync is the next batch, without a timer or
- *   a limit.
- * - Commands are carried out in order.
- * - After the first failed write or sync, nothing is written any more.
- * - Lack of space is no failure: the batch stays in the arena and is tried again.
+ * The I/O thread's main loop: reads commands, writes batches of entries and responds with events.
+ * Invariants:
+ * - Group commit: everything appended during a sync forms the next batch, with no timer or limit.
+ * - Commands are executed in order.
+ * - After the first failed write or sync, nothing more is written.
+ * - A full disk is not a failure: the batch stays in the arena and is retried.
  */
 
 import { assert, type Clock, isReplicaIdentity, systemClock } from '@ringledger/base'
@@ -48,7 +47,7 @@ const SPACE_CHECK_MS = 2_000
 const INDEX_SYNCS_PER_MARK = 16
 /** The same if batches follow one another without a pause. */
 const INDEX_SYNCS_PER_MARK_BUSY = 4
-/** How often Apache's text files are updated, if there is nothing else to do. */
+/** The interval at which Apache's text files are updated while the thread is idle. */
 const TEXT_INTERVAL_MS = 3_000
 const BUSY_MARK_MS = 5_000
 
@@ -106,7 +105,7 @@ export class IoAgent {
     this.#markedMs = this.#textMs
     this.#lockMs = this.#textMs
     const events: MaintenanceEvents = {
-      hasRoom: () => this.#hasEventRoom(),
+      hasRoom: () => this.#hasEventCapacity(),
       report: (event, values) => this.#report(event, values),
     }
     this.#maintenance = new IoMaintenance(options.store, options.port, events, this.#textMs)
@@ -146,7 +145,7 @@ export class IoAgent {
   readonly hasWork = (): boolean =>
     (!this.#held && this.#commands.pending) || (this.#maintenance.suspects && !this.failed)
 
-  /** How long the thread may sleep if `duty` has found nothing to do. */
+  /** The maximum sleep after `duty` found no work. */
   get sleepMs(): number {
     if (this.#diskFull && !this.failed) return SPACE_RETRY_MS
     const upkeepMs = this.#store.textBehind ? TEXT_INTERVAL_MS : LOCK_REFRESH_MS
@@ -166,11 +165,11 @@ export class IoAgent {
   readonly #onCommand = (type: number, offset: number): boolean => {
     if (type === IoCommand.WRITE.type) {
       const toPosition = this.#commands.view.getFloat64(offset, true)
-      assert(this.failed || toPosition >= this.#writeTo, 'writes go on where the last one ended')
+      assert(this.failed || toPosition >= this.#writeTo, 'writes are contiguous')
       this.#writeTo = toPosition
       return true
     }
-    if (!this.#hasEventRoom()) return this.#hold()
+    if (!this.#hasEventCapacity()) return this.#hold()
     if (this.failed) {
       if (type === IoCommand.CLOSE.type) this.#close()
       return true
@@ -183,9 +182,9 @@ export class IoAgent {
   }
 
   /**
-   * Commands are carried out after the writes before them. But if these writes are waiting for
-   * space, some commands must not wait: term and vote (without a leader, no space would be freed),
-   * a cut that makes the waiting writes void, and a close.
+   * Commands run after the writes that precede them. If those writes are waiting for disk space,
+   * some commands must not wait: term and vote (without a leader, no space would be freed), a
+   * truncation that cancels the pending writes, and a close.
    */
   #mayOvertake(type: number, offset: number): boolean {
     if (!this.#batchBlocked) return false
@@ -354,8 +353,8 @@ export class IoAgent {
     const { fullAboveRatio, fullUntilRatio } = this.#store.layout
     const usedRatio = fullAboveRatio < 1 ? this.#store.usedRatio() : 0
     if (free < needed || usedRatio > fullAboveRatio) this.#diskFull = true
-    // There must be some more space than the minimum, so that the state does not change back and
-    // forth. A waiting batch shows by itself when there is enough space.
+    // Hysteresis: free space must exceed the minimum by a margin, so that the state does not flap.
+    // A pending batch detects free space when its retry succeeds.
     else if (
       !this.#batchBlocked &&
       free >= needed + SPACE_CHECK_BYTES &&
@@ -378,15 +377,12 @@ export class IoAgent {
     this.#failure = { file, error: error instanceof Error ? error.message : String(error) }
   }
 
-  /**
-   * Reports a failure, and whether the disk is full. If the event ring has no room, it tries again
-   * later.
-   */
+  /** Reports a failure and the disk-full state. Retries later if the event ring is full. */
   #reportState(): boolean {
     const failurePending = this.#failure !== undefined && !this.#failureReported
     const diskStatePending =
       this.#diskFull !== this.#diskFullReported && this.#failure === undefined
-    if ((!failurePending && !diskStatePending) || this.#closed || !this.#hasEventRoom())
+    if ((!failurePending && !diskStatePending) || this.#closed || !this.#hasEventCapacity())
       return false
     if (this.#failure !== undefined && failurePending) {
       this.#failureReported = true
@@ -401,15 +397,15 @@ export class IoAgent {
   }
 
   #report<Shape extends FrameShape>(event: Shape, values: FrameValues<Shape>): void {
-    assert(writeFrame(this.#events, event, values), 'room for the event was checked before')
+    assert(writeFrame(this.#events, event, values), 'ring capacity for the event was checked')
     if (this.#events.publish()) this.#core.ring()
   }
 
   /**
-   * Whether there is room for any event. If not, the failed claim makes the core thread ring the
-   * doorbell as soon as it has made room.
+   * Whether the ring has capacity for any event. If not, the failed claim makes the core thread
+   * ring the doorbell as soon as it has freed space.
    */
-  #hasEventRoom(): boolean {
+  #hasEventCapacity(): boolean {
     const offset = this.#events.claim(MAX_EVENT_BYTES, IoEvent.FAILED.type)
     this.#events.abort()
     return offset >= 0

@@ -1,7 +1,7 @@
 /**
- * The core thread's access to the IO thread. Owns the order of commands, and the rule that a
- * durable position from before a cut is not reported after it. Writes without another command
- * between them become one. Nothing is sent before `flush`.
+ * The core thread's client of the I/O thread. Invariants: commands keep their order, and a durable
+ * position from before a truncation is not reported after it. Consecutive writes are coalesced.
+ * Nothing is sent before `flush`.
  */
 
 import type { ReplicaIdentity } from '@ringledger/base'
@@ -21,7 +21,7 @@ import type { Hole, LostLog } from '../files/recovered.ts'
 import type { Finding } from '../repair/repair-dependencies.ts'
 import { IoCommand, IoEvent, type IoPort } from './io-port.ts'
 
-/** The end of the log after a cut. */
+/** The end of the log after a truncation. */
 export interface Truncated {
   readonly id: number
   readonly endPosition: number
@@ -33,14 +33,11 @@ export interface Truncated {
 /** The result of a repair. */
 export interface Repaired {
   readonly position: number
-  /**
-   * Where the last entry before the first one that is still damaged ends; Infinity if none is
-   * damaged.
-   */
+  /** The end of the last entry before the first remaining hole; Infinity if there is none. */
   readonly soundPosition: number
   /** `chainCrc` of the last entry of the log; -1 if it is not known yet. */
   readonly lastChainCrc: number
-  /** Why the copy was refused; '' if the entry is repaired. */
+  /** Why the copy was rejected; '' if the entry is repaired. */
   readonly refusal: string
 }
 
@@ -50,34 +47,34 @@ export interface IoEventHandlers {
   onTruncated(truncated: Truncated): void
   onHardStateSaved(id: number): void
   /**
-   * The first failed write or sync. Nothing will be written any more, and the node must leave its
-   * Raft group.
+   * The first failed write or sync. Nothing more is written, and the replica must stop
+   * participating in its Raft group.
    */
   onFailed(file: string, error: string): void
   /** Accept no new writes. Those already accepted will still be written. */
   onDiskFull(): void
   onDiskOk(): void
-  /** Damage was found, and may already be repaired. */
+  /** Corruption was detected, and may already be repaired. */
   onFound?(found: Finding): void
-  /** A damaged entry was found that only a peer can replace. */
+  /** A corrupt entry was detected that only a peer can replace. */
   onHole?(hole: Omit<Hole, 'reason' | 'previousEndPosition'>): void
-  /** The answer to `repair`. */
+  /** The response to `repair`. */
   onRepaired?(repaired: Repaired): void
-  /** The answer to `check`. Damage that was found there was reported before. */
+  /** The response to `check`. Any corruption found there has already been reported. */
   onChecked?(position: number): void
-  /** The answer to `scrub`. */
+  /** The response to `scrub`. */
   onScrubbed?(): void
   /**
-   * Segments were deleted, and the log now starts here. Damage in them no longer matters. For
-   * `soundPosition` see `Repaired`.
+   * Segments were deleted, along with their holes, and the log now starts here. For
+   * `soundPosition`, see `Repaired`.
    */
   onRemoved?(firstPosition: number, firstIndex: number, soundPosition: number): void
   onClosed?(): void
 }
 
 /**
- * How many commands, not counting merged writes, may wait for room in the ring. Raft never has so
- * many in progress.
+ * The maximum number of commands, excluding coalesced writes, that wait for ring capacity. Raft
+ * never has this many in flight.
  */
 const MAX_WAITING = 1024
 
@@ -90,10 +87,10 @@ export class IoClient {
   readonly #writesWake: Int32Array
   #repairing = false
   #writeTo = -1
-  #cutsUnderWay = 0
+  #truncationsInFlight = 0
   #durableSeen: number
   #handlers: IoEventHandlers | undefined
-  /** Each writes its command; false if there is still no room. */
+  /** Each function writes its command, or returns false if the ring is still full. */
   readonly #waiting: (() => boolean)[] = []
 
   constructor(port: IoPort, arena: LogArena) {
@@ -108,11 +105,10 @@ export class IoClient {
   }
 
   /**
-   * The arena is complete up to `toPosition`, the end of an entry: write and sync it. The answer is
-   * `onDurable`.
+   * Writes and syncs the arena up to `toPosition`, the end of an entry. Completes with `onDurable`.
    */
   write(toPosition: number): void {
-    assert(toPosition >= this.#writeTo, 'writes go on where the last one ended')
+    assert(toPosition >= this.#writeTo, 'writes are contiguous')
     this.#writeTo = toPosition
   }
 
@@ -126,20 +122,21 @@ export class IoClient {
   }
 
   /**
-   * Cuts the log files at `position`, the end of an entry. The answer is `onTruncated`. Until then,
-   * the arena's bytes after `position` must not change, because earlier writes may be in progress.
+   * Truncates the log files at `position`, the end of an entry. Completes with `onTruncated`. Until
+   * then, the arena's bytes after `position` must not change, because earlier writes may be in
+   * progress.
    */
   truncate(position: number, id: number): void {
-    this.#cutsUnderWay++
+    this.#truncationsInFlight++
     this.#queue(IoCommand.TRUNCATE, { position, id })
   }
 
   /**
-   * Deletes the whole log and starts an empty one at `position`. A record of what is lost is kept
-   * until `healed` is called. The answer is `onTruncated`.
+   * Deletes the whole log and starts an empty one at `position`. A record of the lost range is kept
+   * until `healed` is called. Completes with `onTruncated`.
    */
   reset(position: number, index: number, lost: LostLog, id: number): void {
-    this.#cutsUnderWay++
+    this.#truncationsInFlight++
     // The waiting write no longer matters.
     this.#writeTo = -1
     const { untilPosition: lostUntil, term: lostTerm } = lost
@@ -147,14 +144,14 @@ export class IoClient {
   }
 
   /**
-   * This node began with an empty disk, and its group has a log. A record of that is kept until
-   * `healed` is called.
+   * Records, until `healed` is called, that this replica started with an empty disk in a Raft group
+   * that already has a log.
    */
   learns({ untilPosition, term }: LostLog): void {
     this.#queue(IoCommand.LEARNS, { lostUntil: untilPosition, lostTerm: term })
   }
 
-  /** It is durable before anything that is requested later. There is no answer. */
+  /** The identity is durable before any later command. There is no response. */
   saveIdentity(identity: ReplicaIdentity): void {
     this.#queue(IoCommand.IDENTITY, identity)
   }
@@ -165,14 +162,14 @@ export class IoClient {
   }
 
   /**
-   * Checks for damage around `position`. The answer is `onChecked`, or `onScrubbed` if a whole pass
-   * was necessary.
+   * Checks for corruption around `position`. Completes with `onChecked`, or with `onScrubbed` if a
+   * full pass was necessary.
    */
   check(position: number): void {
     this.#queue(IoCommand.CHECK, { position })
   }
 
-  /** Checks the whole store now. The answer is `onScrubbed`. */
+  /** Scrubs the whole store immediately. Completes with `onScrubbed`. */
   scrub(): void {
     this.#queue(IoCommand.SCRUB, {})
   }
@@ -191,8 +188,8 @@ export class IoClient {
   }
 
   /**
-   * Replaces the damaged entry at `position` by these bytes from a peer, which are copied. The
-   * answer is `onRepaired`.
+   * Replaces the corrupt entry at `position` with a copy of these bytes from a peer. Completes with
+   * `onRepaired`.
    */
   repair(position: number, bytes: Uint8Array): void {
     assert(!this.#repairing, 'one repair at a time')
@@ -202,17 +199,17 @@ export class IoClient {
     this.#queue(IoCommand.REPAIR, { position, sizeBytes: bytes.length })
   }
 
-  /** The answer is `onHardStateSaved`, once the state is synced. */
+  /** Completes with `onHardStateSaved` once the state is synced. */
   saveHardState(state: HardState, id: number): void {
     const votedFor = state.votedFor ?? ''
-    assert(votedFor !== '' || state.votedFor === null, 'the id of a member has letters')
-    assert(Buffer.byteLength(votedFor) <= MAX_VOTE_BYTES, 'the id of a member is short')
+    assert(votedFor !== '' || state.votedFor === null, 'a replica id is not empty')
+    assert(Buffer.byteLength(votedFor) <= MAX_VOTE_BYTES, 'a replica id is within the length limit')
     const lists = state.lists === undefined ? '' : JSON.stringify(state.lists)
     this.#queue(IoCommand.HARD_STATE, { term: state.term, id, votedFor, lists })
   }
 
   /**
-   * Records what is committed, for the next start. There is no answer. About once a second is
+   * Records the commit position for the next start. There is no response. About once a second is
    * enough.
    */
   checkpoint(commitPosition: number, commitIndex: number): void {
@@ -222,21 +219,21 @@ export class IoClient {
   }
 
   /**
-   * Deletes whole segments before `position`, which must be committed. The answer is `onRemoved`.
+   * Deletes whole segments before `position`, which must be committed. Completes with `onRemoved`.
    */
   removeBelow(position: number): void {
     this.#queue(IoCommand.REMOVE_BELOW, { position })
   }
 
   /**
-   * Writes everything requested before, closes the store properly and ends the IO thread. The
-   * answer is `onClosed`.
+   * Completes all earlier commands, closes the store cleanly and stops the I/O thread. Completes
+   * with `onClosed`.
    */
   close(): void {
     this.#queue(IoCommand.CLOSE, {})
   }
 
-  /** Whether commands are waiting for room in the ring. `poll` sends them later. */
+  /** Whether commands are waiting for ring capacity. `poll` sends them later. */
   get waits(): boolean {
     return this.#waiting.length > 0
   }
@@ -257,7 +254,7 @@ export class IoClient {
     const events = this.#events.drain(this.#onEvent)
     if (this.#events.takeStarved()) this.#doorbell.ring()
     if (this.#waiting.length > 0 || this.#writeTo >= 0) this.flush()
-    if (this.#cutsUnderWay > 0) return events > 0
+    if (this.#truncationsInFlight > 0) return events > 0
     const durable = this.#arena.durable
     if (durable === this.#durableSeen) return events > 0
     this.#durableSeen = durable
@@ -271,7 +268,7 @@ export class IoClient {
     if (this.#waiting.length > 0 || !write()) this.#wait(write)
   }
 
-  /** If a write cannot be sent, it keeps its place before later commands. */
+  /** A write that cannot be sent stays ahead of later commands. */
   #sendOrKeepWrite(): void {
     if (this.#writeTo < 0 || (this.#waiting.length === 0 && this.#sendWrite())) return
     const toPosition = this.#writeTo
@@ -280,7 +277,7 @@ export class IoClient {
   }
 
   #wait(write: () => boolean): void {
-    assert(this.#waiting.length < MAX_WAITING, 'commands wait for room within bounds')
+    assert(this.#waiting.length < MAX_WAITING, 'the command backlog is bounded')
     this.#waiting.push(write)
   }
 
@@ -301,7 +298,7 @@ export class IoClient {
     switch (type) {
       case IoEvent.TRUNCATED.type: {
         const truncated = readFrame(events, IoEvent.TRUNCATED, offset)
-        this.#cutsUnderWay--
+        this.#truncationsInFlight--
         this.#durableSeen = truncated.endPosition
         handlers.onTruncated(truncated)
         break

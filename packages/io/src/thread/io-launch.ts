@@ -1,6 +1,6 @@
 /**
- * Starts the IO thread from the main thread. Owns the order of the start: other threads use the
- * arena only after the store is open and the end of its log is known.
+ * Starts the I/O thread from the main thread. Invariant: other threads use the arena only after the
+ * store is open and the end of its log is known.
  */
 import type { Worker } from 'node:worker_threads'
 import { asLedgerError, LedgerError, startWorker, workerUrl } from '@ringledger/base'
@@ -10,8 +10,8 @@ import type { IoWorkerData, IoWorkerMessage } from './io-worker-data.ts'
 /**
  * Resolves when the store is open. The core thread must then call
  * `arena.reset(recovered.tail.endPosition)` before its first claim. Rejects with the error of
- * `openStore`. The worker ends after the CLOSE command. If it ends for another reason, the process
- * must end too.
+ * `openStore`. The worker exits after the CLOSE command. If it exits for another reason, the
+ * process must exit too.
  */
 export function startIoWorker(
   data: IoWorkerData,
@@ -20,7 +20,12 @@ export function startIoWorker(
   return new Promise((resolve, reject) => {
     const worker = startWorker(workerUrl('./io.worker.ts', import.meta.url), name, data)
     const onEnd = (exitCode: number): void => {
-      reject(new LedgerError('CLOSED', `the IO thread ended with ${exitCode} before it was ready`))
+      reject(
+        new LedgerError(
+          'CLOSED',
+          `the I/O thread exited with code ${exitCode} before it was ready`,
+        ),
+      )
     }
     worker.once('error', (error) => reject(asLedgerError(error)))
     worker.once('exit', onEnd)

@@ -1,7 +1,7 @@
 /**
- * Maintenance of the stored data by the IO thread: scrub passes at a limited rate while there is
- * nothing else to do, checks that other threads request, and repairs with entries from peers. Owns
- * the events about damage: if the event ring is full, they are sent later.
+ * Store maintenance on the I/O thread: throttled scrub passes while idle, checks requested by other
+ * threads, and repairs with entries from peers. Corruption events are queued while the event ring
+ * is full.
  */
 import { assert } from '@ringledger/base'
 import {
@@ -14,13 +14,13 @@ import type { Finding } from '../repair/repair-dependencies.ts'
 import type { LogStore } from '../store/log-store.ts'
 import { IoCommand, IoEvent, type IoPort, MAX_EVENT_TEXT_LENGTH } from './io-port.ts'
 
-/** How much a scrub checks in one step, between two batches. */
+/** The bytes that a scrub verifies in one step, between two batches. */
 const STEP_BYTES: number = 128 * 1024
 /** The same for a scrub that was requested. */
 const DEMANDED_STEP_BYTES: number = 1024 * 1024
 /** The first pass starts this long after the start of the node. */
 const FIRST_PASS_MS = 60_000
-/** If more events than this are waiting, further ones about damage are dropped. */
+/** Beyond this many queued events, further corruption events are dropped. */
 const MAX_WAITING_EVENTS = 256
 
 /** Access to the event ring. */
@@ -49,7 +49,7 @@ export class IoMaintenance {
     store.onFinding = (finding) => this.#found(finding)
   }
 
-  /** Whether a reader on any thread has found damaged bytes. */
+  /** Whether a reader on any thread has reported corrupt bytes. */
   get suspects(): boolean {
     return Atomics.load(this.#suspect, 0) !== 0n
   }
@@ -94,7 +94,7 @@ export class IoMaintenance {
     return true
   }
 
-  /** How long the thread may sleep, as far as this work is concerned. */
+  /** The maximum sleep that maintenance allows the thread. */
   sleepMs(nowMs: number): number {
     if (this.#demanded || this.#waiting.length > 0) return 1
     return Math.max(1, this.#nextStepMs - nowMs)

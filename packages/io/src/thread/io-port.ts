@@ -1,15 +1,15 @@
 /**
- * The interface between the core thread and the IO thread: a ring in each direction, and the IO
+ * The interface between the core thread and the I/O thread: a ring in each direction, and the I/O
  * thread's doorbell.
  */
 import { Doorbell, Histogram, type HistogramShared, SpscRing } from 'sharedarraybuffer-ringbuffer'
 
 /** Core thread to IO thread. */
 export const IoCommand = {
-  /** Comes with every message, so both ends go past `writeFrame` and `readFrame`. */
+  /** Sent for every message, so both sides bypass `writeFrame` and `readFrame`. */
   WRITE: { type: 0, toPosition: 'f64' },
   TRUNCATE: { type: 1, position: 'f64', id: 'i32' },
-  /** `votedFor` is empty if there was no vote, `lists` (JSON) if the members have never changed. */
+  /** `votedFor` is empty if there was no vote, `lists` (JSON) if membership has never changed. */
   HARD_STATE: { type: 2, term: 'f64', id: 'i32', votedFor: 'text', lists: 'text' },
   CHECKPOINT: { type: 3, position: 'f64', index: 'f64' },
   REMOVE_BELOW: { type: 4, position: 'f64' },
@@ -33,7 +33,7 @@ export const IoCommand = {
 
 /** IO thread to core thread. Their values are those that `IoEventHandlers` get. */
 export const IoEvent = {
-  /** Also the answer to RESET. */
+  /** Also the response to RESET. */
   TRUNCATED: {
     type: 0,
     endPosition: 'f64',
@@ -67,9 +67,9 @@ export interface IoPort {
   readonly events: SharedArrayBuffer
   /** The doorbell of the IO thread. */
   readonly doorbell: SharedArrayBuffer
-  /** The copy of an entry from a peer that will replace a damaged one. */
+  /** A peer's copy of an entry, which will replace a corrupt one. */
   readonly repair: SharedArrayBuffer
-  /** Int64: 0, or a position at which a reader on any thread has found damage, plus one. */
+  /** Int64: 0, or one plus a position at which a reader on any thread has detected corruption. */
   readonly suspect: SharedArrayBuffer
   /** Int32: 1 if a write of the log wakes the core thread, 0 if the next turn may notice it. */
   readonly writesWake: SharedArrayBuffer
@@ -84,7 +84,7 @@ export const WRITE_TIME_BOUNDS_MS: readonly number[] = [
 const DEFAULT_REPAIR_BYTES = 64 * 1024
 /** Commands are few and small: one write per turn of the core thread's event loop. */
 const RING_BYTES = 64 * 1024
-/** Texts in events are cut to this length. There are at most two, in UTF-8. */
+/** Texts in events are truncated to this length. There are at most two, in UTF-8. */
 export const MAX_EVENT_TEXT_LENGTH = 1024
 export const MAX_EVENT_BYTES: number = 2 * 3 * MAX_EVENT_TEXT_LENGTH + 64
 
@@ -102,15 +102,14 @@ export function allocateIoPort(maxEntryBytes: number = DEFAULT_REPAIR_BYTES): Io
 }
 
 /**
- * The returned function is for readers on other threads. They call it with the position of damaged
- * bytes, and the IO thread checks them and has them repaired.
+ * Returns a function for readers on other threads. They call it with the position of corrupt bytes,
+ * which the I/O thread then verifies and has repaired.
  */
 export function damageReporter(port: IoPort): (position: number) => void {
   const suspect = new BigInt64Array(port.suspect)
   const doorbell = new Doorbell(port.doorbell)
   return (position) => {
-    // Only one position at a time. Other damage will be found and reported again when it is next
-    // read.
+    // One position at a time. Other corruption is detected and reported again when it is next read.
     Atomics.compareExchange(suspect, 0, 0n, BigInt(position) + 1n)
     doorbell.ring()
   }

@@ -1,4 +1,4 @@
-/** What the parent and the IO thread send each other when the thread starts. */
+/** The startup messages between the I/O thread and its parent. */
 import type { LogArenaShared } from 'sharedarraybuffer-ringbuffer'
 import type { StoreConfig } from '../files/config.ts'
 import type { Recovered } from '../files/recovered.ts'

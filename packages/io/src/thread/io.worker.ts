@@ -1,7 +1,7 @@
 /**
- * Entry point of the IO thread. It opens the store, reports what recovery has found, and then works
- * and sleeps in turn until the CLOSE command. Its event loop never runs, so nothing asynchronous
- * may be started here. An uncaught error ends the thread and, with it, the process.
+ * Entry point of the I/O thread. It opens the store, reports the result of recovery, and runs until
+ * the CLOSE command. Its event loop never runs, so nothing asynchronous may be started here. An
+ * uncaught error terminates the thread and the process.
  */
 import { flushCompileCache } from 'node:module'
 import { parentPort, workerData } from 'node:worker_threads'

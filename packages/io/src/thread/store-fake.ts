@@ -14,8 +14,8 @@ import { allocateIoPort } from './io-port.ts'
 
 const SMALL_ARENA = { sizeBytes: 128 * 1024, maxEntryBytes: 8192 }
 
-/** What the client has reported, in order. */
-export type Heard =
+/** The events that the client has reported, in order. */
+export type ReportedEvent =
   | { readonly kind: 'durable'; readonly position: number }
   | { readonly kind: 'truncated'; readonly end: Truncated }
   | { readonly kind: 'saved'; readonly id: number }
@@ -36,7 +36,7 @@ export class StoreFake {
   readonly core: CoreFake
   readonly client: IoClient
   readonly agent: IoAgent
-  readonly heard: Heard[] = []
+  readonly heard: ReportedEvent[] = []
   /** Rung when the client should poll. */
   readonly coreBell: SharedArrayBuffer = Doorbell.allocate()
 
@@ -64,7 +64,10 @@ export class StoreFake {
   /** Appends `count` entries and requests their write. `settle` carries it out. */
   append(count: number, term = 1, bodyBytes = 500): void {
     for (let i = 0; i < count; i++) {
-      assert.ok(this.core.append(term, bodyBytes, this.core.end.index + 1), 'the arena has room')
+      assert.ok(
+        this.core.append(term, bodyBytes, this.core.end.index + 1),
+        'the arena has capacity',
+      )
     }
     this.client.write(this.core.end.position)
   }
@@ -72,7 +75,7 @@ export class StoreFake {
   /**
    * Lets the agent work until there is nothing left to do. Returns what the client has reported.
    */
-  settle(): Heard[] {
+  settle(): ReportedEvent[] {
     const before = this.heard.length
     this.client.flush()
     while (this.agent.duty()) this.#poll()

@@ -1,7 +1,8 @@
 /**
- * The first start of a member, before it takes part in the group. The members compare their copies
- * of the old commit log over the peer port. This one then starts, completes its copy, or refuses to
- * start. Until then it answers neither votes nor entries, so that no majority counts on its copy.
+ * The first start of a replica, before it joins the broker group. The replicas compare their copies
+ * of the old commit log over the peer port. This replica then starts, fetches the rest of its copy,
+ * or exits with an error. Invariant: until then it responds to neither votes nor appends, so that
+ * no majority depends on its copy.
  */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
@@ -9,9 +10,9 @@ import { LedgerError, logEvent } from '@ringledger/base'
 import type { ForeignMessage } from '@ringledger/engine/internal'
 import { PeerHub, type PeerMessage } from '@ringledger/network'
 import type { OldLogBroker, OldLogSettings, TableTexts } from '../settings.ts'
-import { completeCopy, forgetIncoming } from './completion.ts'
+import { completeCopy, removeIncoming } from './completion.ts'
 import { type CopyState, OldLogCopy, parseCopyState, parseTables } from './copy.ts'
-import { CopyQuestion } from './copy-messages.ts'
+import { CopyRequestKind } from './copy-messages.ts'
 import { decideOldLog, type OldLogDecision } from './decide.ts'
 import { describeDifference } from './difference.ts'
 import { OldLogExchange } from './exchange.ts'
@@ -30,7 +31,7 @@ export class OldLogAgreement {
   readonly #hub: PeerHub
   readonly #otherCopies = new Map<string, CopyState>()
   readonly #tables = new Map<string, TableTexts>()
-  /** The members whose copies this one waits for. */
+  /** The replicas whose reports this replica waits for. */
   readonly #others: readonly string[]
   #ownEnds: readonly number[] = []
   #onChange: () => void = () => {}
@@ -78,8 +79,8 @@ export class OldLogAgreement {
     const decision = decideOldLog(selfId, copies, missing)
     switch (decision.kind) {
       case 'start':
-        forgetIncoming(this.#settings.paths.commitLog)
-        this.#noteSharedTables(own)
+        removeIncoming(this.#settings.paths.commitLog)
+        this.#recordSharedTables(own)
         return true
       case 'complete':
         await this.#complete(own, decision)
@@ -92,7 +93,7 @@ export class OldLogAgreement {
     }
   }
 
-  /** Raft messages that arrive here are dropped: this member takes no part yet. */
+  /** Incoming Raft messages are dropped: this replica does not participate yet. */
   #makeHub(): PeerHub {
     const { ledger } = this.#settings
     const { selfId, members, joins, bindAddress, tls, group, segmentBytes, maxEntryBytes } = ledger
@@ -115,14 +116,14 @@ export class OldLogAgreement {
       {
         onMessage: (from, message, payload, start, end) =>
           this.#exchange.onMessage(from, message as ForeignMessage, payload, start, end),
-        onConnected: (id) => void this.#hear(id),
+        onConnected: (id) => void this.#queryPeer(id),
         onDisconnected: (id) => this.#exchange.onDisconnected(id),
       },
     )
   }
 
-  /** If the connection is lost before the answer, the peer is asked again once it is back. */
-  async #hear(id: string): Promise<void> {
+  /** If the connection is lost before the response, the request is retried after reconnecting. */
+  async #queryPeer(id: string): Promise<void> {
     if (!this.#hub.oldLogs(id)) {
       logEvent(
         this.#broker.log,
@@ -133,9 +134,9 @@ export class OldLogAgreement {
       return
     }
     try {
-      const tables = await this.#exchange.ask(id, CopyQuestion.TABLES)
+      const tables = await this.#exchange.ask(id, CopyRequestKind.TABLES)
       this.#tables.set(id, parseTables(tables, id))
-      await this.#hearState(id)
+      await this.#queryState(id)
     } catch (error) {
       const { message, code } = error as LedgerError
       if (code !== 'CLOSED')
@@ -148,18 +149,18 @@ export class OldLogAgreement {
     }
   }
 
-  /** Asks for digests at the ends of all known copies, so that any two copies can be compared. */
-  async #hearState(id: string): Promise<void> {
+  /** Requests digests at the end offsets of all known copies, so that any two can be compared. */
+  async #queryState(id: string): Promise<void> {
     const own = await this.#copy.state([])
     const ends = new Set([own.report.endOffset, ...this.#ownEnds])
-    const bytes = await this.#exchange.ask(id, CopyQuestion.STATE, { digestAt: [...ends] })
+    const bytes = await this.#exchange.ask(id, CopyRequestKind.STATE, { digestAt: [...ends] })
     const state = parseCopyState(bytes, id)
     this.#otherCopies.set(id, state)
     const end = state.report.endOffset
     if (!ends.has(end)) {
       this.#ownEnds = [...this.#ownEnds, end]
       const earlier = [...this.#otherCopies.keys()].filter((other) => other !== id)
-      await Promise.all(earlier.map((other) => this.#hearState(other)))
+      await Promise.all(earlier.map((other) => this.#queryState(other)))
     }
     this.#onChange()
   }
@@ -186,7 +187,7 @@ export class OldLogAgreement {
     this.#broker.log('info', `the old commit log is complete up to ${reference.report.endOffset}`)
   }
 
-  /** Reads from the first source that answers; waits while none is connected. */
+  /** Reads from the first source that responds; waits while none is connected. */
   async #read(sources: readonly string[], position: number, sizeBytes: number): Promise<Buffer> {
     for (;;) {
       const changed = new Promise<void>((resolve) => {
@@ -210,9 +211,9 @@ export class OldLogAgreement {
   }
 
   async #readFrom(source: string, position: number, sizeBytes: number): Promise<Buffer> {
-    const bytes = await this.#exchange.ask(source, CopyQuestion.READ, { position, sizeBytes })
+    const bytes = await this.#exchange.ask(source, CopyRequestKind.READ, { position, sizeBytes })
     if (bytes.length === sizeBytes) return bytes
-    throw new LedgerError('BAD_REQUEST', `${source} gave ${bytes.length} bytes of ${sizeBytes}`)
+    throw new LedgerError('BAD_REQUEST', `${source} returned ${bytes.length} of ${sizeBytes} bytes`)
   }
 
   async #rejection(
@@ -228,20 +229,21 @@ export class OldLogAgreement {
       read: (position, sizeBytes) => this.#read([than], position, sizeBytes),
       limitMs: DIFFERENCE_LIMIT_MS,
     })
-    // The others still have to hear about this copy before the process ends.
+    // The other replicas still need this copy's report before the process exits.
     await new Promise((resolve) => setTimeout(resolve, LAST_RESPONSES_MS))
     return new LedgerError(
       'BAD_CONFIG',
-      `this copy of the old commit log cannot join its group: ${what}. Nothing was changed; compare ` +
-        'the copies with "mqadmin upgrade compare", and give this node a copy that fits, or none',
+      `this copy of the old commit log cannot join its broker group: ${what}. Nothing was changed; ` +
+        'compare the copies with "mqadmin upgrade compare", and start this replica with a matching ' +
+        'copy or with none',
     )
   }
 
   /**
-   * Writes down which tables the group takes over besides its messages. Must be called before this
-   * node votes; later calls change nothing.
+   * Records the metadata tables that the broker group migrates along with its messages. Must be
+   * called before this replica votes; later calls have no effect.
    */
-  noteTables(others: readonly TableTexts[]): void {
+  recordTables(others: readonly TableTexts[]): void {
     const { root } = this.#settings.paths
     const path = join(root, 'config', TAKEN_OVER_FILE)
     if (existsSync(path)) return
@@ -249,18 +251,15 @@ export class OldLogAgreement {
     writeTableText(path, known ?? this.#broker.joinTables([readTableTexts(root), ...others]))
   }
 
-  /** A group that has begun without this file has its tables in the log already. */
-  #noteSharedTables(own: CopyState): void {
+  /** A broker group that started without this file already has its tables in the log. */
+  #recordSharedTables(own: CopyState): void {
     const isFormed = [...this.#otherCopies.values()].some(({ formed }) => formed)
     const others = [...this.#tables.values()]
     const isKnown = others.some((tables) => tables[TAKEN_OVER_FILE] !== undefined)
-    if (isKnown || (!isFormed && own.report.messages > 0)) this.noteTables(others)
+    if (isKnown || (!isFormed && own.report.messages > 0)) this.recordTables(others)
   }
 
-  /**
-   * Members that are started together find each other at once, so the log mentions only a longer
-   * wait.
-   */
+  /** Replicas that start together connect immediately, so only a longer wait is logged. */
   async #wait(changed: Promise<void>, ids: readonly string[]): Promise<void> {
     this.#broker.work.at(`waiting for ${ids.join(', ')} to compare old commit logs`)
     this.#broker.waitsFor(ids)

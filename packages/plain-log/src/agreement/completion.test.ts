@@ -14,7 +14,7 @@ import { basename, join } from 'node:path'
 import { after, beforeEach, describe, test } from 'node:test'
 import { seededRandom } from '@ringledger/base'
 import { plainLogFiles } from '../files/file-list.ts'
-import { completeCopy, forgetIncoming } from './completion.ts'
+import { completeCopy, removeIncoming } from './completion.ts'
 import { type CopyState, OldLogCopy } from './copy.ts'
 import { makePlainStore, type PlainStoreShape } from './plain-store-fake.ts'
 
@@ -94,7 +94,7 @@ describe('a copy gets what it lacks', () => {
       makePlainStore(own, shape)
       await complete()
       assert.deepEqual(filesOf(own), filesOf(whole))
-      forgetIncoming(directoriesOf(own))
+      removeIncoming(directoriesOf(own))
       assert.deepEqual(readdirSync(join(own, 'commitlog')), readdirSync(join(whole, 'commitlog')))
     })
   }
@@ -108,7 +108,7 @@ describe('a copy gets what it lacks', () => {
     }
     reference = await copyAt(whole).state([])
     await complete()
-    forgetIncoming(directoriesOf(own))
+    removeIncoming(directoriesOf(own))
     assert.deepEqual(filesOf(own), filesOf(whole))
     assert.deepEqual(readdirSync(join(own, 'more')), [newest])
   })
@@ -166,7 +166,7 @@ describe('a copy gets what it lacks', () => {
         bytes[0]! ^= 1
         return bytes
       }),
-      { code: 'CORRUPT', message: /3 times with another digest: nothing was changed/ },
+      { code: 'CORRUPT', message: /digest mismatch in 3 transfers: nothing was changed/ },
     )
     assert.deepEqual(filesOf(own), before)
   })

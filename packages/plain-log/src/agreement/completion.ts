@@ -1,8 +1,8 @@
 /**
- * Fetches from peers what this copy of the old commit log lacks. Owns the invariants: a file joins
- * the log only when it is whole and has the same digest as the reference. Until then it grows in
- * `ringledger-incoming`, where a later start continues. A file that is there already is replaced
- * only by one that begins with the same data.
+ * Fetches the missing part of the old commit log from peers. Invariants: a file joins the log only
+ * when it is complete and its digest matches the reference. Until then it is staged in
+ * `ringledger-incoming`, where a later start resumes. An existing file is replaced only by one of
+ * which it is a prefix.
  */
 import {
   closeSync,
@@ -65,8 +65,8 @@ export async function completeCopy(options: CompletionOptions): Promise<void> {
   }
 }
 
-/** Removes what a start left that ended between the last file and its own clean-up. */
-export function forgetIncoming(directories: string): void {
+/** Removes the leftovers of a start that was interrupted between the last file and its cleanup. */
+export function removeIncoming(directories: string): void {
   for (const directory of directories.split(',')) {
     const incoming = join(directory, INCOMING)
     onDisk(`removal of ${incoming}`, () => rmSync(incoming, { recursive: true, force: true }))
@@ -81,11 +81,11 @@ async function completeFile(
 ): Promise<void> {
   const directory = directoryFor(options.directories, file.name)
   const incoming = join(directory, INCOMING)
-  onDisk(`making ${incoming}`, () => mkdirSync(incoming, { recursive: true }))
+  onDisk(`creation of ${incoming}`, () => mkdirSync(incoming, { recursive: true }))
   const path = join(incoming, file.name)
   for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt++) {
     begin(directory, path, file, ownFile)
-    await fetchRest(options, path, file, onBytes)
+    await fetchRemainder(options, path, file, onBytes)
     const found = await surveyFile({ path, offset: file.offset, digestAt: [] })
     if (found.endOffset === file.endOffset && found.digest === file.digest) {
       settle(directory, path, options.reference.modifiedMs[file.name])
@@ -101,14 +101,14 @@ async function completeFile(
   }
   throw new LedgerError(
     'CORRUPT',
-    `${file.name} of the old commit log came ${MAX_ATTEMPTS} times with another digest: nothing was ` +
-      'changed here; check the network and the copies of the peers',
+    `${file.name} of the old commit log had a digest mismatch in ${MAX_ATTEMPTS} transfers: nothing ` +
+      "was changed on this replica; check the network and the peers' copies",
   )
 }
 
 /**
- * Starts with a copy of what this node has of the file. From then on the file's length says how
- * much of it has arrived.
+ * Starts with a copy of this replica's part of the file. From then on, the file's length is the
+ * transfer's progress.
  */
 function begin(
   directory: string,
@@ -116,7 +116,7 @@ function begin(
   file: FileReport,
   ownFile: FileReport | undefined,
 ): void {
-  onDisk(`beginning of ${path}`, () => {
+  onDisk(`staging of ${path}`, () => {
     if (existsSync(path) && statSync(path).size <= dataBytes(file)) return
     const temporary = `${path}.tmp`
     if (ownFile !== undefined && ownFile.endOffset <= file.endOffset) {
@@ -127,7 +127,7 @@ function begin(
   })
 }
 
-async function fetchRest(
+async function fetchRemainder(
   { read }: CompletionOptions,
   path: string,
   file: FileReport,
@@ -145,7 +145,7 @@ async function fetchRest(
     }
     onBytes(done)
     onDisk(`end of ${path}`, () => ftruncateSync(descriptor, file.sizeBytes))
-    // The old log's last file gets its blank when the log is taken over, on every member.
+    // The old log's last file is padded during migration, on every replica.
     if (file.end !== 'unused' && file.sizeBytes - end >= PLAIN_LOG_BLANK_BYTES) {
       const blank = Buffer.alloc(PLAIN_LOG_BLANK_BYTES)
       writePlainLogBlank(blank, 0, file.sizeBytes - end)
@@ -159,7 +159,7 @@ async function fetchRest(
 
 /** Keeps the time of the file's last change: retention decides by it. */
 function settle(directory: string, path: string, modifiedMs: number | undefined): void {
-  onDisk(`taking over ${path}`, () => {
+  onDisk(`installation of ${path}`, () => {
     if (modifiedMs !== undefined) utimesSync(path, modifiedMs / 1000, modifiedMs / 1000)
     renameSync(path, join(directory, basename(path)))
     syncDirectory(directory)

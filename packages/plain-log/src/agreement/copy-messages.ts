@@ -1,11 +1,11 @@
 /**
- * The messages by which members compare their copies of the old commit log, over the connections of
- * the group. Owns the check of what a peer sends.
+ * The peer messages with which replicas compare their copies of the old commit log, and their
+ * validation.
  */
 import type { ForeignMessage } from '@ringledger/engine/internal'
 
-/** The answer is the payload of the message. */
-export const CopyQuestion = {
+/** The response is the payload of the message. */
+export const CopyRequestKind = {
   /** JSON: a `CopyState`, with digests at `digestAt`. */
   STATE: 'state',
   /** The log's bytes from `position` on, within one file. */
@@ -13,13 +13,13 @@ export const CopyQuestion = {
   /** JSON: the tables of `config/`, by name. */
   TABLES: 'tables',
 } as const
-export type CopyQuestion = (typeof CopyQuestion)[keyof typeof CopyQuestion]
+export type CopyRequestKind = (typeof CopyRequestKind)[keyof typeof CopyRequestKind]
 
-export interface CopyAsk extends ForeignMessage {
+export interface CopyRequest extends ForeignMessage {
   readonly type: 'oldLogAsk'
-  /** Sent back with the answer. */
+  /** Echoed in the response. */
   readonly id: number
-  readonly question: CopyQuestion
+  readonly question: CopyRequestKind
   readonly position: number
   readonly sizeBytes: number
   readonly digestAt: readonly number[]
@@ -28,21 +28,21 @@ export interface CopyAsk extends ForeignMessage {
 export interface CopyResponse extends ForeignMessage {
   readonly type: 'oldLogAnswer'
   readonly id: number
-  /** Why the question is not answered; empty when it is. */
+  /** Why the request was rejected; empty on success. */
   readonly refusal: string
 }
 
-/** The longest piece of the log that one question may ask for. */
+/** The largest range of the log that one request may read. */
 export const MAX_READ_BYTES: number = 4 * 1024 * 1024
 const MAX_DIGESTS = 64
-const QUESTIONS: readonly unknown[] = Object.values(CopyQuestion)
+const REQUEST_KINDS: readonly unknown[] = Object.values(CopyRequestKind)
 
-export function isCopyAsk(message: ForeignMessage): message is CopyAsk {
-  const { type, id, question, position, sizeBytes, digestAt } = message as Partial<CopyAsk>
+export function isCopyRequest(message: ForeignMessage): message is CopyRequest {
+  const { type, id, question, position, sizeBytes, digestAt } = message as Partial<CopyRequest>
   return (
     type === 'oldLogAsk' &&
     isCount(id) &&
-    QUESTIONS.includes(question) &&
+    REQUEST_KINDS.includes(question) &&
     isCount(position) &&
     isCount(sizeBytes) &&
     sizeBytes <= MAX_READ_BYTES &&

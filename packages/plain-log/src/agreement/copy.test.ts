@@ -20,6 +20,6 @@ test('tables are texts by name', () => {
 
 function isRejectionOfN1(error: unknown): boolean {
   assert.ok(error instanceof LedgerError, String(error))
-  assert.match(error.message, /the answer of n1/)
+  assert.match(error.message, /the response of n1/)
   return error.code === 'BAD_REQUEST'
 }

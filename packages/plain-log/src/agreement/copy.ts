@@ -1,6 +1,6 @@
 /**
- * This node's copy of the old commit log: a report with digests, its bytes, its tables. Only reads.
- * The report is kept, because the files do not change any more.
+ * Read-only access to this replica's copy of the old commit log: a report with digests, its bytes
+ * and its tables. The report is cached, because the files no longer change.
  */
 import { mkdirSync, statSync } from 'node:fs'
 import { open } from 'node:fs/promises'
@@ -14,10 +14,10 @@ import {
 } from '@ringledger/upgrade'
 import { plainLogFiles } from '../files/file-list.ts'
 import type { LogPaths, TableTexts } from '../settings.ts'
-import { type CopyAsk, CopyQuestion } from './copy-messages.ts'
+import { type CopyRequest, CopyRequestKind } from './copy-messages.ts'
 import { readTableTexts } from './table-files.ts'
 
-/** What one member says of its copy. */
+/** A replica's report on its copy. */
 export interface CopyState {
   /** Its Raft log has begun, so nothing changes in its old log any more. */
   readonly formed: boolean
@@ -43,7 +43,7 @@ export class OldLogCopy {
     return plainLogFiles(this.#paths.raftLog).length > 0
   }
 
-  /** To be called when the files have changed: the next question looks at them again. */
+  /** Invalidates the cached report. Call it when the files have changed. */
   forget(): void {
     this.#report = undefined
   }
@@ -63,13 +63,13 @@ export class OldLogCopy {
   }
 
   /** @throws LedgerError BAD_REQUEST, DISK_FAILED */
-  async answer(ask: CopyAsk): Promise<Buffer> {
+  async answer(ask: CopyRequest): Promise<Buffer> {
     switch (ask.question) {
-      case CopyQuestion.STATE:
+      case CopyRequestKind.STATE:
         return Buffer.from(JSON.stringify(await this.state(ask.digestAt)))
-      case CopyQuestion.READ:
+      case CopyRequestKind.READ:
         return await this.#read(ask.position, ask.sizeBytes)
-      case CopyQuestion.TABLES:
+      case CopyRequestKind.TABLES:
         return Buffer.from(JSON.stringify(readTableTexts(this.#paths.root)))
     }
   }
@@ -142,10 +142,10 @@ export function parseCopyState(bytes: Buffer, from: string): CopyState {
     typeof formed === 'boolean' &&
     isObject(modifiedMs) &&
     Object.values(modifiedMs).every(Number.isSafeInteger)
-  if (!isState) throw noResponse(from, 'is no state of a copy')
+  if (!isState) throw invalidResponse(from, 'is not a valid report on a copy')
   return {
     formed,
-    report: parseReport(report, `the answer of ${from}`),
+    report: parseReport(report, `the response of ${from}`),
     modifiedMs: modifiedMs as Record<string, number>,
   }
 }
@@ -154,7 +154,7 @@ export function parseCopyState(bytes: Buffer, from: string): CopyState {
 export function parseTables(bytes: Buffer, from: string): TableTexts {
   const texts = parseResponse(bytes, from)
   const isTables = Object.values(texts).every((text) => typeof text === 'string')
-  if (!isTables) throw noResponse(from, 'is no texts of tables')
+  if (!isTables) throw invalidResponse(from, 'is not a valid set of tables')
   return texts as TableTexts
 }
 
@@ -163,9 +163,9 @@ function parseResponse(bytes: Buffer, from: string): Readonly<Record<string, unk
   try {
     value = JSON.parse(bytes.toString('utf8'))
   } catch {
-    throw noResponse(from, 'is no JSON')
+    throw invalidResponse(from, 'is not JSON')
   }
-  if (!isObject(value)) throw noResponse(from, 'is no object')
+  if (!isObject(value)) throw invalidResponse(from, 'is not an object')
   return value
 }
 
@@ -173,6 +173,6 @@ function isObject(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
-function noResponse(from: string, why: string): LedgerError {
-  return new LedgerError('BAD_REQUEST', `the answer of ${from} ${why}`)
+function invalidResponse(from: string, why: string): LedgerError {
+  return new LedgerError('BAD_REQUEST', `the response of ${from} ${why}`)
 }

@@ -1,16 +1,15 @@
 /**
- * Decides what a member does with its copy of the old commit log, from what all members report
- * about theirs. A pure function, so that all members that have the same reports come to the same
- * result. Owns the rules: a group begins when all members were heard. It begins on the copy that
- * more than half of the non-empty copies are equal to or a beginning of. A copy that differs never
- * joins.
+ * Decides what a replica does with its copy of the old commit log, based on the reports of all
+ * replicas. A pure function, so that replicas with the same reports reach the same result.
+ * Invariants: a broker group starts only after all replicas have reported. It starts on the copy of
+ * which more than half of the non-empty copies are prefixes. A diverging copy never joins.
  */
 import { type CopyVerdict, compareReports } from '@ringledger/upgrade'
 import type { CopyState } from './copy.ts'
 
 export type OldLogDecision =
   | { readonly kind: 'wait'; readonly for: readonly string[] }
-  /** This copy is complete, or no member has any. */
+  /** This copy is complete, or no replica has one. */
   | { readonly kind: 'start' }
   /** Fetch the rest from one of `sources`, whose copies are equal to `reference`. */
   | {
@@ -18,15 +17,15 @@ export type OldLogDecision =
       readonly reference: CopyState
       readonly sources: readonly string[]
     }
-  /** This copy does not fit that of the member `than`. */
+  /** This copy conflicts with that of replica `than`. */
   | { readonly kind: 'refuse'; readonly than: string; readonly verdict: Relation }
 
-/** How one copy compares to another. `ahead`: it has more than a group that has begun. */
+/** The relation between two copies. `ahead`: longer than the copy of a running broker group. */
 export type Relation = CopyVerdict | { readonly kind: 'ahead' }
 
 const BEHIND: ReadonlySet<string> = new Set(['empty', 'prefix', 'incomplete'])
 
-/** `copies`: the reports of all members that were heard, this one included. */
+/** `copies` contains all reports received, including this replica's. */
 export function decideOldLog(
   selfId: string,
   copies: ReadonlyMap<string, CopyState>,
@@ -47,7 +46,7 @@ export function decideOldLog(
   return join(selfId, copies, reference)
 }
 
-/** The copy that more than half of the given ones are equal to or a beginning of. */
+/** The copy of which more than half of the candidates are prefixes, equal copies included. */
 function chooseReference(
   given: readonly (readonly [string, CopyState])[],
 ): readonly [string, CopyState] | undefined {
@@ -89,7 +88,7 @@ function isUsable({ kind }: Relation): boolean {
   return kind === 'same' || BEHIND.has(kind)
 }
 
-/** How `copy` compares to `reference`. */
+/** Compares `copy` with `reference`. */
 export function relation(copy: CopyState, reference: CopyState): Relation {
   if (copy.report === reference.report) return { kind: 'same' }
   const compared = compareReports([copy.report, reference.report])

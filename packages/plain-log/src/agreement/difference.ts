@@ -1,4 +1,6 @@
-/** Describes for an operator from which message on two copies of the old commit log differ. */
+/**
+ * Describes, for an operator, the first message at which two copies of the old commit log differ.
+ */
 import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -13,37 +15,37 @@ export interface DifferenceOptions {
   readonly directories: string
   readonly own: CopyState
   readonly other: CopyState
-  /** The member that has the other copy. */
+  /** The replica that has the other copy. */
   readonly than: string
   readonly verdict: Relation
-  /** Reads from the other copy; waits until its member is connected. */
+  /** Reads from the other copy; waits until its replica is connected. */
   read(position: number, sizeBytes: number): Promise<Buffer>
-  /** How long to look for the first message that differs. */
+  /** The time limit for finding the first differing message. */
   readonly limitMs: number
 }
 
-/** Completes the sentence `this copy of the old commit log cannot join its group: …`. */
+/** Completes the sentence `this copy of the old commit log cannot join its broker group: …`. */
 export async function describeDifference(options: DifferenceOptions): Promise<string> {
   const { own, other, than, verdict } = options
   switch (verdict.kind) {
     case 'ahead':
       return (
-        `it has messages that the copy of ${than} lacks, with which the group has begun: it ends at ` +
-        `${own.report.endOffset}, that at ${other.report.endOffset}`
+        `it has messages that are missing from the copy of ${than}, on which the broker group started: ` +
+        `it ends at ${own.report.endOffset}, the other at ${other.report.endOffset}`
       )
     case 'otherSegments':
       return `its files have ${own.report.segmentBytes} bytes, those of ${than} ${other.report.segmentBytes}`
     case 'different':
-      return `it differs from that of ${than} ${await placeOf(options)}`
+      return `it differs from that of ${than} ${await locationOf(options)}`
     default:
-      return `it cannot be told from that of ${than} (${verdict.kind})`
+      return `it cannot be compared with that of ${than} (${verdict.kind})`
   }
 }
 
-async function placeOf(options: DifferenceOptions): Promise<string> {
+async function locationOf(options: DifferenceOptions): Promise<string> {
   const { verdict, than } = options
   if (verdict.kind !== 'different') return ''
-  const inFile = `in ${verdict.file}, from position ${verdict.fromOffset} on`
+  const inFile = `in ${verdict.file}, starting at position ${verdict.fromOffset}`
   let timer: NodeJS.Timeout | undefined
   const tooLate = new Promise<undefined>((resolve) => {
     timer = setTimeout(() => resolve(undefined), options.limitMs)
@@ -55,7 +57,7 @@ async function placeOf(options: DifferenceOptions): Promise<string> {
   const here = first === undefined ? 'no message' : noteText(first)
   const there = second === undefined ? 'no message' : noteText(second)
   const what = here === there ? `${here}, in its ${part}` : `${here} here, ${there} at ${than}`
-  return `in ${verdict.file}, at position ${offset}, from this message on: ${what}`
+  return `in ${verdict.file}, at position ${offset}, starting with this message: ${what}`
 }
 
 /** Fetches the part of the file where the digests differ, and compares message by message. */

@@ -1,16 +1,16 @@
 /**
- * Questions and answers between members about their old logs. Owns the invariant that every
- * question ends: with its answer, or when the connection is lost.
+ * Requests and responses between replicas about their old commit logs. Invariant: every request
+ * completes, either with its response or with an error when the connection is lost.
  */
 import { LedgerError } from '@ringledger/base'
 import type { ForeignMessage } from '@ringledger/engine/internal'
 import type { PeerPiece } from '@ringledger/network'
 import type { OldLogCopy } from './copy.ts'
 import {
-  type CopyAsk,
-  type CopyQuestion,
+  type CopyRequest,
+  type CopyRequestKind,
   type CopyResponse,
-  isCopyAsk,
+  isCopyRequest,
   isCopyResponse,
 } from './copy-messages.ts'
 
@@ -26,15 +26,15 @@ interface Waiting {
   readonly reject: (error: Error) => void
 }
 
-/** How many questions of one peer are answered at a time; more are refused. */
-const MAX_UNDER_WAY = 8
+/** The maximum number of in-flight requests per peer; further ones are rejected. */
+const MAX_IN_FLIGHT = 8
 
 export class OldLogExchange {
   readonly #copy: OldLogCopy
   readonly #selfId: string
   readonly #send: SendCopyMessage
   readonly #waiting = new Map<number, Waiting>()
-  readonly #underWay = new Map<string, number>()
+  readonly #inFlight = new Map<string, number>()
   #nextId = 1
 
   constructor(selfId: string, copy: OldLogCopy, send: SendCopyMessage) {
@@ -43,14 +43,14 @@ export class OldLogExchange {
     this.#send = send
   }
 
-  /** Rejects when the peer is not connected, is lost, or refuses to answer. */
+  /** Rejects if the peer is not connected, disconnects or rejects the request. */
   ask(
     to: string,
-    question: CopyQuestion,
+    question: CopyRequestKind,
     fields: { position?: number; sizeBytes?: number; digestAt?: readonly number[] } = {},
   ): Promise<Buffer> {
     const id = this.#nextId++
-    const message: CopyAsk = {
+    const message: CopyRequest = {
       type: 'oldLogAsk',
       from: this.#selfId,
       to,
@@ -76,7 +76,7 @@ export class OldLogExchange {
     start: number,
     end: number,
   ): void {
-    if (isCopyAsk(message)) void this.#response(from, message)
+    if (isCopyRequest(message)) void this.#respond(from, message)
     else if (isCopyResponse(message)) this.#settle(from, message, payload, start, end)
   }
 
@@ -84,7 +84,7 @@ export class OldLogExchange {
     for (const [number, { to, reject }] of this.#waiting) {
       if (to !== id) continue
       this.#waiting.delete(number)
-      reject(new LedgerError('CLOSED', `${id} is gone`))
+      reject(new LedgerError('CLOSED', `${id} disconnected`))
     }
   }
 
@@ -102,19 +102,19 @@ export class OldLogExchange {
     else waiting.reject(new LedgerError('BAD_REQUEST', `${from}: ${refusal}`))
   }
 
-  async #response(from: string, ask: CopyAsk): Promise<void> {
-    const busy = this.#underWay.get(from) ?? 0
-    if (busy >= MAX_UNDER_WAY) {
+  async #respond(from: string, ask: CopyRequest): Promise<void> {
+    const busy = this.#inFlight.get(from) ?? 0
+    if (busy >= MAX_IN_FLIGHT) {
       this.#reply(from, ask.id, 'too many questions at once', Buffer.alloc(0))
       return
     }
-    this.#underWay.set(from, busy + 1)
+    this.#inFlight.set(from, busy + 1)
     try {
       this.#reply(from, ask.id, '', await this.#copy.answer(ask))
     } catch (error) {
       this.#reply(from, ask.id, (error as Error).message, Buffer.alloc(0))
     } finally {
-      this.#underWay.set(from, (this.#underWay.get(from) ?? 1) - 1)
+      this.#inFlight.set(from, (this.#inFlight.get(from) ?? 1) - 1)
     }
   }
 

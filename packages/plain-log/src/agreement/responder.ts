@@ -1,6 +1,6 @@
 /**
- * Answers members at their first start that ask for this node's copy of the old commit log. The
- * code for it is loaded when the first one asks: most groups never need it.
+ * Serves this replica's copy of the old commit log to replicas at their first start. The
+ * implementation is loaded on the first request, because most broker groups never need it.
  */
 import type { LogPaths } from '../settings.ts'
 import type { OldLogExchange, SendCopyMessage } from './exchange.ts'

@@ -1,4 +1,6 @@
-/** Reads the table files of a member, which a group takes over besides its messages. */
+/**
+ * Reads a replica's metadata table files, which the broker group migrates along with its messages.
+ */
 
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -6,7 +8,7 @@ import { NodeDisk, replaceText } from '@ringledger/io/readers'
 import { parseLenientJson } from '@ringledger/protocol'
 import type { TableTexts } from '../settings.ts'
 
-/** Below `config/`: what the group took over, joined from the tables of all members. */
+/** In `config/`: the migrated tables, merged from those of all replicas. */
 export const TAKEN_OVER_FILE = 'ringledger-takeover.json'
 const FILES: readonly string[] = [
   'topics.json',

@@ -1,4 +1,4 @@
-/** Where the messages of one file of a plain log end. */
+/** Finds the end of the messages in one file of a plain log. */
 import type { PlainLogFile, PlainWalk } from '../plain-log.ts'
 import { fileEnd } from './file-list.ts'
 import { PlainLogReader } from './log-reader.ts'
@@ -6,9 +6,9 @@ import { PlainLogReader } from './log-reader.ts'
 export interface MessagesEnd {
   /** Position behind the last message. */
   readonly end: number
-  /** A blank follows it: the file is finished. */
+  /** Padding follows: the file is complete. */
   readonly isClosed: boolean
-  /** What else follows it; `unused`: only zeros. */
+  /** The kind of data that follows otherwise; `unused` means only zeros. */
   readonly reason: string
 }
 

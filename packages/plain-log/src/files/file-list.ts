@@ -21,7 +21,7 @@ export function plainLogFiles(directories: string): PlainLogFile[] {
   return files.sort((left, right) => left.position - right.position)
 }
 
-/** Where a file of that name belongs: where it is already, or in the first directory. */
+/** The directory for a file of this name: the one that contains it, or else the first. */
 export function directoryFor(directories: string, name: string): string {
   const all = directories.split(',')
   return all.find((directory) => existsSync(join(directory, name))) ?? (all[0] as string)

@@ -34,17 +34,18 @@ export class JoinedLog implements RaftFiles {
   }
 
   /**
-   * Peers repair the Raft log. Nobody repairs a plain log, so the error says where it is damaged.
+   * Peers repair the Raft log, but a plain log cannot be repaired, so the error has the location.
    */
   damaged(position: number, reason: string): Error {
     const { plain } = this
     if (position >= plain.raftFirstPosition) {
       return (
-        this.#raft.damaged?.(position, reason) ?? new Error(`damaged at ${position}: ${reason}`)
+        this.#raft.damaged?.(position, reason) ??
+        new Error(`corrupt at position ${position}: ${reason}`)
       )
     }
     const path = plain.fileAt(position)?.path ?? 'a missing file'
     const what = plain.isWholeLog ? 'the commit log' : 'the old commit log'
-    return new Error(`${path}: ${what} is damaged at position ${position} (${reason})`)
+    return new Error(`${path}: ${what} is corrupt at position ${position} (${reason})`)
   }
 }

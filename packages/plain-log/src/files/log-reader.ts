@@ -1,6 +1,6 @@
 /**
- * Reads the files of a plain commit log, and deletes the oldest ones when retention asks for it.
- * Nothing is ever written here. Owns the rule that nothing at or behind the log's end is read.
+ * Reads the files of a plain commit log, and deletes the oldest ones for retention. It never
+ * writes. Invariant: nothing at or after the end of the log is read.
  */
 import { closeSync, openSync, readSync, rmSync } from 'node:fs'
 import { dirname } from 'node:path'
@@ -66,7 +66,7 @@ export class PlainLogReader implements PlainLog {
     return this.#knownFileAt(position)
   }
 
-  /** Where the next file at or behind `position` begins; the log's end when there is none. */
+  /** The start of the first file at or after `position`; the end of the log if there is none. */
   nextFileFrom(position: number): number {
     return this.#files.find((file) => file.position >= position)?.position ?? this.endPosition
   }
@@ -97,9 +97,7 @@ export class PlainLogReader implements PlainLog {
           'skipping to the next message'
   }
 
-  /**
-   * Move the log's first position there before, so that no reader looks for what is being deleted.
-   */
+  /** Advance the log's first position first, so that no reader accesses the files being deleted. */
   removeBelow(position: number): void {
     for (;;) {
       const oldest = this.#files[0]

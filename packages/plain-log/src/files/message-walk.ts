@@ -1,13 +1,12 @@
 /**
- * Walks a plain commit log over its files. A walk steps over damage to the next message, and over
- * files that are missing.
+ * Iterates over the messages of a plain commit log, skipping corrupt ranges and missing files.
  */
 import type { ReadByPosition } from '@ringledger/base'
 import { PlainScan } from '@ringledger/protocol'
 import type { PlainLogFile, PlainWalk } from '../plain-log.ts'
 import { fileEnd } from './file-list.ts'
 
-/** What a walk needs of the log's reader. */
+/** The part of the log reader that the iteration needs. */
 interface WalkedLog extends ReadByPosition {
   readonly endPosition: number
   fileAt(position: number): PlainLogFile | undefined

@@ -1,6 +1,6 @@
 /**
- * Finds out which files of a plain log are in use, and clears away the others before the log is
- * opened. Owns the rule that no file with a message in it is moved or deleted.
+ * Determines which files of a plain log are in use, and removes the others before the log is
+ * opened. Invariant: a file that contains a message is never moved or deleted.
  */
 import { renameSync, rmSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
@@ -39,13 +39,13 @@ function checkSizes(files: readonly PlainLogFile[], fileBytes: number): void {
   throw new LedgerError(
     'BAD_CONFIG',
     `${wrong.path} has ${wrong.sizeBytes} bytes, but mappedFileSizeCommitLog is ${fileBytes}: set ` +
-      'it to what the old broker had, all files of a log need the same; nothing was changed',
+      "it to the old broker's value; all files of a log must have that size; nothing was changed",
   )
 }
 
 function clearAway(file: PlainLogFile, report: Report): void {
   const directory = dirname(file.path)
-  onDisk(`clearing away ${file.path}`, () => {
+  onDisk(`cleanup of ${file.path}`, () => {
     if (isUnused(file)) {
       rmSync(file.path)
       report('info', `removed the unused preallocated file ${file.path}`)

@@ -1,10 +1,9 @@
 /**
- * Takes over the commit log from before DLedger mode when a broker starts, exactly as Apache's
- * broker does. If there is a Raft log, the position of its first file says where the old log ends.
- * If there is none, the old log's last file is closed with a blank, and the Raft log will begin
- * behind that file. Owns the invariant that no message is ever changed or dropped: the only bytes
- * that are written are the 8 of that blank, behind the last message. After a crash at any point the
- * next start does the same again.
+ * Migrates a pre-DLedger commit log at broker startup, exactly as Apache's broker does. If a Raft
+ * log exists, the position of its first file is the end of the old log. Otherwise the old log's
+ * last file is closed with padding, and the Raft log begins after that file. Invariant: no message
+ * is ever changed or dropped; only the 8 bytes of that padding header are written, after the last
+ * message. Idempotent after a crash at any point.
  */
 import { closeSync, fsyncSync, openSync, readSync } from 'node:fs'
 import { LedgerError, logEvent } from '@ringledger/base'
@@ -16,11 +15,11 @@ import { fileEnd, plainLogFiles } from '../files/file-list.ts'
 import { keepUsedFiles, type Report } from '../files/used-files.ts'
 import type { PlainLogFile } from '../plain-log.ts'
 
-/** The old commit log of a group. Plain data, because it travels to the broker thread. */
+/** The old commit log of a broker group. Plain data, because it is sent to the broker thread. */
 export interface OldLog {
   /** The files below the Raft log, oldest first; empty without an old log. */
   readonly files: readonly PlainLogFile[]
-  /** Where these files end and the Raft log begins; 0 without an old log. */
+  /** The end of these files and the start of the Raft log; 0 without an old log. */
   readonly raftFirstPosition: number
 }
 
@@ -58,9 +57,9 @@ function filesBelow(
   if (beyond !== undefined) {
     throw new LedgerError(
       'BAD_CONFIG',
-      `${beyond.path} holds messages, but the Raft log begins at ${raftFirstPosition}: a broker ` +
-        'without DLedger wrote to this store after it had joined its group, and both cannot be ' +
-        'served. Restore one of the two from a copy; nothing was changed',
+      `${beyond.path} contains messages, but the Raft log begins at ${raftFirstPosition}: a broker ` +
+        'without DLedger wrote to this store after it had joined its broker group, and only one ' +
+        'of the two logs can be served. Restore one of them from a copy; nothing was changed',
     )
   }
   const below = files.filter((file) => file.position < raftFirstPosition)
@@ -78,7 +77,7 @@ function filesBelow(
   return { files: below, raftFirstPosition }
 }
 
-/** There is no Raft log yet. It will begin where the old log's last file ends. */
+/** There is no Raft log yet. It will begin at the end of the old log's last file. */
 function closeOldLog(files: readonly PlainLogFile[], segmentBytes: number, report: Report): OldLog {
   if (!files.some(hasMessage)) return NO_OLD_LOG
   const used = keepUsedFiles(files, segmentBytes, report)
@@ -93,7 +92,7 @@ function closeOldLog(files: readonly PlainLogFile[], segmentBytes: number, repor
   return { files: used, raftFirstPosition }
 }
 
-/** Writes the blank behind the last message, unless it is there. */
+/** Writes the padding after the last message, unless it exists. */
 function closeFile(file: PlainLogFile, report: Report): void {
   const { end, reason, isClosed } = findMessagesEnd(file)
   const leftBytes = fileEnd(file) - end

@@ -1,7 +1,7 @@
 /**
- * What a broker does about an old commit log before anything else starts. At its first start it
- * agrees on the log with the other members. Then, as at every start, it takes the log over. Owns
- * the note that the members have agreed.
+ * Handles an old commit log before the rest of the broker starts. At the first start, it reconciles
+ * the log with the other replicas and records their agreement. At every start, it then migrates the
+ * log.
  */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
@@ -21,7 +21,7 @@ export async function prepareOldLog(
   const { paths, ledger } = settings
   const layout = storeLayout(ledger.store)
   const agreedPath = join(layout.directory, 'ringledger-agreed')
-  const takeOver = (): OldLog =>
+  const migrate = (): OldLog =>
     migrateOldLog(paths.commitLog, ledger.store, (level, line, event) =>
       broker.log(level, line, event),
     )
@@ -29,7 +29,7 @@ export async function prepareOldLog(
     plainLogFiles(layout.dataDirectory).length === 0 &&
     !existsSync(layout.markPath) &&
     !existsSync(agreedPath)
-  if (!isFirst) return takeOver()
+  if (!isFirst) return migrate()
   if (hasRunPlain(paths.root)) {
     forgetForeignRun(paths.root, paths.notes, (line) => broker.log('info', line))
   }
@@ -43,8 +43,8 @@ export async function prepareOldLog(
     new NodeDisk().makeDirectory(layout.directory)
     await (await newAgreement()).run()
   }
-  const oldLog = takeOver()
+  const oldLog = migrate()
   if (isGroup) replaceText(new NodeDisk(), agreedPath, `${oldLog.raftFirstPosition}\n`)
-  else if (oldLog.files.length > 0) (await newAgreement()).noteTables([])
+  else if (oldLog.files.length > 0) (await newAgreement()).recordTables([])
   return oldLog
 }

@@ -1,8 +1,8 @@
 /**
- * Writes the files of a plain commit log in Apache's layout. Each is named by its first position
- * and has its full length from the start, because Apache's broker exits when it finds another
- * length. A new file grows in a directory beside them, which Apache ignores, and is renamed when it
- * is complete. Owns the invariant that a file is synced before the next one is begun.
+ * Writes the files of a plain commit log in Apache's layout. Each is named after its first position
+ * and has its full length from creation, because Apache's broker exits on any other length. A new
+ * file is prepared in a sibling directory, which Apache ignores, and renamed when complete.
+ * Invariant: a file is synced before the next one is started.
  */
 import { join } from 'node:path'
 import { type Disk, type DiskFile, OpenMode } from '@ringledger/io'

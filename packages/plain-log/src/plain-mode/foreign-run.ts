@@ -1,7 +1,7 @@
 /**
- * Finds out whether Apache's broker has run on a plain store since ours did. It changes queues, key
- * index and tables, and may cut the log, so that what we noted about them is no longer true. Apache
- * writes the file `lock` at every start and we never do, so the time of that file tells.
+ * Detects whether Apache's broker has run on a plain store since RingLedger last did. It changes
+ * consume queues, key index and tables, and may truncate the log, which invalidates RingLedger's
+ * checkpoints. Only Apache writes the file `lock`, at every start, so its timestamp reveals a run.
  */
 import { existsSync, statSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,7 +1,7 @@
 /**
- * Writes a plain log from the arena to its files. Everything that arrived since the last turn takes
- * one write and one fdatasync. Owns the invariants: `arena.durable` is raised after the fdatasync,
- * `written` after the write. A failed sync ends the process; lack of space does not.
+ * Writes a plain log from the arena to its files, with one write and one fdatasync per batch.
+ * Invariants: `written` advances after the write, and `arena.durable` after the fdatasync. A failed
+ * sync terminates the process; a full disk does not.
  */
 
 import { isNoSpace } from '@ringledger/base/internal'
@@ -27,8 +27,7 @@ export interface PlainIoConfig {
   readonly syncBeforeAck: boolean
   readonly minimumFreeBytes: number
   /**
-   * New messages are refused when more than this part of the disk is in use, until the part in use
-   * has fallen to the other.
+   * New messages are rejected above this disk usage, until it has fallen to the lower threshold.
    */
   readonly fullAboveRatio: number
   readonly fullUntilRatio: number
@@ -40,7 +39,7 @@ export interface PlainIoDependencies {
   readonly arena: LogArenaShared
   readonly io: PlainIoShared
   readonly coreBell: SharedArrayBuffer
-  /** Where the log ended at the start of the broker. */
+  /** The end of the log at broker startup. */
   readonly endPosition: number
   nowMs(): number
 }
@@ -87,7 +86,7 @@ export class PlainIoAgent {
     return this.#arena.appended > this.#written
   }
 
-  /** How long the thread may sleep if nothing arrives. */
+  /** The maximum sleep while the thread is idle. */
   get waitMs(): number {
     if (this.#durable === this.#written) return MAX_WAIT_MS
     return Math.max(0, Math.min(MAX_WAIT_MS, this.#syncedMs + ASYNC_SYNC_MS - this.#parts.nowMs()))

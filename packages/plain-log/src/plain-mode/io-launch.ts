@@ -1,4 +1,4 @@
-/** What is checked before the IO thread of a plain log starts, and where its entry lies. */
+/** The entry point of a plain log's I/O thread, and the checks before it starts. */
 import { join } from 'node:path'
 import { LedgerError, workerUrl } from '@ringledger/base'
 import { NodeDisk } from '@ringledger/io'
@@ -19,8 +19,8 @@ export function rejectRaftLog({ root, raftLog }: LogPaths): void {
   if (found === undefined) return
   throw new LedgerError(
     'BAD_CONFIG',
-    `enableDLegerCommitLog=false, but ${found} holds a Raft log: its messages would not be served. ` +
-      'Set it to true, or make a plain store of it first (mqadmin upgrade rollback); nothing was ' +
-      'changed',
+    `enableDLegerCommitLog=false, but ${found} contains a Raft log, whose messages would not be ` +
+      'served. Set it to true, or first convert the store to a plain one (mqadmin upgrade ' +
+      'rollback); nothing was changed',
   )
 }

@@ -1,6 +1,6 @@
 /**
- * What the IO thread of a plain log is given, and what it reports. Plain data, because it travels
- * between threads.
+ * The startup data and the notifications of a plain log's I/O thread. Plain data, because it is
+ * sent between threads.
  */
 import type { LogNote } from '@ringledger/base'
 import type { LogArenaShared } from 'sharedarraybuffer-ringbuffer'

@@ -1,6 +1,5 @@
 /**
- * The memory that the core thread and the IO thread of a plain log share in addition to the log
- * arena.
+ * The memory that the core thread and a plain log's I/O thread share in addition to the log arena.
  */
 import { WRITE_TIME_BOUNDS_MS } from '@ringledger/io'
 import { Doorbell, Histogram, type HistogramShared } from 'sharedarraybuffer-ringbuffer'
@@ -58,7 +57,7 @@ export class PlainIoWords {
     Atomics.store(this.#closing, 0, closing ? 1 : 0)
   }
 
-  /** Set by the IO thread: there is no space, so new messages must be refused. */
+  /** Set by the I/O thread: the disk is full, so new messages must be rejected. */
   get full(): boolean {
     return Atomics.load(this.#full, 0) !== 0
   }

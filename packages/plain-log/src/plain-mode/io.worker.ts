@@ -1,6 +1,6 @@
 /**
- * Entry of the IO thread of a plain log: opens the store under its lock, then writes until it is
- * told to close. An error that escapes ends the thread and, with it, the process.
+ * Entry point of a plain log's I/O thread: locks and opens the store, then writes until it is
+ * closed. An uncaught error terminates the thread and the process.
  */
 import { join } from 'node:path'
 import { parentPort, workerData } from 'node:worker_threads'

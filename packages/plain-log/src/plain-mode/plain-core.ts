@@ -1,8 +1,8 @@
 /**
- * The core thread's log in plain mode: one node without Raft, which always is the master. A message
- * counts when the disk has it (SYNC_FLUSH) or when the kernel has it (ASYNC_FLUSH), as with Apache.
- * Owns the invariant that readers see nothing before that. Has the interface by which the broker's
- * core thread uses a Raft log, too.
+ * The core thread's log in plain mode: a single broker without Raft, which is always the master. As
+ * in Apache RocketMQ, a message is committed once it is synced (SYNC_FLUSH) or in the page cache
+ * (ASYNC_FLUSH). Invariant: readers see only committed messages. Implements the same interface as
+ * the core thread's Raft log.
  */
 import { logEvent } from '@ringledger/base'
 import { Role } from '@ringledger/consensus'
@@ -22,7 +22,7 @@ export interface PlainCoreDependencies {
   readonly syncBeforeAck: boolean
   readonly arena: LogArenaShared
   readonly io: PlainIoShared
-  /** Where the log ended at the start of the broker. */
+  /** The end of the log at broker startup. */
   readonly endPosition: number
   readonly hooks: PlainCoreHooks
 }
@@ -33,7 +33,7 @@ export class PlainCore {
   readonly #parts: PlainCoreDependencies
   readonly #io: PlainIoWords
   readonly #ioBell: Doorbell
-  #handedOn: number
+  #published: number
   #full = false
   #onStored: (() => void) | undefined
 
@@ -44,7 +44,7 @@ export class PlainCore {
     this.arena.reset(endPosition)
     this.arena.committed = endPosition
     this.replica = new PlainOrder(this.arena, fileBytes, endPosition)
-    this.#handedOn = endPosition
+    this.#published = endPosition
     this.#io = new PlainIoWords(io)
     this.#ioBell = new Doorbell(io.bell)
   }
@@ -52,7 +52,7 @@ export class PlainCore {
   async start(): Promise<void> {
     const { hooks, selfId, endPosition } = this.#parts
     hooks.touch()
-    hooks.onRole(Role.leader, this.replica.term, selfId, endPosition, 'plain mode, no group')
+    hooks.onRole(Role.leader, this.replica.term, selfId, endPosition, 'plain mode, no replication')
   }
 
   pollStorage(): void {
@@ -70,14 +70,17 @@ export class PlainCore {
 
   endTurn(): void {
     const end = this.replica.endPosition
-    if (end === this.#handedOn) return
-    this.#handedOn = end
+    if (end === this.#published) return
+    this.#published = end
     this.arena.appended = end
     this.#ioBell.ring()
   }
 
   transfer(): void {
-    this.#parts.hooks.onTransferred(false, 'this broker has no group to hand over to')
+    this.#parts.hooks.onTransferred(
+      false,
+      'this broker has no other replicas to transfer leadership to',
+    )
   }
 
   async close(): Promise<void> {
@@ -90,9 +93,9 @@ export class PlainCore {
     if (!this.#stored) await stored
   }
 
-  /** Messages that find no space do not count: nobody got an answer for them. */
+  /** Messages waiting for disk space are ignored: they were never acknowledged. */
   get #stored(): boolean {
-    return this.arena.durable >= this.#handedOn || this.#io.full
+    return this.arena.durable >= this.#published || this.#io.full
   }
 
   #reportFull(): void {

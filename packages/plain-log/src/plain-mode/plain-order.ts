@@ -1,7 +1,7 @@
 /**
- * Puts messages at the end of a plain log, into the arena, exactly as Apache's broker does: one
- * behind the other without entry headers, and a blank of at least 8 bytes where the next message
- * does not fit into its file. Owns the end of the log. Belongs to the core thread.
+ * Appends messages to a plain log in the arena, exactly as Apache's broker does: consecutively,
+ * without entry headers, and with at least 8 bytes of padding where the next message does not fit
+ * into the file. Tracks the end of the log. Used only on the core thread.
  */
 import { assert } from '@ringledger/base'
 import { ClaimRefusal, type CommittedBoundary, type LogEnd } from '@ringledger/consensus'
@@ -65,7 +65,7 @@ export class PlainOrder {
     if (!this.#mayGrowBy(messageBytes)) return ClaimRefusal.BUSY
     const left = this.#fileBytes - (this.#end % this.#fileBytes)
     const paddingBytes = neededBytes > left ? left : 0
-    if (paddingBytes > 0 && !this.#layPadding(paddingBytes)) return ClaimRefusal.BUSY
+    if (paddingBytes > 0 && !this.#writePadding(paddingBytes)) return ClaimRefusal.BUSY
     const position = this.#end + paddingBytes
     const offset = arena.claim(position, messageBytes)
     if (offset < 0) return ClaimRefusal.BUSY
@@ -80,8 +80,8 @@ export class PlainOrder {
   }
 
   /**
-   * Room for messages, and blanks between them, of together `sizeBytes` that somebody else lays
-   * behind the end of the log. Returns its arena offset, or a ClaimRefusal.
+   * Claims `sizeBytes` after the end of the log, which the caller fills with messages and padding.
+   * Returns the arena offset, or a ClaimRefusal.
    */
   claimRun(sizeBytes: number): number {
     if (!this.#mayGrowBy(sizeBytes)) return ClaimRefusal.BUSY
@@ -89,7 +89,9 @@ export class PlainOrder {
     return offset < 0 ? ClaimRefusal.BUSY : offset
   }
 
-  /** `lapEnd`: where the message ends that crossed the end of a lap of the arena; 0: none did. */
+  /**
+   * `lapEnd` is the end of the message that crossed the arena's wrap-around point; 0 if none did.
+   */
   sealRun({ endPosition }: LogEnd, lapEnd: number): void {
     if (lapEnd > 0) this.#arena.endLap(lapEnd)
     this.#end = endPosition
@@ -97,7 +99,7 @@ export class PlainOrder {
   }
 
   takeBack({ endPosition }: LogEnd): void {
-    assert(endPosition >= this.#arena.appended, 'what was handed on stays')
+    assert(endPosition >= this.#arena.appended, 'published messages are never discarded')
     this.#end = endPosition
     this.#claimedPosition = -1
   }
@@ -107,8 +109,8 @@ export class PlainOrder {
     return uncommitted <= this.#arena.sizeBytes * MAX_UNCOMMITTED_PART
   }
 
-  /** Fills the rest of the file. The blank counts only when a message behind it is sealed. */
-  #layPadding(sizeBytes: number): boolean {
+  /** Pads the rest of the file. The padding takes effect only when a message after it is sealed. */
+  #writePadding(sizeBytes: number): boolean {
     const { bytes } = this.#arena
     const offset = this.#arena.claim(this.#end, sizeBytes)
     if (offset < 0) return false

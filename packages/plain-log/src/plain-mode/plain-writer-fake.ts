@@ -1,4 +1,4 @@
-/** The core and IO parts of a plain log on one thread, for tests: messages in, files out. */
+/** The core and I/O parts of a plain log on one thread, for tests: messages in, files out. */
 import { assert } from '@ringledger/base'
 import type { Disk } from '@ringledger/io'
 import { encodeMessage, messageParts, messageSize, patchMessage } from '@ringledger/protocol'
@@ -74,7 +74,7 @@ export class PlainWriter {
     this.arena = this.core.arena
   }
 
-  /** Returns the physical offset, or the refusal. */
+  /** Returns the physical offset, or the reason for the rejection. */
   append(bodyBytes: number, preparedTransactionOffset = 0): number {
     const number = this.#sent++
     const parts = messageParts({

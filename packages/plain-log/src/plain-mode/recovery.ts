@@ -1,8 +1,8 @@
 /**
- * Opens the plain commit log of a stopped store, so that it can be continued. Owns the invariants:
- * no whole message is ever dropped, whatever damage lies before it. Bytes behind the last message
- * (an unfinished message, or an older use of the file) are kept aside, and zeroed durably before
- * anything new is written there, so that no reader ever takes them for a message.
+ * Recovers the plain commit log of a stopped store, so that appends can resume. Invariants: no
+ * complete message is ever dropped, even after corruption. Bytes after the last message (a partial
+ * message or stale file contents) are saved to another file and durably zeroed before new writes,
+ * so that no reader mistakes them for a message.
  */
 import { closeSync, fsyncSync, openSync, readSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -36,7 +36,7 @@ export function recoverPlainLog(
   const used = keepUsedFiles(files, fileBytes, report)
   const last = used.at(-1)
   if (last === undefined) {
-    // Positions that were given out are never given out again.
+    // Positions are never reused.
     const position = Math.floor((files.at(-1)?.position ?? 0) / fileBytes) * fileBytes
     return { firstPosition: position, endPosition: position }
   }
@@ -82,7 +82,7 @@ function clear(file: PlainLogFile, end: number, reason: string, report: Report):
   )
 }
 
-/** Where the last byte of `[from, to)` ends that is not zero. */
+/** The position after the last non-zero byte in `[from, to)`. */
 function lastUsed(descriptor: number, from: number, to: number): number {
   const piece = Buffer.alloc(PIECE_BYTES)
   let end = from
@@ -106,7 +106,7 @@ function keepAside(descriptor: number, from: number, to: number, path: string): 
     for (let at = from; at < to; ) {
       const count = readSync(descriptor, piece, 0, Math.min(PIECE_BYTES, to - at), at)
       if (count === 0)
-        throw new LedgerError('DISK_FAILED', `${path}: the log's file became shorter`)
+        throw new LedgerError('DISK_FAILED', `${path}: the log file shrank unexpectedly`)
       writeFully(copy, piece, 0, count, at - from, path)
       at += count
     }

@@ -1,6 +1,6 @@
 /**
- * Refuses a store that Apache's broker has open. That broker holds a POSIX lock on its file `lock`.
- * Node cannot ask for such locks, but Linux lists them; on other systems nothing is found.
+ * Rejects a store that Apache's broker has open. That broker holds a POSIX lock on the file `lock`.
+ * Node.js cannot query such locks, but Linux lists them; on other systems nothing is detected.
  */
 import { readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
@@ -17,8 +17,8 @@ export function rejectRunningApache(root: string): void {
   if (holder === undefined) return
   throw new LedgerError(
     'BAD_REQUEST',
-    `the store is in use: process ${holder} holds ${path}, as a broker of RocketMQ does while it ` +
-      'runs. Two processes must never open one store; stop the other one first.',
+    `the store is in use: process ${holder} holds ${path}, as a running RocketMQ broker does. ` +
+      'Two processes must never open the same store; stop the other one first.',
   )
 }
 
