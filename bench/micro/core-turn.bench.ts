@@ -116,7 +116,7 @@ function sends(perTurn: number): Operation {
   const { leader, appender, bulk, answers, connection, outbox } = coreThread()
   const frames = Array.from({ length: perTurn }, (_, at) => sendFrame(BODY_BYTES, at, at % QUEUES))
   const input = Buffer.concat(frames)
-  const left = { hasRoomFor: () => true, leave: () => assert.fail('all are fast sends') }
+  const left = { hasCapacityFor: () => true, leave: () => assert.fail('all are fast sends') }
   const turn = (): void => {
     outbox.usedBytes = 0
     appender.beginTurn()

@@ -50,7 +50,8 @@ async function endAndAudit(soak: Soak, context: TestContext): Promise<void> {
 async function failsStops(id: string, soak: Soak): Promise<void> {
   failWrites(id)
   assert.equal(await cluster().ended(id), DISK_FAILED)
-  const line = /the node left its group: \S*dledger-n\d\/data\/\d{20}: .*EFBIG.*stopping the broker/
+  const line =
+    /the replica left its broker group: \S*dledger-n\d\/data\/\d{20}: .*EFBIG.*stopping the broker/
   assert.match(cluster().logOf(id), line)
   await soak.record.more(SOME)
   await cluster().restart(id)

@@ -45,7 +45,7 @@ async function startsOrSaysWhatItNeeds(id: string): Promise<void> {
       (error: Error) => error,
     )
   if (rejection !== undefined) {
-    assert.match(rejection.message, /the disk of \S+ is full, .*: free them and start/)
+    assert.match(rejection.message, /the disk of \S+ is full, .*: free some space and start/)
     return
   }
   await saysFull(id, true)

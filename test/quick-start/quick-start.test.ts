@@ -165,7 +165,7 @@ test('a cluster with --secure demands its certificates, and stays secure', async
   assert.equal((await run('status')).code, 0)
   const configFile = join(directory, 'broker-n0.conf')
   const shutdown = () => runCommand(join(ROOT, 'bin/mqshutdown'), ['broker', '-c', configFile])
-  assert.match((await shutdown()).stdout, /^mqbroker \d+ is closing\nmqbroker \d+ has ended\n$/)
+  assert.match((await shutdown()).stdout, /^mqbroker \d+ is stopping\nmqbroker \d+ has stopped\n$/)
   assert.deepEqual(await shutdown(), { code: 1, stdout: 'no mqbroker is running\n', stderr: '' })
   assert.equal((await run('clean')).code, 0)
   assert.equal(existsSync(directory), false)

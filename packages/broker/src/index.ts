@@ -1,4 +1,4 @@
-/** The RocketMQ broker: a whole node of a group, started from a main thread. */
+/** The RocketMQ broker: one complete replica of a broker group, started from a main thread. */
 
 export {
   type BrokerLog,

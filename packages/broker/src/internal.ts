@@ -1,4 +1,4 @@
-/** What commands need of a broker that does not run: its stopped store, and its files of rights. */
+/** What commands need of a stopped broker: its store and its ACL files. */
 
 export type { BackupInfo, SurvivorReport } from '@ringledger/io'
 export {

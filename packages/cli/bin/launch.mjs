@@ -1,7 +1,7 @@
 /**
  * Starts a command from the sources of the checkout, or from the built files of an installed
- * package. An old Node hands over to the one installed in the checkout. Plain JavaScript, so that
- * Node 20 can run it.
+ * package. An old Node re-executes it with the one installed in the checkout. Plain JavaScript, so
+ * that Node 20 can run it.
  */
 import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
@@ -31,7 +31,7 @@ export async function launch(binUrl, file, main) {
   nodeModule.enableCompileCache?.()
   const cacheDirectory = nodeModule.getCompileCacheDir?.()
   if (cacheDirectory !== undefined) process.env.NODE_COMPILE_CACHE ??= dirname(cacheDirectory)
-  // The reader of the pipe has ended, as with `mqadmin topicList | head`.
+  // The reader of the pipe has exited, as with `mqadmin topicList | head`.
   process.stdout.on('error', (error) => {
     if (error.code !== 'EPIPE') throw error
     process.exit(0)

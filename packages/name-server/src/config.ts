@@ -1,7 +1,7 @@
 /**
- * The table of the name server's settings: type, range, default and a sentence for each, and
- * whether `mqadmin updateNamesrvConfig` can change it while the server runs. Also RocketMQ's keys
- * that have no effect here.
+ * The schema of the name server's settings: type, range, default and description, and whether
+ * `mqadmin updateNamesrvConfig` can change each at run time. Also lists RocketMQ's keys that have
+ * no effect here.
  */
 import {
   booleanSetting,
@@ -18,7 +18,7 @@ import { checkBindAddress } from '@ringledger/base/internal'
 const flag = (defaultValue: boolean, doc: string): Setting<boolean> =>
   booleanSetting({ doc, defaultValue })
 
-/** What may change while the server runs. */
+/** Settings that can change at run time. */
 class LiveSchema {
   readonly logLevel: Setting<LogLevel> = choiceSetting<LogLevel>({
     doc: 'Least severe level that is logged. debug adds requests (docs/operate/logs.md). RingLedger only.',
@@ -75,7 +75,7 @@ class LiveSchema {
   })
 }
 
-/** What is read at start only. */
+/** Settings that are read only at startup. */
 class StartSchema {
   readonly listenPort: Setting<number> = integerSetting({
     doc: 'Port for clients and brokers.',

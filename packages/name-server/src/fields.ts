@@ -1,5 +1,5 @@
 /**
- * Reads names and addresses from the header fields of a request. An invalid one is refused with
+ * Reads names and addresses from the header fields of a request. An invalid one is rejected with
  * code 1 and the name of its field.
  */
 import { LedgerError } from '@ringledger/base'

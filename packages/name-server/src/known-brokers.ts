@@ -1,8 +1,8 @@
 /**
- * Remembers which groups of brokers were here, in the KV configuration: so an operator learns that
- * a group is missing when all of its members are dead, also after a restart of the name server.
- * Owns two invariants: it is written only when a member is new, or a group comes or goes; and a
- * registration counts even if it cannot be written down.
+ * Records known broker groups in the KV configuration, so that an operator sees a broker group
+ * whose replicas are all down, also after a name server restart. Invariants: the record is written
+ * only when a replica is new, or a broker group appears or disappears; a registration succeeds even
+ * if it cannot be recorded.
  */
 import { type Clock, type EventLog, LedgerError } from '@ringledger/base'
 import {
@@ -13,9 +13,9 @@ import {
 } from '@ringledger/protocol'
 import type { KvConfig } from './kv.ts'
 
-/** More than the groups of any cluster; whoever invents names must not fill the table. */
+/** More than any cluster has; the limit keeps invented names from filling the table. */
 const MAX_GROUPS = 1_000
-/** The newest members of a group; those in containers get new addresses. */
+/** Only the newest replicas are kept; those in containers get new addresses. */
 const MAX_MEMBERS = 9
 const MASTER = '0'
 
@@ -24,7 +24,7 @@ export interface Registered {
   readonly brokerName: string
   readonly brokerAddr: string
   readonly brokerId: number
-  /** `dLegerSelfId`, from brokers that tell it. */
+  /** `dLegerSelfId`, from brokers that send it. */
   readonly selfId?: string | undefined
 }
 
@@ -46,7 +46,7 @@ export class KnownBrokers {
     this.#write(brokerName, { cluster: clusterName, members })
   }
 
-  /** No member of the group is registered any more. */
+  /** No replica of the broker group is registered any more. */
   gone(brokerName: string): void {
     const known = this.#find(brokerName)
     if (known === undefined || known.goneAtMs !== undefined) return
@@ -61,7 +61,7 @@ export class KnownBrokers {
     const text = formatKnownBroker(broker)
     if (text === this.#kv.get(KNOWN_BROKERS_NAMESPACE, brokerName)) return
     try {
-      this.#makeRoom(brokerName)
+      this.#evictIfFull(brokerName)
       this.#kv.put(KNOWN_BROKERS_NAMESPACE, brokerName, text)
       this.#hasFailed = false
     } catch (error) {
@@ -76,8 +76,8 @@ export class KnownBrokers {
     }
   }
 
-  /** Forgets the group that is gone for the longest time, or else the oldest one. */
-  #makeRoom(brokerName: string): void {
+  /** Evicts the broker group that has been gone longest, or else the oldest one. */
+  #evictIfFull(brokerName: string): void {
     const all = this.#kv.list(KNOWN_BROKERS_NAMESPACE)
     if (all === undefined || all.size < MAX_GROUPS || all.has(brokerName)) return
     const goneAtMs = (text: string): number =>
@@ -90,8 +90,8 @@ export class KnownBrokers {
 }
 
 /**
- * The newest member last. It takes the place of an address that the same member had before. A
- * leader that does not tell its id keeps the one that it had as a follower.
+ * The newest replica comes last, and replaces its own earlier address. A leader that sends no id
+ * keeps the one that it had as a follower.
  */
 function withMember(
   members: Readonly<Record<string, string>>,

@@ -1,7 +1,7 @@
 /**
  * The KV configuration: a table namespace → key → value in one JSON file, which Apache's name
- * server can also read and write. Owns two invariants: a change is on disk before it is answered,
- * and a change that cannot be stored leaves the table in memory as it was.
+ * server can also read and write. Invariants: a change is on disk before it is acknowledged, and a
+ * change that cannot be stored leaves the table in memory unchanged.
  */
 import { readFileSync } from 'node:fs'
 import { dirname } from 'node:path'
@@ -129,7 +129,10 @@ function readTable(text: string, path: string): Table {
     const values = new Map<string, string>()
     for (const [key, value] of Object.entries((keys ?? {}) as object)) {
       if (typeof value !== 'string') {
-        throw new LedgerError('CORRUPT', `${path}: the value of ${namespace}/${key} is not a text`)
+        throw new LedgerError(
+          'CORRUPT',
+          `${path}: the value of ${namespace}/${key} is not a string`,
+        )
       }
       values.set(key, value)
     }

@@ -1,13 +1,13 @@
 /**
- * Which names and addresses are allowed in the route tables. Owns the rule that text from the
- * network is short and free of control characters before it is stored, logged or sent on.
+ * Validates the names and addresses of the route tables. Invariant: text from the network is short
+ * and free of control characters before it is stored, logged or returned.
  */
 
 const MAX_NAME_LENGTH = 255
 const MAX_ADDRESS_LENGTH = 255
 /** RocketMQ allows letters, digits and `%|_-` in topics. Some brokers also use dots and colons. */
 const TOPIC = /^[%|a-zA-Z0-9_.:-]+$/
-// biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is refused
+// biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is rejected
 const UNPRINTABLE = /[\u0000-\u001f\u007f-\u009f\u2028\u2029]/
 
 /** True for a valid topic name. */

@@ -1,4 +1,4 @@
-/** A client for tests that sends frames as they are and reads the answers one by one. */
+/** A client for tests that sends raw frames and reads the responses one by one. */
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import {

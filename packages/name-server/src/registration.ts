@@ -1,7 +1,6 @@
 /**
- * Reads a broker's registration (request 103): header fields, checksum, and the body, which may be
- * compressed. Owns the rule that nothing unchecked reaches the route tables: names, counts, sizes
- * and numbers are checked here.
+ * Parses REGISTER_BROKER (103): header fields, checksum, and the body, which may be compressed.
+ * Invariant: names, counts, sizes and numbers are validated before they reach the route tables.
  */
 import { crc32, inflateSync } from 'node:zlib'
 import { LedgerError } from '@ringledger/base'
@@ -45,12 +44,12 @@ export interface Registration {
   readonly brokerId: number
   readonly haServerAddr: string
   readonly timeoutMs: number
-  /** Undefined: the broker is older than RocketMQ 5, and its slaves never speak for a master. */
+  /** Undefined: the broker is older than RocketMQ 5, and its slaves never act as master. */
   readonly enableActingMaster: boolean | undefined
   readonly zoneName: string | undefined
-  /** `dLegerSelfId`; only RingLedger's brokers tell it. */
+  /** `dLegerSelfId`; only RingLedger's brokers send it. */
   readonly selfId: string | undefined
-  /** A member of a group that takes sends also while it follows, as RingLedger's brokers do. */
+  /** The replica also accepts sends as a follower, as RingLedger's brokers do. */
   readonly takesSends: boolean
   /** Absent: the broker does not know group addresses. */
   readonly replica?: ReplicaRouting

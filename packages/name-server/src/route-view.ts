@@ -1,7 +1,7 @@
 /**
- * Makes answers from the route tables: TopicRouteData, ClusterInfo and the topic lists. Owns their
- * form: one line of JSON without blanks (the Go client splits the text of `brokerAddrs`), ids
- * always as quoted keys, members in alphabetical order.
+ * Builds responses from the route tables: TopicRouteData, ClusterInfo and the topic lists. Their
+ * format is fixed: one line of JSON without whitespace (the Go client splits the text of
+ * `brokerAddrs`), ids always as quoted keys, properties in alphabetical order.
  */
 import {
   type BrokerData,
@@ -91,7 +91,7 @@ function addressTable(addresses: ReadonlyMap<number, string>): Record<string, st
   return Object.fromEntries([...addresses].sort(([left], [right]) => left - right))
 }
 
-/** The answer to request 106. */
+/** The response to GET_BROKER_CLUSTER_INFO (106). */
 export function clusterInfo(routes: Routes): ClusterInfo {
   const brokers: [string, BrokerData][] = []
   for (const [name, broker] of routes.brokers) brokers.push([name, brokerView(broker, false)])
@@ -107,18 +107,18 @@ function byName(left: readonly [string, unknown], right: readonly [string, unkno
   return left[0] < right[0] ? -1 : 1
 }
 
-/** The answer to request 901. An unknown broker name has no members. */
+/** The response to GET_BROKER_MEMBER_GROUP (901). An unknown broker name has no replicas. */
 export function brokerMemberGroup(routes: Routes, cluster: string, brokerName: string): object {
   const addresses = routes.brokers.get(brokerName)?.addresses ?? new Map<number, string>()
   return { brokerMemberGroup: { brokerAddrs: addressTable(addresses), brokerName, cluster } }
 }
 
-/** The answer to request 206: every topic. */
+/** The response to GET_ALL_TOPIC_LIST_FROM_NAMESERVER (206). */
 export function allTopics(routes: Routes): TopicList {
   return { topicList: [...routes.topics.keys()] }
 }
 
-/** The answer to request 224: topics that have queues on a broker of the cluster. */
+/** The response to GET_TOPICS_BY_CLUSTER (224): topics with queues on a broker of the cluster. */
 export function topicsOfCluster(routes: Routes, cluster: string): TopicList {
   const brokerNames = [...(routes.clusters.get(cluster) ?? [])]
   const topicList: string[] = []
@@ -129,8 +129,8 @@ export function topicsOfCluster(routes: Routes, cluster: string): TopicList {
 }
 
 /**
- * The answer to request 304: the names of clusters and brokers, which are topics too, and the
- * address of one broker.
+ * The response to GET_SYSTEM_TOPIC_LIST_FROM_NS (304): the names of clusters and brokers, which are
+ * topics too, and the address of one broker.
  */
 export function systemTopics(routes: Routes): TopicList {
   const topicList = new Set<string>()
@@ -147,8 +147,8 @@ export function systemTopics(routes: Routes): TopicList {
 }
 
 /**
- * The answer to requests 311 to 313: topics whose system flag on their first broker passes the
- * test.
+ * The response to the unit topic requests (311 to 313): topics whose system flag on their first
+ * broker passes the test.
  */
 export function topicsByFlag(routes: Routes, passes: (topicSysFlag: number) => boolean): TopicList {
   const topicList: string[] = []

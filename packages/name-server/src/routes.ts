@@ -1,8 +1,8 @@
 /**
  * The route tables: topic → broker name → queues; broker name → id → address; cluster → broker
- * names; and the live brokers. Owns three invariants: an address has at most one id under its
- * broker name; the address of every live broker is in the tables; there are no broker names without
- * addresses, topics without queues or clusters without broker names.
+ * names; and the live brokers. Invariants: an address has at most one id under its broker name; the
+ * address of every live broker is in the tables; there are no broker names without addresses,
+ * topics without queues or clusters without broker names.
  */
 import { type Clock, LedgerError } from '@ringledger/base'
 import { type DataVersion, TopicPerm } from '@ringledger/protocol'
@@ -18,7 +18,7 @@ export interface BrokerEntry {
   readonly addresses: Map<number, string>
   zoneName: string | undefined
   enableActingMaster: boolean
-  /** Monotonic time at which the group lost its leader. */
+  /** Monotonic time at which the broker group lost its leader. */
   leaderLostMs: number
 }
 
@@ -44,7 +44,7 @@ export type RegisterOutcome =
   | { kind: 'registered'; masterAddr?: string; haServerAddr?: string }
   /** Ignored, because another address holds the id with a newer state version (Raft term). */
   | { kind: 'outdated' }
-  /** Refused: an unknown broker must first register all of its topics, not a single one. */
+  /** Rejected: an unknown broker must first register all of its topics, not a single one. */
   | { kind: 'incremental-first' }
 
 export interface RouteLimits {
@@ -103,7 +103,7 @@ export class Routes {
     const live = this.#live.get(liveKey(brokerName, brokerAddr))
     const versionChanged =
       live === undefined || !sameDataVersion(live.dataVersion, registration.dataVersion)
-    // Without a master its first slave speaks for the group, so that consumers find a route.
+    // Without a master, the first slave's topics count, so that consumers find a route.
     const speaksForGroup =
       registration.enableActingMaster !== undefined && brokerId === smallestId(broker)
     if (brokerId === MASTER_ID || speaksForGroup) {
@@ -141,7 +141,7 @@ export class Routes {
     }
   }
 
-  /** Gives the id to the address, and takes any other id from the address. */
+  /** Assigns the id to the address, and removes any other id of the address. */
   #placeBroker(registration: Registration, known: BrokerEntry | undefined): BrokerEntry {
     const { brokerName, brokerAddr, brokerId, clusterName } = registration
     const broker: BrokerEntry = known ?? {
@@ -177,7 +177,7 @@ export class Routes {
   }
 
   /**
-   * Whether a group of the topic lost its leader less than `withinMs` ago, and has no other yet.
+   * Whether a broker group of the topic lost its leader less than `withinMs` ago, and has none yet.
    */
   awaitsLeader(topic: string, withinMs: number): boolean {
     const lostSinceMs = this.#clock.monotonicMs() - withinMs
@@ -333,7 +333,7 @@ export class Routes {
   }
 
   /**
-   * The addresses by id that topic routes name. A replica that is cut off from the leader is left
+   * The addresses by id for topic routes. A replica that is partitioned from the leader is left
    * out. The group address has id 0 if all replicas of this broker group, and no others, have
    * registered it: otherwise it may lead to a replica that does not listen, or to another log.
    */
@@ -360,10 +360,10 @@ export class Routes {
   }
 
   /**
-   * A follower of the group that hands sends on to its leader, or the leader if there is none at
-   * the moment. Undefined: the members of this group do not.
+   * A follower that forwards sends to its leader, or the leader if there is no such follower.
+   * Undefined: the replicas of this broker group do not forward sends.
    */
-  sendTaker(brokerName: string): string | undefined {
+  sendForwarder(brokerName: string): string | undefined {
     const { addresses } = this.#brokers.get(brokerName) ?? { addresses: new Map<number, string>() }
     const takers = [...addresses]
       .filter(([, address]) => {

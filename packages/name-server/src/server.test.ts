@@ -361,7 +361,7 @@ describe('a name server', () => {
     const kvConfigPath = join(temporaryDirectory(t), 'kvConfig.json')
     writeFileSync(kvConfigPath, '{"configTable":{"N":{"k":1}}}')
     await assert.rejects(runNameServer({ ...LOCAL, kvConfigPath }), {
-      message: `${kvConfigPath}: the value of N/k is not a text`,
+      message: `${kvConfigPath}: the value of N/k is not a string`,
     })
     writeFileSync(kvConfigPath, 'not json')
     const start = `${kvConfigPath} is not a KV configuration: `

@@ -1,7 +1,7 @@
 /**
- * The name server: listens, decodes requests, answers them with `handlers/`, and removes silent or
- * disconnected brokers. Owns two invariants: a one-way request gets no answer, and no request,
- * however malformed, stops the process.
+ * The name server: listens, decodes requests, dispatches them to `handlers/`, and removes expired
+ * or disconnected brokers. Invariants: a one-way request gets no response, and no request, however
+ * malformed, stops the process.
  */
 import {
   type Clock,
@@ -59,12 +59,13 @@ export interface NameServerOptions {
   /** Address to listen on. Default: all. */
   host?: string
   /**
-   * The file for settings that request 318 changes. Without it they are lost when the process ends.
+   * The file for settings that UPDATE_NAMESRV_CONFIG (318) changes. Without it they are lost when
+   * the process exits.
    */
   configStorePath?: string
-  /** Settings that the next start has from its command line, whatever the file says. */
+  /** Settings from the command line, which override the file at the next start too. */
   commandLineKeys?: readonly string[]
-  /** The file for the KV configuration. Without it the table is lost when the process ends. */
+  /** The file for the KV configuration. Without it the table is lost when the process exits. */
   kvConfigPath?: string
   settings?: Partial<NameServerSettings>
   /** Further connections are closed at once. Default 100,000. */
@@ -72,7 +73,7 @@ export interface NameServerOptions {
   /** A connection without traffic is closed after this time. Default 120,000. */
   idleTimeoutMs?: number
   limits?: RouteLimits
-  /** Absent: all connections are in clear text. */
+  /** Absent: all connections use plaintext. */
   tls?: TlsServerSettings
   /** Only these may change anything. Absent: everybody. */
   users?: readonly Credentials[] | undefined
@@ -193,7 +194,7 @@ class NameServer implements RunningNameServer {
         brokerAddr,
       })
       this.#noteGone(brokerName)
-      this.#connections.get(connectionId)?.close('its broker was silent for too long')
+      this.#connections.get(connectionId)?.close("its broker's heartbeat expired")
     }
   }
 
@@ -234,26 +235,27 @@ class NameServer implements RunningNameServer {
     this.#classifier.onRequest(connection.id, request.code)
     const receivedMs = this.#debug.isOn ? this.#context.clock.monotonicMs() : undefined
     if (request.code === RequestCode.GET_ROUTEINFO_BY_TOPIC) {
-      // The bytes of the frame are gone when it is answered later.
-      this.#giveRoute({ ...request, body: NO_BODY }, connection, receivedMs)
+      // The frame's buffer is reused before a delayed response is sent.
+      this.#sendRoute({ ...request, body: NO_BODY }, connection, receivedMs)
       return
     }
     this.#reply(request, connection, receivedMs)
     if (request.code === RequestCode.REGISTER_BROKER) this.#waitingRoutes.onRegistered()
   }
 
-  #giveRoute(request: RemotingCommand, connection: Connection, receivedMs?: number): void {
+  #sendRoute(request: RemotingCommand, connection: Connection, receivedMs?: number): void {
     const reply = (): void => this.#reply(request, connection, receivedMs)
-    const knowingWho = (): void => {
+    const classifyAndReply = (): void => {
       const { standInEnable } = this.#context.settings.current
       if (!standInEnable || !this.#classifier.ask(connection, request, reply)) reply()
     }
-    if (!this.#waitingRoutes.hold(connection.id, request.ext.topic, knowingWho)) knowingWho()
+    if (!this.#waitingRoutes.hold(connection.id, request.ext.topic, classifyAndReply))
+      classifyAndReply()
   }
 
   /** `receivedMs` is set only while debug output is on. */
   #reply(request: RemotingCommand, connection: Connection, receivedMs?: number): void {
-    const reply = this.#response(request, connection)
+    const reply = this.#dispatch(request, connection)
     if (receivedMs !== undefined) {
       this.#debug.request({
         request: requestName(request.code),
@@ -268,7 +270,7 @@ class NameServer implements RunningNameServer {
     )
   }
 
-  #response(request: RemotingCommand, connection: Connection): Reply {
+  #dispatch(request: RemotingCommand, connection: Connection): Reply {
     const handler = handlers.get(request.code)
     if (handler === undefined) {
       const remark = ` request type ${request.code} not supported`
@@ -285,17 +287,17 @@ class NameServer implements RunningNameServer {
       })
     } catch (error) {
       if (error instanceof InvariantError) throw error
-      this.#tell(request.code, remoteAddress, reasonOf(error))
+      this.#logRejection(request.code, remoteAddress, reasonOf(error))
       return { code: ResponseCode.SYSTEM_ERROR, remark: reasonOf(error) }
     }
   }
 
   #reject(code: number, remote: string, remark: string): Reply {
-    this.#tell(code, remote, remark)
+    this.#logRejection(code, remote, remark)
     return { code: ResponseCode.NO_PERMISSION, remark }
   }
 
-  #tell(code: number, remote: string, reason: string): void {
+  #logRejection(code: number, remote: string, reason: string): void {
     const key = `${remote.replace(/:\d+$/, '')} ${reason}`
     const fields = { remote, request: requestName(code), reason, repeated: 0 }
     this.#lines.logOncePerMinute(key, 'rejected a request', 'namesrv.request_rejected', fields)

@@ -1,4 +1,7 @@
-/** The settings of a running name server, which administrators see (319) and change (318). */
+/**
+ * The settings of a running name server, for GET_NAMESRV_CONFIG (319) and UPDATE_NAMESRV_CONFIG
+ * (318). An update is atomic.
+ */
 import type { ConfigEntry } from '@ringledger/base'
 import {
   type Change,

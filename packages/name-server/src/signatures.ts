@@ -1,7 +1,7 @@
 /**
- * Which requests a protected name server takes. Clients need routes before they know any broker, so
- * everybody may read them. Whoever could register a broker would get all messages: that, and every
- * other change, needs the signature of an administrator or of a broker.
+ * Authenticates name server requests. Clients need routes before they know any broker, so everybody
+ * may read them. A rogue registration would capture all messages, so registrations and all other
+ * changes need the signature of an administrator or a broker.
  */
 import {
   ACCESS_KEY_FIELD,
@@ -25,7 +25,7 @@ const OPEN_TO_ALL: ReadonlySet<number> = new Set<number>([
   Code.GET_BROKER_MEMBER_GROUP,
 ])
 
-/** Why the request is refused; undefined if it is not. Without `users` nobody has to sign. */
+/** Why the request is rejected; undefined if it is accepted. Without `users` nobody has to sign. */
 export function signatureProblem(
   request: RemotingCommand,
   users: readonly Credentials[] | undefined,

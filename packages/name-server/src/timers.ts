@@ -1,4 +1,4 @@
-/** Delayed calls, which tests replace. */
+/** A timer interface that tests can replace. */
 export interface Timers {
   /** Calls `callback` once after `delayMs`. Returns a function that cancels it. */
   after(delayMs: number, callback: () => void): () => void

@@ -1,12 +1,11 @@
 /**
- * Requests for routes that wait while a group has lost its leader and finds another one. Answered
- * at once, the client would remember a route to which it cannot send, RocketMQ's proxy for 20 s.
- * Owns the invariants: each request is answered once, after two seconds at the latest; their number
- * is bounded.
+ * Delays route requests while a broker group elects a new leader. With an immediate response, the
+ * client would cache a route that it cannot send to, RocketMQ's proxy for 20 s. Invariants: each
+ * request gets one response, after at most 2 s; the number of waiting requests is bounded.
  */
 import type { Timers } from './timers.ts'
 
-/** An election takes a part of a second. Clients wait for three seconds or more. */
+/** An election takes less than 1 s. Clients wait for 3 s or more. */
 export const LEADER_WAIT_MS = 2_000
 const MAX_WAITING = 10_000
 

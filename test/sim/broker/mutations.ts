@@ -305,7 +305,7 @@ const IN_STORE_AND_LEADERSHIP: readonly BrokerMutation[] = [
     'forwarding-denies-effect',
     'a follower reports a send as not stored although the leader may have stored it',
     'sockets/request-forwarder.ts',
-    'isPoll ? NOTHING_CAME : PERHAPS_DONE',
+    'isPoll ? EMPTY_POLL : OUTCOME_UNKNOWN',
     '{ code: ResponseCode.SYSTEM_BUSY }',
     (seed) =>
       mostly('kill', 'power')(seed) &&

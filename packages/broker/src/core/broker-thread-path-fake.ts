@@ -1,6 +1,6 @@
 /**
- * The broker thread's way of sends for tests: the same frames go through its handlers, and what
- * they append goes through the appender of a `SendWorld`, whose own way is not used.
+ * The broker thread's send path, for tests: frames go through its handlers, and their appends
+ * through the appender of a `SendWorld`, whose fast path is not used.
  */
 import { encodeHost, type RemotingCommand, RequestCode } from '@ringledger/protocol'
 import { TestBroker } from '../service/broker-agent-fake.ts'
@@ -56,12 +56,12 @@ export class BrokerThreadPath {
     this.broker.request({ code: RequestCode.UPDATE_AND_CREATE_TOPIC, ext })
   }
 
-  /** As the broker thread tells the core thread. */
+  /** Publishes the topics, as the broker thread does to the core thread. */
   tellTopics(world: SendWorld): void {
     for (const topic of this.broker.port.published.values()) world.publish(topic)
   }
 
-  /** The answers to a frame. */
+  /** Returns the responses to a frame. */
   receive(connectionId: number, frame: Buffer): RemotingCommand[] {
     const { broker } = this
     if (!broker.agent.context.connections.has(connectionId)) {

@@ -1,20 +1,20 @@
 /**
- * Sends that need nothing but a place in the log: the WebAssembly module takes all of a socket read
- * in one call, and writes the answers of all that have committed in another. Everything else is for
- * the broker thread. Invariant: the module and `LogAppender` share the queues' offsets, the log's
- * end and the list of sends that wait, so that they may take turns at any message.
+ * The fast path for sends that only need an append: the WebAssembly module processes a whole socket
+ * read in one call, and writes the responses of all committed sends in another. Everything else
+ * goes to the broker thread. Invariant: the module and `LogAppender` share the queue offsets, the
+ * log's end and the pending list, so they can alternate at any message.
  */
 import { ClaimRefusal } from '@ringledger/consensus'
 import type { LogRun, SendWork } from '@ringledger/hot-path'
 import type { ClientConnection, ConnectionFinder } from '../sockets/client-connection.ts'
-import type { FastSends, LeftFrames } from '../sockets/fast-sends.ts'
+import type { DeclinedFrames, FastSends } from '../sockets/fast-sends.ts'
 import { isLikelySend } from '../sockets/likely-sends.ts'
 import type { RunLog } from './core-log.ts'
 import type { GrantedSends } from './granted-sends.ts'
 import type { LogAppender } from './log-appender.ts'
 
 export interface BulkSendsDependencies {
-  /** Absent where the module cannot work: the broker thread then takes every send. */
+  /** Absent if the module is unavailable: the broker thread then handles every send. */
   work: SendWork | undefined
   log: RunLog
   appender: LogAppender
@@ -30,7 +30,7 @@ const EXTRA_BYTES = 1024
 const LENGTH_BYTES = 4
 
 export class BulkSends implements FastSends {
-  /** Sends that find no room in the log are refused, and do not wait. */
+  /** Sends for which the log has no capacity are rejected, not queued. */
   readonly isFull = false
   readonly #parts: BulkSendsDependencies
 
@@ -55,22 +55,22 @@ export class BulkSends implements FastSends {
     buffer: Buffer,
     start: number,
     end: number,
-    left: LeftFrames,
+    left: DeclinedFrames,
   ): number {
     const { work, appender, grants } = this.#parts
     const { serving, diskFull, holding, topics, nowMs } = appender
     if (work === undefined || !serving || diskFull || holding) return start
     if (!isLikelySend(buffer, start, end) || grants?.trust(connection.id) === false) return start
-    // More queues than the module has room for.
+    // There are more queues than the module has slots for.
     if (topics.nextOffsets !== work.queueOffsets) return start
     work.beginTurn(nowMs)
     let at = start
-    let roomBytes = roomOf(end - start)
+    let roomBytes = capacityFor(end - start)
     while (this.#claim(roomBytes)) {
       at = this.#takeInto(work, roomBytes, connection, buffer, at, end, left)
       const { neededBytes } = work
       if (neededBytes === 0) break
-      roomBytes = neededBytes + roomOf(end - at)
+      roomBytes = neededBytes + capacityFor(end - at)
     }
     return at
   }
@@ -89,7 +89,7 @@ export class BulkSends implements FastSends {
     buffer: Buffer,
     start: number,
     end: number,
-    left: LeftFrames,
+    left: DeclinedFrames,
   ): number {
     const { log, appender, grants } = this.#parts
     const { pending } = appender
@@ -99,7 +99,7 @@ export class BulkSends implements FastSends {
       roomBytes,
       nextAt,
       sends: pending.capacity - pending.size,
-      mayLeave: left.hasRoomFor(end - start),
+      mayLeave: left.hasCapacityFor(end - start),
     })
     const count = work.takenSince(nextAt)
     pending.pushed(count)
@@ -116,7 +116,7 @@ export class BulkSends implements FastSends {
     return stoppedAt
   }
 
-  /** Answers the oldest sends that ended at or below `position`, as far as it can. */
+  /** Responds to the oldest sends that end at or below `position`, as far as the module can. */
   answer(position: number): void {
     const { work, appender, connections } = this.#parts
     const { pending, nowMs } = appender
@@ -132,6 +132,6 @@ export class BulkSends implements FastSends {
   }
 }
 
-function roomOf(frameBytes: number): number {
+function capacityFor(frameBytes: number): number {
   return Math.ceil(frameBytes * GROWTH) + EXTRA_BYTES
 }

@@ -1,6 +1,6 @@
 /**
- * The core thread's way of sends for tests, from socket bytes to answers: a real arena and entry
- * writer, or the order of a plain log, with the WebAssembly module; no disk and no peers.
+ * The core thread's fast path for tests, from socket bytes to responses: a real arena and entry
+ * writer, or a plain log, with the WebAssembly module; no disk and no peers.
  */
 import { assert, FakeClock } from '@ringledger/base'
 import { EntryWriter, type LogEnd } from '@ringledger/consensus'
@@ -17,7 +17,7 @@ import { Doorbell, LogArena, type LogArenaShared, SpscRing } from 'sharedarraybu
 import { BrokerPort } from '../shared/broker-port.ts'
 import { hostDigits, type PublishedTopic } from '../shared/core-port-api.ts'
 import type { ClientConnection, ConnectionFinder } from '../sockets/client-connection.ts'
-import type { LeftFrames } from '../sockets/fast-sends.ts'
+import type { DeclinedFrames } from '../sockets/fast-sends.ts'
 import { BulkSends } from './bulk-sends.ts'
 import type { RunLog } from './core-log.ts'
 import { GrantedSends } from './granted-sends.ts'
@@ -40,7 +40,7 @@ const NO_LOG: LogEnd = { endPosition: 0, lastIndex: -1, lastTerm: -1, lastChainC
 export const TERM = 3
 export const TOPICS: readonly string[] = ['orders', 'a', 'a-topic-of-more-than-sixteen-letters']
 
-/** What a broker at 127.0.0.1 gives to messages without a key. */
+/** The ids that a broker at 127.0.0.1 assigns to messages without a key. */
 export const UNIQUE_ID: RegExp = /^7F000001.{24}$/
 
 /** Ids that count from 0, the same for each world. */
@@ -75,7 +75,7 @@ export class FakeOutbox {
 
 interface WorldOptions {
   readonly nowMs: number
-  /** Where answers go, if not into `outboxes`. */
+  /** Receives the responses instead of `outboxes`. */
   readonly connections?: ConnectionFinder
   /** Sends need a signature, and a grant. */
   readonly isProtected?: boolean
@@ -85,13 +85,13 @@ interface WorldOptions {
   hostOf?(connectionId: number): Buffer
 }
 
-export class SendWorld implements LeftFrames {
+export class SendWorld implements DeclinedFrames {
   readonly arena: LogArena
   readonly log: AppendableLog & RunLog
   readonly appender: LogAppender
   readonly bulk: BulkSends
   readonly grants: GrantedSends | undefined
-  /** How often users or rights have changed. */
+  /** The number of user and ACL changes. */
   readonly accessChanges: Int32Array = new Int32Array(new SharedArrayBuffer(4))
   readonly outboxes: Map<number, FakeOutbox> = new Map()
   /** Frames that the module has taken. */
@@ -179,7 +179,7 @@ export class SendWorld implements LeftFrames {
     for (const topic of topics) this.grants?.put({ username, secretKey, topic, host, changes })
   }
 
-  /** What a socket brought: whole frames. */
+  /** Feeds one socket read of whole frames. */
   receive(connectionId: number, bytes: Buffer): void {
     const connection = this.#connection(connectionId)
     const before = this.left.length
@@ -196,7 +196,7 @@ export class SendWorld implements LeftFrames {
     this.taken -= this.left.length - before
   }
 
-  hasRoomFor(): boolean {
+  hasCapacityFor(): boolean {
     return true
   }
 
@@ -204,7 +204,7 @@ export class SendWorld implements LeftFrames {
     this.left.push(Buffer.from(frame.subarray(start, end)))
   }
 
-  /** All that was laid is on every disk: it is answered, and its room may be used again. */
+  /** Commits the appended entries: they get their responses, and their arena space is freed. */
   commit(position: number = this.log.endPosition): void {
     this.arena.appended = this.log.endPosition
     this.arena.durable = this.log.endPosition
@@ -212,7 +212,7 @@ export class SendWorld implements LeftFrames {
     this.#responses.complete(position)
   }
 
-  /** Leadership is lost before what was laid has committed. */
+  /** Loses leadership before the appended entries have committed. */
   lose(): void {
     this.#responses.failAll('LEADERSHIP_LOST')
   }

@@ -1,8 +1,8 @@
 /**
- * The work of the core thread, one turn of its event loop after the other. Sends and peer messages
- * come in as events. Everything they cause is finished once, at the end of the turn: reports of the
- * disk, frames of the broker thread, entries to disk and peers, commits and their answers, one
- * write per socket. Invariant: entries are handed to disk and peers before answers are written.
+ * The core thread's work in each turn of its event loop. Sends and peer messages arrive as events.
+ * Their effects are batched at the end of the turn: disk completions, frames from the broker
+ * thread, entries to disk and peers, commits and their responses, one write per socket. Invariant:
+ * entries go to disk and peers before responses are written.
  */
 import { assert } from '@ringledger/base'
 import { ClaimRefusal, type MembershipChange, Role } from '@ringledger/consensus'
@@ -30,7 +30,7 @@ export interface CoreClients {
    * sends are appended as they come.
    */
   drain?(): void
-  /** Ends the turn: its answers leave, and another turn may be asked for. */
+  /** Ends the turn: writes its responses, and may schedule another turn. */
   flush(): void
 }
 
@@ -47,9 +47,11 @@ export interface CoreAgentDependencies {
   sockets: ClientCommands | undefined
   turn: Turn
   hold: SendHold
-  /** A message for a queue finds no place in the log. */
+  /** The log rejected a message for a queue. */
   onRefused(reason: AppendError): void
-  /** Hands leadership to the follower with this broker id, -1: to any. See `onTransferEnded`. */
+  /**
+   * Transfers leadership to the follower with this broker id, -1: to any. See `onTransferEnded`.
+   */
   transfer(brokerId: number): void
   /** See `CorePort.askMembers`. */
   askMembers(question: number, change: MembershipChange | undefined): void
@@ -57,9 +59,9 @@ export interface CoreAgentDependencies {
   trim(position: number): void
   /** Ends the log's turn: entries go to disk and peers, segments are deleted. */
   endLedgerTurn(): void
-  /** Gives the replica what the IO thread has reported. */
+  /** Passes the IO thread's completions to the replica. */
   pollStorage(): void
-  /** The broker thread met a full ring and waits for room. */
+  /** The broker thread is blocked on a full ring. */
   wakeBroker(): void
 }
 
@@ -110,7 +112,7 @@ export class CoreAgent implements LogCommands {
       this.#parts.wakeBroker()
   }
 
-  /** True: new segments find no space, and sends are refused for that reason until they do. */
+  /** True: there is no space for new segments, and sends are rejected until there is. */
   setDiskFull(full: boolean): void {
     this.#parts.appender.diskFull = full
   }
@@ -161,7 +163,7 @@ export class CoreAgent implements LogCommands {
     this.#parts.askMembers(question, change)
   }
 
-  /** The answer to it. */
+  /** The result of `onAskMembers`. */
   onMembers(question: number, rejection: string, view: RaftGroupView): void {
     this.#parts.brokerPort.members(question, rejection, view)
     this.touch()

@@ -1,6 +1,6 @@
 /**
- * What the core thread needs of the log that it writes: `LedgerCore` of the engine, a Raft log, or
- * `PlainCore` of plain-log in plain mode.
+ * The core thread's interface to its log: the engine's `LedgerCore` (Raft), or `PlainCore` in plain
+ * mode.
  */
 
 import type { ReplicaIdentity } from '@ringledger/base'
@@ -12,20 +12,20 @@ import type { AppendableLog } from './log-appender.ts'
 
 export interface CoreReplica extends AppendableLog, RunLog {
   readonly leading: boolean
-  /** This node leads, but takes no messages at the moment. */
+  /** This replica is the leader, but accepts no messages during a leadership transfer. */
   readonly handingOver: boolean
   /** Messages that end here or below may be acknowledged. */
   readonly committedPosition: number
   readonly committedBoundary: CommittedBoundary
 }
 
-/** Both logs do this. */
+/** The operations that both logs support. */
 export interface CoreLog {
   readonly arena: LogArena
   readonly replica: CoreReplica
   /** @throws LedgerError PORT_BUSY, BAD_CONFIG */
   start(): Promise<void>
-  /** The first half of a turn's end: takes in what the IO thread has done. */
+  /** The first half of a turn's end: processes the IO thread's completions. */
   pollStorage(): void
   /** The second half: the turn's messages go to the disk. */
   endTurn(): void
@@ -38,7 +38,7 @@ export interface CoreLog {
 export interface RunLog {
   readonly term: number
   readonly end: LogEnd
-  /** Makes room behind the log's end. Negative: a ClaimRefusal. */
+  /** Claims space after the log's end. Negative: a ClaimRefusal. */
   claimRun(sizeBytes: number, mayCross: true): number
   /** `lapEnd`: where the entry ends that crossed the end of a lap of the arena; 0: none did. */
   sealRun(end: LogEnd, lapEnd: number): void
@@ -50,7 +50,7 @@ export interface RaftLog extends CoreLog {
   /** The port for peers; 0 when none is open. */
   readonly peerPort: number
   readonly damagedEntries: number
-  /** Every member has said so at its newest connection. */
+  /** Every replica has announced this capability on its latest connection. */
   readonly everyMemberReadsUsers: boolean
   readonly groupView: RaftGroupView
   readonly groupId: string

@@ -1,7 +1,7 @@
 /**
- * Builds the core thread: the log, and what brings it messages. With `threads=folded` that is the
- * clients' sockets in the same event loop, with `threads=separate` the rings of the network
- * workers. Everything that runs per message is in other files; this one only connects them.
+ * Wires up the core thread: the log and its sources of messages. With `threads=folded` these are
+ * the client sockets in the same event loop, with `threads=separate` the rings of the network
+ * workers. No per-message code is in this file.
  */
 import {
   type Clock,
@@ -84,7 +84,7 @@ interface Clients {
 
 type MakeBulk = (connections: ConnectionFinder) => BulkSends
 
-/** How metrics call it. */
+/** The metric label of each error. */
 const REJECTIONS: Readonly<Record<AppendError, (typeof REJECTION_NAMES)[number]>> = {
   NOT_LEADER: 'not_serving',
   NOT_SERVING: 'not_serving',
@@ -96,7 +96,7 @@ const REJECTIONS: Readonly<Record<AppendError, (typeof REJECTION_NAMES)[number]>
   CLOSED: 'not_serving',
 }
 
-/** Ticks of Raft's clock between two looks at the other members. */
+/** Raft ticks between two reports of the replicas' progress. */
 const MEMBERS_EVERY_TICKS = 20
 
 export class CoreThread {
@@ -119,7 +119,7 @@ export class CoreThread {
   readonly #counters: CoreCounters
   #ticks = 0
   #standing = { groupId: '', blocked: '', isRecovering: false }
-  /** Answers members that are at their first start. Created when the first one asks. */
+  /** Serves the old log to replicas at their first start. Created on the first request. */
   #oldLogs: Promise<OldLogExchange> | undefined
   #diskFailed = false
 
@@ -139,22 +139,22 @@ export class CoreThread {
     this.#clock = environment.clock ?? systemClock
     this.#ledger = this.#makeLog(data, environment)
     this.#agent = this.#makeAgent(shared)
-    // A group's log has a tick that does the same as the bell's own safety net.
+    // A Raft log's tick already does what the doorbell's periodic recheck would.
     const recheckMs = this.#group === undefined ? undefined : 0
     this.#bell = new Doorbell(shared.coreBell).listen(() => this.#agent.touch(), recheckMs)
   }
 
-  /** Opens the ports and joins the group. Throws PORT_BUSY, naming the port and what to do. */
+  /** Opens the ports and joins the Raft group. Throws PORT_BUSY with the port and a remedy. */
   async start(): Promise<void> {
     await this.#ledger.start()
     this.#reportStanding()
     await this.#clientPort?.listen(vipPortOf(this.#settings))
-    this.#sayIfAwaited()
+    this.#logIfJoining()
     const peerPort = this.#group?.peerPort ?? 0
     this.#note({ kind: 'joined', peerPort, port: this.#clientPort?.port })
   }
 
-  #sayIfAwaited(): void {
+  #logIfJoining(): void {
     if (this.#group?.groupView.members.length !== 0) return
     const { brokerName, dLegerSelfId: id, peers } = this.#settings
     const own = peers.find((peer) => peer.id === id)
@@ -165,7 +165,7 @@ export class CoreThread {
     )
   }
 
-  /** Hands leadership over if this node leads. */
+  /** Transfers leadership if this replica is the leader. */
   transfer(): void {
     this.#ledger.transfer()
   }
@@ -182,23 +182,26 @@ export class CoreThread {
     const members = this.#group?.groupView.members ?? []
     const target = members.find(({ id }) => followerBrokerId(id) === brokerId)
     if (target !== undefined || brokerId < 0) this.#ledger.transfer(target?.id)
-    else this.#agent.onTransferEnded(false, `no member of the group has the broker id ${brokerId}`)
+    else
+      this.#agent.onTransferEnded(
+        false,
+        `no replica of the broker group has the broker id ${brokerId}`,
+      )
   }
 
   #askMembers(question: number, change: MembershipChange | undefined): void {
     const group = this.#group
-    const response = (rejection: string): void => {
+    const respond = (rejection: string): void => {
       const nobody = { leaderId: '', leads: false, changing: false, members: [] }
       this.#agent.onMembers(question, rejection, group?.groupView ?? nobody)
     }
-    if (group === undefined) response('this broker runs without DLedger, so it has no group')
-    else if (change === undefined) response('')
-    else group.changeMembers(change, response)
+    if (group === undefined)
+      respond('this broker runs in plain mode, without Raft, so it has no membership configuration')
+    else if (change === undefined) respond('')
+    else group.changeMembers(change, respond)
   }
 
-  /**
-   * If the committed entries do not reach that far yet, retention asks again with its next segment.
-   */
+  /** If the commit position is still lower, retention tries again with its next segment. */
   #trim(position: number): void {
     const boundary = this.#ledger.replica.committedBoundary
     if (position <= boundary.position) this.#group?.trim(position, { ...boundary })
@@ -266,13 +269,13 @@ export class CoreThread {
       onForeign: (from, message, payload, start, end) => {
         // The bytes are only valid during this call.
         const kept = Buffer.from(payload.subarray(start, end))
-        this.#oldLogs ??= this.#responseOldLogs()
+        this.#oldLogs ??= this.#serveOldLogs()
         void this.#oldLogs.then((exchange) =>
           exchange.onMessage(from, message, kept, 0, kept.length),
         )
       },
       onMembers: () => {
-        // Others have the log of a node that has left, too.
+        // Other replicas also have the log of one that was removed.
         const ids = new Set(this.#group?.groupView.members.map(({ id }) => id))
         countReplicas(settings, ids.add(nodeId).size)
         this.#showMembers()
@@ -298,7 +301,7 @@ export class CoreThread {
         this.#agent.onCommit()
         this.#agent.touch()
       },
-      onHandedOver: () => this.#agent.onTransferEnded(true, 'handed over'),
+      onHandedOver: () => this.#agent.onTransferEnded(true, 'leadership transferred'),
       onTransferred: (done, reason) => {
         if (!done) this.#agent.onTransferEnded(false, reason)
         this.#note({ kind: 'transferred', done, reason })
@@ -307,7 +310,7 @@ export class CoreThread {
     }
   }
 
-  #responseOldLogs(): Promise<OldLogExchange> {
+  #serveOldLogs(): Promise<OldLogExchange> {
     const settings = this.#settings
     return openOldLogExchange(
       settings.dLegerSelfId,
@@ -347,16 +350,13 @@ export class CoreThread {
     this.#note({ kind: 'standing', isRecovering })
   }
 
-  /** For metrics: who the members are, and on a leader how far. */
+  /** For metrics: the replicas, and on a leader their replication progress. */
   #showMembers(): void {
     const { members, leads } = this.#group?.groupView ?? { members: [], leads: false }
     this.#note({ kind: 'members', members, leads })
   }
 
-  /**
-   * The process ends at this note, so it waits until the peers' last messages of this turn are
-   * sent.
-   */
+  /** The process exits on this note, so it is delayed until this turn's peer messages are sent. */
   #onHalted(reason: string): void {
     const note = { kind: 'halted', reason, diskFailed: this.#diskFailed } as const
     this.#agent.touch()

@@ -1,4 +1,4 @@
-/** Entry of the core thread. An uncaught error ends the thread and, with it, the process. */
+/** Entry point of the core thread. An uncaught error terminates the thread and fails the broker. */
 import { flushCompileCache } from 'node:module'
 import { parentPort, workerData } from 'node:worker_threads'
 import { assert, releaseStartMemory } from '@ringledger/base'

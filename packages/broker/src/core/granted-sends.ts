@@ -1,9 +1,8 @@
 /**
- * Who may send to which topic from which address, as the core thread of a protected broker knows
- * it. The broker thread decides; here stands what it has decided since users or rights last
- * changed, for the WebAssembly module, which checks the signature of each send. Invariants: a
- * change counts from the next request on, because a shared word counts changes; whoever sends what
- * is not allowed costs this thread little.
+ * The core thread's cache of send authorizations by user, topic and address. The broker thread
+ * decides; its grants since the last user or ACL change are kept here for the WebAssembly module,
+ * which verifies the signature of each send. Invariants: a change applies from the next request on,
+ * because a shared word counts changes; unauthorized sends cost this thread little.
  */
 import type { CountedGrant, SendGrant } from '../shared/core-port-api.ts'
 
@@ -13,9 +12,9 @@ export interface GrantMirror {
   clear(): void
 }
 
-/** So often a connection's sends go to the broker thread unseen after one that was not allowed. */
+/** After an unauthorized send, this many sends of the connection bypass the fast path. */
 export const DOUBTED_SENDS = 64
-/** Connections share them; then one is doubted for another, which only costs it time. */
+/** Connections share these slots; a collision only slows a connection down. */
 const DOUBTS = 1024
 
 export class GrantedSends {
@@ -30,7 +29,7 @@ export class GrantedSends {
     this.#mirror = mirror
   }
 
-  /** False: the broker thread has to look at the next send of this connection, whatever it is. */
+  /** False: the next send of this connection must go to the broker thread. */
   trust(connectionId: number): boolean {
     const slot = connectionId % DOUBTS
     const doubts = this.#doubts[slot] as number
@@ -38,7 +37,7 @@ export class GrantedSends {
     return doubts === 0 && Atomics.load(this.#changesWord, 0) === this.#changes
   }
 
-  /** The connection has sent what its user has not signed, or may not send. */
+  /** The connection sent a request with a bad signature, or without permission. */
   doubt(connectionId: number): void {
     this.#doubts[connectionId % DOUBTS] = DOUBTED_SENDS
   }

@@ -1,6 +1,6 @@
 /**
- * A log to append to, for tests: a real appender, arena and entry writer, but no disk and no peers.
- * Nothing commits before the test says so.
+ * A log for tests: a real appender, arena and entry writer, but no disk and no peers. Nothing
+ * commits until the test commits it.
  */
 import { FakeClock } from '@ringledger/base'
 import { ClaimRefusal, EntryWriter, type LogEnd } from '@ringledger/consensus'
@@ -18,7 +18,7 @@ export class FakeLog implements AppendableLog {
   readonly writer: EntryWriter
   readonly appender: LogAppender
   readonly clock: FakeClock = new FakeClock()
-  /** True: leadership is being handed over, and every claim is refused. */
+  /** True: a leadership transfer is in progress, and every claim is rejected. */
   handingOver = false
 
   constructor(arenaBytes: number, pendingCapacity: number) {

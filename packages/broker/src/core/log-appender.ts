@@ -1,7 +1,7 @@
 /**
- * Gives messages their place at the end of the log: physical offset, queue offset and store time.
- * Belongs to the core thread. Invariants: a queue's offsets follow the order of its messages in the
- * log; nothing is appended while another node may lead or the next queue offsets are not known.
+ * Appends messages to the log and assigns physical offset, queue offset and store time. Runs on the
+ * core thread. Invariants: a queue's offsets follow the order of its messages in the log; nothing
+ * is appended while another replica may lead or the next queue offsets are unknown.
  */
 import { assert, type Clock } from '@ringledger/base'
 import { ClaimRefusal, type LogEnd } from '@ringledger/consensus'
@@ -14,7 +14,7 @@ const MAX_HELD_MS = 1_000
 
 /** What the appender needs of the log. */
 export interface AppendableLog {
-  /** Room for a body at the log's end. Returns its offset in `bytes`, or a ClaimRefusal. */
+  /** Claims space for a body at the log's end. Returns its offset in `bytes`, or a ClaimRefusal. */
   claim(bodyBytes: number): number
   readonly claimedPosition: number
   /** Makes the claimed entry the last one of the log. */
@@ -41,9 +41,9 @@ export class LogAppender {
   readonly headerBytes: number
   readonly topics: TopicTable
   readonly pending: PendingSends
-  /** Whether sends are taken: this node leads, and the next queue offsets are known. */
+  /** Whether sends are accepted: this replica leads, and the next queue offsets are known. */
   serving = false
-  /** True: new segments find no space, and sends are refused for that reason until they do. */
+  /** True: there is no space for new segments, and sends are rejected until there is. */
   diskFull = false
   /** Whether sends wait where they are, because leadership is moving. */
   holding = false
@@ -73,9 +73,8 @@ export class LogAppender {
   }
 
   /**
-   * Gives an encoded message the next place in the log and in its queue; slot -1: in no queue.
-   * Returns where it stands in the arrays of `pending`, for the caller to note who waits for it, or
-   * a ClaimRefusal.
+   * Appends an encoded message to the log and to its queue; slot -1: to no queue. Returns its index
+   * in the arrays of `pending`, where the caller records the requester, or a ClaimRefusal.
    */
   append(kind: number, queueSlot: number, bytes: Buffer, start: number, end: number): number {
     const { log, pending } = this
@@ -97,8 +96,8 @@ export class LogAppender {
 
   /**
    * Appends the broker thread's encoded messages, back to back in `bytes`: all of them at
-   * consecutive offsets of one queue, or none. Their sequences follow one another, too; `isAsOne`:
-   * only the last one has a sequence, and is answered. Returns the log's end, or a ClaimRefusal.
+   * consecutive offsets of one queue, or none. Their sequences are consecutive too; `isAsOne`: only
+   * the last one has a sequence and gets a result. Returns the log's end, or a ClaimRefusal.
    */
   appendAll(
     sequence: number,
@@ -115,8 +114,8 @@ export class LogAppender {
     for (let at = start; at < end; count++) {
       const sizeBytes = bytes.readInt32BE(at)
       assert(sizeBytes > 0 && at + sizeBytes <= end, 'messages lie back to back')
-      const isResponded = !isAsOne || at + sizeBytes === end
-      const kind = isResponded ? PendingKind.BROKER : PendingKind.ONE_WAY
+      const hasResult = !isAsOne || at + sizeBytes === end
+      const kind = hasResult ? PendingKind.BROKER : PendingKind.ONE_WAY
       const pendingAt = this.append(kind, queueSlot, bytes, at, at + sizeBytes)
       if (pendingAt < 0) {
         log.takeBack(endBefore)

@@ -1,4 +1,4 @@
-/** Opens the WebAssembly module for sends as the settings want it. */
+/** Configures the WebAssembly send module from the broker's settings. */
 import { SendWork, type WorkModule } from '@ringledger/hot-path'
 import { formatProperties, sendExtConstants, TopicPerm, UniqueIds } from '@ringledger/protocol'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
@@ -10,7 +10,7 @@ import { ACCESS_CHANGES_WORD_AT } from '../shared/wiring.ts'
 import { GrantedSends, type GrantMirror } from './granted-sends.ts'
 import type { TopicMirror } from './topic-table.ts'
 
-/** Undefined where the module cannot have what is configured. */
+/** Undefined if the module cannot support the configuration. */
 export function makeSendWork(
   settings: NodeSettings,
   module: WorkModule,
@@ -61,7 +61,7 @@ export function grantMirror(work: SendWork): GrantMirror {
   }
 }
 
-/** The module finds the topics whose sends it may take in a table of its own. */
+/** The module looks up fast-path topics in its own table. */
 export function topicMirror(work: SendWork, brokerPermission: number): TopicMirror {
   return {
     queueOffsets: work.queueOffsets,

@@ -1,6 +1,6 @@
 /**
- * The core thread's end of the rings to one network worker. Invariant: nothing is taken from a
- * worker while bytes for its clients wait for room.
+ * The core thread's end of the rings to one network worker. Invariant: no read is taken from a
+ * worker while output for its clients waits for ring capacity.
  */
 import type { Doorbell, SpscRing } from 'sharedarraybuffer-ringbuffer'
 import {
@@ -10,9 +10,9 @@ import {
   READ_HOST_AT,
 } from '../shared/read-frames.ts'
 import type { ClientConnection } from '../sockets/client-connection.ts'
-import type { LeftFrames } from '../sockets/fast-sends.ts'
+import type { DeclinedFrames } from '../sockets/fast-sends.ts'
 
-/** Whole frames that a client's socket brought, in `bytes` during the call only. */
+/** Whole frames from one socket read; `bytes` is valid only during the call. */
 export interface SocketRead {
   readonly connectionId: number
   /** Address and port of the client, as in stored messages. */
@@ -37,14 +37,14 @@ interface WaitingBytes {
 /** Limits how long a flood of one worker keeps the others and the peers waiting. */
 const MAX_FRAMES_PER_TURN = 1_024
 
-export class NetworkWorkerPort implements LeftFrames {
+export class NetworkWorkerPort implements DeclinedFrames {
   readonly #reads: SpscRing
   readonly #toClients: SpscRing
   readonly #bell: Doorbell
   #wakeAtFlush = false
   /** Of the oldest read: the bytes that were taken already. */
   #readBytesDone = 0
-  /** For clients; what finds no room in the ring. */
+  /** Output for clients that did not fit into the ring. */
   #waiting: WaitingBytes[] = []
 
   constructor({ reads, toClients, bell }: NetworkWorkerPortDependencies) {
@@ -74,8 +74,8 @@ export class NetworkWorkerPort implements LeftFrames {
     this.#pass(ClientFrame.ANSWERS, connectionId, bytes)
   }
 
-  /** What finds none waits here. */
-  hasRoomFor(): boolean {
+  /** Always true: frames that do not fit are queued here. */
+  hasCapacityFor(): boolean {
     return true
   }
 
@@ -83,12 +83,12 @@ export class NetworkWorkerPort implements LeftFrames {
     this.#pass(ClientFrame.LEFT, id, frame.subarray(start, end))
   }
 
-  /** Wakes the worker at the next flush, even if nothing was answered. */
+  /** Wakes the worker at the next flush, even without a response. */
   wake(): void {
     this.#wakeAtFlush = true
   }
 
-  /** Publishes the turn's answers, and wakes the worker if there is something for it. */
+  /** Publishes the turn's responses, and wakes the worker if there is work for it. */
   flush(): void {
     if (this.#waiting.length > 0) this.#passWaiting()
     if (!this.#toClients.publish() && !this.#wakeAtFlush) return

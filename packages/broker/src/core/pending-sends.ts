@@ -1,19 +1,18 @@
 /**
- * Messages that were appended to the log and wait for their commit, oldest first, in typed arrays
- * of fixed length. Invariant: end positions grow from the oldest to the newest, so a commit
- * completes the oldest ones.
+ * Appended messages that wait for their commit, oldest first, in fixed-size typed arrays.
+ * Invariant: end positions increase from the oldest to the newest, so a commit completes a prefix.
  */
 import { assert } from '@ringledger/base'
 import type { WaitingSendArrays } from '@ringledger/hot-path'
 
 export const PendingKind = {
-  /** A client waits for the answer. */
+  /** A client waits for the response. */
   CLIENT: 0,
   /** A one-way send: nobody waits. */
   ONE_WAY: 1,
   /** The broker thread waits. */
   BROKER: 2,
-  /** A client waits for the answer to a whole batch; `sequence` counts its messages. */
+  /** A client waits for the response to a whole batch; `sequence` counts its messages. */
   BATCH_CLIENT: 3,
 } as const
 
@@ -28,7 +27,7 @@ export class PendingSends {
   /** Only for the broker thread: the sequence of its append. */
   readonly sequence: Float64Array
 
-  /** Only for clients, whose sends the module adds with all that their answers need. */
+  /** Only for client sends, which the module adds with all data for their responses. */
   readonly connectionId: Int32Array
   readonly opaque: Int32Array
 
@@ -36,7 +35,7 @@ export class PendingSends {
   #head = 0
   #tail = 0
 
-  /** `arrays` lie in memory that others read and fill, too; each has `capacity` places. */
+  /** `arrays` are shared with the WebAssembly module; each has `capacity` elements. */
   constructor(capacity: number, arrays?: WaitingSendArrays) {
     assert((capacity & (capacity - 1)) === 0, 'capacity is a power of two')
     assert(arrays === undefined || arrays.kind.length === capacity, 'the arrays have the capacity')
@@ -52,7 +51,7 @@ export class PendingSends {
     this.opaque = arrays?.opaque ?? new Int32Array(capacity)
   }
 
-  /** Place of the oldest message, and of the next one. */
+  /** Index of the oldest message, and of the next one. */
   get oldestAt(): number {
     return this.#head & this.#mask
   }
@@ -61,10 +60,10 @@ export class PendingSends {
     return this.#tail & this.#mask
   }
 
-  /** The next `count` places were filled. */
+  /** The next `count` slots were filled. */
   pushed(count: number): void {
     this.#tail += count
-    assert(this.size <= this.capacity, 'no more are pushed than there was room for')
+    assert(this.size <= this.capacity, 'the pushed messages fit the capacity')
   }
 
   get size(): number {
@@ -86,7 +85,7 @@ export class PendingSends {
     this.#tail = mark
   }
 
-  /** Adds the newest message. Returns where it stands in the arrays, for the caller to fill. */
+  /** Adds the newest message. Returns its index in the arrays, for the caller to fill. */
   push(endPosition: number): number {
     assert(!this.full, 'the caller has checked `full`')
     const at = this.#tail & this.#mask
@@ -96,8 +95,8 @@ export class PendingSends {
   }
 
   /**
-   * Where the oldest message stands in the arrays if it ends at or before `position`, else -1.
-   * `shift` removes it.
+   * The index of the oldest message if it ends at or before `position`, else -1. `shift` removes
+   * it.
    */
   oldestUpTo(position: number): number {
     if (this.#head === this.#tail) return -1

@@ -1,6 +1,6 @@
 /**
- * Answers whoever waits for a message in the log: a client, or the broker thread. Invariant: a
- * message is answered once, and as stored only when it has committed.
+ * Completes pending appends for a client or for the broker thread. Invariant: a message gets
+ * exactly one response, and a success only after it has committed.
  */
 import { assert } from '@ringledger/base'
 import {
@@ -18,18 +18,18 @@ import { PendingKind, type PendingSends } from './pending-sends.ts'
 /** RocketMQ's client 4.9 sends again after this code, but not after SYSTEM_BUSY. */
 const LOST_CODE = ResponseCode.SYSTEM_ERROR
 const LOST_REMARK = Buffer.from(
-  'leadership moved while the message was on its way; it may or may not be stored',
+  'leadership changed while the message was in flight; it may or may not be stored',
 )
 
 export interface SendResponsesDependencies {
   readonly pending: PendingSends
   readonly brokerPort: BrokerPort
-  /** Answers clients whose messages have committed. */
+  /** Responds to clients whose messages have committed. */
   readonly bulk: Pick<BulkSends, 'answer'>
   readonly connections: ConnectionFinder
-  /** What every answer to a send has. */
+  /** The header fields of every send response. */
   readonly ext: SendExtConstants
-  /** A client was told that its message may be lost. */
+  /** A client received an error: its message may not be stored. */
   onRefused(reason: AppendError): void
 }
 
@@ -40,7 +40,7 @@ export class SendResponses {
     this.#parts = parts
   }
 
-  /** Answers everything that ends at or before `position`, where the log has committed. */
+  /** Completes everything that ends at or before the commit position `position`. */
   complete(position: number): void {
     const { pending, bulk } = this.#parts
     for (;;) {
@@ -48,13 +48,16 @@ export class SendResponses {
       const at = pending.oldestUpTo(position)
       if (at < 0) return
       const kind = pending.kind[at]
-      assert(kind === PendingKind.BROKER || kind === PendingKind.ONE_WAY, 'clients are answered')
-      if (kind === PendingKind.BROKER) this.#tellBroker(at)
+      assert(
+        kind === PendingKind.BROKER || kind === PendingKind.ONE_WAY,
+        'the module has responded to client sends',
+      )
+      if (kind === PendingKind.BROKER) this.#notifyBroker(at)
       pending.shift()
     }
   }
 
-  /** Leadership was lost: whatever waits may or may not be in the log. */
+  /** Leadership was lost: pending messages may or may not be in the log. */
   failAll(code: AppendError): void {
     const { pending, brokerPort } = this.#parts
     for (;;) {
@@ -78,7 +81,7 @@ export class SendResponses {
     outbox.commit(writeErrorResponse(bytes, offset, opaque, LOST_CODE, LOST_REMARK, ext))
   }
 
-  #tellBroker(at: number): void {
+  #notifyBroker(at: number): void {
     const { pending, brokerPort } = this.#parts
     brokerPort.appended(
       pending.sequence[at] as number,

@@ -1,7 +1,7 @@
 /**
- * How long fast sends take, from the turn that took them to the one that answers them. Owns the
- * rule that time is read once per turn and not per message: all sends of a turn count together,
- * when the last of them has committed.
+ * Measures the latency of fast-path sends, from the turn that accepted them to the turn that
+ * responds. The clock is read per turn, never per message: all sends of a turn are recorded
+ * together, when the last of them has committed.
  */
 import type { Clock } from '@ringledger/base'
 import type { Histogram } from 'sharedarraybuffer-ringbuffer'
@@ -30,7 +30,7 @@ export class SendTimes {
     this.#clock = clock
   }
 
-  /** What comes from now on has arrived now. */
+  /** Sets the arrival time of this turn's sends. */
   beginTurn(): void {
     this.#turnMs = this.#clock.monotonicMs()
   }
@@ -53,7 +53,7 @@ export class SendTimes {
     if (!isFull) this.#next += 1
   }
 
-  /** Everything that ends at or before `position` is answered. */
+  /** Everything that ends at or before `position` has its response. */
   answered(position: number): void {
     this.#known = this.#pending.size
     if (this.#oldest === this.#next || this.#ends[this.#oldest % MAX_TURNS]! > position) return
@@ -66,7 +66,7 @@ export class SendTimes {
     }
   }
 
-  /** Leadership was lost, and with it whatever waited. */
+  /** Leadership was lost, and the pending sends with it. */
   forget(): void {
     this.#oldest = this.#next
     this.#known = this.#pending.size

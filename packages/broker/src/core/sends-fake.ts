@@ -1,4 +1,4 @@
-/** Sends as clients write them, and unusual ones among them. */
+/** Generates send frames for tests, both typical and unusual ones. */
 import { randomBetween } from '@ringledger/base'
 import { decodeCommand, encodeBatch, encodeBinaryCommand } from '@ringledger/protocol'
 import { TOPICS } from './bulk-world-fake.ts'
@@ -52,7 +52,7 @@ type Rare = (usual: string, ...others: string[]) => string
 
 export interface RandomSend {
   readonly frame: Buffer
-  /** It needs nothing but a place in the log. */
+  /** It qualifies for the fast path. */
   readonly isUsual: boolean
 }
 
@@ -121,7 +121,7 @@ export function randomBatch(random: () => number): RandomSend {
   const opaque = Math.floor(random() * 2 ** 31)
   const header = { code: 320, extFields: Object.fromEntries(fields), flag: 0, opaque }
   const body = encodeBatch(elements)
-  // Longer ones are refused.
+  // Longer ones are rejected.
   return { frame: frame(JSON.stringify(header), body), isUsual: body.length < 16_384 }
 }
 

@@ -1,6 +1,6 @@
 /**
  * The topics that clients may send to, and the next offset of every queue. Invariant: while this
- * node leads and serves, every queue offset comes from this table.
+ * replica is the serving leader, every queue offset comes from this table.
  */
 import { assert } from '@ringledger/base'
 import type { PublishedTopic } from '../shared/core-port-api.ts'
@@ -23,13 +23,13 @@ export class TopicTable {
   readonly #mirror: TopicMirror | undefined
   #nextOffsets: Float64Array
 
-  /** `mirror` hears of every change, and may bring the memory in which the offsets lie. */
+  /** `mirror` receives every change, and may provide the memory for the offsets. */
   constructor(mirror?: TopicMirror) {
     this.#mirror = mirror
     this.#nextOffsets = mirror?.queueOffsets ?? new Float64Array(1024)
   }
 
-  /** By queue slot. Another array once there are more queues than the first one had room for. */
+  /** By queue slot. The array is replaced when the queues outgrow it. */
   get nextOffsets(): Float64Array {
     return this.#nextOffsets
   }

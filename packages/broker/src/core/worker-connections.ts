@@ -1,7 +1,7 @@
 /**
- * Stands for the connections of network workers in the core thread: what is written to one goes
- * through a ring to the worker that has its socket. Invariant: nothing here waits; what finds no
- * room in the ring is kept, and the worker's next sends are not taken before it is gone.
+ * The core thread's proxies for the connections of network workers: output goes through a ring to
+ * the worker that owns the socket. Invariant: nothing blocks; output that does not fit is queued,
+ * and the worker's next sends are not accepted until it is written.
  */
 import { assert } from '@ringledger/base'
 import type { ClientConnection, ConnectionFinder } from '../sockets/client-connection.ts'
@@ -9,7 +9,7 @@ import type { NetworkWorkerPort } from './network-worker-port.ts'
 
 const FIRST_BUFFER_BYTES = 4096
 
-/** Room to write an answer in, before it goes into the ring. */
+/** A scratch buffer for a response, before it is copied into the ring. */
 class RingOutbox {
   bytes: Buffer = Buffer.alloc(FIRST_BUFFER_BYTES)
   readonly #pass: (bytes: Uint8Array, sizeBytes: number) => void
@@ -32,7 +32,7 @@ class RingOutbox {
   }
 }
 
-/** One for each worker; it is whichever connection was asked for last. */
+/** One per worker, reused for the connection that was looked up last. */
 class WorkerConnection implements ClientConnection {
   id = 0
   readonly remoteAddress: string
@@ -63,7 +63,7 @@ export class WorkerConnections implements ConnectionFinder {
     this.#connections = ports.map((port, number) => new WorkerConnection(port, number))
   }
 
-  /** Workers number their connections in turn, so the id tells whose it is. */
+  /** Workers use interleaved connection ids, so the id identifies the worker. */
   get(id: number): WorkerConnection {
     const connections = this.#connections
     const connection = connections[id % connections.length] as WorkerConnection

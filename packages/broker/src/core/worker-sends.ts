@@ -1,7 +1,7 @@
 /**
- * Sends that reach the core thread from network workers, as their sockets brought them: takes them
- * as if the sockets were its own. What is for the broker thread goes back to the worker. Invariant:
- * a send that finds no room waits, and so do all that came after it.
+ * Processes the socket reads that network workers pass to the core thread, as if it owned the
+ * sockets. Frames for the broker thread go back to the worker. Invariant: a send for which there is
+ * no capacity waits, and so do all later ones.
  */
 import { CoreState } from '../shared/read-frames.ts'
 import type { BulkSends } from './bulk-sends.ts'
@@ -17,11 +17,11 @@ export interface WorkerSendsDependencies {
   readonly bulk: BulkSends
   readonly appender: LogAppender
   readonly connections: WorkerConnections
-  /** Whether this thread can take sends; workers else give all to the broker thread. */
+  /** Whether the fast path is available; otherwise workers pass all sends to the broker thread. */
   readonly takesReads: boolean
-  /** Shared word that tells the workers whether sends are taken, see `CoreState`. */
+  /** Shared word that shows the workers whether sends are accepted, see `CoreState`. */
   readonly state: Int32Array
-  /** Asks for another turn. */
+  /** Schedules another turn. */
   touch(): void
 }
 

@@ -1,8 +1,6 @@
-/**
- * Highest values of the buckets of histograms, as RocketMQ has them where the metric is its own.
- */
+/** Upper bounds of histogram buckets. RocketMQ's metrics keep RocketMQ's bounds. */
 
-/** Milliseconds until a send is answered. Those of requests are among them. */
+/** Send latency. A superset of `REQUEST_TIME_BOUNDS_MS`. */
 export const SEND_TIME_BOUNDS_MS: readonly number[] = [
   0.1, 0.2, 0.3, 0.5, 0.7, 1, 1.5, 2, 3, 5, 7, 10, 15, 20, 30, 50, 70, 100, 150, 200, 300, 500, 700,
   1_000, 2_000, 3_000, 4_000, 5_000, 10_000,
@@ -15,7 +13,7 @@ export const MESSAGE_SIZE_BOUNDS: readonly number[] = [
   1_024, 4_096, 524_288, 1_048_576, 2_097_152, 4_194_304,
 ]
 
-/** Counts for `bounds` as counts for some of them; the last number is that of higher values. */
+/** Converts counts for `bounds` into counts for a subset; the last one is the overflow bucket. */
 export function regrouped(
   counts: readonly number[],
   bounds: readonly number[],
@@ -31,14 +29,14 @@ export function regrouped(
   return result
 }
 
-/** Where a value is counted among `bounds`. */
+/** The index of the bucket that counts `value`. */
 export function bucketOf(value: number, bounds: readonly number[]): number {
   let bucket = 0
   while (bucket < bounds.length && value > (bounds[bucket] as number)) bucket++
   return bucket
 }
 
-/** The value below which `part` of the counted ones lie, as far as their buckets tell; 0: none. */
+/** Estimates the quantile `part` by interpolation within its bucket; 0 without samples. */
 export function quantile(
   counts: readonly number[],
   bounds: readonly number[],

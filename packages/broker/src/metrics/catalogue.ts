@@ -1,7 +1,7 @@
 /**
- * Every metric of a broker: name, type, labels, and a sentence. docs/operate/metrics.md is made
- * from this file. Names that begin with `rocketmq_` are those that a broker of RocketMQ 5.5 gives
- * to Prometheus, with its labels.
+ * Every broker metric: name, type, labels and help text. docs/operate/metrics.md is generated from
+ * this file. Metrics that begin with `rocketmq_` have the names and labels that a RocketMQ 5.5
+ * broker exposes to Prometheus.
  */
 
 import { WRITE_TIME_BOUNDS_MS } from '@ringledger/io/readers'
@@ -16,7 +16,7 @@ import {
 export interface MetricDefinition {
   readonly type: 'counter' | 'gauge' | 'histogram'
   readonly help: string
-  /** Highest value of each bucket of a histogram. */
+  /** Upper bound of each histogram bucket. */
   readonly bounds?: readonly number[]
   /** Besides `cluster`, `node_type`, `node_id` and `member`, which all have. */
   readonly labels: readonly string[]
@@ -39,7 +39,7 @@ const histogram = (
   ...labels: string[]
 ): MetricDefinition => ({ type: 'histogram', help, bounds, labels })
 
-/** Numbers of one series: one, or those of a histogram's buckets, of higher values, and the sum. */
+/** Values per series: one, or a histogram's buckets, overflow bucket and sum. */
 export function widthOf({ bounds }: MetricDefinition): number {
   return bounds === undefined ? 1 : bounds.length + 2
 }

@@ -1,10 +1,10 @@
 /**
- * What the threads with the log and with clients' sockets count for metrics. Each block has one
- * writer; any thread reads it.
+ * Counters of the core thread and the network workers, in shared memory. Each block has one writer;
+ * any thread may read it.
  */
 import { Counters, type CountersShared } from 'sharedarraybuffer-ringbuffer'
 
-/** Why messages found no place in the log; the label of a metric. */
+/** Why the log rejected a send; the values of a metric label. */
 export const REJECTION_NAMES = [
   'busy',
   'illegal',

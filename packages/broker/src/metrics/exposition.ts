@@ -1,6 +1,6 @@
 /**
- * Writes samples in Prometheus' text format, piece by piece, so that a broker with many topics
- * never holds the whole text. Owns its escapes: names come from users.
+ * Serializes samples in the Prometheus text format, in chunks, so that a broker with many topics
+ * never holds the whole text. Label values come from users and are always escaped.
  */
 import { METRICS, type MetricDefinition, widthOf } from './catalogue.ts'
 import { OVERFLOW_LABEL, type SampleList, type SamplePiece } from './samples.ts'
@@ -46,7 +46,7 @@ function* familyText(
   yield text
 }
 
-/** The numbers of the series begin at `at`. */
+/** The values of the series begin at `at`. */
 function seriesText(
   metric: string,
   { bounds }: MetricDefinition,

@@ -1,4 +1,4 @@
-/** Writes docs/operate/metrics.md from the catalogue of metrics, so that they always agree. */
+/** Generates docs/operate/metrics.md from the metrics catalogue, so that the two always agree. */
 import { ABSENT_METRICS, METRICS } from './catalogue.ts'
 
 const HEAD = `# Monitoring and metrics

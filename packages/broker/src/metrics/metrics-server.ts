@@ -1,7 +1,6 @@
 /**
- * The port at which Prometheus and probes ask a broker how it is. Invariants: it never delays the
- * broker, so few connections are served and slow ones are closed; a port that the operator did not
- * ask for is no reason not to start.
+ * The HTTP server for Prometheus scrapes and health checks. Invariants: it never delays the broker,
+ * so connections are limited and slow ones are closed; a busy default port never prevents a start.
  */
 import { once } from 'node:events'
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
@@ -18,27 +17,27 @@ const { createServer } = process.getBuiltinModule('node:http')
 
 const MAX_CONNECTIONS = 32
 const REQUEST_LIMIT_MS = 10_000
-/** A reader that takes nothing for this long is dropped. */
+/** A client that reads nothing for this long is disconnected. */
 const IDLE_LIMIT_MS = 30_000
-/** Brokers on one machine take ports that follow one another. */
+/** Brokers on one host use consecutive ports. */
 const PORTS_TRIED = 10
 const MAX_PORT = 65_535
 
 export interface MetricsAddress {
   readonly host: string
   readonly port: number
-  /** The operator named the port, so a start without it would be a silent failure. */
+  /** The port was set explicitly, so a start without it would be a silent failure. */
   readonly isPortNamed: boolean
 }
 
 export interface MetricsSource {
   /** The text for Prometheus. */
   metrics(): Promise<ScrapeText>
-  /** Empty: clients can work with this node or its leader. Otherwise why they cannot. */
+  /** Empty: this replica or its leader can serve clients. Otherwise the reason. */
   unready(): string
-  /** Empty: this node leads and serves, even if its disk is full. */
+  /** Empty: this replica is the serving leader, even if its disk is full. */
   notLeading(): string
-  /** Empty: this node leads and takes writes. */
+  /** Empty: this replica is the leader and accepts writes. */
   unwritable(): string
 }
 
@@ -58,9 +57,9 @@ export class MetricsServer {
   }
 
   /**
-   * Returns the port: the named one, or one of those that follow the default. 0 when none of them
-   * is free, after a warning.
-   * @throws LedgerError PORT_BUSY for a port that the operator named
+   * Returns the port: the configured one, or the first free one from the default on. Logs a warning
+   * and returns 0 if none is free.
+   * @throws LedgerError PORT_BUSY for a port that was set explicitly
    */
   async listen(address: MetricsAddress, log: EventLog): Promise<number> {
     const { host, port, isPortNamed } = address
@@ -73,13 +72,13 @@ export class MetricsServer {
         return (this.#server.address() as AddressInfo).port
       } catch (error) {
         const reason = error instanceof Error ? error.message : String(error)
-        problem = `no metrics at ${host}:${next}: ${reason}`
+        problem = `cannot serve metrics at ${host}:${next}: ${reason}`
         if ((error as NodeJS.ErrnoException).code !== 'EADDRINUSE') break
       }
     }
-    const way = 'metricsPromExporterPort names another port, metricsExporterType=DISABLE none'
-    if (isPortNamed) throw new LedgerError('PORT_BUSY', `${problem}; ${way}`)
-    log(`${problem}; ${way}`, 'network.listen_failed', { host: address.host })
+    const remedy = 'set metricsPromExporterPort to another port, or metricsExporterType=DISABLE'
+    if (isPortNamed) throw new LedgerError('PORT_BUSY', `${problem}; ${remedy}`)
+    log(`${problem}; ${remedy}`, 'network.listen_failed', { host: address.host })
     return 0
   }
 
@@ -94,17 +93,25 @@ export class MetricsServer {
   async #respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
     request.resume()
     const path = (request.url ?? '').split('?', 1)[0]
-    if (request.method !== 'GET' && request.method !== 'HEAD') sayText(response, 405, 'GET only')
-    else if (path === '/metrics') await this.#sayMetrics(request, response)
-    else if (path === '/-/healthy') sayText(response, 200, 'alive')
-    else if (path === '/-/ready') sayState(response, this.#source.unready())
-    else if (path === '/-/leader') sayState(response, this.#source.notLeading())
-    else if (path === '/-/writable') sayState(response, this.#source.unwritable())
+    if (request.method !== 'GET' && request.method !== 'HEAD')
+      respondText(response, 405, 'GET only')
+    else if (path === '/metrics') await this.#respondMetrics(request, response)
+    else if (path === '/-/healthy') respondText(response, 200, 'alive')
+    else if (path === '/-/ready') respondState(response, this.#source.unready())
+    else if (path === '/-/leader') respondState(response, this.#source.notLeading())
+    else if (path === '/-/writable') respondState(response, this.#source.unwritable())
     else
-      sayText(response, 404, 'here are /metrics, /-/healthy, /-/ready, /-/leader and /-/writable')
+      respondText(
+        response,
+        404,
+        'not found; the endpoints are /metrics, /-/healthy, /-/ready, /-/leader and /-/writable',
+      )
   }
 
-  async #sayMetrics({ headers, method }: IncomingMessage, response: ServerResponse): Promise<void> {
+  async #respondMetrics(
+    { headers, method }: IncomingMessage,
+    response: ServerResponse,
+  ): Promise<void> {
     response.setHeader('content-type', CONTENT_TYPE)
     if (method === 'HEAD') {
       response.end()
@@ -123,10 +130,10 @@ function workedMs(): number {
   return (user + system) / 1000
 }
 
-function sayState(response: ServerResponse, problem: string): void {
-  sayText(response, problem === '' ? 200 : 503, problem === '' ? 'yes' : problem)
+function respondState(response: ServerResponse, problem: string): void {
+  respondText(response, problem === '' ? 200 : 503, problem === '' ? 'yes' : problem)
 }
 
-function sayText(response: ServerResponse, status: number, text: string): void {
+function respondText(response: ServerResponse, status: number, text: string): void {
   response.writeHead(status, { 'content-type': 'text/plain; charset=utf-8' }).end(`${text}\n`)
 }

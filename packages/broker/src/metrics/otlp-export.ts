@@ -1,6 +1,6 @@
 /**
- * Sends metrics to a collector of OpenTelemetry, or writes them as text. Loads OpenTelemetry's
- * libraries, so import it only when it is asked for.
+ * Exports metrics to an OpenTelemetry collector, or as log lines. It loads the OpenTelemetry
+ * libraries, so import it only when an exporter is configured.
  */
 import { credentials, Metadata } from '@grpc/grpc-js'
 import { OTLPMetricExporter } from '@opentelemetry/exporter-metrics-otlp-grpc'
@@ -8,14 +8,14 @@ import { JsonMetricsSerializer } from '@opentelemetry/otlp-transformer'
 import type { ResourceMetrics } from '@opentelemetry/sdk-metrics'
 
 export interface CollectorAddress {
-  /** `http://host:port`: in clear text. Without `http://` it is TLS, as in RocketMQ. */
+  /** `http://host:port`: plaintext. Without `http://` it is TLS, as in RocketMQ. */
   readonly target: string
   readonly headers: Readonly<Record<string, string>>
   readonly timeoutMs: number
 }
 
 export interface Exporter {
-  /** @throws Error when the collector did not take it */
+  /** @throws Error when the export fails */
   send(metrics: ResourceMetrics): Promise<void>
   close(): Promise<void>
 }
@@ -36,7 +36,7 @@ export function openCollector({ target, headers, timeoutMs }: CollectorAddress):
       new Promise((resolve, reject) => {
         exporter.export(metrics, ({ error, code }) => {
           if (code === 0) resolve()
-          else reject(error ?? new Error('the collector did not take the metrics'))
+          else reject(error ?? new Error('the collector did not accept the metrics'))
         })
       }),
     close: () => exporter.shutdown(),

@@ -1,6 +1,6 @@
 /**
- * Samples in the form that OpenTelemetry's exporters take, with the names, units and scope of
- * RocketMQ's broker. Only loaded by a broker that pushes its metrics.
+ * Converts samples to OpenTelemetry's data model, with the names, units and scope of RocketMQ's
+ * broker. Loaded only by a broker that pushes its metrics.
  */
 import { type HrTime, ValueType } from '@opentelemetry/api'
 import { emptyResource } from '@opentelemetry/resources'
@@ -16,16 +16,16 @@ import { OVERFLOW_LABEL, type SampleList, type SamplePiece } from './samples.ts'
 import { SeriesGrowth } from './series-growth.ts'
 
 const SCOPE = { name: 'broker-meter' }
-/** Prometheus' exporter puts these units behind the names. */
+/** The Prometheus exporter appends these units to the names. */
 const UNITS: readonly (readonly [suffix: string, unit: string])[] = [
   ['_milliseconds', 'milliseconds'],
   ['_storage_size_bytes', 'bytes'],
 ]
 
 export interface OtlpOptions {
-  /** Counters and histograms say what has come since the last call, not since the start. */
+  /** Counters and histograms report the increase since the last call, not since the start. */
   readonly inDelta: boolean
-  /** Numbers of series in one message: collectors refuse large ones. */
+  /** Maximum number of data points in one request: collectors reject large requests. */
   readonly maxPoints: number
   readonly startedMs: number
 }
@@ -48,20 +48,20 @@ export class OtlpMessages {
     const times = { startTime: hrTime(this.#sinceMs), endTime: hrTime(nowMs) }
     if (inDelta) this.#sinceMs = nowMs
     const messages: MetricData[][] = [[]]
-    let room = maxPoints
+    let remaining = maxPoints
     for (const [metric, definition] of Object.entries(METRICS)) {
       const list = samples.get(metric)
       if (list === undefined) continue
       const points = this.#points(metric, definition, list, common, times)
       for (let at = 0; at < points.length; ) {
-        if (room === 0) {
+        if (remaining === 0) {
           messages.push([])
-          room = maxPoints
+          remaining = maxPoints
         }
-        const part = points.slice(at, at + room)
+        const part = points.slice(at, at + remaining)
         messages.at(-1)?.push(this.#metricData(metric, definition, part))
         at += part.length
-        room -= part.length
+        remaining -= part.length
       }
     }
     this.#growth.endRound()
@@ -133,7 +133,7 @@ function toHistogram({ value }: Point, bounds: readonly number[]) {
   }
 }
 
-/** RocketMQ's labels that answer a question are no texts. */
+/** RocketMQ's `is_…` labels are booleans, not strings. */
 function attributesOf(labels: Labels): Record<string, string | boolean> {
   const entries = Object.entries(labels).map(([name, value]): [string, string | boolean] => [
     name,

@@ -1,12 +1,12 @@
 /**
- * Values of metrics on their way to the text that Prometheus reads. Owns the rule that no metric
- * has more series than its limit: what comes after that is joined in one series, as in RocketMQ.
- * They are flat lists, because they go from one thread to another.
+ * Collects metric samples for export. Invariant: no metric exceeds its cardinality limit; further
+ * series are merged into one, as in RocketMQ. Samples are flat lists, because they are copied
+ * between threads.
  */
 import { assert } from '@ringledger/base'
 import { METRICS, widthOf } from './catalogue.ts'
 
-/** Label with which the metrics library of RocketMQ marks the series that joins the others. */
+/** The label with which RocketMQ's metrics library marks the overflow series. */
 export const OVERFLOW_LABEL = 'otel_metric_overflow'
 
 export interface SampleList {
@@ -17,7 +17,7 @@ export interface SampleList {
   readonly values: number[]
   /** For each series as many as the metric has labels, in its order. */
   readonly labels: string[]
-  /** The joined rest: sums, or the highest for an age; undefined: all series are there. */
+  /** The overflow series: sums, or the maximum for an age. Undefined: nothing was merged. */
   rest?: number[]
 }
 
@@ -68,7 +68,7 @@ export class MetricSamples {
     for (const label of labels) list.labels.push(label)
   }
 
-  /** What has come since the last call. */
+  /** Returns the samples added since the last call. */
   take(): SamplePiece {
     const piece = this.#lists
     this.#lists = new Map()
@@ -87,7 +87,7 @@ export class MetricSamples {
     return list
   }
 
-  /** Counts `series` more for the metric, if there is room. */
+  /** Counts `series` more for the metric, unless that exceeds the limit. */
   #isFull(metric: string, series: number): boolean {
     const count = (this.#counts.get(metric) ?? 0) + series
     // At least one is shown.

@@ -1,7 +1,7 @@
 /**
- * The answer to scrapes. Owns the rule that dear answers take about a hundredth of a processor,
- * however often Prometheus asks and however many topics there are: such an answer is given again
- * until then. It is kept packed, because many topics have a long text.
+ * Builds and caches the scrape response. Invariant: expensive responses use about 1% of a core,
+ * whatever the scrape interval and the number of topics, because they are cached in proportion to
+ * their cost. The cache is compressed, because many topics make a long text.
  */
 
 import { Readable } from 'node:stream'
@@ -10,13 +10,13 @@ import { pipeline } from 'node:stream/promises'
 import { constants, createGzip } from 'node:zlib'
 import type { Clock } from '@ringledger/base'
 
-/** So much is always allowed: the figures are those of the moment. */
+/** A response that costs no more than this is never cached. */
 const CHEAP_MS = 5
-const REST_FACTOR = 100
+const CACHE_FACTOR = 100
 
 export interface ScrapeText {
   readonly pieces: Iterable<string>
-  /** What it has cost so far. */
+  /** CPU time spent on it so far. */
   readonly workMs: number
 }
 
@@ -27,17 +27,17 @@ export class ScrapeResponse {
   #packed: Promise<Buffer> | undefined
   #isValidUntilMs = 0
 
-  /** `workedMs`: processor time of this thread so far. */
+  /** `workedMs`: CPU time of this thread so far. */
   constructor(make: () => Promise<ScrapeText>, clock: Clock, workedMs: () => number) {
     this.#make = make
     this.#clock = clock
     this.#workedMs = workedMs
   }
 
-  /** The text, packed with gzip. */
+  /** The text, compressed with gzip. */
   get(): Promise<Buffer> {
     if (this.#packed === undefined || this.#clock.monotonicMs() >= this.#isValidUntilMs) {
-      // Others who ask meanwhile get the same.
+      // Concurrent scrapes share the result.
       this.#isValidUntilMs = Number.POSITIVE_INFINITY
       this.#packed = this.#pack()
     }
@@ -54,7 +54,7 @@ export class ScrapeResponse {
       costMs = workMs + this.#workedMs() - beforeMs
       return packed
     } finally {
-      const restMs = costMs <= CHEAP_MS ? 0 : costMs * REST_FACTOR
+      const restMs = costMs <= CHEAP_MS ? 0 : costMs * CACHE_FACTOR
       this.#isValidUntilMs = this.#clock.monotonicMs() + restMs
     }
   }

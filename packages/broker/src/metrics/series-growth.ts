@@ -1,6 +1,6 @@
 /**
- * By how much each series has grown since it was last looked at. Owns the rule that a series which
- * is gone is forgotten, and that one which has begun again counts from 0.
+ * Computes the increase of each series since the last export. A series that has disappeared is
+ * forgotten, and one that was reset counts from 0.
  */
 export class SeriesGrowth {
   #before = new Map<string, readonly number[]>()
@@ -13,7 +13,7 @@ export class SeriesGrowth {
     return values.map((value, at) => (hasBegunAgain ? value : value - (before?.[at] ?? 0)))
   }
 
-  /** Every series that still exists was looked at. */
+  /** Call after `of` was called for every series that still exists. */
   endRound(): void {
     this.#before = this.#now
     this.#now = new Map()

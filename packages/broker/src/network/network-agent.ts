@@ -1,7 +1,7 @@
 /**
- * The work of a network worker, one turn of its event loop after the other. Clients' frames come in
- * as events. At the end of the turn, what they ask goes to the core thread and the broker thread,
- * and what those have answered goes out with one write per socket.
+ * A network worker's work in each turn of its event loop. Client frames arrive as events. At the
+ * end of the turn, requests go to the core and broker threads, and their responses are written with
+ * one write per socket.
  */
 import type { Turn } from '@ringledger/network'
 import type { BrokerPort } from '../shared/broker-port.ts'
@@ -13,7 +13,7 @@ export interface NetworkAgentDependencies {
   reads: SocketReads
   gate: ClientGate
   turn: Turn
-  /** The broker thread met a full ring and waits for room. */
+  /** The broker thread is blocked on a full ring. */
   wakeBroker(): void
 }
 
@@ -36,7 +36,7 @@ export class NetworkAgent {
   endTurn(): void {
     const { brokerPort, reads, gate } = this.#parts
     reads.flush()
-    // Before the broker thread hears of the turn's requests: some come back from the core thread.
+    // Before the turn's requests are published to the broker thread: the core thread returns some.
     reads.drain()
     brokerPort.flush(false)
     if (brokerPort.drain({ clients: gate, log: undefined }) > 0 && brokerPort.brokerStarved()) {

@@ -1,7 +1,6 @@
 /**
- * Builds one network worker of `threads=separate`: clients' sockets on the ports that all workers
- * share, and the rings to the core thread and the broker thread. This file
- * only connects them.
+ * Wires up one network worker of `threads=separate`: client sockets on the ports that all workers
+ * share, and the rings to the core and broker threads.
  */
 import type { LogEvent, LogLevel } from '@ringledger/base'
 import { Turn } from '@ringledger/network'
@@ -41,7 +40,7 @@ export class NetworkThread {
     this.#bell = new Doorbell(own.bell).listen(() => agent.touch())
   }
 
-  /** Opens the port. Throws PORT_BUSY with the port and the way out. */
+  /** Opens the port. Throws PORT_BUSY with the port and a remedy. */
   async start(): Promise<void> {
     await this.#clientPort.listen(this.#data.vipPort)
     this.#note({ kind: 'listening', port: this.#clientPort.port })
@@ -53,7 +52,7 @@ export class NetworkThread {
 
   /**
    * Closes the port and all connections. The rings are still read afterwards, so that the broker
-   * thread never waits for room in them.
+   * thread never blocks on them.
    */
   async close(): Promise<void> {
     this.#agent.endTurn()
@@ -62,7 +61,7 @@ export class NetworkThread {
     this.#note({ kind: 'drained' })
   }
 
-  /** Call it when the broker thread has ended: nothing is written to the rings any more. */
+  /** Call it after the broker thread has exited, when nothing writes to the rings any more. */
   end(): void {
     this.#bell.close()
   }

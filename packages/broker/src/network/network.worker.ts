@@ -1,4 +1,6 @@
-/** Entry of a network worker. An uncaught error ends the thread and, with it, the process. */
+/**
+ * Entry point of a network worker. An uncaught error terminates the thread and fails the broker.
+ */
 import { flushCompileCache } from 'node:module'
 import { parentPort, workerData } from 'node:worker_threads'
 import { assert } from '@ringledger/base'

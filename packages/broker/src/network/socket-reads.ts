@@ -1,8 +1,8 @@
 /**
- * Sends in a network worker: what a client's socket brought goes to the core thread as it came, and
- * finished answers come back. Invariants: nothing here waits; a send that finds no room stays with
- * its connection; a frame that the core thread leaves is offered until it is taken, and no more of
- * them are caused meanwhile.
+ * A network worker's part of the fast path: socket reads go to the core thread unparsed, and
+ * encoded responses come back. Invariants: nothing blocks; a send that does not fit stays with its
+ * connection; a frame that the core thread declines is offered to the broker thread until it is
+ * accepted, and no further reads are submitted meanwhile.
  */
 import type { Doorbell, SpscRing } from 'sharedarraybuffer-ringbuffer'
 import {
@@ -22,14 +22,14 @@ export interface SocketReadsDependencies {
   readonly reads: SpscRing
   readonly toClients: SpscRing
   readonly coreBell: Doorbell
-  /** The word in which the core thread says whether it takes reads, see `CoreState`. */
+  /** The word in which the core thread publishes whether it accepts reads, see `CoreState`. */
   readonly state: Int32Array
   readonly connections: ConnectionFinder
-  /** Passes a frame to the broker thread. False: no room. */
+  /** Passes a frame to the broker thread. False: the ring is full. */
   pass(connection: ClientConnection, frame: Buffer, start: number, end: number): boolean
 }
 
-interface LeftFrame {
+interface DeclinedFrame {
   readonly connectionId: number
   readonly frame: Buffer
 }
@@ -37,8 +37,8 @@ interface LeftFrame {
 export class SocketReads implements FastSends {
   isFull = false
   readonly #parts: SocketReadsDependencies
-  /** Frames that found no room. */
-  #left: LeftFrame[] = []
+  /** Declined frames that did not fit into the ring to the broker thread. */
+  #left: DeclinedFrame[] = []
 
   constructor(parts: SocketReadsDependencies) {
     this.#parts = parts
@@ -77,7 +77,7 @@ export class SocketReads implements FastSends {
   canRetry(): boolean {
     if (!this.isFull) return true
     if (this.#left.length > 0) return false
-    // A refused claim makes the core thread ring once there is room: claim the longest frame.
+    // After a failed claim the core thread rings once there is capacity: claim the longest frame.
     const { reads } = this.#parts
     if (reads.claim(READ_HEAD_BYTES + MAX_READ_BYTES, READ_FRAME) < 0) return false
     reads.abort()
@@ -90,7 +90,7 @@ export class SocketReads implements FastSends {
     if (this.#parts.reads.publish()) this.#parts.coreBell.ring()
   }
 
-  /** Hands on what the core thread has written. */
+  /** Dispatches the core thread's output. */
   drain(): void {
     const { toClients, connections, coreBell } = this.#parts
     const rest = this.#left.findIndex((left) => !this.#pass(left))
@@ -109,8 +109,8 @@ export class SocketReads implements FastSends {
     if (waits) this.#left.push({ connectionId, frame: Buffer.from(bytes) })
   }
 
-  /** False: no room. Frames of a client that has gone need none. */
-  #pass({ connectionId, frame }: LeftFrame): boolean {
+  /** False: the ring is full. Frames of a disconnected client are dropped. */
+  #pass({ connectionId, frame }: DeclinedFrame): boolean {
     const { connections, pass } = this.#parts
     const connection = connections.get(connectionId)
     return connection === undefined || pass(connection, frame, 0, frame.length)

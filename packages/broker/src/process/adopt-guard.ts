@@ -1,4 +1,4 @@
-/** Owns the rule that no broker starts on a store whose old commit log is being replaced. */
+/** Prevents a broker from starting on a store whose old commit log is being replaced. */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { LedgerError } from '@ringledger/base'
@@ -14,7 +14,7 @@ export function rejectHalfAdopted(rootDirectory: string): void {
   if (!existsSync(path)) return
   throw new LedgerError(
     'BAD_CONFIG',
-    `${path} is there: "mqadmin upgrade adopt" did not come to its end. Run it again to finish it, ` +
-      'or with --cancel to leave the store as it was; then start the broker',
+    `${path} exists: "mqadmin upgrade adopt" did not complete. Run it again to finish it, or ` +
+      'with --cancel to leave the store as it was; then start the broker',
   )
 }

@@ -1,6 +1,6 @@
 /**
- * Answers Prometheus and probes from the main thread. Owns the rule that the broker thread is asked
- * once for all scrapes that come together, and that a scrape never waits long for it.
+ * Serves scrapes and health checks on the main thread. Invariants: concurrent scrapes share one
+ * request to the broker thread, and a scrape waits for it only for a bounded time.
  */
 import { eventLogOf, type LogSink } from '@ringledger/base'
 import { exposition } from '../metrics/exposition.ts'
@@ -15,7 +15,7 @@ import { commonLabels, MetricsPush, type MetricsSnapshot } from './metrics-push.
 import { addNodeSamples } from './node-samples.ts'
 import type { NodeState } from './node-state.ts'
 
-/** After that the last figures of the broker thread are shown. */
+/** After this timeout, the broker thread's previous metrics are served. */
 const BROKER_THREAD_LIMIT_MS = 4_000
 
 export interface BrokerMetricsDependencies {
@@ -24,7 +24,7 @@ export interface BrokerMetricsDependencies {
   /** 1 for the first broker of the process. */
   readonly place: number
   readonly status: () => NodeState
-  /** Asks the broker thread for its figures; `onPiece` gets them. */
+  /** Requests the broker thread's metrics; `onPiece` receives them. */
   readonly ask: (maxSeries: number) => void
   readonly log: LogSink
 }
@@ -38,8 +38,8 @@ export class BrokerMetrics {
   #pieces: SamplePiece[] = []
   #last: SamplePiece = new Map()
   #workMs = 0
-  #asked: Promise<void> | undefined
-  #onResponded: () => void = () => {}
+  #pending: Promise<void> | undefined
+  #onResponse: () => void = () => {}
 
   constructor(parts: BrokerMetricsDependencies) {
     this.#parts = parts
@@ -58,24 +58,24 @@ export class BrokerMetrics {
     if (port > 0) log('info', `serving metrics at http://${metrics.host}:${port}/metrics`)
   }
 
-  /** The other threads begin. */
+  /** Call when the other threads start. */
   start(shared: SharedParts): void {
     this.#shared = shared
     const { metrics, log } = this.#parts
     const { push } = metrics
     if (push === undefined) return
-    this.#push = new MetricsPush({ push, figures: () => this.#figures(), log })
+    this.#push = new MetricsPush({ push, figures: () => this.#snapshot(), log })
   }
 
-  /** `workMs`: what all of them together have cost the broker thread. */
+  /** `workMs`: the broker thread's CPU time for all pieces. */
   onPiece(piece: SamplePiece, isLast: boolean, workMs: number): void {
     this.#pieces.push(piece)
     if (!isLast) return
     this.#workMs = workMs
     this.#last = joinPieces(this.#pieces)
     this.#pieces = []
-    this.#asked = undefined
-    this.#onResponded()
+    this.#pending = undefined
+    this.#onResponse()
   }
 
   async close(): Promise<void> {
@@ -84,11 +84,11 @@ export class BrokerMetrics {
   }
 
   async #text(): Promise<ScrapeText> {
-    const { samples, common } = await this.#figures()
+    const { samples, common } = await this.#snapshot()
     return { pieces: exposition(samples, common), workMs: this.#workMs }
   }
 
-  async #figures(): Promise<MetricsSnapshot> {
+  async #snapshot(): Promise<MetricsSnapshot> {
     const { settings, metrics, place, status } = this.#parts
     const samples = new MetricSamples(metrics.maxSeries)
     const shared = this.#shared
@@ -111,22 +111,22 @@ export class BrokerMetrics {
     return { samples: new Map([...this.#last, ...samples.take()]), common }
   }
 
-  /** False: the broker thread did not answer in time. */
+  /** False: the broker thread did not respond in time. */
   #refresh(): Promise<boolean> {
-    this.#asked ??= new Promise((resolve) => {
-      this.#onResponded = resolve
+    this.#pending ??= new Promise((resolve) => {
+      this.#onResponse = resolve
       this.#parts.ask(this.#parts.metrics.maxSeries)
     })
-    const responded = this.#asked.then(() => true)
+    const responded = this.#pending.then(() => true)
     return new Promise((resolve) => {
       const limit = setTimeout(() => {
-        // A thread that had not begun yet did not hear it, so it is asked again.
-        this.#asked = undefined
+        // A thread that had not started yet missed the request, so the next scrape repeats it.
+        this.#pending = undefined
         resolve(false)
       }, BROKER_THREAD_LIMIT_MS)
-      void responded.then((isResponded) => {
+      void responded.then((hasResponded) => {
         clearTimeout(limit)
-        resolve(isResponded)
+        resolve(hasResponded)
       })
     })
   }
@@ -135,7 +135,7 @@ export class BrokerMetrics {
 function unreadyReason({ serving, role, leaderId, work, failure }: NodeState): string {
   if (failure !== '') return failure
   if (serving || (role === 'follower' && leaderId !== '')) return ''
-  return work === '' ? 'this node knows no leader that takes writes' : `starting: ${work}`
+  return work === '' ? 'this replica knows no leader that accepts writes' : `starting: ${work}`
 }
 
 function unwritableReason(status: NodeState): string {
@@ -145,5 +145,7 @@ function unwritableReason(status: NodeState): string {
 function notLeadingReason(status: NodeState): string {
   if (status.serving) return status.failure
   const { leaderId } = status
-  return leaderId === '' ? unreadyReason(status) : `${leaderId} leads and takes the writes`
+  return leaderId === ''
+    ? unreadyReason(status)
+    : `${leaderId} is the leader and accepts the writes`
 }

@@ -1,7 +1,6 @@
 /**
- * The threads of a broker process: started one by one, watched, ended. Owns the rule that a thread
- * which ends by itself is a failure of the whole process, and that only the first failure is
- * reported.
+ * Starts, supervises and stops the threads of a broker. Invariants: an unexpected thread exit fails
+ * the whole broker, and only the first failure is reported.
  */
 import type { Worker } from 'node:worker_threads'
 import { asLedgerError, LedgerError, startWorker } from '@ringledger/base'
@@ -31,12 +30,12 @@ export class BrokerThreads {
     this.#place = place
   }
 
-  /** From now on threads may end without being a failure. */
-  expectEnds(): void {
+  /** From now on a thread exit is not a failure. */
+  expectExits(): void {
     this.#ending = true
   }
 
-  /** Resolves when the thread has started; rejects when it ended before that. */
+  /** Resolves when the thread has started; rejects if it exits before that. */
   start<Note extends { readonly kind: string }>(start: ThreadStart<Note>): Promise<Worker> {
     const { name, entry, data, until } = start
     return new Promise((resolve, reject) => {
@@ -49,11 +48,11 @@ export class BrokerThreads {
         resolve(worker)
       })
       worker.once('error', (error) => reject(asLedgerError(error)))
-      worker.once('exit', () => reject(new LedgerError('CLOSED', `the ${name} thread ended`)))
+      worker.once('exit', () => reject(new LedgerError('CLOSED', `the ${name} thread exited`)))
     })
   }
 
-  /** How the system calls a thread that somebody else starts. */
+  /** The operating system's name for a thread that is started elsewhere. */
   nameOf(name: string): string {
     return threadName(name, this.#place)
   }
@@ -66,17 +65,17 @@ export class BrokerThreads {
       const diskFailed = (error as { code?: unknown }).code === 'DISK_FAILED'
       this.fail(`the ${name} thread failed: ${message}`, diskFailed ? 'DISK_FAILED' : 'CLOSED')
     })
-    worker.once('exit', () => this.fail(`the ${name} thread ended`))
+    worker.once('exit', () => this.fail(`the ${name} thread exited`))
   }
 
-  /** Reports that the process cannot keep its promises any more. */
+  /** Reports a fatal failure. */
   fail(reason: string, code: FailureCode = 'CLOSED'): void {
     if (this.#ending) return
     this.#ending = true
     this.#onFailed(reason, code)
   }
 
-  /** Ends all threads, whatever they are doing. */
+  /** Terminates all threads immediately. */
   async terminate(): Promise<void> {
     this.#ending = true
     await Promise.all(this.#all.map((worker) => worker.terminate()))

@@ -1,7 +1,7 @@
 /**
- * Finds out for the broker thread where topics are and who consumes them at other brokers. Runs on
- * the main thread. Owns the rule that a question is answered even if nobody can be reached: the
- * answer then lacks what could not be found out.
+ * Queries topic routes, and the consumer groups on other brokers, for the broker thread. Runs on
+ * the main thread. Invariant: every query gets a response, which omits the results of unreachable
+ * servers.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { RemotingClient, type RequestInit, type TlsClientSettings } from '@ringledger/network'
@@ -30,15 +30,15 @@ import type {
 export interface ClusterViewOptions {
   readonly nameServers: readonly string[]
   readonly brokerName: string
-  /** Protected servers answer only signed requests. */
+  /** Servers with authentication accept only signed requests. */
   readonly credentials?: Credentials | undefined
-  /** Absent: clear text. */
+  /** Absent: plaintext. */
   readonly tls?: TlsClientSettings | undefined
 }
 
 interface FoundRoute {
   readonly queues: TopicRoute
-  /** The address of each other broker's leader, or of another member. */
+  /** The address of each other broker group's leader, or of another replica. */
   readonly others: readonly string[]
 }
 
@@ -52,9 +52,9 @@ const NOWHERE: FoundRoute = { queues: new Map(), others: [] }
 
 export class ClusterView {
   readonly #options: ClusterViewOptions
-  /** To the name server that answered last. */
+  /** The connection to the name server that responded last. */
   #nameServer: RemotingClient | undefined
-  /** The message type of other broker groups' topics, as it was last said. */
+  /** The last reported message type of other broker groups' topics. */
   readonly #types = new Map<string, string>()
   #isClosed = false
 
@@ -96,14 +96,14 @@ export class ClusterView {
         )
         break
       } catch {
-        // The next one may answer. That this one does not is said when the node registers.
+        // Try the next one. The registrar already logs unreachable name servers.
         await this.#disconnect()
       }
     }
     return found
   }
 
-  /** The one that answered last comes first. */
+  /** The name server that responded last comes first. */
   #addresses(): string[] {
     const { nameServers } = this.#options
     const last = this.#nameServer?.address
@@ -137,7 +137,7 @@ export class ClusterView {
     return client.request(signed(command, this.#options.credentials), TIMEOUT_MS)
   }
 
-  /** Undefined: the name server does not say. */
+  /** Undefined: the name server returned an error. */
   async #routeOf(topic: string, client: RemotingClient): Promise<FoundRoute | undefined> {
     const ext = { topic, acceptStandardJsonOnly: true }
     // Routes for Java and Go clients may have a failover alias, which is no broker group.
@@ -151,7 +151,7 @@ export class ClusterView {
     )
   }
 
-  /** Name servers do not know the message type of a topic, so a broker that has it is asked. */
+  /** Name servers do not store a topic's message type, so it is queried from a broker. */
   async #askTypes(
     topics: readonly string[],
     routes: ReadonlyMap<string, FoundRoute>,
@@ -182,7 +182,7 @@ export class ClusterView {
     await client.close()
   }
 
-  /** Topics of which every other broker was asked. */
+  /** Returns only the topics for which every other broker responded. */
   async #consumersOf(
     topics: readonly string[],
     routes: ReadonlyMap<string, FoundRoute>,
@@ -213,7 +213,7 @@ export class ClusterView {
         const code = RequestCode.QUERY_TOPIC_CONSUME_BY_WHO
         const response = await this.#request(client, { code, ext: { topic } })
         if (response.code !== ResponseCode.SUCCESS) throw new Error(response.remark)
-        const body = asJsonObject(parseJsonBody(response.body), 'the groups')
+        const body = asJsonObject(parseJsonBody(response.body), 'the consumer groups')
         return [topic, listMember(body, 'groupList', MAX_GROUPS).map(String)] as const
       })
       return new Map(await Promise.all(found))

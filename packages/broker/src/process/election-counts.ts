@@ -1,8 +1,6 @@
-/** Counts elections and their reasons from what the core thread reports of its role. */
+/** Counts elections by reason, from the core thread's role changes. */
 
-/**
- * The texts are those of the Raft rules in `consensus`; text for people, so the rest is `other`.
- */
+/** Matches the human-readable reasons of `consensus`; any other reason counts as `other`. */
 const REASONS: readonly (readonly [pattern: RegExp, reason: string])[] = [
   [/handed leadership over/, 'handed_over'],
   [/silent for/, 'leader_silent'],
@@ -12,7 +10,7 @@ const REASONS: readonly (readonly [pattern: RegExp, reason: string])[] = [
 ]
 
 export class ElectionCounts {
-  /** Elections that this node began, by reason. */
+  /** Elections that this replica started, by reason. */
   readonly begun: Map<string, number> = new Map<string, number>()
   leaderChanges = 0
   #leaderId = ''

@@ -1,6 +1,6 @@
 /**
- * Opens this node's log before any other thread starts: the Raft log with the old log below it, or
- * a plain log in plain mode. The IO thread that is started here holds the store's lock.
+ * Opens this replica's log before any other thread starts: the Raft log with the old log below it,
+ * or a plain log in plain mode. The IO thread that is started here holds the store's lock.
  */
 
 import { join } from 'node:path'
@@ -29,7 +29,7 @@ import type { BrokerThreads } from './broker-threads.ts'
 import { WaitingPort } from './waiting-port.ts'
 
 /**
- * Waits while it is not clear whether another container still has the store.
+ * Waits while another container may still hold the store.
  * @throws LedgerError BAD_CONFIG if the store is partly restored
  */
 export async function waitForStore(
@@ -48,8 +48,8 @@ export async function waitForStore(
 }
 
 /**
- * A first start may wait here for the other members, and fetch what this node's copy lacks.
- * `onWaits` is called each time when it is known for whom.
+ * A first start may wait here for the other replicas, and fetch what the local copy lacks.
+ * `onWaits` is called whenever the missing replicas are known.
  */
 export async function findOldLog(
   settings: NodeSettings,

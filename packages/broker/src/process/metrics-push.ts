@@ -1,7 +1,7 @@
 /**
- * Sends the figures of a broker to a collector of OpenTelemetry, or writes them to its log, at
- * regular intervals. Owns the rules that a collector which does not answer holds up nothing, and
- * that the log says once when it is lost and once when it is back.
+ * Periodically exports a broker's metrics to an OpenTelemetry collector or to the log. Invariants:
+ * an unresponsive collector blocks nothing, and an outage is logged once when it begins and once
+ * when it ends.
  */
 
 import { type LogSink, logEvent } from '@ringledger/base'
@@ -10,7 +10,7 @@ import type { Exporter } from '../metrics/otlp-export.ts'
 import type { SamplePiece } from '../metrics/samples.ts'
 import type { MetricsSettings, PushSettings } from '../settings/metrics-keys.ts'
 
-/** For the last message, while the broker closes. */
+/** Timeout of the final export at shutdown. */
 const LAST_LIMIT_MS = 1_000
 
 export interface MetricsSnapshot {
@@ -35,22 +35,22 @@ export class MetricsPush {
   readonly #open: Promise<Open>
   readonly #timer: NodeJS.Timeout
   #isLost = false
-  #underWay: Promise<void> | undefined
+  #inFlight: Promise<void> | undefined
 
   constructor(parts: MetricsPushDependencies) {
     this.#parts = parts
     this.#open = openExporter(parts)
-    // Whoever sends says so.
+    // `#send` reports the failure.
     this.#open.catch(() => {})
     this.#timer = setInterval(() => {
-      this.#underWay ??= this.#send().finally(() => {
-        this.#underWay = undefined
+      this.#inFlight ??= this.#send().finally(() => {
+        this.#inFlight = undefined
       })
     }, parts.push.intervalMs)
     this.#timer.unref()
   }
 
-  /** What has come since the last message still leaves, if the collector takes it soon. */
+  /** Makes a final export, if the collector accepts it in time. */
   async close(): Promise<void> {
     clearInterval(this.#timer)
     let limit: NodeJS.Timeout | undefined
@@ -62,7 +62,7 @@ export class MetricsPush {
   }
 
   async #sendLast(): Promise<void> {
-    await this.#underWay
+    await this.#inFlight
     await this.#send()
     const open = await this.#open.catch(() => undefined)
     await open?.exporter.close().catch(() => {})
@@ -104,7 +104,7 @@ async function openExporter({ push, log }: MetricsPushDependencies): Promise<Ope
   return { exporter, messages: new OtlpMessages({ inDelta, maxPoints, startedMs }) }
 }
 
-/** Labels of every series, with which RocketMQ marks figures of this kind. */
+/** The labels of every series, including RocketMQ's marker for delta temporality. */
 export function commonLabels(
   { labels, push }: MetricsSettings,
   broker: Readonly<Record<string, string>>,

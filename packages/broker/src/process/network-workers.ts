@@ -1,6 +1,6 @@
 /**
- * The network workers of a process, seen from its main thread. They start together on one port,
- * give up their clients before the core and broker threads end, and end after them.
+ * Manages the network workers from the main thread. They start together on one port, close their
+ * client connections before the core and broker threads stop, and exit after them.
  */
 import type { Worker } from 'node:worker_threads'
 import { type LogSink, whenEnded, workerUrl, writeNote } from '@ringledger/base'
@@ -61,7 +61,7 @@ export class NetworkWorkers {
     for (const { thread } of this.#workers) tell(thread, command)
   }
 
-  /** Closes the port and the clients' connections. The workers go on reading their rings. */
+  /** Closes the port and the client connections. The workers continue to read their rings. */
   async drain(): Promise<void> {
     await Promise.all(
       this.#workers.map(({ thread, drained }) => {

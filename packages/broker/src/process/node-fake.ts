@@ -1,6 +1,6 @@
 /**
- * Whole nodes for tests: real threads, sockets and files in this process, and clients that talk to
- * them. The nodes of a group differ only in their ports and directory.
+ * Complete brokers for tests: real threads, sockets and files in this process, and clients for
+ * them. The replicas of a broker group differ only in their ports and directory.
  */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -26,7 +26,7 @@ const LOWEST_PORT = 20_000
 /** Test files that run at the same time have ports of their own. */
 const PORTS = 3_000
 const FIRST_PORT: number = LOWEST_PORT + (Number(process.env.NODE_TEST_WORKER_ID ?? 0) % 4) * PORTS
-/** The second port for clients, two below the first, is nobody else's first one. */
+/** Keeps each VIP channel port, 2 below the client port, free. */
 const PORT_STEP = 3
 const MIB = 1024 * 1024
 /** Only a test that has failed waits so long. */
@@ -44,16 +44,16 @@ export interface TestNode {
 
 export class TestNodes {
   readonly nodes: TestNode[] = []
-  /** What the nodes have logged. */
+  /** What the replicas have logged. */
   readonly lines: string[] = []
   readonly #directory = mkdtempSync(join(tmpdir(), 'broker-nodes-'))
   readonly #clients: RemotingClient[] = []
-  /** Called at each line that a node logs. */
+  /** Called at each line that a replica logs. */
   readonly #looking: (() => void)[] = []
 
   /**
-   * Starts a group of `count` nodes and waits until it takes writes. With `beforeNext` they start
-   * one after another: it gets the settings of the node that was started last.
+   * Starts a broker group of `count` replicas and waits until it accepts writes. With `beforeNext`
+   * they start sequentially: it receives the settings of the last one started.
    */
   async start(
     count: number,
@@ -64,7 +64,7 @@ export class TestNodes {
     for (let at = 0; at < count; at++) {
       peers.push({ id: `n${at}`, host: HOST, port: await freePort() })
     }
-    // None is ready before all are there, because a member's first start waits for the others.
+    // None is ready before all run, because a replica's first start waits for the others.
     const starts: Promise<TestNode>[] = []
     for (const { id } of peers) {
       const settings = {
@@ -81,7 +81,7 @@ export class TestNodes {
     await client.createTopic('started')
   }
 
-  /** Starts one more node, which waits to be added to the group. */
+  /** Starts one more replica, which waits to be added to the broker group. */
   async startJoining(override: Partial<NodeSettings> = {}): Promise<TestNode> {
     const peers = this.nodes.map(({ settings }) => {
       return settings.peers.find((peer) => peer.id === settings.dLegerSelfId)!
@@ -94,14 +94,14 @@ export class TestNodes {
     return node
   }
 
-  /** Starts a stopped node again, on whatever its store directory holds now. */
+  /** Starts a stopped replica again, on whatever its store directory holds now. */
   async restart({ settings }: TestNode): Promise<TestNode> {
     const node = await this.#startOne(settings.dLegerSelfId, settings)
     this.nodes.push(node)
     return node
   }
 
-  /** Resolves at the next line that a node logs. */
+  /** Resolves at the next line that a replica logs. */
   nextLine(): Promise<void> {
     return new Promise((resolve) => this.#looking.push(resolve))
   }
@@ -115,7 +115,7 @@ export class TestNodes {
     return { settings, broker }
   }
 
-  /** Waits until a node takes writes, which may have to be this one. */
+  /** Waits until a replica accepts writes; with `id`, until that replica does. */
   async leader(id?: string): Promise<TestNode> {
     for (;;) {
       const leader = this.nodes.find(({ broker }) => broker.status().serving)
@@ -268,7 +268,7 @@ async function freePort(): Promise<number> {
   throw new Error('no free port found')
 }
 
-/** Clients have a second port, too. */
+/** Also checks the VIP channel port. */
 async function freeClientPort(): Promise<number> {
   for (;;) {
     const port = await freePort()
@@ -296,10 +296,10 @@ function nodeSettings(
     dLegerGroup: 'Tested',
     dLegerSelfId: id,
     peers,
-    // No group can have grown from a node of a test that is alone. Others wait for all, because one
-    // that misses the founding has no vote until it is admitted.
+    // A single test replica cannot be left over from a larger broker group. Several wait for all,
+    // because one that misses the bootstrap has no vote until it is admitted.
     foundingWaitMs: peers.length === 1 ? 0 : -1,
-    // On a busy machine a thread may rest for long, and no test expects another leader for that.
+    // On a busy host a thread may stall for long, and no test expects a failover from that.
     electionTimeoutMs: 4_000,
     heartbeatIntervalMs: 100,
     mappedFileSizeCommitLog: 64 * MIB,

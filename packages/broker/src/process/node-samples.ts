@@ -1,4 +1,4 @@
-/** The figures of a node that the main thread finds without asking another thread. */
+/** The metrics that the main thread can read without a request to another thread. */
 import { release } from '@ringledger/base'
 import { Counters, Histogram, LogArena } from 'sharedarraybuffer-ringbuffer'
 import { CoreCounters, REJECTION_NAMES } from '../metrics/core-counters.ts'

@@ -1,24 +1,22 @@
-/** What the main thread knows of its node. */
+/** The main thread's view of its replica. */
 import type { ReplicaView } from '@ringledger/engine/internal'
 
 export interface NodeState {
   role: string
   term: number
   leaderId: string
-  /** This node leads, and is ready for writes. */
+  /** This replica is the leader and accepts writes. */
   serving: boolean
   listenPort: number
   peerPort: number
-  /**
-   * What the node does before it can serve, with its progress; empty when nothing is left to do.
-   */
+  /** The current startup work and its progress; empty when it is done. */
   work: string
-  /** There is no space for more of the log: this node refuses new writes. */
+  /** The log's disk is full: this replica rejects new writes. */
   diskFull: boolean
-  /** Entries of the log that are damaged on this node and not repaired yet. They are not served. */
+  /** Corrupt log entries that are not yet repaired. They are not served. */
   damagedEntries: number
-  /** Of its group. Only a leader says how far they are. */
+  /** The replicas of the broker group. Only a leader reports their progress. */
   members: readonly ReplicaView[]
-  /** Why this node left its group or is stopping; empty while all is well. */
+  /** Why this replica left its broker group or is stopping; empty while it is healthy. */
   failure: string
 }

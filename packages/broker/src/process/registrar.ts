@@ -1,8 +1,8 @@
 /**
- * Registers this node at every name server: at once when its role or topics change, and every
+ * Registers this broker with every name server: at once when its role or topics change, and every
  * `registerNameServerPeriod`. Runs on the main thread. Invariants: the state version is the Raft
- * term, so that a deposed leader never gets broker id 0 back; a name server that does not answer
- * never delays another one.
+ * term, so that a deposed leader never gets broker id 0 back; an unresponsive name server never
+ * delays another one.
  */
 import { type LogSink, logEvent } from '@ringledger/base'
 import { RemotingClient, type RequestInit, type TlsClientSettings } from '@ringledger/network'
@@ -20,7 +20,7 @@ export interface RegistrarOptions extends RegisteredAddresses {
   nameServers: readonly string[]
   clusterName: string
   brokerName: string
-  /** `dLegerSelfId`; undefined: the node is in no group. */
+  /** `dLegerSelfId`; undefined in plain mode. */
   selfId?: string | undefined
   /** The broker id of this replica while it follows. Absent: nothing below is registered. */
   followerId?: number
@@ -31,18 +31,16 @@ export interface RegistrarOptions extends RegisteredAddresses {
   /** A name server knows a leader, at this address, while this replica is leaderless. */
   onOtherLeader?(address: string): void
   zoneName?: string | undefined
-  /** The node hands sends on while it follows. */
+  /** The replica forwards sends while it is a follower. */
   takesSends?: boolean
-  /** A protected name server takes only signed registrations. */
+  /** A name server with authentication accepts only signed registrations. */
   credentials?: Credentials | undefined
   periodMs: number
   /** Send more topics than this in several requests. Default: all in one. */
   maxTopicsPerRequest?: number
-  /**
-   * Limits connecting and waiting for an answer, each. An answer to a long request may take longer.
-   */
+  /** Timeout of connecting, and of each response. A large request gets more time. */
   requestTimeoutMs?: number
-  /** Absent: clear text. */
+  /** Absent: plaintext. */
   tls?: TlsClientSettings | undefined
   /** A name server lists these topics as ordered. */
   onOrderTopics?(topics: readonly string[]): void
@@ -53,13 +51,11 @@ export interface RegistrarOptions extends RegisteredAddresses {
 
 const DEFAULT_REQUEST_TIMEOUT_MS = 3_000
 const RETRY_MS = 500
-/** In the JSON of a topic that is ordered. The request for a single topic cannot say so. */
+/** Marks an ordered topic in its JSON. A single-topic registration cannot carry this flag. */
 const ORDERED = '"order":true'
-/** Requests for single topics that wait for their answers at once. */
+/** Maximum number of single-topic registrations in flight. */
 const TOPICS_AT_ONCE = 100
-/**
- * A name server reads at least this much, also if it is slow: ten thousand topics in eight seconds.
- */
+/** The assumed minimum throughput of a name server: 10,000 topics in 8 s. */
 const SLOWEST_BYTES_PER_MS = 256
 
 class NameServerLink {
@@ -102,8 +98,8 @@ class NameServerLink {
   }
 
   /**
-   * Tells only the topics that were created or changed, so that a new topic costs the same with ten
-   * thousand others. Followers leave it to their leader.
+   * Registers only the created or changed topics, so that the cost does not depend on the number of
+   * topics. Followers leave this to their leader.
    */
   registerTopics(registration: Registration, topics: readonly string[]): void {
     const { brokerId, stateVersion } = registration
@@ -235,7 +231,7 @@ class NameServerLink {
     if (client === undefined || registration === undefined) throw new Error('not connected')
     const topics = [...this.#changed].slice(0, TOPICS_AT_ONCE)
     for (const topic of topics) this.#changed.delete(topic)
-    // A topic that was deleted since is told with all others.
+    // A topic that was deleted meanwhile is covered by a full registration.
     const left = topics.filter((topic) => registration.topics.has(topic))
     const responses = await Promise.all(
       left.map((topic) => {
@@ -244,7 +240,7 @@ class NameServerLink {
       }),
     )
     if (responses.every(({ code }) => code === 0)) return
-    // A name server of an old release. It gets all topics each time.
+    // An old name server: it gets a full registration each time.
     this.#takesSingleTopics = false
     this.#wanted ??= registration
   }
@@ -277,7 +273,7 @@ class NameServerLink {
       if (this.#client !== client) return
       this.#client = undefined
       this.#registered = undefined
-      // A name server that was restarted does not know this node.
+      // A restarted name server has lost the registration.
       if (this.#last !== undefined) this.register(this.#last)
     }
     return client
@@ -326,7 +322,7 @@ export class Registrar {
     for (const link of this.#links) link.registerTopics(registration, topics)
   }
 
-  /** Whether the node hands sends on while it follows has changed with its group. */
+  /** Updates whether the replica forwards sends, which depends on the membership. */
   takeSends(takesSends: boolean): void {
     if (this.#options.takesSends === takesSends) return
     this.#options.takesSends = takesSends
@@ -344,21 +340,21 @@ export class Registrar {
     if (this.#last !== undefined) this.register(this.#last)
   }
 
-  /** The node is in no group now. It may register again. */
+  /** The replica was removed from its broker group. It may register again. */
   withdraw(brokerId: number): void {
     this.#last = undefined
     for (const link of this.#links) void link.withdraw(brokerId)
   }
 
-  /** Clients find the node at another address from now on. */
+  /** Changes the advertised addresses. */
   moveTo(addresses: RegisteredAddresses): void {
     Object.assign(this.#options, addresses)
     if (this.#last !== undefined) this.register(this.#last)
   }
 
   /**
-   * Removes the node from every reachable name server. `brokerId` must be the registered one: some
-   * name servers remove whichever node has that id.
+   * Unregisters from every reachable name server. `brokerId` must be the registered one: some name
+   * servers remove whichever broker has that id.
    */
   async close(brokerId: number): Promise<void> {
     clearInterval(this.#timer)
@@ -367,8 +363,8 @@ export class Registrar {
 }
 
 /**
- * Topics in the table that a name server answers with: how many queues each has on which broker.
- * Whatever the answer says, the node is registered.
+ * The ordered topics in a registration response. A malformed body is ignored, because the
+ * registration has succeeded.
  */
 function orderTopicsIn(body: Buffer): string[] {
   if (body.length === 0) return []
@@ -400,11 +396,11 @@ function registerCommand(brokerId: number, body: Buffer, options: RegistrarOptio
       clusterName: options.clusterName,
       haServerAddr: options.haServerAddress,
       brokerId: String(brokerId),
-      // Without this field a name server ignores the topics of followers: it had no route for
-      // consumers when it started while the group had no leader.
+      // Without this field a name server ignores the topics of followers, and has no route for
+      // consumers if it starts while the broker group has no leader.
       enableActingMaster: 'false',
       ...(options.zoneName === undefined ? {} : { __ZONE_NAME: options.zoneName }),
-      // Name servers of RocketMQ ignore it; ours name the node by it.
+      // RocketMQ's name servers ignore it; ours identify the replica by it.
       ...(options.selfId === undefined ? {} : { dLegerSelfId: options.selfId }),
       ...(options.takesSends === true ? { followersTakeSends: 'true' } : {}),
       ...replicaFields(options),

@@ -1,14 +1,13 @@
 /**
- * What a name server is told about this node's topics, as bodies of register requests. Owns the
- * rule that one registration is encoded once for all name servers, because it has all topics of the
- * broker.
+ * Encodes this broker's topics as the bodies of REGISTER_BROKER requests. A registration contains
+ * all topics, so it is encoded only once for all name servers.
  */
 import type { RequestInit } from '@ringledger/network'
 import { RequestCode } from '@ringledger/protocol'
 
 /** It is always replaced as a whole. */
 export interface Registration {
-  /** 0 for the serving leader, else the node's own id. */
+  /** 0 for the serving leader, otherwise the replica's follower id. */
   readonly brokerId: number
   /** Raft term. */
   readonly stateVersion: number
@@ -29,7 +28,7 @@ export class RegistrationBodies {
     this.#maxTopics = maxTopics
   }
 
-  /** To be sent one after another. */
+  /** The bodies must be sent in order. */
   get(registration: Registration): readonly Buffer[] {
     if (this.#of === registration) return this.#bodies
     const members = Array.from(
@@ -46,7 +45,7 @@ export class RegistrationBodies {
   }
 }
 
-/** Tells a name server one topic; the registration has it. */
+/** The request that registers a single topic of the registration. */
 export function topicCommand(
   topic: string,
   { topics }: Registration,
@@ -61,8 +60,8 @@ export function topicCommand(
 }
 
 /**
- * Each part has a version of its own: with the version that it knows already, a name server ignores
- * changes of topics.
+ * Each part has its own version, because a name server ignores topic changes under a version that
+ * it already has.
  */
 function bodyOf(registration: Registration, part: number, members: readonly string[]): Buffer {
   const { counter, stateVersion, timestampMs } = registration

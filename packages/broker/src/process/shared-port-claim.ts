@@ -1,8 +1,8 @@
 /**
- * Finds out whether a former leader on this host still listens on a shared group address: a paused
- * process keeps its sockets, and would get connections that nobody serves. The leader holds the UDP
- * port of the same number, which only one process can have. Invariant: a leader that has not got it
- * after `GRACE_MS` reports the group address as blocked, until it gets it.
+ * Detects whether a former leader on this host still listens on a shared group address: a paused
+ * process keeps its sockets, and would receive connections that it cannot serve. The leader binds
+ * the UDP port of the same number as an exclusive lock. Invariant: a leader without the lock after
+ * `GRACE_MS` reports the group address as blocked, until it gets the lock.
  */
 import { createSocket, type Socket } from 'node:dgram'
 import { isIPv6 } from 'node:net'

@@ -1,8 +1,8 @@
 /**
- * Starts a broker process from its main thread: shared memory, then the IO thread, the broker
- * thread, the core thread, and the network workers if there are any. The last two open the ports.
- * When a thread ends unexpectedly the process cannot keep its promises and reports that. Invariant:
- * the main thread does nothing per message; it registers the node and follows its roles.
+ * Starts a broker from the main thread: shared memory, then the IO thread, the broker thread, the
+ * core thread, and any network workers. The last two open the ports. An unexpected thread exit is
+ * reported as a fatal failure. Invariant: the main thread does no work per message; it registers
+ * the broker and tracks its role.
  */
 import { randomBytes } from 'node:crypto'
 import { flushCompileCache } from 'node:module'
@@ -24,7 +24,7 @@ import { groupListenPortOf } from '../settings/group-address.ts'
 import { currentLevel, withSharedLevel } from '../settings/log-level.ts'
 import { followerBrokerId, isAlone, isPlain, type NodeSettings } from '../settings/node-settings.ts'
 import type { BrokerGroupChange, ChangeBrokerGroups } from '../shared/broker-group-changes.ts'
-import { moveOwnHost, withSharedHost } from '../shared/own-host.ts'
+import { updateOwnHost, withSharedHost } from '../shared/own-host.ts'
 import type { TellProgress } from '../shared/start-progress.ts'
 import type {
   BrokerCommand,
@@ -57,41 +57,41 @@ export type BrokerLog = LogSink
 const SUCCESSOR_FIRST_MS = 300
 
 export interface BrokerStatus extends NodeState {
-  /** Processor time of the main thread since the last call, as a part of the time that passed. */
+  /** CPU time of the main thread since the last call, as a fraction of the elapsed time. */
   mainUtilization: number
 }
 
 export interface RunningBroker {
   /**
-   * Hands leadership over, closes the ports and brings everything to disk. After a failure it ends
-   * what is left, so that the process can go on without this node.
+   * Transfers leadership, closes the ports and flushes everything to disk. After a failure it
+   * terminates the remaining threads, so that the process can continue without this broker.
    */
   close(): Promise<void>
   /**
-   * Resolves when this node knows a leader of its group that takes writes, itself or another. On a
-   * new disk it must have been admitted, too: only then may another replica be stopped.
+   * Resolves when this replica knows a leader that accepts writes, itself or another. On a new disk
+   * it must also have been admitted: only then may another replica be stopped.
    */
   readonly whenServing: Promise<void>
   /**
-   * Rejects when the process must end, after its clients got their last answers: LedgerError
+   * Rejects when the process must exit, after the last responses to its clients: LedgerError
    * DISK_FAILED with the file and the error when a write or sync failed, CLOSED for any other
    * reason.
    */
   readonly whenFailed: Promise<never>
   status(): BrokerStatus
-  /** `brokerIP1` is another IPv4 address from now on, for name servers and new messages. */
+  /** Changes the IPv4 address of `brokerIP1`, for name servers and new messages. */
   moveTo(address: string): void
-  /** `preferredLeaderId` is this member from now on. */
+  /** Changes `preferredLeaderId`. */
   preferLeader(id: string): void
 }
 
 /**
- * `tellProgress` is called with what the start is doing, until the promise resolves; later the
- * status has it. `onWaits` is called while a new group waits for members: clients can connect by
- * then, and are told so. `changeGroups` carries out what administrators want of the process, if it
- * can have several groups. `debugLog` gets the debug lines, `log` all others.
- * Throws LedgerError: PORT_BUSY, CORRUPT, BAD_REQUEST (another process has
- * the store), BAD_CONFIG, DISK_FULL (a start needs a little space).
+ * `tellProgress` receives the startup progress until the promise resolves; later it is in the
+ * status. `onWaits` is called while a new broker group waits for replicas: clients can already
+ * connect, and get an error that explains the wait. `changeGroups` adds and removes broker groups,
+ * if the process supports several. `debugLog` receives the debug lines, `log` all others. Throws
+ * LedgerError: PORT_BUSY, CORRUPT, BAD_REQUEST (another process holds the store), BAD_CONFIG,
+ * DISK_FULL (a start needs a little space).
  */
 export async function startBroker(
   settings: NodeSettings,
@@ -107,7 +107,7 @@ export async function startBroker(
 }
 
 async function rejectChange(): ReturnType<ChangeBrokerGroups> {
-  const remark = 'the program that runs this broker runs no other one'
+  const remark = 'this process does not support adding or removing broker groups'
   return { code: ResponseCode.REQUEST_CODE_NOT_SUPPORTED, remark }
 }
 
@@ -117,7 +117,7 @@ interface Program {
   readonly debugLog: DebugSink | undefined
 }
 
-/** How long a node that has to end may take to give its clients their last answers. */
+/** How long a failed broker may take to send its last responses. */
 const LAST_RESPONSES_LIMIT_MS = 1_000
 
 /** In this process, so that their threads can be told apart. */
@@ -157,7 +157,7 @@ class BrokerProcess implements RunningBroker {
   #failure = ''
   #diskFull = false
   #members: readonly ReplicaView[] = []
-  /** Whether it belongs to its group, as far as this thread knows. */
+  /** Whether the replica is in the membership configuration, as last reported to this thread. */
   #isMember: boolean
   #corruptEntries = 0
   #work = ''
@@ -207,7 +207,7 @@ class BrokerProcess implements RunningBroker {
     this.#clientRouting = new ClientRouting({
       electionTimeoutMs: settings.electionTimeoutMs,
       publish: (routing, isLeaderless) =>
-        this.#tellClientPorts({ kind: 'routing', routing, isLeaderless }),
+        this.#postToClientPorts({ kind: 'routing', routing, isLeaderless }),
       onLeaderless: (isLeaderless) => this.#onLeaderless(isLeaderless),
     })
   }
@@ -233,13 +233,13 @@ class BrokerProcess implements RunningBroker {
         ? { maxTopicsPerRequest: settings.splitRegistrationSize }
         : {}),
       onOrderTopics: (topics) => {
-        this.#tell(this.#broker, { kind: 'orderTopics', topics })
+        this.#post(this.#broker, { kind: 'orderTopics', topics })
         this.#brokerBell?.ring()
       },
       onStandIns: (nameServer, areGiven) => {
         if (areGiven) withAlias.add(nameServer)
         else withAlias.delete(nameServer)
-        this.#tell(this.#broker, { kind: 'standIns', areGiven: withAlias.size > 0 })
+        this.#post(this.#broker, { kind: 'standIns', areGiven: withAlias.size > 0 })
         this.#brokerBell?.ring()
       },
       log: this.#log,
@@ -272,15 +272,15 @@ class BrokerProcess implements RunningBroker {
     this.#clientRouting.update({ leaderId, leads, serving, isMember: this.#isMember })
   }
 
-  #tellClientPorts(command: ClientPortCommand): void {
-    this.#tell(this.#core, command)
+  #postToClientPorts(command: ClientPortCommand): void {
+    this.#post(this.#core, command)
     this.#networkWorkers.tell(command)
   }
 
   #onLeaderless(isLeaderless: boolean): void {
     this.#hasResetClients = false
     if (isLeaderless) this.#log('info', 'no leader is known: redirecting clients to other replicas')
-    this.#tell(this.#broker, { kind: 'leaderless', isLeaderless })
+    this.#post(this.#broker, { kind: 'leaderless', isLeaderless })
     this.#brokerBell?.ring()
     if (!this.#closing) this.#registrar.setLeaderless(isLeaderless)
   }
@@ -298,7 +298,7 @@ class BrokerProcess implements RunningBroker {
       'raft.leader_unreachable',
       { address },
     )
-    this.#tellClientPorts({ kind: 'resetClients' })
+    this.#postToClientPorts({ kind: 'resetClients' })
   }
 
   #makeMetrics(): BrokerMetrics | undefined {
@@ -311,7 +311,7 @@ class BrokerProcess implements RunningBroker {
       place: this.#place,
       status: () => this.#state(),
       ask: (maxSeries) => {
-        this.#tell(this.#broker, { kind: 'metrics', maxSeries })
+        this.#post(this.#broker, { kind: 'metrics', maxSeries })
         this.#brokerBell?.ring()
       },
       log: this.#log,
@@ -346,7 +346,9 @@ class BrokerProcess implements RunningBroker {
   #startError(error: unknown): unknown {
     if (!(error instanceof LedgerError) || error.code !== 'DISK_FULL') return error
     const where = this.#settings.storePathRootDir
-    const message = `the disk of ${where} is full, and a start needs some MiB: free them and start again (${error.message})`
+    const message =
+      `the disk of ${where} is full, and a start needs a few MiB: free some space and start ` +
+      `again (${error.message})`
     return new LedgerError('DISK_FULL', message, { cause: error })
   }
 
@@ -397,8 +399,8 @@ class BrokerProcess implements RunningBroker {
   }
 
   /**
-   * A node that waits for the members of its new group has no topics yet. But an operator who asks
-   * the name servers finds it, and it answers him for whom it waits.
+   * A replica that waits for the others of its new broker group has no topics yet. It registers
+   * anyway, so that an operator can find it and query which replicas are missing.
    */
   #announce(): void {
     const version = { stateVersion: 0, counter: 0, timestampMs: Date.now() }
@@ -448,7 +450,7 @@ class BrokerProcess implements RunningBroker {
         break
       case 'halted':
         this.#threads.fail(
-          `the node left its group: ${note.reason}`,
+          `the replica left its broker group: ${note.reason}`,
           note.diskFailed ? 'DISK_FAILED' : 'CLOSED',
         )
         break
@@ -498,7 +500,7 @@ class BrokerProcess implements RunningBroker {
         break
       case 'askCluster':
         void this.#clusterView.ask(note.questions).then((answers) => {
-          this.#tell(this.#broker, { kind: 'cluster', answers })
+          this.#post(this.#broker, { kind: 'cluster', answers })
           this.#brokerBell?.ring()
         })
         break
@@ -516,7 +518,7 @@ class BrokerProcess implements RunningBroker {
 
   async #changeGroups(id: number, change: BrokerGroupChange): Promise<void> {
     const answer = await this.#program.changeGroups(change)
-    this.#tell(this.#broker, { kind: 'groupsChanged', id, answer })
+    this.#post(this.#broker, { kind: 'groupsChanged', id, answer })
     this.#brokerBell?.ring()
   }
 
@@ -562,16 +564,15 @@ class BrokerProcess implements RunningBroker {
     }
     const follows = role === 'follower' && leaderId !== ''
     this.#serveIfFollowing()
-    // The broker thread may report that it serves before the core thread reports that this node
-    // leads.
+    // The broker thread may report that it serves before the core thread reports the leader role.
     if (follows || role === 'leader' || this.#registeredAsLeader) this.#register()
   }
 
   /**
    * A leader registers when it serves, and a follower when it knows its leader, as with Apache. A
-   * deposed leader registers even if it knows none: a name server that is cut off together with it
-   * would go on sending clients here. It waits a moment before that, so that the next leader
-   * registers first and takes broker id 0 from it, and no client finds a route without a leader.
+   * deposed leader registers even if it knows none: a name server in the same partition would keep
+   * routing clients here. It waits briefly first, so that the next leader takes broker id 0 from it
+   * and no client sees a route without a leader.
    */
   #register(): void {
     if (this.#role === 'leader') {
@@ -646,20 +647,20 @@ class BrokerProcess implements RunningBroker {
   }
 
   moveTo(address: string): void {
-    moveOwnHost(this.#settings, address)
+    updateOwnHost(this.#settings, address)
     this.#registrar.moveTo(addressesAt(this.#settings, address))
   }
 
   preferLeader(id: string): void {
-    this.#tell(this.#core, { kind: 'preferLeader', id })
+    this.#post(this.#core, { kind: 'preferLeader', id })
   }
 
   async close(): Promise<void> {
     if (this.#failure !== '') return await this.#abandon()
     if (this.#closing) return
-    await this.#handOver()
+    await this.#transferLeadership()
     this.#closing = true
-    this.#threads.expectEnds()
+    this.#threads.expectExits()
     clearTimeout(this.#succession)
     await this.#metrics?.close()
     await this.#registrar.close(this.#role === 'leader' ? 0 : this.#followerId)
@@ -678,20 +679,20 @@ class BrokerProcess implements RunningBroker {
   }
 
   /**
-   * A leader hands leadership over before it ends, so that clients wait for milliseconds and not
+   * A leader transfers leadership before it stops, so that clients wait for milliseconds and not
    * for an election.
    */
-  async #handOver(): Promise<void> {
+  async #transferLeadership(): Promise<void> {
     const core = this.#core
     if (core === undefined || this.#role !== 'leader' || isAlone(this.#settings)) return
     const transferred = new Promise<void>((resolve) => {
       this.#onTransferred = resolve
     })
-    this.#tell(core, { kind: 'transfer' })
+    this.#post(core, { kind: 'transfer' })
     await Promise.race([transferred, whenEnded(core)])
   }
 
-  /** Clients that still know this node get everything through it, until they ask for a route. */
+  /** Forwards the requests of clients with a stale route, until they refresh it. */
   async #outlastOldRoutes(): Promise<void> {
     const { stopGraceMs } = this.#settings
     if (stopGraceMs === 0 || isAlone(this.#settings) || this.#core === undefined) return
@@ -703,29 +704,29 @@ class BrokerProcess implements RunningBroker {
     if (this.#role === 'leader') timeout.resolve()
     await Promise.race([timeout.promise, whenEnded(this.#core)])
     clearTimeout(timer)
-    await this.#handOver()
+    await this.#transferLeadership()
   }
 
-  /** Held pulls are answered while their connections still exist. */
+  /** Completes long polls while their connections still exist. */
   async #drainBroker(): Promise<void> {
     const broker = this.#broker
     if (broker === undefined) return
     const drained = new Promise<void>((resolve) => {
       this.#onDrained = resolve
     })
-    this.#tell(broker, { kind: 'drain' })
+    this.#post(broker, { kind: 'drain' })
     this.#brokerBell?.ring()
     await Promise.race([drained, whenEnded(broker)])
   }
 
-  #tell(worker: Worker | undefined, command: CoreCommand | BrokerCommand): void {
+  #post(worker: Worker | undefined, command: CoreCommand | BrokerCommand): void {
     worker?.postMessage(command)
   }
 
   #closeThread(worker: Worker | undefined): Promise<void> {
     if (worker === undefined) return Promise.resolve()
     const ended = whenEnded(worker)
-    this.#tell(worker, { kind: 'close' })
+    this.#post(worker, { kind: 'close' })
     // The broker thread sleeps without an event loop, so it must be woken.
     this.#brokerBell?.ring()
     return ended

@@ -1,8 +1,7 @@
 /**
- * The clients' port of a node that waits for the other members of a new group. Without it, whoever
- * starts the members one after another, each when the port of the last one is open, would never
- * start the second. Owns the rule that no request is carried out here: each is answered that the
- * node is not available yet.
+ * The client port of a replica that waits for the other replicas of a new broker group. Without it,
+ * a script that starts each replica once the previous one's port is open would never start the
+ * second. Invariant: no request is executed here; the response is always SERVICE_NOT_AVAILABLE.
  */
 import { type LogSink, logEvent } from '@ringledger/base'
 import { type Connection, RemotingListener } from '@ringledger/network'
@@ -35,9 +34,9 @@ export class WaitingPort {
     )
   }
 
-  /** Opens the port, and answers with the members that are missing now. */
+  /** Opens the port, and names the missing replicas in its responses. */
   waitFor(ids: readonly string[]): void {
-    this.#remark = `this node has not started yet: its new group waits for ${ids.join(', ')}`
+    this.#remark = `this replica has not started yet: its new group waits for ${ids.join(', ')}`
     this.#opened ??= this.#open()
   }
 
@@ -51,7 +50,7 @@ export class WaitingPort {
     try {
       await this.#listener.listen()
     } catch (error) {
-      // If the port is still taken when the members have met, the start fails.
+      // If the port is still in use when all replicas are up, the start fails.
       logEvent(this.#log, (error as Error).message, 'network.listen_failed', { port: this.#port })
     }
   }

@@ -1,4 +1,4 @@
-/** The part of `broker-keys.ts` about users and rights, with RocketMQ's names. */
+/** The authentication and authorization settings of `broker-keys.ts`, with RocketMQ's names. */
 import {
   booleanSetting,
   type Setting,
@@ -8,19 +8,19 @@ import {
 } from '@ringledger/base'
 import { asJsonObject, type Credentials, parseLenientJson } from '@ringledger/protocol'
 
-/** Who may do what. It holds secrets, so it must never be shown. */
+/** Access control settings. They contain secrets and must never be displayed. */
 export interface AccessSettings {
-  /** Every request needs a signature. False: only those about users and their rights. */
+  /** Every request needs a signature. False: only user and ACL management requests do. */
   readonly authenticationEnabled: boolean
-  /** Every request needs a right to what it does, too. */
+  /** Every request is also checked against the ACLs. */
   readonly authorizationEnabled: boolean
   /** Request codes that need no signature. */
   readonly authenticationWhitelist: readonly number[]
-  /** Request codes that need no right. */
+  /** Request codes that need no permission. */
   readonly authorizationWhitelist: readonly number[]
   /** Super users that the first start creates. */
   readonly firstUsers: readonly Credentials[]
-  /** With these the nodes of a cluster sign what they ask of one another. */
+  /** The credentials with which brokers sign their requests within the cluster. */
   readonly innerCredentials?: Credentials
 }
 
@@ -28,7 +28,7 @@ const USER_FIELDS = ['username', 'password'] as const
 const CREDENTIAL_FIELDS = ['accessKey', 'secretKey'] as const
 type FieldNames = readonly [name: string, secret: string]
 
-/** What a name server has of them: the users who may change something. */
+/** The subset that a name server uses: the users who may make changes. */
 export class SignerSchema {
   readonly authenticationEnabled: Setting<boolean> = booleanSetting({
     doc: 'Require every request to be signed by a user (docs/operate/security.md).',
@@ -78,7 +78,7 @@ export function usersIn(keys: SignerKeys): Credentials[] {
   ].filter((user) => user !== undefined)
 }
 
-/** None when the broker protects nothing. */
+/** Empty when the broker runs without authentication. */
 export function accessOf(keys: AccessKeys): { access?: AccessSettings } {
   const firstUsers = usersIn(keys)
   const inner = credentialsIn(keys.innerClientAuthenticationCredentials, CREDENTIAL_FIELDS)

@@ -1,7 +1,8 @@
 /**
- * Every setting of a broker.conf that has an effect here, in RocketMQ's spelling (which lacks the d
- * in `dLeger`). Owns type, range, unit, default and documentation of each: docs/operate/settings.md
- * is made from this file. A default that differs from RocketMQ's is named in the sentence.
+ * The schema of every broker.conf setting that has an effect, in RocketMQ's spelling (`dLeger`
+ * lacks a d). It is the only source of their types, ranges, units, defaults and descriptions:
+ * docs/operate/settings.md is generated from it. A description names RocketMQ's default if it
+ * differs.
  */
 import {
   booleanSetting,
@@ -30,7 +31,7 @@ import { RetentionSchema } from './retention-keys.ts'
 import { checkDelayLevels, checkName, checkNodeId } from './value-checks.ts'
 
 const MIB = 1024 * 1024
-/** The highest int of Java: RocketMQ must be able to read the value. */
+/** Java's `Integer.MAX_VALUE`: RocketMQ must be able to read the value. */
 const MAX_INT = 2_147_483_647
 
 /** What a frame of 16 MiB can carry beside a message's properties and the frame's header. */
@@ -184,7 +185,11 @@ class GroupSchema {
     max: 600_000,
   })
   readonly foundingWaitMs: Setting<number> = integerSetting({
-    doc: 'Replicas with empty stores found a broker group at once if all of dLegerPeers run. If only a majority does, they wait this long for the others, which may have the log of an existing broker group. -1: they always wait for all, so that lost disks can never lead to a second broker group; configure writes that. RingLedger only.',
+    doc:
+      'Replicas with empty stores bootstrap a broker group at once if all of dLegerPeers run. ' +
+      'If only a majority does, they wait this long for the others, which may have the log of ' +
+      'an existing broker group. -1: they always wait for all, so that lost disks can never ' +
+      'lead to a second broker group; configure writes this value. RingLedger only.',
     unit: 'ms',
     defaultValue: 7000,
     min: -1,
@@ -332,7 +337,7 @@ class MessageSchema {
     check: checkDelayLevels,
   })
   readonly longPollingEnable: Setting<boolean> = booleanSetting({
-    doc: 'Long polling: a pull that finds no message waits for as long as the client asks.',
+    doc: 'Long polling: a pull that finds no message waits for as long as the client requests.',
     defaultValue: true,
     isLive: true,
   })

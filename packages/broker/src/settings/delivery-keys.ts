@@ -1,7 +1,7 @@
-/** The part of `broker-keys.ts` about transactions, timer messages, light queues and POP. */
+/** The settings of `broker-keys.ts` for transactions, timer messages, light queues and POP. */
 import { booleanSetting, integerSetting, type Setting } from '@ringledger/base'
 
-/** The highest int of Java: RocketMQ must be able to read the value. */
+/** Java's `Integer.MAX_VALUE`: RocketMQ must be able to read the value. */
 const MAX_INT = 2_147_483_647
 
 export class DeliverySchema {

@@ -1,4 +1,7 @@
-/** Reads `groupAddress` and `groupListenPort`: where a replica listens for its broker group. */
+/**
+ * Parses `groupAddress` and `groupListenPort` into the port on which a replica listens for its
+ * broker group.
+ */
 import { checkAdvertised, parseHostPort } from '@ringledger/base/internal'
 
 export interface GroupAddressKeys {

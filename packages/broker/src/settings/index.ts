@@ -1,4 +1,4 @@
-/** The table of settings, for programs that need nothing else of a broker. */
+/** The settings schema, for programs that need no other part of the broker. */
 export { accessOf, SignerSchema, usersIn } from './access-keys.ts'
 export { type BrokerKeys, brokerSchema } from './broker-keys.ts'
 export { findConflicts } from './conflicts.ts'

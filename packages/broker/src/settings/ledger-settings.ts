@@ -1,4 +1,4 @@
-/** Turns the broker's settings into those of the log. */
+/** Derives the Raft log's settings from the broker's. */
 import { addressesOf, type LedgerSettings } from '@ringledger/engine/internal'
 import type { NodeSettings } from '../settings/node-settings.ts'
 import { isLoopback } from './value-checks.ts'
@@ -6,10 +6,13 @@ import { isLoopback } from './value-checks.ts'
 /** Enough for everything in an entry except the message's body: header, fields and properties. */
 const ENTRY_EXTRA_BYTES = 128 * 1024
 
-/** Each one wakes every node of a group that has nothing to do. */
+/** Each heartbeat wakes every replica of an idle broker group. */
 const QUIET_HEARTBEAT_MS = 100
 
-/** A node that began alone may have no address that others reach, and one day they will. */
+/**
+ * A single replica may be configured with a loopback address, which replicas that join later could
+ * not reach.
+ */
 function membersOf({ peers, brokerIP1 }: NodeSettings): NodeSettings['peers'] {
   const [only] = peers
   if (only === undefined || peers.length > 1 || !isLoopback(only.host)) return peers

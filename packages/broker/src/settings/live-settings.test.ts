@@ -24,7 +24,7 @@ test('one bad value refuses the whole change', () => {
   const live = new LiveSettings(settings, new FakeClock())
   const change = live.change([line('fileReservedTime', '1'), line('deleteWhen', '25')])
   assert.equal(change.result, 'refused')
-  assert.match(change.text, /^deleteWhen="25": is hours of the day/)
+  assert.match(change.text, /^deleteWhen="25": must be hours of the day/)
   assert.equal(settings.fileReservedTime, 72)
   assert.equal(live.version.counter, 0)
 })
@@ -33,7 +33,7 @@ test('a setting that is read at start is refused, and those that are not are nam
   const live = new LiveSettings(testSettings(), new FakeClock())
   const { result, text } = live.change([line('listenPort', '1')])
   assert.equal(result, 'refused')
-  assert.match(text, /^listenPort cannot be changed while the broker runs, .*fileReservedTime/)
+  assert.match(text, /^listenPort cannot be changed while the broker runs; .*fileReservedTime/)
   assert.equal(live.change([line('listenPort', '10911')]).result, 'kept', 'it has that value')
 })
 

@@ -1,4 +1,7 @@
-/** The settings of a running broker, as administrators see them (26) and change them (25). */
+/**
+ * The settings of a running broker, for GET_BROKER_CONFIG (26) and UPDATE_BROKER_CONFIG (25). An
+ * update is atomic.
+ */
 import type { Clock, ConfigEntry, ConfigRemark } from '@ringledger/base'
 import { type Change, keepChange, liveKeys, readChange, rejection } from '@ringledger/base/internal'
 import type { DataVersion } from '@ringledger/protocol'
@@ -41,10 +44,12 @@ export class LiveSettings {
       ({ key, value }) => !live.includes(key) && this.#shown.get(key) !== value,
     )
     if (fixed !== undefined) {
-      const text = `${fixed.key} cannot be changed while the broker runs, set it in its file and restart; these can: ${live.join(', ')}`
+      const text =
+        `${fixed.key} cannot be changed while the broker runs; set it in the configuration ` +
+        `file and restart. Changeable at run time: ${live.join(', ')}`
       return { result: 'refused', text }
     }
-    if (entries.length === 0) return { result: 'kept', text: 'nothing is different' }
+    if (entries.length === 0) return { result: 'kept', text: 'no setting has changed' }
     const change = readChange<BrokerKeys>(this.#schema, entries)
     const problems = [...change.problems, ...this.#newConflicts(change.values)]
     if (problems.length > 0) return rejection(problems)
@@ -56,7 +61,7 @@ export class LiveSettings {
     return keepChange(change, this.#settings)
   }
 
-  /** A contradiction that was there before is no reason to refuse a change. */
+  /** A conflict that existed before is no reason to reject a change. */
   #newConflicts(values: Partial<BrokerKeys>): ConfigRemark[] {
     const known = conflictsOf(this.#settings).map(({ message }) => message)
     const next = conflictsOf({ ...this.#settings, ...values } as NodeSettings)

@@ -15,7 +15,7 @@ export function withSharedLevel<Settings extends LevelSettings>(settings: Settin
   return shared
 }
 
-/** Makes this thread's value that of all threads. */
+/** Publishes this thread's level to all threads. */
 export function publishLevel({ logLevel, sharedLevel }: LevelSettings): void {
   if (sharedLevel !== undefined) Atomics.store(sharedLevel, 0, LOG_LEVELS.indexOf(logLevel))
 }

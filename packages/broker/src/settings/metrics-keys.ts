@@ -1,4 +1,4 @@
-/** The part of `broker-keys.ts` for metrics, and what it means for the broker. */
+/** The metrics settings of `broker-keys.ts`, and their parsed form. */
 import {
   booleanSetting,
   choiceSetting,
@@ -10,33 +10,33 @@ import {
 } from '@ringledger/base'
 import { checkBindAddress } from '@ringledger/base/internal'
 
-/** Where Prometheus finds the broker's figures. */
+/** Where and how the broker exposes its metrics. */
 export interface MetricsSettings {
   readonly host: string
   readonly port: number
-  /** The operator named the port: a start without it fails. */
+  /** The port was set explicitly, so the start fails if it is in use. */
   readonly isPortNamed: boolean
   /** Added to every series. */
   readonly labels: Readonly<Record<string, string>>
-  /** Highest number of series of one metric; the others are joined. */
+  /** Maximum number of series of one metric; further ones are merged. */
   readonly maxSeries: number
-  /** Absent: they are only given to those who ask. */
+  /** Absent: metrics are only scraped. */
   readonly push?: PushSettings
 }
 
-/** How a broker sends its figures by itself. */
+/** How a broker pushes its metrics. */
 export type PushSettings = {
   readonly intervalMs: number
-  /** Counters say what has come since the last message. */
+  /** Delta temporality: counters report the increase since the last export. */
   readonly inDelta: boolean
-  /** Numbers of series in one message. */
+  /** Maximum number of data points in one export request. */
   readonly maxPoints: number
 } & (
   | { readonly to: 'log' }
   | {
       readonly to: 'collector'
       readonly collector: {
-        /** `http://host:port` in clear text, `host:port` with TLS. */
+        /** `http://host:port` for plaintext, `host:port` for TLS. */
         readonly target: string
         readonly headers: Readonly<Record<string, string>>
         readonly timeoutMs: number
@@ -84,7 +84,7 @@ export class MetricsSchema {
       return url ? undefined : `"${text}" is not host:port`
     },
   })
-  // A collector knows its clients by a token in a header.
+  // Secret, because a collector may authenticate its clients by a token in a header.
   readonly metricsGrpcExporterHeader: Setting<string> = secretSetting({
     doc: 'Headers sent to the collector: name:value,name:value.',
     defaultValue: '',
@@ -129,12 +129,12 @@ export class MetricsSchema {
 
 type MetricsKeys = SettingValues<MetricsSchema>
 
-/** `isTypeNamed`: the configuration asks for a port. */
+/** `isTypeNamed`: metricsExporterType is set explicitly. */
 export function defaultMetricsHost(bindAddress: string, isTypeNamed: boolean): string {
   return isTypeNamed ? bindAddress : '127.0.0.1'
 }
 
-/** `isPortNamed`: the configuration has the port. */
+/** `isPortNamed`: metricsPromExporterPort is set explicitly. */
 export function metricsOf(keys: MetricsKeys, isPortNamed: boolean): { metrics?: MetricsSettings } {
   if (keys.metricsExporterType === 'DISABLE') return {}
   const push = pushOf(keys)
@@ -164,7 +164,7 @@ function pushOf(keys: MetricsKeys): MetricsSettings['push'] {
   return { to: 'collector', collector, intervalMs, inDelta, maxPoints }
 }
 
-/** For a text that was checked. */
+/** For a value that is already validated. */
 function pairsOf(text: string, nameForm: RegExp): Record<string, string> {
   const pairs = parsePairs(text, nameForm, '')
   return typeof pairs === 'string' ? {} : pairs
@@ -178,13 +178,13 @@ function pairsSetting(doc: string, nameForm: RegExp, what: string): Setting<stri
   return textSetting({ doc, defaultValue: '', check })
 }
 
-/** A text says what is wrong. */
+/** Returns the pairs, or an error message. */
 function parsePairs(text: string, nameForm: RegExp, what: string): Record<string, string> | string {
   const pairs: Record<string, string> = {}
   for (const pair of text.split(',').filter((part) => part.trim() !== '')) {
     const [name = '', value, ...more] = pair.split(':').map((part) => part.trim())
     if (value === undefined || more.length > 0) return `"${pair}" is not name:value`
-    if (!nameForm.test(name)) return `"${name}" is no name of ${what}`
+    if (!nameForm.test(name)) return `"${name}" is not a valid name for ${what}`
     pairs[name] = value
   }
   return pairs

@@ -1,6 +1,6 @@
 /**
- * Reads `dLegerPeers`: `n0-host:port;n1-host:port;…`. An id ends at the first `-`, so that host
- * names may contain some.
+ * Parses `dLegerPeers`: `n0-host:port;n1-host:port;…`. An id ends at the first `-`, so that host
+ * names may contain dashes.
  */
 import {
   checkSeparators,
@@ -10,19 +10,19 @@ import {
 } from '@ringledger/base/internal'
 import { checkNodeId } from './value-checks.ts'
 
-/** A member of the group, from `dLegerPeers`. */
+/** A replica of the broker group, from `dLegerPeers`. */
 export interface PeerAddress {
   /** A letter and a number, `n0`. */
   readonly id: string
   /** Host name, IPv4 address, or IPv6 address without brackets. */
   readonly host: string
-  /** Port at which the member listens for the others. */
+  /** The replication port. */
   readonly port: number
 }
 
 const EXAMPLE = 'n0-10.0.0.1:40911;n1-10.0.0.2:40911;n2-10.0.0.3:40911'
 
-/** Returns the members, or why the text is no list of members. */
+/** Returns the replicas, or an error message. */
 export function parsePeers(text: string): PeerAddress[] | string {
   const separatorProblem = checkSeparators(text)
   if (separatorProblem !== undefined) return separatorProblem
@@ -33,8 +33,8 @@ export function parsePeers(text: string): PeerAddress[] | string {
     if (dash < 0) return `"${part}" has no id; write ${EXAMPLE}`
     const id = part.slice(0, dash)
     const idProblem = checkNodeId(id)
-    if (idProblem !== undefined) return `in "${part}": ${idProblem}, and ends it at the first "-"`
-    if (peers.some((peer) => peer.id === id)) return `id ${id} is there twice`
+    if (idProblem !== undefined) return `in "${part}": ${idProblem}; the id ends at the first "-"`
+    if (peers.some((peer) => peer.id === id)) return `id ${id} is listed twice`
     const address = parseHostPort(part.slice(dash + 1))
     if (typeof address === 'string') return `in "${part}": ${address}`
     const place = formatHostPort(address)
@@ -43,7 +43,7 @@ export function parsePeers(text: string): PeerAddress[] | string {
     places.set(place, id)
     peers.push({ id, ...address })
   }
-  return peers.length === 0 ? `names no member; write ${EXAMPLE}` : peers
+  return peers.length === 0 ? `lists no replica; write ${EXAMPLE}` : peers
 }
 
 export function formatPeers(peers: readonly PeerAddress[]): string {

@@ -1,9 +1,9 @@
-/** Turns the broker's settings into those of `@ringledger/plain-log`. */
+/** Derives the settings of `@ringledger/plain-log` from the broker's. */
 import type { LogPaths, OldLogSettings, PlainIoConfig } from '@ringledger/plain-log'
 import { ledgerSettingsOf } from './ledger-settings.ts'
 import type { NodeSettings } from './node-settings.ts'
 
-/** Below storePathRootDir: how far queues and key index are. */
+/** Below storePathRootDir: the dispatch progress of consume queues and key index. */
 export const DISPATCH_NOTE = 'ringledger-dispatch'
 /** Below storePathRootDir, with `-0` or `-1`: where the consume queues end. */
 export const QUEUE_LIST = 'ringledger-queues'

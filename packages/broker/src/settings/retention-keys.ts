@@ -1,8 +1,8 @@
-/** The part of `broker-keys.ts` that says when old messages are deleted. */
+/** The retention settings of `broker-keys.ts`: when old messages are deleted. */
 import { booleanSetting, integerSetting, type Setting, textSetting } from '@ringledger/base'
 import { checkHours } from './value-checks.ts'
 
-/** The highest int of Java: RocketMQ must be able to read the value. */
+/** Java's `Integer.MAX_VALUE`: RocketMQ must be able to read the value. */
 const MAX_INT = 2_147_483_647
 
 export class RetentionSchema {

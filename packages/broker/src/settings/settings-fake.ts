@@ -1,4 +1,4 @@
-/** Settings for tests: the defaults of the table, on a machine with the address 127.0.0.1. */
+/** Settings for tests: the schema's defaults, on a host with the address 127.0.0.1. */
 import { defaultValues, formatSettings } from '@ringledger/base'
 import { brokerSchema } from './broker-keys.ts'
 import type { NodeSettings } from './node-settings.ts'

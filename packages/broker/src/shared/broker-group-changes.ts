@@ -1,6 +1,6 @@
 /**
- * Requests of administrators that concern the process, in which several groups may run. Only the
- * program that started it can carry them out.
+ * Admin requests that add a broker group to the process or remove one. Only the program that
+ * started the process can execute them.
  */
 export type BrokerGroupChange =
   | { readonly kind: 'add'; readonly configPath: string }
@@ -8,7 +8,9 @@ export type BrokerGroupChange =
       readonly kind: 'remove'
       readonly clusterName: string
       readonly brokerName: string
-      /** As RocketMQ counts: 0 for `n0`, or any that a name server shows for this member. */
+      /**
+       * In RocketMQ's numbering: 0 for `n0`, or any id that a name server lists for this replica.
+       */
       readonly brokerId: number
     }
 

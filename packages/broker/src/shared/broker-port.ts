@@ -1,6 +1,7 @@
 /**
- * The end of the two rings to the broker thread, for the core thread and for network workers. Never
- * waits: a request that does not fit is refused, and the caller pauses the connection it came from.
+ * The core thread's or a network worker's end of the two rings to the broker thread. It never
+ * blocks: a request that does not fit is rejected, and the caller pauses its connection
+ * (backpressure).
  */
 import { assert } from '@ringledger/base'
 import type { MembershipChange } from '@ringledger/consensus'
@@ -18,16 +19,16 @@ import { type AppendError, FromBroker, ToBroker } from './core-port-frames.ts'
 import { type FrameWriter, itemCapacityBytes, PartJoiner, writeItem } from './frame-parts.ts'
 import type { ForwardedKinds } from './leader-requests.ts'
 
-/** What the broker thread tells a thread that has clients' sockets. */
+/** Commands from the broker thread to a thread that owns client sockets. */
 export interface ClientCommands {
   /** The bytes are valid during the call only. */
   onAnswer(connectionId: number, bytes: Buffer, start: number, end: number): void
   onCloseRequest(connectionId: number): void
-  /** The leader to which these requests are to be handed on; empty: to nobody. */
+  /** The leader to which these kinds of requests are forwarded; empty: none. */
   onForwardingTarget(address: string, relayed: ForwardedKinds): void
 }
 
-/** What the broker thread tells the core thread, which alone writes the log. */
+/** Commands from the broker thread to the core thread, the only writer of the log. */
 export interface LogCommands {
   /**
    * The bytes are valid during the call only. `isAsOne`: the messages have one sequence and result.
@@ -45,7 +46,7 @@ export interface LogCommands {
   onServing(term: number): void
   onTransfer(brokerId: number): void
   onAskMembers(question: number, change: MembershipChange | undefined): void
-  /** All threads with clients' sockets know where the leader takes clients. */
+  /** All threads with client sockets have received the leader's client address. */
   onLeaderKnown(): void
   onTrim(position: number): void
   onTopic(topic: PublishedTopic): void
@@ -54,7 +55,7 @@ export interface LogCommands {
   onGrant(grant: CountedGrant): void
 }
 
-/** Who does in this thread what the broker thread says. */
+/** The handlers of the broker thread's commands in this thread. */
 export interface BrokerPortReceivers {
   /** Undefined in the core thread while network workers have the clients' sockets. */
   readonly clients: ClientCommands | undefined
@@ -62,16 +63,16 @@ export interface BrokerPortReceivers {
   readonly log: LogCommands | undefined
 }
 
-/** Kept free for completions, role changes and closed connections, which may not be refused. */
+/** Reserved for completions, role changes and closed connections, which must not be rejected. */
 const RESERVED_BYTES = 1024 * 1024
-/** Kept free for new connections as well, so that a flood of requests does not refuse them. */
+/** Also reserved, for new connections, so that a flood of requests does not lock them out. */
 const CONNECTIONS_BYTES = 512 * 1024
 /** The shortest frame has 8 bytes, and takes 40 in the ring. */
 const SHORT_REQUEST_GROWTH = 5
 
-const ROOM_IN_RESERVE = 'the ring to the broker thread has room in reserve'
+const HAS_RESERVE = 'the ring to the broker thread has reserve capacity'
 
-/** Always finds room: the link refuses requests and connections long before the ring is full. */
+/** Never fails: requests and connections are rejected long before the ring is full. */
 class ReservedWriter implements FrameWriter {
   readonly ring: SpscRing
 
@@ -81,7 +82,7 @@ class ReservedWriter implements FrameWriter {
 
   claim(type: number, sizeBytes: number): number {
     const offset = this.ring.claim(sizeBytes, type)
-    assert(offset >= 0, ROOM_IN_RESERVE)
+    assert(offset >= 0, HAS_RESERVE)
     return offset
   }
 }
@@ -92,7 +93,7 @@ export class BrokerPort {
   readonly #writer: ReservedWriter
   readonly #joiner: PartJoiner
   readonly #brokerBell: Doorbell
-  /** Room that the smallest request refused since the last `canRetry` waits for. */
+  /** Capacity needed by the smallest request that was rejected since the last `canRetry`. */
   #wantedBytes = Number.POSITIVE_INFINITY
 
   constructor(parts: { fromBroker: SpscRing; toBroker: SpscRing; brokerBell: Doorbell }) {
@@ -103,7 +104,7 @@ export class BrokerPort {
     this.#brokerBell = parts.brokerBell
   }
 
-  /** False: no room now; offer the same frame again once `canRetry` says so. */
+  /** False: the ring is full; offer the same frame again once `canRetry` is true. */
   request(connectionId: number, frame: Buffer, start: number, end: number): boolean {
     const neededBytes = itemCapacityBytes(end - start) + RESERVED_BYTES + CONNECTIONS_BYTES
     if (this.#out.freeBytes < neededBytes) {
@@ -114,24 +115,24 @@ export class BrokerPort {
     return true
   }
 
-  /** Whether requests of together `sizeBytes` find room now, however short they are. */
-  hasRoomFor(sizeBytes: number): boolean {
+  /** Whether requests with a total of `sizeBytes` fit now, however short each is. */
+  hasCapacityFor(sizeBytes: number): boolean {
     const neededBytes = itemCapacityBytes(SHORT_REQUEST_GROWTH * sizeBytes)
     return this.#out.freeBytes >= neededBytes + RESERVED_BYTES + CONNECTIONS_BYTES
   }
 
-  /** True if refused requests should be offered again; ask before offering them. */
+  /** Whether rejected requests should be offered again; call it before offering them. */
   canRetry(): boolean {
     if (this.#wantedBytes === Number.POSITIVE_INFINITY) return true
     const { capacityBytes, freeBytes } = this.#out
-    // Waits for more than the smallest request needs, so that the others are not refused at once.
+    // Waits for more than the smallest request needs, so that the others are not rejected at once.
     const spareBytes = this.#wantedBytes < capacityBytes / 2 ? capacityBytes / 8 : 0
     if (freeBytes < this.#wantedBytes + spareBytes) return false
     this.#wantedBytes = Number.POSITIVE_INFINITY
     return true
   }
 
-  /** False: no room. The caller closes the connection then, and does not report it as `closed`. */
+  /** False: the ring is full. The caller then closes the connection without calling `closed`. */
   connected(connectionId: number, remoteAddress: string, remoteHost: Buffer): boolean {
     if (this.#out.freeBytes < RESERVED_BYTES) return false
     this.#write(ToBroker.CONNECTED, { connectionId, address: remoteAddress, host: remoteHost })
@@ -176,16 +177,16 @@ export class BrokerPort {
   }
 
   /**
-   * Publishes the turn's frames and wakes the broker thread for them. `committed`: the log has
-   * grown for its readers, which wakes the broker thread as well, unless it naps because nobody
-   * waits for what commits.
+   * Publishes this turn's frames and wakes the broker thread. `committed`: the commit position has
+   * advanced, which also wakes the broker thread, unless it naps because no request waits for a
+   * commit.
    */
   flush(committed: boolean): void {
     if (this.#out.publish()) this.#brokerBell.ring()
     else if (committed) this.#brokerBell.ringUnlessNapping()
   }
 
-  /** Ask once after each drain. True: the broker thread waits for the room that the drain made. */
+  /** Call once after each drain. True: the broker thread waits for the capacity that it freed. */
   brokerStarved(): boolean {
     return this.#in.takeStarved()
   }
@@ -197,7 +198,7 @@ export class BrokerPort {
   }
 
   #write<Shape extends FrameShape>(shape: Shape, values: FrameValues<Shape>): void {
-    assert(writeFrame(this.#out, shape, values), ROOM_IN_RESERVE)
+    assert(writeFrame(this.#out, shape, values), HAS_RESERVE)
   }
 
   #onFrame(type: number, offset: number, sizeBytes: number, receivers: BrokerPortReceivers): void {
@@ -211,11 +212,11 @@ export class BrokerPort {
       }
       case FromBroker.ANSWER:
       case FromBroker.CLOSE.type:
-        assert(clients !== undefined, 'a client is answered by the thread that has its socket')
+        assert(clients !== undefined, 'a response goes to the thread that owns the socket')
         this.#onClientFrame(type, offset, sizeBytes, clients)
         return
       default:
-        assert(log !== undefined, 'what is about the log goes to the core thread')
+        assert(log !== undefined, 'log commands go to the core thread')
         this.#onLogFrame(type, offset, sizeBytes, log)
     }
   }

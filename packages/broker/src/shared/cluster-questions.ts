@@ -1,31 +1,31 @@
 /**
- * What the broker thread asks about the rest of the cluster. It has no sockets, so the main thread
- * asks name servers and other brokers for it.
+ * The broker thread's queries about the rest of the cluster. It has no sockets, so the main thread
+ * sends them to name servers and other brokers.
  */
 
-/** What a broker has of a topic. */
+/** A topic's queues on one broker group. */
 export interface BrokerRoute {
   readonly readQueueNums: number
   readonly writeQueueNums: number
   readonly perm: number
-  /** `host:port` of each member, the leader first. */
+  /** `host:port` of each replica, the leader first. */
   readonly members: readonly string[]
-  /** The attribute `message.type`. Only for topics that the asking broker group does not have. */
+  /** The attribute `message.type`. Only for topics that the querying broker group lacks. */
   readonly messageType?: string | undefined
 }
 
 /** By the brokers' names. */
 export type TopicRoute = ReadonlyMap<string, BrokerRoute>
 
-/** Topics. */
+/** Lists of topics. */
 export interface ClusterQuestions {
-  /** Where are they? */
+  /** Topics whose routes are wanted. */
   readonly routes: readonly string[]
-  /** Which groups consume them at other brokers? */
+  /** Topics whose consumer groups on other brokers are wanted. */
   readonly consumers: readonly string[]
 }
 
-/** By topic. What could not be found out is missing. */
+/** By topic. Topics whose query failed are missing. */
 export interface ClusterResponses {
   readonly routes: ReadonlyMap<string, TopicRoute>
   readonly consumers: ReadonlyMap<string, readonly string[]>

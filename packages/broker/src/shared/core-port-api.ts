@@ -1,5 +1,5 @@
 /**
- * What the broker thread asks of the threads that have the log and the clients' sockets.
+ * The broker thread's interface to the threads that own the log and the client sockets.
  * `core-port.ts` implements it over rings, `core-port-fake.ts` in memory for tests. Invariant:
  * every call is synchronous, and none waits for the network or the disk.
  */
@@ -10,7 +10,7 @@ import type { ForwardedKinds } from './leader-requests.ts'
 
 export type RoleName = 'leader' | 'follower' | 'candidate'
 
-/** What became of one appended message. Some errors leave open whether it commits: `ErrorCode`. */
+/** The result of one append. After some errors it may still commit: see `ErrorCode`. */
 export type AppendResult =
   | {
       readonly ok: true
@@ -22,9 +22,9 @@ export type AppendResult =
     }
   | { readonly ok: false; readonly code: ErrorCode }
 
-/** Nobody has asked: the members are others now. */
+/** Unsolicited notification: the membership has changed. */
 export const MEMBERS_CHANGED = 0
-/** Nobody has asked: `standing` of the view has changed. */
+/** Unsolicited notification: `standing` of the view has changed. */
 export const STANDING_CHANGED = -1
 
 export interface CoreEvents {
@@ -35,16 +35,16 @@ export interface CoreEvents {
   onClosed(connectionId: number): void
   /** `barrierEnd`: where the leader's own first entry ends. Only for the role 'leader'. */
   onRole(role: RoleName, term: number, leaderId: string, barrierEnd: number): void
-  /** The answer to `transfer`. */
+  /** The result of `transfer`. */
   onTransferEnded(done: boolean, reason: string): void
   /**
-   * The answer to `askMembers`, or news with the question `MEMBERS_CHANGED`. `refusal` is empty if
-   * there was nothing to refuse.
+   * The result of `askMembers`, or a notification such as `MEMBERS_CHANGED`. `rejection` is empty
+   * on success.
    */
   onMembers(question: number, rejection: string, view: RaftGroupView): void
 }
 
-/** What the core thread needs to know of a topic. */
+/** The topic metadata that the core thread needs. */
 export interface PublishedTopic {
   readonly topic: string
   /** The queue with id q has the slot `queueSlotBase + q`. */
@@ -53,9 +53,9 @@ export interface PublishedTopic {
   readonly readQueueNums: number
   readonly writeQueueNums: number
   readonly perm: number
-  /** False: no send to this topic is fast, all come to the broker thread. */
+  /** False: sends to this topic bypass the fast path and go to the broker thread. */
   readonly fast: boolean
-  /** It stores a message once: `topicPrefixHash`, with which the hashes of its keys begin. */
+  /** Set with deduplication: `topicPrefixHash`, the seed of the hashes of the topic's keys. */
   readonly onceHash?: number
   /**
    * The next offset of each queue, by queue id. Present when a leader that already serves gives the
@@ -65,19 +65,19 @@ export interface PublishedTopic {
   readonly nextOffsets?: readonly number[]
 }
 
-/** On a protected broker: this user may send to this topic from this address. */
+/** With authentication: this user may send to this topic from this address. */
 export interface SendGrant {
   readonly username: string
-  /** What the user signs with. It must never be logged. */
+  /** The user's signing key. It must never be logged. */
   readonly secretKey: string
   readonly topic: string
   /** The client's address, 4 or 16 bytes in hexadecimal digits. */
   readonly host: string
 }
 
-/** As it comes from the broker thread. */
+/** A grant as the broker thread publishes it. */
 export interface CountedGrant extends SendGrant {
-  /** How often users or rights had changed when this was decided. */
+  /** The number of user and ACL changes at the time of the decision. */
   readonly changes: number
 }
 
@@ -90,20 +90,18 @@ export interface ResponseClaim {
 export interface CorePort {
   /** Whether something has arrived for the next `poll`. */
   readonly pending: boolean
-  /**
-   * Hands on what has arrived: requests, role changes, results of appends. True if there was any.
-   */
+  /** Dispatches received requests, role changes and append results. True if there were any. */
   poll(events: CoreEvents): boolean
-  /** Room for one or more complete answer frames. Fill all of it, then call `commitResponse`. */
+  /** Claims space for complete response frames. Fill all of it, then call `commitResponse`. */
   claimResponse(connectionId: number, sizeBytes: number): ResponseClaim
   commitResponse(): void
-  /** Sends a complete frame: an answer, or a request to the client. */
+  /** Sends a complete frame: a response, or a request to the client. */
   send(connectionId: number, frame: Buffer): void
   close(connectionId: number): void
   /**
    * Appends one encoded message, which is copied during the call; the core thread fills in queue
-   * offset, physical offset and store time. Slot -1: in no queue. False: too many appends are under
-   * way, and nothing was written. `onDone` runs inside a later `poll`.
+   * offset, physical offset and store time. Slot -1: in no queue. False: too many appends are in
+   * flight, and nothing was written. `onDone` runs inside a later `poll`.
    */
   append(queueSlot: number, message: Buffer, onDone: (result: AppendResult) => void): boolean
   /**
@@ -119,26 +117,27 @@ export interface CorePort {
   appendAsOne(queueSlot: number, messages: Buffer, onDone: (result: AppendResult) => void): boolean
   publishTopic(topic: PublishedTopic): void
   removeTopic(topic: string): void
-  /** The threads with clients' sockets may take such sends by themselves, if they are signed. */
+  /** Allows such sends on the fast path, if they are signed. */
   grantSend(grant: SendGrant): void
   /** Takes effect at once, before anything that is sent after it. */
   withdrawGrants(): void
-  /** This node has applied the barrier of `term`. Until then its state records are rejected. */
+  /** This replica has applied the barrier of `term`. Until then its state records are rejected. */
   caughtUp(term: number): void
-  /** This node leads in `term` and has applied its barrier: sends may start at these offsets. */
+  /** This replica leads in `term` and has applied its barrier: sends may start at these offsets. */
   serving(
     term: number,
     nextOffsets: Iterable<readonly [slot: number, nextQueueOffset: number]>,
   ): void
-  /** `host:port` of the leader to which these requests are to be handed on; empty: none. */
+  /** `host:port` of the leader to which these requests are forwarded; empty: none. */
   forwardTo(address: string, forwarded: ForwardedKinds): void
   /**
-   * Hands leadership to the follower with this broker id, -1: to any. `onTransferEnded` follows.
+   * Transfers leadership to the follower with this broker id, -1: to any. `onTransferEnded`
+   * follows.
    */
   transfer(brokerId: number): void
   /**
-   * Has the group's members changed, or without `change` only asks for them. `onMembers` follows,
-   * with the same `question`, once the change is committed or refused.
+   * Requests a membership change, or without `change` queries the membership. `onMembers` follows,
+   * with the same `question`, once the change is committed or rejected.
    */
   askMembers(question: number, change?: MembershipChange): void
   /** Deletes whole segments of the log below `position`, which this thread must have applied. */

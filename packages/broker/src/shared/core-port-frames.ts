@@ -1,8 +1,7 @@
 /**
- * Frames on the rings between the broker thread and the threads at their other ends: the core
- * thread, and the network workers if there are any. Those with a number alone are sent for every
- * message, and their bytes are described here (little endian); the others are declared for
- * `readFrame` and `writeFrame`.
+ * Frames on the rings between the broker thread and the core thread or a network worker. Frames
+ * declared as a plain number are sent per message, and their layout is described here (little
+ * endian); the others are declared for `readFrame` and `writeFrame`.
  */
 
 /** Written by the core thread and network workers. */
@@ -18,7 +17,7 @@ export const ToBroker = {
   ROLE: { type: 6, role: 'text', term: 'f64', leaderId: 'text', barrierEnd: 'f64' },
   /** `done`: leadership moved. */
   TRANSFER_ENDED: { type: 7, done: 'flag', reason: 'text' },
-  /** `refusal`: why the members were not changed, or empty. `json`: a `RaftGroupView`. */
+  /** `refusal`: why the membership change was rejected, or empty. `json`: a `RaftGroupView`. */
   MEMBERS: { type: 8, question: 'f64', refusal: 'text', json: 'text' },
 } as const
 
@@ -42,27 +41,27 @@ export const FromBroker = {
   /** `brokerId` of the follower that is to lead, -1 for any. */
   TRANSFER: { type: 8, brokerId: 'i32' },
   /**
-   * `address`: `host:port` of the leader that gets the requests of this node's clients which only
-   * it can do; empty: none. `relayed`: which requests those are, see `Relayed`.
+   * `address`: `host:port` of the leader to which leader-only requests are forwarded; empty: none.
+   * `relayed`: which requests, see `ForwardedKinds`.
    */
   RELAY: { type: 9, relayed: 'text', address: 'text' },
   /** Whole segments below `position` are to be deleted. */
   TRIM: { type: 10, position: 'f64' },
   /** JSON of a `CountedGrant`. */
   GRANT: { type: 11, json: 'text' },
-  /** Like `APPEND`, but the last message answers for all. */
+  /** Like `APPEND`, but the result of the last message stands for all. */
   APPEND_AS_ONE: 12,
-  /** JSON of a `MembershipChange`; empty: only how the members are. The answer repeats `question`. */
+  /** JSON of a `MembershipChange`; empty: a query. The response repeats `question`. */
   ASK_MEMBERS: { type: 13, question: 'f64', json: 'text' },
   /** The barrier of `term` is applied: state records after this frame are based on that state. */
   CAUGHT_UP: { type: 14, term: 'f64' },
 } as const
 
-/** Size of a ring to or from the broker thread, unless `maxMessageSize` asks for more. */
+/** Size of a ring to or from the broker thread, unless `maxMessageSize` requires more. */
 export const PORT_RING_BYTES: number = 8 * 1024 * 1024
 /** The core thread mostly keeps up, so this much of its ring is enough. */
 export const START_OVER_BYTES: number = 2 * 1024 * 1024
-/** Size of the ring from the broker thread to a network worker. Longer answers pass it in parts. */
+/** Size of the ring from the broker thread to a network worker. Longer responses are split. */
 export const RESPONSE_RING_BYTES: number = 4 * 1024 * 1024
 /** Enough for everything in a request except the message's body. */
 const REQUEST_EXTRA_BYTES = 1024 * 1024
@@ -70,7 +69,7 @@ const REQUEST_EXTRA_BYTES = 1024 * 1024
 const RING_EXTRA_BYTES = 2 * 1024 * 1024
 const MIN_REQUEST_LIMIT_BYTES = 6 * 1024 * 1024
 
-/** The thread with the client's socket refuses a longer frame with MESSAGE_ILLEGAL. */
+/** The thread that owns the client's socket rejects a longer frame with MESSAGE_ILLEGAL. */
 export function requestLimitBytes({ maxMessageSize }: { maxMessageSize: number }): number {
   return Math.max(MIN_REQUEST_LIMIT_BYTES, maxMessageSize + REQUEST_EXTRA_BYTES)
 }

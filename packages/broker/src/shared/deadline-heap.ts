@@ -1,6 +1,6 @@
 /**
- * A binary heap of items with deadlines. It keeps in `heapIndex` where each item is, so that any
- * item can be removed in O(log n), and needs no memory until its deadline.
+ * A binary min-heap of items with deadlines. Each item stores its position in `heapIndex`, so it
+ * can be removed in O(log n) and is not retained until its deadline.
  */
 export interface Deadlined {
   readonly deadlineMs: number

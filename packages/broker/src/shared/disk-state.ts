@@ -1,4 +1,4 @@
-/** How full the disks of the store are; -1 if that cannot be found out, as in RocketMQ. */
+/** Disk usage of the store's directories. The ratio is -1 if it is unavailable, as in RocketMQ. */
 import type { Disk, DiskUsage } from '@ringledger/io'
 import { diskUsage } from '@ringledger/io/readers'
 

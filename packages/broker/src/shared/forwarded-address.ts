@@ -1,7 +1,7 @@
 /**
- * Where a request came from that a follower handed on. Rights may depend on that, so the follower
- * signs the address, together with the client's signature, with the credentials that all nodes
- * share. It stands in the remark, which clients leave empty.
+ * The client address of a request that a follower forwarded. ACLs may depend on it, so the follower
+ * signs the address and the client's signature with the credentials that all brokers share. The
+ * address travels in the remark, which clients leave empty.
  */
 
 import type { Credentials } from '@ringledger/protocol'
@@ -27,7 +27,7 @@ export function claimedAddress(remark: string | undefined): string | undefined {
   return remark?.split(SEPARATOR, 1)[0] || undefined
 }
 
-/** The address in the remark; undefined when no node of this cluster has signed it. */
+/** The address in the remark; undefined unless a broker of this cluster has signed it. */
 export function vouchedAddress(
   remark: string | undefined,
   ext: Ext,

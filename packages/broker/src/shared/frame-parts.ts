@@ -1,7 +1,7 @@
 /**
- * Long items on the rings to and from the broker thread. A request, an answer or an append may be
- * longer than a frame of the ring should be: it is split into parts here, and joined here at the
- * other end. Invariant: the parts of one item follow one another, with no other frame between them.
+ * Fragmentation on the rings to and from the broker thread. A request, response or append that is
+ * too long for one frame is split into parts and reassembled by the reader. Invariant: the parts of
+ * one item are consecutive, with no other frame between them.
  *
  * ```
  * part   0 int32 id: of the connection; for an append its queue's slot, or -1
@@ -14,27 +14,27 @@ import { assert } from '@ringledger/base'
 import type { SpscRing } from 'sharedarraybuffer-ringbuffer'
 
 const HEAD_BYTES = 16
-/** A part is never longer, so that even a nearly full ring has room for the next one soon. */
+/** Maximum size of a part, so that even a nearly full ring soon has capacity for the next. */
 export const PART_BYTES: number = 128 * 1024
 /** What a frame takes in its ring at most, in addition to its payload. */
 const FRAME_OVERHEAD_BYTES = 16
 
-/** The writing end of a ring. Each thread has its own way to deal with a full one. */
+/** The writing end of a ring. Each thread handles a full ring differently. */
 export interface FrameWriter {
   readonly ring: SpscRing
   /** Returns where the payload goes in the ring's bytes. `ring.commit()` must follow. */
   claim(type: number, sizeBytes: number): number
 }
 
-/** An item of this length fits when the ring has this much room, wherever its free bytes lie. */
+/** The free capacity that guarantees that an item of this length fits, despite wrap-around. */
 export function itemCapacityBytes(sizeBytes: number): number {
   const parts = Math.ceil(sizeBytes / PART_BYTES)
   return sizeBytes + parts * (HEAD_BYTES + FRAME_OVERHEAD_BYTES) + PART_BYTES
 }
 
 /**
- * Room for an item that fits into one part, to be filled in the ring itself. Returns where its
- * bytes go; `ring.commit()` must follow.
+ * Claims space for a single-part item, to be filled in place. Returns its offset; `ring.commit()`
+ * must follow.
  */
 export function claimShortItem(
   writer: FrameWriter,

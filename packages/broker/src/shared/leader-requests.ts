@@ -1,13 +1,13 @@
 /**
- * Requests that only the leader can do, and what becomes of them at other nodes: they wait while a
- * leader is being found, and are handed on to it. Owns the rule that a client which takes every
- * answer for a success gets none when its request failed.
+ * Classifies the requests that only the leader can execute. Other replicas queue them during an
+ * election and forward them to the leader. Invariant: a client that treats every response as a
+ * success gets no response when its request fails.
  */
 import { type RemotingCommand, RequestCode } from '@ringledger/protocol'
 
-/** Marks a request that was handed on, in its flag. RocketMQ uses bits 0 and 1. */
+/** The flag bit of a forwarded request. RocketMQ uses bits 0 and 1. */
 export const FORWARDED_FLAG: number = 1 << 8
-/** Marks it as well if a second node handed it on: leadership had moved when it arrived. */
+/** Also set when a second replica forwarded it, because leadership had moved meanwhile. */
 export const FORWARDED_TWICE_FLAG: number = 1 << 9
 
 const SENDS: ReadonlySet<number> = new Set<number>([
@@ -17,13 +17,13 @@ const SENDS: ReadonlySet<number> = new Set<number>([
 ])
 
 /**
- * Clients ask any node for these. Messages are given back to the node that stored them, which may
- * follow today, and RocketMQ's tools ask every broker of a cluster to make the same change. A group
- * has a second name in producers' routes, under which clients ask a follower for what only the
- * leader knows for certain: who sends, who shares a group's queues, and which questions a client
- * has asked the leader, too.
+ * Clients send these to any replica. Consumers send messages back to the replica that stored them,
+ * which may now be a follower, and RocketMQ's tools send the same change to every broker of a
+ * cluster. Through the failover alias, clients also query a follower for state that only the leader
+ * has: producer connections, the consumers of a consumer group, and the queries that the leader has
+ * already received.
  */
-const FROM_ANY_NODE: ReadonlySet<number> = new Set<number>([
+const LEADER_ONLY: ReadonlySet<number> = new Set<number>([
   RequestCode.CONSUMER_SEND_MSG_BACK,
   RequestCode.END_TRANSACTION,
   RequestCode.RESUME_CHECK_HALF_MESSAGE,
@@ -57,7 +57,7 @@ const FROM_ANY_NODE: ReadonlySet<number> = new Set<number>([
   RequestCode.AUTH_DELETE_ACL,
 ])
 
-/** rocketmq-client-go 2.1.2 does not look at the code of the answers to these. */
+/** rocketmq-client-go 2.1.2 ignores the response code of these. */
 const IGNORED_BY_GO: ReadonlySet<number> = new Set<number>([
   // Its message would be neither retried nor kept.
   RequestCode.CONSUMER_SEND_MSG_BACK,
@@ -67,20 +67,20 @@ const IGNORED_BY_GO: ReadonlySet<number> = new Set<number>([
   RequestCode.DELETE_TOPIC_IN_BROKER,
 ])
 
-/** A call of a client that speaks gRPC, as the thread with its socket passes it on. */
+/** A gRPC call, as wrapped by the thread that owns the client's socket. */
 export function isGrpcCall(code: number): boolean {
   return code === RequestCode.GRPC_CALL || code === RequestCode.GRPC_CALL_FOR_LEADER
 }
 
-/** Whether the leader may keep the request for a while, until there is a message. */
-export function waitsForMessages({ code, ext }: Pick<RemotingCommand, 'code' | 'ext'>): boolean {
+/** Whether the request is a long poll on the leader. */
+export function isLongPoll({ code, ext }: Pick<RemotingCommand, 'code' | 'ext'>): boolean {
   return code === RequestCode.GRPC_CALL_FOR_LEADER && ext.method === 'ReceiveMessage'
 }
 
 /**
- * What a node hands on. A follower: all that only its leader can do, with or without sends. The
- * leader of a group that clients only begin to know: sends, the ends of their transactions and
- * questions for the members of a consumer group, and then those questions alone.
+ * The requests that a replica forwards. A follower: all leader-only requests, with or without
+ * sends. The leader of a broker group that clients are still discovering: sends, END_TRANSACTION
+ * and consumer list queries, and later only those queries.
  */
 export type ForwardedKinds = 'all' | 'all but sends' | 'sends and members' | 'members'
 
@@ -98,8 +98,8 @@ export function shouldForward(
 
 const GRPC_SENDS: ReadonlySet<string> = new Set(['SendMessage', 'EndTransaction'])
 
-/** Whether a node hands these on while it leads. */
-export function isOfLeader(forwarded: ForwardedKinds): boolean {
+/** Whether a replica forwards these while it is the leader. */
+export function isForwardedByLeader(forwarded: ForwardedKinds): boolean {
   return forwarded === 'sends and members' || forwarded === 'members'
 }
 
@@ -107,9 +107,9 @@ export function isSend(code: number): boolean {
   return SENDS.has(code)
 }
 
-/** Whether the leader alone can do it. */
+/** Whether only the leader can execute the request. */
 export function needsLeader(code: number): boolean {
-  return SENDS.has(code) || FROM_ANY_NODE.has(code)
+  return SENDS.has(code) || LEADER_ONLY.has(code)
 }
 
 type Flagged = Pick<RemotingCommand, 'flag'>
@@ -118,19 +118,19 @@ export function wasForwarded({ flag }: Flagged): boolean {
   return (flag & FORWARDED_FLAG) !== 0
 }
 
-/** False: two nodes have done so already. */
+/** False: the request was already forwarded twice. */
 export function mayForward({ flag }: Flagged): boolean {
   return (flag & FORWARDED_TWICE_FLAG) === 0
 }
 
-/** The flag with which the next node gets a request. */
+/** The flag with which the next replica receives a request. */
 export function forwardedFlag(flag: number): number {
   return flag | (wasForwarded({ flag }) ? FORWARDED_TWICE_FLAG : FORWARDED_FLAG)
 }
 
 /**
- * Whether the client would take a failure for a success. Without an answer it reports a timeout, or
- * tries again. The node that handed a request on always gets the answer, and decides by itself.
+ * Whether the client would treat a failure as a success. Without a response it reports a timeout,
+ * or retries. A forwarding replica always gets the response, and makes this decision itself.
  */
 export function ignoresFailure({
   code,

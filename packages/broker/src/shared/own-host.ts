@@ -1,7 +1,7 @@
 /**
- * The address that clients are told to connect to, as it stands in messages and their ids. It
- * changes while the broker runs when `brokerIP1` is a host name that moves: the main thread writes
- * it, and all others read it in place.
+ * The advertised address, as stored in messages and message ids. It changes at run time when
+ * `brokerIP1` is a host name that resolves to a new address: the main thread writes it, and all
+ * other threads read it in place.
  */
 import { encodeHost, hostText } from '@ringledger/protocol'
 import type { NodeSettings } from '../settings/node-settings.ts'
@@ -13,12 +13,12 @@ export function ownHost({ brokerIP1, listenPort, ownHost }: HostSettings): Buffe
   return ownHost === undefined ? encodeHost(brokerIP1, listenPort) : Buffer.from(ownHost)
 }
 
-/** `address:port` of now. */
+/** The current `address:port`. */
 export function ownAddress(settings: HostSettings): string {
   return hostText(ownHost(settings))
 }
 
-/** The settings with an address that `moveOwnHost` can change in all threads that get them. */
+/** The settings with an address that `updateOwnHost` can change in all threads that get them. */
 export function withSharedHost<Settings extends HostSettings>(settings: Settings): Settings {
   const host = encodeHost(settings.brokerIP1, settings.listenPort)
   const shared = new SharedArrayBuffer(host.length)
@@ -27,9 +27,9 @@ export function withSharedHost<Settings extends HostSettings>(settings: Settings
 }
 
 /** `address` is an IPv4 address, as the one before. */
-export function moveOwnHost({ listenPort, ownHost }: HostSettings, address: string): void {
+export function updateOwnHost({ listenPort, ownHost }: HostSettings, address: string): void {
   if (ownHost === undefined) return
   const host = encodeHost(address, listenPort)
-  // One store, so that nobody reads half of each address.
+  // A single store, so that no thread reads a torn address.
   new Int32Array(ownHost, 0, 1)[0] = new Int32Array(host.buffer, host.byteOffset, 1)[0]!
 }

@@ -2,9 +2,9 @@
  * Frames on the two rings between a network worker and the core thread. All numbers little endian.
  *
  * ```
- * to the core thread: READ, what a client's socket brought
+ * to the core thread: READ, the bytes of one socket read
  *           0 int32 connection id     4 int32 bytes of the client's host
- *           8 address and port of the client, as in stored messages, with room for IPv6
+ *           8 address and port of the client, as in stored messages, sized for IPv6
  *          28 whole frames that look like sends
  *
  * to the network worker
@@ -18,13 +18,13 @@ export const ClientFrame = { ANSWERS: 1, LEFT: 2 } as const
 export const READ_HOST_AT = 8
 export const READ_HEAD_BYTES = 28
 export const CLIENT_HEAD_BYTES = 4
-/** Each ring has room for four times the longest READ, which may come back whole. */
+/** Each ring holds four times the longest READ, which may come back whole. */
 export const READ_RING_BYTES: number = 2 * 1024 * 1024
 export const CLIENT_RING_BYTES: number = 2 * 1024 * 1024
 export const MAX_READ_BYTES: number = 512 * 1024 - 64
 
 /**
- * Bits of the shared word in which the core thread says how sends are taken; TAKES_READS: it takes
- * whole socket reads.
+ * Bits of the shared word in which the core thread publishes how it handles sends. TAKES_READS: it
+ * accepts whole socket reads.
  */
 export const CoreState = { SERVING: 1, HOLDING: 2, TAKES_READS: 4 } as const

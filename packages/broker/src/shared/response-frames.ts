@@ -1,7 +1,7 @@
 /**
- * Encodes answers and the broker's own requests as remoting frames. Headers are always JSON, which
- * every client reads; ali-ons reads nothing else. Answers are written directly to their place in
- * the ring. Owns the frames' length fields.
+ * Encodes responses and the broker's own requests as remoting frames, including their length
+ * fields. Headers are always JSON, which every client reads; ali-ons reads nothing else. Responses
+ * are written directly into the ring.
  */
 import { assert } from '@ringledger/base'
 import { OWN_VERSION, successResponseBytes, writeSuccessResponse } from '@ringledger/protocol'
@@ -13,17 +13,17 @@ const ONE_WAY_FLAG = 2
 const NO_BODY = Buffer.alloc(0)
 const TAIL = `"serializeTypeCurrentRPC":"JSON","version":${OWN_VERSION}}`
 
-/** All that is needed to answer a request later. */
+/** The state needed to respond to a request later. */
 export interface Ticket {
   readonly connectionId: number
   readonly opaque: number
   readonly oneWay: boolean
   readonly code: number
-  /** The client would take a failure for a success, so it gets no answer to one. */
+  /** The client would treat a failure as a success, so a failure gets no response. */
   readonly ignoresFailure?: boolean
-  /** Absent: the answer goes to the client. */
+  /** Absent: the response goes to the client. */
   readonly onAnswer?: (response: Response) => void
-  /** When the request arrived, by the monotonic clock. Absent: nobody asks how long it took. */
+  /** When the request arrived, by the monotonic clock. Absent: its latency is not measured. */
   readonly receivedMs?: number
 }
 
@@ -55,7 +55,7 @@ export function writeResponse(port: CorePort, ticket: Ticket, response: Response
   port.commitResponse()
 }
 
-/** Answers several requests of one client, which succeeded and have nothing more to say. */
+/** Writes empty success responses to several requests of one client. */
 export function writeSuccesses(
   port: CorePort,
   connectionId: number,
@@ -69,7 +69,7 @@ export function writeSuccesses(
   port.commitResponse()
 }
 
-/** A request of the broker to a client; `oneWay` if it wants no answer. */
+/** A request from the broker to a client; `oneWay` if no response is expected. */
 export function requestFrame(
   code: number,
   opaque: number,
@@ -86,7 +86,7 @@ export function requestFrame(
   return frame
 }
 
-/** An answer whose body is read from the log directly into the frame. */
+/** A response whose body is read from the log directly into the frame. */
 export class BodyResponse {
   readonly #port: CorePort
   readonly #ticket: Ticket
@@ -122,8 +122,8 @@ export class BodyResponse {
   }
 
   /**
-   * Sends a body that is shorter than announced. The frame keeps its size: blanks fill up the
-   * header, where JSON allows them, and the body moves to the end.
+   * Sends a body that is shorter than announced. The frame keeps its size: the JSON header is
+   * padded with spaces, and the body moves to the end.
    */
   commitShortened(response: Response, bodyBytes: number): void {
     const headerEnd = this.#offset + this.#totalBytes - bodyBytes
@@ -137,7 +137,7 @@ export class BodyResponse {
       response.ext,
     )
     const textBytes = Buffer.byteLength(text)
-    assert(headerStart + textBytes <= headerEnd, 'a shortened answer leaves room for its header')
+    assert(headerStart + textBytes <= headerEnd, 'a shortened response leaves space for its header')
     this.bytes.fill(' ', headerStart, headerEnd)
     this.bytes.write(text.slice(0, -1), headerStart, 'utf8')
     this.bytes.write('}', headerEnd - 1, 'latin1')

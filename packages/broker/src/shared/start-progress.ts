@@ -1,38 +1,42 @@
 /**
- * Reports what a broker does before it serves, and how far it is: every change to its status, and
- * every few seconds a line to its log.
+ * Reports a broker's startup progress: every change goes to its status, and a line to its log every
+ * few seconds.
  */
 
-/** Gets every change for the broker's status; '' when nothing is left to do. */
+/** Receives every change of the status text; '' when the startup work is done. */
 export type TellProgress = (text: string) => void
 
-const SAY_EVERY_MS = 5_000
+const LOG_INTERVAL_MS = 5_000
 const MB = 1_000_000
 
 export class StartProgress {
-  readonly #tell: TellProgress
-  readonly #say: (line: string) => void
+  readonly #report: TellProgress
+  readonly #log: (line: string) => void
   readonly #nowMs: () => number
   #what = ''
   #startedMs = 0
   #startedBytes = 0
-  #saidMs: number
+  #loggedMs: number
 
   /** `tell` gets every change, `say` a log line every few seconds at most. */
-  constructor(tell: TellProgress, say: (line: string) => void, nowMs: () => number = monotonicMs) {
-    this.#tell = tell
-    this.#say = say
+  constructor(
+    report: TellProgress,
+    log: (line: string) => void,
+    nowMs: () => number = monotonicMs,
+  ) {
+    this.#report = report
+    this.#log = log
     this.#nowMs = nowMs
-    this.#saidMs = nowMs()
+    this.#loggedMs = nowMs()
   }
 
   /** Reports work whose progress is not measured. */
   at(what: string): void {
     this.#what = what
-    this.#tell(what)
+    this.#report(what)
   }
 
-  /** Reports measured work. Its rate counts from the first call with the same `what`. */
+  /** Reports measured work. Its throughput counts from the first call with the same `what`. */
   progress(what: string, doneBytes: number, totalBytes: number): void {
     const nowMs = this.#nowMs()
     if (what !== this.#what) {
@@ -42,10 +46,10 @@ export class StartProgress {
     }
     if (totalBytes === 0) return
     const text = this.#textOf(doneBytes, totalBytes, nowMs)
-    this.#tell(text)
-    if (nowMs - this.#saidMs < SAY_EVERY_MS) return
-    this.#saidMs = nowMs
-    this.#say(text)
+    this.#report(text)
+    if (nowMs - this.#loggedMs < LOG_INTERVAL_MS) return
+    this.#loggedMs = nowMs
+    this.#log(text)
   }
 
   #textOf(doneBytes: number, totalBytes: number, nowMs: number): string {

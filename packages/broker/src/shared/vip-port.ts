@@ -1,7 +1,7 @@
 /**
- * The second port for clients, `listenPort` less 2. Java clients up to 4.4.0 send there by default
- * (`vipChannelEnabled`), and commit offsets there. RocketMQ's broker has it for all requests but
- * pulls; here it does not differ from the first. Invariant: a broker starts without it, too.
+ * The VIP channel port, `listenPort` - 2. Java clients up to 4.4.0 send messages and commit offsets
+ * there by default (`vipChannelEnabled`). RocketMQ serves all requests but pulls on it; here it
+ * equals the main port. Invariant: a broker starts even if this port is unavailable.
  */
 import { type LogSink, logEvent } from '@ringledger/base'
 

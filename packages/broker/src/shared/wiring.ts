@@ -1,6 +1,6 @@
 /**
- * What the threads of one broker process are given: shared memory and settings. Plain data, it
- * travels in workerData.
+ * The shared memory, settings and control messages of a broker's threads. All of it is plain data,
+ * passed in workerData or by postMessage.
  */
 import type { LogNote } from '@ringledger/base'
 import type { LedgerShared, ReplicaView } from '@ringledger/engine/internal'
@@ -16,13 +16,13 @@ import type { ClusterQuestions, ClusterResponses } from './cluster-questions.ts'
 /** Memory between one network worker and the core and broker threads. */
 export interface NetworkWorkerShared {
   readonly bell: SharedArrayBuffer
-  /** To the core thread: sends, as sockets brought them. */
+  /** To the core thread: sends, as read from sockets. */
   readonly reads: SharedArrayBuffer
-  /** From the core thread: answers to them, and frames that it leaves. */
+  /** From the core thread: send responses, and frames that the fast path declined. */
   readonly toClients: SharedArrayBuffer
   /** To the broker thread: all other requests. */
   readonly toBroker: SharedArrayBuffer
-  /** From the broker thread: answers. */
+  /** From the broker thread: responses. */
   readonly fromBroker: SharedArrayBuffer
 }
 
@@ -30,17 +30,17 @@ export interface SharedParts extends LedgerShared {
   readonly brokerBell: SharedArrayBuffer
   /** Requests, roles and completions. */
   readonly coreToBroker: SharedArrayBuffer
-  /** Answers and appends. */
+  /** Responses and appends. */
   readonly brokerToCore: SharedArrayBuffer
   /** One for each network worker; none under `threads=folded`. */
   readonly networkWorkers: readonly NetworkWorkerShared[]
-  /** A word in which the core thread tells the network workers how it takes sends. */
+  /** A word in which the core thread publishes how it handles sends. */
   readonly coreState: SharedArrayBuffer
-  /** What the core thread counts for metrics. */
+  /** The core thread's metric counters. */
   readonly coreCounters: CountersShared
-  /** Sends that the core thread refused. */
+  /** Sends that the core thread rejected. */
   readonly refusals: CountersShared
-  /** Milliseconds until sends were answered that the core thread took by itself. */
+  /** Latency of sends on the fast path, in ms. */
   readonly sendTimes: HistogramShared
   /** Used only by a plain log. */
   readonly plainIo: PlainIoShared
@@ -68,7 +68,7 @@ export interface NetworkWorkerData {
   readonly number: number
   /** Port of the clients; 0: any. */
   readonly port: number
-  /** Their second port; 0: none. */
+  /** The VIP channel port; 0: none. */
   readonly vipPort: number
 }
 
@@ -76,19 +76,18 @@ export interface NetworkWorkerData {
 export const MAX_PENDING_SENDS = 32_768
 /** A cache line. */
 export const CORE_STATE_BYTES = 128
-/** Byte offset in `coreState` of a word that is 1 while this node's disk is full. */
+/** Byte offset in `coreState` of a word that is 1 while this replica's disk is full. */
 export const DISK_FULL_WORD_AT = 64
-/** Byte offset in `coreState` of the number of damaged entries that are not repaired yet. */
+/** Byte offset in `coreState` of the number of corrupt entries that are not yet repaired. */
 export const CORRUPT_WORD_AT = 68
 /**
- * Byte offset in `coreState` of a 64-bit word for the broker thread: the position at which the log
- * begins, since it was dropped and begun again elsewhere; before that, its first position at the
- * start.
+ * Byte offset in `coreState` of a 64-bit word for the broker thread: the log's first position after
+ * its last reset, or at startup if it was never reset.
  */
 export const LOG_START_WORD_AT = 72
-/** Byte offset in `coreState` of a word that is 1 once every member reads records of users. */
+/** Byte offset in `coreState` of a word that is 1 once every replica can read user records. */
 export const USERS_READ_WORD_AT = 80
-/** Byte offset in `coreState` of how often users or rights have changed. */
+/** Byte offset in `coreState` of the number of user and ACL changes. */
 export const ACCESS_CHANGES_WORD_AT = 84
 /** In the word of the log's beginning while the log is being replaced: nothing may be read. */
 export const LOG_RESETTING = -1
@@ -104,7 +103,7 @@ export type CoreNote =
   /** `diskFailed`: because a write or sync failed; the reason names the file and the error. */
   | { kind: 'halted'; reason: string; diskFailed: boolean }
   | { kind: 'diskFull'; full: boolean }
-  /** Entries of the log that are damaged here and not repaired yet. */
+  /** The number of corrupt log entries that are not yet repaired. */
   | { kind: 'damaged'; entries: number }
   | { kind: 'transferred'; done: boolean; reason: string }
   | { kind: 'members'; members: readonly ReplicaView[]; leads: boolean }
@@ -114,7 +113,7 @@ export type CoreNote =
 /** Main thread to the threads with clients' sockets. */
 export type ClientPortCommand =
   | { kind: 'routing'; routing: GroupRouting; isLeaderless: boolean }
-  /** This replica is cut off from a leader that the name servers know. */
+  /** This replica is partitioned from a leader that the name servers list. */
   | { kind: 'resetClients' }
 
 /** Main thread to core thread. */
@@ -128,7 +127,7 @@ export type CoreCommand =
 export type BrokerNote =
   | { kind: 'ready' }
   | { kind: 'serving'; term: number; leader: boolean }
-  /** What it does before it can serve; '' when that is done. */
+  /** The current startup work; '' when it is done. */
   | { kind: 'work'; text: string }
   /**
    * Topics that have changed since the last note; all in the first one. `changed` has the JSON of
@@ -140,12 +139,12 @@ export type BrokerNote =
       timestampMs: number
       changed: ReadonlyMap<string, string>
     }
-  /** A part of the figures that the main thread asked for. */
+  /** A chunk of the metrics that the main thread requested. */
   | { kind: 'metrics'; piece: SamplePiece; isLast: boolean; workMs: number }
   | { kind: 'askCluster'; questions: ClusterQuestions }
   /** For the program that started the process. */
   | { kind: 'changeGroups'; id: number; change: BrokerGroupChange }
-  /** Nobody waits for an answer that may never come. */
+  /** All pending requests have received a response. */
   | { kind: 'drained' }
   | { kind: 'closed' }
   | LogNote
@@ -168,7 +167,7 @@ export type BrokerCommand =
 /** Network worker to main thread. */
 export type NetworkNote =
   | { kind: 'listening'; port: number }
-  /** No client is left; the rings are still drained until the thread is ended. */
+  /** No client is left; the rings are still drained until the thread is stopped. */
   | { kind: 'drained' }
   | LogNote
 

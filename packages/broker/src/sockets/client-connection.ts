@@ -1,20 +1,20 @@
-/** What the broker needs of a client's connection: a `Connection`, or a fake one in tests. */
+/** The broker's interface to a client connection: a `Connection`, or a fake in tests. */
 import type { Outbox } from '@ringledger/network'
 import type { RemotingCommand } from '@ringledger/protocol'
 
 export interface ClientConnection {
   readonly id: number
-  /** `host:port`, for people. */
+  /** `host:port`, for display. */
   readonly remoteAddress: string
   /** Address and port in the format of stored messages. */
   readonly remoteHost: Buffer
   readonly outbox: Pick<Outbox, 'bytes' | 'claim' | 'commit' | 'write'>
   /** Its socket is closed, but requests are still made in its name. */
   readonly lingers?: boolean
-  /** Offers the frame again that was not taken, and reads on. */
+  /** Offers the pending frame again, and resumes reading. */
   resume(): void
   close(reason: string): void
-  /** The leader, to which this node hands on requests, says something to one of its clients. */
+  /** A request to a client from the leader to which this replica forwards. */
   onLeaderRequest?(command: RemotingCommand): void
 }
 

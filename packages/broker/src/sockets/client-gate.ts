@@ -1,8 +1,8 @@
 /**
- * Connections and their frames, in a thread with clients' sockets: fast sends go to the log,
- * everything else to the broker thread, and its answers into the outboxes. Invariants: a frame that
- * finds no room stays with its connection, which stops reading; a full ring never makes the event
- * loop spin.
+ * Dispatches client frames in a thread that owns sockets: fast-path sends go to the log, everything
+ * else to the broker thread, and its responses into the outboxes. Invariants: a frame for which
+ * there is no capacity stays with its connection, which stops reading; a full ring never makes the
+ * event loop spin.
  */
 import { assert, eventLogOf, LogRateLimiter, type LogSink, systemClock } from '@ringledger/base'
 import type { Connection } from '@ringledger/network'
@@ -10,7 +10,7 @@ import { decodeCommand, encodeCommand, isOneway, ResponseCode } from '@ringledge
 import type { BrokerPort, ClientCommands } from '../shared/broker-port.ts'
 import type { ForwardedKinds } from '../shared/leader-requests.ts'
 import type { ClientConnection } from './client-connection.ts'
-import type { FastSends, LeftFrames } from './fast-sends.ts'
+import type { DeclinedFrames, FastSends } from './fast-sends.ts'
 import { GrpcClient, type GrpcLimits } from './grpc/grpc-client.ts'
 import { isLikelySend } from './likely-sends.ts'
 import { ForwardResult, isForLeader, type RequestForwarder } from './request-forwarder.ts'
@@ -20,16 +20,16 @@ export interface ClientGateDependencies {
   sends: FastSends
   relay: RequestForwarder
   connections: Map<number, ClientConnection>
-  /** For clients that speak gRPC. */
+  /** For gRPC clients. */
   grpc: GrpcLimits
-  /** Longer frames are refused. */
+  /** Longer frames are rejected. */
   requestLimitBytes: number
   /** Call it for every event: the turn's end must follow. */
   touch(): void
   log: LogSink
 }
 
-export class ClientGate implements ClientCommands, LeftFrames {
+export class ClientGate implements ClientCommands, DeclinedFrames {
   readonly #parts: ClientGateDependencies
   /** Connections that stopped reading because of a full ring. */
   readonly #lines: LogRateLimiter
@@ -54,7 +54,7 @@ export class ClientGate implements ClientCommands, LeftFrames {
     this.#parts.touch()
   }
 
-  /** The client speaks gRPC. From now on, what the broker answers goes through its `GrpcClient`. */
+  /** The client uses gRPC. From now on, its responses go through a `GrpcClient`. */
   onHttp2(connection: Connection): GrpcClient {
     const client = new GrpcClient(connection, this, this.#parts.grpc)
     this.#parts.connections.set(connection.id, client)
@@ -72,16 +72,16 @@ export class ClientGate implements ClientCommands, LeftFrames {
   }
 
   /**
-   * Takes sends from the front of what a socket brought, and what stands between them; the frame
-   * behind them comes to `onFrame`.
+   * Consumes sends from the front of a socket read, and the frames between them; the next frame
+   * goes to `onFrame`.
    */
   onFrames(connection: ClientConnection, buffer: Buffer, start: number, end: number): number {
     const { touch, sends, relay } = this.#parts
     touch()
-    return relay.takesEverySend ? start : sends.take(connection, buffer, start, end, this)
+    return relay.forwardsAllSends ? start : sends.take(connection, buffer, start, end, this)
   }
 
-  /** Takes one frame of a client. False: the connection keeps it until there is room. */
+  /** Consumes one client frame. False: the connection keeps it until there is capacity. */
   onFrame(connection: ClientConnection, frame: Buffer, start: number, end: number): boolean {
     const { touch, sends } = this.#parts
     touch()
@@ -93,25 +93,25 @@ export class ClientGate implements ClientCommands, LeftFrames {
     return false
   }
 
-  /** Hands a frame to the broker thread, or to the leader. False: there is no room. */
+  /** Passes a frame to the broker thread, or forwards it to the leader. False: no capacity. */
   pass(connection: ClientConnection, frame: Buffer, start: number, end: number): boolean {
     const { sends, relay, brokerPort, requestLimitBytes } = this.#parts
-    const handedOn = relay.worksFor(sends.serving)
+    const forwarded = relay.appliesTo(sends.serving)
       ? relay.take(connection, frame, start, end)
       : ForwardResult.NO
-    if (handedOn !== ForwardResult.NO) return handedOn === ForwardResult.YES
+    if (forwarded !== ForwardResult.NO) return forwarded === ForwardResult.YES
     if (end - start <= requestLimitBytes)
       return brokerPort.request(connection.id, frame, start, end)
     this.#rejectLarge(connection, frame, start, end)
     return true
   }
 
-  hasRoomFor(sizeBytes: number): boolean {
-    return this.#parts.brokerPort.hasRoomFor(sizeBytes)
+  hasCapacityFor(sizeBytes: number): boolean {
+    return this.#parts.brokerPort.hasCapacityFor(sizeBytes)
   }
 
   leave(connection: ClientConnection, frame: Buffer, start: number, end: number): void {
-    assert(this.pass(connection, frame, start, end), 'there was room for all of a read')
+    assert(this.pass(connection, frame, start, end), 'capacity was checked for the whole read')
   }
 
   onAnswer(connectionId: number, bytes: Buffer, start: number, end: number): void {
@@ -133,7 +133,7 @@ export class ClientGate implements ClientCommands, LeftFrames {
     return this.#paused.size === 0 && relay.isIdle && grpc.forwarder.isIdle
   }
 
-  /** Hands nothing more on. Resolves when everything that was handed on is answered. */
+  /** Stops forwarding. Resolves when all forwarded requests have their responses. */
   async endForwarding(): Promise<void> {
     await this.#parts.relay.close()
     await this.#parts.grpc.forwarder.close()
@@ -143,7 +143,7 @@ export class ClientGate implements ClientCommands, LeftFrames {
     this.#parts.connections.get(connectionId)?.close('closed by the broker')
   }
 
-  /** Lets paused connections read again once there is room. */
+  /** Resumes paused connections once there is capacity. */
   flush(): void {
     if (this.#paused.size === 0) return
     const { brokerPort, sends, relay } = this.#parts
@@ -169,7 +169,7 @@ export class ClientGate implements ClientCommands, LeftFrames {
   }
 }
 
-/** Undefined for a frame that cannot be decoded, and for one that wants no answer. */
+/** Undefined for a frame that cannot be decoded, and for a one-way request. */
 function opaqueOf(frame: Buffer, start: number, end: number): number | undefined {
   try {
     const command = decodeCommand(frame.subarray(start, end))

@@ -1,7 +1,7 @@
 /**
- * What clients can use up. Memory: frames that arrive, and answers that they have not read. It
- * grows with `maxMessageSize`, so that always the same number of the longest messages fits.
- * Files: connections leave those that the store needs.
+ * Resource limits for clients. The memory for incoming frames and unread responses scales with
+ * `maxMessageSize`, so that the same number of maximum-size messages always fits. Connections leave
+ * enough file descriptors for the store.
  */
 import type { RemotingListenerOptions } from '@ringledger/network'
 import { requestLimitBytes } from '../shared/core-port-frames.ts'

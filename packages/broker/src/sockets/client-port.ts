@@ -1,6 +1,6 @@
 /**
- * The ports of one thread with clients' sockets: the replica's own, and that of the group address.
- * Routes their connections when the main thread reports a change of leadership.
+ * The client ports of one thread: the replica's own, and that of the group address. Reroutes their
+ * connections when the main thread reports a leader change.
  */
 import { GroupPort, RemotingListener, type RemotingListenerOptions } from '@ringledger/network'
 import { groupListenPortOf } from '../settings/group-address.ts'
@@ -49,7 +49,8 @@ export class ClientPort {
 
   onCommand(command: ClientPortCommand): void {
     if (command.kind === 'resetClients') {
-      for (const connection of this.#listener.connections) connection.reset('cut off')
+      for (const connection of this.#listener.connections)
+        connection.reset('partitioned from the leader')
       return
     }
     this.#group?.route(command.routing)

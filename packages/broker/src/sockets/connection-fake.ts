@@ -1,4 +1,4 @@
-/** A client's connection for tests: keeps what would be sent. The test offers frames by hand. */
+/** A client connection for tests: it records its output, and the test feeds it frames. */
 import { decodeCommand, encodeHost, type RemotingCommand } from '@ringledger/protocol'
 import type { ClientConnection } from './client-connection.ts'
 

@@ -1,16 +1,15 @@
 /**
- * Between the gate, which has a client's frames, and what takes sends straight to the log:
- * `BulkSends` where the core thread has the sockets, and `SocketReads`, which passes them on to it,
- * where network workers do.
+ * The interface between the client gate and the fast path: `BulkSends` if the core thread owns the
+ * sockets, or `SocketReads`, which passes sends to the core thread, in a network worker.
  */
 import type { ClientConnection } from './client-connection.ts'
 
 export interface FastSends {
-  /** Whether this node takes sends, as far as this thread knows. */
+  /** Whether this replica accepts sends, as last published to this thread. */
   readonly serving: boolean
-  /** Whether sends are to wait, because a leader is being found. */
+  /** Whether sends must wait for an election or a leadership transfer. */
   readonly holding: boolean
-  /** Whether the last `take` stopped because there was no room: the next send has to wait. */
+  /** Whether the last `take` stopped for lack of capacity: the next send has to wait. */
   readonly isFull: boolean
   /**
    * Takes sends from the front of `buffer[start..end)`; returns where the first frame begins that
@@ -21,15 +20,15 @@ export interface FastSends {
     buffer: Buffer,
     start: number,
     end: number,
-    left: LeftFrames,
+    left: DeclinedFrames,
   ): number
-  /** True if sends that had to wait should be offered again; ask before offering them. */
+  /** Whether waiting sends should be offered again; call it before offering them. */
   canRetry(): boolean
 }
 
 /** Gets the frames between fast sends that are for the broker thread. */
-export interface LeftFrames {
-  /** Whether frames of together `sizeBytes` find room now. */
-  hasRoomFor(sizeBytes: number): boolean
+export interface DeclinedFrames {
+  /** Whether frames with a total of `sizeBytes` fit now. */
+  hasCapacityFor(sizeBytes: number): boolean
   leave(connection: ClientConnection, frame: Buffer, start: number, end: number): void
 }

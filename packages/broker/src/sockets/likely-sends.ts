@@ -1,4 +1,4 @@
-/** Tells sends by the first letters of their header, before anything is read. */
+/** Recognizes sends by the first bytes of their header, without parsing it. */
 import { remotingFrameLength } from '@ringledger/network'
 import { FRAME_HEADER_AT, SerializeType } from '@ringledger/protocol'
 
@@ -8,7 +8,7 @@ const STARTS: readonly Buffer[] = CODES.map((code) => Buffer.from(`{"code":${cod
 /** The first byte of a header's length is its form. */
 const FORM_AT = 4
 
-/** Whether the frame at `start` is a send, as far as its first letters tell. */
+/** Whether the frame at `start` looks like a send. */
 export function isLikelySend(buffer: Buffer, start: number, end: number): boolean {
   const at = start + FRAME_HEADER_AT
   if (buffer[start + FORM_AT] === SerializeType.ROCKETMQ) {

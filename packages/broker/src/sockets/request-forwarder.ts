@@ -1,9 +1,9 @@
 /**
- * Hands on to the leader what clients ask of this node and only the leader can do: clients keep an
- * old route for up to 30 s (the Java client's default), and would fail until then. Runs in each
- * thread with clients' sockets. Invariants: a request is handed on at most twice, so that no ring
- * of nodes keeps it; what finds no connection to the leader yet waits in its socket, for a limited
- * time; the client gets the leader's answer, or hears that the request may or may not take effect.
+ * Forwards leader-only requests to the leader: clients keep a stale route for up to 30 s (the Java
+ * client's default), and would fail until then. Runs in each thread with client sockets.
+ * Invariants: a request is forwarded at most twice, so it cannot loop; while there is no connection
+ * to the leader, it waits in its socket for a bounded time; the client gets the leader's response,
+ * or an error stating that the request may or may not take effect.
  */
 import { RemotingClient, type TlsClientSettings } from '@ringledger/network'
 import {
@@ -20,11 +20,11 @@ import {
   type ForwardedKinds,
   forwardedFlag,
   ignoresFailure,
-  isOfLeader,
+  isForwardedByLeader,
+  isLongPoll,
   mayForward,
   needsLeader,
   shouldForward,
-  waitsForMessages,
   wasForwarded,
 } from '../shared/leader-requests.ts'
 import type { ClientConnection } from './client-connection.ts'
@@ -32,9 +32,9 @@ import { HOLD_MS } from './send-hold.ts'
 
 export interface RequestForwarderDependencies {
   readonly connections: ReadonlyMap<number, ClientConnection>
-  /** With these a protected node tells the leader where a request came from. */
+  /** With authentication, these credentials sign the client's address for the leader. */
   readonly credentials?: Credentials | undefined
-  /** Absent: clear text. */
+  /** Absent: plaintext. */
   readonly tls?: TlsClientSettings | undefined
   /** How long requests wait for a connection to the leader. */
   readonly leaderLimitMs?: number
@@ -49,13 +49,13 @@ const RECONNECT_MS = 20
 const RESPONSE_TIMEOUT_MS = 3_000
 /** The leader keeps a request for messages for 20 s at most. */
 const POLL_TIMEOUT_MS = 20_000 + RESPONSE_TIMEOUT_MS
-/** Those beyond count as requests that need room. */
+/** Further long polls count against `MAX_PENDING`. */
 const MAX_POLLS = 50_000
 
-/** What became of a request that was offered. */
+/** The outcome of offering a request. */
 export const ForwardResult = {
   YES: 0,
-  /** This node has to answer it. */
+  /** This replica must handle it. */
   NO: 1,
   /** The leader is not reached yet, or too many requests wait for it. */
   LATER: 2,
@@ -72,7 +72,7 @@ class LeaderConnection {
     this.client = new RemotingClient({ connectTimeoutMs: CONNECT_TIMEOUT_MS, tls })
   }
 
-  /** Closes the connection once all requests on it are answered. */
+  /** Closes the connection once all requests on it have their responses. */
   retire(): void {
     this.retired = true
     if (this.pending === 0) void this.client.close()
@@ -93,7 +93,7 @@ export class RequestForwarder {
   #reconnects: NodeJS.Timeout | undefined
   /** Runs while requests wait for a connection. */
   #limit: NodeJS.Timeout | undefined
-  /** The leader was not reached in time: this node answers by itself until it is. */
+  /** The leader was not reached in time: this replica handles requests until it is. */
   #gaveUp = false
   #pending = 0
   #pendingBytes = 0
@@ -104,7 +104,7 @@ export class RequestForwarder {
     this.#parts = parts
   }
 
-  /** `host:port` where the leader takes clients; empty: hand nothing on. */
+  /** The leader's client address, `host:port`; empty: forward nothing. */
   setLeader(address: string, forwarded: ForwardedKinds): void {
     if (address !== this.#address) {
       this.#leader?.retire()
@@ -117,9 +117,9 @@ export class RequestForwarder {
     this.#forwarded = forwarded
   }
 
-  /** Whether there is something to hand on for a node that leads, or for one that does not. */
-  worksFor(leads: boolean): boolean {
-    return this.#address !== '' && leads === isOfLeader(this.#forwarded)
+  /** Whether a replica in this role forwards any requests. */
+  appliesTo(leads: boolean): boolean {
+    return this.#address !== '' && leads === isForwardedByLeader(this.#forwarded)
   }
 
   /** No forwarded request waits for its response, apart from long polls. */
@@ -127,8 +127,8 @@ export class RequestForwarder {
     return this.#pending === 0
   }
 
-  /** This node leads, and no send is for its own log. */
-  get takesEverySend(): boolean {
+  /** This replica is a leader that forwards all sends to another broker group. */
+  get forwardsAllSends(): boolean {
     return this.#address !== '' && this.#forwarded === 'sends and members'
   }
 
@@ -141,20 +141,20 @@ export class RequestForwarder {
       this.#connect()
       return this.#gaveUp ? ForwardResult.NO : ForwardResult.LATER
     }
-    if (waitsForMessages(command) && this.#polls < MAX_POLLS) {
+    if (isLongPoll(command) && this.#polls < MAX_POLLS) {
       this.#poll(leader, command, connection)
       return ForwardResult.YES
     }
-    if (!this.#hasRoom()) return ForwardResult.LATER
+    if (!this.#hasCapacity()) return ForwardResult.LATER
     const sizeBytes = end - start
     this.#pending++
     this.#pendingBytes += sizeBytes
     leader.pending++
-    void this.#handOn(leader, this.#withAddress(command, connection)).then((response) => {
+    void this.#forward(leader, this.#withAddress(command, connection)).then((response) => {
       this.#pending--
       this.#pendingBytes -= sizeBytes
       leader.done()
-      if (response !== undefined) this.#response(connection.id, command, response)
+      if (response !== undefined) this.#respond(connection.id, command, response)
       this.#parts.touch()
       if (this.#pending === 0) this.#onIdle()
     })
@@ -164,10 +164,10 @@ export class RequestForwarder {
   #poll(leader: LeaderConnection, command: RemotingCommand, connection: ClientConnection): void {
     this.#polls++
     leader.pending++
-    void this.#handOn(leader, this.#withAddress(command, connection)).then((response) => {
+    void this.#forward(leader, this.#withAddress(command, connection)).then((response) => {
       this.#polls--
       leader.done()
-      if (response !== undefined) this.#response(connection.id, command, response)
+      if (response !== undefined) this.#respond(connection.id, command, response)
       this.#parts.touch()
     })
   }
@@ -175,16 +175,16 @@ export class RequestForwarder {
   /** True if requests that had to wait should be offered again. */
   canRetry(): boolean {
     if (this.#address === '' || this.#gaveUp) return true
-    // After a change of leader it is the next request that connects.
+    // After a leader change, the next request opens the connection.
     if (this.#leader === undefined) return this.#reconnects === undefined
-    return this.#leader.client.connected && this.#hasRoom()
+    return this.#leader.client.connected && this.#hasCapacity()
   }
 
-  #hasRoom(): boolean {
+  #hasCapacity(): boolean {
     return this.#pending < MAX_PENDING && this.#pendingBytes < MAX_PENDING_BYTES
   }
 
-  /** Begins to connect, unless that is under way. */
+  /** Starts to connect, unless that is in progress. */
   #connect(): void {
     if (!this.#gaveUp) this.#limit ??= setTimeout(() => this.#giveUp(), this.#limitMs).unref()
     if (this.#leader !== undefined || this.#reconnects !== undefined) return
@@ -211,7 +211,7 @@ export class RequestForwarder {
   #onEnd(leader: LeaderConnection): void {
     if (leader !== this.#leader) return
     this.#leader = undefined
-    // If the leader has died, the group soon names another one.
+    // If the leader has died, the broker group soon elects another one.
     this.#reconnects = setTimeout(() => {
       this.#reconnects = undefined
       if (this.#limit !== undefined) this.#connect()
@@ -230,7 +230,7 @@ export class RequestForwarder {
     this.#gaveUp = false
   }
 
-  /** The first node that hands a request on vouches for its address. */
+  /** The first replica that forwards a request vouches for the client's address. */
   #withAddress(command: RemotingCommand, { remoteAddress }: ClientConnection): RemotingCommand {
     const { credentials } = this.#parts
     const host = hostIn(remoteAddress)
@@ -240,8 +240,7 @@ export class RequestForwarder {
   }
 
   /**
-   * Hands nothing more on. Resolves when everything that was handed on is answered, but for what
-   * waits for messages.
+   * Stops forwarding. Resolves when all forwarded requests except long polls have their responses.
    */
   async close(): Promise<void> {
     const leader = this.#leader
@@ -253,12 +252,15 @@ export class RequestForwarder {
     await leader?.client.close()
   }
 
-  /** Returns the answer for the client, if it waits for one. */
-  async #handOn(leader: LeaderConnection, command: RemotingCommand): Promise<Response | undefined> {
+  /** Returns the response for the client, unless the request is one-way. */
+  async #forward(
+    leader: LeaderConnection,
+    command: RemotingCommand,
+  ): Promise<Response | undefined> {
     const { code, ext, body, language, version, remark } = command
     const flag = forwardedFlag(command.flag)
     const request = { code, ext, body, language, version, flag, remark }
-    const isPoll = waitsForMessages(command)
+    const isPoll = isLongPoll(command)
     const timeoutMs = isPoll ? POLL_TIMEOUT_MS : RESPONSE_TIMEOUT_MS
     try {
       if (!isOneway(command)) return await leader.client.request(request, timeoutMs)
@@ -266,11 +268,11 @@ export class RequestForwarder {
       return undefined
     } catch {
       if (isOneway(command)) return undefined
-      return isPoll ? NOTHING_CAME : PERHAPS_DONE
+      return isPoll ? EMPTY_POLL : OUTCOME_UNKNOWN
     }
   }
 
-  #response(connectionId: number, command: RemotingCommand, response: Response): void {
+  #respond(connectionId: number, command: RemotingCommand, response: Response): void {
     const connection = this.#parts.connections.get(connectionId)
     const { code, remark, ext, body } = response
     if (code !== ResponseCode.SUCCESS && ignoresFailure(command)) return
@@ -281,13 +283,16 @@ export class RequestForwarder {
 
 type Response = Pick<CommandInit, 'code' | 'remark' | 'ext' | 'body'>
 
-const PERHAPS_DONE: Response = {
+const OUTCOME_UNKNOWN: Response = {
   code: ResponseCode.SYSTEM_ERROR,
-  remark: 'the leader did not answer when this was handed on; it may or may not take effect',
+  remark: 'the leader did not respond to the forwarded request; it may or may not take effect',
 }
 
-/** The client asks again, and finds the next leader. */
-const NOTHING_CAME: Response = { code: ResponseCode.POLLING_TIMEOUT, remark: 'the leader has gone' }
+/** The client polls again, and finds the next leader. */
+const EMPTY_POLL: Response = {
+  code: ResponseCode.POLLING_TIMEOUT,
+  remark: 'the leader is unreachable',
+}
 
 /** Whether the request in the frame is one that only the leader can do. */
 export function isForLeader(frame: Buffer, start: number, end: number): boolean {

@@ -1,8 +1,8 @@
 /**
- * Decides whether sends wait in their sockets or are refused while this node knows no leader. A
- * change of leader takes milliseconds. A client that is refused meanwhile asks again at once, and
- * many such clients take processor time from the nodes that hold the election. Invariant: one wait
- * for a leader lasts at most `HOLD_MS`, however often nodes campaign in that time.
+ * Decides whether sends wait in their sockets or are rejected while no leader is known. A failover
+ * takes milliseconds. A rejected client retries at once, and many such clients take CPU time from
+ * the replicas that hold the election. Invariant: one wait for a leader lasts at most `HOLD_MS`,
+ * however many elections start in that time.
  */
 import type { Clock } from '@ringledger/base'
 
@@ -18,17 +18,17 @@ export class SendHold {
     this.#clock = clock
   }
 
-  /** Who leads has changed; `onServing` or `onLeaderKnown` follows. */
+  /** The leader has changed; `onServing` or `onLeaderKnown` follows. */
   onRole(): void {
     if (Number.isNaN(this.#untilMs)) this.#untilMs = this.#clock.monotonicMs() + HOLD_MS
   }
 
-  /** This node leads, and takes sends. */
+  /** This replica is the leader and accepts sends. */
   onServing(): void {
     this.#untilMs = Number.NaN
   }
 
-  /** Another node leads, and it is known where it takes clients. */
+  /** Another replica is the leader, and its client address is known. */
   onLeaderKnown(): void {
     this.#untilMs = Number.NaN
   }

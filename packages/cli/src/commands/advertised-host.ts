@@ -1,6 +1,6 @@
 /**
- * Finds the address of a host name in `brokerIP1`, which clients and message ids need. Looks it up
- * again while the broker runs, since it can change. Runs on the main thread.
+ * Resolves a host name in `brokerIP1` to the address that clients and message ids need, and again
+ * periodically, because it can change. Runs on the main thread.
  */
 
 import { lookup } from 'node:dns/promises'

@@ -1,4 +1,4 @@
-/** One group of a process, as its configuration file says: its start, its failure and its end. */
+/** The lifecycle of one broker group's replica in this process: start, status and shutdown. */
 
 import { chmodSync, existsSync } from 'node:fs'
 import { sinkOf } from '@ringledger/base'
@@ -6,7 +6,7 @@ import type { ChangeBrokerGroups, NodeSettings, RunningBroker } from '@ringledge
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { withPreferredLeader } from '../config/broker-group-configs.ts'
 import { firstAddress } from '../config/environment.ts'
-import { sayTls } from '../config/tls/tls-config.ts'
+import { describeTls } from '../config/tls/tls-config.ts'
 import type { Logger } from '../log.ts'
 import { AdvertisedHost } from './advertised-host.ts'
 
@@ -40,8 +40,8 @@ export class BrokerGroup {
   }
 
   /**
-   * Resolves when clients can connect. `onWaits` is called if a new group waits for its members,
-   * `changeGroups` when an administrator asks this one for a change of the process.
+   * Resolves when clients can connect. `onWaits` is called if a new broker group waits for its
+   * replicas, `changeGroups` for an admin request to add or remove a broker group.
    * @throws LedgerError as `startBroker` does
    */
   async start(onWaits: () => void, changeGroups: ChangeBrokerGroups): Promise<RunningBroker> {
@@ -65,12 +65,12 @@ export class BrokerGroup {
     const address = `${brokerIP1}:${settings.listenPort}`
     const id = settings.dLegerSelfId
     this.#log.info({ id, address }, `broker ${settings.brokerName} is listening`)
-    if (settings.tls !== undefined) this.#log.info({}, sayTls(settings.tls.server))
+    if (settings.tls !== undefined) this.#log.info({}, describeTls(settings.tls.server))
     void broker.whenServing.then(() => this.#log.info({ id }, 'broker serves'))
     return broker
   }
 
-  /** Another group has come to the process: this one makes room for its leader. */
+  /** Another broker group was added to the process: sets a preferred leader to spread the load. */
   shareProcess(): void {
     this.config = withPreferredLeader(this.config)
     const [id] = this.config.settings.preferredLeaderIds

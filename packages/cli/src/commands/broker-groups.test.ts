@@ -168,7 +168,7 @@ test('a file that is no configuration is not shown to those who name it', async 
   const secret = all.file('secret', 'root:x:0:0\n')
   const { code, remark } = await change({ kind: 'add', configPath: secret })
   assert.equal(code, 1)
-  assert.match(remark ?? '', /is no file for a group: the log says why/)
+  assert.match(remark ?? '', /is not a valid broker configuration; see the broker's log/)
   const taken = all.file('c', 'listenPort=10911\n')
   assert.match((await change({ kind: 'add', configPath: taken })).remark ?? '', /is taken by/)
 })

@@ -1,6 +1,6 @@
 /**
- * The groups that a process runs. Owns two rules: a group that ends with an error does not end the
- * others, and is started again unless its disk failed; a process without any group ends.
+ * Supervises the broker groups of a process. Invariants: a failed broker group does not stop the
+ * others, and is restarted unless its disk failed; a process without any broker group exits.
  */
 import { resolve } from 'node:path'
 import { LedgerError, logEvent, sinkOf } from '@ringledger/base'
@@ -9,7 +9,7 @@ import { ResponseCode } from '@ringledger/protocol'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import {
   loadBrokerGroupConfigs,
-  rejectClashes,
+  rejectConflicts,
   withPreferredLeader,
 } from '../config/broker-group-configs.ts'
 import type { Logger } from '../log.ts'
@@ -30,11 +30,11 @@ const LAST_RESPONSE_MS = 200
 export interface BrokerGroupsOptions {
   readonly log: Logger
   readonly startBroker: StartBroker
-  /** New groups wait for their members, and clients are told so. */
+  /** New broker groups wait for their replicas; clients get an error that explains the wait. */
   readonly onWaits: () => void
-  /** Clients can connect to the first group. */
+  /** Clients can connect to the first broker group. */
   readonly onFirst: () => void
-  /** No group is left. */
+  /** No broker group is left. */
   readonly onEnd: (exitCode: number) => void
 }
 
@@ -51,8 +51,8 @@ export class BrokerGroups implements Closeable {
   }
 
   /**
-   * Resolves when clients can connect to all groups that start. @throws the error of the first one
-   * if none does
+   * Resolves when clients can connect to all broker groups that start.
+   * @throws the error of the first one if none does
    */
   async start(configs: readonly BrokerConfig[]): Promise<RunningBroker[]> {
     const { log, startBroker } = this.#options
@@ -98,7 +98,7 @@ export class BrokerGroups implements Closeable {
     return broker
   }
 
-  /** `asked`: the group that has to answer. */
+  /** `asked`: the broker group that received the request. */
   async #change(change: BrokerGroupChange, asked: BrokerGroup): Promise<BrokerGroupChanged> {
     try {
       return change.kind === 'add' ? await this.#add(change) : await this.#remove(change, asked)
@@ -111,7 +111,7 @@ export class BrokerGroups implements Closeable {
   async #add({ configPath }: BrokerGroupChange & { kind: 'add' }): Promise<BrokerGroupChanged> {
     const { log, startBroker } = this.#options
     const config = withPreferredLeader(readConfig(resolve(configPath), log))
-    rejectClashes(
+    rejectConflicts(
       [config],
       [...this.#running].map((group) => group.config),
     )
@@ -143,7 +143,7 @@ export class BrokerGroups implements Closeable {
     const group = [...this.#running].find(({ config: { settings } }) => {
       const isNamed =
         settings.brokerClusterName === clusterName && settings.brokerName === brokerName
-      // A tool may know the place in the group, or the id at the name server: 0 while it leads.
+      // A tool may use the replica's index, or its id at the name server: 0 while it leads.
       const place = Number(settings.dLegerSelfId.slice(1))
       return isNamed && [0, place, place + 1].includes(brokerId)
     })
@@ -153,7 +153,7 @@ export class BrokerGroups implements Closeable {
     this.#options.log.info({}, `removing broker group ${brokerName} at an administrator's request`)
     this.#running.delete(group)
     clearTimeout(this.#pauses.get(group))
-    // It can only answer while it runs.
+    // It can respond only while it runs.
     if (group === asked) setTimeout(() => void this.#end(group), LAST_RESPONSE_MS)
     else await soon(this.#end(group))
     return { code: ResponseCode.SUCCESS }
@@ -198,7 +198,7 @@ export class BrokerGroups implements Closeable {
   }
 }
 
-/** The log has what is wrong with the file: nobody may read other files through the answer. */
+/** Errors in the file go only to the log, so that the response cannot disclose other files. */
 function readConfig(path: string, log: Logger): BrokerConfig {
   try {
     const [config, another] = loadBrokerGroupConfigs([path])
@@ -210,12 +210,21 @@ function readConfig(path: string, log: Logger): BrokerConfig {
       'process.broker_group_failed',
       { path },
     )
-    throw new LedgerError('BAD_CONFIG', `${path} is no file for a group: the log says why`)
+    throw new LedgerError(
+      'BAD_CONFIG',
+      `${path} is not a valid broker configuration; see the broker's log`,
+    )
   }
-  throw new LedgerError('BAD_CONFIG', `${path} lists files; add one after another`)
+  throw new LedgerError(
+    'BAD_CONFIG',
+    `${path} lists several configuration files; add them one at a time`,
+  )
 }
 
-/** A new group may wait for its members for long. @throws the error of `work` if it comes soon */
+/**
+ * A new broker group may wait long for its replicas.
+ * @throws the error of `work` if it fails soon
+ */
 async function soon(work: Promise<unknown>): Promise<void> {
   const limit = Promise.withResolvers<void>()
   const timer = setTimeout(limit.resolve, RESPONSE_LIMIT_MS)

@@ -1,4 +1,4 @@
-/** `console`: a web page that shows and changes a cluster. */
+/** `console`: serves the web console for monitoring and managing a cluster. */
 import type { AddressInfo } from 'node:net'
 import { serve } from '@hono/node-server'
 import { LedgerError } from '@ringledger/base'
@@ -26,7 +26,7 @@ export interface ConsoleOptions {
   readonly tls?: boolean
 }
 
-/** Adds the options of the console to a command, which then runs it until a signal ends it. */
+/** Adds the console's description and options to a command. */
 export function consoleCommand(command: Command): Command {
   const about = `name server, several as a:9876;b:9876 (default: NAMESRV_ADDR, else ${DEFAULT_NAME_SERVER})`
   return command
@@ -74,7 +74,7 @@ function listen(
     const server = serve({ fetch, port, hostname: host }, (address: AddressInfo) => {
       const shown = host === '0.0.0.0' || host === '::' ? 'localhost' : host
       const url = `http://${shown.includes(':') ? `[${shown}]` : shown}:${address.port}`
-      process.stdout.write(`The console of ${cluster} is at ${url} (Ctrl-C ends it)\n`)
+      process.stdout.write(`The console of ${cluster} is at ${url} (Ctrl-C stops it)\n`)
       announce('listening')
       setImmediate(prepareFiles)
     })

@@ -1,6 +1,6 @@
 /**
- * Start and end of a server's process. Owns three rules: the first SIGTERM or SIGINT closes the
- * server, the second ends the process at once, and so does a close that takes too long.
+ * Startup notification and shutdown of a server process. The first SIGTERM or SIGINT starts a
+ * graceful shutdown; a second signal or a shutdown timeout exits at once.
  */
 import { spawn } from 'node:child_process'
 import { closeSync, writeSync } from 'node:fs'
@@ -11,11 +11,11 @@ export interface Closeable {
   close(): Promise<void>
 }
 
-/** A broker hands over its leadership and syncs its files in this time. */
+/** A broker transfers leadership and syncs its files in this time. */
 const CLOSE_LIMIT_MS = 15_000
 const SIGNAL_EXIT_CODES = { SIGINT: 130, SIGTERM: 143 } as const
 
-/** `graceMs` tells how much longer than others this server may take. */
+/** `graceMs` extends the shutdown timeout. */
 export function closeOnSignals(
   server: Closeable,
   log: Logger,
@@ -61,34 +61,34 @@ export function closeOnSignals(
 }
 
 /**
- * Tells whoever started the process, such as the quick start, that it has reached a step: writes a
- * line to the file descriptor in RINGLEDGER_READY_FD, if there is one.
+ * Notifies the parent process, such as the quick start, of a startup step: writes a line to the
+ * file descriptor in RINGLEDGER_READY_FD, if it is set.
  */
 export function announce(step: 'listening' | 'serving'): void {
-  if (step === 'listening') tellSystemd()
+  if (step === 'listening') notifySystemd()
   const descriptor = Number(process.env.RINGLEDGER_READY_FD ?? '')
   if (!Number.isInteger(descriptor) || descriptor < 3) return
   try {
     writeSync(descriptor, `${step}\n`)
     if (step === 'serving') closeSync(descriptor)
   } catch (error) {
-    // Nobody reads any more. The server goes on.
+    // The reader has exited. The server continues.
     const code = (error as NodeJS.ErrnoException).code
     if (code !== 'EPIPE' && code !== 'EBADF') throw error
   }
 }
 
-let isSystemdTold = false
+let isSystemdNotified = false
 
-/** Ends the start of a unit with `Type=notify`. Node has no way to write to systemd's socket. */
-export function tellSystemd(): void {
-  if (process.env.NOTIFY_SOCKET === undefined || isSystemdTold) return
-  isSystemdTold = true
+/** Reports readiness to a unit with `Type=notify`. Node cannot write to systemd's socket itself. */
+export function notifySystemd(): void {
+  if (process.env.NOTIFY_SOCKET === undefined || isSystemdNotified) return
+  isSystemdNotified = true
   const options = ['--ready', `--pid=${process.pid}`]
   spawn('systemd-notify', options, { stdio: ['ignore', 'ignore', 'inherit'] }).on(
     'error',
     (error) => {
-      process.stderr.write(`systemd does not learn that the start is over: ${error.message}\n`)
+      process.stderr.write(`cannot notify systemd of readiness: ${error.message}\n`)
     },
   )
 }

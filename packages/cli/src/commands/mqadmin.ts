@@ -1,4 +1,4 @@
-/** `mqadmin` on the streams of this process. */
+/** Runs `mqadmin` on the standard streams of this process. */
 import { mqadminMain as run } from '../mqadmin/main.ts'
 
 /** Resolves with the exit code. */

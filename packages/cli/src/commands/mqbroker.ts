@@ -1,11 +1,11 @@
-/** `mqbroker`: runs nodes of broker groups, one for each file, until a signal ends them. */
+/** `mqbroker`: runs one replica per configuration file, until a signal stops the process. */
 import { allowRelease, logEvent, sinkOf, steadyHeapGrowth } from '@ringledger/base'
 import { Option } from 'commander'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { loadBrokerGroupConfigs } from '../config/broker-group-configs.ts'
 import { openLog, sayRelease } from '../log.ts'
 import { BrokerGroups } from './broker-groups.ts'
-import { announce, closeOnSignals, sayFailure, tellSystemd } from './lifecycle.ts'
+import { announce, closeOnSignals, notifySystemd, sayFailure } from './lifecycle.ts'
 import { printEffective } from './print-effective.ts'
 import { readArguments, serverCommand } from './server-arguments.ts'
 
@@ -49,8 +49,8 @@ async function start(configs: readonly BrokerConfig[], warnings: readonly string
     log,
     // Loaded only now: printing a configuration does not need it.
     startBroker: (await import('@ringledger/broker')).startBroker,
-    // The members of a new group may be started one after another.
-    onWaits: tellSystemd,
+    // The replicas of a new broker group may be started sequentially.
+    onWaits: notifySystemd,
     onFirst: () => closeOnSignals(groups, log, () => groups.graceMs),
     onEnd: process.exit,
   })

@@ -1,9 +1,9 @@
-/** `mqnamesrv`: runs a name server until a signal ends it. */
+/** `mqnamesrv`: runs a name server until a signal stops it. */
 import { dirname } from 'node:path'
 import { LedgerError, logEvent, makeDirectory, sinkOf } from '@ringledger/base'
 import { runNameServer } from '@ringledger/name-server'
 import { loadNameServerConfig } from '../config/name-server-config.ts'
-import { sayTls } from '../config/tls/tls-config.ts'
+import { describeTls } from '../config/tls/tls-config.ts'
 import { openLog, sayRelease } from '../log.ts'
 import { announce, closeOnSignals, sayFailure } from './lifecycle.ts'
 import { printEffective } from './print-effective.ts'
@@ -14,7 +14,8 @@ export async function mqnamesrvMain(argv: readonly string[]): Promise<number | u
   const command = serverCommand(
     'mqnamesrv',
     'Run a RocketMQ name server: brokers register with it, and clients query it for routes.',
-    'Settings: docs/reference/name-server-settings.md.\nLogs go to stdout; RINGLEDGER_LOG=json gives JSON lines.',
+    'Settings: docs/reference/name-server-settings.md.\n' +
+      'Logs go to stdout; RINGLEDGER_LOG=json selects JSON lines.',
   )
   try {
     const { configFile, settings, print } = readArguments(command, argv)
@@ -34,7 +35,7 @@ async function start(config: ReturnType<typeof loadNameServerConfig>): Promise<v
   makeConfigDirectory(dirname(config.options.kvConfigPath))
   const server = await runNameServer({ ...config.options, log })
   closeOnSignals(server, log)
-  if (config.options.tls !== undefined) log.info({}, sayTls(config.options.tls))
+  if (config.options.tls !== undefined) log.info({}, describeTls(config.options.tls))
   announce('listening')
   announce('serving')
 }
@@ -43,6 +44,6 @@ function makeConfigDirectory(path: string): void {
   try {
     makeDirectory(path)
   } catch (error) {
-    throw new LedgerError('BAD_CONFIG', `cannot make ${path} (kvConfigPath): ${error}`)
+    throw new LedgerError('BAD_CONFIG', `cannot create ${path} (kvConfigPath): ${error}`)
   }
 }

@@ -1,4 +1,4 @@
-/** `mqshutdown broker` and `mqshutdown namesrv`: end servers of this machine, as SIGTERM does. */
+/** `mqshutdown broker` and `mqshutdown namesrv`: stop the servers on this host with SIGTERM. */
 import { setTimeout as wait } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { LedgerError, releaseText } from '@ringledger/base'
@@ -34,7 +34,7 @@ export async function mqshutdownMain(argv: readonly string[]): Promise<number> {
 async function shutDown(server: string, configFile: string | undefined): Promise<number> {
   const program = PROGRAMS.get(server)
   if (program === undefined) {
-    throw new LedgerError('BAD_REQUEST', `there is no ${server} here: name broker or namesrv`)
+    throw new LedgerError('BAD_REQUEST', `unknown server "${server}": specify broker or namesrv`)
   }
   const bin = fileURLToPath(new URL(`../../bin/${program}.mjs`, import.meta.url))
   const found = serversIn(machineProcesses(), bin, configFile)
@@ -44,7 +44,9 @@ async function shutDown(server: string, configFile: string | undefined): Promise
   }
   const shared = found.find((server) => configsOf(server, bin).length > 1)
   if (configFile !== undefined && shared !== undefined) {
-    const message = `${program} ${shared.pid} also runs other groups: end this one with mqadmin removeBroker, or all with mqshutdown ${server}`
+    const message =
+      `${program} ${shared.pid} also runs other broker groups: stop this one with mqadmin ` +
+      `removeBroker, or all with mqshutdown ${server}`
     throw new LedgerError('BAD_REQUEST', message)
   }
   const ends = await Promise.all(found.map(({ pid }) => end(pid, program)))
@@ -59,10 +61,10 @@ async function end(pid: number, program: string): Promise<boolean> {
     const { code } = error as NodeJS.ErrnoException
     if (code === 'ESRCH') return true
     const reason = code === 'EPERM' ? 'it belongs to another user' : code
-    process.stderr.write(`${program} ${pid} goes on running: ${reason}\n`)
+    process.stderr.write(`cannot stop ${program} ${pid}: ${reason}\n`)
     return false
   }
-  process.stdout.write(`${program} ${pid} is closing\n`)
+  process.stdout.write(`${program} ${pid} is stopping\n`)
   // It is no child of this process, so the system reports no event.
   const endMs = performance.now() + END_LIMIT_MS
   while (started !== undefined && processStart(pid) === started) {
@@ -72,6 +74,6 @@ async function end(pid: number, program: string): Promise<boolean> {
     }
     await wait(LOOK_MS)
   }
-  process.stdout.write(`${program} ${pid} has ended\n`)
+  process.stdout.write(`${program} ${pid} has stopped\n`)
   return true
 }

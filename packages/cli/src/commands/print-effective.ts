@@ -1,4 +1,4 @@
-/** What `-p` and `-m` print: sorted `key=value` lines that read back as a configuration file. */
+/** The output of `-p` and `-m`: sorted `key=value` lines that form a valid configuration file. */
 import { formatProperties } from '@ringledger/base/internal'
 
 /** Remarks on defaults that differ from RocketMQ's. */
@@ -7,7 +7,7 @@ const DIFFERENT_DEFAULTS: Readonly<Record<string, string>> = {
   enableDLegerCommitLog: 'true is the default here, false in RocketMQ',
 }
 
-/** What `-m` prints: who this broker is, where it stores, and what it promises. */
+/** The settings that `-m` prints: identity, storage paths and durability. */
 const IMPORTANT: ReadonlySet<string> = new Set([
   'autoCreateSubscriptionGroup',
   'autoCreateTopicEnable',

@@ -1,6 +1,6 @@
 /**
- * The command line of mqbroker and mqnamesrv. Owns the rule that a start script of RocketMQ works
- * here, or is told what does not.
+ * Parses the command line of mqbroker and mqnamesrv. A RocketMQ start script works unchanged, or
+ * gets a message that names the unsupported option.
  */
 import { LedgerError, releaseText } from '@ringledger/base'
 import { Command } from 'commander'
@@ -8,9 +8,9 @@ import { Command } from 'commander'
 export interface ServerArguments {
   /** The last one, if several are given. */
   readonly configFile?: string
-  /** A broker's process runs a group for each. */
+  /** A broker process runs one broker group for each. */
   readonly configFiles: readonly string[]
-  /** They count more than those of the file. */
+  /** These override the file. */
   readonly settings: Readonly<Record<string, string>>
   /** What to print, instead of starting. */
   readonly print?: 'all' | 'important'

@@ -1,6 +1,6 @@
 /**
- * The servers of this installation that run on this machine. Owns the rule that no other program is
- * taken for one: the file that the process runs decides, not its name.
+ * Finds the running servers of this installation on this host. A process is identified by the file
+ * that it runs, never by its name, so no other program is mistaken for a server.
  */
 import { spawnSync } from 'node:child_process'
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
@@ -10,13 +10,13 @@ export interface MachineProcess {
   readonly pid: number
   readonly parentPid: number
   readonly words: readonly string[]
-  /** Its working directory; undefined where the system does not tell. */
+  /** Its working directory; undefined if the system does not report it. */
   readonly directory?: string | undefined
 }
 
 /**
  * The processes that run `program`. With `configFile`, only those that were started with it. A
- * process that only waits for another one of them, to which it hands signals on, is left out.
+ * launcher that only forwards signals to one of them is left out.
  */
 export function serversIn(
   all: readonly MachineProcess[],
@@ -31,7 +31,7 @@ export function serversIn(
   })
 }
 
-/** One for each group that the process runs. */
+/** One for each broker group that the process runs. */
 export function configsOf({ words, directory = '' }: MachineProcess, program: string): string[] {
   const options = words.slice(words.indexOf(program) + 1)
   return options.flatMap((word, index) => {
@@ -60,7 +60,7 @@ function fromProc(): MachineProcess[] {
     })
 }
 
-/** Processes end at any time. */
+/** A process can exit at any time. */
 function readIfThere(path: string): string {
   try {
     return readFileSync(path, 'utf8')

@@ -110,20 +110,20 @@ test('the group must fit together', () => {
     [`${GROUP}dLegerSelfId=n3`, /:13: dLegerSelfId=n3 is not in dLegerPeers \(n0, n1, n2\)/],
     [`${GROUP}listenPort=40912`, /:13: listenPort=40912 is also the DLedger port of n1/],
     [`${GROUP}preferredLeaderId=n7`, /preferredLeaderId n7 is not in dLegerPeers/],
-    [`${GROUP}dLegerPeers=n0-a:1;n0-b:1`, /id n0 is there twice/],
+    [`${GROUP}dLegerPeers=n0-a:1;n0-b:1`, /id n0 is listed twice/],
     [`${GROUP}dLegerPeers=n0-a:1;n1-a:1`, /n0 and n1 have the same address a:1/],
     [`${GROUP}dLegerPeers=broker-0-a:1`, /"broker" is not a letter and a number/],
     [`${GROUP}dLegerPeers=n0-fd00::1:40911`, /needs brackets/],
     [`${GROUP}dLegerPeers=n0-10.0.0.1`, /is not host:port/],
     [`${GROUP}dLegerPeers=10.0.0.1:40911`, /has no id/],
     [`${GROUP}dLegerPeers=n0-10.0.0.256:40911`, /is not a host name or address/],
-    [`${GROUP}enableDLegerCommitLog=false`, /dLegerPeers names 3 nodes; remove it/],
+    [`${GROUP}enableDLegerCommitLog=false`, /dLegerPeers lists 3 replicas; remove it/],
     ['enableDLegerCommitLog=false\nbrokerRole=SLAVE', /brokerRole=SLAVE with .*always a Master/],
     ['enableDLegerCommitLog=false\nbrokerId=1', /brokerId=1 with .*always a Master/],
     [`${GROUP}enableControllerMode=true`, /not supported/],
     [`${GROUP}electionTimeoutMs=100`, /at most a third/],
     ['dLegerSelfId=n0', /dLegerSelfId without dLegerPeers/],
-    ['dLegerPeers=n0-a:1', /which of them is this node/],
+    ['dLegerPeers=n0-a:1', /set dLegerSelfId to the id of this replica/],
   ]
   for (const [text, expected] of cases) assert.match(problems(text).join('\n'), expected)
 })
@@ -135,7 +135,7 @@ test('a Master of RocketMQ may be served as it is, and is told what it is withou
   assert.equal(settings.enableDLegerCommitLog, false)
   assert.equal(warnings.length, 2)
   assert.match(warnings[0] ?? '', /:2: .*nothing is replicated/)
-  assert.match(warnings[1] ?? '', /:5: .*when this machine loses power/)
+  assert.match(warnings[1] ?? '', /:5: .*when this host loses power/)
 })
 
 test('sizes that cannot work are refused', () => {
@@ -152,10 +152,10 @@ test('a group address that cannot work is refused', () => {
   for (const [lines, reason] of [
     ['groupAddress=10.0.0.9', /is not host:port/],
     ['groupAddress=0.0.0.0:10901', /an address that clients can reach/],
-    ['groupAddress=10.0.0.9:10911', /needs the ports 10911 and 10909 for itself/],
-    ['groupAddress=10.0.0.9:10913', /needs the ports 10913 and 10911 for itself/],
+    ['groupAddress=10.0.0.9:10911', /needs the ports 10911 and 10909, which must differ/],
+    ['groupAddress=10.0.0.9:10913', /needs the ports 10913 and 10911, which must differ/],
     ['groupListenPort=10901', /groupListenPort without groupAddress/],
-    [`${group}\ngroupAddress=10.0.0.1:10901`, /replicas on other hosts cannot take over/],
+    [`${group}\ngroupAddress=10.0.0.1:10901`, /cannot fail over to replicas on other hosts/],
   ]) {
     assert.match(problems(lines).join(), reason, lines)
   }
@@ -175,7 +175,7 @@ test('host names, IPv6 and hosts with dashes may stand in the member list', () =
 
 test('a member finds itself by its address, which clients then get, or by its host name', () => {
   const file = 'dLegerPeers=n0-10.9.9.1:40911;n1-10.9.9.2:40911;n2-host-1.brokers:40911'
-  assert.match(problems(file)[0], /which of them is this node/)
+  assert.match(problems(file)[0], /set dLegerSelfId to the id of this replica/)
   const byAddress = read(file, { hostName: 'other' }).settings
   assert.deepEqual([byAddress.dLegerSelfId, byAddress.brokerIP1], ['n1', '10.9.9.2'])
   const byName = read(file, { addresses: ['10.1.2.3'] }).settings
@@ -228,7 +228,7 @@ test('an empty name is the default; an empty root of the store is refused', () =
   const { settings, warnings } = read('namesrvAddr=a:1\nbrokerClusterName=')
   assert.equal(settings.brokerClusterName, 'DefaultCluster')
   assert.match(warnings.join(), /:2: brokerClusterName="": empty, so DefaultCluster is used/)
-  assert.match(problems('storePathRootDir=').join(), /:1: storePathRootDir is empty; name/)
+  assert.match(problems('storePathRootDir=').join(), /:1: storePathRootDir is empty; specify/)
 })
 
 test('no key takes an empty value without a word', () => {

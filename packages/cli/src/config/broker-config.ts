@@ -1,6 +1,6 @@
 /**
- * Turns a broker.conf into the settings of a node, or reports every problem in it at once. Owns the
- * promise that nothing in the file is ignored without a word.
+ * Parses a broker.conf into a broker's settings, or reports all of its problems at once. Invariant:
+ * nothing in the file is ignored silently.
  */
 
 import { join } from 'node:path'
@@ -24,19 +24,19 @@ import {
 import { aclPathsOf } from './access/acl-paths.ts'
 import { type ConfigEnvironment, systemEnvironment } from './environment.ts'
 import { BROKER_KEYS } from './known-keys.ts'
-import { checkJavaOptions, withoutMissingParts } from './missing-parts.ts'
 import { checkStorePaths, keepFileSizes, withNewSpelling } from './old-keys.ts'
 import { asOwnReplica } from './own-replica.ts'
 import { resolveStorePath } from './paths.ts'
 import {
   type ConfigSource,
+  formatRemarks,
   originOf,
   readConfigSource,
   reject,
-  sayRemarks,
   writtenEntry,
 } from './source.ts'
 import { isTlsKey, readTlsSettings, writtenTls } from './tls/tls-config.ts'
+import { checkJavaOptions, withoutUnsupportedFeatures } from './unsupported-features.ts'
 
 export interface BrokerConfig {
   readonly settings: NodeSettings
@@ -49,14 +49,14 @@ export interface BrokerConfig {
 const OUR_KEYS: ReadonlySet<string> = new Set(Object.keys(brokerSchema))
 /** Two keep the core thread busy: a send costs them twice as much time as the core thread. */
 const DEFAULT_NETWORK_THREADS = 2
-/** RocketMQ's sample files ask for 16 and more, but here each thread takes about 40 MiB. */
+/** RocketMQ's sample files set 16 and more, but here each thread takes about 40 MiB. */
 const MAX_NETWORK_THREADS = 8
-/** A group of one listens here for other members, though there are none. */
+/** The default replication port of a single-replica broker group. */
 const SINGLE_NODE_PORT = 40911
 
 /**
- * Reads the file at `path`, or only defaults without one. `overrides`, from the command line, count
- * more.
+ * Reads the file at `path`, or uses the defaults without one. `overrides`, from the command line,
+ * take precedence.
  * @throws LedgerError BAD_CONFIG naming every problem with file and line.
  */
 export function loadBrokerConfig(
@@ -77,7 +77,7 @@ export function readBrokerConfig(
     warnings: [...(source.warnings ?? [])],
   }
   checkJavaOptions(environment.variables, remarks)
-  const entries = withoutMissingParts(withNewSpelling(source, remarks), remarks, OUR_KEYS)
+  const entries = withoutUnsupportedFeatures(withNewSpelling(source, remarks), remarks, OUR_KEYS)
   const tls = readTlsSettings(entries, environment.variables, remarks)
   const others = entries.filter(({ key }) => !isTlsKey(key))
   const read = readSettings(brokerSchema, others, BROKER_KEYS)
@@ -104,7 +104,7 @@ export function readBrokerConfig(
   findConflicts(values, settings, (key) => read.lines.get(key) ?? 0, remarks)
   if (remarks.problems.length > 0) reject(source, remarks.problems)
   const shown = new Map([...effective, ...writtenTls(entries)])
-  return { settings, warnings: sayRemarks(source, remarks.warnings), effective: shown }
+  return { settings, warnings: formatRemarks(source, remarks.warnings), effective: shown }
 }
 
 /** Defaults that depend on the machine or on other keys. */
@@ -137,7 +137,8 @@ function placeStore(
   const written = writtenEntry(source, 'storePathRootDir')
   if (written?.value === '') {
     const message =
-      'storePathRootDir is empty; name the directory of the store ("." is where mqbroker is started)'
+      'storePathRootDir is empty; specify the store directory ("." is the working directory ' +
+      'of mqbroker)'
     remarks.problems.push({ line: written.line, message })
   }
   place('storePathRootDir')
@@ -197,6 +198,7 @@ function toSettings(
 
 function peersOf(text: string): NodeSettings['peers'] {
   const peers = parsePeers(text)
-  if (typeof peers === 'string') throw new TypeError(`members that passed the check: ${peers}`)
+  if (typeof peers === 'string')
+    throw new TypeError(`dLegerPeers is invalid after validation: ${peers}`)
   return peers
 }

@@ -82,7 +82,7 @@ test('a file that is given twice is named', (context) => {
   const [path] = files(context, { a: A })
   assert.throws(
     () => loadBrokerGroupConfigs([path!, path!]),
-    /is given twice; each group needs its own/,
+    /is given twice; each broker group needs its own file/,
   )
 })
 

@@ -1,20 +1,29 @@
 /**
- * The configurations of all groups that one process runs: a file for each. RocketMQ's container
- * lists them in a file of its own, as `brokerConfigPaths=a.conf:b.conf`. Owns the rule that nothing
- * starts if two groups want the same name, port or directory.
+ * Loads the configurations of all broker groups of one process, one file each. RocketMQ's
+ * BrokerContainer lists them in its own file, as `brokerConfigPaths=a.conf:b.conf`. Invariant:
+ * nothing starts if two broker groups use the same name, port or directory.
  */
 import { resolve } from 'node:path'
 import { type ConfigRemarks, LedgerError } from '@ringledger/base'
 import { type BrokerConfig, readBrokerConfig } from './broker-config.ts'
-import { type BrokerGroupResources, sayClashes } from './broker-group-conflicts.ts'
+import { type BrokerGroupResources, describeConflicts } from './broker-group-conflicts.ts'
 import { type ConfigEnvironment, systemEnvironment } from './environment.ts'
-import { type ConfigSource, readConfigSource, reject, sayRemarks, writtenEntry } from './source.ts'
+import {
+  type ConfigSource,
+  formatRemarks,
+  readConfigSource,
+  reject,
+  writtenEntry,
+} from './source.ts'
 
 export const CONFIG_PATHS_KEY = 'brokerConfigPaths'
-/** What a container's file may say for its groups. */
+/** The only setting that broker groups inherit from a container's file. */
 const NAME_SERVERS_KEY = 'namesrvAddr'
 
-/** Without any file there is one group, with defaults. @throws LedgerError BAD_CONFIG */
+/**
+ * Without any file there is one broker group, with defaults.
+ * @throws LedgerError BAD_CONFIG
+ */
 export function loadBrokerGroupConfigs(
   files: readonly string[],
   overrides: Readonly<Record<string, string>> = {},
@@ -31,16 +40,16 @@ export function loadBrokerGroupConfigs(
   for (const file of pathsIn(listed ?? '')) {
     configs.push(readBrokerConfig(readConfigSource(file, settings), environment))
   }
-  rejectClashes(configs)
+  rejectConflicts(configs)
   return configs.length === 1 ? configs : configs.map(withPreferredLeader)
 }
 
 /**
- * Lets a group that shares its process with others prefer the member at the place with which its
- * name ends: broker-a, broker-b and broker-c, or groups 0, 1 and 2, have leaders on different
- * machines. All members of a group come to the same result, whatever else their processes run:
- * otherwise they would hand leadership round. Tools see the setting as it is in the file, so that
- * members do not seem to differ while only some of them share their process.
+ * Derives a preferred leader from the end of the name of a broker group that shares its process:
+ * broker-a, broker-b and broker-c, or 0, 1 and 2, get leaders on different hosts. All replicas of a
+ * broker group reach the same result, whatever else their processes run; otherwise they would
+ * transfer leadership in circles. Tools see the setting as it is in the file, so that replicas do
+ * not seem to differ while only some of them share their process.
  */
 export function withPreferredLeader(config: BrokerConfig): BrokerConfig {
   const { peers, preferredLeaderIds, brokerName } = config.settings
@@ -55,16 +64,16 @@ export function withPreferredLeader(config: BrokerConfig): BrokerConfig {
   }
 }
 
-/** @throws LedgerError BAD_CONFIG that names each clash, also with groups that run already */
-export function rejectClashes(
+/** @throws LedgerError BAD_CONFIG that names each conflict, also with running broker groups */
+export function rejectConflicts(
   configs: readonly BrokerConfig[],
   running: readonly BrokerConfig[] = [],
 ): void {
-  const clashes = sayClashes(configs.map(placeOf), running.map(placeOf))
-  if (clashes.length > 0) throw new LedgerError('BAD_CONFIG', clashes.join('\n'))
+  const conflicts = describeConflicts(configs.map(resourcesOf), running.map(resourcesOf))
+  if (conflicts.length > 0) throw new LedgerError('BAD_CONFIG', conflicts.join('\n'))
 }
 
-function placeOf({ settings }: BrokerConfig): BrokerGroupResources {
+function resourcesOf({ settings }: BrokerConfig): BrokerGroupResources {
   return { settings, file: settings.configFile ?? 'the command line' }
 }
 
@@ -84,13 +93,13 @@ function inContainer(
   const paths = pathsIn(list)
   const remarks: ConfigRemarks = { problems: [...container.problems], warnings: [] }
   if (paths.length === 0) {
-    const message = `${CONFIG_PATHS_KEY} names no file; write a.conf:b.conf`
+    const message = `${CONFIG_PATHS_KEY} lists no file; write a.conf:b.conf`
     remarks.problems.push({ line: writtenEntry(container, CONFIG_PATHS_KEY)?.line ?? 0, message })
   }
   if (remarks.problems.length > 0) reject(container, remarks.problems)
   for (const { key, line } of container.entries) {
     if (key === CONFIG_PATHS_KEY || key === NAME_SERVERS_KEY || line === 0) continue
-    const message = `${key} has no effect here: write it into the files of the groups`
+    const message = `${key} has no effect here: set it in the files of the broker groups`
     remarks.warnings.push({ line, message })
   }
   const nameServers = writtenEntry(container, NAME_SERVERS_KEY)?.value
@@ -98,7 +107,7 @@ function inContainer(
   const configs = paths.map((path) =>
     readBrokerConfig(readConfigSource(resolve(path), settings), { ...environment, variables }),
   )
-  const warnings = sayRemarks(container, remarks.warnings)
+  const warnings = formatRemarks(container, remarks.warnings)
   return configs.map((config, at) =>
     at === 0 ? { ...config, warnings: [...warnings, ...config.warnings] } : config,
   )

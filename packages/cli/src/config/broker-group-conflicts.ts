@@ -1,4 +1,4 @@
-/** Finds what two groups of one process cannot both have. */
+/** Detects names, ports and directories that two broker groups of one process both claim. */
 import type { NodeSettings } from '@ringledger/broker'
 import { groupListenPortOf } from '@ringledger/broker/settings'
 
@@ -23,9 +23,9 @@ export interface BrokerGroupResources {
   >
 }
 
-/** Something that only one group may have. */
+/** A resource that only one broker group may use. */
 interface Claim {
-  /** Equal for two groups that want the same. */
+  /** Equal for two claims of the same resource. */
   readonly thing: string
   /** Setting and value, as the operator knows them. */
   readonly text: string
@@ -34,28 +34,29 @@ interface Claim {
   readonly isVip?: true
 }
 
-/** RocketMQ's clients have a second port, called after VIPs, so far below the first. */
+/** The VIP channel port is this far below the client port. */
 export const VIP_PORT_DISTANCE = 2
 const EVERY_HOST: readonly (string | undefined)[] = ['', '0.0.0.0', '::']
 
-/** A line for each clash of `added` among themselves, or with `running`. */
-export function sayClashes(
+/** A line for each conflict within `added`, or with `running`. */
+export function describeConflicts(
   added: readonly BrokerGroupResources[],
   running: readonly BrokerGroupResources[] = [],
 ): string[] {
   const all = [...running, ...added]
   return added.flatMap((place, index) => {
     const before = all.slice(0, running.length + index)
-    return before.flatMap((other) => clashesOf(other, place))
+    return before.flatMap((other) => conflictsBetween(other, place))
   })
 }
 
-function clashesOf(first: BrokerGroupResources, second: BrokerGroupResources): string[] {
-  if (first.file === second.file) return [`${first.file} is given twice; each group needs its own`]
+function conflictsBetween(first: BrokerGroupResources, second: BrokerGroupResources): string[] {
+  if (first.file === second.file)
+    return [`${first.file} is given twice; each broker group needs its own file`]
   const taken = claimsOf(first)
   const isSamePort = first.settings.listenPort === second.settings.listenPort
   return claimsOf(second).flatMap((claim) => {
-    // Their second ports say the same again.
+    // The VIP ports would repeat the same conflict.
     if (isSamePort && claim.isVip) return []
     const other = taken.find((one) => one.thing === claim.thing && meet(one.host, claim.host))
     if (other === undefined) return []

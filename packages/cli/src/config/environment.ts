@@ -1,4 +1,4 @@
-/** What a configuration needs to know of the machine. Tests pass in values of their own. */
+/** The facts about the host that a configuration depends on. Tests supply their own. */
 import {
   availableParallelism,
   homedir,

@@ -1,4 +1,4 @@
-/** Turns a namesrv.conf into the settings of a name server, by the same rules as a broker.conf. */
+/** Parses a namesrv.conf into a name server's settings, by the same rules as a broker.conf. */
 
 import {
   type ConfigRemarks,
@@ -11,10 +11,10 @@ import { SignerSchema, usersIn } from '@ringledger/broker/settings'
 import { liveSchema, type NameServerOptions, startSchema } from '@ringledger/name-server'
 import { type ConfigEnvironment, systemEnvironment } from './environment.ts'
 import { NAME_SERVER_KEYS } from './known-keys.ts'
-import { checkJavaOptions, withoutMissingParts } from './missing-parts.ts'
 import { resolveStorePath } from './paths.ts'
-import { originOf, readConfigSource, reject, sayRemarks, writtenEntry } from './source.ts'
+import { formatRemarks, originOf, readConfigSource, reject, writtenEntry } from './source.ts'
 import { isTlsKey, readTlsSettings, writtenTls } from './tls/tls-config.ts'
+import { checkJavaOptions, withoutUnsupportedFeatures } from './unsupported-features.ts'
 
 export interface NameServerConfig {
   readonly options: NameServerOptions & { kvConfigPath: string }
@@ -46,8 +46,8 @@ export const nameServerSchema: object = schema
 const OUR_KEYS: ReadonlySet<string> = new Set(Object.keys(schema))
 
 /**
- * Reads the file at `path`, or only defaults without one. `overrides`, from the command line, count
- * more.
+ * Reads the file at `path`, or uses the defaults without one. `overrides`, from the command line,
+ * take precedence.
  * @throws LedgerError BAD_CONFIG naming every problem with file and line.
  */
 export function loadNameServerConfig(
@@ -61,7 +61,7 @@ export function loadNameServerConfig(
     warnings: [...(source.warnings ?? [])],
   }
   checkJavaOptions(environment.variables, remarks)
-  const entries = withoutMissingParts(source.entries, remarks, OUR_KEYS)
+  const entries = withoutUnsupportedFeatures(source.entries, remarks, OUR_KEYS)
   const tls = readTlsSettings(entries, environment.variables, remarks)
   const others = entries.filter(({ key }) => !isTlsKey(key))
   const read = readSettings(schema, others, NAME_SERVER_KEYS)
@@ -87,7 +87,7 @@ export function loadNameServerConfig(
       commandLineKeys,
       tls: tls.server,
     },
-    warnings: sayRemarks(source, remarks.warnings),
+    warnings: formatRemarks(source, remarks.warnings),
     effective: new Map([...formatSettings(schema, keys), ...writtenTls(entries)]),
   }
 }

@@ -12,14 +12,14 @@ import { type ConfigSource, writtenEntry } from './source.ts'
 const OLD_COMMIT_LOG_SIZE = 'mapedFileSizeCommitLog'
 const OLD_QUEUE_SIZE = 'mapedFileSizeConsumeQueue'
 
-/** Spellings that count in RocketMQ up to 4.5.1. Later releases ignore them without a word. */
+/** Spellings that RocketMQ reads up to 4.5.1. Later releases ignore them silently. */
 const NEW_SPELLING: ReadonlyMap<string, string> = new Map([
   [OLD_COMMIT_LOG_SIZE, 'mappedFileSizeCommitLog'],
   [OLD_QUEUE_SIZE, 'mappedFileSizeConsumeQueue'],
   ['isEnableBatchPush', 'enableBatchPush'],
 ])
 
-/** Places that could be set up to 3.x. Since then they follow from `storePathRootDir`. */
+/** Paths that could be set up to 3.x. Since then they derive from `storePathRootDir`. */
 const BELOW_ROOT: ReadonlyMap<string, string> = new Map([
   ['storePathConsumeQueue', 'consumequeue'],
   ['storePathIndex', 'index'],
@@ -35,14 +35,14 @@ export function withNewSpelling(source: ConfigSource, remarks: ConfigRemarks): C
     const key = NEW_SPELLING.get(entry.key)
     if (key === undefined) return entry
     const counts = writtenEntry(source, key) === undefined
-    const note = counts ? 'which RocketMQ expects since 4.5.2' : 'which counts here'
+    const note = counts ? 'which RocketMQ expects since 4.5.2' : 'which takes precedence'
     const message = `"${entry.key}" is the old spelling of "${key}", ${note}`
     remarks.warnings.push({ line: entry.line, message })
     return counts ? { ...entry, key } : []
   })
 }
 
-/** Warns about each place that differs from the one in use. */
+/** Warns about each configured path that differs from the one in use. */
 export function checkStorePaths(
   source: ConfigSource,
   root: string,
@@ -59,8 +59,8 @@ export function checkStorePaths(
 }
 
 /**
- * RocketMQ ignores the old spellings since 4.5.2, so that existing files can have another size. It
- * cannot change any more, and counts.
+ * RocketMQ ignores the old spellings since 4.5.2, so existing files can have another size. That
+ * size cannot change any more, and takes precedence.
  */
 export function keepFileSizes(
   keys: BrokerKeys,
@@ -85,7 +85,9 @@ export function keepFileSizes(
     if (written === undefined || writtenEntry(source, key) !== undefined) continue
     const sizeBytes = fileSizeIn(directories(), keys[key])
     if (sizeBytes === keys[key]) continue
-    const message = `${oldKey}=${written.value} is not the size of the files that are there; write ${key}=${sizeBytes}, which is used`
+    const message =
+      `${oldKey}=${written.value} is not the size of the existing files; write ` +
+      `${key}=${sizeBytes}, which is used`
     remarks.warnings.push({ line: written.line, message })
     keys[key] = sizeBytes
   }

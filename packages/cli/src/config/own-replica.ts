@@ -1,6 +1,6 @@
 /**
- * Finds this machine among the members of a group, so that one configuration file serves all of
- * them. Only a single match counts: members on one machine must be told who they are.
+ * Finds this host in `dLegerPeers`, so that one configuration file serves all replicas. The match
+ * must be unique: replicas that share a host need an explicit `dLegerSelfId`.
  */
 import { isIPv4 } from 'node:net'
 import { parsePeers } from '@ringledger/broker/settings'
@@ -13,8 +13,8 @@ interface MemberKeys {
 }
 
 /**
- * Fills in a missing `dLegerSelfId`, and with it a missing `brokerIP1`. A member that names itself
- * keeps RocketMQ's default for the address that clients get.
+ * Fills in a missing `dLegerSelfId`, and with it a missing `brokerIP1`. A replica with an explicit
+ * id keeps RocketMQ's default for the advertised address.
  */
 export function asOwnReplica<Keys extends MemberKeys>(
   keys: Keys,

@@ -33,11 +33,14 @@ test('variables that have a value are replaced, where they are surely meant', ()
 test('a path that means nothing here is refused with the cause', () => {
   const cases = [
     ['$NOWHERE/store', /\$NOWHERE has no value here/],
-    ['${user.hme}/store', /\$\{user.hme\} has no value here; only \$\{user.home\} and variables/],
+    [
+      '${user.hme}/store',
+      /\$\{user.hme\} has no value here; only \$\{user.home\} and environment variables/,
+    ],
     ['${HOME/store', /has no value here/],
-    ['D:/rocketmq/store', /a path of Windows/],
+    ['D:/rocketmq/store', /a Windows path/],
     // What Java makes of D:\data\store.
-    ['D:datastore', /a path of Windows/],
+    ['D:datastore', /a Windows path/],
     ['file:///data/store', /a URL/],
     ['"/data/store', /without quotes/],
   ] as const
@@ -65,5 +68,5 @@ test('a store that an earlier release made under a literal name stays in use', (
   const [path, { warnings }] = place()
   assert.equal(path, odd)
   assert.equal(warnings[0]!.line, 7)
-  assert.match(warnings[0]!.message, /is there from an earlier release, and is used/)
+  assert.match(warnings[0]!.message, /exists from an earlier release, and is used/)
 })

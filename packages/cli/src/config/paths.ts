@@ -1,6 +1,6 @@
 /**
- * Paths of a configuration file. Owns the rule that no directory is ever made whose name holds a
- * quote, a variable or a drive of Windows: what is certainly meant is taken, the rest is refused.
+ * Expands the paths of a configuration file. Invariant: no directory is created whose name contains
+ * a quote, a variable or a Windows drive; unambiguous input is corrected, and the rest is rejected.
  */
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
@@ -27,11 +27,11 @@ export function expandPath(text: string, variables: PathVariables): string | Bad
       return value
     })
   if (unknown.length > 0) {
-    const why = 'only ${user.home} and variables of the environment are replaced'
+    const why = 'only ${user.home} and environment variables are expanded'
     return new BadValue(`${unknown.join(' and ')} has no value here; ${why}`)
   }
   if (/^[A-Za-z]:|^\\/.test(path)) {
-    return new BadValue('this is a path of Windows; write one of this machine, such as /data/store')
+    return new BadValue('this is a Windows path; write a path of this host, such as /data/store')
   }
   if (/^[a-z]+:\//.test(path)) return new BadValue('this is a URL; write the path alone')
   if (/^['‘]|["“”]/.test(path)) return new BadValue('write the path without quotes')
@@ -71,7 +71,9 @@ export function resolveStorePath<Key extends string>(
     key === 'storePathCommitLog' ? expandPaths(text, variables) : expandPath(text, variables)
   const literal = resolve(written?.literal ?? text)
   if (literal !== path && existsSync(literal)) {
-    const message = `${key}: ${literal} is there from an earlier release, and is used; when the broker is stopped, move it and write the new path`
+    const message =
+      `${key}: ${literal} exists from an earlier release, and is used; when the broker is ` +
+      'stopped, move it and write the new path'
     remarks.warnings.push({ line, message })
     keys[key] = literal
   } else if (path instanceof BadValue) {

@@ -1,4 +1,4 @@
-/** A configuration file with its name, and how its problems are reported: `file:line: problem`. */
+/** Reads a configuration file, and formats its problems as `file:line: problem`. */
 
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
@@ -34,7 +34,7 @@ function readBytes(path: string): Uint8Array {
     const code = (error as NodeJS.ErrnoException).code
     const reasons: Record<string, string> = {
       ENOENT: 'there is no such file',
-      EACCES: 'no right to read it',
+      EACCES: 'permission denied',
       EISDIR: 'it is a directory',
     }
     const reason = reasons[code ?? ''] ?? String(error)
@@ -44,10 +44,10 @@ function readBytes(path: string): Uint8Array {
 
 /** Throws all problems as one error, in the order of the file. */
 export function reject(source: ConfigSource, problems: readonly ConfigRemark[]): never {
-  throw new LedgerError('BAD_CONFIG', sayRemarks(source, problems).join('\n'))
+  throw new LedgerError('BAD_CONFIG', formatRemarks(source, problems).join('\n'))
 }
 
-/** Returns the line that counts: the last one that sets the key. */
+/** Returns the effective entry: the last one that sets the key. */
 export function writtenEntry(source: ConfigSource, key: string): ConfigEntry | undefined {
   return source.entries.findLast((entry) => entry.key === key)
 }
@@ -58,7 +58,7 @@ export function originOf({ path, entries }: ConfigSource): ConfigOrigin {
   return { ...(path !== undefined && { configFile: resolve(path) }), commandLineKeys }
 }
 
-export function sayRemarks(source: ConfigSource, remarks: readonly ConfigRemark[]): string[] {
+export function formatRemarks(source: ConfigSource, remarks: readonly ConfigRemark[]): string[] {
   return [...remarks]
     .sort((left, right) => left.line - right.line)
     .map(({ line, message }) => {

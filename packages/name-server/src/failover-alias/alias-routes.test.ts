@@ -6,7 +6,12 @@ import { liveSchema } from '../config.ts'
 import type { Registration } from '../registration.ts'
 import { routeOf } from '../route-view.ts'
 import { Routes } from '../routes.ts'
-import { addDeadEnds, addFailoverAlias, failoverAliasRoute, newRetryRoute } from './alias-routes.ts'
+import {
+  addFailoverAlias,
+  addNullAddresses,
+  failoverAliasRoute,
+  newRetryRoute,
+} from './alias-routes.ts'
 
 const QUEUES = { readQueueNums: 4, writeQueueNums: 4, perm: 6, topicSysFlag: 0 }
 
@@ -108,7 +113,7 @@ test('every second broker of a retry topic has no address', () => {
   const routes = routesOf(member(0), member(2), member(0, other))
   const route = routeOf(routes, '%RETRY%g', { supportActingMaster: false })
   assert.ok(route !== undefined)
-  addDeadEnds(route)
+  addNullAddresses(route)
   const addresses = route.brokerDatas.map(({ brokerAddrs }) => brokerAddrs[0])
   assert.deepEqual(addresses, ['10.0.0.0:1', '10.0.1.0:1', null, null])
 })

@@ -1,11 +1,11 @@
 /**
- * The deprecated failover alias (`standInEnable`): a second name of a broker group, under which
- * producers find a follower. A Java producer fetches its route every 30 s; until then it retries a
- * failed send under another *name*, if the route has one, and followers forward sends.
+ * The deprecated failover alias (`standInEnable`): an additional broker name under which producers
+ * find a follower. A Java producer fetches its route every 30 s; until then it retries a failed
+ * send under another *name*, if the route has one, and followers forward sends.
  *
  * Invariant: a producer that chooses a queue by `hash % queues` gets the same queue with and
  * without the alias, because all queues of the broker group are listed a whole number of times.
- * They are listed several times under the real name, so that few sends take the detour.
+ * They are listed several times under the real name, so that few sends are forwarded.
  */
 import {
   type BrokerData,
@@ -22,10 +22,10 @@ import { MASTER_ID, type Routes } from '../routes.ts'
 import type { ClientClassifier } from './client-classifier.ts'
 
 const SUFFIX = '~follower'
-const DEAD_END_SUFFIX = '~none'
+const NULL_ADDRESS_SUFFIX = '~none'
 /**
- * How often the queues are listed under the first name for once under the second. After a failure
- * Java tries the next queue of another name, and Go just the next queue.
+ * How often the queues are listed under the real name for each listing under the alias. After a
+ * failure Java tries the next queue of another name, and Go just the next queue.
  */
 const JAVA_DIRECT = 63
 const GO_DIRECT = 7
@@ -55,7 +55,7 @@ export function routeForClients(
       : known
   if (route === undefined) return undefined
   addFailoverAlias(topic, route, routes, language)
-  if (consumes) addDeadEnds(route)
+  if (consumes) addNullAddresses(route)
   return route
 }
 
@@ -68,40 +68,40 @@ export function addFailoverAlias(
 ): void {
   const [queues, ...others] = route.queueDatas
   const [broker] = route.brokerDatas
-  // With a second group a producer has another name already.
+  // With a second broker group a producer has another name already.
   if (queues === undefined || broker === undefined || others.length > 0) return
   const isOrdered = route.orderTopicConf !== undefined
   if (isOrdered || isInternal(topic, routes) || !isWriteable(queues.perm)) return
   if (queues.writeQueueNums > MAX_QUEUES) return
-  const address = routes.sendTaker(broker.brokerName)
+  const address = routes.sendForwarder(broker.brokerName)
   if (address === undefined) return
-  const standIn = standInOf(broker, address)
+  const alias = aliasOf(broker, address)
   if (language === 'JAVA') {
-    route.orderTopicConf = queueList(queues, broker, standIn.brokerName)
+    route.orderTopicConf = queueList(queues, broker, alias.brokerName)
     // RocketMQ's tools fail when a name has no such entry.
     const none = { perm: TopicPerm.WRITE, readQueueNums: 0, writeQueueNums: 0 }
-    route.queueDatas.push({ ...queues, ...none, brokerName: standIn.brokerName })
+    route.queueDatas.push({ ...queues, ...none, brokerName: alias.brokerName })
   } else if (language === 'GO') {
-    route.queueDatas.push(...writeQueues(queues, standIn.brokerName))
+    route.queueDatas.push(...writeQueues(queues, alias.brokerName))
   } else {
     return
   }
-  route.brokerDatas.push(standIn)
+  route.brokerDatas.push(alias)
 }
 
 /**
- * For a Java consumer of the group whose retry topic this is, and for nobody else. Consumers that
- * share their queues anew ask one broker of their retry topic for the members, at random. If that
- * one has no address, they first ask for the route, and so learn of a new leader. As many such
- * names as groups make that one time in two; a consumer that draws one twice keeps its retry queues
- * until the next time.
+ * Only for a Java consumer of the consumer group that owns this retry topic. A rebalancing consumer
+ * requests the consumer list from a random broker of its retry topic. If that broker has no
+ * address, it first refreshes the route, and so learns of a new leader. One such name per broker
+ * group makes that happen half of the time; a consumer that draws one twice keeps its retry queues
+ * until the next rebalance.
  */
-export function addDeadEnds(route: TopicRouteData): void {
+export function addNullAddresses(route: TopicRouteData): void {
   // The type knows no such address, and no other client gets one.
   const brokerAddrs = { [MASTER_ID]: null } as unknown as Record<string, string>
   const deadEnds = route.brokerDatas.map(({ brokerName, cluster }) => ({
     brokerAddrs,
-    brokerName: `${brokerName}${DEAD_END_SUFFIX}`,
+    brokerName: `${brokerName}${NULL_ADDRESS_SUFFIX}`,
     cluster,
     enableActingMaster: false,
   }))
@@ -109,9 +109,9 @@ export function addDeadEnds(route: TopicRouteData): void {
 }
 
 /**
- * The route of a retry topic that does not exist yet: a new consumer asks for it a moment before
- * its first heartbeat creates the topic. Java 5.5 draws no broker of a topic without queues, and
- * would ask again only after 30 s. Heartbeats go to the groups that have the consumer's own topics.
+ * The route of a retry topic that does not exist yet: a new consumer requests it just before its
+ * first heartbeat creates the topic. Java 5.5 picks no broker of a topic without queues, and would
+ * retry only after 30 s. Heartbeats go to the broker groups that have the consumer's own topics.
  */
 export function newRetryRoute(
   topic: string,
@@ -130,25 +130,25 @@ export function newRetryRoute(
 }
 
 /**
- * RocketMQ's proxy asks for a route under the name of a broker, to end a transaction there: the
- * leader does that. It also works with the alias off, for transactions that began with it.
+ * RocketMQ's proxy requests a route by broker name to end a transaction there, which the leader
+ * does. This also works with the alias off, for transactions that began with it.
  */
 export function failoverAliasRoute(name: string, routes: Routes): TopicRouteData | undefined {
   const broker = name.endsWith(SUFFIX)
     ? routes.brokers.get(name.slice(0, -SUFFIX.length))
     : undefined
   if (broker === undefined) return undefined
-  const address = broker.addresses.get(MASTER_ID) ?? routes.sendTaker(broker.brokerName)
+  const address = broker.addresses.get(MASTER_ID) ?? routes.sendForwarder(broker.brokerName)
   if (address === undefined) return undefined
   const queues = { perm: TopicPerm.WRITE, readQueueNums: 0, topicSysFlag: 0, writeQueueNums: 1 }
   return {
-    brokerDatas: [standInOf(broker, address)],
+    brokerDatas: [aliasOf(broker, address)],
     filterServerTable: {},
     queueDatas: [{ brokerName: name, ...queues }],
   }
 }
 
-function standInOf(
+function aliasOf(
   { brokerName, cluster }: Pick<BrokerData, 'brokerName' | 'cluster'>,
   address: string,
 ): BrokerData {
@@ -172,20 +172,20 @@ function isInternal(topic: string, routes: Routes): boolean {
 
 /**
  * Java takes a producer's queues from the list for ordered topics, if there is one. Consumers and
- * tools do not read it, so they see the group as it is.
+ * tools do not read it, so they see the real broker group.
  */
-function queueList(queues: QueueData, { brokerAddrs }: BrokerData, standIn: string): string {
+function queueList(queues: QueueData, { brokerAddrs }: BrokerData, alias: string): string {
   // Without a leader the follower has all sends wait.
-  const direct = brokerAddrs[MASTER_ID] === undefined ? standIn : queues.brokerName
+  const direct = brokerAddrs[MASTER_ID] === undefined ? alias : queues.brokerName
   const { writeQueueNums } = queues
   const count = Math.min(JAVA_DIRECT, Math.floor(MAX_LISTED / writeQueueNums) - 1)
-  const names = [...Array.from({ length: count }, () => direct), standIn]
+  const names = [...Array.from({ length: count }, () => direct), alias]
   return names.map((name) => `${name}:${writeQueueNums}`).join(';')
 }
 
 /** The Go client does not know that list. Nobody reads from these queues. */
-function writeQueues(queues: QueueData, standIn: string): QueueData[] {
+function writeQueues(queues: QueueData, alias: string): QueueData[] {
   const more = { ...queues, perm: TopicPerm.WRITE, readQueueNums: 0 }
   const direct = Array.from({ length: GO_DIRECT - 1 }, () => ({ ...more }))
-  return [...direct, { ...more, brokerName: standIn }]
+  return [...direct, { ...more, brokerName: alias }]
 }

@@ -1,9 +1,9 @@
 /**
- * Who asks for a route. RocketMQ's tools send the same request as its clients, but a tool has to
- * see a group as it is, without what helps clients over the loss of a leader. Clients ask for
- * nothing but routes. A Java client that asks for a retry topic is asked in turn, on the same
- * connection, whether it consumes in that group: tools do not. Invariant: a route waits for such an
- * answer only once on each connection without one, and not for longer than `RESPONSE_LIMIT_MS`.
+ * Classifies the senders of route requests. RocketMQ's tools send the same request as its clients,
+ * but must see the real broker group, without the failover alias. Clients request nothing but
+ * routes. A Java client that requests a retry topic's route is probed, on the same connection, for
+ * whether it consumes in that consumer group: tools do not. Invariant: on a connection that does
+ * not respond, a route waits only once, and for at most `RESPONSE_LIMIT_MS`.
  */
 import {
   encodeCommand,
@@ -19,22 +19,22 @@ import type { Timers } from '../timers.ts'
 const RESPONSE_LIMIT_MS = 500
 const MAX_GROUPS = 1_000
 
-interface Question {
+interface Probe {
   readonly group: string
-  /** The route was given already: undefined. */
-  answerRoute: (() => void) | undefined
+  /** Undefined once the route was sent. */
+  sendRoute: (() => void) | undefined
   readonly cancel: () => void
 }
 
-interface Asker {
+interface ClientState {
   isTool: boolean
-  /** It did not answer in time, as RocketMQ's proxy. */
+  /** It did not respond in time, like RocketMQ's proxy. */
   isSilent: boolean
   readonly consumesIn: Set<string>
   /** Broker groups to which its routes have led. */
   readonly brokerNames: Set<string>
   /** By their number on the connection. */
-  readonly questions: Map<number, Question>
+  readonly questions: Map<number, Probe>
 }
 
 export interface RequesterConnection {
@@ -46,7 +46,7 @@ type RouteRequest = Pick<RemotingCommand, 'language' | 'ext'>
 
 export class ClientClassifier {
   readonly #timers: Timers
-  readonly #askers = new Map<number, Asker>()
+  readonly #clients = new Map<number, ClientState>()
   #questions = 0
 
   constructor(timers: Timers) {
@@ -55,84 +55,85 @@ export class ClientClassifier {
 
   /** Any request came from this connection. */
   onRequest(connectionId: number, code: number): void {
-    if (code !== RequestCode.GET_ROUTEINFO_BY_TOPIC) this.#asker(connectionId).isTool = true
+    if (code !== RequestCode.GET_ROUTEINFO_BY_TOPIC) this.#client(connectionId).isTool = true
   }
 
   isTool(connectionId: number): boolean {
-    return this.#askers.get(connectionId)?.isTool === true
+    return this.#clients.get(connectionId)?.isTool === true
   }
 
-  /** Whether it is a Java client that consumes in the group with this retry topic. */
+  /** Whether it is a Java client in the consumer group of this retry topic. */
   consumes(connectionId: number, topic: string): boolean {
     return (
-      isRetryTopic(topic) && this.#askers.get(connectionId)?.consumesIn.has(groupOf(topic)) === true
+      isRetryTopic(topic) &&
+      this.#clients.get(connectionId)?.consumesIn.has(groupOf(topic)) === true
     )
   }
 
   onRoute(connectionId: number, { brokerDatas }: Pick<TopicRouteData, 'brokerDatas'>): void {
-    const { brokerNames } = this.#asker(connectionId)
+    const { brokerNames } = this.#client(connectionId)
     for (const { brokerName } of brokerDatas) brokerNames.add(brokerName)
   }
 
-  /** The broker groups of the topics for which it has asked. */
+  /** The broker groups of the topics whose routes it has requested. */
   brokerNamesOf(connectionId: number): Iterable<string> {
-    return this.#askers.get(connectionId)?.brokerNames ?? []
+    return this.#clients.get(connectionId)?.brokerNames ?? []
   }
 
-  /** False: there is nothing to find out, and `answerRoute` will not be called. */
-  ask(connection: RequesterConnection, request: RouteRequest, answerRoute: () => void): boolean {
+  /** False: there is nothing to find out, and `sendRoute` will not be called. */
+  ask(connection: RequesterConnection, request: RouteRequest, sendRoute: () => void): boolean {
     const { topic } = request.ext
     if (request.language !== 'JAVA' || topic === undefined || !isRetryTopic(topic)) return false
     const group = groupOf(topic)
-    const asker = this.#asker(connection.id)
-    const { isTool, isSilent, consumesIn, questions } = asker
+    const client = this.#client(connection.id)
+    const { isTool, isSilent, consumesIn, questions } = client
     if (isTool || isSilent || consumesIn.has(group)) return false
     if (consumesIn.size + questions.size >= MAX_GROUPS) return false
     const opaque = this.#questions++ & 0x7fffffff
     const cancel = this.#timers.after(RESPONSE_LIMIT_MS, () => {
-      asker.isSilent = true
-      giveRoute(questions.get(opaque))
+      client.isSilent = true
+      releaseRoute(questions.get(opaque))
     })
-    questions.set(opaque, { group, answerRoute, cancel })
+    questions.set(opaque, { group, sendRoute, cancel })
     const code = RequestCode.GET_CONSUMER_RUNNING_INFO
     const ext = { consumerGroup: group, clientId: '', jstackEnable: 'false' }
     connection.outbox.write(encodeCommand({ code, ext, opaque }))
     return true
   }
 
-  /** An answer also counts when it comes late. */
+  /** A late response also counts. */
   onAnswer(connectionId: number, { opaque, code }: Pick<RemotingCommand, 'opaque' | 'code'>): void {
-    const asker = this.#askers.get(connectionId)
-    const question = asker?.questions.get(opaque)
-    if (asker === undefined || question === undefined) return
-    asker.questions.delete(opaque)
-    asker.isSilent = false
-    if (code === ResponseCode.SUCCESS) asker.consumesIn.add(question.group)
-    giveRoute(question)
+    const client = this.#clients.get(connectionId)
+    const question = client?.questions.get(opaque)
+    if (client === undefined || question === undefined) return
+    client.questions.delete(opaque)
+    client.isSilent = false
+    if (code === ResponseCode.SUCCESS) client.consumesIn.add(question.group)
+    releaseRoute(question)
   }
 
   onClosed(connectionId: number): void {
-    for (const { cancel } of this.#askers.get(connectionId)?.questions.values() ?? []) cancel()
-    this.#askers.delete(connectionId)
+    for (const { cancel } of this.#clients.get(connectionId)?.questions.values() ?? []) cancel()
+    this.#clients.delete(connectionId)
   }
 
   close(): void {
-    for (const connectionId of [...this.#askers.keys()]) this.onClosed(connectionId)
+    for (const connectionId of [...this.#clients.keys()]) this.onClosed(connectionId)
   }
 
-  #asker(connectionId: number): Asker {
-    let asker = this.#askers.get(connectionId)
-    if (asker === undefined) {
-      asker = {
+  #client(connectionId: number): ClientState {
+    let client = this.#clients.get(connectionId)
+    if (client === undefined) {
+      client = {
         isTool: false,
         isSilent: false,
         consumesIn: new Set(),
         brokerNames: new Set(),
         questions: new Map(),
       }
-      this.#askers.set(connectionId, asker)
+      this.#clients.set(connectionId, client)
     }
-    return asker
+    return client
   }
 }
 
@@ -140,10 +141,10 @@ function groupOf(retryTopic: string): string {
   return retryTopic.slice(RETRY_TOPIC_PREFIX.length)
 }
 
-function giveRoute(question: Question | undefined): void {
-  const answerRoute = question?.answerRoute
-  if (question === undefined || answerRoute === undefined) return
-  question.answerRoute = undefined
+function releaseRoute(question: Probe | undefined): void {
+  const sendRoute = question?.sendRoute
+  if (question === undefined || sendRoute === undefined) return
+  question.sendRoute = undefined
   question.cancel()
-  answerRoute()
+  sendRoute()
 }

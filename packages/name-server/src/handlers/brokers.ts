@@ -96,7 +96,7 @@ export const addWritePermission: Handler = (request, context) => {
   return { code: ResponseCode.SUCCESS, ext: { addTopicCount: String(addTopicCount) } }
 }
 
-/** 322 QUERY_DATA_VERSION: tells a broker whether it has to send its topics again. */
+/** 322 QUERY_DATA_VERSION: whether a broker has to register its topics again. */
 export const queryDataVersion: Handler = (request, context) => {
   const brokerName = requireName(request.ext, 'brokerName')
   const brokerAddr = requireAddress(request.ext, 'brokerAddr')

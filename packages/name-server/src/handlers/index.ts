@@ -1,4 +1,4 @@
-/** The request codes that this name server handles. Every other one is answered with code 3. */
+/** The request codes that this name server handles. Any other gets response code 3. */
 import * as brokers from './brokers.ts'
 import * as config from './config.ts'
 import type { Handler } from './handler.ts'

@@ -1,6 +1,6 @@
 /**
- * What travels with a gRPC call between the thread that has the client's socket and the broker
- * thread that handles it, perhaps on another replica: the header fields of `GRPC_CALL`.
+ * The header fields of `GRPC_CALL`, which carry a gRPC call from the thread that owns the client's
+ * socket to the broker thread that handles it, possibly on another replica.
  */
 
 /** `MQv2-HMAC-SHA1 Credential=key/region/…, SignedHeaders=x-mq-date-time, Signature=hex` */
@@ -22,9 +22,9 @@ export function clientKeyOf(ext: Readonly<Record<string, string>>): string {
 
 /** The request's field `hop`. Replicas that cannot forward to other broker groups send none. */
 export const Hop = {
-  /** The response may ask for forwarding. */
+  /** The response may request forwarding. */
   FIRST: 'first',
-  /** Another broker group has chosen this one, which therefore does its own part and no more. */
+  /** Another broker group forwarded the call, so it is handled locally and not forwarded again. */
   FORWARDED: 'forwarded',
 } as const
 
@@ -48,7 +48,7 @@ export interface ReceivedMessages {
 }
 
 /**
- * For so long a renewal hides a message. No retry policy asks for this time, so a checkpoint with
- * another one shows that the consumer has set it, and renewals leave that one alone.
+ * The invisible time of a renewal. No retry policy uses this value, so a checkpoint with another
+ * one was set by the consumer, and renewals leave it alone.
  */
 export const RENEWED_MS = 59_999

@@ -1,4 +1,4 @@
-/** A `Resource`, for code that reads and writes messages field by field. */
+/** Reads and writes a `Resource`, for code that handles protobuf messages field by field. */
 import type { Fields, MessageWriter } from '@ringledger/grpc'
 import { proto } from './schema.ts'
 

@@ -1,4 +1,4 @@
-/** The kinds of messages that gRPC clients tell apart, and which ones a topic takes. */
+/** The message types of gRPC clients, and which of them a topic accepts. */
 
 export type MessageType = (typeof MessageType)[keyof typeof MessageType]
 export const MessageType = {
@@ -19,7 +19,7 @@ const BY_ATTRIBUTE: ReadonlyMap<string, MessageType> = new Map<string, MessageTy
   ['LITE', MessageType.LITE],
   ['PRIORITY', MessageType.PRIORITY],
 ])
-/** A topic that says nothing takes what clients of every protocol send. */
+/** A topic without `message.type` accepts the types that clients of every protocol send. */
 const ANY: readonly MessageType[] = [
   MessageType.NORMAL,
   MessageType.FIFO,

@@ -1,6 +1,6 @@
 /**
- * The messages of `apache.rocketmq.v2.MessagingService` (rocketmq-apis), with the fields that the
- * broker uses. Owns their field numbers: no other source has one.
+ * The protobuf messages of `apache.rocketmq.v2.MessagingService` (rocketmq-apis), with the fields
+ * that the broker uses. Field numbers are defined only here.
  */
 import { Codec, type Decoded, type Draft, prefixed } from '@ringledger/grpc'
 

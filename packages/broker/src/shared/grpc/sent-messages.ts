@@ -1,13 +1,13 @@
 /**
- * Reads what a gRPC client sends into the form in which the broker takes messages. Owns the rule
- * that no text of a client is taken for two properties.
+ * Converts and validates the messages that a gRPC client sends. Invariant: client input cannot
+ * inject property separators.
  */
 import { MAX_PROPERTIES_BYTES, MessageSysFlag, PropertyName } from '@ringledger/protocol'
 import { MessageType } from './message-types.ts'
 import { Encoding, type Proto } from './schema.ts'
 import { GrpcCode, GrpcError } from './status.ts'
 
-/** Leaves room for the properties that the broker adds. */
+/** Leaves space for the properties that the broker adds. */
 export const MAX_SENT_PROPERTIES_BYTES: number = MAX_PROPERTIES_BYTES - 512
 const SYSTEM_PROPERTIES: ReadonlySet<string> = new Set(Object.values(PropertyName))
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they separate properties
@@ -30,7 +30,7 @@ export function readMessage(message: Proto<'Message'>): SentMessage {
   for (const { name, value } of userProperties) {
     const code = GrpcCode.ILLEGAL_MESSAGE_PROPERTY_KEY
     if (SYSTEM_PROPERTIES.has(name)) {
-      throw new GrpcError(code, `the property ${name} is the system's`)
+      throw new GrpcError(code, `the property ${name} is reserved for the system`)
     }
     if (name === '') throw new GrpcError(code, 'a property has no name')
     properties.set(checked(name, 'the name of a property', code), checked(value, name, code))
@@ -41,7 +41,7 @@ export function readMessage(message: Proto<'Message'>): SentMessage {
     sysFlag |= MessageSysFlag.TRANSACTION_PREPARED_TYPE
     properties.set(PropertyName.TRANSACTION_PREPARED, 'true')
   }
-  // As RocketMQ's proxy does: the producers of a topic are asked how its transactions ended.
+  // As in RocketMQ's proxy: transaction check-backs go to the producers of the topic.
   properties.set(PropertyName.PRODUCER_GROUP, topic.name)
   checkSize(properties)
   const { messageId: id, bornTimestamp: bornMs } = system
@@ -85,11 +85,11 @@ function set(properties: Map<string, string>, name: string, value: string): void
 
 function tagOf(tag: string): string {
   const code = GrpcCode.ILLEGAL_MESSAGE_TAG
-  if (tag.includes('|')) throw new GrpcError(code, 'a tag has no |')
+  if (tag.includes('|')) throw new GrpcError(code, 'a tag must not contain |')
   return checked(tag, 'the tag', code)
 }
 
-/** These characters stand between the properties of a stored message. */
+/** Control characters separate the properties of a stored message. */
 function checked(text: string, what: string, code: GrpcCode): string {
   if (!CONTROL_CHARACTERS.test(text)) return text
   throw new GrpcError(code, `${what} has a control character`)

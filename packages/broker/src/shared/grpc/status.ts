@@ -1,4 +1,4 @@
-/** RocketMQ's results for gRPC clients, and which one stands for which answer of a handler. */
+/** RocketMQ's gRPC status codes, and their mapping from remoting response codes. */
 import type { MessageWriter } from '@ringledger/grpc'
 import { ResponseCode } from '@ringledger/protocol'
 import type { Response } from '../response-frames.ts'
@@ -51,7 +51,7 @@ export interface Status {
 
 export const OK: Status = { code: GrpcCode.OK, text: 'OK' }
 
-/** Thrown to answer a call with its code. */
+/** Thrown to fail a call with its code. */
 export class GrpcError extends Error {
   override readonly name = 'GrpcError'
   readonly status: Status
@@ -79,7 +79,7 @@ const CODES: ReadonlyMap<number, GrpcCode> = new Map<number, GrpcCode>([
   [ResponseCode.SUBSCRIPTION_PARSE_FAILED, GrpcCode.ILLEGAL_FILTER_EXPRESSION],
 ])
 
-/** What an answer of the broker's handlers means to a gRPC client. */
+/** The gRPC status for a handler's response. */
 export function statusOf({ code, remark }: Pick<Response, 'code' | 'remark'>): Status {
   if (code === ResponseCode.SUCCESS) return OK
   return { code: CODES.get(code) ?? GrpcCode.INTERNAL_SERVER_ERROR, text: remark ?? `code ${code}` }
@@ -102,8 +102,8 @@ export function commonStatus(results: readonly Status[]): Status {
 }
 
 /**
- * Go's push consumer takes a poll for unfinished that ends with MESSAGE_NOT_FOUND, and waits 23 s
- * for it when it shuts down. Any other code will do.
+ * Go's push consumer treats a poll that ends with MESSAGE_NOT_FOUND as unfinished, and waits 23 s
+ * for it at shutdown. Any other code works.
  */
 export function missesNotFound(language: string | undefined): boolean {
   return language === 'GO'

@@ -1,29 +1,29 @@
 /**
- * Takes gRPC calls to other broker groups. Runs in each thread with clients' sockets. Invariants:
- * every call gets a response, which says so if the call may have taken effect; calls to one group
- * keep their order; the calls in flight are bounded in number and size.
+ * Forwards gRPC calls to other broker groups. Runs in each thread with client sockets. Invariants:
+ * every call gets a response, which states if the call may have taken effect; calls to one broker
+ * group keep their order; the calls in flight are bounded in number and size.
  */
 import { RemotingClient, type TlsClientSettings } from '@ringledger/network'
 import { type Credentials, type RemotingCommand, ResponseCode } from '@ringledger/protocol'
 import { hostIn, vouchFor } from '../../shared/forwarded-address.ts'
-import { FORWARDED_FLAG, waitsForMessages } from '../../shared/leader-requests.ts'
+import { FORWARDED_FLAG, isLongPoll } from '../../shared/leader-requests.ts'
 
 export type ForwardedCall = Pick<RemotingCommand, 'code' | 'ext' | 'body' | 'language' | 'version'>
 export type CallResponse = Pick<RemotingCommand, 'code' | 'ext' | 'body' | 'remark'>
 
 export interface BrokerGroupForwarderDependencies {
-  /** With these a replica that has users vouches for the client's address. */
+  /** With authentication, these credentials sign the client's address. */
   readonly credentials: Credentials | undefined
-  /** Absent: clear text. */
+  /** Absent: plaintext. */
   readonly tls: TlsClientSettings | undefined
-  /** Another broker group says something to a client. */
+  /** A command from another broker group to a client. */
   onCommand(command: RemotingCommand): void
 }
 
 const MAX_CALLS = 50_000
 const MAX_BYTES = 32 * 1_024 * 1_024
 const CONNECT_TIMEOUT_MS = 1_000
-/** The other group may have to elect a leader first. */
+/** The other broker group may have to elect a leader first. */
 const RESPONSE_TIMEOUT_MS = 6_000
 const POLL_TIMEOUT_MS = 20_000 + RESPONSE_TIMEOUT_MS
 const IDLE_MS = 60_000
@@ -36,7 +36,7 @@ interface Link {
 
 export class BrokerGroupForwarder {
   readonly #dependencies: BrokerGroupForwarderDependencies
-  /** By the addresses of a group, so a route with another leader gets a new connection. */
+  /** By the addresses of a broker group, so a route with another leader gets a new connection. */
   readonly #links = new Map<string, Link>()
   readonly #awaited = new Set<Promise<unknown>>()
   #calls = 0
@@ -50,7 +50,7 @@ export class BrokerGroupForwarder {
   /** `replicas`: the first that can be reached gets the call. `from`: the client's address. */
   forward(replicas: readonly string[], call: ForwardedCall, from: string): Promise<CallResponse> {
     const response = this.#forward(replicas, call, from)
-    if (waitsForMessages(call)) return response
+    if (isLongPoll(call)) return response
     this.#awaited.add(response)
     return response.finally(() => this.#awaited.delete(response))
   }
@@ -72,7 +72,7 @@ export class BrokerGroupForwarder {
     let client: RemotingClient | undefined
     try {
       client = await link.client
-      const timeoutMs = waitsForMessages(call) ? POLL_TIMEOUT_MS : RESPONSE_TIMEOUT_MS
+      const timeoutMs = isLongPoll(call) ? POLL_TIMEOUT_MS : RESPONSE_TIMEOUT_MS
       const remark = this.#vouch(call, from)
       return await client.request({ ...call, flag: FORWARDED_FLAG, remark }, timeoutMs)
     } catch (error) {
@@ -117,7 +117,7 @@ export class BrokerGroupForwarder {
 
   async #connect(replicas: readonly string[], onClose: () => void): Promise<RemotingClient> {
     const { tls, onCommand } = this.#dependencies
-    let reason: unknown = new Error('the name servers know none of its replicas')
+    let reason: unknown = new Error('the name servers list none of its replicas')
     for (const address of replicas) {
       const options = { connectTimeoutMs: CONNECT_TIMEOUT_MS, maxPending: MAX_CALLS, tls }
       const client = new RemotingClient(options)

@@ -1,9 +1,11 @@
-/** The handles of messages, in calls that say what a client is done with, and in what it gets. */
+/**
+ * Extracts receipt handles from the gRPC calls that settle messages, and from receive responses.
+ */
 import { MESSAGE_PREFIX_BYTES } from '@ringledger/grpc'
 import { proto } from '../../shared/grpc/schema.ts'
 import type { DeliveredMessage } from './renewals.ts'
 
-/** None for other calls, and for those that are no protobuf: their handler says so. */
+/** None for other calls, or for malformed ones, which their handler rejects. */
 export function handlesIn(method: string, request: Buffer): string[] {
   try {
     if (method === 'AckMessage') {

@@ -1,7 +1,7 @@
-/** Language and release of a gRPC client, in the numbers and words that RocketMQ's tools know. */
+/** Maps a gRPC client's language and version to the codes that RocketMQ's tools use. */
 import { LANGUAGES, type Language, RocketMqVersion } from '@ringledger/protocol'
 
-/** What clients call themselves where the tools have another word. */
+/** Language names that differ between clients and tools. */
 const OTHER_WORDS: Readonly<Record<string, Language>> = {
   HTTP: 'NODE_JS',
   DOT_NET: 'DOTNET',

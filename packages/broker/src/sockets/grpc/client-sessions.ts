@@ -1,7 +1,7 @@
 /**
- * The gRPC clients of one thread with sockets, by user and client id: behind a load balancer the
- * calls of one client come on any connection, and at other threads and replicas too. Owns the rule
- * that a client keeps its messages while it is known or likely to be alive, and no longer.
+ * The gRPC client sessions of one thread, by user and client id: behind a load balancer, one
+ * client's calls arrive on any connection, and at other threads and replicas too. Invariant: a
+ * client's messages stay invisible while it is known or likely to be alive, and no longer.
  */
 import type { Call } from '@ringledger/grpc'
 import { type RemotingCommand, RequestCode } from '@ringledger/protocol'
@@ -14,7 +14,7 @@ type Ext = Readonly<Record<string, string>>
 /** A connection. It stays usable for `changeTime` while a session is attached to it. */
 export interface SessionConnection {
   readonly sessions: Set<ClientSession>
-  /** Asks in the name of the client whose call had `header`. */
+  /** Sends the request on behalf of the client whose call had `header`. */
   changeTime(header: Ext, request: Buffer, onDone: OnRenewed): void
   onDetached(): void
 }
@@ -51,7 +51,7 @@ export class ClientSessions {
     return session
   }
 
-  /** A broker says something to a client; on the connection `only`, or on any. */
+  /** Delivers a broker's command to a client, on the connection `only` or on any. */
   tell({ code, ext, body }: RemotingCommand, only?: SessionConnection): void {
     const { clientKey, clientId, liteTopic = '' } = ext
     if (code === RequestCode.GRPC_CALL) this.#sessions.get(clientKey ?? '')?.write(body, only)
@@ -106,7 +106,7 @@ export class ClientSession {
     return true
   }
 
-  /** A client that has ended may still acknowledge what it had, but it does not poll. */
+  /** A client that is shutting down may still acknowledge messages, but it does not poll. */
   onCall(isPoll: boolean): void {
     if (this.#silence !== undefined) this.#watch(isPoll ? BALANCED_SILENT_MS : this.#silentMs)
   }
@@ -140,7 +140,7 @@ export class ClientSession {
     if (connection === this.#carrier && this.#isDirect) this.release()
   }
 
-  /** Others get its messages. What it still acknowledges counts. */
+  /** Releases its messages for redelivery. Late acknowledgements still count. */
   release(): void {
     const carrier = this.#carrier
     this.#renewals?.close()
@@ -157,7 +157,7 @@ export class ClientSession {
     connection.onDetached()
   }
 
-  /** Without a telemetry stream it ends after `silentMs`, or at once if it has received nothing. */
+  /** Without a telemetry stream it expires after `silentMs`, or at once if it received nothing. */
   #watch(silentMs: number): void {
     clearTimeout(this.#silence)
     this.#silence = undefined

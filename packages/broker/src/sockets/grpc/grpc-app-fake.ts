@@ -1,4 +1,4 @@
-/** What an application does through a gRPC client, on a `GrpcCluster`. */
+/** Simulates an application that uses a gRPC client on a `GrpcCluster`. */
 import assert from 'node:assert/strict'
 import type { MessageName, Proto, ProtoDraft } from '../../shared/grpc/schema.ts'
 import { GrpcCode } from '../../shared/grpc/status.ts'

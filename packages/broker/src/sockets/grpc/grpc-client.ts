@@ -1,9 +1,9 @@
 /**
- * The connection of gRPC clients, as the broker sees its others: calls become requests that take
- * the way of all frames, also to the leader, and on to other broker groups if the response says so.
- * Owns these invariants: a request that finds no room stays here, and nothing more is read until it
- * has some; each call is answered once; the broker hears that the connection has closed only when
- * nothing is asked in its clients' name any more.
+ * Adapts a gRPC connection to the broker's connection interface: calls become remoting requests
+ * that follow the same path as all frames, including forwarding to the leader or to other broker
+ * groups. Invariants: a request for which there is no capacity stays here, and reading pauses
+ * meanwhile; each call gets one response; the broker sees the connection close only when no more
+ * requests are made on behalf of its clients.
  */
 import { randomUUID } from 'node:crypto'
 import {
@@ -43,7 +43,7 @@ import { ResponseOutbox } from './response-outbox.ts'
 import { bodyOf, merged, statusIn } from './responses.ts'
 import { StoredResponse, sendResponse } from './stored-response.ts'
 
-/** What takes the frames of all clients. */
+/** The consumer of all clients' frames. */
 export interface FrameGate {
   /** Takes frames from the front, and returns where the first one begins that it leaves. */
   onFrames(client: ClientConnection, frames: Buffer, start: number, end: number): number
@@ -59,7 +59,7 @@ export interface GrpcLimits {
   readonly sends: PlainSends
   readonly sessions: ClientSessions
   readonly forwarder: Pick<BrokerGroupForwarder, 'forward' | 'isIdle' | 'close'>
-  /** The broker thread looks at all sends then. */
+  /** If set, all sends go to the broker thread. */
   readonly needsSignatures: boolean
 }
 
@@ -69,8 +69,8 @@ const SERVICE = '/apache.rocketmq.v2.MessagingService/'
 const SEND_PATH = `${SERVICE}SendMessage`
 const TELEMETRY = 'Telemetry'
 const TERMINATION = 'NotifyClientTermination'
-/** Any node answers these. */
-const OF_ANY_NODE: ReadonlySet<string> = new Set([
+/** Any replica serves these. */
+const LOCAL_METHODS: ReadonlySet<string> = new Set([
   TELEMETRY,
   'Heartbeat',
   TERMINATION,
@@ -79,8 +79,8 @@ const OF_ANY_NODE: ReadonlySet<string> = new Set([
 ])
 const RECEIVE = 'ReceiveMessage'
 /** Properties and numbers beside the body. */
-const MESSAGE_ROOM_BYTES = 256 * 1_024
-/** Differs from that of every other thread with clients, also of other nodes. */
+const MESSAGE_OVERHEAD_BYTES = 256 * 1_024
+/** Unique among all threads with clients, also across brokers. */
 const NODE_NAME = randomUUID()
 const HEADERS = {
   clientId: 'x-mq-client-id',
@@ -94,11 +94,11 @@ const HEADER_NAMES = Object.entries(HEADERS)
 const NO_BODY = Buffer.alloc(0)
 const ENDED: CallResponse = {
   code: ResponseCode.POLLING_TIMEOUT,
-  remark: 'the client has ended',
+  remark: 'the client has shut down',
   ext: {},
   body: NO_BODY,
 }
-/** Each answer is read and written before the next one. */
+/** Shared, because each response is read and written before the next one. */
 const stored = new StoredResponse()
 
 type Ext = Readonly<Record<string, string>>
@@ -109,7 +109,7 @@ interface Pending {
   readonly method: string
   readonly header: Ext
   readonly frame: Buffer
-  /** Undefined: the client has given it up, or this replica has made the request. */
+  /** Undefined: the client cancelled it, or this replica made the request. */
   call: Call | undefined
   readonly onResponse: ((response: CallResponse) => void) | undefined
   /** The replicas of the broker group that has it now, if that is another one. */
@@ -126,8 +126,8 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
   readonly #limits: GrpcLimits
   readonly #http2: Http2Connection
   /**
-   * By the numbers of their requests, which are even. A send that takes the fast path has the
-   * number of its call, which is odd, and needs no place here.
+   * By request opaque, which is even. A send on the fast path uses its call id, which is odd, and
+   * needs no entry here.
    */
   readonly #pending = new Map<number, Pending>()
   #lastOpaque = 0
@@ -135,7 +135,7 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
   #ownRequests = 0
   /** `lingering`: the socket is closed, and the broker does not know yet. */
   #state: 'open' | 'lingering' | 'gone' = 'open'
-  /** Frames that found no room. */
+  /** Frames that wait for capacity. */
   #frames: Buffer[] = []
 
   constructor(connection: Connection, gate: FrameGate, limits: GrpcLimits) {
@@ -143,7 +143,7 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
     this.#gate = gate
     this.#limits = limits
     const { maxWaitingBytes, budget } = limits
-    const maxMessageBytes = limits.maxMessageBytes + MESSAGE_ROOM_BYTES
+    const maxMessageBytes = limits.maxMessageBytes + MESSAGE_OVERHEAD_BYTES
     this.#http2 = new Http2Connection({
       sink: connection.outbox,
       handler: this,
@@ -168,7 +168,7 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
     return this.#http2.take(bytes, start, end)
   }
 
-  /** Before the broker hears that the connection is closed. */
+  /** Called before the broker is notified of the close. */
   closed(): void {
     this.#http2.close()
     for (const session of [...this.sessions]) session.onClosed(this)
@@ -214,7 +214,7 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
     }
     const method = path.startsWith(SERVICE) ? path.slice(SERVICE.length) : ''
     if (method === '') {
-      call.end(GrpcStatus.UNIMPLEMENTED, `there is no ${path}`)
+      call.end(GrpcStatus.UNIMPLEMENTED, `unknown method ${path}`)
       return
     }
     const header = headerOf(call, method)
@@ -248,7 +248,7 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
     if (this.#limits.sessions.find(header)?.onTelemetryEnd(this, call)) this.#endReceives(header)
   }
 
-  /** The client takes no more messages, though it may wait for the answers, to end its process. */
+  /** The client accepts no more messages, but may wait for the responses before it exits. */
   #endReceives(client: Ext): void {
     const key = clientKeyOf(client)
     for (const pending of this.#pending.values()) {
@@ -261,7 +261,7 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
     this.onReadEnd()
   }
 
-  /** What a receive waits for would be given to nobody. It may be under way already. */
+  /** Cancels a receive, whose messages would reach nobody. They may be in flight already. */
   #giveUp(pending: Pending): void {
     const { method, header, replicas } = pending
     pending.call = undefined
@@ -306,7 +306,7 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
     if (end < all.length) this.#frames = [Buffer.from(all.subarray(end))]
   }
 
-  /** Returns where the first frame begins that found no room. Nothing more is read then. */
+  /** Returns the start of the first frame without capacity. Reading then pauses. */
   #offer(frames: Buffer, end: number): number {
     for (let at = 0; at < end; ) {
       at = this.#gate.onFrames(this, frames, at, end)
@@ -362,7 +362,7 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
     call?.answer(stored.bytes, 0, stored.end)
   }
 
-  /** The answer to a send that took the fast path, in other words than most. */
+  /** Handles a fast-path send response that `StoredResponse` did not recognize. */
   #onSent(call: Call, { code, remark, ext }: RemotingCommand): void {
     // The topic may have fewer queues than before.
     const topic = call.attachment as PlainTopic
@@ -389,7 +389,7 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
     else this.#onForwarding(pending, command, JSON.parse(ext.forward) as Forwarding)
   }
 
-  /** `own`: what this broker group has to say, if it has a part in the call. */
+  /** `own`: this broker group's response, if it has a part in the call. */
   #onForwarding(pending: Pending, own: CallResponse, forwarding: Forwarding): void {
     const { groups, queueId, registration } = forwarding
     const { method, header, call } = pending
@@ -453,7 +453,7 @@ function headerOf(call: Call, method: string): Record<string, string> {
 }
 
 function requestOf(ext: Ext, body: Buffer): ForwardedCall {
-  const isLocal = OF_ANY_NODE.has(ext.method ?? '')
+  const isLocal = LOCAL_METHODS.has(ext.method ?? '')
   const code = isLocal ? RequestCode.GRPC_CALL : RequestCode.GRPC_CALL_FOR_LEADER
   const [language, version] = [languageOf(ext.language), versionOf(ext.clientVersion)]
   return { code, ext, body, language, version }

@@ -172,7 +172,10 @@ export class FakeGroup {
   newThread(): GrpcLimits {
     const forward = (replicas: readonly string[], call: ForwardedCall, from: string) => {
       const target = this.#cluster.groups.find(({ address }) => address === replicas[0])
-      assert.ok(target !== undefined && target !== this, 'calls are forwarded to another group')
+      assert.ok(
+        target !== undefined && target !== this,
+        'calls are forwarded to another broker group',
+      )
       return target.#take(call, hostIn(from) as string)
     }
     const forwarder = { forward, isIdle: true, close: async () => {} }
@@ -208,7 +211,7 @@ export class FakeGroup {
     return Array.from({ length: queues }, (_, id) => this.broker.store.queues.maxOffset(topic, id))
   }
 
-  /** Lets the broker work, and delivers what it has said. False: it had nothing to say. */
+  /** Runs the broker and delivers its output. False: there was none. */
   turn(): boolean {
     const { broker } = this
     broker.run()
@@ -253,7 +256,7 @@ export class GrpcCluster {
     })
   }
 
-  /** As the main thread of `asker` reports it; each gets the groups in another order. */
+  /** As the main thread of `asker` reports it; each gets the broker groups in another order. */
   routeOf(topic: string, asker: FakeGroup): TopicRoute {
     const entries = this.groups.flatMap(({ name, broker, permission: perm, address }) => {
       const config = broker.agent.context.topics.get(topic)

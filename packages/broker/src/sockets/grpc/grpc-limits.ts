@@ -1,4 +1,6 @@
-/** What the gRPC clients of a thread share and may occupy, from the settings of the broker. */
+/**
+ * Derives the shared state and the resource limits of a thread's gRPC clients from the settings.
+ */
 import { ReadBudget } from '@ringledger/network'
 import type { NodeSettings } from '../../settings/node-settings.ts'
 import { BrokerGroupForwarder } from './broker-group-forwarder.ts'

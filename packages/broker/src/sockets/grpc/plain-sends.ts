@@ -1,9 +1,9 @@
 /**
- * Sends of gRPC clients as the frames that most other clients send, so that they take the same fast
- * path. Owns the rule that only ordinary messages to topics with a known number of queues go there:
- * the broker thread looks at all others, and its answers tell that number.
+ * Translates gRPC sends into remoting frames, so that they use the same fast path. Invariant: only
+ * normal messages to topics with a known queue count are translated; the broker thread handles all
+ * others, and its responses carry the queue count.
  *
- * This runs for each message. So it copies bytes from one form to the other, and makes no texts.
+ * This runs per message, so it copies bytes and creates no strings.
  */
 import { isUtf8 } from 'node:buffer'
 import { Fields } from '@ringledger/grpc'
@@ -21,12 +21,12 @@ import { Encoding, proto } from '../../shared/grpc/schema.ts'
 import { MAX_SENT_PROPERTIES_BYTES } from '../../shared/grpc/sent-messages.ts'
 
 const MAX_TOPICS = 10_000
-/** So often the broker thread looks again whether this broker group takes the sends. */
+/** Interval at which the broker thread rechecks that this broker group accepts the sends. */
 const KNOWN_MS = 15_000
 const FIRST_BYTES = 128 * 1_024
 const MAX_KEPT_BYTES = 1_024 * 1_024
 /** What a frame has besides the texts and the body of its message, at most. */
-const FRAME_ROOM_BYTES = 1_024
+const FRAME_OVERHEAD_BYTES = 1_024
 /** Where a binary header has the number of the request, and the length of its fields. */
 const OPAQUE_AT = FRAME_HEADER_AT + 5
 const FIELDS_LENGTH_AT = FRAME_HEADER_AT + 17
@@ -45,7 +45,7 @@ const RESOURCE = proto.numbers('Resource')
 const PROPERTY = proto.numbers('Property')
 const SYSTEM = proto.numbers('SystemProperties')
 
-/** A topic to which this thread may send by itself. */
+/** A topic whose sends this thread may translate. */
 export interface PlainTopic {
   readonly name: string
   readonly queues: number
@@ -103,7 +103,7 @@ export class PlainTopics {
     for (const name of [...this.#topics.keys()]) this.delete(name)
   }
 
-  /** Undefined: nobody has told how many queues it has. */
+  /** Undefined: its queue count is unknown. */
   get(name: string): PlainTopic | undefined {
     return this.#topics.get(name)
   }
@@ -160,7 +160,7 @@ export class PlainSends {
         topic = this.#addMessage(request, fields.start, end, opaque)
       }
     } catch {
-      // The broker thread says what is wrong with it.
+      // The broker thread reports the error.
     }
     this.usedBytes = topic === undefined ? from : this.#at
     return topic
@@ -196,7 +196,7 @@ export class PlainSends {
     if (topic === undefined || systemStart < 0) return undefined
     if (bodyEnd - bodyStart > this.#maxBodyBytes) return undefined
     const frameAt = this.usedBytes
-    this.#makeRoom(topic.begin.length + topic.property.length + end - start + FRAME_ROOM_BYTES)
+    this.#reserve(topic.begin.length + topic.property.length + end - start + FRAME_OVERHEAD_BYTES)
     this.#at = frameAt
     this.#copy(topic.begin, 0, topic.begin.length)
     const propertiesAt = this.#beginField('i')
@@ -383,7 +383,7 @@ export class PlainSends {
     this.#endField(valueAt)
   }
 
-  #makeRoom(sizeBytes: number): void {
+  #reserve(sizeBytes: number): void {
     const neededBytes = this.usedBytes + sizeBytes
     if (neededBytes <= this.bytes.length) return
     const larger = Buffer.allocUnsafeSlow(2 * neededBytes)
@@ -400,7 +400,7 @@ function isText(bytes: Buffer, start: number, end: number, text: string): boolea
   return true
 }
 
-/** Tags with a bar could not be asked for. */
+/** A subscription expression could not select a tag that contains `|`. */
 function hasBar(bytes: Buffer, start: number, end: number): boolean {
   for (let at = start; at < end; at++) if (bytes[at] === BAR) return true
   return false

@@ -1,19 +1,19 @@
 /**
- * Messages of a push consumer, which leaves it to the broker how long they are its own: they stay
- * so until the client acknowledges them or has gone. This runs at the node that has the client's
- * connection, so it also works where that node follows. Owns the rule that a renewal names the
- * handle that the client has: that one goes on standing for the message, also at the next leader.
+ * Renews the invisible time of a push consumer's messages until the client acknowledges them or
+ * disconnects. Runs on the replica that has the client's connection, so it also works on a
+ * follower. Invariant: a renewal uses the client's receipt handle, which stays valid, also after a
+ * failover.
  */
 import { RENEWED_MS, type ReceivedMessages } from '../../shared/grpc/call-header.ts'
 import { proto } from '../../shared/grpc/schema.ts'
 
-/** A message that nobody renews returns 10 s after it was received. */
+/** A message that is not renewed is redelivered 10 s after it was received. */
 const FIRST_AFTER_MS = 4_000
 const RENEW_AFTER_MS = 40_000
 /** After a renewal that has failed, as while there is no leader. */
 const RETRY_AFTER_MS = 500
 const MAX_FAILURES = 20
-/** So long a message waits whose client has gone. */
+/** Redelivery delay of a message whose client has disconnected. */
 const RETURN_MS = 1_000
 const MAX_MESSAGES = 100_000
 
@@ -30,12 +30,12 @@ interface Held extends DeliveredMessage {
   failures: number
 }
 
-/** `closed`: the client is done with the message, and has said so at another replica. */
+/** `closed`: the client has settled the message at another replica. */
 export type OnRenewed = (outcome: 'renewed' | 'closed' | 'failed') => void
 
 export interface RenewalsDependencies {
   nowMs(): number
-  /** Asks for another time for a message. */
+  /** Requests a new invisible time for a message. */
   changeTime(request: Buffer, onDone: OnRenewed): void
 }
 
@@ -76,7 +76,7 @@ export class Renewals {
     if (held !== undefined) this.#forget(held)
   }
 
-  /** The client has gone: others get all of its messages. */
+  /** The client has disconnected: all of its messages are redelivered. */
   close(): void {
     clearTimeout(this.#timer)
     for (const queue of this.#queues.values()) queue.clear()
@@ -130,7 +130,7 @@ export class Renewals {
   }
 }
 
-/** For a message that no client has: others get it. */
+/** The request that makes an undelivered message visible again. */
 export function redeliveryRequest(message: DeliveredMessage): Buffer {
   return changeRequest(message, RETURN_MS)
 }

@@ -1,13 +1,13 @@
 /**
- * Stands where other connections have their outbox: the broker writes remoting frames here, and
- * each of them is handed over as soon as it is complete.
+ * The outbox of a gRPC connection: the broker writes remoting frames here, and each is passed to a
+ * callback as soon as it is complete.
  */
 import type { ClientConnection } from '../client-connection.ts'
 
 const FIRST_BYTES = 64 * 1_024
 const MAX_KEPT_BYTES = 256 * 1_024
 const NO_BYTES = Buffer.alloc(0)
-/** Used by all clients of this thread in turn, so that a quiet one keeps no room. */
+/** Shared by all clients of this thread, so that an idle one holds no buffer. */
 let spare: Buffer = NO_BYTES
 
 /** The bytes are valid only during the call. */

@@ -1,4 +1,7 @@
-/** What a gRPC client gets for a call that failed on its way, or that several groups answered. */
+/**
+ * Builds the gRPC response for a call that failed before its handler, or that several broker groups
+ * served.
+ */
 import { MESSAGE_PREFIX_BYTES, prefixed } from '@ringledger/grpc'
 import { ResponseCode } from '@ringledger/protocol'
 import { framed, proto } from '../../shared/grpc/schema.ts'

@@ -1,7 +1,7 @@
 /**
- * Turns the answer to a send into a `SendMessageResponse`. Nearly all answers say that the message
- * is stored, in the same words (`hot-path/assembly/encode-responses.ts`); those are read where they
- * lie.
+ * Converts a remoting send response into a `SendMessageResponse`. Nearly all responses are
+ * successes with a fixed layout (`hot-path/assembly/encode-responses.ts`); those are parsed in
+ * place.
  */
 import { MESSAGE_PREFIX_BYTES, MessageWriter } from '@ringledger/grpc'
 import { FRAME_HEADER_AT } from '@ringledger/protocol'
@@ -27,7 +27,7 @@ const ENTRY = (proto.numbers('SendMessageResponse').entries << 3) | SIZED
 const ID = (RESULT.messageId << 3) | SIZED
 const OFFSET = RESULT.offset << 3
 
-/** Reads answers one after the other. */
+/** A reusable parser of send responses. */
 export class StoredResponse {
   opaque = 0
   /** The message for the client, with its prefix. */
@@ -36,14 +36,14 @@ export class StoredResponse {
   #at = 0
   #isKnown = true
 
-  /** False: the frame says something else, or in other words, and has to be decoded. */
+  /** False: the frame has another layout, and must be decoded in full. */
   read(frames: Buffer, start: number): boolean {
     this.#at = start + FRAME_HEADER_AT
     this.#isKnown = true
     this.#words(frames, OPENING)
     this.opaque = this.#number(frames)
     this.#skip(frames, QUEUE_ID)
-    // Other answers are long, and a text in them may end nowhere.
+    // Other responses are long, and a string in them may be unterminated.
     if (!this.#isKnown) return false
     this.#number(frames)
     this.#skip(frames, MESSAGE_ID)
@@ -116,7 +116,7 @@ export class StoredResponse {
   }
 }
 
-/** The same for any answer, also of a send that failed. */
+/** The same for any response, including that of a failed send. */
 export function sendResponse(messageId: string, status: Status, queueOffset: number): Buffer {
   const offset = status === OK ? queueOffset : undefined
   return framed('SendMessageResponse', { status, entries: [{ status, messageId, offset }] })

@@ -1,6 +1,7 @@
 /**
- * The names, ports and group addresses that `ringledger configure` gives to broker groups. Owns the
- * rule that all generated files agree on them, and that no option is written into a file unchecked.
+ * The names, ports and group addresses that `ringledger configure` assigns to broker groups.
+ * Invariants: all generated files agree on them, and every option is validated before it is
+ * written.
  */
 import { isIPv4 } from 'node:net'
 import { LedgerError } from '@ringledger/base'
@@ -45,7 +46,7 @@ export function planBrokerGroups(
   }
   if (!/^[\w.-]+$/.test(group)) reject(`--group "${group}": use letters, digits, "-", "_" and "."`)
   if (floatingIp !== undefined && loadBalancer !== undefined) {
-    reject('a broker group has one group address: give --floating-ip or --load-balancer, not both')
+    reject('a broker group has one group address: use --floating-ip or --load-balancer, not both')
   }
   if (floatingIp !== undefined) checkFloatingIps(floatingIp, servers, groups)
   if (loadBalancer !== undefined) checkLoadBalancer(loadBalancer, servers)
@@ -76,23 +77,26 @@ function checkFloatingIps(
   groups: number,
 ): void {
   for (const ip of ips) {
-    if (!isIPv4(ip)) reject(`--floating-ip "${ip}" is no IPv4 address`)
-    if (servers.includes(ip)) reject(`--floating-ip ${ip} belongs to a server; take an unused one`)
+    if (!isIPv4(ip)) reject(`--floating-ip "${ip}" is not an IPv4 address`)
+    if (servers.includes(ip))
+      reject(`--floating-ip ${ip} belongs to a broker host; use an unused address`)
   }
   if (ips.length !== groups || new Set(ips).size !== groups) {
     reject(
-      `a floating IP follows the leader of one broker group: give ${groups} different ones, separated by commas`,
+      `a floating IP follows the leader of one broker group: specify ${groups} different ` +
+        'ones, separated by commas',
     )
   }
 }
 
 function checkLoadBalancer(host: string, servers: readonly string[]): void {
   if (!isIPv4(host) && !HOST_NAME.test(host)) {
-    reject(`--load-balancer "${host}" is neither an IPv4 address nor a host name; give no port`)
+    reject(`--load-balancer "${host}" is neither an IPv4 address nor a host name; omit the port`)
   }
   if (servers.includes(host)) {
     reject(
-      `--load-balancer ${host} is one of the servers, and would fail with it; take another host, or --floating-ip`,
+      `--load-balancer ${host} is one of the broker hosts, and would fail with it; use ` +
+        'another host, or --floating-ip',
     )
   }
 }

@@ -164,13 +164,13 @@ test('options that cannot work are rejected before anything is written', (contex
     [{ groups: Number.NaN }, /from 1 to 9/],
     [{ group: '../a', groups: 2 }, /use letters/],
     [{ floatingIp: ['10.0.0.10'], loadBalancer: '10.0.0.9' }, /not both/],
-    [{ floatingIp: ['10.0.0.10/24'] }, /no IPv4 address/],
-    [{ floatingIp: [SERVERS[1]] }, /belongs to a server/],
-    [{ floatingIp: ['10.0.0.10'], groups: 3 }, /give 3 different ones/],
-    [{ floatingIp: ['10.0.0.10'], interface: 'a b' }, /no network interface's name/],
+    [{ floatingIp: ['10.0.0.10/24'] }, /not an IPv4 address/],
+    [{ floatingIp: [SERVERS[1]] }, /belongs to a broker host/],
+    [{ floatingIp: ['10.0.0.10'], groups: 3 }, /specify 3 different ones/],
+    [{ floatingIp: ['10.0.0.10'], interface: 'a b' }, /not a valid network interface name/],
     [{ floatingIp: ['240.0.0.10'] }, /with --interface/],
     [{ interface: 'eth0' }, /needs --floating-ip/],
-    [{ loadBalancer: '10.0.0.10:80' }, /give no port/],
+    [{ loadBalancer: '10.0.0.10:80' }, /omit the port/],
     [{ loadBalancer: SERVERS[0] }, /would fail with it/],
   ]) {
     assert.equal(runConfigure(SERVERS, { ...options, dir, ...more }), 1)

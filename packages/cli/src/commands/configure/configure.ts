@@ -1,7 +1,7 @@
 /**
- * `ringledger configure`: writes the configuration of broker groups on several servers. All servers
- * get the same files. Owns the rule that such a cluster is protected from its first start unless
- * the operator wants it open, and that secrets are in files for their owner alone.
+ * `ringledger configure`: generates the configuration of broker groups on several hosts, which all
+ * get the same files. Invariants: the cluster has authentication from its first start unless the
+ * operator passes `--open`, and only their owner can read the files with secrets.
  */
 import { randomBytes } from 'node:crypto'
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
@@ -76,7 +76,7 @@ export function runConfigure(servers: readonly string[], options: ConfigureOptio
     const directory = resolve(options.dir)
     writeNew(directory, files)
     const names = [...files.keys()].join(', ')
-    const target = groups.length > 1 ? `${DEFAULT_DIRECTORY} of every server` : 'every server'
+    const target = groups.length > 1 ? `${DEFAULT_DIRECTORY} of every host` : 'every host'
     process.stdout.write(`Wrote ${names} to ${directory}. Copy the folder to ${target}.\n`)
     process.stdout.write(failoverAdvice(servers, groups, options))
     return 0
@@ -109,7 +109,7 @@ function serverFiles(
       ...users,
       ...(open ? [] : [['authorizationEnabled', 'true'] as const]),
     ])
-    const head = '# Equal on all servers: each finds itself in dLegerPeers.\n'
+    const head = '# Identical on all hosts: each finds itself in dLegerPeers.\n'
     const text = `${head}${settings}${loadBalancerSettings(options.loadBalancer)}`
     files.set(isOnly ? 'broker.conf' : `${group.name}.conf`, text)
   }
@@ -128,7 +128,7 @@ function serverFiles(
     variables.push(`ROCKETMQ_ACCESS_KEY=${admin.name}`, `ROCKETMQ_SECRET_KEY=${admin.secret}`)
   }
   return files
-    .set('namesrv.conf', `# Equal on all servers.\n${nameServer}`)
+    .set('namesrv.conf', `# Identical on all hosts.\n${nameServer}`)
     .set('admin.env', `# For the shell of an administrator.\nexport ${variables.join(' ')}\n`)
 }
 
@@ -178,7 +178,10 @@ function failoverAdvice(
 ): string {
   const page = 'docs/operate/three-servers.md'
   if (floatingIp !== undefined) {
-    return `Clients need the floating IP: run keepalived with keepalived.conf on every server (${page}).\n`
+    return (
+      'Clients need the floating IP: run keepalived with keepalived.conf on every host ' +
+      `(${page}).\n`
+    )
   }
   if (loadBalancer !== undefined) {
     const hidden =
@@ -202,7 +205,7 @@ function failoverAdvice(
   ].join('\n')
 }
 
-/** `admin` is for people; as `node` the servers sign what they ask of one another. */
+/** `admin` is for operators; brokers sign their requests within the cluster as `node`. */
 function userSettings(admin: { name: string; secret: string }): [string, string][] {
   const first = { username: admin.name, password: admin.secret }
   const inner = { accessKey: 'node', secretKey: newSecret() }
@@ -217,11 +220,11 @@ function newSecret(): string {
   return randomBytes(SECRET_BYTES).toString('base64url')
 }
 
-/** Never over existing files: the group's secrets may be in them. */
+/** Never overwrites files: they may hold the cluster's secrets. */
 function writeNew(directory: string, files: ReadonlyMap<string, string>): void {
   const there = [...files.keys()].find((name) => existsSync(join(directory, name)))
   if (there !== undefined) {
-    const message = `${join(directory, there)} exists; remove it, or name another folder with --dir`
+    const message = `${join(directory, there)} exists; remove it, or choose another directory with --dir`
     throw new LedgerError('BAD_CONFIG', message)
   }
   try {
@@ -229,7 +232,7 @@ function writeNew(directory: string, files: ReadonlyMap<string, string>): void {
     for (const [name, text] of files) writeFileSync(join(directory, name), text, { mode: 0o600 })
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
-    const message = `cannot write to ${directory} (${code}); name another folder with --dir`
+    const message = `cannot write to ${directory} (${code}); choose another directory with --dir`
     throw new LedgerError('BAD_CONFIG', message, { cause: error })
   }
 }

@@ -1,4 +1,4 @@
-/** The haproxy.cfg that sends each broker group's connections to its leader. */
+/** Generates the haproxy.cfg that routes each broker group's connections to its leader. */
 import { VIP_PORT_DISTANCE } from '../../config/broker-group-conflicts.ts'
 import type { BrokerGroupPlan } from './broker-group-plan.ts'
 
@@ -39,5 +39,5 @@ export function haproxyConfig(
     ]
     return `\n${lines.join('\n  ')}\n`
   })
-  return `# For the load balancer. It belongs into /etc/haproxy.\n${DEFAULTS}${sections.join('')}`
+  return `# For the load balancer. Install it in /etc/haproxy.\n${DEFAULTS}${sections.join('')}`
 }

@@ -18,7 +18,10 @@ export function keepalivedConfig(
   device: string | undefined,
 ): string {
   if (device !== undefined && !/^[\w.-]{1,15}$/.test(device)) {
-    throw new LedgerError('BAD_CONFIG', `--interface "${device}" is no network interface's name`)
+    throw new LedgerError(
+      'BAD_CONFIG',
+      `--interface "${device}" is not a valid network interface name`,
+    )
   }
   const routerIds = new Set<number>()
   const instances = groups.map((group) => {
@@ -29,7 +32,7 @@ export function keepalivedConfig(
     routerIds.add(routerId)
     return instance(group, device ?? deviceFor(ip), routerId)
   })
-  return `# Equal on all servers. It belongs into /etc/keepalived, and needs curl.
+  return `# Identical on all hosts. Install it in /etc/keepalived; it needs curl.
 global_defs {
   vrrp_version 3
   enable_script_security
@@ -87,6 +90,7 @@ function deviceFor(ip: string): string {
   }
   throw new LedgerError(
     'BAD_CONFIG',
-    `no network interface of this host is in the subnet of ${ip}; name that of the servers with --interface`,
+    `no network interface of this host is in the subnet of ${ip}; specify the broker hosts' ` +
+      'interface with --interface',
   )
 }

@@ -94,9 +94,6 @@ test('aclEnable=true needs files that can be used', (context) => {
   assert.deepEqual(settings.aclFiles, { directory: join(home, 'conf', 'acl'), file })
   assert.equal(settings.access?.authenticationEnabled, true)
   assert.doesNotMatch(JSON.stringify([settings, [...effective]]), /secret-1/)
-  assert.match(
-    problem(...asked, 'authenticationEnabled=true', USER),
-    /two ways to protect a broker/,
-  )
+  assert.match(problem(...asked, 'authenticationEnabled=true', USER), /are mutually exclusive/)
   assert.equal(read('aclEnable=false').settings.aclFiles, undefined)
 })

@@ -1,6 +1,6 @@
 /**
- * Where RocketMQ 4's access control files are. Owns the rule that no broker starts with files that
- * it cannot use as they are meant, or that admit nobody.
+ * Locates and validates the ACL files of RocketMQ 4. Invariant: no broker starts with files that it
+ * cannot enforce as written, or that admit nobody.
  */
 import { join, resolve } from 'node:path'
 import { BadValue, type ConfigRemarks } from '@ringledger/base'
@@ -12,7 +12,7 @@ import { expandPath } from '../paths.ts'
 
 type AclPaths = NonNullable<NodeSettings['aclFiles']>
 
-/** RocketMQ's start scripts hand these variables to Java, where an option names another file. */
+/** RocketMQ's start scripts pass these variables to Java, where an option selects another file. */
 const FILE_OPTION = /-Drocketmq\.acl\.plain\.file=(\S+)/
 const USUAL_FILE = 'conf/plain_acl.yml'
 
@@ -29,7 +29,7 @@ export function aclPathsOf(
   }
   const { variables } = environment
   if (keys.rocketmqHome === '') {
-    reject(`set rocketmqHome, or ROCKETMQ_HOME: the rights are in ${USUAL_FILE} below it`)
+    reject(`set rocketmqHome, or ROCKETMQ_HOME: the ACLs are in ${USUAL_FILE} below it`)
     return {}
   }
   const home = expandPath(keys.rocketmqHome, { ...environment, rocketmqHome: '' })
@@ -39,23 +39,23 @@ export function aclPathsOf(
   }
   const options = `${variables.JAVA_OPT ?? ''} ${variables.JAVA_OPT_EXT ?? ''}`
   const file = resolve(home, FILE_OPTION.exec(options)?.[1] ?? USUAL_FILE)
-  const places = { directory: join(home, 'conf/acl'), file }
-  checkFiles(places, reject, (message) => remarks.warnings.push({ line, message }))
-  return { aclFiles: places }
+  const aclPaths = { directory: join(home, 'conf/acl'), file }
+  checkFiles(aclPaths, reject, (message) => remarks.warnings.push({ line, message }))
+  return { aclFiles: aclPaths }
 }
 
 function checkFiles(
-  places: AclPaths,
+  aclPaths: AclPaths,
   reject: (message: string) => void,
   warn: (message: string) => void,
 ): void {
   try {
-    const { accounts, openTo, paths, problems, warnings } = readAclFiles(places)
+    const { accounts, openTo, paths, problems, warnings } = readAclFiles(aclPaths)
     for (const problem of problems) reject(problem)
     for (const warning of warnings) warn(warning)
     if (problems.length > 0 || accounts.length + openTo.length > 0) return
-    const where = paths.length === 0 ? `no ${places.file}` : `no account in ${paths.join(', ')}`
-    reject(`there is ${where}, so every request would be refused`)
+    const where = paths.length === 0 ? `no ${aclPaths.file}` : `no account in ${paths.join(', ')}`
+    reject(`there is ${where}, so every request would be rejected`)
   } catch (error) {
     reject(`cannot read its files: ${(error as Error).message}`)
   }

@@ -6,7 +6,7 @@ import { type TestContext, test } from 'node:test'
 import type { ConfigRemarks } from '@ringledger/base'
 import { parseProperties } from '@ringledger/base/internal'
 import { makeSelfSigned } from '@ringledger/network'
-import { readClientTls, readTlsSettings, sayTls } from './tls-config.ts'
+import { describeTls, readClientTls, readTlsSettings } from './tls-config.ts'
 
 function read(text: string, variables: Record<string, string> = {}) {
   const remarks: ConfigRemarks = { problems: [], warnings: [] }
@@ -28,7 +28,7 @@ test('without settings a port takes TLS with a certificate of its own, as in Roc
   const { server, client, problems, warnings } = read('listenPort=1')
   assert.deepEqual([server.mode, server.selfSigned, client], ['permissive', true, undefined])
   assert.deepEqual([problems, warnings], [[], []])
-  assert.match(sayTls(server), /^TLS: permissive, with a self-signed certificate/)
+  assert.match(describeTls(server), /^TLS: permissive, with a self-signed certificate/)
 })
 
 test('the file of the server counts more than tls.properties, and that more than JAVA_OPT', (t) => {
@@ -46,7 +46,7 @@ test('the file of the server counts more than tls.properties, and that more than
   assert.equal(client?.verifiesServer, false, 'who demands TLS also speaks it')
   assert.equal(read('useTLS=false', { JAVA_OPT }).client, undefined)
   assert.ok(read('useTLS=true').client)
-  assert.equal(sayTls(server), `TLS: enforcing, with the certificate in ${certPath}`)
+  assert.equal(describeTls(server), `TLS: enforcing, with the certificate in ${certPath}`)
 })
 
 test('less protection than the settings ask for is refused', (t) => {
@@ -55,7 +55,7 @@ test('less protection than the settings ask for is refused', (t) => {
   const cases = [
     ['tls.server.mode=enforced', /tls.server.mode="enforced": must be one of disabled, /],
     ['tls.server.mode=enforcing\ntls.test.mode.enable=false', /there is no certificate/],
-    ['tls.server.need.client.auth=require', /the server needs a certificate, too/],
+    ['tls.server.need.client.auth=require', /verifying clients requires a server certificate/],
     [`${files}tls.server.authClient=true`, /needs tls.server.need.client.auth=require/],
     [`tls.server.certPath=${certPath}`, /needs its key/],
     ['tls.server.certPath=/none.pem\ntls.server.keyPath=/none.key', /there is no such file/],

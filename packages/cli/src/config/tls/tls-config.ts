@@ -1,7 +1,7 @@
 /**
- * Collects the settings for TLS from where RocketMQ's users have them: Java options of the start
- * script, `tls.properties`, and the configuration file of the server, which counts most. Owns the
- * rule that no server starts with less protection than they ask for.
+ * Collects the TLS settings from RocketMQ's usual sources: the Java options of the start script,
+ * `tls.properties`, and the server's configuration file, which takes precedence. Invariant: no
+ * server starts with less protection than they request.
  */
 
 import { readFileSync } from 'node:fs'
@@ -29,8 +29,8 @@ export function isTlsKey(key: string): boolean {
 }
 
 /**
- * What the server's own file says about TLS, for `-p`: whoever saves that as the new file keeps the
- * protection. Passwords are left out.
+ * The TLS settings of the server's own file, for `-p`, so that its output keeps the protection when
+ * saved as the new file. Passwords are left out.
  */
 export function writtenTls(entries: readonly ConfigEntry[]): [string, string][] {
   return entries
@@ -52,8 +52,8 @@ export function readTlsSettings(
   return { server, peers, client: clientSettings(keys, remarks) }
 }
 
-/** What the log of a server says about its port. */
-export function sayTls({ mode, selfSigned, certPath }: TlsSettings['server']): string {
+/** The log line that describes a server's TLS mode. */
+export function describeTls({ mode, selfSigned, certPath }: TlsSettings['server']): string {
   if (mode === 'disabled') return 'TLS: disabled'
   const certificate = selfSigned
     ? 'a self-signed certificate, generated at the first connection, which clients cannot verify'
@@ -61,7 +61,7 @@ export function sayTls({ mode, selfSigned, certPath }: TlsSettings['server']): s
   return `TLS: ${mode}, with ${certificate}`
 }
 
-/** For programs that are only clients. Undefined: they shall speak in clear text. */
+/** For programs that are only clients. Undefined: plaintext. */
 export function readClientTls(
   variables: Variables,
   isAsked: boolean,
@@ -113,7 +113,7 @@ function withLowerCase(entry: ConfigEntry): ConfigEntry {
   return /path|password$/i.test(entry.key) ? entry : { ...entry, value: entry.value.toLowerCase() }
 }
 
-/** RocketMQ's start scripts hand these variables to Java, where `-Dkey=value` sets an option. */
+/** RocketMQ's start scripts pass these variables to Java, where `-Dkey=value` sets an option. */
 function javaOptions(variables: Variables): ConfigEntry[] {
   const text = `${variables.JAVA_OPT ?? ''} ${variables.JAVA_OPT_EXT ?? ''}`
   return [...text.matchAll(/-D(tls\.[\w.]+)=("[^"]*"|'[^']*'|\S*)/g)].map(([, key, value]) => ({
@@ -164,13 +164,15 @@ function serverSettings(keys: TlsKeys, remarks: ConfigRemarks): TlsSettings['ser
   if (mode === 'disabled') return { ...server, mode }
   if (verifiesClients && clientCertificate === 'none') {
     reject(
-      'tls.server.authClient=true needs tls.server.need.client.auth=require, or optional: no client is asked for a certificate',
+      'tls.server.authClient=true needs tls.server.need.client.auth=require, or optional: ' +
+        'otherwise no client certificate is requested',
     )
   }
   if (selfSigned) {
     if (clientCertificate === 'require' || verifiesClients) {
       reject(
-        'clients shall be checked, so the server needs a certificate, too: set tls.server.certPath and tls.server.keyPath, and not tls.test.mode.enable',
+        'verifying clients requires a server certificate: set tls.server.certPath and ' +
+          'tls.server.keyPath, and not tls.test.mode.enable',
       )
     }
     if (files.certPath !== '') {

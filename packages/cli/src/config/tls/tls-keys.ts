@@ -1,4 +1,6 @@
-/** RocketMQ's settings for TLS, with the names that its `tls.properties` and Java options have. */
+/**
+ * The schema of the TLS settings, with the names of RocketMQ's `tls.properties` and Java options.
+ */
 
 import {
   BadValue,
@@ -12,7 +14,7 @@ import { splitList } from '@ringledger/base/internal'
 import { loadBalancers, TLS_MODES, type TlsMode } from '@ringledger/network'
 
 const path = (doc: string) => textSetting({ doc, defaultValue: '' })
-/** Empty: as the documentation says. */
+/** Empty: the default depends on other settings, as `doc` describes. */
 const yesOrNo = (doc: string): Setting<'' | 'true' | 'false'> => ({
   doc,
   defaultValue: '',

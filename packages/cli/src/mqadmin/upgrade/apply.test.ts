@@ -121,7 +121,7 @@ test('invalid members end with 64 and the reason', async () => {
   for (const [peers, self, pattern] of [
     [PEERS, 'n3', /option --self: n3 is not one of the peers \(n0, n1, n2\)/],
     ['n0-10.0.0.1', 'n0', /is not host:port/],
-    ['n0-10.0.0.1:1;n0-10.0.0.2:1', 'n0', /is there twice/],
+    ['n0-10.0.0.1:1;n0-10.0.0.2:1', 'n0', /is listed twice/],
     ['n0-10.0.0.1:1;n1-10.0.0.1:1', 'n0', /same address/],
   ] as const) {
     const { code, err } = await apply(path, '--group', 'g', '--peers', peers, '--self', self)

@@ -2,17 +2,17 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { ConfigRemarks } from '@ringledger/base'
 import { parseProperties } from '@ringledger/base/internal'
-import { checkJavaOptions, withoutMissingParts } from './missing-parts.ts'
+import { checkJavaOptions, withoutUnsupportedFeatures } from './unsupported-features.ts'
 
 function read(text: string): ConfigRemarks & { keys: string[] } {
   const remarks: ConfigRemarks = { problems: [], warnings: [] }
-  const left = withoutMissingParts(parseProperties(Buffer.from(text)).entries, remarks)
+  const left = withoutUnsupportedFeatures(parseProperties(Buffer.from(text)).entries, remarks)
   return { ...remarks, keys: left.map(({ key }) => key) }
 }
 
 test('a protection that is not there is a problem with its line and reason', () => {
   const cases = [
-    ['aclEnable=true', /^aclEnable=true: only brokers have .* plain_acl.yml/],
+    ['aclEnable=true', /^aclEnable=true: only brokers support .* plain_acl.yml/],
     ['authenticationEnabled = TRUE', /no access control/],
     ['authorizationEnabled=1', /no access control/],
     ['configBlackList=configBlackList;autoCreateTopicEnable', /cannot lock single settings/],

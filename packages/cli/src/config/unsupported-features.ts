@@ -1,13 +1,15 @@
 /**
- * Settings for parts of RocketMQ that RingLedger lacks, with what that means for the operator. Owns
- * the rule that no server starts without a protection that its configuration asks for.
+ * Settings for RocketMQ features that RingLedger lacks, and the consequences for the operator.
+ * Invariant: no server starts without a protection that its configuration requests.
  */
 import type { ConfigEntry, ConfigRemarks } from '@ringledger/base'
 
 const NO_ACCESS_CONTROL =
-  'RingLedger has no access control here: whoever reaches the port could do everything. Remove the setting if only trusted machines reach it'
+  'RingLedger has no access control here: everybody who reaches the port would have all ' +
+  'permissions. Remove the setting if only trusted hosts reach it'
 const NO_OLD_ACCESS_CONTROL =
-  'only brokers have the access control of plain_acl.yml, and only when their own configuration file asks for it. Move the setting there'
+  'only brokers support the ACLs of plain_acl.yml, and only when their own configuration ' +
+  'file enables them. Move the setting there'
 const NO_LOCKED_SETTINGS =
   'RingLedger cannot lock single settings: mqadmin could change them while the server runs. Remove the setting if its users are trusted'
 
@@ -36,7 +38,10 @@ const EFFECTS: ReadonlyMap<string, readonly [when: RegExp, effect: string]> = ne
   ],
   [
     'storeType',
-    [/rocksdb/i, 'topics, groups and queues that RocketMQ keeps in RocksDB are missing here'],
+    [
+      /rocksdb/i,
+      'topics, consumer groups and queues that RocketMQ keeps in RocksDB are missing here',
+    ],
   ],
   [
     'messageStorePlugIn',
@@ -48,7 +53,7 @@ const EFFECTS: ReadonlyMap<string, readonly [when: RegExp, effect: string]> = ne
  * Checks the settings that this file knows, and returns all others. `supported`: what this server
  * has.
  */
-export function withoutMissingParts(
+export function withoutUnsupportedFeatures(
   entries: readonly ConfigEntry[],
   remarks: ConfigRemarks,
   supported: ReadonlySet<string> = new Set(),
@@ -70,7 +75,7 @@ export function withoutMissingParts(
   return entries.filter(({ key }) => !isMissing(key))
 }
 
-/** RocketMQ's start scripts hand these variables to Java, where `-Dkey=value` sets an option. */
+/** RocketMQ's start scripts pass these variables to Java, where `-Dkey=value` sets an option. */
 export function checkJavaOptions(
   variables: Readonly<Record<string, string | undefined>>,
   remarks: ConfigRemarks,
