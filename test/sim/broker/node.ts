@@ -15,7 +15,7 @@ import { type ProcessHost, SimProcess } from './process.ts'
 import { addressOf, nodeSettingsOf } from './settings.ts'
 
 /** The log line of a start that gives up queues and index, unless a reset of the log forces it. */
-const REBUILD = /and key index from the log: (?!the log begins behind them)/
+const REBUILD = /and key index from the log: (?!the log starts after the dispatch checkpoint)/
 
 export class SimNode implements ProcessHost {
   readonly world: Environment

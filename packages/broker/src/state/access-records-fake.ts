@@ -1,4 +1,4 @@
-/** Records of users and rights that collide with one another, for tests of the tables. */
+/** Conflicting user and ACL records, for tests of the tables. */
 import { subjectOf } from './access-rows.ts'
 import type { AccessRecord } from './access-tables.ts'
 

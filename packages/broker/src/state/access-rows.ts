@@ -1,7 +1,7 @@
 /**
- * Users and their rights as RocketMQ 5 writes them: the rows of the replicated tables, and the
- * check of what a client, a file or a record gives. Invariant: a row that passed has known words
- * only, and at most one entry for each resource of a policy.
+ * Users and ACLs in RocketMQ 5's format: the rows of the replicated tables, and their validation
+ * for requests, files and records. Invariant: a valid row has only known enum values, and at most
+ * one entry per resource in a policy.
  */
 import { BlockList, isIP } from 'node:net'
 import { isObject } from './configs.ts'
@@ -24,12 +24,12 @@ export interface PolicyEntry {
 }
 
 export interface Policy {
-  /** Default policies count only where no custom one fits. */
+  /** Default policies apply only if no custom policy matches. */
   readonly policyType: 'Custom' | 'Default'
   readonly entries: readonly PolicyEntry[]
 }
 
-/** All rights of a user. */
+/** All permissions of a user. */
 export interface AclRow {
   /** `User:name` */
   readonly subject: string
@@ -57,26 +57,26 @@ export function usernameOf(subject: string): string | undefined {
   return isUser && colon + 1 < subject.length ? subject.slice(colon + 1) : undefined
 }
 
-/** The user in `value`, or a text that says what is wrong with it and never has the password. */
+/** Returns the user in `value`, or an error text that never contains the password. */
 export function readUser(value: unknown): UserRow | string {
-  if (!isObject(value)) return 'a user is an object'
+  if (!isObject(value)) return 'a user must be an object'
   const { username, password } = value
   if (!isFilled(username)) return 'username can not be blank'
   if (!isFilled(password)) return 'password can not be blank'
   if (username.length > MAX_NAME || password.length > MAX_NAME) {
-    return `username and password have at most ${MAX_NAME} characters`
+    return `username and password must have at most ${MAX_NAME} characters`
   }
-  if (/\p{Cc}/u.test(username)) return 'username has a control character'
+  if (/\p{Cc}/u.test(username)) return 'username must not contain control characters'
   const userType = wordIn(['Super', 'Normal'] as const, value.userType ?? 'Normal')
   const userStatus = wordIn(['enable', 'disable'] as const, value.userStatus ?? 'enable')
-  if (userType === undefined) return 'userType is Super or Normal'
-  if (userStatus === undefined) return 'userStatus is enable or disable'
+  if (userType === undefined) return 'userType must be Super or Normal'
+  if (userStatus === undefined) return 'userStatus must be enable or disable'
   return { username, password, userType, userStatus }
 }
 
-/** The rights in `value`, or a text that says what is wrong with them. */
+/** Returns the ACL in `value`, or an error text. */
 export function readAcl(value: unknown): AclRow | string {
-  if (!isObject(value)) return 'rights are an object'
+  if (!isObject(value)) return 'an ACL must be an object'
   const { subject, policies } = value
   const username = typeof subject === 'string' ? usernameOf(subject) : undefined
   if (username === undefined) return 'The subject type is null.'
@@ -99,12 +99,12 @@ function readPolicy(
   policy: unknown,
   known: Map<Policy['policyType'], Map<string, PolicyEntry>>,
 ): string | undefined {
-  if (!isObject(policy)) return 'a policy is an object'
+  if (!isObject(policy)) return 'a policy must be an object'
   const policyType = wordIn(['Custom', 'Default'] as const, policy.policyType ?? 'Custom')
-  if (policyType === undefined) return 'policyType is Custom or Default'
+  if (policyType === undefined) return 'policyType must be Custom or Default'
   const { entries } = policy
   if (!Array.isArray(entries) || entries.length === 0) return 'The policy entries is empty.'
-  if (entries.length > MAX_ENTRIES) return `a policy has at most ${MAX_ENTRIES} entries`
+  if (entries.length > MAX_ENTRIES) return `a policy must have at most ${MAX_ENTRIES} entries`
   const ofType = known.get(policyType) ?? new Map<string, PolicyEntry>()
   known.set(policyType, ofType)
   for (const value of entries) {
@@ -116,7 +116,7 @@ function readPolicy(
 }
 
 function readEntry(value: unknown): PolicyEntry | string {
-  if (!isObject(value)) return 'a policy entry is an object'
+  if (!isObject(value)) return 'a policy entry must be an object'
   const resource = readResource(value.resource)
   if (resource === undefined) return 'The resource is null.'
   const actions = readActions(value.actions)
@@ -125,14 +125,14 @@ function readEntry(value: unknown): PolicyEntry | string {
   if (decision === undefined) return 'The decision is null or illegal.'
   const sourceIps = value.sourceIps ?? []
   if (!Array.isArray(sourceIps) || sourceIps.length > MAX_ADDRESSES) {
-    return `sourceIps is a list of at most ${MAX_ADDRESSES} addresses`
+    return `sourceIps must be a list of at most ${MAX_ADDRESSES} addresses`
   }
   if (addressesIn(sourceIps) === undefined) return 'The source ip is invalid.'
   const entry = { resource, actions, decision }
   return sourceIps.length === 0 ? entry : { ...entry, sourceIps: [...sourceIps] }
 }
 
-/** The resource in its usual spelling. What stands behind the first asterisk does not count. */
+/** Normalizes a resource. Anything after the first asterisk is ignored. */
 export function readResource(value: unknown): string | undefined {
   if (typeof value !== 'string') return undefined
   const text = value.trim()
@@ -177,7 +177,7 @@ function isFilled(value: unknown): value is string {
   return typeof value === 'string' && value.trim() !== ''
 }
 
-/** The word in the list's spelling; RocketMQ does not look at the case either. */
+/** Matches case-insensitively, as RocketMQ does, and returns the list's spelling. */
 function wordIn<Word extends string>(words: readonly Word[], value: unknown): Word | undefined {
   const text = typeof value === 'string' ? value.toLowerCase() : undefined
   return words.find((word) => word.toLowerCase() === text)

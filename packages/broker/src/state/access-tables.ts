@@ -1,6 +1,6 @@
 /**
- * Users and their rights, the same on every node. Owns the rules that a user who is deleted has no
- * rights any more, and that the tables stay below their limits.
+ * The replicated tables of users and ACLs. Invariants: a deleted user has no ACL, and the tables
+ * stay within their limits.
  */
 import { LedgerError } from '@ringledger/base'
 import {
@@ -17,14 +17,14 @@ export type AccessRecord =
   /** Created or changed, all at once. */
   | { kind: 'users'; users: readonly UserRow[] }
   | { kind: 'deleteUser'; username: string }
-  /** All rights of each of these users; they replace earlier ones. */
+  /** The complete ACL of each of these users, replacing the previous one. */
   | { kind: 'rights'; acls: readonly AclRow[] }
   | { kind: 'deleteRights'; subject: string }
 
 export const ACCESS_KINDS = ['users', 'deleteUser', 'rights', 'deleteRights'] as const
 type AccessKind = (typeof ACCESS_KINDS)[number]
 
-/** Every request may look at a user's rights, so they are kept in memory. */
+/** Any request may need a user's ACL, so all are kept in memory. */
 const MAX_USERS = 10_000
 
 export interface AccessContent {
@@ -37,7 +37,7 @@ export function isAccessRecord(record: { kind: string }): record is AccessRecord
   return ACCESS_KINDS.includes(record.kind as AccessKind)
 }
 
-/** The record in `value`, or a text that says what is wrong with it. */
+/** Returns the record in `value`, or an error text. */
 export function readAccessRecord(
   kind: AccessKind,
   value: Record<string, unknown>,
@@ -53,11 +53,11 @@ export function readAccessRecord(
     }
     case 'deleteUser': {
       const { username } = value
-      return typeof username === 'string' ? { kind, username } : 'a deleted user has a name'
+      return typeof username === 'string' ? { kind, username } : 'deleteUser requires a username'
     }
     case 'deleteRights': {
       const { subject } = value
-      return typeof subject === 'string' ? { kind, subject } : 'deleted rights have a subject'
+      return typeof subject === 'string' ? { kind, subject } : 'deleteRights requires a subject'
     }
   }
 }
@@ -76,7 +76,7 @@ export class AccessTables {
     return this.#acls
   }
 
-  /** Another object after every change. Its counter is 0 if there never was a user. */
+  /** A new object after every change. Its counter is 0 if there never was a user. */
   get version(): DataVersion {
     return this.#version
   }
@@ -85,7 +85,7 @@ export class AccessTables {
     if (record.kind === 'users') {
       const added = record.users.filter(({ username }) => !this.#users.has(username)).length
       const isFull = added > 0 && this.#users.size + added > MAX_USERS
-      return isFull ? `there are ${MAX_USERS} users already` : undefined
+      return isFull ? `the limit of ${MAX_USERS} users is reached` : undefined
     }
     if (record.kind !== 'rights') return undefined
     const stranger = record.acls.find(({ subject }) => !this.#users.has(usernameOf(subject) ?? ''))
@@ -140,7 +140,7 @@ export function readAccessFile(fields: Record<string, unknown>): AccessContent {
   const users = readRows(fields.users ?? [], readUser)
   const acls = readRows(fields.acls ?? [], readAcl)
   if (typeof users === 'string' || typeof acls === 'string') {
-    throw new LedgerError('CORRUPT', `users and rights: ${[users, acls].find(isText)}`)
+    throw new LedgerError('CORRUPT', `users and ACLs: ${[users, acls].find(isText)}`)
   }
   return { accessVersion: readDataVersion(fields.dataVersion), users, acls }
 }
@@ -149,7 +149,7 @@ function readRows<Row extends object>(
   rows: unknown,
   read: (row: unknown) => Row | string,
 ): Row[] | string {
-  if (!Array.isArray(rows) || rows.length > MAX_USERS) return 'no list, or a too long one'
+  if (!Array.isArray(rows) || rows.length > MAX_USERS) return 'not a list, or too many rows'
   const known = rows.map(read)
   return known.find(isText) ?? (known as Row[])
 }

@@ -1,7 +1,7 @@
 /**
- * JSON objects that carry a checksum of themselves, in a field that Apache's broker ignores when it
- * reads and leaves out when it writes. Owns the rule: what this node wrote is read back unchanged
- * or not at all; what others wrote has no checksum and is accepted as it is.
+ * JSON objects with an embedded checksum, in a field that Apache's broker ignores on reading and
+ * omits on writing. Invariant: a file written here is read back unchanged or rejected; a file
+ * without a checksum is accepted as it is.
  */
 import { LedgerError } from '@ringledger/base'
 import { crc32 } from '@ringledger/protocol'
@@ -17,14 +17,14 @@ export function formatChecksummed(value: object): string {
   return `${open}${comma}"${FIELD}":"${checksumOf(open)}"}`
 }
 
-/** @throws LedgerError CORRUPT when the text has a checksum that does not fit. */
+/** @throws LedgerError CORRUPT on a checksum mismatch. */
 export function verifyChecksummed(text: string): void {
   const found = TAIL.exec(text)
   if (found === null || found[1] === checksumOf(text.slice(0, found.index))) return
   throw new LedgerError(
     'CORRUPT',
-    'it was changed since this node wrote it. Topics and groups are changed with mqadmin; to have ' +
-      `a text of your own accepted, remove its field ${FIELD}`,
+    'checksum mismatch: the file was modified after the broker wrote it. Change topics and ' +
+      `consumer groups with mqadmin; to keep a manual edit, remove the field ${FIELD}`,
   )
 }
 

@@ -1,6 +1,6 @@
 /**
- * Topic and group configuration under Apache's field names: the defaults, and the check of what a
- * file or a record holds. Invariant: a config that passed has every field, of the right type.
+ * Topic and consumer group configuration under Apache's field names: defaults, and validation for
+ * files and records. Invariant: a valid configuration has every field, with the right type.
  */
 import type {
   DataVersion,
@@ -14,12 +14,12 @@ import { UNIT_MS } from './delay-levels.ts'
 export type { DataVersion, TopicConfig } from '@ringledger/protocol'
 export type ConsumerGroupConfig = SubscriptionGroupConfig
 
-/** Every node keeps something for each queue, so their number is limited. */
+/** Every replica keeps state for each queue, so their number is limited. */
 export const MAX_QUEUES_PER_TOPIC = 16_384
 const MAX_RETRY_QUEUES = 1024
 /**
- * RocketMQ's proxy adds 1 to a group's limit of retries, and a sum below 1 makes each message a
- * dead letter at once. So this is the largest limit, and what "for ever" becomes.
+ * RocketMQ's proxy adds 1 to a consumer group's retry limit, and a sum below 1 sends every message
+ * straight to the dead-letter queue. So this is the largest limit, and the value for "unlimited".
  */
 export const ENDLESS_RETRIES: number = 2 ** 31 - 2
 const MAX_ATTRIBUTES = 64
@@ -43,18 +43,18 @@ export function isBatchTopic(config: TopicConfig | undefined): boolean {
   return config?.attributes['queue.type'] === 'BatchCQ'
 }
 
-/** Its attribute `store.once`: a message that is sent again is not stored again. */
+/** Whether the topic has the attribute `store.once`, which deduplicates resent messages. */
 export function isDeduplicated(config: Pick<TopicConfig, 'attributes'> | undefined): boolean {
   return config?.attributes['store.once'] === 'true'
 }
 
-/** The time in an attribute `retention.time`, such as `12h`; undefined when it is none. */
+/** Parses a `retention.time` such as `12h` to ms; undefined if it is invalid. */
 export function parseRetention(text: string): number | undefined {
   const [, count, unit = ''] = /^([1-9]\d{0,5})([smhd])$/.exec(text) ?? []
   return count === undefined ? undefined : Number(count) * (UNIT_MS[unit] ?? 0)
 }
 
-/** How long readers see a message of the topic; undefined: as long as the log has it. */
+/** The topic's own retention period; undefined: that of the log applies. */
 export function retentionMs(
   config: Pick<TopicConfig, 'attributes'> | undefined,
 ): number | undefined {
@@ -94,14 +94,11 @@ export function isCount(
   return Number.isSafeInteger(value) && (value as number) >= 0 && (value as number) <= largest
 }
 
-/**
- * The config in `value` with defaults for missing fields, or a text that says what is wrong with
- * it.
- */
+/** Returns the configuration in `value` with defaults for missing fields, or an error text. */
 export function readTopicConfig(value: unknown): TopicConfig | string {
-  if (!isObject(value)) return 'a topic is an object'
+  if (!isObject(value)) return 'a topic configuration must be an object'
   const { topicName } = value
-  if (typeof topicName !== 'string' || topicName === '') return 'a topic has a name'
+  if (typeof topicName !== 'string' || topicName === '') return 'topicName is required'
   const config = overlay(defaultTopicConfig(topicName), value)
   if (typeof config === 'string') return `topic ${topicName}: ${config}`
   const { readQueueNums, writeQueueNums } = config
@@ -109,26 +106,30 @@ export function readTopicConfig(value: unknown): TopicConfig | string {
     !isCount(readQueueNums, MAX_QUEUES_PER_TOPIC) ||
     !isCount(writeQueueNums, MAX_QUEUES_PER_TOPIC)
   ) {
-    return `topic ${topicName}: queue numbers are 0 to ${MAX_QUEUES_PER_TOPIC}`
+    return (
+      `topic ${topicName}: readQueueNums and writeQueueNums must be 0 to ` +
+      `${MAX_QUEUES_PER_TOPIC}`
+    )
   }
-  if (!isCount(config.perm, 15)) return `topic ${topicName}: perm is 0 to 15`
+  if (!isCount(config.perm, 15)) return `topic ${topicName}: perm must be 0 to 15`
   if (config.topicFilterType !== 'SINGLE_TAG' && config.topicFilterType !== 'MULTI_TAG') {
-    return `topic ${topicName}: topicFilterType is SINGLE_TAG or MULTI_TAG`
+    return `topic ${topicName}: topicFilterType must be SINGLE_TAG or MULTI_TAG`
   }
   return config
 }
 
-/** The same for a subscription group. */
+/** Like `readTopicConfig`, for a consumer group. */
 export function readConsumerGroupConfig(value: unknown): ConsumerGroupConfig | string {
-  if (!isObject(value)) return 'a group is an object'
+  if (!isObject(value)) return 'a consumer group configuration must be an object'
   const { groupName } = value
-  if (typeof groupName !== 'string' || groupName === '') return 'a group has a name'
+  if (typeof groupName !== 'string' || groupName === '') return 'groupName is required'
   const config = overlay(defaultConsumerGroupConfig(groupName), value)
-  if (typeof config === 'string') return `group ${groupName}: ${config}`
+  if (typeof config === 'string') return `consumer group ${groupName}: ${config}`
   if (!isCount(config.retryQueueNums, MAX_RETRY_QUEUES)) {
-    return `group ${groupName}: retryQueueNums is 0 to ${MAX_RETRY_QUEUES}`
+    return `consumer group ${groupName}: retryQueueNums must be 0 to ${MAX_RETRY_QUEUES}`
   }
-  if (!isRetryPolicy(config.groupRetryPolicy)) return `group ${groupName}: unknown groupRetryPolicy`
+  if (!isRetryPolicy(config.groupRetryPolicy))
+    return `consumer group ${groupName}: unknown groupRetryPolicy`
   const isEndless = config.retryMaxTimes < 0 || config.retryMaxTimes > ENDLESS_RETRIES
   return isEndless ? { ...config, retryMaxTimes: ENDLESS_RETRIES } : config
 }
@@ -144,10 +145,7 @@ export function readDataVersion(value: unknown): DataVersion {
   }
 }
 
-/**
- * `defaults`, overwritten by those fields of `given` that they have; a text when one has another
- * type.
- */
+/** Overrides `defaults` with the known fields of `given`; an error text if a type differs. */
 function overlay<Config extends object>(defaults: Config, given: Fields): Config | string {
   const config = { ...defaults } as Fields
   for (const name of Object.keys(defaults)) {
@@ -162,18 +160,19 @@ function overlay<Config extends object>(defaults: Config, given: Fields): Config
 }
 
 function typeProblem(expected: unknown, value: unknown): string | undefined {
-  if (typeof value !== typeof expected) return `is a ${typeof expected}`
-  if (typeof value === 'number' && !Number.isSafeInteger(value)) return 'is a whole number'
+  if (typeof value !== typeof expected) return `must be a ${typeof expected}`
+  if (typeof value === 'number' && !Number.isSafeInteger(value)) return 'must be an integer'
   return undefined
 }
 
 function attributesProblem(value: unknown): string | undefined {
-  if (!isObject(value)) return 'is an object'
+  if (!isObject(value)) return 'must be an object'
   const entries = Object.entries(value)
-  if (entries.length > MAX_ATTRIBUTES) return `has at most ${MAX_ATTRIBUTES} entries`
+  if (entries.length > MAX_ATTRIBUTES) return `must have at most ${MAX_ATTRIBUTES} entries`
   for (const [name, text] of entries) {
-    if (typeof text !== 'string') return 'has text values'
-    if (name.length + text.length > MAX_ATTRIBUTE_LENGTH) return 'has a far too long entry'
+    if (typeof text !== 'string') return 'must have string values'
+    if (name.length + text.length > MAX_ATTRIBUTE_LENGTH)
+      return `must have at most ${MAX_ATTRIBUTE_LENGTH} characters per entry`
   }
   return undefined
 }

@@ -1,9 +1,8 @@
 /**
- * Delay levels: how long each one delays a message, and the mark that a delivered delayed message
- * carries. The mark names the level and the queue offset that it was delivered from, so that
- * message and progress are one log entry. It lies in the message's prepared transaction offset.
- * That field is 0 in every other message without a transaction, clients cannot set it, and
- * consumers ignore it.
+ * Delay levels: the delay of each level, and the mark that a delivered delayed message carries. The
+ * mark encodes the level and the source queue offset, so that one log entry holds both the message
+ * and the progress. It is stored in the prepared transaction offset, which is 0 in other
+ * non-transactional messages, cannot be set by clients, and is ignored by consumers.
  */
 import { LedgerError } from '@ringledger/base'
 

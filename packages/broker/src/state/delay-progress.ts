@@ -1,8 +1,8 @@
 /**
- * Computes the progress of each delay level from the marks of delivered messages, on every node in
- * log order. Owns the rule that progress is a function of the log alone: it moves from one message
- * to the next, or to what a record says. If an earlier message could not be written, the marks of
- * later ones are remembered, so that a new leader does not deliver those again.
+ * Computes the progress of each delay level from the marks of delivered messages, on every replica
+ * and in log order. Invariant: progress is a function of the log alone; it advances by one message,
+ * or to the value in a state record. If writing an earlier message failed, the marks of later ones
+ * are remembered, so that a new leader does not deliver them again.
  */
 import { levelOfMark, queueOffsetOfMark } from './delay-levels.ts'
 

@@ -1,6 +1,6 @@
 /**
- * Joins the tables that the members' brokers left into the tables of the group. They are state
- * records, so that they reach every member through the log.
+ * Merges the tables of the migrated brokers into those of the broker group. The result is a list of
+ * state records, so that the log replicates it.
  */
 import type { TableTexts } from '@ringledger/plain-log'
 import { parseLenientJson } from '@ringledger/protocol'
@@ -9,9 +9,9 @@ import { MAX_OFFSETS_PER_RECORD, type StateRecord } from './records.ts'
 import { readTables, type TableContent } from './state-files.ts'
 
 /**
- * `members`: texts of table files by name. For each topic and group the newest file counts; a
- * consumer group continues at the furthest offset that any member knows. @throws LedgerError
- * CORRUPT when a table cannot be read
+ * `members`: each replica's table files by name. For each topic and consumer group the newest file
+ * wins; a consumer group resumes at the highest offset of any replica. @throws LedgerError CORRUPT
+ * when a table cannot be read
  */
 export function recordsOf(members: readonly TableTexts[]): StateRecord[] {
   const contents = members.map(readMember)

@@ -1,7 +1,7 @@
 /**
- * Committed offsets of all groups: (topic, group) -> queue id -> next offset to consume. Owns the
- * number of entries, which is limited, and the invariant that each pair is found by its topic and
- * by its group, so that neither question takes longer with the number of all pairs.
+ * Committed consumer offsets: (topic, consumer group) -> queue id -> next offset to consume. It
+ * counts its entries, which are limited. Invariant: each pair is indexed by topic and by consumer
+ * group, so neither lookup scans all pairs.
  */
 
 export interface PairOffsets {

@@ -1,8 +1,8 @@
 /**
- * State records: changes of the tables that go through the log, so that every node has the same
- * tables (docs/design/replicated-state.md). Each is a stored message of a topic of its own. Its
- * transaction type hides it from every consume queue, Apache's too. Invariant: applying a sequence
- * of records again, from any point on, gives the same tables.
+ * State records: table changes that go through the log, so that every replica has the same tables
+ * (docs/design/replicated-state.md). Each is a message in a reserved topic, with a transaction type
+ * that keeps it out of all consume queues, including Apache's. Invariant: replaying the records
+ * from any earlier point produces the same tables.
  */
 import { LedgerError } from '@ringledger/base'
 import {
@@ -36,24 +36,19 @@ export type StateRecord =
   | { kind: 'offsets'; entries: [topic: string, group: string, queueId: number, offset: number][] }
   /** Next queue offset of SCHEDULE_TOPIC_XXXX per delay level, 1 and up. */
   | { kind: 'delay'; entries: [level: number, offset: number][] }
-  /**
-   * An administrator's reset: new committed offsets. The next pull is answered with OFFSET_RESET.
-   */
+  /** An administrator's offset reset. The next pull gets the response OFFSET_RESET. */
   | {
       kind: 'resetOffset'
       topic: string
       group: string
       entries: [queueId: number, offset: number][]
     }
-  /** A part of a copy of all tables. With a whole copy in the log, older records may be deleted. */
+  /** A part of a snapshot of all tables. Records before a complete snapshot may be deleted. */
   | (SnapshotPart & { kind: 'snapshot' })
 
-  /**
-   * Between `begin` and `end` stand all tables that a group took over from the brokers before it.
-   * `begin` empties the tables.
-   */
+  /** The migrated tables lie between `begin` and `end`. `begin` clears the tables. */
   | { kind: 'takeOver'; step: 'begin' | 'end' }
-  /** 0.1.0+f644394 stops at these, so the first one waits until every member reads them. */
+  /** 0.1.0+f644394 halts at these, so none is written until every replica supports them. */
   | AccessRecord
 
 export const MAX_OFFSETS_PER_RECORD = 4096
@@ -93,7 +88,7 @@ function parse(text: string): unknown {
   }
 }
 
-/** The record in `value`, or a text that says what is wrong with it. */
+/** Returns the record in `value`, or an error text. */
 export function readRecord(value: unknown): StateRecord | string {
   if (!isObject(value)) return 'not an object'
   const accessKind = ACCESS_KINDS.find((kind) => kind === value.kind)
@@ -101,7 +96,7 @@ export function readRecord(value: unknown): StateRecord | string {
   switch (value.kind) {
     case 'barrier':
       if (!isCount(value.term) || typeof value.nodeId !== 'string') {
-        return 'a barrier has term and nodeId'
+        return 'barrier requires term and nodeId'
       }
       return {
         kind: 'barrier',
@@ -116,7 +111,7 @@ export function readRecord(value: unknown): StateRecord | string {
     case 'deleteTopic':
       return isName(value.topic)
         ? { kind: 'deleteTopic', topic: value.topic }
-        : 'a deleted topic has a name'
+        : 'deleteTopic requires a valid topic name'
     case 'group': {
       const config = readConsumerGroupConfig(value.config)
       return typeof config === 'string' ? config : { kind: 'group', config }
@@ -124,11 +119,11 @@ export function readRecord(value: unknown): StateRecord | string {
     case 'deleteGroup':
       return isName(value.group)
         ? { kind: 'deleteGroup', group: value.group, cleanOffset: value.cleanOffset === true }
-        : 'a deleted group has a name'
+        : 'deleteGroup requires a valid consumer group name'
     case 'takeOver':
       return value.step === 'begin' || value.step === 'end'
         ? { kind: 'takeOver', step: value.step }
-        : 'a takeover begins or ends'
+        : 'the step of takeOver must be begin or end'
     case 'offsets':
     case 'delay':
     case 'resetOffset':
@@ -146,22 +141,23 @@ function readOffsets(
 ): StateRecord | string {
   const { entries, topic, group } = value
   if (!Array.isArray(entries) || entries.length > MAX_OFFSETS_PER_RECORD) {
-    return `${kind} has at most ${MAX_OFFSETS_PER_RECORD} entries`
+    return `${kind} requires a list of at most ${MAX_OFFSETS_PER_RECORD} entries`
   }
   switch (kind) {
     case 'offsets':
       return entries.every(isOffsetEntry)
         ? { kind, entries }
-        : 'an entry is [topic, group, queueId, offset]'
+        : 'an entry must be [topic, group, queueId, offset]'
     case 'delay':
       return entries.every((entry) => isPair(entry, MAX_DELAY_LEVEL))
         ? { kind, entries }
-        : 'an entry is [level, offset]'
+        : 'an entry must be [level, offset]'
     case 'resetOffset':
-      if (!isName(topic) || !isName(group)) return 'a reset names topic and group'
+      if (!isName(topic) || !isName(group))
+        return 'resetOffset requires valid topic and consumer group names'
       return entries.every((entry) => isPair(entry, Number.MAX_SAFE_INTEGER))
         ? { kind, topic, group, entries }
-        : 'an entry is [queueId, offset]'
+        : 'an entry must be [queueId, offset]'
   }
 }
 

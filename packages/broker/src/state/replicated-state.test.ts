@@ -303,7 +303,7 @@ describe('the replicated state', () => {
     state.check(topic('A'))
     const rejected = (one: StateRecord, message: RegExp): void =>
       assert.throws(() => state.check(one), { code: 'BAD_REQUEST', message })
-    rejected(topic('B'), /there are 1 topics already/)
+    rejected(topic('B'), /the limit of 1 topics is reached/)
     rejected(
       { kind: 'topic', config: { ...defaultTopicConfig('A'), writeQueueNums: 1e6 } },
       /queue/,
@@ -321,7 +321,7 @@ describe('the replicated state', () => {
       2,
     )
     state.check({ kind: 'offsets', entries: [['A', 'g', 1, 9]] })
-    rejected({ kind: 'offsets', entries: [['A', 'g', 2, 9]] }, /consumer offsets already/)
+    rejected({ kind: 'offsets', entries: [['A', 'g', 2, 9]] }, /consumer offsets is reached/)
   })
 })
 

@@ -1,8 +1,8 @@
 /**
- * The tables that every node derives from the log's state records: topics, groups, consumer
- * offsets, delay progress. Owns the invariants: the tables contain exactly the records below
- * `appliedPosition`; applying one of those again changes nothing; no table exceeds its limit
- * (`check` refuses such records).
+ * The tables that every replica derives from the log's state records: topics, consumer groups,
+ * consumer offsets, delay progress, users and ACLs. Invariants: the tables reflect exactly the
+ * records below `appliedPosition`; reapplying one of those has no effect; no table exceeds its
+ * limit (`check` rejects such records).
  */
 import { LedgerError } from '@ringledger/base'
 import { groupNameProblem, isRetryTopic, topicNameProblem } from '@ringledger/protocol'
@@ -90,14 +90,14 @@ export class ReplicatedState {
     return this.#term
   }
 
-  /** `host:port` where the leader of that term takes clients; empty when it is not known. */
+  /** The client address (`host:port`) of that term's leader; empty if unknown. */
   get leaderAddress(): string {
     return this.#leaderAddress
   }
 
-  /** The tables that the brokers before this group left are in the log. */
+  /** The migrated brokers' tables are in the log. */
   get takenOver(): boolean {
-    // The log's beginning is deleted only when a snapshot of the tables stands behind it.
+    // The start of the log is deleted only after a later snapshot of the tables exists.
     return this.#takenOver || this.#snapshotPosition > 0
   }
 
@@ -106,8 +106,8 @@ export class ReplicatedState {
   }
 
   /**
-   * The log has a whole snapshot of the tables as they were at this position, so that nobody needs
-   * the records below it. 0 when there is none.
+   * The log has a complete snapshot of the tables at this position, so the records below it are not
+   * needed. 0 if there is none.
    */
   get snapshotPosition(): number {
     return this.#snapshotPosition
@@ -128,22 +128,22 @@ export class ReplicatedState {
     for (const [queueId, offset] of pair.offsets) visit(queueId, offset)
   }
 
-  /** The committed offsets of each group on each topic. */
+  /** The committed offsets of each consumer group on each topic. */
   offsetPairs(): Iterable<PairOffsets> {
     return this.#offsets.pairs()
   }
 
-  /** Topics on which the group has committed offsets. */
+  /** Visits the topics on which the consumer group has committed offsets. */
   forEachTopicOfGroup(group: string, visit: (topic: string) => void): void {
     for (const pair of this.#offsets.ofGroup(group)) visit(pair.topic)
   }
 
-  /** Groups that have committed offsets on the topic. */
+  /** Visits the consumer groups that have committed offsets on the topic. */
   forEachGroupOfTopic(topic: string, visit: (group: string) => void): void {
     for (const pair of this.#offsets.ofTopic(topic)) visit(pair.group)
   }
 
-  /** The next offset to look at in the level's queue of the schedule topic; 0 at first. */
+  /** The next offset to deliver in the level's queue of the schedule topic; initially 0. */
   delayOffset(level: number): number {
     return this.#delayOffsets.get(level) ?? 0
   }
@@ -165,18 +165,12 @@ export class ReplicatedState {
     return true
   }
 
-  /**
-   * Changes the tables by a record that is not in a log. In plain mode the tables' files are the
-   * truth.
-   */
+  /** Applies a record that is not in a log. In plain mode the table files are authoritative. */
   change(record: StateRecord): void {
     this.#change(record)
   }
 
-  /**
-   * Empties the tables. They are to be filled with the snapshot of `position` and the records
-   * behind it.
-   */
+  /** Clears the tables before loading the snapshot of `position` and the records after it. */
   resetTo(position: number): void {
     this.#topics.clear()
     this.#groups.clear()
@@ -186,9 +180,7 @@ export class ReplicatedState {
     this.#appliedPosition = position
   }
 
-  /**
-   * Adds the rows of a part of a snapshot, between `resetTo` and the records behind the snapshot.
-   */
+  /** Adds the rows of a snapshot part, after `resetTo` and before replaying later records. */
   takeRows({ topics, groups, offsets, delay, users, acls, versions }: SnapshotPart): void {
     this.#takeRows({ topics, groups, offsets, delayOffsets: delay })
     if (users !== undefined || acls !== undefined) this.access.add(users ?? [], acls ?? [])
@@ -303,7 +295,7 @@ export class ReplicatedState {
     }
   }
 
-  /** Drops what this node's own files held, because the tables of the whole group follow. */
+  /** Drops the content of this replica's own files, because the merged tables follow. */
   #empty(): void {
     this.access.clear()
     this.#topics.clear()
@@ -325,14 +317,15 @@ export class ReplicatedState {
       case 'topic': {
         const { topicName } = known.config
         const isNew = !this.#topics.has(topicName)
-        if (isNew && this.#topics.size >= topics) return `there are ${topics} topics already`
+        if (isNew && this.#topics.size >= topics) return `the limit of ${topics} topics is reached`
         return isNew ? newTopicProblem(topicName) : undefined
       }
       case 'group': {
         const { groupName } = known.config
         const isNew = !this.#groups.has(groupName)
-        if (isNew && this.#groups.size >= groups) return `there are ${groups} groups already`
-        // RocketMQ 4.9 had groups with longer names.
+        if (isNew && this.#groups.size >= groups)
+          return `the limit of ${groups} consumer groups is reached`
+        // RocketMQ 4.9 allowed longer consumer group names.
         return isNew ? groupNameProblem(groupName) : undefined
       }
       case 'offsets': {
@@ -340,12 +333,12 @@ export class ReplicatedState {
           ([topic, group, queueId]) => !this.#offsets.has(topic, group, queueId),
         )
         return this.#offsets.entryCount + added.length > offsets
-          ? `there are ${offsets} consumer offsets already`
+          ? `the limit of ${offsets} consumer offsets is reached`
           : undefined
       }
       case 'resetOffset':
         return this.#offsets.entryCount + known.entries.length > offsets
-          ? `there are ${offsets} consumer offsets already`
+          ? `the limit of ${offsets} consumer offsets is reached`
           : undefined
       default:
         return undefined

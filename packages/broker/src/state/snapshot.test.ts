@@ -149,7 +149,7 @@ test('a malformed part is refused with the reason', () => {
     [{ position: -1 }, /position, part and term/],
     [{ versions: 3 }, /versions/],
     [{ topics: 3 }, /topics: no list/],
-    [{ topics: [{}] }, /topics: a topic has a name/],
+    [{ topics: [{}] }, /topics: topicName is required/],
     [{ offsets: [['A', 'g', 1]] }, /offsets: a row is/],
     [{ queues: [['A', 1, -2]] }, /queues: a row is/],
     [{ delay: [[1, 2, 3]] }, /delay: a row is/],

@@ -1,9 +1,9 @@
 /**
- * Snapshots of the replicated tables in the log itself. A leader writes one now and then, as a run
- * of records. Then the records below it may be deleted, and a member whose log begins behind them
- * still gets all tables. Rows may be newer than the snapshot's position; the records from that
- * position on are applied again and correct them. Invariant: only a run of parts without a gap
- * counts.
+ * Snapshots of the replicated tables, stored in the log. The leader periodically writes one as a
+ * sequence of records. Earlier records may then be deleted, and a replica whose log starts after
+ * them still gets all tables. A snapshot is fuzzy: rows may be newer than its position, and
+ * replaying the records from that position corrects them. Invariant: only a gapless sequence of
+ * parts is valid.
  */
 import { type AclRow, readAcl, readUser, type UserRow } from './access-rows.ts'
 import type { ConsumerGroupConfig, DataVersion, TopicConfig } from './configs.ts'
@@ -27,7 +27,7 @@ export interface SnapshotRows {
   readonly delay: DelayRow[]
   /** The next offset of each consume queue. */
   readonly queues: QueueRow[]
-  /** These two only once there are users, which older releases do not know. */
+  /** `users` and `acls` are present only if there are users; older releases do not support them. */
   readonly users: UserRow[]
   readonly acls: AclRow[]
 }
@@ -57,8 +57,8 @@ type SnapshotHead = Pick<SnapshotPart, 'position' | 'term'>
 const PART_CHARACTERS: number = 64 * 1024
 
 /**
- * Yields one part after another, so that nothing has to wait for all of them. The tables may change
- * in between.
+ * Yields the parts lazily, so that a snapshot never blocks the thread. The tables may change
+ * between parts.
  */
 export function* snapshotParts(
   head: SnapshotHead,
@@ -122,13 +122,13 @@ export class SnapshotTracker {
   }
 }
 
-/** The part in `value`, or a text that says what is wrong with it. */
+/** Returns the part in `value`, or an error text. */
 export function readSnapshotPart(value: Record<string, unknown>): SnapshotPart | string {
   const { position, part, term, versions } = value
   if (!isCount(position) || !isCount(part) || !isCount(term)) {
-    return 'a snapshot has position, part and term'
+    return 'a snapshot requires position, part and term'
   }
-  if (!isObject(versions)) return 'a snapshot has versions'
+  if (!isObject(versions)) return 'a snapshot requires versions'
   const rows: Partial<SnapshotRows> = {}
   for (const [table, read] of Object.entries(READERS)) {
     if (value[table] === undefined) continue
@@ -163,7 +163,7 @@ const READERS: Readonly<Record<keyof SnapshotRows, (row: unknown) => unknown>> =
 }
 
 function readRows(rows: unknown, read: (row: unknown) => unknown): unknown[] | string {
-  if (!Array.isArray(rows)) return 'no list'
+  if (!Array.isArray(rows)) return 'not a list'
   const known = rows.map(read)
   const problem = known.find((row) => typeof row === 'string')
   return problem === undefined ? known : String(problem)
@@ -177,5 +177,5 @@ function rowOf(row: unknown, kinds: readonly ('name' | 'count')[]): unknown {
       const field: unknown = row[at]
       return kind === 'count' ? isCount(field) : typeof field === 'string' && field !== ''
     })
-  return fits ? row : `a row is [${kinds.join(', ')}]`
+  return fits ? row : `a row must be [${kinds.join(', ')}]`
 }

@@ -1,4 +1,4 @@
-/** Everything that the replicated tables hold, as it goes into files and snapshots. */
+/** The content of the replicated tables, as written to files and snapshots. */
 import type { AccessContent } from './access-tables.ts'
 import type { ConsumerGroupConfig, DataVersion, TopicConfig } from './configs.ts'
 
@@ -6,9 +6,9 @@ export interface StateContent extends AccessContent {
   /** Records that end here or below are in it. */
   appliedPosition: number
   term: number
-  /** Where the leader of that term takes clients; empty when it is not known. */
+  /** The client address of that term's leader; empty if unknown. */
   leaderAddress: string
-  /** The position that the newest whole snapshot in the log describes; 0 when none is known. */
+  /** The position of the newest complete snapshot in the log; 0 if none is known. */
   snapshotPosition: number
   topicsVersion: DataVersion
   groupsVersion: DataVersion
@@ -18,6 +18,6 @@ export interface StateContent extends AccessContent {
   groups: Iterable<ConsumerGroupConfig>
   offsets: Iterable<[topic: string, group: string, queueId: number, offset: number]>
   delayOffsets: Iterable<[level: number, offset: number]>
-  /** The tables that the brokers before this group left are in the log. */
+  /** The migrated brokers' tables are in the log. */
   takenOver: boolean
 }

@@ -1,8 +1,7 @@
 /**
- * The replicated tables on disk: Apache's four config files, which its broker can read and which
- * are read from its stores, and `ringledger-state.json`, which says what they contain. Owns the
- * invariant: on disk the tables are at least as new as the `appliedPosition` there; records from
- * that position on may be applied again.
+ * The replicated tables on disk: Apache's four config files, compatible in both directions, and
+ * `ringledger-state.json`, which records their versions and applied position. Invariant: the tables
+ * on disk are at least as new as that `appliedPosition`; records from there on may be reapplied.
  */
 import { join } from 'node:path'
 import { type EventLog, LedgerError } from '@ringledger/base'
@@ -27,12 +26,12 @@ import type { StateContent } from './state-content.ts'
 const TOPICS = 'topics.json'
 const GROUPS = 'subscriptionGroup.json'
 const OFFSETS = 'consumerOffset.json'
-/** Apache has this file in place of the one above when it ran with enableLmq. */
+/** With enableLmq, Apache writes this file instead of the one above. */
 const LMQ_OFFSETS = 'lmqConsumerOffset.json'
 const DELAY = 'delayOffset.json'
 /** Users with their secrets. RocketMQ has them in a database. */
 const USERS = 'ringledger-users.json'
-const FOR_OWNER_ALONE = 0o600
+const OWNER_ONLY = 0o600
 
 export const VERSION_NAMES = [
   'topicsVersion',
@@ -53,7 +52,7 @@ export class StateFiles {
   readonly #log: EventLog
   #saved: Versions | undefined
   #savedPosition = 0
-  /** The versions that were loaded while no file says yet which records the tables contain. */
+  /** The loaded versions, until `ringledger-state.json` records them. */
   #unnoted: Versions | undefined
 
   /** `directory`: `<storePathRootDir>/config` */
@@ -69,12 +68,12 @@ export class StateFiles {
   }
 
   /**
-   * What the files hold; empty tables when there are none. `filesAreTruth`: no log has records that
-   * lead to these tables; `appliedPosition` is -1 when the files do not say it. Throws LedgerError
-   * `CORRUPT` when neither a file nor its `.bak` can be read. Then an operator has to look, because
-   * older records may be gone from the log.
+   * Loads the tables; they are empty if there are no files. `filesAreAuthoritative`: the log has no state
+   * records, and `appliedPosition` is -1 if the files do not record it. Throws LedgerError
+   * `CORRUPT` if neither a file nor its `.bak` is readable. That needs an operator, because older
+   * records may be gone from the log.
    */
-  load(filesAreTruth = false): StateContent {
+  load(filesAreAuthoritative = false): StateContent {
     // A killed process may have replaced files without syncing their names.
     if (this.#disk.exists(this.#directory)) this.#disk.syncDirectory(this.#directory)
     const found = readTables((name) => this.#read(name))
@@ -83,7 +82,7 @@ export class StateFiles {
     const isWhole = recorded !== undefined && isAtLeast(found, recorded)
     const appliedPosition = isWhole ? countOf(ours?.appliedPosition) : 0
     this.#savedPosition = appliedPosition
-    if (filesAreTruth) {
+    if (filesAreAuthoritative) {
       return { ...found, ...NO_RECORDS, appliedPosition: isWhole ? appliedPosition : -1 }
     }
     this.#unnoted = isWhole ? undefined : versionsIn(found)
@@ -134,7 +133,7 @@ export class StateFiles {
   #saveAccess({ accessVersion, users, acls }: StateContent): void {
     if (accessVersion.counter === 0) return
     const rows = { dataVersion: accessVersion, users: [...users], acls: [...acls] }
-    replaceText(this.#disk, join(this.#directory, USERS), formatChecksummed(rows), FOR_OWNER_ALONE)
+    replaceText(this.#disk, join(this.#directory, USERS), formatChecksummed(rows), OWNER_ONLY)
   }
 
   /**
@@ -161,7 +160,7 @@ export class StateFiles {
   }
 }
 
-/** What the table files hold. */
+/** The content of the table files. */
 export interface TableContent extends Versions, Omit<AccessContent, 'accessVersion'> {
   readonly topics: TopicConfig[]
   readonly groups: ConsumerGroupConfig[]
@@ -169,9 +168,7 @@ export interface TableContent extends Versions, Omit<AccessContent, 'accessVersi
   readonly delayOffsets: [level: number, offset: number][]
 }
 
-/**
- * `read` gives the parsed text of a file, undefined when there is none. @throws LedgerError CORRUPT
- */
+/** `read` returns a parsed file, or undefined if it is missing. @throws LedgerError CORRUPT */
 export function readTables(read: (name: string) => Fields | undefined): TableContent {
   const topics = read(TOPICS)
   const groups = read(GROUPS)
@@ -292,7 +289,10 @@ function* numberPairs(file: string, table: unknown): Generator<[number, number]>
   for (const [name, offset] of Object.entries(isObject(table) ? table : {})) {
     const number = Number(name)
     if (!isCount(number) || !isCount(offset)) {
-      throw new LedgerError('CORRUPT', `config/${file}: ${name}:${String(offset)} is no offset`)
+      throw new LedgerError(
+        'CORRUPT',
+        `config/${file}: ${name}:${String(offset)} is not a valid offset`,
+      )
     }
     yield [number, offset]
   }

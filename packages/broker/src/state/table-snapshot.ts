@@ -1,7 +1,7 @@
 /**
- * Reads `config/` of a broker that may be running, for a backup. Owns the invariant that the tables
- * are exactly those that `ringledger-state.json` describes: a newer one could hold a consumer
- * offset beyond the end of the backup's log, and consumers would skip messages after a restore.
+ * Reads `config/` of a possibly running broker for a backup. Invariant: the tables are exactly the
+ * versions that `ringledger-state.json` records. A newer one could hold a consumer offset beyond
+ * the end of the backup's log, and consumers would skip messages after a restore.
  */
 
 import { join } from 'node:path'
@@ -44,8 +44,8 @@ export function readTableSnapshot(directory: string, disk: Disk = new NodeDisk()
 }
 
 /**
- * Leaves out the progress of timers, which is saved at other positions and follows from the log.
- * Undefined when a file disappears meanwhile.
+ * Omits the timer progress, which is saved at other positions and can be derived from the log.
+ * Undefined if a file disappears meanwhile.
  */
 function readFiles(disk: Disk, directory: string): Map<string, Buffer> | undefined {
   const files = new Map<string, Buffer>()

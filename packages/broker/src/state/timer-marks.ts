@@ -1,12 +1,12 @@
 /**
- * Marks of timer messages, in a field that is 0 in every other message without a transaction: the
- * prepared transaction offset. Clients cannot set it, and consumers and older nodes ignore these
- * numbers. A mark says that the message waits in the timer topic for its time, or which message
- * there is done with this one, or both. So one log entry holds a delivered message and the progress
- * of the timer. Marks of delay levels (`delay-levels.ts`) are larger than all of these.
+ * Marks of timer messages. They are stored in the prepared transaction offset, which is 0 in other
+ * non-transactional messages, cannot be set by clients, and is ignored by consumers and older
+ * releases. A mark flags the message as pending in the timer topic, identifies the timer message
+ * that it completes, or both. So one log entry holds a delivered message and the timer's progress.
+ * Marks of delay levels (`delay-levels.ts`) are larger than all of these.
  */
 
-/** Only messages with this mark wait. Those of Apache's brokers in the same topic do not. */
+/** Only messages with this mark are pending; those that Apache wrote to the topic are not. */
 const WAITS = 2 ** 43
 const END = 2 * WAITS
 
@@ -19,8 +19,8 @@ export function timerMark(waits: boolean, doneOffset: number): number {
 }
 
 /**
- * A message without another mark that light queues show, too. Clients cannot set it, so where the
- * message says that it is in those queues is the broker's word.
+ * Marks a message that is also in light queues and has no other mark. Clients cannot set it, so it
+ * proves that the broker assigned the message's light queue offsets.
  */
 export const LIGHT_MARK = -1
 

@@ -1,7 +1,7 @@
 /**
- * Everything below the broker's handlers: consume queues, key index, replicated tables, the reader
- * of messages, and the dispatch, which builds all of them from the committed log. Owns the order of
- * steps at the start and at the end. Belongs to one thread.
+ * The storage layer below the request handlers: consume queues, key index, replicated tables, the
+ * message reader, and the dispatcher that builds them from the committed log. It defines the
+ * startup and shutdown order. Only one thread may use it.
  */
 
 import { join } from 'node:path'
@@ -23,11 +23,11 @@ import { StateKeeper } from './dispatch/state-keeper.ts'
 import { DEFAULT_INTERVALS, WriteBack } from './dispatch/write-back.ts'
 import { KeyIndex } from './index/key-index.ts'
 import { LocalSeenKeys, type SeenKeys } from './index/seen-keys.ts'
-import { findLeftQueues } from './legacy/legacy-store.ts'
+import { findLegacyPart } from './legacy/legacy-store.ts'
 import { CorruptLogError, orWhenCorrupt } from './log/log-files.ts'
 import { MessageReader } from './log/message-reader.ts'
 import { ConsumeQueues } from './queues/consume-queues.ts'
-import { LegacyLogScan, noteUnread } from './repair/legacy-log-scan.ts'
+import { LegacyLogScan, requestLegacyScan } from './repair/legacy-log-scan.ts'
 import { QueueRepair } from './repair/queue-repair.ts'
 import { QueueScrub } from './repair/queue-scrub.ts'
 import type { BrokerStoreOptions, ResolvedStoreOptions, StoreListener } from './store-options.ts'
@@ -48,7 +48,7 @@ export class BrokerStore {
   readonly delayProgress: DelayProgress
   readonly timers: WaitingTimers
   readonly seenKeys: SeenKeys
-  /** Queues and key index are being built again from the beginning of the log. */
+  /** Consume queues and key index are being rebuilt from the start of the log. */
   readonly rebuilding: boolean
   readonly #options: ResolvedStoreOptions
   readonly #listener: StoreListener
@@ -59,22 +59,22 @@ export class BrokerStore {
   readonly #writeBack: WriteBack
   readonly #repair: QueueRepair
   readonly #scrub: QueueScrub
-  readonly #firstLook: LegacyLogScan | undefined
+  readonly #legacyScan: LegacyLogScan | undefined
   #logStart: number
   #reportAt: number
-  /** The last write found no space. */
+  /** The last write failed because the disk is full. */
   #lacksSpace = false
   #stuck = false
   #waitsForRepair = false
   #lackedAtMs = 0
-  /** A lack of space interrupted the deletion of this topic: its files are still there. */
+  /** A full disk interrupted the deletion of this topic, so its files still exist. */
   #halfDeleted: string | undefined
-  /** Tables and timers have not read the log up to this mark yet: it is corrupt on the way. */
+  /** Corruption prevented tables and timers from replaying the log up to this mark. */
   #unreplayed: DispatchMark | undefined
 
   /**
-   * Recovers the store. It may read the log from the last saved tables on. Throws LedgerError
-   * `CORRUPT`, `DISK_FAILED`, `BAD_CONFIG`.
+   * Opens and recovers the store, replaying the log from the last saved tables if necessary. Throws
+   * LedgerError `CORRUPT`, `DISK_FAILED`, `BAD_CONFIG`.
    */
   static open(options: BrokerStoreOptions, listener: StoreListener): BrokerStore {
     const { disk = new NodeDisk(), clock = systemClock } = options
@@ -103,7 +103,7 @@ export class BrokerStore {
     this.rebuilding = recovered.rebuilt && logEndPosition > logFirstPosition
     this.#keeper = this.#makeKeeper(log)
     this.state = this.#keeper.state
-    this.#tellAttributes()
+    this.#bindTopicAttributes()
     this.delayProgress = this.#keeper.delayProgress
     this.#dispatcher = new Dispatcher({
       arena,
@@ -121,7 +121,7 @@ export class BrokerStore {
     const repair = new QueueRepair({ files, queues, delayLevelsMs, log })
     this.#repair = repair
     this.timers = new WaitingTimers({ ...options, queues, reader: this.reader, repair, log })
-    // Only a replica that runs gets a corrupt entry repaired, so `duty` continues from there.
+    // Only a running replica can have a corrupt entry repaired, so `duty` resumes the replay.
     orWhenCorrupt(undefined, () => this.#replayTo(mark))
     this.#writeBack = new WriteBack({
       arena,
@@ -137,18 +137,18 @@ export class BrokerStore {
       intervals: options.intervals ?? DEFAULT_INTERVALS,
     })
     this.#scrub = new QueueScrub(this.#repair, logFirstPosition, log)
-    if (recovered.unread) noteUnread(disk, rootDirectory)
-    this.#firstLook = this.#makeFirstLook(log)
-    // What a killed process left unsynced is synced later, between other work.
+    if (recovered.unread) requestLegacyScan(disk, rootDirectory)
+    this.#legacyScan = this.#makeLegacyScan(log)
+    // Data that a killed process left unsynced is synced later, in the background.
     if (recovered.synced === undefined) this.#writeBack.settle()
-    else this.#writeBack.handOver()
+    else this.#writeBack.flushAll()
     if (!this.#unreplayed) orWhenCorrupt(undefined, () => this.#keeper.takeSnapshot(mark.position))
     this.#reportAt = mark.position + PROGRESS_STEP_BYTES
   }
 
   /**
    * Dispatches up to `maxEntries` committed entries; true if there were any. After a LedgerError
-   * `CORRUPT` the thread must end.
+   * `CORRUPT` the thread must exit.
    */
   duty(maxEntries: number = DEFAULT_DUTY_ENTRIES): boolean {
     if (!this.#followLogStart() || this.#stuck) return false
@@ -176,7 +176,7 @@ export class BrokerStore {
     return this.#marks.lastExitWasClean
   }
 
-  /** Dispatch found no space, and waits until `tick` has written something. */
+  /** Dispatch is blocked by a full disk or a corrupt entry, until a `tick` succeeds. */
   get stuck(): boolean {
     return this.#stuck
   }
@@ -208,8 +208,8 @@ export class BrokerStore {
   }
 
   /**
-   * Writes back a bounded piece. Call it every turn. `idle`: no other work is waiting. Returns true
-   * when it wants another turn at once; otherwise one turn each second is enough.
+   * Does a bounded amount of write-back. Call it every turn. `idle`: no other work is pending.
+   * Returns true to request another turn immediately; otherwise one turn per second is enough.
    */
   tick(nowMs: number, idle: boolean): boolean {
     const { corruption } = this.queues
@@ -221,7 +221,7 @@ export class BrokerStore {
     this.#lackedAtMs = nowMs
     try {
       const more = this.#writeSome(nowMs, idle)
-      if (this.#lacksSpace) this.#goOn()
+      if (this.#lacksSpace) this.#resume()
       return more
     } catch (error) {
       this.#waitForSpace(error)
@@ -234,13 +234,13 @@ export class BrokerStore {
     this.timers.tick(nowMs, this.#dispatcher.position)
     if (idle && this.caughtUp) {
       this.#scrub.tick(nowMs, this.queues.logMinPosition, this.#dispatcher.position)
-      this.#firstLook?.tick(nowMs, this.queues.logMinPosition)
+      this.#legacyScan?.tick(nowMs, this.queues.logMinPosition)
     }
     // The first checkpoint without a topic must be a synced one: recovery removes its files.
     return this.#halfDeleted === undefined && this.#writeBack.tick(nowMs, idle)
   }
 
-  #goOn(): void {
+  #resume(): void {
     this.#lacksSpace = false
     this.#stuck = false
     this.#options.log?.(
@@ -252,8 +252,8 @@ export class BrokerStore {
   }
 
   /**
-   * Dispatch waits for what may still come: space on the disk, or an entry of the log that the
-   * group repairs. Meanwhile it goes on in memory, which is limited.
+   * Blocks dispatch on a transient failure: a full disk, or a corrupt log entry that other replicas
+   * can repair. Until its bounded buffers fill up, dispatch continues in memory.
    */
   #waitForSpace(error: unknown): void {
     if (error instanceof CorruptLogError) {
@@ -279,19 +279,19 @@ export class BrokerStore {
   }
 
   /**
-   * Looks up the message of a wrong unit in the log and corrects the unit. False when the log does
-   * not have the message, or cannot be read there.
+   * Corrects a wrong unit from its message in the log. False if the log lacks the message or is
+   * unreadable there.
    */
   repairUnit(topic: string, queueId: number, queueOffset: number): boolean {
     const queue = this.queues.find(topic, queueId)
     if (queue === undefined) return false
     if (this.#repair.repairUnit(queue, queueOffset, this.#dispatcher.position)) return true
     const unit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
-    if (this.#firstLook === undefined || !queue.unitAt(queueOffset, unit)) return false
-    return this.#firstLook.lookAt(unit.physicalOffset)
+    if (this.#legacyScan === undefined || !queue.unitAt(queueOffset, unit)) return false
+    return this.#legacyScan.scanAt(unit.physicalOffset)
   }
 
-  /** Checks every unit against the log at once, however long it takes. For tests and tools. */
+  /** Verifies every unit against the log in one blocking pass. For tests and tools. */
   scrubQueues(): void {
     const scrub = new QueueScrub(
       this.#repair,
@@ -301,7 +301,7 @@ export class BrokerStore {
     scrub.step(Number.POSITIVE_INFINITY, this.#dispatcher.position)
   }
 
-  /** Where the log begins for readers. What lies below is deleted, or about to be. */
+  /** The first position that readers see. Everything below is deleted, or about to be. */
   get logFirstPosition(): number {
     return this.queues.logMinPosition
   }
@@ -322,9 +322,9 @@ export class BrokerStore {
   }
 
   /**
-   * The log may be deleted below this position. This store does not need it, and no timer message
-   * there waits; nor does a member need it that starts without it, because a snapshot of the tables
-   * stands behind it.
+   * Retention may delete the log below this position: recovery does not need that part, it holds no
+   * pending timer message, and a later snapshot of the tables serves replicas that start without
+   * it.
    */
   get deletableTo(): number {
     const needed = Math.min(this.neededFromPosition, this.timers.oldestPosition)
@@ -339,7 +339,7 @@ export class BrokerStore {
 
   /** Plain mode: applies a record that is not in any log. */
   applyHere(record: StateRecord): void {
-    assert(this.#isPlain, 'records of a Raft log come from the log')
+    assert(this.#isPlain, 'in Raft mode, state records must come from the log')
     this.#keeper.applyHere(record, this.#dispatcher.position)
   }
 
@@ -347,15 +347,15 @@ export class BrokerStore {
     return this.#options.files.plain?.isWholeLog ?? false
   }
 
-  /** The tables lack records that the log no longer has, so they need a snapshot. */
+  /** The tables lack records that are deleted from the log, so they need a snapshot. */
   get lacksState(): boolean {
     return this.#keeper.lacking
   }
 
   /** Writes and syncs everything. */
   close(): void {
-    // Syncing many queues may outlast the time that a stop is given.
-    if (this.#halfDeleted === undefined) this.#writeBack.handOver()
+    // Syncing many queues may exceed the shutdown timeout.
+    if (this.#halfDeleted === undefined) this.#writeBack.flushAll()
     this.#writeBack.settle()
     this.#keeper.saveNow()
     this.timers.save(this.#dispatcher.position)
@@ -366,10 +366,7 @@ export class BrokerStore {
     this.#marks.close(true)
   }
 
-  /**
-   * Closes every file and writes nothing, as a crash would. For a thread that ends because of an
-   * error.
-   */
+  /** Closes every file without writing, like a crash. For a thread that exits on an error. */
   abandon(): void {
     this.queues.abandon()
     this.index.abandon()
@@ -393,11 +390,11 @@ export class BrokerStore {
       mayHaveStaleUnits: !this.lastExitWasClean && (this.#isPlain || (asyncFlush && lostPower)),
       eagerQueues,
       log,
-      found: findLeftQueues(this.#options, this.queues, log),
+      found: findLegacyPart(this.#options, this.queues, log),
     })
   }
 
-  /** Brings tables and timers from their files to the checkpoint. May be repeated. */
+  /** Replays tables and timers from their files up to the checkpoint. Idempotent. */
   #replayTo(mark: DispatchMark): void {
     this.#unreplayed = mark
     this.#keeper.catchUp(this.logFirstPosition, Math.min(mark.position, mark.stateEnd))
@@ -406,16 +403,16 @@ export class BrokerStore {
     this.#unreplayed = undefined
   }
 
-  #tellAttributes(): void {
+  #bindTopicAttributes(): void {
     const { queues, state } = this
     queues.isBatchTopic = (topic) => isBatchTopic(state.topics.get(topic))
-    queues.storesOnce = (topic) => isDeduplicated(state.topics.get(topic))
+    queues.isDeduplicatedTopic = (topic) => isDeduplicated(state.topics.get(topic))
   }
 
-  #makeFirstLook(log: EventLog): LegacyLogScan | undefined {
+  #makeLegacyScan(log: EventLog): LegacyLogScan | undefined {
     const { plain } = this.#options.files
     if (plain === undefined) return undefined
-    // In plain mode the log grows on. What comes from now on is dispatched by this store.
+    // In plain mode the log keeps growing, but dispatch verifies the new messages.
     const { firstPosition, endPosition } = plain
     const { rootDirectory, disk, clock } = this.#options
     const repair = this.#repair
@@ -453,7 +450,7 @@ export class BrokerStore {
     )
   }
 
-  /** Returns false while nothing may be read. */
+  /** Returns false while the log is being reset and must not be read. */
   #followLogStart(): boolean {
     const start = this.#options.logStart?.() ?? this.#logStart
     if (start === this.#logStart) return start !== LOG_RESETTING
@@ -464,14 +461,15 @@ export class BrokerStore {
   }
 
   /**
-   * The log was dropped and begins at `position` now, because no member has what this node lacks.
+   * The log was reset to start at `position`, because no replica has the entries that this one
+   * lacks.
    */
   #restartAt(position: number): void {
     this.logFirstPosition = position
-    // The old files do not reach up to the new log any more.
+    // The legacy files are no longer contiguous with the Raft log.
     this.#options.files.plain?.removeBelow(position)
     if (this.#unreplayed !== undefined) this.#keeper.logBeginsAt(position)
-    // If dispatch was further already, the same entries come again.
+    // If dispatch is already past that position, the same entries will be replicated again.
     if (this.#dispatcher.position < position) {
       this.#keeper.logBeginsAt(position)
       this.queues.clear()
@@ -503,7 +501,7 @@ export class BrokerStore {
     this.#writeBack.settle()
     this.#halfDeleted = topic
     this.queues.forgetTopic(topic)
-    this.#writeBack.settledBehindRecord(endPosition)
+    this.#writeBack.checkpointAfterRecord(endPosition)
     this.queues.removeFilesOf(topic)
     this.#halfDeleted = undefined
   }

@@ -127,7 +127,7 @@ describe('a store of RocketMQ 5.4.0', () => {
     rmSync(join(directory, 'FixTopicB'), { recursive: true })
     const lines: string[] = []
     const store = openSample(sample, lines)
-    assert.match(lines.join('\n'), /there are 159 units in 23 queues, the checkpoint says 279/)
+    assert.match(lines.join('\n'), /found 159 units in 23 queues, but the checkpoint has 279/)
     drain(store)
     store.close()
     assert.deepEqual(queueUnitsOf(directory), original)

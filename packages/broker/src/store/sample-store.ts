@@ -1,6 +1,6 @@
 /**
- * A store that RocketMQ 5.4.0 wrote (testdata/store), unpacked for tests, with a list of its
- * messages that an independent program made.
+ * Test fixture: a store written by RocketMQ 5.4.0 (testdata/store), with a message list from an
+ * independent program.
  */
 import { execFileSync } from 'node:child_process'
 import {
@@ -73,7 +73,7 @@ export function emptyArena(endPosition: number): LogArena {
   return arena
 }
 
-/** Makes a store believe that its last run ended with this mark. */
+/** Writes a checkpoint as if the store's last run had stopped at this mark. */
 export function writeCheckpoint(rootDirectory: string, mark: DispatchMark): void {
   const file = new CheckpointFile(join(rootDirectory, 'ringledger-dispatch'))
   file.write({ bootId: readBootId(), handedOver: mark, synced: mark })

@@ -1,4 +1,4 @@
-/** What a BrokerStore is opened with, and the events that it reports. */
+/** The options of a BrokerStore, and the events that it reports. */
 import type { Clock, EventLog, Random } from '@ringledger/base'
 import type { WorkModule } from '@ringledger/hot-path'
 import type { Disk } from '@ringledger/io/readers'
@@ -11,8 +11,8 @@ import type { ConsumeQueue } from './queues/consume-queue.ts'
 
 export interface StoreListener {
   /**
-   * A unit was appended to a queue whose `waiters` is above 0. This is called within dispatch, so
-   * answer clients after the duty.
+   * A unit was appended to a queue whose `waiters` is above 0. This is called during dispatch, so
+   * respond to clients after the duty.
    */
   onMessage(queue: ConsumeQueue, queueOffset: number, tagsCode: number): void
   /**
@@ -20,10 +20,7 @@ export interface StoreListener {
    * are gone.
    */
   onRecord(record: StateRecord, position: number, endPosition: number): void
-  /**
-   * Forget what you remember of queues and tables: the log begins elsewhere, or the tables came
-   * from a snapshot.
-   */
+  /** Invalidate cached queues and tables: the log was reset, or a snapshot replaced the tables. */
   onReplaced(): void
 }
 
@@ -31,15 +28,15 @@ export interface BrokerStoreOptions {
   /** storePathRootDir */
   rootDirectory: string
   arena: LogArena
-  /** Looks at many entries in one call; absent: each is looked at by itself. */
+  /** Parses entries in batches; without it they are parsed one by one. */
   work?: WorkModule | undefined
   files: LogFiles
   /** The log after recovery: where it begins, including a plain part, and its durable end. */
   logFirstPosition: number
   logEndPosition: number
   /**
-   * Where the log begins now: `logFirstPosition`, unless it was dropped and begun again elsewhere;
-   * LOG_RESETTING while that is under way. Asked before every duty.
+   * The current start of the log: `logFirstPosition` unless the log was reset, and LOG_RESETTING
+   * during a reset. Called before every duty.
    */
   logStart?: () => number
   /** mappedFileSizeConsumeQueue, default 6,000,000 */
@@ -50,7 +47,7 @@ export interface BrokerStoreOptions {
   eagerQueues?: number
   /** How many bytes of outdated rows the queue list may always have; default 256 KiB. */
   queueListSlackBytes?: number
-  /** flushDiskType=ASYNC_FLUSH: a power loss may take committed messages from the log. */
+  /** flushDiskType=ASYNC_FLUSH: a power loss may lose committed messages. */
   asyncFlush?: boolean
   /** maxHashSlotNum, default 5,000,000 */
   indexSlots?: number
@@ -58,7 +55,7 @@ export interface BrokerStoreOptions {
   indexEntries?: number
   /** messageDelayLevel in ms, level 1 first; default Apache's 18 levels */
   delayLevelsMs?: readonly number[]
-  /** Light queues are on, so those that an older release left out are built once. */
+  /** Light queues are enabled, so those that an older release omitted are built once. */
   lightQueues?: boolean
   limits?: StateLimits
   intervals?: WriteBackIntervals
@@ -67,21 +64,21 @@ export interface BrokerStoreOptions {
   clock?: Clock
   random?: Random
   /**
-   * Identifies this run of the machine; by default the kernel's id. On a disk without `/proc` every
-   * start then counts as one after a power loss.
+   * Identifies the host's current boot; by default the kernel's boot id. On a disk without `/proc`,
+   * every start is treated as one after a power loss.
    */
   bootId?: string
   log?: EventLog
   /**
-   * Queues and key index that another broker left are kept when its log is at least this long,
-   * default 1 GiB; for a shorter log they are built again.
+   * Another broker's queues and key index are reused if its log is at least this long (default 1
+   * GiB), and rebuilt otherwise.
    */
-  useFoundFromBytes?: number
-  /** After a restart: how far dispatch is on its way to where the log ended. */
+  reuseLegacyFromBytes?: number
+  /** Reports the progress of dispatch towards the end of the log after a restart. */
   onProgress?: (position: number, endPosition: number) => void
 }
 
-/** The options with their defaults for what the store needs of its environment. */
+/** The options, with defaults applied for disk and clock. */
 export interface ResolvedStoreOptions extends BrokerStoreOptions {
   disk: Disk
   clock: Clock

@@ -1,7 +1,7 @@
 /**
- * Decides at the start where dispatch continues, and brings queues and key index to the state that
- * they had there. Owns the rule: what cannot be proved complete is deleted and built again from the
- * log, which is the only truth.
+ * Decides at startup where dispatch resumes, and restores consume queues and key index to that
+ * position. Invariant: the log is authoritative; data that cannot be proven complete is deleted and
+ * rebuilt from it.
  */
 import { type EventLog, LedgerError } from '@ringledger/base'
 import type { Checkpoint, DispatchMark } from './dispatch/checkpoint-file.ts'
@@ -13,7 +13,7 @@ import type { EndVisitor, SavedQueues } from './queues/saved-queues.ts'
 export interface RecoveryInput {
   queues: ConsumeQueues
   index: KeyIndex
-  /** What the last run left; undefined when there was none, or when it is damaged. */
+  /** The last run's checkpoint; undefined if it is missing or corrupt. */
   checkpoint: Checkpoint | undefined
   bootId: string
   logFirstPosition: number
@@ -21,24 +21,24 @@ export interface RecoveryInput {
   /** Light queues must have every message that belongs there. */
   needsLightQueues: boolean
   /**
-   * Files may have units of messages that the log has lost for good. Apache's broker would take
-   * them for those of new messages, so all queues are opened and cleared of them.
+   * Files may have units of messages that the log has permanently lost. Apache's broker would
+   * mistake them for units of new messages, so all queues are opened and truncated.
    */
   mayHaveStaleUnits: boolean
   /** With up to this many queues, all are opened. */
   eagerQueues: number
   log: EventLog
-  /** What another broker may have left. */
+  /** Queues and key index that another broker may have written. */
   found: LegacyPart | undefined
 }
 
-/** Queues and key index have everything below `mark.position`, and nothing from there on. */
+/** Queues and key index are complete below `mark.position`, and empty from there on. */
 export interface RecoveryResult {
   mark: DispatchMark
-  /** Set when only this earlier mark is on the disk; the rest is with the kernel. */
+  /** Set if only this earlier mark is on disk; the rest is in the page cache. */
   synced?: DispatchMark | undefined
   rebuilt: boolean
-  /** They were built by another broker and are kept; the log below was not read. */
+  /** Another broker's queues and index were reused, and the log below the mark was not read. */
   unread: boolean
 }
 
@@ -60,7 +60,7 @@ export function recoverStore(input: RecoveryInput): RecoveryResult {
     const { checkpoint } = input
     if (checkpoint !== undefined)
       return { ...resume(input, checkpoint), rebuilt: false, unread: false }
-    return { mark: takeOverFound(input), rebuilt: false, unread: true }
+    return { mark: reuseLegacyStore(input), rebuilt: false, unread: true }
   } catch (error) {
     if (!(error instanceof LedgerError) || error.code !== 'CORRUPT') throw error
     if (input.logEndPosition > logFirstPosition) {
@@ -82,22 +82,25 @@ function resume(
 ): Pick<RecoveryResult, 'mark' | 'synced'> {
   const { queues, index, bootId, logFirstPosition, logEndPosition } = input
   if (input.needsLightQueues && checkpoint.hasLightQueues !== true) {
-    throw new LedgerError('CORRUPT', 'light queues are on now, and were unknown before')
+    throw new LedgerError(
+      'CORRUPT',
+      'light queues are enabled, but the release that built the queues did not support them',
+    )
   }
   // This only holds after our first checkpoint: the log of a store of RocketMQ's may begin
   // anywhere.
   if (checkpoint.synced.position < logFirstPosition) {
-    throw new LedgerError('CORRUPT', 'the log begins behind them now')
+    throw new LedgerError('CORRUPT', 'the log starts after the dispatch checkpoint')
   }
   const sameBoot = checkpoint.bootId === bootId
   const mark = sameBoot ? checkpoint.handedOver : checkpoint.synced
-  // The log may have lost its end, which other members have committed. It comes again with the same
+  // The log may have lost a tail that other replicas committed. Replication restores the same
   // bytes.
   const position = Math.min(mark.position, logEndPosition)
   const saved = queues.readList(mark.list)
   const isExact = position === mark.position
   const isLazy = isExact && mark.queueTotal > input.eagerQueues && !input.mayHaveStaleUnits
-  // A lack of space can stop dispatch inside the entry at `position`. The list counts its units.
+  // A full disk can stop dispatch inside the entry at `position`. The list counts its units.
   const limit = saved !== undefined && isExact ? logEndPosition : position
   if (saved !== undefined && isLazy) queues.recoverLazily(saved, mark)
   else queues.recover(limit, sameBoot, saved)
@@ -119,13 +122,13 @@ function checkTotals(queues: ConsumeQueues, mark: DispatchMark): void {
   const expected = `${mark.unitTotal} units in ${mark.queueTotal} queues`
   throw new LedgerError(
     'CORRUPT',
-    `there are ${units} units in ${queueTotal} queues, the checkpoint says ${expected}`,
+    `found ${units} units in ${queueTotal} queues, but the checkpoint has ${expected}`,
   )
 }
 
 /**
- * A killed process leaves the units between its two marks with the kernel. They must be synced
- * before a checkpoint says that the disk has them.
+ * A killed process leaves the units between its two marks in the page cache. They must be synced
+ * before a checkpoint declares them durable.
  */
 function noteUnsyncedQueues(
   queues: ConsumeQueues,
@@ -143,7 +146,7 @@ function noteUnsyncedQueues(
   else queues.forEachEnd(note)
 }
 
-function takeOverFound({ queues, index, found: part }: RecoveryInput): DispatchMark {
+function reuseLegacyStore({ queues, index, found: part }: RecoveryInput): DispatchMark {
   const found = part?.find()
   if (part === undefined || found === undefined) {
     throw new LedgerError('CORRUPT', 'there is no checkpoint of an earlier run')
@@ -155,7 +158,8 @@ function takeOverFound({ queues, index, found: part }: RecoveryInput): DispatchM
     const { topic, queueId, maxOffset } = queue
     throw new LedgerError(
       'CORRUPT',
-      `the unit of offset ${maxOffset - 1} in ${topic}/${queueId} is that of another message`,
+      `the unit of offset ${maxOffset - 1} in ${topic}/${queueId} points to a different ` +
+        'message',
     )
   })
   const { units: unitTotal, queues: queueTotal } = queues.totals

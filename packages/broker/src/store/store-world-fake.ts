@@ -1,4 +1,4 @@
-/** Messages and records for tests of the store, together with what the store must make of them. */
+/** Messages and records for store tests, with a model of the expected store content. */
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -31,7 +31,7 @@ export interface Expected {
   keys: string[]
 }
 
-/** What was sent, and what a store must have. */
+/** The messages sent, and the expected store content. */
 export class World {
   log: FakeLog
   messages: Expected[] = []
@@ -79,7 +79,7 @@ export class World {
     }
   }
 
-  /** A message that no queue shows. */
+  /** A message that belongs in no consume queue. */
   sendHidden(sysFlag: number): void {
     this.log.append({ topic: 'Hidden', sysFlag, queueOffset: 0, properties: 'KEYS\u0001hidden' })
   }

@@ -1,7 +1,7 @@
 /**
- * Writes the files by which Apache's broker judges a store at its start, so that it can open ours:
- * `checkpoint` has the times up to which queues and key index are complete, and `abort` exists
- * while a broker runs. To our own recovery they only say how the last run ended.
+ * Writes the files that Apache's broker checks at startup, so that it can open this store:
+ * `checkpoint` has the timestamps up to which queues and key index are complete, and `abort` exists
+ * while a broker runs. RingLedger's recovery uses them only to detect an unclean shutdown.
  */
 import { join } from 'node:path'
 import { type Disk, type DiskFile, openOrCreate } from '@ringledger/io/readers'

@@ -1,7 +1,7 @@
 /**
- * Gives many committed messages their queue units and index keys in one go, as far as they are
- * ordinary ones of topics that have queues; `Dispatcher` looks at all others by itself. Invariant:
- * what is done here is what `EntryPlan` would have said.
+ * The fast path of dispatch: adds consume queue units and index keys for a batch of committed
+ * messages. It handles ordinary messages of topics that already have queues, and leaves the others
+ * to `Dispatcher`. Invariant: the result equals that of dispatching with `EntryPlan`.
  */
 import type { EntryPlans } from '@ringledger/hot-path'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
@@ -22,12 +22,12 @@ export interface BulkDispatchDependencies {
 }
 
 export class BulkDispatch {
-  /** Everything below is done. */
+  /** Everything below this position is dispatched. */
   position = 0
-  /** Of the newest message that was done. */
+  /** The store timestamp of the last dispatched message. */
   storeTimestampMs = 0
   readonly #parts: BulkDispatchDependencies
-  /** By the number that their plans name. */
+  /** Indexed by the topic number in the plans. */
   readonly #topics: TopicQueues[] = []
   readonly #known = new Set<TopicQueues>()
   #removals = 0
@@ -38,8 +38,8 @@ export class BulkDispatch {
   }
 
   /**
-   * Does up to `limit` entries that end at or before `end`, from `position` on, which the arena
-   * holds. Returns how many; 0 also where the arena lost them meanwhile.
+   * Dispatches up to `limit` entries from the arena, between `position` and `end`. Returns their
+   * number, or 0 if the arena overwrote them meanwhile.
    */
   run(position: number, end: number, limit: number): number {
     const { plans, arena, queues } = this.#parts
@@ -48,20 +48,20 @@ export class BulkDispatch {
     const count = plans.plan(offset, position, end, arena.sizeBytes, limit)
     if (count === 0 || !arena.holds(position)) return 0
     this.position = position
-    for (let plan = 0; plan < count; plan++) this.#carryOut(plan)
+    for (let plan = 0; plan < count; plan++) this.#execute(plan)
     return count
   }
 
-  /** The topic has queues: its next messages may be done here. */
+  /** Registers a topic that has queues, so that its next messages can take the fast path. */
   learn(topic: TopicQueues): void {
-    // Where a delayed message is due is in its unit, in place of its tag.
+    // The unit of a delayed message holds the delivery time instead of the tag hash.
     if (topic.topic === SCHEDULE_TOPIC || this.#known.has(topic)) return
     this.#parts.plans.topics.set(topic.topic, [this.#topics.length, topic.keyPrefixHash])
     this.#topics.push(topic)
     this.#known.add(topic)
   }
 
-  #carryOut(plan: number): void {
+  #execute(plan: number): void {
     const { plans, queues, index, listener } = this.#parts
     const topic = this.#topics[plans.topic(plan)]!
     const queueId = plans.queueId(plan)

@@ -1,9 +1,8 @@
 /**
- * `ringledger-dispatch`: how far queues and key index can be trusted after a restart. The file has
- * two slots with checksums. The slot that was synced last is not written until the other one is
- * synced, so that a power loss cannot tear both.
- * Invariants: `handedOver` is written when the kernel has everything below its position, `synced`
- * when the disk has it.
+ * The dispatch checkpoint, `ringledger-dispatch`: up to where queues and key index are valid after
+ * a restart. The file has two checksummed slots. The slot that was synced last is not overwritten
+ * until the other one is synced, so a power loss cannot tear both. Invariants: everything below
+ * `handedOver` is in the page cache, and everything below `synced` is on disk.
  */
 import { dirname } from 'node:path'
 import {
@@ -39,15 +38,15 @@ export interface DispatchMark {
 
 export interface Checkpoint {
   sequence: number
-  /** Identifies this run of the machine, see `readBootId`. */
+  /** Identifies the host's current boot; see `readBootId`. */
   bootId: string
   handedOver: DispatchMark
   synced: DispatchMark
-  /** Messages are in their light queues. 0.1.0+f644394 left those out, and omits this. */
+  /** Light queues are complete. 0.1.0+f644394 did not build them, and omits this field. */
   hasLightQueues?: boolean
 }
 
-/** The kernel's id of this run of the machine. Where there is none: a text that never repeats. */
+/** The kernel's boot id, or a unique string if there is none. */
 export function readBootId(disk: Disk = new NodeDisk()): string {
   const bytes = Buffer.alloc(BOOT_ID_BYTES)
   try {
@@ -68,7 +67,7 @@ export class CheckpointFile {
   /** The slot to write. */
   #slot: number
   #isSlotWritten = false
-  /** What the file contained when it was opened; undefined when it was missing or damaged. */
+  /** The file's content when it was opened; undefined if it was missing or corrupt. */
   readonly found: Checkpoint | undefined
 
   constructor(path: string, disk: Disk = new NodeDisk()) {
@@ -82,7 +81,7 @@ export class CheckpointFile {
     syncOrFail(this.#file)
   }
 
-  /** Hands the checkpoint to the kernel. */
+  /** Writes the checkpoint without syncing it. */
   write(checkpoint: Omit<Checkpoint, 'sequence'>): void {
     const sequence = this.#sequence + 1
     const text = Buffer.from(JSON.stringify({ ...checkpoint, sequence }))
@@ -95,10 +94,7 @@ export class CheckpointFile {
     this.#sequence = sequence
   }
 
-  /**
-   * Also syncs the directory, with the names of the file itself and of the directories of queues
-   * and key index.
-   */
+  /** Also syncs the parent directory, which lists this file and the queue and index directories. */
   sync(): void {
     this.#disk.syncDirectory(dirname(this.#file.path))
     syncOrFail(this.#file)

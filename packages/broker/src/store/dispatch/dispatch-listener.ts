@@ -1,4 +1,4 @@
-/** What dispatch tells while it walks the committed log. */
+/** The events that dispatch reports while it reads the committed log. */
 import type { ConsumeQueue } from '../queues/consume-queue.ts'
 
 export interface DispatchListener {
@@ -8,6 +8,6 @@ export interface DispatchListener {
   onState(text: string, position: number, endPosition: number): void
   /** A delivered delayed message with its mark (`delay-levels.ts`), in log order. */
   onDelayMark(mark: number, position: number, endPosition: number): void
-  /** A message was dispatched after which the timer message with this queue offset is done. */
+  /** A dispatched message completed the timer message with this queue offset. */
   onTimerDone(queueOffset: number): void
 }

@@ -1,8 +1,8 @@
 /**
- * Walks the committed entries in order and gives every message its unit in the consume queue and
- * its keys in the index. Owns the position below which queues, index and tables have everything
- * (`arena.dispatched` for other threads). It never skips an entry that it cannot read: it throws
- * LedgerError `CORRUPT`. After a CorruptLogError it may be called again once the file is repaired.
+ * Reads committed entries in order, and adds each message to its consume queue and the key index.
+ * Invariant: queues, index and tables are complete below `position` (`arena.dispatched` for other
+ * threads). An unreadable entry is never skipped: it throws LedgerError `CORRUPT`. After a
+ * CorruptLogError, dispatch can resume once the file is repaired.
  */
 import { type EventLog, LedgerError } from '@ringledger/base'
 import type { EntryPlans } from '@ringledger/hot-path'
@@ -26,7 +26,7 @@ import type { ConsumeQueues } from '../queues/consume-queues.ts'
 import { BulkDispatch } from './bulk-dispatch.ts'
 import type { DispatchListener } from './dispatch-listener.ts'
 
-const NOT_ONCE = { isStoredOnce: false }
+const NOT_DEDUPLICATED = { isStoredOnce: false }
 
 export interface DispatcherOptions {
   arena: LogArena
@@ -36,21 +36,21 @@ export interface DispatcherOptions {
   listener: DispatchListener
   /** messageDelayLevel in ms, level 1 first. */
   delayLevelsMs: readonly number[]
-  /** Where to begin. Queues and key index have everything below. */
+  /** The start position. Queues and key index are complete below it. */
   position: number
   /** The end of the newest state record below that; 0 when there is none. */
   stateEnd?: number
   log?: EventLog
-  /** Looks at many entries in one call; absent: each is looked at by itself. */
+  /** Parses entries in batches; without it they are parsed one by one. */
   plans?: EntryPlans | undefined
-  /** Gets the keys of topics that store a message once. */
+  /** Receives the keys of deduplicated topics. */
   seenKeys: SeenKeys
 }
 
 export class Dispatcher {
   readonly #arena: LogArena
   readonly #walk: LogWalk
-  /** The plain log lies below it. All of that is committed and in files. */
+  /** The plain log lies below this position. It is entirely committed and on disk. */
   readonly #raftFirstPosition: number
   /** Plain mode: there is no Raft log. */
   readonly #isPlain: boolean
@@ -62,13 +62,13 @@ export class Dispatcher {
   readonly #bulk: BulkDispatch | undefined
   readonly #log: EventLog
   readonly #lastUnit: ConsumeQueueUnit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
-  /** Bytes that dispatch may have found missing in earlier runs. */
+  /** Bytes that earlier runs may have skipped as gaps. */
   readonly #unknownGapBytes: number
   #position: number
   #oldestSeen: number
   #stateEnd = 0
   #storeTimestampMs = 0
-  /** Only state records count: queues and key index have these messages already. */
+  /** Only state records are applied: queues and key index already have these messages. */
   #stateOnly = false
 
   constructor(options: DispatcherOptions) {
@@ -93,22 +93,22 @@ export class Dispatcher {
     this.#arena.dispatched = options.position
   }
 
-  /** Queues, key index and tables have everything below. */
+  /** Queues, key index and tables are complete below this position. */
   get position(): number {
     return this.#position
   }
 
-  /** The end of the newest state record that was passed; 0 when there was none. */
+  /** The end of the last dispatched state record; 0 if there was none. */
   get stateEnd(): number {
     return this.#stateEnd
   }
 
-  /** Store timestamp of the newest message that was passed. */
+  /** The store timestamp of the last dispatched message. */
   get storeTimestampMs(): number {
     return this.#storeTimestampMs
   }
 
-  /** The log begins at `position` now. What was still to be dispatched below it is gone. */
+  /** The log was reset to start at `position`. Undispatched entries below it are gone. */
   beginAt(position: number): void {
     this.#position = position
     this.#oldestSeen = this.#arena.oldest
@@ -167,30 +167,30 @@ export class Dispatcher {
       this.#nextFromFiles(this.#raftFirstPosition)
       return
     }
-    // `oldest` may have fallen: a cut below it empties the arena, and the entries that follow are
-    // in no file yet.
+    // `oldest` can decrease: a truncation below it empties the arena, and the entries that follow
+    // are not on disk yet.
     if (position < this.#oldestSeen) this.#oldestSeen = this.#arena.oldest
     if (position >= this.#oldestSeen) {
       const { bytes, view } = this.#arena
       const offset = this.#arena.offsetOf(position)
       const plan = this.#plan
-      const problem = plan.look(bytes, view, offset, bytes.length, position, committed, false)
+      const problem = plan.parse(bytes, view, offset, bytes.length, position, committed, false)
       this.#oldestSeen = this.#arena.oldest
       if (position >= this.#oldestSeen) {
-        this.#carryOut(problem)
+        this.#execute(problem)
         return
       }
     }
     this.#nextFromFiles(Math.min(committed, this.#arena.durable))
   }
 
-  /** Reads up to `end`: what is not on the disk yet must not be read ahead. */
+  /** Reads no further than `end`, so that read-ahead never covers unwritten bytes. */
   #nextFromFiles(end: number): void {
     this.#walk.look(this.#position, end, this.#stateOnly)
-    this.#carryOut('')
+    this.#execute('')
   }
 
-  #carryOut(problem: string): void {
+  #execute(problem: string): void {
     const position = this.#position
     if (problem !== '') {
       throw new LedgerError('CORRUPT', `log position ${position}: found ${problem}`)
@@ -229,8 +229,8 @@ export class Dispatcher {
     this.#storeTimestampMs = message.storeTimestampMs
     this.#addKeys()
     if (plan.keyCount > 0) {
-      const { isStoredOnce } = topic ?? this.#queues.topicByName(plan.topicText) ?? NOT_ONCE
-      // The first one is the message's own.
+      const { isStoredOnce } = topic ?? this.#queues.topicByName(plan.topicText) ?? NOT_DEDUPLICATED
+      // The first key is the message's unique key.
       if (isStoredOnce) this.#seenKeys.meet(plan.keyHashes[0] as number)
     }
     if (queue.waiters > 0) this.#listener.onMessage(queue, queueOffset, tagsCode)
@@ -245,7 +245,7 @@ export class Dispatcher {
     }
   }
 
-  /** Every queue offset of an inner batch stands for the whole message. Clients unwrap it. */
+  /** Every queue offset of an inner batch points to the whole message. Clients unpack it. */
   #addBatch(queue: ConsumeQueue): void {
     const { message, tagsCode, queueOffsets, batchProblem } = this.#plan
     const { queueOffset, physicalOffset, sizeBytes } = message
@@ -265,8 +265,7 @@ export class Dispatcher {
 
   /**
    * Message headers in a plain log have no checksum. If a queue offset is further ahead than the
-   * missing bytes can explain, the header is damaged. The queue must not start again at such an
-   * offset.
+   * missing bytes can explain, the header is corrupt. The queue must not restart at that offset.
    */
   #jumps(queue: ConsumeQueue, queueOffset: number): boolean {
     if (this.#position >= this.#raftFirstPosition || queue.maxOffset === queue.firstStoredOffset) {
@@ -300,7 +299,7 @@ export class Dispatcher {
 
   /**
    * A delivered delayed message carries the progress of its level, so it counts as a state record.
-   * That of the timer is kept apart (`waiting-timers.ts`).
+   * Timer progress is tracked separately (`waiting-timers.ts`).
    */
   #foldMark(position: number, end: number): void {
     const { preparedTransactionOffset, sysFlag } = this.#plan.message

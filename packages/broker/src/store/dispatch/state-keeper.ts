@@ -1,8 +1,8 @@
 /**
- * The replicated tables as dispatch builds them, and their files. Tables lack records when the log
- * begins behind what they contain. Owns the rule that such tables are never saved: they are
- * replaced by a snapshot from the log, and every start that finds them incomplete looks for one
- * again.
+ * Applies dispatched state records to the replicated tables, and saves the tables. They are
+ * incomplete if the log starts after their applied position. Invariant: incomplete tables are never
+ * saved. A snapshot from the log replaces them, and every startup that finds them incomplete
+ * searches for one again.
  */
 import type { Clock, EventLog } from '@ringledger/base'
 import type { Disk } from '@ringledger/io/readers'
@@ -19,7 +19,7 @@ export interface StateKeeperOptions {
   arena: LogArena
   logFirstPosition: number
   logEndPosition: number
-  /** Plain mode: the log has no records, and the tables' files are the truth. */
+  /** Plain mode: the log has no state records, and the table files are authoritative. */
   isPlain: boolean
   limits?: StateLimits | undefined
   disk: Disk
@@ -27,12 +27,12 @@ export interface StateKeeperOptions {
   log: EventLog
 }
 
-/** What the tables need of the rest of the store. */
+/** The store operations that the tables depend on. */
 export interface StateStore {
   /** Calls this keeper again for the state records and delay marks between two positions. */
   replay(from: number, to: number): void
   deleteQueues(topic: string, endPosition: number): void
-  /** The log at `position` says that all offsets below `nextOffset` were given out. */
+  /** A snapshot at `position` records that all offsets below `nextOffset` were assigned. */
   raiseQueue(topic: string, queueId: number, nextOffset: number, position: number): void
   onRecord(record: StateRecord, position: number, endPosition: number): void
   /** The tables were replaced by a snapshot. */
@@ -40,14 +40,14 @@ export interface StateStore {
 }
 
 const STATE_SAVE_MS = 5000
-/** Apache's broker cannot find these in the log, and saves its own at once: so do we. */
+/** Apache's broker cannot replay these from the log, so they are saved promptly, as it does. */
 const SAVED_SOON: ReadonlySet<StateRecord['kind']> = new Set([
   'topic',
   'deleteTopic',
   'group',
   'deleteGroup',
 ])
-/** The next save waits for at least this many times what the last one took. */
+/** The next save waits at least this multiple of the last save's duration. */
 const SAVE_PAUSE_FACTOR = 50
 
 const Replay = { NONE: 0, ALL: 1, SNAPSHOT_ROWS: 2 } as const
@@ -62,7 +62,7 @@ export class StateKeeper {
   #replaying: Replay = Replay.NONE
   /** The tables lack records below this position; -1 when they lack none. */
   #lackingTo: number
-  /** Position of a whole snapshot that is to replace the tables; -1 when there is none. */
+  /** Position of a complete snapshot that will replace the tables; -1 if there is none. */
   #foundSnapshot = -1
   #savedMs = 0
   #saveAfterMs = 0
@@ -113,7 +113,7 @@ export class StateKeeper {
     }
     if (isLive && record.kind === 'snapshot') this.#raiseQueues(record)
     const isNew = this.state.apply(record, position, endPosition)
-    if (isNew && record.kind === 'snapshot') this.#lookAtSnapshot(record)
+    if (isNew && record.kind === 'snapshot') this.#noteSnapshotPart(record)
     if (!isNew || !isLive) return
     if (SAVED_SOON.has(record.kind)) this.#saveAfterMs = this.#saveTookMs * SAVE_PAUSE_FACTOR
     this.#store.onRecord(record, position, endPosition)
@@ -135,9 +135,9 @@ export class StateKeeper {
   }
 
   /**
-   * If the tables lack records, replaces them by the snapshot that dispatch has passed. Call it
-   * between two duties. `to`: how far dispatch is. Reads the log from the snapshot's position on,
-   * twice. May be called again after a failure.
+   * If the tables are incomplete, replaces them with the snapshot that dispatch has passed. Call it
+   * between duties. `to`: the dispatch position. Reads the log twice from the snapshot's position.
+   * Can be retried after a failure.
    */
   takeSnapshot(to: number): void {
     const from = this.#foundSnapshot
@@ -156,7 +156,7 @@ export class StateKeeper {
     this.#saveAfterMs = 0
   }
 
-  /** Saves new records when it is time. */
+  /** Saves the tables if they changed and a save is due. */
   tick(nowMs: number): void {
     if (Math.abs(nowMs - this.#savedMs) < this.#saveAfterMs) return
     const { appliedPosition } = this.state
@@ -183,7 +183,7 @@ export class StateKeeper {
   #load(): ReplicatedState {
     const { limits, clock, logFirstPosition, logEndPosition, isPlain, log } = this.#options
     const content = this.#files.load(isPlain)
-    // Another broker left these tables. Its messages carry no marks that could be applied.
+    // Another broker wrote these tables. Its messages carry no marks to replay.
     if (isPlain && content.appliedPosition < 0) content.appliedPosition = logEndPosition
     if (content.appliedPosition > logEndPosition) {
       log(
@@ -205,7 +205,7 @@ export class StateKeeper {
     }
   }
 
-  #lookAtSnapshot({ position, isLast }: SnapshotPart): void {
+  #noteSnapshotPart({ position, isLast }: SnapshotPart): void {
     const isWhole = isLast && this.state.snapshotPosition === position
     if (isWhole && this.lacking && position >= this.#lackingTo) this.#foundSnapshot = position
   }

@@ -1,7 +1,7 @@
 /**
- * Brings queues and key index to the disk in small steps between other work, and notes in the
- * checkpoint how far that is. Owns the invariant: a mark is written only when the kernel (or the
- * disk) has everything below its position, and the log itself is durable up to there.
+ * Flushes and syncs consume queues and key index in small background steps, and records the
+ * progress in the checkpoint. Invariant: a mark is written only when everything below its position
+ * is in the page cache (or on disk, for a synced mark), and the log is durable up to that position.
  */
 import type { Clock } from '@ringledger/base'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
@@ -12,17 +12,14 @@ import type { CheckpointFile, DispatchMark } from './checkpoint-file.ts'
 import type { Dispatcher } from './dispatcher.ts'
 
 export interface WriteBackIntervals {
-  /**
-   * Between two checkpoints. After a crash of the process, everything since the last one is
-   * dispatched again.
-   */
+  /** The checkpoint interval. After a process crash, dispatch resumes at the last checkpoint. */
   flushMs: number
-  /** Between two syncs. The same after a crash of the machine. */
+  /** The sync interval. After a host crash, dispatch resumes at the last synced checkpoint. */
   syncMs: number
 }
 
 export const DEFAULT_INTERVALS: WriteBackIntervals = { flushMs: 1000, syncMs: 30_000 }
-/** One call does small steps for this long: while other work waits, or while none does. */
+/** The time budget of one call, with and without other pending work. */
 const BUSY_BUDGET_MS = 0.5
 const IDLE_BUDGET_MS = 10
 const QUEUES_PER_STEP = 2
@@ -66,14 +63,14 @@ export class WriteBack {
     this.#synced = parts.synced
   }
 
-  /** Where dispatch begins after a crash of the machine. */
+  /** Where dispatch resumes after a host crash. */
   get syncedPosition(): number {
     return this.#synced.position
   }
 
   /**
-   * `idle`: no other work waits, so that a sync, which takes some milliseconds, does no harm now.
-   * Returns true when it wants to be called again at once.
+   * `idle`: no other work is pending, so a sync of several milliseconds delays nothing. Returns
+   * true to request another call immediately.
    */
   tick(nowMs: number, idle: boolean): boolean {
     const { clock } = this.#parts
@@ -83,14 +80,14 @@ export class WriteBack {
     return false
   }
 
-  /** What was dispatched is synced in the next turns, without waiting for the interval. */
+  /** Syncs the dispatched data in the next turns, without waiting for the interval. */
   syncSoon(): void {
     this.#flushedAtMs = 0
     this.#syncedAtMs = 0
   }
 
-  /** Everything that was dispatched is with the kernel on return, and the checkpoint says so. */
-  handOver(): void {
+  /** Flushes all dispatched data to the page cache, and writes the checkpoint. */
+  flushAll(): void {
     const { queues, index } = this.#parts
     const mark = this.#markOfNow()
     queues.flush()
@@ -100,7 +97,7 @@ export class WriteBack {
     this.#write()
   }
 
-  /** Everything that was dispatched is on the disk on return, and the checkpoint says so. */
+  /** Syncs all dispatched data and the checkpoint to disk. */
   settle(): void {
     const { queues, index } = this.#parts
     queues.sync()
@@ -109,14 +106,14 @@ export class WriteBack {
   }
 
   /**
-   * To be called after `settle` and after the state record that ends at `endPosition` was applied:
-   * from that position on the queues are as they are now.
+   * Checkpoints the current queues at `endPosition`. Call it after `settle`, and after applying the
+   * state record that ends there.
    */
-  settledBehindRecord(endPosition: number): void {
+  checkpointAfterRecord(endPosition: number): void {
     this.#noteSynced({ ...this.#markOfNow(), position: endPosition, stateEnd: endPosition })
   }
 
-  /** Queues and key index were emptied. The log begins at the position where dispatch is. */
+  /** Queues and key index were cleared, and the log starts at the dispatch position. */
   noteEmptied(): void {
     this.#noteSynced(this.#markOfNow())
   }
@@ -129,13 +126,13 @@ export class WriteBack {
     this.#synced = mark
     this.#write()
     this.#parts.checkpoint.sync()
-    this.#tellApache(this.#timesOfNow())
+    this.#writeApacheMarks(this.#timesOfNow())
   }
 
   #flush(nowMs: number, endMs: number): boolean {
     const { queues, index, dispatcher, arena, clock } = this.#parts
     if (this.#flushing === undefined) {
-      // A clock that was set back must not stop the write-back until it has caught up.
+      // A clock that was set back must not stall write-back.
       const isDue = Math.abs(nowMs - this.#flushedAtMs) >= this.#parts.intervals.flushMs
       if (!isDue || dispatcher.position === this.#handedOver.position) return false
       this.#flushing = this.#markOfNow()
@@ -151,7 +148,7 @@ export class WriteBack {
     this.#flushing = undefined
     this.#flushedAtMs = nowMs
     this.#write()
-    this.#tellApache(this.#flushingTimes)
+    this.#writeApacheMarks(this.#flushingTimes)
     return false
   }
 
@@ -204,7 +201,7 @@ export class WriteBack {
     })
   }
 
-  #tellApache({ queuesMs, indexMs }: NewestTimes): void {
+  #writeApacheMarks({ queuesMs, indexMs }: NewestTimes): void {
     this.#parts.marks.write(queuesMs, indexMs)
   }
 }

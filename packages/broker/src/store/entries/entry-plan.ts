@@ -1,7 +1,7 @@
 /**
- * What one log entry means for the queues and the key index. It is read from the entry's bytes and
- * changes nothing: if the bytes were overwritten meanwhile, the plan is dropped. Holds only the
- * last entry.
+ * The effect of one log entry on the consume queues and the key index. Parsing has no side effects,
+ * so the plan can be discarded if the arena overwrote the entry meanwhile. The object is reused and
+ * holds only the last entry.
  */
 import {
   ENTRY_HEADER_BYTES,
@@ -31,16 +31,14 @@ export const PlanKind = {
   BLANK: 0,
   STATE: 1,
   MESSAGE: 2,
-  /**
-   * The first half of an old transactional message: its keys are indexed, but no queue shows it.
-   */
+  /** A legacy half message: its keys are indexed, but it is in no consume queue. */
   PREPARED: 3,
-  /** There is nothing to do: a rolled back message, or bytes of an old log that are no message. */
+  /** Nothing to dispatch: a rolled-back message, or invalid bytes in a plain log. */
   SKIPPED: 4,
 } as const
 export type PlanKind = (typeof PlanKind)[keyof typeof PlanKind]
 
-/** More keys of one message are not indexed. There is room for more, but nobody uses that. */
+/** Further keys of a message are not indexed. The format allows more, but no client needs them. */
 const MAX_KEYS = 1024
 const KEY_SEPARATOR = 0x20
 const UNKNOWN_LEVEL_DELAY_MS = 1000
@@ -59,15 +57,14 @@ export class EntryPlan {
   topicText = ''
   stateText = ''
   /**
-   * What the consume queue stores: the hash of the tag, or the time when a delayed message or a
-   * waiting timer message is due.
+   * The unit's tags code: the tag hash, or the delivery time of a delayed or pending timer message.
    */
   tagsCode = 0
   /** How many queue offsets the message takes: an inner batch has one for each element. */
   queueOffsets = 1
-  /** What is wrong with an inner batch; '' when nothing is. */
+  /** Why an inner batch is invalid; '' if it is valid. */
   batchProblem = ''
-  /** Light queues that show the message, too. */
+  /** The light queues that also contain the message. */
   readonly alsoIn: { topic: string; queueId: number; queueOffset: number }[] = []
   keyCount = 0
   readonly keyHashes: Int32Array = new Int32Array(MAX_KEYS)
@@ -80,11 +77,11 @@ export class EntryPlan {
   }
 
   /**
-   * Looks at the entry of `position`, which starts at `offset`. Its bytes end before `limit`;
-   * committed entries end at position `end`. Returns what is wrong with the entry, '' when nothing
-   * is. With `stateOnly` ordinary messages are not examined.
+   * Parses the entry of `position` from `bytes[offset, limit)`. Committed entries end at position
+   * `end`. Returns why the entry is invalid, or '' if it is valid. With `stateOnly`, ordinary
+   * messages are not examined.
    */
-  look(
+  parse(
     bytes: Buffer,
     view: DataView,
     offset: number,
@@ -99,34 +96,31 @@ export class EntryPlan {
     this.entryBytes = entryBytes
     if (magic === MAGIC_BLANK) {
       this.kind = PlanKind.BLANK
-      return entryBytes > 0 && position + entryBytes <= end ? '' : `a blank of ${entryBytes} bytes`
+      return entryBytes > 0 && position + entryBytes <= end ? '' : `padding of ${entryBytes} bytes`
     }
     if (magic !== MAGIC_NORMAL) return `magic ${magic}`
-    if (entryPosition(view, offset) !== position) return 'an entry of another position'
+    if (entryPosition(view, offset) !== position) return 'an entry with the wrong position'
     const bodyBytes = entryBodyBytes(view, offset)
     if (bodyBytes !== entryBytes - ENTRY_HEADER_BYTES) return `an entry of ${entryBytes} bytes`
     if (offset + entryBytes > limit || position + entryBytes > end) {
-      return `an entry of ${entryBytes} bytes, more than the log has`
+      return `an entry of ${entryBytes} bytes that extends past the end of the log`
     }
     const start = offset + ENTRY_HEADER_BYTES
     const found = this.message.scan(bytes, view, start, bodyBytes, position + ENTRY_HEADER_BYTES)
-    if (found !== 'ok') return `no sound message (${found})`
+    if (found !== 'ok') return `an invalid message (${found})`
     this.kind = this.#kindOf(bytes)
     if (this.kind === PlanKind.STATE) {
       this.stateText = bytes.toString('utf8', this.message.bodyStart, this.message.bodyEnd)
     } else if (this.kind !== PlanKind.SKIPPED && !stateOnly) {
-      this.#lookMessage(bytes)
-      // Every message that a broker put into light queues has some mark there.
-      if (this.message.preparedTransactionOffset !== 0) this.#lookQueues(bytes)
+      this.#parseMessage(bytes)
+      // Every message that a broker added to light queues has a mark in this field.
+      if (this.message.preparedTransactionOffset !== 0) this.#parseLightQueues(bytes)
     }
     return ''
   }
 
-  /**
-   * The same for a message of a plain log that stands at `position` and was checked already. Such a
-   * log has no state records: they came with the Raft log.
-   */
-  lookPlain(
+  /** Parses an already verified message of a plain log. A plain log has no state records. */
+  parsePlain(
     bytes: Buffer,
     view: DataView,
     offset: number,
@@ -137,22 +131,22 @@ export class EntryPlan {
     this.entryBytes = sizeBytes
     this.#forgetQueues()
     const found = this.message.scan(bytes, view, offset, sizeBytes, position)
-    if (found !== 'ok') return `no sound message (${found})`
+    if (found !== 'ok') return `an invalid message (${found})`
     this.kind = this.#kindOf(bytes)
     if (this.kind === PlanKind.STATE) this.kind = PlanKind.SKIPPED
     if (this.kind !== PlanKind.SKIPPED && !stateOnly) {
-      this.#lookMessage(bytes)
-      this.#lookQueues(bytes)
+      this.#parseMessage(bytes)
+      this.#parseLightQueues(bytes)
     }
     return ''
   }
 
-  /** Setting the length costs more than looking at a message, so it is done only when needed. */
+  /** Setting the length costs more than parsing a message, so it is done only when needed. */
   #forgetQueues(): void {
     if (this.alsoIn.length > 0) this.alsoIn.length = 0
   }
 
-  #lookQueues(bytes: Buffer): void {
+  #parseLightQueues(bytes: Buffer): void {
     const { message } = this
     const { multiDispatchStart, multiDispatchEnd, multiOffsetStart, multiOffsetEnd } = message
     if (multiDispatchEnd <= multiDispatchStart || multiOffsetEnd <= multiOffsetStart) return
@@ -167,7 +161,7 @@ export class EntryPlan {
     }
   }
 
-  /** The next `sizeBytes` mean nothing. */
+  /** Marks the next `sizeBytes` as skipped. */
   skip(sizeBytes: number): void {
     this.kind = PlanKind.SKIPPED
     this.entryBytes = sizeBytes
@@ -194,7 +188,7 @@ export class EntryPlan {
     }
   }
 
-  #lookMessage(bytes: Buffer): void {
+  #parseMessage(bytes: Buffer): void {
     const message = this.message
     const topic = this.#queues.topicByBytes(bytes, message.topicStart, message.topicEnd)
     this.topic = topic
@@ -212,12 +206,12 @@ export class EntryPlan {
     this.queueOffsets = 1
     const isBatch = (message.sysFlag & MessageSysFlag.INNER_BATCH) !== 0
     // A delayed message has one unit, by which it is delivered.
-    if (isBatch && name !== SCHEDULE_TOPIC) this.#lookBatch(bytes)
+    if (isBatch && name !== SCHEDULE_TOPIC) this.#parseBatch(bytes)
     const prefixHash = topic === undefined ? topicPrefixHash(name) : topic.keyPrefixHash
-    this.#lookKeys(bytes, prefixHash)
+    this.#parseKeys(bytes, prefixHash)
   }
 
-  #lookBatch(bytes: Buffer): void {
+  #parseBatch(bytes: Buffer): void {
     const { sysFlag, bodyStart, bodyEnd, innerNumStart, innerNumEnd } = this.message
     const innerNum = bytes.toString('latin1', innerNumStart, innerNumEnd)
     const count = innerBatchOffsets(sysFlag, bytes, bodyStart, bodyEnd, innerNum)
@@ -225,10 +219,10 @@ export class EntryPlan {
     this.batchProblem =
       innerNumOf(innerNum) === count
         ? ''
-        : `INNER_NUM is "${innerNum}", of ${count} elements in the body`
+        : `INNER_NUM is "${innerNum}", but the body has ${count} messages`
   }
 
-  #lookKeys(bytes: Buffer, prefixHash: number): void {
+  #parseKeys(bytes: Buffer, prefixHash: number): void {
     const { uniqKeyStart, uniqKeyEnd, keysStart, keysEnd } = this.message
     this.keyCount = 0
     if (uniqKeyEnd > uniqKeyStart) {

@@ -1,7 +1,7 @@
 /**
- * Reads the log step by step from its files: messages of a plain log, and behind them entries of
- * the Raft log. Owns the rule that a step has checked everything it returns. Damage of a plain log
- * is a step of its own: it is reported and means nothing, because nobody can repair it.
+ * Iterates over the log files: the messages of a plain log, then the entries of the Raft log.
+ * Invariant: a step verifies everything that it returns. A corrupt range of a plain log cannot be
+ * repaired, so it is reported and skipped as one step.
  */
 import { type EventLog, ReadWindow } from '@ringledger/base'
 import type { PlainWalk } from '@ringledger/plain-log'
@@ -16,7 +16,7 @@ import { CorruptLogError, type LogFiles } from '../log/log-files.ts'
 import type { EntryPlan } from './entry-plan.ts'
 
 const WINDOW_BYTES = 1024 * 1024
-/** Far above any entry: a larger size is damage and not a reason to allocate. */
+/** Far above any entry: a larger size indicates corruption and must not be allocated. */
 const MAX_ENTRY_BYTES = 64 * 1024 * 1024
 
 export class LogWalk {
@@ -25,7 +25,7 @@ export class LogWalk {
   readonly #log: EventLog
   readonly #window: ReadWindow
   readonly #plainWalk: PlainWalk | undefined
-  /** Bytes of the plain log that were no message, so that messages may be missing. */
+  /** Skipped bytes of the plain log, which may have contained messages. */
   gapBytes = 0
 
   /** Every step fills `plan`. */
@@ -38,32 +38,32 @@ export class LogWalk {
   }
 
   /**
-   * Looks at the entry or message at `position`. The log is read up to `end` at most. With
-   * `stateOnly` ordinary messages are not examined. @throws CorruptLogError
+   * Parses the entry or message at `position`, reading no further than `end`. With `stateOnly`,
+   * ordinary messages are not examined. @throws CorruptLogError
    */
   look(position: number, end: number, stateOnly: boolean): void {
     const { plain } = this.#files
     if (plain !== undefined && position < plain.raftFirstPosition) {
-      this.#lookAtMessage(position, stateOnly)
-    } else this.#lookAtEntry(position, end, stateOnly)
+      this.#parseMessage(position, stateOnly)
+    } else this.#parseEntry(position, end, stateOnly)
   }
 
-  /** To be called when the log was replaced: the next step reads it again. */
+  /** Drops the read buffer. Call it when the log was replaced. */
   forget(): void {
     this.#window.forget()
   }
 
-  #lookAtEntry(position: number, end: number, stateOnly: boolean): void {
+  #parseEntry(position: number, end: number, stateOnly: boolean): void {
     const held = this.#load(position, end)
     const { bytes, view } = this.#window
     const offset = this.#window.offsetOf(position)
     const found = checkEntry(bytes, view, offset, held, { position })
     if (found === 'bodyCrc') throw this.#corrupt(position, found)
-    const problem = this.#plan.look(bytes, view, offset, offset + held, position, end, stateOnly)
+    const problem = this.#plan.parse(bytes, view, offset, offset + held, position, end, stateOnly)
     if (problem !== '') throw this.#corrupt(position, problem)
   }
 
-  /** Holds the whole entry at `position`, only the header of a blank. Returns what it holds. */
+  /** Buffers the entry at `position`, or only the header of padding. Returns the buffered size. */
   #load(position: number, end: number): number {
     const window = this.#window
     const known = window.load(position, BLANK_HEADER_BYTES, end)
@@ -75,16 +75,16 @@ export class LogWalk {
     }
     const held = needed > MAX_ENTRY_BYTES ? known : window.load(position, needed, end)
     if (held >= needed) return held
-    throw this.#corrupt(position, `${held} readable bytes, of ${needed} needed`)
+    throw this.#corrupt(position, `only ${held} of ${needed} bytes are readable`)
   }
 
-  /** The bytes at `position` are not what was written. The next step reads them again. */
+  /** Reports corruption at `position`. The next step reads the bytes again. */
   #corrupt(position: number, reason: string): CorruptLogError {
     this.#window.forget()
     return new CorruptLogError(this.#files, position, reason)
   }
 
-  #lookAtMessage(position: number, stateOnly: boolean): void {
+  #parseMessage(position: number, stateOnly: boolean): void {
     const walk = this.#plainWalk!
     walk.look(position)
     const { kind, bytes, view, offset, sizeBytes } = walk
@@ -93,7 +93,7 @@ export class LogWalk {
       if (kind === 'gap') this.#reportGap(position, sizeBytes, walk.reason)
       return
     }
-    const problem = this.#plan.lookPlain(bytes, view, offset, position, sizeBytes, stateOnly)
+    const problem = this.#plan.parsePlain(bytes, view, offset, position, sizeBytes, stateOnly)
     if (problem === '') return
     this.#plan.skip(sizeBytes)
     this.#reportGap(position, sizeBytes, problem)

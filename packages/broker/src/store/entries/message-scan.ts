@@ -1,7 +1,7 @@
 /**
- * Reads the fields of a stored message that dispatch needs, in one pass and without allocating.
- * Owns the check that the message's lengths add up and that it names its own position. The fields
- * are only valid after `scan` returned 'ok'.
+ * Parses the fields of a stored message that dispatch needs, in one pass and without allocating.
+ * Verifies that the lengths add up and that the stored physical offset is correct. The fields are
+ * valid only after `scan` returns 'ok'.
  */
 import {
   bodyLengthAt,
@@ -64,9 +64,7 @@ export class MessageScan {
   multiOffsetStart = 0
   multiOffsetEnd = 0
 
-  /**
-   * Reads the message of `sizeBytes` at `offset`. It must say that it stands at `physicalOffset`.
-   */
+  /** Parses the message at `offset`. Its stored physical offset must equal `physicalOffset`. */
   scan(
     bytes: Buffer,
     view: DataView,

@@ -1,13 +1,13 @@
-/** When a message of the timer topic is due, from what it says itself. */
+/** Computes the delivery time of a timer message from its properties. */
 import { PropertyName, parseProperties } from '@ringledger/protocol'
 
 /** RocketMQ rounds TIMER_OUT_MS down to these steps. */
 export const TIMER_STEP_MS = 1000
 
 /**
- * The exact time in ms. TIMER_OUT_MS is up to a step too early; the time or delay that the producer
- * wanted says it exactly. A message that was written again has a new store time, so that its delay
- * counts only within the step.
+ * The exact delivery time in ms. TIMER_OUT_MS is up to one step too early; the producer's time or
+ * delay is exact. A rewritten message has a new store time, so the delay is used only if the result
+ * falls within that step.
  */
 export function timerDueMs(properties: string, storeTimestampMs: number): number {
   const found = parseProperties(properties)

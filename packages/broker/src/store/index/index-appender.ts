@@ -1,9 +1,9 @@
 /**
- * Writes a batch of entries to an index file in small steps: it reads where each slot points, then
- * writes the entries, then the slots. Owns this order: a slot never points at an entry that is not
- * in the file, so that a killed process leaves chains that can be undone. The batch is sorted by
- * pages of slots, so that random keys cost three system calls for each page instead of two for each
- * key; Node has no mmap. A large batch hits every small page anyway, so it uses larger pages.
+ * Writes a batch of entries to an index file in small steps: it reads the slots, writes the
+ * entries, then writes the slots. Invariant: a slot never points to an unwritten entry, so recovery
+ * can undo the chains after a process crash. The batch is sorted by slot page, so that random keys
+ * cost three system calls per page instead of two per key; Node.js has no mmap. A large batch
+ * touches every small page anyway, so it uses larger pages.
  */
 import type { DiskFile } from '@ringledger/io/readers'
 import {
@@ -31,7 +31,7 @@ export class IndexAppender {
   readonly #slots: number
   readonly #smallPageEnds: Int32Array
   readonly #largePageEnds: Int32Array
-  /** Of the current batch. */
+  /** The page size of the current batch. */
   #pageBits = SMALL_PAGE_BITS
   #pageEnds: Int32Array
   readonly #page: Buffer = Buffer.allocUnsafeSlow(MAX_PAGE_BYTES)
@@ -45,9 +45,8 @@ export class IndexAppender {
   #usedSlots = 0
 
   /**
-   * Both handles are of the same file. What is written through the second one is on the disk at
-   * once. Large batches use it, because the kernel would otherwise write everything of half a
-   * minute in one go, and the log would have to wait.
+   * Both handles refer to the same file; the second one writes synchronously. Large batches use it,
+   * because the kernel would otherwise flush 30 s of writes at once and stall the log.
    */
   constructor(file: DiskFile, syncedFile: DiskFile, slots: number) {
     this.#file = file
@@ -78,7 +77,7 @@ export class IndexAppender {
     return used
   }
 
-  /** Takes over a batch and returns an empty one. Not allowed while busy. */
+  /** Starts writing a batch and returns an empty one. Not allowed while busy. */
   begin(batch: IndexBatch): IndexBatch {
     const empty = this.#batch
     this.#batch = batch

@@ -1,8 +1,7 @@
 /**
- * Entries of the newest index file, in memory, that its slots do not point at yet. Owns the
- * invariants: item k is entry `first + k`; the chains of `newest` and `older` contain every item,
- * newest first; after `sort` the items of one page of slots stand together, in the order in which
- * they came.
+ * In-memory entries of the newest index file that its slots do not point to yet. Invariants: item k
+ * is entry `first + k`; the chains of `newest` and `older` contain every item, newest first; after
+ * `sort`, the items of one slot page are adjacent and in insertion order.
  */
 import { assert } from '@ringledger/base'
 
@@ -34,7 +33,7 @@ export class IndexBatch {
     return BATCH_ITEMS * 36 + CHAINS * 4
   }
 
-  /** Number of the entry behind the last item. */
+  /** The number of the entry after the last item. */
   get end(): number {
     return this.first + this.count
   }

@@ -1,6 +1,6 @@
 /**
- * Names of index files, as Apache's: the time of creation as `yyyyMMddHHmmssSSS`, local time. A
- * later file always has a larger name.
+ * Index file names in Apache's format: the local creation time as `yyyyMMddHHmmssSSS`. Invariant: a
+ * later file has a larger name.
  */
 
 export function isIndexFileName(name: string): boolean {

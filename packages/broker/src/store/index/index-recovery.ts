@@ -1,7 +1,6 @@
 /**
- * Cuts the newest index file back to a known number of entries after a crash, without reading the
- * log. Owns the rule that afterwards no slot points at a dropped entry, and that everything behind
- * the last entry is zero.
+ * Truncates the newest index file to a known number of entries after a crash, without reading the
+ * log. Afterwards no slot points to a dropped entry, and all bytes after the last entry are zero.
  */
 import { LedgerError } from '@ringledger/base'
 import { type Disk, type DiskFile, OpenMode, syncOrFail, withFile } from '@ringledger/io/readers'
@@ -23,8 +22,8 @@ const CHUNK_ENTRIES = 8192
 const CHUNK_SLOTS = 65_536
 
 /**
- * Whether the file was made with this shape. `truncateIndexFile` shortens it for a moment, so a
- * crash may have left it ending behind an entry that its header counts, from entry `indexCount` on.
+ * Whether the file was created with this shape. `truncateIndexFile` shortens it temporarily, so
+ * after a crash it may end at any entry between `indexCount` and the header's count.
  */
 export function hasShape(disk: Disk, path: string, shape: IndexShape, indexCount: number): boolean {
   const { slots, entries } = shape
@@ -38,10 +37,9 @@ export function hasShape(disk: Disk, path: string, shape: IndexShape, indexCount
 }
 
 /**
- * Keeps the entries below `indexCount`. `pagesTrusted`: the kernel did not crash, so the file has
- * everything that was written, and dropped entries can be undone one by one; else the slots are
- * computed again from the entries. Returns the header. Throws LedgerError `CORRUPT` when an entry
- * is missing that must be there.
+ * Keeps the entries below `indexCount`, and returns the header. `pagesTrusted`: the kernel did not
+ * crash, so no write was lost and dropped entries can be undone one by one; otherwise the slots are
+ * rebuilt from the entries. Throws LedgerError `CORRUPT` if a required entry is missing.
  */
 export function truncateIndexFile(
   disk: Disk,
@@ -55,7 +53,7 @@ export function truncateIndexFile(
     file.setLength(keyIndexFileBytes(slots, entries))
     const header = readHeader(file)
     if (pagesTrusted) undoEntries(file, slots, entries, indexCount)
-    // `hasShape` relies on the header, should the power fail while the file is short.
+    // `hasShape` relies on the header if the power fails while the file is short.
     if (pagesTrusted) syncOrFail(file)
     file.setLength(keyIndexEntryAt(indexCount, slots))
     file.setLength(keyIndexFileBytes(slots, entries))
@@ -69,7 +67,7 @@ export function truncateIndexFile(
   })
 }
 
-/** Of the file at `path`. */
+/** Reads the header of the file at `path`. */
 export function readHeaderOf(disk: Disk, path: string): KeyIndexHeader {
   return withFile(disk, path, OpenMode.READ, readHeader)
 }
@@ -170,7 +168,7 @@ function rebuildSlots(file: DiskFile, slots: number, indexCount: number, path: s
       const slotAt = (entry.keyHash % slots) * KEY_INDEX_SLOT_BYTES
       const isSane = entry.keyHash >= 0 && entry.physicalOffset >= 0 && !isEmpty(entry)
       if (!isSane || tableView.getInt32(slotAt) !== entry.previousEntry) {
-        throw new LedgerError('CORRUPT', `${path}: entry ${first + at} is damaged`)
+        throw new LedgerError('CORRUPT', `${path}: entry ${first + at} is corrupt`)
       }
       if (entry.previousEntry === 0) used++
       tableView.setInt32(slotAt, first + at)

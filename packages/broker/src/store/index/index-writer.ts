@@ -1,7 +1,7 @@
 /**
- * The newest file of the key index, open for writing. New entries gather in a batch; a full batch
- * is written to the file in steps while the next one fills. Owns the header: the one in memory is
- * the truth, and each flush writes it to the file.
+ * The newest key index file, open for writing. New entries are batched; a full batch is written in
+ * steps while the next one fills. The header in memory is authoritative, and each flush writes it
+ * to the file.
  */
 import {
   type Disk,
@@ -95,8 +95,8 @@ export class IndexWriter {
   }
 
   /**
-   * The entry is accepted already, so lack of space is ignored here. It shows again, and is
-   * reported, when the batch is full.
+   * The entry is already accepted, so a full disk is ignored here. The error recurs and is reported
+   * when the batch is full.
    */
   #stepAhead(): void {
     try {
@@ -213,7 +213,7 @@ export function writeHeader(file: DiskFile, header: KeyIndexHeader): void {
   file.writeAt(scratch, 0, KEY_INDEX_HEADER_BYTES, 0)
 }
 
-/** An entry of the file; all zero behind its end. */
+/** Reads an entry; past the end of the file, all fields are zero. */
 export function readEntryAt(file: DiskFile, number: number, slots: number): KeyIndexEntry {
   scratch.fill(0, 0, KEY_INDEX_ENTRY_BYTES)
   const position = keyIndexEntryAt(number, slots)

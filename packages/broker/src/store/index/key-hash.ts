@@ -1,7 +1,7 @@
 /**
- * Computes the hashes of index keys directly from a message's bytes. Each is Java's hash of
- * `topic#key`; it continues from the hash of `topic#`, which is kept for each topic. Other text
- * than ASCII is decoded, because Java hashes UTF-16 units.
+ * Hashes index keys directly from a message's bytes. The result is Java's hash of `topic#key`,
+ * continued from the cached hash of `topic#`. Non-ASCII keys are decoded first, because Java hashes
+ * UTF-16 code units.
  */
 import { javaHashCode, nonNegativeHash } from '@ringledger/protocol'
 

@@ -1,8 +1,8 @@
 /**
- * The key index: finds the physical offsets of messages by `topic#key`, in Apache's files, for the
- * unique key and each word of KEYS. Apache's 5.4 also indexes tags; they are left out here, because
- * a busy tag would be an endless chain. Owns the directory `index`. Only the newest file is
- * written; a full one is flushed and then only read.
+ * The key index, in the directory `index` and in Apache's format: maps `topic#key` to physical
+ * offsets, for the unique key and each word of KEYS. Unlike Apache RocketMQ 5.4 it does not index
+ * tags, because a frequent tag would form a very long chain. Invariant: only the newest file is
+ * written; a full file is flushed and becomes read-only.
  */
 import { join } from 'node:path'
 import { type Clock, type EventLog, LedgerError, systemClock } from '@ringledger/base'
@@ -21,8 +21,8 @@ import { hasShape, readHeader, readHeaderOf, truncateIndexFile } from './index-r
 import { type IndexShape, IndexWriter, searchFile } from './index-writer.ts'
 
 /**
- * A query looks at no more entries than this: a chain has every key of its slot, and the files of
- * other brokers may have very long ones.
+ * The most entries that a query visits. A chain has every key of its slot, and files from other
+ * brokers may have very long chains.
  */
 const MAX_CHAIN_STEPS = 100_000
 
@@ -39,8 +39,8 @@ export interface KeyIndexOptions {
 }
 
 /**
- * How far the index was at some moment: the name of its newest file ('' when there was none) and
- * the number of that file's next entry.
+ * A position in the index: the name of the newest file ('' if there is none) and the number of its
+ * next entry.
  */
 export interface IndexMark {
   fileName: string
@@ -69,7 +69,10 @@ export class KeyIndex {
     this.#clock = options.clock ?? systemClock
     this.#log = options.log ?? (() => {})
     if (this.#shape.slots < 1 || this.#shape.entries < 2) {
-      throw new LedgerError('BAD_CONFIG', 'maxHashSlotNum is at least 1 and maxIndexNum at least 2')
+      throw new LedgerError(
+        'BAD_CONFIG',
+        'maxHashSlotNum must be at least 1, and maxIndexNum at least 2',
+      )
     }
     this.#disk.makeDirectory(this.#directory)
   }
@@ -93,9 +96,8 @@ export class KeyIndex {
   }
 
   /**
-   * To be called before anything else: restores the files as they were at `mark`, and drops what
-   * came later. `pagesTrusted`: the machine did not go down since then. Throws LedgerError
-   * `CORRUPT` when the files lack something of the mark; then call `clear`.
+   * Truncates the index to `mark`; must be called first. `pagesTrusted`: the host has not crashed
+   * since. Throws LedgerError `CORRUPT` if the files do not reach the mark; then call `clear`.
    */
   recover(mark: IndexMark, pagesTrusted: boolean): void {
     const names = this.#disk.list(this.#directory).filter(isIndexFileName)
@@ -110,7 +112,7 @@ export class KeyIndex {
     if (!hasShape(this.#disk, path, this.#shape, mark.indexCount)) {
       throw new LedgerError(
         'CORRUPT',
-        `${path} was made with another maxHashSlotNum or maxIndexNum`,
+        `${path} was created with a different maxHashSlotNum or maxIndexNum`,
       )
     }
     const header = truncateIndexFile(
@@ -124,7 +126,7 @@ export class KeyIndex {
     this.#writer = new IndexWriter(this.#disk, path, this.#shape, header)
   }
 
-  /** For recovery: an earlier process wrote everything behind `mark`, and did not sync. */
+  /** For recovery: an earlier process wrote the entries after `mark` without syncing them. */
   noteUnsynced(mark: IndexMark): void {
     for (const name of this.#names)
       if (name >= mark.fileName) this.#unsynced.add(this.#pathOf(name))
@@ -195,7 +197,7 @@ export class KeyIndex {
     this.#writer?.beginFlush()
   }
 
-  /** Writes a little, some microseconds for each step; true while more is left. */
+  /** Does up to `steps` write steps of a few microseconds each; true while more are left. */
   flushStep(steps: number): boolean {
     const writer = this.#writer
     if (writer === undefined) return false
@@ -260,7 +262,7 @@ export class KeyIndex {
       slotCount: 0,
       indexCount: 1,
     })
-    // Up to this line a lack of space leaves everything as it was.
+    // Up to this line, a full disk leaves the state unchanged.
     full?.abandon()
     this.#names.push(name)
     this.#writer = writer

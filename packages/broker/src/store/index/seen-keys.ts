@@ -1,21 +1,20 @@
 /**
- * The hashes of keys that were sent lately, for topics that store a message once. Owns the
- * invariant: a key is remembered until at least `SEEN_KEYS_LIMIT` others came after it. Different
- * keys may share a hash, so "seen" only means that the key index has to be asked.
+ * The hashes of recently sent keys of deduplicated topics. Invariant: a key is remembered until at
+ * least `SEEN_KEYS_LIMIT` others follow it. Hashes can collide, so a hit must be confirmed in the
+ * key index.
  */
 import { SEEN_KEYS_LIMIT } from '@ringledger/hot-path'
 
 export interface SeenKeys {
-  /** Remembers the hash of a key, see `keyIndexHash`. True: it was there, or may have been. */
+  /** Records a key's hash (see `keyIndexHash`). True if it may have been recorded before. */
   meet(keyHash: number): boolean
   /**
-   * The log shows all messages whose keys were met. False: only after the core thread's turn, so
-   * ask again.
+   * All messages with recorded keys are in the log. If false, retry after the core thread's turn.
    */
   readonly isSettled: boolean
 }
 
-/** For a thread that shares them with no other. */
+/** An implementation for a single thread. */
 export class LocalSeenKeys implements SeenKeys {
   readonly isSettled = true
   #newer = new Set<number>()

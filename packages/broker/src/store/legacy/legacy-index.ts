@@ -1,6 +1,7 @@
 /**
- * A key index that another broker left: finds out how much of it can be kept. Owns the check that
- * no file is missing: between two files, and before the first one, no message has a key.
+ * Determines how much of a key index written by another broker can be reused. To detect missing
+ * files, it lists the log ranges before and between the files; those must contain no message with a
+ * key.
  */
 import { join } from 'node:path'
 import { type Disk, type DiskFile, OpenMode, withFile } from '@ringledger/io/readers'
@@ -10,12 +11,12 @@ import { readHeaderOf } from '../index/index-recovery.ts'
 import { type IndexShape, readEntryAt } from '../index/index-writer.ts'
 import type { IndexMark } from '../index/key-index.ts'
 
-interface FoundFile {
+interface LegacyIndexFile {
   readonly name: string
   readonly header: KeyIndexHeader
 }
 
-/** A part of the log. `isBehind`: the message at `from` itself is indexed. */
+/** A range of the log. `isBehind`: the message at `from` itself is indexed. */
 export interface Unindexed {
   readonly from: number
   readonly to: number
@@ -26,9 +27,14 @@ export class LegacyIndex {
   readonly #disk: Disk
   readonly #directory: string
   readonly #slots: number
-  readonly #files: readonly FoundFile[]
+  readonly #files: readonly LegacyIndexFile[]
 
-  private constructor(disk: Disk, directory: string, slots: number, files: readonly FoundFile[]) {
+  private constructor(
+    disk: Disk,
+    directory: string,
+    slots: number,
+    files: readonly LegacyIndexFile[],
+  ) {
     this.#disk = disk
     this.#directory = directory
     this.#slots = slots
@@ -76,7 +82,7 @@ export class LegacyIndex {
     return found
   }
 
-  /** How far the index was before the message at `position` came. */
+  /** The index position just before the message at `position`. */
   markBelow(position: number): IndexMark {
     for (const { name, header } of this.#files.toReversed()) {
       if (header.beginPhysicalOffset >= position) continue

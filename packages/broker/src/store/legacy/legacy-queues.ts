@@ -1,11 +1,10 @@
 /**
- * Consume queues that another broker left beside a plain log: finds out from the queues alone up to
- * which position they have every message. Owns the proof: for each file of the log, the places
- * where messages end must be those where the next ones begin. So the messages stand one behind the
- * other from the file's first byte to its blank, and each is in the queues exactly once. This reads
- * 20 bytes for each message instead of the log. It does not prove that a message is in the right
- * queue: the newest unit of each queue is compared with its message, and the scrub checks the
- * others.
+ * Determines up to which position the consume queues written by another broker are complete,
+ * without reading the plain log's messages. For each log file, the set of message ends must equal
+ * the set of next message starts. This proves that the messages are contiguous from the file's
+ * first byte to its padding, and that each has exactly one unit, at a cost of 20 bytes per message.
+ * It does not prove that a message is in the right queue: recovery compares the newest unit of each
+ * queue with its message, and the scrub verifies the others.
  */
 import { join } from 'node:path'
 import { type Disk, OpenMode } from '@ringledger/io/readers'
@@ -23,10 +22,7 @@ import {
 export interface LegacyQueues {
   /** The queues have every message below. */
   readonly position: number
-  /**
-   * By directory: the offset behind the last unit that counts. What follows in the files is
-   * ignored.
-   */
+  /** By directory: the offset after the last valid unit. The rest of the files is ignored. */
   readonly ends: ReadonlyMap<string, number>
   /** Bytes of units that were read. */
   readonly unitBytes: number
@@ -54,19 +50,19 @@ class QueueSurvey {
   readonly #first: number
   readonly #segmentBytes: number
   /**
-   * For each file of the log: the hashes of all begins minus those of all ends, 64 bits in two
+   * For each log file: the hashes of all message starts minus those of all ends, as two 32-bit
    * sums, and the highest end.
    */
   readonly #sums: Int32Array
   readonly #otherSums: Int32Array
   readonly #fileEnds: Float64Array
-  /** Units of messages from here on do not count, because the queues are out of order there. */
+  /** Units are invalid from this position on, because the queues are out of order there. */
   #soundTo: number
   readonly #ends = new Map<string, number>()
   readonly #chunk: Buffer = Buffer.allocUnsafeSlow(CHUNK_BYTES)
   readonly #view: DataView = new DataView(this.#chunk.buffer, 0, CHUNK_BYTES)
   #unitBytes = 0
-  /** Of the queue that is being read. */
+  /** The last physical offset in the current queue. */
   #lastOffset = -1
 
   constructor(options: LegacyQueuesOptions) {
@@ -84,12 +80,12 @@ class QueueSurvey {
     const queues = queueDirectories(this.#options.disk, this.#options.directory)
     for (const [done, directory] of queues.entries()) {
       this.#options.onProgress?.(done, queues.length)
-      this.#lookAtQueue(directory)
+      this.#scanQueue(directory)
     }
     return { position: this.#provenTo(), ends: this.#ends, unitBytes: this.#unitBytes }
   }
 
-  #lookAtQueue(directory: string): void {
+  #scanQueue(directory: string): void {
     this.#lastOffset = -1
     const { disk } = this.#options
     const starts = disk
@@ -100,7 +96,7 @@ class QueueSurvey {
     let isOver = false
     for (const start of starts) {
       const path = join(directory, String(start).padStart(20, '0'))
-      const units = this.#lookAtFile(path, isOver)
+      const units = this.#scanFile(path, isOver)
       const isWhole = units * CQ_UNIT_BYTES === disk.stat(path)?.sizeBytes
       if (!isOver && units > 0) this.#ends.set(directory, start / CQ_UNIT_BYTES + units)
       isOver ||= !isWhole
@@ -108,16 +104,15 @@ class QueueSurvey {
   }
 
   /**
-   * Returns how many units stand at the file's beginning. `isOver`: the queue has ended in an
-   * earlier file.
+   * Returns the number of leading units in the file. `isOver`: the queue ended in an earlier file.
    */
-  #lookAtFile(path: string, isOver: boolean): number {
+  #scanFile(path: string, isOver: boolean): number {
     const file = this.#options.disk.open(path, OpenMode.READ)
     try {
       for (let units = 0; ; ) {
         const at = units * CQ_UNIT_BYTES
         const filled = file.readAt(this.#chunk, 0, CHUNK_BYTES, at)
-        const found = this.#lookAtChunk(Math.floor(filled / CQ_UNIT_BYTES), isOver)
+        const found = this.#scanChunk(Math.floor(filled / CQ_UNIT_BYTES), isOver)
         this.#unitBytes += found * CQ_UNIT_BYTES
         units += found
         if (found * CQ_UNIT_BYTES < CHUNK_BYTES) return units
@@ -127,8 +122,8 @@ class QueueSurvey {
     }
   }
 
-  /** Returns how many units stand before the first empty place. */
-  #lookAtChunk(units: number, isOver: boolean): number {
+  /** Returns the number of units before the first empty one. */
+  #scanChunk(units: number, isOver: boolean): number {
     const view = this.#view
     for (let unit = 0; unit < units; unit++) {
       const at = unit * CQ_UNIT_BYTES
@@ -136,7 +131,7 @@ class QueueSurvey {
       if (sizeBytes <= 0) return unit
       if (sizeBytes === CQ_FILLER_SIZE) continue
       const offset = cqPhysicalOffset(view, at)
-      // The unit stands behind an empty place, or behind the unit of a later message.
+      // The unit follows an empty unit, or the unit of a later message.
       if (isOver || offset < this.#lastOffset) this.#soundTo = Math.min(this.#soundTo, offset)
       this.#lastOffset = Math.max(this.#lastOffset, offset)
       this.#add(offset, sizeBytes)

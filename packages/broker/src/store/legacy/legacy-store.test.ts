@@ -20,7 +20,7 @@ import { randomBetween, seededRandom } from '@ringledger/base'
 import { queueUnitsOf } from '../sample-store.ts'
 import { assertReadable, openPlain, type PlainSample, unpackPlain } from './plain-sample.ts'
 
-const USE_ALWAYS = { useFoundFromBytes: 0 }
+const USE_ALWAYS = { reuseLegacyFromBytes: 0 }
 const UNIT_BYTES = 20
 const scratch = mkdtempSync(join(tmpdir(), 'ringledger-found-'))
 after(() => rmSync(scratch, { recursive: true }))

@@ -1,7 +1,7 @@
 /**
- * Finds out, at the first start on a plain log, how much can be kept of the queues and the key
- * index that another broker left beside it, so that they need not be built again from the whole
- * log. Owns the rule that only what is proven complete is kept.
+ * At the first start on a plain log, determines how much of another broker's consume queues and key
+ * index can be reused, to avoid rebuilding them from the whole log. Invariant: only data that is
+ * proven complete is kept.
  */
 
 import { join } from 'node:path'
@@ -30,13 +30,13 @@ import { LegacyIndex, type Unindexed } from './legacy-index.ts'
 import { findQueues, type LegacyQueues } from './legacy-queues.ts'
 
 export interface LegacyStore {
-  /** Queues and key index have everything below. */
+  /** Queues and key index are complete below this position. */
   readonly position: number
   readonly queueEnds: ReadonlyMap<string, number>
   readonly index: IndexMark
 }
 
-interface FoundStoreOptions {
+interface LegacyStoreOptions {
   /** storePathRootDir */
   readonly rootDirectory: string
   readonly disk: Disk
@@ -48,19 +48,17 @@ interface FoundStoreOptions {
   readonly log: EventLog
 }
 
-const USE_FOUND_FROM_BYTES = 1024 * 1024 * 1024
+const REUSE_LEGACY_FROM_BYTES = 1024 * 1024 * 1024
 /** At most this much of the log is read, for messages that no file of the index covers. */
 const MAX_UNINDEXED_BYTES = 64 * 1024 * 1024
 const LOG_EVERY_MS = 5000
 const CHECKED_MESSAGE_BYTES = 64 * 1024
 
-/** What recovery asks about the queues and the key index that another broker left. */
+/** Recovery's view of the queues and key index that another broker wrote. */
 export interface LegacyPart {
-  /** Undefined when nothing of them can be kept. */
+  /** Undefined if nothing can be reused. */
   find(): LegacyStore | undefined
-  /**
-   * Whether the newest unit of the queue stands for its message: a directory may have been moved.
-   */
+  /** Whether the queue's newest unit matches its message: a directory may have been moved. */
   isLastUnitRight(queue: ConsumeQueue): boolean
 }
 
@@ -72,12 +70,12 @@ export interface LegacyPartOptions {
   readonly indexSlots?: number
   readonly indexEntries?: number
   readonly delayLevelsMs?: readonly number[]
-  /** Queues and key index of a shorter log are built again. */
-  readonly useFoundFromBytes?: number
+  /** For a shorter log, queues and key index are rebuilt. */
+  readonly reuseLegacyFromBytes?: number
 }
 
-/** Undefined without a plain log: no other broker can have left anything. */
-export function findLeftQueues(
+/** Undefined without a plain log, because no other broker has used the store. */
+export function findLegacyPart(
   options: LegacyPartOptions,
   queues: ConsumeQueues,
   log: EventLog,
@@ -86,13 +84,13 @@ export function findLeftQueues(
   const { plain } = files
   if (plain === undefined) return undefined
   const {
-    useFoundFromBytes = USE_FOUND_FROM_BYTES,
+    reuseLegacyFromBytes = REUSE_LEGACY_FROM_BYTES,
     indexSlots: slots = KEY_INDEX_DEFAULT_SLOTS,
     indexEntries: entries = KEY_INDEX_DEFAULT_ENTRIES,
   } = options
-  // A queue that is built again would begin at 0 if all of its messages have expired. In plain mode
-  // they are always kept, so that such a queue goes on at its next offset.
-  const isUsed = plain.isWholeLog || plain.endPosition - plain.firstPosition >= useFoundFromBytes
+  // A rebuilt queue would restart at 0 if all its messages have expired. Plain mode always reuses
+  // the queues, so that such a queue continues at its next offset.
+  const isUsed = plain.isWholeLog || plain.endPosition - plain.firstPosition >= reuseLegacyFromBytes
   const found = {
     rootDirectory,
     disk,
@@ -110,7 +108,7 @@ export function findLeftQueues(
 }
 
 /** Undefined when nothing is proven. */
-function findStore(options: FoundStoreOptions): LegacyStore | undefined {
+function findStore(options: LegacyStoreOptions): LegacyStore | undefined {
   const { rootDirectory, disk, clock, plain, indexShape, log } = options
   const index = LegacyIndex.open(disk, join(rootDirectory, 'index'), indexShape)
   if (index === undefined) {
@@ -127,7 +125,7 @@ function findStore(options: FoundStoreOptions): LegacyStore | undefined {
     return undefined
   }
   const startedMs = clock.monotonicMs()
-  const found = lookAtQueues(options, limit)
+  const found = scanQueues(options, limit)
   const { position } = found
   if (position <= plain.firstPosition) {
     log('the existing consume queues lack messages of the first commit log file')
@@ -141,8 +139,8 @@ function findStore(options: FoundStoreOptions): LegacyStore | undefined {
   return { position, queueEnds: found.ends, index: index.markBelow(position) }
 }
 
-function lookAtQueues(
-  { rootDirectory, disk, clock, plain, log }: FoundStoreOptions,
+function scanQueues(
+  { rootDirectory, disk, clock, plain, log }: LegacyStoreOptions,
   limit: number,
 ): LegacyQueues {
   let loggedMs = clock.monotonicMs()
@@ -167,7 +165,7 @@ function isMessageAt(plain: PlainLog, position: number): boolean {
   return walk.kind === 'message'
 }
 
-function isKeyless(stretches: readonly Unindexed[], options: FoundStoreOptions): boolean {
+function isKeyless(stretches: readonly Unindexed[], options: LegacyStoreOptions): boolean {
   const { plain, queues, delayLevelsMs } = options
   const walk = plain.walk()
   const plan = new EntryPlan(queues, delayLevelsMs)
@@ -178,7 +176,7 @@ function isKeyless(stretches: readonly Unindexed[], options: FoundStoreOptions):
       left -= walk.sizeBytes
       if (left < 0) return false
       if (walk.kind !== 'message' || (at === from && isBehind)) continue
-      plan.lookPlain(walk.bytes, walk.view, walk.offset, at, walk.sizeBytes, false)
+      plan.parsePlain(walk.bytes, walk.view, walk.offset, at, walk.sizeBytes, false)
       if (plan.keyCount > 0) return false
     }
   }

@@ -69,7 +69,7 @@ describe('inner batches of an old store', () => {
 
   for (const [what, options] of [
     ['are in their queue with every offset', {}],
-    ['also when the queues that were found are kept', { useFoundFromBytes: 0 }],
+    ['also when the queues that were found are kept', { reuseLegacyFromBytes: 0 }],
   ] as const) {
     test(what, () => {
       const sample = copy()
@@ -141,7 +141,7 @@ describe('inner batches of an old store', () => {
     assert.deepEqual(firstOffsets(store), offsetsOf(batches))
     assert.match(
       lines.join('\n'),
-      /invalid batch at physical offset \d+ in BcqTopic\/0: INNER_NUM is "9", of 6 elements in the body/,
+      /invalid batch at physical offset \d+ in BcqTopic\/0: INNER_NUM is "9", but the body has 6 messages/,
     )
     store.close()
   })

@@ -1,6 +1,6 @@
 /**
- * Plain stores that real brokers left (testdata/store), opened as the old part of a Raft log, with
- * a list of their messages that an independent program made. For tests.
+ * Test fixtures: plain stores written by Apache's brokers (testdata/store), opened as the legacy
+ * part of a Raft log, with a message list from an independent program.
  */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
@@ -57,7 +57,7 @@ export interface OpenedPlain {
 /** Opens the store as a first start does, and dispatches everything. */
 export function openPlain(
   { root, segmentBytes }: PlainSample,
-  options: Pick<BrokerStoreOptions, 'useFoundFromBytes'> = {},
+  options: Pick<BrokerStoreOptions, 'reuseLegacyFromBytes'> = {},
 ): OpenedPlain {
   const lines: string[] = []
   const config = { rootDirectory: root, selfId: 'n0', segmentBytes }

@@ -1,8 +1,7 @@
 /**
- * Pieces of the log's files in memory, for readers that are further back than the arena: consumers
- * of several queues want neighbouring messages at about the same time. Owns the rule that a block
- * only has committed bytes. Those change only when damage is repaired, so a reader that finds
- * damage calls `forget`.
+ * A block cache of the log files for readers that lag behind the arena: consumers of different
+ * queues read neighbouring messages at about the same time. Invariant: a block holds only committed
+ * bytes. Those change only in a repair, so a reader that finds corruption calls `forget`.
  */
 import { readAll } from '@ringledger/base/internal'
 import type { LogFiles } from './log-files.ts'
@@ -14,52 +13,52 @@ const NO_BLOCK = -1
 
 export class LogBlocks {
   readonly #files: LogFiles
-  /** Allocated by the first load: most nodes never have readers that are so far back. */
+  /** Allocated by the first load: most replicas never have readers that lag so far. */
   #bytes: Buffer | undefined
-  readonly #mostPlaces: number
-  #places: number
+  readonly #maxSlots: number
+  #slots: number
   /**
-   * Numbers of the blocks by place. A block always has the same place: its number modulo the number
-   * of places.
+   * The block number in each slot. The cache is direct-mapped: a block's slot is its number modulo
+   * the slot count.
    */
   readonly #numbers: Float64Array
   readonly #filledBytes: Int32Array
-  /** The block that was found last has [start, end) of the log, from #foundAt of the bytes on. */
+  /** The last block found holds [start, end) of the log, at offset #foundAt of the buffer. */
   #foundStart = 0
   #foundEnd = 0
   #foundAt = 0
 
-  /** `bytes`: memory for them; absent: their own. */
+  /** `bytes`: the memory for the blocks; by default the cache allocates its own. */
   constructor(files: LogFiles, bytes?: Buffer) {
     this.#files = files
     this.#bytes = bytes
-    const room = bytes === undefined ? USUAL_BLOCKS : Math.floor(bytes.length / LOG_BLOCK_BYTES)
-    this.#mostPlaces = room
-    this.#places = Math.min(room, USUAL_BLOCKS)
-    this.#numbers = new Float64Array(room).fill(NO_BLOCK)
-    this.#filledBytes = new Int32Array(room)
+    const capacity = bytes === undefined ? USUAL_BLOCKS : Math.floor(bytes.length / LOG_BLOCK_BYTES)
+    this.#maxSlots = capacity
+    this.#slots = Math.min(capacity, USUAL_BLOCKS)
+    this.#numbers = new Float64Array(capacity).fill(NO_BLOCK)
+    this.#filledBytes = new Int32Array(capacity)
   }
 
   /**
-   * From now on blocks lie in all of the memory. A node without such readers needs less, because
-   * the system gives a page only when it is touched.
+   * Uses all of the memory from now on. Until then the unused part costs nothing, because the
+   * operating system allocates pages on first access.
    */
   useAll(): void {
-    this.#places = this.#mostPlaces
+    this.#slots = this.#maxSlots
   }
 
-  /** Where [position, end) stands in one piece among the bytes; -1: it does not. */
+  /** The buffer offset of [position, end) if it is cached contiguously; otherwise -1. */
   offsetOf(position: number, end: number): number {
     if (position >= this.#foundStart && end <= this.#foundEnd) {
       return this.#foundAt + (position - this.#foundStart)
     }
     if (!this.#holds(position, end)) return -1
-    const place = this.#placeOf(position)
-    if (this.#placeOf(end - 1) < place) return -1
+    const slot = this.#slotOf(position)
+    if (this.#slotOf(end - 1) < slot) return -1
     const inBlock = position % LOG_BLOCK_BYTES
-    this.#foundAt = place * LOG_BLOCK_BYTES
+    this.#foundAt = slot * LOG_BLOCK_BYTES
     this.#foundStart = position - inBlock
-    this.#foundEnd = this.#foundStart + (this.#filledBytes[place] as number)
+    this.#foundEnd = this.#foundStart + (this.#filledBytes[slot] as number)
     return this.#foundAt + inBlock
   }
 
@@ -77,7 +76,7 @@ export class LogBlocks {
     while (done < sizeBytes) {
       const inBlock = (position + done) % LOG_BLOCK_BYTES
       const count = Math.min(sizeBytes - done, LOG_BLOCK_BYTES - inBlock)
-      const start = this.#placeOf(position + done) * LOG_BLOCK_BYTES + inBlock
+      const start = this.#slotOf(position + done) * LOG_BLOCK_BYTES + inBlock
       bytes.copy(target, targetOffset + done, start, start + count)
       done += count
     }
@@ -92,17 +91,17 @@ export class LogBlocks {
     const number = Math.floor(position / LOG_BLOCK_BYTES)
     const start = number * LOG_BLOCK_BYTES
     const wantedBytes = Math.min(LOG_BLOCK_BYTES, committed - start)
-    const place = number % this.#places
-    const isThere = this.#numbers[place] === number
-    if (isThere && (this.#filledBytes[place] as number) >= wantedBytes) return
-    this.#bytes ??= Buffer.allocUnsafeSlow(this.#places * LOG_BLOCK_BYTES)
-    this.#numbers[place] = NO_BLOCK
+    const slot = number % this.#slots
+    const isThere = this.#numbers[slot] === number
+    if (isThere && (this.#filledBytes[slot] as number) >= wantedBytes) return
+    this.#bytes ??= Buffer.allocUnsafeSlow(this.#slots * LOG_BLOCK_BYTES)
+    this.#numbers[slot] = NO_BLOCK
     this.#foundEnd = 0
-    const known = isThere ? (this.#filledBytes[place] as number) : 0
-    const target = place * LOG_BLOCK_BYTES + known
+    const known = isThere ? (this.#filledBytes[slot] as number) : 0
+    const target = slot * LOG_BLOCK_BYTES + known
     const count = readAll(this.#files, start + known, this.#bytes, target, wantedBytes - known)
-    this.#filledBytes[place] = known + count
-    this.#numbers[place] = number
+    this.#filledBytes[slot] = known + count
+    this.#numbers[slot] = number
   }
 
   forget(): void {
@@ -113,16 +112,16 @@ export class LogBlocks {
   #holds(position: number, end: number): boolean {
     for (let at = position; at < end; ) {
       const start = at - (at % LOG_BLOCK_BYTES)
-      const place = this.#placeOf(at)
-      if ((this.#numbers[place] as number) * LOG_BLOCK_BYTES !== start) return false
-      const filledEnd = start + (this.#filledBytes[place] as number)
+      const slot = this.#slotOf(at)
+      if ((this.#numbers[slot] as number) * LOG_BLOCK_BYTES !== start) return false
+      const filledEnd = start + (this.#filledBytes[slot] as number)
       if (filledEnd < Math.min(end, start + LOG_BLOCK_BYTES)) return false
       at = start + LOG_BLOCK_BYTES
     }
     return true
   }
 
-  #placeOf(position: number): number {
-    return Math.floor(position / LOG_BLOCK_BYTES) % this.#places
+  #slotOf(position: number): number {
+    return Math.floor(position / LOG_BLOCK_BYTES) % this.#slots
   }
 }

@@ -1,7 +1,7 @@
 /**
- * A log for tests: entries in a small arena, and in a growing buffer that stands for the segment
- * files, as if everything was durable. Owns the layout rules of the real log: blanks at the ends of
- * segments, physical offset = position + 48.
+ * A log for tests: entries are in a small arena, and in a growing buffer that replaces the segment
+ * files and counts as durable. It follows the real layout: padding at segment ends, and physical
+ * offset = position + 48.
  */
 import { ARENA_AT, allocateWorkMemory, openWorkModule, type WorkModule } from '@ringledger/hot-path'
 import {
@@ -29,7 +29,7 @@ export interface FakeLogOptions {
 
 export class FakeLog implements LogFiles {
   readonly arena: LogArena
-  /** For whoever dispatches and filters this log. */
+  /** The module for dispatching and filtering this log. */
   readonly work: WorkModule | undefined
   #segmentBytes: number
   #bytes: Buffer
@@ -37,10 +37,10 @@ export class FakeLog implements LogFiles {
   #end = 0
   #index = 0
   #chainCrc = 0
-  /** Called when a reader finds damage. */
+  /** Called when a reader finds corruption. */
   damaged?: (position: number, reason: string) => Error
   #filesEnd = Number.POSITIVE_INFINITY
-  /** What lies below is deleted. */
+  /** Everything below this position is deleted. */
   filesBegin = 0
 
   constructor(options: FakeLogOptions = {}) {
@@ -115,7 +115,7 @@ export class FakeLog implements LogFiles {
     return next
   }
 
-  /** Damages one byte in the files, not in the arena. */
+  /** Corrupts one byte in the files, but not in the arena. */
   damage(position: number): void {
     this.#bytes[position]! ^= 0xff
   }

@@ -1,35 +1,33 @@
-/** What the store needs of the files that hold the log. */
+/** The store's interface to the log files. */
 import { LedgerError } from '@ringledger/base'
 import type { PlainLog } from '@ringledger/plain-log'
 
-/**
- * `LogFileReader` of @ringledger/io fits; with a plain part `JoinedLog` of @ringledger/plain-log.
- */
+/** Implemented by `LogFileReader` of @ringledger/io and `JoinedLog` of @ringledger/plain-log. */
 export interface LogFiles {
   /**
    * Copies up to `maxBytes` of the log from `position` on, perhaps fewer; 0 when no file has them.
    */
   read(position: number, target: Buffer, offset: number, maxBytes: number): number
   /**
-   * Reports that the bytes at `position` are not what was written, so that they are repaired; the
-   * caller throws the error, LedgerError `CORRUPT`.
+   * Reports corruption at `position`, so that it is repaired. The caller throws the returned
+   * LedgerError `CORRUPT`.
    */
   damaged?(position: number, reason: string): Error
-  /** Files were deleted or replaced: closes what is open of them. */
+  /** Closes the descriptors of files that were deleted or replaced. */
   forget?(position: number): void
-  /** The part of the log without entries around its messages. `read` gives its bytes, too. */
+  /** The part of the log whose messages have no entry headers. `read` also covers it. */
   readonly plain?: PlainLog
 }
 
-/** Bytes of the log are not what was written; they may be repaired. */
+/** Bytes of the log are corrupt; a repair may restore them. */
 export class CorruptLogError extends LedgerError {
   constructor(files: LogFiles, position: number, reason: string) {
     const reported = files.damaged?.(position, reason)
-    super('CORRUPT', reported?.message ?? `the log is damaged at position ${position} (${reason})`)
+    super('CORRUPT', reported?.message ?? `the log is corrupt at position ${position} (${reason})`)
   }
 }
 
-/** What `read` returns, or `otherwise` if it comes upon damage, which is reported and repaired. */
+/** The result of `read`, or `otherwise` if it hits corruption, which is reported for repair. */
 export function orWhenCorrupt<T>(otherwise: T, read: () => T): T {
   try {
     return read()

@@ -1,7 +1,7 @@
 /**
- * Reads committed messages by their physical offset: from the log arena if it has them, else from
- * the segment files, or from the plain log below the Raft log. Owns the rule that readers see
- * nothing above the committed position, and nothing but whole messages.
+ * Reads committed messages by physical offset: from the arena if possible, otherwise from the
+ * segment files or the plain log. Invariant: readers see only whole messages below the commit
+ * position.
  */
 import { readAll } from '@ringledger/base/internal'
 import type { MessageFilterWork } from '@ringledger/hot-path'
@@ -33,7 +33,7 @@ const HEAD_BYTES = ENTRY_HEADER_BYTES + MIN_MESSAGE_BYTES
 /** From this many messages of one block on, reading the whole block is cheaper. */
 const MIN_MESSAGES_OF_BLOCK = 3
 
-/** Messages of one queue, by rising offset; the first `count` elements count. */
+/** Messages of one queue in offset order; the first `count` elements are valid. */
 export interface FoundMessages {
   readonly physicalOffsets: Float64Array
   readonly sizesBytes: Int32Array
@@ -41,7 +41,7 @@ export interface FoundMessages {
   readonly count: number
 }
 
-/** A filter as the WebAssembly module knows it, and the queue whose messages it looks at. */
+/** A filter compiled for the WebAssembly module, and the queue to which it applies. */
 export interface QueueFilter {
   readonly program: Buffer
   readonly topic: string
@@ -53,7 +53,7 @@ export class MessageReader {
   readonly #files: LogFiles
   readonly #blocks: LogBlocks
   readonly #filterWork: MessageFilterWork | undefined
-  /** Messages below stand in the plain log and have no entry around them. */
+  /** Messages below this position are in the plain log and have no entry header. */
   readonly #raftFirstPosition: number
   readonly #head: Buffer = Buffer.alloc(HEAD_BYTES)
   readonly #headView: DataView = new DataView(this.#head.buffer, this.#head.byteOffset, HEAD_BYTES)
@@ -78,7 +78,7 @@ export class MessageReader {
     this.#raftFirstPosition = files.plain?.raftFirstPosition ?? 0
   }
 
-  /** What lies below is deleted, even if files still have it. */
+  /** Everything below counts as deleted, even if files still have it. */
   get firstPosition(): number {
     return this.#firstPosition
   }
@@ -89,8 +89,8 @@ export class MessageReader {
   }
 
   /**
-   * Announces that the first `count` of these messages, by rising offset, will be read next. They
-   * are read from the files in larger pieces where that is cheaper.
+   * A prefetch hint: the first `count` of these messages, in offset order, will be read next. Loads
+   * whole blocks where that is cheaper.
    */
   expect(physicalOffsets: Float64Array, sizesBytes: Int32Array, count: number): void {
     if (count === 0 || this.#arena.holds((physicalOffsets[0] as number) - ENTRY_HEADER_BYTES))
@@ -117,17 +117,17 @@ export class MessageReader {
     return isInBlocks || this.#arena.holds(physicalOffset - ENTRY_HEADER_BYTES)
   }
 
-  /** The filter for the next calls of `filter`. False: messages must be read to know. */
+  /** Sets the filter for the next calls of `filter`. False: the caller must read the messages. */
   prepareFilter({ program, topic, queueId }: QueueFilter): boolean {
     const isReady = this.#filterWork?.begin(program, topic, queueId) ?? false
-    // Filters look at many more blocks at once than other readers.
+    // Filters access many more blocks at once than other readers.
     if (isReady) this.#blocks.useAll()
     return isReady
   }
 
   /**
-   * Looks at announced messages in one call; then `passes` tells of each. False: it could not, and
-   * they must be read.
+   * Filters prefetched messages in one call; `passes` then returns each result. False: filtering
+   * failed, and the caller must read the messages.
    */
   filter(found: FoundMessages): boolean {
     const work = this.#filterWork
@@ -160,11 +160,11 @@ export class MessageReader {
       }
     }
     work.run(found.count)
-    // What the arena lost meanwhile may have been overwritten while it was looked at.
+    // Entries that left the arena meanwhile may have been overwritten during filtering.
     return firstInArena >= arena.oldest
   }
 
-  /** After `filter`: whether the message passed; undefined where it must be read to know. */
+  /** After `filter`: whether the message matched; undefined if the caller must read it. */
   passes(message: number): boolean | undefined {
     return this.#filterWork?.passes(message)
   }
@@ -206,7 +206,7 @@ export class MessageReader {
   #loadBlocks(from: number, end: number): void {
     if (from < this.#firstPosition) return
     if (!this.#isCommitted(from + ENTRY_HEADER_BYTES, end - from - ENTRY_HEADER_BYTES)) return
-    // `#committed` may be older than what the block has already, so the arena is asked.
+    // `#committed` may lag behind the block's content, so use the arena's value.
     const { committed } = this.#arena
     for (let at = from; at < end; at += LOG_BLOCK_BYTES - (at % LOG_BLOCK_BYTES)) {
       this.#blocks.load(at, committed)
@@ -254,9 +254,7 @@ export class MessageReader {
     throw new CorruptLogError(this.#files, physicalOffset, found)
   }
 
-  /**
-   * Reads the entry header and the first bytes of the message; true when a message stands there.
-   */
+  /** Reads the entry header and the first bytes of the message; true if a message starts there. */
   #readHead(physicalOffset: number): boolean {
     if (!this.#isCommitted(physicalOffset, MIN_MESSAGE_BYTES)) return false
     const position = physicalOffset - ENTRY_HEADER_BYTES
@@ -289,7 +287,7 @@ export class MessageReader {
     return true
   }
 
-  /** Checks what came from a file. If an entry of this size stands there, its checksum must fit. */
+  /** Verifies bytes from a file: an entry of this size must match its checksum. */
   #verify(position: number, sizeBytes: number, target: Buffer, targetOffset: number): void {
     if (!this.#readFiles(position, ENTRY_HEADER_BYTES, this.#verified, 0)) return
     const header = this.#verifiedView
@@ -303,10 +301,7 @@ export class MessageReader {
     throw new CorruptLogError(this.#files, position, 'bodyCrc')
   }
 
-  /**
-   * The same from the entry's first byte on. `position` may be any number, so check what was
-   * copied.
-   */
+  /** Copies from the entry's first byte. `position` is untrusted, so validate the result. */
   #copyRange(position: number, sizeBytes: number, target: Buffer, targetOffset: number): boolean {
     const arena = this.#arena
     if (arena.holds(position)) {

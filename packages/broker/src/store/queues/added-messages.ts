@@ -1,6 +1,7 @@
 /**
- * What dispatch has added to a topic since somebody last looked, for statistics. Owns the rule that
- * only topics with new messages are looked at: a broker may have many thousand others.
+ * Counts the messages that dispatch added to a topic since statistics last collected them. Only
+ * topics with new messages are listed for collection, because a broker may have thousands of idle
+ * ones.
  */
 import { bucketOf, MESSAGE_SIZE_BOUNDS } from '../../metrics/bounds.ts'
 

@@ -1,8 +1,7 @@
 /**
- * One consume queue in Apache's format: unit k is the message with queue offset k. Owns the
- * invariants: the units [first, max) exist without a gap; files have those below the buffer's first
- * unit, memory has the others; every unit below the buffer's `written` is in a file, too. Appending
- * a unit again changes nothing.
+ * One consume queue in Apache's format: unit k is the message with queue offset k. Invariants: the
+ * units [first, max) are contiguous; those below the buffer's first unit are in files, the others
+ * in memory; every unit below the buffer's `written` is also in a file. Appends are idempotent.
  */
 import { assert, LedgerError } from '@ringledger/base'
 import {
@@ -19,25 +18,22 @@ import type { QueueStorage, Scratch } from './queue-storage.ts'
 import { LARGEST_BUFFER_UNITS, SMALLEST_BUFFER_UNITS, UnitBuffer } from './unit-buffer.ts'
 import { readUnit, type UnitVisitor, visitUnits } from './units.ts'
 
-/**
- * A gap that is longer than this many files is not filled with fillers: the queue starts again
- * behind it.
- */
+/** A gap of more than this many files gets no fillers: the queue restarts after it. */
 const MAX_GAP_FILES = 2
 
 export class ConsumeQueue {
   readonly topic: string
   readonly queueId: number
   /**
-   * How many pulls are held on this queue; their holder counts. Dispatch reports new messages only
-   * when it is above 0.
+   * The number of long polls on this queue, maintained by their owner. Dispatch reports new
+   * messages only while it is above 0.
    */
   waiters = 0
-  /** The topic keeps messages for less time than the log, and those below it are too old. */
+  /** Messages below this offset have exceeded the topic's own retention period. */
   expiredOffset = 0
-  /** Where the queue ends by the queue list. */
+  /** The end offset according to the queue list. */
   listedOffset = 0
-  /** Dispatch counts here what it adds; the topic's queues share it. */
+  /** Statistics of dispatched messages, shared by the topic's queues. */
   readonly added: AddedMessages
   readonly #storage: QueueStorage
   readonly #files: OpenFile[] = []
@@ -47,13 +43,13 @@ export class ConsumeQueue {
   #min = 0
   #minFor = -1
   #deleted = false
-  /** The files were not looked at yet, so `#first` is unknown. */
+  /** The files have not been opened yet, so `#first` is unknown. */
   #isUnopened: boolean
   #listedUnwritten = false
   #unsyncedFrom = -1
   #madeFiles = false
 
-  /** `listedOffset`: by the queue list, whose totals contain this queue already. */
+  /** `listedOffset`: the end according to the queue list, whose totals include this queue. */
   constructor(storage: QueueStorage, topic: string, queueId: number, listedOffset = 0) {
     this.#max = listedOffset
     this.listedOffset = listedOffset
@@ -111,8 +107,8 @@ export class ConsumeQueue {
   }
 
   /**
-   * The offsets below `nextOffset` were given to messages below `logPosition`, which neither the
-   * log nor this queue has any more. Newer units of this queue stay.
+   * Advances the queue to `nextOffset`. The lower offsets were assigned to messages below
+   * `logPosition`, which are gone from the log and this queue. Newer units are kept.
    */
   raise(nextOffset: number, logPosition: number): void {
     if (nextOffset <= this.#max) return
@@ -161,8 +157,8 @@ export class ConsumeQueue {
   }
 
   /**
-   * Adds the unit of a message. Throws LedgerError `CORRUPT` for an impossible offset, and
-   * `DISK_FULL` or `DISK_FAILED` when buffered units cannot be written.
+   * Adds the unit of a message. Throws LedgerError `CORRUPT` for an invalid offset, and `DISK_FULL`
+   * or `DISK_FAILED` when buffered units cannot be written.
    */
   append(queueOffset: number, physicalOffset: number, sizeBytes: number, tagsCode: number): void {
     if (
@@ -172,7 +168,7 @@ export class ConsumeQueue {
       return
     }
     let buffer = this.#buffer
-    if (buffer === undefined || buffer.units === buffer.capacity) buffer = this.#makeRoom()
+    if (buffer === undefined || buffer.units === buffer.capacity) buffer = this.#reserveUnit()
     writeConsumeQueueUnit(
       buffer.view,
       buffer.units * CQ_UNIT_BYTES,
@@ -188,8 +184,8 @@ export class ConsumeQueue {
 
   /**
    * Visits at most `maxUnits` units from `fromOffset` on, until `visit` returns false. Fillers
-   * count but are not visited. Returns the offset where to continue: behind the last visited unit,
-   * or that of the refused one.
+   * count but are not visited. Returns the offset at which to continue: after the last visited
+   * unit, or at the rejected one.
    */
   read(fromOffset: number, maxUnits: number, visit: UnitVisitor): number {
     if (this.#isUnopened) this.#open()
@@ -244,15 +240,15 @@ export class ConsumeQueue {
     tagsCode: number,
   ): void {
     if (this.#isUnopened) this.#open()
-    assert(queueOffset >= this.#first && queueOffset < this.#max, 'only what is there is repaired')
+    assert(queueOffset >= this.#first && queueOffset < this.#max, 'only stored units are repaired')
     this.#overwrite(queueOffset, physicalOffset, sizeBytes, tagsCode)
     this.#minFor = -1
   }
 
   /**
-   * `lower`: the smallest offset whose message was stored at `timestampMs` or later. `upper`: the
-   * largest one that was stored no later. Behind the newest message both are maxOffset.
-   * `storeTimestampOf` returns -1 for a message that it cannot read.
+   * `lower`: the smallest offset whose message was stored at or after `timestampMs`. `upper`: the
+   * largest one stored at or before it. After the newest message both are maxOffset.
+   * `storeTimestampOf` returns -1 for an unreadable message.
    */
   offsetByTime(
     timestampMs: number,
@@ -262,7 +258,7 @@ export class ConsumeQueue {
     return findOffsetByTime(this, timestampMs, boundary, storeTimestampOf)
   }
 
-  /** Writes the buffered units to the file, and drops the buffer of a quiet queue. */
+  /** Writes the buffered units to the file, and frees the buffer of a mostly idle queue. */
   writeOut(): void {
     const buffer = this.#buffer
     this.#listedUnwritten = false
@@ -291,7 +287,7 @@ export class ConsumeQueue {
     return more
   }
 
-  /** The topic was deleted: forgets everything. The caller deletes the files. */
+  /** Discards all state of a deleted topic's queue. The caller deletes the files. */
   drop(): void {
     this.#forget()
     this.#deleted = true
@@ -311,7 +307,7 @@ export class ConsumeQueue {
     tagsCode: number,
   ): boolean {
     if (!Number.isSafeInteger(queueOffset) || queueOffset < 0) {
-      throw new LedgerError('CORRUPT', `queue ${this.#name()}: ${queueOffset} is no queue offset`)
+      throw new LedgerError('CORRUPT', `queue ${this.#name()}: invalid queue offset ${queueOffset}`)
     }
     if (queueOffset > this.#max) {
       this.#fillTo(queueOffset)
@@ -386,7 +382,7 @@ export class ConsumeQueue {
     this.#minFor = -1
   }
 
-  /** Keeps the totals right. A queue that gets its first units is counted. */
+  /** Also updates the totals, and counts a queue that gets its first units. */
   #setMax(max: number): void {
     const storage = this.#storage
     if (max > this.#first && this.#max === 0) storage.queueTotal++
@@ -416,7 +412,7 @@ export class ConsumeQueue {
     this.#writePiece(scratch.bytes, 0, queueOffset, 1)
   }
 
-  #makeRoom(): UnitBuffer {
+  #reserveUnit(): UnitBuffer {
     if (this.#isUnopened) this.#open()
     const storage = this.#storage
     const buffer = this.#buffer
@@ -485,7 +481,7 @@ export class ConsumeQueue {
       file === undefined ||
       file.handle.readAt(scratch.bytes, 0, sizeBytes, position) < sizeBytes
     ) {
-      throw new LedgerError('CORRUPT', `queue ${this.#name()}: the file of offset ${at} is gone`)
+      throw new LedgerError('CORRUPT', `queue ${this.#name()}: the file of offset ${at} is missing`)
     }
     return count
   }

@@ -320,7 +320,10 @@ describe('consume queues', () => {
       assert.deepEqual(namesOf('Late'), ['b0', 'b1', 'b2'])
       assert.deepEqual(namesOf('Batch'), ['0'])
       cpSync(join(directory, 'Late', 'b0'), join(directory, 'Late', '0'), { recursive: true })
-      assert.throws(() => opened(directory, 2500), { code: 'CORRUPT', message: /are one queue/ })
+      assert.throws(() => opened(directory, 2500), {
+        code: 'CORRUPT',
+        message: /are directories of the same queue/,
+      })
     })
   })
 

@@ -1,8 +1,8 @@
 /**
- * All consume queues of a store: looks them up by text or by the bytes in a message, and writes and
- * syncs them in small steps. Owns the directory `consumequeue`. A ConsumeQueue stays valid until
- * its topic is deleted. After a start from the queue list, a topic's queues get their objects when
- * the topic is first looked up.
+ * All consume queues of a store, in the directory `consumequeue`. Looks them up by topic name or by
+ * the name's bytes in a message, and flushes and syncs them in small steps. A ConsumeQueue stays
+ * valid until its topic is deleted. After a start from the queue list, a topic's queue objects are
+ * created on its first lookup.
  */
 import { join } from 'node:path'
 import { assert, LedgerError } from '@ringledger/base'
@@ -23,8 +23,8 @@ const SAMPLED_TOPICS = 32
 export class ConsumeQueues {
   /** Whether Apache keeps batch queues for the topic (its attribute is `queue.type=BatchCQ`). */
   isBatchTopic: (topic: string) => boolean = () => false
-  /** Call `followTopics` when its answers change. */
-  storesOnce: (topic: string) => boolean = () => false
+  /** Whether a topic is deduplicated. Call `followTopics` when a result changes. */
+  isDeduplicatedTopic: (topic: string) => boolean = () => false
   readonly #storage: QueueStorage
   readonly #table: TopicQueueTable
   /** The topics that `#table` does not have yet. */
@@ -50,7 +50,7 @@ export class ConsumeQueues {
     return { units: this.#storage.unitTotal, queues: this.#storage.queueTotal }
   }
 
-  /** Set when a queue's files turned out to lack units; the next start rebuilds the queues. */
+  /** Set when a queue's files lack units; the next start rebuilds the queues. */
   get corruption(): LedgerError | undefined {
     return this.#storage.corruption
   }
@@ -73,11 +73,11 @@ export class ConsumeQueues {
   }
 
   /**
-   * To be called before anything else: restores from the files the units of messages below
-   * `limitPosition`. `pagesTrusted`: the machine did not go down since they were written. Throws
-   * LedgerError `CORRUPT` when files do not fit together; then call `clear` and dispatch the whole
-   * log. `ends`: where the queues end, by directory or by the queue list; without it the ends are
-   * searched, which only works in files without gaps.
+   * Recovers the units of messages below `limitPosition` from the files; must be called first.
+   * `pagesTrusted`: the host has not crashed since they were written. `ends`: the end offsets, by
+   * directory or from the queue list; without it the ends are searched, which requires files
+   * without gaps. Throws LedgerError `CORRUPT` if the files are inconsistent; then call `clear` and
+   * dispatch the whole log.
    */
   recover(
     limitPosition: number,
@@ -104,8 +104,8 @@ export class ConsumeQueues {
   }
 
   /**
-   * In place of `recover`: takes the queues from the list without opening them. Call `openSample`
-   * afterwards.
+   * An alternative to `recover` that loads the queues from the list without opening them. Call
+   * `openSample` afterwards.
    */
   recoverLazily(saved: SavedQueues, totals: { unitTotal: number; queueTotal: number }): void {
     const storage = this.#storage
@@ -131,8 +131,8 @@ export class ConsumeQueues {
   }
 
   /**
-   * Adds the queues' present ends to the list; `flushStep` writes them. `synced`: the list of the
-   * checkpoint that is on the disk. Undefined when no list is kept.
+   * Adds the queues' current ends to the list; `flushStep` writes them. `synced`: the list of the
+   * last synced checkpoint. Returns undefined if no list is kept.
    */
   markList(synced: ListMark | undefined): ListMark | undefined {
     const { list, unlisted, corruption } = this.#storage
@@ -177,8 +177,8 @@ export class ConsumeQueues {
   }
 
   /**
-   * The queue; it is created in memory when there is none. Check topic and queue id before, because
-   * a queue stays until its topic is deleted.
+   * Returns the queue, creating it in memory if necessary. Validate topic and queue id first,
+   * because a queue stays until its topic is deleted.
    */
   obtain(topic: string, queueId: number): ConsumeQueue {
     const known = this.find(topic, queueId)
@@ -188,15 +188,15 @@ export class ConsumeQueues {
     const queue = new ConsumeQueue(this.#storage, topic, queueId)
     const queues = this.#table.add(topic)
     queues.queues.set(queueId, queue)
-    queues.isStoredOnce = this.storesOnce(topic)
+    queues.isStoredOnce = this.isDeduplicatedTopic(topic)
     return queue
   }
 
-  /** The topic may have other attributes now; without a name: all may. */
+  /** Reloads the attributes of a topic, or of all topics. */
   followTopics(topic?: string): void {
     const one = topic === undefined ? undefined : this.topicByName(topic)
     const changed = topic === undefined ? this.#table.topics() : one ? [one] : []
-    for (const queues of changed) queues.isStoredOnce = this.storesOnce(queues.topic)
+    for (const queues of changed) queues.isStoredOnce = this.isDeduplicatedTopic(queues.topic)
   }
 
   /** Undefined when the topic has no queues. */
@@ -207,7 +207,7 @@ export class ConsumeQueues {
     return this.#takeSaved(bytes, 0, bytes.length)
   }
 
-  /** Whoever keeps a topic's queues must ask for them anew after this has changed. */
+  /** When this changes, callers must look up cached topic queues again. */
   get topicRemovals(): number {
     return this.#table.removals
   }
@@ -236,7 +236,7 @@ export class ConsumeQueues {
     return this.find(topic, queueId)?.minOffset ?? 0
   }
 
-  /** Of a message that may be too old for its topic, but is still in the log. */
+  /** Ignores the topic's own retention period. */
   loggedMinOffset(topic: string, queueId: number): number {
     return this.find(topic, queueId)?.loggedMinOffset ?? 0
   }
@@ -261,7 +261,7 @@ export class ConsumeQueues {
     return this.find(topic, queueId)?.offsetByTime(timestampMs, boundary, storeTimestampOf) ?? 0
   }
 
-  /** Gives every queue its object, which takes about 1 KB. Prefer `forEachEnd`. */
+  /** Creates an object of about 1 KB for every queue. Prefer `forEachEnd`. */
   forEachQueue(visit: (queue: ConsumeQueue) => void): void {
     this.#saved?.forEachEnd((topic) => this.topicByName(topic))
     this.#saved = undefined
@@ -274,7 +274,7 @@ export class ConsumeQueues {
     this.#saved?.forEachEnd(visit)
   }
 
-  /** Gives `visit` what was added to up to `limit` topics; true while there are more. */
+  /** Visits and resets the counts of up to `limit` topics; true while there are more. */
   takeAdded(limit: number, visit: (added: AddedMessages) => void): boolean {
     const { added } = this.#storage
     for (let count = 0; count < limit; count++) {
@@ -332,7 +332,7 @@ export class ConsumeQueues {
 
   /** From now on `flushStep` writes the units that were appended before this call. */
   beginFlush(): void {
-    // A lack of space may have interrupted `flush`.
+    // A full disk may have interrupted `flush`.
     this.#flushing = this.#flushing.concat(this.#storage.unwritten)
     this.#storage.unwritten = []
   }
@@ -393,12 +393,12 @@ export class ConsumeQueues {
   close(): void {
     this.flush()
     this.abandon()
-    // A topic's attributes may arrive after its messages. Such queues get their other name here.
+    // A topic's attributes may arrive after its messages. Such queues are renamed here.
     const batchTopics = new Set<string>()
     this.forEachEnd((topic) => {
       if (this.isBatchTopic(topic)) batchTopics.add(topic)
     })
-    for (const topic of batchTopics) this.#storage.setApart(topic)
+    for (const topic of batchTopics) this.#storage.hideFromApache(topic)
   }
 
   /** Closes every file and writes nothing. */
@@ -412,7 +412,7 @@ export class ConsumeQueues {
     if (ends === undefined) return undefined
     const topic = bytes.toString('utf8', start, end)
     const queues = this.#table.add(topic)
-    queues.isStoredOnce = this.storesOnce(topic)
+    queues.isStoredOnce = this.isDeduplicatedTopic(topic)
     for (const [queueId, maxOffset] of ends) {
       checkName(topic, queueId)
       queues.queues.set(queueId, new ConsumeQueue(this.#storage, topic, queueId, maxOffset))
@@ -432,13 +432,10 @@ export class ConsumeQueues {
   }
 }
 
-/** The topic becomes the name of a directory, so names that lead elsewhere are refused. */
+/** The topic becomes a directory name, so names that allow path traversal are rejected. */
 function checkName(topic: string, queueId: number): void {
   const isName = topic !== '' && topic !== '.' && topic !== '..' && !/[/\0]/.test(topic)
   if (!isName || !Number.isSafeInteger(queueId) || queueId < 0) {
-    throw new LedgerError(
-      'CORRUPT',
-      `"${topic}" with queue id ${queueId} cannot be a consume queue`,
-    )
+    throw new LedgerError('CORRUPT', `invalid consume queue: topic "${topic}", queue id ${queueId}`)
   }
 }

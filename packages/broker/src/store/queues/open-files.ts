@@ -1,7 +1,6 @@
 /**
- * Descriptors of consume queue files. At most `limit` are open at once: the one that was used
- * longest ago is closed for the next. Owns the invariant that a descriptor is closed exactly once,
- * and is then no longer in its owner's list.
+ * An LRU cache of at most `limit` consume queue file descriptors. Invariant: a descriptor is closed
+ * exactly once, and is then removed from its owner's list.
  */
 
 import { dirname } from 'node:path'
@@ -14,8 +13,8 @@ import {
 } from '@ringledger/io/readers'
 
 /**
- * A file is synced whenever this much was written to it. Otherwise the kernel would write all files
- * of all queues at once after a while, and the log would have to wait.
+ * A file is synced after this many written bytes. Otherwise the kernel would eventually flush all
+ * queue files at once and stall the log.
  */
 const SYNC_BYTES = 2 * 1024 * 1024
 

@@ -1,6 +1,6 @@
 /**
- * Sets the time of each consume queue file to that of its last message: Apache's 4.9.4 uses these
- * times to find messages by time. May be repeated.
+ * Sets each consume queue file's modification time to the store time of its last message, because
+ * Apache RocketMQ 4.9.4 uses it to search by timestamp. Idempotent.
  */
 
 import { join } from 'node:path'

@@ -1,9 +1,9 @@
 /**
- * The queue list: where every consume queue ends at each checkpoint, so that a start need not open
- * the queues. Each checkpoint appends the rows that changed (`saved-queues.ts` has their format).
- * When most rows are outdated, the whole list is written to the other of two files. Owns the
- * invariant: a `ListMark` names a prefix of one file with its checksum, so a list that is torn,
- * overwritten or missing is never used; the queues' files are searched instead.
+ * The queue list: the end offset of every consume queue at each checkpoint, so that startup need
+ * not open the queues. Each checkpoint appends the rows that changed (`saved-queues.ts` has their
+ * format). When most rows are outdated, the whole list is rewritten to the other of two files.
+ * Invariant: a `ListMark` identifies a prefix of one file by its checksum, so a torn, overwritten
+ * or missing list is never used; recovery then searches the queue files.
  */
 import { dirname } from 'node:path'
 import {
@@ -34,7 +34,7 @@ export class QueueList {
   readonly #files = new Map<number, DiskFile>()
   /** Undefined: the next rows must be those of all queues. */
   #mark: ListMark | undefined
-  /** What the next rewrite must leave alone. */
+  /** The file that the next rewrite must not overwrite. */
   #lastFile = 1
   #unwritten: { file: number; position: number; bytes: Buffer }[] = []
   readonly #unsynced = new Set<number>()
@@ -85,7 +85,7 @@ export class QueueList {
     return this.#mark
   }
 
-  /** May be repeated after a lack of space. */
+  /** Can be retried after a full disk. */
   flush(): void {
     for (let next = this.#unwritten[0]; next !== undefined; next = this.#unwritten[0]) {
       const { file, position, bytes } = next

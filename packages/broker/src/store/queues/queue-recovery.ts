@@ -1,8 +1,7 @@
 /**
- * Finds out what the files of a queue contain after a restart. Owns the rules: a queue ends at its
- * first unit that is empty, or whose message is at or above the limit. Fillers at its end are
- * dropped, except one with a position in the log (`ConsumeQueue.raise`). Everything behind the end
- * is zeroed.
+ * Recovers one consume queue from its files. The queue ends at the first unit that is empty or
+ * whose message is at or above the limit. Trailing fillers are dropped, except one with a log
+ * position (`ConsumeQueue.raise`). Everything after the end is zeroed.
  */
 import { join, sep } from 'node:path'
 import { LedgerError } from '@ringledger/base'
@@ -37,9 +36,9 @@ interface QueueFile {
 }
 
 /**
- * Reads the directory of one queue. Undefined when it has no unit; then its files are deleted.
- * Units from offset `knownEnd` on do not count. Throws LedgerError `CORRUPT` when the files do not
- * fit together: the queues must be built again from the log.
+ * Reads the directory of one queue, ignoring units from offset `knownEnd` on. If it has no unit,
+ * deletes its files and returns undefined. Throws LedgerError `CORRUPT` if the files are
+ * inconsistent: the queues must be rebuilt from the log.
  */
 export function recoverQueue(
   storage: QueueStorage,
@@ -69,9 +68,9 @@ export function recoverQueue(
 }
 
 /**
- * For a queue that ends at `maxOffset` by the queue list: removes what lies behind, and returns the
- * first stored offset. If units are missing, it discards the list, so that the next start rebuilds
- * the queues, and throws LedgerError `CORRUPT`.
+ * Truncates a queue to `maxOffset`, its end in the queue list, and returns the first stored offset.
+ * If units are missing, discards the list so that the next start rebuilds the queues, and throws
+ * LedgerError `CORRUPT`.
  */
 export function openListedQueue(
   storage: QueueStorage,
@@ -82,7 +81,7 @@ export function openListedQueue(
   try {
     storage.findQueueIds(topic)
     const directory = storage.queueDirectory(topic, queueId)
-    // Units that a power loss left behind a gap are those that dispatch writes there again.
+    // If a power loss left units after a gap, dispatch rewrites the same units there.
     const found = recoverQueue(storage, directory, Number.POSITIVE_INFINITY, true, maxOffset)
     const { first = 0, max = 0 } = found ?? {}
     if (max === maxOffset) return first
@@ -96,7 +95,7 @@ export function openListedQueue(
   }
 }
 
-/** Removes the files behind `knownEnd`: a power loss may have left them with any length. */
+/** Removes the files after `knownEnd`: a power loss may have left them with any length. */
 function listFiles(storage: QueueStorage, directory: string, knownEnd: number): QueueFile[] {
   const files: QueueFile[] = []
   for (const name of storage.disk.list(directory)) {
@@ -195,8 +194,8 @@ function isPlainFiller(offset: number): boolean {
 }
 
 /**
- * Zeroes the units that a crash left behind the end, so that no later recovery, Apache's or ours,
- * takes them for new ones. With trusted pages there are none if the first place behind the end is
+ * Zeroes the units that a crash left after the end, so that no later recovery, Apache's or ours,
+ * mistakes them for new ones. With trusted pages there are none if the first unit after the end is
  * empty.
  */
 function clearBehind(
@@ -212,7 +211,7 @@ function clearBehind(
   keepTime(storage.disk, file.path, stats)
 }
 
-/** The time tells since when the queue is idle (`ConsumeQueue.writtenAtMs`). */
+/** The modification time shows how long the queue has been idle (`ConsumeQueue.writtenAtMs`). */
 function keepTime(disk: Disk, path: string, { modifiedMs }: DiskStats): void {
   try {
     disk.setModifiedMs(path, modifiedMs)

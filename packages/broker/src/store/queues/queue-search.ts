@@ -1,13 +1,12 @@
 /**
- * Searches in one consume queue. They rely on its order: physical offsets and store times never
- * fall from one unit to the next. Fillers are an exception; they stand for messages that the log no
- * longer has.
+ * Binary searches in one consume queue. They rely on physical offsets and store times never
+ * decreasing. Fillers, which replace messages that are gone from the log, are skipped.
  */
 import type { ConsumeQueueUnit } from '@ringledger/protocol'
 
 export type TimeBoundary = 'lower' | 'upper'
 
-/** What a search needs of a queue. */
+/** The queue operations that a search needs. */
 export interface SearchableQueue {
   readonly firstStoredOffset: number
   readonly minOffset: number
@@ -25,10 +24,7 @@ export interface SearchableQueue {
   ): number
 }
 
-/**
- * Stores the first unit of [from, to) that is no filler in `out`. Returns its offset; `to` when
- * there is none.
- */
+/** Reads the first non-filler unit of [from, to) into `out`. Returns its offset, or `to`. */
 function nextUnit(queue: SearchableQueue, from: number, to: number, out: ConsumeQueueUnit): number {
   if (from >= to || queue.unitAt(from, out)) return from
   return queue.read(from, to - from, (_offset, physicalOffset, sizeBytes, tagsCode) => {
@@ -40,8 +36,8 @@ function nextUnit(queue: SearchableQueue, from: number, to: number, out: Consume
 }
 
 /**
- * The smallest offset in [low, high) whose message satisfies `isLater`; `high` when there is none.
- * A filler counts like the unit behind it.
+ * The smallest offset in [low, high) whose message satisfies `isLater`; `high` if there is none. A
+ * filler compares like the next unit.
  */
 function firstWhere(
   queue: SearchableQueue,

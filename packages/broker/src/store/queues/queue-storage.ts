@@ -1,8 +1,8 @@
 /**
- * What all consume queues of a store share: descriptors, scratch memory, the limit for unwritten
- * units, the lists of queues to write and to sync, and the totals by which recovery notices that a
- * queue is missing. Invariant: `unitTotal` is the sum of maxOffset over all queues, `queueTotal`
- * the number of queues with units.
+ * State shared by all consume queues of a store: descriptors, scratch memory, the limit on buffered
+ * units, the flush and sync lists, and the totals by which recovery detects a missing queue.
+ * Invariant: `unitTotal` is the sum of maxOffset over all queues, and `queueTotal` the number of
+ * queues with units.
  */
 
 import { join } from 'node:path'
@@ -17,7 +17,7 @@ export const DEFAULT_CONSUME_QUEUE_FILE_BYTES = 6_000_000
 const DEFAULT_MAX_OPEN_FILES = 256
 const DEFAULT_BUFFER_LIMIT_BYTES = 16 * 1024 * 1024
 const SCRATCH_UNITS = 800
-/** Stands before the queue id in the name of a directory that Apache must not load. */
+/** Precedes the queue id in the name of a directory that Apache must not load. */
 const APART_PREFIX = 'b'
 const QUEUE_NAME = /^\d{1,9}$/
 const APART_NAME = /^b\d{1,9}$/
@@ -31,7 +31,7 @@ export interface Scratch {
   readonly view: DataView
 }
 
-/** What write-back needs of a queue. */
+/** The queue operations that write-back needs. */
 export interface WritableQueue {
   readonly topic: string
   readonly queueId: number
@@ -44,7 +44,7 @@ export interface WritableQueue {
 export interface QueueStorageOptions {
   /** `<storePathRootDir>/consumequeue` */
   directory: string
-  /** Of the files of the queue list, without their number. Absent: no list is kept. */
+  /** The path of the queue list's files, without their number. Absent: no list is kept. */
   listPath?: string
   /** How many bytes of outdated rows the list may always have. */
   listSlackBytes?: number | undefined
@@ -83,11 +83,11 @@ export class QueueStorage {
   unsynced: WritableQueue[] = []
   /** Directories above queues with new files. Each is synced once for all of them. */
   readonly unsyncedDirectories: Set<string> = new Set()
-  /** Queues that may end elsewhere than the queue list says. */
+  /** Queues whose end may differ from that in the queue list. */
   readonly unlisted: Set<WritableQueue> = new Set()
-  /** The start did not look at the queues' files, so each queue does before its first use. */
+  /** Startup did not open the queue files, so each queue opens its own on first use. */
   opensLazily = false
-  /** A queue's files turned out to lack units. Only a rebuild from the log helps. */
+  /** Set when a queue's files lack units. Only a rebuild from the log fixes that. */
   corruption: LedgerError | undefined
   /**
    * Topics for which Apache keeps batch queues in `batchconsumequeue`. It does not start when such
@@ -106,7 +106,7 @@ export class QueueStorage {
     if (this.fileBytes <= 0 || this.fileBytes % CQ_UNIT_BYTES !== 0) {
       throw new LedgerError(
         'BAD_CONFIG',
-        `mappedFileSizeConsumeQueue ${this.fileBytes} is no multiple of ${CQ_UNIT_BYTES}`,
+        `mappedFileSizeConsumeQueue ${this.fileBytes} is not a multiple of ${CQ_UNIT_BYTES}`,
       )
     }
     this.unitsPerFile = this.fileBytes / CQ_UNIT_BYTES
@@ -118,7 +118,7 @@ export class QueueStorage {
     this.log = options.log ?? (() => {})
   }
 
-  /** Where the messages are counted that come to the topic. */
+  /** The counter of messages dispatched to the topic. */
   addedTo(topic: string): AddedMessages {
     let added = this.#addedByTopic.get(topic)
     if (added === undefined) {
@@ -160,14 +160,14 @@ export class QueueStorage {
     const path = join(this.directory, topic)
     const names = this.disk.listDirectories(path)
     const isApart = this.batchTopics.has(topic) || names.some((name) => APART_NAME.test(name))
-    if (isApart) this.setApart(topic)
+    if (isApart) this.hideFromApache(topic)
     return (isApart ? this.disk.listDirectories(path) : names)
       .filter((name) => (isApart ? APART_NAME : QUEUE_NAME).test(name))
       .map((name) => Number(isApart ? name.slice(APART_PREFIX.length) : name))
   }
 
-  /** Gives the directories of the topic's queues names that Apache ignores. */
-  setApart(topic: string): void {
+  /** Renames the topic's queue directories so that Apache ignores them. */
+  hideFromApache(topic: string): void {
     const { disk } = this
     this.batchTopics.add(topic)
     const path = join(this.directory, topic)
@@ -175,7 +175,10 @@ export class QueueStorage {
       if (!QUEUE_NAME.test(name)) continue
       const target = this.queueDirectory(topic, Number(name))
       if (disk.exists(target)) {
-        throw new LedgerError('CORRUPT', `${join(path, name)} and ${target} are one queue`)
+        throw new LedgerError(
+          'CORRUPT',
+          `${join(path, name)} and ${target} are directories of the same queue`,
+        )
       }
       disk.rename(join(path, name), target)
     }
@@ -206,7 +209,7 @@ export class QueueStorage {
   }
 }
 
-/** Fewer where the process may open few files: others need some, too. */
+/** Lower if the process has a low open file limit, to leave descriptors for other uses. */
 function usualOpenFiles(): number {
   return Math.min(DEFAULT_MAX_OPEN_FILES, Math.floor(openFileLimit() / 4))
 }

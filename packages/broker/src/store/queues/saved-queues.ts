@@ -1,9 +1,9 @@
 /**
- * The rows of a queue list (`queue-list.ts`), searched where they lie. Loading creates no object
- * and no string per queue, so that a million idle queues do not delay a start.
+ * The rows of a queue list (`queue-list.ts`), searched in place. Loading creates no object or
+ * string per queue, so that a million idle queues do not delay startup.
  *
- * A row is `u16` length of the topic, the topic, `i32` queue id, `i64` next offset. A later row
- * replaces an earlier one of its queue; queue id -1 deletes the topic.
+ * A row is the `u16` length of the topic, the topic, the `i32` queue id and the `i64` next offset.
+ * A later row replaces an earlier one of its queue; queue id -1 deletes the topic.
  */
 import { LedgerError } from '@ringledger/base'
 import { equalBytes, getInt64, setInt64 } from '@ringledger/protocol'
@@ -88,7 +88,7 @@ export class SavedQueues {
     return ends?.size === 0 ? undefined : ends
   }
 
-  /** Like `endsOf`. From now on the caller keeps the topic, and it is unknown here. */
+  /** Like `endsOf`, but moves the topic to the caller: later lookups do not find it. */
   take(topic: Buffer, start: number, end: number): Map<number, number> | undefined {
     const ends = this.endsOf(topic, start, end)
     if (ends !== undefined) this.#isNewest[this.#cells[this.#cellOf(topic, start, end)]!] = 0

@@ -1,6 +1,6 @@
 /**
- * Reads the consume queues of a stopped store, Apache's or ours, and changes nothing. Owns the rule
- * where a queue ends: at its first unit that is empty, or that stands for no message of the log.
+ * Read-only access to the consume queues of a stopped store, Apache's or ours. A queue ends at its
+ * first unit that is empty or points past the end of the log.
  */
 
 import { join } from 'node:path'

@@ -1,7 +1,7 @@
 /**
- * Topics and their queues. They are found by name, or by the UTF-8 bytes of the name in a message,
- * without creating a string. Owns a hash table over bytes with open addressing. Its hash has a
- * random seed, so that nobody can choose names that collide.
+ * Maps topics to their queues, by name or, without allocating a string, by the name's UTF-8 bytes
+ * in a message. The byte lookup is an open-addressing hash table with a random seed against hash
+ * flooding.
  */
 import { randomInt } from 'node:crypto'
 import { type Random, randomBetween } from '@ringledger/base'
@@ -18,7 +18,7 @@ export interface TopicQueues {
   readonly keyPrefixHash: number
   /** By queue id. */
   readonly queues: Map<number, ConsumeQueue>
-  /** The topic does not store a message again that is sent again, so its keys are remembered. */
+  /** The topic is deduplicated, so its keys are recorded. */
   isStoredOnce: boolean
 }
 
@@ -30,7 +30,7 @@ export class TopicQueueTable {
   readonly seed: number
   #cells: (TopicQueues | undefined)[] = new Array(FIRST_CAPACITY).fill(undefined)
   #latest: TopicQueues | undefined
-  /** Grows whenever an entry is void from now on. */
+  /** Increases whenever entries are removed. */
   removals = 0
 
   /** Without `random` the seed comes from the system, so that nobody can predict it. */
@@ -96,7 +96,7 @@ export class TopicQueueTable {
     let cell = entry.hash & mask
     while (cells[cell] !== entry) cell = (cell + 1) & mask
     cells[cell] = undefined
-    // A search stops at an empty cell, so the entries behind it are inserted again.
+    // A probe stops at an empty cell, so the following entries are reinserted.
     for (cell = (cell + 1) & mask; cells[cell] !== undefined; cell = (cell + 1) & mask) {
       const moved = cells[cell] as TopicQueues
       cells[cell] = undefined

@@ -1,7 +1,6 @@
 /**
- * The newest units of one queue in memory: those that are not written yet, and perhaps some written
- * ones. Owns the invariant `written <= units <= capacity`. Unit k of the buffer has the queue
- * offset `first + k`.
+ * The write buffer of one queue: its unwritten units, and possibly some written ones. Invariant:
+ * `written <= units <= capacity`. Unit k of the buffer has the queue offset `first + k`.
  */
 import { CQ_UNIT_BYTES } from '@ringledger/protocol'
 

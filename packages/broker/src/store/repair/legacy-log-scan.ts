@@ -1,9 +1,8 @@
 /**
- * Looks once for damage in a plain log whose queues another broker built, so that the log was not
- * read at the start. It does so while there is no other work. Damage is reported with its position,
- * and readers skip the damaged messages, as if the queues had been built from the log. Owns the
- * file `ringledger-unread` in the store's root: it exists until the search is complete, and every
- * start that finds it begins the search again.
+ * A one-time background scan for corruption in a plain log that startup did not read, because it
+ * reused another broker's queues. Corruption is reported with its position, and readers skip the
+ * corrupt messages, as they would after a rebuild. The file `ringledger-unread` in the store's root
+ * exists until the scan is complete; a start that finds it restarts the scan.
  */
 
 import { join } from 'node:path'
@@ -17,8 +16,8 @@ const STEP_MS = 10
 const STEP_INTERVAL_MS = 100
 const LOG_EVERY_BYTES = 1024 * 1024 * 1024
 
-/** To be called before the checkpoint says that the queues can be trusted. */
-export function noteUnread(disk: Disk, rootDirectory: string): void {
+/** Call it before a checkpoint marks the queues as valid. */
+export function requestLegacyScan(disk: Disk, rootDirectory: string): void {
   replaceFile(
     disk,
     join(rootDirectory, NOTE),
@@ -32,7 +31,7 @@ export interface LegacyLogScanOptions {
   readonly disk: Disk
   readonly clock: Clock
   readonly repair: QueueRepair
-  /** The part of the plain log to look through. */
+  /** The range of the plain log to scan. */
   readonly firstPosition: number
   readonly endPosition: number
   readonly log: EventLog
@@ -54,7 +53,7 @@ export class LegacyLogScan {
     this.#isOver = !options.disk.exists(this.#path)
   }
 
-  /** Looks through a small piece if it is time. The log begins at `first`. */
+  /** Scans a small range if a step is due. The log starts at `first`. */
   tick(nowMs: number, first: number): void {
     if (this.#isOver || (nowMs < this.#dueMs && this.#dueMs - nowMs <= STEP_INTERVAL_MS)) return
     this.#dueMs = nowMs + STEP_INTERVAL_MS
@@ -62,21 +61,21 @@ export class LegacyLogScan {
     this.#position = Math.max(this.#position, first)
     const endMs = clock.monotonicMs() + STEP_MS
     while (this.#position < endPosition && clock.monotonicMs() < endMs) {
-      this.#position = repair.lookOnce(this.#position, endPosition)
+      this.#position = repair.checkPlainMessage(this.#position, endPosition)
     }
     if (this.#position >= endPosition) this.#finish()
     else if (this.#position >= this.#logAt) this.#logProgress()
   }
 
   /**
-   * A reader found no message at `position`, so that place is looked at now. True when it is
-   * damaged: readers skip it from now on.
+   * Scans `position` immediately, because a reader found no message there. True if it is corrupt;
+   * readers then skip it.
    */
-  lookAt(position: number): boolean {
+  scanAt(position: number): boolean {
     const { repair, endPosition } = this.#options
     if (this.#isOver || position < this.#position || position >= endPosition) return false
     const before = repair.dropped
-    repair.lookOnce(position, endPosition)
+    repair.checkPlainMessage(position, endPosition)
     return repair.dropped > before
   }
 

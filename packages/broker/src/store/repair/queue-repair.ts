@@ -1,6 +1,6 @@
 /**
- * Compares consume queues with the log, and corrects units that do not stand for their message.
- * Owns the rule that the log decides: a unit is only ever replaced by what its message says.
+ * Compares consume queues with the log, and corrects units that do not match their message.
+ * Invariant: the log is authoritative; a corrected unit is always derived from its message.
  */
 import { type EventLog, LedgerError } from '@ringledger/base'
 import { type ConsumeQueueUnit, CQ_FILLER_SIZE, ENTRY_HEADER_BYTES } from '@ringledger/protocol'
@@ -11,7 +11,7 @@ import type { ConsumeQueue } from '../queues/consume-queue.ts'
 import type { ConsumeQueues } from '../queues/consume-queues.ts'
 import { findOldestReadable } from '../queues/queue-search.ts'
 
-/** This many units on each side of a wrong one are asked where its message may be. */
+/** This many units on each side of a wrong one are checked to bound the search for its message. */
 const NEIGHBOURS = 16
 /** How much of the log one repair searches. The scrub finds what lies further away. */
 const MAX_SEARCH_BYTES = 256 * 1024 * 1024
@@ -30,7 +30,7 @@ export class QueueRepair {
   readonly #unit: ConsumeQueueUnit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
   /** Units that were wrong and are corrected. */
   repairs = 0
-  /** Units that were replaced by fillers, because no message stands where they point. */
+  /** Units that were replaced by fillers, because they point to no valid message. */
   dropped = 0
 
   constructor(options: QueueRepairOptions) {
@@ -76,10 +76,10 @@ export class QueueRepair {
    * Returns where the next entry begins. @throws LedgerError CORRUPT when the log cannot be read
    */
   checkEntry(position: number, end: number): number {
-    let next = this.#look(position, end)
+    let next = this.#parse(position, end)
     if (this.#plan.alsoIn.length > 0) {
       this.#checkLightQueues()
-      next = this.#look(position, end)
+      next = this.#parse(position, end)
     }
     const queue = this.#queueOfMessage()
     if (queue === undefined) return next
@@ -89,9 +89,9 @@ export class QueueRepair {
     const first = Math.max(queueOffset, queue.firstStoredOffset)
     const last = Math.min(queueOffset + queueOffsets, queue.maxOffset)
     for (let at = first; at < last; at++) {
-      // When a topic was deleted and created again, its queue offsets are used again. Then the unit
-      // rightly stands for the later message.
-      if (this.#isSame(queue, at, expected) || this.#standsForItself(queue, at)) continue
+      // A topic that was deleted and recreated reuses its queue offsets. The unit then correctly
+      // points to the later message.
+      if (this.#isSame(queue, at, expected) || this.#matchesItsMessage(queue, at)) continue
       this.repairUnit(queue, at, end)
     }
     return next
@@ -112,9 +112,9 @@ export class QueueRepair {
     }
   }
 
-  /** Whether the unit points to a message that says that it is there. */
+  /** Whether the unit points to a message whose properties name this queue and offset. */
   #isShownIn(queue: ConsumeQueue, queueOffset: number): boolean {
-    if (!queue.unitAt(queueOffset, this.#unit) || !this.#canLook(this.#unit)) return false
+    if (!queue.unitAt(queueOffset, this.#unit) || !this.#tryParse(this.#unit)) return false
     const isShown = this.#plan.alsoIn.some(
       (also) => also.topic === queue.topic && also.queueOffset === queueOffset,
     )
@@ -122,10 +122,10 @@ export class QueueRepair {
   }
 
   /**
-   * The same for a plain log, which nobody can repair: units that point to something else than a
+   * Like `checkEntry`, for a plain log, which cannot be repaired: units that point to no valid
    * message become fillers. @throws LedgerError CORRUPT when the log cannot be read
    */
-  lookOnce(position: number, end: number): number {
+  checkPlainMessage(position: number, end: number): number {
     const { gapBytes } = this.#walk
     const next = this.checkEntry(position, end)
     const isGap = this.#plan.kind === PlanKind.SKIPPED && this.#walk.gapBytes > gapBytes
@@ -156,7 +156,7 @@ export class QueueRepair {
     let found: ConsumeQueueUnit | undefined
     let position = from
     while (position <= last && position - from < MAX_SEARCH_BYTES) {
-      const next = this.#look(position, end)
+      const next = this.#parse(position, end)
       const { message, tagsCode } = this.#plan
       if (this.#queueOfMessage() === queue && this.#isOfMessage(queueOffset)) {
         const { physicalOffset, sizeBytes } = message
@@ -167,7 +167,7 @@ export class QueueRepair {
     return found
   }
 
-  #look(position: number, end: number): number {
+  #parse(position: number, end: number): number {
     this.#walk.look(position, end, false)
     return position + this.#plan.entryBytes
   }
@@ -177,17 +177,14 @@ export class QueueRepair {
     return kind === PlanKind.MESSAGE ? topic?.queues.get(message.queueId) : undefined
   }
 
-  /**
-   * Whether `queueOffset` belongs to the message that was looked at last. An inner batch has
-   * several.
-   */
+  /** Whether `queueOffset` belongs to the last parsed message. An inner batch has several. */
   #isOfMessage(queueOffset: number): boolean {
     const { message, queueOffsets } = this.#plan
     const first = message.queueOffset
     return queueOffset >= first && queueOffset < first + queueOffsets
   }
 
-  /** Whether the unit of `queueOffset` stands for the message that was looked at last. */
+  /** Whether the unit of `queueOffset` matches the last parsed message. */
   #isUnitOfMessage(queue: ConsumeQueue, queueOffset: number): boolean {
     const { message, tagsCode } = this.#plan
     const { physicalOffset, sizeBytes } = message
@@ -205,18 +202,18 @@ export class QueueRepair {
   }
 
   /** Whether the unit points to a message that has this queue offset. */
-  #standsForItself(queue: ConsumeQueue, queueOffset: number): boolean {
-    if (!queue.unitAt(queueOffset, this.#unit) || !this.#canLook(this.#unit)) return false
+  #matchesItsMessage(queue: ConsumeQueue, queueOffset: number): boolean {
+    if (!queue.unitAt(queueOffset, this.#unit) || !this.#tryParse(this.#unit)) return false
     if (this.#queueOfMessage() !== queue || !this.#isOfMessage(queueOffset)) return false
     return this.#isUnitOfMessage(queue, queueOffset)
   }
 
-  /** Looks at the message that a unit points to; false when there is none. */
-  #canLook(unit: ConsumeQueueUnit): boolean {
+  /** Parses the message that a unit points to; false if there is none. */
+  #tryParse(unit: ConsumeQueueUnit): boolean {
     const position = this.#positionOf(unit)
     if (position < this.#options.queues.logMinPosition) return false
     try {
-      this.#look(position, Number.MAX_SAFE_INTEGER)
+      this.#parse(position, Number.MAX_SAFE_INTEGER)
       return true
     } catch (error) {
       if (error instanceof LedgerError && error.code === 'CORRUPT') return false
@@ -224,7 +221,7 @@ export class QueueRepair {
     }
   }
 
-  /** Where the entry of a unit begins. Messages of a plain log have no entry around them. */
+  /** The entry position of a unit. Messages of a plain log have no entry header. */
   #positionOf({ physicalOffset }: ConsumeQueueUnit): number {
     const raftFirstPosition = this.#options.files.plain?.raftFirstPosition ?? 0
     return physicalOffset < raftFirstPosition ? physicalOffset : physicalOffset - ENTRY_HEADER_BYTES
@@ -234,7 +231,7 @@ export class QueueRepair {
   #goodPosition(queue: ConsumeQueue, queueOffset: number, step: 1 | -1): number | undefined {
     for (let distance = 1; distance <= NEIGHBOURS; distance++) {
       const at = queueOffset + step * distance
-      if (this.#standsForItself(queue, at)) return this.#positionOf(this.#unit)
+      if (this.#matchesItsMessage(queue, at)) return this.#positionOf(this.#unit)
     }
     return undefined
   }

@@ -1,11 +1,11 @@
 /**
- * Walks slowly through the committed log, again and again, and checks each message's unit in its
- * consume queue: a damaged one would hide its message or deliver another. Owns the pace.
+ * A rate-limited, repeating scrub that compares each committed message with its consume queue unit.
+ * A corrupt unit would hide its message or deliver a different one.
  */
 import { type EventLog, LedgerError } from '@ringledger/base'
 import type { QueueRepair } from './queue-repair.ts'
 
-/** At most 256 KiB of the log each second, which takes a thousandth of a processor. */
+/** At most 256 KiB of the log per second, which takes 0.1% of a CPU core. */
 const STEP_BYTES = 64 * 1024
 const STEP_INTERVAL_MS = 250
 /** Between two passes over the whole log. */
@@ -23,7 +23,7 @@ export class QueueScrub {
     this.#log = log
   }
 
-  /** Checks a small piece if it is time. The log is walked from `first` up to `end`. */
+  /** Checks a small range if a step is due. A pass covers the log from `first` to `end`. */
   tick(nowMs: number, first: number, end: number): void {
     if (nowMs < this.#dueMs && this.#dueMs - nowMs <= REST_MS) return
     this.#dueMs = nowMs + STEP_INTERVAL_MS
@@ -42,8 +42,7 @@ export class QueueScrub {
       }
     } catch (error) {
       if (!(error instanceof LedgerError) || error.code !== 'CORRUPT') throw error
-      // The log's own scrub finds and repairs the damage. This pass ends here; a later one comes
-      // here again.
+      // The log scrub finds and repairs the corruption. This pass stops; a later one retries.
       this.#log(
         `consume queue scrub stopped at position ${this.#position}: ${error.message}`,
         'store.check_incomplete',

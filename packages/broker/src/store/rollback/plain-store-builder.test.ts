@@ -158,7 +158,7 @@ test('a queue that lacks messages which the source had is named', () => {
   world.add({ topic: 'T', queueOffset: 0 })
   const { shortQueues } = world.builder.finish(10_000)
   world.builder.close()
-  assert.deepEqual(shortQueues, ['T/0 ends at 1, its old queue at 5'])
+  assert.deepEqual(shortQueues, ['T/0 ends at offset 1, but the source queue at 5'])
 })
 
 test('a deleted topic has no queues, and one that was created again only its new ones', () => {

@@ -1,11 +1,10 @@
 /**
- * Builds everything that a plain store has beside its commit log: consume queues, key index,
- * tables, checkpoint. It gets the messages in log order. Apache's broker could build the queues
- * itself, but 4.9.4 reads the progress of delayed messages from them before that, a queue whose
- * messages have all expired would begin at 0 again, and the first start of 5.4.0 would read the
- * whole log. Owns the invariants: `save` is durable, and a builder that resumes from it ends with
- * the same queues, index and tables; exactly those delayed messages are pending that were not
- * delivered.
+ * Builds the consume queues, key index, tables and checkpoint of a plain store from its messages,
+ * in log order. Apache's broker could rebuild the queues itself, but 4.9.4 reads the delay progress
+ * from them first, a queue whose messages have all expired would restart at 0, and 5.4.0 would read
+ * the whole log at its first start. Invariants: `save` is durable, and a builder that resumes from
+ * it produces the same queues, index and tables; exactly the undelivered delayed messages are
+ * pending.
  */
 import { cpSync } from 'node:fs'
 import { join } from 'node:path'
@@ -49,12 +48,12 @@ export interface PlainStoreBuilderOptions {
   readonly logFirstOffset: number
   /** Where to continue. `endOffset`: the end of the new log when `mark` was saved. */
   readonly resume?: { readonly mark: BuilderMark; readonly endOffset: number }
-  /** Messages of the timer get no queue. They stay in the log, but nothing delivers them. */
+  /** Timer messages get no queue. They stay in the log, but are never delivered. */
   readonly dropTimers?: boolean
   readonly log?: EventLog
 }
 
-/** What must be remembered in addition to the files; plain JSON. */
+/** The state to save in addition to the files; plain JSON. */
 export interface BuilderMark {
   readonly index: IndexMark
   /** Marks of delayed messages that were delivered before an earlier one of their level. */
@@ -74,8 +73,8 @@ export interface BuiltStore {
 }
 
 /**
- * A delayed message that was delivered already keeps its place with this size. Apache cannot decode
- * it and skips the unit.
+ * The unit of an already delivered delayed message gets this size. Apache cannot decode such a
+ * message and skips the unit.
  */
 const DELIVERED_UNIT_BYTES = 8
 const APACHE_CHECKPOINT_BYTES = 4096
@@ -139,9 +138,9 @@ export class PlainStoreBuilder {
   }
 
   /**
-   * Adds the message `bytes[offset, offset + sizeBytes)`, which stands at `physicalOffset` of the
-   * new log. `wasPlain`: it comes from a plain log, where the topic's batch queue has it. @throws
-   * LedgerError CORRUPT when it is damaged, BAD_REQUEST when no queue can take it
+   * Adds the message `bytes[offset, offset + sizeBytes)`, which is at `physicalOffset` of the new
+   * log. `wasPlain`: it comes from a plain log, so the topic's batch queue already has it. @throws
+   * LedgerError CORRUPT if it is corrupt, BAD_REQUEST if no queue can hold it
    */
   addMessage(
     bytes: Buffer,
@@ -152,7 +151,7 @@ export class PlainStoreBuilder {
     wasPlain: boolean,
   ): void {
     const plan = this.#plan
-    const problem = plan.lookPlain(bytes, view, offset, physicalOffset, sizeBytes, false)
+    const problem = plan.parsePlain(bytes, view, offset, physicalOffset, sizeBytes, false)
     if (problem !== '') {
       throw new LedgerError('CORRUPT', `offset ${physicalOffset}: found ${problem}`)
     }
@@ -247,8 +246,8 @@ export class PlainStoreBuilder {
     const queue = topic?.queues.get(queueId) ?? this.#queues.obtain(name, queueId)
     queue.append(queueOffset, physicalOffset, sizeBytes, tagsCode)
     for (const also of alsoIn) {
-      // In DLedger mode only Apache's broker shows a message in further queues, so the source
-      // decides.
+      // In DLedger mode only Apache's broker adds a message to further queues, so follow the
+      // source.
       const isShown = this.#sourceQueues.unitAt(also.topic, also.queueId, also.queueOffset)
       if (!wasPlain && isShown === undefined) continue
       const { topic: lmq, queueId: lmqId, queueOffset: lmqOffset } = also
@@ -261,7 +260,7 @@ export class PlainStoreBuilder {
     return isBatchTopic(this.#state.topics.get(topic))
   }
 
-  /** A delayed message keeps the time that it was given, even if the levels were changed since. */
+  /** A delayed message keeps its delivery time, even if the levels have changed since. */
   #tagsCode(topic: string): number {
     const { message, tagsCode } = this.#plan
     if (topic !== SystemTopic.SCHEDULE) return tagsCode
@@ -280,7 +279,9 @@ export class PlainStoreBuilder {
       if (this.#options.dropTimers === true && topic === SystemTopic.TIMER) continue
       if (this.#hasBatchQueues(topic)) continue
       if (ours > 0 || lastUnit.physicalOffset >= this.#options.logFirstOffset) {
-        shortQueues.push(`${topic}/${queueId} ends at ${ours}, its old queue at ${maxOffset}`)
+        shortQueues.push(
+          `${topic}/${queueId} ends at offset ${ours}, but the source queue at ${maxOffset}`,
+        )
         continue
       }
       this.#queues.append(topic, queueId, maxOffset - 1, belowLog, 1, 0)
@@ -290,8 +291,8 @@ export class PlainStoreBuilder {
   }
 
   /**
-   * Apache's broker goes through the queue of a level from its progress on, and skips units that it
-   * cannot decode. Messages that were delivered out of order get such a unit.
+   * Apache's broker reads a level's queue from its saved progress, and skips units that it cannot
+   * decode. Messages that were delivered out of order get such a unit.
    */
   #settleDelays(): number {
     let pending = 0

@@ -1,7 +1,6 @@
 /**
- * A set of queue offsets that grows towards being everything below some offset, in one bit for each
- * offset of the mixed part. Invariants: all offsets below `floor` are in it; `floor` itself is not,
- * unless `add` has just put it there.
+ * A set of queue offsets, stored as a floor plus a bitmap of the offsets above it. Invariants: all
+ * offsets below `floor` are in the set; `floor` itself is not, unless `add` has just added it.
  */
 import { LedgerError } from '@ringledger/base'
 
@@ -144,5 +143,5 @@ function isOffset(value: unknown): value is number {
 }
 
 function malformed(): LedgerError {
-  return new LedgerError('CORRUPT', 'no set of queue offsets')
+  return new LedgerError('CORRUPT', 'invalid set of queue offsets')
 }

@@ -1,9 +1,9 @@
 /**
- * Which messages of the timer topic still wait, on every node. The topic's consume queue has the
- * time when each one is due, and lies on disk; here is only which of them are done, one bit for
- * each. Owns the rules: what is done follows from the log alone, by the marks of later messages
- * (`timer-marks.ts`); a message waits until the log says otherwise; the log is not deleted from the
- * oldest waiting message on.
+ * Tracks the pending messages of the timer topic, on every replica. Delivery times are in the
+ * topic's consume queue on disk; memory holds only one completion bit per message. Invariants:
+ * completion is derived from the log alone, from the marks of later messages (`timer-marks.ts`); a
+ * message is pending until such a mark is dispatched; retention never deletes the oldest pending
+ * message or anything after it.
  */
 
 import { join } from 'node:path'
@@ -32,12 +32,12 @@ import type { QueueRepair } from '../repair/queue-repair.ts'
 import { DoneOffsets } from './done-offsets.ts'
 
 const SAVE_MS = 5_000
-/** The next save waits for at least this many times what the last one took. */
+/** The next save waits at least this multiple of the last save's duration. */
 const SAVE_PAUSE_FACTOR = 50
 /** After a crash at most about this much of the log is read again. */
 const MAX_UNSAVED_BYTES = 256 * 1024 * 1024
 const SETTLED_PER_TURN = 4_096
-/** Older nodes write a tag's hash where this one writes a time in ms. */
+/** Older releases write a tag hash where this one writes a time in ms. */
 const HASH_LIMIT = 2 ** 32
 const LOOKED_UP_PER_READ = 64
 const NEIGHBOURS = 16
@@ -93,7 +93,7 @@ export class WaitingTimers {
     return this.#timerQueue()?.maxOffset ?? 0
   }
 
-  /** How many messages wait. */
+  /** The number of pending messages. */
   get size(): number {
     return this.#done.countMissing(this.maxOffset)
   }
@@ -146,7 +146,7 @@ export class WaitingTimers {
     this.#hasCaughtUp = true
   }
 
-  /** The log says that this message is done. */
+  /** Records that the log marks this message as done. */
   add(queueOffset: number): void {
     this.#done.add(queueOffset)
     this.#isChanged = true
@@ -157,8 +157,8 @@ export class WaitingTimers {
   }
 
   /**
-   * Visits the waiting ones among at most `maxUnits` messages from `from` on, in any order. Returns
-   * where to continue.
+   * Visits the pending messages among at most `maxUnits` from `from` on, in any order. Returns the
+   * offset at which to continue.
    */
   read(from: number, maxUnits: number, visit: VisitWaiting): number {
     const queue = this.#timerQueue()
@@ -182,11 +182,11 @@ export class WaitingTimers {
     return end
   }
 
-  /** Where the oldest waiting message stands in the log; Infinity when none waits. */
+  /** The position of the oldest pending message; Infinity if there is none. */
   get oldestPosition(): number {
     const queue = this.#timerQueue()
     if (queue === undefined || this.floor >= queue.maxOffset) return Number.POSITIVE_INFINITY
-    // There may be no unit while `#settle` is on its way.
+    // There may be no unit while `#settle` is still advancing the floor.
     return queue.unitAt(this.floor, this.#unit) ? this.#unit.physicalOffset : 0
   }
 
@@ -212,8 +212,8 @@ export class WaitingTimers {
   }
 
   /**
-   * A store of another broker may have millions of messages in this topic, and none of those waits
-   * here. They all come before ours, so the first of ours is found without reading each one.
+   * A migrated store may have millions of Apache's messages in this topic, none of them pending
+   * here. They all precede ours, so a binary search finds the first of ours.
    */
   #firstOfOurs(isOurs: (queueOffset: number) => boolean): number {
     const queue = this.#timerQueue()
@@ -234,7 +234,7 @@ export class WaitingTimers {
     return low
   }
 
-  /** A file that cannot be used is no loss: the log has the marks of everything that it has. */
+  /** An unusable file loses nothing: the log has the marks of all its messages. */
   #load(): void {
     const { disk, log, logEndPosition } = this.#parts
     const parse = (text: string): unknown => {
@@ -256,7 +256,7 @@ export class WaitingTimers {
     }
   }
 
-  /** Moves the floor up to the oldest waiting message, a bounded piece. */
+  /** Advances the floor towards the oldest pending message, by a bounded amount. */
   #settle(): void {
     const queue = this.#timerQueue()
     if (queue === undefined) return
@@ -277,14 +277,14 @@ export class WaitingTimers {
   }
 
   /**
-   * A unit without a time: an older node made it, or its message came from elsewhere and does not
-   * wait. Returns the time when it is due, -1 when it does not wait.
+   * Resolves a unit without a delivery time: an older release wrote it, or its message is foreign
+   * and not pending. Returns the delivery time, or -1 if the message is not pending.
    */
   #lookUp(queue: ConsumeQueue, queueOffset: number): number {
     const unit = this.#unit
     if (!queue.unitAt(queueOffset, unit)) return -1
     const { physicalOffset, sizeBytes } = unit
-    // If it cannot be read now, the leader looks at it again, and sees then when it is due.
+    // An unreadable message counts as due: the leader reads it again and then finds its time.
     const message = this.#read(physicalOffset, sizeBytes)
     if (message === undefined) return 0
     if (!isWaitingMark(message.preparedTransactionOffset)) {
@@ -298,7 +298,7 @@ export class WaitingTimers {
 
   #read(physicalOffset: number, sizeBytes: number): StoredMessage | undefined {
     const { reader } = this.#parts
-    // A damaged unit may name any size.
+    // A corrupt unit may have any size.
     if (reader.sizeAt(physicalOffset) !== sizeBytes) return undefined
     const bytes = Buffer.allocUnsafe(sizeBytes)
     const isRead = orWhenCorrupt(false, () => reader.read(physicalOffset, sizeBytes, bytes, 0))
@@ -312,7 +312,7 @@ export class WaitingTimers {
     return this.#queue
   }
 
-  /** Where the entry of a message begins. Messages of a plain log have no entry around them. */
+  /** The entry position of a message. Messages of a plain log have no entry header. */
   #entryAt(physicalOffset: number): number {
     const raftFirstPosition = this.#parts.files.plain?.raftFirstPosition ?? 0
     return physicalOffset < raftFirstPosition ? physicalOffset : physicalOffset - ENTRY_HEADER_BYTES
