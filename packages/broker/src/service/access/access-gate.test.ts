@@ -237,7 +237,7 @@ test('every request that is answered has a rule, and needs exactly its rights', 
 
 test('white lists free a request from its signature and from its right, each by itself', () => {
   const onlyUnsigned = new World({ authenticationWhitelist: [28] })
-  assert.match(onlyUnsigned.ask(28) ?? '', /has no rights/)
+  assert.match(onlyUnsigned.ask(28) ?? '', /has no permissions/)
   const free = new World({ authenticationWhitelist: [28], authorizationWhitelist: [28, 26] })
   assert.equal(free.ask(28), undefined)
   assert.equal(free.ask(28, 'root', { secretKey: 'x' }), undefined)

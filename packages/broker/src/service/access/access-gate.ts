@@ -1,7 +1,6 @@
 /**
- * Stands before every handler of a protected broker: who signed the request, and may that user do
- * what it asks? Owns the rule that whatever cannot be decided is refused. Refusals are counted; the
- * log gets one line a minute.
+ * Authenticates and authorizes every request before its handler runs. Invariant: it fails closed; a
+ * request that cannot be decided is rejected. Rejections are counted and logged with a rate limit.
  */
 import type { Clock, EventLog } from '@ringledger/base'
 import {
@@ -17,7 +16,7 @@ import type { Authorizer, RequestOrigin } from '../context/authorize.ts'
 import { type BrokerRequest, type Caller, RequestError } from '../context/request.ts'
 import type { Connections } from '../port/connections.ts'
 import { clientHost, isForwarded } from './client-host.ts'
-import { type NeedsWorld, needsOf } from './needs.ts'
+import { needsOf, type RuleEnvironment } from './needs.ts'
 import type { Need } from './permissions.ts'
 import { Rejections } from './rejections.ts'
 import type { SendGrants } from './send-grants.ts'
@@ -26,32 +25,29 @@ import type { Users } from './users.ts'
 export interface AccessGateDependencies {
   readonly settings: AccessSettings
   readonly users: Pick<Users, 'get' | 'permissionsOf'>
-  readonly world: NeedsWorld
+  readonly world: RuleEnvironment
   readonly clock: Clock
   readonly connections: Pick<Connections, 'addressOf'>
-  /** Hears of requests that came straight from their client and were admitted. */
+  /** Notified of admitted requests that were not forwarded. */
   readonly grants: Pick<SendGrants, 'onAdmitted'>
   log: EventLog
 }
 
-/** What stands before the handlers of a broker that has users. */
+/** The access check in front of the handlers of a broker with users. */
 export interface RequestGate extends Authorizer {
-  /** Requests refused since the start. */
+  /** Requests rejected since startup. */
   readonly refusals: number
-  /** Differs between members whose access control files mean something else. */
+  /** Differs between replicas whose ACL files have different rules. */
   readonly filesDigest?: string
-  /**
-   * The user who signed the request; undefined where none has to.
-   * @throws RequestError
-   */
+  /** The user who signed the request; undefined if none is required. @throws RequestError */
   admit(request: BrokerRequest, command: ClientCommand): Caller | undefined
-  /** Whether a request with this code would be allowed that now. Counts and logs nothing. */
+  /** Whether a request with this code would be authorized now. Counts and logs nothing. */
   allows(caller: Caller | undefined, code: number, need: Need): boolean
-  /** With which secret a user signs; undefined: there is no such user. */
+  /** The user's secret key; undefined if there is no such user. */
   secretOf(username: string): string | undefined
 }
 
-/** What the gate has to know of a request besides its fields. */
+/** The parts of a frame that the gate needs in addition to the request. */
 export type ClientCommand = Pick<RemotingCommand, 'flag' | 'remark' | 'ext'>
 
 export class AccessGate implements RequestGate {
@@ -90,7 +86,7 @@ export class AccessGate implements RequestGate {
   demand(request: RequestOrigin, need: Need): void {
     const { caller, code } = request
     const { authenticationEnabled, authenticationWhitelist } = this.#parts.settings
-    // A gRPC call is admitted under another code than that of what it does.
+    // A gRPC call is admitted under a different code than that of its operation.
     const lacksUser =
       caller === undefined && authenticationEnabled && !authenticationWhitelist.includes(code)
     const reason = lacksUser ? UNSIGNED : this.#denial(caller, code, need)
@@ -114,7 +110,7 @@ export class AccessGate implements RequestGate {
     return undefined
   }
 
-  /** The host of a forwarded request costs a signature check, so only those get it who need it. */
+  /** The host of a forwarded request costs a signature check, so it is resolved only if needed. */
   #callerOf(user: UserRow, { code, ticket }: BrokerRequest, command: ClientCommand): Caller {
     const isSuper = user.userType === 'Super'
     const mayMatter = this.#parts.settings.authorizationEnabled || ABOUT_USERS.has(code)
@@ -144,14 +140,14 @@ export class AccessGate implements RequestGate {
     if (caller === undefined) throw rejection(UNSIGNED)
     if (caller.isSuper) return
     const needs = needsOf(request, this.#parts.world)
-    if (needs === undefined) throw rejection(`request ${request.code} is for super users`)
+    if (needs === undefined) throw rejection(`request code ${request.code} requires a super user`)
     for (const need of needs) {
       const reason = this.#denial(caller, request.code, need)
       if (reason !== undefined) throw rejection(reason)
     }
   }
 
-  /** Looks the user up again: a producer is asked long after its heartbeat was admitted. */
+  /** Looks the user up again: a transaction check may come long after the producer's heartbeat. */
   #denial(caller: Caller | undefined, code: number, need: Need): string | undefined {
     if (!this.#needsPermissions(code)) return undefined
     if (caller === undefined) return UNSIGNED
@@ -166,9 +162,9 @@ export class AccessGate implements RequestGate {
   }
 }
 
-const UNSIGNED = 'the request is not signed, so it has no rights'
+const UNSIGNED = 'the request is not signed, so it has no permissions'
 
-/** Also a broker that is still open answers these to nobody but its administrators. */
+/** These requests require an administrator even if authentication is disabled. */
 export const ABOUT_USERS: ReadonlySet<number> = new Set<number>([
   RequestCode.AUTH_CREATE_USER,
   RequestCode.AUTH_UPDATE_USER,

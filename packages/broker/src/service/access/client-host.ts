@@ -1,4 +1,4 @@
-/** From where a client sends, also when another node has handed its request on. */
+/** Determines a client's host, also for requests that another replica forwarded. */
 import type { RemotingCommand } from '@ringledger/protocol'
 import type { AccessSettings } from '../../settings/access-keys.ts'
 import { claimedAddress, hostIn, vouchedAddress } from '../../shared/forwarded-address.ts'
@@ -10,7 +10,7 @@ interface Parts {
   readonly connections: Pick<Connections, 'addressOf'>
 }
 
-/** Undefined when no node of this cluster vouches for it. */
+/** Undefined if the request was forwarded without a valid signature of this cluster. */
 export function clientHost(
   command: Pick<RemotingCommand, 'flag' | 'remark' | 'ext'>,
   connectionId: number,
@@ -21,14 +21,14 @@ export function clientHost(
   return hostIn(connections.addressOf(connectionId))
 }
 
-/** The host that another node names, which anybody could claim to be. */
+/** The client host that a forwarding replica claims. It is not authenticated. */
 export function forwardedFrom(
   command: Pick<RemotingCommand, 'flag' | 'remark'>,
 ): string | undefined {
   return isForwarded(command) ? claimedAddress(command.remark) : undefined
 }
 
-/** Another node has handed it on. */
+/** Whether another replica forwarded the request. */
 export function isForwarded({ flag }: Pick<RemotingCommand, 'flag'>): boolean {
   return (flag & FORWARDED_FLAG) !== 0
 }

@@ -1,4 +1,4 @@
-/** Puts the access gate and its companions together; none where the settings protect nothing. */
+/** Creates the access gate and its dependencies; undefined if access control is not configured. */
 import { type Clock, eventLogOf } from '@ringledger/base'
 import { decodeMessage, isSystemTopic, PropertyName } from '@ringledger/protocol'
 import type { NodeSettings } from '../../settings/node-settings.ts'
@@ -48,9 +48,9 @@ export function createAccess(parts: Parts): Access | undefined {
 }
 
 /**
- * Messages that wait for their time or their transaction lie in a system topic. Only its consume
- * queue proves that a message begins at the offset: a producer can imitate one inside of a body,
- * with a length that covers the messages of others.
+ * Timer and half messages are stored in a system topic, so this returns their real topic. Only the
+ * consume queue proves that a message starts at the offset: a producer can forge one inside a body,
+ * with a length that covers other users' messages.
  */
 function topicAt(store: StoreView, physicalOffset: number): string | undefined {
   const bytes = readStoredMessage({ store }, physicalOffset)

@@ -1,19 +1,20 @@
 /**
- * Creates the users of the settings when this node leads for the first time since its start, unless
- * they exist, as RocketMQ does at every start. Waits until every member can read users.
+ * Creates the configured initial users, unless they exist, when this replica first becomes leader
+ * after startup; RocketMQ does so at every start. Retries until every replica supports user
+ * records.
  */
 import type { BrokerService } from '../context/broker-service.ts'
-import type { BrokerContext } from '../context/context.ts'
+import type { Needs } from '../context/context.ts'
 import { superUser } from './users.ts'
 
 const RETRY_MS = 1_000
 
 export class FirstUsers implements BrokerService {
   readonly runsOn = 'leader'
-  readonly #context: Pick<BrokerContext, 'settings' | 'store' | 'changes' | 'clock'>
+  readonly #context: Needs<'settings' | 'store' | 'changes' | 'clock'>
   #nextMs: number
 
-  constructor(context: Pick<BrokerContext, 'settings' | 'store' | 'changes' | 'clock'>) {
+  constructor(context: Needs<'settings' | 'store' | 'changes' | 'clock'>) {
     this.#context = context
     this.#nextMs = context.settings.access === undefined ? Number.POSITIVE_INFINITY : 0
   }

@@ -1,4 +1,4 @@
-/** Requests of administrators about users and their rights. */
+/** The handlers of admin requests for users and ACLs. */
 import type { Handler } from '../context/context.ts'
 import { PERMISSIONS_HANDLERS } from './permission-requests.ts'
 import { USER_HANDLERS } from './user-requests.ts'

@@ -1,8 +1,8 @@
 /**
- * Which right each request needs, by its code, as in RocketMQ 5. Where RocketMQ forgets to look
- * (the fields in a body, lists of topics, messages found by their offset), the same rule counts as
- * elsewhere. Handlers check the resources that only they can resolve (`context/authorize.ts`). Owns
- * the invariant that a code without a rule is for super users alone.
+ * Maps each request code to the permissions that it needs, as in RocketMQ 5. Where RocketMQ omits a
+ * check (body fields, topic lists, messages addressed by offset), the equivalent rule applies.
+ * Handlers check the resources that only they can resolve (`context/authorize.ts`). Invariant: a
+ * code without a rule requires a super user.
  */
 import {
   RequestCode as Code,
@@ -22,22 +22,22 @@ import { type BrokerRequest, bodyObject, RequestError } from '../context/request
 import { poppedTopicOf } from '../pop/receipt.ts'
 import type { Need } from './permissions.ts'
 
-/** What a request alone does not say. */
-export interface NeedsWorld {
+/** The broker state that rules need in addition to the request. */
+export interface RuleEnvironment {
   readonly clusterName: string
   /** The topic for which the message at this offset was sent; undefined when there is none. */
   topicAt(physicalOffset: number): string | undefined
 }
 
 /** None: every user may do it. */
-type Rule = (request: BrokerRequest, world: NeedsWorld) => Need[]
+type Rule = (request: BrokerRequest, world: RuleEnvironment) => Need[]
 
 const MAX_LISTED = 100_000
 /** Clients send their traces there when they are configured for a cloud's access channel. */
 const CLOUD_TRACE_PREFIX = `${SYSTEM_TOPIC_PREFIX}TRACE_DATA_`
 
 /** Undefined for a code that has no rule. */
-export function needsOf(request: BrokerRequest, world: NeedsWorld): Need[] | undefined {
+export function needsOf(request: BrokerRequest, world: RuleEnvironment): Need[] | undefined {
   return RULES.get(request.code)?.(request, world)
 }
 
@@ -47,13 +47,13 @@ function cluster(...actions: Action[]): Rule {
   return (_request, { clusterName }) => [{ type: 'Cluster', name: clusterName, actions }]
 }
 
-/** Of all topics or groups, which only a right to every one of them allows. */
+/** For all topics or consumer groups, which requires a wildcard permission. */
 function every(type: ResourceType, ...actions: Action[]): Rule {
   return () => [{ type, name: '', actions }]
 }
 
 interface Fields {
-  /** Names of fields; one that is absent asks for nothing, unless all of them are. */
+  /** Field names. An absent field needs no permission, unless all are absent. */
   readonly topic?: string
   readonly topics?: string
   readonly group?: string
@@ -65,8 +65,8 @@ function fields(names: Fields, ...actions: Action[]): Rule {
 }
 
 /**
- * A consumer that cannot give a message back sends it to the retry topic of its group. The broker
- * acts on the records in its internal topics, which can name any topic.
+ * If a send-back fails, a consumer sends the message to its consumer group's retry topic. The
+ * broker acts on the records in its internal topics, which can name any topic.
  */
 export function sendNeeds(topic: string, clusterName: string): Need[] {
   const need = topicNeed(topic, isRetryTopic(topic) ? ['Pub', 'Sub'] : ['Pub'])
@@ -85,7 +85,7 @@ function replyTo(field: string): Rule {
     request.ext[field] === replyTopicOf(world.clusterName) ? [] : send(request, world)
 }
 
-/** Handlers read header fields by their exact names; another spelling must not stand in. */
+/** Handlers read header fields by their exact names, so other spellings must be ignored here. */
 function needsInHeader(
   ext: BrokerRequest['ext'],
   names: Fields,
@@ -126,7 +126,7 @@ function body(names: Fields, ...actions: Action[]): Rule {
   return (request) => needsIn(bodyObject(request), names, actions)
 }
 
-/** A list in the body, with a topic or a group in each element. */
+/** A list in the body, with a topic or a consumer group in each element. */
 function bodyList(list: string, names: Fields, ...actions: Action[]): Rule {
   return (request) =>
     objectsMember(bodyObject(request), list, MAX_LISTED).flatMap((item) =>
@@ -134,7 +134,7 @@ function bodyList(list: string, names: Fields, ...actions: Action[]): Rule {
     )
 }
 
-/** Group and queues of a lock. */
+/** The consumer group and queues of a lock request. */
 const queueLocks: Rule = (request) => {
   const object = bodyObject(request)
   const queues = objectsMember(object, 'mqSet', MAX_LISTED)
@@ -144,7 +144,7 @@ const queueLocks: Rule = (request) => {
   ]
 }
 
-/** A producer needs nothing: each of its sends is checked, and each question that it is asked. */
+/** A producer needs no permission here: each send and each transaction check is authorized. */
 const heartbeat: Rule = (request) =>
   objectsMember(bodyObject(request), 'consumerDataSet', MAX_LISTED).flatMap((consumer) => [
     ...needsIn(consumer, { group: 'groupName' }, ['Sub']),
@@ -161,8 +161,8 @@ function messageAt(field: string, ...actions: Action[]): Rule {
   return ({ ext }, world) => needsAt(extLong(ext, field), actions, world)
 }
 
-/** Rejects here: the handler would take bytes inside of a body that imitate a message for one. */
-function needsAt(offset: number, actions: readonly Action[], world: NeedsWorld): Need[] {
+/** Rejects here, because the handler would accept a message forged inside a body. */
+function needsAt(offset: number, actions: readonly Action[], world: RuleEnvironment): Need[] {
   const topic = world.topicAt(offset)
   if (topic !== undefined) return [topicNeed(topic, actions)]
   throw new RequestError(ResponseCode.SYSTEM_ERROR, `can not find message by the offset, ${offset}`)
@@ -188,7 +188,7 @@ function both(...rules: Rule[]): Rule {
   return (request, world) => rules.flatMap((rule) => rule(request, world))
 }
 
-/** Popped messages that returned are named by a retry topic for the group and the topic. */
+/** Redelivered POP messages are addressed by the retry topic of consumer group and topic. */
 const popped: Rule = ({ ext }) => {
   const { topic = '', consumerGroup = '' } = ext
   return needsInHeader({ ...ext, topic: poppedTopicOf(topic, consumerGroup) }, consumer, ['Sub'])
@@ -224,7 +224,7 @@ const OF_CLIENTS: readonly (readonly [number, Rule])[] = [
   [Code.HEART_BEAT, heartbeat],
   [Code.UNREGISTER_CLIENT, unregister],
   [Code.CHECK_CLIENT_CONFIG, everyUser],
-  // What a call asks for has a need of its own.
+  // The call's handler authorizes its resources.
   [Code.GRPC_CALL, everyUser],
   [Code.GRPC_CALL_FOR_LEADER, everyUser],
   [Code.GET_SYSTEM_TOPIC_LIST_FROM_BROKER, everyUser],
@@ -234,7 +234,7 @@ const OF_CLIENTS: readonly (readonly [number, Rule])[] = [
   [Code.LOCK_BATCH_MQ, queueLocks],
   [Code.UNLOCK_BATCH_MQ, queueLocks],
   [Code.QUERY_ASSIGNMENT, body(consumer, 'Sub')],
-  // A new consumer asks for these before it reads its first message.
+  // A new consumer sends these before it reads its first message.
   [Code.SEARCH_OFFSET_BY_TIMESTAMP, fields(byTopic, 'Sub', 'Get')],
   [Code.GET_MAX_OFFSET, fields(byTopic, 'Sub', 'Get')],
   [Code.GET_MIN_OFFSET, fields(byTopic, 'Sub', 'Get')],

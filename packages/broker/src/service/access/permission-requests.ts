@@ -1,7 +1,6 @@
 /**
- * Administrators' requests about rights: create (3006), change (3007), delete (3008), show (3009,
- * 3010). As with RocketMQ, what is created or changed replaces only the entries of the same
- * resources.
+ * Admin requests for ACLs: create (3006), update (3007), delete (3008), get and list (3009, 3010).
+ * As in RocketMQ, a create or update replaces only the entries of the same resources.
  */
 import { jsonBody, parseJsonBody, RequestCode } from '@ringledger/protocol'
 import {
@@ -14,12 +13,12 @@ import {
 } from '../../state/access-rows.ts'
 import { isObject } from '../../state/configs.ts'
 import { respondWhenApplied } from '../context/change-responses.ts'
-import type { BrokerContext, Handler } from '../context/context.ts'
+import type { Handler, Needs } from '../context/context.ts'
 import { type BrokerRequest, SUCCESS } from '../context/request.ts'
 import { accessSettingsOf, rejected } from './user-requests.ts'
 
 /** The subject of the request, whose user exists. */
-function subjectIn({ ext }: BrokerRequest, context: BrokerContext): string {
+function subjectIn({ ext }: BrokerRequest, context: Needs<'settings' | 'store'>): string {
   accessSettingsOf(context)
   const username = usernameOf(ext.subject ?? '')
   if (username === undefined) throw rejected('The subject is null.')
@@ -27,7 +26,10 @@ function subjectIn({ ext }: BrokerRequest, context: BrokerContext): string {
   throw rejected(`The subject of ${subjectOf(username)} is not exist.`)
 }
 
-const handleChange: Handler = (request, context) => {
+const handleChange: Handler<'answer' | 'changes' | 'log' | 'settings' | 'store'> = (
+  request,
+  context,
+) => {
   const subject = subjectIn(request, context)
   const body = parseJsonBody(request.body)
   const given = readAcl(isObject(body) ? { ...body, subject } : body)
@@ -39,11 +41,14 @@ const handleChange: Handler = (request, context) => {
   return respondWhenApplied(request.ticket, context, [{ kind: 'rights', acls: [joined] }])
 }
 
-const handleDelete: Handler = (request, context) => {
+const handleDelete: Handler<'answer' | 'changes' | 'log' | 'settings' | 'store'> = (
+  request,
+  context,
+) => {
   const subject = subjectIn(request, context)
   const { resource: written = '', policyType = '' } = request.ext
   const known = context.store.state.access.acls.get(subject)
-  // mqadmin asks every node of a group, and all hand it on to the leader.
+  // mqadmin sends this to every replica, and all forward it to the leader.
   if (known === undefined) return SUCCESS
   if (written === '') {
     return respondWhenApplied(request.ticket, context, [{ kind: 'deleteRights', subject }])
@@ -65,12 +70,12 @@ function without(policy: Policy, resource: string): Policy {
   return { ...policy, entries: policy.entries.filter((entry) => entry.resource !== resource) }
 }
 
-const handleGet: Handler = (request, context) => {
+const handleGet: Handler<'settings' | 'store'> = (request, context) => {
   const acl = context.store.state.access.acls.get(subjectIn(request, context))
   return acl === undefined ? SUCCESS : { ...SUCCESS, body: jsonBody(shown(acl)) }
 }
 
-const handleList: Handler = ({ ext }, context) => {
+const handleList: Handler<'settings' | 'store'> = ({ ext }, context) => {
   accessSettingsOf(context)
   const { subjectFilter = '', resourceFilter = '' } = ext
   const found = [...context.store.state.access.acls.values()]

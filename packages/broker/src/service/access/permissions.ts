@@ -1,7 +1,7 @@
 /**
- * Decides whether a user's policies allow something. Owns RocketMQ's order: custom policies count
- * before default ones; among the entries that fit, an exact name counts before a prefix, a longer
- * prefix before a shorter one, and a type of resource before everything. Pure.
+ * Evaluates a user's policies with RocketMQ's precedence: custom policies before default ones;
+ * among matching entries, an exact name before a prefix, a longer prefix before a shorter one, and
+ * a resource type before `*`. Pure.
  */
 import { type BlockList, isIPv6 } from 'node:net'
 import {
@@ -12,10 +12,10 @@ import {
   type ResourceType,
 } from '../../state/access-rows.ts'
 
-/** What a request does. One of the actions is enough. */
+/** A permission that a request needs. Any one of the actions is sufficient. */
 export interface Need {
   readonly type: ResourceType
-  /** Empty: all of the type, which only a right to all of them allows. */
+  /** Empty: all resources of the type, which requires a wildcard permission. */
   readonly name: string
   readonly actions: readonly Action[]
 }
@@ -37,7 +37,7 @@ interface Rule {
 }
 
 export class Permissions {
-  /** Custom rules and default rules, each with the ones that count first in front. */
+  /** Custom rules and default rules, each in order of precedence. */
   readonly #levels: readonly (readonly Rule[])[]
 
   constructor({ policies }: Pick<AclRow, 'policies'>) {
@@ -50,8 +50,8 @@ export class Permissions {
   }
 
   /**
-   * `address`: where the request comes from. While that is not known, no right that depends on it
-   * allows anything, and every such denial counts.
+   * `address`: the request's source. If it is unknown, address-restricted rules never allow, and
+   * always deny.
    */
   verdict(need: Need, address: string | undefined): Verdict {
     for (const rules of this.#levels) {

@@ -1,4 +1,4 @@
-/** Counts requests that were refused, and tells the operator who was refused, and why. */
+/** Counts rejected requests, and logs client, user and reason with a rate limit. */
 import { type Clock, type EventLog, LogRateLimiter } from '@ringledger/base'
 
 import { requestName } from '@ringledger/protocol'

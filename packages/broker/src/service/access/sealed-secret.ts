@@ -1,7 +1,7 @@
 /**
- * Secrets of users in answers. `mqadmin copyUser` reads a user from one broker and creates it on
- * another, so the answer has the secret, but sealed: only nodes with the same inner credentials can
- * open it.
+ * Encrypts user secrets in responses. `mqadmin copyUser` reads a user from one broker and creates
+ * it on another, so the response must contain the secret. Only brokers with the same inner
+ * credentials can decrypt it.
  */
 import { createCipheriv, createDecipheriv, createHash, randomBytes } from 'node:crypto'
 import type { Credentials } from '@ringledger/protocol'
@@ -20,7 +20,7 @@ export function seal(secret: string, credentials: Credentials | undefined): stri
   return MARK + Buffer.concat([iv, cipher.getAuthTag(), text]).toString('base64')
 }
 
-/** The secret that a client gives, opened if it is sealed; undefined when it cannot be opened. */
+/** Decrypts a client-supplied secret if it is sealed; undefined if decryption fails. */
 export function unseal(given: string, credentials: Credentials | undefined): string | undefined {
   if (given === HIDDEN) return undefined
   if (!given.startsWith(MARK)) return given

@@ -1,8 +1,7 @@
 /**
- * Tells the threads with clients' sockets which sends they may take by themselves: for each send
- * that the access gate admits, that its user may send to that topic from that address. Owns the
- * rules that every change of users or rights withdraws all grants before the change is answered,
- * and that there are never more than a bounded number.
+ * Authorizes fast-path sends. For each send that the access gate admits, the threads with client
+ * sockets get a grant for that user, topic and address. Invariants: any change to users or ACLs
+ * revokes all grants before its response is sent, and the number of grants is bounded.
  */
 import { MAX_GRANTS } from '@ringledger/hot-path'
 import { RequestCode } from '@ringledger/protocol'
@@ -27,9 +26,9 @@ export class SendGrants implements BrokerService {
   readonly runsOn = 'every node'
   readonly nextMs: number = Number.POSITIVE_INFINITY
   readonly #parts: SendGrantsDependencies
-  /** What the other threads know already. */
+  /** The grants that the other threads already have. */
   readonly #known = new Set<string>()
-  /** A white list may free one code of sends and not the others; grants are for all of them. */
+  /** An allowlist may exempt only some send codes, but a grant covers all of them. */
   readonly #isOff: boolean
   #version: DataVersion
 
@@ -42,7 +41,7 @@ export class SendGrants implements BrokerService {
     this.#isOff = !authenticationEnabled || areFreed
   }
 
-  /** `request` was admitted: it is signed by `user`, who has the right to it. */
+  /** `request` was admitted: `user` signed it and has the permission. */
   onAdmitted(
     user: Pick<UserRow, 'username' | 'password'>,
     { code, ext, ticket }: BrokerRequest,
@@ -55,13 +54,13 @@ export class SendGrants implements BrokerService {
     const key = grantKey({ host, username, topic })
     this.#followTables()
     if (this.#known.has(key)) return
-    // Those that are still used are made again.
+    // Grants that are still in use are recreated.
     if (this.#known.size >= MAX_GRANTS) this.withdraw()
     this.#known.add(key)
     port.grantSend({ username, secretKey, topic, host })
   }
 
-  /** Runs before anybody hears that a change was made. */
+  /** Runs before the response to a change is sent. */
   duty(): boolean {
     this.#followTables()
     return false
@@ -82,7 +81,7 @@ export class SendGrants implements BrokerService {
     this.withdraw()
   }
 
-  /** Other rights count from now on. */
+  /** Revokes all grants. */
   withdraw(): void {
     this.#known.clear()
     this.#parts.port.withdrawGrants()

@@ -116,7 +116,7 @@ export class Tenants {
     return response as RemotingCommand
   }
 
-  /** Timers fire, delays end, popped messages return, and producers are asked. */
+  /** Advances time until timers, delays, POP redelivery and transaction checks have all run. */
   letTimePass(): void {
     for (let second = 0; second < 40; second++) this.broker.advance(1_000)
   }

@@ -1,6 +1,6 @@
 /**
- * Administrators' requests about users: create (3001), change (3002), delete (3003), show (3004,
- * 3005). Owns the rules that only a super user changes a super user, and that one always remains.
+ * Admin requests for users: create (3001), update (3002), delete (3003), get and list (3004, 3005).
+ * Invariants: only a super user can change a super user, and at least one remains.
  */
 import {
   ACCESS_KEY_FIELD,
@@ -16,16 +16,16 @@ import {
 import type { AccessSettings } from '../../settings/access-keys.ts'
 import { readUser, type UserRow } from '../../state/access-rows.ts'
 import { respondWhenApplied } from '../context/change-responses.ts'
-import type { BrokerContext, Handler } from '../context/context.ts'
+import type { Handler, Needs } from '../context/context.ts'
 import { type BrokerRequest, RequestError, SUCCESS } from '../context/request.ts'
 import { seal, unseal } from './sealed-secret.ts'
 
-/** RocketMQ answers with the same code, and with words that do not say what to do. */
+/** RocketMQ returns the same code, but its text does not explain the remedy. */
 const NOT_CONFIGURED =
   'this broker has no users: set initAuthenticationUser, and authenticationEnabled=true to check them'
 
 /** @throws RequestError on a broker without settings of users */
-export function accessSettingsOf({ settings }: Pick<BrokerContext, 'settings'>): AccessSettings {
+export function accessSettingsOf({ settings }: Needs<'settings'>): AccessSettings {
   if (settings.access !== undefined) return settings.access
   throw new RequestError(ResponseCode.SYSTEM_ERROR, NOT_CONFIGURED)
 }
@@ -40,7 +40,7 @@ function usernameIn({ ext }: BrokerRequest): string {
   throw new RequestError(ResponseCode.INVALID_PARAMETER, 'The username is blank')
 }
 
-/** The fields that the client gives, with its secret opened. */
+/** The user fields in the request, with the secret decrypted. */
 function givenUser(request: BrokerRequest, access: AccessSettings): Record<string, unknown> {
   const body = request.body.length === 0 ? {} : parseJsonBody(request.body)
   const given = asJsonObject(body, 'the user')
@@ -52,7 +52,8 @@ function givenUser(request: BrokerRequest, access: AccessSettings): Record<strin
   user.username = usernameIn(request)
   if (user.password === undefined) return user
   const password = unseal(user.password, access.innerCredentials)
-  if (password === undefined) throw rejected('the password cannot be opened here; give a new one')
+  if (password === undefined)
+    throw rejected('this broker cannot decrypt the password; supply a new one')
   return { ...user, password }
 }
 
@@ -62,7 +63,10 @@ function checked(user: Record<string, unknown>): UserRow {
   return row
 }
 
-const handleCreate: Handler = (request, context) => {
+const handleCreate: Handler<'answer' | 'changes' | 'log' | 'settings' | 'store'> = (
+  request,
+  context,
+) => {
   const access = accessSettingsOf(context)
   const user = checked(givenUser(request, access))
   if (user.userType === 'Super' && request.caller?.isSuper !== true) {
@@ -71,12 +75,15 @@ const handleCreate: Handler = (request, context) => {
   const known = context.store.state.access.users.get(user.username)
   if (known === undefined)
     return respondWhenApplied(request.ticket, context, [{ kind: 'users', users: [user] }])
-  // mqadmin asks every node of a group, and all hand it on to the leader.
+  // mqadmin sends this to every replica, and all forward it to the leader.
   if (JSON.stringify(known) === JSON.stringify(user)) return SUCCESS
   throw rejected('The user is existed')
 }
 
-const handleUpdate: Handler = (request, context) => {
+const handleUpdate: Handler<'answer' | 'changes' | 'log' | 'settings' | 'store'> = (
+  request,
+  context,
+) => {
   const access = accessSettingsOf(context)
   const given = givenUser(request, access)
   const known = context.store.state.access.users.get(usernameIn(request))
@@ -90,7 +97,10 @@ const handleUpdate: Handler = (request, context) => {
   return respondWhenApplied(request.ticket, context, [{ kind: 'users', users: [user] }])
 }
 
-const handleDelete: Handler = (request, context) => {
+const handleDelete: Handler<'answer' | 'changes' | 'log' | 'settings' | 'store'> = (
+  request,
+  context,
+) => {
   accessSettingsOf(context)
   const username = usernameIn(request)
   const known = context.store.state.access.users.get(username)
@@ -107,14 +117,14 @@ function isActiveSuper({ userType, userStatus }: UserRow): boolean {
 }
 
 /** Without one, nobody could change users any more. */
-function keepOneSuper(leaving: UserRow, { store }: BrokerContext): void {
+function keepOneSuper(leaving: UserRow, { store }: Needs<'store'>): void {
   if (!isActiveSuper(leaving)) return
   const users = [...store.state.access.users.values()]
   const others = users.filter((user) => isActiveSuper(user) && user.username !== leaving.username)
   if (others.length === 0) throw rejected(`${leaving.username} is the last super user`)
 }
 
-const handleGet: Handler = (request, context) => {
+const handleGet: Handler<'settings' | 'store'> = (request, context) => {
   const { innerCredentials } = accessSettingsOf(context)
   const user = context.store.state.access.users.get(usernameIn(request))
   if (user === undefined) return SUCCESS
@@ -124,14 +134,14 @@ const handleGet: Handler = (request, context) => {
 }
 
 /**
- * RocketMQ's proxy asks like this for the secret with which it checks a client's signature. Who
- * has the inner credentials could open the sealed secret, too.
+ * RocketMQ's proxy fetches secrets this way, to verify client signatures. A holder of the inner
+ * credentials could decrypt the sealed secret anyway.
  */
 function isFromNode(request: BrokerRequest, { accessKey, secretKey }: Credentials): boolean {
   return request.ext[ACCESS_KEY_FIELD] === accessKey && isSignedWith(secretKey, request)
 }
 
-const handleList: Handler = ({ ext }, context) => {
+const handleList: Handler<'settings' | 'store'> = ({ ext }, context) => {
   const { innerCredentials } = accessSettingsOf(context)
   const users = [...context.store.state.access.users.values()]
     .filter(({ username }) => username.includes(ext.filter ?? ''))

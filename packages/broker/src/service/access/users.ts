@@ -1,7 +1,6 @@
 /**
- * The users and their rights, as requests are checked against them. Owns the rules that the users
- * of the settings count only while there are no others, and that a change counts from the next
- * request on.
+ * The users and permissions against which requests are checked. Invariants: the configured initial
+ * users apply only while the user table is empty, and a change takes effect with the next request.
  */
 import type { AccessSettings } from '../../settings/access-keys.ts'
 import { subjectOf, type UserRow } from '../../state/access-rows.ts'

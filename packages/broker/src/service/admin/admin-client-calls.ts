@@ -1,6 +1,6 @@
 /**
- * Requests of administrators that a client has to answer: for its running info (307), and to
- * consume one message now (309). The client's answer is returned as it came.
+ * Admin requests that the broker forwards to a client: GET_CONSUMER_RUNNING_INFO (307) and
+ * CONSUME_MESSAGE_DIRECTLY (309). The client's response is returned unchanged.
  */
 import {
   decodeMessage,
@@ -33,7 +33,7 @@ function onlineMember(group: string, clientId: string, context: Needs<'groups'>)
   )
 }
 
-function askClient(
+function callClient(
   request: BrokerRequest,
   context: Needs<'answer' | 'calls' | 'groups'>,
   ext: Readonly<Record<string, string>>,
@@ -50,7 +50,9 @@ function askClient(
       response === undefined
         ? {
             code: ResponseCode.CONSUME_MSG_TIMEOUT,
-            remark: `consumer <${group}> <${clientId}> Timeout: no answer within ${CALL_TIMEOUT_MS} ms`,
+            remark:
+              `consumer <${group}> <${clientId}> Timeout: no response within ` +
+              `${CALL_TIMEOUT_MS} ms`,
           }
         : {
             code: response.code,
@@ -61,20 +63,22 @@ function askClient(
     )
   })
   if (isSent) return undefined
-  throw new RequestError(ResponseCode.SYSTEM_BUSY, 'too many calls to clients are under way')
+  throw new RequestError(ResponseCode.SYSTEM_BUSY, 'too many requests to clients are in flight')
 }
 
 export const handleRunningInfo: Handler<'answer' | 'calls' | 'groups'> = (request, context) =>
-  askClient(request, context, request.ext)
+  callClient(request, context, request.ext)
 
-/** The consumer gets the message, and the flags of topic and group, which it does not know. */
-export const handleConsumeDirectly: Handler = (request, context) => {
+/** Sends the message with the system flags of topic and consumer group, which the client lacks. */
+export const handleConsumeDirectly: Handler<
+  'answer' | 'calls' | 'groups' | 'settings' | 'store' | 'subscriptionGroups' | 'topics'
+> = (request, context) => {
   const { ext } = request
   const msgId = requireExt(ext, 'msgId')
   const message = storedMessage(msgId, context)
   const topic = ext.topic ?? decodeMessage(message, 0).topic
   const group = context.subscriptionGroups.get(requireExt(ext, 'consumerGroup'))
-  return askClient(
+  return callClient(
     request,
     context,
     {

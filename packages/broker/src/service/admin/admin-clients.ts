@@ -1,6 +1,7 @@
 /**
- * Shows who is connected: members of a group (203), producers of a group (204) or of all (328),
- * groups that consume a topic (300), topics that a group consumes (343), and how (345).
+ * Admin queries about connected clients: the consumers of a consumer group (203), the producers of
+ * one producer group (204) or of all (328), the consumer groups of a topic (300), and a consumer
+ * group's topics (343) and subscription (345).
  */
 import {
   jsonBody,
@@ -38,7 +39,7 @@ function connectionsOf(members: Iterable<Member>, context: Needs<'connections'>)
   }))
 }
 
-/** What RocketMQ's tools are told of a group that is only popped for. */
+/** What RocketMQ's tools see for a consumer group that has only POP consumers. */
 const POPPED_ONLY = {
   consumeType: 'CONSUME_POP',
   messageModel: 'CLUSTERING',
@@ -46,10 +47,12 @@ const POPPED_ONLY = {
 }
 
 /**
- * Who pops without heartbeats is a proxy, or a follower that says for which client. A proxy stands
- * for its clients, so that nobody takes a group that works for one without consumers.
+ * A POP consumer without heartbeats is a proxy, or a follower that names its client. A proxy is
+ * listed in place of its clients, so that an active consumer group does not appear offline.
  */
-export const handleConsumerConnections: Handler = ({ ext }, context) => {
+export const handleConsumerConnections: Handler<
+  'clock' | 'connections' | 'groups' | 'popConsumers' | 'settings'
+> = ({ ext }, context) => {
   const name = requireExt(ext, 'consumerGroup')
   const group = context.groups.get(name)
   const popped = context.popConsumers.groups(context.clock.monotonicMs()).get(name)
@@ -122,8 +125,8 @@ export const handleAllProducers: Handler<'clock' | 'connections' | 'producers' |
 }
 
 /**
- * Groups that subscribe to the topic now or have committed offsets on it. Without a topic, which
- * RocketMQ refuses: those of every topic, so that a list of all topics takes one request.
+ * The consumer groups that subscribe to the topic or have committed offsets on it. Without a topic,
+ * which RocketMQ rejects, it returns those of every topic in one response.
  */
 export const handleWhoConsumes: Handler<'groups' | 'store'> = ({ ext }, context) => {
   const { topic = '' } = ext

@@ -1,4 +1,6 @@
-/** Shows the broker's configuration (26), and changes some keys while it runs (25). */
+/**
+ * GET_BROKER_CONFIG (26), and UPDATE_BROKER_CONFIG (25) for settings that can change at run time.
+ */
 import { parseProperties } from '@ringledger/base/internal'
 import { RequestCode, ResponseCode, stringifyJson } from '@ringledger/protocol'
 import type { Handler } from '../context/context.ts'
@@ -13,10 +15,12 @@ export const handleBrokerConfig: Handler<'liveSettings'> = (_request, context) =
   }
 }
 
-/** The change is for this node only. */
+/** The change applies to this replica only. */
 export const handleUpdateBrokerConfig: Handler<'liveSettings' | 'log'> = (request, context) => {
   const { entries, problems } = parseProperties(request.body)
-  const problem = problems[0]?.message ?? (entries.length > 0 ? '' : 'the body holds no key=value')
+  const problem =
+    problems[0]?.message ??
+    (entries.length > 0 ? '' : 'the request body contains no key=value pair')
   const { result, text } =
     problem === '' ? context.liveSettings.change(entries) : { result: 'refused', text: problem }
   // NO_PERMISSION would make tools ask for another user.

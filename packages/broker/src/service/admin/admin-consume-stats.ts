@@ -1,6 +1,6 @@
 /**
- * Shows how far groups have consumed: one group (208) or all of the broker (317), in time (303),
- * and compared with other groups (308).
+ * Admin queries about consumer lag: for one consumer group (208), for the whole broker (317), as
+ * time spans (303), and relative to other consumer groups (308).
  */
 import {
   extBool,
@@ -24,7 +24,7 @@ import { topicToRead } from '../topics/light-topics.ts'
 
 type QueueProgress = readonly [queue: MessageQueue, progress: OffsetWrapper]
 
-/** How far the group has consumed each queue of the topic. */
+/** The consumer group's progress in each queue of the topic. */
 function progressOf(
   config: TopicConfig,
   group: string,
@@ -51,13 +51,13 @@ function consumeTps(topic: string, group: string, context: Needs<'clock' | 'stat
   return view?.minute.tps ?? 0
 }
 
-/** A connected group that no longer subscribes to a topic does not lag on it. */
+/** A connected consumer group has no lag on a topic to which it no longer subscribes. */
 function isConsumed(topic: string, group: string, context: Needs<'groups'>): boolean {
   const subscriptions = context.groups.get(group)?.subscriptions
   return subscriptions === undefined || subscriptions.size === 0 || subscriptions.has(topic)
 }
 
-function topicsAskedFor(
+function requestedTopics(
   ext: Readonly<Record<string, string>>,
   group: string,
   context: Needs<'groups' | 'store' | 'topics'>,
@@ -73,11 +73,13 @@ function topicsAskedFor(
   return topics
 }
 
-export const handleConsumeStats: Handler = ({ ext }, context) => {
+export const handleConsumeStats: Handler<
+  'clock' | 'groups' | 'lightQueues' | 'offsets' | 'settings' | 'stats' | 'store' | 'topics'
+> = ({ ext }, context) => {
   const group = requireExt(ext, 'consumerGroup')
   const entries: QueueProgress[] = []
   let tps = 0
-  for (const topic of topicsAskedFor(ext, group, context)) {
+  for (const topic of requestedTopics(ext, group, context)) {
     const config = topicToRead(context, topic)
     if (config === undefined || !isConsumed(topic, group, context)) continue
     entries.push(...progressOf(config, group, context))
@@ -122,7 +124,9 @@ export const handleBrokerConsumeStats: Handler = ({ ext }, context) => {
   }
 }
 
-export const handleConsumeTimeSpan: Handler = (request, context) => {
+export const handleConsumeTimeSpan: Handler<
+  'clock' | 'duplicateQueries' | 'lightQueues' | 'offsets' | 'settings' | 'store' | 'topics'
+> = (request, context) => {
   const { ext } = request
   const topic = requireExt(ext, 'topic')
   const group = requireExt(ext, 'group')
@@ -174,7 +178,7 @@ export function timeText(ms: number): string {
 /** Java's Long.MAX_VALUE: this queue needs no correction. */
 const NO_CORRECTION = 9_223_372_036_854_775_807n
 
-/** For each queue the smallest offset of any group, unless the compared group is behind it. */
+/** For each queue, the smallest offset of any consumer group, unless the compared one is lower. */
 export const handleCorrectionOffset: Handler<'offsets' | 'store'> = ({ ext }, context) => {
   const topic = requireExt(ext, 'topic')
   const compared = requireExt(ext, 'compareGroup')

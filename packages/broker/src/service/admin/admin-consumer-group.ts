@@ -1,6 +1,6 @@
 /**
- * Consumer groups' configuration for administrators: create and change (200, 225), delete (207),
- * show one (352) or all (201).
+ * Admin requests for consumer group configuration: create and update (200, 225), delete (207), get
+ * one (352) or all (201).
  */
 import {
   extBool,
@@ -28,7 +28,7 @@ function groupChange(data: JsonObject, context: Needs<'subscriptionGroups'>): St
   const config = requestedConsumerGroupConfig(data)
   if (typeof config === 'string') throw new RequestError(ResponseCode.INVALID_PARAMETER, config)
   const current = context.subscriptionGroups.get(config.groupName)?.attributes
-  // They are set by a request of their own, and come back with the rest of a configuration.
+  // Request modes are set by their own request, but tools send them back with the configuration.
   const modes = requestModesIn(current)
   const given = Object.entries(config.attributes).filter(([name]) => !(name in modes))
   const change = attributeChangeOf(Object.fromEntries(given))
@@ -36,12 +36,16 @@ function groupChange(data: JsonObject, context: Needs<'subscriptionGroups'>): St
   return { kind: 'group', config: { ...config, attributes } }
 }
 
-export const handleUpdateConsumerGroup: Handler = (request, context) => {
+export const handleUpdateConsumerGroup: Handler<
+  'answer' | 'changes' | 'log' | 'role' | 'subscriptionGroups'
+> = (request, context) => {
   requireServing(context)
   return respondWhenApplied(request.ticket, context, [groupChange(bodyObject(request), context)])
 }
 
-export const handleUpdateConsumerGroupList: Handler = (request, context) => {
+export const handleUpdateConsumerGroupList: Handler<
+  'answer' | 'changes' | 'log' | 'role' | 'subscriptionGroups'
+> = (request, context) => {
   requireServing(context)
   const listed = objectsMember(bodyObject(request), 'groupConfigList', MAX_GROUPS_PER_REQUEST)
   return respondWhenApplied(
@@ -51,8 +55,10 @@ export const handleUpdateConsumerGroupList: Handler = (request, context) => {
   )
 }
 
-/** Deleting an unknown group succeeds. Version 4 of the tools names the flag `removeOffset`. */
-export const handleDeleteConsumerGroup: Handler = ({ ext, ticket }, context) => {
+/** Deleting an unknown consumer group succeeds. Version 4 tools name the flag `removeOffset`. */
+export const handleDeleteConsumerGroup: Handler<
+  'answer' | 'changes' | 'log' | 'role' | 'subscriptionGroups'
+> = ({ ext, ticket }, context) => {
   requireServing(context)
   const group = requireExt(ext, 'groupName')
   const cleanOffset = extBool(ext, 'cleanOffset', extBool(ext, 'removeOffset', false))
@@ -62,8 +68,8 @@ export const handleDeleteConsumerGroup: Handler = ({ ext, ticket }, context) => 
 }
 
 /**
- * RocketMQ creates an unknown group that somebody asks for. Here looking changes nothing, but the
- * answer is the same, because the proxy needs it before the first consumer comes.
+ * RocketMQ creates an unknown consumer group when it is queried. Here the query has no side effect
+ * but gives the same response, because the proxy needs it before the first consumer connects.
  */
 export const handleConsumerGroupConfig: Handler<'subscriptionGroups'> = ({ ext }, context) => {
   const group = requireExt(ext, 'group')

@@ -1,6 +1,6 @@
 /**
- * Offsets for administrators: reset those of a group (222), copy them to another group (314), show
- * the tables of offsets (43) and of delay progress (45).
+ * Admin requests for offsets: reset a consumer group's offsets (222), clone them to another
+ * consumer group (314), and get the tables of consumer offsets (43) and delay progress (45).
  */
 import {
   extInt,
@@ -103,7 +103,9 @@ function offsetAt(
 }
 
 /** Without a topic, offsets of all topics are copied. */
-export const handleCloneOffsets: Handler = ({ ext, ticket }, context) => {
+export const handleCloneOffsets: Handler<
+  'answer' | 'clock' | 'lightQueues' | 'log' | 'offsets' | 'role' | 'store' | 'topics'
+> = ({ ext, ticket }, context) => {
   requireServing(context)
   const source = requireExt(ext, 'srcGroup')
   const target = requireExt(ext, 'destGroup')

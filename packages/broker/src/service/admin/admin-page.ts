@@ -1,6 +1,6 @@
 /**
- * Pages of the tables of topics (21) and groups (201). Owns the order of the entries: by name, so
- * that pages fit together as long as the table's version is the same.
+ * Pagination of the topic (21) and consumer group (201) tables. Entries are sorted by name, so that
+ * pages are consistent while the table's version is unchanged.
  */
 import { LedgerError } from '@ringledger/base'
 import { asJsonObject, type DataVersion, extInt, parseLenientJson } from '@ringledger/protocol'

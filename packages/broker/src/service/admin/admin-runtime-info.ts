@@ -1,8 +1,8 @@
 /**
- * The broker's state in figures (28). Owns the rule that there is every key that brokers of
- * RocketMQ 4.9 and 5.4 have, in their format: tools such as rocketmq-exporter give no figure at all
- * when one of them is missing. What this broker does not have (thread pools, a timer wheel, a page
- * cache lock) is shown as idle: 0.
+ * GET_BROKER_RUNTIME_INFO (28). Invariant: the response has every key of RocketMQ 4.9 and 5.4, in
+ * their format, because tools such as rocketmq-exporter report no metrics at all if one is missing.
+ * Components that this broker lacks (thread pools, a timer wheel, a page cache lock) are reported
+ * as 0.
  */
 
 import { releaseText } from '@ringledger/base'
@@ -19,7 +19,7 @@ import { regrouped, SEND_TIME_BOUNDS_MS } from '../../metrics/bounds.ts'
 import { isPlain } from '../../settings/node-settings.ts'
 import { formatPeers } from '../../settings/peers.ts'
 import { diskUsageOf } from '../../shared/disk-state.ts'
-import type { BrokerContext, Handler, Needs } from '../context/context.ts'
+import type { Handler, Needs } from '../context/context.ts'
 import { StatName, WHOLE_BROKER } from '../stats/stats.ts'
 
 type Table = Record<string, string>
@@ -58,8 +58,8 @@ function unfinished({ store, openWork }: Needs<'openWork' | 'store'>): Table {
 }
 
 /**
- * When the last of the delayed messages is due; 0 when none waits. Of very many, some are not
- * looked at.
+ * The latest delivery time of a pending delayed message; 0 if there is none. The scan is bounded,
+ * so it can miss some timer messages.
  */
 function lastDueMs({ store, delayLevelsMs }: Needs<'delayLevelsMs' | 'store'>): number {
   const { timers, queues, state } = store
@@ -81,7 +81,7 @@ function lastDueMs({ store, delayLevelsMs }: Needs<'delayLevelsMs' | 'store'>): 
   return lastMs
 }
 
-/** With the highest time of each in milliseconds. RocketMQ counts whole ones. */
+/** Each bucket with its upper bound. RocketMQ counts whole milliseconds. */
 const PUT_TIME_SPANS: readonly (readonly [span: string, boundMs: number])[] = [
   ['<=0ms', 1],
   ['0~10ms', 10],
@@ -98,7 +98,7 @@ const PUT_TIME_SPANS: readonly (readonly [span: string, boundMs: number])[] = [
   ['10s~', Number.POSITIVE_INFINITY],
 ]
 
-/** How long clients waited for the answer to a send, in the last minute. */
+/** Send latency during the last minute. */
 function sendTimes({ sendLatency }: Needs<'sendLatency'>): Table {
   const bounds = PUT_TIME_SPANS.slice(0, -1).map(([, boundMs]) => boundMs)
   const counts = regrouped(sendLatency.recentCounts(), SEND_TIME_BOUNDS_MS, bounds)
@@ -114,8 +114,8 @@ function sendTimes({ sendLatency }: Needs<'sendLatency'>): Table {
 }
 
 /**
- * Figures that only RocketMQ's own broker has; the tools need the keys. The capacities are its
- * defaults, so that no tool takes a queue for full.
+ * Metrics that only Apache's broker has; the tools need the keys. The capacities are Apache's
+ * defaults, so that no tool reports a queue as full.
  */
 const ABSENT_PARTS: Readonly<Table> = {
   putMessageFailedTimes: '0',
@@ -146,7 +146,18 @@ const ABSENT_PARTS: Readonly<Table> = {
   timerDequeueTps: '0.0',
 }
 
-function identity(context: BrokerContext): Table {
+function identity(
+  context: Needs<
+    | 'access'
+    | 'clock'
+    | 'damagedEntries'
+    | 'diskFull'
+    | 'liveSettings'
+    | 'role'
+    | 'settings'
+    | 'startedAtMs'
+  >,
+): Table {
   const { clock, startedAtMs, role, diskFull, damagedEntries, access } = context
   const runtimeSeconds = Math.floor((clock.wallMs() - startedAtMs) / 1000)
   return {
@@ -173,8 +184,8 @@ function identity(context: BrokerContext): Table {
 }
 
 /**
- * So that tools can name this member, and miss others, without a right to the configuration. Once
- * members have changed, `dLegerLearners` names those without a vote.
+ * Lets tools identify this replica and detect missing ones without permission to read the
+ * configuration. After a membership change, `dLegerLearners` lists the learners.
  */
 function membership({
   settings,

@@ -63,14 +63,14 @@ test('a static topic is created, shown with its mapping, and grows', (t) => {
 test('a queue that is or was elsewhere is refused, with the reason', (t) => {
   const broker = leader(t)
   const rejections: [RemotingCommand | undefined, RegExp][] = [
-    [create(broker, 2, 1000, { 1: { bname: 'broker-b' } }), /cannot move between groups/],
-    [create(broker, 2, 1000, { 1: { queueId: 0 } }), /cannot move between groups/],
-    [create(broker, 2, 1000, { 1: { logicOffset: 50 } }), /cannot move between groups/],
+    [create(broker, 2, 1000, { 1: { bname: 'broker-b' } }), /cannot move between broker groups/],
+    [create(broker, 2, 1000, { 1: { queueId: 0 } }), /cannot move between broker groups/],
+    [create(broker, 2, 1000, { 1: { logicOffset: 50 } }), /cannot move between broker groups/],
   ]
   assert.equal(broker.agent.context.topics.get('Static'), undefined)
   assert.equal(create(broker, 2, 1000)?.code, 0)
   rejections.push([create(broker, 3, 999), /epoch 999 is older than 1000/])
-  rejections.push([create(broker, 1, 2000), /never loses queues/])
+  rejections.push([create(broker, 1, 2000), /cannot be reduced/])
   for (const [response, reason] of rejections) {
     assert.equal(response?.code, 1)
     assert.match(response?.remark ?? '', reason)

@@ -1,7 +1,7 @@
 /**
- * Static topics (513): topics of RocketMQ 5 whose queues keep their numbers while they move between
- * brokers. A group has all queues of its topics itself, so here each one is, and stays, the queue
- * that it is mapped to. Owns the check of that.
+ * Static topics (513): RocketMQ 5 topics whose queues keep their numbers when they move between
+ * brokers. Only the identity mapping is accepted: one broker group holds all queues of the topic,
+ * and each queue maps to itself permanently.
  */
 import {
   asJsonObject,
@@ -21,7 +21,9 @@ import { bodyObject, RequestError } from '../context/request.ts'
 import { topicChange, topicInHeader } from './admin-topic.ts'
 import { STATIC_EPOCH } from './shown-attributes.ts'
 
-export const handleStaticTopic: Handler = (request, context) => {
+export const handleStaticTopic: Handler<
+  'answer' | 'changes' | 'delayLevelsMs' | 'lightQueues' | 'log' | 'role' | 'settings' | 'topics'
+> = (request, context) => {
   requireServing(context)
   const config = topicInHeader(request.ext)
   const detail = bodyObject(request)
@@ -31,7 +33,7 @@ export const handleStaticTopic: Handler = (request, context) => {
   if (problem !== undefined) {
     throw new RequestError(
       ResponseCode.SYSTEM_ERROR,
-      `the static topic ${config.topicName} is refused: ${problem}`,
+      `the static topic ${config.topicName} is rejected: ${problem}`,
     )
   }
   const change = topicChange(config, '', context, { [STATIC_EPOCH]: String(epoch) })
@@ -45,12 +47,14 @@ function changeProblem(
 ): string | undefined {
   if (known === undefined) return undefined
   const before = known.attributes[STATIC_EPOCH]
-  if (before === undefined) return 'there is an ordinary topic of this name'
+  if (before === undefined) return 'an ordinary topic with this name exists'
   if (epoch < Number(before)) return `its epoch ${epoch} is older than ${before}`
-  return writeQueueNums < known.writeQueueNums ? 'a static topic never loses queues' : undefined
+  return writeQueueNums < known.writeQueueNums
+    ? 'the number of queues of a static topic cannot be reduced'
+    : undefined
 }
 
-/** Why the mapping needs more than one group; undefined when it does not. */
+/** Why the mapping needs more than one broker group; undefined if it does not. */
 function mappingProblem(
   detail: JsonObject,
   { writeQueueNums, readQueueNums }: Pick<TopicConfig, 'writeQueueNums' | 'readQueueNums'>,
@@ -60,9 +64,13 @@ function mappingProblem(
   const total = numberMember(detail, 'totalQueues', 0)
   const hosted = asJsonObject(memberOf(detail, 'hostedQueues'), '"hostedQueues"')
   const numbers = Object.keys(hosted)
-  if (textMember(detail, 'bname') !== brokerName) return `this broker is ${brokerName}`
+  if (textMember(detail, 'bname') !== brokerName)
+    return `the mapping is not for this broker group, ${brokerName}`
   if (total !== numbers.length || total !== writeQueueNums || total !== readQueueNums) {
-    return `one group has all queues of a static topic, and ${numbers.length} of ${total} are mapped to it`
+    return (
+      `one broker group must hold all queues of a static topic, but ${numbers.length} of ` +
+      `${total} are mapped to it`
+    )
   }
   for (const number of numbers) {
     const places = objectsMember(hosted, number, total + 1)
@@ -73,7 +81,8 @@ function mappingProblem(
       optionalTextMember(place, 'bname') === brokerName &&
       numberMember(place, 'queueId', -1) === Number(number) &&
       numberMember(place, 'logicOffset', 0) === 0
-    if (!isOwn) return `queue ${number} was or is elsewhere, and queues cannot move between groups`
+    if (!isOwn)
+      return `queue ${number} is or was mapped elsewhere, and queues cannot move between broker groups`
   }
   return undefined
 }

@@ -1,7 +1,7 @@
 /**
- * The store for administrators: shows units of a consume queue (321) and counters (315), and
- * deletes old files (306, 316, 329). A request that means nothing here is answered as well: for the
- * state of master and slave (907).
+ * Admin requests for the store: query consume queue units (321) and statistics (315), and delete
+ * expired files (306, 316, 329). GET_BROKER_HA_STATUS (907) does not apply to Raft, and gets an
+ * error that explains why.
  */
 import {
   extInt,
@@ -52,8 +52,8 @@ export const handleQueryConsumeQueue: Handler<'groups' | 'store'> = ({ ext }, co
 const handleNothingToClean: Handler = () => SUCCESS
 
 /**
- * Deletes files that only refer to deleted messages. A queue keeps its next offset. RocketMQ
- * forgets it with the files, and new messages then get offsets that groups have consumed already.
+ * Deletes files that refer only to deleted messages. A queue keeps its next offset. RocketMQ loses
+ * it with the files, and new messages then get offsets that were already consumed.
  */
 const handleCleanQueues: Handler<'retention'> = (_request, { retention }) => {
   retention.cleanQueuesNow()
@@ -70,8 +70,9 @@ const handleHaStatus: Handler<'role'> = ({ code }, { role }) => {
   const { role: ownRole, term, leaderId } = role
   throw new RequestError(
     ResponseCode.REQUEST_CODE_NOT_SUPPORTED,
-    ` request type ${code} not supported: the log is replicated by Raft and not by master and slave connections; ` +
-      `this node is ${ownRole} in term ${term}, the leader is ${leaderId === '' ? 'not known' : leaderId}`,
+    ` request type ${code} not supported: the log is replicated by Raft, not by ` +
+      `master-slave replication; this replica is ${ownRole} in term ${term}, and the leader ` +
+      `is ${leaderId || 'unknown'}`,
   )
 }
 
@@ -97,7 +98,7 @@ export const handleStats: Handler<'clock' | 'putCounts' | 'settings' | 'stats'> 
   }
 }
 
-/** The tools ask for a whole broker's counters under the name of its cluster. */
+/** The tools query broker-wide counters under the cluster's name. */
 function ownKey(name: string, key: string, { settings }: Needs<'settings'>): string {
   const isWhole = name === StatName.BROKER_PUT_NUMS || name === StatName.BROKER_GET_NUMS
   return isWhole && key === settings.brokerClusterName ? WHOLE_BROKER : key

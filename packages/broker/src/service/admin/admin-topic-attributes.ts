@@ -1,6 +1,6 @@
 /**
- * Changes of the attributes of topics and groups: `+name=value` sets one, `-name` removes one,
- * commas separate several. Owns which names and values are allowed.
+ * Parses and validates changes to the attributes of topics and consumer groups: `+name=value` sets
+ * one, `-name` removes one, and commas separate several.
  */
 import { ResponseCode, topicNameProblem } from '@ringledger/protocol'
 import { parseRetention } from '../../state/configs.ts'
@@ -10,7 +10,7 @@ import { BATCH_QUEUE } from './shown-attributes.ts'
 interface AttributeRule {
   /** Whether it can change after the topic was created. */
   readonly changeable: boolean
-  /** Why the value is refused; undefined when it is allowed. */
+  /** Why the value is rejected; undefined if it is allowed. */
   problem(value: string): string | undefined
 }
 
@@ -24,7 +24,7 @@ const TOPIC_RULES: ReadonlyMap<string, AttributeRule> = new Map([
   ['message.type', { changeable: true, problem: messageTypeProblem }],
   ['reserve.time', { changeable: true, problem: reserveTimeProblem }],
   ['lite.topic.expiration', { changeable: true, problem: expirationProblem }],
-  // These two are not of RocketMQ's.
+  // These two are RingLedger extensions.
   ['retention.time', { changeable: true, problem: retentionProblem }],
   ['store.once', { changeable: true, problem: oneOf('true', 'false') }],
 ])
@@ -41,52 +41,56 @@ export const GROUP_RULES: ReadonlyMap<string, AttributeRule> = new Map([
 ])
 
 function oneOf(...values: string[]): (value: string) => string | undefined {
-  return (value) => (values.includes(value) ? undefined : `it is one of ${values.join(', ')}`)
+  return (value) => (values.includes(value) ? undefined : `expected one of ${values.join(', ')}`)
 }
 
 function percentProblem(value: string): string | undefined {
-  return /^\d{1,3}$/.test(value) && Number(value) <= 100 ? undefined : 'it is from 0 to 100'
+  return /^\d{1,3}$/.test(value) && Number(value) <= 100
+    ? undefined
+    : 'expected a number from 0 to 100'
 }
 
 function quotaProblem(value: string): string | undefined {
-  return /^(-1|\d{1,9})$/.test(value) ? undefined : 'it is a number of lite topics, or -1'
+  return /^(-1|\d{1,9})$/.test(value) ? undefined : 'expected a number of lite topics, or -1'
 }
 
 function eventCountProblem(value: string): string | undefined {
-  return /^[1-9]\d{1,17}$/.test(value) ? undefined : 'it is a number from 10 on'
+  return /^[1-9]\d{1,17}$/.test(value) ? undefined : 'expected a number of at least 10'
 }
 
 /** With any value the attribute counts as set, in RocketMQ, too. */
 function wildcardProblem(value: string): string | undefined {
-  return value === 'true' ? undefined : 'it is true, or removed with -lite.sub.wildcard'
+  return value === 'true' ? undefined : 'expected true; remove it with -lite.sub.wildcard'
 }
 
 function expirationProblem(value: string): string | undefined {
   const isAllowed = /^(-1|\d{1,5})$/.test(value) && Number(value) <= MAX_EXPIRATION_MINUTES
-  return isAllowed ? undefined : `it is -1, or up to ${MAX_EXPIRATION_MINUTES} minutes`
+  return isAllowed ? undefined : `expected -1, or up to ${MAX_EXPIRATION_MINUTES} minutes`
 }
 
-/** RocketMQ knows more values. They are refused, because they would change nothing here. */
+/** RocketMQ has more values. They are rejected, because they would have no effect here. */
 function onlyOne(supported: string): (value: string) => string | undefined {
   return (value) => (value === supported ? undefined : `only ${supported} is supported`)
 }
 
 function messageTypeProblem(value: string): string | undefined {
   if (value === 'MIXED') return 'MIXED message type is not supported'
-  return MESSAGE_TYPES.includes(value) ? undefined : `it is one of ${MESSAGE_TYPES.join(', ')}`
+  return MESSAGE_TYPES.includes(value) ? undefined : `expected one of ${MESSAGE_TYPES.join(', ')}`
 }
 
 function retentionProblem(value: string): string | undefined {
-  return parseRetention(value) === undefined ? 'it is a time such as 30m, 12h or 7d' : undefined
+  return parseRetention(value) === undefined
+    ? 'expected a duration such as 30m, 12h or 7d'
+    : undefined
 }
 
 function reserveTimeProblem(value: string): string | undefined {
-  return /^(-1|\d{1,15})$/.test(value) ? undefined : 'it is a number of milliseconds, or -1'
+  return /^(-1|\d{1,15})$/.test(value) ? undefined : 'expected a number of milliseconds, or -1'
 }
 
 /**
- * The attributes after the change; `current` is undefined for a new topic or group. @throws
- * RequestError INVALID_PARAMETER.
+ * The attributes after the change; `current` is undefined for a new topic or consumer group.
+ * @throws RequestError INVALID_PARAMETER.
  */
 export function changedAttributes(
   current: Readonly<Record<string, string>> | undefined,
@@ -120,7 +124,7 @@ function applyPart(
   const equals = part.indexOf('=')
   const name = part.slice(1, sign === '+' && equals > 0 ? equals : undefined)
   if ((sign !== '+' && sign !== '-') || name === '' || (sign === '+' && equals < 0)) {
-    throw invalid(`an attribute is +name=value or -name, not ${part}`)
+    throw invalid(`an attribute change must be +name=value or -name, not ${part}`)
   }
   const rule = rules.get(name)
   if (rule === undefined) throw invalid(`unsupported attribute ${name}`)
@@ -133,7 +137,7 @@ function applyPart(
     return
   }
   const problem = rule.problem(value)
-  if (problem !== undefined) throw invalid(`the attribute ${name}=${value} is refused: ${problem}`)
+  if (problem !== undefined) throw invalid(`the attribute ${name}=${value} is rejected: ${problem}`)
   attributes.set(name, value)
 }
 

@@ -1,6 +1,6 @@
 /**
- * Topics for administrators: create and change (17, 18), delete (215), show one (351) or all (21),
- * show the offsets of the queues (202) and the system topics (305).
+ * Admin requests for topics: create and update (17, 18), delete (215), get one (351) or all (21),
+ * and get queue offsets (202) and system topics (305).
  */
 import {
   extBool,
@@ -55,8 +55,8 @@ function checkTopicName(topic: string, context: Needs<'delayLevelsMs' | 'setting
 }
 
 /**
- * The record that changes a topic; undefined when nothing would change. `own`: attributes that no
- * administrator names.
+ * The record that changes a topic; undefined if nothing would change. `own`: internal attributes,
+ * which administrators cannot set.
  */
 export function topicChange(
   config: Omit<TopicConfig, 'attributes'>,
@@ -88,7 +88,10 @@ function checkRetention(
   if (hours <= fileReservedTime) return
   throw new RequestError(
     ResponseCode.INVALID_PARAMETER,
-    `the attribute retention.time=${attributes['retention.time']} is refused: the log keeps messages for ${fileReservedTime} hours. To keep those of all topics longer, set fileReservedTime=${hours} at every broker of the group (mqadmin updateBrokerConfig -k fileReservedTime -v ${hours}).`,
+    `the attribute retention.time=${attributes['retention.time']} is rejected: the log's ` +
+      `retention period is ${fileReservedTime} hours. To extend it for all topics, set ` +
+      `fileReservedTime=${hours} on every replica of the broker group (mqadmin ` +
+      `updateBrokerConfig -k fileReservedTime -v ${hours}).`,
   )
 }
 
@@ -118,13 +121,17 @@ export function topicInHeader(
   }
 }
 
-export const handleUpdateTopic: Handler = ({ ext, ticket }, context) => {
+export const handleUpdateTopic: Handler<
+  'answer' | 'changes' | 'delayLevelsMs' | 'lightQueues' | 'log' | 'role' | 'settings' | 'topics'
+> = ({ ext, ticket }, context) => {
   requireServing(context)
   const change = topicChange(topicInHeader(ext), ext.attributes ?? '', context)
   return respondWhenApplied(ticket, context, change === undefined ? [] : [change])
 }
 
-export const handleUpdateTopicList: Handler = (request, context) => {
+export const handleUpdateTopicList: Handler<
+  'answer' | 'changes' | 'delayLevelsMs' | 'lightQueues' | 'log' | 'role' | 'settings' | 'topics'
+> = (request, context) => {
   requireServing(context)
   const listed = objectsMember(bodyObject(request), 'topicConfigList', MAX_TOPICS_PER_REQUEST)
   const changes: StateRecord[] = []
@@ -188,7 +195,9 @@ function requireTopic(
   return config
 }
 
-export const handleTopicStats: Handler = ({ ext }, context) => {
+export const handleTopicStats: Handler<
+  'clock' | 'lightQueues' | 'putCounts' | 'settings' | 'stats' | 'store' | 'topics'
+> = ({ ext }, context) => {
   const topic = requireExt(ext, 'topic')
   const config = requireTopic(topic, context, NOT_THERE)
   const queueCount = Math.max(config.readQueueNums, config.writeQueueNums)
@@ -227,7 +236,10 @@ export const handleAllTopics: Handler<'startedAtMs' | 'store' | 'topics'> = ({ e
   }
 }
 
-export const handleSystemTopics: Handler = (_request, context): Response => ({
+export const handleSystemTopics: Handler<'delayLevelsMs' | 'settings'> = (
+  _request,
+  context,
+): Response => ({
   code: ResponseCode.SUCCESS,
   body: jsonBody({ topicList: [...systemTopicNames(context)] }),
 })

@@ -34,7 +34,7 @@ test('a change that takes long is answered in time', (context) => {
   const opaque = broker.post({ code: ADD, ext: { configPath: '/etc/b.conf' } })
   broker.run()
   broker.advance(5_000)
-  assert.match(broker.answerTo(opaque)?.remark ?? '', /still under way/)
+  assert.match(broker.answerTo(opaque)?.remark ?? '', /still in progress/)
 })
 
 test('a path that is missing is an error, as in RocketMQ', (context) => {

@@ -1,11 +1,12 @@
 /**
- * Starts a further group in this process (902), or ends one (903), as RocketMQ's container does.
- * Owns the rule that each request is answered once, at the latest after `LIMIT_MS`.
+ * ADD_BROKER (902) and REMOVE_BROKER (903): start or stop a broker group's replica in this process,
+ * like RocketMQ's broker container. Invariant: each request gets exactly one response, within
+ * `LIMIT_MS`.
  */
 import { extInt, RequestCode, ResponseCode, requireExt } from '@ringledger/protocol'
 import type { BrokerGroupChange, BrokerGroupChanged } from '../../shared/broker-group-changes.ts'
 import type { BrokerService } from '../context/broker-service.ts'
-import type { BrokerContext, Handler } from '../context/context.ts'
+import type { Handler, Needs } from '../context/context.ts'
 import type { BrokerReport } from '../context/report.ts'
 import { type BrokerRequest, RequestError, type Ticket } from '../context/request.ts'
 
@@ -20,14 +21,14 @@ interface Waiting {
 
 export class BrokerContainerRequests implements BrokerService {
   readonly runsOn = 'every node'
-  readonly #context: Pick<BrokerContext, 'answer' | 'clock'>
+  readonly #context: Needs<'answer' | 'clock'>
   readonly #ask: BrokerReport['changeGroups']
   /** The oldest first. */
   readonly #waiting = new Map<number, Waiting>()
   #lastId = 0
 
   constructor(
-    context: Pick<BrokerContext, 'answer' | 'clock'>,
+    context: Needs<'answer' | 'clock'>,
     { changeGroups }: Pick<BrokerReport, 'changeGroups'>,
   ) {
     this.#context = context
@@ -47,7 +48,7 @@ export class BrokerContainerRequests implements BrokerService {
   duty(nowMs: number): boolean {
     for (const [id, { deadlineMs }] of this.#waiting) {
       if (nowMs < deadlineMs) break
-      const remark = 'it is still under way: see the log of the process'
+      const remark = 'the change is still in progress; see the broker log'
       this.onGroupsChanged(id, { code: ResponseCode.SYSTEM_ERROR, remark })
     }
     return false
@@ -76,7 +77,10 @@ export class BrokerContainerRequests implements BrokerService {
 
   #change(ticket: Ticket, change: BrokerGroupChange): void {
     if (this.#waiting.size >= MAX_WAITING) {
-      throw new RequestError(ResponseCode.SYSTEM_BUSY, 'too many groups are being changed')
+      throw new RequestError(
+        ResponseCode.SYSTEM_BUSY,
+        'too many broker group changes are in progress',
+      )
     }
     this.#lastId += 1
     const deadlineMs = this.#context.clock.monotonicMs() + LIMIT_MS

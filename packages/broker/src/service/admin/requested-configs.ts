@@ -1,6 +1,7 @@
 /**
- * Configurations of topics and groups as clients write them, with texts for numbers and the like.
- * Owns the rule that the log gets them in the one form that every release reads.
+ * Normalizes topic and consumer group configurations from clients, which may send numbers as
+ * strings and the like. Invariant: the log gets only the canonical form, which every release can
+ * read.
  */
 import {
   asJsonObject,
@@ -24,9 +25,7 @@ import {
 const FILTER_TYPES = ['SINGLE_TAG', 'MULTI_TAG'] as const
 const RETRY_POLICIES = ['EXPONENTIAL', 'CUSTOMIZED'] as const
 
-/**
- * A text when something is wrong with it. @throws LedgerError BAD_REQUEST for values without use
- */
+/** Returns an error text if it is invalid. @throws LedgerError BAD_REQUEST for unusable values */
 export function requestedTopicConfig(data: JsonObject): TopicConfig | string {
   const usual = defaultTopicConfig('')
   return readTopicConfig({
@@ -36,7 +35,7 @@ export function requestedTopicConfig(data: JsonObject): TopicConfig | string {
   })
 }
 
-/** The same for a group. */
+/** Like `requestedTopicConfig`, for a consumer group. */
 export function requestedConsumerGroupConfig(data: JsonObject): ConsumerGroupConfig | string {
   const usual = defaultConsumerGroupConfig('')
   const policy = asJsonObject(memberOf(data, 'groupRetryPolicy') ?? usual.groupRetryPolicy, 'it')
@@ -48,7 +47,7 @@ export function requestedConsumerGroupConfig(data: JsonObject): ConsumerGroupCon
   })
 }
 
-/** The numbers, texts and truth values that `usual` has, with its types. */
+/** Reads the number, string and boolean fields of `usual` from `data`, with the same types. */
 function membersLike(usual: object, data: JsonObject): Record<string, unknown> {
   const members: Record<string, unknown> = {}
   for (const [name, value] of Object.entries(usual)) {

@@ -1,17 +1,17 @@
 /**
- * The attributes of topics as clients see them. Some are kept under names that RocketMQ does not
- * have. Owns the rule that no client sees such a name.
+ * Converts topic attributes between their stored form and the form that clients see. Some are
+ * stored under names that RocketMQ does not have. Invariant: no client sees such a name.
  */
 import type { TopicConfig } from '../../state/configs.ts'
 
 type Attributes = Readonly<Record<string, string>>
 
-/** Of a static topic: clients have it in the mapping. */
+/** A static topic's epoch. Clients see it in the mapping. */
 export const STATIC_EPOCH = 'static.epoch'
 /**
- * The type that a topic was created with. RocketMQ stores a batch as one message in a queue of type
- * BatchCQ, and its clients take it apart again. Here each message of a batch is stored by itself,
- * at the offset that it has there, so the topic has ordinary queues.
+ * The queue type requested at creation. In a BatchCQ queue, RocketMQ stores a batch as one message,
+ * which clients unpack. Here each message of a batch is stored separately, at the same queue
+ * offset, so the topic has ordinary queues.
  */
 const WANTED_QUEUE_TYPE = 'queue.type.wanted'
 const QUEUE_TYPE = 'queue.type'
@@ -34,7 +34,7 @@ export function storedAttributes(
   const { [STATIC_EPOCH]: epoch } = before ?? {}
   const hidden = epoch === undefined ? {} : { [STATIC_EPOCH]: epoch }
   const { [QUEUE_TYPE]: type, ...attributes } = shown
-  // Topics from a store of RocketMQ's have real batch queues.
+  // Topics migrated from Apache's store have real batch queues.
   const isReal = type !== BATCH_QUEUE || before?.[QUEUE_TYPE] === BATCH_QUEUE
   return isReal ? { ...shown, ...hidden } : { ...attributes, ...hidden, [WANTED_QUEUE_TYPE]: type }
 }

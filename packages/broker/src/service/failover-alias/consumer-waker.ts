@@ -1,8 +1,8 @@
 /**
- * After a change of leader: has Java consumers look for the new one at once, and not after up to
- * 30 s. Consumers that are told of other members (code 40) ask the name server for a route if that
- * of their retry topic leads nowhere; name servers with `standInEnable` give them such routes, one
- * time in two. Invariant: nobody is told any more who takes this node for the leader, or after
+ * After a failover, makes Java consumers find the new leader immediately instead of after up to 30
+ * s. On NOTIFY_CONSUMER_IDS_CHANGED (40), a consumer refreshes its routes if that of its retry
+ * topic is unusable; name servers with `standInEnable` return such a route every second time.
+ * Invariant: notifications stop when the consumer uses this replica as the leader, or after
  * `LIMIT_MS`.
  */
 import type { Clock } from '@ringledger/base'
@@ -11,7 +11,7 @@ import type { BrokerService } from '../context/broker-service.ts'
 import { BROADCASTING, type ConsumerGroups } from '../groups/consumer-groups.ts'
 import type { ClientCalls } from '../port/client-calls.ts'
 
-/** Java consumers before 5.0 share their queues each time, later ones once a second. */
+/** Java consumers before 5.0 rebalance on every notification, later ones once a second. */
 const INTERVAL_MS = 250
 const LIMIT_MS = 30_000
 
@@ -26,7 +26,7 @@ export class ConsumerWaker implements BrokerService {
   /** Name servers give such routes. */
   isWanted = false
   readonly #parts: ConsumerWakerDependencies
-  /** Connections of consumers that may not know this leader, and a group of each. */
+  /** Connections of consumers that may not know this leader, each with one consumer group. */
   readonly #asleep = new Map<number, string>()
   #startedMs = 0
   nextMs: number = Number.POSITIVE_INFINITY
@@ -55,7 +55,7 @@ export class ConsumerWaker implements BrokerService {
     this.#asleep.delete(connectionId)
   }
 
-  /** With a pull, consumers commit offsets only at the node that they take for the leader. */
+  /** Consumers commit offsets in a pull only to the replica that they consider the leader. */
   onCommit(connectionId: number): void {
     if (this.#asleep.size > 0) this.#asleep.delete(connectionId)
   }
@@ -68,7 +68,7 @@ export class ConsumerWaker implements BrokerService {
     }
     const sinceMs = nowMs - this.#startedMs
     if (sinceMs >= LIMIT_MS) this.#asleep.clear()
-    // Ever more rarely: some are idle, and have nothing to commit.
+    // Back off: idle consumers have nothing to commit.
     this.#plan(nowMs + Math.max(INTERVAL_MS, sinceMs / 4))
     return false
   }

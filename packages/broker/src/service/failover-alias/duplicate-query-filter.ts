@@ -9,13 +9,13 @@ import { hostIn } from '../../shared/forwarded-address.ts'
 import type { BrokerRequest } from '../context/request.ts'
 import type { Connections } from '../port/connections.ts'
 
-/** Clients ask all names at once. */
+/** Clients query all names at once. */
 const KEPT_MS = 3_000
 const MAX_KEPT = 1_000
 /** Only these clients, and tools made from them, ask for more than the leader's name. */
 const LANGUAGES: ReadonlySet<string> = new Set(['JAVA', 'GO'])
 
-interface Given {
+interface CompletedQuery {
   readonly question: string
   readonly isForwarded: boolean
   readonly givenMs: number
@@ -30,21 +30,21 @@ export class DuplicateQueryFilter {
   /** A name server lists the alias. */
   isWanted = false
   readonly #parts: DuplicateQueryFilterDependencies
-  /** Whole answers, the oldest first. */
-  readonly #given: Given[] = []
+  /** Queries that got a full response, oldest first. */
+  readonly #given: CompletedQuery[] = []
 
   constructor(parts: DuplicateQueryFilterDependencies) {
     this.#parts = parts
   }
 
-  /** Whether the answer has to be empty. Ask once for each request. */
+  /** Whether the response must be empty. Call it once per request. */
   isRepeated(request: BrokerRequest): boolean {
     const { code, language, ext, forwardedFrom, isForwarded = false, ticket } = request
     if (!this.isWanted || !LANGUAGES.has(language)) return false
     const { clock, connections } = this.#parts
     const given = this.#given
     const nowMs = clock.monotonicMs()
-    const isOld = ({ givenMs }: Given): boolean => nowMs - givenMs > KEPT_MS
+    const isOld = ({ givenMs }: CompletedQuery): boolean => nowMs - givenMs > KEPT_MS
     while (given[0] !== undefined && (isOld(given[0]) || given.length >= MAX_KEPT)) given.shift()
     const host = isForwarded ? forwardedFrom : hostIn(connections.addressOf(ticket.connectionId))
     if (host === undefined) return false

@@ -1,7 +1,7 @@
 /**
- * The queues that a broker assigns to a client which does not choose them itself (400), to pull or
- * to pop them. Owns the rule that they are divided over the whole cluster, and by every broker in
- * the same way, because the client asks any of them.
+ * QUERY_ASSIGNMENT (400): server-side rebalancing for pull and POP consumers. Invariant: the queues
+ * of the whole cluster are allocated, and every broker computes the same allocation, because a
+ * client may query any of them.
  */
 import {
   choiceMember,
@@ -14,7 +14,7 @@ import {
   textMember,
 } from '@ringledger/protocol'
 import type { TopicRoute } from '../../shared/cluster-questions.ts'
-import type { BrokerContext, Handler, Needs } from '../context/context.ts'
+import type { Handler, Needs } from '../context/context.ts'
 import { bodyObject, type Response } from '../context/request.ts'
 import { isLightTopic, topicToRead } from '../topics/light-topics.ts'
 import { BROADCASTING } from './consumer-groups.ts'
@@ -24,7 +24,7 @@ const BY_CIRCLE = 'AVG_BY_CIRCLE'
 const ANY_QUEUE = -1
 const NO_OTHERS: TopicRoute = new Map()
 
-interface Question {
+interface AssignmentQuery {
   readonly topic: string
   readonly group: string
   readonly clientId: string
@@ -37,9 +37,18 @@ interface Queue {
   readonly queueId: number
 }
 
-export const handleQueryAssignment: Handler = (request, context) => {
+export const handleQueryAssignment: Handler<
+  | 'answer'
+  | 'clusterRoutes'
+  | 'groups'
+  | 'lightQueues'
+  | 'settings'
+  | 'store'
+  | 'subscriptionGroups'
+  | 'topics'
+> = (request, context) => {
   const body = bodyObject(request)
-  const question: Question = {
+  const question: AssignmentQuery = {
     topic: textMember(body, 'topic'),
     group: textMember(body, 'consumerGroup'),
     clientId: textMember(body, 'clientId'),
@@ -58,9 +67,9 @@ export const handleQueryAssignment: Handler = (request, context) => {
 
 /** Without a list of queues the client keeps those that it has. */
 function assign(
-  question: Question,
+  question: AssignmentQuery,
   route: TopicRoute | undefined,
-  context: BrokerContext,
+  context: Needs<'groups' | 'lightQueues' | 'settings' | 'store' | 'subscriptionGroups' | 'topics'>,
 ): Response {
   const { topic, group, clientId, strategy, isBroadcast } = question
   const queues = route === undefined ? [] : queuesOf(topic, route, context)
@@ -78,7 +87,7 @@ function assign(
   return { code: ResponseCode.SUCCESS, body: jsonBody({ messageQueueAssignments }) }
 }
 
-/** By broker and number. What this broker has, it knows better than the name servers. */
+/** Sorted by broker and queue id. The local configuration overrides the name servers' route. */
 function queuesOf(
   topic: string,
   route: TopicRoute,
@@ -118,7 +127,7 @@ function sharePopped(
   }).flat()
 }
 
-/** One client's queues: consecutive ones, or one in turn for each client. */
+/** One client's queues: a consecutive range, or round-robin with AVG_BY_CIRCLE. */
 export function share<Item>(
   queues: readonly Item[],
   clientIds: readonly string[],

@@ -1,7 +1,7 @@
 /**
- * The members of each consumer group and its subscriptions, known from heartbeats; in the memory of
- * this node only. Owns the invariants: a connection is a member of a group at most once, a closed
- * connection of none; members and subscriptions are bounded.
+ * The consumers and subscriptions of each consumer group, from heartbeats. The table is local to
+ * this replica and not persisted. Invariants: a connection is in a consumer group at most once, and
+ * a closed connection is in none; consumers and subscriptions are bounded.
  */
 import type { Subscription } from './subscription.ts'
 
@@ -11,7 +11,7 @@ export interface Member {
   language: string
   version: number
   lastUpdateMs: number
-  /** When its first heartbeat came on this connection. The group notes it. */
+  /** The time of the first heartbeat on this connection; set by `ConsumerGroups`. */
   joinedMs?: number
 }
 
@@ -53,7 +53,7 @@ export const DEFAULT_CONSUMER_GROUP_LIMITS: ConsumerGroupLimits = {
   maxSubscriptionsPerGroup: 5_000,
 }
 
-/** `changed`: the members have to divide the queues again. `full`: there is no room for more. */
+/** `changed`: the consumers must rebalance. `full`: a limit is reached. */
 export type HeartbeatOutcome = 'unchanged' | 'changed' | 'full'
 
 export class ConsumerGroups {
@@ -97,7 +97,7 @@ export class ConsumerGroups {
     return isNew || subscribed ? 'changed' : 'unchanged'
   }
 
-  /** Removes the connection from one group; false if it was not a member. */
+  /** Removes the connection from one consumer group; false if it was not in it. */
   unregister(connectionId: number, name: string): boolean {
     const group = this.#groups.get(name)
     if (!group?.members.delete(connectionId)) return false
@@ -108,14 +108,14 @@ export class ConsumerGroups {
     return true
   }
 
-  /** Removes a closed connection from its groups and returns their names. */
+  /** Removes a closed connection from its consumer groups and returns their names. */
   dropConnection(connectionId: number): string[] {
     const names = [...(this.#groupsOfConnection.get(connectionId) ?? [])]
     for (const name of names) this.unregister(connectionId, name)
     return names
   }
 
-  /** Connections without a heartbeat since `beforeMs` for one of their groups. */
+  /** Connections without a heartbeat since `beforeMs` for one of their consumer groups. */
   silentSince(beforeMs: number): number[] {
     const silent = new Set<number>()
     for (const group of this.#groups.values()) {
@@ -126,7 +126,7 @@ export class ConsumerGroups {
     return [...silent]
   }
 
-  /** The group's client ids, each once and sorted, so that all members divide queues alike. */
+  /** The distinct client ids, sorted so that all consumers compute the same allocation. */
   clientIds(name: string): string[] {
     const group = this.#groups.get(name)
     if (group === undefined) return []

@@ -1,4 +1,4 @@
-/** Offsets that consumers commit (15) and ask for (14). */
+/** QUERY_CONSUMER_OFFSET (14) and UPDATE_CONSUMER_OFFSET (15). */
 import {
   extBool,
   extInt,
@@ -14,7 +14,9 @@ import { appendFailure } from '../messages/put-message.ts'
 import { topicToRead } from '../topics/light-topics.ts'
 import { beginsAtFirst } from './initial-offsets.ts'
 
-export const handleQueryOffset: Handler = ({ ext, ticket }, context) => {
+export const handleQueryOffset: Handler<
+  'clock' | 'groups' | 'lightQueues' | 'offsets' | 'role' | 'settings' | 'store' | 'topics'
+> = ({ ext, ticket }, context) => {
   const group = requireExt(ext, 'consumerGroup')
   const topic = requireExt(ext, 'topic')
   const queueId = extInt(ext, 'queueId')
@@ -50,7 +52,7 @@ export const handleUpdateOffset: Handler = ({ ext, ticket }, context) => {
     throw new RequestError(ResponseCode.TOPIC_NOT_EXIST, `Topic ${topic} not exist!`)
   }
   if (queueId < 0 || queueId >= Math.max(config.readQueueNums, config.writeQueueNums)) {
-    throw new RequestError(ResponseCode.INVALID_PARAMETER, `the queueId ${queueId} is not there`)
+    throw new RequestError(ResponseCode.INVALID_PARAMETER, `queueId ${queueId} does not exist`)
   }
   if (offset < 0) throw new RequestError(ResponseCode.INVALID_PARAMETER, 'the offset is negative')
   if (context.offsets.hasPendingReset(topic, group, queueId)) {

@@ -1,4 +1,4 @@
-/** Requests by which clients join groups, share queues and say how far they are. */
+/** The handlers for heartbeats, rebalancing and consumer offsets. */
 import type { Handler } from '../context/context.ts'
 import { ASSIGNMENT_HANDLERS } from './assignment.ts'
 import { CONSUMER_OFFSET_HANDLERS } from './consumer-offset.ts'

@@ -1,8 +1,9 @@
 /**
- * Clients join groups by heartbeats (34), with their subscriptions, and leave them (35). A
- * heartbeat with a fingerprint (V2) may leave the subscriptions out. The group's retry topic is
- * created before the answer, because clients ask for its route at once. Owns the rule that a group
- * which cannot be joined does not keep the client from the others.
+ * HEART_BEAT (34) registers clients and their subscriptions, and UNREGISTER_CLIENT (35) removes
+ * them. A V2 heartbeat, which has a fingerprint, may omit the subscriptions. A consumer group's
+ * retry topic is created before the response, because clients query its route immediately.
+ * Invariant: a failure in one producer or consumer group does not keep the client from joining the
+ * others.
  */
 import {
   booleanMember,
@@ -22,7 +23,7 @@ import {
 } from '@ringledger/protocol'
 import type { TopicConfig } from '../../state/configs.ts'
 import type { RequestOrigin } from '../context/authorize.ts'
-import type { BrokerContext, Handler, Needs } from '../context/context.ts'
+import type { Handler, Needs } from '../context/context.ts'
 import { failureResponse, filtersDisabled } from '../context/failures.ts'
 import { bodyObject, RequestError, type Response, SUCCESS } from '../context/request.ts'
 import type { ConsumerGroupHeartbeat, HeartbeatOutcome, Member } from './consumer-groups.ts'
@@ -60,8 +61,8 @@ export const handleHeartbeat: Handler = (request, context) => {
   return joinConsumerGroups({ member, fingerprint, ...groups }, request, context)
 }
 
-/** Each group is read when its turn comes, so that a malformed one fails alone. */
-export interface Joining {
+/** Each entry is parsed lazily, so that a malformed one does not affect the others. */
+export interface ClientRegistration {
   readonly member: Member
   /** 0: the client has none. */
   readonly fingerprint: number
@@ -69,11 +70,22 @@ export interface Joining {
   readonly consumers: readonly (() => ConsumerGroupHeartbeat)[]
 }
 
-/** The caller has authorized the consumers. Returns the result, or gives it to the ticket later. */
+/**
+ * The caller has authorized the consumers. Returns the response, or sends it to the ticket later.
+ */
 export function joinConsumerGroups(
-  { member, fingerprint, producers, consumers }: Joining,
+  { member, fingerprint, producers, consumers }: ClientRegistration,
   request: RequestOrigin,
-  context: BrokerContext,
+  context: Needs<
+    | 'answer'
+    | 'groups'
+    | 'log'
+    | 'producers'
+    | 'rebalanceNotifier'
+    | 'role'
+    | 'subscriptionGroups'
+    | 'topics'
+  >,
 ): Response | undefined {
   let failure: Response | undefined
   const attempt = (join: () => void): void => {
@@ -95,7 +107,7 @@ export function joinConsumerGroups(
     attempt(() => {
       const heartbeat = consumer()
       const config = context.subscriptionGroups.findOrCreate(heartbeat.name)
-      // As with RocketMQ, the heartbeat succeeds, and pulls are told that there is no such group.
+      // As in RocketMQ, the heartbeat succeeds, and pulls report the missing consumer group.
       if (config === undefined) return
       if (registerConsumer(heartbeat, member, fingerprint, context)) changed = true
       const retryTopic = retryTopicConfig(config)
@@ -106,7 +118,7 @@ export function joinConsumerGroups(
   }
   const response = failure ?? heartbeatResponse(changed)
   if (missing.length === 0 || !context.role.serving) return response
-  return responseAfter(missing, request, response, context)
+  return respondAfter(missing, request, response, context)
 }
 
 /** True when the client should send its subscriptions in full next time. */
@@ -124,13 +136,13 @@ function registerConsumer(
   if (group === undefined) return false
   const differs = group.fingerprint !== 0 && group.fingerprint !== fingerprint
   group.fingerprint = fingerprint
-  // This node may be new to the client, as a new leader is.
+  // This replica may be new to the client, for example after a failover.
   const areUnknown = heartbeat.subscriptions === undefined && group.subscriptions.size === 0
   return differs || areUnknown
 }
 
-/** Answers when the topics exist. One that cannot be created now is left to the next heartbeat. */
-function responseAfter(
+/** Responds once the topics exist. A failed creation is retried at the next heartbeat. */
+function respondAfter(
   topics: readonly TopicConfig[],
   request: RequestOrigin,
   response: Response,
@@ -225,11 +237,11 @@ export const handleUnregisterClient: Handler<'groups' | 'rebalanceNotifier' | 'p
 }
 
 /** CHECK_CLIENT_CONFIG (46): whether this broker can use the client's filter. */
-export const handleCheckClientConfig: Handler = (request, { settings }) => {
+export const handleCheckClientConfig: Handler<'settings'> = (request, { settings }) => {
   const body = bodyObject(request)
   const data = memberOf(body, 'subscriptionData')
   if (typeof data !== 'object' || data === null) {
-    throw new RequestError(ResponseCode.SUBSCRIPTION_PARSE_FAILED, 'the subscription is not there')
+    throw new RequestError(ResponseCode.SUBSCRIPTION_PARSE_FAILED, 'subscriptionData is missing')
   }
   const { expressionType, filter } = readSubscription(data as JsonObject)
   if (filter === undefined) return SUCCESS

@@ -1,13 +1,13 @@
 /**
- * Where a group begins a queue in which it has no offset. These are the rules, for pulls and pops:
- * 1. A queue that came to the topic after the group: at its first message. The group may have
- *   paused  meanwhile, and its clients would skip what they did not see come. So its offset is
- * written when
- *    the queue comes. If the topic is new to this broker, other brokers know its groups.
- * 2. A queue that never had a message, or whose first one is recent: at its first message.
- * 3. Any other queue: where the client wants. Most want the end.
+ * Where a consumer group starts in a queue for which it has no offset, for pulls and pops:
  *
- * What a consumer was told is written down, so that it still holds after a pause.
+ * 1. A queue added after the consumer group subscribed: at its first message. Paused consumers
+ * would otherwise skip messages, so the offset is written when the queue is added. If the topic is
+ * new to this broker group, other brokers are queried for its consumer groups.
+ * 2. A queue that never had a message, or whose first one is recent: at its first message.
+ * 3. Any other queue: where the client chooses, usually at the end.
+ *
+ * An offset returned to a consumer is stored, so that it still applies after a pause.
  */
 import { totalmem } from 'node:os'
 import { isDlqTopic, isRetryTopic, isSystemTopic, topicsOfNames } from '@ringledger/protocol'
@@ -15,12 +15,12 @@ import type { ClusterResponses } from '../../shared/cluster-questions.ts'
 import type { TopicConfig } from '../../state/configs.ts'
 import type { StateRecord } from '../../state/records.ts'
 import type { BrokerService } from '../context/broker-service.ts'
-import type { BrokerContext, Needs } from '../context/context.ts'
+import type { Needs } from '../context/context.ts'
 import type { BrokerReport } from '../context/report.ts'
 import { isLiteQueue } from '../topics/lite-names.ts'
 import { BROADCASTING } from './consumer-groups.ts'
 
-/** What a leader that fails has not finished, the next one does if it is not older. */
+/** After a failover, the new leader completes unfinished work up to this age. */
 const REMEMBERED_MS = 10 * 60_000
 const RETRY_MS = 10_000
 const MAX_ASKED_AT_ONCE = 200
@@ -35,12 +35,12 @@ export function beginsAtFirst(
   if (queue === undefined || queue.maxOffset === 0) return true
   const firstPosition = firstPositionOf(topic, queueId, context)
   if (firstPosition === undefined) return false
-  // RocketMQ asks whether the message is in the part of the log that it takes to be in memory.
+  // RocketMQ checks whether the message is in the part of the log that it assumes to be cached.
   const behindBytes = context.store.dispatchedPosition - firstPosition
   return behindBytes <= (totalmem() * context.settings.accessMessageInMemoryMaxRatio) / 100
 }
 
-/** Groups that subscribe to the topic now or have committed offsets on it. */
+/** The consumer groups that subscribe to the topic or have committed offsets on it. */
 export function consumersOf(topic: string, context: Needs<'groups' | 'store'>): Set<string> {
   const found = new Set<string>()
   for (const group of context.groups.all())
@@ -65,29 +65,31 @@ function firstPositionOf(
   return queue.unitAt(queue.minOffset, first) ? first.physicalOffset : undefined
 }
 
-/** Queues that a topic got. */
+/** Queues that were added to a topic. */
 interface Growth {
   readonly firstQueueId: number
-  /** In the log: all their messages stand behind it. */
+  /** The log position that all their messages follow. */
   readonly position: number
   readonly sinceMs: number
-  /** The groups that this broker knows have their offsets. */
+  /** The locally known consumer groups have their offsets. */
   isDone: boolean
-  /** When to ask other brokers for their groups; Infinity: there is nothing to ask any more. */
+  /** When to query other brokers for their consumer groups; Infinity: no query is needed. */
   askAtMs: number
 }
+
+type Context = Needs<'clock' | 'groups' | 'offsets' | 'role' | 'settings' | 'store' | 'topics'>
 
 /** Rule 1. */
 export class InitialOffsets implements BrokerService {
   readonly runsOn = 'leader'
-  readonly #context: BrokerContext
+  readonly #context: Context
   readonly #ask: BrokerReport['askCluster']
   readonly #queueCounts = new Map<string, number>()
-  /** By topic, the oldest first. Every node remembers them, because it may lead next. */
+  /** By topic, oldest first. Every replica tracks them, because it may be the next leader. */
   readonly #growths = new Map<string, Growth>()
   nextMs: number = Number.POSITIVE_INFINITY
 
-  constructor(context: BrokerContext, { askCluster }: Pick<BrokerReport, 'askCluster'>) {
+  constructor(context: Context, { askCluster }: Pick<BrokerReport, 'askCluster'>) {
     this.#context = context
     this.#ask = askCluster
     this.onReplaced()
@@ -122,14 +124,14 @@ export class InitialOffsets implements BrokerService {
     }
     const hasOthers = firstQueueId === 0 && settings.nameServers.length > 0
     const askAtMs = hasOthers ? sinceMs : Number.POSITIVE_INFINITY
-    // It grew twice within minutes: the first time is not forgotten.
+    // If a topic grows twice within minutes, the first growth still applies.
     const last = this.#growths.get(topic) ?? { firstQueueId, position: store.dispatchedPosition }
     this.#growths.delete(topic)
     this.#growths.set(topic, { ...last, sinceMs, isDone: false, askAtMs })
     this.nextMs = sinceMs
   }
 
-  /** Of brokers, or of one group. */
+  /** Whether the topic belongs to the brokers or to a single consumer group. */
   #isInternal(topic: string): boolean {
     const { brokerClusterName, brokerName } = this.#context.settings
     const isOfName = topicsOfNames(brokerClusterName, brokerName).includes(topic)
@@ -172,7 +174,7 @@ export class InitialOffsets implements BrokerService {
     }
   }
 
-  /** False: too many offsets wait to be written. */
+  /** False: too many offsets are waiting to be written. */
   #begin(topic: string, groups: Iterable<string>, growth: Growth): boolean {
     const { groups: members, offsets, clock } = this.#context
     const queueIds = this.#newQueues(topic, growth)
@@ -187,7 +189,7 @@ export class InitialOffsets implements BrokerService {
     return true
   }
 
-  /** Without those that were there before, as in a store that was taken over. */
+  /** Excludes queues that already had messages, as in a migrated store. */
   #newQueues(topic: string, { firstQueueId, position }: Growth): number[] {
     const { store } = this.#context
     const queueIds: number[] = []

@@ -1,7 +1,6 @@
 /**
- * Locks of queues for consumers that consume in order, in the memory of the leader;
- * `service/locks` keeps them in the log. Owns the invariant that at most one client of a group
- * holds an unexpired lock of a queue.
+ * Queue locks of orderly consumers, in the leader's memory; `service/locks` persists them in the
+ * log. Invariant: at most one client of a consumer group holds an unexpired lock on a queue.
  */
 import type { BrokerService } from '../context/broker-service.ts'
 
@@ -17,7 +16,7 @@ export interface QueueName extends LockedQueue {
 interface Lock {
   clientId: string
   lockedAtMs: number
-  /** The client was told that it has the lock. */
+  /** The grant was sent to the client. */
   isConfirmed: boolean
 }
 
@@ -80,7 +79,7 @@ export class QueueLocks implements BrokerService {
     return queues.filter((queue) => this.#heldBy(group, clientId, queue)?.isConfirmed)
   }
 
-  /** Takes over locks that an earlier leader granted, whoever held the queues before that. */
+  /** Restores locks that an earlier leader granted, replacing any previous holder. */
   restore(group: string, clientId: string, queues: readonly LockedQueue[], atMs: number): void {
     const locks = this.#groups.get(group)
     for (const queue of queues) if (locks?.delete(keyOf(queue))) this.#count -= 1
@@ -104,7 +103,7 @@ export class QueueLocks implements BrokerService {
     return lock?.clientId === clientId ? lock : undefined
   }
 
-  /** Whether a member of the group consumes in order now. */
+  /** Whether any consumer of the consumer group holds an unexpired lock. */
   anyHeld(group: string, nowMs: number): boolean {
     const locks = this.#groups.get(group)
     if (locks === undefined) return false
@@ -112,7 +111,7 @@ export class QueueLocks implements BrokerService {
     return false
   }
 
-  /** Forgets expired locks: groups that are gone would keep their memory otherwise. */
+  /** Drops expired locks, so that departed consumer groups do not leak memory. */
   duty(nowMs: number): boolean {
     if (nowMs < this.nextMs) return false
     this.nextMs = nowMs + SCAN_MS

@@ -1,8 +1,8 @@
 /**
- * Consumer offsets. The leader takes an update into its memory at once and writes it to the log in
- * batches; until then it lies in an overlay above the replicated state. Owns the invariants: an
- * overlay entry lives until a record with it was applied; a node that does not lead has no overlay;
- * a queue whose offset an administrator reset keeps that offset until its consumer has got it.
+ * Consumer offsets. The leader keeps updates in an in-memory overlay above the replicated state,
+ * and writes them to the log in batches. Invariants: an overlay entry lives until a record with it
+ * is applied; only the leader has an overlay; after an administrator's reset, a queue keeps that
+ * offset until its consumer has received it.
  */
 import { MAX_OFFSETS_PER_RECORD, type StateRecord } from '../../state/records.ts'
 import type { ReplicatedState } from '../../state/replicated-state.ts'
@@ -11,9 +11,9 @@ import type { ChangeFailure, OnChange, StateChanges } from '../context/state-cha
 
 /** Changed offsets are written after this time, many in one record. */
 export const OFFSETS_FLUSH_MS = 200
-/** Offsets that wait to be written; more are refused as busy. */
+/** The most unwritten offsets; further updates are rejected as busy. */
 const MAX_DIRTY = 500_000
-const MAX_RECORDS_UNDER_WAY = 4
+const MAX_RECORDS_IN_FLIGHT = 4
 const MAX_PULLED = 200_000
 const ENTRIES_PER_RECORD = Math.min(1_000, MAX_OFFSETS_PER_RECORD)
 
@@ -24,8 +24,8 @@ interface PendingOffset {
   offset: number
   /** Changed since it was last written to a record. */
   dirty: boolean
-  /** Records under way that have an offset of this queue. */
-  recordsUnderWay: number
+  /** In-flight records that contain an offset of this queue. */
+  recordsInFlight: number
 }
 
 type StoredOffsets = Pick<ReplicatedState, 'offset' | 'forEachOffset'>
@@ -36,15 +36,15 @@ export class ConsumerOffsets implements BrokerService {
   readonly #changes: StateChanges
   readonly #overlay = new Map<string, PendingOffset>()
   readonly #dirty = new Set<PendingOffset>()
-  /** Where each group's last pull ended, for statistics only. */
+  /** Where each consumer group's last pull ended, for statistics only. */
   readonly #pulledTo = new Map<string, number>()
   /** Reset offsets that the consumer has not got yet. */
   readonly #resets = new Map<string, number>()
-  /** Queues whose reset is under way; no other offset may be written for them. */
+  /** Queues with a reset in flight; no other offset may be written for them. */
   readonly #resetting = new Set<string>()
   /** Called back with the next record. */
   #nextSync: OnChange[] = []
-  #recordsUnderWay = 0
+  #recordsInFlight = 0
   #flushAtMs = Number.POSITIVE_INFINITY
   #lastMs = 0
 
@@ -53,13 +53,13 @@ export class ConsumerOffsets implements BrokerService {
     this.#changes = changes
   }
 
-  /** Next offset to consume, -1 when the group never committed one. */
+  /** The next offset to consume; -1 if the consumer group never committed one. */
   query(topic: string, group: string, queueId: number): number {
     const pending = this.#overlay.get(keyOf(topic, group, queueId))
     return pending?.offset ?? this.#state.offset(topic, group, queueId)
   }
 
-  /** The newest offset of every queue on which the group has one. */
+  /** Visits the newest offset of every queue for which the consumer group has one. */
   forEach(topic: string, group: string, visit: (queueId: number, offset: number) => void): void {
     const seen = new Set<number>()
     this.#state.forEachOffset(topic, group, (queueId) => {
@@ -72,7 +72,7 @@ export class ConsumerOffsets implements BrokerService {
     }
   }
 
-  /** On the leader. False: too many wait to be written. Ignored while a reset is pending. */
+  /** Leader only. False: too many offsets are unwritten. Ignored while a reset is pending. */
   update(topic: string, group: string, queueId: number, offset: number, nowMs: number): boolean {
     const key = keyOf(topic, group, queueId)
     if (this.#resets.has(key) || this.#resetting.has(key)) return true
@@ -80,7 +80,7 @@ export class ConsumerOffsets implements BrokerService {
     if (pending === undefined) {
       if (this.#state.offset(topic, group, queueId) === offset) return true
       if (this.#overlay.size >= MAX_DIRTY) return false
-      pending = { topic, group, queueId, offset, dirty: true, recordsUnderWay: 0 }
+      pending = { topic, group, queueId, offset, dirty: true, recordsInFlight: 0 }
       this.#overlay.set(key, pending)
     } else if (pending.offset === offset) {
       return true
@@ -113,7 +113,7 @@ export class ConsumerOffsets implements BrokerService {
   }
 
   get nextMs(): number {
-    return this.#recordsUnderWay >= MAX_RECORDS_UNDER_WAY
+    return this.#recordsInFlight >= MAX_RECORDS_IN_FLIGHT
       ? Number.POSITIVE_INFINITY
       : this.#flushAtMs
   }
@@ -124,7 +124,7 @@ export class ConsumerOffsets implements BrokerService {
     this.#lastMs = nowMs
     this.#flushAtMs = Number.POSITIVE_INFINITY
     let failure: ChangeFailure
-    while (this.#dirty.size > 0 && this.#recordsUnderWay < MAX_RECORDS_UNDER_WAY) {
+    while (this.#dirty.size > 0 && this.#recordsInFlight < MAX_RECORDS_IN_FLIGHT) {
       const entries = this.#takeDirty()
       const waiters = this.#dirty.size === 0 ? this.#takeSyncs() : []
       failure = this.#write(entries, waiters)
@@ -134,7 +134,7 @@ export class ConsumerOffsets implements BrokerService {
       break
     }
     if (this.#dirty.size > 0) this.#writeLater(nowMs)
-    else if (this.#recordsUnderWay === 0) for (const onDone of this.#takeSyncs()) onDone(failure)
+    else if (this.#recordsInFlight === 0) for (const onDone of this.#takeSyncs()) onDone(failure)
     return failure === undefined
   }
 
@@ -187,7 +187,7 @@ export class ConsumerOffsets implements BrokerService {
     }
     if (record.kind === 'offsets') {
       if (this.#resets.size === 0) return
-      // A consumer that commits again has got the reset from the leader of that time.
+      // A new commit means that the consumer received the reset from the leader at that time.
       for (const [topic, group, queueId] of record.entries) {
         this.#resets.delete(keyOf(topic, group, queueId))
       }
@@ -200,14 +200,14 @@ export class ConsumerOffsets implements BrokerService {
     }
   }
 
-  /** Forgets what was not written. */
+  /** Discards unwritten offsets. */
   stop(): void {
     this.#overlay.clear()
     this.#dirty.clear()
     this.#flushAtMs = Number.POSITIVE_INFINITY
     this.#resetting.clear()
     for (const onDone of this.#takeSyncs()) {
-      onDone({ code: 'LEADERSHIP_LOST', message: 'this node does not lead any more' })
+      onDone({ code: 'LEADERSHIP_LOST', message: 'this replica is no longer the leader' })
     }
   }
 
@@ -228,7 +228,7 @@ export class ConsumerOffsets implements BrokerService {
       if (entries.length >= ENTRIES_PER_RECORD) break
       this.#dirty.delete(pending)
       pending.dirty = false
-      pending.recordsUnderWay += 1
+      pending.recordsInFlight += 1
       entries.push(pending)
     }
     return entries
@@ -240,34 +240,34 @@ export class ConsumerOffsets implements BrokerService {
       entries: entries.map(({ topic, group, queueId, offset }) => [topic, group, queueId, offset]),
     }
     const failure = this.#changes.propose(record, (outcome) => {
-      this.#recordsUnderWay -= 1
+      this.#recordsInFlight -= 1
       this.#onRecordDone(entries, outcome)
       for (const onDone of waiters) onDone(outcome)
-      // A `sync` after the last update waits for the last record under way.
-      if (this.#recordsUnderWay > 0 || this.#dirty.size > 0) return
+      // A `sync` after the last update waits for the last in-flight record.
+      if (this.#recordsInFlight > 0 || this.#dirty.size > 0) return
       for (const onDone of this.#takeSyncs()) onDone(outcome)
     })
-    if (failure === undefined) this.#recordsUnderWay += 1
+    if (failure === undefined) this.#recordsInFlight += 1
     return failure
   }
 
   /** A record was applied or failed: its entries leave the overlay, or are written again. */
   #onRecordDone(entries: readonly PendingOffset[], failure: ChangeFailure): void {
     for (const pending of entries) {
-      pending.recordsUnderWay -= 1
+      pending.recordsInFlight -= 1
       const key = keyOf(pending.topic, pending.group, pending.queueId)
       if (this.#overlay.get(key) !== pending) continue
       if (failure !== undefined) {
         pending.dirty = true
         this.#dirty.add(pending)
         this.#writeLater(this.#lastMs)
-      } else if (!pending.dirty && pending.recordsUnderWay === 0) {
+      } else if (!pending.dirty && pending.recordsInFlight === 0) {
         this.#overlay.delete(key)
       }
     }
   }
 
-  /** Written later, these offsets would bring the deleted topic or group back. */
+  /** Writing these offsets later would resurrect the deleted topic or consumer group. */
   #forgetAll(isDeleted: (pending: PendingOffset) => boolean): void {
     for (const [key, pending] of this.#overlay) if (isDeleted(pending)) this.#forget(key)
   }

@@ -1,8 +1,7 @@
 /**
- * Who pops messages for a group without being its member by heartbeat: RocketMQ's proxies do so for
- * their gRPC clients, which only they know, and followers for those that are connected to them.
- * Kept for those who ask who consumes. Owns the rule that an entry ends with its connection, or
- * when it has asked for nothing for a while.
+ * POP consumers that send no heartbeats to this replica, for admin queries: RocketMQ's proxies pop
+ * for their gRPC clients, and followers for the clients connected to them. Invariant: an entry
+ * expires when its connection closes, or after a period without pops.
  */
 import type { Member } from './consumer-groups.ts'
 import type { Subscription } from './subscription.ts'
@@ -27,7 +26,7 @@ export interface PopConsumerGroup {
 }
 
 export class PopConsumers {
-  /** By connection, then by group and client. */
+  /** By connection, then by consumer group and client. */
   readonly #connections = new Map<number, Map<string, PopMember>>()
   #count = 0
 
@@ -41,7 +40,7 @@ export class PopConsumers {
     if (subscriptions.size < MAX_TOPICS) subscriptions.set(subscription.topic, subscription)
   }
 
-  /** Groups for which somebody has popped lately. */
+  /** The consumer groups with recent pops. */
   groups(nowMs: number): Map<string, PopConsumerGroup> {
     const found = new Map<string, PopConsumerGroup>()
     for (const ofConnection of this.#connections.values()) {
@@ -61,7 +60,7 @@ export class PopConsumers {
     return found
   }
 
-  /** Forgets who has been silent. */
+  /** Removes idle consumers. */
   expire(nowMs: number): void {
     for (const [connectionId, groups] of this.#connections) {
       for (const [name, { member }] of groups) {

@@ -1,8 +1,8 @@
 /**
- * The connections of each producer group and of each client, known from heartbeats; in the memory
- * of this node only. Owns the invariants: a closed connection is in no group and no client's; a
- * client id stays with its user while that one is connected, and for a while after its last
- * heartbeat; the number of entries is bounded.
+ * The connections of each producer group and client, from heartbeats. The table is local to this
+ * replica and not persisted. Invariants: a closed connection has no entry; a client id is reserved
+ * for its user while that user is connected, and for a while after the last heartbeat; the number
+ * of entries is bounded.
  */
 import { hash } from 'node:crypto'
 import type { Caller } from '../context/request.ts'
@@ -13,7 +13,7 @@ const MAX_PRODUCERS = 200_000
 export const ID_RESERVATION_MS: number = 10 * 60_000
 
 export interface Producer extends Member {
-  /** Who signed its newest heartbeat. */
+  /** The user who signed its newest heartbeat. */
   readonly caller?: Caller | undefined
 }
 
@@ -50,7 +50,7 @@ export class Producers {
     return this.#groups.get(group)
   }
 
-  /** False when there is no room for another producer. */
+  /** False if the producer limit is reached. */
   register(group: string, member: Producer): boolean {
     const known = this.#groups.get(group)?.get(member.connectionId)
     if (known !== undefined) {
@@ -127,7 +127,7 @@ export class Producers {
     }
     const key = hash('sha256', clientId, 'base64')
     if ((reservations.get(key)?.username ?? username) !== username) return false
-    // A full table keeps what it has, so that a flood of ids displaces nobody.
+    // A full table keeps its entries, so that a flood of ids evicts no reservation.
     if (reservations.delete(key) || reservations.size < MAX_PRODUCERS) {
       reservations.set(key, { username, untilMs: nowMs + ID_RESERVATION_MS })
     }

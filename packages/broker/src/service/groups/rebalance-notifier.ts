@@ -1,10 +1,11 @@
 /**
- * Tells the members of a consumer group that others came or went, so that they share its queues
- * again (code 40). Several changes in one round of the thread make one notification.
+ * Sends NOTIFY_CONSUMER_IDS_CHANGED (40) when consumers join or leave a consumer group, so that it
+ * rebalances. Changes within one turn are coalesced.
  *
- * While clients learn of a group of brokers that comes or goes, each member knows other queues:
- * shared by these, some would have two owners and others none. So the members keep what they have
- * until all of them know the same, and are told then. A group whose members change does not wait.
+ * While a broker group is being added or removed, consumers have different routes, and rebalancing
+ * would give some queues two owners and others none. So rebalancing is suspended until the routes
+ * have converged, and consumers are notified then. A consumer group whose membership changes is
+ * exempt.
  */
 import { RequestCode } from '@ringledger/protocol'
 import type { BrokerService } from '../context/broker-service.ts'
@@ -22,9 +23,9 @@ export class RebalanceNotifier implements BrokerService {
   readonly runsOn = 'every node'
   readonly #parts: RebalanceNotifierDependencies
   readonly #changed = new Set<string>()
-  /** Infinity: nobody has to keep anything. */
-  #keptUntilMs = Number.POSITIVE_INFINITY
-  /** Groups whose members have changed since. */
+  /** Infinity: rebalancing is not suspended. */
+  #suspendedUntilMs = Number.POSITIVE_INFINITY
+  /** Consumer groups whose membership changed during the suspension. */
   readonly #released = new Set<string>()
 
   constructor(parts: RebalanceNotifierDependencies) {
@@ -33,31 +34,31 @@ export class RebalanceNotifier implements BrokerService {
 
   onMembersChanged(group: string): void {
     this.#changed.add(group)
-    if (this.#isKeeping) this.#released.add(group)
+    if (this.#isSuspended) this.#released.add(group)
   }
 
-  /** Members keep their queues from now on, until that monotonic time. */
-  keepShares(untilMs: number): void {
-    this.#keptUntilMs = untilMs
+  /** Suspends rebalancing until that monotonic time. */
+  suspendRebalancing(untilMs: number): void {
+    this.#suspendedUntilMs = untilMs
     this.#released.clear()
   }
 
-  /** Whether the members of the group are to keep the queues that they have. */
-  keepsShares(group: string): boolean {
-    return this.#isKeeping && !this.#released.has(group)
+  /** Whether rebalancing is suspended for the consumer group. */
+  isSuspendedFor(group: string): boolean {
+    return this.#isSuspended && !this.#released.has(group)
   }
 
-  get #isKeeping(): boolean {
-    return this.#keptUntilMs !== Number.POSITIVE_INFINITY
+  get #isSuspended(): boolean {
+    return this.#suspendedUntilMs !== Number.POSITIVE_INFINITY
   }
 
   get nextMs(): number {
-    return this.#changed.size > 0 ? 0 : this.#keptUntilMs
+    return this.#changed.size > 0 ? 0 : this.#suspendedUntilMs
   }
 
   duty(nowMs: number): boolean {
-    if (nowMs >= this.#keptUntilMs) {
-      this.keepShares(Number.POSITIVE_INFINITY)
+    if (nowMs >= this.#suspendedUntilMs) {
+      this.suspendRebalancing(Number.POSITIVE_INFINITY)
       for (const { name } of this.#parts.groups.all()) this.#changed.add(name)
     }
     if (this.#changed.size === 0) return false

@@ -1,6 +1,6 @@
 /**
- * How the members of a group share its queues: they ask for the list of members (38), or let the
- * broker assign the queues (400), by pulls or by pops (401).
+ * Rebalancing requests: GET_CONSUMER_LIST_BY_GROUP (38) for client-side allocation, and
+ * SET_MESSAGE_REQUEST_MODE (401), which chooses pull or POP for server-side allocation.
  */
 import { LedgerError } from '@ringledger/base'
 import {
@@ -24,8 +24,10 @@ const REQUEST_MODES = ['PULL', 'POP'] as const
 export const handleConsumerList: Handler<'groups' | 'rebalanceNotifier'> = ({ ext }, context) => {
   const group = requireExt(ext, 'consumerGroup')
   // Without the list, clients keep their queues.
-  if (context.rebalanceNotifier.keepsShares(group)) {
-    const reason = 'a group of brokers comes or goes: the members keep their queues until all know'
+  if (context.rebalanceNotifier.isSuspendedFor(group)) {
+    const reason =
+      'rebalancing is suspended while a broker group is added or removed: consumers keep ' +
+      'their queues until all have the new route'
     throw new RequestError(ResponseCode.SYSTEM_ERROR, reason)
   }
   const consumerIdList = context.groups.clientIds(group)
@@ -35,8 +37,10 @@ export const handleConsumerList: Handler<'groups' | 'rebalanceNotifier'> = ({ ex
   return { code: ResponseCode.SUCCESS, ext: {}, body: jsonBody({ consumerIdList }) }
 }
 
-/** Sets whether a group pulls or pops the messages of a topic. */
-export const handleSetRequestMode: Handler = (request, context) => {
+/** Sets whether a consumer group pulls or pops the messages of a topic. */
+export const handleSetRequestMode: Handler<
+  'answer' | 'changes' | 'log' | 'role' | 'subscriptionGroups' | 'topics'
+> = (request, context) => {
   requireServing(context)
   const body = bodyObject(request)
   const topic = textMember(body, 'topic')
@@ -57,7 +61,10 @@ export const handleSetRequestMode: Handler = (request, context) => {
     )
   }
   if (mode === undefined || !Number.isSafeInteger(shareCount)) {
-    throw new LedgerError('BAD_REQUEST', '"mode" is PULL or POP, "popShareQueueNum" a number')
+    throw new LedgerError(
+      'BAD_REQUEST',
+      '"mode" must be PULL or POP, and "popShareQueueNum" an integer',
+    )
   }
   const config = withRequestMode(group, topic, { mode, shareCount })
   return respondWhenApplied(request.ticket, context, [{ kind: 'group', config }])

@@ -1,13 +1,13 @@
 /**
- * How a group asks for the messages of a topic when the broker assigns its queues: by pulls, or by
- * pops. An administrator sets it. It is kept in the attributes of the group's configuration, which
- * nodes of every release can read.
+ * A consumer group's request mode (pull or POP) for a topic under server-side rebalancing. An
+ * administrator sets it. It is stored in the consumer group's attributes, which every release can
+ * read.
  */
 import type { ConsumerGroupConfig } from '../../state/configs.ts'
 
 export interface RequestMode {
   readonly mode: 'PULL' | 'POP'
-  /** How many further members pop the queues of each; 0 or less: all members pop all queues. */
+  /** How many other consumers share each consumer's queues; 0 or less: all share all queues. */
   readonly shareCount: number
 }
 
@@ -29,7 +29,7 @@ export function withRequestMode(
   return { ...group, attributes }
 }
 
-/** The attributes of a group that an administrator does not set by themselves. */
+/** The attributes that hold request modes, which administrators do not set directly. */
 export function requestModesIn(
   attributes: ConsumerGroupConfig['attributes'] = {},
 ): Record<string, string> {

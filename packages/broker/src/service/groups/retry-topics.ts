@@ -1,6 +1,6 @@
 /**
- * Gives every consumer group its retry topic. RocketMQ's tools look for a group by the route of
- * that topic, and consumers that speak gRPC never ask for it. Owns the rule that a deleted group
+ * Creates every consumer group's retry topic. RocketMQ's tools find a consumer group by that
+ * topic's route, and gRPC consumers never cause its creation. Invariant: a deleted consumer group
  * gets none.
  */
 import { isSystemGroup, retryTopicOf, TopicPerm } from '@ringledger/protocol'
@@ -13,7 +13,7 @@ import type { StateRecord } from '../../state/records.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'
 
-/** So that a new leader of a store with thousands of groups does not only do this. */
+/** Bounded, so that thousands of consumer groups do not block a new leader. */
 const AT_ONCE = 100
 const AGAIN_MS = 1_000
 
@@ -28,7 +28,7 @@ export class RetryTopics implements BrokerService {
     this.#context = context
   }
 
-  /** Also groups from before this rule. */
+  /** Includes consumer groups that older releases created without a retry topic. */
   start(): void {
     this.#isLeading = true
     for (const config of this.#context.subscriptionGroups.all()) this.#look(config)
@@ -71,7 +71,7 @@ export class RetryTopics implements BrokerService {
   }
 }
 
-/** Undefined: the group wants none. */
+/** Undefined if the consumer group has no retry queues. */
 export function retryTopicConfig(config: ConsumerGroupConfig): TopicConfig | undefined {
   if (config.retryQueueNums <= 0) return undefined
   const name = retryTopicOf(config.groupName)

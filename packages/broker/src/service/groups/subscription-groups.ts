@@ -1,6 +1,6 @@
 /**
- * Configuration of consumer groups, which are created on first use. Owns the rule that a group's
- * creation is proposed once at a time, and only by the leader; requests never wait for it.
+ * Consumer group configuration, created on first use. Invariants: only the leader proposes a
+ * creation, at most one per consumer group is in flight, and requests never wait for it.
  */
 import { groupNameProblem, isSystemGroup, LIGHT_TOPIC_PREFIX } from '@ringledger/protocol'
 import type { NodeSettings } from '../../settings/node-settings.ts'
@@ -38,8 +38,8 @@ export class SubscriptionGroups {
   }
 
   /**
-   * The group's configuration; for a new group the default, while its record is still under way.
-   * Undefined when there is none, and `wouldBe` neither.
+   * The consumer group's configuration, or the default while its creation is in flight. Undefined
+   * if it does not exist and cannot be created.
    */
   findOrCreate(group: string): ConsumerGroupConfig | undefined {
     const known = this.get(group)
@@ -50,8 +50,8 @@ export class SubscriptionGroups {
   }
 
   /**
-   * What the first use of an unknown group would create. Undefined when the name is not allowed, or
-   * when groups are not created on first use; those of RocketMQ's tools always are.
+   * The configuration that first use would create. Undefined if the name is invalid or automatic
+   * creation is off; the consumer groups of RocketMQ's tools are always created.
    */
   wouldBe(group: string): ConsumerGroupConfig | undefined {
     const isCreated = this.#parts.settings.autoCreateSubscriptionGroup || isSystemGroup(group)
@@ -60,7 +60,7 @@ export class SubscriptionGroups {
       : undefined
   }
 
-  /** As in RocketMQ, groups of light queues (`%LMQ%…`) have no configuration of their own. */
+  /** As in RocketMQ, consumer groups of light queues (`%LMQ%…`) have no stored configuration. */
   #lightGroup(group: string): ConsumerGroupConfig | undefined {
     const isLight = this.#parts.settings.enableLmq && group.startsWith(LIGHT_TOPIC_PREFIX)
     return isLight ? defaultConsumerGroupConfig(group) : undefined
@@ -70,7 +70,7 @@ export class SubscriptionGroups {
     const group = config.groupName
     if (!this.#parts.role.serving) return
     if (this.#creating.has(group) || this.#creating.size >= MAX_CREATIONS) return
-    // A creation that fails is tried again when the group is next used.
+    // A failed creation is retried when the consumer group is next used.
     const failure = this.#parts.changes.propose({ kind: 'group', config }, () =>
       this.#creating.delete(group),
     )

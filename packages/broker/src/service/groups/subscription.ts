@@ -1,6 +1,6 @@
 /**
- * Which messages of a topic a consumer wants. Owns the rule that hashes of tags are made from the
- * subscription's text: those that clients send are missing (Go) or computed otherwise (ali-ons).
+ * A consumer's subscription to a topic. Tag hashes are always computed from the expression, because
+ * those that clients send are missing (Go) or computed differently (ali-ons).
  */
 import { javaHashCode } from '@ringledger/protocol'
 import { type MessageFilter, messageFilter } from '../filters/message-filter.ts'
@@ -15,13 +15,13 @@ export interface Subscription {
   readonly subVersion: number
   readonly expressionType: string
   readonly classFilterMode: boolean
-  /** Only when messages are chosen by something else than tags. */
+  /** Only for expression types other than tags. */
   readonly filter?: MessageFilter
 }
 
 export const EXPRESSION_TAG = 'TAG'
 const SUBSCRIBE_ALL = '*'
-/** More tags than this in one expression are refused. */
+/** An expression with more tags is rejected. */
 const MAX_TAGS = 1_000
 
 /** Undefined when the text names too many tags. */
@@ -44,7 +44,7 @@ export function tagSubscription(
   }
 }
 
-/** A subscription of any other type than tags. Its `filter` says if it cannot be used. */
+/** A subscription with an expression type other than tags. Its `filter` reports any error. */
 export function filterSubscription(
   topic: string,
   subString: string | undefined,

@@ -1,6 +1,6 @@
 /**
- * AckMessage, ChangeInvisibleDuration and ForwardMessageToDeadLetterQueue. Owns the rule that a
- * consumer whose message has returned to the others is told so.
+ * AckMessage, ChangeInvisibleDuration and ForwardMessageToDeadLetterQueue. Invariant: a consumer
+ * gets an error if its message has become visible to other consumers again.
  */
 import { Fields, MessageWriter } from '@ringledger/grpc'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
@@ -28,7 +28,7 @@ import {
   withBrokerGroups,
 } from './broker-groups.ts'
 import type { GrpcCall } from './grpc-call.ts'
-import { type Handle, HandleReader, handleText, noHandle, readHandle } from './receipts.ts'
+import { type Handle, HandleReader, handleText, invalidHandle, readHandle } from './receipts.ts'
 
 const REQUEST = proto.numbers('AckMessageRequest')
 const ENTRY = proto.numbers('AckMessageEntry')
@@ -39,14 +39,14 @@ const MAX_ENTRIES = 1_024
 const INVALID = GrpcCode.INVALID_RECEIPT_HANDLE
 const EXPIRED: Status = {
   code: INVALID,
-  text: 'the receipt has expired: the message was acknowledged, or is delivered again',
+  text: 'the receipt handle has expired: the message was acknowledged, or is being redelivered',
 }
-/** Each entry is read, and each response copied to its place, before the next one. */
+/** Reused: each entry is parsed, and each response is copied out, before the next one. */
 const entryFields = new Fields(Buffer.alloc(0), 0, 0)
 const writer = new MessageWriter()
 const OK_RESULT = Buffer.from(writeStatus(writer.begin(), OK, RESULT.status).finish())
 
-/** Id and handle go back in the response, so it is known where they lie. */
+/** The response echoes id and handle, so the entry keeps their byte ranges. */
 interface AckEntry {
   liteTopic: string
   idStart: number
@@ -54,7 +54,7 @@ interface AckEntry {
   handleStart: number
   handleEnd: number
   handle: Handle | undefined
-  /** Undefined: that of the record which says that the messages are done. */
+  /** Undefined: the result of writing the acknowledgement record. */
   status: Status | undefined
 }
 
@@ -76,7 +76,7 @@ export function acknowledge(call: GrpcCall): void {
     else if (fields.number === REQUEST.entries && entries.push(readEntry(fields)) > MAX_ENTRIES) {
       throw new GrpcError(
         GrpcCode.BAD_REQUEST,
-        `a call acknowledges ${MAX_ENTRIES} messages at most`,
+        `a call can acknowledge at most ${MAX_ENTRIES} messages`,
       )
     }
   }
@@ -88,7 +88,8 @@ export function acknowledge(call: GrpcCall): void {
     const { handleStart, handleEnd } = entry
     const handle = reader.read(handleStart, handleEnd)
     entry.handle = handle
-    if (handle === undefined) entry.status = noHandle(bytes.subarray(handleStart, handleEnd)).status
+    if (handle === undefined)
+      entry.status = invalidHandle(bytes.subarray(handleStart, handleEnd)).status
     else if (handle.brokerName !== brokerName) hasForeign = true
   }
   const request = { bytes, topic, entries }
@@ -123,7 +124,7 @@ function readEntry({ bytes, start: from, end: to }: Fields): AckEntry {
   return entry
 }
 
-/** Each broker group answers for its own entries. */
+/** Each broker group handles its own entries. */
 function divide(call: GrpcCall, request: AckRequest, groups: readonly BrokerGroup[]): void {
   const owners = new Set<BrokerGroup>()
   const entries = request.entries.filter((entry) => {
@@ -166,7 +167,7 @@ function acknowledgeOwn(call: GrpcCall, request: AckRequest): void {
   }
 }
 
-/** Within the time of its receipt, only an earlier acknowledgement can have closed a message. */
+/** Before the receipt expires, only an earlier acknowledgement can have closed a message. */
 function closedStatus(call: GrpcCall, message: PoppedMessage, lite: string): Status | undefined {
   const { popTimeMs, invisibleMs } = message.receipt
   if (call.context.clock.wallMs() >= popTimeMs + invisibleMs) return EXPIRED
@@ -229,7 +230,7 @@ export function changeInvisibleTime(call: GrpcCall): void {
   })
 }
 
-/** Others may have the message at once. */
+/** Makes the message visible to other consumers immediately. */
 export function releaseForRedelivery(call: GrpcCall, message: PoppedMessage): void {
   const { ticket } = call.origin(RequestCode.CHANGE_MESSAGE_INVISIBLETIME, () => {})
   const change = { invisibleMs: 1, isSuspended: true }
@@ -253,7 +254,7 @@ export function forwardMessage(call: GrpcCall): void {
   })
 }
 
-/** Acknowledged only once it is among the dead letters. */
+/** Acknowledges the message only after it is in the dead-letter queue. */
 export function forwardToDeadLetters(
   call: GrpcCall,
   message: PoppedMessage,
@@ -261,7 +262,7 @@ export function forwardToDeadLetters(
 ): void {
   const { context, operations } = call
   const { topic, group, queueId, offset } = message
-  // The queue is authorized, and says where the message is.
+  // The queue is authorized, so take the message's position from it and not from the handle.
   const unit = { physicalOffset: -1, sizeBytes: 0, tagsCode: 0 }
   if (!context.store.queues.find(topic, queueId)?.unitAt(offset, unit)) {
     onDone({ code: INVALID, text: `there is no message ${offset} in queue ${queueId}` })
@@ -269,7 +270,7 @@ export function forwardToDeadLetters(
   }
   const { ticket } = call.origin(RequestCode.CONSUMER_SEND_MSG_BACK, (response) => {
     if (response.code !== ResponseCode.SUCCESS) onDone(statusOf(response))
-    // Were the client told of a failure now, it would make a second dead letter.
+    // Reporting a failure now would make the client create a second dead letter.
     else operations.pop.acknowledge([message], call.origin(ticket.code, () => onDone(OK)).ticket)
   })
   respondLater(context, ticket, () => {

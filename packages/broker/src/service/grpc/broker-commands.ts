@@ -1,6 +1,6 @@
 /**
- * What a broker asks of its clients by itself, as gRPC clients understand it: commands on their
- * telemetry stream. Their answers come there, too.
+ * Converts the broker's requests to clients into commands on a gRPC client's telemetry stream, and
+ * the client's commands back into responses.
  */
 import { MessageWriter } from '@ringledger/grpc'
 import { decodeMessage, jsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
@@ -20,7 +20,7 @@ const CONSUME_RESULTS: ReadonlyMap<number, string> = new Map<number, string>([
 /** Either a certain client, or any producer of a topic. */
 export type Addressee = { readonly clientId: string } | { readonly topic: string }
 
-/** Undefined: gRPC clients know no such request, or the connection does not have that client. */
+/** Undefined if gRPC has no such command, or the client is not on this connection. */
 export function asCommand(
   request: ClientRequest,
   brokerName: string,
@@ -71,7 +71,7 @@ function messageIn(stored: Buffer): Buffer {
   return writer.finish()
 }
 
-/** The answer in a command of the client; undefined: it answers nothing. */
+/** The response in a client's command; undefined if the command is not a response. */
 export function responseIn(command: Proto<'TelemetryCommand'>): ClientResponse | undefined {
   const { status, threadStackTrace: trace, verifyMessageResult } = command
   const nonce = (trace ?? verifyMessageResult)?.nonce

@@ -1,13 +1,13 @@
 /**
- * Which broker groups have a topic, and which of them owns a key, a receipt or a transaction. Owns
- * the rule that all replicas of a cluster put the groups into the same order, that of their names,
- * so that a key leads to one queue wherever a message enters.
+ * Finds the broker groups of a topic, and the owner of a key, receipt handle or transaction.
+ * Invariant: all replicas of a cluster sort the broker groups by name, so that a key maps to the
+ * same queue wherever a message enters.
  */
 import { isWriteable, javaHashCode } from '@ringledger/protocol'
 import type { BrokerRoute, TopicRoute } from '../../shared/cluster-questions.ts'
 import { type GrpcCode, GrpcError } from '../../shared/grpc/status.ts'
 import { ownAddress } from '../../shared/own-host.ts'
-import type { BrokerContext } from '../context/context.ts'
+import type { Needs } from '../context/context.ts'
 import type { GrpcCall } from './grpc-call.ts'
 
 export interface BrokerGroup extends BrokerRoute {
@@ -15,7 +15,7 @@ export interface BrokerGroup extends BrokerRoute {
   readonly isOwn: boolean
 }
 
-/** Calls back at once or soon. What `proceed` throws becomes the call's answer. */
+/** Calls `proceed` immediately or after a route lookup. An exception becomes the response. */
 export function withBrokerGroups(
   call: GrpcCall,
   topic: string,
@@ -32,13 +32,13 @@ export function withBrokerGroups(
 function groupsIn(
   route: TopicRoute | undefined,
   topic: string,
-  { settings, topics }: BrokerContext,
+  { settings, topics }: Needs<'settings' | 'topics'>,
 ): BrokerGroup[] {
   const { brokerName } = settings
   const routes = new Map(route)
   const config = topics.get(topic)
   if (config !== undefined) {
-    // This replica knows its topic first, but `wipeWritePerm` changes the name servers alone.
+    // The local configuration is newer, but `wipeWritePerm` changes only the name servers.
     const { members = [ownAddress(settings)], perm = config.perm } = routes.get(brokerName) ?? {}
     const { readQueueNums, writeQueueNums, attributes } = config
     const messageType = attributes['message.type'] ?? ''
@@ -51,8 +51,8 @@ function groupsIn(
 }
 
 /**
- * Forwards a call that names another broker group. `unknown`: its status when that group cannot be
- * found. False: the call is for this group.
+ * Forwards a call that names another broker group. `unknown`: the status if that broker group has
+ * no route. Returns false if the call is for this broker group.
  */
 export function forwardToOwner(
   call: GrpcCall,
@@ -73,7 +73,7 @@ export function noSuchBrokerGroup(code: GrpcCode, brokerName: string, topic: str
   return new GrpcError(code, `found no route to the broker group ${brokerName} for ${topic}`)
 }
 
-export function takesSends({ perm, writeQueueNums }: BrokerRoute): boolean {
+export function acceptsSends({ perm, writeQueueNums }: BrokerRoute): boolean {
   return isWriteable(perm) && writeQueueNums > 0
 }
 

@@ -1,6 +1,6 @@
 /**
- * Signatures of gRPC clients. They cover the time of the call alone. So the call is signed anew
- * with the secret of the same user, and the access gate admits it like any request.
+ * Verifies gRPC signatures, which cover only the call's timestamp. The call is then re-signed with
+ * the same user's secret, so that the access gate checks it like a remoting request.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto'
 import { ACCESS_KEY_FIELD, ResponseCode, SIGNATURE_FIELD, signatureOf } from '@ringledger/protocol'
@@ -8,7 +8,7 @@ import { readAuthorization } from '../../shared/grpc/call-header.ts'
 import type { Needs } from '../context/context.ts'
 import { type BrokerRequest, RequestError } from '../context/request.ts'
 
-/** A call, signed as other requests are. @throws RequestError */
+/** Returns the call with a remoting signature. @throws RequestError */
 export function withSignature(call: BrokerRequest, { access }: Needs<'access'>): BrokerRequest {
   const { authorization, dateTime = '' } = call.ext
   if (access === undefined || !authorization) return call

@@ -1,7 +1,7 @@
 /**
- * Settings, on which a gRPC client and its broker agree before the client begins. Owns the rule
- * that they come from the request and the configuration of the group alone: every node gives the
- * same, also a new leader that never heard of the client.
+ * The settings that a gRPC client negotiates with its broker at startup. Invariant: they depend
+ * only on the request and the configuration, so every replica returns the same, including a new
+ * leader that has never seen the client.
  */
 import type { Proto, ProtoDraft } from '../../shared/grpc/schema.ts'
 import { type ConsumerGroupConfig, defaultConsumerGroupConfig } from '../../state/configs.ts'
@@ -14,9 +14,9 @@ const PRODUCER_POLICY = {
   exponentialBackoff: { initial: 10, max: 1_000, multiplier: 2 },
 }
 const LONG_POLL_MS = 20_000
-/** Clients in Node.js cannot receive what is as long as their own limit for an answer. */
-const NODE_JS_ROOM_BYTES = 64 * 1_024
-/** The client for Node.js calls its language so. */
+/** Node.js clients cannot receive a body that is as large as their response size limit. */
+const NODE_JS_HEADROOM_BYTES = 64 * 1_024
+/** The language name that the Node.js client reports. */
 export const NODE_JS = 'HTTP'
 /** RocketMQ's limits for the lite topics of a client, and for their names. */
 const LITE_TOPICS = 2_000
@@ -31,8 +31,8 @@ export function agreedSettings(
   const { subscription } = settings
   const common = { ...settings, metric: { on: false } }
   if (subscription === undefined) {
-    const roomBytes = request.ext.language === NODE_JS ? NODE_JS_ROOM_BYTES : 0
-    const maxBodySize = context.settings.maxMessageSize - roomBytes
+    const headroomBytes = request.ext.language === NODE_JS ? NODE_JS_HEADROOM_BYTES : 0
+    const maxBodySize = context.settings.maxMessageSize - headroomBytes
     const publishing = { ...settings.publishing, maxBodySize, validateMessageType: true }
     return { ...common, publishing, backoffPolicy: PRODUCER_POLICY }
   }

@@ -1,7 +1,7 @@
 /**
- * Telemetry, Heartbeat, NotifyClientTermination and SyncLiteSubscription. A gRPC client joins
- * groups as other clients do, through the connection that has its telemetry stream. Owns the rule
- * that a client is known by its user and id: behind a load balancer its calls come on any
+ * Telemetry, Heartbeat, NotifyClientTermination and SyncLiteSubscription. A gRPC client registers
+ * like a remoting client, on the connection of its telemetry stream. Invariant: a client is
+ * identified by user and client id, because behind a load balancer its calls arrive on any
  * connection, and several clients share one.
  */
 import { RequestCode } from '@ringledger/protocol'
@@ -26,9 +26,9 @@ const MAX_KNOWN = 10_000
 const PUSHES: ReadonlySet<number> = new Set([2, 5])
 const NO_BODY = Buffer.alloc(0)
 
-/** What a client sends to or subscribed to. Thousands of clients may have the same. */
+/** A client's topics or subscriptions. Thousands of clients may share one object. */
 interface Membership {
-  /** A producer has no group: the producers of a topic are asked how its transactions ended. */
+  /** gRPC has no producer groups: transaction checks go to the producers of the topic. */
   readonly topics: readonly string[]
   readonly consumer: ConsumerGroupHeartbeat | undefined
 }
@@ -43,7 +43,7 @@ export interface Client {
 export class GrpcClients {
   /** By key. A client has a stream to each of its endpoints, and several may lead here. */
   readonly #byKey = new Map<string, Client[]>()
-  /** By connection and key; the one that was heard of last is at the end. */
+  /** By connection and key, with the most recently active client last. */
   readonly #byConnection = new Map<number, Map<string, Client>>()
   /** By their JSON. */
   readonly #known = new Map<string, Membership>()
@@ -61,8 +61,8 @@ export class GrpcClients {
     const { connectionId } = call.request.ticket
     const { settings } = command
     if (settings === undefined) {
-      const answer = responseIn(command)
-      if (answer !== undefined) call.context.calls.onAnswer(connectionId, answer)
+      const response = responseIn(command)
+      if (response !== undefined) call.context.calls.onAnswer(connectionId, response)
       call.respond(NO_BODY)
       return
     }
@@ -78,7 +78,7 @@ export class GrpcClients {
 
   heartbeat(call: GrpcCall): void {
     const clients = this.#byKey.get(call.clientKey) ?? []
-    // Its settings follow, with its subscriptions, or are at another replica.
+    // The client's settings have not arrived yet, or went to another replica.
     if (clients.length === 0) call.reply(OK)
     for (const client of [...clients]) {
       authorizeMembership(call, client.membership)
@@ -109,7 +109,7 @@ export class GrpcClients {
     return this.#byConnection.has(connectionId)
   }
 
-  /** Of the clients on the connection that fit, the one that is most likely alive. */
+  /** The most recently active matching client on the connection. */
   find(connectionId: number, fits: (client: Client) => boolean): Client | undefined {
     return this.#on(connectionId).findLast(fits)
   }
@@ -121,7 +121,7 @@ export class GrpcClients {
   #membershipOf({ clientType, publishing, subscription }: Proto<'Settings'>): Membership {
     const count = (subscription?.subscriptions ?? publishing?.topics)?.length
     if (count === undefined || count > MAX_TOPICS) {
-      const text = `settings name either topics or subscriptions, and ${MAX_TOPICS} at most`
+      const text = `settings must list either topics or subscriptions, at most ${MAX_TOPICS}`
       throw new GrpcError(GrpcCode.BAD_REQUEST, text)
     }
     const text = JSON.stringify([clientType, subscription ?? publishing?.topics])
@@ -172,15 +172,15 @@ export class GrpcClients {
     }
     const producers = topics.map((topic) => () => topic)
     const consumers = consumer === undefined ? [] : [() => consumer]
-    const origin = call.origin(RequestCode.HEART_BEAT, (answer) => {
-      registerElsewhere(call, topics, () => onDone(statusOf(answer)))
+    const origin = call.origin(RequestCode.HEART_BEAT, (result) => {
+      registerElsewhere(call, topics, () => onDone(statusOf(result)))
     })
-    const answer = joinConsumerGroups(
+    const response = joinConsumerGroups(
       { member, fingerprint: 0, producers, consumers },
       origin,
       context,
     )
-    if (answer !== undefined) context.answer(origin.ticket, answer)
+    if (response !== undefined) context.answer(origin.ticket, response)
   }
 }
 
@@ -208,8 +208,8 @@ function authorizeMembership(call: GrpcCall, { topics, consumer }: Membership): 
 }
 
 /**
- * A producer that has one endpoint for all broker groups has a telemetry stream to one of them. The
- * others ask about its transactions through that one.
+ * A producer with one endpoint for all broker groups has a telemetry stream to only one of them.
+ * The others send their transaction checks through that broker group.
  */
 function registerElsewhere(call: GrpcCall, topics: readonly string[], proceed: () => void): void {
   if (!call.context.settings.grpcKeepClientEndpoints || !call.mayForward || topics.length === 0) {

@@ -1,7 +1,7 @@
 /**
- * Under which addresses gRPC clients find the members of a broker. Owns the rule that clients stay
- * with the addresses by which they came where those that brokers register lead nowhere for them:
- * behind Docker's ports, a NodePort or NAT.
+ * The replica addresses that routes advertise to gRPC clients. Where the registered addresses may
+ * be unreachable (behind Docker port mapping, a NodePort or NAT), clients keep the endpoints
+ * through which they connected.
  */
 import { isIPv4, isIPv6 } from 'node:net'
 import type { ProtoDraft } from '../../shared/grpc/schema.ts'
@@ -21,8 +21,8 @@ export function addressOf(text: string): Address {
 }
 
 /**
- * The client for Node.js joins host and port of all addresses with commas, and looks up the result
- * as one name, which fails. With gRPC's own word for a list in front, it finds all of them.
+ * The Node.js client joins all addresses with commas and resolves the result as one name, which
+ * fails. With gRPC's `ipv4:` prefix it is parsed as a list.
  */
 export function forNodeJs(addresses: readonly Address[]): readonly Address[] {
   const last = addresses.at(-1)
@@ -44,8 +44,8 @@ function schemeOf(addresses: readonly Address[]): number {
 }
 
 /**
- * The members' addresses for a client that came by `asked`; `brokers` has those of every broker of
- * the topic, each with its leader first.
+ * The replica addresses for a client that connected through `asked`. `brokers` has the addresses of
+ * every broker group of the topic, each with its leader first.
  */
 export function addressesFor(
   broker: readonly Address[],
@@ -54,7 +54,7 @@ export function addressesFor(
 ): readonly Address[] {
   const isKnown = ({ host, port }: Address): boolean =>
     brokers.some((members) => members.some((one) => one.host === host && one.port === port))
-  // With several brokers, one of those addresses cannot stand for all.
+  // With several broker groups, the client's endpoints cannot represent all of them.
   if (asked.length === 0 || brokers.length !== 1 || asked.some(isKnown)) return broker
   return asked
 }

@@ -1,7 +1,7 @@
 /**
- * A gRPC call as the broker thread gets it: an admitted request whose body is the client's message.
- * Its handler authorizes what the call touches, and uses the same typed operations as the handlers
- * of remoting requests. Owns the rule that a call is answered once.
+ * A gRPC call on the broker thread: an admitted request whose body is the client's message. Its
+ * handler authorizes the resources that it accesses, and uses the same typed operations as the
+ * remoting handlers. Invariant: a call gets at most one response.
  */
 import { groupNameProblem, ResponseCode, topicNameProblem } from '@ringledger/protocol'
 import { clientKeyOf, type Forwarding, Hop } from '../../shared/grpc/call-header.ts'
@@ -35,10 +35,10 @@ export class GrpcCall {
   readonly context: BrokerContext
   readonly operations: Operations
   readonly request: BrokerRequest
-  /** Nobody waits for the answer any more. */
+  /** The client no longer waits for the response. */
   isCancelled = false
   onEnd: () => void = () => {}
-  /** Of the pop for which it waits. */
+  /** The ticket of the call's long poll. */
   poll: Ticket | undefined
   #forwarding: Forwarding | undefined
   #isResponded = false
@@ -59,7 +59,7 @@ export class GrpcCall {
     return clientKeyOf({ ...this.request.ext, clientId: this.clientId })
   }
 
-  /** How long the client waits for the answer. */
+  /** The client's remaining timeout. */
   get leftMs(): number {
     return Number(this.request.ext.timeoutMs ?? Number.POSITIVE_INFINITY)
   }
@@ -68,12 +68,12 @@ export class GrpcCall {
     return this.request.ext.hop === Hop.FIRST
   }
 
-  /** Only before the call's handler returns; fields of the type `bytes` end with it. */
+  /** Valid only until the call's handler returns, as are fields of the type `bytes`. */
   decode<Name extends MessageName>(name: Name): Proto<Name> {
     return proto.decode(name, this.request.body)
   }
 
-  /** `code`: the request that the call stands for, which white lists name. @throws RequestError */
+  /** `code`: the equivalent remoting request, as allowlists name it. @throws RequestError */
   authorize(code: number, ...needs: Need[]): void {
     const { ticket, caller } = this.request
     for (const need of needs) authorize({ code, ticket, caller }, need, this.context)
@@ -87,7 +87,7 @@ export class GrpcCall {
     this.authorize(code, consumerGroupNeed(group, ['Sub']), topicNeed(topic, ['Sub']))
   }
 
-  /** For an operation. What `onAnswer` throws becomes the call's answer. */
+  /** The origin for an operation. An exception in `onResponse` becomes the call's response. */
   origin(
     code: number,
     onResponse: (response: Response) => void = (response) => this.reply(statusOf(response)),
@@ -105,12 +105,12 @@ export class GrpcCall {
     this.respond(NO_BODY)
   }
 
-  /** Other broker groups have a part in the call, besides that of this one. */
+  /** Forwards the call to other broker groups in addition to handling it here. */
   forwardToo(forwarding: Forwarding): void {
     if (forwarding.groups.length > 0) this.#forwarding = forwarding
   }
 
-  /** Answers with a status alone, which every response has in the same field. */
+  /** Responds with only a status, which is the same field in every response type. */
   reply(status: Status): void {
     this.respond(framed('Response', { status }))
   }

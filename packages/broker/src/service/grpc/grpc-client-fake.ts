@@ -1,4 +1,4 @@
-/** A gRPC client on a `TestBroker`: it writes calls, and reads the messages of the answers. */
+/** A gRPC client for a `TestBroker`: encodes calls and decodes responses. */
 import { Fields, MESSAGE_PREFIX_BYTES, MessageWriter } from '@ringledger/grpc'
 import type { NodeSettings } from '../../settings/node-settings.ts'
 import { defaultTopicConfig, type TopicConfig } from '../../state/configs.ts'
@@ -43,7 +43,7 @@ export function resource(writer: MessageWriter, field: number, name: string): Me
   return writer.text(2, name).wrap(field, from)
 }
 
-/** Undefined while there is no answer. */
+/** Posts a call without running the broker, and returns its opaque. */
 export function postCall(
   broker: TestBroker,
   method: string,

@@ -1,7 +1,7 @@
 /**
- * Answers the calls of RocketMQ 5's clients, which speak gRPC. The thread with the client's socket
- * passes each call on as a request (`GRPC_CALL`), and forwards it where the response names other
- * broker groups. Owns the rule that a call has the rights of the user who signed it, and no others.
+ * Handles the gRPC calls of RocketMQ 5 clients. The thread that owns the client's socket passes
+ * each call here as a `GRPC_CALL` request, and forwards it if the response names other broker
+ * groups. Invariant: a call has exactly the permissions of the user who signed it.
  */
 import { RequestCode } from '@ringledger/protocol'
 import { GrpcCode, OK } from '../../shared/grpc/status.ts'
@@ -23,7 +23,7 @@ export class GrpcService implements BrokerService {
   readonly nextMs: number = Number.POSITIVE_INFINITY
   readonly #context: BrokerContext
   readonly #clients = new GrpcClients()
-  /** Calls that wait for messages, by connection and the name that the client's node gave them. */
+  /** Pending receives, by connection and the name that the client's replica assigned. */
   readonly #receiving = new Map<number, Map<string, GrpcCall>>()
   readonly #operations: Operations
   /** By method name. */
@@ -63,7 +63,7 @@ export class GrpcService implements BrokerService {
     }
   }
 
-  /** Connections of producers that speak gRPC. */
+  /** The connections of gRPC producers. */
   get producers(): ReadonlySet<number> {
     return this.#clients.producers
   }
@@ -72,7 +72,7 @@ export class GrpcService implements BrokerService {
     return false
   }
 
-  /** Of a client, or of a follower that has handed on calls. */
+  /** The connection belongs to a client, or to a follower that forwarded calls. */
   onClosed(connectionId: number): void {
     this.#clients.onClosed(connectionId)
     for (const call of this.#receiving.get(connectionId)?.values() ?? []) call.isCancelled = true
@@ -93,7 +93,7 @@ export class GrpcService implements BrokerService {
     receiveMessage(call)
   }
 
-  /** The client has given the call up. What comes for it is not given out. */
+  /** The client cancelled the call, so no messages are delivered for it. */
   #cancel(call: GrpcCall): void {
     const { ticket, ext } = call.request
     const waiting = this.#receiving.get(ticket.connectionId)?.get(ext.callName ?? '')
@@ -109,10 +109,14 @@ export class GrpcService implements BrokerService {
   #onCall(request: BrokerRequest): undefined {
     const call = new GrpcCall(request, this.#context, this.#operations)
     const { method = '' } = request.ext
-    const response = GrpcService.calls.get(method)
+    const handler = GrpcService.calls.get(method)
     call.attempt(() => {
-      if (response !== undefined) response(call, this)
-      else call.reply({ code: GrpcCode.NOT_IMPLEMENTED, text: `there is no call ${method}` })
+      if (handler !== undefined) handler(call, this)
+      else
+        call.reply({
+          code: GrpcCode.NOT_IMPLEMENTED,
+          text: `the method ${method} is not implemented`,
+        })
     })
   }
 }

@@ -1,6 +1,6 @@
 /**
- * A stored message where it lies, with its properties found. Those that the system knows have a
- * number each, so nobody makes texts of their names: consumers get thousands of messages a second.
+ * A zero-copy view of a stored message and its properties. System properties are looked up by
+ * number, so that delivery allocates no strings for their names.
  */
 import { LedgerError } from '@ringledger/base'
 import {
@@ -59,7 +59,7 @@ function numberOfName(bytes: Buffer, start: number, end: number): number {
   return -1
 }
 
-/** The number of a property, to ask for it again and again. */
+/** The number of a system property, for repeated lookups. */
 export function systemProperty(name: SystemName): number {
   return NUMBERS.get(name) as number
 }

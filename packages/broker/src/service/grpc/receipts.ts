@@ -1,13 +1,13 @@
 /**
- * The handle that a gRPC client gets with a message and gives back with its acknowledgement: the
- * receipt of RocketMQ's other clients, and behind it where the message lies in the log, as
- * RocketMQ's proxy writes it. So a client may change between a proxy and a broker.
+ * Receipt handles of gRPC clients: the receipt of remoting clients followed by the message's
+ * physical offset, in the format of RocketMQ's proxy. So a client can switch between a proxy and a
+ * broker.
  */
 import { GrpcCode, GrpcError } from '../../shared/grpc/status.ts'
 import type { PoppedMessage } from '../pop/acknowledgements.ts'
 import { markedTopic, type Receipt, receiptText } from '../pop/receipt.ts'
 
-/** Its topic may be one through which the message returned. */
+/** The topic may be a retry topic. */
 export interface Handle extends PoppedMessage {
   readonly brokerName: string
   /** Not to be trusted: the client can write anything there. */
@@ -26,7 +26,7 @@ const ZERO = 0x30
 const MAX_DIGITS = 15
 const MAX_SHOWN_BYTES = 200
 
-/** Consumers give back thousands a second, so handles that begin alike share their `receipt`. */
+/** Parses handles. For speed, consecutive handles with the same prefix share one `receipt`. */
 export class HandleReader {
   readonly #bytes: Buffer
   readonly #topic: string
@@ -87,13 +87,13 @@ export class HandleReader {
 export function readHandle(text: string, topic: string, group: string): Handle {
   const bytes = Buffer.from(text)
   const handle = new HandleReader(bytes, topic, group).read(0, bytes.length)
-  if (handle === undefined) throw noHandle(bytes)
+  if (handle === undefined) throw invalidHandle(bytes)
   return handle
 }
 
-export function noHandle(bytes: Buffer): GrpcError {
+export function invalidHandle(bytes: Buffer): GrpcError {
   const text = bytes.toString('utf8', 0, MAX_SHOWN_BYTES)
-  return new GrpcError(GrpcCode.INVALID_RECEIPT_HANDLE, `'${text}' is no receipt of a message`)
+  return new GrpcError(GrpcCode.INVALID_RECEIPT_HANDLE, `'${text}' is not a valid receipt handle`)
 }
 
 /** Of the number that ends at `end` and follows a space; -1: there is none. */

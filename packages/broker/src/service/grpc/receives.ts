@@ -1,6 +1,6 @@
 /**
- * ReceiveMessage: a pop, whose messages are turned into those of gRPC. A message that was tried as
- * often as its group allows goes to the dead letters instead.
+ * ReceiveMessage: pops messages and converts them to gRPC messages. A message that has exhausted
+ * its consumer group's retries goes to the dead-letter queue instead.
  */
 import { MessageWriter } from '@ringledger/grpc'
 import {
@@ -41,42 +41,41 @@ const RESPONSE = proto.numbers('ReceiveMessageResponse')
 const ANY_QUEUE = -1
 const MAX_POLL_MS = 20_000
 /**
- * A push consumer that ends waits for the answers to its last polls, and tells the broker after
- * that. So polls are short, unless that means more empty answers a second than these.
+ * A push consumer that shuts down waits for its last long polls before it notifies the broker. So
+ * polls are short, unless that would exceed this rate of empty responses.
  */
 const SHORT_POLL_MS = 2_000
 const EMPTY_RESPONSES_A_SECOND = 100
-/** What the response needs on its way, before the client's own time is over. */
+/** The time reserved for the response to reach the client before its deadline. */
 const MIN_RESERVE_MS = 200
 /** Half of the time that clients add to their wait by default, as with RocketMQ's proxy. */
 const RESERVE_MS = 1_500
 /**
- * Push consumers leave it to the broker how long a message is theirs, and it is renewed for them,
- * for the first time after four seconds. If a leader dies before its answer arrives, nobody does,
- * and others get the message after this time. A consumer of the leader that died has so long for
- * what it got last.
+ * The initial invisibility timeout for push consumers. The broker renews it, first after 4 s. If
+ * the leader crashes before its response arrives, nothing renews it, and the message is redelivered
+ * after this time. Consumers of a crashed leader have this long to process their last messages.
  */
 const UNRENEWED_MS = 10_000
-/** Messages behind so many decompressed bytes are left to the next receive. */
+/** Once this many bytes are decompressed, further messages are left for the next receive. */
 const MAX_DECOMPRESSED_BYTES = 4 * 1_024 * 1_024
 const NOTHING = { code: GrpcCode.MESSAGE_NOT_FOUND, text: 'there is no new message' }
-const ENDED_EARLY = { code: GrpcCode.INTERNAL_SERVER_ERROR, text: 'the poll has ended early' }
+const ENDED_EARLY = { code: GrpcCode.INTERNAL_SERVER_ERROR, text: 'the long poll ended early' }
 
-/** Each answer is made, and copied to its place, before the next one. */
+/** Reused: each response is encoded and copied out before the next one. */
 const writer = new MessageWriter()
 const view = new MessageView()
 
 type ReceiveRequest = Proto<'ReceiveMessageRequest'>
 
 /** A message of a pop. */
-interface PopScanResult extends PoppedMessage {
+interface ReceivedMessage extends PoppedMessage {
   readonly bytes: Buffer
   readonly start: number
-  /** How the handles of its queue begin. */
+  /** The common prefix of its queue's receipt handles. */
   readonly handleStart: Buffer
   /** 1 for the first time. */
   readonly attempt: number
-  /** Instead of the stored one. */
+  /** The decompressed body, which replaces the stored one. */
   readonly body: Buffer | undefined
 }
 
@@ -94,7 +93,7 @@ export function receiveMessage(call: GrpcCall): void {
     return
   }
   withBrokerGroups(call, topic.name, (groups) => {
-    // As with RocketMQ's proxy, any broker group stands in for one that is not in the route.
+    // As in RocketMQ's proxy, any broker group substitutes for one that is not in the route.
     const readable = groups.filter(({ perm }) => isReadable(perm))
     const owner =
       readable.find(({ name }) => name === broker.name) ??
@@ -113,12 +112,12 @@ function pop(call: GrpcCall, wanted: ReceiveRequest, code: number): void {
   const maxMessages = Math.max(1, Math.min(wanted.batchSize, MAX_MESSAGES_PER_POP))
   const attemptId = checkId('the attempt id', wanted.attemptId || undefined)
   const waitMs = pollTimeOf(call, wanted)
-  const origin = call.origin(code, (answer) => {
-    const isEmpty = answer.code === ResponseCode.POLLING_TIMEOUT
-    call.reply(isEmpty ? emptyStatus(call, wanted) : statusOf(answer))
+  const origin = call.origin(code, (response) => {
+    const isEmpty = response.code === ResponseCode.POLLING_TIMEOUT
+    call.reply(isEmpty ? emptyStatus(call, wanted) : statusOf(response))
   })
   const onPopped = (popped: Popped): void => {
-    call.attempt(() => deliver(call, wanted, foundIn(call, group, popped, invisibleMs)))
+    call.attempt(() => deliver(call, wanted, receivedMessagesOf(call, group, popped, invisibleMs)))
   }
   call.poll = origin.ticket
   if (code === RequestCode.POP_LITE_MESSAGE) {
@@ -126,13 +125,13 @@ function pop(call: GrpcCall, wanted: ReceiveRequest, code: number): void {
     operations.lite.pop(lite, origin, onPopped)
     return
   }
-  // The pop creates a new group.
+  // The consumer group may not exist yet: the pop creates it.
   const isOrdered = call.context.subscriptionGroups.get(group)?.consumeMessageOrderly ?? false
   const { ticket, language, version } = request
   const parameters = {
     group,
     topic,
-    // A push consumer has a poll for each queue. A simple one names one queue after the other.
+    // A push consumer polls each queue. A simple consumer rotates through the queues.
     queueId: isOrdered && autoRenew ? messageQueue.id : ANY_QUEUE,
     waitMs,
     expression: filterExpression.expression,
@@ -140,7 +139,7 @@ function pop(call: GrpcCall, wanted: ReceiveRequest, code: number): void {
     client: { connectionId: ticket.connectionId, clientId, language, version },
     maxMessages,
     invisibleMs,
-    // A new group begins with what comes from now on, as with the proxy.
+    // A new consumer group starts at the end of the queue, as with the proxy.
     fromFirst: false,
     isOrdered,
     attemptId,
@@ -156,14 +155,14 @@ function pollTimeOf({ context, leftMs }: GrpcCall, wanted: ReceiveRequest): numb
   return Math.min(wantedMs, Math.max(SHORT_POLL_MS, (1_000 * waiting) / EMPTY_RESPONSES_A_SECOND))
 }
 
-function foundIn(
+function receivedMessagesOf(
   call: GrpcCall,
   group: string,
   popped: Popped,
   invisibleMs: number,
-): PopScanResult[] {
+): ReceivedMessage[] {
   const { popTimeMs, reviveQueueId } = popped
-  const found: PopScanResult[] = []
+  const found: ReceivedMessage[] = []
   let decompressedBytes = 0
   for (const queue of popped.queues) {
     const { topic, queueId, offsets, counts, bytes } = queue
@@ -207,11 +206,11 @@ function handleStartOf(
   return Buffer.from(`${startOffset} ${times} ${topicMark(topic)} ${broker} ${queueId} `)
 }
 
-function deliver(call: GrpcCall, wanted: ReceiveRequest, found: readonly PopScanResult[]): void {
+function deliver(call: GrpcCall, wanted: ReceiveRequest, found: readonly ReceivedMessage[]): void {
   const { clock, subscriptionGroups } = call.context
   const [group, topic] = [wanted.group.name, wanted.messageQueue.topic.name]
   const retries = subscriptionGroups.get(group)?.retryMaxTimes ?? -1
-  const isDead = ({ attempt }: PopScanResult): boolean => retries >= 0 && attempt > retries + 1
+  const isDead = ({ attempt }: ReceivedMessage): boolean => retries >= 0 && attempt > retries + 1
   const alive = found.filter((one) => !isDead(one)).reverse()
   const { language } = call.request.ext
   writer.begin().time(RESPONSE.deliveryTimestamp, clock.wallMs()).prefix(0)
@@ -232,8 +231,8 @@ function deliver(call: GrpcCall, wanted: ReceiveRequest, found: readonly PopScan
   for (const one of found) if (isDead(one)) forwardToDeadLetters(call, one, () => {})
 }
 
-/** For the replica with the client's connection, which renews them. */
-function renewedText(group: string, topic: string, found: readonly PopScanResult[]): string {
+/** The handles to renew, for the replica that has the client's connection. */
+function renewedText(group: string, topic: string, found: readonly ReceivedMessage[]): string {
   const handles = found.map(({ handleStart, offset, bytes, start }) => {
     return `${handleStart.toString()}${offset} ${msgPhysicalOffset(bytes, start)}`
   })
@@ -242,7 +241,7 @@ function renewedText(group: string, topic: string, found: readonly PopScanResult
   return JSON.stringify({ group, topic, handles, liteTopics } satisfies ReceivedMessages)
 }
 
-/** After OK a client asks again without a pause, so the poll must have taken a while. */
+/** After OK a client polls again immediately, so OK is returned only after a long poll. */
 function emptyStatus(call: GrpcCall, wanted: ReceiveRequest): Status {
   if (!wanted.autoRenew || !missesNotFound(call.request.ext.language)) return NOTHING
   const hasWaited = !call.context.held.isDraining && pollTimeOf(call, wanted) >= SHORT_POLL_MS

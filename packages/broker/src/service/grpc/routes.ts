@@ -1,6 +1,6 @@
 /**
- * QueryRoute and QueryAssignment. Each queue has all members of its broker as addresses, the leader
- * first, so that a client goes on by itself when one of them dies.
+ * QueryRoute and QueryAssignment. Each queue lists all replicas of its broker group as addresses,
+ * leader first, so that a client fails over automatically.
  */
 import { isReadable, isWriteable, RequestCode } from '@ringledger/protocol'
 import { typesOf } from '../../shared/grpc/message-types.ts'
@@ -38,14 +38,15 @@ export function queryRoute(call: GrpcCall): void {
   })
 }
 
-/** Any queue of each broker; only a group that consumes in order has to know them. */
+/** Assigns "any queue" of each broker group; only orderly consumer groups get individual queues. */
 export function queryAssignment(call: GrpcCall): void {
   const request = call.decode('QueryAssignmentRequest')
   call.authorizeConsumer(RequestCode.QUERY_ASSIGNMENT, request.group.name, request.topic.name)
   withBrokers(call, request, (brokers) => {
     const group = call.context.subscriptionGroups.get(request.group.name)
     const readable = brokers.filter((one) => isReadable(one.perm) && one.readQueueNums > 0)
-    if (readable.length === 0) throw new GrpcError(GrpcCode.FORBIDDEN, 'no queue can be read')
+    if (readable.length === 0)
+      throw new GrpcError(GrpcCode.FORBIDDEN, 'the topic has no readable queue')
     const assignments = readable.flatMap(({ queue, perm, readQueueNums }) => {
       const permission = permissionOf(true, isWriteable(perm))
       const ids = group?.consumeMessageOrderly ? [...Array(readQueueNums).keys()] : [ANY_QUEUE]

@@ -1,6 +1,7 @@
 /**
- * SendMessage, RecallMessage and EndTransaction. The id of a transaction holds what its end needs,
- * so any replica of any broker group can take that, also after this one is gone.
+ * SendMessage, RecallMessage and EndTransaction. A transaction id contains everything needed to
+ * commit or roll back, so any replica of any broker group can accept EndTransaction, even after
+ * this one has failed.
  */
 import { PropertyName, RequestCode, SystemTopic } from '@ringledger/protocol'
 import { framed, type ProtoDraft } from '../../shared/grpc/schema.ts'
@@ -22,11 +23,11 @@ import { recall } from '../timers/recall.ts'
 import { readRecallHandle } from '../timers/timer-message.ts'
 import { isLiteName } from '../topics/lite-names.ts'
 import {
+  acceptsSends,
   type BrokerGroup,
   consistentHash,
   forwardToOwner,
   queueOfKey,
-  takesSends,
   withBrokerGroups,
 } from './broker-groups.ts'
 import { checkTopicName, type GrpcCall } from './grpc-call.ts'
@@ -57,7 +58,7 @@ export function sendMessage(call: GrpcCall): void {
   let isRouted = false
   withBrokerGroups(call, topic, (groups) => {
     isRouted = true
-    route(call, messages, groups.filter(takesSends))
+    route(call, messages, groups.filter(acceptsSends))
   })
   if (!isRouted) messages = messages.map((sent) => ({ ...sent, body: Buffer.from(sent.body) }))
 }
@@ -66,7 +67,10 @@ function readMessages(call: GrpcCall): SentMessage[] {
   const { messages } = call.decode('SendMessageRequest')
   const topic = messages[0]?.topic.name
   if (topic === undefined || messages.length > MAX_MESSAGES) {
-    throw new GrpcError(GrpcCode.MESSAGE_CORRUPTED, `a call has 1 to ${MAX_MESSAGES} messages`)
+    throw new GrpcError(
+      GrpcCode.MESSAGE_CORRUPTED,
+      `a call must have 1 to ${MAX_MESSAGES} messages`,
+    )
   }
   checkTopicName(topic)
   const { settings, clock } = call.context
@@ -74,7 +78,10 @@ function readMessages(call: GrpcCall): SentMessage[] {
   return messages.map((message) => {
     const { deliveryTimestamp = 0, liteTopic } = message.systemProperties
     if (message.topic.name !== topic) {
-      throw new GrpcError(GrpcCode.MESSAGE_CORRUPTED, 'the messages of a call have one topic')
+      throw new GrpcError(
+        GrpcCode.MESSAGE_CORRUPTED,
+        'all messages of a call must have the same topic',
+      )
     }
     if (message.body.length > maxMessageSize) {
       const text = `the body has ${message.body.length} bytes, maxMessageSize is ${maxMessageSize}`
@@ -85,7 +92,7 @@ function readMessages(call: GrpcCall): SentMessage[] {
       throw new GrpcError(GrpcCode.ILLEGAL_DELIVERY_TIME, text)
     }
     if (liteTopic !== '' && !isLiteName(liteTopic)) {
-      const text = 'the name of a lite topic has only letters, digits, - and _'
+      const text = 'a lite topic name may contain only letters, digits, - and _'
       throw new GrpcError(GrpcCode.ILLEGAL_LITE_TOPIC, text)
     }
     return readMessage(message)
@@ -97,7 +104,9 @@ function keyOf({ properties }: SentMessage): string | undefined {
   return properties.get(PropertyName.LITE_TOPIC) ?? properties.get(PropertyName.SHARDING_KEY)
 }
 
-/** The messages of a call stay together. Without a key they stay here, if this group takes them. */
+/**
+ * A call's messages stay together. Without a key they stay here if this broker group is writable.
+ */
 function route(call: GrpcCall, messages: SentMessage[], open: readonly BrokerGroup[]): void {
   const key = keyOf(messages[0] as SentMessage)
   const own = open.find(({ isOwn }) => isOwn)
@@ -108,7 +117,7 @@ function route(call: GrpcCall, messages: SentMessage[], open: readonly BrokerGro
   } else call.forward({ groups: [target.members], queueId: keyed?.queueId })
 }
 
-/** `queueId`: for the key of the first message. `writeQueues`: of this group; 0: it is closed. */
+/** `queueId`: for the first message's key. `writeQueues`: of this broker group; 0: not writable. */
 function store(
   call: GrpcCall,
   messages: readonly SentMessage[],
@@ -125,7 +134,7 @@ function store(
     waiting -= 1
     if (waiting > 0) return
     const status = commonStatus(entries.map((entry) => entry.status))
-    // For the thread with the client's socket, which can then do without this one.
+    // Lets the thread that owns the client's socket use the fast path for later sends.
     const ext = status === OK ? { topic, writeQueues: String(writeQueues) } : undefined
     call.respond(framed('SendMessageResponse', { status, entries }), ext)
   }
@@ -200,10 +209,10 @@ export function endTransaction(call: GrpcCall): void {
   call.authorize(RequestCode.END_TRANSACTION, topicNeed(topic, ['Pub']))
   const [, uniqueKey, owner, halfOffset, physicalOffset] = TRANSACTION_ID.exec(transactionId) ?? []
   if (uniqueKey === undefined || !Number.isSafeInteger(Number(physicalOffset))) {
-    const reason = `'${transactionId}' is no transaction of this cluster`
+    const reason = `'${transactionId}' is not a transaction id of this cluster`
     throw new GrpcError(GrpcCode.INVALID_TRANSACTION_ID, reason)
   }
-  // The producer does not know yet. It will be asked.
+  // The outcome is still unknown. A transaction check will follow.
   if (resolution !== Resolution.COMMIT && resolution !== Resolution.ROLLBACK) {
     call.reply(OK)
     return

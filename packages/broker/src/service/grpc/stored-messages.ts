@@ -1,4 +1,4 @@
-/** Stored messages as gRPC clients get them. */
+/** Encodes stored messages as gRPC messages. */
 import { hash } from 'node:crypto'
 import { crc32 } from 'node:zlib'
 import type { MessageWriter } from '@ringledger/grpc'
@@ -48,7 +48,7 @@ const DEAD_ID = systemProperty(PropertyName.DLQ_ORIGIN_MESSAGE_ID)
 const MAX_PRIORITY = 2_147_483_647
 
 export interface Delivery {
-  /** The topic that the client asked for. */
+  /** The topic that the client requested. */
   readonly topic: string
   /** The handle without the message's offsets in its queue and in the log. */
   readonly handleStart: Uint8Array
@@ -56,7 +56,7 @@ export interface Delivery {
   readonly invisibleMs: number
   /** 1 for the first time. */
   readonly attempt: number
-  /** As the client calls its own. */
+  /** The language that the client reports. */
   readonly language: string | undefined
 }
 
@@ -99,8 +99,8 @@ export function writeMessage(
 }
 
 /**
- * All clients write a SHA-1 in the same way, which they do not with a CRC32. That costs less, and
- * Java's is known: upper case, so that only leading zeros could differ.
+ * All clients format a SHA-1 alike, but not a CRC32. CRC32 is cheaper, so Java clients get it:
+ * their format is upper case, and only leading zeros could differ.
  */
 function writeDigest(writer: MessageWriter, body: Buffer, language: string | undefined): void {
   const from = writer.sizeBytes
@@ -140,7 +140,7 @@ function writeSystemProperties(
   writeProperty(writer, SYSTEM.tag, message, TAGS)
 }
 
-/** Without a string, whose making and encoding would be the largest part of a delivery. */
+/** Avoids a string, whose creation and encoding would dominate the cost of a delivery. */
 function writeHandle(writer: MessageWriter, delivery: Delivery, physicalOffset: number): void {
   const from = writer.sizeBytes
   writer.digits(physicalOffset, 10).raw(ONE_SPACE).digits(delivery.offset, 10)

@@ -1,9 +1,9 @@
 /**
- * Tells the threads with clients' sockets where this node hands on what only the leader can do: to
- * the leader that it follows. Its address is in the first entry of its term. A node that has left
- * the group goes on with that, because clients keep their routes for a while; the name servers tell
- * it who leads. For
- * the same reason the leader of a new group first hands on to another group.
+ * Sets the address to which the threads with client sockets forward leader-only requests. A
+ * follower forwards to its leader, whose address is in the first entry of the term. A removed
+ * replica keeps forwarding, because clients cache their routes; it gets the current leader from the
+ * name servers. For the same reason, the leader of a new broker group initially forwards to another
+ * broker group.
  */
 import type { Clock } from '@ringledger/base'
 import type { RaftGroupView } from '@ringledger/engine/internal'
@@ -17,7 +17,7 @@ import type { BrokerReport } from '../context/report.ts'
 import type { StateView } from '../context/store-view.ts'
 
 const NOT_FOLLOWING = -1
-/** A node that has left asks so often who leads, until no client has a route with it any more. */
+/** A removed replica polls for the leader at this interval, until cached routes have expired. */
 const ASK_EVERY_MS = 200
 const ASK_FOR_MS = 120_000
 
@@ -40,14 +40,14 @@ export class ForwardingTarget implements BrokerService {
   nextMs: number = Number.POSITIVE_INFINITY
   readonly #parts: ForwardingTargetDependencies
   readonly #ask: BrokerReport['askCluster']
-  /** Term of the leader that this node follows. */
+  /** The term of the leader that this replica follows. */
   #followedTerm = NOT_FOLLOWING
-  /** What the other threads were told last. */
+  /** The target last sent to the other threads. */
   #target = NOBODY
-  /** The group that helps this one while clients learn of it. */
+  /** The broker group that takes this one's requests until clients have the new route. */
   #helper = NOBODY
   #isServing = false
-  /** The leader that was followed last, or that the name servers have named since. */
+  /** The last followed leader, or a newer one from the name servers. */
   #lastLeader = ''
   #hasLeft = false
   #asksUntilMs = Number.NEGATIVE_INFINITY
@@ -62,9 +62,9 @@ export class ForwardingTarget implements BrokerService {
 
   duty(nowMs: number): boolean {
     if (nowMs < this.nextMs) return false
-    // The answer plans the next question, so that none pile up at a slow name server.
+    // The response schedules the next query, so that none pile up at a slow name server.
     this.nextMs = Number.POSITIVE_INFINITY
-    // Every group has a topic of its own name.
+    // Every broker group has a topic with its own name.
     this.#ask({ routes: [this.#parts.settings.brokerName], consumers: [] })
     return false
   }
@@ -73,11 +73,11 @@ export class ForwardingTarget implements BrokerService {
     if (!this.#hasLeft) return
     const { brokerName } = this.#parts.settings
     this.#lastLeader = routes.get(brokerName)?.get(brokerName)?.members[0] ?? this.#lastLeader
-    this.#planQuestion()
+    this.#scheduleQuery()
     this.#update()
   }
 
-  #planQuestion(): void {
+  #scheduleQuery(): void {
     const atMs = this.#parts.clock.monotonicMs() + ASK_EVERY_MS
     if (atMs < this.#asksUntilMs) this.nextMs = Math.min(this.nextMs, atMs)
   }
@@ -92,7 +92,7 @@ export class ForwardingTarget implements BrokerService {
     this.#update()
   }
 
-  /** Counts while this node leads; an empty address: it does everything by itself. */
+  /** Applies while this replica is the leader. An empty address turns forwarding off. */
   setHelper(address: string, relayed: ForwardedKinds): void {
     this.#helper = { address, relayed }
     this.#update()
@@ -110,10 +110,10 @@ export class ForwardingTarget implements BrokerService {
   onMembers(question: number, _refusal: string, { members }: RaftGroupView): void {
     if (question !== MEMBERS_CHANGED) return
     this.#hasLeft = !members.some(({ id }) => id === this.#parts.settings.dLegerSelfId)
-    // One that never had a leader is about to join.
+    // A replica that never had a leader is about to join.
     if (this.#hasLeft && this.#lastLeader !== '') {
       this.#asksUntilMs = this.#parts.clock.monotonicMs() + ASK_FOR_MS
-      this.#planQuestion()
+      this.#scheduleQuery()
     }
     this.#update()
   }

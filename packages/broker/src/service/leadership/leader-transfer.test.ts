@@ -42,7 +42,7 @@ test('a transfer that fails is answered with the reason, and a second one at the
   broker.run()
   const response = broker.answerTo(opaque)
   assert.equal(response?.code, ResponseCode.CONTROLLER_ELECT_MASTER_FAILED)
-  assert.match(response?.remark ?? '', /not handed over: n1 is not connected/)
+  assert.match(response?.remark ?? '', /transfer failed: n1 is not connected/)
 })
 
 test('it is a failure if another node becomes leader, or none', (t) => {
@@ -50,7 +50,10 @@ test('it is a failure if another node becomes leader, or none', (t) => {
   const wanted = broker.post({ code: ELECT, ext: { brokerId: '2' } })
   broker.run()
   follow(broker, 'n2')
-  assert.match(broker.answerTo(wanted)?.remark ?? '', /n2 leads now, which was not wanted/)
+  assert.match(
+    broker.answerTo(wanted)?.remark ?? '',
+    /n2 became the leader instead of the requested replica/,
+  )
   broker.lead(3)
   const unseen = broker.post({ code: ELECT })
   broker.run()

@@ -1,18 +1,19 @@
 /**
- * Who leads the group, asked and changed the way RocketMQ asks its controller: a broker is the
- * controller of its own group. 1005 tells the leader, 1002 makes a follower the leader. Invariant:
- * a request to change the leader is answered once, at the latest after `LIMIT_MS`.
+ * Leader lookup and leadership transfer through RocketMQ's controller requests: a broker acts as
+ * the controller of its own broker group. CONTROLLER_GET_METADATA_INFO (1005) returns the leader,
+ * and CONTROLLER_ELECT_MASTER (1002) transfers leadership to a follower. Invariant: a transfer
+ * request gets exactly one response, within `LIMIT_MS`.
  */
 import { extLong, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { followerBrokerId } from '../../settings/node-settings.ts'
 import type { RoleName } from '../../shared/core-port-api.ts'
 import { ownAddress } from '../../shared/own-host.ts'
 import type { BrokerService } from '../context/broker-service.ts'
-import type { BrokerContext, Handler } from '../context/context.ts'
+import type { Handler, Needs } from '../context/context.ts'
 import { type BrokerRequest, RequestError, type Response, type Ticket } from '../context/request.ts'
 import { whoLeads } from '../context/role.ts'
 
-/** The core thread gives up far earlier. */
+/** The core thread times out much earlier. */
 const LIMIT_MS = 3_000
 const ANY_BROKER = -1
 
@@ -22,13 +23,15 @@ interface Transfer {
   readonly deadlineMs: number
 }
 
+type Context = Needs<'answer' | 'clock' | 'port' | 'role' | 'settings'>
+
 export class LeaderTransfer implements BrokerService {
   readonly runsOn = 'every node'
-  readonly #context: BrokerContext
+  readonly #context: Context
   /** One at a time. */
   #transfer: Transfer | undefined
 
-  constructor(context: BrokerContext) {
+  constructor(context: Context) {
     this.#context = context
   }
 
@@ -47,7 +50,7 @@ export class LeaderTransfer implements BrokerService {
     return true
   }
 
-  /** After a success the transfer ends with the role that names the new leader. */
+  /** A successful transfer completes in `onRole`, when the new leader is known. */
   onTransferEnded(done: boolean, reason: string): void {
     if (!done) this.#fail(reason)
   }
@@ -57,7 +60,7 @@ export class LeaderTransfer implements BrokerService {
     if (transfer === undefined || role !== 'follower' || leaderId === '') return
     const leader = followerBrokerId(leaderId)
     if (transfer.brokerId !== ANY_BROKER && transfer.brokerId !== leader) {
-      this.#fail(`${leaderId} leads now, which was not wanted`)
+      this.#fail(`${leaderId} became the leader instead of the requested replica`)
       return
     }
     this.#transfer = undefined
@@ -72,7 +75,7 @@ export class LeaderTransfer implements BrokerService {
     const brokerId = wanted < 0 ? ANY_BROKER : wanted
     const leader = followerBrokerId(role.leaderId)
     if (brokerId === 0 || brokerId === leader) return electedResponse(leader, role.term)
-    if (this.#transfer !== undefined) throw notHandedOver('another transfer is under way')
+    if (this.#transfer !== undefined) throw transferFailed('another transfer is in progress')
     const deadlineMs = clock.monotonicMs() + LIMIT_MS
     this.#transfer = { ticket: request.ticket, brokerId, deadlineMs }
     port.transfer(brokerId)
@@ -106,7 +109,7 @@ export class LeaderTransfer implements BrokerService {
     if (role.serving) return
     throw new RequestError(
       ResponseCode.CONTROLLER_NOT_LEADER,
-      `this broker does not lead: ${whoLeads(role.leaderId)}`,
+      `this broker is not the leader: ${whoLeads(role.leaderId)}`,
     )
   }
 
@@ -114,12 +117,12 @@ export class LeaderTransfer implements BrokerService {
     const transfer = this.#transfer
     if (transfer === undefined) return
     this.#transfer = undefined
-    const { code, message } = notHandedOver(reason)
+    const { code, message } = transferFailed(reason)
     this.#context.answer(transfer.ticket, { code, remark: message })
   }
 }
 
-/** Who leads, as a controller of RocketMQ answers; the epoch is the Raft term. */
+/** The leader, in the format of RocketMQ's controller; the epoch is the Raft term. */
 function electedResponse(brokerId: number, term: number): Response {
   const ext = {
     masterBrokerId: String(brokerId),
@@ -129,10 +132,10 @@ function electedResponse(brokerId: number, term: number): Response {
   return { code: ResponseCode.SUCCESS, ext }
 }
 
-function notHandedOver(reason: string): RequestError {
+function transferFailed(reason: string): RequestError {
   return new RequestError(
     ResponseCode.CONTROLLER_ELECT_MASTER_FAILED,
-    `leadership was not handed over: ${reason}`,
+    `leadership transfer failed: ${reason}`,
   )
 }
 

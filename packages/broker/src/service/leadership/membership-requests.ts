@@ -1,32 +1,35 @@
 /**
- * Shows the members of the group, and has the leader take one step of a change: add a learner, give
- * it a vote, remove a member. The tool that asks decides on the steps (`MembershipGoal`).
- * Invariant: each request is answered when the core thread has answered it, which it always does.
+ * Returns the broker group's membership configuration, and has the leader apply one membership
+ * change: add a learner, promote it, or remove a replica. The calling tool plans the sequence
+ * (`MembershipGoal`). Invariant: each request gets a response when the core thread replies, which
+ * it always does.
  */
 import type { MembershipChange } from '@ringledger/consensus'
 import type { RaftGroupView } from '@ringledger/engine/internal'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import { checkNodeId } from '../../settings/value-checks.ts'
 import type { BrokerService } from '../context/broker-service.ts'
-import type { BrokerContext, Handler } from '../context/context.ts'
+import type { Handler, Needs } from '../context/context.ts'
 import { type BrokerRequest, RequestError, type Ticket } from '../context/request.ts'
 
-/** Far more than tools ask at a time. */
+/** Far more than tools send concurrently. */
 const MAX_WAITING = 1_000
+
+type Context = Needs<'answer' | 'port' | 'settings' | 'store'>
 
 export class MembershipRequests implements BrokerService {
   readonly runsOn = 'every node'
   readonly nextMs: number = Number.POSITIVE_INFINITY
-  readonly #context: BrokerContext
+  readonly #context: Context
   readonly #waiting = new Map<number, Ticket>()
-  #lastQuestion = 0
+  #lastRequestId = 0
 
   readonly handlers: ReadonlyMap<number, Handler> = new Map<number, Handler>([
     [RequestCode.GET_MEMBERS, (request: BrokerRequest) => this.#ask(request, undefined)],
     [RequestCode.CHANGE_MEMBERS, (request: BrokerRequest) => this.#ask(request, changeIn(request))],
   ])
 
-  constructor(context: BrokerContext) {
+  constructor(context: Context) {
     this.#context = context
   }
 
@@ -49,9 +52,9 @@ export class MembershipRequests implements BrokerService {
 
   #ask({ ticket }: BrokerRequest, change: MembershipChange | undefined): undefined {
     if (this.#waiting.size >= MAX_WAITING) {
-      throw new RequestError(ResponseCode.SYSTEM_BUSY, 'too many questions about members wait')
+      throw new RequestError(ResponseCode.SYSTEM_BUSY, 'too many membership requests are pending')
     }
-    const question = ++this.#lastQuestion
+    const question = ++this.#lastRequestId
     this.#waiting.set(question, ticket)
     this.#context.port.askMembers(question, change)
   }

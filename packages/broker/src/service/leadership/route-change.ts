@@ -1,10 +1,10 @@
 /**
- * A group of brokers comes to the cluster, or leaves it. Clients ask for routes every 30 s, so for
- * that time they know different queues. Meanwhile consumers keep the queues that they have, and a
- * new group hands its sends on to an old one; then all switch at once. So no message waits in a
- * queue of which no consumer knows yet. `mqadmin spread` and `drain` tell every node of each group,
- * because any of them may lead next. A node that starts meanwhile does not know; messages may then
- * wait for a while, and that is all.
+ * Smooths the route change when a broker group joins or leaves the cluster. Clients refresh routes
+ * every 30 s, so for that time they see different queues. Meanwhile rebalancing is suspended and a
+ * new broker group forwards its sends to an existing one; then all switch at once. So no message
+ * waits in a queue that no consumer knows yet. `mqadmin spread` and `drain` notify every replica,
+ * because any of them may be the next leader. A replica that starts meanwhile misses the notice,
+ * which can only delay messages.
  */
 import { LedgerError } from '@ringledger/base'
 import { extLong, RequestCode, ResponseCode } from '@ringledger/protocol'
@@ -18,8 +18,8 @@ const MAX_MS = 600_000
 export class RouteChange implements BrokerService {
   readonly runsOn = 'every node'
   readonly #context: Needs<'clock' | 'rebalanceNotifier'>
-  readonly #relayTarget: Pick<ForwardingTarget, 'setHelper'>
-  /** An old group, while this one is new to clients. */
+  readonly #forwardingTarget: Pick<ForwardingTarget, 'setHelper'>
+  /** An existing broker group's address, while this one is new to clients. */
   #helper = ''
   #sendsUntilMs = Number.POSITIVE_INFINITY
   #membersUntilMs = Number.POSITIVE_INFINITY
@@ -30,10 +30,10 @@ export class RouteChange implements BrokerService {
 
   constructor(
     context: Needs<'clock' | 'rebalanceNotifier'>,
-    relayTarget: Pick<ForwardingTarget, 'setHelper'>,
+    forwardingTarget: Pick<ForwardingTarget, 'setHelper'>,
   ) {
     this.#context = context
-    this.#relayTarget = relayTarget
+    this.#forwardingTarget = forwardingTarget
   }
 
   get nextMs(): number {
@@ -43,16 +43,16 @@ export class RouteChange implements BrokerService {
   duty(nowMs: number): boolean {
     if (nowMs >= this.#sendsUntilMs) {
       this.#sendsUntilMs = Number.POSITIVE_INFINITY
-      this.#relayTarget.setHelper(this.#helper, 'members')
+      this.#forwardingTarget.setHelper(this.#helper, 'members')
     }
     if (nowMs >= this.#membersUntilMs) {
       this.#membersUntilMs = Number.POSITIVE_INFINITY
-      this.#relayTarget.setHelper('', 'members')
+      this.#forwardingTarget.setHelper('', 'members')
     }
     return false
   }
 
-  /** `forMs`: until all clients know. `helper`: the address of an old group's leader. */
+  /** `forMs`: until all clients have the new route. `helper`: an existing broker group's leader. */
   #begin({ ext }: BrokerRequest): Response {
     const forMs = Number(extLong(ext, 'forMs', 0))
     const { helper = '' } = ext
@@ -63,13 +63,13 @@ export class RouteChange implements BrokerService {
       throw new LedgerError('BAD_REQUEST', 'helper must be host:port')
     }
     const nowMs = this.#context.clock.monotonicMs()
-    this.#context.rebalanceNotifier.keepShares(nowMs + forMs)
+    this.#context.rebalanceNotifier.suspendRebalancing(nowMs + forMs)
     if (helper !== '') {
       this.#helper = helper
       this.#sendsUntilMs = nowMs + forMs
-      // Heartbeats, which tell this group of its consumers, come as seldom as questions for routes.
+      // Heartbeats, which register consumers here, are as infrequent as route queries.
       this.#membersUntilMs = nowMs + 2 * forMs
-      this.#relayTarget.setHelper(helper, 'sends and members')
+      this.#forwardingTarget.setHelper(helper, 'sends and members')
     }
     return { code: ResponseCode.SUCCESS }
   }

@@ -1,6 +1,6 @@
 /**
- * Requests that the broker sends to clients. Owns the invariant that every call ends once: with the
- * client's answer, at its deadline, or when the connection closes.
+ * Requests from the broker to clients. Invariant: every call completes exactly once: with the
+ * client's response, at its deadline, or when the connection closes.
  */
 import type { Clock } from '@ringledger/base'
 import { type RemotingCommand, ResponseCode } from '@ringledger/protocol'
@@ -19,7 +19,7 @@ export interface ClientCall {
 
 export type ClientResponse = Pick<RemotingCommand, 'opaque' | 'code' | 'ext' | 'body' | 'remark'>
 
-/** Undefined: no answer came in time, or the connection is gone. */
+/** Undefined: the call timed out, or the connection closed. */
 export type OnClientResponse = (response: ClientResponse | undefined) => void
 
 export interface ClientRequest {
@@ -29,7 +29,7 @@ export interface ClientRequest {
   readonly body: Buffer
 }
 
-/** A request as the client of the connection understands it; undefined: it does not know it. */
+/** Translates a request to the client's protocol; undefined if that has no equivalent. */
 export type ForClient = (connectionId: number, request: ClientRequest) => ClientRequest | undefined
 
 const NO_BODY = Buffer.alloc(0)
@@ -45,7 +45,7 @@ const UNKNOWN = {
   code: ResponseCode.REQUEST_CODE_NOT_SUPPORTED,
   ext: {},
   body: NO_BODY,
-  remark: 'the client does not know this request',
+  remark: 'the client does not support this request',
 }
 const MAX_OPAQUE = 0x7fff_ffff
 
@@ -61,7 +61,7 @@ export class ClientCalls implements BrokerService {
   readonly #calls = new Map<number, PendingCall>()
   readonly #deadlines = new DeadlineHeap<PendingCall>()
   #lastOpaque = 0
-  /** Set once, by those who know clients of another protocol. */
+  /** Set once, by the gRPC service. */
   forClient: ForClient = (_connectionId, request) => request
   speaksGrpc: (connectionId: number) => boolean = () => false
 
@@ -70,8 +70,8 @@ export class ClientCalls implements BrokerService {
   }
 
   /**
-   * Asks a client and calls back once. The answer's body is valid only during the callback. False:
-   * nothing was sent.
+   * Sends a request to a client and calls back once. The response body is valid only during the
+   * callback. False: nothing was sent.
    */
   call(connectionId: number, call: ClientCall, onAnswer: OnClientResponse): boolean {
     const { port, clock, connections } = this.#parts
@@ -91,7 +91,7 @@ export class ClientCalls implements BrokerService {
     return true
   }
 
-  /** Sends a request that wants no answer. */
+  /** Sends a one-way request. */
   notify(
     connectionId: number,
     code: number,
@@ -105,7 +105,7 @@ export class ClientCalls implements BrokerService {
     this.#parts.port.send(connectionId, frame)
   }
 
-  /** A client's answer; one that nobody waits for is ignored. */
+  /** Handles a client's response; an unexpected one is ignored. */
   onAnswer(connectionId: number, response: ClientResponse): void {
     const call = this.#calls.get(response.opaque)
     if (call?.connectionId !== connectionId) return

@@ -1,7 +1,7 @@
 /**
- * The core thread as the broker thread sees it, without threads. Appends go into a real log arena,
- * and commit at once or when the test says so. Tests can look at the answers and at what the core
- * thread was told.
+ * A single-threaded fake of the core thread's port. Appends go into a real log arena, and commit
+ * immediately or on the test's command. Tests can inspect the responses and the commands sent to
+ * the core thread.
  */
 
 import type { Clock, ErrorCode } from '@ringledger/base'
@@ -53,20 +53,20 @@ export class FakeCorePort implements CorePort {
   readonly closed: number[] = []
   caughtUpTerm = -1
   servingTerm = -1
-  /** Leaders to which requests were to be handed on, and which. */
+  /** The forwarding targets that were set, with the kinds of requests to forward. */
   readonly relays: [address: string, relayed: ForwardedKinds][] = []
   /** Broker ids of the wanted leaders. */
   readonly transfers: number[] = []
   readonly memberChanges: MembershipChange[] = []
-  /** The answer to changes of members; empty: they are made. */
-  memberRefusal = ''
+  /** The rejection text for membership changes; empty: they succeed. */
+  membershipRejection = ''
   group: RaftGroupView = { leaderId: 'n0', leads: true, changing: false, members: [] }
   /** Positions below which the log was to be deleted. */
   readonly trims: number[] = []
   flushes = 0
   /** False: appends wait for `commit()`. */
   autoCommit = true
-  /** Every append is refused at once. */
+  /** Every append is rejected immediately. */
   refuses = false
   /** Called for each append; if it returns a code, the append fails later with that. */
   failWith: () => ErrorCode | undefined = () => undefined
@@ -216,7 +216,7 @@ export class FakeCorePort implements CorePort {
 
   askMembers(question: number, change?: MembershipChange): void {
     if (change !== undefined) this.memberChanges.push(change)
-    const rejection = change === undefined ? '' : this.memberRefusal
+    const rejection = change === undefined ? '' : this.membershipRejection
     this.#events.push((events) => events.onMembers(question, rejection, this.group))
   }
 

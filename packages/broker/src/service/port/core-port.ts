@@ -1,7 +1,7 @@
 /**
- * Connects the broker thread to the threads that own the log and the clients' sockets: by a pair of
- * rings to the core thread, and one to each network worker. Owns the promise that appends, and the
- * answers of one connection, leave in the order of the calls.
+ * Connects the broker thread to the threads that own the log and the client sockets, with one pair
+ * of rings to the core thread and one to each network worker. Invariant: appends, and the responses
+ * on one connection, are sent in call order.
  */
 import { assert, LedgerError } from '@ringledger/base'
 import type { MembershipChange } from '@ringledger/consensus'
@@ -21,7 +21,7 @@ import type { ForwardedKinds } from '../../shared/leader-requests.ts'
 import { PortReader } from './port-reader.ts'
 import { PortWriter } from './port-writer.ts'
 
-/** Appends under way at once; more are refused as busy. */
+/** The most appends in flight; further ones are rejected as busy. */
 const MAX_PENDING_APPENDS = 16_384
 const OFFSETS_PER_FRAME = 4_096
 
@@ -40,9 +40,9 @@ export interface CorePortDependencies {
    */
   readonly networkWorkers: readonly PortRings[]
   readonly ownBell: Doorbell
-  /** Counts changes of users and rights, for all threads. */
+  /** Counts changes to users and ACLs; shared by all threads. */
   readonly accessChanges: Int32Array
-  /** True once the other threads may have ended, so that a full ring stays full. */
+  /** True once the other threads may have exited, so that a full ring would stay full. */
   closed?(): boolean
 }
 
@@ -65,7 +65,8 @@ export class RingCorePort implements CorePort {
     const all = [core, ...networkWorkers]
     const beforeWait = (): void => {
       this.flush()
-      if (closed?.()) throw new LedgerError('CLOSED', 'nobody reads the rings of this thread')
+      if (closed?.())
+        throw new LedgerError('CLOSED', "the threads that read this thread's rings have exited")
     }
     this.#writers = all.map(({ fromBroker, bell }) => {
       return new PortWriter(fromBroker, bell, ownBell, beforeWait)
@@ -188,7 +189,7 @@ export class RingCorePort implements CorePort {
   }
 
   forwardTo(address: string, relayed: ForwardedKinds): void {
-    // The core thread last, because it then lets waiting sends go on.
+    // The core thread last, because it then resumes waiting sends.
     const writers = new Set([...this.#clientWriters, this.#core])
     for (const writer of writers) writer.write(FromBroker.RELAY, { relayed, address })
   }

@@ -1,6 +1,6 @@
 /**
- * The broker thread's reading end of a ring from another thread. Owns the invariant that each frame
- * is passed on once and whole, long requests too, which come in parts.
+ * The broker thread's consumer end of a ring from another thread. Invariant: each frame is
+ * delivered once and complete; large requests are reassembled from their parts.
  */
 import { assert } from '@ringledger/base'
 import { readFrame, type SpscRing } from 'sharedarraybuffer-ringbuffer'

@@ -1,7 +1,6 @@
 /**
- * The broker thread's writing end of a ring to another thread. It waits while the ring is full.
- * Owns the reason why that ends: the reader is an event loop that never waits for the broker
- * thread.
+ * The broker thread's producer end of a ring to another thread. It blocks while the ring is full.
+ * That cannot deadlock, because the reader is an event loop that never waits for the broker thread.
  */
 import {
   type Doorbell,
@@ -22,7 +21,7 @@ export class PortWriter implements FrameWriter {
 
   /**
    * `beforeWait` publishes the frames in all rings, in the order that their readers rely on. It
-   * throws when nobody reads any more.
+   * throws if the readers have exited.
    */
   constructor(ring: SpscRing, readerBell: Doorbell, ownBell: Doorbell, beforeWait: () => void) {
     this.ring = ring

@@ -1,6 +1,6 @@
 /**
- * The log's files for the broker thread, to read and to delete: those of a Raft log, with or
- * without a plain part below it, or those of a plain log.
+ * Opens the log files that the broker thread reads and deletes: a Raft log, optionally above a
+ * plain log, or a plain log alone.
  */
 import { type Disk, damageReporter, LogFileReader, NodeDisk } from '@ringledger/io/readers'
 import { JoinedLog, PlainLogReader } from '@ringledger/plain-log/readers'
@@ -16,7 +16,7 @@ export interface BrokerLogFiles {
   readonly files: LogFiles
   readonly firstPosition: number
   readonly segments: LogSegments
-  /** Its disk gets the log's new files. */
+  /** The directory for new log files. */
   readonly directory: string
 }
 

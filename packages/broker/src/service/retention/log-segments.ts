@@ -1,7 +1,7 @@
 /**
- * The files that hold the log, for retention: first those of the commit log from before DLedger
- * mode, then the segments of the Raft log; in plain mode only those of the plain log. Owns the rule
- * that the oldest are deleted first.
+ * The log's segments as retention sees them: first the commit log files from before DLedger mode,
+ * then the Raft log's segments; in plain mode only the plain log's files. Invariant: they are
+ * deleted oldest first.
  */
 
 import { join } from 'node:path'
@@ -11,7 +11,7 @@ import { offsetOfFileName } from '@ringledger/protocol'
 import type { CorePort } from '../../shared/core-port-api.ts'
 
 export interface LogSegment {
-  /** Position behind its last byte. */
+  /** The position after its last byte. */
   readonly endPosition: number
   /** The time of its last change, according to its file system. */
   readonly modifiedMs: number

@@ -1,6 +1,6 @@
 /**
- * Deletes files of consume queues and key index that only point to messages which the log no longer
- * has, a few at a time. A queue keeps its last file, and with it its next offset.
+ * Incrementally deletes consume queue and key index files that point only to deleted messages.
+ * Invariant: a queue keeps its last file, and with it its next offset.
  */
 import type { NodeSettings } from '../../settings/node-settings.ts'
 import type { QueueView, StoreView } from '../context/store-view.ts'

@@ -1,10 +1,10 @@
 /**
- * Deletes the oldest part of the log by RocketMQ's rules: at the hour `deleteWhen`, when the disk
- * fills up, or when an administrator asks for it. Afterwards it deletes what consume queues and key
- * index have about that part. Each node decides by its own clock and disk. Owns the rules: nothing
- * is deleted that recovery still needs, or a member whose log has to begin again; an open
- * transaction is deleted only from a full disk; the segment that
- * is being written is never deleted; readers stop seeing a part before it is deleted.
+ * Deletes the oldest log segments by RocketMQ's rules: at the hour `deleteWhen`, when the disk
+ * fills up, or on an administrator's request. It then deletes the corresponding consume queue and
+ * key index files. Each replica decides by its own clock and disk. Invariants: nothing is deleted
+ * that recovery or a replica with a reset log needs; an open transaction is deleted only if the
+ * disk is full; the active segment is never deleted; a segment is hidden from readers before it is
+ * deleted.
  */
 import type { Clock, EventLog } from '@ringledger/base'
 import type { NodeSettings } from '../../settings/node-settings.ts'
@@ -27,7 +27,7 @@ export interface RetentionDependencies {
   /** Used part of the log's disk and of that of the rest of the store, 0 to 1. */
   usedRatios(): { readonly log: number; readonly rest: number }
   diskFull(): boolean
-  /** Where the oldest transaction stands that may be open; Infinity when there is none. */
+  /** The position of the oldest possibly open transaction; Infinity if there is none. */
   openTransactionPosition(): number
   log: EventLog
 }
@@ -52,7 +52,7 @@ export class Retention implements BrokerService {
   #why = ''
   #loggedStuck = false
   #blocked: BlockedSegments | undefined
-  #giveUpPosition = 0
+  #abandonPosition = 0
 
   constructor(parts: RetentionDependencies) {
     this.#parts = parts
@@ -84,10 +84,10 @@ export class Retention implements BrokerService {
     return blocked
   }
 
-  /** The leader has to give up the open transactions below it; 0: none. Once for each round. */
+  /** The leader must abandon open transactions below this position; 0: none. Once per round. */
   takeGiveUpPosition(): number {
-    const position = this.#giveUpPosition
-    this.#giveUpPosition = 0
+    const position = this.#abandonPosition
+    this.#abandonPosition = 0
     return position
   }
 
@@ -102,7 +102,7 @@ export class Retention implements BrokerService {
   #beginRound(): void {
     const { settings, clock } = this.#parts
     this.#blocked = undefined
-    this.#giveUpPosition = 0
+    this.#abandonPosition = 0
     const { log, rest } = this.#parts.usedRatios()
     const usedRatio = Math.max(log, rest)
     const atOnce =
@@ -130,13 +130,13 @@ export class Retention implements BrokerService {
       const fromPosition = batch.at(-1) ?? store.logFirstPosition
       this.#blocked = { fromPosition, endPositions: expired.slice(batch.length), isUrgent: atOnce }
     }
-    // A full disk takes no copy of a half message, so waiting for one would never end.
+    // A half message cannot be copied on a full disk, so waiting for the copy would never end.
     const openPosition = diskFull() ? Number.POSITIVE_INFINITY : openTransactionPosition()
     this.#ends = batch.filter((end) => end <= openPosition)
-    if (this.#ends.length < batch.length) this.#giveUpPosition = batch.at(-1) as number
+    if (this.#ends.length < batch.length) this.#abandonPosition = batch.at(-1) as number
   }
 
-  /** End positions of the oldest segments, as far as age and disk ask for their deletion. */
+  /** The end positions of the oldest segments that are due for deletion by age or disk usage. */
   #expiredEnds(atOnce: boolean): number[] {
     const { settings, store, segments, clock } = this.#parts
     const wallMs = clock.wallMs()
@@ -144,8 +144,7 @@ export class Retention implements BrokerService {
     const ends: number[] = []
     for (const { endPosition, modifiedMs } of withPastTimes(segments.list(), wallMs).slice(0, -1)) {
       if (endPosition <= store.logFirstPosition) {
-        // It was deleted before and is still there: the request was not carried out yet, or
-        // refused.
+        // An earlier request to delete it is still pending, or was rejected.
         segments.removeBelow(endPosition)
       } else if (atOnce || modifiedMs <= expiredMs) ends.push(endPosition)
       else break
@@ -178,7 +177,7 @@ export class Retention implements BrokerService {
     this.#loggedStuck = true
     const { store, log } = this.#parts
     let cause = ''
-    if (this.#giveUpPosition > 0) cause = ': the leader must abandon open transactions first'
+    if (this.#abandonPosition > 0) cause = ': the leader must abandon open transactions first'
     else if (store.timers.oldestPosition < (this.#blocked?.endPositions[0] ?? 0)) {
       cause = ': the oldest one contains pending timer messages'
     }
@@ -189,8 +188,8 @@ export class Retention implements BrokerService {
 }
 
 /**
- * A segment with a time in the future was written while the clock was ahead, and would hold up all
- * deletion until then. It is at least as old as the segment behind it.
+ * A segment with a future timestamp was written while the clock was ahead, and would block all
+ * deletion until then. It is at least as old as the next segment.
  */
 function withPastTimes(segments: readonly LogSegment[], wallMs: number): LogSegment[] {
   let laterMs = wallMs

@@ -1,9 +1,9 @@
 /**
- * Writes a leader's snapshots of the tables into the log, one for each segment. So every node may
- * delete all segments but the newest ones when its own clock or disk asks for it. Owns their pace:
- * only a few parts are on their way at once, and snapshots never take more than a small part of the
- * log. Also owns the rule that no part names a queue as it was before a deletion of its topic that
- * precedes the part in the log: replicas would bring that queue back, with its former end.
+ * On the leader, writes a snapshot of the tables to the log once per segment, so that every replica
+ * can independently delete all but the newest segments. Only a few parts are in flight at once, and
+ * snapshots take a bounded fraction of the log. Invariant: no part contains a queue's state from
+ * before a topic deletion that precedes the part in the log; replicas would resurrect that queue
+ * with its former end offset.
  */
 import type { Clock } from '@ringledger/base'
 import type { StateRecord } from '../../state/records.ts'
@@ -13,7 +13,7 @@ import type { RoleView } from '../context/role.ts'
 import type { StateChanges } from '../context/state-changes.ts'
 import type { StoreView } from '../context/store-view.ts'
 
-const MAX_PARTS_UNDER_WAY = 2
+const MAX_PARTS_IN_FLIGHT = 2
 /** Between two snapshots the log grows by at least this many times the size of one. */
 const SHARE = 16
 const RETRY_MS = 1_000
@@ -32,16 +32,16 @@ export interface SnapshotWriterDependencies {
 
 export class SnapshotWriter implements BrokerService {
   readonly runsOn = 'leader'
-  /** What makes a snapshot due is the growth of the log, which wakes the thread. */
+  /** No timer is needed: log growth makes a snapshot due, and also wakes the thread. */
   readonly nextMs: number = Number.POSITIVE_INFINITY
   readonly #parts: SnapshotWriterDependencies
   #rows: Generator<SnapshotPart> | undefined
-  /** A part that was refused for now. It is offered again. */
+  /** A part whose proposal was rejected and will be retried. */
   #next: SnapshotPart | undefined
   /** Topics that were deleted since this snapshot was begun. */
   readonly #deleted = new Set<string>()
-  #underWay = 0
-  /** The position of the last snapshot that this node wrote. */
+  #inFlight = 0
+  /** The position of the last snapshot that this replica wrote. */
   #position = -1
   #sizeBytes = 0
   #notBeforeMs = 0
@@ -62,7 +62,7 @@ export class SnapshotWriter implements BrokerService {
 
   duty(nowMs: number): boolean {
     if (this.#rows === undefined) {
-      if (nowMs < this.#notBeforeMs || this.#underWay > 0 || !this.#isDue()) return false
+      if (nowMs < this.#notBeforeMs || this.#inFlight > 0 || !this.#isDue()) return false
       this.#begin()
     }
     return this.#writeSome(nowMs)
@@ -89,14 +89,14 @@ export class SnapshotWriter implements BrokerService {
 
   #writeSome(nowMs: number): boolean {
     let wrote = false
-    while (this.#underWay < MAX_PARTS_UNDER_WAY) {
+    while (this.#inFlight < MAX_PARTS_IN_FLIGHT) {
       this.#next ??= this.#rows?.next().value
       const part = this.#next && this.#withoutDeleted(this.#next)
       if (part === undefined) break
       if (this.#parts.changes.propose(part, (failure) => this.#onDone(failure)) !== undefined) {
         return wrote
       }
-      this.#underWay += 1
+      this.#inFlight += 1
       this.#sizeBytes += JSON.stringify(part).length
       this.#next = undefined
       wrote = true
@@ -117,7 +117,7 @@ export class SnapshotWriter implements BrokerService {
 
   /** When a part is lost the others are worthless, so a new snapshot is begun a little later. */
   #onDone(failure: object | undefined): void {
-    this.#underWay -= 1
+    this.#inFlight -= 1
     if (failure === undefined) return
     this.#rows = undefined
     this.#next = undefined

@@ -86,7 +86,7 @@ test('a time that is longer than that of the log is refused with what to do', (t
   const broker = leader(t, '+retention.time=2d')
   const rejected = setAttributes(broker, '+retention.time=49h')
   assert.equal(rejected?.code, 29)
-  assert.match(rejected?.remark ?? '', /keeps messages for 48 hours.*fileReservedTime=49/s)
+  assert.match(rejected?.remark ?? '', /retention period is 48 hours.*fileReservedTime=49/s)
   assert.match(setAttributes(broker, '+retention.time=12')?.remark ?? '', /such as 30m, 12h or 7d/)
 })
 

@@ -1,7 +1,7 @@
 /**
- * Topics that keep their messages for less time than the log (`retention.time`): hides what is too
- * old from readers. Nothing is deleted, for all topics share the log. Each node goes by its own
- * clock. Owns the rule that a message which cannot be read now hides no others.
+ * Per-topic retention (`retention.time`): hides expired messages from readers. Nothing is deleted,
+ * because all topics share the log. Each replica uses its own clock. Invariant: a temporarily
+ * unreadable message never causes others to be hidden.
  */
 import { retentionMs } from '../../state/configs.ts'
 import type { StateRecord } from '../../state/records.ts'
@@ -28,7 +28,7 @@ export class TopicRetention implements BrokerService {
 
   duty(nowMs: number): boolean {
     if (nowMs < this.#nextRoundMs) return false
-    // Without such a topic an idle node need not wake for it.
+    // Without such a topic, an idle replica need not wake up.
     this.#nextRoundMs = Number.POSITIVE_INFINITY
     const wallMs = this.#context.clock.wallMs()
     // A clock that was ahead has hidden messages that are not too old.
@@ -48,7 +48,7 @@ export class TopicRetention implements BrokerService {
     this.#nextRoundMs = 0
   }
 
-  /** With a longer time than before, messages can be read again that the log still has. */
+  /** A longer retention period makes messages readable again if the log still has them. */
   onRecord(record: StateRecord): void {
     if (record.kind !== 'topic') return
     const { topicName } = record.config

@@ -1,4 +1,4 @@
-/** Requests that bring messages: sends, replies, and messages that consumers give back. */
+/** The handlers of requests that store messages: sends, replies and send-backs. */
 import { RequestCode } from '@ringledger/protocol'
 import type { Handler } from '../context/context.ts'
 import { REPLY_HANDLERS } from './reply.ts'

@@ -1,7 +1,7 @@
 /**
- * Replies (324, 325) to the requests of other clients. A reply is sent to the client that asked, by
- * its client id, and is stored at the same time. The answer says whether the client has it. Whether
- * it was stored only shows in the message id, as with RocketMQ.
+ * Request-reply messages (324, 325). A reply is pushed to the requesting client, found by its
+ * client id, and is stored concurrently. The response code reports whether the client received it.
+ * As in RocketMQ, only the message id shows whether it was stored.
  */
 import {
   formatProperties,
@@ -21,7 +21,7 @@ import { sendResponse, sentMessageId } from '../messages/send-response.ts'
 import { checkTopic, queueIdOf } from './send.ts'
 import { readSendRequest, type SendRequest } from './send-request.ts'
 
-/** As long as RocketMQ waits for the client that asked. */
+/** RocketMQ's timeout for the requesting client. */
 const CALL_TIMEOUT_MS = 10_000
 const COMPRESSION = MessageSysFlag.COMPRESSED | MessageSysFlag.COMPRESSION_MASK
 
@@ -48,10 +48,11 @@ function reply(request: BrokerRequest, context: BrokerContext): void {
   const send = readSendRequest(request)
   checkTopic(send.topic, context)
   const properties = parseProperties(send.properties)
-  const asker = properties.get(PropertyName.REPLY_TO_CLIENT)
-  const connectionId = asker === undefined ? undefined : context.producers.connectionOf(asker)
-  // Clients stay connected to a node that led before, so it can still reach them. One that it does
-  // not know may be at the leader: the client that replies tries again there.
+  const requester = properties.get(PropertyName.REPLY_TO_CLIENT)
+  const connectionId =
+    requester === undefined ? undefined : context.producers.connectionOf(requester)
+  // Clients stay connected to a former leader, so it can still reach them. An unknown client may be
+  // connected to the leader, where the replying client retries.
   if (!context.role.serving && connectionId === undefined) throw appendFailure('NOT_LEADER')
   const config = context.topics.get(send.topic)
   if (config === undefined) {
@@ -61,16 +62,16 @@ function reply(request: BrokerRequest, context: BrokerContext): void {
   properties.delete(PropertyName.INNER_MULTI_QUEUE_OFFSET)
   properties.set(PropertyName.MSG_REGION, context.settings.regionId)
   properties.set(PropertyName.TRACE_ON, String(context.settings.traceOn))
-  deliver({ request, send, properties, queueId }, asker, connectionId, context)
+  deliver({ request, send, properties, queueId }, requester, connectionId, context)
 }
 
 /**
- * Sends and stores the reply, and answers when both are done. What waits for the client keeps
- * nothing of the reply in memory, for there may be thousands of them.
+ * Pushes and stores the reply, and responds when both are done. The pending callbacks do not retain
+ * the reply, because there may be thousands of them.
  */
 function deliver(
   reply: Reply,
-  asker: string | undefined,
+  requester: string | undefined,
   connectionId: number | undefined,
   context: BrokerContext,
 ): void {
@@ -78,17 +79,17 @@ function deliver(
   const { queueId } = reply
   let rejection: Rejection
   let stored: AppendResult | undefined
-  let underWay = 2
+  let inFlight = 2
   const done = (): void => {
-    underWay -= 1
-    if (underWay > 0) return
+    inFlight -= 1
+    if (inFlight > 0) return
     context.answer(ticket, sendResponse(context, responseOf(queueId, rejection, stored, context)))
   }
   store(reply, context, (result) => {
     stored = result
     done()
   })
-  push(reply, asker, connectionId, context, (outcome) => {
+  push(reply, requester, connectionId, context, (outcome) => {
     rejection = outcome
     done()
   })
@@ -97,7 +98,7 @@ function deliver(
 /** @throws RequestError when the reply is above a limit; nothing was done then. */
 function store(
   { request, send, properties, queueId }: Reply,
-  context: BrokerContext,
+  context: Needs<'connections' | 'log' | 'port' | 'role' | 'settings' | 'storeHost' | 'topics'>,
   onDone: (result: AppendResult | undefined) => void,
 ): void {
   const bytes = encodeOutgoing(context, {
@@ -137,17 +138,17 @@ function store(
 
 function push(
   reply: Reply,
-  asker: string | undefined,
+  requester: string | undefined,
   connectionId: number | undefined,
   context: Needs<'calls' | 'clock' | 'connections' | 'storeHost'>,
   onDone: (rejection: Rejection) => void,
 ): void {
-  if (asker === undefined) {
+  if (requester === undefined) {
     onDone(`reply message properties[${PropertyName.REPLY_TO_CLIENT}] is null`)
     return
   }
   if (connectionId === undefined) {
-    onDone(`push reply message fail, channel of <${asker}> not found.`)
+    onDone(`push reply message fail, channel of <${requester}> not found.`)
     return
   }
   const call = {
@@ -157,7 +158,7 @@ function push(
     timeoutMs: CALL_TIMEOUT_MS,
   }
   // A copy: a piece of the properties' text would keep all of it.
-  const client = Buffer.from(asker).toString()
+  const client = Buffer.from(requester).toString()
   const failed = `push reply message to ${client} fail.`
   const isSent = context.calls.call(connectionId, call, (response) =>
     onDone(response?.code === ResponseCode.SUCCESS ? undefined : failed),

@@ -1,6 +1,6 @@
 /**
- * A consumer gives a message back (36): it returns after a delay through the group's retry topic,
- * or goes to the dead-letter topic.
+ * CONSUMER_SEND_MSG_BACK (36): a consumer sends a message back for retry. It is redelivered after a
+ * delay through the consumer group's retry topic, or goes to the dead-letter topic.
  */
 import {
   decodeMessage,
@@ -56,8 +56,8 @@ export const handleSendBack: Handler = ({ ext, ticket, version }, context) => {
 }
 
 /**
- * The caller has authorized the consumer group and the message. Returns the result, or gives it to
- * the ticket later. @throws RequestError
+ * The caller has authorized the consumer group and the message. Returns the response, or sends it
+ * to the ticket later. @throws RequestError
  */
 export function sendBack(
   { offset, group, delayLevel: wantedLevel, maxRetries }: SendBack,
@@ -88,7 +88,8 @@ export function sendBack(
   if ((original.sysFlag & MessageSysFlag.INNER_BATCH) !== 0) {
     throw new RequestError(
       ResponseCode.SYSTEM_ERROR,
-      `the message at ${offset} is an inner batch, which cannot be given back as a whole`,
+      `the message at offset ${offset} is an inner batch, which cannot be sent back as a ` +
+        'whole',
     )
   }
   const limit = maxRetries < 0 ? config.retryMaxTimes : maxRetries
@@ -162,7 +163,9 @@ function append(
   ticket: Ticket,
   statKey: string,
   dead: boolean,
-  context: BrokerContext,
+  context: Needs<
+    'answer' | 'delayLevelsMs' | 'log' | 'port' | 'settings' | 'stats' | 'storeHost' | 'topics'
+  >,
 ): Response | undefined {
   routeDelayed(message, context.delayLevelsMs.length)
   const bytes = encodeOutgoing(context, message)

@@ -1,6 +1,6 @@
 /**
- * Batches (320, or `m=true`): one body that holds several messages. They are stored one after
- * another in one queue. Owns the rule that nothing of a malformed batch is stored.
+ * Batch sends (320, or `m=true`): one body with several messages, which are stored consecutively in
+ * one queue. Invariant: no message of a malformed batch is stored.
  */
 import {
   countBatchElements,
@@ -16,14 +16,14 @@ import {
   ResponseCode,
 } from '@ringledger/protocol'
 import type { TopicConfig } from '../../state/configs.ts'
-import type { BrokerContext, Needs } from '../context/context.ts'
+import type { Needs } from '../context/context.ts'
 import { failureResponse } from '../context/failures.ts'
 import { RequestError } from '../context/request.ts'
 import { appendFailure } from '../messages/put-message.ts'
 import { sendResponse } from '../messages/send-response.ts'
 import type { PendingSend } from './send-request.ts'
 
-/** Messages of one batch; the answer lists an id for each. */
+/** The most messages per batch; the response lists an id for each. */
 const MAX_BATCH_MESSAGES = 8_192
 const QUEUE_OFFSETS = Buffer.from(PropertyName.INNER_MULTI_QUEUE_OFFSET)
 
@@ -31,7 +31,7 @@ export function sendBatch(
   config: TopicConfig,
   queueId: number,
   pending: PendingSend,
-  context: BrokerContext,
+  context: Needs<'answer' | 'connections' | 'log' | 'port' | 'settings' | 'storeHost' | 'topics'>,
 ): undefined {
   const { body, ticket, properties, onStored } = pending
   if (isRetryTopic(config.topicName)) throw illegal('batch request does not support retry group')
@@ -41,7 +41,7 @@ export function sendBatch(
   const count = countBatchElements(body, 0, body.length)
   if (count < 1) throw illegal('the batch is malformed')
   if (count > MAX_BATCH_MESSAGES)
-    throw illegal(`a batch holds ${MAX_BATCH_MESSAGES} messages at most`)
+    throw illegal(`a batch can have at most ${MAX_BATCH_MESSAGES} messages`)
   const uniqueKey = properties.get(PropertyName.UNIQ_KEY)
   const messages = encodeElements(config, queueId, pending, context)
   const slot = context.topics.slotOf(config.topicName, queueId)

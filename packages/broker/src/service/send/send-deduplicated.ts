@@ -1,6 +1,6 @@
 /**
- * Sends to topics with `store.once=true`: what a producer sends again, because it got no answer, is
- * answered with the place of the message that is stored already.
+ * Deduplication for topics with `store.once=true`: when a producer resends a message after a lost
+ * response, it gets the offsets of the copy that is already stored.
  */
 import {
   countBatchElements,
@@ -26,7 +26,7 @@ import type { StoredSend } from './stored-send.ts'
 
 type Store = (config: TopicConfig, pending: PendingSend, context: BrokerContext) => undefined
 
-/** `store` writes the message, and answers. */
+/** `store` writes the message and responds. */
 export function sendDeduplicated(
   config: TopicConfig,
   pending: PendingSend,
@@ -44,12 +44,12 @@ export function sendDeduplicated(
   }
   const { ticket, onStored } = pending
   const { deferred, deduplicator } = context
-  const response = (given: Response): void => context.answer(ticket, given)
+  const respond = (given: Response): void => context.answer(ticket, given)
   const first: Ticket = {
     ...ticket,
     onAnswer: (given) => {
       deduplicator.release(wanted)
-      response(given)
+      respond(given)
     },
   }
   const onFirstStored = (stored: StoredSend): void => {
@@ -59,23 +59,23 @@ export function sendDeduplicated(
   const keptBytes = pending.body.length
   if (!deferred.reserve(keptBytes)) throw appendFailure('BUSY')
   let isWaiting = true
-  const goOn = (): void => {
+  const stopWaiting = (): void => {
     isWaiting = false
     deferred.release(keptBytes)
   }
   deduplicator.claim(wanted, {
     write: () => {
-      goOn()
+      stopWaiting()
       if (!context.role.serving) throw appendFailure('NOT_LEADER')
       store(config, { ...pending, body, ticket: first, onStored: onFirstStored }, context)
     },
     onStored: (message) => {
-      goOn()
+      stopWaiting()
       onStored(resultFor(message, { ...pending, body }, context))
     },
     onFailure: (error) => {
-      if (isWaiting) goOn()
-      response(sendResponse(context, failureResponse(context, error)))
+      if (isWaiting) stopWaiting()
+      respond(sendResponse(context, failureResponse(context, error)))
     },
   })
   // The request's bytes are reused after this.
@@ -83,7 +83,7 @@ export function sendDeduplicated(
   return undefined
 }
 
-/** Undefined when nothing says whether the message was sent before. */
+/** The deduplication key; undefined if the message has none. */
 function keyOf({ send, properties, body }: PendingSend): string | undefined {
   if (isTimerCancellation(properties)) return undefined
   return (send.batch ? firstOf(body) : properties).get(PropertyName.UNIQ_KEY)
@@ -158,7 +158,7 @@ function firstOf(batch: Buffer): ReadonlyMap<string, string> {
 function resultFor(
   stored: StoredMessage,
   { send, body, properties: sent }: PendingSend,
-  context: BrokerContext,
+  context: Needs<'settings' | 'store'>,
 ): StoredSend {
   const { physicalOffset, queueOffset, properties } = stored
   return {

@@ -1,4 +1,4 @@
-/** The header of a send or a reply, with whole field names (10, 324) or with letters. */
+/** Parses the header of a send or a reply, with full field names (10, 324) or single letters. */
 import { extBool, extInt, extLong, RequestCode, requireExt } from '@ringledger/protocol'
 import type { BrokerRequest, Ticket } from '../context/request.ts'
 import type { StoredSend } from './stored-send.ts'
@@ -16,7 +16,7 @@ export interface SendRequest {
   readonly flag: number
   readonly properties: string
   readonly reconsumeTimes: number
-  /** Retries that a consumer allows for a message that it gives back. */
+  /** The consumer's retry limit for a message that it sends back. */
   readonly maxReconsumeTimes: number | undefined
   readonly batch: boolean
 }

@@ -1,6 +1,6 @@
 /**
- * Two rules for sends and for messages that consumers give back: a message goes to the dead letters
- * after too many retries, and a message for a new topic waits until the topic is created.
+ * Two rules shared by sends and send-backs: a message goes to the dead-letter topic after too many
+ * retries, and a message for a new topic waits until the topic is created.
  */
 import {
   dlqTopicOf,
@@ -20,12 +20,12 @@ export interface Continuation {
   readonly ticket: Ticket
   /** The request's body; `proceed` gets a copy if the topic has to be created first. */
   readonly body: Buffer
-  /** The topic exists. Returns an answer, or answers by itself. */
+  /** Called once the topic exists. Returns a response, or sends one later. */
   proceed(config: TopicConfig, body: Buffer): Response | undefined
   onError(error: unknown): Response
 }
 
-/** Calls `proceed` as soon as the topic exists, and answers with what it returns or throws. */
+/** Calls `proceed` as soon as the topic exists, and responds with its result or error. */
 export function withTopic(
   config: TopicConfig,
   bodyBytes: number,

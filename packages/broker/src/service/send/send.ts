@@ -1,7 +1,7 @@
 /**
- * Sends (10, 310, 320) that the threads with client sockets leave to the broker thread: to unknown
- * topics and retry topics, with a delay, in batches, with unusual headers. Owns the order of the
- * checks, which decides the code that a client gets.
+ * The slow path of sends (10, 310, 320), on the broker thread: unknown topics, retry topics,
+ * delays, batches and unusual headers. The order of the checks determines the error code that a
+ * client gets.
  */
 import {
   isForbiddenToSend,
@@ -111,7 +111,9 @@ export function checkTopic(
   if (config === undefined && isLightTopic(topic) && context.lightQueues.isOn) {
     throw new RequestError(
       ResponseCode.NO_PERMISSION,
-      `Sending message to topic[${topic}] is forbidden: it is a light queue, which shows messages of other topics that name it in ${PropertyName.INNER_MULTI_DISPATCH}.`,
+      `Sending message to topic[${topic}] is forbidden: it is a light queue, which only ` +
+        'references messages of other topics that name it in ' +
+        `${PropertyName.INNER_MULTI_DISPATCH}.`,
     )
   }
   if (isForbiddenToSend(topic)) {
@@ -122,14 +124,14 @@ export function checkTopic(
   }
 }
 
-/** Refuses kinds of messages that this broker does not store. */
+/** Rejects kinds of messages that this broker does not store. */
 function checkKind(pending: PendingSend, context: Needs<'settings'>): void {
   const { send, properties } = pending
   if (isHalf(pending)) checkHalf(pending, context)
   else if ((transactionType(send.sysFlag) & ~PREPARED) !== 0) {
     throw new RequestError(
       ResponseCode.NO_PERMISSION,
-      'only the broker writes how a transaction ended',
+      'a send cannot carry the commit or rollback flag of a transaction',
     )
   }
   // RocketMQ's broker makes inner batches out of clients' batches; no client sends one.
@@ -140,19 +142,19 @@ function checkKind(pending: PendingSend, context: Needs<'settings'>): void {
       'the message is illegal, inner batches cannot be sent',
     )
   }
-  // The level counts, as with RocketMQ.
+  // The delay level takes precedence, as in RocketMQ.
   if (delayLevelOf(properties) > 0) dropTimerProperties(properties)
   else if (send.batch && isTimerMessage(properties)) {
     throw new RequestError(
       ResponseCode.MESSAGE_ILLEGAL,
-      'the message is illegal, a batch has no time of delivery',
+      'the message is illegal, a batch cannot have a delivery time',
     )
   }
 }
 
 /**
- * Whether the message begins a transaction. RocketMQ's clients below 4.6.1 leave the mark in a
- * message that a consumer gives back.
+ * Whether this is a half message. RocketMQ's clients before 4.6.1 leave the transaction property in
+ * a message that a consumer sends back.
  */
 function isHalf({ send, properties }: PendingSend): boolean {
   const isPrepared =
@@ -177,7 +179,7 @@ function checkHalf({ send }: PendingSend, context: Needs<'settings'>): void {
   }
 }
 
-/** The send goes on when the topic's record has been applied; until then a copy is kept. */
+/** Keeps a copy of the message, and resumes the send when the topic's record is applied. */
 function sendAfterCreation(
   config: TopicConfig,
   pending: PendingSend,
@@ -194,7 +196,7 @@ function sendAfterCreation(
 }
 
 function sendTo(config: TopicConfig, pending: PendingSend, context: BrokerContext): undefined {
-  // A transaction is looked at when it ends: only then its message is in the topic.
+  // A transaction is deduplicated at its commit, when its message enters the topic.
   if (!isDeduplicated(config) || isHalf(pending)) return store(config, pending, context)
   return sendDeduplicated(config, pending, context, store)
 }
@@ -274,7 +276,9 @@ function stampProperties(
   properties.set(PropertyName.CLUSTER, brokerClusterName)
 }
 
-/** `queueId`: the one that the producer is told, also if the message waits elsewhere. */
+/**
+ * `queueId`: the one reported to the producer, even if the message first waits in another topic.
+ */
 function append(
   message: OutgoingMessage,
   queueId: number,

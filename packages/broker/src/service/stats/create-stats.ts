@@ -1,4 +1,4 @@
-/** Creates what the broker thread counts, for metrics and for RocketMQ's tools. */
+/** Creates the broker thread's counters and histograms, for metrics and RocketMQ's tools. */
 import type { Clock } from '@ringledger/base'
 import { Histogram } from 'sharedarraybuffer-ringbuffer'
 import {
@@ -20,7 +20,7 @@ export interface StatsDependencies {
   readonly clock: Clock
   readonly queues: Pick<QueuesView, 'takeAdded'>
   readonly role: RoleView
-  /** Milliseconds until sends were answered that did not reach this thread. */
+  /** The latency of fast-path sends in ms. They bypass this thread. */
   readonly fastSendTimes: Histogram
 }
 

@@ -1,6 +1,6 @@
 /**
- * The totals of stored and read messages at the start of this day and the last one. RocketMQ's
- * tools (code 28) compute from them the messages of today and yesterday.
+ * The totals of stored and read messages at the start of today and yesterday. RocketMQ's tools
+ * compute daily counts from them (GET_BROKER_RUNTIME_INFO).
  */
 export interface MessageTotals {
   readonly put: number

@@ -1,6 +1,6 @@
 /**
- * How far consumer groups are behind, for metrics: messages, and the age of the oldest one. Owns
- * the rule that one scrape reads few store times from the log, because old ones are on the disk.
+ * Consumer lag metrics: the number of unconsumed messages, and the age of the oldest. Each scrape
+ * reads a bounded number of store timestamps, because old messages must be read from disk.
  */
 import type { Clock } from '@ringledger/base'
 import { isDlqTopic, isRetryTopic, isSystemGroup, isSystemTopic } from '@ringledger/protocol'
@@ -12,9 +12,9 @@ import { storeTimeAt } from './store-time.ts'
 
 /** Store times that one scrape reads; further ones follow at the next scrapes. */
 const MAX_READS = 2_000
-/** The same as a time, because a slow disk may need several milliseconds for each. */
+/** A time limit as well, because a slow disk may need several milliseconds per read. */
 const MAX_READ_MS = 50
-/** A read counts as much as so many queues without one. */
+/** A read costs as much as this many queues without one. */
 const READ_ITEMS = 20
 const MAX_KEPT = 100_000
 const LAG_LATENCY = 'rocketmq_consumer_lag_latency_milliseconds'
@@ -23,7 +23,7 @@ const NONE: number = Number.POSITIVE_INFINITY
 
 type LagContext = Needs<'clock' | 'offsets' | 'store'>
 
-/** The store time of the next message of a group in a queue, until it has consumed that one. */
+/** Caches the store time of a consumer group's next message in each queue. */
 export class StoreTimes {
   readonly #known = new Map<string, readonly [offset: number, storedMs: number]>()
   readonly #clock: Clock
@@ -45,7 +45,7 @@ export class StoreTimes {
     if (this.#known.size > MAX_KEPT) this.#known.clear()
   }
 
-  /** Undefined: it is known at one of the next scrapes. */
+  /** Undefined: the read budget is used up, and a later scrape will have the value. */
   get(key: string, offset: number, read: () => number): number | undefined {
     const known = this.#known.get(key)
     if (known?.[0] === offset) return known[1]
@@ -63,7 +63,7 @@ interface Lag {
   messages: number
   inflight: number
   ready: number
-  /** When the oldest message was stored that is not consumed; undefined: not known yet. */
+  /** The store time of the oldest unconsumed message; undefined if not yet known. */
   oldestMs: number | undefined
   /** The same for the oldest one that is not pulled. */
   oldestReadyMs: number | undefined

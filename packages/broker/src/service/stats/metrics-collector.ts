@@ -1,6 +1,6 @@
 /**
- * The broker thread's part of the metrics. Once for each scrape it goes through its tables, in
- * pieces that take about a millisecond, so that no client waits for a scrape.
+ * Collects the broker thread's metrics. For each scrape it iterates over the tables in steps of
+ * about 1 ms, so that a scrape never blocks clients.
  */
 import { isDlqTopic, isRetryTopic, isSystemGroup, isSystemTopic } from '@ringledger/protocol'
 import { MetricSamples, type SamplePiece } from '../../metrics/samples.ts'
@@ -13,7 +13,7 @@ import { STEP_ITEMS, versionText } from './sample-labels.ts'
 import { StatName, WHOLE_BROKER } from './stats.ts'
 import { addTimes } from './time-samples.ts'
 
-/** So many samples go to the main thread at once. */
+/** The number of samples per batch to the main thread. */
 const PIECE_SAMPLES = 2_000
 const STORAGE = ['local', 'disk'] as const
 const CONSUME_MODES: Readonly<Record<string, string>> = {
@@ -29,20 +29,20 @@ interface Client {
 }
 
 /** `workMs`: what all pieces together have taken. */
-export type TakesPiece = (piece: SamplePiece, isLast: boolean, workMs: number) => void
+export type OnSampleBatch = (piece: SamplePiece, isLast: boolean, workMs: number) => void
 
 export class MetricsCollector implements BrokerService {
   readonly runsOn = 'every node'
   readonly #context: BrokerContext
   readonly #services: readonly BrokerService[]
-  readonly #onPiece: TakesPiece
+  readonly #onPiece: OnSampleBatch
   readonly #storeTimes: StoreTimes
   #samples = new MetricSamples(0)
   #steps: Generator<void> | undefined
   #workMs = 0
 
-  /** `services` are asked for figures of their own. */
-  constructor(context: BrokerContext, services: readonly BrokerService[], onPiece: TakesPiece) {
+  /** Each of `services` may add its own metrics. */
+  constructor(context: BrokerContext, services: readonly BrokerService[], onPiece: OnSampleBatch) {
     this.#context = context
     this.#services = services
     this.#onPiece = onPiece
@@ -53,7 +53,7 @@ export class MetricsCollector implements BrokerService {
     return this.#steps === undefined ? Number.POSITIVE_INFINITY : 0
   }
 
-  /** Ignored while the figures of an earlier call are being collected. */
+  /** Ignored while an earlier collection is in progress. */
   request(maxSeries: number): void {
     if (this.#steps !== undefined) return
     this.#samples = new MetricSamples(maxSeries)
@@ -174,7 +174,7 @@ export class MetricsCollector implements BrokerService {
     yield
   }
 
-  /** The fast path of sends does not tell the types apart, but most topics have only one. */
+  /** The fast path does not distinguish message types, but most topics have only one. */
   #typeOf(topic: string): string {
     const config = this.#context.store.state.topics.get(topic)
     return (config?.attributes['message.type'] ?? 'normal').toLowerCase()

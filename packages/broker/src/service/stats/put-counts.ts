@@ -1,6 +1,6 @@
 /**
- * Counts stored messages and their bytes by what dispatch has added to each topic. Owns the rule
- * that a node counts only while it leads, so that the sum over all nodes of a group is right.
+ * Counts stored messages and bytes per topic, as dispatch adds them. Invariant: only the leader
+ * counts, so that the sum over a broker group's replicas is correct.
  */
 import type { AddedMessages } from '../../store/queues/added-messages.ts'
 import type { RoleView } from '../context/role.ts'

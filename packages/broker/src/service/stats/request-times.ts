@@ -1,7 +1,7 @@
 /**
- * How long requests take from their arrival at the broker thread to their answer, by request and
- * answer. Invariant: counting allocates only for a kind of request and answer that is new, and
- * there are few kinds: codes without a name count as one.
+ * Request latency histograms, from arrival at the broker thread to the response, by request and
+ * response code. Invariant: only a new pair of codes allocates, and pairs are few because all
+ * unnamed codes count as one.
  */
 import type { Clock, DebugLog } from '@ringledger/base'
 import { RequestCode, ResponseCode, requestName } from '@ringledger/protocol'
@@ -80,7 +80,7 @@ export class RequestTimes {
     return this.#kinds.values()
   }
 
-  /** Its handler begins; what is answered after `handled` has waited. */
+  /** Marks the start of a handler. A response after `handled` counts as deferred. */
   handling(ticket: Ticket): void {
     this.#handled = ticket
   }

@@ -1,7 +1,7 @@
-/** What the parts of the metrics collector have in common. */
+/** Constants and label formats that the metrics collectors share. */
 import { versionName } from '@ringledger/protocol'
 
-/** Entries of a table that are looked at in one round of the broker thread. */
+/** Table entries to process per turn of the broker thread. */
 export const STEP_ITEMS = 250
 
 /** `v4_9_4` for 401, as RocketMQ writes it in this label. */

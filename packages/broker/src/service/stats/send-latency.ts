@@ -1,6 +1,6 @@
 /**
- * How long clients wait for the answer to a send. Two threads answer sends, so it adds up what both
- * have counted. Owns the samples from which the figures of the last minute are made.
+ * Send latency. Two threads respond to sends, so their histograms are summed. Periodic samples
+ * provide the percentiles of the last minute.
  */
 import type { Histogram } from 'sharedarraybuffer-ringbuffer'
 import { quantile, SEND_TIME_BOUNDS_MS } from '../../metrics/bounds.ts'
@@ -40,7 +40,7 @@ export class SendLatency {
     return this.counts().map((count, bucket) => count - (before[bucket] ?? 0))
   }
 
-  /** In so many milliseconds `part` of the sends of the last minute were answered. */
+  /** The latency in ms at quantile `part`, over the last minute. */
   recentMs(part: number): number {
     return quantile(this.recentCounts(), SEND_TIME_BOUNDS_MS, part)
   }

@@ -1,15 +1,17 @@
 /** Takes the samples from which the statistics of the last minute, hour and day are made. */
 import type { BrokerService } from '../context/broker-service.ts'
-import type { BrokerContext } from '../context/context.ts'
+import type { Needs } from '../context/context.ts'
 import { STEP_ITEMS } from './sample-labels.ts'
 import { SAMPLE_MS, StatName, WHOLE_BROKER } from './stats.ts'
 
+type Context = Needs<'clock' | 'dayTotals' | 'putCounts' | 'sendLatency' | 'stats'>
+
 export class StatsSampler implements BrokerService {
   readonly runsOn = 'every node'
-  readonly #context: BrokerContext
+  readonly #context: Context
   nextMs = 0
 
-  constructor(context: BrokerContext) {
+  constructor(context: Context) {
     this.#context = context
   }
 

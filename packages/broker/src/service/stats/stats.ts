@@ -1,11 +1,10 @@
 /**
- * Counters for RocketMQ's tools (codes 28, 315): totals, and sums and rates of the last minute,
- * hour and day. Owns the rules that the number of counters is bounded (further topics and groups
- * count only in the broker's totals), and that a counter is forgotten when it did not change for a
- * day.
+ * Counters for RocketMQ's tools (codes 28, 315): totals, and sums and rates over the last minute,
+ * hour and day. Invariants: the number of counters is bounded (further topics and consumer groups
+ * count only in the broker's totals), and a counter that is unchanged for a day is dropped.
  */
 
-/** Name of a statistic, as VIEW_BROKER_STATS_DATA asks for it. */
+/** The name of a statistic in VIEW_BROKER_STATS_DATA. */
 export const StatName = {
   TOPIC_PUT_NUMS: 'TOPIC_PUT_NUMS',
   TOPIC_PUT_SIZE: 'TOPIC_PUT_SIZE',
@@ -19,14 +18,14 @@ export const StatName = {
   BROKER_GET_NUMS: 'BROKER_GET_NUMS',
   /** Pulls that found no message. */
   BROKER_GET_MISSES: 'BROKER_GET_MISSES',
-  /** Transactions by their end, for each topic. */
+  /** Transactions by outcome, per topic. */
   COMMITTED_NUMS: 'COMMITTED_NUMS',
   ROLLED_BACK_NUMS: 'ROLLED_BACK_NUMS',
   /** Timer messages that were delivered, for each topic. */
   TIMED_NUMS: 'TIMED_NUMS',
-  /** Popped messages that were not acknowledged in time, for each topic and group. */
+  /** Popped messages that were not acknowledged in time, per topic and consumer group. */
   POP_RETURNED_NUMS: 'POP_RETURNED_NUMS',
-  /** Requests that were refused because there were too many. */
+  /** Requests rejected by flow control. */
   BUSY_ANSWERS: 'BUSY_ANSWERS',
 } as const
 export type StatName = (typeof StatName)[keyof typeof StatName]
@@ -127,7 +126,7 @@ export class BrokerStats {
     counter.times += times
   }
 
-  /** Messages that a group pulled. */
+  /** Counts messages that a consumer group pulled. */
   pulled(topic: string, group: string, count: number, sizeBytes: number): void {
     const key = `${topic}@${group}`
     this.add(StatName.GROUP_GET_NUMS, key, count)
@@ -135,7 +134,7 @@ export class BrokerStats {
     this.add(StatName.BROKER_GET_NUMS, WHOLE_BROKER, count)
   }
 
-  /** Finding and copying the messages of one pull took so long. */
+  /** Records the time that one pull took to find and copy its messages. */
   readTook(timeMs: number): void {
     const newest = this.#readTimesMs.length - 1
     if (timeMs > (this.#readTimesMs[newest] as number)) this.#readTimesMs[newest] = timeMs

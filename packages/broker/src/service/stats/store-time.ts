@@ -1,3 +1,4 @@
+/** Looks up the store timestamp of a queue offset, for statistics and admin queries. */
 import { orWhenCorrupt } from '../../store/log/log-files.ts'
 import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'

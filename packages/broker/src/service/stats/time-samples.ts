@@ -1,4 +1,4 @@
-/** How long requests took, for metrics. */
+/** Request latency metrics. */
 import { REQUEST_TIME_BOUNDS_MS, regrouped, SEND_TIME_BOUNDS_MS } from '../../metrics/bounds.ts'
 import type { MetricSamples } from '../../metrics/samples.ts'
 import type { Needs } from '../context/context.ts'
@@ -7,7 +7,7 @@ const RPC = 'rocketmq_rpc_latency_milliseconds'
 const TOPICS = 'rocketmq_topic_create_execution_time_milliseconds'
 const GROUPS = 'rocketmq_consumer_group_create_execution_time_milliseconds'
 
-/** The fast path does not tell apart with which code a message came. */
+/** The fast path does not distinguish the request codes of sends. */
 const SEND_LABELS = ['send_message_v2', 'success', 'false', 'success']
 
 export function addTimes(

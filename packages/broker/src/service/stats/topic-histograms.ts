@@ -1,4 +1,4 @@
-/** How often a value fell between fixed bounds, for each topic, since this node started. */
+/** Per-topic histograms with fixed bounds, since this replica started. */
 import { bucketOf } from '../../metrics/bounds.ts'
 
 /** Further topics are not counted. */

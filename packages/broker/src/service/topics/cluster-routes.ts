@@ -1,18 +1,18 @@
 /**
- * On which brokers topics are, as name servers say: for clients that let a broker assign the queues
- * of the whole cluster. Owns the rules that a route is asked for once for all clients, and again
- * while somebody wants it, and that nobody waits long for one.
+ * A cache of topic routes from the name servers, for cluster-wide queue assignment. Invariants:
+ * concurrent lookups of a topic share one query, a route is refreshed while it is in use, and a
+ * lookup waits only briefly.
  */
 import type { Clock } from '@ringledger/base'
 import type { ClusterResponses, TopicRoute } from '../../shared/cluster-questions.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerReport } from '../context/report.ts'
 
-/** Clients ask every 20 s. */
+/** Clients query every 20 s. */
 const REFRESH_MS = 15_000
 const RETRY_MS = 1_000
 const FORGET_MS = 120_000
-/** After a second without an answer a client takes the broker for one that cannot assign. */
+/** After 1 s without a response, a client assumes that the broker cannot assign queues. */
 const HOLD_MS = 700
 const LOOK_MS = 100
 const MAX_TOPICS = 20_000
@@ -24,7 +24,7 @@ interface WantedRoute {
   route: TopicRoute | undefined
   wantedAtMs: number
   askAtMs: number
-  /** Somebody has waited for it in vain. */
+  /** A lookup has timed out. */
   isLate?: boolean
 }
 
@@ -48,7 +48,7 @@ export class ClusterRoutes implements BrokerService {
     this.#ask = ask
   }
 
-  /** Calls back at once or soon; with undefined when the route cannot be found out now. */
+  /** Calls back immediately or after a short wait; with undefined if the route is unavailable. */
   find(topic: string, onRoute: OnRoute): void {
     const nowMs = this.#clock.monotonicMs()
     const known = this.#routes.get(topic)
@@ -100,7 +100,7 @@ export class ClusterRoutes implements BrokerService {
       if (wanted !== undefined) wanted.isLate = true
     }
     // All of a topic together, so that no later send overtakes one that waits.
-    this.#response(({ topic }) => late.has(topic))
+    this.#callBack(({ topic }) => late.has(topic))
     const isIdle = this.#routes.size === 0
     const pauseMs = this.#waiting.length > 0 ? LOOK_MS : RETRY_MS
     this.#nextMs = isIdle ? Number.POSITIVE_INFINITY : nowMs + pauseMs
@@ -115,10 +115,10 @@ export class ClusterRoutes implements BrokerService {
       wanted.route = route
       wanted.askAtMs = nowMs + REFRESH_MS
     }
-    this.#response(({ topic }) => routes.has(topic))
+    this.#callBack(({ topic }) => routes.has(topic))
   }
 
-  #response(isDue: (waiting: Waiting) => boolean): void {
+  #callBack(isDue: (waiting: Waiting) => boolean): void {
     const due = this.#waiting.filter(isDue)
     if (due.length === 0) return
     this.#waiting = this.#waiting.filter((waiting) => !isDue(waiting))

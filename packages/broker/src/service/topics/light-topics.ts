@@ -1,6 +1,6 @@
 /**
  * RocketMQ's light queues (LMQ) as consumers see them: each is a topic with one queue, whose units
- * lead to messages of other topics. It has no configuration. It exists if its queue does, and with
+ * point to messages of other topics. It has no configuration. It exists if its queue does, and with
  * `enableLmq` also before its first message.
  */
 import { LIGHT_TOPIC_PREFIX } from '@ringledger/protocol'

@@ -1,6 +1,7 @@
 /**
- * Lite topics of RocketMQ 5.5: many small topics below one, their parent. Each is a light queue
- * that has both names in its own. Groups consume them by pops, if they are bound to the parent.
+ * Lite topics of RocketMQ 5.5: many small topics under one parent topic. Each is a light queue
+ * whose name contains both names. Consumer groups that are bound to the parent consume them with
+ * POP.
  */
 import { LIGHT_TOPIC_PREFIX } from '@ringledger/protocol'
 import type { ConsumerGroupConfig, TopicConfig } from '../../state/configs.ts'
@@ -29,7 +30,7 @@ export function isLiteQueue(topic: string): boolean {
   return topic.startsWith(PREFIX)
 }
 
-/** Undefined: it is no queue of a lite topic. */
+/** Undefined if the queue does not belong to a lite topic. */
 export function namesIn(queueName: string): LiteNames | undefined {
   if (!isLiteQueue(queueName)) return undefined
   const [parent, liteTopic, ...others] = queueName.slice(PREFIX.length).split(SEPARATOR)
@@ -41,15 +42,13 @@ export function isLiteParent(config: TopicConfig | undefined): boolean {
   return config?.attributes['message.type'] === 'LITE'
 }
 
-/** The parent whose lite topics the group consumes; undefined for an ordinary group. */
+/** The parent topic to which the consumer group is bound; undefined if there is none. */
 export function boundTopicOf(group: ConsumerGroupConfig | undefined): string | undefined {
   return group?.attributes['lite.bind.topic']
 }
 
-/**
- * Whether each lite topic of the parent is the group's, and not those that clients subscribe to.
- */
+/** Whether the consumer group consumes all lite topics of the parent, without subscriptions. */
 export function takesWholeParent(group: ConsumerGroupConfig | undefined): boolean {
-  // RocketMQ looks at the name alone, and not at the value.
+  // RocketMQ checks only that the attribute is present.
   return group?.attributes['lite.sub.wildcard'] !== undefined
 }

@@ -1,6 +1,6 @@
 /**
- * Marks topics as ordered. `mqadmin updateOrderConf` tells only the name servers which ones are;
- * brokers hear of them in the answers to their registrations, again and again.
+ * Marks topics as ordered. `mqadmin updateOrderConf` updates only the name servers; brokers get the
+ * list in the response to every registration.
  */
 import type { BrokerService } from '../context/broker-service.ts'
 import type { StateChanges } from '../context/state-changes.ts'

@@ -1,7 +1,7 @@
 /**
- * Numbers the queues of all topics without gaps, so that the core thread can keep their next
- * offsets in an array. Owns the invariant that no two queues share a slot. A freed range is used
- * again for a topic of the same size.
+ * Assigns dense slot numbers to the queues of all topics, so that the core thread can keep their
+ * next offsets in an array. Invariant: no two queues share a slot. A freed range is reused for a
+ * topic of the same size.
  */
 export class QueueSlots {
   readonly #bases = new Map<string, { base: number; count: number }>()

@@ -1,23 +1,25 @@
 /**
- * Creates the system topics when this node begins to lead, and reports that it serves. In a new
- * group that is reported only once clients can create topics, so that their first sends succeed.
+ * Creates the system topics when this replica becomes leader, and reports that it is serving. A new
+ * broker group reports that only once clients can create topics, so that their first sends succeed.
  */
 import { SystemTopic } from '@ringledger/protocol'
 import type { BrokerService } from '../context/broker-service.ts'
-import type { BrokerContext } from '../context/context.ts'
+import type { Needs } from '../context/context.ts'
 import type { BrokerReport } from '../context/report.ts'
 import { systemTopics } from './system-topics.ts'
 
 const RETRY_MS = 10_000
 
+type Context = Needs<'delayLevelsMs' | 'log' | 'role' | 'settings' | 'topics'>
+
 export class SystemTopicWriter implements BrokerService {
   readonly runsOn = 'leader'
-  readonly #context: BrokerContext
+  readonly #context: Context
   readonly #report: Pick<BrokerReport, 'serving'>
   #isReported = false
   nextMs = 0
 
-  constructor(context: BrokerContext, report: Pick<BrokerReport, 'serving'>) {
+  constructor(context: Context, report: Pick<BrokerReport, 'serving'>) {
     this.#context = context
     this.#report = report
   }

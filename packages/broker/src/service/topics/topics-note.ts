@@ -1,9 +1,9 @@
-/** Tells the main thread the topics that it registers at name servers. */
+/** Builds the message to the main thread with the topics to register at the name servers. */
 import { TopicPerm } from '@ringledger/protocol'
 import type { BrokerNote } from '../../shared/wiring.ts'
 import type { ReplicatedState } from '../../state/replicated-state.ts'
 
-/** What the whole broker forbids, reading or writing, no topic allows. */
+/** The broker's read and write permission masks that of every topic. */
 export function topicsNote(
   state: Pick<ReplicatedState, 'topics' | 'topicsVersion'>,
   brokerPermission: number,

@@ -1,7 +1,7 @@
 /**
- * Topics on top of the replicated table: slots of their queues, what the core thread knows of them,
- * and their creation on demand. Owns the invariants: the core thread knows a topic only after its
- * record was applied here; several requests for the same new topic propose one record.
+ * Topic management on top of the replicated table: queue slots, publication to the core thread, and
+ * creation on demand. Invariants: a topic is published only after its record is applied here;
+ * concurrent requests for the same new topic propose one record.
  */
 import {
   isForbiddenToSend,
@@ -32,9 +32,9 @@ export interface TopicsDependencies {
   readonly port: Pick<CorePort, 'publishTopic' | 'removeTopic'>
   readonly settings: NodeSettings
   readonly report: Pick<BrokerReport, 'topicsChanged'>
-  /** What was sent lately to topics that store a message once is known. */
+  /** Whether the recent keys of deduplicated topics are loaded. */
   knowsSentKeys(): boolean
-  /** Offset that the next message of a queue gets, as far as this node has applied the log. */
+  /** The next offset of a queue, as far as this replica has applied the log. */
   maxOffset(topic: string, queueId: number): number
 }
 
@@ -43,9 +43,7 @@ export class Topics implements BrokerService {
   readonly #parts: TopicsDependencies
   readonly #slots = new QueueSlots()
   readonly #creations = new Map<string, OnChange[]>()
-  /**
-   * Since the last report; the first one says what there was at the start, even if it is nothing.
-   */
+  /** Topics changed since the last report. The first report is sent even if it is empty. */
   #changed = new Set<string>()
   #isReported = false
 
@@ -77,8 +75,8 @@ export class Topics implements BrokerService {
   }
 
   /**
-   * Creates a topic, or joins its creation when that is under way. Returns a failure when nothing
-   * was written and `onDone` will not be called.
+   * Creates a topic, or joins a creation in flight. Returns a failure if nothing was written;
+   * `onDone` is then not called.
    */
   create(config: TopicConfig, onDone: OnChange): ChangeFailure {
     const waiting = this.#creations.get(config.topicName)
@@ -126,7 +124,7 @@ export class Topics implements BrokerService {
     return this.#isReported ? Number.POSITIVE_INFINITY : 0
   }
 
-  /** Several changes in one round of the thread make one report. */
+  /** Changes within one turn are coalesced into one report. */
   duty(): boolean {
     if (this.#isReported) return false
     this.#isReported = true
@@ -153,7 +151,7 @@ export class Topics implements BrokerService {
     }
   }
 
-  /** `knowsSentKeys` has another answer than before. */
+  /** Call it when the result of `knowsSentKeys` changes. */
   onSentKeys(): void {
     for (const config of this.all()) if (isDeduplicated(config)) this.#publish(config)
   }
@@ -193,8 +191,8 @@ export class Topics implements BrokerService {
   }
 
   /**
-   * The core thread takes sends to fast topics by itself. It knows neither the dead-letter rule of
-   * retry topics nor lite topics nor which topics clients may not write to.
+   * Whether the core thread may handle the topic's sends on the fast path. That path does not
+   * implement dead letters for retry topics, lite topics, or write restrictions.
    */
   #isFast(config: TopicConfig): boolean {
     return (

@@ -26,7 +26,7 @@ test('electMaster asks the leader named by the name server, or the broker that i
 
 test('electMaster explains why leadership did not move, and lists the groups if it must', async (t) => {
   const cluster = await started(t)
-  const remark = 'leadership was not handed over: n1 is not connected'
+  const remark = 'leadership transfer failed: n1 is not connected'
   await cluster.addBroker('b', 0, [], [[ELECT, () => ({ code: 2012, remark })]])
   assert.match((await cluster.run('electMaster', '-b', '2')).err, /n1 is not connected/)
   await cluster.register('c', 1, '127.0.0.1:1', [])

@@ -87,7 +87,7 @@ test('files of a directory are joined, and what cannot be understood is refused'
     ['accounts: \n  - accessKey: a\n', /needs accessKey and secretKey/],
     [`${account('a')}  topicPerms:\n  - T=ANY\n`, /acl.yml:5: "ANY" of T is not DENY/],
     [`${account('a')}  topicPerms:\n  - T\n`, /acl.yml:5: "T" is not name=permission/],
-    ['accounts\n', /acl.yml:1: this is not "accounts:"/],
+    ['accounts\n', /acl.yml:1: expected "accounts:"/],
   ] as const) {
     withFiles({ 'acl.yml': text }, (directory) => {
       assert.throws(() => readOldAcl(join(directory, 'acl.yml')), reason)

@@ -1,6 +1,7 @@
 /**
- * What an account of RocketMQ 4's files may do. The rules are RocketMQ 4.9's, with its answers.
- * What it forgot to check, such as batches and popped messages, is checked like its siblings. Pure.
+ * Authorizes accounts from RocketMQ 4's ACL files, with the rules and error texts of RocketMQ 4.9.
+ * Requests that 4.9 does not check, such as batches and pops, are checked like their equivalents.
+ * Pure.
  */
 import { RequestCode, SystemTopic } from '@ringledger/protocol'
 import type { Need } from '../permissions.ts'
@@ -9,13 +10,13 @@ import type { FileAccount, Permission } from './acl-yaml.ts'
 /** `any`: one of PUB and SUB. `signature`: every account may do it. */
 type Demand = 'PUB' | 'SUB' | 'any' | 'admin' | 'signature'
 
-/** Others that only read are free for every account. */
-const READS_WITH_A_RIGHT: ReadonlySet<number> = new Set<number>([
+/** All other read-only requests are allowed for every account. */
+const READS_NEEDING_PERMISSION: ReadonlySet<number> = new Set<number>([
   RequestCode.QUERY_MESSAGE,
   RequestCode.GET_CONSUMER_LIST_BY_GROUP,
 ])
 
-/** Why the account may not do it; undefined when it may. `needs` undefined: a code without rule. */
+/** Why the request is denied; undefined if it is allowed. No `needs`: the code has no rule. */
 export function rejectionOf(
   account: FileAccount,
   code: number,
@@ -26,7 +27,7 @@ export function rejectionOf(
   if (!isAdmin && (needs === undefined || asked.some(([, demand]) => demand === 'admin'))) {
     return `Need admin permission for request code=${code}, but accessKey=${accessKey} is not`
   }
-  // An administrator with rights of its own has only these.
+  // An administrator with explicit permissions has only those.
   if (isAdmin && topics.size + groups.size === 0) return undefined
   for (const [{ type, name }, demand] of asked) {
     if (demand === 'admin' || demand === 'signature') continue
@@ -44,7 +45,7 @@ export function rejectionOf(
 function demandOf({ type, actions }: Need, code: number): Demand {
   if (actions.includes('Create') || actions.includes('Delete')) return 'admin'
   const isRead = actions.includes('Get') || actions.includes('List')
-  if (isRead && !READS_WITH_A_RIGHT.has(code)) return 'signature'
+  if (isRead && !READS_NEEDING_PERMISSION.has(code)) return 'signature'
   if (type === 'Cluster') return 'admin'
   if (type === 'Group' && (actions.includes('Pub') || actions.includes('Sub'))) return 'SUB'
   if (actions.includes('Pub')) return 'PUB'

@@ -144,7 +144,7 @@ test('files are read again when they change, and broken ones are not used', () =
   assert.notEqual(world.gate.filesDigest, digest)
   write(more, `accounts:\n${repeated}`)
   look()
-  assert.match(world.lines.at(-1) ?? '', /plain_acl.yml:2: shop is in .*more.yml:2 already/)
+  assert.match(world.lines.at(-1) ?? '', /plain_acl.yml:2: shop is already defined at .*more.yml:2/)
   assert.equal(world.send('T', secretOf('shop')), undefined)
   assert.match(world.send('T', secretOf('late')) ?? '', /No acl config for late/)
 })

@@ -1,7 +1,7 @@
 /**
- * Stands before every handler of a broker with `aclEnable=true`. Accounts in RocketMQ 4's files may
- * do what these say, and get RocketMQ 4's answers. All other users are those of RocketMQ 5. The
- * files are read again when they change; broken ones leave the old rules in force.
+ * The access gate for `aclEnable=true`. Accounts in RocketMQ 4's ACL files get their permissions
+ * from there, and RocketMQ 4's error responses. All other users follow RocketMQ 5's rules. The
+ * files are reloaded when they change; if they are invalid, the previous rules stay in effect.
  */
 import { ACCESS_KEY_FIELD, isSignedWith, ResponseCode } from '@ringledger/protocol'
 import type { AclPaths } from '../../../settings/node-settings.ts'
@@ -23,7 +23,7 @@ import type { SendGrants } from '../send-grants.ts'
 import { rejectionOf } from './account-permissions.ts'
 import { type AclRules, digestOf, readUsableAclFiles, stampOf } from './acl-files.ts'
 import type { FileAccount } from './acl-yaml.ts'
-import { WhiteAddresses } from './white-addresses.ts'
+import { AddressAllowlist } from './white-addresses.ts'
 
 interface Parts extends AccessGateDependencies {
   readonly places: AclPaths
@@ -31,11 +31,11 @@ interface Parts extends AccessGateDependencies {
 }
 
 interface Account extends FileAccount {
-  readonly white: WhiteAddresses
+  readonly white: AddressAllowlist
 }
 
-/** As often as RocketMQ looks. */
-const LOOK_INTERVAL_MS = 5_000
+/** The same interval as RocketMQ's. */
+const RELOAD_INTERVAL_MS = 5_000
 
 export class AclFileGate implements RequestGate, BrokerService {
   readonly runsOn = 'every node'
@@ -43,7 +43,7 @@ export class AclFileGate implements RequestGate, BrokerService {
   readonly #others: AccessGate
   readonly #rejections: Rejections
   #accounts: ReadonlyMap<string, Account> = new Map()
-  #white = new WhiteAddresses([])
+  #white = new AddressAllowlist([])
   #digest = ''
   #stamp: string
   #nextMs: number
@@ -55,7 +55,7 @@ export class AclFileGate implements RequestGate, BrokerService {
     this.#rejections = new Rejections(parts)
     this.#stamp = stampOf(parts.places)
     this.#use(readUsableAclFiles(parts.places))
-    this.#nextMs = parts.clock.monotonicMs() + LOOK_INTERVAL_MS
+    this.#nextMs = parts.clock.monotonicMs() + RELOAD_INTERVAL_MS
   }
 
   get refusals(): number {
@@ -72,7 +72,7 @@ export class AclFileGate implements RequestGate, BrokerService {
 
   duty(nowMs: number): boolean {
     if (nowMs < this.#nextMs) return false
-    this.#nextMs = nowMs + LOOK_INTERVAL_MS
+    this.#nextMs = nowMs + RELOAD_INTERVAL_MS
     const { places, log } = this.#parts
     try {
       const stamp = stampOf(places)
@@ -93,11 +93,11 @@ export class AclFileGate implements RequestGate, BrokerService {
   }
 
   #use(rules: AclRules): void {
-    this.#white = new WhiteAddresses(rules.openTo)
+    this.#white = new AddressAllowlist(rules.openTo)
     this.#accounts = new Map(
       rules.accounts.map((account) => [
         account.accessKey,
-        { ...account, white: new WhiteAddresses([account.openTo]) },
+        { ...account, white: new AddressAllowlist([account.openTo]) },
       ]),
     )
     this.#digest = digestOf(rules)
@@ -111,7 +111,7 @@ export class AclFileGate implements RequestGate, BrokerService {
   admit(request: BrokerRequest, command: ClientCommand): Caller | undefined {
     const name = request.ext[ACCESS_KEY_FIELD] ?? ''
     const account = this.#accounts.get(name)
-    // Users can only be changed by somebody who signs, wherever the request comes from.
+    // Requests about users always need a signature, even from an allowlisted address.
     const isAboutUsers = ABOUT_USERS.has(request.code)
     const host = clientHost(command, request.ticket.connectionId, this.#parts)
     if (!isAboutUsers && (this.#white.has(host) || account?.white.has(host))) return undefined
@@ -129,7 +129,7 @@ export class AclFileGate implements RequestGate, BrokerService {
 
   demand(request: RequestOrigin, need: Need): void {
     const { caller, code } = request
-    // Only requests from white addresses are admitted without a user.
+    // Only requests from allowlisted addresses are admitted without a user.
     if (caller === undefined) return
     const account = this.#accounts.get(caller.username)
     if (account === undefined) this.#others.demand(request, need)

@@ -1,6 +1,6 @@
 /**
- * Finds and joins the files of RocketMQ 4's access control. As there, every `.yml` below the
- * directory counts, then the single file; an account that is there twice counts as it was first.
+ * Finds and merges RocketMQ 4's ACL files. As in RocketMQ, every `.yml` below the directory is
+ * read, then the single file; for a duplicate account the first definition wins.
  */
 import { createHash } from 'node:crypto'
 import { readdirSync, readFileSync, statSync } from 'node:fs'
@@ -23,7 +23,7 @@ export function readAclFiles(places: AclPaths): AclRules {
     const first = accounts.get(account.accessKey)
     if (first === undefined) accounts.set(account.accessKey, account)
     else {
-      const what = `${account.accessKey} is in ${first.place} already, and that counts`
+      const what = `${account.accessKey} is already defined at ${first.place}, which takes precedence`
       repeated.push(`${account.place}: ${what}`)
     }
   }
@@ -58,7 +58,7 @@ function listOf(directory: string): string[] {
   return isThere ? readdirSync(directory, { recursive: true, encoding: 'utf8' }) : []
 }
 
-/** Another text whenever a file was added, removed or written. */
+/** A string that changes whenever a file is added, removed or modified. */
 export function stampOf(places: AclPaths): string {
   const stamps = pathsOf(places).map((path) => {
     const { ino, size, mtimeMs } = statSync(path)
@@ -67,7 +67,7 @@ export function stampOf(places: AclPaths): string {
   return stamps.join('\n')
 }
 
-/** Equal on members whose files mean the same. It says nothing about secrets. */
+/** Equal on replicas whose files have the same rules. It does not cover secrets. */
 export function digestOf({ accounts, openTo }: AclRules): string {
   const meanings = accounts.map(({ secretKey: _, place: __, topics, groups, ...account }) =>
     JSON.stringify({ ...account, topics: sorted(topics), groups: sorted(groups) }),

@@ -94,23 +94,29 @@ test('a problem is told with its line, and without a secret', () => {
   const cases: readonly (readonly [text: string, problem: RegExp])[] = [
     [
       `${account}\tadmin: true\n`,
-      /^acl.yml:4: Tabs are not allowed.*; use spaces in place of tabs$/,
+      /^acl.yml:4: Tabs are not allowed.*; use spaces instead of tabs$/,
     ],
-    [account.replace('y: s', 'y:\u00a0s'), /^acl.yml:2: .*a blank there is no space/],
+    [
+      account.replace('y: s', 'y:\u00a0s'),
+      /^acl.yml:2: .*replace the Unicode whitespace character/,
+    ],
     [`${account}  topicPerms:\n  - T=PUBSUB\n`, /^acl.yml:5: "PUBSUB" of T is not DENY.*for DENY$/],
     [`${account}  topicPerms:\n  - T\n`, /^acl.yml:5: "T" is not name=permission/],
     [`${account}  defaultTopicPerm: pub\n`, /^acl.yml:4: "pub" of defaultTopicPerm is not DENY/],
-    [`${account}  admin: perhaps\n`, /^acl.yml:4: admin is true or false, not "perhaps"/],
-    [`${account}  whiteRemoteAddress: host\n`, /^acl.yml:4: "host" is no address/],
+    [`${account}  admin: perhaps\n`, /^acl.yml:4: admin must be true or false, not "perhaps"/],
+    [`${account}  whiteRemoteAddress: host\n`, /^acl.yml:4: "host" is not a valid address/],
     [`${account}  secretKey: Secret-2\n`, /^acl.yml:4: Map keys must be unique/],
-    ['globalWhiteRemoteAddresses:\n- 10.0.0.0/8\n', /^acl.yml:2: "10.0.0.0\/8" is no address/],
+    [
+      'globalWhiteRemoteAddresses:\n- 10.0.0.0/8\n',
+      /^acl.yml:2: "10.0.0.0\/8" is not a valid address/,
+    ],
     ['accounts:\n- accessKey: shop\n', /^acl.yml:2: an account needs accessKey and secretKey/],
-    ['accounts:\n- shop\n', /^acl.yml:2: an account is a list of "name: value"/],
-    ['accounts:\n  accessKey: shop\n', /^acl.yml:2: accounts is a list/],
-    ['accounts:\n- accessKey: shop\n  secretKey: *Secret-1\n', /a value begins with "\*"/],
-    ['accounts:\n- accessKey: shop\n  secretKey: @Secret-1\n', /^acl.yml:3: .*needs quotes/],
-    ['accounts:\n- accessKey: shop\n  secretKey: !Secret-1 x\n', /^acl.yml:3: .*needs quotes/],
-    ['shop\n', /^acl.yml:1: this is not "accounts:"/],
+    ['accounts:\n- shop\n', /^acl.yml:2: an account must be a mapping of "name: value"/],
+    ['accounts:\n  accessKey: shop\n', /^acl.yml:2: accounts must be a list/],
+    ['accounts:\n- accessKey: shop\n  secretKey: *Secret-1\n', /a value starts with "\*"/],
+    ['accounts:\n- accessKey: shop\n  secretKey: @Secret-1\n', /^acl.yml:3: .*quote values/],
+    ['accounts:\n- accessKey: shop\n  secretKey: !Secret-1 x\n', /^acl.yml:3: .*quote values/],
+    ['shop\n', /^acl.yml:1: expected "accounts:"/],
   ]
   for (const [text, expected] of cases) {
     const { problems } = read(text)
@@ -125,7 +131,7 @@ test('a name without a meaning is told, and an empty file has no accounts', () =
   const { warnings } = read('accounts:\n- accessKey: a\n  secretKey: b\n  topicPerm: [T=PUB]\n')
   assert.match(
     warnings[0] ?? '',
-    /^acl.yml:4: "topicPerm" has no meaning here; known are accessKey/,
+    /^acl.yml:4: unknown key "topicPerm" is ignored; valid keys are accessKey/,
   )
   for (const text of ['', '# nothing\n', 'accounts:\n', 'accounts: []\n']) {
     assert.deepEqual(read(text), { accounts: [], openTo: [], problems: [], warnings: [] }, text)

@@ -1,7 +1,6 @@
 /**
- * Reads one file of RocketMQ 4's access control (`plain_acl.yml`). Owns the rule that nothing in it
- * is guessed: what RocketMQ would take for something else than it says is a problem with its line.
- * No message has a secret in it.
+ * Parses one RocketMQ 4 ACL file (`plain_acl.yml`). Invariants: a value that RocketMQ would
+ * misinterpret is reported as an error with its line, never guessed; no message contains a secret.
  */
 import { createRequire } from 'node:module'
 import { decodeUtf8, decodeUtf16 } from '@ringledger/base/internal'
@@ -9,10 +8,10 @@ import { groupOfRetryOrDlqTopic, isRetryTopic } from '@ringledger/protocol'
 import type { Document, LineCounter } from 'yaml'
 import { addressProblem } from './white-addresses.ts'
 
-/** Has seventy files, and most brokers have no file for it: loaded for the first one. */
+/** Loaded lazily: the library has 70 files, and most brokers have no ACL file. */
 const loadYaml = (): typeof import('yaml') => createRequire(import.meta.url)('yaml')
 
-/** What an account may do with a topic or a group; neither of them: DENY. */
+/** An account's permissions on a topic or consumer group; empty means DENY. */
 export type Permission = readonly ('PUB' | 'SUB')[]
 
 export interface FileAccount {
@@ -32,7 +31,7 @@ export interface FileAccount {
 
 export interface AclFile {
   readonly accounts: readonly FileAccount[]
-  /** Addresses from which nobody need sign. */
+  /** Addresses from which no signature is required. */
   readonly openTo: readonly string[]
   /** `file:line: what` */
   readonly problems: readonly string[]
@@ -100,7 +99,7 @@ class AclFileReader {
     const top = this.#plainValues()
     if (top === '') return this.#result([], [])
     if (!isValues(top)) {
-      this.#reject([], 'this is not "accounts:" with a list below it')
+      this.#reject([], 'expected "accounts:" followed by a list')
       return this.#result([], [])
     }
     this.#nameUnknown(top, TOP, [])
@@ -114,12 +113,12 @@ class AclFileReader {
     return this.#result(accounts, openTo)
   }
 
-  /** A value that begins with "*" stands for another one, which must be there. */
+  /** A value that starts with "*" is a YAML alias, whose anchor must exist. */
   #plainValues(): unknown {
     try {
       return this.#document.toJS() ?? ''
     } catch {
-      const what = 'a value begins with "*", but is no name of another value'
+      const what = 'a value starts with "*", but is not a valid YAML alias'
       this.#problems.push(`${this.#path}: ${what}; put it in quotes`)
       return ''
     }
@@ -131,7 +130,10 @@ class AclFileReader {
 
   #account(written: unknown, path: Path): FileAccount | undefined {
     if (!isValues(written)) {
-      this.#reject(path, 'an account is a list of "name: value", such as "accessKey: shop"')
+      this.#reject(
+        path,
+        'an account must be a mapping of "name: value" pairs, such as "accessKey: shop"',
+      )
       return undefined
     }
     const account = withUsualNames(written)
@@ -148,7 +150,7 @@ class AclFileReader {
     this.#checkAddress(openTo, [...path, 'whiteRemoteAddress'])
     const admin = text('admin')
     if (!YES.test(admin) && !NO.test(admin)) {
-      this.#reject([...path, 'admin'], `admin is true or false, not "${admin}"`)
+      this.#reject([...path, 'admin'], `admin must be true or false, not "${admin}"`)
     }
     const usual = (field: Field): Permission | undefined => {
       const word = text(field)
@@ -156,7 +158,7 @@ class AclFileReader {
     }
     const topics = this.#permissions(account, 'topicPerms', path)
     const groups = this.#permissions(account, 'groupPerms', path)
-    // Some name the retry topic of a group in place of the group.
+    // Some files name a consumer group's retry topic instead of the consumer group.
     for (const [topic, permission] of topics) {
       const group = isRetryTopic(topic) ? groupOfRetryOrDlqTopic(topic) : undefined
       if (group !== undefined) groups.set(group, permission)
@@ -192,7 +194,7 @@ class AclFileReader {
     const permission = PERMISSIONS[word.replace(/\s/g, '')]
     if (permission !== undefined) return permission
     const what = `"${word}" of ${name} is not DENY, PUB, SUB or PUB|SUB`
-    this.#reject(path, `${what}; RocketMQ takes it for DENY`)
+    this.#reject(path, `${what}; RocketMQ treats it as DENY`)
     return []
   }
 
@@ -204,7 +206,7 @@ class AclFileReader {
   #text(values: Values, field: string, path: Path): string {
     const value = values[field] ?? ''
     if (typeof value === 'string') return /^(?:~|null)$/i.test(value) ? '' : value.trim()
-    this.#reject([...path, field], `${field} is one value, not a list`)
+    this.#reject([...path, field], `${field} must be a single value, not a list`)
     return ''
   }
 
@@ -214,7 +216,7 @@ class AclFileReader {
     const list = typeof written === 'string' ? [written] : this.#list(written, [...path, field])
     const texts = list.map((item, at) => {
       if (typeof item === 'string') return item.trim()
-      this.#reject([...path, field, at], `${field} has a text in each line`)
+      this.#reject([...path, field, at], `each item of ${field} must be a string`)
       return ''
     })
     return texts.filter((text) => text !== '')
@@ -222,7 +224,7 @@ class AclFileReader {
 
   #list(written: unknown, path: Path): readonly unknown[] {
     if (Array.isArray(written)) return written
-    if (written !== undefined && written !== '') this.#reject(path, `${path.at(-1)} is a list`)
+    if (written !== undefined && written !== '') this.#reject(path, `${path.at(-1)} must be a list`)
     return []
   }
 
@@ -230,7 +232,9 @@ class AclFileReader {
     for (const name of Object.keys(values)) {
       if (known.includes(name)) continue
       const place = this.#placeOf([...path, name])
-      this.#warnings.push(`${place}: "${name}" has no meaning here; known are ${known.join(', ')}`)
+      this.#warnings.push(
+        `${place}: unknown key "${name}" is ignored; valid keys are ${known.join(', ')}`,
+      )
     }
   }
 
@@ -238,7 +242,7 @@ class AclFileReader {
     this.#problems.push(`${this.#placeOf(path)}: ${message}`)
   }
 
-  /** Of the innermost part that stands in the file itself. */
+  /** The `file:line` of the innermost node of the path that exists in the file. */
   #placeOf(path: Path): string {
     for (let length = path.length; length >= 0; length--) {
       const node =
@@ -250,11 +254,12 @@ class AclFileReader {
   }
 }
 
-/** What is most likely wrong with a line that is no YAML. */
+/** The most likely fix for a line with a YAML syntax error. */
 function adviceFor(line: string): string {
-  if (/^ *\t/.test(line)) return 'use spaces in place of tabs'
-  if (/[\u00a0\u3000\u200b]/.test(line)) return 'a blank there is no space; type it again'
-  return 'a value with signs needs quotes'
+  if (/^ *\t/.test(line)) return 'use spaces instead of tabs'
+  if (/[\u00a0\u3000\u200b]/.test(line))
+    return 'replace the Unicode whitespace character with an ASCII space'
+  return 'quote values that contain special characters'
 }
 
 function isValues(value: unknown): value is Values {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { addressProblem, WhiteAddresses } from './white-addresses.ts'
+import { AddressAllowlist, addressProblem } from './white-addresses.ts'
 
 test('the forms of RocketMQ 4, with an address inside and one outside', () => {
   const cases: readonly (readonly [text: string, inside: string, outside: string])[] = [
@@ -20,7 +20,7 @@ test('the forms of RocketMQ 4, with an address inside and one outside', () => {
   ]
   for (const [text, inside, outside] of cases) {
     assert.equal(addressProblem(text), undefined, text)
-    const addresses = new WhiteAddresses([text])
+    const addresses = new AddressAllowlist([text])
     for (const look of ['first', 'remembered']) {
       assert.equal(addresses.has(inside), true, `${text} has ${inside}, ${look}`)
       assert.equal(addresses.has(outside), false, `${text} has ${outside}, ${look}`)
@@ -30,13 +30,15 @@ test('the forms of RocketMQ 4, with an address inside and one outside', () => {
 
 test('all addresses, and none', () => {
   for (const text of ['*', '*.*.*.*', ' *:*:*:*:*:*:*:* ']) {
-    assert.ok(new WhiteAddresses([text]).has('10.1.2.3') && new WhiteAddresses([text]).has('::1'))
+    assert.ok(
+      new AddressAllowlist([text]).has('10.1.2.3') && new AddressAllowlist([text]).has('::1'),
+    )
   }
-  assert.equal(new WhiteAddresses(['*']).has(undefined), true)
+  assert.equal(new AddressAllowlist(['*']).has(undefined), true)
   for (const texts of [[], [''], ['host'], ['10.1.2']]) {
-    assert.equal(new WhiteAddresses(texts).has('10.1.2.3'), false)
+    assert.equal(new AddressAllowlist(texts).has('10.1.2.3'), false)
   }
-  assert.equal(new WhiteAddresses(['10.1.2.*']).has(undefined), false)
+  assert.equal(new AddressAllowlist(['10.1.2.*']).has(undefined), false)
 })
 
 test('a text that names no address is a problem', () => {
@@ -44,6 +46,6 @@ test('a text that names no address is a problem', () => {
     ...['host-1', '10.1.2', '10.1.2.0/24', '10.1.2.256', '10.1.2.20-5', '10.1.2.{}', '10.1.2.3:*'],
     ...['1:2:3', '1::2::3', '10.1.2.3;10.1.2.4'],
   ]) {
-    assert.match(addressProblem(text) ?? '', /is no address; write 10\.1\.2\.3/, text)
+    assert.match(addressProblem(text) ?? '', /is not a valid address; use 10\.1\.2\.3/, text)
   }
 })

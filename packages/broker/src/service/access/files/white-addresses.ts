@@ -1,7 +1,7 @@
 /**
- * Addresses from which RocketMQ 4 lets requests in without a signature: `10.1.2.3`, `10.1.*.*`,
- * `10.1.2.1-20`, `10.1.2.{3,4}`, the same with the groups of IPv6, several separated by commas, or
- * `*` for all. Owns the rule that an address which cannot be read is in no list. Pure.
+ * RocketMQ 4's allowlist of addresses that need no signature: `10.1.2.3`, `10.1.*.*`,
+ * `10.1.2.1-20`, `10.1.2.{3,4}`, the same patterns for IPv6, several separated by commas, or `*`
+ * for all. Invariant: an unparsable address matches no pattern. Pure.
  */
 import { isIPv4, isIPv6 } from 'node:net'
 
@@ -17,12 +17,12 @@ const EVERYWHERE: ReadonlySet<string> = new Set(['*', '*.*.*.*', '*:*:*:*:*:*:*:
 /** Clients that connect and leave must not fill the memory. */
 const MAX_REMEMBERED = 10_000
 
-export class WhiteAddresses {
+export class AddressAllowlist {
   readonly #isEverywhere: boolean
   readonly #patterns: readonly Pattern[]
   readonly #remembered = new Map<string, boolean>()
 
-  /** Texts with a problem fit no address. */
+  /** Invalid patterns match no address. */
   constructor(texts: readonly string[]) {
     this.#isEverywhere = texts.some((text) => EVERYWHERE.has(text.trim()))
     this.#patterns = texts
@@ -44,12 +44,12 @@ export class WhiteAddresses {
   }
 }
 
-/** Why the text names no addresses; undefined when it does, or is empty. */
+/** Why the text is not a valid address list; undefined if it is valid or empty. */
 export function addressProblem(text: string): string | undefined {
   if (EVERYWHERE.has(text.trim())) return undefined
   const wrong = itemsOf(text).find((item) => patternOf(item) === undefined)
   if (wrong === undefined) return undefined
-  return `"${wrong}" is no address; write 10.1.2.3, 10.1.2.*, 10.1.2.1-20, 10.1.2.{3,4} or *`
+  return `"${wrong}" is not a valid address; use 10.1.2.3, 10.1.2.*, 10.1.2.1-20, 10.1.2.{3,4} or *`
 }
 
 /** Commas between braces belong to one address. */
