@@ -306,7 +306,7 @@ describe('the replicated state', () => {
     rejected(topic('B'), /the limit of 1 topics is reached/)
     rejected(
       { kind: 'topic', config: { ...defaultTopicConfig('A'), writeQueueNums: 1e6 } },
-      /queue/,
+      /writeQueueNums must be/,
     )
     rejected({ kind: 'group', config: defaultConsumerGroupConfig('bad name') }, /may hold only/)
     state.apply(

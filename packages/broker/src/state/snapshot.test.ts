@@ -148,11 +148,11 @@ test('a malformed part is refused with the reason', () => {
   const wrong: [object, RegExp][] = [
     [{ position: -1 }, /position, part and term/],
     [{ versions: 3 }, /versions/],
-    [{ topics: 3 }, /topics: no list/],
+    [{ topics: 3 }, /topics: not a list/],
     [{ topics: [{}] }, /topics: topicName is required/],
-    [{ offsets: [['A', 'g', 1]] }, /offsets: a row is/],
-    [{ queues: [['A', 1, -2]] }, /queues: a row is/],
-    [{ delay: [[1, 2, 3]] }, /delay: a row is/],
+    [{ offsets: [['A', 'g', 1]] }, /offsets: a row must be/],
+    [{ queues: [['A', 1, -2]] }, /queues: a row must be/],
+    [{ delay: [[1, 2, 3]] }, /delay: a row must be/],
   ]
   for (const [change, reason] of wrong) {
     const text = JSON.stringify({ ...good, ...change })

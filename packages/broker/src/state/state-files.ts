@@ -68,8 +68,8 @@ export class StateFiles {
   }
 
   /**
-   * Loads the tables; they are empty if there are no files. `filesAreAuthoritative`: the log has no state
-   * records, and `appliedPosition` is -1 if the files do not record it. Throws LedgerError
+   * Loads the tables; they are empty if there are no files. `filesAreAuthoritative`: the log has no
+   * state records, and `appliedPosition` is -1 if the files do not record it. Throws LedgerError
    * `CORRUPT` if neither a file nor its `.bak` is readable. That needs an operator, because older
    * records may be gone from the log.
    */

@@ -100,7 +100,7 @@ test('a problem is told with its line, and without a secret', () => {
       account.replace('y: s', 'y:\u00a0s'),
       /^acl.yml:2: .*replace the Unicode whitespace character/,
     ],
-    [`${account}  topicPerms:\n  - T=PUBSUB\n`, /^acl.yml:5: "PUBSUB" of T is not DENY.*for DENY$/],
+    [`${account}  topicPerms:\n  - T=PUBSUB\n`, /^acl.yml:5: "PUBSUB" of T is not DENY.*as DENY$/],
     [`${account}  topicPerms:\n  - T\n`, /^acl.yml:5: "T" is not name=permission/],
     [`${account}  defaultTopicPerm: pub\n`, /^acl.yml:4: "pub" of defaultTopicPerm is not DENY/],
     [`${account}  admin: perhaps\n`, /^acl.yml:4: admin must be true or false, not "perhaps"/],
