@@ -44,7 +44,7 @@ export const LIMITS: readonly Limit[] = [
   limit('service/lite/lite-subscription-log.ts', 'SAVE_MS', 1_000),
   limit('service/lite/lite-expiry.ts', 'CHECK_MS', 2_000),
   limit('service/locks/lock-log.ts', 'RELEASE_MS', 1_000),
-  limit('service/groups/offsets.ts', 'MAX_RECORDS_UNDER_WAY', 1, 4),
+  limit('service/groups/offsets.ts', 'MAX_RECORDS_IN_FLIGHT', 1, 4),
   limit('service/groups/offsets.ts', 'ENTRIES_PER_RECORD', 2, 1_000),
   // With the shipped share, the snapshots alone would keep most of so short a log.
   limit('service/retention/snapshot-writer.ts', 'SHARE', 2),
