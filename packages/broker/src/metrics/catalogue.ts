@@ -82,11 +82,11 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
     'is_system',
   ),
   rocketmq_consumer_lag_messages: gauge(
-    'Consumer lag (backlog): messages that the consumer group has not consumed, also without a running consumer. Lite topics count towards their parent.',
+    'Consumer lag (backlog): messages that the consumer group has not consumed, also without a running consumer. Includes delayed retries and, on the leader, unacknowledged pops. Lite topics count towards their parent.',
     ...LAG,
   ),
   rocketmq_consumer_lag_latency_milliseconds: gauge(
-    'Age of the oldest unconsumed message; 0 if there is none.',
+    'Age of the oldest message at or after the consumer offset; 0 if there is none.',
     ...LAG,
   ),
   rocketmq_consumer_queueing_latency_milliseconds: gauge(

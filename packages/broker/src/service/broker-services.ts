@@ -25,6 +25,7 @@ import { PopService } from './pop/pop-service.ts'
 import type { RespondingServices } from './registry.ts'
 import { SnapshotWriter } from './retention/snapshot-writer.ts'
 import { TopicRetention } from './retention/topic-retention.ts'
+import { DelayedRetries } from './stats/delayed-retries.ts'
 import { StatsSampler } from './stats/stats-sampler.ts'
 import { DelaySchedule } from './timers/schedule.ts'
 import { TimerDelivery } from './timers/timer-delivery.ts'
@@ -87,6 +88,7 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     context.locks,
     locks,
     new StatsSampler(context),
+    new DelayedRetries(context),
     new ClientExpiry(context),
     context.rebalanceNotifier,
     context.orderTopics,

@@ -1,6 +1,7 @@
 /** Queries a consumer group's offsets and connections, and merges them across its brokers. */
 import {
   asJsonObject,
+  isRetryTopic,
   parseJsonBody,
   RequestCode,
   ResponseCode,
@@ -27,16 +28,20 @@ export interface QueueProgress {
   brokerOffset: number
   consumerOffset: number
   pullOffset: number
-  /** The consumer lag, in messages. */
+  /** The consumer lag in messages, including those in flight and in retry. */
   diff: number
-  /** Messages that are pulled but not committed yet. */
+  /** Messages that are delivered, but not committed or acknowledged yet. */
   inflight: number
+  /** Messages that wait for a redelivery. */
+  retrying: number
   lastTimestamp: number
 }
 
 export interface ConsumerGroupProgress {
   consumeTps: number
   queues: QueueProgress[]
+  /** A broker could not count all messages in flight and in retry. */
+  isLowerBound?: boolean
 }
 
 /** A consumer group's offsets on these brokers. Brokers without the topic are skipped. */
@@ -52,12 +57,13 @@ export async function consumerGroupProgress(
     if (address === undefined) continue
     const response = await admin.invokeBroker(address, {
       code: RequestCode.GET_CONSUME_STATS,
-      ext: { consumerGroup, topic },
+      ext: { consumerGroup, topic, withLag: true },
       accept: [ResponseCode.TOPIC_NOT_EXIST, ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST],
     })
     if (response.code !== ResponseCode.SUCCESS) continue
     const stats = asJsonObject(parseJsonBody(response.body) ?? {}, 'the consume statistics')
     progress.consumeTps += Number(stats.consumeTps ?? 0)
+    if (stats.isLagComplete === false) progress.isLowerBound = true
     for (const [queue, value] of queueEntries(response.body, 'offsetTable')) {
       progress.queues.push(readProgress(queue, asJsonObject(value, 'a queue')))
     }
@@ -72,6 +78,9 @@ function readProgress(
   const brokerOffset = Number(value.brokerOffset ?? 0)
   const consumerOffset = Math.max(0, Number(value.consumerOffset ?? 0))
   const pullOffset = Math.max(consumerOffset, Number(value.pullOffset ?? 0))
+  // Apache's brokers and older releases report only offsets.
+  const lag = asJsonObject(value.lag ?? {}, 'the lag')
+  const undelivered = isRetryTopic(queue.topic) ? Math.max(0, brokerOffset - pullOffset) : 0
   return {
     topic: queue.topic,
     broker: queue.brokerName,
@@ -79,8 +88,9 @@ function readProgress(
     brokerOffset,
     consumerOffset,
     pullOffset,
-    diff: brokerOffset - consumerOffset,
-    inflight: pullOffset - consumerOffset,
+    diff: Number(lag.messages ?? brokerOffset - consumerOffset),
+    inflight: Number(lag.inflight ?? pullOffset - consumerOffset),
+    retrying: Number(lag.retrying ?? undelivered),
     lastTimestamp: Number(value.lastTimestamp ?? 0),
   }
 }

@@ -18,17 +18,26 @@ import type { TopicConfig } from '../../state/configs.ts'
 import { messageQueue } from '../context/change-responses.ts'
 import type { Handler, Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
+import {
+  type ConsumerLag,
+  consumedTopics,
+  isConsumed,
+  queueLag,
+  refreshLag,
+  withRetryTopics,
+} from '../stats/consumer-lag.ts'
 import { StatName } from '../stats/stats.ts'
 import { storeTimeAt } from '../stats/store-time.ts'
 import { topicToRead } from '../topics/light-topics.ts'
 
-type QueueProgress = readonly [queue: MessageQueue, progress: OffsetWrapper]
+type QueueProgress = readonly [queue: MessageQueue, progress: OffsetWrapper & { lag?: ConsumerLag }]
 
 /** The consumer group's progress in each queue of the topic. */
 function progressOf(
   config: TopicConfig,
   group: string,
-  context: Needs<'offsets' | 'settings' | 'store'>,
+  context: Needs<'offsets' | 'openWork' | 'settings' | 'store'>,
+  withLag: boolean,
 ): QueueProgress[] {
   const topic = config.topicName
   return Array.from({ length: config.readQueueNums }, (_, queueId) => {
@@ -40,6 +49,7 @@ function progressOf(
       consumerOffset,
       lastTimestamp: Math.max(lastMs, 0),
       pullOffset: Math.max(context.offsets.pullOffset(topic, group, queueId), consumerOffset),
+      ...(withLag && { lag: queueLag(context, topic, group, queueId) }),
     }
     return [messageQueue(context, topic, queueId), progress] as const
   })
@@ -51,59 +61,61 @@ function consumeTps(topic: string, group: string, context: Needs<'clock' | 'stat
   return view?.minute.tps ?? 0
 }
 
-/** A connected consumer group has no lag on a topic to which it no longer subscribes. */
-function isConsumed(topic: string, group: string, context: Needs<'groups'>): boolean {
-  const subscriptions = context.groups.get(group)?.subscriptions
-  return subscriptions === undefined || subscriptions.size === 0 || subscriptions.has(topic)
-}
-
 function requestedTopics(
   ext: Readonly<Record<string, string>>,
   group: string,
-  context: Needs<'groups' | 'store' | 'topics'>,
+  context: Needs<'groups' | 'store'>,
 ): Set<string> {
   const asked = [ext.topic ?? '', ...(ext.topicList ?? '').split(';')]
     .map((topic) => topic.trim())
     .filter((topic) => topic !== '')
-  if (asked.length > 0) return new Set(asked)
-  const topics = new Set<string>(context.groups.get(group)?.subscriptions.keys())
-  context.store.state.forEachTopicOfGroup(group, (topic) => topics.add(topic))
-  const retryTopic = retryTopicOf(group)
-  if (topics.size > 0 && context.topics.get(retryTopic) !== undefined) topics.add(retryTopic)
-  return topics
+  const topics = asked.length > 0 ? asked : [...consumedTopics(context, group)]
+  return new Set(topics.filter((topic) => isConsumed(context, topic, group)))
 }
 
-export const handleConsumeStats: Handler<
-  'clock' | 'groups' | 'lightQueues' | 'offsets' | 'settings' | 'stats' | 'store' | 'topics'
-> = ({ ext }, context) => {
+/**
+ * With `withLag`, a RingLedger extension, each queue also has its lag, and POP retry topics are
+ * included. RocketMQ's tools subtract the offsets, and get the response that they expect.
+ */
+export const handleConsumeStats: Handler = ({ ext }, context) => {
   const group = requireExt(ext, 'consumerGroup')
+  const withLag = extBool(ext, 'withLag', false)
+  const completeness = withLag && { isLagComplete: refreshLag(context) }
+  const topics = requestedTopics(ext, group, context)
   const entries: QueueProgress[] = []
   let tps = 0
-  for (const topic of requestedTopics(ext, group, context)) {
+  for (const topic of withLag ? withRetryTopics(context, group, topics) : topics) {
     const config = topicToRead(context, topic)
-    if (config === undefined || !isConsumed(topic, group, context)) continue
-    entries.push(...progressOf(config, group, context))
+    if (config === undefined) continue
+    entries.push(...progressOf(config, group, context, withLag))
     tps += consumeTps(topic, group, context)
   }
   return {
     code: ResponseCode.SUCCESS,
-    body: jsonBody({ consumeTps: tps, offsetTable: objectKeyMap(entries) }),
+    body: jsonBody({ consumeTps: tps, offsetTable: objectKeyMap(entries), ...completeness }),
   }
 }
 
 export const handleBrokerConsumeStats: Handler = ({ ext }, context) => {
   const isOrder = extBool(ext, 'isOrder', false)
+  const withLag = extBool(ext, 'withLag', false)
+  if (withLag) refreshLag(context)
   let totalDiff = 0
   let totalInflightDiff = 0
   const consumeStatsList = Array.from(context.subscriptionGroups.all(), ({ groupName }) => {
     const statsList: object[] = []
     const topics: string[] = []
-    context.store.state.forEachTopicOfGroup(groupName, (topic) => topics.push(topic))
-    for (const topic of topics) {
+    context.store.state.forEachTopicOfGroup(groupName, (topic) => {
+      if (isConsumed(context, topic, groupName)) topics.push(topic)
+    })
+    const reported =
+      withLag && topics.length > 0
+        ? withRetryTopics(context, groupName, [...topics, retryTopicOf(groupName)])
+        : topics
+    for (const topic of reported) {
       const config = topicToRead(context, topic)
       if (config === undefined || (isOrder && !config.order)) continue
-      if (!isConsumed(topic, groupName, context)) continue
-      const entries = progressOf(config, groupName, context)
+      const entries = progressOf(config, groupName, context, withLag)
       for (const [, { brokerOffset, consumerOffset, pullOffset }] of entries) {
         totalDiff += brokerOffset - consumerOffset
         totalInflightDiff += pullOffset - consumerOffset

@@ -2,10 +2,36 @@
  * Unfinished work, besides the backlog, that prevents removing a broker group. The leader's
  * services count it; followers report none.
  */
+
+/** The read-only part of a POP `Checkpoint`. */
+export interface OpenCheckpoint {
+  readonly startOffset: number
+  /** Queue offset of its first record in the revive topic; -1 while that is in flight. */
+  readonly id: number
+  /** Monotonic time of the redelivery. */
+  readonly deadlineMs: number
+  readonly openMask: number
+  bitOf(offset: number): number
+}
+
+export interface OpenCheckpoints {
+  /** Visits the checkpoints, ordered or not, that may have unacknowledged messages of a queue. */
+  forEach(
+    queue: { readonly topic: string; readonly group: string; readonly queueId: number },
+    visit: (checkpoint: OpenCheckpoint) => void,
+  ): void
+}
+
 export class OpenWork {
   transactions: () => number = () => 0
   /** Pops with messages that are not acknowledged yet. */
   pops: () => number = () => 0
   /** Consumer groups that have reached their quota of such pops, and get no further messages. */
   popLimitedGroups: () => string[] = () => []
+  /** Undefined on a follower, and until a new leader has replayed them. */
+  checkpoints: () => OpenCheckpoints | undefined = () => undefined
+  /** Updates `delayedRetries` by one bounded step. False: counting continues in the background. */
+  countDelayedRetries: () => boolean = () => true
+  /** Messages that were sent back and are not yet due in this queue of a retry topic. */
+  delayedRetries: (topic: string, queueId: number) => number = () => 0
 }

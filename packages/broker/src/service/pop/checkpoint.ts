@@ -221,6 +221,12 @@ export class CheckpointTable {
     return found
   }
 
+  forEachOf(queue: PoppedQueue, visit: (checkpoint: Checkpoint) => void): void {
+    for (const first of this.#queues.get(keyOf(queue))?.checkpoints.values() ?? []) {
+      for (let one: Checkpoint | undefined = first; one !== undefined; one = one.next) visit(one)
+    }
+  }
+
   /** The checkpoint that has this message now, following a change of its invisible time. */
   findNewest(queue: PoppedQueue, receipt: FormerReceipt, offset: number): Checkpoint | undefined {
     const { startOffset, popTimeMs } = receipt

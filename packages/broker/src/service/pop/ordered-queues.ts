@@ -9,7 +9,7 @@ import type { AppendResult } from '../../shared/core-port-api.ts'
 import { DeadlineHeap } from '../../shared/deadline-heap.ts'
 import type { Needs } from '../context/context.ts'
 import { isLiteQueue } from '../topics/lite-names.ts'
-import { Checkpoint, type OrderState, type PopQuota } from './checkpoint.ts'
+import { Checkpoint, type OrderState, type PoppedQueue, type PopQuota } from './checkpoint.ts'
 import type { CheckpointLog } from './checkpoint-log.ts'
 import type { PopRequest } from './pop-request.ts'
 import type { ScannedQueue, ScanPositions } from './pop-scan.ts'
@@ -143,6 +143,10 @@ export class OrderedQueues implements ScanPositions {
   find(topic: string, group: string, queueId: number, popTimeMs: number): Checkpoint | undefined {
     const open = this.#open.get(keyOf(topic, group, queueId))
     return open?.popTimeMs === popTimeMs ? open : undefined
+  }
+
+  openIn({ topic, group, queueId }: PoppedQueue): Checkpoint | undefined {
+    return this.#open.get(keyOf(topic, group, queueId))
   }
 
   /** Called once an acknowledgement of one of its messages has committed. */

@@ -13,6 +13,7 @@ import type { StateRecord } from '../../state/records.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext, Handler, Needs } from '../context/context.ts'
 import { failureResponse, respondLater } from '../context/failures.ts'
+import type { OpenCheckpoints } from '../context/open-work.ts'
 import { type BrokerRequest, RequestError, type Response, type Ticket } from '../context/request.ts'
 import { tagSubscription } from '../groups/subscription.ts'
 import { DeferredRequests } from '../messages/deferred-requests.ts'
@@ -92,6 +93,7 @@ export class PopService implements BrokerService {
     this.#responses = new PopResponses(context.settings.brokerName)
     context.openWork.pops = () => this.#openPops
     context.openWork.popLimitedGroups = () => this.#limitedGroups
+    context.openWork.checkpoints = () => this.#checkpoints
   }
 
   start(): void {
@@ -149,6 +151,18 @@ export class PopService implements BrokerService {
     if (leading === undefined) return 0
     // Until the replay completes, assume that there are open pops.
     return leading.log.isRead ? leading.log.table.size + leading.revive.inFlight : 1
+  }
+
+  get #checkpoints(): OpenCheckpoints | undefined {
+    const leading = this.#leading
+    if (!leading?.log.isRead) return undefined
+    return {
+      forEach: (queue, visit) => {
+        leading.log.table.forEachOf(queue, visit)
+        const ordered = leading.ordered.openIn(queue)
+        if (ordered !== undefined) visit(ordered)
+      },
+    }
   }
 
   get #limitedGroups(): string[] {

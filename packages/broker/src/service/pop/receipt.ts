@@ -1,10 +1,13 @@
 /**
  * The receipt of a popped message, which RocketMQ calls extra info or POP_CK. The client builds it
- * from the pop response and sends it with the acknowledgement. Also defines the names of POP's
- * retry topics, and their marks in receipts.
+ * from the pop response and sends it with the acknowledgement. Also defines the marks of POP's
+ * retry topics in receipts.
  */
 import { LedgerError } from '@ringledger/base'
 import { isRetryTopic, retryTopicOf } from '@ringledger/protocol'
+import { popRetryTopicOf, popRetryTopicsOf } from '../topics/pop-retry-topics.ts'
+
+export { popRetryTopicOf, popRetryTopicsOf }
 
 /** The revive queue id in receipts of ordered messages. */
 export const ORDERED_QUEUE_ID = 999
@@ -53,19 +56,6 @@ export function receiptText(
 export function topicMark(topic: string): '0' | '1' | '2' {
   if (!isRetryTopic(topic)) return '0'
   return topic.includes('+') ? '2' : '1'
-}
-
-/** The retry topic's V1 name. */
-export function popRetryTopicOf(topic: string, group: string): string {
-  return `${retryTopicOf(group)}_${topic}`
-}
-
-/**
- * The retry topics for messages that a consumer group popped and did not acknowledge. The second is
- * used with `enableRetryTopicV2`. That setting can change, so consumers read both.
- */
-export function popRetryTopicsOf(topic: string, group: string): readonly [string, string] {
-  return [popRetryTopicOf(topic, group), `${retryTopicOf(group)}+${topic}`]
 }
 
 /** The topic that a mark stands for; undefined for an unknown mark. */

@@ -3,10 +3,17 @@
  * reads a bounded number of store timestamps, because old messages must be read from disk.
  */
 import type { Clock } from '@ringledger/base'
-import { isDlqTopic, isRetryTopic, isSystemGroup, isSystemTopic } from '@ringledger/protocol'
+import {
+  isDlqTopic,
+  isRetryTopic,
+  isSystemGroup,
+  isSystemTopic,
+  retryTopicOf,
+} from '@ringledger/protocol'
 import type { MetricSamples } from '../../metrics/samples.ts'
 import type { Needs } from '../context/context.ts'
 import { namesIn } from '../topics/lite-names.ts'
+import { queueLag, withRetryTopics } from './consumer-lag.ts'
 import { STEP_ITEMS } from './sample-labels.ts'
 import { storeTimeAt } from './store-time.ts'
 
@@ -16,12 +23,14 @@ const MAX_READS = 2_000
 const MAX_READ_MS = 50
 /** A read costs as much as this many queues without one. */
 const READ_ITEMS = 20
+/** Steps of about a millisecond that one scrape waits for the count of delayed retries. */
+const MAX_COUNT_STEPS = 50
 const MAX_KEPT = 100_000
 const LAG_LATENCY = 'rocketmq_consumer_lag_latency_milliseconds'
 /** There is no such message. */
 const NONE: number = Number.POSITIVE_INFINITY
 
-type LagContext = Needs<'clock' | 'offsets' | 'store'>
+type LagContext = Needs<'clock' | 'offsets' | 'openWork' | 'store'>
 
 /** Caches the store time of a consumer group's next message in each queue. */
 export class StoreTimes {
@@ -75,21 +84,42 @@ export function* lagSamples(
   samples: MetricSamples,
 ): Generator<void> {
   times.begin()
+  for (let step = 0; step < MAX_COUNT_STEPS; step++) {
+    if (context.openWork.countDelayedRetries()) break
+    yield
+  }
   const liteLags = new LiteLags()
   let items = 0
-  for (const { topic, group, offsets } of context.store.state.offsetPairs()) {
+  for (const { topic, group, queueIds } of consumedQueues(context)) {
     const parent = namesIn(topic)?.parent
     if (isDlqTopic(topic) || !context.store.state.topics.has(parent ?? topic)) continue
     const readsBefore = times.reads
-    const lag = lagOf(context, times, topic, group, offsets.keys())
+    const lag = lagOf(context, times, topic, group, queueIds)
     if (parent === undefined) addLag(samples, topic, group, lag, context)
     else liteLags.add(parent, group, lag)
-    items += offsets.size + (times.reads - readsBefore) * READ_ITEMS
+    items += queueIds.length + (times.reads - readsBefore) * READ_ITEMS
     if (items < STEP_ITEMS) continue
     items = 0
     yield
   }
   liteLags.addTo(samples, context)
+}
+
+/** The queues with consumer offsets, and retry queues that have messages before their first one. */
+function* consumedQueues(
+  context: LagContext,
+): Generator<{ topic: string; group: string; queueIds: number[] }> {
+  const { openWork, store } = context
+  const added = new Set<string>()
+  for (const { topic, group, offsets } of store.state.offsetPairs()) {
+    yield { topic, group, queueIds: [...offsets.keys()] }
+    for (const name of withRetryTopics(context, group, [retryTopicOf(group), topic])) {
+      if (name === topic || store.state.offset(name, group, 0) >= 0 || added.has(name)) continue
+      if (store.queues.maxOffset(name, 0) + openWork.delayedRetries(name, 0) === 0) continue
+      added.add(name)
+      yield { topic: name, group, queueIds: [0] }
+    }
+  }
 }
 
 /** There may be thousands of lite topics, so those of one parent share a sample, as in RocketMQ. */
@@ -104,6 +134,7 @@ class LiteLags {
       return
     }
     sum.messages += lag.messages
+    sum.ready += lag.ready
     sum.oldestMs =
       sum.oldestMs === undefined || lag.oldestMs === undefined
         ? undefined
@@ -114,7 +145,7 @@ class LiteLags {
     for (const { parent, group, lag } of this.#byGroup.values()) {
       const labels = labelsOf(parent, group)
       samples.add('rocketmq_consumer_lag_messages', lag.messages, ...labels)
-      samples.add('rocketmq_consumer_ready_messages', lag.messages, ...labels)
+      samples.add('rocketmq_consumer_ready_messages', lag.ready, ...labels)
       addAge(samples, LAG_LATENCY, clock.wallMs(), lag.oldestMs, labels)
     }
   }
@@ -161,7 +192,7 @@ function lagOf(
   group: string,
   queueIds: Iterable<number>,
 ): Lag {
-  const { offsets, store } = context
+  const { offsets, openWork, store } = context
   const lag: Lag = {
     messages: 0,
     inflight: 0,
@@ -170,15 +201,15 @@ function lagOf(
     oldestReadyMs: NONE,
   }
   for (const queueId of queueIds) {
+    const { messages, inflight } = queueLag(context, topic, group, queueId)
+    lag.messages += messages
+    lag.inflight += inflight
+    lag.ready += messages - inflight - openWork.delayedRetries(topic, queueId)
     const queue = store.queues.find(topic, queueId)
     if (queue === undefined) continue
     const next = Math.max(offsets.query(topic, group, queueId), queue.minOffset)
-    const behind = queue.maxOffset - next
-    if (behind <= 0) continue
+    if (next >= queue.maxOffset) continue
     const pulled = Math.min(offsets.pullOffset(topic, group, queueId), queue.maxOffset)
-    lag.messages += behind
-    lag.inflight += Math.max(0, pulled - next)
-    lag.ready += queue.maxOffset - Math.max(pulled, next)
     const storedAt = (offset: number, which: string): number | undefined =>
       times.get(`${topic}@${group}@${queueId}@${which}`, offset, () =>
         storeTimeAt(context, queue, offset),

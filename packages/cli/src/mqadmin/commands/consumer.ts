@@ -15,11 +15,16 @@ import { inParallel } from '../parallel.ts'
 import { type Broker, brokersOfGroup, clusterBrokers, respondingAddresses } from '../queries.ts'
 import { queueEntries } from '../queue-keys.ts'
 import { formatTime } from '../time.ts'
-import { columns, type View } from '../view.ts'
+import { columns, type Section, type View } from '../view.ts'
 import { allConsumerGroups } from './consumer-group-list.ts'
 
 /** Thousands of consumer groups take seconds, without queueing requests at a broker. */
 const GROUPS_AT_ONCE = 32
+
+const LOWER_BOUND: Section = {
+  kind: 'text',
+  text: 'the lag may be higher: a broker has not counted all unacknowledged pops and delayed retries',
+}
 
 interface ProgressOptions {
   readonly groupName?: string
@@ -68,9 +73,10 @@ async function oneGroup(admin: Admin, group: string, options: ProgressOptions): 
     ...(owners === undefined ? {} : { client: owners.get(queueKey(queue)) }),
   }))
   const waiting = totalDiff(progress)
+  const { isLowerBound } = progress
   const heads = ['Topic', 'Broker', '>Queue', '>Broker offset', '>Consumer offset']
   return {
-    json: { group, consumeTps: progress.consumeTps, diffTotal: waiting, queues },
+    json: { group, consumeTps: progress.consumeTps, diffTotal: waiting, isLowerBound, queues },
     sections: [
       {
         kind: 'table',
@@ -79,6 +85,7 @@ async function oneGroup(admin: Admin, group: string, options: ProgressOptions): 
           ...(owners === undefined ? [] : ['Client']),
           '>Lag',
           '>In flight',
+          '>In retry',
           'Last consumed',
         ),
         rows: queues.map((queue) => [
@@ -90,6 +97,7 @@ async function oneGroup(admin: Admin, group: string, options: ProgressOptions): 
           ...(owners === undefined ? [] : [owners.get(queueKey(queue))]),
           queue.diff,
           queue.inflight,
+          queue.retrying,
           formatTime(queue.lastTimestamp),
         ]),
         empty: `the consumer group ${group} has no offsets on any broker: it has consumed nothing yet`,
@@ -101,6 +109,7 @@ async function oneGroup(admin: Admin, group: string, options: ProgressOptions): 
           ['Total lag', waiting],
         ],
       },
+      ...(isLowerBound ? [LOWER_BOUND] : []),
     ],
   }
 }
@@ -149,6 +158,7 @@ async function manyGroups(admin: Admin, options: ProgressOptions): Promise<View>
         messageModel: connections?.messageModel,
         consumeTps: progress.consumeTps,
         diffTotal: totalDiff(progress),
+        isLowerBound: progress.isLowerBound,
       }
     },
   )
@@ -177,6 +187,7 @@ async function manyGroups(admin: Admin, options: ProgressOptions): Promise<View>
         ]),
         empty: 'there is no consumer group',
       },
+      ...(groups.some(({ isLowerBound }) => isLowerBound) ? [LOWER_BOUND] : []),
     ],
   }
 }

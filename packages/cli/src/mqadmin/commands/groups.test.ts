@@ -20,11 +20,14 @@ test('consumerProgress -g shows the waiting messages of each queue', async (t) =
   const { cluster, broker } = await started(t, STATS)
   const { code, out } = await cluster.run('consumerProgress', '-g', 'GID_O_54')
   assert.equal(code, 0)
-  assert.match(out, /^Topic +Broker +Queue +Broker offset +Consumer offset +Lag +In flight +Last/)
-  assert.match(out, /\nCap54Order +broker-a +1 +2 +2 +0 +0 +\d{4}-/)
-  assert.match(out, /\nCap54Order +broker-a +3 +0 +0 +0 +0 +-\n/)
+  assert.match(
+    out,
+    /^Topic +Broker +Queue +Broker offset +Consumer offset +Lag +In flight +In retry +Last/,
+  )
+  assert.match(out, /\nCap54Order +broker-a +1 +2 +2 +0 +0 +0 +\d{4}-/)
+  assert.match(out, /\nCap54Order +broker-a +3 +0 +0 +0 +0 +0 +-\n/)
   assert.match(out, /\nTotal lag +0\n$/)
-  assert.deepEqual(broker.asked(208), [{ consumerGroup: 'GID_O_54' }])
+  assert.deepEqual(broker.asked(208), [{ consumerGroup: 'GID_O_54', withLag: 'true' }])
   await cluster.run('consumerProgress', '-g', 'GID_O_54', '-t', 'Cap54Order')
   assert.equal(broker.asked(208)[1]?.topic, 'Cap54Order')
 })
@@ -49,6 +52,7 @@ test('consumerProgress counts waiting messages and those in flight', async (t) =
         pullOffset: 72,
         diff: 9007199254740950,
         inflight: 32,
+        retrying: 0,
         lastTimestamp: 0,
       },
     ],
@@ -128,7 +132,7 @@ test('a group without a retry topic is searched on every broker', async (t) => {
     progress.out,
     /^the consumer group new has no offsets on any broker: it has consumed nothing/,
   )
-  assert.deepEqual(broker.asked(208), [{ consumerGroup: 'new' }])
+  assert.deepEqual(broker.asked(208), [{ consumerGroup: 'new', withLag: 'true' }])
 })
 
 test('updateSubGroup changes the given settings and keeps the others', async (t) => {

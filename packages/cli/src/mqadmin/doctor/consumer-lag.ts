@@ -42,7 +42,7 @@ export async function backlogsOf(admin: Admin, leaders: readonly NodeFacts[]): P
   for (const node of leaders) {
     const code = RequestCode.GET_BROKER_CONSUME_STATS
     const response = await orNothing(
-      admin.invokeBroker(node.address, { code, ext: { isOrder: 'false' } }),
+      admin.invokeBroker(node.address, { code, ext: { isOrder: 'false', withLag: true } }),
     )
     if (response === undefined) continue
     const { consumeStatsList } = asJsonObject(
@@ -66,7 +66,8 @@ function waitingQueues(stats: unknown): WaitingQueue[] {
     .map(([key, value]) => {
       const offsets = asJsonObject(value, 'a queue')
       const consumerOffset = Math.max(0, Number(offsets.consumerOffset))
-      const messages = Number(offsets.brokerOffset) - consumerOffset
+      const lag = asJsonObject(offsets.lag ?? {}, 'the lag')
+      const messages = Number(lag.messages ?? Number(offsets.brokerOffset) - consumerOffset)
       return { queue: parseLenientJson(key) as MessageQueue, messages, consumerOffset }
     })
     .filter(({ messages }) => messages > 0)

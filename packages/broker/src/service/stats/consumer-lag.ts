@@ -1,0 +1,151 @@
+/**
+ * Consumer lag, for every report of it. Consumer offsets alone miss two kinds of unconsumed
+ * messages: a pop advances the offset before its acknowledgement, and a message that was sent back
+ * waits in the schedule topic. Invariant: these functions read no message from the log, except for
+ * the bounded step of `refreshLag`.
+ */
+import { isRetryTopic, retryTopicOf } from '@ringledger/protocol'
+import type { Needs } from '../context/context.ts'
+import type { OpenCheckpoint } from '../context/open-work.ts'
+import { boundTopicOf, namesIn } from '../topics/lite-names.ts'
+import { popRetryTopicsOf } from '../topics/pop-retry-topics.ts'
+
+/** `messages` is the sum of the other three. */
+export interface ConsumerLag {
+  messages: number
+  /** Waiting for their first delivery. */
+  ready: number
+  /** Delivered, but not yet committed or acknowledged. */
+  inflight: number
+  /** Waiting for a redelivery, whether it is due or not. */
+  retrying: number
+}
+
+type QueueLagContext = Needs<'offsets' | 'openWork' | 'store'>
+export type LagContext = QueueLagContext & Needs<'groups'>
+
+/**
+ * Call this once before a series of the functions below. False: their results are lower bounds,
+ * because this replica is not the leader, or is still replaying pops or counting delayed retries.
+ */
+export function refreshLag({ openWork }: Needs<'openWork'>): boolean {
+  return openWork.countDelayedRetries() && openWork.checkpoints() !== undefined
+}
+
+/**
+ * The lag of a consumer group in all of its topics and retry topics. Broadcasting consumers keep
+ * their offsets themselves, so they have none here.
+ */
+export function consumerGroupLag(context: LagContext, group: string): ConsumerLag {
+  const lag = noLag()
+  if (context.groups.get(group)?.messageModel === 'BROADCASTING') return lag
+  for (const topic of withRetryTopics(context, group, consumedTopics(context, group))) {
+    addLag(lag, topicLag(context, topic, group))
+  }
+  return lag
+}
+
+/** The lag in one topic, without its retry topics. */
+export function topicLag(context: QueueLagContext, topic: string, group: string): ConsumerLag {
+  const lag = noLag()
+  // A light queue has no configuration.
+  const queueCount = context.store.state.topics.get(topic)?.readQueueNums ?? 1
+  for (let queueId = 0; queueId < queueCount; queueId++) {
+    addLag(lag, queueLag(context, topic, group, queueId))
+  }
+  return lag
+}
+
+/** Without a consumer offset, all messages of the queue count. */
+export function queueLag(
+  { offsets, openWork, store }: QueueLagContext,
+  topic: string,
+  group: string,
+  queueId: number,
+): ConsumerLag {
+  const delayed = openWork.delayedRetries(topic, queueId)
+  const queue = store.queues.find(topic, queueId)
+  if (queue === undefined) return { ...noLag(), messages: delayed, retrying: delayed }
+  const { maxOffset } = queue
+  const committed = offsets.query(topic, group, queueId)
+  const next = committed >= maxOffset ? maxOffset : Math.max(committed, queue.minOffset)
+  const pulled = Math.min(offsets.pullOffset(topic, group, queueId), maxOffset)
+  let poppedBelow = 0
+  let poppedAbove = 0
+  openWork.checkpoints()?.forEach({ topic, group, queueId }, (checkpoint) => {
+    const below = openMaskBelow(checkpoint, next)
+    poppedBelow += bitCount(below)
+    poppedAbove += bitCount(checkpoint.openMask & ~below)
+  })
+  const delivered = Math.min(Math.max(pulled - next, poppedAbove), maxOffset - next)
+  const waiting = maxOffset - next - delivered
+  const ready = isRetryTopic(topic) ? 0 : waiting
+  const inflight = delivered + poppedBelow
+  const retrying = waiting - ready + delayed
+  return { messages: ready + inflight + retrying, ready, inflight, retrying }
+}
+
+/** Open messages at or after the consumer offset are ordered ones, or the offset was reset. */
+function openMaskBelow(checkpoint: OpenCheckpoint, offset: number): number {
+  if (checkpoint.startOffset >= offset) return 0
+  const bit = checkpoint.bitOf(offset)
+  return bit === 0 ? checkpoint.openMask : checkpoint.openMask & (bit - 1)
+}
+
+function bitCount(mask: number): number {
+  const pairs = mask - ((mask >>> 1) & 0x55555555)
+  const nibbles = (pairs & 0x33333333) + ((pairs >>> 2) & 0x33333333)
+  return Math.imul((nibbles + (nibbles >>> 4)) & 0x0f0f0f0f, 0x01010101) >>> 24
+}
+
+/** The topics that the consumer group subscribes to, or has consumer offsets in. */
+export function consumedTopics(context: Needs<'groups' | 'store'>, group: string): Set<string> {
+  const { state } = context.store
+  const topics = new Set<string>(context.groups.get(group)?.subscriptions.keys())
+  // The consumer group reads the lite topics, and never their parent's own queues.
+  topics.delete(boundTopicOf(state.groups.get(group)) ?? '')
+  state.forEachTopicOfGroup(group, (topic) => {
+    if (isConsumed(context, topic, group)) topics.add(topic)
+  })
+  const retryTopic = retryTopicOf(group)
+  const hasRetries = state.topics.has(retryTopic) && isConsumed(context, retryTopic, group)
+  if (topics.size > 0 && hasRetries) topics.add(retryTopic)
+  return topics
+}
+
+/** A connected consumer group that no longer subscribes to a topic does not lag on it. */
+export function isConsumed(context: Needs<'groups'>, topic: string, group: string): boolean {
+  const subscriptions = context.groups.get(group)?.subscriptions
+  if (subscriptions === undefined || subscriptions.size === 0) return true
+  return subscriptions.has(topic) || subscriptions.has(namesIn(topic)?.parent ?? topic)
+}
+
+/**
+ * Adds the existing POP retry topics. Nobody subscribes to them, and they have no consumer offset
+ * before their first pop.
+ */
+export function withRetryTopics(
+  { store }: Needs<'store'>,
+  group: string,
+  topics: Iterable<string>,
+): Set<string> {
+  const all = new Set<string>()
+  for (const topic of topics) {
+    all.add(topic)
+    for (const name of popRetryTopicsOf(topic, group)) {
+      if (store.state.topics.has(name)) all.add(name)
+    }
+  }
+  return all
+}
+
+export function noLag(): ConsumerLag {
+  return { messages: 0, ready: 0, inflight: 0, retrying: 0 }
+}
+
+export function addLag(sum: ConsumerLag, lag: ConsumerLag): void {
+  sum.messages += lag.messages
+  sum.ready += lag.ready
+  sum.inflight += lag.inflight
+  sum.retrying += lag.retrying
+}

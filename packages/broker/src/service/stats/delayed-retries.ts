@@ -1,0 +1,139 @@
+/**
+ * Counts the messages that consumers sent back and that still wait in the schedule topic, by retry
+ * queue. Only a message's properties name its retry topic, so each pending message is read once,
+ * when a report first needs it. Invariants: nothing is read while nobody asks for lag; one step
+ * takes about a millisecond; memory is bounded.
+ */
+import { decodeMessage, isRetryTopic, PropertyName, SystemTopic } from '@ringledger/protocol'
+import { orWhenCorrupt } from '../../store/log/log-files.ts'
+import type { BrokerService } from '../context/broker-service.ts'
+import type { Needs } from '../context/context.ts'
+
+const STEP_MS = 1
+const READS_PER_STEP = 256
+const DROPS_PER_STEP = 16_384
+/** At 16 bytes each. Later ones are counted when earlier ones have been delivered. */
+const MAX_TRACKED = 1_000_000
+const MAX_MESSAGE_BYTES = 256 * 1024 * 1024
+
+interface Counter {
+  readonly key: string
+  count: number
+}
+
+interface Level {
+  /** The next offset to read. */
+  next: number
+  /** The end of the level's queue when lag was last requested. */
+  end: number
+  /** Parallel lists, by ascending offset, valid from `first` on. */
+  offsets: number[]
+  counters: Counter[]
+  first: number
+}
+
+type DelayedRetriesContext = Needs<'clock' | 'delayLevelsMs' | 'openWork' | 'store'>
+
+export class DelayedRetries implements BrokerService {
+  readonly runsOn = 'every node'
+  readonly #context: DelayedRetriesContext
+  readonly #counters = new Map<string, Counter>()
+  #levels: Level[] = []
+  #tracked = 0
+  #isCounting = false
+
+  constructor(context: DelayedRetriesContext) {
+    this.#context = context
+    this.onReplaced()
+    context.openWork.countDelayedRetries = () => this.#refresh()
+    context.openWork.delayedRetries = (topic, queueId) =>
+      this.#counters.size === 0 ? 0 : (this.#counters.get(`${topic}@${queueId}`)?.count ?? 0)
+  }
+
+  get nextMs(): number {
+    return this.#isCounting ? 0 : Number.POSITIVE_INFINITY
+  }
+
+  duty(): boolean {
+    if (this.#isCounting) this.#step()
+    return this.#isCounting
+  }
+
+  onReplaced(): void {
+    this.#counters.clear()
+    this.#tracked = 0
+    this.#levels = this.#context.delayLevelsMs.map(() => {
+      return { next: 0, end: 0, offsets: [], counters: [], first: 0 }
+    })
+  }
+
+  /** True if the counts are current. Otherwise `duty` continues. */
+  #refresh(): boolean {
+    const { queues } = this.#context.store
+    for (const [queueId, level] of this.#levels.entries()) {
+      level.end = queues.maxOffset(SystemTopic.SCHEDULE, queueId)
+    }
+    if (!this.#isCounting) this.#step()
+    return !this.#isCounting && this.#levels.every(({ next, end }) => next >= end)
+  }
+
+  #step(): void {
+    const { clock, store } = this.#context
+    const untilMs = clock.monotonicMs() + STEP_MS
+    let reads = 0
+    this.#isCounting = true
+    for (const [queueId, level] of this.#levels.entries()) {
+      if (level.end === 0) continue
+      const minOffset = store.queues.minOffset(SystemTopic.SCHEDULE, queueId)
+      const pendingFrom = Math.max(store.state.delayOffset(queueId + 1), minOffset)
+      if (!this.#dropBelow(level, pendingFrom)) return
+      level.next = Math.max(level.next, pendingFrom)
+      for (; level.next < level.end && this.#tracked < MAX_TRACKED; level.next++) {
+        if (reads++ >= READS_PER_STEP || clock.monotonicMs() >= untilMs) return
+        const key = orWhenCorrupt(undefined, () => this.#retryQueueAt(queueId, level.next))
+        if (key !== undefined) this.#add(level, key)
+      }
+    }
+    this.#isCounting = false
+  }
+
+  #retryQueueAt(queueId: number, queueOffset: number): string | undefined {
+    const { queues, reader } = this.#context.store
+    const unit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
+    if (!queues.find(SystemTopic.SCHEDULE, queueId)?.unitAt(queueOffset, unit)) return undefined
+    // A corrupt unit may name any size.
+    if (unit.sizeBytes <= 0 || unit.sizeBytes > MAX_MESSAGE_BYTES) return undefined
+    const bytes = Buffer.allocUnsafe(unit.sizeBytes)
+    if (!reader.read(unit.physicalOffset, bytes.length, bytes, 0)) return undefined
+    const { properties } = decodeMessage(bytes, 0)
+    const topic = properties.get(PropertyName.REAL_TOPIC) ?? ''
+    if (!isRetryTopic(topic)) return undefined
+    return `${topic}@${properties.get(PropertyName.REAL_QUEUE_ID)}`
+  }
+
+  #add(level: Level, key: string): void {
+    const counter = this.#counters.get(key) ?? { key, count: 0 }
+    if (counter.count++ === 0) this.#counters.set(key, counter)
+    level.offsets.push(level.next)
+    level.counters.push(counter)
+    this.#tracked += 1
+  }
+
+  /** False if some remain. */
+  #dropBelow(level: Level, offset: number): boolean {
+    const { offsets, counters } = level
+    const limit = level.first + DROPS_PER_STEP
+    for (; (offsets[level.first] ?? offset) < offset; level.first++) {
+      if (level.first === limit) return false
+      const counter = counters[level.first] as Counter
+      if (--counter.count === 0) this.#counters.delete(counter.key)
+      this.#tracked -= 1
+    }
+    if (level.first * 2 > offsets.length) {
+      level.offsets = offsets.slice(level.first)
+      level.counters = counters.slice(level.first)
+      level.first = 0
+    }
+    return true
+  }
+}

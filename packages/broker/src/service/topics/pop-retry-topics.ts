@@ -1,0 +1,15 @@
+/** The names of POP's retry topics. */
+import { retryTopicOf } from '@ringledger/protocol'
+
+/** The retry topic's V1 name. */
+export function popRetryTopicOf(topic: string, group: string): string {
+  return `${retryTopicOf(group)}_${topic}`
+}
+
+/**
+ * The retry topics for messages that a consumer group popped and did not acknowledge. The second is
+ * used with `enableRetryTopicV2`. That setting can change, so consumers read both.
+ */
+export function popRetryTopicsOf(topic: string, group: string): readonly [string, string] {
+  return [popRetryTopicOf(topic, group), `${retryTopicOf(group)}+${topic}`]
+}
