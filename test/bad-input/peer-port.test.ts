@@ -62,7 +62,7 @@ test('garbage closes the connection and gives one line in the log for each kind'
 
 test('a node of another group, or one that the group does not know, is refused', async (context) => {
   const leader = await cluster().leader()
-  assert.match(await rejectionOf(context, 'Other', leader), /group Other|belongs to group/)
+  assert.match(await rejectionOf(context, 'Other', leader), /group Other|belongs to Raft group/)
   assert.match(await rejectionOf(context, BROKER_NAME, leader), /n9 is not among/)
 })
 

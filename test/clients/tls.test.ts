@@ -118,7 +118,7 @@ test('brokers demand certificates one by one, and one is killed, while a client 
   const stranger = newDriver(context, cluster(), (home) => secureClient(home, 'stranger'))
   const trying = produce(stranger, { topic, mode: 'sync', count: 1 }).catch(() => 'ended')
   await eventually(
-    async () => cluster().logOf(next).includes('showed no certificate') || undefined,
+    async () => cluster().logOf(next).includes('presented no certificate') || undefined,
     {
       what: 'the refusal of a client with another certificate',
     },

@@ -80,7 +80,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: 'no-check-quorum',
     file: `${CORE}raft.ts`,
-    find: 'if (!hearsMajority(state)) {',
+    find: 'if (!hasActiveQuorum(state)) {',
     replace: 'if (false as boolean) {',
     breaks: 'a leader that hears nobody stays leader and keeps the group from another',
     seeds: 20,
@@ -250,7 +250,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: 'two-changes-at-once',
     file: `${CORE}membership-change.ts`,
-    find: "  if (state.lists.latest !== null) return 'another change is under way'\n",
+    find: "  if (state.lists.latest !== null) return 'another membership change is in progress'\n",
     replace: '',
     breaks: 'members change again before the last change is committed',
     seeds: 50,
@@ -317,7 +317,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: 'removed-leader-counts-itself',
     file: `${CORE}membership-change.ts`,
-    find: "  if (kind === 'remove' && id === selfId) return `${id} leads: hand leadership over first`\n  if (progress === undefined) return",
+    find: "  if (kind === 'remove' && id === selfId) return `${id} is the leader: transfer leadership first`\n  if (progress === undefined) return",
     replace:
       "  if (kind === 'remove' && id === selfId) return ''\n  if (progress === undefined) return",
     breaks: 'a leader that is no member any more is a part of its majorities',

@@ -1,4 +1,4 @@
-/** A broken invariant of RingLedger's code. Nobody catches it to go on: the thread stops. */
+/** Assertions. A broken invariant in RingLedger's code is never caught: it stops the thread. */
 export class InvariantError extends Error {
   override readonly name = 'InvariantError'
 }

@@ -1,9 +1,9 @@
 import type { Clock } from './clock.ts'
 
-/** A clock that stands still until it is told to move. */
+/** A clock that advances only when the test advances it. */
 export class FakeClock implements Clock {
   #nowMs: number
-  /** How far the wall clock has jumped. */
+  /** The sum of the wall clock's jumps. */
   #jumpedMs = 0
 
   constructor(startMs = 1_700_000_000_000) {

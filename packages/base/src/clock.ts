@@ -1,4 +1,4 @@
-/** Time. Tests and the simulator pass in a clock of their own. */
+/** The clock interface. Tests and the simulator inject their own. */
 export interface Clock {
   /** Milliseconds since the Unix epoch; may jump. For time stamps. */
   wallMs(): number

@@ -1,27 +1,28 @@
 /**
- * Every kind of error.
- * - `NOT_LEADER`: this node does not lead. Nothing was written.
- * - `NOT_SERVING`: this node leads, but its first entry has not committed yet. Nothing was written;
- *   retry soon.
- * - `LEADERSHIP_LOST`: leadership moved while the write was on its way. **It may still commit.**
- * - `BUSY`: a fixed buffer is full. Nothing was written; retry after a pause.
- * - `CONFLICT`: the log has gone on since the caller looked. Nothing was written.
+ * The error codes.
+ * - `NOT_LEADER`: this replica is not the leader. Nothing was written.
+ * - `NOT_SERVING`: this replica is the leader, but its first entry has not committed yet. Nothing
+ *   was written; retry soon.
+ * - `LEADERSHIP_LOST`: leadership changed while the write was in flight. **It may still commit.**
+ * - `BUSY`: a bounded buffer is full. Nothing was written; retry after a pause.
+ * - `CONFLICT`: the log has grown since the caller read it. Nothing was written.
  * - `TOO_LARGE`: the write can never fit. Nothing was written.
- * - `DISK_FULL`: no space for new segments. Nothing was written; retry when space returns.
- * - `DISK_FAILED`: a write or sync failed; the node has left the group. **The write may still
+ * - `DISK_FULL`: no space for new segments. Nothing was written; retry when space is freed.
+ * - `DISK_FAILED`: a write or sync failed, and the replica has halted. **The write may still
  *   commit.**
- * - `CORRUPT`: bytes from disk or network failed a check.
- * - `BAD_CONFIG`: a configuration key or value is not usable.
- * - `BAD_REQUEST`: the caller's arguments are not usable.
+ * - `CORRUPT`: bytes from disk or network failed validation.
+ * - `BAD_CONFIG`: a configuration key or value is invalid.
+ * - `BAD_REQUEST`: the caller's arguments are invalid.
  * - `IN_USE`: another process or thread has the store open.
- * - `PORT_BUSY`: another process listens there.
- * - `CLOSED`: the component was closed. **A write under way may still commit.**
- * - `TIMEOUT`: no answer in time. **A write under way may still commit.**
- * - `HANDING_OVER`: leadership is being handed over; the next leader takes the write. Nothing was
+ * - `PORT_BUSY`: another process listens on the port.
+ * - `CLOSED`: the component was closed. **A write in flight may still commit.**
+ * - `TIMEOUT`: no response in time. **A write in flight may still commit.**
+ * - `HANDING_OVER`: a leadership transfer is in progress; retry at the next leader. Nothing was
  *   written.
- * - `HALTED`: this node has left its group for good. **A write under way may still commit.**
- * - `ABORTED`: the caller's signal fired. **A write under way may still commit.**
- * - `TRIMMED`: the wanted part of the log was dropped here; a snapshot holds it.
+ * - `HALTED`: this replica has stopped participating in its Raft group. **A write in flight may
+ *   still commit.**
+ * - `ABORTED`: the caller's signal fired. **A write in flight may still commit.**
+ * - `TRIMMED`: the requested part of the log was deleted on this replica; use a snapshot.
  */
 export type ErrorCode =
   | 'NOT_LEADER'
@@ -53,7 +54,9 @@ const MAY_STILL_COMMIT: ReadonlySet<ErrorCode> = new Set([
   'ABORTED',
 ])
 
-/** RingLedger's only error class. `code` says what happened, `message` what to do about it. */
+/**
+ * RingLedger's only error class. `code` identifies the error, and `message` explains the remedy.
+ */
 export class LedgerError extends Error {
   override readonly name: string = 'LedgerError'
   readonly code: ErrorCode
@@ -70,8 +73,8 @@ export class LedgerError extends Error {
 }
 
 /**
- * A program may have several copies of a package: in the tarballs of two packages, or in a bundle.
- * This lets `instanceof` also know the errors of another copy.
+ * A program may contain several copies of a package, from the tarballs of two packages or from a
+ * bundle. This makes `instanceof` recognize the errors of another copy.
  */
 export function knownAcrossCopies(kind: { readonly prototype: object }, name: string): void {
   const mark = Symbol.for(`ringledger.${name}`)

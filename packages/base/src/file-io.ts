@@ -1,10 +1,10 @@
 /**
- * Reads and writes whole ranges of files, and replaces files. Owns three rules: a short write is
- * continued, a failed call becomes a `DISK_FULL` or `DISK_FAILED` error that names the file, and
- * after a crash a replaced file is either the old or the new one, complete.
+ * Reads and writes whole ranges of files, and replaces files. Invariants: a short write is
+ * continued; a failed call becomes a `DISK_FULL` or `DISK_FAILED` error that names the file; and
+ * replacing a file is atomic across a crash.
  *
- * For configuration files and the migration of Apache's stores. What the simulation runs uses
- * `Disk` of @ringledger/io instead.
+ * For configuration files and the migration of Apache's stores. Code that runs in the simulation
+ * uses `Disk` of @ringledger/io instead.
  */
 import {
   accessSync,
@@ -47,8 +47,8 @@ export function onDisk<Result>(what: string, call: () => Result): Result {
 }
 
 /**
- * Like `onDisk`, for a sync. The code is always `DISK_FAILED`, also for lack of space: after a
- * failed sync nobody knows what is on the disk.
+ * Like `onDisk`, for a sync. The code is always `DISK_FAILED`, even for lack of space, because the
+ * disk's contents are unknown after a failed sync.
  */
 export function onSync(what: string, call: () => void): void {
   try {
@@ -143,10 +143,10 @@ export function replaceFile(path: string, bytes: Buffer, mode?: number): void {
 }
 
 /**
- * Replaces what a file of an operator's holds, durably on return. Its owner and rights stay, and so
- * do links to it. A file that cannot be exchanged, such as one that is mounted by itself into a
- * container, is overwritten in place: a crash at that moment can damage it.
- * @throws LedgerError DISK_FULL or DISK_FAILED; the file is as it was, unless it was overwritten
+ * Durably replaces the contents of an operator's file, preserving its owner, permissions and links
+ * to it. A file that cannot be renamed over, such as a single file mounted into a container, is
+ * overwritten in place, so a crash at that moment can corrupt it.
+ * @throws LedgerError DISK_FULL or DISK_FAILED; the file is unchanged unless overwritten in place
  */
 export function rewriteFile(path: string, bytes: Buffer): void {
   const what = `write of ${path}`

@@ -1,6 +1,6 @@
 /**
- * File access for RingLedger's own packages; it is not published. It is apart from index.ts because
- * some users of that one, such as consensus/core, must not touch the disk themselves.
+ * File access for RingLedger's own packages; not published. Separate from index.ts because some of
+ * its users, such as consensus/core, must not access the disk.
  */
 export {
   checkAddressList,

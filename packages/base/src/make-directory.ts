@@ -1,6 +1,6 @@
 /**
- * Makes a directory and those above it. Node.js does that, too, but tries for ever where a
- * directory was deleted that is still mounted or open, and the thread stands still.
+ * Creates a directory and its parents. The recursive mode of Node.js loops forever, blocking the
+ * thread, if a directory was deleted but is still mounted or open.
  */
 import { mkdirSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
@@ -10,7 +10,7 @@ export function makeDirectory(path: string): string | undefined {
   if (makeOne(path)) return path
   if (isDirectory(path)) return undefined
   const above = makeDirectory(dirname(path))
-  // What is wrong with it is said by this call.
+  // This call throws the appropriate error.
   mkdirSync(path)
   return above ?? path
 }

@@ -1,6 +1,6 @@
 /**
- * Says in one line that Node.js is too old, before anything is missed that it does not have. It
- * must be the first import of what programs import.
+ * Reports in one line that Node.js is too old, before a missing feature causes an obscure error. It
+ * must be the first import of every public entry point.
  */
 import { LedgerError } from './errors.ts'
 

@@ -1,9 +1,9 @@
-/** How many files this process may have open. Sockets count as files. */
+/** The open file limit of this process, which includes sockets. */
 import { readFileSync } from 'node:fs'
 
 /**
- * Infinity where there is no limit, and on systems that do not tell. Node.js has raised the limit
- * as far as the process may: `ulimit -Hn` is what counts.
+ * Infinity if there is no limit or the system does not report it. Node.js raises the soft limit to
+ * the hard limit, so `ulimit -Hn` applies.
  */
 export function openFileLimit(): number {
   try {

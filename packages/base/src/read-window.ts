@@ -1,7 +1,6 @@
 /**
- * A window on something long, such as a log in its files: it holds a piece and reads the next one
- * when a walk gets there. Owns the promise that the window's bytes are those of the place that it
- * names: after a failed read it holds nothing.
+ * A buffered window on a long byte sequence, such as a log's files, for sequential scans.
+ * Invariant: the window's bytes always match its position; after a failed read it is empty.
  */
 
 /** Something long that is read by position. */
@@ -38,8 +37,8 @@ export class ReadWindow {
   #filledBytes = 0
 
   /**
-   * `windowBytes` are read at a time, more only while something longer is wanted. `leaving` is
-   * called before the window gives up what it holds.
+   * Reads `windowBytes` at a time, or more while a longer range is requested. `leaving` is called
+   * before the window discards its contents.
    */
   constructor(source: ReadByPosition, windowBytes: number, leaving: () => void = () => {}) {
     this.#source = source
@@ -68,17 +67,17 @@ export class ReadWindow {
     return this.#filledBytes
   }
 
-  /** Where a position that is held lies in `bytes`. */
+  /** The offset in `bytes` of a position within the window. */
   offsetOf(position: number): number {
     return position - this.#start
   }
 
-  /** What was read may have changed since: it is read again. */
+  /** Invalidates the window, because the source may have changed. */
   forget(): void {
     this.#filledBytes = 0
   }
 
-  /** Where `wanted` begins at or behind `from`, whole before `end`; -1 when it is not there. */
+  /** The position of the first occurrence of `wanted` within [from, end); -1 if there is none. */
   find(wanted: Uint8Array, from: number, end: number): number {
     let at = from
     while (end - at >= wanted.length) {

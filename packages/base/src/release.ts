@@ -1,6 +1,6 @@
 /**
- * Which release this is: the one place that knows it. The version is that of the package; a
- * checkout also has its commit, because people run clones.
+ * The single source of the release version. It is the package's version, plus the commit in a git
+ * checkout, because users run clones.
  */
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
@@ -40,7 +40,10 @@ export function releaseAt(start: string): Release {
   }
 }
 
-/** Looks upwards, but not out of the installation: a package may lie in somebody else's clone. */
+/**
+ * Searches parent directories, but only within the installation: a package may be installed inside
+ * an unrelated clone.
+ */
 function commitAround(start: string): string | undefined {
   for (let directory = start; ; directory = dirname(directory)) {
     const built = readText(join(directory, COMMIT_FILE))

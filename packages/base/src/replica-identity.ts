@@ -1,14 +1,16 @@
 /**
- * Which group a store belongs to, and which incarnation of a replica's disk it is. Consensus
- * decides it, io saves it and network exchanges it, and none of them knows the others.
+ * A store's identity: its Raft group, and the incarnation of the replica's disk. Consensus decides
+ * it, io saves it and network exchanges it, without importing each other.
  */
 
 export const Standing = {
-  /** An empty or copied disk that has not met a group. It can only take part in founding one. */
+  /**
+   * An empty or copied disk that has not contacted a Raft group. It can only help bootstrap one.
+   */
   new: 'new',
-  /** Has voted to found a group, and has not heard from its leader yet. */
+  /** Has voted to bootstrap a Raft group, and has had no contact with its leader yet. */
   founder: 'founder',
-  /** A new disk in an existing group. It neither votes nor counts until a leader admits it. */
+  /** A new disk in an existing Raft group. It neither votes nor counts until a leader admits it. */
   recovering: 'recovering',
   /** Has kept every promise that was made in its name. */
   member: 'member',
@@ -20,11 +22,11 @@ export interface ReplicaIdentity {
   readonly diskId: string
   /** `recovering` is never saved here: the record of lost entries holds it. */
   readonly standing: Standing
-  /** Empty until a group is founded, or until an older group has acquired an id. */
+  /** Empty until the Raft group is bootstrapped, or until an upgraded one has acquired an id. */
   readonly groupId: string
   /** Whether `groupId` is final. Before that, a later leader may replace it. */
   readonly groupCommitted: boolean
-  /** The group continues a log that another group wrote, and must never link with that one. */
+  /** The Raft group continues the log of another one, and must never connect to that one. */
   readonly restored: boolean
 }
 

@@ -1,6 +1,6 @@
 /**
- * Counts the edits of single characters between two words; a swap of neighbours is one edit. Stops
- * counting above `limit`.
+ * The edit distance between two words, where a transposition counts as one edit. Stops counting
+ * above `limit`.
  */
 export function editDistance(
   left: string,

@@ -1,6 +1,6 @@
 /**
- * Functions of the system's C library that Node.js does not offer itself. It can call them from
- * 26.1 on; whoever uses one must do without it elsewhere.
+ * Calls functions of the system's C library that Node.js does not expose. This requires Node.js
+ * 26.1, so every caller needs a fallback.
  */
 
 /** In the words of `node:ffi`, such as `i32`. */
@@ -23,7 +23,7 @@ export function systemFunction(name: string, signature: Signature): SystemFuncti
   if (process.platform !== 'linux') return undefined
   const { emitWarning } = process
   try {
-    // It says that it is experimental; users need not know.
+    // Suppresses the experimental feature warning, which does not concern users.
     process.emitWarning = () => {}
     const ffi = process.getBuiltinModule('node:ffi') as unknown as Ffi | undefined
     return ffi?.dlopen(null, { [name]: signature }).functions[name]

@@ -1,6 +1,6 @@
 /**
- * Aligned tables. Owns the rule that text from a server cannot move the cursor or change colours:
- * control characters are shown, not sent.
+ * Formats aligned tables. Invariant: control characters are escaped, so that text from a server
+ * cannot move the cursor or change colours.
  */
 
 export type Cell = string | number | bigint | boolean | undefined | null
@@ -62,7 +62,7 @@ export function visible(text: string): string {
   })
 }
 
-/** Cuts the text to `maxLength` characters. A `…` shows the cut. */
+/** Truncates the text to `maxLength` characters, marked with `…`. */
 export function shorten(text: string, maxLength: number): string {
   return text.length <= maxLength ? text : `${text.slice(0, maxLength - 1)}…`
 }

@@ -1,6 +1,6 @@
 /**
- * Text of files that people edit. Nobody writes down their encoding: most are UTF-8, Windows'
- * editor also saves UTF-16, and old ones hold comments in the code page of their country.
+ * Decodes manually edited files, whose encoding is undeclared: most are UTF-8, Windows Notepad also
+ * saves UTF-16, and old files have comments in a regional code page.
  */
 
 /**
@@ -30,8 +30,8 @@ export function decodeUtf8(bytes: Uint8Array): string | undefined {
 }
 
 /**
- * The file as text that has one character for each byte, so that whoever changes some ASCII lines
- * keeps all others, whatever their encoding. UTF-16 becomes UTF-8. The way back is `bytesOfText`.
+ * The file as text with one character per byte, so that changing ASCII lines preserves all others
+ * in any encoding. UTF-16 is converted to UTF-8. The inverse is `bytesOfText`.
  */
 export function textOfBytes(bytes: Uint8Array): string {
   const utf16 = decodeUtf16(bytes)
@@ -42,7 +42,7 @@ export function bytesOfText(byteText: string): Buffer {
   return Buffer.from(byteText, 'latin1')
 }
 
-/** A text to be changed, with the way back to a file in which all other bytes are as before. */
+/** A text to edit, with a conversion back to a file that preserves all other bytes. */
 export interface EditableText {
   readonly text: string
   toBytes(text: string): Buffer

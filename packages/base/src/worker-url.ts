@@ -1,6 +1,6 @@
 /** Finds a worker's entry file, both in the sources and in a built package. */
 
-/** Where no worker is: a CommonJS bundle does not know its own place. */
+/** A placeholder without workers: a CommonJS bundle has no `import.meta.url`. */
 const NOWHERE = 'file:///unknown/bundle.js'
 
 /**

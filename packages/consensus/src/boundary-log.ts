@@ -1,8 +1,7 @@
 /**
- * Remembers the ends of entries, one per turn, until they are committed. The Raft machine knows
- * only the position, but a checkpoint also needs the index of the last committed entry. The memory
- * is limited: when it is full, the oldest end is forgotten, which only makes a checkpoint slightly
- * older.
+ * Tracks entry boundaries, one per turn, until they are committed. The Raft state machine has only
+ * the commit position, but a checkpoint also needs the index of the last committed entry. Memory is
+ * bounded: when full, the oldest boundary is dropped, which only makes a checkpoint slightly older.
  */
 
 export interface CommittedBoundary {
@@ -40,7 +39,7 @@ export class BoundaryLog {
     }
   }
 
-  /** The log was cut at `position`: forgets the ends beyond it. */
+  /** The log was truncated at `position`: drops the boundaries after it. */
   cut(position: number): void {
     while (this.#tail > this.#head) {
       if ((this.#positions[(this.#tail - 1) % CAPACITY] as number) <= position) return

@@ -1,7 +1,7 @@
 /**
- * The buffers into which entries for one peer are read from files. They are reused, because memory
- * that was never written to costs more than the reading. Owns the invariant: a buffer is not filled
- * again while the peer's socket still has to send bytes of it.
+ * The buffers into which one peer's entries are read from files. They are reused, because touching
+ * fresh memory costs more than the read. Invariant: a buffer is not refilled while the peer's
+ * socket still has to send bytes from it.
  */
 import { allocateRegion, regionBuffer } from 'sharedarraybuffer-ringbuffer'
 
@@ -13,10 +13,7 @@ const MAX_KEPT = 4
 
 interface Kept {
   readonly buffer: Buffer
-  /**
-   * How many bytes the socket had accepted in total, up to and including the content of this
-   * buffer.
-   */
+  /** The total bytes accepted by the socket, up to and including this buffer's content. */
   readonly takenBytes: number
 }
 

@@ -1,7 +1,7 @@
 /**
- * Appends entries to the log arena in the format of the disk: header, body and checksums, and a
- * blank where an entry does not fit into the segment. Owns the end of the local log: position,
- * index, term and chain checksum. Between two calls, everything before `endPosition` consists of
+ * Appends entries to the log arena in their disk format: header, body and checksums, with padding
+ * where an entry does not fit into the segment. Tracks the end of the local log: position, index,
+ * term and chain checksum. Invariant: between calls, everything before `endPosition` consists of
  * complete entries with their checksums.
  */
 import { assert } from '@ringledger/base'
@@ -28,7 +28,7 @@ export const ClaimRefusal = {
 } as const
 
 export interface LogEnd {
-  /** Where the last entry ends. */
+  /** The end of the last entry. */
   endPosition: number
   /** Index of the last entry, -1 if there is none. */
   lastIndex: number
@@ -80,7 +80,7 @@ export class EntryWriter {
   }
 
   /**
-   * Reserves room for an entry with a body of `bodyBytes`. Returns the arena offset of the body,
+   * Reserves space for an entry with a body of `bodyBytes`. Returns the arena offset of the body,
    * which must be written before `seal`, or a `ClaimRefusal`. A claimed entry that is not sealed is
    * replaced by the next claim.
    */
@@ -102,10 +102,10 @@ export class EntryWriter {
   }
 
   /**
-   * Makes room for a run of entries of together `sizeBytes` that somebody else lays behind the
-   * log's end and seals; see `sealRun`. Returns the arena offset of the log's end, or a
-   * `ClaimRefusal`; unless the run `mayCross` it, also where a segment or a lap of the arena ends
-   * before.
+   * Reserves `sizeBytes` after the end of the log for a run of entries that the caller writes and
+   * seals; see `sealRun`. Returns the arena offset of the end of the log, or a `ClaimRefusal`.
+   * Unless `mayCross` is set, a run that would cross the end of a segment or an arena lap is
+   * rejected.
    */
   claimRun(sizeBytes: number, mayCross = false): number {
     const position = this.#end.endPosition
@@ -118,8 +118,8 @@ export class EntryWriter {
   }
 
   /**
-   * The log ends behind the run that was laid into the claimed room. `lapEnd`: where its entry ends
-   * that crossed the end of a lap of the arena; 0 if none did.
+   * Extends the log by the run written into the claimed space. `lapEnd` is the end of the entry
+   * that crossed the end of an arena lap; 0 if none did.
    */
   sealRun(end: LogEnd, lapEnd = 0): void {
     assert(end.endPosition >= this.#end.endPosition, 'a run makes the log longer')
@@ -129,7 +129,7 @@ export class EntryWriter {
     this.#claimedPosition = -1
   }
 
-  /** Where an entry with a body of `bodyBytes` would end. */
+  /** The position at which an entry with a body of `bodyBytes` would end. */
   endAfter(bodyBytes: number): number {
     const entryBytes = ENTRY_HEADER_BYTES + bodyBytes
     const end = this.#end.endPosition
@@ -140,7 +140,7 @@ export class EntryWriter {
   seal(term: number, channel: number = CHANNEL_NORMAL): void {
     assert(this.#claimedPosition >= 0, 'an entry is claimed')
     assert(term >= this.#end.lastTerm, 'terms never decrease along the log')
-    assert(this.#end.lastChainCrc >= 0, 'a leader knows its last entry')
+    assert(this.#end.lastChainCrc >= 0, "a leader has its last entry's checksum")
     const header = this.#header
     header.index = this.#end.lastIndex + 1
     header.term = term
@@ -156,10 +156,9 @@ export class EntryWriter {
   }
 
   /**
-   * Copies checked entries to the end of the log. `source` contains them from offset `start` on,
-   * which is the log position `sourcePosition`; `pieceEnds` cuts them into pieces that are
-   * contiguous in the arena. Returns false if the arena has no room; the log then ends where it
-   * did.
+   * Copies verified entries to the end of the log. `source` contains them from offset `start`,
+   * which is log position `sourcePosition`; `pieceEnds` splits them into pieces that are contiguous
+   * in the arena. Returns false, leaving the log unchanged, if the arena is full.
    */
   copyRun(
     source: Buffer,
@@ -196,7 +195,7 @@ export class EntryWriter {
     this.#claimedPosition = -1
   }
 
-  /** The last entry was damaged, so its checksum was unknown. Now it is repaired. */
+  /** Sets the checksum of the last entry, which was unknown until the entry was repaired. */
   learnChain(lastChainCrc: number): void {
     if (this.#end.lastChainCrc < 0) this.#end.lastChainCrc = lastChainCrc
   }
@@ -208,7 +207,7 @@ export class EntryWriter {
     this.#arena.reset(end.endPosition)
   }
 
-  /** The log was cut and now ends at `end`. */
+  /** The log was truncated to `end`. */
   cut(end: LogEnd): void {
     this.#end = { ...end }
     this.#claimedPosition = -1

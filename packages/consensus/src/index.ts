@@ -1,5 +1,5 @@
 /**
- * The rules of Raft, and the replica that applies them to the log in memory, the IO thread and the
+ * The Raft state machine, and the replica that connects it to the log arena, the I/O thread and the
  * peers.
  */
 export type { CommittedBoundary } from './boundary-log.ts'

@@ -1,7 +1,7 @@
 /**
- * Checks log bytes received from a peer before any of them are copied: place, size, checksums and
- * order of every entry. Owns the invariant: bytes that pass are whole entries without gaps, each
- * with the blank before it, from `fromPosition` to the end of the bytes.
+ * Verifies log bytes received from a peer before any are copied: position, size, checksums and
+ * order of every entry. Invariant: verified bytes are whole, contiguous entries, each with its
+ * preceding padding, from `fromPosition` to the end of the bytes.
  */
 import {
   BLANK_HEADER_BYTES,
@@ -21,7 +21,7 @@ export interface RunSpan {
 
 export interface PayloadRun {
   ok: boolean
-  /** Why the bytes are refused, if `ok` is false. */
+  /** Why the bytes are rejected, if `ok` is false. */
   problem: string
   endPosition: number
   lastIndex: number
@@ -29,7 +29,7 @@ export interface PayloadRun {
   lastChainCrc: number
   spans: RunSpan[]
   /**
-   * Where to cut the entries into pieces for copying: after an entry that crosses the end of an
+   * The points at which to split the entries for copying: after an entry that crosses the end of an
    * arena lap, and before a piece becomes too long.
    */
   pieceEnds: number[]
@@ -37,7 +37,7 @@ export interface PayloadRun {
 
 export interface PayloadPlace {
   fromPosition: number
-  /** The `chainCrc` of the entry before `fromPosition`; undefined if this node does not know it. */
+  /** The `chainCrc` of the entry before `fromPosition`; undefined if it is unknown. */
   previousChainCrc: number | undefined
   segmentBytes: number
   /** The size of one lap of the arena (see LogArena). */
@@ -47,10 +47,11 @@ export interface PayloadPlace {
   entryCheck?: EntryCheck | undefined
 }
 
-/** The members of the group are configured differently. */
-const TOO_LONG = 'an entry longer than this node takes (maxMessageSize must be equal on all nodes)'
+/** The replicas are configured differently. */
+const TOO_LONG =
+  'an entry larger than this replica accepts (maxMessageSize must be equal on all replicas)'
 const PROBLEMS: Readonly<Record<string, string>> = {
-  size: 'an entry or blank of a wrong size (mappedFileSizeCommitLog must be equal on all nodes)',
+  size: 'an entry or padding of the wrong size (mappedFileSizeCommitLog must be equal on all replicas)',
   term: 'the term decreases',
 }
 
@@ -116,7 +117,7 @@ function checkEachEntry(
   }
   const chain = new EntryChain(place.segmentBytes)
   chain.startAt(place.fromPosition, place.previousChainCrc)
-  const pieces = new PieceCutter(run.pieceEnds, place)
+  const pieces = new PieceSplitter(run.pieceEnds, place)
   const endPosition = place.fromPosition + end - start
   while (chain.nextPosition < endPosition) {
     const position = chain.nextPosition
@@ -137,16 +138,16 @@ function checkEachEntry(
     run.lastTerm = chain.term
     run.lastChainCrc = chain.chainCrc
   }
-  if (run.endPosition < endPosition) return reject(run, 'a blank without an entry after it')
+  if (run.endPosition < endPosition) return reject(run, 'padding without an entry after it')
   pieces.finish()
   return run
 }
 
 /**
- * Cuts the entries so that each piece is contiguous in the arena, where only a single entry may
+ * Splits the entries so that each piece is contiguous in the arena, where only a single entry may
  * cross the end of a lap (see LogArena).
  */
-class PieceCutter {
+class PieceSplitter {
   readonly #ends: number[]
   readonly #lapBytes: number
   readonly #maxBytes: number
@@ -164,16 +165,16 @@ class PieceCutter {
   }
 
   add(position: number, end: number): void {
-    if (end - this.#from > this.#maxBytes && position > this.#from) this.#cut(position)
+    if (end - this.#from > this.#maxBytes && position > this.#from) this.#split(position)
     this.#last = end
-    if (end >= this.#lapEnd) this.#cut(end)
+    if (end >= this.#lapEnd) this.#split(end)
   }
 
   finish(): void {
-    if (this.#last > this.#from) this.#cut(this.#last)
+    if (this.#last > this.#from) this.#split(this.#last)
   }
 
-  #cut(position: number): void {
+  #split(position: number): void {
     this.#ends.push(position)
     this.#from = position
     if (position >= this.#lapEnd) this.#lapEnd = this.#lapEndAfter(position)

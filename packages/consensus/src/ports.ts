@@ -1,6 +1,6 @@
 /**
- * What the replica needs from the IO thread, from the connections to peers, and from the log files.
- * The engine passes `IoClient`, `PeerHub` and `LogFileReader`; tests and the simulator pass fakes.
+ * The replica's interfaces to the I/O thread, the peer connections and the log files. The engine
+ * passes `IoClient`, `PeerHub` and `LogFileReader`; tests and the simulator pass fakes.
  */
 import type { ReplicaIdentity } from '@ringledger/base'
 import type { HardState } from './core/index.ts'
@@ -8,7 +8,7 @@ import type { HardState } from './core/index.ts'
 export interface LogStorage {
   /** Everything in the arena before `toPosition` may be written to disk. */
   write(toPosition: number): void
-  /** Cuts the log files. `onTruncated` is called when that is done. */
+  /** Truncates the log files. Completes with `onTruncated`. */
   truncate(position: number, id: number): void
   /**
    * Deletes the whole log and starts an empty one at `position`. Before that, it saves a record of
@@ -28,7 +28,7 @@ export interface LogStorage {
   healed(): void
   /** `onHardStateSaved` is called once the state is synced. */
   saveHardState(state: HardState, id: number): void
-  /** Wakes the IO thread if there were requests since the last flush. */
+  /** Wakes the I/O thread if there were requests since the last flush. */
   flush(): void
 }
 
@@ -40,7 +40,7 @@ export interface LogPiece {
   /** Log position of the first byte. */
   position: number
   /**
-   * Whether the bytes lie in the arena, where they must not be overwritten before they are sent.
+   * Whether the bytes are in the arena, where they must not be overwritten before they are sent.
    */
   pinned: boolean
 }
@@ -84,9 +84,9 @@ export interface CatchUpReader {
 /** Checks a whole run of entries at once. */
 export interface EntryCheck {
   /**
-   * Whether `payload[start..end)` is a run of whole entries of one term without blanks, the first
-   * at `position` behind an entry with the chained checksum `previousChainCrc`. False leaves it
-   * open.
+   * Whether `payload[start..end)` is a run of whole entries of one term without padding, starting
+   * at `position` after an entry with the chained checksum `previousChainCrc`. False is
+   * inconclusive.
    */
   isRun(
     payload: Buffer,

@@ -1,7 +1,6 @@
 /**
- * The messages with which a node asks others for an entry that is damaged on its own disk. They are
- * not part of Raft: any member may answer, whether it leads or not, because the asking node can
- * verify the entry.
+ * The messages with which a replica requests a copy of an entry that is corrupt on its own disk.
+ * They are not part of Raft: any replica may respond, because the requester can verify the entry.
  */
 interface RepairFields {
   readonly from: string
@@ -13,19 +12,19 @@ interface RepairFields {
 }
 
 /** "Send me the entry in [position, endPosition)." */
-export interface RepairAsk extends RepairFields {
+export interface RepairRequest extends RepairFields {
   readonly type: 'repairAsk'
 }
 
 /**
- * The bytes of the entry follow the message. There are none if the sender does not have the entry,
- * or if it is damaged there, too.
+ * The bytes of the entry follow the message. There are none if the sender's copy is missing or also
+ * corrupt.
  */
 export interface RepairResponse extends RepairFields {
   readonly type: 'repairAnswer'
 }
 
-export type RepairMessage = RepairAsk | RepairResponse
+export type RepairMessage = RepairRequest | RepairResponse
 
 export function isRepairMessage(value: unknown): value is RepairMessage {
   if (typeof value !== 'object' || value === null) return false

@@ -1,24 +1,24 @@
 /**
- * Has damaged entries of this node replaced: from memory if they are still there, else by copies
- * from peers. It also gives copies of intact entries to peers that ask. Owns these invariants:
- * - The store decides whether a copy is right, not this class.
+ * Repairs this replica's corrupt entries, from memory if they are still there and otherwise from
+ * peers. It also serves intact entries to peers. Invariants:
+ * - The store, not this class, decides whether a copy is correct.
  * - At most one request and one repair are in progress.
- * - There is a pause before a peer is asked again.
+ * - There is a backoff before a request to the same peer is repeated.
  */
 import { type LogSink, logEvent } from '@ringledger/base'
 import { checkEntry, ENTRY_HEADER_BYTES, entrySize } from '@ringledger/protocol'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import type { LogPiece } from './ports.ts'
-import type { RepairAsk, RepairMessage, RepairResponse } from './repair-messages.ts'
+import type { RepairMessage, RepairRequest, RepairResponse } from './repair-messages.ts'
 
-/** After this time without an answer, the next peer is asked. */
+/** After this time without a response, the next peer is tried. */
 const RESPONSE_TICKS = 80
-/** If no peer has the entry, all are asked again after this time. */
+/** If no peer has the entry, all are tried again after this time. */
 const PAUSE_TICKS = 80
-/** How many entries may be read for peers at the same time. */
+/** The maximum number of concurrent reads for peers. */
 const MAX_SERVED = 4
 
-/** A damaged entry whose position and length are known. */
+/** A corrupt entry whose position and length are known. */
 export interface DamagedEntry {
   readonly position: number
   readonly endPosition: number
@@ -35,16 +35,14 @@ export interface RepairStorage {
 
 export interface RepairerOptions {
   readonly selfId: string
-  /** The other members; a function if they may change. */
+  /** The other replicas; a function if they may change. */
   readonly peerIds: readonly string[] | (() => readonly string[])
   send(to: string, message: RepairMessage, pieces?: readonly LogPiece[]): void
   /** Whether the peer is connected and understands these messages. */
   canAsk(id: string): boolean
   readonly arena: LogArena
   readonly storage: RepairStorage
-  /**
-   * Reads [from, to) to the start of `target`. Rejects if the entry is damaged or no longer there.
-   */
+  /** Reads [from, to) to the start of `target`. Rejects if the entry is corrupt or deleted. */
   readEntry(from: number, to: number, target: Buffer): Promise<void>
   log: LogSink
 }
@@ -52,7 +50,7 @@ export interface RepairerOptions {
 interface Wanted extends DamagedEntry {
   /** Peers that had no good copy. */
   readonly tried: Set<string>
-  /** The tick from which peers may be asked again. */
+  /** The tick from which peers may be tried again. */
   nextTick: number
   isLogged: boolean
 }
@@ -61,7 +59,7 @@ export class Repairer {
   readonly #options: RepairerOptions
   readonly #wanted: Map<number, Wanted> = new Map()
   #ticks = 0
-  #asked: { position: number; peer: string; untilTick: number } | undefined
+  #requested: { position: number; peer: string; untilTick: number } | undefined
   #served = 0
 
   constructor(options: RepairerOptions, corrupt: readonly DamagedEntry[] = []) {
@@ -69,7 +67,7 @@ export class Repairer {
     for (const entry of corrupt) this.damaged(entry)
   }
 
-  /** The number of damaged entries. */
+  /** The number of corrupt entries. */
   get count(): number {
     return this.#wanted.size
   }
@@ -80,10 +78,7 @@ export class Repairer {
     this.#next()
   }
 
-  /**
-   * The store's answer to the last copy that it was given: why it was refused, or '' if the entry
-   * is repaired.
-   */
+  /** The store's result for the last copy: why it was rejected, or '' if the entry is repaired. */
   onRepaired(position: number, rejection: string): void {
     const wanted = this.#wanted.get(position)
     if (rejection === '') {
@@ -92,7 +87,7 @@ export class Repairer {
         this.#options.log('info', `repaired entry ${wanted.index} at position ${position}`)
       }
     } else if (wanted !== undefined) {
-      const from = this.#asked?.peer ?? 'memory'
+      const from = this.#requested?.peer ?? 'memory'
       logEvent(
         this.#options.log,
         `repair of entry ${wanted.index} failed: the copy from ${from} was rejected: ${rejection}`,
@@ -101,11 +96,11 @@ export class Repairer {
       )
       wanted.tried.add(from)
     }
-    this.#asked = undefined
+    this.#requested = undefined
     this.#next()
   }
 
-  /** The log was cut at `position`, or starts at `first` now. */
+  /** The log was truncated at `position`, or now starts at `first`. */
   forget(position: number, first = 0): void {
     for (const at of [...this.#wanted.keys()]) {
       if (at >= position || at < first) this.#wanted.delete(at)
@@ -114,7 +109,8 @@ export class Repairer {
 
   tick(): void {
     this.#ticks++
-    if (this.#asked !== undefined && this.#ticks >= this.#asked.untilTick) this.#noResponse()
+    if (this.#requested !== undefined && this.#ticks >= this.#requested.untilTick)
+      this.#onNoResponse()
     this.#next()
   }
 
@@ -127,10 +123,10 @@ export class Repairer {
   }
 
   onPeerDisconnected(id: string): void {
-    if (this.#asked?.peer === id && !this.#options.storage.repairing) this.#noResponse()
+    if (this.#requested?.peer === id && !this.#options.storage.repairing) this.#onNoResponse()
   }
 
-  /** `payload` contains the entry of an answer. It is valid only during the call. */
+  /** `payload` contains the entry of a response. It is valid only during the call. */
   onMessage(
     from: string,
     message: RepairMessage,
@@ -142,19 +138,19 @@ export class Repairer {
     else this.#onResponse(from, message, payload.subarray(start, end))
   }
 
-  #noResponse(): void {
-    const asked = this.#asked
-    this.#asked = undefined
+  #onNoResponse(): void {
+    const asked = this.#requested
+    this.#requested = undefined
     if (asked !== undefined) this.#wanted.get(asked.position)?.tried.add(asked.peer)
   }
 
   #next(): void {
     const { storage } = this.#options
-    if (this.#wanted.size === 0 || this.#asked !== undefined || storage.repairing) return
+    if (this.#wanted.size === 0 || this.#requested !== undefined || storage.repairing) return
     for (const wanted of this.#wanted.values()) {
       if (this.#ticks < wanted.nextTick) continue
-      if (this.#fromMemory(wanted) || this.#ask(wanted)) return
-      this.#giveUpForNow(wanted)
+      if (this.#fromMemory(wanted) || this.#request(wanted)) return
+      this.#backOff(wanted)
     }
   }
 
@@ -171,12 +167,12 @@ export class Repairer {
     return true
   }
 
-  #ask({ position, endPosition, tried }: Wanted): boolean {
+  #request({ position, endPosition, tried }: Wanted): boolean {
     const { selfId, peerIds, canAsk } = this.#options
     const ids = typeof peerIds === 'function' ? peerIds() : peerIds
     const peer = ids.find((id) => !tried.has(id) && canAsk(id))
     if (peer === undefined) return false
-    this.#asked = { position, peer, untilTick: this.#ticks + RESPONSE_TICKS }
+    this.#requested = { position, peer, untilTick: this.#ticks + RESPONSE_TICKS }
     this.#options.send(peer, {
       type: 'repairAsk',
       from: selfId,
@@ -188,7 +184,7 @@ export class Repairer {
     return true
   }
 
-  #giveUpForNow(wanted: Wanted): void {
+  #backOff(wanted: Wanted): void {
     const pauseTicks = wanted.tried.size > 0 ? PAUSE_TICKS : RESPONSE_TICKS
     wanted.nextTick = this.#ticks + pauseTicks
     wanted.tried.clear()
@@ -207,12 +203,12 @@ export class Repairer {
 
   #onResponse(from: string, message: RepairResponse, bytes: Buffer): void {
     const { storage } = this.#options
-    const asked = this.#asked
+    const asked = this.#requested
     if (asked?.peer !== from || asked.position !== message.position || storage.repairing) return
     const wanted = this.#wanted.get(asked.position)
     const wantedBytes = wanted === undefined ? 0 : wanted.endPosition - wanted.position
     if (bytes.length === 0 || bytes.length !== wantedBytes) {
-      this.#noResponse()
+      this.#onNoResponse()
       this.#next()
       return
     }
@@ -221,7 +217,7 @@ export class Repairer {
     storage.flush()
   }
 
-  #serve(from: string, ask: RepairAsk): void {
+  #serve(from: string, ask: RepairRequest): void {
     const { arena } = this.#options
     const { position, endPosition } = ask
     const sizeBytes = endPosition - position
@@ -230,7 +226,7 @@ export class Repairer {
       sizeBytes <= arena.maxEntryBytes &&
       endPosition <= arena.durable
     if (!isPossible || this.#served >= MAX_SERVED) {
-      this.#response(from, ask, undefined)
+      this.#respond(from, ask, undefined)
       return
     }
     this.#served++
@@ -238,11 +234,11 @@ export class Repairer {
     this.#read(position, endPosition, buffer).then(
       (isWhole) => {
         this.#served--
-        this.#response(from, ask, isWhole ? buffer : undefined)
+        this.#respond(from, ask, isWhole ? buffer : undefined)
       },
       () => {
         this.#served--
-        this.#response(from, ask, undefined)
+        this.#respond(from, ask, undefined)
       },
     )
   }
@@ -261,7 +257,7 @@ export class Repairer {
     return isEntry && entrySize(view, 0) === buffer.length
   }
 
-  #response(to: string, { position, endPosition }: RepairAsk, buffer: Buffer | undefined): void {
+  #respond(to: string, { position, endPosition }: RepairRequest, buffer: Buffer | undefined): void {
     const { selfId } = this.#options
     const pieces: LogPiece[] = []
     if (buffer !== undefined) {

@@ -1,8 +1,7 @@
 /**
- * One replica that a test controls completely: an IO thread that works only when told to, peers
- * whose sockets read only when told to, and the log of another leader to send entries from. Owns
- * the invariant: the fake IO thread refuses what the real one refuses, such as a cut beyond the end
- * or a gap in the log.
+ * One replica under a test's full control: an I/O thread and peer sockets that progress only on
+ * request, and another leader's log as a source of entries. Invariant: the fake I/O thread rejects
+ * what the real one rejects, such as a truncation beyond the end or a gap in the log.
  */
 import { assert } from '@ringledger/base'
 import {
@@ -35,7 +34,7 @@ type DiskWork =
   | { kind: 'reset'; position: number; index: number; id: number }
   | { kind: 'persist'; state: HardState; id: number }
 
-/** The IO thread: requests wait in order until `run` is called. */
+/** The I/O thread: requests wait in order until `run` is called. */
 export class FakeStorage implements LogStorage {
   readonly file: Buffer = Buffer.alloc(FILE_BYTES)
   readonly view: DataView
@@ -43,9 +42,9 @@ export class FakeStorage implements LogStorage {
   hardState: HardState = { term: 0, votedFor: null }
   /** Whether the disk is full: writes wait, but term and vote are saved. */
   full = false
-  /** Where the log starts. */
+  /** The start of the log. */
   first = 0
-  /** Where the log on disk ends. */
+  /** The end of the log on disk. */
   end: LogEnd = EMPTY_LOG
   readonly #arena: LogArena
 
@@ -101,7 +100,7 @@ export class FakeStorage implements LogStorage {
       switch (work.kind) {
         case 'write':
           this.#write(work.toPosition)
-          // Like IoClient, it does not report a durable position from before a cut.
+          // Like IoClient, it does not report a durable position from before a truncation.
           if (!this.work.some((later) => later.kind === 'truncate')) {
             replica.onDurable(this.end.endPosition)
           }
@@ -131,7 +130,7 @@ export class FakeStorage implements LogStorage {
     }
   }
 
-  /** The end of the log, if it is cut at `position`, the end of an entry. */
+  /** The end of the log after a truncation at `position`, the end of an entry. */
   endAt(position: number): LogEnd {
     let end = EMPTY_LOG
     for (let at = this.first; at < position; at += entrySize(this.view, at)) {
@@ -143,14 +142,14 @@ export class FakeStorage implements LogStorage {
         lastChainCrc: entryChainCrc(this.view, at),
       }
     }
-    assert(end.endPosition === position, 'a cut is at an entry boundary')
+    assert(end.endPosition === position, 'a truncation is at an entry boundary')
     return end
   }
 
   #write(toPosition: number): void {
     const from = this.end.endPosition
     if (toPosition === from) return
-    assert(toPosition > from, 'writes go on where the last one ended')
+    assert(toPosition > from, 'writes are contiguous')
     this.#arena.forEachPiece(from, toPosition, (position, offset, sizeBytes) => {
       this.#arena.bytes.copy(this.file, position, offset, offset + sizeBytes)
     })
@@ -159,7 +158,7 @@ export class FakeStorage implements LogStorage {
     let index = before.lastIndex
     for (let at = from; at < toPosition; at += entrySize(this.view, at)) {
       if (entryMagic(this.view, at) === MAGIC_BLANK) continue
-      assert(entryPosition(this.view, at) === at, 'an entry lies at its position')
+      assert(entryPosition(this.view, at) === at, 'an entry is stored at its position')
       assert(entryIndex(this.view, at) === ++index, 'entries follow one another')
     }
     this.#arena.durable = toPosition
@@ -214,7 +213,7 @@ export class FakePeers implements PeerTransport<PeerMessage> {
   }
 }
 
-/** Reads from the file of the fake IO thread. The test decides when a read ends. */
+/** Reads from the file of the fake I/O thread. The test decides when a read completes. */
 export class FakeReader implements CatchUpReader {
   readonly aroundBytes: number = 16
   readonly reads: { from: number; to: number; finish(error?: Error): void }[] = []
@@ -319,7 +318,7 @@ export class TestReplica {
   /** Appends one entry and returns its end. */
   append(bodyBytes: number, fill = 1): number {
     const offset = this.replica.claim(bodyBytes)
-    assert(offset >= 0, `the leader has room (${offset})`)
+    assert(offset >= 0, `the leader has capacity (${offset})`)
     this.replica.bytes.fill(fill, offset, offset + bodyBytes)
     this.replica.seal()
     return this.replica.endPosition
@@ -329,7 +328,7 @@ export class TestReplica {
     this.replica.onPeerMessage(message.from, message, payload, 0, payload.length)
   }
 
-  /** Lets the node campaign until it leads, with the votes of `n1`. */
+  /** Campaigns until the replica is the leader, with the votes of `n1`. */
   elect(): void {
     const { raft } = this.replica
     for (let ticks = 0; ticks < 200 && raft.role !== 'preCandidate'; ticks++) this.replica.tick()
@@ -423,7 +422,7 @@ export class OtherLog {
       this.#spans.push({ term, firstPosition, firstIndex: this.#writer.lastIndex + 1 })
     }
     const offset = this.#writer.claim(bodyBytes)
-    assert(offset >= 0, 'room for a test')
+    assert(offset >= 0, 'the arena has capacity for the test')
     return offset
   }
 

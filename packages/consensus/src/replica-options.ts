@@ -1,4 +1,6 @@
-/** The options of a replica: what it works with, and what it reports to its owner. */
+/**
+ * The options of a replica: its dependencies, and the hooks through which it reports to its owner.
+ */
 import type { DebugLog, LogSink } from '@ringledger/base'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import type { ChangeEnded, PeerMessage, Raft, Role } from './core/index.ts'
@@ -7,8 +9,8 @@ import type { CatchUpReader, EntryCheck, EntrySeal, LogStorage, PeerTransport } 
 
 export interface ReplicaHooks {
   /**
-   * A valid body for the entry that opens a term. `patchBarrier` can write the entry's place in the
-   * log into it before the checksums are computed.
+   * A valid body for the entry that opens a term. `patchBarrier` can write the entry's position
+   * into it before the checksums are computed.
    */
   barrier(term: number): Buffer
   patchBarrier(view: DataView, bodyOffset: number, bodyPosition: number): void
@@ -17,21 +19,21 @@ export interface ReplicaHooks {
   /** Readers may now read up to `position`, which is also in `arena.committed`. */
   onCommit(position: number): void
   /**
-   * The answer to `readIndex`. Everything up to `position` was committed, and this node was leader,
-   * when the question was asked. -1: this node does not lead, or does not serve yet.
+   * The result of `readIndex`. At the time of the request, this replica was the leader and
+   * everything up to `position` was committed. -1: this replica is not the serving leader.
    */
   onReadIndex?(id: number, position: number): void
-  /** The answer to `transfer`. `done` is true if this node has given up leadership. */
+  /** The result of `transfer`. `done` is true if this replica has stepped down. */
   onTransferEnded?(target: string, done: boolean, reason: string): void
-  /** The answer to `changeMembers`. */
+  /** The result of `changeMembers`. */
   onChangeEnded?(ended: ChangeEnded): void
-  /** The node has left the group. Nothing that it stores may be acknowledged any more. */
+  /** The replica has halted. Nothing that it stores may be acknowledged any more. */
   onHalted(reason: string): void
   /** The log is about to be deleted and started again elsewhere. `onLogReset` will follow. */
   onResetBegins?(): void
   /**
-   * The log was deleted and now starts, empty, at `firstPosition`. Everything before is committed,
-   * but state that depends on it must be fetched from another member.
+   * The log was reset and now starts, empty, at `firstPosition`. Everything before is committed,
+   * but state that depends on it must be fetched from another replica.
    */
   onLogReset?(firstPosition: number, firstIndex: number): void
   log: LogSink
@@ -48,17 +50,16 @@ export interface ReplicaOptions {
   segmentBytes: number
   storage: LogStorage
   peers: PeerTransport<PeerMessage>
-  /** The other members at the start. */
+  /** The other replicas at startup. */
   peerIds: readonly string[]
   reader: CatchUpReader
   /** False: an entry counts as durable once it is in memory (ASYNC_FLUSH). */
   syncBeforeAck: boolean
   /**
-   * Where the last entry before the first damaged one ends, as recovery found it; Infinity if none
-   * is damaged.
+   * The end of the last entry before the first corrupt one at recovery; Infinity if there is none.
    */
   soundPosition?: number
-  /** Limit for bytes that are appended but not committed. Further entries are refused as busy. */
+  /** The limit of appended but uncommitted bytes. Further entries are rejected as busy. */
   maxUncommittedBytes: number
   hooks: ReplicaHooks
   /** Checks most payloads in one call; absent: all are checked entry by entry. */

@@ -124,7 +124,7 @@ test('an entry or a blank that is longer than this node accepts is refused, not 
   other.append(3, MAX_ENTRY_BYTES)
   other.send(node, 'n1', 3, first - first, first)
   other.send(node, 'n1', 3, first, other.end)
-  assert.match(node.log.at(-1) ?? '', /longer than this node takes/)
+  assert.match(node.log.at(-1) ?? '', /larger than this replica accepts/)
   assert.equal(node.replica.endPosition, first)
   const long = new OtherLog(2 * MAX_ENTRY_BYTES)
   while (long.end < SEGMENT_BYTES - MAX_ENTRY_BYTES - 600) long.append(3, 300)
@@ -133,7 +133,7 @@ test('an entry or a blank that is longer than this node accepts is refused, not 
   const far = new TestReplica()
   long.send(far, 'n1', 3, 0, end)
   long.send(far, 'n1', 3, end, long.end)
-  assert.match(far.log.at(-1) ?? '', /longer than this node takes/)
+  assert.match(far.log.at(-1) ?? '', /larger than this replica accepts/)
   assert.equal(far.replica.endPosition, end)
 })
 

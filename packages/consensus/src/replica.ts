@@ -1,11 +1,10 @@
 /**
- * Drives the Raft machine of one node: appends entries to the arena, has the IO thread make them
- * durable, exchanges messages with the peers, and reports commits and changes of role. It runs on
- * the event loop of one thread, and its owner calls `endTurn` once per turn of that loop. Owns
- * these invariants:
+ * Drives one replica's Raft state machine: appends entries to the arena, has the I/O thread make
+ * them durable, exchanges messages with peers, and reports commits and role changes. It runs on one
+ * thread's event loop, and its owner calls `endTurn` once per turn. Invariants:
  * - The arena's `appended` word is published only after the bytes before it are complete.
- * - Nothing is sent to a peer or reported to a client before the machine permits it.
- * - Entries that are refused change nothing.
+ * - Nothing is sent to a peer or reported to a client before the state machine permits it.
+ * - Rejected entries change nothing.
  */
 
 import {
@@ -55,7 +54,7 @@ export class Replica {
   #durable: number
   /** Readers see everything before this position as committed. */
   #visible: number
-  /** The end of the last entry before the first damaged one. Readers see nothing beyond it. */
+  /** The end of the last entry before the first corrupt one. Readers see nothing beyond it. */
   #soundPosition: number
   #resetting = false
   readonly #boundaries = new BoundaryLog()
@@ -94,16 +93,16 @@ export class Replica {
   }
 
   /**
-   * Whether this node is still leader but accepts no entries, because it hands over leadership. If
-   * the transfer fails, this ends after some hundred milliseconds.
+   * Whether this replica is the leader but accepts no entries because it is transferring
+   * leadership. A failed transfer times out after a few hundred milliseconds.
    */
   get handingOver(): boolean {
     return this.#leading && !this.raft.acceptsAppends
   }
 
   /**
-   * Whether anyone waits for this node's own disk. On a leader, that is so once enough others have
-   * an entry that is not on disk here; until then, their answers will bring news anyway.
+   * Whether progress depends on this replica's own disk. On a leader, it does once enough peers
+   * have an entry that is not durable here; until then, their responses wake the thread anyway.
    */
   get awaitsOwnDisk(): boolean {
     return !this.#leading || this.raft.heldWithOwnDisk > this.#durable
@@ -135,12 +134,11 @@ export class Replica {
   }
 
   /**
-   * Leader: reserves room for an entry. Returns the offset of its body in the arena, or a
-   * `ClaimRefusal`.
+   * Leader: reserves space for an entry. Returns the arena offset of its body, or a `ClaimRefusal`.
    */
   claim(bodyBytes: number): number {
     if (!this.raft.acceptsAppends) return ClaimRefusal.HANDING_OVER
-    return this.#mayGrowBy(bodyBytes) ? this.#claimRoom(bodyBytes) : ClaimRefusal.BUSY
+    return this.#mayGrowBy(bodyBytes) ? this.#claimSpace(bodyBytes) : ClaimRefusal.BUSY
   }
 
   /** Leader: see `EntryWriter.claimRun`. */
@@ -170,16 +168,14 @@ export class Replica {
     this.#writer.takeBack(end)
   }
 
-  /** Hands leadership to `target` once it has all entries. Until then, `claim` refuses. */
+  /** Transfers leadership to `target` once it has all entries. Until then, `claim` is rejected. */
   transfer(target: string): void {
     if (this.#halted) return
     this.#step({ type: 'transfer', target })
     this.#act()
   }
 
-  /**
-   * Leader: adds a learner, gives it a vote, or removes a member. `onChangeEnded` is the answer.
-   */
+  /** Leader: adds or promotes a learner, or removes a replica. Completes with `onChangeEnded`. */
   changeMembers(change: MembershipChange): void {
     if (this.#halted) return
     this.#step({ type: 'changeMembers', change })
@@ -187,8 +183,8 @@ export class Replica {
   }
 
   /**
-   * Leader: asks a majority whether it still leads, and reports the result with `onReadIndex`. It
-   * relies neither on a lease nor on a clock.
+   * Leader: confirms its leadership with a majority, and reports the result with `onReadIndex`. It
+   * relies on neither a lease nor a clock.
    */
   readIndex(id: number): void {
     if (this.#halted) return
@@ -198,7 +194,7 @@ export class Replica {
 
   /**
    * Old segments were deleted, and the log now starts here. The last entry before the first
-   * remaining damaged one ends at `soundPosition`; Infinity if none is damaged.
+   * remaining corrupt one ends at `soundPosition`; Infinity if there is none.
    */
   onTrimmed(firstPosition: number, firstIndex: number, soundPosition: number): void {
     if (this.#halted) return
@@ -213,8 +209,8 @@ export class Replica {
     if (this.#leading) this.#publish()
     if (this.#leading && this.#replicator.isStalled) this.raft.step({ type: 'stalled' })
     this.raft.tick(isLast)
-    // The commit position is normally sent with the next entries. Only peers that get none receive
-    // it alone, and not at once: a separate message for each commit would slow down the next answer
+    // The commit position is normally piggybacked on the next entries. Only peers that get none
+    // receive it separately, with a delay: a message per commit would slow down the next response
     // to clients.
     this.raft.flushCommit()
     this.#act()
@@ -222,14 +218,16 @@ export class Replica {
     if (this.#debug?.isOn) this.#debug.onTick()
   }
 
-  /** `readsLists`: whether the peer understands changes of members. Older releases have no `identity`. */
+  /**
+   * `readsLists`: whether the peer supports membership changes. Older releases have no `identity`.
+   */
   onPeerConnected(id: string, readsLists = false, identity?: ReplicaIdentity): void {
     if (this.#halted) return
     this.#step({ type: 'peerConnected', id, readsLists, identity })
     this.#act()
   }
 
-  /** The peer was not let in, because it belongs to another group. */
+  /** The peer was rejected because it belongs to another Raft group. */
   onPeerRejected(id: string, reason: string): void {
     if (this.#halted) return
     this.#step({ type: 'peerRejected', id, reason })
@@ -262,7 +260,7 @@ export class Replica {
       return
     }
     if (this.#debug?.isOn) this.#debug.onMessage(message)
-    // An Append that announces entries but has none is also checked as a payload, and refused.
+    // An Append that announces entries but has none is also verified as a payload, and rejected.
     const announced = message.type === 'append' && message.endPosition !== message.prevPosition
     if (message.type !== 'append' || (end === start && !announced)) {
       this.#step(message)
@@ -306,8 +304,8 @@ export class Replica {
   }
 
   /**
-   * A damaged entry was replaced. The last entry before the next damaged one ends at
-   * `soundPosition`. `lastChainCrc` is that of the last entry on disk, -1 if it is not known yet.
+   * A corrupt entry was replaced. The last entry before the next corrupt one ends at
+   * `soundPosition`. `lastChainCrc` is that of the last entry on disk; -1 if it is still unknown.
    */
   onMended(soundPosition: number, lastChainCrc: number): void {
     if (this.#halted) return
@@ -328,7 +326,7 @@ export class Replica {
     this.#act()
   }
 
-  /** Passes on the work of this turn: new entries to the IO thread and to the peers. */
+  /** Passes on the work of this turn: new entries to the I/O thread and to the peers. */
   endTurn(): void {
     if (this.#halted) return
     this.#publish()
@@ -340,18 +338,18 @@ export class Replica {
     this.#options.storage.flush()
   }
 
-  /** Some damaged entries were repaired or deleted. */
+  /** Some corrupt entries were repaired or deleted. */
   #raiseSound(soundPosition: number): void {
     this.#soundPosition = Math.max(this.#soundPosition, soundPosition)
-    this.#replicator.damageMended()
+    this.#replicator.onCorruptionRepaired()
     this.#step({ type: 'mended', soundPosition })
     this.#act()
     this.#advanceVisible()
   }
 
   /**
-   * Appended entries belong to the current term. The machine must therefore hear of them before any
-   * message that may end this term or compare logs.
+   * Appended entries belong to the current term, so they must be reported to the state machine
+   * before any message that may end this term or compare logs.
    */
   #step(message: Message): void {
     if (this.#leading) this.#publish()
@@ -414,15 +412,15 @@ export class Replica {
       assert(accept.toPosition === run.endPosition, 'a payload is taken to its end')
       this.#replicator.releaseSlowPeers(accept.fromPosition, accept.toPosition)
       const taken = this.#writer.copyRun(payload, start, message.prevPosition, run.pieceEnds, after)
-      assert(taken, 'the arena has room, as checked before')
+      assert(taken, 'arena capacity was checked')
     }
     this.#actOn(effects)
     this.#act()
   }
 
   #act(): void {
-    // Carrying out effects may cause new ones, for example when a new leader appends its barrier
-    // entry or a group of one commits. Go on until there are none.
+    // Executing effects may cause new ones, for example when a new leader appends its barrier entry
+    // or a single replica commits. Repeat until there are none.
     for (let rounds = 0; ; rounds++) {
       assert(rounds < 64, 'effects settle')
       const effects = this.raft.takeEffects()
@@ -518,8 +516,8 @@ export class Replica {
     return end - this.#durable <= this.arena.sizeBytes * MAX_UNSYNCED_PART
   }
 
-  /** Reserves room for an entry. Peers that still read the old bytes there are disconnected. */
-  #claimRoom(bodyBytes: number): number {
+  /** Reserves space for an entry. Peers that still read the old bytes there are disconnected. */
+  #claimSpace(bodyBytes: number): number {
     const offset = this.#writer.claim(bodyBytes)
     if (offset !== ClaimRefusal.BUSY) return offset
     const { endPosition } = this.#writer
@@ -540,8 +538,8 @@ export class Replica {
   #appendBarrier(term: number): void {
     const { hooks } = this.#options
     const body = hooks.barrier(term)
-    const offset = this.#claimRoom(body.length)
-    assert(offset >= 0, 'a new leader has room for its barrier')
+    const offset = this.#claimSpace(body.length)
+    assert(offset >= 0, 'a new leader has capacity for its barrier')
     body.copy(this.arena.bytes, offset)
     hooks.patchBarrier(this.arena.view, offset, this.#writer.claimedPosition + 48)
     this.#writer.seal(term, this.#options.barrierChannel)
@@ -549,7 +547,8 @@ export class Replica {
 
   #truncate(position: number): void {
     const { storage } = this.#options
-    // The log may be cut within entries of this turn, which the IO thread does not know yet.
+    // The truncation may fall within this turn's entries, which the I/O thread has not received
+    // yet.
     const end = this.#writer.endPosition
     if (end !== this.#publishedEnd) {
       this.#publishedEnd = end

@@ -1,25 +1,24 @@
 /**
- * Sends a leader's log to its peers, each at its own pace. What is still in the arena is sent from
- * there without copying, older parts are read from the files. Owns these invariants:
+ * Replicates a leader's log to each peer independently. Entries still in the arena are sent without
+ * copying; older ones are read from the files. Invariants:
  * - Bytes that a socket still has to send are pinned in the arena.
- * - A peer that does not read them for too long is disconnected, so that it never stops the writer.
- * - At most one file is being read for each peer.
+ * - A peer that does not read them for too long is disconnected, so that it never blocks the
+ *   writer.
+ * - At most one file read is in progress per peer.
  */
 import { assert, LedgerError, type LogSink, logEvent } from '@ringledger/base'
 import { entryIndex, entryMagic, entrySize, MAGIC_BLANK } from '@ringledger/protocol'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { CatchUpBuffers } from './catch-up-buffers.ts'
-import { CatchUpPace } from './catch-up-pace.ts'
+import { CatchUpThrottle } from './catch-up-throttle.ts'
 import type { AppendPlan, PeerMessage, Raft } from './core/index.ts'
 import type { CatchUpReader, EntryRange, LogPiece, PeerTransport } from './ports.ts'
 
 /** Bytes of entries that may wait in one peer's socket. */
 const MAX_QUEUED_BYTES = 8 * 1024 * 1024
-/**
- * A peer that needs a damaged entry is tried again after this time, even if no repair was reported.
- */
+/** A peer that needs a corrupt entry is retried after this time, even if no repair was reported. */
 const CORRUPTION_RETRY_TICKS = 40
-/** Long enough to ask every peer for a copy of a corrupt entry. */
+/** Long enough to request a copy of a corrupt entry from every peer. */
 const STALL_TICKS = 2 * CORRUPTION_RETRY_TICKS
 
 export interface ReplicatorOptions {
@@ -39,18 +38,18 @@ export class Replicator {
   /** A peer has waited for a corrupt entry for `STALL_TICKS`, and nothing could be committed. */
   isStalled = false
   readonly #options: ReplicatorOptions
-  /** Everyone who may have got entries, also those who are no members any more. */
+  /** All peers that may have received entries, including removed ones. */
   readonly #served: string[]
   #peerIds: readonly string[]
   readonly #buffers = new Map<string, CatchUpBuffers>()
   readonly #reading = new Set<string>()
-  /** Peers that need a damaged entry, with the tick at which they are tried again in any case. */
+  /** Peers that need a corrupt entry, with the tick of their next retry at the latest. */
   readonly #blocked = new Map<string, number>()
   #stall: { readonly commitPosition: number; readonly sinceTick: number } | undefined
   #ticks = 0
-  #pace = new CatchUpPace(0)
+  #throttle = new CatchUpThrottle(0)
   /** Peers that get no more until the next tick, because of the limit for reading old entries. */
-  readonly #paced = new Set<string>()
+  readonly #throttled = new Set<string>()
   #leading = false
 
   constructor(options: ReplicatorOptions) {
@@ -61,8 +60,8 @@ export class Replicator {
 
   leadershipChanged(leading: boolean): void {
     this.#leading = leading
-    this.#pace = new CatchUpPace(this.#options.raft.endPosition)
-    this.#paced.clear()
+    this.#throttle = new CatchUpThrottle(this.#options.raft.endPosition)
+    this.#throttled.clear()
     this.#endStall()
     this.dirty = leading
   }
@@ -75,14 +74,14 @@ export class Replicator {
       this.dirty = true
     }
     if (!this.#leading) return
-    this.#pace.tick(this.#options.raft.endPosition)
-    if (this.#paced.size === 0 || !this.#pace.open) return
-    this.#paced.clear()
+    this.#throttle.tick(this.#options.raft.endPosition)
+    if (this.#throttled.size === 0 || !this.#throttle.open) return
+    this.#throttled.clear()
     this.dirty = true
   }
 
-  /** A damaged entry was replaced: serves the peers that were waiting for it. */
-  damageMended(): void {
+  /** A corrupt entry was replaced: resumes the peers that were waiting for it. */
+  onCorruptionRepaired(): void {
     this.#endStall()
     if (this.#blocked.size === 0) return
     this.#blocked.clear()
@@ -138,13 +137,13 @@ export class Replicator {
 
   #pump(id: string): void {
     const { raft, peers, arena } = this.#options
-    if (this.#paced.has(id)) return
+    if (this.#throttled.has(id)) return
     while (this.#leading && !this.#reading.has(id) && peers.queuedBytes(id) < MAX_QUEUED_BYTES) {
       const plan = raft.nextAppend(id)
       if (plan === undefined) return
       if (!arena.holds(plan.prevPosition)) {
         if (this.#blocked.has(id)) raft.cancelAppend(plan)
-        else if (this.#pace.open) this.#pumpFromFile(plan)
+        else if (this.#throttle.open) this.#pumpFromFile(plan)
         else this.#postpone(plan)
         return
       }
@@ -194,7 +193,7 @@ export class Replicator {
 
   #postpone(plan: AppendPlan): void {
     this.#options.raft.cancelAppend(plan)
-    this.#paced.add(plan.to)
+    this.#throttled.add(plan.to)
   }
 
   #pumpFromFile(plan: AppendPlan): void {
@@ -211,7 +210,7 @@ export class Replicator {
       (error: unknown) => {
         const reason = error instanceof Error ? error.message : String(error)
         this.#options.raft.cancelAppend(plan)
-        // Another leader may have cut the log while it was read: that is no damage.
+        // Another leader may have truncated the log during the read, which is not corruption.
         if (plan.term !== this.#options.raft.term) {
           done()
           return
@@ -234,7 +233,9 @@ export class Replicator {
     )
   }
 
-  /** The entries that the peer needs are damaged in the files: the peer waits for their repair. */
+  /**
+   * The entries that the peer needs are corrupt in the files, so the peer waits for their repair.
+   */
   #waitForRepair(plan: AppendPlan, reason: string): void {
     const { hooks, raft } = this.#options
     if (this.#blocked.size === 0) {
@@ -259,7 +260,7 @@ export class Replicator {
     const { reader, raft, peers } = this.#options
     const range = await reader.range(plan.prevPosition, plan.limitPosition, plan.maxBytes)
     const sizeBytes = range.endPosition - plan.prevPosition
-    this.#pace.take(sizeBytes)
+    this.#throttle.take(sizeBytes)
     const buffers = this.#buffersFor(plan.to)
     const buffer = buffers.take(sizeBytes + reader.aroundBytes, peers.queuedBytes(plan.to))
     let addedBytes = 0

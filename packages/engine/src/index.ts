@@ -1,6 +1,6 @@
 /**
- * The replicated log for other programs: consensus, disk and connections to peers, joined through
- * shared memory.
+ * The replicated log as a library: consensus, storage and peer connections, joined through shared
+ * memory.
  */
 export { type ErrorCode, LedgerError } from '@ringledger/base'
 export type { BackupInfo, ForceResult, RestoreMode, SurvivorReport } from '@ringledger/io'

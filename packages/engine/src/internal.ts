@@ -1,4 +1,7 @@
-/** The engine without its importer, for RingLedger's own packages; this door is not published. */
+/**
+ * The engine without `openLedger`, for RingLedger's own packages. This entry point is not
+ * published.
+ */
 export { startIoWorker } from '@ringledger/io'
 export type { LedgerHub, LedgerSurroundings } from './core/environment.ts'
 export { LedgerCore, type LedgerCoreHooks, TICK_MS } from './core/ledger-core.ts'

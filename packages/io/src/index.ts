@@ -37,7 +37,7 @@ export {
 export { FakeDisk, type FakeFault, type FakeOperation } from './disk/disk-fake.ts'
 export { NodeDisk } from './disk/disk-node.ts'
 export { type DiskUsage, diskUsage } from './disk/disk-usage.ts'
-export { removeStaleLock, waitForHolder } from './disk/lock.ts'
+export { removeLeftLock, waitForHolder } from './disk/lock.ts'
 export { BLOCKS_AROUND_BYTES, LogFileReader, type LogRange } from './entries/log-file-reader.ts'
 export {
   DEFAULT_INDEX_SEGMENT_BYTES,

@@ -168,6 +168,6 @@ test('a client speaks TLS, and checks the server if it is told so', async (t) =>
   await assert.rejects(missing.connect(address), /cannot read \/missing.pem: there is no such file/)
   const clear = await listening(t, { onFrame: () => {} })
   const secure = new RemotingClient({ tls: { ...NO_TLS_FILES, verifiesServer: false } })
-  const reason = /it closed the connection when this client began to speak TLS/
+  const reason = /it closed the connection during the TLS handshake/
   await assert.rejects(secure.connect(`127.0.0.1:${clear.port}`), reason)
 })

@@ -1,8 +1,8 @@
 /**
  * A client for the remoting protocol, used for registration at name servers, by the admin tool and
- * in tests. Owns these invariants:
- * - Every request ends exactly once: with its response, a timeout, or the end of the connection.
- * - At most `maxPending` requests wait at a time.
+ * in tests. Invariants:
+ * - Every request completes exactly once: with its response, a timeout or a closed connection.
+ * - At most `maxPending` requests are in flight.
  */
 import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
@@ -51,12 +51,9 @@ const READ_BUFFER_BYTES = 64 * 1024
 const LARGE_FRAME_BYTES = 64 * 1024 * 1024
 
 export class RemotingClient {
-  /**
-   * Receives requests that the server sends, for example that the members of a consumer group have
-   * changed.
-   */
+  /** Receives requests from the server, such as notifications that a consumer group has changed. */
   onRequest: ((command: RemotingCommand, reply: Reply) => void) | undefined
-  /** Called once after an open connection has ended. */
+  /** Called once after an open connection has closed. */
   onClose: ((reason: string) => void) | undefined
 
   readonly #options: RemotingClientOptions
@@ -94,7 +91,7 @@ export class RemotingClient {
    * invalid address, BAD_CONFIG for certificates that cannot be used
    */
   async connect(address: string): Promise<void> {
-    if (this.#socket) throw new LedgerError('BAD_REQUEST', 'the client is connected already')
+    if (this.#socket) throw new LedgerError('BAD_REQUEST', 'the client is already connected')
     const target = parseAddress(address)
     const { tls } = this.#options
     const secure = tls && clientOptions(tls)
@@ -119,7 +116,10 @@ export class RemotingClient {
     return new Promise((resolve, reject) => {
       const socket = this.#openSocket()
       if (this.#pending.size >= (this.#options.maxPending ?? DEFAULT_MAX_PENDING)) {
-        throw new LedgerError('BUSY', `${this.#pending.size} requests wait for ${this.#address}`)
+        throw new LedgerError(
+          'BUSY',
+          `${this.#pending.size} requests to ${this.#address} are already in flight`,
+        )
       }
       const opaque = this.#opaque()
       const bytes = encodeCommand({ ...command, opaque })
@@ -281,9 +281,9 @@ function timedOut(address: string, timeoutMs: number): LedgerError {
 
 function notConnected(address: string, cause: Error | undefined): LedgerError {
   if (cause instanceof LedgerError) return cause
-  // Node.js says that the client has disconnected.
+  // The message of Node.js blames the client for the disconnection.
   if (/before secure TLS connection/.test(cause?.message ?? '')) {
-    const reason = 'it closed the connection when this client began to speak TLS'
+    const reason = 'it closed the connection during the TLS handshake'
     return new LedgerError('CLOSED', `no connection with ${address}: ${reason}`, { cause })
   }
   return new LedgerError('CLOSED', `no connection with ${address}: ${cause?.message ?? 'closed'}`, {

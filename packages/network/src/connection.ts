@@ -1,5 +1,5 @@
 /**
- * One client connection. Owns these invariants:
+ * One client connection. Invariants:
  * - The handler receives whole frames, in order, of at most 16 MiB.
  * - While a client has too many responses unread (the high-water mark), nothing is read from it.
  * - `onClose` is called exactly once.
@@ -9,21 +9,20 @@ import type { BlockList, Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
 import type { LogRateLimiter } from '@ringledger/base'
 import { MAX_FRAME_BYTES } from '@ringledger/protocol'
-import { closeInOrder, reset, resetWhenKilled } from './abrupt-end.ts'
 import { FrameReader, NEED_MORE, NOT_A_FRAME, type ReadBudget } from './frame-reader.ts'
-
 import { Outbox } from './outbox.ts'
 import type { ReadBuffers } from './read-buffers.ts'
 import { hostBytes, hostText } from './remote-host.ts'
+import { closeInOrder, reset, resetWhenKilled } from './reset-on-kill.ts'
 import { type ByteTaker, readByEvents } from './socket-reader.ts'
 import { TLS_HANDSHAKE, type TlsAcceptor } from './tls/acceptor.ts'
-import { Entrance, type ForwardedGate } from './tls/entrance.ts'
+import { ConnectionSniffer, type ForwardedGate } from './tls/connection-sniffer.ts'
 import { isLoadBalancer } from './tls/proxy-header.ts'
 
 import type { Turn } from './turn.ts'
 
 const LENGTH_BYTES = 4
-/** How long the last responses may take when a server stops. */
+/** The time allowed for flushing the last responses at shutdown. */
 const LAST_BYTES_MS = 500
 const PREFIX_BYTES = 8
 /** The letters `PRI `. */
@@ -47,7 +46,7 @@ export type OnConnectionFrame =
   | ((connection: Connection, buffer: Buffer, start: number, end: number) => void)
   | ((connection: Connection, buffer: Buffer, start: number, end: number) => boolean)
 
-/** Takes over a connection on which the client speaks HTTP/2. */
+/** Handles a connection on which the client uses HTTP/2. */
 export interface Http2Taker {
   /**
    * Takes whole frames from the front, and returns where the rest begins. The bytes are needed only
@@ -66,7 +65,7 @@ export interface ConnectionHandlers {
    */
   onFrames?(connection: Connection, buffer: Buffer, start: number, end: number): number
   onOpen?(connection: Connection): void
-  /** Absent: clients that speak HTTP/2 are refused. */
+  /** If absent, HTTP/2 clients are rejected. */
   onHttp2?(connection: Connection): Http2Taker
   /** Called once for each connection that was opened. */
   onClose?(connection: Connection, reason: string): void
@@ -88,7 +87,7 @@ export interface ConnectionLimits {
   readonly readBufferBytes: number
 }
 
-/** What all connections of a listener share. */
+/** The state shared by all connections of a listener. */
 export interface ConnectionContext {
   readonly turn: Turn
   readonly handlers: ConnectionHandlers
@@ -113,8 +112,8 @@ export interface ConnectionContext {
 }
 
 /**
- * The size of the remoting frame at `start`, including its length field; 0 or less if the bytes do
- * not tell it yet, or are no frame.
+ * The size of the remoting frame at `start`, including its length field; 0 or less if more bytes
+ * are needed or the frame is invalid.
  */
 export function remotingFrameLength(buffer: Buffer, start: number, end: number): number {
   if (end - start < LENGTH_BYTES) return NEED_MORE
@@ -134,7 +133,7 @@ function http2FrameLength(buffer: Buffer, start: number, end: number): number {
 
 export class Connection implements ByteTaker {
   readonly id: number
-  /** Free for use by the owner, for what it knows about this client. */
+  /** Arbitrary per-client state of the owner. */
   attachment: unknown = undefined
   closed = false
   /** Whether the client may send frames. Before that, it is only checked whether it speaks TLS. */
@@ -146,8 +145,8 @@ export class Connection implements ByteTaker {
   readonly #reader: FrameReader
   #socket: Socket | undefined
   #outbox: Outbox | undefined
-  /** Until the first bytes have told whether the client speaks TLS. */
-  #entrance: Entrance | undefined
+  /** Set until the first bytes show whether the client uses TLS. */
+  #sniffer: ConnectionSniffer | undefined
   #http2: Http2Taker | undefined
   #remoteAddress = ''
   #remoteHost: Buffer = Buffer.alloc(8)
@@ -186,11 +185,11 @@ export class Connection implements ByteTaker {
       this.#open()
       return
     }
-    this.#entrance = new Entrance({ acceptor: tls, balancers, forwarded }, socket, {
+    this.#sniffer = new ConnectionSniffer({ acceptor: tls, balancers, forwarded }, socket, {
       onClient: (address, port) => this.#setClient(address, port),
       onForwarded: (isAccepted) => {
         this.isForGroup = true
-        if (!isAccepted) this.close('forwarded to a replica that does not serve')
+        if (!isAccepted) this.close('forwarded to a replica that is not the serving leader')
       },
       onSecure: (secure) => this.#onSecure(secure),
       onRefused: (reason) => {
@@ -313,7 +312,7 @@ export class Connection implements ByteTaker {
 
   received(sizeBytes: number): boolean {
     this.#lastSweep = this.#context.sweep.count
-    if (this.#entrance !== undefined) {
+    if (this.#sniffer !== undefined) {
       return this.#enter(this.#reader.place().subarray(0, sizeBytes))
     }
     return this.#reader.received(sizeBytes) || this.#afterStop()
@@ -321,7 +320,7 @@ export class Connection implements ByteTaker {
 
   feed(chunk: Buffer): boolean {
     this.#lastSweep = this.#context.sweep.count
-    if (this.#entrance !== undefined) return this.#enter(chunk)
+    if (this.#sniffer !== undefined) return this.#enter(chunk)
     return this.#reader.feed(chunk) || this.#afterStop()
   }
 
@@ -340,16 +339,16 @@ export class Connection implements ByteTaker {
 
   /** Takes the first bytes. Returns false to stop reading, as `received` does. */
   #enter(bytes: Buffer): boolean {
-    const clear = this.#entrance!.take(bytes)
+    const clear = this.#sniffer!.take(bytes)
     if (clear === undefined) return true
-    this.#entrance = undefined
+    this.#sniffer = undefined
     this.#open()
     return this.#reader.feed(clear) || this.#afterStop()
   }
 
   /** From here on the connection does not differ from one in clear text, fast path included. */
   #onSecure(socket: Socket): void {
-    this.#entrance = undefined
+    this.#sniffer = undefined
     this.#use(socket)
     this.#open()
     readByEvents(socket, this)

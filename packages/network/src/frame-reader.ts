@@ -1,9 +1,9 @@
 /**
- * Divides a stream of bytes into frames. Owns these invariants:
- * - The buffer is small, except during a large frame, for which it grows only as the bytes arrive.
- *   A client thus cannot occupy memory by announcing a long frame.
- * - All larger buffers together stay within a budget.
- * - Frames are offered in order, and each one again until it is accepted.
+ * Splits a byte stream into frames. Invariants:
+ * - The buffer is small, except during a large frame, for which it grows only as bytes arrive. A
+ *   client therefore cannot occupy memory by announcing a long frame.
+ * - All enlarged buffers together stay within a budget.
+ * - Frames are offered in order, each repeatedly until it is accepted.
  */
 import { assert } from '@ringledger/base'
 import type { ReadBuffers } from './read-buffers.ts'
@@ -44,8 +44,8 @@ export interface FrameReaderOptions {
   readonly budget: ReadBudget
   readonly frameLength: FrameLength
   /**
-   * Takes as many whole frames from the front of `buffer[start..end)` as it can in one go, and
-   * returns where the first one begins that it leaves. Absent: each frame is offered by itself.
+   * Consumes as many whole frames from the front of `buffer[start..end)` as possible, and returns
+   * the start of the first remaining one. If absent, frames are offered one at a time.
    */
   readonly onFrames?: ((buffer: Buffer, start: number, end: number) => number) | undefined
   /**
@@ -55,15 +55,12 @@ export interface FrameReaderOptions {
   readonly onFrame: (buffer: Buffer, start: number, end: number) => boolean
 }
 
-/** Why a reader has stopped for good. */
+/** Why a reader has stopped permanently. */
 export type ReadFailure = 'none' | 'not-a-frame' | 'no-memory' | 'closed'
 
-/** If there is less free room than this, make more before reading. */
+/** With less free capacity than this, the buffer is compacted or grown before reading. */
 const MIN_READ_BYTES = 1024
-/**
- * How much a full reader grows if it is stopped: only the bytes that are already on their way will
- * follow.
- */
+/** The growth of a full, paused reader: only bytes already in flight will follow. */
 const STOPPED_GROWTH_BYTES = 16 * 1024
 
 export class FrameReader {
@@ -99,7 +96,7 @@ export class FrameReader {
    */
   received(sizeBytes: number): boolean {
     this.#end += sizeBytes
-    this.#makeRoom(this.#offer())
+    this.#ensureCapacity(this.#offer())
     return this.readable
   }
 
@@ -112,7 +109,7 @@ export class FrameReader {
       chunk.copy(this.#place, 0, offset, offset + sizeBytes)
       offset += sizeBytes
       this.#end += sizeBytes
-      this.#makeRoom(this.#offer())
+      this.#ensureCapacity(this.#offer())
       if (offset < chunk.length) this.#leaveCommon()
     }
     return this.readable
@@ -201,9 +198,10 @@ export class FrameReader {
   }
 
   /**
-   * Makes room for at least a short read and, if the current frame is small, for the rest of it.
+   * Ensures capacity for at least a short read and, if the current frame is small, for its
+   * remainder.
    */
-  #makeRoom(frameBytes: number): void {
+  #ensureCapacity(frameBytes: number): void {
     if (this.failure !== 'none') return
     const { keptBytes } = this.#options
     const heldBytes = this.#end - this.#start

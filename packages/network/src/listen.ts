@@ -1,4 +1,4 @@
-/** Binds a server to its port. Owns the error messages for operators if that fails. */
+/** Binds a server to its port, with error messages for operators if that fails. */
 import { type AddressInfo, connect, createServer, type Server } from 'node:net'
 import { LedgerError } from '@ringledger/base'
 
@@ -28,7 +28,7 @@ export async function listenOn(server: Server, address: ListenAddress): Promise<
     const error = await tryListen(server, address)
     if (error === undefined) return (server.address() as AddressInfo).port
     const mayPass = error.code === 'EADDRINUSE' && performance.now() < endMs
-    if (!mayPass || (await isResponded(address))) throw explain(error, address)
+    if (!mayPass || (await hasListener(address))) throw explain(error, address)
     await new Promise((resolve) => setTimeout(resolve, PASSING_RETRY_MS))
   }
 }
@@ -48,11 +48,11 @@ function tryListen(
 }
 
 /** Whether a process listens there. The port may also be used by an outgoing connection. */
-function isResponded({ host, port }: ListenAddress): Promise<boolean> {
+function hasListener({ host, port }: ListenAddress): Promise<boolean> {
   return new Promise((resolve) => {
     const target = host === '0.0.0.0' || host === '::' ? 'localhost' : host
     const socket = connect({ host: target, port }, () => {
-      // Connecting to a port on which nobody listens can connect the socket to itself.
+      // Connecting to a port without a listener can connect the socket to itself.
       resolve(socket.localPort !== port)
       socket.destroy()
     })
@@ -79,13 +79,13 @@ function explain(error: NodeJS.ErrnoException, { host, port }: ListenAddress): E
     case 'EADDRINUSE':
       return new LedgerError(
         'PORT_BUSY',
-        `port ${port} on ${host} is in use by another process; stop that one (find it with: ss -ltnp 'sport = :${port}') or set another port`,
+        `port ${port} on ${host} is in use by another process; stop that process (find it with: ss -ltnp 'sport = :${port}') or set another port`,
         cause,
       )
     case 'EACCES':
       return new LedgerError(
         'BAD_CONFIG',
-        `no right to listen on port ${port} of ${host}; use a port from 1024 up`,
+        `no permission to listen on port ${port} of ${host}; use port 1024 or higher`,
         cause,
       )
     case 'EADDRNOTAVAIL':

@@ -1,7 +1,7 @@
 /**
- * The port to which clients connect, or several. Owns these invariants:
- * - There are at most `maxConnections` connections, and those that say nothing keep nobody out.
- * - Clients leave the process the files that it needs itself, however few it may open.
+ * Listens for clients on one or more ports. Invariants:
+ * - There are at most `maxConnections` connections, and silent ones cannot lock others out.
+ * - Clients cannot exhaust the file descriptors that the process itself needs, at any limit.
  * - Idle connections are closed. One timer checks all of them.
  * - After `close`, nothing remains on the event loop.
  */
@@ -20,7 +20,7 @@ import { connectionLogLimiter, type NetworkLog, silentLog } from './log.ts'
 import { ReadBuffers } from './read-buffers.ts'
 import { readAccepted, takeoverWorks } from './socket-reader.ts'
 import { TlsAcceptor, type TlsAcceptorOptions } from './tls/acceptor.ts'
-import type { ForwardedGate } from './tls/entrance.ts'
+import type { ForwardedGate } from './tls/connection-sniffer.ts'
 import { loadBalancers } from './tls/proxy-header.ts'
 
 import type { TlsServerSettings } from './tls/settings.ts'
@@ -31,11 +31,11 @@ export interface RemotingListenerOptions extends ListenAddress {
   readonly turn?: Turn
   readonly log?: NetworkLog
   readonly maxConnections?: number
-  /** How many files and connections of its own the process may open. */
+  /** The number of file descriptors reserved for the process's own files and connections. */
   readonly ownFiles?: number
   /** For tests: how many files the process may open. */
   readonly openFileLimit?: number
-  /** How to number the connections, so that several listeners of one process use different ids. */
+  /** The numbering of connections, so that several listeners in one process use distinct ids. */
   readonly connectionIds?: { readonly first: number; readonly step: number }
   /** A connection without traffic for this time is closed. */
   readonly idleMs?: number
@@ -84,7 +84,7 @@ export class RemotingListener {
   #takeover = false
   #sweeper: NodeJS.Timeout | undefined
   #nextId: number
-  #refusing = false
+  #rejecting = false
   #port = 0
   #reservedFiles = 0
   #onEmpty: (() => void) | undefined
@@ -179,7 +179,7 @@ export class RemotingListener {
 
   /** Counts sockets of others against `maxConnections`. False: there is no capacity for them. */
   reserveFiles(count: number): boolean {
-    if (!this.#makeRoom(count)) return false
+    if (!this.#ensureCapacity(count)) return false
     this.#reservedFiles += count
     return true
   }
@@ -235,14 +235,15 @@ export class RemotingListener {
       if (this.#connections.size === 0) resolve()
       else this.#onEmpty = resolve
     })
-    for (const connection of this.#connections) connection.closeAfterSend('the server stops')
+    for (const connection of this.#connections)
+      connection.closeAfterSend('the server is shutting down')
     await Promise.all([...serversClosed, connectionsClosed])
   }
 
-  #makeRoom(files: number): boolean {
+  #ensureCapacity(files: number): boolean {
     while (this.#connections.size + this.#reservedFiles + files > this.#maxConnections) {
       if (this.#endSilent()) continue
-      if (!this.#refusing) {
+      if (!this.#rejecting) {
         logEvent(
           this.#log,
           `rejecting new connections: the limit of ${this.#maxConnections} is reached`,
@@ -250,15 +251,15 @@ export class RemotingListener {
           { port: this.#port, maxConnections: this.#maxConnections },
         )
       }
-      this.#refusing = true
+      this.#rejecting = true
       return false
     }
-    this.#refusing = false
+    this.#rejecting = false
     return true
   }
 
   #accept(accepted: Socket, isForGroup = false): void {
-    if (!this.#makeRoom(1)) {
+    if (!this.#ensureCapacity(1)) {
       accepted.destroy()
       return
     }
@@ -269,13 +270,13 @@ export class RemotingListener {
     connection.attach(readAccepted(accepted, connection, this.#takeover))
   }
 
-  /** Ends the oldest connection from which no frame has come; false if there is none. */
+  /** Closes the oldest connection that has sent no frame; false if there is none. */
   #endSilent(): boolean {
     for (const connection of this.#connections) {
       if (connection.hasSpoken) continue
       // Its socket closes later, maybe after others were accepted.
       this.#connections.delete(connection)
-      connection.close('it said nothing while others wanted to connect')
+      connection.close('it sent nothing and was evicted for a new connection')
       return true
     }
     return false
@@ -298,8 +299,8 @@ function limitOf(options: RemotingListenerOptions): number {
 }
 
 /**
- * Each connection is an open file. A process that cannot open another one could not write its own
- * any more either, so connections are refused before that. With very few files half are its own.
+ * Each connection is a file descriptor. A process that runs out of them cannot write its own files,
+ * so connections are rejected before that. At a very low limit, half are reserved.
  */
 function connectionsWithin(options: RemotingListenerOptions): number {
   const { maxConnections = DEFAULT_MAX_CONNECTIONS, ownFiles = DEFAULT_OWN_FILES } = options

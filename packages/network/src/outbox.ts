@@ -1,8 +1,8 @@
 /**
- * The bytes that wait to be written to one socket. Owns these invariants:
- * - There is one `socket.write` per turn of the event loop.
+ * The write buffer of one socket. Invariants:
+ * - There is one `socket.write` per event loop turn.
  * - Bytes passed to the socket do not change until the kernel has accepted them. The buffer is
- *   therefore reused only if it accepted them at once.
+ *   therefore reused only if the kernel accepted them immediately.
  */
 import type { Socket } from 'node:net'
 import type { Flushable, Turn } from './turn.ts'
@@ -44,8 +44,8 @@ export class Outbox implements Flushable {
   }
 
   /**
-   * Reserves room for up to `sizeBytes` and returns its offset in {@link bytes}. Nothing of it is
-   * sent before {@link commit}.
+   * Reserves up to `sizeBytes` and returns their offset in {@link bytes}. Nothing is sent before
+   * {@link commit}.
    */
   claim(sizeBytes: number): number {
     const needed = this.#usedBytes + sizeBytes

@@ -1,7 +1,7 @@
 /**
- * The bytes that are sent to a peer with one write. Headers are copied into one buffer; log bytes
- * are sent from where they are. Owns the invariant that these log bytes are held, unchanged and in
- * order, until the kernel has accepted the whole batch. Small pieces are copied and not held.
+ * The bytes sent to a peer with one write. Headers are copied into one buffer; log bytes are sent
+ * without copying. Invariant: these log bytes stay pinned, unchanged and in order, until the kernel
+ * has accepted the whole batch. Small pieces are copied instead of pinned.
  */
 import type { Socket } from 'node:net'
 

@@ -1,6 +1,6 @@
 /**
  * Encodes and decodes Raft messages. Append and its reply are sent with every batch of entries and
- * have a fixed binary form. All other messages are MessagePack. Owns the invariant: all fields of a
+ * have a fixed binary form. All other messages are MessagePack. Invariant: all fields of a
  * decoded message that are used here have their checked types, and `from` and `to` are those of the
  * connection, whatever the bytes say.
  */
@@ -62,7 +62,7 @@ const FLAG_ACCEPTED = 1
 const FLAG_DISK_FULL = 2
 const MAX_SPANS = 65_535
 
-/** Without shared record definitions, every frame can be decoded by itself. */
+/** Without shared record definitions, every frame can be decoded independently. */
 const packr = new Packr({ useRecords: false, encodeUndefinedAsNil: true })
 
 /** Writes the header and the body of a frame. `payloadBytes` of payload must follow. */
@@ -254,7 +254,7 @@ function checkPacked(value: unknown, from: string, to: string): PeerMessage {
 
 function wholeAt(buffer: Buffer, offset: number): number {
   const value = buffer.readDoubleLE(offset)
-  if (!Number.isSafeInteger(value)) throw corrupt('a number that is not whole')
+  if (!Number.isSafeInteger(value)) throw corrupt('a number is not an integer')
   return value
 }
 

@@ -1,7 +1,7 @@
 /**
- * Connects to one peer, again and again until it succeeds. A host name is looked up for each
- * attempt. Owns the waits between attempts: short and random after a lost connection, long after
- * the peer refused this node.
+ * Connects to one peer, retrying until it succeeds. The host name is resolved for each attempt. The
+ * backoff is short and random after a lost connection, and long after the peer rejected this
+ * replica.
  */
 import type { Random } from '@ringledger/base'
 import type { PeerLink } from './peer-link.ts'
@@ -17,13 +17,13 @@ export interface PeerAddress {
 export interface DialerOptions {
   readonly minBackoffMs: number
   readonly maxBackoffMs: number
-  /** Wait after the peer refused this node's HELLO: an operator has to act first. */
+  /** The backoff after the peer rejected this replica's HELLO, which an operator must fix. */
   readonly refusedBackoffMs: number
   readonly connectTimeoutMs: number
   readonly random: Random
   /** Absent: clear text. */
   readonly tls?: PeerTls | undefined
-  /** Whether the peer is not connected yet. Asked before each attempt. */
+  /** Whether the peer is still unconnected. Called before each attempt. */
   isNeeded(): boolean
 }
 
@@ -39,7 +39,7 @@ export class PeerDialer {
   /** There is an attempt, or a link that came of it. */
   #isBusy = false
   #stopped = false
-  /** The peer has answered the last attempt, but no link came of it. */
+  /** The peer responded to the last attempt, but no link was established. */
   #inVain = false
   /** For a peer that does not understand TLS yet, if that is allowed. */
   #inClearText = false
@@ -72,9 +72,9 @@ export class PeerDialer {
     const onOpen = (): void => {
       clearTimeout(this.#timer)
       if (socket.localPort === this.peer.port && socket.localAddress === socket.remoteAddress) {
-        // While nobody listens, TCP can connect a port to itself. That would keep the peer from
-        // ever listening there.
-        link.close('reached itself')
+        // Without a listener, TCP can connect a port to itself, which would keep the peer from ever
+        // listening there.
+        link.close('connected to itself')
         return
       }
       this.#onConnect(link)
@@ -86,7 +86,7 @@ export class PeerDialer {
     this.#link = link
     link.attach(socket)
     link.address = `${this.peer.host}:${this.peer.port}`
-    this.#timer = setTimeout(() => link.close('no answer'), this.#options.connectTimeoutMs)
+    this.#timer = setTimeout(() => link.close('no response'), this.#options.connectTimeoutMs)
   }
 
   /** Whether `link` is the one of the latest attempt. */
@@ -123,7 +123,7 @@ export class PeerDialer {
   stop(): void {
     this.#stopped = true
     clearTimeout(this.#timer)
-    if (this.#link?.up === false) this.#link.close('this node stops')
+    if (this.#link?.up === false) this.#link.close('this replica is shutting down')
   }
 
   #wait(waitMs: number): void {

@@ -1,6 +1,5 @@
 /**
- * Frames between the nodes of a Raft group. Owns the layout of their header. All numbers are
- * little-endian:
+ * The header layout of frames between replicas. All numbers are little-endian:
  *
  *   0  'RLP1'            4  u8 type    5  u8 flags   6  u16 number of spans
  *   8  u32 body bytes   12  u32 payload bytes
@@ -64,7 +63,7 @@ export function helloFrameLength(buffer: Buffer, start: number, end: number): nu
   return bytes
 }
 
-/** Where the payload of a complete frame starts. It ends with the frame. */
+/** The start of a complete frame's payload, which extends to the end of the frame. */
 export function peerPayloadStart(buffer: Buffer, start: number): number {
   return start + PEER_HEADER_BYTES + buffer.readUInt32LE(start + AT_BODY_BYTES)
 }

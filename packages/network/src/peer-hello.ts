@@ -1,6 +1,6 @@
 /**
- * The HELLO messages with which two nodes check that they belong together, before any log bytes are
- * sent. Owns the error messages for mismatches.
+ * The HELLO handshake, in which two replicas verify that they are compatible and in the same Raft
+ * group before any log bytes are sent, and the error messages for mismatches.
  */
 
 import { isReplicaIdentity, type ReplicaIdentity } from '@ringledger/base'
@@ -13,47 +13,39 @@ export interface Hello {
   readonly selfId: string
   readonly targetId: string
   readonly segmentBytes: number
-  /** The longest entry that the node accepts. It would refuse longer ones from its leader. */
+  /** The largest entry that the replica accepts. It would reject larger ones from its leader. */
   readonly maxEntryBytes: number
   /** Whether the node understands repair messages. Older releases do not send this field. */
   readonly repairs?: boolean
   /**
-   * Whether the node answers questions about its old commit log. Older releases do not send this
-   * field.
+   * Whether the replica serves requests about its old commit log. Older releases omit this field.
    */
   readonly oldLogs?: boolean
   /**
-   * Whether the node can read the broker's records of users and rights. Older releases do not send
-   * this field.
+   * Whether the replica can read the broker's user and ACL records. Older releases omit this field.
    */
   readonly users?: boolean
-  /**
-   * Whether the node, as the leader, confirms reads of another member. Older releases do not send
-   * this field.
-   */
+  /** Whether the replica, as leader, confirms follower reads. Older releases omit this field. */
   readonly reads?: boolean
-  /**
-   * Whether the node understands changes of the group's members. Older releases do not send this
-   * field.
-   */
+  /** Whether the replica supports membership changes. Older releases omit this field. */
   readonly members?: boolean
   /**
-   * Whether the node goes by the members in the log, or waits to be added to them, and not by its
-   * configuration. Sent only then.
+   * Sent only if the replica uses the membership configuration in the log, or is waiting to be
+   * added to it, instead of its settings.
    */
   readonly listed?: boolean
-  /** Where the others are to reach a node that waits to be added, as host:port. Sent only then. */
+  /** The host:port of a replica that is waiting to be added. Sent only by such a replica. */
   readonly joinsAt?: string
   /**
-   * Differs between two starts, and so between two servers that were given the same id. Older
-   * releases do not send this field.
+   * Unique to each start, which distinguishes two processes with the same replica id. Older
+   * releases omit this field.
    */
   readonly run?: string
-  /** The group and the disk of the sender's store. Releases up to 3057885 do not send this field. */
+  /** The Raft group and the disk of the sender's store. Releases up to 3057885 omit this field. */
   readonly identity?: ReplicaIdentity
-  /** For the program above the log; see `PeerHubHandlers.greeting`. Not sent with a refusal. */
+  /** For the application; see `PeerHubHandlers.greeting`. Not sent with a rejection. */
   readonly greeting?: string
-  /** Why the node that accepted the connection refuses the other one; absent if it does not. */
+  /** Why the accepting replica rejects the connecting one; absent if it does not. */
   readonly refusal?: string
 }
 
@@ -104,22 +96,22 @@ export function asHello(value: unknown): Hello | undefined {
 /** Why the nodes do not belong together, as text for an operator; undefined if they do. */
 export function helloMismatch(ours: Hello, theirs: Hello): string | undefined {
   if (theirs.version !== ours.version) {
-    return `it speaks version ${theirs.version} of the peer protocol, this node ${ours.version}: run the same release on all nodes`
+    return `it uses version ${theirs.version} of the peer protocol, this replica ${ours.version}: run the same release on all replicas`
   }
   if (theirs.group !== ours.group) {
-    return `it belongs to group ${theirs.group}, this node to ${ours.group}: check dLegerGroup and dLegerPeers`
+    return `it belongs to Raft group ${theirs.group}, this replica to ${ours.group}: check dLegerGroup and dLegerPeers`
   }
   if (theirs.targetId !== ours.selfId) {
-    return `it expects ${theirs.targetId} here, but this node is ${ours.selfId}: check dLegerPeers and dLegerSelfId`
+    return `it expects ${theirs.targetId} here, but this replica is ${ours.selfId}: check dLegerPeers and dLegerSelfId`
   }
   if (ours.targetId !== '' && theirs.selfId !== ours.targetId) {
     return `it is ${theirs.selfId}, but ${ours.targetId} was expected there: check dLegerPeers and dLegerSelfId`
   }
   if (theirs.segmentBytes !== ours.segmentBytes) {
-    return `its segments have ${theirs.segmentBytes} bytes, ours ${ours.segmentBytes}: set the same mappedFileSizeCommitLog on all nodes`
+    return `its segments have ${theirs.segmentBytes} bytes, ours ${ours.segmentBytes}: set the same mappedFileSizeCommitLog on all replicas`
   }
   if (theirs.maxEntryBytes !== ours.maxEntryBytes) {
-    return `its entries may have ${theirs.maxEntryBytes} bytes, ours ${ours.maxEntryBytes}: set the same maxMessageSize on all nodes`
+    return `its entries may have ${theirs.maxEntryBytes} bytes, ours ${ours.maxEntryBytes}: set the same maxMessageSize on all replicas`
   }
-  return theirs.refusal === undefined ? undefined : `it refuses this node: ${theirs.refusal}`
+  return theirs.refusal === undefined ? undefined : `it rejects this replica: ${theirs.refusal}`
 }

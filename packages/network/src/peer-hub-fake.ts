@@ -1,6 +1,6 @@
 /**
- * Peer hubs in memory, for tests and the simulator. Owns the invariant "nothing moves by itself":
- * messages arrive when the test advances the clock, in the order of their arrival times. Every loss
+ * In-memory peer hubs, for tests and the simulator. Invariant: they are deterministic. Messages
+ * arrive only when the test advances the clock, in the order of their arrival times, and every loss
  * and delay comes from the seeded random numbers.
  */
 import type { Random } from '@ringledger/base'
@@ -47,7 +47,7 @@ export class FakePeerNetwork {
   readonly #random: Random
   readonly #hubs = new Map<string, FakePeerHub>()
   readonly #cut = new Set<string>()
-  /** How often each link was lost. Messages from before the last loss are not delivered. */
+  /** The number of disconnections per link. Messages from before the last one are not delivered. */
   readonly #epochs = new Map<string, number>()
   readonly #joining: string[] = []
   #deliveries: Delivery[] = []
@@ -76,8 +76,8 @@ export class FakePeerNetwork {
   }
 
   /**
-   * Loses all messages between the two. With `silently`, neither is told, as when a switch is
-   * broken.
+   * Drops all messages between the two. With `silently`, neither is notified, as when a switch
+   * fails.
    */
   partition(a: string, b: string, silently = false): void {
     if (this.#cut.has(linkName(a, b))) return
@@ -95,7 +95,7 @@ export class FakePeerNetwork {
   reconnect(a: string, b: string): void {
     this.#endLink(a, b)
     const bothThere = this.#hubs.has(a) && this.#hubs.has(b)
-    if (bothThere && !this.#cut.has(linkName(a, b))) this.#tellConnected(a, b)
+    if (bothThere && !this.#cut.has(linkName(a, b))) this.#notifyConnected(a, b)
   }
 
   /**
@@ -116,7 +116,7 @@ export class FakePeerNetwork {
     return delivered
   }
 
-  /** The number of messages on their way. */
+  /** The number of messages in flight. */
   get underWay(): number {
     return this.#deliveries.length
   }
@@ -165,17 +165,17 @@ export class FakePeerNetwork {
 
   #connectAll(id: string): void {
     for (const other of this.#hubs.keys()) {
-      if (other !== id && !this.#cut.has(linkName(id, other))) this.#tellConnected(id, other)
+      if (other !== id && !this.#cut.has(linkName(id, other))) this.#notifyConnected(id, other)
     }
   }
 
-  #tellConnected(a: string, b: string): void {
+  #notifyConnected(a: string, b: string): void {
     this.#hubs.get(a)?.found(b)
     this.#hubs.get(b)?.found(a)
   }
 }
 
-/** Takes the place of `PeerHub`. */
+/** Replaces `PeerHub`. */
 export class FakePeerHub<Message extends PeerMessage = PeerMessage> {
   readonly selfId: string
   readonly handlers: PeerHubHandlers<Message>

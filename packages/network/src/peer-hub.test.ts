@@ -252,7 +252,12 @@ test('a newer connection of the same peer replaces the older one', async (t) => 
 })
 
 const MISMATCHES: [string, Partial<PeerHubOptions>, RegExp, RegExp][] = [
-  ['group', { group: 'other' }, /to group other, this node to g/, /to group g, this node to other/],
+  [
+    'group',
+    { group: 'other' },
+    /to Raft group other, this replica to g/,
+    /to Raft group g, this replica to other/,
+  ],
   [
     'segment size',
     { segmentBytes: 4096 },
@@ -265,7 +270,12 @@ const MISMATCHES: [string, Partial<PeerHubOptions>, RegExp, RegExp][] = [
     /may have 256 bytes, ours 512: set the same maxMessageSize/,
     /may have 512 bytes, ours 256: set the same maxMessageSize/,
   ],
-  ['id than the listed ones', { selfId: 'n9' }, /n9 is not among/, /refuses this node: n9 is not/],
+  [
+    'id than the listed ones',
+    { selfId: 'n9' },
+    /n9 is not among/,
+    /rejects this replica: n9 is not/,
+  ],
 ]
 for (const [what, options, expected, expectedThere] of MISMATCHES) {
   test(`another ${what} is refused, and both nodes log why`, async (t) => {
@@ -358,7 +368,7 @@ test('a second server with the id of one that lives is refused, and told why', a
   const { n0, n1 } = await startPair(t)
   const peers = [{ id: 'n0', host: '127.0.0.1', port: n0.hub.port }]
   const second = await startNode(t, 'n1', { peers })
-  await lineLike(second, /it refuses this node: another n1 is connected from .*switch one off/)
+  await lineLike(second, /it rejects this replica: another n1 is connected from .*so stop one/)
   assert.equal(n0.hub.isConnected('n1'), true)
   assert.equal(n1.hub.isConnected('n0'), true)
   assert.equal(second.hub.isConnected('n0'), false)
@@ -370,7 +380,8 @@ test('a new server with the id of a member takes its place only when it was told
   const known = { id: 'n0', host: '127.0.0.1', port: n0.hub.port }
   const peers = [known, { ...place, port: 2 }]
   const other = await startNode(t, 'n1', { joins: true, peers, refusedBackoffMs: 50 })
-  const how = /n1 is a member at 127.0.0.1:1: .* mqadmin replaceMember -o n1 -i n1 -m 127.0.0.1:2$/
+  const how =
+    /n1 is already a replica at 127.0.0.1:1: .* mqadmin replaceMember -o n1 -i n1 -m 127.0.0.1:2$/
   await lineLike(other, how)
   assert.equal(n0.hub.isConnected('n1'), false)
   const connected = once(n0.events, 'connected')
@@ -515,7 +526,7 @@ test('a member that has not heard of a new one admits it once that belongs to th
   const stranger = await startNode(t, 'n1', {
     peers: [{ id: 'n0', host: '127.0.0.1', port: n0.hub.port }],
   })
-  await lineLike(n0, /n1 is not among this node's peers/)
+  await lineLike(n0, /n1 is not among this replica's peers/)
   await stranger.hub.close()
   const added = await startNode(t, 'n2')
   added.hub.setPeers([{ id: 'n0', host: '127.0.0.1', port: n0.hub.port }])

@@ -1,14 +1,13 @@
 /**
- * The connections between the nodes of a Raft group. There is one per pair of nodes, which the node
- * with the greater id opens. If that does not come, because it does not know the other one, the
- * other one helps. Owns these invariants:
- * - At most one link per peer is up. A newer one replaces the older one, unless that is alive and
- *   leads to another process: two nodes with one id could vote twice in a term.
- * - The loss of a link is reported in the same turn of the event loop.
- * - The queue for each peer is limited.
+ * The connections between the replicas of a Raft group: one per pair, opened by the replica with
+ * the greater id. If that replica does not connect, because it is unaware of the other, the other
+ * one dials instead. Invariants:
+ * - At most one link per peer is up. A newer link replaces the older one, unless that is alive and
+ *   belongs to another process: two replicas with one id could vote twice in a term.
+ * - The loss of a link is reported in the same event loop turn.
+ * - Each peer's send queue is bounded.
  *
- * Messages arrive in order while a link is up. All that are on their way when it is lost may be
- * lost, too.
+ * Messages arrive in order while a link is up. Those in flight when it goes down may be lost.
  */
 import { randomUUID } from 'node:crypto'
 import { createServer, type Server, type Socket } from 'node:net'
@@ -39,15 +38,15 @@ export interface PeerHubHandlers<Message extends PeerMessage> {
   onMessage(from: string, message: Message, payload: Buffer, start: number, end: number): void
   /** `identity` is absent if the peer runs a release without identities. */
   onConnected(id: string, identity?: ReplicaIdentity): void
-  /** What the program above the log tells each admitted peer: up to 512 ASCII characters. */
+  /** Application data sent to each admitted peer: up to 512 ASCII characters. */
   greeting?(): string | undefined
   /** Called before `onConnected`; undefined: the peer has sent none. */
   onGreeting?(id: string, greeting: string | undefined): void
-  /** What to tell peers about this replica's store. Absent: it has none yet. */
+  /** The store identity to send to peers. Absent if the replica has none yet. */
   identity?(): ReplicaIdentity
   /** Why a peer with this identity must be rejected; undefined if it may connect. */
   checkIdentity?(id: string, identity: ReplicaIdentity | undefined): string | undefined
-  /** Everything that was on its way, in either direction, may be lost. */
+  /** Messages in flight, in either direction, may be lost. */
   onDisconnected(id: string): void
   /**
    * The kernel has accepted pieces that were held, so {@link PeerHub.unflushedPosition} may have
@@ -65,13 +64,13 @@ export interface PeerHubOptions {
   /** The address at which this node listens for its peers. */
   readonly host: string
   readonly port: number
-  /** The members of the group. This node itself may be among them. */
+  /** The replicas of the Raft group, optionally including this one. */
   readonly peers: readonly PeerAddress[]
-  /** This node waits to be added to a group that runs, and takes its word for who belongs to it. */
+  /** This replica is waiting to be added to a running Raft group, and accepts its membership. */
   readonly joins?: boolean
   readonly turn?: Turn
   readonly log?: NetworkLog
-  /** The limit for the queue of one peer. Above it, `send` refuses. */
+  /** The limit of each peer's send queue. Above it, `send` rejects messages. */
   readonly maxQueuedBytes?: number
   /**
    * A link without any bytes for this time is closed. Each node sends something in every quarter of
@@ -120,9 +119,11 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
   readonly #readersOfUsers = new Set<string>()
   readonly #tls: PeerTls | undefined
   readonly #run: string = randomUUID()
-  /** Whether this node goes by the members in the log, or waits to be added to them. */
+  /**
+   * Whether this replica uses the membership configuration in the log, or is waiting to be added.
+   */
   #isListed: boolean
-  /** Where this node is to be reached once it was added; empty if it does not wait for that. */
+  /** This replica's address once it is added; empty if it is not waiting to be added. */
   #joinsAt = ''
   #takeover = false
   #ticker: NodeJS.Timeout | undefined
@@ -176,13 +177,13 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
   }
 
   /**
-   * The log names the members now. Connects to new ones. Links to those that left stay, so that
-   * they can be told.
+   * Applies a new membership configuration, and connects to new replicas. Links to removed replicas
+   * stay open, so that they can be notified.
    */
   setPeers(peers: readonly PeerAddress[]): void {
     this.#isListed = true
     this.#joinsAt = ''
-    // A relocated store knows no address for members that its settings do not name.
+    // A relocated store has no address for replicas that are missing from its settings.
     const wanted = new Map(peers.filter(({ port }) => port > 0).map((peer) => [peer.id, peer]))
     wanted.delete(this.selfId)
     for (const [id, { host, port }] of this.#peers) {
@@ -206,7 +207,8 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
     this.#strangerLines.close()
     this.#tls?.acceptor.close()
     for (const dialer of this.#dialers.values()) dialer.stop()
-    for (const link of [...this.#links.values(), ...this.#greeting]) link.close('this node stops')
+    for (const link of [...this.#links.values(), ...this.#greeting])
+      link.close('this replica is shutting down')
     await new Promise<void>((resolve) => this.#server.close(() => resolve()))
   }
 
@@ -220,13 +222,13 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
     return this.#links.get(to)?.send(message, pieces) ?? false
   }
 
-  /** Whether the peer is connected and can be asked for copies of damaged entries. */
+  /** Whether the peer is connected and serves copies of corrupt entries. */
   repairs(id: string): boolean {
     const link = this.#links.get(id)
     return link?.up === true && link.repairs
   }
 
-  /** Whether the peer is connected and can be asked about its old commit log. */
+  /** Whether the peer is connected and serves requests about its old commit log. */
   oldLogs(id: string): boolean {
     const link = this.#links.get(id)
     return link?.up === true && link.oldLogs
@@ -238,15 +240,15 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
     return link?.up === true && link.reads
   }
 
-  /** Whether the peer is connected and understands changes of the group's members. */
+  /** Whether the peer is connected and supports membership changes. */
   readsMembers(id: string): boolean {
     const link = this.#links.get(id)
     return link?.up === true && link.members
   }
 
-  /** Whether every peer has said so when it connected last. */
+  /** Whether every peer announced this capability in its last handshake. */
   everyPeerReadsUsers(): boolean {
-    // Members change only in groups of which each node does.
+    // Membership changes only in Raft groups in which every replica has this capability.
     if (this.#isListed) return true
     return [...this.#peers.keys()].every((id) => this.#readersOfUsers.has(id))
   }
@@ -348,28 +350,28 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
       helloMismatch(ours, hello)
     if (mismatch) return mismatch
     if (!this.#peers.has(hello.selfId) && !this.#admits(hello)) {
-      return `${hello.selfId} is not among this node's peers: check dLegerPeers`
+      return `${hello.selfId} is not among this replica's peers: check dLegerPeers`
     }
     if (link.peerId === '' && hello.selfId < this.selfId && hello.members !== true) {
-      return `${hello.selfId} has connected to ${this.selfId}, but the node with the greater id must connect: check dLegerSelfId`
+      return `${hello.selfId} has connected to ${this.selfId}, but the replica with the greater id must connect: check dLegerSelfId`
     }
     const known = this.#peers.get(hello.selfId)
     const { selfId: id, joinsAt } = hello
     if (known !== undefined && joinsAt !== undefined && joinsAt !== addressOf(known)) {
       const how = `mqadmin replaceMember -o ${id} -i ${id} -m ${joinsAt}`
-      return `${id} is a member at ${addressOf(known)}: to put this server in its place, run ${how}`
+      return `${id} is already a replica at ${addressOf(known)}: to replace it with this one, run ${how}`
     }
     const other = this.#links.get(hello.selfId)
     const isOther = other?.run !== undefined && hello.run !== undefined && other.run !== hello.run
     if (isOther && other.silentTicks <= ALIVE_TICKS) {
-      return `another ${hello.selfId} is connected from ${other.address}: two servers have this id, so switch one off`
+      return `another ${hello.selfId} is connected from ${other.address}: two replicas have this id, so stop one`
     }
     return undefined
   }
 
   /**
-   * Whether a node that this one does not know may connect. In a group whose members have changed,
-   * one of the two may not know that yet: the leader tells it, on this connection.
+   * Whether an unknown replica may connect. After a membership change, either side may have an
+   * outdated configuration, which the leader then updates over this connection.
    */
   #admits({ members, listed }: Hello): boolean {
     return members === true && (listed === true || this.#isListed)
@@ -449,10 +451,10 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
       return
     }
     const strangers = [...this.#greeting].filter((link) => link.peerId === '')
-    // A peer sends its HELLO at once, so the oldest silent connection is closed. Refusing the
-    // newest one would allow sixteen silent connections to keep a peer out.
+    // A peer sends its HELLO immediately, so the oldest silent connection is closed. Rejecting the
+    // newest would let sixteen silent connections lock a peer out.
     if (strangers.length >= MAX_STRANGERS)
-      strangers[0]?.close('it was silent while others connected')
+      strangers[0]?.close('it sent no HELLO and was evicted for a new connection')
     const link = new PeerLink(this, '')
     this.#greeting.add(link)
     link.attach(readAccepted(accepted, link, this.#takeover), this.#tls?.acceptor)

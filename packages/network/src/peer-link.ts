@@ -1,9 +1,9 @@
 /**
- * One connection to another node. Owns these invariants:
- * - No message is accepted or sent before both HELLOs were checked.
+ * One connection to another replica. Invariants:
+ * - No message is accepted or sent before both HELLOs are verified.
  * - Only one write is in progress at a time, so that it is known which log bytes the kernel still
  *   has to read.
- * - The owner is told exactly once that the link is down.
+ * - The owner is notified exactly once that the link is down.
  */
 import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
@@ -30,7 +30,7 @@ import {
 import { asHello, type Hello } from './peer-hello.ts'
 import { type ByteTaker, readByEvents } from './socket-reader.ts'
 import { TLS_HANDSHAKE, type TlsAcceptor } from './tls/acceptor.ts'
-import { Entrance } from './tls/entrance.ts'
+import { ConnectionSniffer } from './tls/connection-sniffer.ts'
 import type { Turn } from './turn.ts'
 
 const READ_BUFFER_BYTES = 2 * 1024 * 1024
@@ -65,11 +65,11 @@ export class PeerLink implements ByteTaker {
   wasUp = false
   /** Whether the other node understands repair messages. */
   repairs = false
-  /** Whether the other node answers questions about its old commit log. */
+  /** Whether the peer serves requests about its old commit log. */
   oldLogs = false
   /** Whether the other node confirms reads of this one. */
   reads = false
-  /** Whether the peer understands changes of the group's members. */
+  /** Whether the peer supports membership changes. */
   members = false
   /** See the HELLO; undefined for older releases. */
   run: string | undefined
@@ -80,14 +80,14 @@ export class PeerLink implements ByteTaker {
   readonly #onTaken = (): void => this.#countTaken()
   readonly #reader: FrameReader
   #socket: Socket | undefined
-  /** Until the first bytes have told whether the other node speaks TLS. */
-  #entrance: Entrance | undefined
+  /** Set until the first bytes show whether the peer uses TLS. */
+  #sniffer: ConnectionSniffer | undefined
   #collecting = new PeerBatch()
-  #underWay = new PeerBatch()
+  #inFlight = new PeerBatch()
   #writing = false
   #writesStarted = 0
   #writesTaken = 0
-  #flushAsked = false
+  #flushRequested = false
   #sentInTick = false
   #closed = false
   #isDown = false
@@ -111,9 +111,9 @@ export class PeerLink implements ByteTaker {
    */
   attach(socket: Socket, acceptor?: TlsAcceptor): void {
     this.#socket = socket
-    this.#entrance =
+    this.#sniffer =
       acceptor &&
-      new Entrance({ acceptor }, socket, {
+      new ConnectionSniffer({ acceptor }, socket, {
         onSecure: (secure) => {
           this.attach(secure)
           readByEvents(secure, this)
@@ -148,7 +148,7 @@ export class PeerLink implements ByteTaker {
 
   /** Bytes passed to {@link send} that the kernel has not accepted yet. */
   get queuedBytes(): number {
-    return this.#closed ? 0 : this.#collecting.sizeBytes + this.#underWay.sizeBytes
+    return this.#closed ? 0 : this.#collecting.sizeBytes + this.#inFlight.sizeBytes
   }
 
   /**
@@ -158,7 +158,7 @@ export class PeerLink implements ByteTaker {
   get unflushedPosition(): number {
     return this.#closed
       ? Number.POSITIVE_INFINITY
-      : Math.min(this.#collecting.lowestPosition, this.#underWay.lowestPosition)
+      : Math.min(this.#collecting.lowestPosition, this.#inFlight.lowestPosition)
   }
 
   sendHello(hello: Hello): void {
@@ -215,12 +215,12 @@ export class PeerLink implements ByteTaker {
 
   /** The turn calls this. */
   flush(): void {
-    this.#flushAsked = false
+    this.#flushRequested = false
     const socket = this.#socket
     if (this.#writing || !socket || socket.destroyed || this.#collecting.sizeBytes === 0) return
     const batch = this.#collecting
-    this.#collecting = this.#underWay
-    this.#underWay = batch
+    this.#collecting = this.#inFlight
+    this.#inFlight = batch
     this.#sentInTick = true
     this.#writesStarted++
     batch.writeTo(socket, this.#onTaken)
@@ -234,7 +234,7 @@ export class PeerLink implements ByteTaker {
 
   received(sizeBytes: number): boolean {
     this.silentTicks = 0
-    if (this.#entrance !== undefined) {
+    if (this.#sniffer !== undefined) {
       return this.#enter(this.#reader.place().subarray(0, sizeBytes))
     }
     return this.#reader.received(sizeBytes) || this.#afterFailure()
@@ -242,14 +242,14 @@ export class PeerLink implements ByteTaker {
 
   feed(chunk: Buffer): boolean {
     this.silentTicks = 0
-    if (this.#entrance !== undefined) return this.#enter(chunk)
+    if (this.#sniffer !== undefined) return this.#enter(chunk)
     return this.#reader.feed(chunk) || this.#afterFailure()
   }
 
   #enter(bytes: Buffer): boolean {
-    const clear = this.#entrance!.take(bytes)
+    const clear = this.#sniffer!.take(bytes)
     if (clear === undefined) return true
-    this.#entrance = undefined
+    this.#sniffer = undefined
     return this.#reader.feed(clear) || this.#afterFailure()
   }
 
@@ -284,7 +284,7 @@ export class PeerLink implements ByteTaker {
       return
     }
     if (hello && !this.up) this.#owner.onHello(this, hello)
-    else this.close(hello ? 'it sent a second HELLO' : 'its HELLO lacks fields')
+    else this.close(hello ? 'it sent a second HELLO' : 'its HELLO has missing or invalid fields')
   }
 
   #closeIfCorrupt(error: unknown): void {
@@ -293,8 +293,8 @@ export class PeerLink implements ByteTaker {
   }
 
   #flushSoon(): void {
-    if (this.#flushAsked) return
-    this.#flushAsked = true
+    if (this.#flushRequested) return
+    this.#flushRequested = true
     this.#owner.turn.flushAtEnd(this)
   }
 
@@ -302,7 +302,7 @@ export class PeerLink implements ByteTaker {
     this.#writesTaken++
     if (!this.#writing || this.#writesTaken !== this.#writesStarted) return
     this.#writing = false
-    this.#release(this.#underWay)
+    this.#release(this.#inFlight)
     this.flush()
   }
 
@@ -329,8 +329,8 @@ export class PeerLink implements ByteTaker {
 
 function notAFrame(firstByte: number, up: boolean): string {
   if (!up && firstByte === APACHE_JSON_FIRST_BYTE) {
-    return "it speaks Apache DLedger's JSON protocol: RingLedger nodes form groups only with each other"
+    return "it uses Apache DLedger's JSON protocol: a Raft group cannot mix RingLedger and Apache replicas"
   }
-  if (!up && firstByte === TLS_HANDSHAKE) return 'it speaks TLS, which the peer port does not'
+  if (!up && firstByte === TLS_HANDSHAKE) return 'it uses TLS, but the peer port does not'
   return 'it sent bytes that are not a peer frame'
 }

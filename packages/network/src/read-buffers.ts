@@ -1,14 +1,15 @@
 /**
- * Buffers of the readers of one thread. Most connections are quiet, and a read is over before the
- * next one begins, so all of them read into the same buffer. Only what is left of a frame needs a
- * buffer of its own until the rest arrives. Owns the rule that the common buffer keeps nothing from
- * one read to the next.
+ * The read buffers of one thread. Most connections are idle, and each read completes before the
+ * next begins, so all connections share one buffer. Only a partial frame needs its own buffer until
+ * the rest arrives. Invariant: the shared buffer keeps nothing between reads.
  */
 
 const MAX_SPARES = 32
 
 export class ReadBuffers {
-  /** For sockets alone: what comes another way could arrive while a read of it is looked at. */
+  /**
+   * Only for socket reads: data from another source could arrive while a read is being processed.
+   */
   readonly common: Buffer
   readonly #spares: Buffer[] = []
 

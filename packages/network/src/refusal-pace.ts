@@ -1,7 +1,8 @@
 /**
- * When the log tells that a request was refused. Whoever is refused tries on and on, and others
- * must be seen beside him. Owns two invariants: the same reason for the same client is told once a
- * minute; all together make at most `MAX_TOLD` lines a minute, whatever clients invent.
+ * Rate-limits log lines about rejected requests, so that a retrying client cannot hide others.
+ * Invariants: the same reason for the same client is logged once a minute, and there are at most
+ * `MAX_TOLD` lines a minute in total. Kept because it is a released export; RingLedger itself uses
+ * `LogRateLimiter` of @ringledger/base.
  */
 import type { Clock } from '@ringledger/base'
 
@@ -10,16 +11,16 @@ const MAX_TOLD = 100
 const MAX_REASON_LENGTH = 256
 
 export interface DueRefusal {
-  /** How often the same was refused since it was told last. */
+  /** The identical rejections since this one was last logged. */
   readonly repeated: number
-  /** Refusals since the last line that were not told at all, because there were too many. */
+  /** The rejections since the last line that were suppressed by the overall limit. */
   readonly untold: number
 }
 
 /** @deprecated Use `LogRateLimiter` of `@ringledger/base`. */
 export class RefusalPace {
   readonly #clock: Clock
-  /** By client and reason; the one that was told first is the first. */
+  /** By client and reason, in the order in which they were logged. */
   readonly #told = new Map<string, { atMs: number; repeated: number }>()
   #untold = 0
 
@@ -27,7 +28,9 @@ export class RefusalPace {
     this.#clock = clock
   }
 
-  /** `client` without a port, which is another one each time. Undefined: nothing is told now. */
+  /**
+   * `client` has no port, which changes with each connection. Undefined if nothing is to be logged.
+   */
   due(client: string, reason: string): DueRefusal | undefined {
     const nowMs = this.#clock.monotonicMs()
     const key = `${client}\n${reason.slice(0, MAX_REASON_LENGTH)}`
@@ -47,7 +50,7 @@ export class RefusalPace {
     return { repeated: known?.repeated ?? 0, untold }
   }
 
-  /** Forgets what was told long ago; what was repeated since then counts as not told. */
+  /** Evicts old records; their repetitions count as suppressed. */
   #hasRoom(nowMs: number): boolean {
     for (const [key, { atMs, repeated }] of this.#told) {
       if (this.#told.size < MAX_TOLD) break
@@ -62,5 +65,5 @@ export class RefusalPace {
 /** @deprecated `LogRateLimiter` of `@ringledger/base` writes its own summaries. */
 export function otherRefusals({ repeated, untold }: DueRefusal): string {
   const same = repeated > 0 ? `; ${repeated} more of them since the last such line` : ''
-  return untold > 0 ? `${same}; ${untold} other refusals were not told` : same
+  return untold > 0 ? `${same}; ${untold} other rejections were not logged` : same
 }

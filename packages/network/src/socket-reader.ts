@@ -28,7 +28,7 @@ const SELF_TEST_TIMEOUT_MS = 2000
 let selfTest: Promise<boolean> | undefined
 
 /**
- * Whether accepted sockets can read into a given buffer. Tested once per process with a loopback
+ * Whether accepted sockets can read into a supplied buffer. Tested once per process with a loopback
  * connection.
  */
 export function takeoverWorks(): Promise<boolean> {
@@ -82,7 +82,9 @@ function onread(taker: ByteTaker): object {
   }
 }
 
-/** Copies what arrives. For sockets that cannot read into a given buffer, as those with TLS. */
+/**
+ * Copies incoming data. For sockets that cannot read into a supplied buffer, such as TLS sockets.
+ */
 export function readByEvents(socket: Socket, taker: ByteTaker): void {
   socket.on('data', (chunk: Buffer) => {
     if (!taker.feed(chunk)) socket.pause()

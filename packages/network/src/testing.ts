@@ -29,7 +29,7 @@ export async function listening(
 /** A plain socket that is connected to a local port. It is destroyed at the end of the test. */
 export async function dial(t: TestContext, port: number): Promise<Socket> {
   const socket = connect(port, '127.0.0.1')
-  // A server may refuse the connection by resetting it. Tests check that with 'close', so errors
+  // A server may reject the connection by resetting it. Tests check that with 'close', so errors
   // are ignored.
   socket.on('error', () => {})
   t.after(() => socket.destroy())

@@ -1,7 +1,7 @@
 /**
- * The end of a turn of the event loop. Work that many events of a turn have in common is done once
- * there, and everything written to a socket during the turn is sent with one write. Owns the
- * invariant "at most one setImmediate is pending".
+ * The end of an event loop turn. Work shared by many events of a turn is done once there, and
+ * everything written to a socket during the turn is sent with one write. Invariant: at most one
+ * setImmediate is pending.
  */
 /** Something that has bytes to send at the end of the turn. */
 export interface Flushable {
@@ -47,7 +47,7 @@ export class Turn {
   /** Flushes `flushable` at the end of this turn. Call it once per turn. */
   flushAtEnd(flushable: Flushable): void {
     this.#dirty.push(flushable)
-    // What the end callbacks write is flushed right after them, so no further turn is needed.
+    // Writes of the end callbacks are flushed directly after them, so no further turn is needed.
     if (!this.#ending) this.schedule()
   }
 

@@ -1,5 +1,5 @@
 /**
- * Addresses and lists in settings. Each check returns what is wrong with the text, or undefined.
+ * Validates addresses and lists in settings. Each check returns the problem, or undefined.
  */
 import { isIP } from 'node:net'
 
@@ -27,7 +27,7 @@ export function parseHostPort(text: string): HostPort | string {
   const valid = match[1] === undefined ? isIP(host) === 4 || HOST_NAME.test(host) : isIP(host) === 6
   if (!valid || looksLikeBrokenIpv4(host)) return `"${host}" is not a host name or address`
   const port = Number(match[3])
-  return port >= 1 && port <= 65535 ? { host, port } : `port ${port} is not within 1 to 65535`
+  return port >= 1 && port <= 65535 ? { host, port } : `port ${port} is not in the range 1 to 65535`
 }
 
 function looksLikeBrokenIpv4(host: string): boolean {
@@ -38,7 +38,7 @@ export function formatHostPort({ host, port }: HostPort): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
 }
 
-/** Commas, blanks, and their Chinese forms, which people write in place of ";". */
+/** Commas, spaces and their Chinese forms, which are common mistakes for ";". */
 const OTHER_SEPARATOR = /[,，；、]|\s+(?=\S)/
 
 /** Finds a separator other than ";". */
@@ -70,5 +70,5 @@ export function checkAdvertised(text: string): string | undefined {
 }
 
 export function checkBindAddress(text: string): string | undefined {
-  return isIP(text) === 0 ? 'must be an IP address of this machine, or 0.0.0.0 for all' : undefined
+  return isIP(text) === 0 ? 'must be an IP address of this host, or 0.0.0.0 for all' : undefined
 }

@@ -13,7 +13,7 @@ export function configLines(bytes: Uint8Array): ConfigLine[] {
   const whole = decodeUtf16(bytes) ?? decodeUtf8(bytes)
   const lines =
     whole === undefined
-      ? // Latin-1 keeps every byte, so that each line can be decoded by itself.
+      ? // Latin-1 preserves every byte, so lines can be decoded separately.
         splitLines(Buffer.from(bytes).toString('latin1')).map(decodeLine)
       : splitLines(whole).map((text) => ({ text, isText: true }))
   return withoutMarkupComments(lines.map((line, index) => ({ ...line, number: index + 1 })))

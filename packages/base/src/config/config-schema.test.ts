@@ -86,7 +86,7 @@ test('empty text means the default, with a warning', () => {
   assert.deepEqual(warnings, [{ line: 1, message: 'name="": empty, so x is used' }])
   const free = { text: textSetting({ doc: 'Text.', defaultValue: '' }) }
   assert.deepEqual(readSettings(free, [{ key: 'text', value: '', line: 1 }], known).warnings, [
-    { line: 1, message: 'text="": empty, so it counts as not set' },
+    { line: 1, message: 'text="": empty, so it is treated as not set' },
   ])
 })
 
@@ -116,7 +116,7 @@ test('a key set twice counts once, with a warning; the command line may override
   )
   assert.equal(result.values.port, 3)
   assert.deepEqual(result.warnings, [
-    { line: 2, message: '"port" is set again (first on line 1); the last value counts' },
+    { line: 2, message: '"port" is set again (first on line 1); the last value is used' },
   ])
 })
 

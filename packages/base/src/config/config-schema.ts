@@ -1,6 +1,6 @@
 /**
- * Schemas of settings: type, range, unit, default and documentation of each in one place. Owns the
- * rule that no key or value is ignored without a word.
+ * Settings schemas, which define each setting's type, range, unit, default and documentation in one
+ * place. Invariant: no key or value is silently ignored.
  */
 import { nearest } from '../suggest.ts'
 
@@ -26,7 +26,7 @@ export class Adjusted<T> {
   }
 }
 
-/** One setting. `doc` says what it does, and what goes wrong with a bad value. */
+/** One setting. `doc` describes its effect and the consequences of a bad value. */
 export interface Setting<T> {
   readonly doc: string
   readonly unit?: string
@@ -44,28 +44,28 @@ export interface Setting<T> {
 /** A setting for every field of `T`. */
 export type SettingsSchema<T> = { readonly [K in keyof T]: Setting<T[K]> }
 
-/** What a schema reads. */
+/** The values that a schema produces. */
 export type SettingValues<Schema extends object> = {
   -readonly [Key in keyof Schema]: Schema[Key] extends Setting<infer Value> ? Value : never
 }
 
-/** One `key=value` with its place. */
+/** One `key=value` with its location. */
 export interface ConfigEntry {
   readonly key: string
   readonly value: string
   /** From 1; 0 for a value that came from the command line. */
   readonly line: number
-  /** What the file's format says, where `value` is what the writer certainly means. */
+  /** The value according to the file format, if `value` is the evidently intended one instead. */
   readonly literal?: string
 }
 
-/** A line and what the operator should know about it. */
+/** A message for the operator about one line. */
 export interface ConfigRemark {
   readonly line: number
   readonly message: string
 }
 
-/** Problems refuse a configuration, warnings do not. */
+/** Problems cause a configuration to be rejected; warnings do not. */
 export interface ConfigRemarks {
   readonly problems: ConfigRemark[]
   readonly warnings: ConfigRemark[]
@@ -87,7 +87,7 @@ interface SettingOptions<T> {
 interface IntegerOptions extends SettingOptions<number> {
   readonly min: number
   readonly max: number
-  /** Whether a number outside of the range means the nearest one in it. Otherwise it is refused. */
+  /** Whether an out-of-range number is clamped to the range. Otherwise it is rejected. */
   readonly takesNearest?: boolean
 }
 
@@ -111,7 +111,7 @@ export function integerSetting(options: IntegerOptions): Setting<number> {
   }
 }
 
-/** `true` or `false`. Anything else is refused; Java would read it as false. */
+/** `true` or `false`. Anything else is rejected; Java would read it as false. */
 export function booleanSetting(options: SettingOptions<boolean>): Setting<boolean> {
   return {
     ...options,
@@ -196,13 +196,13 @@ export function readSettings<T extends object>(
     }
     const earlier = lines.get(key)
     if (earlier !== undefined && line > 0) {
-      const message = `"${key}" is set again (first on line ${earlier}); the last value counts`
+      const message = `"${key}" is set again (first on line ${earlier}); the last value is used`
       warnings.push({ line, message })
     }
     lines.set(key, line)
     const parsed = setting.parse(value)
     if (value === '' && parsed === setting.defaultValue) {
-      warnings.push({ line, message: `${key}="": empty, so it counts as not set` })
+      warnings.push({ line, message: `${key}="": empty, so it is treated as not set` })
     }
     if (parsed instanceof BadValue || parsed instanceof Adjusted) {
       const remarks = parsed instanceof BadValue ? problems : warnings

@@ -1,7 +1,7 @@
 /**
- * Settings that change while a server runs. Owns the rules of all servers: a change is taken or
- * refused as the same lines in the server's file would be, and it is written there, or the
- * administrator learns that it ends with the process.
+ * Changes settings while a server runs. Invariants: a change is accepted or rejected exactly as the
+ * same lines in the configuration file would be. It is either saved to that file, or the
+ * administrator is told that it lasts only until a restart.
  */
 import { readFileSync } from 'node:fs'
 import { onDisk, rewriteFile } from '../file-io.ts'
@@ -16,7 +16,7 @@ import {
 } from './config-schema.ts'
 import { withValues } from './properties-file.ts'
 
-/** Where the next start of the server gets its settings from. */
+/** The source of the server's settings at its next start. */
 export interface ConfigOrigin {
   /** Absent: it runs without a file. */
   readonly configFile?: string
@@ -24,15 +24,15 @@ export interface ConfigOrigin {
   readonly commandLineKeys: readonly string[]
 }
 
-/** What became of a change, in words for the administrator. */
+/** The outcome of a change, with a message for the administrator. */
 export interface Change {
-  /** `kept`: the next start knows it, too. */
+  /** `kept`: the change persists across restarts. */
   readonly result: 'refused' | 'kept' | 'until restart'
   readonly text: string
 }
 
 export interface ReadChange<T> extends ConfigRemarks {
-  /** What the entries set. */
+  /** The values that the entries set. */
   readonly values: Partial<T>
   /** The same as text. */
   readonly texts: ReadonlyMap<string, string>
@@ -86,8 +86,8 @@ function save(
   { configFile, commandLineKeys }: ConfigOrigin,
 ): string | undefined {
   const fixed = commandLineKeys.filter((key) => texts.has(key)).join(', ')
-  const reason = fixed === '' ? undefined : `the command line sets ${fixed}; change that, too`
-  if (configFile === undefined) return reason ?? 'the server runs without a file (-c)'
+  const reason = fixed === '' ? undefined : `the command line sets ${fixed}; change it there too`
+  if (configFile === undefined) return reason ?? 'the server runs without a configuration file (-c)'
   try {
     const before = onDisk(`read of ${configFile}`, () => readFileSync(configFile))
     const after = withValues(before, texts)

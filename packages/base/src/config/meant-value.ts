@@ -1,9 +1,9 @@
-/** Takes quotes and comments off values. */
+/** Strips quotes and trailing comments from values. */
 
 export interface MeantValue {
   /** Its escapes are not replaced yet. */
   readonly text: string
-  /** What was taken off. RocketMQ reads it as part of the value. */
+  /** Warnings about the stripped text, which RocketMQ reads as part of the value. */
   readonly notes: readonly string[]
 }
 
@@ -16,7 +16,7 @@ export function meantValue(raw: string): MeantValue {
   const end = closing === undefined ? -1 : written.indexOf(closing, 1)
   const behind = written.slice(end + 1).trim()
   if (end > 0 && (behind === '' || behind[0] === '#')) {
-    const notes = ['the quotes are left out; RocketMQ takes them as part of the value']
+    const notes = ['the quotes are ignored; RocketMQ reads them as part of the value']
     if (behind !== '') notes.push(commentNote(behind))
     return { text: written.slice(1, end), notes }
   }
@@ -26,7 +26,7 @@ export function meantValue(raw: string): MeantValue {
 }
 
 function commentNote(comment: string): string {
-  return `"${comment}" is taken as a comment; RocketMQ takes it as part of the value`
+  return `"${comment}" is read as a comment; RocketMQ reads it as part of the value`
 }
 
 /** Escapes what `meantValue` would take off. */

@@ -86,13 +86,13 @@ test('UTF-16, as the editor of Windows saves it', () => {
 
 test('quotes and a comment behind a value are no part of it, unless they are escaped', () => {
   const cases = [
-    ['"/data/store"', '/data/store', /quotes are left out/],
-    ["'/data/store'", '/data/store', /quotes are left out/],
-    ['“broker-a”', 'broker-a', /quotes are left out/],
-    ['0   # master', '0', /"# master" is taken as a comment/],
+    ['"/data/store"', '/data/store', /quotes are ignored/],
+    ["'/data/store'", '/data/store', /quotes are ignored/],
+    ['“broker-a”', 'broker-a', /quotes are ignored/],
+    ['0   # master', '0', /"# master" is read as a comment/],
     ['#none', '#none', undefined],
-    [' #none', '', /"#none" is taken as a comment/],
-    ['"/data #1" # old', '/data #1', /quotes are left out/],
+    [' #none', '', /"#none" is read as a comment/],
+    ['"/data #1" # old', '/data #1', /quotes are ignored/],
     ['/data/a#b', '/data/a#b', undefined],
     ['/data/a \\#b', '/data/a #b', undefined],
     ['\\"x\\"', '"x"', undefined],
@@ -111,7 +111,7 @@ test('quotes and a comment behind a value are no part of it, unless they are esc
 test('a backslash that swallows the next setting or a comment is a problem', () => {
   const { problems } = parse('a=1\ndir=/data/store\\\nlistenPort = 10911\nb=2')
   assert.equal(problems[0]!.line, 2)
-  assert.match(problems[0]!.message, /makes line 3 \("listenPort = 10911"\) a part of its value/)
+  assert.match(problems[0]!.message, /makes line 3 \("listenPort = 10911"\) part of its value/)
   assert.equal(parse('peers=n0-a:1;\\\n#n1-b:1;\\\nn2-c:1').problems.length, 1)
   assert.deepEqual(parse('dir=/data/store\\\n\nlistenPort=1').problems, [])
 })

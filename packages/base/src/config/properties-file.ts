@@ -1,12 +1,11 @@
 /**
  * Reads configuration files in Java's `.properties` format, as Apache RocketMQ does: `key=value`,
- * `key: value` or `key value`; comments after `#` or `!`; a line that ends in `\` goes on with the
- * next one; escapes `\t \n \r \f \uXXXX`, and any other `\x` is `x`. The file may be UTF-8 or
- * UTF-16. Java reads each byte as a letter, and needs `\uXXXX` for all others.
+ * `key: value` or `key value`; comments after `#` or `!`; a trailing `\` continues the line;
+ * escapes `\t \n \r \f \uXXXX`, and any other `\x` is `x`. The file may be UTF-8 or UTF-16. Java
+ * reads each byte as a character, and needs `\uXXXX` for all others.
  *
- * Owns the rule for text that Java reads differently than people mean it, such as quotes or a
- * comment after a value. If the meaning is certain, it counts, with a warning. Otherwise it is a
- * problem.
+ * Java reads some text differently from its intent, such as quotes or a comment after a value. If
+ * the intent is unambiguous, it is used with a warning. Otherwise the line is an error.
  */
 
 import { editableText } from '../text-encoding.ts'
@@ -28,7 +27,7 @@ type Say = (kind: 'problems' | 'warnings', line: number, message: string) => voi
 const SIMPLE_ESCAPES: Readonly<Record<string, string>> = { t: '\t', n: '\n', r: '\r', f: '\f' }
 /** A value with a line end would be two lines. */
 const CONTROL = /\p{Cc}/gu
-/** The first three are blanks in Java, too. Text copied from web pages brings the others. */
+/** The first three are whitespace in Java too. The others come with text copied from web pages. */
 const PADDINGS = ' \t\f\u00a0\u3000\u200b\ufeff'
 
 /** Parses a whole file. */
@@ -51,7 +50,7 @@ function logicalLines(lines: readonly ConfigLine[], say: Say): ConfigLine[] {
     if (open === undefined) {
       if (stripped === '' || stripped[0] === '#' || stripped[0] === '!') continue
     } else if (/^(?:[#!]|[A-Za-z][\w.]*\s*=)/.test(stripped)) {
-      const what = `ends in a backslash, which makes line ${line.number} ("${stripped}") a part of its value`
+      const what = `ends in a backslash, which makes line ${line.number} ("${stripped}") part of its value`
       say('problems', open.number, `this line ${what}; remove the backslash`)
     }
     const continues = isContinued(stripped)
@@ -71,13 +70,13 @@ function logicalLines(lines: readonly ConfigLine[], say: Say): ConfigLine[] {
 function readEntry({ text, number: line, isText }: ConfigLine, say: Say): ConfigEntry | undefined {
   const [rawKey, rawValue] = splitEntry(text)
   if (/^(?:\/\/|;|[^\p{ASCII}\uff01-\uff5e“”‘’])/u.test(rawKey)) {
-    say('warnings', line, `taken as a comment, which begins with "#": ${isText ? text : '…'}`)
+    say('warnings', line, `read as a comment, which begins with "#": ${isText ? text : '…'}`)
     return undefined
   }
   const { text: meant, notes } = meantValue(rawValue)
   if (!isText && /[^\p{ASCII}]/u.test(rawKey + meant)) {
     const message =
-      'the line is not UTF-8; save the file as UTF-8, or write such letters as \\uXXXX'
+      'the line is not UTF-8; save the file as UTF-8, or write such characters as \\uXXXX'
     say('problems', line, message)
   }
   const key = unescapeText(rawKey, line, say)
@@ -87,7 +86,9 @@ function readEntry({ text, number: line, isText }: ConfigLine, say: Say): Config
   return { key, value, line, literal: unescapeText(rawValue, line, () => {}).trim() }
 }
 
-/** Splits a line into key and value. The value keeps the blanks before it: a comment may follow. */
+/**
+ * Splits a line into key and value. The value keeps its leading whitespace: a comment may follow.
+ */
 function splitEntry(text: string): [string, string] {
   let end = 0
   while (end < text.length && !'=:'.includes(text[end]!) && !PADDINGS.includes(text[end]!)) {
@@ -127,9 +128,9 @@ function unescapeText(text: string, line: number, say: Say): string {
 }
 
 /**
- * Changes values in a file that people keep: comments, order, blanks and encoding stay, byte for
- * byte. Of a key that is there twice the last line changes, which counts; a missing one is added at
- * the end.
+ * Changes values in a manually maintained file, preserving comments, order, whitespace and encoding
+ * byte for byte. For a duplicate key, the last (effective) line is changed. A missing key is
+ * appended.
  */
 export function withValues(bytes: Buffer, values: ReadonlyMap<string, string>): Buffer {
   const { text, toBytes } = editableText(bytes)

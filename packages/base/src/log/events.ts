@@ -1,5 +1,5 @@
 /**
- * Every log event: its code, its level, and what an operator should know. `npm run docs` generates
+ * The catalogue of log events: code, level and description for operators. `npm run docs` generates
  * docs/reference/log-events.md from this table. Invariant: operators alert on the codes, so a
  * released code keeps its name and meaning.
  */

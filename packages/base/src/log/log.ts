@@ -26,7 +26,7 @@ export type DebugSink = (level: 'debug', line: string, event: LogEvent) => void
 /** Writes a line at the level of its code, or at `info` without one. */
 export type EventLog = (line: string, code?: EventCode, fields?: LogFields) => void
 
-/** A line on its way from a worker thread to the thread that writes the log. */
+/** A log line sent from a worker thread to the thread that writes the log. */
 export interface LogNote {
   readonly kind: 'log'
   readonly level: LogLevel

@@ -86,11 +86,11 @@ test('a broker whose next start cannot know of a change says so', () => {
   const without = new LiveSettings(testSettings(), new FakeClock())
   assert.deepEqual(without.change([line('traceOn', 'true'), line('fileReservedTime', '48')]), {
     result: 'until restart',
-    text: 'fileReservedTime=48 until the next start: the server runs without a file (-c)',
+    text: 'fileReservedTime=48 until the next start: the server runs without a configuration file (-c)',
   })
   const settings = testSettings({ commandLineKeys: ['fileReservedTime'] })
   const { text } = new LiveSettings(settings, new FakeClock()).change([
     line('fileReservedTime', '48'),
   ])
-  assert.match(text, /start: the command line sets fileReservedTime; change that, too$/)
+  assert.match(text, /start: the command line sets fileReservedTime; change it there too$/)
 })

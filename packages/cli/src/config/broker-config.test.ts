@@ -206,7 +206,7 @@ test('a path in quotes is the path, and each of several old logs is read by itse
   const { settings, warnings } = read('namesrvAddr=a:1\nstorePathRootDir="/data/store"')
   assert.equal(settings.storePathRootDir, '/data/store')
   assert.equal(settings.storePathCommitLog, '/data/store/commitlog')
-  assert.match(warnings.join(), /broker.conf:2: storePathRootDir: the quotes are left out/)
+  assert.match(warnings.join(), /broker.conf:2: storePathRootDir: the quotes are ignored/)
   const several = read('storePathCommitLog=~/log, ${ROCKETMQ_HOME}/log').settings
   assert.equal(several.storePathCommitLog, '/home/op/log,/opt/rocketmq/log')
 })

@@ -1,12 +1,12 @@
 /**
- * How a replica on a new disk joins an existing group. The old disk may have acknowledged entries
- * and cast votes that the new one knows nothing of, so the new one is *recovering*: it replicates,
- * but it does not vote, and no majority counts it.
+ * How a replica on a new disk joins an existing Raft group. The old disk may have acknowledged
+ * entries and cast votes of which the new one has no record, so the replica is *recovering*: it
+ * replicates, but neither votes nor counts towards a majority.
  *
- * Owns the invariant: recovery ends only when the replica holds an entry that a leader wrote after
- * it met this disk, and made final without it. Everything that the old disk acknowledged lies
- * before that entry. Every candidate that it voted for lacks that entry, and can no longer win. No
- * step relies on time.
+ * Invariant: recovery ends only when the replica has an entry that a leader wrote after first
+ * contact with this disk, and committed without it. Everything that the old disk acknowledged
+ * precedes that entry. Every candidate that it voted for is missing that entry, and can no longer
+ * win. No step relies on time.
  */
 import { Standing, UNKNOWN_LOSS } from '@ringledger/base'
 import type { NodeId } from './config.ts'
@@ -21,7 +21,7 @@ export function isLearning(healing: Healing | null): boolean {
   return isRecovering(healing) && healing?.soundPosition === Number.POSITIVE_INFINITY
 }
 
-/** The peer's identity is known or has changed: it may show that a group exists already. */
+/** The peer's identity is new or has changed, and may show that a Raft group already exists. */
 export function meetPeer(state: RaftState, id: NodeId): void {
   const theirs = state.identities.get(id)
   if (theirs === undefined || theirs.standing === Standing.new) return
@@ -34,14 +34,16 @@ export function meetPeer(state: RaftState, id: NodeId): void {
   }
 }
 
-/** The group exists, and this disk does not know what was promised in its name. */
+/**
+ * The Raft group exists, and this disk has no record of its replica's votes and acknowledgements.
+ */
 export function beginRecovery(state: RaftState): void {
   if (isRecovering(state.healing)) return
   const unknown = { untilPosition: UNKNOWN_LOSS, term: UNKNOWN_LOSS }
   const soundPosition = state.healing?.soundPosition ?? Number.POSITIVE_INFINITY
   state.healing = { soundPosition, ...unknown }
   state.effects.learns = unknown
-  if (state.leaderId === null) state.abandonCampaign('the group exists already')
+  if (state.leaderId === null) state.abandonCampaign('the Raft group already exists')
   announceToAll(state)
 }
 
@@ -52,8 +54,8 @@ export function endRecoveryAt(state: RaftState, untilPosition: number): void {
 }
 
 /**
- * A leader of a release without identities admits nobody, and counts every replica. All that can be
- * done is to wait for a commit of its own term.
+ * A leader of a release without identities never admits replicas, and counts all of them. The best
+ * available substitute is to wait for a commit in its own term.
  */
 export function endRecoveryUnderOlderLeader(state: RaftState, commitPosition: number): void {
   const { log, verifiedEnd, term } = state
@@ -62,7 +64,7 @@ export function endRecoveryUnderOlderLeader(state: RaftState, commitPosition: nu
 }
 
 /** Leader: the next entry is the first that was written with knowledge of the peer's disk. */
-export function noteNewDisk(state: RaftState, progress: Progress): void {
+export function recordNewDisk(state: RaftState, progress: Progress): void {
   if (counts(state, progress.id)) progress.admitAfterPosition = -1
   else if (progress.admitAfterPosition < 0) progress.admitAfterPosition = state.log.endPosition
 }
@@ -71,7 +73,7 @@ export function noteNewDisk(state: RaftState, progress: Progress): void {
 export function admitPeers(state: RaftState): boolean {
   let needsEntry = false
   for (const progress of state.peers) {
-    noteNewDisk(state, progress)
+    recordNewDisk(state, progress)
     const { id: to, connected, matchPosition, admitAfterPosition } = progress
     if (!connected || admitAfterPosition < 0) continue
     const untilPosition = Math.min(finalPosition(state), matchPosition)

@@ -1,11 +1,11 @@
-/** Explains to an operator why a group elects no leader. It changes no state. */
+/** Explains to an operator why a Raft group cannot elect a leader. It changes no state. */
 import { hasUncommittedId, isFounding, isRestoring, linkedVoters, votesNeeded } from './founding.ts'
 import { counts, isRecovering } from './identity.ts'
 import { NO_TERM } from './messages.ts'
 import { majorityOf } from './quorum.ts'
 import type { RaftState } from './state.ts'
 
-/** Why no leader can be elected, as far as this replica knows, and what to do; '' if one can. */
+/** The known reason why no leader can be elected, with the remedy; '' if there is none. */
 export function describeBlock(state: RaftState): string {
   if (state.leaderId !== null || !state.votes) return ''
   const { voters, links, voteCount, config } = state
@@ -14,11 +14,11 @@ export function describeBlock(state: RaftState): string {
     const missing = voters.filter(({ id }) => !links.has(id)).map(({ id }) => id)
     if (missing.length === 0 || votesNeeded(state) <= linkedVoters(state)) return ''
     if (needsAll)
-      return `the restored group has not committed yet: waiting for ${missing.join(', ')}`
+      return `the restored Raft group has not committed yet: waiting for ${missing.join(', ')}`
     const store = state.log.lastTerm === NO_TERM ? 'is empty' : 'is a copy, or was restored'
-    return `this store ${store} and has met no group: waiting for ${missing.join(', ')} to start`
+    return `this store ${store} and has not joined a Raft group: waiting for ${missing.join(', ')} to start`
   }
-  // A replica that was emptied may know a configuration that the group has long outgrown.
+  // A replica that was emptied may have a long outdated membership configuration.
   const isOutdated = [...links].some((id) => state.peer(id) === undefined && counts(state, id))
   if (isOutdated && isRecovering(state.healing)) return ''
   const lost = voters.filter(({ id }) => !counts(state, id)).map(({ id }) => id)

@@ -1,5 +1,5 @@
 /**
- * Pre-vote and election (Raft §5.2, thesis §9.6). Owns these invariants:
+ * Pre-vote and election (Raft §5.2, thesis §9.6). Invariants:
  * - Every campaign starts a new term, even after a restart.
  * - A candidate's own vote counts, and its requests for votes are sent, only once the new term and
  *   vote are synced.
@@ -15,7 +15,7 @@ import { Tally, tally, VoteResponse } from './quorum.ts'
 import type { RaftState } from './state.ts'
 import { Role } from './status.ts'
 
-/** Asks whether this node could win an election. Its term does not change. */
+/** Polls whether this replica could win an election. Its term does not change. */
 export function startPreVote(state: RaftState, reason: string): void {
   if (state.voters.length === 0) {
     campaign(state, false, reason)
@@ -26,7 +26,7 @@ export function startPreVote(state: RaftState, reason: string): void {
   state.attempts++
   state.setRetryTimer()
   state.priority = state.config.random()
-  response(state, state.config.selfId, true)
+  recordResponse(state, state.config.selfId, true)
   for (const progress of state.voters) {
     state.send({
       type: 'preVote',
@@ -43,7 +43,7 @@ export function startPreVote(state: RaftState, reason: string): void {
   }
 }
 
-/** Starts a new term and asks for votes. */
+/** Starts a new term and requests votes. */
 export function campaign(state: RaftState, transfer: boolean, reason: string): void {
   assert(state.role !== Role.leader, 'a leader does not campaign')
   state.answers.clear()
@@ -75,8 +75,8 @@ export function onElectionTimeout(state: RaftState): void {
     state.setElectionTimer()
     return
   }
-  // A new leader appends its barrier entry at once, and an unfinished truncation would cut that off
-  // again.
+  // A new leader appends its barrier entry immediately, which an unfinished truncation would
+  // remove.
   if (state.truncatePosition >= 0 || state.healing !== null || waitsToFound(state)) {
     state.setRetryTimer()
     return
@@ -96,7 +96,7 @@ export function onElectionTimeout(state: RaftState): void {
 
 function timeoutReason(state: RaftState): string {
   if (state.role === Role.candidate) return `no majority voted in term ${state.term}`
-  if (state.role === Role.preCandidate) return 'no majority answered the pre-vote'
+  if (state.role === Role.preCandidate) return 'no majority responded to the pre-vote'
   if (state.leaderId === null) return state.reason
   return `leader ${state.leaderId} silent for ${state.now - state.leaderHeardTick} ticks`
 }
@@ -108,14 +108,14 @@ export function onPreVoteReply(state: RaftState, message: PreVoteReply): void {
     return
   }
   if (state.role !== Role.preCandidate || message.nextTerm !== state.term + 1) return
-  // The voter granted this because it heard no leader then. The reply may have been delayed in a
-  // connection since.
+  // The voter granted this because it had no leader at the time. The reply may have been delayed in
+  // a connection since.
   if (state.now - message.askedTick >= state.config.electionTicksMin) return
-  response(state, message.from, isGranted(message))
+  recordResponse(state, message.from, isGranted(message))
   const outcome = outcomeOf(state)
   if (outcome === Tally.won) campaign(state, false, `${state.reason}; pre-vote won`)
   if (outcome === Tally.lost) {
-    state.setRole(Role.follower, null, `pre-vote refused by ${message.from}: ${message.reason}`)
+    state.setRole(Role.follower, null, `pre-vote rejected by ${message.from}: ${message.reason}`)
   }
 }
 
@@ -126,18 +126,18 @@ export function onVoteReply(state: RaftState, message: VoteReply): void {
     return
   }
   if (state.role !== Role.candidate || message.term < state.term) return
-  response(state, message.from, isGranted(message))
-  settle(state, `refused by ${message.from}: ${message.reason}`)
+  recordResponse(state, message.from, isGranted(message))
+  settle(state, `rejected by ${message.from}: ${message.reason}`)
 }
 
 /** This candidate's term and vote are synced: its own vote counts now. */
 export function onOwnVoteSaved(state: RaftState): void {
   if (state.role !== Role.candidate || state.savedId < state.campaignPersistId) return
-  response(state, state.config.selfId, true)
+  recordResponse(state, state.config.selfId, true)
   settle(state, 'refused')
 }
 
-function response(state: RaftState, from: NodeId, granted: boolean): void {
+function recordResponse(state: RaftState, from: NodeId, granted: boolean): void {
   state.answers.set(from, granted ? VoteResponse.granted : VoteResponse.refused)
 }
 
@@ -160,10 +160,10 @@ function settle(state: RaftState, rejection: string): void {
   }
 }
 
-/** The leader wants this node to take over. */
+/** The leader is transferring leadership to this replica. */
 export function onTimeoutNow(state: RaftState, message: TimeoutNow): void {
   if (message.term !== state.term || message.from !== state.leaderId) return
   if (state.role !== Role.follower || state.truncatePosition >= 0) return
   if (state.healing !== null || !state.votes) return
-  campaign(state, true, `${message.from} handed leadership over`)
+  campaign(state, true, `${message.from} transferred leadership`)
 }

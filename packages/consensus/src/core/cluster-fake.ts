@@ -1,7 +1,7 @@
 /**
- * A group of Raft machines on an unreliable network with unreliable disks, all driven by one seed.
- * After every step it checks the guarantees of Raft (figure 3 of the Raft paper). Owns the
- * invariant: the same seed gives the same run.
+ * A group of Raft state machines on an unreliable network with unreliable disks. After every step
+ * it checks Raft's guarantees (figure 3 of the Raft paper). Invariant: a run is deterministic for a
+ * given seed.
  */
 import { assert, NO_IDENTITY, type Random, randomBetween, seededRandom } from '@ringledger/base'
 import { FakeDriver, type FakeEntry, type Letter } from './driver-fake.ts'
@@ -27,9 +27,9 @@ export interface Trouble {
    * while.
    */
   readonly stall: number
-  /** A member is added, gets its vote or is removed. There are two nodes more, which may join. */
+  /** A replica is added, promoted or removed. Two extra replicas are available to join. */
   readonly change: number
-  /** A member loses its disk; at most one at a time, and never the only one with an entry. */
+  /** A replica loses its disk; at most one at a time, and never the only one with an entry. */
   readonly emptyDisk: number
 }
 
@@ -131,7 +131,7 @@ export class FakeCluster {
     this.#collect()
   }
 
-  /** Ends all trouble: every node runs and is connected to every other one. */
+  /** Clears all faults: every replica runs and is connected to every other. */
   heal(): void {
     this.trouble = CALM
     this.#cut = new Set()
@@ -142,7 +142,7 @@ export class FakeCluster {
     }
   }
 
-  /** Whether all nodes have the same committed log and one of them leads. */
+  /** Whether all replicas have the same committed log and one of them is the leader. */
   get agreed(): boolean {
     const leader = this.nodes.find((node) => node.raft.serving)
     if (leader === undefined) return false
@@ -167,11 +167,11 @@ export class FakeCluster {
     const isWhole = this.nodes.every(
       ({ identity, lost }) => identity?.standing === 'member' && !lost,
     )
-    // A group of two needs both disks.
+    // A Raft group of two needs both disks.
     const hasSpare = this.nodes.every(({ raft }) => raft.memberList.members.length > 2)
     if (!isWhole || !hasSpare) return
     if (node.alive) this.#crash(node)
-    // What it had sent is lost with its sockets.
+    // Its messages in flight are lost with its sockets.
     this.wire = this.wire.filter(({ message }) => message.from !== node.id)
     node.loseDisk()
     this.counts.emptied++
@@ -261,7 +261,7 @@ export class FakeCluster {
     node.act()
   }
 
-  /** Any node that leads is asked for a change, also one that was deposed and does not know it. */
+  /** Any leader may receive a change, including one that is unaware that it was deposed. */
   #change({ id }: FakeDriver): void {
     const leaders = this.nodes.filter((node) => this.#runs(node) && node.raft.role === Role.leader)
     const leader = leaders[randomBetween(this.random, 0, Math.max(1, leaders.length))]

@@ -28,7 +28,7 @@ const REJECTED: [string, Partial<RaftConfig>, RegExp][] = [
   ['equal retries', { retryTicksMax: 2 }, /exceed retryTicksMin/],
   ['retries beyond the timeout', { retryTicksMax: 37 }, /electionTicksMax/],
   ['a window below a batch', { maxInflightBytes: 1000 }, /one batch/],
-  ['a stranger as preferred leader', { preferredLeaderId: 'n9' }, /not a member/],
+  ['a stranger as preferred leader', { preferredLeaderId: 'n9' }, /not a replica/],
   ['no room for reads', { maxPendingReads: 0 }, /maxPendingReads/],
 ]
 

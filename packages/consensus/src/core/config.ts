@@ -1,27 +1,29 @@
 /**
- * The options of the Raft machine. Time is counted in ticks, normally of 25 ms; the driver decides
- * how long a tick really is. Owns the invariant: with a configuration that passed `checkConfig`, a
- * leader can always be elected and stay in office.
+ * The options of the Raft state machine. Time is counted in ticks, normally of 25 ms; the driver
+ * decides their real length. Invariant: with a configuration that passed `checkConfig`, a leader
+ * can always be elected and keep its leadership.
  */
 import { LedgerError, type Random } from '@ringledger/base'
 
-/** The name of a member of the group, such as `n0`. */
+/** The id of a replica, such as `n0`. */
 export type NodeId = string
 
 export interface RaftConfig {
   /** This node. */
   readonly selfId: NodeId
   /**
-   * The other members; empty for a group of one. Once members have changed, the log knows better.
+   * The other replicas; empty for a single replica. After a membership change, the log overrides
+   * this.
    */
   readonly peerIds: readonly NodeId[]
   /**
-   * This node is to be added to a group that runs. It belongs to none until the group's leader says
-   * so; `peerIds` must be empty.
+   * This replica is waiting to be added to a running Raft group, and belongs to none until a leader
+   * adds it. `peerIds` must be empty.
    */
   readonly joins?: boolean
   /**
-   * Where members reach each other, as host:port. A new member learns it with the list of members.
+   * The replicas' addresses, as host:port. A new replica gets them with the membership
+   * configuration.
    */
   readonly addresses?: Readonly<Record<NodeId, string>>
   /** Returns numbers in [0, 1). Seeded in tests, so that a run can be repeated. */
@@ -37,8 +39,8 @@ export interface RaftConfig {
    */
   readonly heartbeatTicks?: number
   /**
-   * The same while nothing else happens and the driver rests, see `Raft.restTicks`; at most a
-   * quarter of `electionTicksMin`. Default `heartbeatTicks`, which is the minimum.
+   * The heartbeat interval while the driver is quiescent, see `Raft.restTicks`; at most a quarter
+   * of `electionTicksMin`. Default `heartbeatTicks`, which is the minimum.
    */
   readonly quietHeartbeatTicks?: number
   /**
@@ -48,8 +50,8 @@ export interface RaftConfig {
    */
   readonly electionTicksMin?: number
   /**
-   * The upper end of the random election timeout, and the time after which a leader steps down if
-   * no majority answers. Default 36 (900 ms). Too close to the minimum: split votes.
+   * The upper bound of the random election timeout, and the time after which a leader steps down if
+   * no majority responds. Default 36 (900 ms). Too close to the minimum: split votes.
    */
   readonly electionTicksMax?: number
   /** The shortest pause before a failed campaign is repeated. Default 2 (50 ms). */
@@ -61,9 +63,9 @@ export interface RaftConfig {
    */
   readonly retryTicksMax?: number
   /**
-   * How many unacknowledged bytes may be on the way to one peer. Default 8 MiB. The throughput to a
-   * peer is at most this divided by (round trip + fsync): 400 MB/s with 8 MiB and 20 ms. Too high:
-   * a peer with a stalled disk keeps that much in socket buffers. One batch may exceed the limit.
+   * The maximum unacknowledged bytes in flight to one peer. Default 8 MiB. The throughput to a peer
+   * is at most this divided by (round trip + fsync): 400 MB/s with 8 MiB and 20 ms. Too high: a
+   * peer with a stalled disk keeps that much in socket buffers. One batch may exceed the limit.
    */
   readonly maxInflightBytes?: number
   /**
@@ -72,25 +74,25 @@ export interface RaftConfig {
    */
   readonly maxBatchBytes?: number
   /**
-   * The member that should lead whenever it is connected and caught up. Default none. If handing
-   * over to it keeps failing, each attempt costs a pause of at most `electionTicksMin`, and
-   * attempts become rarer: from every second to every 64 seconds.
+   * The replica that should be the leader whenever it is connected and caught up. Default none. If
+   * transfers to it keep failing, each attempt costs a pause of at most `electionTicksMin`, and
+   * attempts back off from every second to every 64 seconds.
    */
   readonly preferredLeaderId?: NodeId
   /**
-   * How many reads may wait for a confirmation round. Default 1024; further ones are refused at
-   * once.
+   * The maximum number of reads waiting for a confirmation round. Default 1024; further ones are
+   * rejected immediately.
    */
   readonly maxPendingReads?: number
   /**
-   * For this long, empty replicas found a group only if all voters take part; then a majority is
-   * enough. Default 0. Infinity: always all. Too low: replicas that have lost their disks found a
-   * second group while the one with the log is down.
+   * For this long, empty replicas bootstrap a Raft group only if all voters participate; afterwards
+   * a majority is enough. Default 0. Infinity: always all. Too low: replicas that have lost their
+   * disks bootstrap a second Raft group while the replica with the log is down.
    */
   readonly foundingWaitTicks?: number
   /**
-   * One or two voters found a group only this long after their start, so that a group which has
-   * grown from them can connect first. Default 0.
+   * One or two voters delay bootstrapping for this long after their start, so that a Raft group
+   * that was scaled out from them can connect first. Default 0.
    */
   readonly foundingListenTicks?: number
 }
@@ -98,7 +100,7 @@ export interface RaftConfig {
 /** The configuration with all defaults filled in. */
 export interface CheckedConfig extends Required<Omit<RaftConfig, 'preferredLeaderId'>> {
   readonly preferredLeaderId: NodeId | null
-  /** Ticks between two checks whether the preferred leader can take over. */
+  /** Ticks between checks whether leadership can be transferred to the preferred leader. */
   readonly preferredCheckTicks: number
 }
 
@@ -108,7 +110,7 @@ function reject(reason: string): never {
 
 function requireWhole(name: string, value: number, low: number): void {
   if (!Number.isSafeInteger(value) || value < low) {
-    reject(`${name} must be a whole number of at least ${low}, not ${value}`)
+    reject(`${name} must be an integer of at least ${low}, not ${value}`)
   }
 }
 
@@ -147,7 +149,8 @@ function requireUsable(config: CheckedConfig): void {
   if (members.size !== config.peerIds.length + 1) {
     reject('peerIds must be distinct and must not contain selfId')
   }
-  if (config.joins && config.peerIds.length > 0) reject('a node that joins has no peerIds yet')
+  if (config.joins && config.peerIds.length > 0)
+    reject('peerIds must be empty for a joining replica')
   if (!(config.tickMs > 0)) reject(`tickMs must be positive, not ${config.tickMs}`)
   requireWhole('heartbeatTicks', config.heartbeatTicks, 1)
   requireWhole('quietHeartbeatTicks', config.quietHeartbeatTicks, 1)
@@ -166,7 +169,7 @@ function requireUsable(config: CheckedConfig): void {
     )
   }
   if (config.electionTicksMax <= config.electionTicksMin) {
-    reject('electionTicksMax must exceed electionTicksMin: equal timeouts split votes for ever')
+    reject('electionTicksMax must exceed electionTicksMin: equal timeouts split votes forever')
   }
   if (config.retryTicksMax <= config.retryTicksMin) {
     reject('retryTicksMax must exceed retryTicksMin')
@@ -179,6 +182,6 @@ function requireUsable(config: CheckedConfig): void {
   }
   if (config.joins || config.preferredLeaderId === null) return
   if (!members.has(config.preferredLeaderId)) {
-    reject(`preferredLeaderId ${config.preferredLeaderId} is not a member`)
+    reject(`preferredLeaderId ${config.preferredLeaderId} is not a replica of the Raft group`)
   }
 }

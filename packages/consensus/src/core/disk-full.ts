@@ -1,9 +1,9 @@
 /**
- * What happens when a member's disk is full. It stays in the group, votes and answers, but a member
- * with space should lead. Owns these invariants:
+ * Handles a full disk. The replica stays in the Raft group, votes and responds, but a replica with
+ * free space should be the leader. Invariants:
  * - A full disk changes no vote, no term and nothing that is committed.
- * - A node with a full disk campaigns only if no member with space has won for a while.
- * - A leader with a full disk hands over only to a follower with space.
+ * - A replica with a full disk campaigns only if no replica with space has won for a while.
+ * - A leader with a full disk transfers leadership only to a follower with space.
  */
 import { acknowledge } from './follower.ts'
 import { counts } from './identity.ts'
@@ -12,28 +12,27 @@ import type { RaftState } from './state.ts'
 import { Role } from './status.ts'
 import { startTransfer } from './transfer.ts'
 
-/** How many election timeouts a node with a full disk lets pass, so that others can win. */
+/**
+ * The number of election timeouts that a replica with a full disk skips, so that others can win.
+ */
 const YIELDED_TIMEOUTS = 2
 
 export function onDiskFull(state: RaftState, full: boolean): void {
   state.diskFull = full
   state.yieldedTimeouts = 0
   state.fullElapsed = 0
-  if (state.role === Role.leader) handOver(state)
+  if (state.role === Role.leader) transferToFollowerWithSpace(state)
   else if (state.truncatePosition < 0 && state.healing === null) acknowledge(state)
 }
 
-/**
- * About once a second, a leader with a full disk checks whether a follower with space can take
- * over.
- */
+/** About once a second, a leader with a full disk looks for a transfer target with free space. */
 export function tickDiskFull(state: RaftState): void {
   if (!state.diskFull || ++state.fullElapsed < state.config.preferredCheckTicks) return
   state.fullElapsed = 0
-  handOver(state)
+  transferToFollowerWithSpace(state)
 }
 
-function handOver(state: RaftState): void {
+function transferToFollowerWithSpace(state: RaftState): void {
   if (!state.diskFull || state.transfer !== null) return
   let best: Progress | undefined
   for (const progress of state.voters) {
@@ -45,10 +44,7 @@ function handOver(state: RaftState): void {
   if (best !== undefined) startTransfer(state, best.id)
 }
 
-/**
- * Whether this node lets the election that is due pass, because its disk is full and another member
- * may win.
- */
+/** Whether this replica skips the due election, because its disk is full and another may win. */
 export function leavesElectionToOthers(state: RaftState): boolean {
   if (!state.diskFull || state.voters.length === 0) return false
   return ++state.yieldedTimeouts <= YIELDED_TIMEOUTS

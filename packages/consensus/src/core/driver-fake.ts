@@ -1,8 +1,8 @@
 /**
- * A driver without sockets and files, for tests. It carries out the effects of one machine and
- * keeps two arrays of entries, one for its log and one for its disk. Work for the disk waits in a
- * queue until `sync` is called. Owns the invariant: after `crash`, only what had been synced is
- * left (and, if requested, a part of the rest, as a page cache may have written it).
+ * A driver without sockets and files, for tests. It executes the effects of one state machine and
+ * keeps two arrays of entries, one for its log and one for its disk. Disk work is queued until
+ * `sync` is called. Invariant: after `crash`, only synced data remains (and, on request, part of
+ * the rest, as a page cache may have written it).
  */
 
 import {
@@ -33,7 +33,7 @@ export interface Letter {
   readonly entries: readonly FakeEntry[]
 }
 
-/** Where a log starts whose beginning was deleted. */
+/** The start of a trimmed log. */
 export interface LogFirst {
   readonly position: number
   readonly index: number
@@ -56,9 +56,9 @@ export interface FakeDriverOptions {
   readonly preferredLeaderId?: string
   readonly maxInflightBytes?: number
   readonly maxBatchBytes?: number
-  /** The node belongs to no group until a leader adds it. */
+  /** The replica belongs to no Raft group until a leader adds it. */
   readonly joins?: boolean
-  /** On its disk at the start. Absent: it works without disk and group ids. */
+  /** The identity on its disk at the start. If absent, it runs without disk and Raft group ids. */
   readonly identity?: ReplicaIdentity
   readonly foundingWaitTicks?: number
   /** Called after each batch of effects was carried out. */
@@ -81,7 +81,7 @@ export class FakeDriver {
   outbox: Letter[] = []
   alive = true
   first: LogFirst = { position: 0, index: 0 }
-  /** Position of a damaged entry on the disk, -1 if there is none. */
+  /** The position of a corrupt entry on the disk; -1 if there is none. */
   damagedAt = -1
   /** Set while acknowledged entries are missing. Stored on the disk. */
   lost: { readonly untilPosition: number; readonly term: number } | undefined
@@ -138,7 +138,7 @@ export class FakeDriver {
     this.act()
   }
 
-  /** The damaged entry was replaced by a copy from a peer. */
+  /** The corrupt entry was replaced with a peer's copy. */
   mend(): void {
     this.damagedAt = -1
     this.raft.step({ type: 'mended', soundPosition: Number.POSITIVE_INFINITY })
@@ -157,7 +157,7 @@ export class FakeDriver {
     this.#inbound = []
   }
 
-  /** What its HELLO says. */
+  /** The identity in its HELLO. */
   get shownIdentity(): ReplicaIdentity | undefined {
     return this.identity && this.raft.identity
   }
@@ -265,7 +265,7 @@ export class FakeDriver {
     this.identity &&= { ...NO_IDENTITY, diskId: this.#nextDiskId() }
   }
 
-  /** What a backup of its disk would hold. */
+  /** The contents of a backup of its disk. */
   backUp(): FakeBackup {
     const { savedHardState, lost, first, identity } = this
     return { disk: [...this.disk], savedHardState, lost, first, identity }
@@ -277,7 +277,7 @@ export class FakeDriver {
     this.identity &&= { ...this.identity, diskId: this.#nextDiskId(), standing: 'new' }
   }
 
-  /** While it is down, an operator detaches it from its group. */
+  /** While it is down, an operator detaches it from its Raft group. */
   forceNewGroup(): void {
     const { term, votedFor } = this.savedHardState
     this.savedHardState = { term, votedFor }
@@ -350,7 +350,7 @@ export class FakeDriver {
   }
 }
 
-/** What recovery would report for a log with these entries. */
+/** The recovery result for a log with these entries. */
 export function tailOf(
   log: readonly FakeEntry[],
   first: LogFirst = { position: 0, index: 0 },

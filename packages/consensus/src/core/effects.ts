@@ -1,20 +1,20 @@
 /**
- * What the machine asks its driver to do. The driver takes the effects after each `step` or `tick`
- * and carries them out in the order of the fields below. It may send all of `send` at once: the
- * machine holds back every message that has to wait for a sync until the driver has reported that
- * sync.
+ * The effects that the state machine requests from its driver. The driver takes them after each
+ * `step` or `tick` and executes them in the order of the fields below. It may send all of `send`
+ * immediately: the state machine withholds every message that depends on a sync until the driver
+ * has reported that sync.
  *
  * In each turn of its event loop, the driver
- * - passes every message received to `step` (an Append only after its entries were checked) and
- *   takes the effects after each one;
- * - reports entries of its own with `appended` before it passes on any other message;
+ * - passes every received message to `step` (an Append only after verifying its entries) and takes
+ *   the effects after each one;
+ * - reports its own entries with `appended` before it passes any other message;
  * - if `replicate` was set, sends entries at the end of the turn to each peer whose socket has
- *   room:
+ *   capacity:
  *     while ((plan = raft.nextAppend(peer))) send(raft.sendAppend(plan, end, lastIndex), bytes)
  *   and takes the effects once more;
  * - calls `flushCommit()` with each tick, or more often, for peers that get no entries.
  *
- * It passes disk work on, and reports it as done, in the order of the effects.
+ * It submits disk work, and reports its completion, in the order of the effects.
  */
 import type { ReplicaIdentity } from '@ringledger/base'
 import type { Memberships } from '@ringledger/protocol'
@@ -27,9 +27,7 @@ export interface Persist {
   readonly id: number
   readonly term: number
   readonly votedFor: NodeId | null
-  /**
-   * Absent while the members have never changed. Save it before any entry that is written later.
-   */
+  /** Absent if membership has never changed. Save it before any entry that is written later. */
   readonly lists?: Memberships
 }
 
@@ -43,8 +41,8 @@ export interface RoleChange {
 export interface ReadResult {
   readonly id: number
   /**
-   * Reading the log up to here gives a linearizable result. -1: refused, because this node does not
-   * lead or does not serve yet.
+   * Reading the log up to here is linearizable. -1: rejected, because this replica is not the
+   * serving leader.
    */
   readonly position: number
 }
@@ -58,22 +56,22 @@ export interface TransferEnded {
 
 export interface ChangeEnded {
   readonly change: MembershipChange
-  /** False: refused, or this node has stopped leading and does not know the end. */
+  /** False if rejected, or if this replica lost leadership and the outcome is unknown. */
   readonly done: boolean
   readonly reason: string
 }
 
 export interface Effects {
   /**
-   * The node has left the group for good, because its disk failed or an invariant is broken. Report
+   * The replica has halted permanently, because its disk failed or an invariant is broken. Report
    * the reason and exit.
    */
   halted: string | undefined
-  /** Cut the log here before any later write, then report `truncated`. */
+  /** Truncate the log here before any later write, then report `truncated`. */
   truncate: { readonly position: number } | undefined
   /**
-   * The disk is new, and the group exists: save durably that an unknown part of the log is lost
-   * here, before anything that comes later (see admission.ts).
+   * The disk is new and the Raft group exists: durably record, before any later work, that an
+   * unknown part of the log is lost (see admission.ts).
    */
   learns: { readonly untilPosition: number; readonly term: number } | undefined
   /** Save this durably, before anything that comes later. */
@@ -106,11 +104,11 @@ export interface Effects {
   /** Close the connections to these peers, and report `peerDisconnected`. */
   close: readonly { readonly id: NodeId; readonly reason: string }[] | undefined
   roleChange: RoleChange | undefined
-  /** This node leads now: append the barrier entry, then report `appended`. */
+  /** This replica is now the leader: append the barrier entry, then report `appended`. */
   becameLeader: { readonly term: number } | undefined
-  /** The members change with the next entry: append another barrier entry, then report it. */
+  /** Membership changes with the next entry: append another barrier entry, then report it. */
   appendBarrier: { readonly term: number } | undefined
-  /** The new commit position. It may lie beyond this node's own durable position. */
+  /** The new commit position. It may exceed this replica's own durable position. */
   commitPosition: number | undefined
   reads: ReadResult[]
   transferEnded: TransferEnded | undefined

@@ -1,8 +1,8 @@
 /**
- * How a follower accepts entries (Raft §5.3). Owns these invariants:
- * - Committed entries are never cut off.
- * - A position is acknowledged only when everything before it is durable here and was compared with
- *   the log of this term's leader.
+ * How a follower accepts entries (Raft §5.3). Invariants:
+ * - Committed entries are never truncated.
+ * - A position is acknowledged only when everything before it is durable here and matches the log
+ *   of this term's leader.
  */
 import { Standing } from '@ringledger/base'
 import { beginRecovery, endRecoveryAt, endRecoveryUnderOlderLeader } from './admission.ts'
@@ -59,19 +59,19 @@ export function onAdmit(state: RaftState, message: Admit): void {
   if (message.diskId === state.identity.diskId) endRecoveryAt(state, message.untilPosition)
 }
 
-/** A leader says which group it leads. */
+/** A leader announces its Raft group id. */
 export function onLeaderIdentity(state: RaftState, message: Identity): void {
   const { groupId, groupCommitted } = state.identity
   if (message.term < state.term || (groupCommitted && groupId !== message.identity.groupId)) return
   if (follow(state, message)) adoptGroupId(state, message.identity)
 }
 
-/** The leader of a group whose members have changed says who they are. */
+/** The leader sends its membership configurations, after membership has changed. */
 export function onMembers(state: RaftState, message: Members): void {
   if (isLate(state, message) || !follow(state, message)) return
   // A server that was removed and comes back empty has forgotten its vote.
   voteForLeader(state, message.from)
-  // With a list that is to be cut off it answers, too: the leader's entries must come and cut it.
+  // Respond even if a local configuration must be truncated: only the leader's entries can do that.
   const saved = takeLists(state, message) ? message : state.lists
   const { firstPosition, term: listTerm } = saved.latest ?? saved.committed
   const { term, config } = state
@@ -79,19 +79,19 @@ export function onMembers(state: RaftState, message: Members): void {
   state.sendWhenSaved({ type: 'membersSaved', ...response })
 }
 
-/** A member says that this node is none any more. It stops campaigning, until it is added again. */
+/** A peer reports that this replica was removed. It stops campaigning until it is added again. */
 export function onRemoved(state: RaftState, { from, committed }: Removed): void {
   const { lists } = state
   if (committed.firstPosition <= lists.committed.firstPosition) return
-  // A replica on a new disk may have its configuration from a group that was forced anew since.
+  // A replica on a new disk may have its configuration from before a forced new Raft group.
   if (!counts(state, from)) return
-  // A leader finds out by itself, because no majority answers it.
+  // A leader detects its removal anyway, because no majority responds to it.
   if (state.role === Role.leader || hasMember(committed, state.config.selfId)) return
   const isOlder = lists.latest !== null && lists.latest.firstPosition <= committed.firstPosition
   state.lists = { committed, latest: isOlder ? null : lists.latest }
   state.persist()
   applyLists(state)
-  state.becomeFollower(state.term, null, `removed from the group, says ${from}`)
+  state.becomeFollower(state.term, null, `removed from the Raft group, according to ${from}`)
   state.setElectionTimer()
 }
 
@@ -111,7 +111,9 @@ function restartLog(state: RaftState, message: Install): void {
   state.commitTo(firstPosition)
 }
 
-/** The log is about to skip entries, so it can no longer tell which configuration was committed. */
+/**
+ * The log is about to skip entries, so it will no longer show which configuration was committed.
+ */
 function keepConfiguration(state: RaftState, { from, committed, firstPosition }: Install): void {
   if (committed !== undefined) takeLists(state, { committed, latest: null })
   const { latest } = state.lists
@@ -142,10 +144,10 @@ function isWellFormed(message: Append): boolean {
   return true
 }
 
-/** What leaders send. */
+/** The messages that leaders send. */
 type FromLeader = Append | Install | Members | Admit
 
-/** Whether the sender led an older term. It hears of the present one. */
+/** Whether the sender is the leader of an older term. If so, it is sent the current term. */
 function isLate(state: RaftState, message: FromLeader): boolean {
   if (message.term >= state.term) return false
   reply(state, message.from, false, state.log.endPosition, NO_TERM, message.round)
@@ -153,17 +155,23 @@ function isLate(state: RaftState, message: FromLeader): boolean {
 }
 
 /**
- * The leader of this term has sent something: it is alive, and this node follows it. Returns false
- * if this node leads the same term, and halts it.
+ * Handles contact from this term's leader: it is alive, and this replica follows it. If this
+ * replica is the leader of the same term, halts it and returns false.
  */
 function follow(state: RaftState, message: FromLeader | Identity): boolean {
   if (message.term === state.term && state.role === Role.leader) {
-    state.halt(`${message.from} leads term ${message.term} too: two leaders in one term`)
+    state.halt(
+      `${message.from} is also the leader of term ${message.term}: two leaders in one term`,
+    )
     return false
   }
   const known = state.role === Role.follower && state.leaderId === message.from
   if (message.term > state.term || !known) {
-    state.becomeFollower(message.term, message.from, `${message.from} leads term ${message.term}`)
+    state.becomeFollower(
+      message.term,
+      message.from,
+      `${message.from} is the leader of term ${message.term}`,
+    )
   }
   if (state.identity.standing === Standing.new) beginRecovery(state)
   if (isRecovering(state.healing)) voteForLeader(state, message.from)
@@ -190,7 +198,7 @@ function voteForLeader(state: RaftState, leaderId: string): void {
 function prefixMatches(state: RaftState, message: Append): boolean {
   const { prevPosition, prevTerm } = message
   if (prevPosition <= state.commitPosition) {
-    // Neither side need know the term of the entry before the start of its log.
+    // Neither side needs the term of the entry before the start of its log.
     const known = prevPosition > state.log.firstPosition && prevTerm !== NO_TERM
     if (!known || state.log.termAt(prevPosition) === prevTerm) return true
     haltContradicted(state, prevPosition)
@@ -229,7 +237,7 @@ function takeEntries(state: RaftState, message: Append): boolean {
 }
 
 /**
- * This log differs from the leader's: it is cut, and accepts entries again once the cut is synced.
+ * This log conflicts with the leader's: truncates it. Entries are accepted again after the sync.
  */
 function truncate(state: RaftState, position: number, lastIndex: number): void {
   if (position < state.commitPosition) {
@@ -256,7 +264,7 @@ function truncate(state: RaftState, position: number, lastIndex: number): void {
 function haltContradicted(state: RaftState, position: number): void {
   state.halt(
     `the log of leader ${state.leaderId} contradicts what is committed here, at ${position}: ` +
-      'a majority lost acknowledged entries that this node has',
+      'a majority lost acknowledged entries that this replica has',
   )
 }
 
@@ -267,8 +275,7 @@ export function onTruncated(state: RaftState): void {
 }
 
 /**
- * Tells the leader how much of its log is durable here, unless the last acknowledgement already
- * said the same.
+ * Acknowledges the durable part of the leader's log, unless that repeats the last acknowledgement.
  */
 export function acknowledge(state: RaftState): void {
   if (state.leaderId === null) return

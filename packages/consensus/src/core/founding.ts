@@ -1,9 +1,10 @@
 /**
- * How a group comes to exist and gets its id. Owns these invariants:
- * - Only replicas that have met no group found one, and every voter that is connected must agree.
- *   A group that continues a copied log needs all of them, until a majority has that log.
- * - An id is committed with the first entry that is written after it was proposed. Followers save
- *   the id before they get that entry, so every later leader has it.
+ * Bootstraps (founds) a Raft group and assigns its id. Invariants:
+ * - Only replicas that have had no contact with a Raft group bootstrap one, and every connected
+ *   voter must agree. A Raft group that continues a copied log needs all voters until a majority
+ *   has that log.
+ * - An id is committed with the first entry written after it was proposed. Followers save the id
+ *   before they receive that entry, so every later leader has it.
  */
 import { type ReplicaIdentity, Standing } from '@ringledger/base'
 import { beginRecovery } from './admission.ts'
@@ -15,8 +16,8 @@ import { majorityOf } from './quorum.ts'
 import type { RaftState } from './state.ts'
 
 /**
- * With fewer voters, they may all be the replaced disks of a minority in a group that has grown
- * since. They listen for that group first.
+ * Fewer voters than this may all be the replaced disks of a minority in a Raft group that was
+ * scaled out since. They first wait for that group to connect.
  */
 const FEW_VOTERS = 3
 const FNV_BASIS = 0xcbf29ce484222325n
@@ -26,7 +27,7 @@ export function isFounding(state: RaftState): boolean {
   return state.identity.standing !== Standing.member && !isRecovering(state.healing)
 }
 
-/** Until its first commit, the log of a restored group may be on one disk only. */
+/** Until its first commit, the log of a restored Raft group may be on one disk only. */
 export function isRestoring({ identity }: RaftState): boolean {
   return identity.restored && !identity.groupCommitted
 }
@@ -50,7 +51,7 @@ export function votesNeeded(state: RaftState): number {
   return state.config.foundingWaitTicks === 0 ? majority : Math.max(majority, linkedVoters(state))
 }
 
-/** Whether a campaign to found a group would be premature. */
+/** Whether a campaign to bootstrap a Raft group would be premature. */
 export function waitsToFound(state: RaftState): boolean {
   if (!isFounding(state)) return false
   const listens = state.voteCount < FEW_VOTERS && !state.identity.restored
@@ -58,7 +59,7 @@ export function waitsToFound(state: RaftState): boolean {
   return votesNeeded(state) > Math.max(majorityOf(state.voteCount), linkedVoters(state))
 }
 
-/** The field of a request for votes that names the group which it would found. */
+/** The field of a vote request that names the Raft group to bootstrap. */
 export function foundingField(state: RaftState): { founds?: string } {
   if (!isFounding(state)) return isRestoring(state) ? { founds: state.identity.groupId } : {}
   return state.identity.diskId === '' ? {} : { founds: proposedId(state) }
@@ -77,7 +78,9 @@ function proposedId(state: RaftState): string {
   return hash.toString(16).padStart(16, '0')
 }
 
-/** This replica votes to found the group `groupId`, which is empty for an older release. */
+/**
+ * This replica votes to bootstrap the Raft group `groupId`, which is empty for an older release.
+ */
 export function becomeFounder(state: RaftState, continuesLog: boolean, groupId = ''): void {
   if (isRecovering(state.healing)) {
     state.healing = null
@@ -90,9 +93,9 @@ export function becomeFounder(state: RaftState, continuesLog: boolean, groupId =
   changeIdentity(state, { standing: Standing.founder, groupId, groupCommitted: false, restored })
 }
 
-/** A recovering replica that holds nothing yet may start again in a group that an operator forced. */
+/** A recovering replica that has no data yet may start over in a forced new Raft group. */
 export function mayJoinRestored(state: RaftState, candidate: NodeId): boolean {
-  // A configuration of the former group would outrank that of the forced one.
+  // A configuration of the former Raft group would outrank that of the forced one.
   const hasConfiguration = state.list.firstPosition !== CONFIGURED
   const isEmpty =
     state.log.lastTerm === NO_TERM && state.identity.groupId === '' && !hasConfiguration
@@ -110,15 +113,16 @@ export function leadGroup(state: RaftState): void {
   if (state.voters.length === 0) commitGroupId(state)
 }
 
-/** Leader of a group without an id: proposes one once every member can save it. */
+/** The leader of a Raft group without an id proposes one once every replica can save it. */
 export function proposeGroupId(state: RaftState): void {
   if (state.identity.groupId !== '' || state.identity.diskId === '') return
   let groupId = ''
   let isEveryoneReady = true
   for (const { id, connected, matchPosition } of state.peers) {
     const theirs = state.identities.get(id)
-    // This replica ran the older release when the id was committed. The chained checksums show that
-    // a peer which has taken an entry of this term has the same log, and is not of another group.
+    // This replica ran the older release when the id was committed. The chained checksums prove
+    // that a peer which accepted an entry of this term has the same log, and so the same Raft
+    // group.
     if (theirs?.groupCommitted === true && matchPosition > state.termStartPosition) {
       changeIdentity(state, { groupId: theirs.groupId, groupCommitted: true })
       return
@@ -139,14 +143,14 @@ export function commitGroupId(state: RaftState): void {
   if (hasUncommittedId(state)) changeIdentity(state, { groupCommitted: true })
 }
 
-/** Takes over the group id of this term's leader. */
+/** Adopts the Raft group id of this term's leader. */
 export function adoptGroupId(state: RaftState, leader: ReplicaIdentity): void {
   const { groupId, groupCommitted, restored } = leader
   const own = state.identity
   if (groupId === '' || (own.groupCommitted && !groupCommitted)) return
   const isKnown = own.groupId === groupId && own.groupCommitted === groupCommitted
   if (isKnown && own.restored === restored) return
-  // This disk took part in founding another group than the one that exists.
+  // This disk helped bootstrap a different Raft group from the existing one.
   if (groupCommitted && own.groupId !== '' && own.groupId !== groupId) beginRecovery(state)
   changeIdentity(state, { groupId, groupCommitted, restored })
 }

@@ -1,12 +1,12 @@
 /**
- * A healing node is one that has lost, or cannot read, entries that it once acknowledged. With its
- * vote, a leader could be elected that lacks an entry which was committed with its help. Until it
- * has everything back, it therefore neither votes nor campaigns, and acknowledges nothing beyond
- * the first damaged entry.
+ * A healing replica has lost, or cannot read, entries that it once acknowledged. Its vote could
+ * elect a leader that is missing an entry committed with its help. Until it has recovered them all,
+ * it therefore neither votes nor campaigns, and acknowledges nothing beyond the first corrupt
+ * entry.
  *
- * Owns the invariant: healing ends only when no entry is damaged and the durable log, equal to a
- * leader's, reaches to where it once ended or holds an entry of a term after `healing.term`. Such
- * an entry is enough because the leaders of those terms were elected without this node, and so had
+ * Invariant: healing ends only when no entry is corrupt and the durable log, matching a leader's,
+ * reaches its former end or contains an entry of a term after `healing.term`. Such an entry is
+ * sufficient because the leaders of those terms were elected without this replica, and so had
  * everything that was committed before.
  */
 import { Standing } from '@ringledger/base'
@@ -16,7 +16,7 @@ import type { Healing } from './messages.ts'
 import type { RaftState } from './state.ts'
 import { Role } from './status.ts'
 
-/** How many election timeouts a stalled leader leaves to the others. */
+/** The number of election timeouts that a stalled leader skips, so that others can win. */
 const YIELDED_TIMEOUTS = 4
 
 /**
@@ -30,7 +30,7 @@ export function onStalled(state: RaftState): void {
   state.timeoutTicks = YIELDED_TIMEOUTS * state.config.electionTicksMax
 }
 
-/** Damaged entries were replaced by intact ones. */
+/** Corrupt entries were replaced with intact ones. */
 export function onRepaired(state: RaftState, soundPosition: number): void {
   if (state.healing === null) return
   state.healing = { ...state.healing, soundPosition }
@@ -39,13 +39,13 @@ export function onRepaired(state: RaftState, soundPosition: number): void {
   tryLeaveHealing(state)
 }
 
-/** The log was cut. Damaged entries beyond the cut no longer matter. */
+/** The log was truncated, which also removes later corrupt entries. */
 export function onTruncatedWhileHealing(state: RaftState, position: number): void {
   if (position < 0 || state.healing === null || state.healing.soundPosition < position) return
   onRepaired(state, Number.POSITIVE_INFINITY)
 }
 
-/** Ends the healing if nothing is missing any more. */
+/** Completes healing if nothing is missing. */
 export function tryLeaveHealing(state: RaftState): void {
   const { healing } = state
   if (healing === null || state.role === Role.halted) return

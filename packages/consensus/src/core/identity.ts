@@ -1,10 +1,10 @@
 /**
- * What replicas know of each other's disk and group. Owns these invariants:
- * - Replicas with different committed group ids exchange nothing.
- * - A leader counts a peer only if that is a member on its present disk.
+ * Tracks the disk and Raft group identities of peers. Invariants:
+ * - Replicas with different committed Raft group ids exchange nothing.
+ * - A leader counts a peer only if the peer's current disk has been admitted.
  *
  * Identities are exchanged when a link opens and announced when they change. A peer of a release
- * without identities has no entry in `state.identities`, and is taken for a member.
+ * without identities has no entry in `state.identities`, and is treated as admitted.
  */
 import { type ReplicaIdentity, Standing, UNKNOWN_LOSS } from '@ringledger/base'
 import type { NodeId } from './config.ts'
@@ -23,7 +23,7 @@ export function identityOf({ identity, healing }: RaftState): ReplicaIdentity {
   return isRecovering(healing) ? { ...identity, standing: Standing.recovering } : identity
 }
 
-/** Saves a change before any later disk work, and tells the peers. */
+/** Saves a change before any later disk work, and announces it to the peers. */
 export function changeIdentity(state: RaftState, change: Partial<ReplicaIdentity>): void {
   state.identity = { ...state.identity, ...change }
   state.effects.identity = state.identity
@@ -38,7 +38,7 @@ export function announceToAll(state: RaftState): void {
 
 export function announce(state: RaftState, to: NodeId, asks: boolean): void {
   if (!state.identities.has(to)) return
-  // A leader gives its group id to its members only.
+  // A leader sends its Raft group id only to replicas in its configuration.
   const leads = state.role === Role.leader && state.peer(to) !== undefined
   const { term, config } = state
   const identity = identityOf(state)
@@ -54,8 +54,8 @@ export function isSettledWith(state: RaftState, id: NodeId): boolean {
   return theirs.groupId === groupId && theirs.groupCommitted === groupCommitted
 }
 
-/** An announcement may be lost, so unsettled peers are asked again. */
-export function askUnsettled(state: RaftState): void {
+/** An announcement may be lost, so unsettled peers are queried again. */
+export function queryUnsettled(state: RaftState): void {
   for (const id of state.peerIds) if (!isSettledWith(state, id)) announce(state, id, true)
 }
 
@@ -66,7 +66,9 @@ export function counts(state: RaftState, id: NodeId): boolean {
   return theirs.standing === Standing.member || theirs.standing === Standing.founder
 }
 
-/** Whether the peer may get entries: whoever has an entry also has the id that its leader had. */
+/**
+ * Whether the peer may receive entries: a replica that has an entry must also have its leader's id.
+ */
 export function hasGroupId(state: RaftState, id: NodeId): boolean {
   const { groupId } = state.identity
   return groupId === '' || (state.identities.get(id)?.groupId ?? groupId) === groupId
@@ -81,7 +83,9 @@ export function identityConflict(
   theirs: ReplicaIdentity | undefined,
 ): string | undefined {
   if (theirs === undefined) {
-    return ours.restored ? 'this group was restored, and the peer runs an older release' : undefined
+    return ours.restored
+      ? 'this Raft group was restored, and the peer runs an older release'
+      : undefined
   }
   if (ours.groupId !== '' && ours.groupId === theirs.groupId) return undefined
   const remedy = 'check the addresses, or start the misplaced replica with an empty store'
@@ -89,12 +93,12 @@ export function identityConflict(
     return `the stores belong to different groups (ids ${ours.groupId} and ${theirs.groupId}): ${remedy}`
   }
   if (excludes(ours, theirs) || excludes(theirs, ours)) {
-    return `one store was restored as a new group, to which the other does not belong: ${remedy}`
+    return `one store was restored as a new Raft group, to which the other does not belong: ${remedy}`
   }
   return undefined
 }
 
-/** Whether `one` is restored, and `other` may belong to the group that it came from. */
+/** Whether `one` is restored, and `other` may belong to the original Raft group. */
 function excludes(one: ReplicaIdentity, other: ReplicaIdentity): boolean {
   if (!one.restored) return false
   // Copies become founders one after another, but a forced store founds nothing with a mere copy.
@@ -102,7 +106,7 @@ function excludes(one: ReplicaIdentity, other: ReplicaIdentity): boolean {
   return other.groupCommitted || other.standing === Standing.member
 }
 
-/** Closes the link to a peer of another group. Returns why, if it is one. */
+/** Closes the link to a peer of another Raft group, and returns the reason if it did. */
 export function rejectIfForeign(state: RaftState, id: NodeId): string | undefined {
   const reason = identityConflict(identityOf(state), state.identities.get(id))
   if (reason === undefined) return undefined
@@ -115,8 +119,8 @@ export function rejectIfForeign(state: RaftState, id: NodeId): string | undefine
 }
 
 /**
- * A handshake has failed. A replica whose group is not where it expects it halts, because it could
- * only serve entries of another log.
+ * A handshake has failed. A replica whose peers belong to another Raft group halts, because it
+ * could only serve entries of another log.
  */
 export function onRejected(state: RaftState, id: NodeId, reason: string): void {
   if (state.peer(id) === undefined || state.links.has(id)) return
@@ -135,7 +139,7 @@ export function isOfThisGroup(state: RaftState, message: PeerMessage): boolean {
   if (theirs.groupId === '' || message.type === 'identity' || message.type === 'appendReply') {
     return true
   }
-  // The peer holds an id that was never committed. It may follow, or found a group with copies.
+  // The peer's id was never committed. It may follow, or bootstrap a Raft group with copies.
   const isFounding = 'founds' in message || message.type === 'preVoteReply'
   return standing === Standing.new && isFounding
 }

@@ -1,4 +1,4 @@
-/** The exports of the pure Raft machine. */
+/** The exports of the pure Raft state machine. */
 export type { HardState, TermSpan } from '@ringledger/protocol'
 export { isLearning } from './admission.ts'
 export { checkConfig, type NodeId, type RaftConfig } from './config.ts'

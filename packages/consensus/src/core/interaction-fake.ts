@@ -1,14 +1,14 @@
 /**
- * Interprets the scripts in `testdata`: a small group in which the script controls everything, and
+ * Interprets the scripts in `testdata`: a Raft group in which the script controls everything, and
  * every message and effect is written to the trace.
  *
  * Commands, one per line. The commands of one block have a common trace.
  *   group 3 [leader=n1] [hold] [preferred=n2] [batch=400] [inflight=1600] [joining=1] [old=n2]
  *           [empty] [wait=40] [unnamed] [legacy=n1]
- *                             starts nodes n0 to n2, connected to each other. Disks sync by
- *                             themselves unless `hold` is given. Comes after `log` and `saved`.
- *                             `joining`: so many nodes more, which belong to no group yet. `old`:
- *                             this one runs a release that knows no changes of members. They
+ *                             starts nodes n0 to n2, connected to each other. Disks sync
+ *                             automatically without `hold`. Comes after `log` and `saved`.
+ *                             `joining`: extra nodes, which are not in the Raft group yet. `old`:
+ *                             this one runs a release without membership changes. They
  *                             are members of the group `g`,
  *                             unless they are `empty` (and found one, by majority after
  *                             `wait` ticks) or `unnamed` (upgraded, without a group id). `legacy`:
@@ -22,7 +22,7 @@
  *   drop [type] [n0>n1]       drops messages on the network (of that type, on that link)
  *   append n0 3 [size]        appends entries and sends them
  *   sync n0 [count]           does work that waits for a disk on `hold`
- *   hold n0 | release n0      the disk of n0 waits for `sync` | syncs by itself again
+ *   hold n0 | release n0      the disk of n0 waits for `sync` | syncs automatically again
  *   cut n0 | heal             the network loses everything from and to n0 | nothing any more
  *   stop n0 | continue n0     SIGSTOP: n0 keeps state and sockets | runs on, and reads what arrived
  *   close n0 n1 | connect     closes the link between two nodes | opens it again; with `old` behind
@@ -32,16 +32,16 @@
  *   backup n0 | restore n0    copies its disk | replaces its disk, while it is down, by that copy
  *   foreign n0 | force n0     while it is down: its store is of group `h` | is forced to a new one
  *   unname n0                 while it is down: its store has no group id, as after an upgrade
- *   identities                what each node says of its disk and its group
+ *   identities                the disk and Raft group ids of each node
  *   wipe n0                   deletes the log files of n0, but not its saved term
  *   damage n0 2               entry 2 on its disk is unreadable, which n0 notices at its next start
  *   lose n0 2                 its disk loses the entries from 2 on, and has a record of that
  *   trim n0 3                 retention deletes its entries before 3
- *   mend n0                   the damaged entry is replaced by a copy from a peer
+ *   mend n0                   the corrupt entry is replaced by a copy from a peer
  *   transfer n0 n1 | read n0 7 | fail n0     pass the local message of that name to n0
  *   full n0 | space n0        the disk of n0 is full | has space again
  *   change n0 add n3          n0 is to add n3 as a learner; also promote n3, remove n3
- *   members                   whom each node takes for the members; learners in brackets
+ *   members                   each node's membership configuration; learners in brackets
  *   status | logs             one line for each node
  */
 
@@ -57,7 +57,7 @@ import {
 import type { Effects } from './effects.ts'
 import { describeIdentity, describeList, describeMessage } from './message-text.ts'
 
-/** No scenario needs more deliveries: the nodes would keep answering each other for ever. */
+/** No scenario needs more deliveries: beyond this, the replicas are in an endless exchange. */
 const MAX_DELIVERIES = 500
 const MAX_WAKE_TICKS = 100
 
@@ -320,7 +320,7 @@ export class Interaction {
 
   #corruption(node: FakeDriver, index: number): void {
     node.damagedAt = node.disk[index]?.position ?? -1
-    assert(node.damagedAt >= 0, 'a damaged entry was there')
+    assert(node.damagedAt >= 0, 'there was a corrupt entry')
   }
 
   #lose(node: FakeDriver, index: number): void {

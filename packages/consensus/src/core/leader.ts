@@ -1,14 +1,14 @@
 /**
  * How a leader replicates and commits entries and keeps its leadership (Raft §5.3, §5.4.2;
- * thesis §6.2). Owns these invariants:
+ * thesis §6.2). Invariants:
  * - It commits only what is durable on a majority, and only up to the end of an entry of its own
  *   term.
  * - It counts itself only with what is durable on its own disk.
  * - It counts no peer on a new disk, for commits, for reads or for keeping its leadership.
- * - Its log only grows while it leads.
+ * - Its log is append-only while it is the leader.
  */
 import { assert } from '@ringledger/base'
-import { admitPeers, noteNewDisk } from './admission.ts'
+import { admitPeers, recordNewDisk } from './admission.ts'
 import type { NodeId } from './config.ts'
 import { commitGroupId, hasUncommittedId, leadGroup, proposeGroupId } from './founding.ts'
 import { announce, counts, hasGroupId, isSettledWith } from './identity.ts'
@@ -28,7 +28,7 @@ export interface AppendPlan {
   readonly to: NodeId
   readonly term: number
   readonly epoch: number
-  /** Where the bytes start. */
+  /** The position at which the bytes start. */
   readonly prevPosition: number
   readonly prevTerm: number
   /** The end of the log when the plan was made, which is the end of an entry. */
@@ -43,7 +43,7 @@ export function becomeLeader(state: RaftState): void {
   state.termStartPosition = state.log.endPosition
   state.transfer = null
   state.preferredElapsed = 0
-  // A list whose entry was cut off, or never came, must not seem to be a change under way.
+  // A configuration whose entry was truncated, or never arrived, is not a change in progress.
   const { committed, latest } = state.lists
   if (state.list !== latest) state.lists = { committed, latest: null }
   for (const progress of state.peers) progress.resetForTerm(state.log.endPosition, state.now)
@@ -53,7 +53,7 @@ export function becomeLeader(state: RaftState): void {
   broadcast(state)
 }
 
-/** A group id and a new disk each wait for a new entry. An idle leader writes one for them. */
+/** A Raft group id and a new disk each wait for a new entry, so an idle leader writes one. */
 export function tickIdentities(state: RaftState): void {
   proposeGroupId(state)
   const idNeedsEntry = hasUncommittedId(state) && state.groupIdPosition === state.log.endPosition
@@ -70,7 +70,7 @@ export function onPeerIdentity(state: RaftState): void {
 
 /**
  * Starts a round of heartbeats. They show that the leader is alive, carry the commit position, and
- * let each peer answer how far it has come.
+ * let each peer report its progress.
  */
 export function broadcast(state: RaftState): void {
   state.heartbeatElapsed = 0
@@ -79,7 +79,7 @@ export function broadcast(state: RaftState): void {
   const isConfigured = state.list.firstPosition === CONFIGURED
   for (const progress of state.peers) {
     if (!progress.connected) continue
-    noteNewDisk(state, progress)
+    recordNewDisk(state, progress)
     if (!isSettledWith(state, progress.id)) announce(state, progress.id, true)
     const lacksList = !isConfigured && !progress.hasList
     if (lacksList && state.readsLists.get(progress.id)) offerLists(state, progress.id)
@@ -110,7 +110,9 @@ function sendEmpty(state: RaftState, progress: Progress): void {
   })
 }
 
-/** The start of a trimmed log lies behind padding, so it is not the end of an entry for others. */
+/**
+ * A trimmed log starts after padding, so for other replicas its start is not the end of an entry.
+ */
 function commitToSend({ commitPosition, log }: RaftState): number {
   return commitPosition > log.firstPosition ? commitPosition : 0
 }
@@ -141,9 +143,10 @@ export function flushCommit(state: RaftState): void {
 }
 
 /**
- * Up to where a peer may get entries: up to the newest list of members until it has that. Without
- * any list it gets none. A node that starts with a log and no list goes by its configuration, in
- * which one that has joined may be the only member.
+ * The limit of the entries that a peer may receive: the start of the latest membership
+ * configuration, until the peer has saved it. A peer without any configuration receives none: a
+ * replica that starts with a log but no configuration uses its settings, in which a joined replica
+ * may be the only one.
  */
 function limitFor(state: RaftState, progress: Progress): number {
   if (!hasGroupId(state, progress.id)) return 0
@@ -152,12 +155,15 @@ function limitFor(state: RaftState, progress: Progress): number {
   return progress.hasAnyList ? firstPosition : 0
 }
 
-/** The peer whose answer this leader waits for; undefined if it leads that term no more. */
-function whoResponses(state: RaftState, message: AppendReply | MembersSaved): Progress | undefined {
+/** The progress of the responding peer; undefined if this replica no longer leads that term. */
+function responderProgress(
+  state: RaftState,
+  message: AppendReply | MembersSaved,
+): Progress | undefined {
   if (message.term > state.term) {
     state.becomeFollower(message.term, null, `${message.from} is in term ${message.term}`)
-    // This log is as complete as any. The others grant their votes at once, because their own
-    // leader asks.
+    // This log is as complete as any. The others vote immediately, because their own leader is the
+    // candidate.
     state.setRetryTimer()
     return undefined
   }
@@ -166,9 +172,9 @@ function whoResponses(state: RaftState, message: AppendReply | MembersSaved): Pr
     : undefined
 }
 
-/** A peer has saved a list of members: it may get more entries. */
+/** A peer has saved a membership configuration, so it may receive more entries. */
 export function onMembersSaved(state: RaftState, message: MembersSaved): void {
-  const progress = whoResponses(state, message)
+  const progress = responderProgress(state, message)
   if (progress === undefined) return
   const { firstPosition, term } = state.list
   progress.hasAnyList = true
@@ -248,7 +254,7 @@ export function onAppended(state: RaftState, endPosition: number, lastIndex: num
 }
 
 export function onAppendReply(state: RaftState, message: AppendReply): void {
-  const progress = whoResponses(state, message)
+  const progress = responderProgress(state, message)
   if (progress === undefined) return
   const end = state.log.endPosition
   if (message.matchPosition > end || (message.accepted && message.endPosition > end)) return
@@ -320,8 +326,8 @@ function onRejected(state: RaftState, progress: Progress, message: AppendReply):
 }
 
 /**
- * Where the logs may agree. It steps back by whole terms, so that the number of questions depends
- * on the number of terms and not of entries.
+ * Finds a position at which the logs may match. It steps back by whole terms, so that the number of
+ * probes depends on the number of terms instead of entries.
  */
 function backOff(state: RaftState, progress: Progress, message: AppendReply): number {
   const { conflictTerm, endPosition: hint } = message
@@ -335,7 +341,7 @@ function backOff(state: RaftState, progress: Progress, message: AppendReply): nu
   return log.termAt(position) === conflictTerm ? position : Math.min(position, hint)
 }
 
-/** What is durable on a majority if this node's own disk is at `ownPosition`. */
+/** The position that is durable on a majority if this replica's own disk is at `ownPosition`. */
 export function reachedIf(state: RaftState, ownPosition: number): number {
   const { scratch, voters } = state
   scratch[voters.length] = ownPosition
@@ -377,8 +383,11 @@ export function onReadIndex(state: RaftState, id: number): void {
   if (state.reads.wantsRound) broadcast(state)
 }
 
-/** Whether a majority, including this node, was heard within the longest election timeout. */
-export function hearsMajority(state: RaftState): boolean {
+/**
+ * CheckQuorum: whether a majority, including this replica, responded within the longest election
+ * timeout.
+ */
+export function hasActiveQuorum(state: RaftState): boolean {
   let heard = 1
   for (const progress of state.voters) {
     const isRecent = state.now - progress.heardTick <= state.config.electionTicksMax

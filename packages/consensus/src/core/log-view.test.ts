@@ -90,7 +90,7 @@ test('the term at the end of every entry is known', () => {
     [100, 200, 300, 500].map((position) => view.spanStart(position)),
     [0, 0, 200, 400],
   )
-  assert.throws(() => view.termAt(501), /not yet there/)
+  assert.throws(() => view.termAt(501), /beyond the end of the log/)
 })
 
 test('the newer last term wins, then the longer log', () => {
@@ -107,7 +107,7 @@ test('after trimming, the terms of the kept entries are still known', () => {
   assert.equal(view.termAt(300), 3)
   assert.equal(view.termAt(400), 3)
   assert.equal(view.spans.length, 2)
-  assert.throws(() => view.termAt(299), /dropped/)
+  assert.throws(() => view.termAt(299), /trimmed/)
   view.trim(500, 5)
   assert.equal(view.lastTerm, 7)
 })

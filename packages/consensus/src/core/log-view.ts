@@ -1,14 +1,14 @@
 /**
- * The log as Raft needs it: not the bytes, only the term of each position. Owns these invariants:
- * - Spans ascend in term, position and index, without gaps; the last one reaches to `endPosition`.
- * - If two logs have an entry of the same term that ends at the same position, they are equal up to
- *   there.
+ * Raft's view of the log: the term of each position, without the bytes. Invariants:
+ * - Spans ascend in term, position and index, without gaps; the last one reaches `endPosition`.
+ * - Log matching: if two logs have an entry of the same term that ends at the same position, they
+ *   are equal up to there.
  */
 import { assert } from '@ringledger/base'
 import type { LogTail, TermSpan } from '@ringledger/protocol'
 import { NO_TERM } from './messages.ts'
 
-/** Where two logs start to differ, and the index of the last entry before that. */
+/** The position at which two logs diverge, and the index of the last entry before it. */
 export interface Conflict {
   readonly position: number
   readonly lastIndex: number
@@ -83,12 +83,15 @@ export class LogView {
 
   /** The term of the entry that ends at `position`; `NO_TERM` at the start of the kept log. */
   termAt(position: number): number {
-    assert(position >= this.#firstPosition, 'asked for the term of a dropped entry')
-    assert(position <= this.#endPosition, 'asked for the term of an entry not yet there')
+    assert(position >= this.#firstPosition, 'requested the term of a trimmed entry')
+    assert(
+      position <= this.#endPosition,
+      'requested the term of an entry beyond the end of the log',
+    )
     return this.#spans[this.#spanNumber(position - 1)]?.term ?? NO_TERM
   }
 
-  /** Where the span with the byte before `position` starts. */
+  /** The start of the span that contains the byte before `position`. */
   spanStart(position: number): number {
     const span = this.#spans[this.#spanNumber(position - 1)]
     return span === undefined ? this.#firstPosition : span.firstPosition
@@ -130,25 +133,22 @@ export class LogView {
     this.#lastIndex = lastIndex
   }
 
-  /**
-   * Whether entries with these spans, as far as they lie beyond the end of this log, continue it
-   * without a gap.
-   */
+  /** Whether the part of these spans beyond the end of this log continues it without a gap. */
   continues(spans: readonly TermSpan[], lastIndex: number): boolean {
     if (lastIndex <= this.#lastIndex) return false
     let at = spans.length - 1
     while (at > 0 && (spans[at] as TermSpan).firstPosition > this.#endPosition) at--
     const span = spans[at]
     if (span === undefined || span.firstPosition > this.#endPosition) return false
-    // A log that was started empty at a later position does not know the terms before that: the
-    // span may have started there.
+    // A log that was reset to a later position has no earlier terms, so the span may have started
+    // there.
     if (this.#spans.length === 0) return span.firstIndex <= this.#lastIndex + 1
     if (span.term === this.lastTerm) return span.firstIndex <= this.#lastIndex + 1
     const joins = span.firstPosition === this.#endPosition && span.term > this.lastTerm
     return joins && span.firstIndex === this.#lastIndex + 1
   }
 
-  /** Appends that part of a range with these spans which lies beyond the end of this log. */
+  /** Appends the part of these spans that is beyond the end of this log. */
   extendBySpans(spans: readonly TermSpan[], endPosition: number, lastIndex: number): void {
     for (let at = 0; at < spans.length; at++) {
       const next = spans[at + 1]
@@ -161,8 +161,8 @@ export class LogView {
   }
 
   /**
-   * Where this log starts to differ from a range [from, to) with these spans, or undefined if they
-   * agree as far as both reach. They must agree at `from`.
+   * The point at which this log diverges from a range [from, to) with these spans; undefined if
+   * they match where they overlap. They must match at `from`.
    */
   findConflict(spans: readonly TermSpan[], from: number, to: number): Conflict | undefined {
     const stop = Math.min(to, this.#endPosition)

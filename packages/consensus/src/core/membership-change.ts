@@ -1,10 +1,10 @@
 /**
- * How a leader changes the members (thesis §4, with the correction of 2015). Owns these invariants:
- * - One change at a time, and each adds or removes at most one vote, so that any majority before it
- *   and any majority after it share a member.
- * - None begins before the leader has committed an entry of its own term. Otherwise two leaders
- *   could each make a change that the other does not know.
- * - A leader always belongs to the members that it counts: it never removes itself.
+ * Single-server membership changes (thesis §4, with the correction of 2015). Invariants:
+ * - One change at a time, each adding or removing at most one voter, so that the majorities before
+ *   and after it intersect.
+ * - No change begins before the leader has committed an entry of its own term. Otherwise two
+ *   leaders could each make a change unknown to the other.
+ * - A leader is always in its own configuration: it never removes itself.
  */
 import type { Member } from '@ringledger/protocol'
 import type { NodeId } from './config.ts'
@@ -39,13 +39,14 @@ function membersAfter({ list }: RaftState, change: MembershipChange): Member[] {
 }
 
 function rejectionOf(state: RaftState, change: MembershipChange): string {
-  if (state.role !== Role.leader) return 'this node does not lead'
-  if (state.transfer !== null) return `leadership is being handed over to ${state.transfer.target}`
+  if (state.role !== Role.leader) return 'this replica is not the leader'
+  if (state.transfer !== null) return `leadership is being transferred to ${state.transfer.target}`
   if (state.commitPosition <= state.termStartPosition) {
     return 'this leader has not committed an entry of its own term yet'
   }
-  if (state.lists.latest !== null) return 'another change is under way'
-  // A member that is away does not hinder: it gets no entry before it has saved the list.
+  if (state.lists.latest !== null) return 'another membership change is in progress'
+  // A disconnected replica is no obstacle: it receives no entry before it has saved the
+  // configuration.
   const unable = state.peerIds.find((id) => id !== change.id && state.readsLists.get(id) === false)
   if (unable !== undefined && state.list.firstPosition === CONFIGURED) {
     return `${unable} runs an older release: upgrade it first`
@@ -58,27 +59,27 @@ function rejectionOfMember(state: RaftState, change: MembershipChange): string {
   const { selfId } = state.config
   const progress = state.peer(id)
   if (kind === 'add') {
-    if (id === '') return 'a member needs a name'
-    if (id === selfId || progress !== undefined) return `${id} is a member already`
+    if (id === '') return 'the replica id must not be empty'
+    if (id === selfId || progress !== undefined) return `${id} is already a replica`
     if (canBeSaved(membersAfter(state, change))) return ''
-    return 'the names and addresses of all members are too long, or have odd characters'
+    return "the replicas' ids and addresses are too long in total, or contain invalid characters"
   }
-  if (kind === 'remove' && id === selfId) return `${id} leads: hand leadership over first`
-  if (progress === undefined) return `${id} is not a member`
+  if (kind === 'remove' && id === selfId) return `${id} is the leader: transfer leadership first`
+  if (progress === undefined) return `${id} is not a replica of the Raft group`
   if (kind === 'remove') return state.voters.includes(progress) ? rejectionOfLoss(state, id) : ''
-  if (state.voters.includes(progress)) return `${id} has a vote already`
+  if (state.voters.includes(progress)) return `${id} is already a voter`
   if (hasCaughtUp(state, progress)) return ''
   const behindBytes = state.log.endPosition - progress.matchPosition
-  return `${id} has not caught up: ${behindBytes} bytes are missing there`
+  return `${id} has not caught up: it is ${behindBytes} bytes behind`
 }
 
-/** Whether the voters without `id` have a majority that could go on at once. */
+/** Why `id` cannot be removed: the remaining voters need a majority that has caught up. */
 function rejectionOfLoss(state: RaftState, id: NodeId): string {
   const others = state.voters.filter((voter) => voter.id !== id)
   const ready = 1 + others.filter((voter) => hasCaughtUp(state, voter)).length
   const count = others.length + 1
   if (ready >= majorityOf(count)) return ''
-  return `without ${id}, only ${ready} of ${count} members with a vote would have caught up`
+  return `without ${id}, only ${ready} of ${count} voters would be caught up`
 }
 
 function hasCaughtUp(state: RaftState, progress: Progress): boolean {

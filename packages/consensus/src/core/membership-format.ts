@@ -1,16 +1,19 @@
-/** Checks lists of members, from peers and before a change. A list that passes can be saved. */
+/**
+ * Validates membership configurations, from peers and before a change. Invariant: a valid
+ * configuration can be saved.
+ */
 import type { Member, Membership, Memberships } from '@ringledger/protocol'
 
 /** The longest list, as JSON in UTF-8. Two of them fit into one record on disk. */
 const MAX_LIST_BYTES = 1900
-/** What JSON needs for a list, and for a member, besides their texts. */
+/** The JSON overhead of a configuration and of a replica, besides their strings. */
 const LIST_BYTES = 80
 const MEMBER_BYTES = 40
 
 /** JSON has these characters as they are. */
 const PLAIN_TEXT = /^[^"\\\p{C}]*$/u
 
-/** Whether the members' names and addresses are short and plain enough to be saved. */
+/** Whether the replicas' ids and addresses are short and plain enough to be saved. */
 export function canBeSaved(members: readonly Member[]): boolean {
   let sizeBytes = LIST_BYTES
   for (const { id, address } of members) {

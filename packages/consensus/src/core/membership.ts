@@ -1,10 +1,11 @@
 /**
- * Who belongs to the group, and from where in the log on. Owns these invariants:
- * - A list of members counts from the moment its entry is in the log. If that entry is cut off, the
- *   list before it counts again.
- * - A list is handed out to be saved before its entry, so that no log on disk has an entry whose
- *   list is lost.
- * - A list that is committed may count early: without its entry, no majority of it elects a node.
+ * The membership configurations ("lists") and the log positions from which they apply. Invariants:
+ * - A configuration takes effect as soon as its entry is in the log. If that entry is truncated,
+ *   the previous configuration applies again.
+ * - A configuration is saved before its entry, so that no log on disk has an entry whose
+ *   configuration is lost.
+ * - A committed configuration may apply early: none of its majorities elects a replica that is
+ *   missing its entry.
  */
 import type { Member, Membership, Memberships } from '@ringledger/protocol'
 import type { CheckedConfig, NodeId } from './config.ts'
@@ -16,7 +17,7 @@ import { Role } from './status.ts'
 /** The position of the list in the configuration, which is older than every change. */
 export const CONFIGURED = -1
 
-/** The part of a node's state that is about its members. */
+/** The membership part of a replica's state. */
 export interface MemberState {
   readonly config: CheckedConfig
   readonly log: LogView
@@ -28,7 +29,7 @@ export interface MemberState {
   lists: Memberships
   /** The list that counts now. The fields up to `scratch` follow from it. */
   list: Membership
-  /** The other members. */
+  /** The other replicas. */
   peers: readonly Progress[]
   peerIds: readonly NodeId[]
   /** Those of them that have a vote. */
@@ -39,9 +40,9 @@ export interface MemberState {
   scratch: Float64Array
   /** Also those that left: a plan that was made for one must stay void when it is added again. */
   readonly everyone: Map<NodeId, Progress>
-  /** The nodes that are connected, members or not. */
+  /** The connected replicas, whether or not they are in the configuration. */
   readonly links: Set<NodeId>
-  /** For each node, whether it understood lists of members when it was last connected. */
+  /** For each replica, whether it supported membership changes when it was last connected. */
   readonly readsLists: Map<NodeId, boolean>
   /** Leader: the change that was begun and is not committed yet. */
   readonly change: MembershipChange | null
@@ -51,7 +52,9 @@ export interface MemberState {
   endChange(done: boolean, reason: string): void
 }
 
-/** The members that the configuration names. A node that is to join waits for a list with it. */
+/**
+ * The initial configuration, from the settings. A joining replica waits for one that includes it.
+ */
 export function configuredList(config: CheckedConfig): Membership {
   const { selfId, peerIds, addresses, joins } = config
   const ids = joins ? [] : [selfId, ...peerIds].sort()
@@ -78,7 +81,7 @@ export function applyLists(state: MemberState): boolean {
   return true
 }
 
-/** What the node knows of members that stay is kept. */
+/** The progress of the remaining replicas is preserved. */
 export function useList(state: MemberState, list: Membership): void {
   const { selfId } = state.config
   const isVoter = new Map(list.members.map(({ id, votes }) => [id, votes]))
@@ -112,11 +115,11 @@ export function commitLists(state: MemberState): void {
   // Before retention deletes the entry of the list, it must be known on disk as committed.
   state.persist()
   if (state.role !== Role.leader) return
-  for (const { id } of committed.members) tellRemoved(state, id)
+  for (const { id } of committed.members) notifyRemoved(state, id)
   if (state.change !== null) state.endChange(true, 'committed')
 }
 
-/** A leader gives its lists to a member that does not have the newest one yet. */
+/** A leader sends its configurations to a replica that does not have the latest one yet. */
 export function offerLists(state: MemberState, to: NodeId): void {
   const { committed, latest } = state.lists
   const { round, term, config } = state
@@ -124,8 +127,8 @@ export function offerLists(state: MemberState, to: NodeId): void {
 }
 
 /**
- * Takes over the lists of the leader. Returns whether this node has its newest one now. It has not
- * while its own log still has the entry of another one, which the leader will cut off.
+ * Adopts the leader's configurations, and returns whether this replica now has the latest one. It
+ * does not while its log has the entry of a conflicting one, which the leader will truncate.
  */
 export function takeLists(state: MemberState, message: Memberships): boolean {
   let { committed, latest } = state.lists
@@ -144,8 +147,8 @@ export function takeLists(state: MemberState, message: Memberships): boolean {
   return isKnown || isFree
 }
 
-/** Tells a node that it is no member any more, if that is committed. */
-export function tellRemoved(state: MemberState, id: NodeId): void {
+/** Notifies a replica of its removal, if that is committed. */
+export function notifyRemoved(state: MemberState, id: NodeId): void {
   const { committed } = state.lists
   if (committed.firstPosition === CONFIGURED) return
   if (!state.links.has(id) || !state.readsLists.get(id)) return

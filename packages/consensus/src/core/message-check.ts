@@ -1,6 +1,6 @@
 /**
- * Checks that a value decoded from a peer's bytes is a message of this protocol. The machine
- * compares and adds its fields, so nothing may reach it unchecked.
+ * Validates that a value decoded from a peer's bytes is a message of this protocol. The state
+ * machine compares and adds its fields, so nothing may reach it unvalidated.
  */
 import { isIdentifier, isReplicaIdentity } from '@ringledger/base'
 import { isMembership, isMemberships } from './membership-format.ts'

@@ -15,7 +15,7 @@ export function describeMessage(message: PeerMessage): string {
     }
     case 'preVoteReply':
     case 'voteReply':
-      return `${head} ${message.granted ? 'granted' : `refused: ${message.reason}`}${message.learns ? ', learns' : ''}`
+      return `${head} ${message.granted ? 'granted' : `rejected: ${message.reason}`}${message.learns ? ', learns' : ''}`
     case 'append': {
       const range = `${message.prevTerm}@${message.prevPosition}..${message.endPosition}`
       return `${head} ${range} commit=${message.commitPosition} round=${message.round}`
@@ -26,7 +26,7 @@ export function describeMessage(message: PeerMessage): string {
       const { accepted, matchPosition, endPosition, conflictTerm, diskFull } = message
       const round = `round=${message.round}${diskFull ? ' full' : ''}`
       if (accepted) return `${head} match=${matchPosition} end=${endPosition} ${round}`
-      return `${head} refused, look at ${conflictTerm}@${endPosition} ${round}`
+      return `${head} rejected, probe at ${conflictTerm}@${endPosition} ${round}`
     }
     case 'timeoutNow':
       return head
@@ -49,14 +49,14 @@ function describeFounding({ founds }: { readonly founds?: string }): string {
   return founds === undefined ? '' : ` founds=${founds}`
 }
 
-/** An uncommitted group id is followed by a question mark. */
+/** An uncommitted Raft group id is followed by a question mark. */
 export function describeIdentity(identity: ReplicaIdentity): string {
   const { diskId, standing, groupId, groupCommitted, restored } = identity
   const group = groupId === '' ? '-' : `${groupId}${groupCommitted ? '' : '?'}`
   return `${standing} disk=${diskId} group=${group}${restored ? ' restored' : ''}`
 }
 
-/** The members with the beginning of their list. Learners stand in brackets. */
+/** The replicas and the start of their configuration. Learners are in brackets. */
 export function describeList({ firstPosition, term, members }: Membership): string {
   const names = members.map(({ id, votes }) => (votes ? id : `(${id})`))
   return `${names.join(' ')} from ${term}@${firstPosition}`

@@ -1,6 +1,6 @@
 /**
- * The messages that the machine receives, from peers and from its driver. Owns the invariant:
- * `term` in a message between peers is always the sender's own current term.
+ * The messages that the state machine receives, from peers and from its driver. Invariant: `term`
+ * in a message between peers is always the sender's current term.
  */
 import type { ReplicaIdentity } from '@ringledger/base'
 import type { LogTail, Membership, Memberships, TermSpan } from '@ringledger/protocol'
@@ -9,7 +9,7 @@ import type { NodeId } from './config.ts'
 /** The term where there is no entry. It is below every real term (Apache's terms start at 0). */
 export const NO_TERM = -1
 
-/** What the machine starts with: the log on disk, and what is known about it. */
+/** The initial state of the state machine: the log on disk and its metadata. */
 export interface RecoveredLog extends LogTail {
   /**
    * A position that is known to be committed, from a checkpoint. Lowered to `endPosition` if it is
@@ -18,31 +18,33 @@ export interface RecoveredLog extends LogTail {
   readonly commitPosition?: number
   /** Set if the node must not take part in decisions yet: see healing.ts. */
   readonly healing?: Healing
-  /** Absent: the driver saves no identity, and the machine works without disk and group ids. */
+  /**
+   * If absent, the driver saves no identity, and the state machine runs without disk and group ids.
+   */
   readonly identity?: ReplicaIdentity
 }
 
-/** What this node has to recover before it votes again. */
+/** The data that this replica must recover before it votes again. */
 export interface Healing {
   /**
-   * Where the last entry before the first damaged one ends; Infinity if none is damaged. The node
+   * The end of the last entry before the first corrupt one; Infinity if there is none. The replica
    * acknowledges nothing beyond it.
    */
   readonly soundPosition: number
   /**
-   * Where the log once ended, if its end was lost: entries up to there may have been acknowledged.
-   * 0 if nothing is missing at the end.
+   * The former end of the log, if its tail was lost: entries up to there may have been
+   * acknowledged. 0 if the tail is intact.
    */
   readonly untilPosition: number
   /** The saved term at the time of the loss. Both are unknown on a new disk: see admission.ts. */
   readonly term: number
 }
 
-/** Why a vote or pre-vote was refused. */
+/** Why a vote or pre-vote was rejected. */
 export const VoteRefusal = {
   /** The vote was granted. */
   none: 'none',
-  /** The voter leads, or hears a leader. */
+  /** The voter is the leader, or is in contact with one. */
   leaderAlive: 'leaderAlive',
   /** The candidate's log lacks entries that the voter has. */
   logBehind: 'logBehind',
@@ -67,7 +69,7 @@ export interface PreVote extends Addressed {
   readonly nextTerm: number
   readonly lastTerm: number
   readonly endPosition: number
-  /** A random number that decides between two equal candidates, so that only one goes on. */
+  /** A random tie-breaker between two equal candidates, so that only one continues. */
   readonly priority: number
   /** The sender's time in ticks. The reply returns it. */
   readonly askedTick: number
@@ -90,9 +92,9 @@ export interface Vote extends Addressed {
   readonly type: 'vote'
   readonly lastTerm: number
   readonly endPosition: number
-  /** The leader has asked for this election. Voters must not refuse because the leader is alive. */
+  /** The leader requested this election. Voters must not reject it because the leader is alive. */
   readonly transfer: boolean
-  /** The sender knows no group, and wants to found one with this id. */
+  /** The sender belongs to no Raft group, and wants to bootstrap one with this id. */
   readonly founds?: string
 }
 
@@ -124,9 +126,9 @@ export interface Append extends Addressed {
 }
 
 /**
- * "You lack entries that my log no longer has: drop your log and start an empty one at
- * `firstPosition`. Everything before is committed." The answer is an AppendReply. Until it comes,
- * this message takes the place of the heartbeat.
+ * "You are missing entries that my log no longer has: discard your log and start an empty one at
+ * `firstPosition`. Everything before is committed." The response is an AppendReply. Until it
+ * arrives, this message replaces the heartbeat.
  */
 export interface Install extends Addressed {
   readonly type: 'install'
@@ -146,14 +148,11 @@ export interface AppendReply extends Addressed {
    */
   readonly matchPosition: number
   /**
-   * If accepted: up to here the log equals the leader's, durable or not. If refused: the position
-   * at which the leader should compare next.
+   * If accepted: the log matches the leader's up to here, durable or not. If rejected: the position
+   * that the leader should probe next.
    */
   readonly endPosition: number
-  /**
-   * If refused because of a wrong term at `prevPosition`: the term found there. Otherwise
-   * `NO_TERM`.
-   */
+  /** If rejected for a wrong term at `prevPosition`: the term found there. Otherwise `NO_TERM`. */
   readonly conflictTerm: number
   readonly round: number
   /** The sender's disk is full: it may fall behind, and should not become leader. */
@@ -166,9 +165,8 @@ export interface TimeoutNow extends Addressed {
 }
 
 /**
- * The leader's lists of members. A peer gets the entry with which a list begins, and all later
- * ones, only after it has answered that it has the list. Never sent while the members have not
- * changed.
+ * The leader's membership configurations. A peer receives a configuration's entry, and all later
+ * ones, only after it has acknowledged the configuration. Not sent until membership has changed.
  */
 export interface Members extends Addressed, Memberships {
   readonly type: 'members'
@@ -182,25 +180,23 @@ export interface MembersSaved extends Addressed {
   readonly listTerm: number
 }
 
-/**
- * "You are no member any more." From any member, also to a node that comes back with its old disk.
- */
+/** "You were removed." Sent by any replica, including to one that returns with its old disk. */
 export interface Removed extends Addressed {
   readonly type: 'removed'
   readonly committed: Membership
 }
 
-/** The sender's identity has changed, or was asked for. */
+/** The sender's identity has changed, or was requested. */
 export interface Identity extends Addressed {
   readonly type: 'identity'
   readonly identity: ReplicaIdentity
-  /** The sender leads the receiver in `term`, so its group id is to be adopted. */
+  /** The sender is the receiver's leader in `term`, so its Raft group id must be adopted. */
   readonly leads: boolean
   /** The receiver is to respond with its own. */
   readonly asks: boolean
 }
 
-/** "Disk `diskId` is a member once it holds everything before `untilPosition`." */
+/** "Disk `diskId` is admitted once it has everything before `untilPosition`." */
 export interface Admit extends Addressed {
   readonly type: 'admit'
   readonly diskId: string
@@ -231,7 +227,7 @@ export type MembershipChange =
   | { readonly kind: 'promote'; readonly id: NodeId }
   | { readonly kind: 'remove'; readonly id: NodeId }
 
-/** What the node's own driver reports. */
+/** The messages from the replica's own driver. */
 export type LocalMessage =
   /**
    * Everything before `position` (the end of an entry) is synced. It only grows, except after a
@@ -244,11 +240,11 @@ export type LocalMessage =
   | { readonly type: 'truncated' }
   /** The leader's driver has appended entries of the current term; the log now ends here. */
   | { readonly type: 'appended'; readonly endPosition: number; readonly lastIndex: number }
-  /** There is a new connection to the peer. Whatever was on its way before is lost. */
+  /** There is a new connection to the peer. Messages in flight on the previous one are lost. */
   | {
       readonly type: 'peerConnected'
       readonly id: NodeId
-      /** Whether it understands lists of members. Nodes of older releases do not. */
+      /** Whether it supports membership changes. Older releases do not. */
       readonly readsLists?: boolean
       /** Absent if it runs a release without identities. */
       readonly identity?: ReplicaIdentity | undefined
@@ -256,21 +252,21 @@ export type LocalMessage =
   /** A connection was rejected because of `identityConflict`. */
   | { readonly type: 'peerRejected'; readonly id: NodeId; readonly reason: string }
   | { readonly type: 'peerDisconnected'; readonly id: NodeId }
-  /** Hand leadership to `target`. The `transferEnded` effect is the answer. */
+  /** Transfer leadership to `target`. Completes with the `transferEnded` effect. */
   | { readonly type: 'transfer'; readonly target: NodeId }
-  /** Change the members. The `changeEnded` effect is the answer. */
+  /** Change the membership. Completes with the `changeEnded` effect. */
   | { readonly type: 'changeMembers'; readonly change: MembershipChange }
-  /** Ask for a linearizable read. A `reads` effect with the same id is the answer. */
+  /** Request a linearizable read. Completes with a `reads` effect with the same id. */
   | { readonly type: 'readIndex'; readonly id: number }
   /** Retention has deleted everything before `firstPosition`, the start of a committed entry. */
   | { readonly type: 'trimmed'; readonly firstPosition: number; readonly firstIndex: number }
-  /** Damaged entries were replaced. For `soundPosition` see `Healing`. */
+  /** Corrupt entries were replaced. For `soundPosition`, see `Healing`. */
   | { readonly type: 'mended'; readonly soundPosition: number }
   /** Leader: nothing is committed, because followers need an entry that is corrupt here. */
   | { readonly type: 'stalled' }
   /** The disk has no space for more of the log (true), or has some again (false). */
   | { readonly type: 'diskFull'; readonly full: boolean }
-  /** A write or sync has failed: this node must never answer again. */
+  /** A write or sync has failed: this replica must never respond again. */
   | { readonly type: 'storageFailed'; readonly reason: string }
 
 export type Message = PeerMessage | LocalMessage

@@ -1,7 +1,7 @@
 /**
- * What a leader knows about one peer. Owns these invariants:
- * - Everything before `matchPosition` is durable at the peer and equal to this node's log.
- * - `matchPosition <= nextPosition <= end of this node's log`.
+ * The leader's replication progress for one peer. Invariants:
+ * - Everything before `matchPosition` is durable at the peer and matches the leader's log.
+ * - `matchPosition <= nextPosition <= end of the leader's log`.
  */
 import type { NodeId } from './config.ts'
 
@@ -19,7 +19,7 @@ export const ProgressState = {
    * for leadership.
    */
   catchUp: 'catchUp',
-  /** The peer needs entries that retention has deleted here. It is told to start an empty log. */
+  /** The peer needs entries that retention has deleted here, so it must reset its log. */
   behindLogStart: 'behindLogStart',
 } as const
 export type ProgressState = (typeof ProgressState)[keyof typeof ProgressState]
@@ -36,20 +36,20 @@ export class Progress {
   /** The highest round that the peer returned. */
   ackedRound = -1
   /**
-   * The round in which `nextPosition` was last moved back. Refusals of earlier rounds are outdated.
+   * The round in which `nextPosition` was last moved back. Rejections of earlier rounds are stale.
    */
   probeRound = 0
   /** Whether the peer's disk was full at its last reply. */
   diskFull = false
   /** The tick of the peer's last reply. */
   heardTick = 0
-  /**
-   * Whether the peer has said, in this term and connection, that it has the newest list of members.
-   */
+  /** Whether the peer has acknowledged the latest configuration in this term and connection. */
   hasList = false
   /** The same for any list. */
   hasAnyList = false
-  /** Where the log ended when the peer's new disk was met; -1 for a member: see admission.ts. */
+  /**
+   * The end of the log at first contact with the peer's new disk; -1 once admitted (admission.ts).
+   */
   admitAfterPosition = -1
   /** Increases with every reset. Plans made before that are void. */
   epoch = 0

@@ -1,7 +1,7 @@
 /**
- * For how many ticks a node may rest when nothing happens but heartbeats and their answers. Owns
- * the invariant: an election, and everything else that has a deadline, is decided in ticks that
- * come one by one.
+ * Computes for how many ticks a replica may quiesce while there are only heartbeats and their
+ * responses. Invariant: elections and all other deadlines are decided in ticks that are delivered
+ * individually.
  */
 import { isSettledWith } from './identity.ts'
 import { majorityOf } from './quorum.ts'
@@ -21,17 +21,17 @@ export function idleTicks(state: RaftState): number {
     !state.diskFull &&
     state.peerIds.every((id) => isSettledWith(state, id))
   if (!isSettled) return 0
-  if (state.role === Role.leader) return leaderRestTicks(state)
+  if (state.role === Role.leader) return leaderIdleTicks(state)
   const { electionTicksMin } = state.config
   const isFollowing = state.role === Role.follower && state.leaderId !== null
-  // Half of the time in which the leader must be heard is left for ticks that come one by one.
+  // Half of the election timeout is reserved for individually delivered ticks.
   return isFollowing && state.elapsedTicks <= electionTicksMin / 4
     ? Math.floor(electionTicksMin / 2)
     : 0
 }
 
 /** From one heartbeat to the next. */
-function leaderRestTicks(state: RaftState): number {
+function leaderIdleTicks(state: RaftState): number {
   const { peers, config, voters } = state
   if (state.transfer !== null || state.commitPosition < state.log.endPosition) return 0
   if (peers.length === 0) return ALONE_TICKS

@@ -1,4 +1,4 @@
-/** Computing majorities. Owns the invariant: any two majorities share a member. */
+/** Quorum arithmetic. Invariant: any two majorities intersect. */
 import { assert } from '@ringledger/base'
 
 export function majorityOf(memberCount: number): number {
@@ -10,7 +10,7 @@ export function majorityOf(memberCount: number): number {
  * always use the same array.
  */
 export function majorityReached(values: Float64Array): number {
-  assert(values.length > 0, 'a group has at least one member')
+  assert(values.length > 0, 'a Raft group has at least one replica')
   values.sort()
   return values[values.length - majorityOf(values.length)] as number
 }
@@ -19,9 +19,9 @@ export function majorityReached(values: Float64Array): number {
 export const Tally = {
   /** A majority has granted its votes. */
   won: 'won',
-  /** So many members have refused that a majority is no longer possible. */
+  /** So many voters have rejected the candidate that a majority is impossible. */
   lost: 'lost',
-  /** More answers are needed. */
+  /** More responses are needed. */
   open: 'open',
 } as const
 export type Tally = (typeof Tally)[keyof typeof Tally]
@@ -32,7 +32,7 @@ export const VoteResponse = {
 } as const
 export type VoteResponse = (typeof VoteResponse)[keyof typeof VoteResponse]
 
-/** The state of an election in a group of `memberCount` after the answers so far. */
+/** The state of an election among `memberCount` voters after the responses so far. */
 export function tally(
   responses: Iterable<VoteResponse>,
   memberCount: number,

@@ -1,7 +1,7 @@
 /**
- * The Raft machine: messages and ticks in, effects out. It uses no clock, disk or socket, so the
- * same code runs in the simulator. effects.ts describes how to drive it. Owns the invariant: after
- * every call the state satisfies the invariants of state.ts.
+ * The Raft state machine: messages and ticks in, effects out. It uses no clock, disk or socket, so
+ * the same code runs in the simulator. effects.ts describes how to drive it. Invariant: after every
+ * call the state satisfies the invariants of state.ts.
  */
 
 import type { ReplicaIdentity } from '@ringledger/base'
@@ -33,12 +33,12 @@ import { isFounding, tickFounding } from './founding.ts'
 import { onRepaired, onStalled, onTruncatedWhileHealing, tryLeaveHealing } from './healing.ts'
 import {
   announce,
-  askUnsettled,
   counts,
   identityOf,
   isOfThisGroup,
   isSettledWith,
   onRejected,
+  queryUnsettled,
   rejectIfForeign,
 } from './identity.ts'
 import {
@@ -47,7 +47,7 @@ import {
   broadcast,
   cancelPlan,
   flushCommit,
-  hearsMajority,
+  hasActiveQuorum,
   markLeftBehind,
   onAppended,
   onAppendReply,
@@ -131,7 +131,7 @@ export class Raft {
     return this.#state.role === Role.leader && this.#state.transfer === null
   }
   /**
-   * Whether this node leads and the first entry of its term is committed, so that it may answer
+   * Whether this replica is the leader and has committed an entry of its term, so it may serve
    * reads.
    */
   get serving(): boolean {
@@ -140,8 +140,8 @@ export class Raft {
   }
 
   /**
-   * For how many ticks from now on the driver may rest and make up for them later, as long as
-   * nothing comes but heartbeats and their answers. 0: the next tick is needed.
+   * For how many ticks the driver may quiesce and deliver them later, as long as only heartbeats
+   * and their responses arrive. 0: the next tick is needed.
    */
   get restTicks(): number {
     return idleTicks(this.#state)
@@ -152,12 +152,12 @@ export class Raft {
     return reachedIf(this.#state, Number.POSITIVE_INFINITY)
   }
 
-  /** The members, as this node knows them now. The same object until they change. */
+  /** The current membership configuration. The same object until it changes. */
   get memberList(): Membership {
     return this.#state.list
   }
 
-  /** The other members, as this node knows them now. The same array until they change. */
+  /** The other replicas in the current configuration. The same array until it changes. */
   get peerIds(): readonly NodeId[] {
     return this.#state.peerIds
   }
@@ -172,12 +172,12 @@ export class Raft {
     return describeBlock(this.#state)
   }
 
-  /** The effects since the last `takeEffects`. Look at them, but do not keep them. */
+  /** The effects since the last `takeEffects`. Do not retain them. */
   get effects(): Effects {
     return this.#state.effects
   }
 
-  /** Takes the place of `preferredLeaderId` of the configuration. */
+  /** Overrides the configured `preferredLeaderId`. */
   preferLeader(id: NodeId): void {
     this.#state.preferredLeaderId = id
   }
@@ -201,7 +201,7 @@ export class Raft {
       this.#tickLeader(isLast)
       return
     }
-    if (state.now % state.config.heartbeatTicks === 0) askUnsettled(state)
+    if (state.now % state.config.heartbeatTicks === 0) queryUnsettled(state)
     if (isFounding(state)) tickFounding(state)
     state.elapsedTicks++
     if (state.elapsedTicks >= state.timeoutTicks) onElectionTimeout(state)
@@ -209,9 +209,9 @@ export class Raft {
 
   #tickLeader(isLast: boolean): void {
     const state = this.#state
-    if (!hearsMajority(state)) {
+    if (!hasActiveQuorum(state)) {
       const ticks = state.config.electionTicksMax
-      state.becomeFollower(state.term, null, `no majority answered for ${ticks} ticks`)
+      state.becomeFollower(state.term, null, `no majority responded for ${ticks} ticks`)
       state.setElectionTimer()
       return
     }
@@ -236,7 +236,7 @@ export class Raft {
     const state = this.#state
     const { from, to } = message
     if (to !== state.config.selfId) return
-    // This node may not know yet that the sender was made a member.
+    // The sender may have been added in a configuration that this replica does not have yet.
     if (state.peer(from) === undefined && !state.readsLists.get(from)) return
     if (!isOfThisGroup(state, message)) return
     switch (message.type) {
@@ -382,7 +382,7 @@ export class Raft {
   #onConnected(id: NodeId, readsLists: boolean, identity: ReplicaIdentity | undefined): void {
     const state = this.#state
     const progress = state.peer(id)
-    // What another disk has acknowledged says nothing about this one.
+    // Acknowledgements of another disk do not apply to this one.
     if (state.identities.get(id)?.diskId !== identity?.diskId) {
       progress?.resetForTerm(state.log.endPosition, progress.heardTick)
     }
@@ -434,7 +434,7 @@ export class Raft {
     return planAppend(this.#state, id)
   }
 
-  /** Whether the plan may still be sent. Ask before spending much work on it. */
+  /** Whether the plan may still be sent. Check this before doing expensive work for it. */
   planHolds(plan: AppendPlan): boolean {
     return planHolds(this.#state, plan)
   }
@@ -449,7 +449,7 @@ export class Raft {
   }
 
   /**
-   * Gives up a plan, because reading the entries failed or the socket is full. The range can be
+   * Cancels a plan, because reading the entries failed or the socket is full. The range can be
    * planned again.
    */
   cancelAppend(plan: AppendPlan): void {

@@ -1,8 +1,8 @@
 /**
- * Linearizable reads that wait for proof that this node still leads. A round of heartbeats that a
- * majority answers is such a proof. Reads that arrive during a round are gathered and share the
- * next one, so that there is never more than one round at a time, however many reads there are.
- * Owns the invariant: a read is confirmed only by a round that started after the read arrived.
+ * Linearizable reads (ReadIndex) waiting for proof that this replica is still the leader: a round
+ * of heartbeats that a majority acknowledges. Reads that arrive during a round share the next one,
+ * so at most one round is in flight. Invariant: a read is confirmed only by a round that started
+ * after the read arrived.
  */
 import type { ReadResult } from './effects.ts'
 
@@ -13,9 +13,9 @@ interface Read {
 
 export class ReadQueue {
   readonly #limit: number
-  #underWay: Read[] = []
+  #inFlight: Read[] = []
   #gathered: Read[] = []
-  /** The round that will confirm the reads in `#underWay`; -1 if there is none. */
+  /** The round that will confirm the reads in `#inFlight`; -1 if there is none. */
   #round = -1
 
   constructor(limit: number) {
@@ -24,7 +24,7 @@ export class ReadQueue {
 
   /** Returns false if too many reads are waiting already. */
   add(id: number, position: number): boolean {
-    if (this.#underWay.length + this.#gathered.length >= this.#limit) return false
+    if (this.#inFlight.length + this.#gathered.length >= this.#limit) return false
     this.#gathered.push({ id, position })
     return true
   }
@@ -37,23 +37,23 @@ export class ReadQueue {
   /** A round starts. It will confirm all reads gathered so far. */
   startRound(round: number): void {
     if (!this.wantsRound) return
-    this.#underWay = this.#gathered
+    this.#inFlight = this.#gathered
     this.#gathered = []
     this.#round = round
   }
 
-  /** A majority has answered `round`. */
+  /** A majority has acknowledged `round`. */
   confirm(round: number, results: ReadResult[]): void {
     if (this.#round < 0 || round < this.#round) return
-    results.push(...this.#underWay)
-    this.#underWay = []
+    results.push(...this.#inFlight)
+    this.#inFlight = []
     this.#round = -1
   }
 
-  refuseAll(results: ReadResult[]): void {
-    for (const read of this.#underWay) results.push({ id: read.id, position: -1 })
+  rejectAll(results: ReadResult[]): void {
+    for (const read of this.#inFlight) results.push({ id: read.id, position: -1 })
     for (const read of this.#gathered) results.push({ id: read.id, position: -1 })
-    this.#underWay = []
+    this.#inFlight = []
     this.#gathered = []
     this.#round = -1
   }

@@ -1,7 +1,7 @@
 /**
- * The state of one Raft machine and the transitions that all roles share. Owns these invariants:
+ * The state of one Raft state machine, and the transitions that all roles share. Invariants:
  * - `firstPosition <= commitPosition <= endPosition` and `durablePosition <= endPosition`.
- * - `term` never goes down.
+ * - `term` never decreases.
  * - A vote or an acknowledgement is sent only after the hard state on which it depends is saved.
  */
 
@@ -36,7 +36,7 @@ import { Role } from './status.ts'
 export interface Transfer {
   readonly target: NodeId
   elapsedTicks: number
-  /** Whether the target was asked to campaign. */
+  /** Whether TimeoutNow was sent to the target. */
   campaignRequested: boolean
 }
 
@@ -56,7 +56,7 @@ function supersedes(message: PeerMessage, earlier: PeerMessage): boolean {
 export class RaftState implements MemberState {
   readonly config: CheckedConfig
   readonly log: LogView
-  // These are explained in members.ts.
+  // These are explained in membership.ts.
   lists: Memberships
   list: Membership
   peers: readonly Progress[] = []
@@ -79,7 +79,7 @@ export class RaftState implements MemberState {
   /** Follower: up to here the log equals that of the leader of `term`. */
   verifiedEnd: number
   /**
-   * Where a truncation in progress cuts the log; -1 if there is none. Until it is done, no entry is
+   * The position of a truncation in progress; -1 if there is none. Until it completes, no entry is
    * accepted.
    */
   truncatePosition = -1
@@ -87,13 +87,13 @@ export class RaftState implements MemberState {
   healing: Healing | null
   /** As it is saved. This and the next two are explained in identity.ts. */
   identity: ReplicaIdentity
-  /** What each peer said last about itself. */
+  /** The last identity that each peer announced. */
   readonly identities: Map<NodeId, ReplicaIdentity> = new Map()
-  /** Members that were in another group when they last connected. */
+  /** The replicas that were in another Raft group when they last connected. */
   readonly foreign: Set<NodeId> = new Set()
-  /** For how many ticks enough voters were connected to found a group by majority. */
+  /** The ticks for which enough voters have been connected to bootstrap by majority. */
   foundingTicks = 0
-  /** Leader: an uncommitted group id is committed with the entry that starts here. */
+  /** Leader: an uncommitted Raft group id is committed with the entry that starts here. */
   groupIdPosition = -1
 
   /** Ticks since the machine was made. */
@@ -107,36 +107,36 @@ export class RaftState implements MemberState {
   leaderRound = -1
   /**
    * Follower: the last acknowledgement sent to that leader. `round` is -1 if there was none, or if
-   * a refusal was sent after it.
+   * a rejection was sent after it.
    */
   readonly lastAcknowledgement = { round: -1, durablePosition: 0, verifiedEnd: 0, diskFull: false }
   /** Whether the disk has no space for more of the log: see disk-full.ts. */
   diskFull = false
   /**
-   * How many election timeouts this node has let pass, for the sake of other candidates, since it
-   * last heard a leader.
+   * The election timeouts skipped in favour of other candidates since the last contact with a
+   * leader.
    */
   yieldedTimeouts = 0
   /** Leader with a full disk: ticks since it last looked for a follower with space. */
   fullElapsed = 0
-  /** Campaigns since a leader was last heard. */
+  /** Campaigns since the last contact with a leader. */
   attempts = 0
   reason = 'started'
 
-  /** Id of the last hard state given to the driver, and of the last one known to be synced. */
+  /** The id of the last hard state passed to the driver, and of the last one known to be synced. */
   persistId = 0
   savedId = 0
   /** Messages that depend on a hard state not yet saved; at most one per peer and kind. */
   waiting: PeerMessage[] = []
 
-  /** Pre-candidate and candidate: the answers so far, including the node's own vote. */
+  /** Pre-candidate and candidate: the responses so far, including the replica's own vote. */
   readonly answers: Map<NodeId, VoteResponse> = new Map()
   /** Pre-candidate: a random number that decides between equal candidates. */
   priority = 0
   /** Candidate: the id of the hard state that contains its own vote. */
   campaignPersistId = 0
 
-  /** Leader: where the log ended when it won the election. Entries of its own term start there. */
+  /** Leader: the end of the log when it won the election. Entries of its own term start there. */
   termStartPosition = -1
   heartbeatElapsed = 0
   round = 0
@@ -166,7 +166,7 @@ export class RaftState implements MemberState {
     this.verifiedEnd = this.commitPosition
     this.durablePosition = tail.endPosition
     this.healing = tail.healing ?? null
-    // An admission that a crash has interrupted is asked for again: the disk may be a copy now.
+    // An admission interrupted by a crash is requested again, because the disk may now be a copy.
     if (this.healing?.term === UNKNOWN_LOSS) {
       this.healing = { ...this.healing, untilPosition: UNKNOWN_LOSS }
     }
@@ -185,7 +185,7 @@ export class RaftState implements MemberState {
     return undefined
   }
 
-  /** The number of members that have a vote, if this node has one. */
+  /** The number of voters, if this replica is one. */
   get voteCount(): number {
     return this.voters.length + 1
   }
@@ -218,14 +218,14 @@ export class RaftState implements MemberState {
     this.effects.persist = { id, term, votedFor, ...(hasChanged ? { lists } : {}) }
   }
 
-  /** Starts the time in which a leader must be heard. */
+  /** Starts the election timeout. */
   setElectionTimer(): void {
     const { electionTicksMin, electionTicksMax, random } = this.config
     this.elapsedTicks = 0
     this.timeoutTicks = randomBetween(random, electionTicksMin, electionTicksMax + 1)
   }
 
-  /** Starts the pause before the next campaign of a node that knows no leader. */
+  /** Starts the backoff before the next campaign of a replica without a leader. */
   setRetryTimer(): void {
     this.elapsedTicks = 0
     this.timeoutTicks = this.retryTicks()
@@ -240,8 +240,8 @@ export class RaftState implements MemberState {
   }
 
   /**
-   * Whether this node leads or has recently heard a leader other than `asker`. If so, it helps
-   * nobody to be elected.
+   * Whether this replica is the leader or had recent contact with a leader other than `asker`. If
+   * so, it grants no votes.
    */
   leaderAlive(asker: NodeId): boolean {
     if (this.role === Role.leader) return true
@@ -278,7 +278,7 @@ export class RaftState implements MemberState {
   enterTerm(term: number, votedFor: NodeId | null): void {
     this.term = term
     this.votedFor = votedFor
-    // A leader that was not heard yet is known to have only the committed entries.
+    // Before the first contact, a leader is only known to have the committed entries.
     this.verifiedEnd = this.commitPosition
     this.leaderRound = -1
     this.lastAcknowledgement.round = -1
@@ -289,12 +289,13 @@ export class RaftState implements MemberState {
   #leaveLeadership(reason: string): void {
     this.termStartPosition = -1
     this.verifiedEnd = this.commitPosition
-    this.reads.refuseAll(this.effects.reads)
+    this.reads.rejectAll(this.effects.reads)
     this.effects.becameLeader = undefined
     this.effects.appendBarrier = undefined
     this.effects.replicate = false
     if (this.transfer !== null) this.endTransfer(true, reason)
-    if (this.change !== null) this.endChange(false, `this node leads no more: ${reason}`)
+    if (this.change !== null)
+      this.endChange(false, `this replica is no longer the leader: ${reason}`)
   }
 
   endChange(done: boolean, reason: string): void {
@@ -318,7 +319,7 @@ export class RaftState implements MemberState {
     if (this.lists.latest !== null) commitLists(this)
   }
 
-  /** Leaves the group for good. */
+  /** Permanently stops participating in the Raft group. */
   halt(reason: string): void {
     if (this.role === Role.leader) this.#leaveLeadership(reason)
     this.waiting = []

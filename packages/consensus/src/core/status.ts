@@ -1,4 +1,4 @@
-/** The roles of the machine, and its state for operators. */
+/** The roles of the state machine, and its status for operators. */
 import type { ReplicaIdentity } from '@ringledger/base'
 import type { Member } from '@ringledger/protocol'
 import type { NodeId } from './config.ts'
@@ -8,13 +8,13 @@ import type { ProgressState } from './progress.ts'
 export const Role = {
   /** Follows a leader, or waits for one. */
   follower: 'follower',
-  /** Asks whether it could win an election. Its term has not changed yet. */
+  /** Polls whether it could win an election. Its term has not changed yet. */
   preCandidate: 'preCandidate',
-  /** Has started a new term and asks for votes. */
+  /** Has started a new term and requests votes. */
   candidate: 'candidate',
   /** Decides the order of writes. */
   leader: 'leader',
-  /** Has left the group after a storage failure or a broken invariant. Answers nothing. */
+  /** Has stopped after a storage failure or a broken invariant. Responds to nothing. */
   halted: 'halted',
 } as const
 export type Role = (typeof Role)[keyof typeof Role]
@@ -61,10 +61,10 @@ export interface RaftStatus {
   readonly identity: ReplicaIdentity
   /** Why no leader can be elected, as text for people; empty if no such reason is known. */
   readonly blocked: string
-  /** All members, learners too. Without this node if it was removed, or is not added yet. */
+  /** All replicas, including learners. Excludes this one if it was removed or is not added yet. */
   readonly members: readonly Member[]
-  /** Whether the newest change of the members is not known to be committed. */
+  /** Whether the latest membership change is not known to be committed. */
   readonly changing: boolean
-  /** Empty unless this node leads. */
+  /** Empty unless this replica is the leader. */
   readonly peers: readonly PeerStatus[]
 }

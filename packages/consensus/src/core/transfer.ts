@@ -1,6 +1,6 @@
 /**
- * Transfer of leadership (thesis §3.10): on request, to the preferred leader, or because this
- * node's disk failed. Owns the invariant: appends pause for at most `electionTicksMin` per attempt.
+ * Leadership transfer (thesis §3.10): on request, to the preferred leader, or because this
+ * replica's disk failed. Invariant: appends pause for at most `electionTicksMin` per attempt.
  */
 import { assert } from '@ringledger/base'
 import type { NodeId } from './config.ts'
@@ -9,7 +9,7 @@ import { type Progress, ProgressState } from './progress.ts'
 import type { RaftState } from './state.ts'
 import { Role } from './status.ts'
 
-/** The longest pause between two attempts to hand over to the preferred leader, in checks. */
+/** The longest backoff between transfers to the preferred leader, in checks. */
 const MAX_PREFERRED_CHECKS = 64
 
 export function startTransfer(state: RaftState, target: NodeId): void {
@@ -23,10 +23,10 @@ export function startTransfer(state: RaftState, target: NodeId): void {
 }
 
 function judgeTransfer(state: RaftState, target: NodeId): string {
-  if (state.role !== Role.leader) return 'this node does not lead'
-  if (state.transfer !== null) return `a transfer to ${state.transfer.target} is under way`
+  if (state.role !== Role.leader) return 'this replica is not the leader'
+  if (state.transfer !== null) return `a transfer to ${state.transfer.target} is in progress`
   const progress = state.peer(target)
-  if (progress === undefined) return `${target} is not another member`
+  if (progress === undefined) return `${target} is not another replica of the Raft group`
   if (!state.voters.includes(progress)) return `${target} is a learner and has no vote`
   if (!progress.connected) return `${target} is not connected`
   if (!counts(state, target)) return `${target} is still recovering on a new disk`
@@ -34,14 +34,14 @@ function judgeTransfer(state: RaftState, target: NodeId): string {
 }
 
 /**
- * Tells the target to campaign once all entries are durable there and committed. Clients that wait
- * for one of them thus get their answer before leadership moves.
+ * Sends TimeoutNow to the target once all entries are durable there and committed. Clients waiting
+ * for those entries therefore get their responses before leadership moves.
  */
 export function advanceTransfer(state: RaftState): void {
   const transfer = state.transfer
   if (transfer === null || transfer.campaignRequested) return
   const progress = state.peer(transfer.target)
-  assert(progress !== undefined, 'the target of a transfer is a member')
+  assert(progress !== undefined, 'the target of a transfer is in the configuration')
   const end = state.log.endPosition
   if (progress.matchPosition < end || state.commitPosition < end) return
   transfer.campaignRequested = true
@@ -58,10 +58,10 @@ export function tickTransfer(state: RaftState): void {
   if (transfer === null) return
   transfer.elapsedTicks++
   if (transfer.elapsedTicks < state.config.electionTicksMin) return
-  state.endTransfer(false, `${transfer.target} did not take over in time`)
+  state.endTransfer(false, `${transfer.target} did not become the leader in time`)
 }
 
-/** About once a second, checks whether the preferred leader can take over. */
+/** About once a second, checks whether leadership can be transferred to the preferred leader. */
 export function tickPreferred(state: RaftState): void {
   const { preferredLeaderId } = state
   const { selfId, preferredCheckTicks, maxBatchBytes } = state.config
@@ -80,8 +80,8 @@ export function tickPreferred(state: RaftState): void {
 }
 
 /**
- * This node's disk has failed. Tells the peer with the most complete log to campaign, instead of
- * waiting for a timeout.
+ * This replica's disk has failed. Sends TimeoutNow to the peer with the most complete log, which
+ * avoids an election timeout.
  */
 export function transferAfterFailure(state: RaftState): void {
   if (state.role !== Role.leader) return

@@ -1,15 +1,14 @@
 /**
- * How a node answers PreVote and Vote (Raft §5.2, §5.4.1; thesis §4.2.3, §9.6). Owns
- * these invariants:
- * - A node votes at most once per term, and the vote is synced before it is sent.
- * - It never votes for a candidate whose log lacks an entry that this node has, or had and lost. A
- *   healing node therefore does not respond, nor does one that recovers on a new disk.
+ * How a replica responds to PreVote and Vote (Raft §5.2, §5.4.1; thesis §4.2.3, §9.6). Invariants:
+ * - A replica votes at most once per term, and the vote is synced before it is sent.
+ * - It never votes for a candidate whose log is missing an entry that this replica has, or had and
+ *   lost. A replica that is healing or recovering on a new disk therefore does not respond.
  */
 import { Standing } from '@ringledger/base'
 import { beginRecovery } from './admission.ts'
 import { becomeFounder, isRestoring, mayJoinRestored } from './founding.ts'
 import { isRecovering } from './identity.ts'
-import { tellRemoved } from './membership.ts'
+import { notifyRemoved } from './membership.ts'
 import { NO_TERM, type PreVote, type Vote, VoteRefusal } from './messages.ts'
 import type { RaftState } from './state.ts'
 import { Role } from './status.ts'
@@ -18,8 +17,8 @@ import { Role } from './status.ts'
 const YIELD_TICKS = 3
 
 export function onPreVote(state: RaftState, message: PreVote): void {
-  tellRemoved(state, message.from)
-  if (!mayResponse(state, message)) return
+  notifyRemoved(state, message.from)
+  if (!mayRespond(state, message)) return
   const reason = judgePreVote(state, message)
   const granted = reason === VoteRefusal.none
   if (granted) {
@@ -38,20 +37,20 @@ export function onPreVote(state: RaftState, message: PreVote): void {
   })
 }
 
-/** A release without identities does not say so. Its candidate founds a group if it has no log. */
+/** Releases without identities omit the field. Their candidate bootstraps if it has no log. */
 function foundsGroup(state: RaftState, { from, founds, lastTerm }: PreVote | Vote): boolean {
   return founds !== undefined || (lastTerm === NO_TERM && !state.identities.has(from))
 }
 
-function mayResponse(state: RaftState, message: PreVote | Vote): boolean {
+function mayRespond(state: RaftState, message: PreVote | Vote): boolean {
   const { standing, groupId } = state.identity
   if (!foundsGroup(state, message)) {
     if (standing === Standing.new) beginRecovery(state)
     return state.healing === null
   }
-  // A founder of this very group may have crashed before it saved that it had won.
+  // A founder of this same Raft group may have crashed before it saved that it had won.
   if (standing === Standing.member && (message.founds ?? groupId) !== groupId) return false
-  // The candidate needs every vote, so whatever this log has given up is not left out.
+  // The candidate needs every vote, so entries that this log has discarded cannot be overlooked.
   if (isRestoring(state) && !isRecovering(state.healing)) return true
   return state.healing === null || mayJoinRestored(state, message.from)
 }
@@ -67,8 +66,8 @@ function judgePreVote(state: RaftState, message: PreVote): VoteRefusal {
 }
 
 /**
- * Both candidates could win, and one must give way. The better log decides, then the random number,
- * then the name.
+ * Both candidates could win, and one must yield. The more up-to-date log decides, then the random
+ * number, then the id.
  */
 function takesPrecedence(state: RaftState, message: PreVote): boolean {
   if (message.lastTerm > state.log.lastTerm) return false
@@ -78,7 +77,7 @@ function takesPrecedence(state: RaftState, message: PreVote): boolean {
 }
 
 export function onVote(state: RaftState, message: Vote): void {
-  if (!mayResponse(state, message)) return
+  if (!mayRespond(state, message)) return
   if (!message.transfer && state.leaderAlive(message.from)) return
   if (message.term > state.term) {
     state.becomeFollower(message.term, null, `${message.from} campaigns in term ${message.term}`)

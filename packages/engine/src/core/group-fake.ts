@@ -1,6 +1,6 @@
 /**
- * A whole group in one process for tests: real log arenas, IO threads, sockets and files, without
- * clients. The core of every member runs on the calling thread's event loop.
+ * A whole Raft group in one process, for tests: real log arenas, I/O threads, sockets and files,
+ * without clients. The core of every replica runs on the calling thread's event loop.
  */
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
@@ -17,8 +17,8 @@ const KIB = 1024
 const MIB = KIB * KIB
 
 /**
- * Below the ports that Linux uses for outgoing connections, which could take that of a member that
- * is stopped for a moment. Test files that run at the same time have ports of their own.
+ * Below Linux's ephemeral ports, one of which could take the port of a briefly stopped replica.
+ * Concurrent test files use separate ports.
  */
 const LOWEST_PORT = 12_000
 const PORTS = 2_000
@@ -115,16 +115,16 @@ export class TestMember {
 
   /** Appends one entry on a leader; returns the position of its end. */
   append(body: Buffer): number {
-    assert(this.core !== undefined, 'the member runs')
+    assert(this.core !== undefined, 'the replica is running')
     const { replica } = this.core
     const offset = replica.claim(body.length)
-    assert(offset >= 0, 'the leader has room')
+    assert(offset >= 0, 'the leader has capacity')
     body.copy(replica.bytes, offset)
     replica.seal()
     return replica.endPosition
   }
 
-  /** Resolves when the whole store has been checked for damage. */
+  /** Resolves when the whole store has been scrubbed. */
   scrub(): Promise<void> {
     return new Promise((resolve) => {
       this.#onScrubbed = resolve
@@ -145,7 +145,7 @@ export class TestMember {
     await this.core?.abandon()
     this.#bell?.close()
     await this.#worker?.terminate()
-    // The lock names this process, which lives on: without this the next start would be refused.
+    // The lock names this process, which is still alive, so the next start would be rejected.
     rmSync(storeLayout(this.#settings.store).lockPath, { force: true })
     this.core = undefined
     this.leading = false
@@ -196,13 +196,13 @@ export class TestGroup {
     for (const waiter of met) waiter.resolve()
   }
 
-  /** Resolves once `holds` returns true. It is called whenever a member reports a change. */
+  /** Resolves once `holds` returns true. It is called whenever a replica reports a change. */
   until(holds: () => boolean): Promise<void> {
     if (holds()) return Promise.resolve()
     return new Promise((resolve) => this.#waiters.push({ holds, resolve }))
   }
 
-  /** The serving leader, once there is one that all running members follow. */
+  /** The serving leader, once all running replicas follow it. */
   async leader(): Promise<TestMember> {
     const running = () => this.members.filter((member) => member.core !== undefined)
     const found = () => {

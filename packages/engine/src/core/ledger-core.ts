@@ -1,8 +1,8 @@
 /**
- * The replicated log on the core thread: Raft, the writer of the log arena (the newest part of the
- * log, in shared memory), the sockets to peers and the client of the IO thread, all on one event
- * loop. The owner of the thread appends entries through `replica` and calls `endTurn` once per loop
- * turn. Invariant: only this object writes the arena.
+ * The replicated log on the core thread: Raft, the writer of the log arena (the tail of the log, in
+ * shared memory), the peer sockets and the client of the I/O thread, all on one event loop. The
+ * owner of the thread appends entries through `replica` and calls `endTurn` once per loop turn.
+ * Invariant: only this object writes the arena.
  */
 
 import { assert, type DebugLog, logEvent } from '@ringledger/base'
@@ -60,15 +60,15 @@ import { Ticker } from './ticker.ts'
 export const TICK_MS = 25
 const MAX_BATCH_BYTES = 1024 * 1024
 const MAX_INFLIGHT_BYTES = 8 * 1024 * 1024
-/** How often the commit position is saved for the next start. */
+/** The interval at which the commit position is saved for the next start. */
 const CHECKPOINT_TICKS = 40
 /** A transfer of leadership fails after this long. */
 const TRANSFER_TICKS = 40
-/** Nothing must have happened for so long before the clock rests. */
+/** The idle time before the ticker quiesces. */
 const CALM_TICKS = 60
-/** The replicas of an existing group dial a missing one at least once a second. */
+/** The replicas of an existing Raft group dial a missing one at least once a second. */
 const FOUNDING_LISTEN_MS = 1_250
-/** How often it is checked whether elections are blocked. Shorter waits are normal at a start. */
+/** The interval for checking whether elections are blocked. Shorter waits are normal at startup. */
 const BLOCKED_TICKS = 80
 
 /** Must be a plain object: it is copied with a spread, which leaves out a class's methods. */
@@ -82,13 +82,13 @@ export interface LedgerCoreHooks
   onTick?(): void
   /** For the first time, nothing has happened for a while: there is time for what can wait. */
   onFirstRest?(): void
-  /** True: there is no space for new segments, so refuse entries. False: there is space again. */
+  /** True: there is no space for new segments, so reject entries. False: there is space again. */
   onDiskFull(full: boolean): void
-  /** The answer to `transfer`. */
+  /** The result of `transfer`. */
   onTransferred(done: boolean, reason: string): void
   /** A planned transfer of leadership succeeded, requested or to the preferred leader. */
   onHandedOver?(): void
-  /** The members have changed, as `groupView` says. Also called at the start if they ever have. */
+  /** Membership has changed; see `groupView`. Also called at startup if it has ever changed. */
   onMembers?(): void
   /** A write or sync failed for the first time; `onHalted` follows. */
   onStorageFailed?(file: string, error: string): void
@@ -96,11 +96,13 @@ export interface LedgerCoreHooks
   onTrimmed?(firstPosition: number, firstIndex: number): void
   /** The end of the log was truncated: readers must drop what they cached of the files. */
   onCut?(endPosition: number, lastIndex: number): void
-  /** Damage was found on this disk; `finding.repaired` says whether it is repaired already. */
+  /**
+   * Corruption was detected on this disk; `finding.repaired` shows whether it is already repaired.
+   */
   onFound?(finding: Finding): void
-  /** A damaged entry was repaired. */
+  /** A corrupt entry was repaired. */
   onRepaired?(position: number): void
-  /** A peer sent a message that only the importer understands (see `isForeign`). */
+  /** A peer sent a non-Raft message for the core's owner (see `isForeign`). */
   onForeign?(
     from: string,
     message: ForeignMessage,
@@ -111,7 +113,7 @@ export interface LedgerCoreHooks
   /** See `PeerHubHandlers`. */
   greeting?(): string | undefined
   onGreeting?(id: string, greeting: string | undefined): void
-  /** The answer to `scrub`. */
+  /** The result of `scrub`. */
   onScrubbed?(): void
   log: NetworkLog
   /** Absent: no debug output. */
@@ -138,7 +140,7 @@ export class LedgerCore {
   #ticks = 0
   /** Ticks since something happened other than heartbeats. */
   #calmTicks = 0
-  /** What the last look has found: see `#isCalm`. */
+  /** The state at the last check: see `#isCalm`. */
   #seen = { endPosition: -1, commitPosition: -1, term: -1, leaderId: null as string | null }
   /** The committed position that was saved last. */
   #savedPosition = -1
@@ -149,7 +151,7 @@ export class LedgerCore {
   #trimBelow = -1
   #trimCommitted: CommittedBoundary = { position: 0, index: -1 }
   #onClosed: () => void = () => {}
-  /** The members that the hub was told. */
+  /** The membership configuration last passed to the hub. */
   #members: Membership
   readonly #changes = new Map<MembershipChange, (refusal: string) => void>()
 
@@ -192,8 +194,8 @@ export class LedgerCore {
   }
 
   /**
-   * Opens the peer port, if there are members, and joins the group. @throws LedgerError PORT_BUSY,
-   * BAD_CONFIG
+   * Opens the peer port, if `members` is set, and joins the Raft group.
+   * @throws LedgerError PORT_BUSY, BAD_CONFIG
    */
   async start(): Promise<void> {
     if (this.#members.firstPosition >= 0) this.#useMembers()
@@ -201,10 +203,7 @@ export class LedgerCore {
     this.#ticker.start()
   }
 
-  /**
-   * Sends a message that only the importer understands; false when the peer is not connected or
-   * busy.
-   */
+  /** Sends a non-Raft message to a peer's owner; false if the peer is disconnected or busy. */
   sendForeign(to: string, message: ForeignMessage, pieces: readonly PeerPiece[]): boolean {
     this.#wake()
     return this.#hub.send(to, message as unknown as PeerMessage, pieces)
@@ -215,7 +214,7 @@ export class LedgerCore {
     return this.#hub.confirmsReads?.(id) ?? true
   }
 
-  /** First half of a turn's end: handles what the IO thread has reported. */
+  /** First half of a turn's end: handles what the I/O thread has reported. */
   pollStorage(): void {
     this.#storage.writesWake = this.replica.awaitsOwnDisk
     this.#storage.poll(this.#ioHandlers)
@@ -226,14 +225,14 @@ export class LedgerCore {
     if (this.#trimBelow >= 0) this.#trim()
     this.replica.endTurn()
     if (this.replica.raft.memberList !== this.#members) this.#useMembers()
-    // After this turn, so that nobody waits for the ticks that are made up for.
-    if (this.#ticker.rests && !this.#isCalm()) this.#timer.afterTurn(() => this.#wake())
+    // After this turn, so that no request waits while the skipped ticks are delivered.
+    if (this.#ticker.isQuiescent && !this.#isCalm()) this.#timer.afterTurn(() => this.#wake())
   }
 
   /** Something happens that needs a turn, and may need the clock. */
   #happens(): void {
     this.#hooks.touch()
-    if (this.#ticker.rests) this.#wake()
+    if (this.#ticker.isQuiescent) this.#wake()
   }
 
   #restTicks(): number {
@@ -250,7 +249,7 @@ export class LedgerCore {
     this.#ticker.wake()
   }
 
-  /** Whether the log and the leader are those of the last look. */
+  /** Whether the log and the leader are unchanged since the last check. */
   #isCalm(): boolean {
     const seen = this.#seen
     const { endPosition, commitPosition, term, leaderId } = this.replica.raft
@@ -264,9 +263,9 @@ export class LedgerCore {
   }
 
   /**
-   * Deletes whole segments below `position`; `onTrimmed` reports it. `committed` is the end of a
-   * committed entry at or above `position`. Ignored while readers here do not see that end yet, as
-   * on a member that is catching up: it is not on this node's disk. Call again later.
+   * Deletes whole segments below `position`, and reports it with `onTrimmed`. `committed` is the
+   * end of a committed entry at or above `position`. Ignored while that end is not yet visible to
+   * local readers, as on a replica that is catching up; call again later.
    */
   trim(position: number, committed: CommittedBoundary): void {
     assert(position <= committed.position, 'only committed entries are deleted')
@@ -287,8 +286,8 @@ export class LedgerCore {
       .filter((peer) => targetId === undefined || peer.id === targetId)
       .sort(byFitness)[0]
     if (status.role !== Role.leader || best === undefined) {
-      const nobody = `${targetId ?? 'every other member'} is disconnected`
-      const reason = status.role === Role.leader ? nobody : 'this node is not the leader'
+      const nobody = `${targetId ?? 'every other replica'} is disconnected`
+      const reason = status.role === Role.leader ? nobody : 'this replica is not the leader'
       this.#hooks.onTransferred(false, reason)
       return
     }
@@ -299,14 +298,14 @@ export class LedgerCore {
   }
 
   /**
-   * Adds a learner, gives it a vote, or removes a member. `ended` gets the reason why not, or ''
-   * once the change is committed.
+   * Adds or promotes a learner, or removes a replica. `ended` receives the reason for a failure, or
+   * '' once the change is committed.
    */
   changeMembers(change: MembershipChange, ended: (refusal: string) => void): void {
     if (!this.replica.leading) {
-      ended('this node does not lead')
+      ended('this replica is not the leader')
     } else if (change.kind === 'add' && this.#hub.port === 0) {
-      ended('this node has no port for other members: it was opened without `members`')
+      ended('this replica has no peer port: it was opened without `members`')
     } else {
       this.#wake()
       this.#changes.set(change, ended)
@@ -315,12 +314,12 @@ export class LedgerCore {
     }
   }
 
-  /** Takes the place of `preferredLeaderId` of the settings. */
+  /** Overrides the configured `preferredLeaderId`. */
   preferLeader(id: string): void {
     this.replica.raft.preferLeader(id)
   }
 
-  /** The members, and on the leader how far they are. */
+  /** The replicas and, on the leader, their progress. */
   get groupView(): RaftGroupView {
     const { members, changing, role, peers, endPosition, leaderId } = this.replica.raft.status()
     const leads = role === Role.leader
@@ -340,8 +339,8 @@ export class LedgerCore {
   }
 
   /**
-   * Leaves the group and has the IO thread close the store and end. Turns must go on until this
-   * resolves.
+   * Disconnects from the peers, closes the store and stops the I/O thread. Turns must continue
+   * until this resolves.
    */
   async close(): Promise<void> {
     this.#ticker.stop()
@@ -352,12 +351,12 @@ export class LedgerCore {
     })
     this.#storage.close()
     this.#storage.flush()
-    // During a long sync the IO thread's ring may be full: a later turn then sends CLOSE.
+    // During a long sync the I/O thread's ring may be full: a later turn then sends CLOSE.
     if (this.#storage.waits) await closed
     this.files.close()
   }
 
-  /** Leaves the group without closing the store, as a crash would. */
+  /** Disconnects from the peers without closing the store, as a crash would. */
   async abandon(): Promise<void> {
     this.#ticker.stop()
     await this.#hub.close()
@@ -382,7 +381,7 @@ export class LedgerCore {
     this.#hooks.touch()
   }
 
-  /** Empty until the group has a committed id. */
+  /** Empty until the Raft group has a committed id. */
   get groupId(): string {
     const { groupId, groupCommitted } = this.replica.raft.identity
     return groupCommitted ? groupId : ''
@@ -424,9 +423,9 @@ export class LedgerCore {
 
   #watchTransfer(): void {
     const gone = !this.replica.leading
-    if (gone) this.#endTransfer(true, 'handed over')
+    if (gone) this.#endTransfer(true, 'leadership transferred')
     else if (this.#ticks >= this.#transferDeadline) {
-      this.#endTransfer(false, 'no follower took over in time')
+      this.#endTransfer(false, 'no follower became the leader in time')
     }
   }
 
@@ -468,28 +467,31 @@ export class LedgerCore {
     this.#storage.flush()
   }
 
-  /** Whether every peer has said that it knows the broker's records of users. */
+  /** Whether every peer has announced that it can read the broker's user records. */
   get everyMemberReadsUsers(): boolean {
     return this.#hub.everyPeerReadsUsers?.() ?? true
   }
 
-  /** The number of damaged entries that are not repaired yet. */
+  /** The number of corrupt entries that are not repaired yet. */
   get damagedEntries(): number {
     return this.#repairer.count
   }
 
-  /** The other members, as a leader knows them; otherwise none. */
+  /** The other replicas on a leader; otherwise empty. */
   get peers(): readonly PeerStatus[] {
     return this.replica.raft.status().peers
   }
 
-  /** A reader found damage at `position`: the IO thread checks the entry and has it repaired. */
+  /**
+   * A reader detected corruption at `position`: the I/O thread verifies the entry and has it
+   * repaired.
+   */
   check(position: number): void {
     this.#storage.check(position)
     this.#storage.flush()
   }
 
-  /** Checks the whole store for damage now; `onScrubbed` reports the end. */
+  /** Scrubs the whole store immediately. Completes with `onScrubbed`. */
   scrub(): void {
     this.#storage.scrub()
     this.#storage.flush()
@@ -557,7 +559,7 @@ export class LedgerCore {
   #hubHandlers(): PeerHubHandlers<PeerMessage> {
     return {
       onMessage: (from, message, payload, start, end) => {
-        const isRoutine = this.#ticker.rests && this.#isRoutine(from, message)
+        const isRoutine = this.#ticker.isQuiescent && this.#isRoutine(from, message)
         if (!isRoutine) this.#happens()
         if (isForeign(message)) {
           this.#hooks.onForeign?.(from, message, payload, start, end)
@@ -600,13 +602,15 @@ export class LedgerCore {
     }
   }
 
-  /** A heartbeat or its answer leaves the clock at rest, and alone it is no reason for a turn. */
+  /**
+   * A heartbeat or its response neither wakes a quiescent ticker nor triggers a turn on its own.
+   */
   #isRoutine(from: string, message: PeerMessage): boolean {
     const { leaderId, term } = this.replica.raft
     if (message.term !== term) return false
     if (message.type !== 'append') return message.type === 'appendReply'
     const isHeartbeat = from === leaderId && message.endPosition === message.prevPosition
-    if (isHeartbeat) this.#ticker.restOn()
+    if (isHeartbeat) this.#ticker.restartQuiescence()
     return isHeartbeat
   }
 
@@ -615,7 +619,7 @@ export class LedgerCore {
       this.#settings
     const { quietHeartbeatIntervalMs = heartbeatIntervalMs } = this.#settings
     const { foundingWaitMs = DEFAULT_FOUNDING_WAIT_MS } = this.#settings
-    // Without a port, no group can connect.
+    // Without a peer port, no existing Raft group can connect.
     const listenMs = members.length === 0 ? 0 : Math.min(foundingWaitMs, FOUNDING_LISTEN_MS)
     const addresses = members.map(({ id, host, port }) => [id, `${host}:${port}`] as const)
     const electionTicksMin = Math.max(8, Math.round(electionTimeoutMs / TICK_MS))

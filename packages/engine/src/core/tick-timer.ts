@@ -1,8 +1,8 @@
-/** The one timer of a node's clock. A simulation passes in its own. */
+/** The timer behind a replica's ticker. A simulation injects its own. */
 import { type Clock, systemClock } from '@ringledger/base'
 
 export interface TickTimer {
-  /** Calls `onDue` every `intervalMs` from now on, instead of what was asked for before. */
+  /** Calls `onDue` every `intervalMs` from now on, replacing any previous schedule. */
   repeat(intervalMs: number, onDue: () => void): void
   /** The time since `repeat` was last called. */
   passedMs(): number

@@ -47,10 +47,10 @@ test('what happens in a rest ends it, after the ticks that have passed', (contex
   let mayRest = true
   const { ticker, ticks, pass } = start(context, () => (mayRest ? 8 : 0))
   pass(4)
-  assert.ok(ticker.rests)
+  assert.ok(ticker.isQuiescent)
   mayRest = false
   ticker.wake()
-  assert.ok(!ticker.rests)
+  assert.ok(!ticker.isQuiescent)
   assert.equal(ticks.length, 4)
   pass(2)
   assert.equal(ticks.length, 6)
@@ -61,7 +61,7 @@ test('a rest that begins anew counts from there', (context) => {
   pass(1)
   for (let beat = 0; beat < 10; beat++) {
     pass(4)
-    ticker.restOn()
+    ticker.restartQuiescence()
   }
   assert.equal(ticks.length, 1)
   pass(8)

@@ -1,8 +1,8 @@
 /**
- * The clock of a node: a tick every `tickMs`. While nothing happens, it rests for several ticks and
- * makes up for them afterwards, so that an idle node hardly wakes. Owns the invariant: a rest never
- * counts for more ticks than its owner has allowed, however late the process wakes. What others
- * sent meanwhile is still unread then.
+ * A replica's ticker: one tick every `tickMs`. While idle, it quiesces for several ticks and
+ * delivers them afterwards, so that an idle replica rarely wakes. Invariant: a quiescent period
+ * never counts for more ticks than its owner allowed, however late the process wakes, because
+ * messages that arrived meanwhile are still unread.
  */
 import type { TickTimer } from './tick-timer.ts'
 
@@ -10,7 +10,7 @@ export interface TickerOptions {
   readonly tickMs: number
   /** Not `isLast`: another tick follows at once. */
   tick(isLast: boolean): void
-  /** For how many ticks the clock may rest now; below 2: not at all. Asked after a tick. */
+  /** For how many ticks the ticker may quiesce now; below 2, not at all. Called after a tick. */
   restTicks(): number
   readonly timer: TickTimer
 }
@@ -25,13 +25,13 @@ export class Ticker {
     this.#options = options
   }
 
-  get rests(): boolean {
+  get isQuiescent(): boolean {
     return this.#restTicks > 0
   }
 
   start(): void {
     this.#runs = true
-    this.#rest(0)
+    this.#quiesce(0)
   }
 
   stop(): void {
@@ -40,9 +40,9 @@ export class Ticker {
     this.#restTicks = 0
   }
 
-  /** The rest begins anew, and what has passed of it does not count. */
-  restOn(): void {
-    if (this.#restTicks > 0) this.#rest(this.#restTicks)
+  /** Restarts the quiescent period, discarding its elapsed time. */
+  restartQuiescence(): void {
+    if (this.#restTicks > 0) this.#quiesce(this.#restTicks)
   }
 
   /** Something happens: ticks come one by one again. */
@@ -50,7 +50,7 @@ export class Ticker {
     const idleTicks = this.#restTicks
     if (idleTicks === 0) return
     const passed = this.#options.timer.passedMs() / this.#options.tickMs
-    this.#rest(0)
+    this.#quiesce(0)
     this.#makeUpFor(Math.min(Math.floor(passed), idleTicks - 1))
   }
 
@@ -60,11 +60,11 @@ export class Ticker {
     this.#makeUpFor(Math.max(1, rested))
     if (!this.#runs) return
     const ticks = this.#options.restTicks()
-    if (ticks >= 2) this.#rest(ticks)
-    else if (rested > 0) this.#rest(0)
+    if (ticks >= 2) this.#quiesce(ticks)
+    else if (rested > 0) this.#quiesce(0)
   }
 
-  #rest(ticks: number): void {
+  #quiesce(ticks: number): void {
     this.#restTicks = ticks
     this.#options.timer.repeat(Math.max(1, ticks) * this.#options.tickMs, this.#onDue)
   }

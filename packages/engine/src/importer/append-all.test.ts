@@ -10,7 +10,7 @@ function logOf(limit = Number.POSITIVE_INFINITY) {
   const batches: number[] = []
   const append = async (bodies: readonly Uint8Array[]): Promise<Appended> => {
     if (texts.length + bodies.length > limit) {
-      throw new AppendError('NOT_LEADER', 'this node is not the leader', false, 'n1')
+      throw new AppendError('NOT_LEADER', 'this replica is not the leader', false, 'n1')
     }
     batches.push(bodies.length)
     for (const body of bodies) texts.push(Buffer.from(body).toString())

@@ -1,20 +1,20 @@
 /**
- * Appends all that an iterable gives. Invariants: the entries go to the log in the order in which
- * they were taken; more is taken only when there is room; an error tells how many entries, from the
- * first one on, are in the log.
+ * Appends all values of an iterable. Invariants: entries are appended in iteration order; the
+ * iterable is consumed only while there is capacity; an error reports how many leading entries are
+ * in the log.
  */
 import type { Appended, AppendedAll } from '../shared/ledger.ts'
 import { kindOf, wrongBody } from './arguments.ts'
 import { AppendError, abortError } from './ledger-errors.ts'
 
 export interface AppendAllDependencies {
-  /** Resolves when there is room for a batch. */
+  /** Resolves when there is capacity for a batch. */
   ready(): Promise<void>
-  /** Resolves with the place of the last one. */
+  /** Resolves with the location of the last entry. */
   append(bodies: readonly Uint8Array[]): Promise<Appended>
 }
 
-/** Enough that a batch costs little, and little enough that many are on their way at a time. */
+/** Large enough to amortize the cost of a batch, and small enough to keep many in flight. */
 const BATCH_BYTES: number = 256 * 1024
 const BATCH_ENTRIES = 2_048
 
@@ -40,7 +40,7 @@ class AppendRun {
   #batch: Uint8Array[] = []
   #batchBytes = 0
   #taken = 0
-  readonly #underWay = new Set<Promise<void>>()
+  readonly #inFlight = new Set<Promise<void>>()
   /** Entries in the log, from the first one on. */
   #count = 0
   #last: Appended | undefined
@@ -59,14 +59,14 @@ class AppendRun {
 
   async all(bodies: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): Promise<AppendedAll> {
     const taking = this.#takeAll(bodies).catch((error) => this.#fail(error))
-    // A source that gives nothing, or a group without a majority, must not hold back `stop`.
-    await Promise.race([taking.then(() => Promise.all(this.#underWay)), this.#stopped])
+    // A stalled source, or a Raft group without a majority, must not delay `stop`.
+    await Promise.race([taking.then(() => Promise.all(this.#inFlight)), this.#stopped])
     return this.#result()
   }
 
-  /** Ends the run at once. What is under way may still commit. */
+  /** Stops the run immediately. Entries in flight may still commit. */
   stop(error: AppendError): void {
-    this.#mayCommit ||= this.#underWay.size > 0
+    this.#mayCommit ||= this.#inFlight.size > 0
     this.#fail(error)
     this.#onStopped()
   }
@@ -81,7 +81,7 @@ class AppendRun {
       if (isAsync) await this.#takeAsync(bodies as AsyncIterable<Uint8Array>)
       else await this.#take(bodies as Iterable<Uint8Array>)
     } finally {
-      // Also when the source fails: what it gave before is appended.
+      // Even if the source fails, the values that it yielded before are appended.
       if (this.#failure === undefined) await this.#send()
     }
   }
@@ -101,7 +101,7 @@ class AppendRun {
       if (this.#isFullWith(body)) await this.#send()
       this.#throwIfEnded()
       this.#add(body)
-      // The source may pause: what it gave must not wait for more.
+      // The source may pause, so values already yielded must not wait for more.
       if (this.#batch.length > 1) continue
       setImmediate(() => {
         sending = this.#send().catch((error) => this.#fail(error))
@@ -124,8 +124,8 @@ class AppendRun {
         this.#fail(error)
       },
     )
-    this.#underWay.add(done)
-    void done.then(() => this.#underWay.delete(done))
+    this.#inFlight.add(done)
+    void done.then(() => this.#inFlight.delete(done))
   }
 
   #fail(error: unknown): void {

@@ -35,7 +35,7 @@ test('an unknown option is named in a warning, and the ledger opens', async (t) 
   await using ledger = await openLedger({ ...optionsOf(t), segmentSize: 5 } as never)
   const warning = (await warned) as Error & { code: string }
   assert.equal(warning.code, 'RINGLEDGER_UNKNOWN_OPTION')
-  assert.match(warning.message, /there is no "segmentSize".* segmentBytes/)
+  assert.match(warning.message, /"segmentSize" is unknown.* segmentBytes/)
   assert.equal(ledger.status().role, 'leader')
 })
 

@@ -1,4 +1,4 @@
-/** Names what is wrong with the arguments of a caller, before anything is done with them. */
+/** Validates a caller's arguments before they are used, and describes what is wrong with them. */
 import { isUint8Array } from 'node:util/types'
 import type { LedgerHandlers } from '../shared/ledger.ts'
 import { AppendError } from './ledger-errors.ts'
@@ -44,7 +44,7 @@ export function wrongIndex(index: unknown): AppendError | undefined {
   if (index === undefined || (Number.isSafeInteger(index) && (index as number) >= -1)) {
     return undefined
   }
-  return badRequest(`expectedLastIndex must be a whole number from -1 on, not ${index}`)
+  return badRequest(`expectedLastIndex must be an integer of at least -1, not ${index}`)
 }
 
 /** @throws AppendError BAD_REQUEST naming the handler */
@@ -61,7 +61,7 @@ export function checkHandlers(handlers: LedgerHandlers): void {
   }
 }
 
-/** What was said already: calls come often. */
+/** The warnings already emitted, so that frequent calls do not repeat them. */
 const warned = new Set<string>()
 
 /** Warns once of each name in the options of `caller` that has no effect. */
@@ -74,9 +74,9 @@ export function checkOptions(caller: string, options: unknown, known: readonly s
   }
 }
 
-/** Programs that have such names go on: earlier versions passed over them in silence. */
+/** Only a warning, because earlier versions silently ignored unknown names. */
 export function warnOfUnknown(caller: string, name: string, known: readonly string[]): void {
-  const text = `${caller}: there is no "${name}", so it has no effect; there are ${known.join(', ')}`
+  const text = `${caller}: "${name}" is unknown and has no effect; valid names are ${known.join(', ')}`
   process.emitWarning(text, { type: 'RingLedgerWarning', code: 'RINGLEDGER_UNKNOWN_OPTION' })
 }
 

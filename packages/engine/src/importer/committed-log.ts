@@ -1,8 +1,7 @@
 /**
- * Reads committed parts of the log on the importer's thread: from the shared arena, or from the
- * files, where the checksums of every entry are verified. Invariants: nothing beyond the committed
- * end is read; bytes that were overwritten during the copy, or that fail their check, are never
- * returned.
+ * Reads the committed log on the application's thread, from the shared arena or from the files,
+ * where every entry's checksums are verified. Invariants: nothing beyond the committed end is read;
+ * bytes that were overwritten during the copy, or that fail verification, are never returned.
  */
 import { LedgerError } from '@ringledger/base'
 import { LogFileReader, NodeDisk, type StoreConfig } from '@ringledger/io'
@@ -24,7 +23,7 @@ import type { LogPoint } from '../shared/ledger.ts'
 import { type LedgerStateReader, StateWord } from '../shared/ledger-state.ts'
 import { TrimmedError } from './ledger-errors.ts'
 
-/** A copy of part of the log: whole entries, perhaps with blanks between them. */
+/** A copy of part of the log: whole entries, possibly with padding between them. */
 export interface LogBlock {
   readonly bytes: Buffer
   readonly view: DataView
@@ -43,12 +42,12 @@ export interface CommittedLogDependencies {
   readonly store: StoreConfig
   readonly segmentBytes: number
   /**
-   * Resolves when no trim is under way. Until then files may be deleted that the shared state still
-   * counts as part of the log.
+   * Resolves when no trim is in progress. Until then, files that the shared state still counts as
+   * part of the log may be deleted.
    */
   trimsSettled(): Promise<unknown>
-  /** The entry at `position` is damaged. */
-  onDamage(position: number): void
+  /** The entry at `position` is corrupt. */
+  onCorruption(position: number): void
 }
 
 export class CommittedLog {
@@ -58,9 +57,9 @@ export class CommittedLog {
   readonly #segmentBytes: number
   readonly #files: LogFileReader
   #storeChanges = 0
-  /** Where the file after the oldest one begins, and with which entry. */
+  /** The first position and index of the second-oldest file. */
   #secondFile: LogPoint = { position: -1, index: -1 }
-  /** The last answer of `indexBefore`. */
+  /** The last result of `indexBefore`. */
   #lastMatch: LogPoint = { position: -1, index: -1 }
 
   constructor(parts: CommittedLogDependencies) {
@@ -68,7 +67,7 @@ export class CommittedLog {
     this.#arena = parts.arena
     this.#state = parts.state
     this.#segmentBytes = parts.segmentBytes
-    this.#files = new LogFileReader(parts.store, new NodeDisk(), parts.onDamage)
+    this.#files = new LogFileReader(parts.store, new NodeDisk(), parts.onCorruption)
   }
 
   close(): void {
@@ -89,7 +88,7 @@ export class CommittedLog {
     if (position >= 0) return position
     await this.#parts.trimsSettled()
     this.requireKept(index)
-    throw corrupt(`the index file has no readable place for entry ${index}`)
+    throw corrupt(`the index file has no readable position for entry ${index}`)
   }
 
   /** Index of the committed entry that covers `position`. @throws as `positionOf` */
@@ -99,7 +98,7 @@ export class CommittedLog {
     if (index >= 0) return index
     await this.#parts.trimsSettled()
     this.#requireKeptAt(position)
-    throw corrupt(`the index files name no entry at position ${position}`)
+    throw corrupt(`the index files have no entry at position ${position}`)
   }
 
   /** The last entry that ends at or before `position`, which is committed; -1 if it is not here. */
@@ -139,10 +138,10 @@ export class CommittedLog {
   }
 
   /**
-   * Copies what `reader` comes to next: at least one whole entry, and nothing beyond `limit`, which
-   * is the end of an entry or the start of a damaged one. Undefined when there is only a blank.
-   * With `small` the caller needs one entry only. @throws TrimmedError; LedgerError CORRUPT;
-   * DiskError
+   * Copies the next bytes for `reader`: at least one whole entry, and nothing beyond `limit`, which
+   * is the end of an entry or the start of a corrupt one. Undefined if there is only padding. With
+   * `small`, the caller needs only one entry.
+   * @throws TrimmedError; LedgerError CORRUPT; DiskError
    */
   async load(reader: EntryChain, limit: number, small: boolean): Promise<LogBlock | undefined> {
     const from = reader.nextPosition
@@ -181,8 +180,8 @@ export class CommittedLog {
   }
 
   /**
-   * How many bytes the block needs for its first entry to be whole, as far as it shows; 0 when it
-   * holds only a blank.
+   * The bytes that the block needs to contain its first entry, as far as can be determined; 0 if it
+   * contains only padding.
    */
   #wholeBytes(block: LogBlock): number {
     const { bytes, view } = block
@@ -265,7 +264,7 @@ export class CommittedLog {
     if (position < this.#state.get(StateWord.firstPosition)) throw this.#trimmed()
   }
 
-  /** Also has the IO thread check the entry and get a good copy from another member. */
+  /** Also has the I/O thread verify the entry and fetch an intact copy from another replica. */
   #corrupt(position: number, reason: string): LedgerError {
     return this.#files.damaged(position, reason)
   }
@@ -275,7 +274,7 @@ export class CommittedLog {
   }
 }
 
-/** What is in shared memory was checked before it was put there. */
+/** Entries in shared memory were verified before they were put there. */
 function look({ bytes, view, fromFile }: LogBlock, offset: number, reader: EntryChain): EntryCheck {
   const available = bytes.length - offset
   if (fromFile) return checkEntry(bytes, view, offset, available, reader.expected)
@@ -284,9 +283,9 @@ function look({ bytes, view, fromFile }: LogBlock, offset: number, reader: Entry
   if (available < entrySize(view, offset)) return 'short'
   const index = entryIndex(view, offset)
   if (index === reader.expected.index) return 'ok'
-  throw corrupt(`shared memory holds entry ${index} where ${reader.expected.index} belongs`)
+  throw corrupt(`shared memory contains entry ${index} instead of ${reader.expected.index}`)
 }
 
 function corrupt(what: string): LedgerError {
-  return new LedgerError('CORRUPT', `${what}; nothing is returned from there`)
+  return new LedgerError('CORRUPT', `${what}; no data is returned from there`)
 }

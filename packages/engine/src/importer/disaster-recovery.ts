@@ -31,21 +31,21 @@ export interface RestoreOptions extends TransferOptions {
   /** The directory of a backup. */
   readonly from: string
   readonly as: RestoreMode
-  /** Deletes the store that is there, after the backup has been verified. Default false. */
+  /** Deletes the existing store, after the backup has been verified. Default false. */
   readonly replace?: boolean | undefined
 }
 
 export interface ForceOptions {
-  /** The voters of the new group, including this replica. Default: this replica alone. */
+  /** The voters of the new Raft group, including this replica. Default: only this replica. */
   readonly voters?: readonly LedgerMember[] | undefined
-  /** Called before anything is changed. Nothing is unless it returns true. */
+  /** Called before anything is changed. The operation proceeds only if it returns true. */
   readonly confirm?: ((report: SurvivorReport) => boolean | Promise<boolean>) | undefined
 }
 
 /**
- * Writes a verified copy of the committed log. The ledger may be open, in this process or in
- * another one. The backup has every entry that was committed and on this replica's disk when the
- * call was made, unless `omittedEntries` in the result says otherwise.
+ * Writes a verified copy of the committed log. The ledger may be open, in this process or another.
+ * The backup contains every entry that was committed and on this replica's disk at the time of the
+ * call, unless the result reports `omittedEntries`.
  *
  * @throws LedgerError `BAD_REQUEST`; `BUSY` while the replica is catching up; `CORRUPT`;
  * `DISK_FULL`, `DISK_FAILED`, `ABORTED`. No partial backup is left.
@@ -71,7 +71,7 @@ export function restoreLedger(ledger: LedgerOptions, options: RestoreOptions): P
     checkArguments('restoreLedger', options, types)
     requirePath('from', options.from)
     if (options.as !== 'replica' && options.as !== 'new-group') {
-      reject("as must be 'replica' (of the running group) or 'new-group'")
+      reject("as must be 'replica' (of the running Raft group) or 'new-group'")
     }
     const { segmentBytes: _, ...anySize } = store
     return restoreStore(ledger.segmentBytes === undefined ? anySize : store, options)
@@ -79,9 +79,9 @@ export function restoreLedger(ledger: LedgerOptions, options: RestoreOptions): P
 }
 
 /**
- * Makes a surviving replica, which must not be open, the start of a new group after the majority
- * of its group was lost permanently. **Acknowledged entries that it lacks are lost.** The replicas
- * of the old group are rejected from then on.
+ * Starts a new Raft group from a surviving replica, which must not be open, after the majority was
+ * lost permanently. **Acknowledged entries that this replica is missing are lost.** The replicas of
+ * the old Raft group are rejected from then on.
  *
  * @throws LedgerError `BAD_REQUEST`, also if the store is open; `BAD_CONFIG`; `CORRUPT`;
  * `DISK_FULL`, `DISK_FAILED`
@@ -93,7 +93,7 @@ export function forceNewGroup(
   return withSettings(ledger, ({ store, selfId, members }) => {
     checkArguments('forceNewGroup', options, { voters: 'object', confirm: 'function' })
     const { voters = members.filter(({ id }) => id === selfId), confirm } = options
-    // Voters must pass the same checks as members.
+    // Voters must pass the same checks as `members`.
     settingsOf({ directory: ledger.directory, selfId, members: voters })
     const listed = voters.map(({ id, host, port }) => ({ id, address: `${host}:${port}` }))
     return forceStore(store, { voters: listed.length === 0 ? undefined : listed, confirm })
@@ -133,7 +133,7 @@ function checkArguments(caller: string, options: object, types: Record<string, s
   }
   for (const [name, value] of Object.entries(options)) {
     if (!Object.hasOwn(types, name)) {
-      reject(`${caller} has no option "${name}"; it has ${Object.keys(types).join(', ')}`)
+      reject(`${caller} has no option "${name}"; its options are ${Object.keys(types).join(', ')}`)
     }
     if (value !== undefined && typeof value !== types[name]) {
       reject(`${name} must be of type ${types[name]}, not ${kindOf(value)}`)
@@ -144,7 +144,8 @@ function checkArguments(caller: string, options: object, types: Record<string, s
 }
 
 function requirePath(name: string, path: string | undefined): void {
-  if (path === undefined || path === '') reject(`${name} is missing: name the backup's directory`)
+  if (path === undefined || path === '')
+    reject(`${name} is missing: specify the backup's directory`)
 }
 
 function reject(reason: string): never {

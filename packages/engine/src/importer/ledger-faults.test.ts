@@ -40,26 +40,23 @@ test('invalid options are refused with a message that names them', async (t) => 
     { id: 'n1', host: '127.0.0.1', port: 2 },
   ]
   const bad: [Partial<LedgerOptions>, string][] = [
-    [{ directory: '' }, 'directory is missing: name the directory for the log'],
+    [{ directory: '' }, 'directory is missing: specify the directory for the log'],
     [{ selfId: 'a/b' }, 'selfId "a/b" must consist of 1 to 64 letters, digits and _'],
     [{ selfId: 'n7', members }, 'selfId "n7" is not among the members'],
-    [{ members: [members[0]!, members[0]!] }, 'the ids of the members must differ'],
+    [{ members: [members[0]!, members[0]!] }, 'the replica ids in members must be unique'],
     [
       { members: [{ ...members[0]!, port: 0 }, members[1]!] },
-      'port of member n0 must be a whole number from 1 to 65535, not 0',
+      'port of replica n0 must be an integer from 1 to 65535, not 0',
     ],
-    [{ preferredLeaderId: 'n7', members }, 'preferredLeaderId "n7" is not the id of a member'],
-    [
-      { electionTimeoutMs: 10 },
-      'electionTimeoutMs must be a whole number from 200 to 3600000, not 10',
-    ],
+    [{ preferredLeaderId: 'n7', members }, 'preferredLeaderId "n7" is not the id of a replica'],
+    [{ electionTimeoutMs: 10 }, 'electionTimeoutMs must be an integer from 200 to 3600000, not 10'],
     [
       { electionTimeoutMs: 400, heartbeatIntervalMs: 300 },
       'heartbeatIntervalMs must be from 1 to half of electionTimeoutMs (400)',
     ],
-    [{ segmentBytes: 100 }, 'segmentBytes must be a whole number from 4096 to 2147479552, not 100'],
-    [{ maxEntryBytes: 1.5 }, 'maxEntryBytes must be a whole number from 64 to 2147479552, not 1.5'],
-    [{ arenaBytes: -1 }, 'arenaBytes must be a whole number from 4096 to 4294967296, not -1'],
+    [{ segmentBytes: 100 }, 'segmentBytes must be an integer from 4096 to 2147479552, not 100'],
+    [{ maxEntryBytes: 1.5 }, 'maxEntryBytes must be an integer from 64 to 2147479552, not 1.5'],
+    [{ arenaBytes: -1 }, 'arenaBytes must be an integer from 4096 to 4294967296, not -1'],
   ]
   for (const [options, message] of bad) {
     await assert.rejects(openLedger({ directory, ...options }), { code: 'BAD_CONFIG', message })

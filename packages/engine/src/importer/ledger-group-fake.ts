@@ -1,4 +1,6 @@
-/** Three ledgers in one process, opened with `openLedger`, over connections that tests can cut. */
+/**
+ * Three ledgers in one process, opened with `openLedger`, over connections that tests can sever.
+ */
 import { closeSync, mkdtempSync, openSync, readSync, rmSync, writeSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -23,9 +25,7 @@ export class LedgerGroup {
     this.#overrides = overrides
   }
 
-  /**
-   * With `cuttable`, connections go through proxies on this thread, so that `isolate` can cut them.
-   */
+  /** With `cuttable`, connections use proxies on this thread, so that `isolate` can sever them. */
   static async open(
     overrides: Partial<LedgerOptions> = {},
     cuttable = false,
@@ -36,7 +36,7 @@ export class LedgerGroup {
     for (const self of group.ids) {
       const members: LedgerMember[] = []
       for (const id of group.ids) {
-        // Either of two members connects when it misses the other one.
+        // Either replica of a pair dials when the other is missing.
         const isCuttable = cuttable && self !== id
         const proxy = isCuttable ? await LinkProxy.open(portOf(id)) : undefined
         if (proxy !== undefined) group.#proxies.set(`${id} ${self}`, proxy)
@@ -50,7 +50,7 @@ export class LedgerGroup {
 
   async start(id: string): Promise<Ledger> {
     const members = this.#members.get(id)
-    assert(members !== undefined, 'a member is started')
+    assert(members !== undefined, 'a replica is started')
     const ledger = await openLedger({
       directory: join(this.#root, id),
       selfId: id,
@@ -81,7 +81,7 @@ export class LedgerGroup {
     return ledger
   }
 
-  /** Cuts `id` off from the other members, or reconnects it. */
+  /** Partitions `id` from the other replicas, or reconnects it. */
   isolate(id: string, cut = true): void {
     assert(this.#proxies.size > 0, 'the group was opened as cuttable')
     for (const [pair, proxy] of this.#proxies) {
@@ -110,16 +110,16 @@ export class LedgerGroup {
   }
 
   /**
-   * The serving leader that all members in `ids` follow; by default all running members. All of
-   * them have a vote that counts, so any one may be lost from then on.
+   * The serving leader that all replicas in `ids` follow; by default all running replicas. All of
+   * them are admitted voters, so any one may be lost from then on.
    */
   async leader(ids?: readonly string[]): Promise<Ledger> {
     let leader: Ledger | undefined
     await this.until(() => {
-      // A member may stop meanwhile.
+      // A replica may stop meanwhile.
       const views = (ids ?? [...this.ledgers.keys()]).map((id) => this.of(id).status())
       const { selfId } = views.find((view) => view.role === 'leader' && view.serving) ?? {}
-      // A member hears of the leader before it says that it lacks the log.
+      // A replica learns of the leader before it reports that it is missing the log.
       const agreed = views.every((view) => {
         return view.leaderId === selfId && view.committed.index >= 0 && !view.healing
       })
@@ -130,7 +130,7 @@ export class LedgerGroup {
     return leader
   }
 
-  /** Changes one bit in a data file of a member. */
+  /** Flips one bit in a segment file of a replica. */
   flipBit(id: string, position: number): void {
     const { segmentBytes } = this.#overrides
     assert(segmentBytes !== undefined, 'the group was opened with a segment size')

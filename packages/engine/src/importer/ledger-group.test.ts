@@ -267,9 +267,9 @@ test('a member gets the snapshot of the leader, whole, or is told why there is n
   const leader = await group.leader()
   await assert.rejects(leader.fetchSnapshot(), {
     code: 'BAD_REQUEST',
-    message: /this member leads/,
+    message: /this replica is the leader/,
   })
-  await assert.rejects(leader.fetchSnapshot({ from: 'n9' }), { message: /not a member/ })
+  await assert.rejects(leader.fetchSnapshot({ from: 'n9' }), { message: /not a replica/ })
   const plain = await open(t)
   const rejected = plain.group.of(plain.others[0] ?? '').fetchSnapshot()
   await assert.rejects(rejected, { code: 'BAD_REQUEST', message: /without the option `snapshot`/ })

@@ -50,7 +50,7 @@ class Played {
       log: (_level, line) => this.lines.push(line),
       queue: new RequestQueue({
         requests: new SpscRing(rings.requests),
-        answers: new SpscRing(rings.answers),
+        responses: new SpscRing(rings.responses),
         coreBell: new Doorbell(Doorbell.allocate()),
         memberIds: ['n0', 'n1'],
         maxBodyBytes: 1000,
@@ -119,7 +119,7 @@ test('a transfer of leadership needs a leader, another member as target and no o
   handle.onNote({ kind: 'transferred', done: false, reason: 'n1 is not connected' })
   await assert.rejects(first, {
     code: 'TIMEOUT',
-    message: 'this node is still the leader: n1 is not connected',
+    message: 'this replica is still the leader: n1 is not connected',
   })
   const second = handle.transferLeadership()
   handle.onNote({ kind: 'transferred', done: true, reason: 'handed over' })

@@ -1,7 +1,7 @@
 /**
- * The `Ledger` that `openLedger` returns to the importing program: appends and `readIndex` go
- * through rings, reads come from shared memory and files, everything rare goes by message. It
- * settles every open promise when the ledger closes, halts or loses one of its threads.
+ * The `Ledger` that `openLedger` returns. Appends and `readIndex` use rings, reads use shared
+ * memory and files, and infrequent operations use `postMessage`. Invariant: every pending promise
+ * is settled when the ledger closes, halts or loses one of its threads.
  */
 import { type DebugSink, LedgerError, type LogSink, logEvent, writeNote } from '@ringledger/base'
 import type { Doorbell } from 'sharedarraybuffer-ringbuffer'
@@ -56,13 +56,13 @@ export interface LedgerHandleDependencies {
   readonly state: LedgerStateReader
   /** See the option. */
   readonly snapshot?: (() => Uint8Array | Promise<Uint8Array>) | undefined
-  /** Wakes the importer's thread. */
+  /** Wakes the application's thread. */
   readonly bell: Doorbell
   durablePosition(): number
   send(command: LedgerCommand): void
-  /** Resolves when both threads have ended normally. */
+  /** Resolves when both threads have exited normally. */
   readonly ended: Promise<void>
-  /** Ends both threads at once, whatever they are doing. */
+  /** Terminates both threads immediately. */
   terminate(): Promise<void>
 }
 
@@ -82,7 +82,7 @@ const APPEND_OPTIONS: readonly string[] = ['signal', 'expectedLastIndex']
 const MEMBER_OPTIONS: readonly string[] = ['signal', 'onProgress']
 const ADD_OPTIONS: readonly string[] = [...MEMBER_OPTIONS, 'learner']
 const READ_OPTIONS: readonly string[] = ['untilIndex', 'follow', 'signal']
-/** How long `close` waits for appends under way, which may find no majority. */
+/** How long `close` waits for in-flight appends, which may never reach a majority. */
 const CLOSE_WAIT_MS = 5_000
 /** A safety net: the doorbell is not supposed to lose a ring. */
 const RECHECK_MS = 250
@@ -110,7 +110,7 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
   #broken = false
   #commitsTraced = false
   readonly #leaderWaits = new Set<() => void>()
-  /** Ends the wait of `close` for appends under way. */
+  /** Cancels the wait of `close` for in-flight appends. */
   #hurry: () => void = () => {}
   readonly #hurried = new Promise<void>((resolve) => {
     this.#hurry = resolve
@@ -229,14 +229,16 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
     const { settings, send } = this.#parts
     const others = this.#members.known.view.members.filter(({ id }) => id !== settings.selfId)
     if (targetId !== undefined && !others.some(({ id }) => id === targetId)) {
-      throw new LedgerError('BAD_REQUEST', `${targetId} is not another member of the group`)
+      throw new LedgerError('BAD_REQUEST', `${targetId} is not another replica of the Raft group`)
     }
     const { role, leaderId } = this.status()
     if (role !== 'leader') {
-      throw new AppendError('NOT_LEADER', 'this node is not the leader', false, leaderId)
+      throw new AppendError('NOT_LEADER', 'this replica is not the leader', false, leaderId)
     }
-    if (others.length === 0) throw new LedgerError('BAD_REQUEST', 'the group has no other member')
-    if (this.#transfer !== undefined) throw new LedgerError('BUSY', 'a transfer is under way')
+    if (others.length === 0)
+      throw new LedgerError('BAD_REQUEST', 'the Raft group has no other replica')
+    if (this.#transfer !== undefined)
+      throw new LedgerError('BUSY', 'a leadership transfer is already in progress')
     await new Promise<void>((resolve, reject) => {
       this.#transfer = { resolve, reject }
       send({ kind: 'transfer', targetId })
@@ -274,7 +276,7 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
     const wrong = wrongSignal(signal)
     if (wrong !== undefined) throw wrong
     if (from !== undefined && !this.#members.known.view.members.some(({ id }) => id === from)) {
-      throw new LedgerError('BAD_REQUEST', `${from} is not a member of the group`)
+      throw new LedgerError('BAD_REQUEST', `${from} is not a replica of the Raft group`)
     }
     return await this.#snapshots.fetch(from, signal)
   }
@@ -361,7 +363,7 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
     return this.close()
   }
 
-  /** Tells the consensus thread whether to wake this one for commits. */
+  /** Sets whether the consensus thread wakes this thread for commits. */
   wantCommits(): void {
     const { reads, state } = this.#parts
     this.#commitsTraced = commitChannel.hasSubscribers
@@ -422,7 +424,7 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
     }
   }
 
-  /** A thread has died, so no open request will be answered. */
+  /** A thread has died, so no pending request will get a response. */
   onThreadFailed(reason: string): void {
     if (this.#broken) return
     this.#broken = true
@@ -435,7 +437,7 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
     const { queue, reads, send, ended, terminate } = this.#parts
     const closed = (mayCommit: boolean): AppendError =>
       new AppendError('CLOSED', 'the ledger was closed', mayCommit)
-    queue.refuse(closed)
+    queue.rejectNew(closed)
     const giveUp = setTimeout(this.#hurry, CLOSE_WAIT_MS)
     await Promise.race([queue.settled(), this.#hurried])
     clearTimeout(giveUp)
@@ -462,7 +464,7 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
     const { queue, reads } = this.#parts
     if (!this.#broken) queue.drain()
     reads.onCommit()
-    // Nobody reports a new subscriber of the channel. The regular recheck finds it.
+    // The channel has no event for new subscribers, so the periodic recheck detects them.
     if (this.#commitsTraced !== commitChannel.hasSubscribers) this.wantCommits()
     const end = reads.committed
     if (end.position === this.#reportedPosition) return
@@ -495,7 +497,7 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
   #onHalted(reason: string): void {
     if (this.#failure !== undefined) return
     this.#failure = this.#storageFailure ?? { file: '', error: reason }
-    const message = `this node has left its group: ${reason}`
+    const message = `this replica has halted: ${reason}`
     this.#parts.queue.end((mayCommit) => new AppendError('HALTED', message, mayCommit))
     this.#failCommands(new LedgerError('HALTED', message))
     logEvent(this.#parts.log, `this replica has halted: ${reason}`, 'raft.halted', {
@@ -508,7 +510,7 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
     const transfer = this.#transfer
     this.#transfer = undefined
     if (done) transfer?.resolve()
-    else transfer?.reject(new LedgerError('TIMEOUT', `this node is still the leader: ${reason}`))
+    else transfer?.reject(new LedgerError('TIMEOUT', `this replica is still the leader: ${reason}`))
   }
 
   async #trimNow(throughIndex: number): Promise<{ firstIndex: number }> {
@@ -526,7 +528,7 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
 
   #requireOpen(): void {
     if (this.#failure !== undefined) {
-      throw new AppendError('HALTED', `this node has left its group: ${this.#failure.error}`, false)
+      throw new AppendError('HALTED', `this replica has halted: ${this.#failure.error}`, false)
     }
     if (this.#closing !== undefined) throw new AppendError('CLOSED', 'the ledger was closed', false)
   }

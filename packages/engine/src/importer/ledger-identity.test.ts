@@ -83,7 +83,11 @@ test('two empty disks wait for the replica that is down, and leave its log alone
   await replicate(servers, 'kept')
   await stop(IDS)
   await start(['n0', 'n1'], 'empty')
-  await assertBlocked(servers, ['n0', 'n1'], /is empty and has met no group: waiting for n2 /)
+  await assertBlocked(
+    servers,
+    ['n0', 'n1'],
+    /is empty and has not joined a Raft group: waiting for n2 /,
+  )
   await start(['n2'], 'disk')
   await assertBlocked(servers, IDS, storesLost('n0', 'n1'))
 

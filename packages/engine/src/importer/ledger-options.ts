@@ -1,4 +1,4 @@
-/** Checks the options of `openLedger`, fills in defaults and makes the settings of the parts. */
+/** Validates the options of `openLedger`, applies defaults and derives the components' settings. */
 import { LedgerError } from '@ringledger/base'
 import { checkPeerTls, type PeerTlsSettings, TLS_MODES } from '@ringledger/network'
 import { CHANNEL_BARRIER } from '@ringledger/protocol'
@@ -20,7 +20,7 @@ const MAX_TIME_MS = 3_600_000
 
 type OptionType = 'boolean' | 'string' | 'number' | 'function' | 'array' | 'object'
 
-/** The type of every option. The compiler holds this complete. */
+/** The type of every option. The compiler checks that the table is complete. */
 const TYPES: Readonly<Record<keyof LedgerOptions, OptionType>> = {
   directory: 'string',
   group: 'string',
@@ -45,7 +45,7 @@ const TYPES: Readonly<Record<keyof LedgerOptions, OptionType>> = {
 /** For these, null has always meant the default. */
 const MAY_BE_NULL: ReadonlySet<string> = new Set(['number', 'function'])
 
-/** Refuses an option of the wrong type, and warns of names that are no options. */
+/** Rejects an option of the wrong type, and warns about unknown options. */
 function checkTypes(options: LedgerOptions): void {
   if (typeof options !== 'object' || options === null) {
     reject(`openLedger takes an object such as { directory: 'data' }, not ${kindOf(options)}`)
@@ -76,7 +76,7 @@ export function settingsOf(options: LedgerOptions): LedgerSettings {
   checkTypes(options)
   const { members = [], selfId = 'n0', group = 'ledger', directory } = options
   if (typeof directory !== 'string' || directory === '')
-    reject('directory is missing: name the directory for the log')
+    reject('directory is missing: specify the directory for the log')
   if (group === '') reject('group must not be empty')
   if (!/^[A-Za-z0-9_]{1,64}$/.test(selfId)) {
     reject(`selfId "${selfId}" must consist of 1 to 64 letters, digits and _`)
@@ -148,26 +148,26 @@ function checkMembers(
 ) {
   if (members.length === 0) {
     if (options.joins === true) {
-      reject('a node that joins a group needs `members` with at least itself, for its address')
+      reject('a joining replica needs `members` with at least itself, for its address')
     }
     if (preferredLeaderId !== undefined && preferredLeaderId !== (options.selfId ?? 'n0')) {
-      reject(`preferredLeaderId "${preferredLeaderId}" is not the id of a member`)
+      reject(`preferredLeaderId "${preferredLeaderId}" is not the id of a replica`)
     }
     return
   }
   if (!isSelfMember) reject(`selfId "${options.selfId ?? 'n0'}" is not among the members`)
   for (const { id, host, port } of members) {
     if (!/^[A-Za-z0-9_]{1,64}$/.test(id))
-      reject(`member id "${id}" must consist of 1 to 64 letters, digits and _`)
-    if (host === '') reject(`member ${id} has no host`)
-    requireWhole(`port of member ${id}`, port, 1, 65_535)
+      reject(`replica id "${id}" must consist of 1 to 64 letters, digits and _`)
+    if (host === '') reject(`replica ${id} has no host`)
+    requireWhole(`port of replica ${id}`, port, 1, 65_535)
   }
   if (new Set(members.map(({ id }) => id)).size !== members.length) {
-    reject('the ids of the members must differ')
+    reject('the replica ids in members must be unique')
   }
   if (options.joins === true) return
   if (preferredLeaderId !== undefined && !members.some(({ id }) => id === preferredLeaderId)) {
-    reject(`preferredLeaderId "${preferredLeaderId}" is not the id of a member`)
+    reject(`preferredLeaderId "${preferredLeaderId}" is not the id of a replica`)
   }
 }
 
@@ -180,7 +180,7 @@ function arenaBytesOf(options: LedgerOptions, maxEntryBytes: number): number {
 
 function requireWhole(name: string, value: number, low: number, high: number): void {
   if (Number.isSafeInteger(value) && value >= low && value <= high) return
-  reject(`${name} must be a whole number from ${low} to ${high}, not ${value}`)
+  reject(`${name} must be an integer from ${low} to ${high}, not ${value}`)
 }
 
 function reject(reason: string): never {

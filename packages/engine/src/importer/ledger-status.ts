@@ -1,4 +1,4 @@
-/** Makes a `LedgerStatus` out of the numbers in shared memory. */
+/** Builds a `LedgerStatus` from the state in shared memory. */
 import type { LedgerFailure, LedgerPeerStatus, LedgerStatus } from '../shared/ledger.ts'
 import {
   type LedgerStateReader,
@@ -9,7 +9,7 @@ import {
 } from '../shared/ledger-state.ts'
 import type { KnownReplicas } from './membership-admin.ts'
 
-export interface StatusParts {
+export interface StatusDependencies {
   readonly selfId: string
   readonly members: KnownReplicas
   readonly state: LedgerStateReader
@@ -20,7 +20,7 @@ export interface StatusParts {
   indexBefore(position: number): number
 }
 
-export function makeStatus(parts: StatusParts): LedgerStatus {
+export function makeStatus(parts: StatusDependencies): LedgerStatus {
   const { selfId, state, durablePosition, failure } = parts
   state.refresh()
   const get = (word: StateWord): number => state.get(word)
@@ -50,7 +50,7 @@ export function makeStatus(parts: StatusParts): LedgerStatus {
   }
 }
 
-function peers({ selfId, members, state, indexBefore }: StatusParts): LedgerPeerStatus[] {
+function peers({ selfId, members, state, indexBefore }: StatusDependencies): LedgerPeerStatus[] {
   const { names, view } = members
   return view.members
     .filter(({ id }) => id !== selfId)

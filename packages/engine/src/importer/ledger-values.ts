@@ -1,4 +1,4 @@
-/** A ledger whose entries are values of the program, such as objects: see `valueEncoding`. */
+/** A ledger whose entries are application values, such as objects: see `valueEncoding`. */
 import { LedgerError } from '@ringledger/base'
 import type {
   Ledger,
@@ -23,7 +23,7 @@ const CODECS: Readonly<Record<string, ValueCodec<unknown>>> = {
     encode(value) {
       const text = JSON.stringify(value)
       if (text !== undefined) return Buffer.from(text)
-      throw new TypeError(`${kindOf(value)} has no JSON`)
+      throw new TypeError(`${kindOf(value)} has no JSON representation`)
     },
     decode: (body) => JSON.parse(Buffer.from(body.buffer, body.byteOffset, body.length).toString()),
   },
@@ -56,7 +56,7 @@ export function withValues<Value>(
     try {
       return { ...found, value: decode(found.body) }
     } catch (error) {
-      const text = `entry ${found.index} does not have the valueEncoding: ${(error as Error).message}`
+      const text = `entry ${found.index} cannot be decoded with the valueEncoding: ${(error as Error).message}`
       throw new LedgerError('BAD_REQUEST', text, { cause: error })
     }
   }

@@ -319,6 +319,6 @@ test('of appends that expect the same end of the log one succeeds', async (t) =>
   }
   await ledger.append(Buffer.from('d'), { expectedLastIndex: index + 1 })
   assert.deepEqual((await all(ledger.read({ index: 0 }))).map(text), ['a', 'd'])
-  const wrong = { code: 'BAD_REQUEST', message: /^expectedLastIndex must be a whole number/ }
+  const wrong = { code: 'BAD_REQUEST', message: /^expectedLastIndex must be an integer/ }
   await assert.rejects(ledger.append(Buffer.from('e'), { expectedLastIndex: 1.5 }), wrong)
 })

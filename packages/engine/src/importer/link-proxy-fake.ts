@@ -1,4 +1,4 @@
-/** A TCP proxy to one port, whose connections a test can cut. */
+/** A TCP proxy to one port, whose connections a test can sever. */
 import { createConnection, createServer, type Server, type Socket } from 'node:net'
 
 export class LinkProxy {

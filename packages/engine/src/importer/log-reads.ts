@@ -1,7 +1,7 @@
 /**
- * Reads of the importing program: one entry, a range, or the end of the log as it grows. Invariant:
- * the entries returned are committed, in order and without a gap, except for the no-op entries with
- * which new leaders open their terms.
+ * The application's reads: one entry, a range, or tailing the log. Invariant: the entries returned
+ * are committed, in order and contiguous, except for the no-op entries with which new leaders open
+ * their terms.
  */
 import { LedgerError } from '@ringledger/base'
 import {
@@ -216,8 +216,7 @@ export class LogReads {
       this.#waiters.push(waiter)
       signal?.addEventListener('abort', onAbort, { once: true })
       this.#onWanted()
-      // The consensus thread did not wake this one for commits before `onWanted`: look for them
-      // now.
+      // The consensus thread did not signal commits before `onWanted`, so check for them now.
       this.onCommit()
     })
   }
@@ -230,7 +229,7 @@ function entryOf(block: LogBlock, reader: EntryChain): LedgerEntry | undefined {
   if (entryChannel(block.view, offset) !== CHANNEL_NORMAL) return undefined
   const end = position - block.position
   const shared = block.bytes.subarray(offset + ENTRY_HEADER_BYTES, end)
-  // Whoever keeps a small body must not keep, or send to a worker, all that was read with it.
+  // Retaining a small body, or sending it to a worker, must not include the whole block.
   const isSmall = shared.length < block.bytes.length / 2
   // The method of Buffer with this name does not copy.
   const body = isSmall ? Uint8Array.prototype.slice.call(shared) : shared
@@ -251,10 +250,7 @@ function checkRead(from: unknown, untilIndex: unknown, signal: unknown): void {
 
 function requireWhole(name: string, value: number): void {
   if (Number.isSafeInteger(value) && value >= 0) return
-  throw new LedgerError(
-    'BAD_REQUEST',
-    `${name} must be a whole number and at least 0, not ${value}`,
-  )
+  throw new LedgerError('BAD_REQUEST', `${name} must be an integer of at least 0, not ${value}`)
 }
 
 function closedError(): AppendError {

@@ -1,6 +1,6 @@
 /**
- * A member in a process of its own, for tests that kill it: opens a ledger and carries out commands
- * that the test sends.
+ * A replica in its own process, for tests that kill it. It opens a ledger and executes the test's
+ * commands.
  */
 import { assert } from '@ringledger/base'
 import type { LedgerOptions, LogPoint } from '../shared/ledger.ts'
@@ -20,7 +20,7 @@ export type MembershipNote =
   | { readonly kind: 'texts'; readonly texts: readonly string[]; readonly end: LogPoint }
 
 const [text] = process.argv.slice(2)
-assert(text !== undefined, 'a member gets its options as JSON')
+assert(text !== undefined, 'a replica gets its options as JSON')
 const ledger = await openLedger(JSON.parse(text) as LedgerOptions)
 const tell = (note: MembershipNote): void => {
   process.send?.(note)

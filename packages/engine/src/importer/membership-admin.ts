@@ -1,6 +1,6 @@
 /**
- * Changes the members of a group for the program, from any member: each step goes to the leader,
- * over the group's connections if that is another one. Owns what this thread knows of the members.
+ * Membership changes for the application, from any replica: each step is sent to the leader, over
+ * the peer connections if necessary. Keeps this thread's view of the membership configuration.
  */
 import { setTimeout as pause } from 'node:timers/promises'
 import { LedgerError } from '@ringledger/base'
@@ -17,14 +17,14 @@ import {
 import { type LedgerSettings, memberAt, memberIdsOf } from '../shared/settings.ts'
 import { AppendError, abortError } from './ledger-errors.ts'
 
-interface Ask extends ForeignMessage {
+interface ChangeRequest extends ForeignMessage {
   readonly type: 'memberChangeAsk'
   readonly id: number
-  /** Absent: only how far the members are. */
+  /** If absent, the request only queries the replicas' progress. */
   readonly change?: MembershipChange | { readonly kind: 'handOver' }
 }
 
-interface Response extends ForeignMessage {
+interface ChangeResponse extends ForeignMessage {
   readonly type: 'memberChangeAnswer'
   readonly id: number
   readonly refusal: string
@@ -32,7 +32,7 @@ interface Response extends ForeignMessage {
 }
 
 export interface KnownReplicas {
-  /** The member of each number in shared memory. */
+  /** The replica id for each number in shared memory. */
   readonly names: readonly string[]
   readonly view: RaftGroupView
 }
@@ -44,17 +44,20 @@ export interface MembershipAdminDependencies {
   handOver(): Promise<void>
 }
 
-/** An answer that takes longer counts as lost. The next step shows what came of it. */
+/** A later response counts as lost. The next step reveals the outcome. */
 const RESPONSE_MS = 10_000
 const PAUSE_MS = 250
 const NOTHING = new Uint8Array(0)
-const NO_RESPONSE = 'the leader does not answer'
+const NO_RESPONSE = 'the leader does not respond'
 
 export class MembershipAdmin {
   #known: KnownReplicas
   readonly #parts: MembershipAdminDependencies
-  readonly #waiting = new Map<number, (response: Pick<Response, 'refusal' | 'view'>) => void>()
-  /** Ends the questions to the leader of now. */
+  readonly #waiting = new Map<
+    number,
+    (response: Pick<ChangeResponse, 'refusal' | 'view'>) => void
+  >()
+  /** Cancels the requests to the current leader. */
   #leaderLost = Promise.withResolvers<undefined>()
   readonly #ended = new AbortController()
   #lastId = Date.now()
@@ -76,7 +79,7 @@ export class MembershipAdmin {
     return this.#known
   }
 
-  /** `lacks` says how many bytes a member lacks, if this node knows. */
+  /** `lacks` returns a replica's lag in bytes, if it is known here. */
   members(lacks: (id: string) => number | undefined): LedgerMemberState[] {
     return this.#known.view.members.map(({ id, address, votes }) => {
       return { ...memberAt(id, address), votes, behindBytes: lacks(id) }
@@ -104,9 +107,10 @@ export class MembershipAdmin {
     }
     over.addEventListener('abort', end, { once: true })
     const control = {
-      view: async () => (await this.#ask(undefined))?.view ?? this.#viewAfterLeaving(),
-      change: async (change: MembershipChange) => (await this.#ask(change))?.refusal ?? NO_RESPONSE,
-      handOver: async () => (await this.#ask({ kind: 'handOver' }))?.refusal ?? NO_RESPONSE,
+      view: async () => (await this.#request(undefined))?.view ?? this.#viewAfterLeaving(),
+      change: async (change: MembershipChange) =>
+        (await this.#request(change))?.refusal ?? NO_RESPONSE,
+      handOver: async () => (await this.#request({ kind: 'handOver' }))?.refusal ?? NO_RESPONSE,
       pause: () => pause(PAUSE_MS),
     }
     try {
@@ -118,11 +122,11 @@ export class MembershipAdmin {
 
   close(): void {
     this.#ended.abort()
-    for (const response of this.#waiting.values()) response({ refusal: NO_RESPONSE })
+    for (const respond of this.#waiting.values()) respond({ refusal: NO_RESPONSE })
     this.#waiting.clear()
   }
 
-  /** A node that was removed has no leader to ask, but knows whom it has left. */
+  /** A removed replica has no leader to query, but has the last committed configuration. */
   #viewAfterLeaving(): RaftGroupView | undefined {
     const { view } = this.#known
     const ids = view.members.map(({ id }) => id)
@@ -130,7 +134,7 @@ export class MembershipAdmin {
     return hasLeft ? { ...view, leads: true } : undefined
   }
 
-  /** The old leader may never answer. What came of the question is seen at the next one. */
+  /** The old leader may never respond. The next request reveals the outcome. */
   onRole(): void {
     this.#leaderLost.resolve(undefined)
     this.#leaderLost = Promise.withResolvers()
@@ -144,40 +148,44 @@ export class MembershipAdmin {
   }
 
   onMessage(message: ForeignMessage): void {
-    const { id, refusal, view, change } = message as Partial<Response & Ask>
+    const { id, refusal, view, change } = message as Partial<ChangeResponse & ChangeRequest>
     if (!Number.isSafeInteger(id) || id === undefined) return
-    if (message.type === 'memberChangeAsk') void this.#response(message.from, id, change)
+    if (message.type === 'memberChangeAsk') void this.#respond(message.from, id, change)
     else if (typeof refusal === 'string') {
       this.#waiting.get(id)?.({ refusal, ...(isView(view) ? { view } : {}) })
     }
   }
 
-  async #response(to: string, id: number, change: Ask['change']): Promise<void> {
+  async #respond(to: string, id: number, change: ChangeRequest['change']): Promise<void> {
     const { selfId } = this.#parts.settings
     const isLeader = this.#parts.leaderId() === selfId
     const isKnown = change === undefined || isChange(change)
-    const here = isLeader && isKnown ? await this.#askHere(change) : undefined
-    const refusal = isKnown ? `${selfId} does not lead` : 'the wish is not well-formed'
+    const here = isLeader && isKnown ? await this.#requestLocally(change) : undefined
+    const refusal = isKnown ? `${selfId} is not the leader` : 'the membership request is malformed'
     const head = { type: 'memberChangeAnswer', from: selfId, to, term: 0, id } as const
-    const message: Response = { ...head, refusal, ...here }
+    const message: ChangeResponse = { ...head, refusal, ...here }
     this.#parts.send({ kind: 'tell', message, bytes: NOTHING })
   }
 
-  /** Undefined when nobody leads or answers. */
-  async #ask(change: Ask['change']): Promise<Pick<Response, 'refusal' | 'view'> | undefined> {
+  /** Undefined if there is no leader or it does not respond. */
+  async #request(
+    change: ChangeRequest['change'],
+  ): Promise<Pick<ChangeResponse, 'refusal' | 'view'> | undefined> {
     const { settings, leaderId, send } = this.#parts
     const leader = leaderId()
     if (leader === undefined) return undefined
-    if (leader === settings.selfId) return await this.#askHere(change)
-    const responded = this.#responseTo((id) => {
+    if (leader === settings.selfId) return await this.#requestLocally(change)
+    const pending = this.#responseTo((id) => {
       const head = { type: 'memberChangeAsk', from: settings.selfId, to: leader, term: 0 } as const
-      const message: Ask = { ...head, id, ...(change === undefined ? {} : { change }) }
+      const message: ChangeRequest = { ...head, id, ...(change === undefined ? {} : { change }) }
       send({ kind: 'tell', message, bytes: NOTHING })
     })
-    return await Promise.race([responded, this.#leaderLost.promise])
+    return await Promise.race([pending, this.#leaderLost.promise])
   }
 
-  async #askHere(change: Ask['change']): Promise<Pick<Response, 'refusal' | 'view'> | undefined> {
+  async #requestLocally(
+    change: ChangeRequest['change'],
+  ): Promise<Pick<ChangeResponse, 'refusal' | 'view'> | undefined> {
     const { send, handOver } = this.#parts
     if (change === undefined) return await this.#responseTo((id) => send({ kind: 'groupView', id }))
     if (change.kind !== 'handOver') {
@@ -191,13 +199,13 @@ export class MembershipAdmin {
 
   async #responseTo(
     ask: (id: number) => void,
-  ): Promise<Pick<Response, 'refusal' | 'view'> | undefined> {
+  ): Promise<Pick<ChangeResponse, 'refusal' | 'view'> | undefined> {
     const id = ++this.#lastId
-    const responded = Promise.withResolvers<Pick<Response, 'refusal' | 'view'> | undefined>()
-    const giveUp = setTimeout(() => responded.resolve(undefined), RESPONSE_MS)
-    this.#waiting.set(id, responded.resolve)
+    const pending = Promise.withResolvers<Pick<ChangeResponse, 'refusal' | 'view'> | undefined>()
+    const giveUp = setTimeout(() => pending.resolve(undefined), RESPONSE_MS)
+    this.#waiting.set(id, pending.resolve)
     ask(id)
-    return await responded.promise.finally(() => {
+    return await pending.promise.finally(() => {
       clearTimeout(giveUp)
       this.#waiting.delete(id)
     })
@@ -206,7 +214,7 @@ export class MembershipAdmin {
   #throwIfEnded(signal: AbortSignal | undefined): void {
     if (this.#ended.signal.aborted) throw new AppendError('CLOSED', 'the ledger was closed', false)
     if (signal?.aborted) {
-      const text = 'the change of members was aborted by its signal: call it again to go on'
+      const text = 'the membership change was aborted by its signal: call it again to resume'
       throw abortError(text, signal)
     }
   }
@@ -223,7 +231,7 @@ export function placeOf(member: LedgerMember): { id: string; address: string } {
     port >= 1 &&
     port <= 65_535
   if (isPlace) return { id, address: `${host}:${port}` }
-  const text = "a member is like { id: 'n3', host: '10.0.0.4', port: 40911 }"
+  const text = "a replica must be like { id: 'n3', host: '10.0.0.4', port: 40911 }"
   throw new LedgerError('BAD_REQUEST', text)
 }
 

@@ -1,6 +1,6 @@
 /**
- * `directory: ':memory:'`: a log for tests, which nothing is left of. It lies in a file system in
- * memory where there is one, so that all of the engine runs as with a disk.
+ * `directory: ':memory:'`: a temporary log for tests. It is stored on a RAM-backed file system if
+ * there is one, so that the whole engine runs as it does on a disk.
  */
 import { accessSync, constants, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'

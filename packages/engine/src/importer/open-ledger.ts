@@ -1,6 +1,6 @@
 /**
- * Opens a ledger: starts the IO thread, which recovers the log and finds its end, then the
- * consensus thread. Owns the order of a start, and the clean-up when a start fails.
+ * Opens a ledger: starts the I/O thread, which recovers the log and finds its end, and then the
+ * consensus thread. Cleans up if the start fails.
  */
 import type { Worker } from 'node:worker_threads'
 import {
@@ -14,7 +14,7 @@ import {
 import {
   type Recovered,
   rejectPartialRestore,
-  removeStaleLock,
+  removeLeftLock,
   startIoWorker,
   storeLayout,
   waitForHolder,
@@ -48,15 +48,15 @@ import { errorWithOptionNames, withOptionNames } from './option-names.ts'
 import { RequestQueue } from './request-queue.ts'
 
 /**
- * Opens a log, creates its directory if there is none, and joins its group. Resolves once the log
- * is recovered and the port for the other members is open. A group of one has its leader by then;
- * larger groups elect one afterwards (`waitForLeader`). Consensus and disk run in two threads of
- * their own, so that a caller that blocks its event loop keeps its leadership. The ledger keeps the
+ * Opens a log, creates its directory if necessary, and joins its Raft group. Resolves once the log
+ * is recovered and the peer port is open. A single replica is the leader by then; larger Raft
+ * groups elect one afterwards (`waitForLeader`). Consensus and disk I/O run on two dedicated
+ * threads, so a caller that blocks its event loop keeps its leadership. The ledger keeps the
  * process alive until it is closed; `await using` closes it at the end of the block.
  *
- * @throws LedgerError `BAD_CONFIG`; `PORT_BUSY`; `CORRUPT` when stored data that was acknowledged
- * is not readable (nothing is changed then); `BAD_REQUEST` when another ledger has the directory;
- * `DISK_FAILED`, `DISK_FULL`
+ * @throws LedgerError `BAD_CONFIG`; `PORT_BUSY`; `CORRUPT` if acknowledged data is unreadable
+ * (nothing is changed then); `BAD_REQUEST` if another ledger has the directory open; `DISK_FAILED`,
+ * `DISK_FULL`
  */
 export function openLedger(
   options: LedgerOptions & { readonly valueEncoding?: never },
@@ -88,7 +88,7 @@ async function openBytes(options: LedgerOptions): Promise<LedgerHandle> {
   }
 }
 
-/** What the importing program has besides settings. */
+/** The application's callbacks, which are not part of the settings. */
 interface Program {
   /** Called when the files are no longer used. */
   onClosed(): void
@@ -96,7 +96,7 @@ interface Program {
   readonly debugLog: LedgerOptions['debugLog']
 }
 
-/** Without a `log`, a full disk or damage would stop a program without a word. */
+/** Without a `log`, a full disk or corruption would stall the application silently. */
 function warnOfErrors(level: string, line: string): void {
   if (level !== 'error') return
   process.emitWarning(line, { type: 'RingLedgerWarning', code: 'RINGLEDGER_ERROR' })
@@ -145,7 +145,7 @@ async function open(
   return ledger
 }
 
-/** A group that has grown from this node may claim it, and need not have a leader. */
+/** A Raft group that was scaled out from this replica may claim it, and may have no leader. */
 async function leadsOrRecovers(ledger: LedgerHandle): Promise<void> {
   const claimed = new AbortController()
   const look = (): void => {
@@ -162,7 +162,7 @@ async function leadsOrRecovers(ledger: LedgerHandle): Promise<void> {
   }
 }
 
-/** Whether the group is configured for one node, and has no other voter since. */
+/** Whether the Raft group is configured with one replica and has gained no other voter since. */
 function isOnlyVoter(
   { members, joins, selfId }: LedgerSettings,
   { hardState }: Recovered,
@@ -175,8 +175,8 @@ function isOnlyVoter(
 }
 
 /**
- * In a group of one the disk of this node is the majority. Said here, because on a full disk the
- * entry with which a leader commits those before it cannot be written.
+ * With a single replica, its disk is the majority. This is set here because on a full disk the
+ * leader cannot write the entry that commits the earlier ones.
  */
 function allCommitted(recovered: Recovered): Recovered {
   const { endPosition, lastIndex } = recovered.tail
@@ -193,7 +193,7 @@ class Opening {
   readonly #log: LedgerLog
   readonly #program: Program
   #handle: LedgerHandle | undefined
-  /** The threads were asked to end, so an exit with 0 is expected. */
+  /** The threads were told to stop, so exit code 0 is expected. */
   #ending = false
 
   constructor(
@@ -238,7 +238,7 @@ class Opening {
       })
     } catch (error) {
       this.#ending = true
-      // A consensus thread that fails closes the store first, which ends the IO thread.
+      // A failing consensus thread closes the store first, which stops the I/O thread.
       await Promise.race([ended, whenEnded(this.#io).then(() => this.#core.terminate())])
       throw error
     }
@@ -254,14 +254,14 @@ class Opening {
     const arena = new LogArena(this.#shared.arena)
     const { store, segmentBytes } = settings
     const trimsSettled = async (): Promise<void> => this.#handle?.trimsSettled()
-    const onDamage = (position: number): void => {
+    const onCorruption = (position: number): void => {
       this.#core.postMessage({ kind: 'check', position } satisfies LedgerCommand)
     }
-    const parts = { arena, state, store, segmentBytes, trimsSettled, onDamage }
+    const parts = { arena, state, store, segmentBytes, trimsSettled, onCorruption }
     const reads = new LogReads(new CommittedLog(parts), state, () => this.#handle?.wantCommits())
     const queue = new RequestQueue({
       requests: new SpscRing(this.#rings.requests),
-      answers: new SpscRing(this.#rings.answers),
+      responses: new SpscRing(this.#rings.responses),
       coreBell: new Doorbell(this.#shared.coreBell),
       memberIds: memberIdsOf(settings),
       maxBodyBytes: settings.maxEntryBytes - ENTRY_HEADER_BYTES,
@@ -293,20 +293,20 @@ class Opening {
     worker.once('error', (error) => failed(asLedgerError(error)))
     worker.once('exit', (exitCode) => {
       if (this.#ending && exitCode === 0) return
-      const ended = new LedgerError('CLOSED', `it ended with exit code ${exitCode}`)
-      // A consensus thread whose start fails closes the store first, so the IO thread ends before
-      // the error arrives that names the cause.
+      const ended = new LedgerError('CLOSED', `it exited with code ${exitCode}`)
+      // A consensus thread that fails to start closes the store first, so the I/O thread exits
+      // before the error with the cause arrives.
       if (worker === this.#io && exitCode === 0)
         void whenEnded(this.#core).then(() => failed(ended))
       else failed(ended)
     })
   }
 
-  /** Ends the other thread after one has died. The store is left as by a killed process. */
+  /** Terminates the other thread after one has died. The store is left as after a kill. */
   async #terminate(): Promise<void> {
     await Promise.all([this.#io.terminate(), this.#core.terminate()])
     // Other processes may not be able to see that the thread is gone.
-    removeStaleLock(storeLayout(this.#settings.store).lockPath)
+    removeLeftLock(storeLayout(this.#settings.store).lockPath)
     this.#program.onClosed()
   }
 }

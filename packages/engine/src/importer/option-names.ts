@@ -1,6 +1,6 @@
 /**
- * Disk and network are shared with the broker, so their messages name its settings. An importer of
- * the engine is told the options of `openLedger` instead.
+ * The storage and network packages are shared with the broker, so their messages name broker
+ * settings. This replaces those names with the options of `openLedger`.
  */
 import { LedgerError } from '@ringledger/base'
 
@@ -19,8 +19,8 @@ export function withOptionNames(text: string): string {
 }
 
 /**
- * The error for the importer; the original is its `cause`. It keeps its code, except `IN_USE`:
- * programs know that as `BAD_REQUEST`, and find the exact one in the cause.
+ * The error for the application, with the original as its `cause`. It keeps its code, except that
+ * `IN_USE` becomes `BAD_REQUEST` for compatibility; the cause has the exact code.
  */
 export function errorWithOptionNames(error: unknown): unknown {
   if (!(error instanceof LedgerError)) return error

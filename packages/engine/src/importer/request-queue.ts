@@ -1,7 +1,7 @@
 /**
- * The importer's end of the rings to the consensus thread: appends and reads under way, and those
- * that wait for room. Invariants: requests enter the ring in the order they were made; there is
- * always room for the answers to those under way; the number and size of waiting requests are
+ * The application's side of the rings to the consensus thread: appends and reads in flight, and
+ * those queued by backpressure. Invariants: requests enter the ring in call order; the response
+ * ring always has capacity for the requests in flight; the number and size of queued requests are
  * bounded; every request is settled once.
  */
 import { assert } from '@ringledger/base'
@@ -22,7 +22,7 @@ import { AppendError, abortError, rejectionError } from './ledger-errors.ts'
 
 export interface RequestQueueDependencies {
   readonly requests: SpscRing
-  readonly answers: SpscRing
+  readonly responses: SpscRing
   readonly coreBell: Doorbell
   readonly memberIds: readonly string[]
   readonly maxBodyBytes: number
@@ -30,7 +30,7 @@ export interface RequestQueueDependencies {
 
 const MAX_WAITING = 4_096
 const MAX_WAITING_BYTES: number = 8 * 1024 * 1024
-/** How many steps of promises may lie between `ready` and the append that follows it. */
+/** The number of microtasks allowed between `ready` and the append that follows it. */
 const STEPS_TO_APPEND = 4
 
 interface Request {
@@ -38,7 +38,7 @@ interface Request {
   /** Empty once they are in the ring, so that the caller's memory is free. */
   bodies: readonly Uint8Array[]
   readonly count: number
-  /** The caller wants the place of the last entry only. */
+  /** The caller needs only the location of the last entry. */
   readonly wantsLast: boolean
   /** Of an append with a condition. */
   readonly expectedLastIndex: number
@@ -47,7 +47,7 @@ interface Request {
   reject(error: unknown): void
   signal: AbortSignal | undefined
   onAbort: (() => void) | undefined
-  /** -1 while it waits for room. */
+  /** -1 while the request is queued. */
   token: number
   settled: boolean
 }
@@ -69,13 +69,13 @@ export class RequestQueue {
   #flushScheduled = false
   #openAppends = 0
   /** Callers of `ready` and `settled`, oldest first. */
-  readonly #roomWaits: Waiting[] = []
+  readonly #capacityWaits: Waiting[] = []
   readonly #settledWaits: (() => void)[] = []
   #lettingOn = false
-  /** Set once new requests are refused: makes the error for them. */
+  /** Set once new requests are rejected: creates their error. */
   #ended: ((mayCommit: boolean) => AppendError) | undefined
   readonly #onResponse = (type: number, offset: number): void => this.#settle(type, offset)
-  /** The member of each number in answers. */
+  /** The replica id for each number in responses. */
   memberIds: readonly string[]
   readonly #flush = (): void => {
     this.#flushScheduled = false
@@ -107,7 +107,7 @@ export class RequestQueue {
     return done.then((appended) => (Array.isArray(appended) ? appended : [appended]))
   }
 
-  /** Like `appendBatch`, for at least one body. Resolves with the place of the last entry. */
+  /** Like `appendBatch`, for at least one body. Resolves with the location of the last entry. */
   appendRun(bodies: readonly Uint8Array[]): Promise<Appended> {
     return this.#appendMany(bodies, true) as Promise<Appended>
   }
@@ -124,7 +124,7 @@ export class RequestQueue {
     if (sizeBytes > limit || bodies.length > MAX_BATCH_ENTRIES) {
       const message =
         `a batch of ${bodies.length} bodies, ${sizeBytes} bytes with their lengths, is too large: at most ` +
-        `${MAX_BATCH_ENTRIES} bodies and ${limit} bytes are possible`
+        `${MAX_BATCH_ENTRIES} bodies and ${limit} bytes are allowed`
       return Promise.reject(new AppendError('TOO_LARGE', message, false))
     }
     const type = bodies.length === 1 ? RequestFrame.APPEND : RequestFrame.BATCH
@@ -144,35 +144,35 @@ export class RequestQueue {
   ready(): Promise<void> {
     if (this.#ended !== undefined) return Promise.reject(this.#ended(false))
     return new Promise((resolve, reject) => {
-      this.#roomWaits.push({ resolve, reject })
-      if (!this.#lettingOn) void this.#letOn()
+      this.#capacityWaits.push({ resolve, reject })
+      if (!this.#lettingOn) void this.#resumeWaiters()
     })
   }
 
-  /** Resolves when every append that was accepted has its answer. Reads may take for ever. */
+  /** Resolves when every accepted append has its response. Reads may wait indefinitely. */
   settled(): Promise<void> {
     if (this.#openAppends === 0 && this.#waitingCount === 0) return Promise.resolve()
     return new Promise((resolve) => this.#settledWaits.push(resolve))
   }
 
-  /** Settles answered requests, then sends those that waited for room. */
+  /** Settles the requests that have a response, then sends queued ones. */
   drain(): void {
-    this.#parts.answers.drain(this.#onResponse)
+    this.#parts.responses.drain(this.#onResponse)
     this.#pump()
-    if (this.#roomWaits.length > 0 && !this.#lettingOn) void this.#letOn()
+    if (this.#capacityWaits.length > 0 && !this.#lettingOn) void this.#resumeWaiters()
     if (this.#openAppends === 0 && this.#waitingCount === 0) this.#wakeSettled()
   }
 
-  /** Refuses every request from now on. Those accepted before are still sent and answered. */
-  refuse(error: (mayCommit: boolean) => AppendError): void {
+  /** Rejects every request from now on. Those already accepted are still sent and completed. */
+  rejectNew(error: (mayCommit: boolean) => AppendError): void {
     if (this.#ended !== undefined) return
     this.#ended = error
-    for (const { reject } of this.#roomWaits.splice(0)) reject(error(false))
+    for (const { reject } of this.#capacityWaits.splice(0)) reject(error(false))
   }
 
-  /** Like `refuse`, and also rejects what is not sent yet. What is sent still gets its answer. */
+  /** Like `rejectNew`, but also rejects unsent requests. Sent ones still get their responses. */
   end(error: (mayCommit: boolean) => AppendError): void {
-    this.refuse(error)
+    this.rejectNew(error)
     const waiting = this.#waiting.slice(this.#waitingHead)
     this.#waiting = []
     this.#waitingHead = 0
@@ -181,7 +181,7 @@ export class RequestQueue {
     if (this.#openAppends === 0) this.#wakeSettled()
   }
 
-  /** Rejects the requests under way, because no answer will come. */
+  /** Rejects the requests in flight, because no response will arrive. */
   abandon(): void {
     const ended = this.#ended
     assert(ended !== undefined, 'a queue ends before it is abandoned')
@@ -199,13 +199,13 @@ export class RequestQueue {
   }
 
   /**
-   * Lets callers of `ready` go on while there is room, one after another: the next one only after
-   * this one has appended.
+   * Resumes callers of `ready` while there is capacity, each only after the previous one has
+   * appended.
    */
-  async #letOn(): Promise<void> {
+  async #resumeWaiters(): Promise<void> {
     this.#lettingOn = true
     while (this.#waitingCount === 0) {
-      const first = this.#roomWaits.shift()
+      const first = this.#capacityWaits.shift()
       if (first === undefined) break
       first.resolve()
       for (let step = 0; step < STEPS_TO_APPEND; step++) await undefined
@@ -247,7 +247,7 @@ export class RequestQueue {
     return this.#waiting.length - this.#waitingHead
   }
 
-  /** False when there is no room now. */
+  /** False if there is no capacity now. */
   #put(request: Request): boolean {
     const { requests } = this.#parts
     const { bodies, type } = request
@@ -301,7 +301,7 @@ export class RequestQueue {
   #wait(request: Request): void {
     const full = this.#waitingCount >= MAX_WAITING
     if (full || this.#waitingBytes + request.sizeBytes > MAX_WAITING_BYTES) {
-      const message = `${this.#waitingCount} appends already wait for room: wait until some have resolved`
+      const message = `${this.#waitingCount} appends are already queued: wait until some have resolved`
       this.#reject(request, new AppendError('BUSY', message, false))
       return
     }
@@ -329,15 +329,15 @@ export class RequestQueue {
   }
 
   #settle(type: number, offset: number): void {
-    const { view } = this.#parts.answers
+    const { view } = this.#parts.responses
     const token = view.getInt32(offset, true)
     const request = this.#open[token]
-    assert(request !== undefined, 'an answer belongs to a request under way')
+    assert(request !== undefined, 'a response belongs to a request in flight')
     this.#open[token] = undefined
     this.#freeTokens.push(token)
     if (isAppend(request)) this.#openAppends -= 1
     this.#openBytes -= responseBytes(request.count)
-    if (type === ResponseFrame.REFUSED) {
+    if (type === ResponseFrame.REJECTED) {
       const leader = this.memberIds[view.getInt32(offset + 8, true)]
       this.#reject(request, rejectionError(view.getInt32(offset + 4, true), leader))
     } else if (type === ResponseFrame.CONFIRMED) {
@@ -346,15 +346,15 @@ export class RequestQueue {
         position: view.getFloat64(offset + 16, true),
       })
     } else {
-      assert(type === ResponseFrame.APPENDED, 'answers are of the known types')
+      assert(type === ResponseFrame.APPENDED, 'responses have known types')
       this.#resolve(request, this.#appended(request, offset))
     }
   }
 
   #appended(request: Request, offset: number): Appended | Appended[] {
-    const { view } = this.#parts.answers
+    const { view } = this.#parts.responses
     const count = view.getInt32(offset + 4, true)
-    assert(count === request.count, 'every entry of an append is answered')
+    assert(count === request.count, 'the response covers every entry of an append')
     const term = view.getFloat64(offset + 8, true)
     const index = view.getFloat64(offset + 16, true)
     const places = offset + APPENDED_HEAD_BYTES

@@ -1,4 +1,4 @@
-/** Ledgers in one process whose members, directories and addresses a test chooses freely. */
+/** Ledgers in one process, whose membership, directories and addresses a test chooses freely. */
 import { EventEmitter, once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -11,10 +11,10 @@ interface TestContext {
   after(cleanUp: () => Promise<void>): void
 }
 
-/** Servers on this machine, some of which are members of one group. */
+/** Local servers, some of which are replicas of one Raft group. */
 export class Servers {
   readonly running: Map<string, Ledger> = new Map()
-  /** What each server has logged since its last start. */
+  /** The log lines of each server since its last start. */
   readonly #lines = new Map<string, string[]>()
   readonly #events = new EventEmitter()
   readonly #root = mkdtempSync(join(tmpdir(), 'ringledger-members-'))
@@ -83,7 +83,7 @@ export class Servers {
   }
 }
 
-/** No event tells when a leader has admitted a new disk. */
+/** There is no event for the admission of a new disk. */
 export async function admitted(ledger: Ledger): Promise<void> {
   while (ledger.status().healing) await ledger.catchUp()
 }

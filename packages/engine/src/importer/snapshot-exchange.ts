@@ -1,7 +1,7 @@
 /**
- * Brings a member the snapshot of another one, over the group's connections, in parts that are each
- * asked for. Invariants: a snapshot is returned whole or not at all, and all of its parts are from
- * one call of the program that gave it; one is held in memory for each member that asks.
+ * Fetches another replica's snapshot over the peer connections, one requested chunk at a time.
+ * Invariants: a snapshot is returned completely or not at all; all its chunks come from one call of
+ * the `snapshot` callback; one snapshot is held in memory per requesting replica.
  */
 import { setTimeout as pause } from 'node:timers/promises'
 import { LedgerError } from '@ringledger/base'
@@ -9,7 +9,7 @@ import type { ForeignMessage } from '../shared/foreign-message.ts'
 import { wrongBody } from './arguments.ts'
 import { AppendError, abortError } from './ledger-errors.ts'
 
-interface Ask extends ForeignMessage {
+interface PartRequest extends ForeignMessage {
   readonly type: 'memberSnapshotAsk'
   readonly id: number
   readonly offset: number
@@ -22,7 +22,7 @@ interface Part extends ForeignMessage {
   readonly totalBytes: number
   /** Why there is no snapshot; empty if there is one. */
   readonly refusal: string
-  /** The snapshot of this fetch is no longer held. 0.1.0+3057885 does not know this field. */
+  /** The snapshot of this fetch is no longer held. 0.1.0+3057885 ignores this field. */
   readonly isGone?: boolean
 }
 
@@ -31,7 +31,7 @@ export interface SnapshotExchangeDependencies {
   /** The program's newest snapshot. */
   readonly snapshot: (() => Uint8Array | Promise<Uint8Array>) | undefined
   leaderId(): string | undefined
-  /** Sends a message to a member. It may be lost. */
+  /** Sends a message to a replica. It may be lost. */
   tell(message: ForeignMessage, bytes: Uint8Array): void
 }
 
@@ -52,8 +52,8 @@ const NOTHING = new Uint8Array(0)
 export class SnapshotExchange {
   readonly #parts: SnapshotExchangeDependencies
   readonly #waiting = new Map<number, (arrived: Arrived) => void>()
-  readonly #given = new Map<string, { readonly id: number; readonly bytes: Promise<Uint8Array> }>()
-  /** Members with a fetch in progress. A second fetch would displace the snapshot of the first. */
+  readonly #served = new Map<string, { readonly id: number; readonly bytes: Promise<Uint8Array> }>()
+  /** Replicas with a fetch in progress. A second fetch would displace the snapshot of the first. */
   readonly #sources = new Set<string>()
   readonly #ended = new AbortController()
   #lastId = Date.now()
@@ -62,13 +62,19 @@ export class SnapshotExchange {
     this.#parts = parts
   }
 
-  /** From the leader, or from the member `from`. @throws AppendError; LedgerError BAD_REQUEST */
+  /**
+   * Fetches from the leader, or from the replica `from`.
+   * @throws AppendError; LedgerError BAD_REQUEST
+   */
   async fetch(from: string | undefined, signal: AbortSignal | undefined): Promise<Uint8Array> {
     const timeoutsMs = new Map<string, number>()
     for (;;) {
       const member = from ?? this.#parts.leaderId()
       if (member === this.#parts.selfId) {
-        throw new LedgerError('BAD_REQUEST', 'this member leads: name another one with `from`')
+        throw new LedgerError(
+          'BAD_REQUEST',
+          'this replica is the leader: specify another one with `from`',
+        )
       }
       if (member !== undefined && !this.#sources.has(member)) {
         this.#sources.add(member)
@@ -85,17 +91,17 @@ export class SnapshotExchange {
 
   close(): void {
     this.#ended.abort()
-    this.#given.clear()
+    this.#served.clear()
   }
 
   onMessage(message: ForeignMessage, bytes: Uint8Array): void {
     const { id, offset } = message as Partial<Part>
     if (!isCount(id) || !isCount(offset)) return
-    if (message.type === 'memberSnapshotAsk') void this.#response(message as Ask)
+    if (message.type === 'memberSnapshotAsk') void this.#respond(message as PartRequest)
     else this.#waiting.get(id as number)?.({ part: message as Part, bytes })
   }
 
-  /** Undefined when the member does not answer. */
+  /** Undefined if the replica does not respond. */
   async #fetchFrom(
     member: string,
     timeoutMs: number,
@@ -105,12 +111,12 @@ export class SnapshotExchange {
     let whole: Buffer | undefined
     for (let offset = 0; whole === undefined || offset < whole.length; ) {
       this.#throwIfEnded(signal)
-      const arrived = await this.#ask(member, id, offset, timeoutMs, signal)
+      const arrived = await this.#request(member, id, offset, timeoutMs, signal)
       if (arrived === undefined || arrived.part.isGone === true) return undefined
       const { part, bytes } = arrived
       if (part.refusal !== '') throw new LedgerError('BAD_REQUEST', `${member}: ${part.refusal}`)
       whole ??= Buffer.allocUnsafeSlow(part.totalBytes)
-      // The member has begun again, with another snapshot.
+      // The replica has started over with another snapshot.
       if (part.totalBytes !== whole.length || offset + bytes.length > whole.length) return undefined
       if (bytes.length === 0 && whole.length > 0) return undefined
       whole.set(bytes, offset)
@@ -120,7 +126,7 @@ export class SnapshotExchange {
   }
 
   /** The part at `offset`; undefined when none has come in time. */
-  async #ask(
+  async #request(
     to: string,
     id: number,
     offset: number,
@@ -138,12 +144,12 @@ export class SnapshotExchange {
         if (isRight && part.offset === offset && typeof part.refusal === 'string') resolve(one)
       })
     })
-    const ask: Ask = { type: 'memberSnapshotAsk', from: selfId, to, term: 0, id, offset }
+    const ask: PartRequest = { type: 'memberSnapshotAsk', from: selfId, to, term: 0, id, offset }
     tell(ask, NOTHING)
     return await arrived.finally(() => this.#waiting.delete(id))
   }
 
-  async #response({ from, id, offset }: Ask): Promise<void> {
+  async #respond({ from, id, offset }: PartRequest): Promise<void> {
     const { selfId, snapshot, tell } = this.#parts
     const head = {
       type: 'memberSnapshotPart',
@@ -153,7 +159,7 @@ export class SnapshotExchange {
       id,
       offset,
     } as const
-    let given = this.#given.get(from)
+    let given = this.#served.get(from)
     if (offset > 0 && given?.id !== id) {
       // A new call of `snapshot` would not match the parts that the asker already has.
       tell({ ...head, totalBytes: 0, refusal: GONE, isGone: true } as Part, NOTHING)
@@ -163,7 +169,7 @@ export class SnapshotExchange {
       if (snapshot === undefined) throw new Error('it was opened without the option `snapshot`')
       if (given?.id !== id) {
         given = { id, bytes: (async () => await snapshot())() }
-        this.#given.set(from, given)
+        this.#served.set(from, given)
       }
       const bytes = await given.bytes
       const wrong = wrongBody(bytes, 'the snapshot')
@@ -172,9 +178,9 @@ export class SnapshotExchange {
       const part = Uint8Array.prototype.slice.call(bytes, offset, offset + PART_BYTES)
       tell({ ...head, totalBytes: bytes.length, refusal: '' } as Part, part)
       const isLast = offset + part.length >= bytes.length
-      if (isLast && this.#given.get(from) === given) this.#given.delete(from)
+      if (isLast && this.#served.get(from) === given) this.#served.delete(from)
     } catch (error) {
-      if (this.#given.get(from) === given) this.#given.delete(from)
+      if (this.#served.get(from) === given) this.#served.delete(from)
       tell({ ...head, totalBytes: 0, refusal: (error as Error).message } as Part, NOTHING)
     }
   }

@@ -1,6 +1,6 @@
 /**
- * Channels of `node:diagnostics_channel` for monitoring: one can listen to them without changing
- * the program that opened the ledger. They cost nothing while nobody listens.
+ * `node:diagnostics_channel` channels for monitoring without changes to the application. They cost
+ * nothing without subscribers.
  */
 import {
   type Channel,

@@ -1,6 +1,6 @@
-/** Messages between members that are not Raft's: the engine's own, and those of its importer. */
+/** Non-Raft messages between replicas: the engine's own, and those of its owner. */
 
-/** It goes over the group's connections. */
+/** A message that is sent over the peer connections. */
 export interface ForeignMessage {
   readonly type: `oldLog${string}` | `member${string}`
   readonly from: string
@@ -8,7 +8,7 @@ export interface ForeignMessage {
   readonly term: number
 }
 
-/** Raft's own `members` and `membersSaved` are none. */
+/** Raft's own `members` and `membersSaved` do not match. */
 export function isForeign(message: { readonly type: string }): message is ForeignMessage {
   return /^(oldLog|member)[A-Z]/.test(message.type)
 }

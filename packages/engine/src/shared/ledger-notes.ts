@@ -1,4 +1,4 @@
-/** The rare messages between a ledger's threads, sent with `postMessage`: plain data only. */
+/** The infrequent messages between a ledger's threads, sent with `postMessage`: plain data only. */
 import type { LogNote } from '@ringledger/base'
 import type { MembershipChange } from '@ringledger/consensus'
 import type { Recovered } from '@ringledger/io'
@@ -18,7 +18,7 @@ export interface LedgerWorkerData {
   readonly hasDebugLog?: boolean
 }
 
-/** Consensus thread to importer. */
+/** From the consensus thread to the application's thread. */
 export type LedgerNote =
   | { kind: 'joined'; peerPort: number }
   | { kind: 'role'; role: string; term: number; leaderId: string; reason: string }
@@ -30,23 +30,23 @@ export type LedgerNote =
   | { kind: 'snapshotNeeded'; firstIndex: number }
   | { kind: 'closed' }
   | { kind: 'standing'; groupId: string; blocked: string }
-  /** `names` has the member of each number in shared memory. */
+  /** `names` has the replica id for each number in shared memory. */
   | { kind: 'members'; names: readonly string[]; view: RaftGroupView }
   /** `refusal` is empty once the change is committed. */
   | { kind: 'membersChanged'; id: number; refusal: string }
   | { kind: 'groupView'; id: number; view: RaftGroupView }
-  /** Another member's importer says something. */
+  /** A message from another replica's application thread. */
   | { kind: 'told'; message: ForeignMessage; bytes: Uint8Array }
   | LogNote
 
-/** Importer to consensus thread. */
+/** From the application's thread to the consensus thread. */
 export type LedgerCommand =
   | { kind: 'transfer'; targetId: string | undefined }
   | { kind: 'trim'; throughIndex: number }
   | { kind: 'changeMembers'; id: number; change: MembershipChange }
   | { kind: 'groupView'; id: number }
-  /** A read found damage at `position`. */
+  /** A read detected corruption at `position`. */
   | { kind: 'check'; position: number }
-  /** To the importer of another member. */
+  /** A message to another replica's application thread. */
   | { kind: 'tell'; message: ForeignMessage; bytes: Uint8Array }
   | { kind: 'close' }

@@ -1,8 +1,8 @@
 /**
- * The state of the consensus thread in shared memory, which its importer can read at any time: ends
- * of the log, role, peers. There is one writer and any number of readers. A reader never waits for
- * the writer and never sees half of a change: each change is written as a whole record into the
- * next of {@link SLOTS} slots, and a reader tries again if its record was overwritten meanwhile.
+ * The consensus thread's state in shared memory, which the application's thread can read at any
+ * time: log positions, role and peers. There is one writer and any number of readers. Invariant: a
+ * reader never blocks and never sees a partial update. Each update is written as a whole record to
+ * the next of {@link SLOTS} slots, and a reader retries if its record was overwritten meanwhile.
  */
 import { allocateRegion } from 'sharedarraybuffer-ringbuffer'
 import type { LedgerPeerStatus, LedgerRole } from './ledger.ts'
@@ -17,10 +17,10 @@ const WANTS_COMMITS_FLAG = 2
 const NOTES_TAKEN_FLAG = 3
 const FLAGS = 4
 
-/** The most members that are shown: lists of members are shorter. */
+/** The maximum number of replicas shown, which exceeds any membership configuration. */
 export const MAX_SHOWN_REPLICAS = 64
 
-/** What `StateWord.role` says: a name's place in the list is its number. */
+/** The values of `StateWord.role` are indexes into this list. */
 export const ROLES: readonly LedgerRole[] = ['follower', 'candidate', 'leader', 'halted']
 /** The same for `PeerWord.state`. */
 export const PEER_STATES: readonly LedgerPeerStatus['state'][] = [
@@ -49,7 +49,7 @@ export const StateWord = {
    * 1 while the log is reset to a later start: files may be deleted that `firstIndex` still counts.
    */
   resetting: 13,
-  /** Members with a higher number have no words in the records. */
+  /** Replicas with a higher number have no words in the records. */
   members: 14,
 } as const
 export type StateWord = (typeof StateWord)[keyof typeof StateWord]
@@ -62,7 +62,7 @@ export interface LedgerStateShared {
   readonly flags: SharedArrayBuffer
 }
 
-/** There is room for members that are added later, but only words of known ones are copied. */
+/** Has capacity for replicas that are added later, but only the words of known ones are copied. */
 const RECORD_WORDS: number = FIXED_WORDS + PEER_WORDS * MAX_SHOWN_REPLICAS
 
 export function allocateLedgerState(): LedgerStateShared {
@@ -100,7 +100,7 @@ export class LedgerStateWriter {
   }
 
   /**
-   * Publishes what was set since the last call. Call it once per turn, before waking the importer.
+   * Publishes the values set since the last call. Call it once per turn, before waking the reader.
    */
   publish(): void {
     if (!this.#changed) return
@@ -115,12 +115,12 @@ export class LedgerStateWriter {
     Atomics.store(this.#flags, SEQUENCE_FLAG, this.#sequence)
   }
 
-  /** Whether the importer wants to be woken for commits. Read it after `publish`. */
+  /** Whether the application's thread wants to be woken for commits. Read it after `publish`. */
   get wantsCommits(): boolean {
     return Atomics.load(this.#flags, WANTS_COMMITS_FLAG) !== 0
   }
 
-  /** How many notes the importer has handled, modulo 2^32. */
+  /** The number of notes that the application's thread has handled, modulo 2^32. */
   get notesTaken(): number {
     return Atomics.load(this.#flags, NOTES_TAKEN_FLAG)
   }
@@ -137,7 +137,7 @@ export class LedgerStateWriter {
   }
 }
 
-/** Used by the importer's thread. */
+/** Used by the application's thread. */
 export class LedgerStateReader {
   readonly #records: BigInt64Array
   readonly #flags: Int32Array
@@ -150,7 +150,7 @@ export class LedgerStateReader {
     this.#values = new Float64Array(RECORD_WORDS)
   }
 
-  /** Reads the newest record, from which the getters answer. True if it is a new one. */
+  /** Loads the latest record for the getters. True if it is new. */
   refresh(): boolean {
     const before = this.#sequence
     const values = this.#values
@@ -187,8 +187,8 @@ export class LedgerStateReader {
   }
 
   /**
-   * Tells the consensus thread whether to wake this one for commits. Check for new commits after
-   * the call: earlier ones may have come without a wake-up.
+   * Sets whether the consensus thread wakes this thread for commits. Check for new commits after
+   * the call: earlier ones may have arrived without a wake-up.
    */
   wantCommits(wanted: boolean): void {
     Atomics.store(this.#flags, WANTS_COMMITS_FLAG, wanted ? 1 : 0)

@@ -1,4 +1,4 @@
-/** The shared memory of one log, which every thread that works on it is given. */
+/** The shared memory of one log, which is passed to every thread that works on it. */
 import {
   ARENA_AT,
   allocateWorkMemory,

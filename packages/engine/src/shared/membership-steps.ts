@@ -1,9 +1,8 @@
 /**
- * How a change of members that somebody wants becomes the single steps that a leader takes. Owns
- * these invariants:
- * - A new member gets its vote only when it has caught up.
- * - Every step follows from the members as they are. So whoever asks again after a crash, of the
- *   caller or of the leader, goes on where it ended.
+ * Breaks a requested membership change into the single steps that a leader executes. Invariants:
+ * - A new replica becomes a voter only after it has caught up.
+ * - Every step is derived from the current configuration, so repeating the request after a crash of
+ *   the caller or the leader resumes the change.
  */
 import { LedgerError } from '@ringledger/base'
 import type { MembershipChange } from '@ringledger/consensus'
@@ -12,21 +11,21 @@ export type { MembershipChange }
 
 export interface ReplicaView {
   readonly id: string
-  /** Where the other members reach it, as host:port. */
+  /** Its peer address, as host:port. */
   readonly address: string
-  /** False for a learner: it copies the log, and neither votes nor leads. */
+  /** False for a learner, which replicates the log but neither votes nor becomes the leader. */
   readonly votes: boolean
-  /** Only a leader knows this and the next one. */
+  /** This field and the next are valid only on the leader. */
   readonly connected: boolean
-  /** How much of the leader's log is not on its disk. */
+  /** The bytes of the leader's log that are not on its disk. */
   readonly behindBytes: number
 }
 
-/** What one member knows of its group. */
+/** One replica's view of its Raft group. */
 export interface RaftGroupView {
-  /** Empty while it knows no leader. */
+  /** Empty while no leader is known. */
   readonly leaderId: string
-  /** Whether it leads itself. */
+  /** Whether this replica is the leader. */
   readonly leads: boolean
   /** Whether the newest change is not known to be committed. */
   readonly changing: boolean
@@ -35,9 +34,9 @@ export interface RaftGroupView {
   readonly standing?: ReplicaStanding
 }
 
-/** What a replica knows of its place in the group. */
+/** A replica's own status in the Raft group. */
 export interface ReplicaStanding {
-  /** Empty until the group has a committed id. */
+  /** Empty until the Raft group has a committed id. */
   readonly groupId: string
   /** Why no leader can be elected; empty if no reason is known. */
   readonly blocked: string
@@ -50,7 +49,7 @@ interface Place {
   readonly address: string
 }
 
-/** What somebody wants. */
+/** The requested change. */
 export type MembershipGoal =
   /** `learns`: it stays a learner. */
   | ({ readonly kind: 'add'; readonly learns?: boolean } & Place)
@@ -60,13 +59,15 @@ export type MembershipGoal =
 export type MembershipStep =
   | { readonly kind: 'done' }
   | { readonly kind: 'change'; readonly change: MembershipChange }
-  /** The leader is to be removed, so another member has to lead first. */
+  /** The leader is to be removed, so it must transfer leadership first. */
   | { readonly kind: 'handOver' }
-  /** The new member is copying. */
+  /** The new replica is catching up. */
   | { readonly kind: 'copies'; readonly member: ReplicaView }
   | { readonly kind: 'impossible'; readonly reason: string }
 
-/** With less than this to copy, the leader is asked whether it is enough for a vote. */
+/**
+ * Below this lag, promotion is attempted, and the leader decides whether the replica has caught up.
+ */
 const NEAR_BYTES: number = 1024 * 1024
 
 const DONE: MembershipStep = { kind: 'done' }
@@ -82,7 +83,7 @@ export function nextStep(
   if (goal.kind === 'add') return stepToAdd(goal, goal.learns === true, view)
   const isDone = !isMember && (goal.kind === 'remove' || !hasMember(view, goal.by))
   if (isFirst && isDone) {
-    return impossible(`${goal.id} is not a member of this group: its members are ${names}`)
+    return impossible(`${goal.id} is not a replica of this Raft group: its replicas are ${names}`)
   }
   if (goal.kind === 'remove') return stepToRemove(goal.id, view)
   return stepToReplace(goal.id, goal.by, view)
@@ -100,7 +101,7 @@ function stepToAdd({ id, address }: Place, learns: boolean, view: RaftGroupView)
   const member = view.members.find((one) => one.id === id)
   if (member === undefined) return { kind: 'change', change: { kind: 'add', id, address } }
   if (member.address !== address) {
-    return impossible(`${id} is a member already, at ${member.address}: remove or replace that one`)
+    return impossible(`${id} is already a replica, at ${member.address}: remove or replace it`)
   }
   if (member.votes || learns) return DONE
   if (!member.connected || member.behindBytes > NEAR_BYTES) return { kind: 'copies', member }
@@ -111,16 +112,16 @@ function stepToRemove(id: string, { members, leaderId }: RaftGroupView): Members
   if (!members.some((one) => one.id === id)) return DONE
   if (leaderId !== id) return { kind: 'change', change: { kind: 'remove', id } }
   const isLast = members.filter(({ votes }) => votes).length === 1
-  return isLast ? impossible(`${id} is the last member with a vote`) : { kind: 'handOver' }
+  return isLast ? impossible(`${id} is the last voter`) : { kind: 'handOver' }
 }
 
-/** A member that is gone leaves first: it has nothing to add to a majority. */
+/** A replica that is down is removed first, because it contributes nothing to a majority. */
 function stepToReplace(id: string, by: Place, view: RaftGroupView): MembershipStep {
   const old = view.members.find((one) => one.id === id && (id !== by.id || !hasMember(view, by)))
   if (old === undefined) return stepToAdd(by, false, view)
   if (id === by.id && old.connected) {
-    const how = 'switch it off first, or give the new server another id'
-    return impossible(`${id} still runs at ${old.address}: ${how}`)
+    const how = 'stop it first, or give the new replica another id'
+    return impossible(`${id} is still running at ${old.address}: ${how}`)
   }
   if (!old.connected) return stepToRemove(id, view)
   const step = stepToAdd(by, false, view)
@@ -137,27 +138,27 @@ function isLast(goal: MembershipGoal, view: RaftGroupView, change: MembershipCha
   return nextStep(goal, { ...view, members }, false).kind === 'done'
 }
 
-/** How the steps reach the leader. */
+/** The interface through which steps are sent to the leader. */
 export interface MembershipControl {
-  /** What the leader knows; undefined while there is none, or it does not answer. */
+  /** The leader's view; undefined while there is no leader or it does not respond. */
   view(): Promise<RaftGroupView | undefined>
   /** Resolves with the reason why not, or with '' when it is committed. */
   change(change: MembershipChange): Promise<string>
-  /** Has the leader hand over. Resolves like `change`. */
+  /** Makes the leader transfer leadership. Resolves like `change`. */
   handOver(): Promise<string>
-  /** A moment, after which a refusal may have passed. */
+  /** A short delay, after which a rejection may no longer apply. */
   pause(): Promise<void>
 }
 
-/** A refusal that stays for so long is the answer. Most others end with an election. */
+/** A rejection that persists this long is final. Most transient ones end with an election. */
 const REJECTED_MS = 5_000
 /** While no leader is found. */
 const LEADERLESS_MS = 25_000
 
 /**
- * Takes steps until the members are as wanted. `onStep` hears of each. It may be ended by throwing
- * from there, and be called again.
- * @throws LedgerError BAD_REQUEST with the reason of the refusal; TIMEOUT: there is no leader
+ * Executes steps until the goal is reached, and calls `onStep` for each. Throwing from `onStep`
+ * aborts it; calling it again resumes.
+ * @throws LedgerError BAD_REQUEST with the reason for the rejection; TIMEOUT if there is no leader
  */
 export async function reachGoal(
   goal: MembershipGoal,
@@ -171,8 +172,9 @@ export async function reachGoal(
     const view = await control.view()
     if (view === undefined || !view.leads) {
       if (performance.now() - leaderMs > LEADERLESS_MS) {
-        const what = 'a majority of the members must run, and all of them this release'
-        throw new LedgerError('TIMEOUT', `no leader answers: ${what}`)
+        const what =
+          'a majority of the replicas must be running, and all replicas must support membership changes'
+        throw new LedgerError('TIMEOUT', `no leader responds: ${what}`)
       }
       await control.pause()
       continue
@@ -185,7 +187,7 @@ export async function reachGoal(
     let rejection = ''
     if (step.kind === 'change') {
       rejection = await control.change(step.change)
-      // A node that has left does not hear how it goes on, so the last step is known beforehand.
+      // A removed replica gets no further updates, so the last step is recognized in advance.
       if (rejection === '' && isLast(goal, view, step.change)) return
     }
     if (step.kind === 'handOver') rejection = await control.handOver()

@@ -1,4 +1,4 @@
-/** The settings of one member of a group: plain values, because they are passed in `workerData`. */
+/** The settings of one replica: plain values, because they are passed in `workerData`. */
 import type { MemberAddress, Recovered, StoreConfig } from '@ringledger/io'
 import type { PeerTlsSettings } from '@ringledger/network'
 
@@ -6,13 +6,13 @@ export interface GroupMember {
   /** A letter and a number, such as `n0`. */
   readonly id: string
   readonly host: string
-  /** Where this member listens for the others; Apache calls it the DLedger port. */
+  /** The peer port of this replica, which Apache calls the DLedger port. */
   readonly port: number
 }
 
 /**
- * A node with a log belongs to its group already, also if that never changed its members. Without
- * this rule, a file that was copied to all of them would leave the group without any.
+ * A replica with a log already belongs to its Raft group, even if membership never changed.
+ * Otherwise a configuration file copied to all replicas would leave the Raft group empty.
  */
 export function joiningOnlyIfNew(settings: LedgerSettings, recovered: Recovered): LedgerSettings {
   const { tail, hardState } = recovered
@@ -33,7 +33,7 @@ export function memberAt(id: string, address: string): GroupMember {
   return { id, host: address.slice(0, colon), port: Number(address.slice(colon + 1)) }
 }
 
-/** The members with which this node is configured. */
+/** The replicas in this replica's settings. */
 export function memberIdsOf({ members, selfId }: LedgerSettings): string[] {
   return members.length === 0 ? [selfId] : members.map(({ id }) => id)
 }
@@ -41,28 +41,29 @@ export function memberIdsOf({ members, selfId }: LedgerSettings): string[] {
 export interface LedgerSettings {
   readonly group: string
   readonly selfId: string
-  /** All members, including this one. Empty: a group of one, which opens no port. */
+  /** All replicas, including this one. Empty for a single replica, which opens no port. */
   readonly members: readonly GroupMember[]
   /**
-   * This node is to be added to a group that runs, and belongs to none until then. Of `members`
-   * only this node is needed. Once it was added, the log knows better than both.
+   * This replica is waiting to be added to a running Raft group, and belongs to none until then.
+   * `members` needs only this replica. Once it is added, the log overrides both settings.
    */
   readonly joins?: boolean
   /**
-   * For this long, empty replicas found a group only if all `members` take part; then a majority is
-   * enough. Infinity: always all. Absent: {@link DEFAULT_FOUNDING_WAIT_MS}.
+   * For this long, empty replicas bootstrap a Raft group only if all `members` participate;
+   * afterwards a majority is enough. Infinity: always all. Default {@link
+   * DEFAULT_FOUNDING_WAIT_MS}.
    */
   readonly foundingWaitMs?: number
   /** Local address of the peer port; `0.0.0.0` for all. */
   readonly bindAddress: string
-  /** How members speak with each other; absent: in clear text. */
+  /** TLS between replicas; plaintext if absent. */
   readonly tls?: PeerTlsSettings
-  /** The member that should lead whenever it can; none by default. */
+  /** The replica that should be the leader whenever possible; none by default. */
   readonly preferredLeaderId?: string
   /**
-   * A follower that hears nothing from its leader for this long starts an election; a random part
-   * of up to half of it is added each time. With a low value a short pause of the leader causes an
-   * election; with a high one it takes long to replace a leader that has failed.
+   * A follower without contact with its leader for this long, plus a random jitter of up to 50%,
+   * starts an election. With a low value, a short pause of the leader causes an election; with a
+   * high one, failover is slow.
    */
   readonly electionTimeoutMs: number
   /** A leader sends to each follower at least this often; at most half of the election timeout. */
@@ -70,14 +71,14 @@ export interface LedgerSettings {
   /** The same while nothing else happens, if that is longer. Absent: the same. */
   readonly quietHeartbeatIntervalMs?: number
   readonly store: StoreConfig
-  /** Size of a data file (segment); must be equal on all members. */
+  /** The size of a segment file; must be equal on all replicas. */
   readonly segmentBytes: number
   /**
    * True: an entry commits once a majority has it on disk (fdatasync). False: once a majority has
    * it in memory.
    */
   readonly syncBeforeAck: boolean
-  /** How much of the newest part of the log is kept in shared memory. */
+  /** The size of the log's tail that is kept in shared memory. */
   readonly arenaBytes: number
   /** Size of the longest possible entry, including its header of 48 bytes. */
   readonly maxEntryBytes: number

@@ -1,8 +1,8 @@
 /**
- * Keeps the index and the end position of the last entry that readers may see. New entries are
- * counted while they are in the arena; older ones are looked up in the index files. Runs on the
- * thread that writes the arena. Invariant: index and position belong to the same entry; while an
- * index cannot be found, both stay as they are.
+ * Tracks the index and end position of the last entry that readers may see. New entries are counted
+ * while they are in the arena; older ones are looked up in the index files. Runs on the thread that
+ * writes the arena. Invariant: index and position belong to the same entry; while an index cannot
+ * be found, neither changes.
  */
 import { assert } from '@ringledger/base'
 import type { LogFileReader, Recovered } from '@ringledger/io'
@@ -27,7 +27,7 @@ export class CommitIndex {
     this.#tail = { position: tail.endPosition, index: tail.lastIndex }
     this.position = arena.committed
     const [hole] = [...holes].sort((left, right) => left.position - right.position)
-    // Readers do not see the first damaged entry or anything after it.
+    // Readers do not see the first corrupt entry or anything after it.
     const stopsAtHole = arena.committed < committedPosition && hole !== undefined
     this.index = stopsAtHole ? hole.index - 1 : committedIndex
   }
@@ -57,7 +57,7 @@ export class CommitIndex {
       return
     }
     const index = this.#files.indexOfPosition(position - 1)
-    // The index file is damaged here. The next commit tries again.
+    // The index file is corrupt here. The next commit retries.
     if (index < 0) return
     this.position = position
     this.index = index

@@ -18,7 +18,7 @@ function followerWithRead() {
   reads.start()
   const respond = (from, id) => {
     reads.onMessage(from, { type: 'memberReadAnswer', from, to: 'n1', term: 0, id, position: 100 })
-    reads.answer(100)
+    reads.complete(100)
   }
   return { id: requests[0].id, respond, confirmed }
 }

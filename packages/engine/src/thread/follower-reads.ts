@@ -1,13 +1,13 @@
 /**
- * Linearizable reads on every member: it asks the leader, which has a majority confirm it and
- * answers with the end of what is committed. Invariants: a read is answered only after a round that
- * began after it came in, and only once readers here see everything up to the leader's answer;
- * while there is no leader, or an answer is lost, it waits and asks again.
+ * Linearizable reads on any replica. A follower queries the leader, which confirms its leadership
+ * with a majority and responds with the commit position. Invariants: a read completes only after a
+ * round that began after it arrived, and only once local readers see everything up to that
+ * position. While there is no leader, or if a response is lost, the read waits and retries.
  */
 import { randomInt } from 'node:crypto'
 import type { ForeignMessage } from '../shared/foreign-message.ts'
 
-interface ReadAsk extends ForeignMessage {
+interface ReadRequest extends ForeignMessage {
   readonly type: 'memberReadAsk'
   readonly id: number
 }
@@ -15,7 +15,7 @@ interface ReadAsk extends ForeignMessage {
 interface ReadResponse extends ForeignMessage {
   readonly type: 'memberReadAnswer'
   readonly id: number
-  /** -1: the asked member does not lead. */
+  /** -1: the queried replica is not the leader. */
   readonly position: number
 }
 
@@ -23,36 +23,41 @@ export interface FollowerReadsDependencies {
   readonly selfId: string
   /** Empty while no leader is known. */
   leaderId(): string
-  /** Whether the leader can be asked; members of earlier releases cannot. */
+  /** Whether the leader supports these requests; older releases do not. */
   canAsk(leaderId: string): boolean
   send(to: string, message: ForeignMessage): void
-  /** Has a majority confirm that this node leads, and calls `onConfirmed` with the same token. */
+  /**
+   * Confirms this replica's leadership with a majority, and calls `onConfirmed` with the same
+   * token.
+   */
   readHere(token: number): void
   /** Readers here see what the read must see. */
   confirm(token: number): void
 }
 
-interface Asked {
+interface PendingRead {
   readonly tokens: readonly number[]
   readonly leaderId: string
   ticks: number
 }
 
-/** An answer that takes longer counts as lost. */
-const ASK_AGAIN_TICKS = 40
-/** Questions of other members that a leader answers at a time; further ones are asked again. */
-const MAX_QUESTIONS = 1_024
+/** A later response counts as lost. */
+const RETRY_TICKS = 40
+/**
+ * The maximum number of peers' requests that a leader handles at a time; peers retry further ones.
+ */
+const MAX_PEER_REQUESTS = 1_024
 
 export class FollowerReads {
   readonly #parts: FollowerReadsDependencies
   #gathered: number[] = []
-  readonly #asked = new Map<number, Asked>()
+  readonly #pending = new Map<number, PendingRead>()
   #confirmed: { readonly position: number; readonly tokens: readonly number[] }[] = []
-  /** What others have asked, by the negative token under which it is read here. */
-  readonly #questions = new Map<number, { readonly from: string; readonly id: number }>()
+  /** The peers' requests, by the negative token of their local read. */
+  readonly #peerRequests = new Map<number, { readonly from: string; readonly id: number }>()
   /** Random, because a leader may still respond to a request of this replica's previous process. */
   #lastId = randomInt(2 ** 47)
-  #lastQuestion = 0
+  #lastPeerToken = 0
 
   constructor(parts: FollowerReadsDependencies) {
     this.#parts = parts
@@ -75,24 +80,24 @@ export class FollowerReads {
     } else if (canAsk(leader)) {
       this.#gathered = []
       const id = ++this.#lastId
-      this.#asked.set(id, { tokens, leaderId: leader, ticks: 0 })
-      send(leader, { type: 'memberReadAsk', from: selfId, to: leader, term: 0, id } as ReadAsk)
+      this.#pending.set(id, { tokens, leaderId: leader, ticks: 0 })
+      send(leader, { type: 'memberReadAsk', from: selfId, to: leader, term: 0, id } as ReadRequest)
     }
   }
 
-  /** Asks again when an answer does not come, or another member leads. */
+  /** Retries if no response arrives or the leader changes. */
   tick(): void {
     const leader = this.#parts.leaderId()
-    for (const [id, asked] of this.#asked) {
+    for (const [id, asked] of this.#pending) {
       asked.ticks += 1
-      if (asked.leaderId === leader && asked.ticks < ASK_AGAIN_TICKS) continue
-      this.#asked.delete(id)
+      if (asked.leaderId === leader && asked.ticks < RETRY_TICKS) continue
+      this.#pending.delete(id)
       this.#gathered.push(...asked.tokens)
     }
   }
 
-  /** Answers reads whose part of the log is `visible` to readers here. */
-  answer(visible: number): void {
+  /** Completes the reads whose part of the log is `visible` to local readers. */
+  complete(visible: number): void {
     if (this.#confirmed.length === 0) return
     const done = this.#confirmed.filter(({ position }) => position <= visible)
     this.#confirmed = this.#confirmed.filter(({ position }) => position > visible)
@@ -102,49 +107,49 @@ export class FollowerReads {
   onMessage(from: string, message: ForeignMessage): void {
     const { id, position } = message as Partial<ReadResponse>
     if (!Number.isSafeInteger(id) || id === undefined) return
-    if (message.type === 'memberReadAsk') this.#onAsk(from, id)
+    if (message.type === 'memberReadAsk') this.#onRequest(from, id)
     else if (message.type === 'memberReadAnswer' && Number.isSafeInteger(position)) {
       this.#onResponse(from, id, position as number)
     }
   }
 
-  /** A question of another member was confirmed here, at `position`, or refused with -1. */
+  /** A peer's request was confirmed here at `position`, or rejected with -1. */
   onConfirmed(token: number, position: number): void {
-    const question = this.#questions.get(token)
+    const question = this.#peerRequests.get(token)
     if (question === undefined) return
-    this.#questions.delete(token)
+    this.#peerRequests.delete(token)
     this.#reply(question.from, question.id, position)
   }
 
-  /** Takes all reads that are not answered, because none will be. */
+  /** Removes and returns all pending reads, because none will complete. */
   takeAll(): number[] {
-    const all = [...this.#asked.values(), ...this.#confirmed].flatMap(({ tokens }) => tokens)
+    const all = [...this.#pending.values(), ...this.#confirmed].flatMap(({ tokens }) => tokens)
     all.push(...this.#gathered)
-    this.#asked.clear()
+    this.#pending.clear()
     this.#confirmed = []
     this.#gathered = []
     return all
   }
 
-  #onAsk(from: string, id: number): void {
+  #onRequest(from: string, id: number): void {
     if (this.#parts.leaderId() !== this.#parts.selfId) {
       this.#reply(from, id, -1)
       return
     }
-    if (this.#questions.size >= MAX_QUESTIONS) return
-    const token = -++this.#lastQuestion
-    this.#questions.set(token, { from, id })
+    if (this.#peerRequests.size >= MAX_PEER_REQUESTS) return
+    const token = -++this.#lastPeerToken
+    this.#peerRequests.set(token, { from, id })
     this.#parts.readHere(token)
   }
 
   #onResponse(from: string, id: number, position: number): void {
-    const asked = this.#asked.get(id)
+    const asked = this.#pending.get(id)
     if (asked?.leaderId !== from) return
     if (position < 0) {
-      asked.ticks = ASK_AGAIN_TICKS
+      asked.ticks = RETRY_TICKS
       return
     }
-    this.#asked.delete(id)
+    this.#pending.delete(id)
     this.#confirmed.push({ position, tokens: asked.tokens })
   }
 

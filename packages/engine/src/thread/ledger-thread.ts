@@ -1,8 +1,7 @@
 /**
- * A ledger's consensus thread: the log's core, the rings to the importer and the state that the
- * importer can read. Owns the order of the steps at a turn's end: results of the disk, requests of
- * the importer, new entries to disk and peers, then the state that readers see, then answers, then
- * the importer's doorbell.
+ * A ledger's consensus thread: the log's core, the rings to the application's thread, and the
+ * shared state. Invariant: each turn ends in this order: disk results, application requests, new
+ * entries to disk and peers, the state that readers see, responses, and the application's doorbell.
  */
 import { DebugLog, type LogEvent, type LogLevel, logEvent, systemClock } from '@ringledger/base'
 import { type RaftStatus, Role } from '@ringledger/consensus'
@@ -25,15 +24,12 @@ import { CommitIndex } from './commit-index.ts'
 import { ReplicaNumbers } from './replica-numbers.ts'
 import { RequestHandler } from './request-handler.ts'
 
-/**
- * The most notes that the importer has not handled yet. Beyond that log lines are dropped and
- * counted.
- */
+/** The maximum number of unhandled notes. Beyond it, log lines are dropped and counted. */
 const MAX_UNTAKEN_NOTES = 1_024
-/** How long `close` waits for another member to take over leadership. */
+/** How long `close` waits for the leadership transfer. */
 const CLOSE_TRANSFER_TICKS = 40
 
-/** Closes the store, which ends the IO thread, when the start failed before there was a core. */
+/** Closes the store, which stops the I/O thread, if the start failed before the core existed. */
 export function closeStore(shared: LedgerShared): void {
   const storage = new IoClient(shared.ioPort, new LogArena(shared.arena))
   storage.close()
@@ -69,7 +65,7 @@ export class LedgerThread {
     this.#committed = new CommitIndex(arena, files, recovered)
     this.#requests = new RequestHandler({
       requests: new SpscRing(rings.requests),
-      answers: new SpscRing(rings.answers),
+      responses: new SpscRing(rings.responses),
       bell: new Doorbell(rings.bell),
       replica,
       leaderNumber: () => this.#leader,
@@ -91,8 +87,8 @@ export class LedgerThread {
   }
 
   /**
-   * Opens the port for the other members, if there are any. @throws LedgerError PORT_BUSY,
-   * BAD_CONFIG
+   * Opens the peer port, if there is one.
+   * @throws LedgerError PORT_BUSY, BAD_CONFIG
    */
   async start(): Promise<void> {
     await this.#core.start()
@@ -112,7 +108,7 @@ export class LedgerThread {
         this.#core.check(command.position)
         return
       case 'tell':
-        this.#tell(command.message, command.bytes)
+        this.#sendToPeer(command.message, command.bytes)
         return
       case 'changeMembers':
         this.#core.changeMembers(command.change, (refusal) => {
@@ -184,7 +180,7 @@ export class LedgerThread {
     return {
       touch: () => this.#turn.schedule(),
       onTick: () => this.#onTick(),
-      // The body is free: the leader's id helps whoever reads the files.
+      // The body is arbitrary; the leader's id helps when inspecting the files.
       barrier: () => Buffer.from(selfId, 'utf8'),
       patchBarrier: () => {},
       onRole: (role, term, leaderId, _barrierEnd, reason) => {
@@ -254,13 +250,13 @@ export class LedgerThread {
     this.#showStatus()
   }
 
-  /** Another member's importer speaks to this one. */
+  /** Passes on a message from another replica's application thread. */
   #pass(from: string, message: ForeignMessage, bytes: Uint8Array): void {
     this.#send({ kind: 'told', message: { ...message, from }, bytes })
   }
 
-  /** Members of earlier releases would not understand it. */
-  #tell(message: ForeignMessage, bytes: Uint8Array): void {
+  /** Older releases would not understand the message. */
+  #sendToPeer(message: ForeignMessage, bytes: Uint8Array): void {
     if (!this.#core.confirmsReads(message.to)) return
     const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
     const piece = { buffer, offset: 0, sizeBytes: bytes.length, position: 0, pinned: false }
@@ -268,16 +264,16 @@ export class LedgerThread {
     this.#turn.schedule()
   }
 
-  /** `throughIndex` is committed: the importer checks that. */
+  /** `throughIndex` is committed: the application's thread checks that. */
   #trim(throughIndex: number): void {
     const { position, index } = this.#committed
-    // The blank after an entry counts as part of the next one.
+    // The padding after an entry counts as part of the next one.
     const end =
       throughIndex < index ? this.#core.files.entryPositionOfIndex(throughIndex + 1) : position
     this.#core.trim(Math.max(0, end), { position, index })
   }
 
-  /** Readers see the log up to the end published here, so this must come before the answers. */
+  /** Readers see the log up to the end published here, so this must precede the responses. */
   #showEnds(): void {
     const { replica } = this.#core
     const state = this.#state
@@ -304,7 +300,7 @@ export class LedgerThread {
       ROLES.indexOf(status.role === Role.preCandidate ? Role.candidate : status.role),
     )
     state.set(StateWord.term, status.term)
-    // Whoever sees the leader also sees whether this node lacks something.
+    // A reader that sees the leader must also see whether this replica is healing.
     this.#showHealing(status)
     state.set(StateWord.leader, this.#leader)
     this.#showPeers(status)

@@ -1,6 +1,6 @@
 /**
- * Entry point of a ledger's consensus thread. An uncaught error ends the thread, and with it the
- * ledger. A failed start closes the store first, so that the IO thread ends too.
+ * Entry point of a ledger's consensus thread. An uncaught error terminates the thread and the
+ * ledger. A failed start closes the store first, so that the I/O thread exits too.
  */
 import { parentPort, workerData } from 'node:worker_threads'
 import { assert } from '@ringledger/base'

@@ -1,7 +1,7 @@
 /**
- * Appends that are in the log and wait for their commit, oldest first, in arrays of fixed size.
- * Invariants: their end positions rise; the positions of their entries are kept in the same order
- * in an array of their own.
+ * Appends that are in the log and await their commit, oldest first, in fixed-size arrays.
+ * Invariants: their end positions increase; the positions of their entries are kept in the same
+ * order in a separate array.
  */
 import { assert } from '@ringledger/base'
 
@@ -20,7 +20,9 @@ export class PendingAppends {
   #positionTail = 0
   #openPositions = 0
 
-  /** Has room for `appends` appends with `entries` entries in total; both must be powers of two. */
+  /**
+   * Has capacity for `appends` appends with `entries` entries in total; both must be powers of two.
+   */
   constructor(appends: number, entries: number) {
     this.#slots = appends
     this.#places = entries
@@ -39,7 +41,7 @@ export class PendingAppends {
   /** Notes the position of an entry; the next `add` takes all that were noted. */
   addPosition(position: number): void {
     const at = this.#positionTail + this.#openPositions
-    assert(at - this.#positionHead < this.#places, 'the importer keeps entries within bounds')
+    assert(at - this.#positionHead < this.#places, 'the request queue bounds the number of entries')
     this.#positions[at % this.#places] = position
     this.#openPositions += 1
   }
@@ -51,7 +53,7 @@ export class PendingAppends {
 
   /** Adds an append made of the entries whose positions were noted; the last one ends at `end`. */
   add(token: number, firstIndex: number, term: number, end: number): void {
-    assert(this.size < this.#slots, 'the importer keeps appends within bounds')
+    assert(this.size < this.#slots, 'the request queue bounds the number of appends')
     assert(this.#openPositions > 0, 'an append has entries')
     const slot = this.#tail % this.#slots
     this.#tokens[slot] = token

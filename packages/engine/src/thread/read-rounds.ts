@@ -1,16 +1,16 @@
 /**
  * Linearizable reads: all reads of one turn share one round, in which a majority confirms the
- * leader. Invariant: a read is answered only after a round that began after the read came in, and
- * only once readers see everything that was committed when the round began.
+ * leader. Invariant: a read completes only after a round that began after it arrived, and only once
+ * readers see everything that was committed when the round began.
  */
 import type { Replica } from '@ringledger/consensus'
 
 export interface ReadRoundsDependencies {
   readonly replica: Replica
-  /** The read can be answered: readers see what it must see. */
+  /** The read can complete: readers see everything that it requires. */
   confirm(token: number): void
   /** This node does not lead. */
-  refuse(token: number): void
+  reject(token: number): void
 }
 
 interface Confirmed {
@@ -24,7 +24,7 @@ const MAX_ROUNDS = 64
 export class ReadRounds {
   readonly #parts: ReadRoundsDependencies
   #gathered: number[] = []
-  readonly #asked = new Map<number, number[]>()
+  readonly #pending = new Map<number, number[]>()
   readonly #confirmed: Confirmed[] = []
   #lastId = 0
 
@@ -41,25 +41,25 @@ export class ReadRounds {
    * own term.
    */
   start(): void {
-    if (this.#gathered.length === 0 || this.#asked.size >= MAX_ROUNDS) return
+    if (this.#gathered.length === 0 || this.#pending.size >= MAX_ROUNDS) return
     const { replica } = this.#parts
     if (!replica.raft.serving) return
     const id = ++this.#lastId
-    this.#asked.set(id, this.#gathered)
+    this.#pending.set(id, this.#gathered)
     this.#gathered = []
     replica.readIndex(id)
   }
 
   onReadIndex(id: number, position: number): void {
-    const tokens = this.#asked.get(id)
+    const tokens = this.#pending.get(id)
     if (tokens === undefined) return
-    this.#asked.delete(id)
+    this.#pending.delete(id)
     if (position >= 0) this.#confirmed.push({ position, tokens })
-    else for (const token of tokens) this.#parts.refuse(token)
+    else for (const token of tokens) this.#parts.reject(token)
   }
 
-  /** Answers confirmed reads, now that readers see the log up to `visible`. */
-  answer(visible: number): void {
+  /** Completes confirmed reads, now that readers see the log up to `visible`. */
+  complete(visible: number): void {
     let done = 0
     for (const { position, tokens } of this.#confirmed) {
       if (position > visible) break
@@ -70,13 +70,13 @@ export class ReadRounds {
   }
 
   /**
-   * This node no longer leads: refuses every read whose round is not confirmed. A confirmed one is
-   * still answered.
+   * This replica is no longer the leader: rejects every unconfirmed read. Confirmed ones still
+   * complete.
    */
-  refuseAll(): void {
-    const asked = [...this.#asked.values(), this.#gathered]
-    this.#asked.clear()
+  rejectAll(): void {
+    const asked = [...this.#pending.values(), this.#gathered]
+    this.#pending.clear()
     this.#gathered = []
-    for (const tokens of asked) for (const token of tokens) this.#parts.refuse(token)
+    for (const tokens of asked) for (const token of tokens) this.#parts.reject(token)
   }
 }

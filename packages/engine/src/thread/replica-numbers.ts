@@ -1,11 +1,11 @@
 /**
- * Gives each member a number, under which shared memory has its figures. A member keeps its number
- * for as long as it belongs to the group.
+ * Assigns each replica a number, under which its state is kept in shared memory. Invariant: a
+ * replica keeps its number while it belongs to the Raft group.
  */
 import { MAX_SHOWN_REPLICAS } from '../shared/ledger-state.ts'
 
 export class ReplicaNumbers {
-  /** The member of each number. */
+  /** The replica id for each number. */
   readonly names: string[]
 
   constructor(ids: readonly string[]) {
@@ -17,7 +17,7 @@ export class ReplicaNumbers {
     return this.names.indexOf(id)
   }
 
-  /** Also a node that is none of `members` keeps its number until another one needs it. */
+  /** A replica that is not in `members` keeps its number until another one needs it. */
   learn(members: readonly string[]): void {
     for (const id of members) {
       if (this.names.includes(id)) continue

@@ -1,8 +1,8 @@
 /**
- * The consensus thread's end of the rings to its importer: appends entries, confirms reads and
- * answers each request once. Invariants: a batch enters the log as a whole or not at all; an append
- * succeeds only when it is committed in the term in which it entered the log; nothing here waits: a
- * request for which there is no room stays in the ring, and so do those after it.
+ * The consensus thread's side of the rings to the application: appends entries, confirms reads and
+ * responds to each request once. Invariants: a batch enters the log atomically; an append succeeds
+ * only if it is committed in the term in which it entered the log; nothing here blocks, so without
+ * capacity a request stays in the ring, as do those after it.
  */
 import { assert } from '@ringledger/base'
 import { ClaimRefusal, type Replica } from '@ringledger/consensus'
@@ -25,19 +25,19 @@ import { ReadRounds } from './read-rounds.ts'
 
 export interface RequestHandlerDependencies {
   readonly requests: SpscRing
-  readonly answers: SpscRing
+  readonly responses: SpscRing
   readonly bell: Doorbell
   readonly replica: Replica
-  /** The leader's place in the list of members; -1 while unknown. */
+  /** The leader's replica number; -1 while unknown. */
   leaderNumber(): number
-  /** The end of the log that the importer's readers see. */
+  /** The end of the log that the application's readers see. */
   readonly committed: { readonly position: number; readonly index: number }
   /**
-   * True: an append is answered when readers here see the entry. False: when a majority has it in
+   * True: an append completes when local readers see the entry. False: when a majority has it in
    * memory.
    */
   readonly syncBeforeAck: boolean
-  /** What `FollowerReads` needs of the group. */
+  /** The access to the Raft group that `FollowerReads` needs. */
   readonly group: Pick<FollowerReadsDependencies, 'selfId' | 'leaderId' | 'canAsk' | 'send'>
 }
 
@@ -49,12 +49,12 @@ export class RequestHandler {
   readonly #parts: RequestHandlerDependencies
   readonly #pending = new PendingAppends(MAX_TOKENS, OPEN_RESPONSE_BYTES / 8)
   readonly #reads: ReadRounds
-  /** Reads that any member takes. Negative tokens are questions of other members. */
+  /** Reads that any replica accepts. Negative tokens are peers' requests. */
   readonly memberReads: FollowerReads
-  /** Reads under way that any member may take. */
+  /** The in-flight reads that any replica may serve. */
   readonly #anywhere = new Set<number>()
   #halted = false
-  #madeRoom = false
+  #freedCapacity = false
   #stalled = false
 
   constructor(parts: RequestHandlerDependencies) {
@@ -65,7 +65,7 @@ export class RequestHandler {
         if (token >= 0) this.#confirm(token)
         else this.memberReads.onConfirmed(token, parts.committed.position)
       },
-      refuse: (token) => {
+      reject: (token) => {
         if (token < 0) this.memberReads.onConfirmed(token, -1)
         else if (this.#anywhere.has(token) && !this.#halted) this.memberReads.add(token)
         else this.#reject(token, this.#halted ? Rejection.HALTED : Rejection.NOT_LEADER)
@@ -78,31 +78,33 @@ export class RequestHandler {
     })
   }
 
-  /** Handles the importer's requests. True when more of them can be handled right away. */
+  /** Handles the application's requests. True if more can be handled immediately. */
   drain(): boolean {
     const { requests } = this.#parts
     this.#stalled = false
     const drained = requests.drain(this.#onRequest, MAX_FRAMES_PER_TURN)
-    if (drained > 0 && requests.takeStarved()) this.#madeRoom = true
+    if (drained > 0 && requests.takeStarved()) this.#freedCapacity = true
     this.memberReads.start()
     this.#reads.start()
     return !this.#stalled && requests.pending
   }
 
-  /** Answers the requests that are done by now; the last step before `flush`. */
+  /** Responds to the completed requests; the last step before `flush`. */
   complete(): void {
     const { replica, committed, syncBeforeAck } = this.#parts
     const done = syncBeforeAck ? committed.position : replica.committedPosition
     while (this.#pending.oldestWithin(done)) this.#appended()
-    this.#reads.answer(committed.position)
-    this.memberReads.answer(committed.position)
+    this.#reads.complete(committed.position)
+    this.memberReads.complete(committed.position)
   }
 
-  /** Publishes the turn's answers and wakes the importer if there are any, or if `wake` is set. */
+  /**
+   * Publishes the turn's responses, and wakes the application if there are any or `wake` is set.
+   */
   flush(wake: boolean): void {
-    const responded = this.#parts.answers.publish()
-    if (!responded && !this.#madeRoom && !wake) return
-    this.#madeRoom = false
+    const responded = this.#parts.responses.publish()
+    if (!responded && !this.#freedCapacity && !wake) return
+    this.#freedCapacity = false
     this.#parts.bell.ring()
   }
 
@@ -114,13 +116,13 @@ export class RequestHandler {
   /** The role or term changed: an entry that is not committed yet may or may not survive. */
   onRole(): void {
     this.#failBeyond(this.#parts.replica.committedPosition, Rejection.LEADERSHIP_LOST)
-    if (!this.#parts.replica.leading) this.#reads.refuseAll()
+    if (!this.#parts.replica.leading) this.#reads.rejectAll()
   }
 
   onHalted(): void {
     this.#halted = true
     this.#failBeyond(-1, Rejection.HALTED_LATE)
-    this.#reads.refuseAll()
+    this.#reads.rejectAll()
     for (const token of this.memberReads.takeAll()) this.#reject(token, Rejection.HALTED)
   }
 
@@ -160,8 +162,8 @@ export class RequestHandler {
   }
 
   /**
-   * Puts the entries into the log; `offset` is behind the head of the request. False when there is
-   * no room for all of them now: then none was added.
+   * Appends the entries; `offset` is the end of the request's header. Returns false, having added
+   * none, if there is no capacity for all of them.
    */
   #append(token: number, count: number, offset: number, sizeBytes: number): boolean {
     const { requests, replica } = this.#parts
@@ -175,7 +177,7 @@ export class RequestHandler {
       if (target < 0) {
         this.#pending.dropPositions()
         if (at > 0) replica.takeBack(start)
-        return this.#onNoRoom(token, target)
+        return this.#onNoCapacity(token, target)
       }
       requests.bytes.copy(replica.bytes, target, bodyAt, bodyAt + bodyBytes)
       bodyAt += bodyBytes
@@ -187,7 +189,7 @@ export class RequestHandler {
     return true
   }
 
-  #onNoRoom(token: number, rejection: number): boolean {
+  #onNoCapacity(token: number, rejection: number): boolean {
     if (rejection === ClaimRefusal.BUSY) {
       this.#stalled = true
       return false
@@ -206,7 +208,7 @@ export class RequestHandler {
     const pending = this.#pending
     const { count } = pending
     const offset = this.#claim(ResponseFrame.APPENDED, APPENDED_HEAD_BYTES + 8 * count)
-    const { view } = this.#parts.answers
+    const { view } = this.#parts.responses
     view.setInt32(offset, pending.token, true)
     view.setInt32(offset + 4, count, true)
     view.setFloat64(offset + 8, pending.term, true)
@@ -214,34 +216,34 @@ export class RequestHandler {
     for (let at = 0; at < count; at++) {
       view.setFloat64(offset + APPENDED_HEAD_BYTES + 8 * at, pending.position(at), true)
     }
-    this.#parts.answers.commit()
+    this.#parts.responses.commit()
     pending.removeOldest()
   }
 
   #confirm(token: number): void {
-    const { answers, committed } = this.#parts
+    const { responses, committed } = this.#parts
     this.#anywhere.delete(token)
     const offset = this.#claim(ResponseFrame.CONFIRMED, CONFIRMED_BYTES)
-    answers.view.setInt32(offset, token, true)
-    answers.view.setInt32(offset + 4, 0, true)
-    answers.view.setFloat64(offset + 8, committed.index, true)
-    answers.view.setFloat64(offset + 16, committed.position, true)
-    answers.commit()
+    responses.view.setInt32(offset, token, true)
+    responses.view.setInt32(offset + 4, 0, true)
+    responses.view.setFloat64(offset + 8, committed.index, true)
+    responses.view.setFloat64(offset + 16, committed.position, true)
+    responses.commit()
   }
 
   #reject(token: number, rejection: Rejection): void {
     this.#anywhere.delete(token)
-    const offset = this.#claim(ResponseFrame.REFUSED, REJECTED_BYTES)
-    const { view } = this.#parts.answers
+    const offset = this.#claim(ResponseFrame.REJECTED, REJECTED_BYTES)
+    const { view } = this.#parts.responses
     view.setInt32(offset, token, true)
     view.setInt32(offset + 4, rejection, true)
     view.setInt32(offset + 8, this.#parts.leaderNumber(), true)
-    this.#parts.answers.commit()
+    this.#parts.responses.commit()
   }
 
   #claim(type: number, sizeBytes: number): number {
-    const offset = this.#parts.answers.claim(sizeBytes, type)
-    assert(offset >= 0, 'the importer has no more under way than there is room for answers')
+    const offset = this.#parts.responses.claim(sizeBytes, type)
+    assert(offset >= 0, 'the response ring has capacity for all requests in flight')
     return offset
   }
 }

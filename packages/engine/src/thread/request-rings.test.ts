@@ -67,7 +67,7 @@ function makeRings(log: LogFake): { port: RequestHandler; queue: RequestQueue; c
   const committed: Seen = { position: 0, index: -1 }
   const port = new RequestHandler({
     requests: new SpscRing(rings.requests),
-    answers: new SpscRing(rings.answers),
+    responses: new SpscRing(rings.responses),
     bell: new Doorbell(rings.bell),
     replica: log as unknown as Replica,
     leaderNumber: () => 1,
@@ -77,7 +77,7 @@ function makeRings(log: LogFake): { port: RequestHandler; queue: RequestQueue; c
   })
   const queue = new RequestQueue({
     requests: new SpscRing(rings.requests),
-    answers: new SpscRing(rings.answers),
+    responses: new SpscRing(rings.responses),
     coreBell: new Doorbell(Doorbell.allocate()),
     memberIds: ['n0', 'n1'],
     maxBodyBytes: 4096 - 48,

@@ -1,5 +1,5 @@
 /**
- * Backs up a store, whether or not its replica is running. Owns the invariant that a backup is a
+ * Backs up a store, whether or not its replica is running. Invariant: a backup is a
  * verified, committed prefix of the log, with tables that belong to that prefix.
  *
  * The replica is neither locked nor contacted. The order of reads makes that safe: the tables, then

@@ -1,5 +1,5 @@
 /**
- * `manifest.json`, which describes a backup. Owns the invariant that it is written last: a
+ * `manifest.json`, which describes a backup. Invariant: it is written last, so a
  * directory with a valid manifest is a complete backup.
  */
 import { closeSync, existsSync, openSync, readFileSync } from 'node:fs'

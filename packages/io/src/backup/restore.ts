@@ -1,5 +1,5 @@
 /**
- * Restores a backup into a stopped store. Owns two invariants: an existing store is deleted only on
+ * Restores a backup into a stopped store. Invariants: an existing store is deleted only on
  * request, and only after the whole backup was verified; and no replica starts on a store that is
  * partly restored.
  */

@@ -8,7 +8,7 @@ import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { Worker } from 'node:worker_threads'
 import { LedgerError } from '@ringledger/base'
-import { lockStore, removeStaleLock, waitForHolder } from './lock.ts'
+import { lockStore, removeLeftLock, waitForHolder } from './lock.ts'
 
 const MODULE = fileURLToPath(new URL('./lock.ts', import.meta.url))
 
@@ -147,7 +147,7 @@ test('the lock of a terminated thread is free, and that of a running one is not'
   const worker = new Worker(code, { eval: true })
   await once(worker, 'message')
   rejected(path, /this process/)
-  removeStaleLock(path)
+  removeLeftLock(path)
   rejected(path, /this process/)
   await worker.terminate()
   lockStore(path).release()
@@ -173,7 +173,7 @@ test('the file of a released or left lock is used again, so that a full disk can
   again.release()
   await rename(`${path}-spare`, path)
   await writeFile(path, left.replace(/"processId":\d+/, '"processId":999999999'))
-  removeStaleLock(path)
+  removeLeftLock(path)
   lockStore(path).release()
   assert.equal((await stat(`${path}-spare`)).ino, ino)
 })

@@ -112,7 +112,7 @@ function writeSpare(path: string, unique: string, text: string): number {
 }
 
 /** Removes the lock if the thread that held it has exited. */
-export function removeStaleLock(path: string): void {
+export function removeLeftLock(path: string): void {
   try {
     breakLock(
       path,

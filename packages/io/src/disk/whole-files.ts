@@ -1,5 +1,5 @@
 /**
- * Opening, reading and replacing whole files on a `Disk`. Owns the rule that after a crash a
+ * Opening, reading and replacing whole files on a `Disk`. Invariant: after a crash, a
  * replaced file, or the backup of a text file, is complete.
  */
 import { dirname } from 'node:path'

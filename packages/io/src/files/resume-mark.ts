@@ -1,6 +1,6 @@
 /**
- * The file `ringledger-durable`: the position from which recovery has to scan the log. Owns the
- * invariant that everything in a mark was true before the mark was written: log and index units
+ * The file `ringledger-durable`: the position from which recovery has to scan the log. Invariant:
+ * everything in a mark was true before the mark was written: log and index units
  * before `position` were durable. With state `TRUNCATING`, nothing after `position` counts.
  */
 import { assert } from '@ringledger/base'

@@ -1,7 +1,6 @@
 /**
  * Keeps zero-filled space after the end of the log, so that writes overwrite blocks that are
- * already allocated. Owns the invariant that only zeros are written, and only after the end of the
- * log.
+ * already allocated. Invariant: only zeros are written, and only after the end of the log.
  */
 import { MAX_ZEROS_BYTES } from './direct-segments.ts'
 import type { SegmentFiles } from './segment-files.ts'

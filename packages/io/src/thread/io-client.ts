@@ -238,7 +238,7 @@ export class IoClient {
     return this.#waiting.length > 0
   }
 
-  /** Sends everything requested since the last flush, and wakes the IO thread. */
+  /** Sends everything requested since the last flush, and wakes the I/O thread. */
   flush(): void {
     while (this.#waiting.length > 0 && this.#waiting[0]!()) this.#waiting.shift()
     if (this.#waiting.length === 0) this.#sendWrite()

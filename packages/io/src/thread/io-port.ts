@@ -4,7 +4,7 @@
  */
 import { Doorbell, Histogram, type HistogramShared, SpscRing } from 'sharedarraybuffer-ringbuffer'
 
-/** Core thread to IO thread. */
+/** Core thread to I/O thread. */
 export const IoCommand = {
   /** Sent for every message, so both sides bypass `writeFrame` and `readFrame`. */
   WRITE: { type: 0, toPosition: 'f64' },
@@ -31,7 +31,7 @@ export const IoCommand = {
   },
 } as const
 
-/** IO thread to core thread. Their values are those that `IoEventHandlers` get. */
+/** I/O thread to core thread. Their values are those that `IoEventHandlers` get. */
 export const IoEvent = {
   /** Also the response to RESET. */
   TRUNCATED: {
@@ -65,7 +65,7 @@ export const IoEvent = {
 export interface IoPort {
   readonly commands: SharedArrayBuffer
   readonly events: SharedArrayBuffer
-  /** The doorbell of the IO thread. */
+  /** The doorbell of the I/O thread. */
   readonly doorbell: SharedArrayBuffer
   /** A peer's copy of an entry, which will replace a corrupt one. */
   readonly repair: SharedArrayBuffer
@@ -73,7 +73,7 @@ export interface IoPort {
   readonly suspect: SharedArrayBuffer
   /** Int32: 1 if a write of the log wakes the core thread, 0 if the next turn may notice it. */
   readonly writesWake: SharedArrayBuffer
-  /** Milliseconds until a write of the log is durable. The IO thread counts. */
+  /** Milliseconds until a write of the log is durable. The I/O thread counts. */
   readonly writeTimes: HistogramShared
 }
 

@@ -13,7 +13,7 @@ export interface IoWorkerData {
   readonly coreDoorbell: SharedArrayBuffer
 }
 
-/** The only message from the IO thread to its parent. */
+/** The only message from the I/O thread to its parent. */
 export interface IoWorkerMessage {
   readonly type: 'recovered'
   readonly recovered: Recovered

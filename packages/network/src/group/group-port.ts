@@ -1,17 +1,17 @@
 /**
- * The group address in one thread with clients' sockets: each connection is served here, forwarded
- * to the leader, held during an election, or rejected. Invariants: a connection is forwarded at
- * most once; no connection outlasts the leader that it reached by more than `DETOUR_DRAIN_MS`;
- * connections end with a reset, because Java 4.x fails its pending requests only then.
+ * The group address on one socket thread: each connection is served locally, forwarded to the
+ * leader, held during an election, or rejected. Invariants: a connection is forwarded at most once;
+ * no connection outlasts the leader that it reached by more than `FORWARD_DRAIN_MS`; connections are
+ * closed with a reset, because only then does Java 4.x fail its pending requests.
  */
 import type { Socket } from 'node:net'
-import { reset } from '../abrupt-end.ts'
 import type { Connection } from '../connection.ts'
 import type { RemotingListener } from '../listener.ts'
-import { Detour, type ForwardTarget } from './detour.ts'
+import { reset } from '../reset-on-kill.ts'
+import { ForwardedConnection, type ForwardTarget } from './forwarded-connection.ts'
 import { type GroupSocketOptions, GroupSockets } from './group-sockets.ts'
 
-/** What a replica does with connections to the group address. */
+/** How a replica routes connections to the group address. */
 export interface GroupRouting {
   /** Empty while no leader is known. */
   readonly leaderId: string
@@ -34,14 +34,14 @@ const HOLD_MS = 3_000
 const DRAIN_MS = 250
 const DRAIN_CHECK_MS = 5
 /** A former leader that is alive drains and resets forwarded connections before this. */
-const DETOUR_DRAIN_MS = 2 * DRAIN_MS
-const MOVED = 'leadership has moved'
+const FORWARD_DRAIN_MS = 2 * DRAIN_MS
+const MOVED = 'the leader has changed'
 
 export class GroupPort {
   readonly #listener: RemotingListener
   readonly #options: GroupPortOptions
   readonly #sockets: GroupSockets
-  readonly #detours = new Set<Detour>()
+  readonly #forwardedConnections = new Set<ForwardedConnection>()
   #routing: GroupRouting = { leaderId: '', leads: false, action: 'hold' }
   /** The last leader that was known. An election may confirm it. */
   #leaderId = ''
@@ -72,7 +72,7 @@ export class GroupPort {
       this.#leaderId = leaderId
       this.#drain()
     }
-    for (const detour of this.#detours) {
+    for (const detour of this.#forwardedConnections) {
       if (detour.isSpliced) continue
       if (action === 'serve') {
         this.#forget(detour)
@@ -84,7 +84,7 @@ export class GroupPort {
   close(): void {
     this.#isClosed = true
     this.#sockets.close()
-    this.#resetAll('the server stops')
+    this.#resetAll('the server is shutting down')
   }
 
   #accept(socket: Socket): void {
@@ -95,14 +95,14 @@ export class GroupPort {
       reset(socket.on('error', () => {}))
     } else {
       const holdMs = this.#options.holdMs ?? HOLD_MS
-      const detour = new Detour(socket, holdMs, (ended) => this.#forget(ended))
-      this.#detours.add(detour)
+      const detour = new ForwardedConnection(socket, holdMs, (ended) => this.#forget(ended))
+      this.#forwardedConnections.add(detour)
       if (action !== 'hold') detour.forwardTo(action)
     }
   }
 
-  #forget(detour: Detour): void {
-    if (this.#detours.delete(detour)) this.#listener.releaseFiles(2)
+  #forget(detour: ForwardedConnection): void {
+    if (this.#forwardedConnections.delete(detour)) this.#listener.releaseFiles(2)
   }
 
   #served(): Connection[] {
@@ -111,22 +111,22 @@ export class GroupPort {
 
   #resetAll(reason: string): void {
     for (const connection of this.#served()) connection.reset(reason)
-    for (const detour of this.#detours) {
+    for (const detour of this.#forwardedConnections) {
       this.#forget(detour)
       detour.reset()
     }
   }
 
   /**
-   * Ends the connections to the former leader. Until then it forwards their requests like any
+   * Closes the connections to the former leader. Until then it forwards their requests like any
    * follower, so a planned transfer fails a request only if a client never pauses.
    */
   #drain(): void {
-    const spliced = [...this.#detours].filter(({ isSpliced }) => isSpliced)
+    const spliced = [...this.#forwardedConnections].filter(({ isSpliced }) => isSpliced)
     if (spliced.length > 0) {
       setTimeout(() => {
         for (const detour of spliced) detour.reset()
-      }, DETOUR_DRAIN_MS).unref()
+      }, FORWARD_DRAIN_MS).unref()
     }
     const readBytes = new Map(this.#served().map((connection) => [connection, -1]))
     if (readBytes.size === 0) return

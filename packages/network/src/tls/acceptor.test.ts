@@ -53,7 +53,7 @@ test('an enforcing port closes what is not TLS, and shows its certificate', asyn
   clear.write(frame('hello'))
   clear.resume()
   await once(clear, 'close')
-  assert.match(lines.join(), /closed the connection of 127.0.0.1:\d+: it does not speak TLS/)
+  assert.match(lines.join(), /closed the connection of 127.0.0.1:\d+: it does not use TLS/)
   const ca = readFileSync(authority.certPath)
   const options = { ca, rejectUnauthorized: true, checkServerIdentity: () => undefined }
   const secure = await dialTls(t, listener.port, options)
@@ -92,7 +92,7 @@ test('clients need a certificate of the authority where the port demands it', as
   member.destroy()
   await closed.promise
   assert.equal(listener.connections.size, 0)
-  assert.match(lines[0]!, /it showed no certificate/)
+  assert.match(lines[0]!, /it presented no certificate/)
   assert.match(lines[1]!, /its certificate is not trusted/)
 })
 
@@ -198,7 +198,7 @@ test('a client that comes back all the time gets two lines in the log', async (t
   }
   await listener.close()
   assert.equal(lines.length, 2)
-  assert.match(lines[1]!, /127.0.0.1:\d+: it does not speak TLS.*; repeated 4 times$/)
+  assert.match(lines[1]!, /127.0.0.1:\d+: it does not use TLS.*; repeated 4 times$/)
 })
 
 test('a new certificate is used without a restart, a broken one is not', async (t) => {

@@ -1,9 +1,9 @@
 /**
- * Answers TLS handshakes on a port. Owns these invariants:
- * - A handshake ends within a time, whatever the client sends.
- * - Only so many are open at once. One more ends the oldest, so that clients that never finish
- *   cannot keep others out.
- * - A connection is handed over only when the client's certificate is as the settings want it.
+ * Accepts TLS handshakes on a port. Invariants:
+ * - A handshake has a deadline, whatever the client sends.
+ * - The number of concurrent handshakes is bounded. A further one evicts the oldest, so that
+ *   clients that never finish cannot lock others out.
+ * - A connection is passed on only if the client's certificate satisfies the settings.
  */
 import type { Socket } from 'node:net'
 import {
@@ -30,15 +30,15 @@ const MAX_HANDSHAKES = 1000
 const STARTS_PER_TURN = 4
 
 /** Java clients do not show a certificate that the port would not trust. */
-const NO_CERTIFICATE = 'it showed no certificate, or has none that this port trusts'
+const NO_CERTIFICATE = 'it presented no certificate, or has none that this port trusts'
 
 export interface TlsAcceptorOptions {
   readonly log: NetworkLog
-  /** Clients that speak HTTP/2 want to hear so in the handshake. */
+  /** HTTP/2 clients require it to be negotiated in the handshake (ALPN). */
   readonly takesHttp2?: boolean
   readonly handshakeMs?: number
   readonly maxHandshakes?: number
-  /** How often to look for new certificates. */
+  /** The interval for checking the certificate files for changes. */
   readonly checkFilesMs?: number
   /** Called with the first certificate and each later one. */
   readonly onCertificate?: (certificate: SecureContextOptions) => void
@@ -46,7 +46,7 @@ export interface TlsAcceptorOptions {
 
 /** Exactly one of these is called, unless the socket closes before. */
 export interface HandshakeEvents {
-  /** From now on, use `socket` instead of the one given to `begin`. Closing it closes both. */
+  /** From now on, use `socket` instead of the one passed to `begin`. Closing it closes both. */
   onSecure(socket: TLSSocket): void
   onRefused(reason: string): void
 }
@@ -60,7 +60,7 @@ interface Waiting {
   readonly events: HandshakeEvents
 }
 
-/** Fields of Node.js. A socket that speaks TLS knows the one below it. */
+/** Internal fields of Node.js: a TLS socket references its underlying socket. */
 interface WithParent {
   readonly _parent: Socket
 }
@@ -104,7 +104,7 @@ export class TlsAcceptor {
         })
   }
 
-  /** Goes on with a socket of which `bytes` were read already. */
+  /** Starts the handshake on a socket from which `bytes` have already been read. */
   begin(socket: Socket, bytes: Buffer, events: HandshakeEvents): void {
     socket.pause()
     socket.removeAllListeners('data')
@@ -142,7 +142,7 @@ export class TlsAcceptor {
     this.#server.emit('connection', socket)
   }
 
-  /** Ends all handshakes. Connections that were handed over stay open. */
+  /** Aborts all handshakes. Established connections stay open. */
   close(): void {
     this.#endFollowing()
     for (const socket of [...this.#open.keys()]) socket.destroy()

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { type Issuer, makeCertificate } from './self-signed.ts'
 import { NO_TLS_FILES, type TlsFiles, type TlsServerSettings } from './settings.ts'
 
-/** An authority that signs certificates for the names of a test. */
+/** A certificate authority that signs certificates for a test's names. */
 export class TestCa {
   readonly directory: string
   readonly certPath: string

@@ -4,8 +4,8 @@ import { readPemFiles } from './pem-files.ts'
 import type { TlsClientSettings } from './settings.ts'
 
 /**
- * Reads the files anew for each connection, so that changed ones are used. As in RocketMQ, the name
- * in the server's certificate does not count, only who has signed it.
+ * Rereads the files for each connection, so that changes take effect. As in RocketMQ, only the
+ * issuer of the server's certificate is verified, not the host name.
  * @throws LedgerError BAD_CONFIG if the files cannot be used
  */
 export function clientOptions(settings: TlsClientSettings): ConnectionOptions {

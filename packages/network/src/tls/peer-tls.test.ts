@@ -91,7 +91,7 @@ test('who has no certificate of the group gets no link, whoever connects', async
   const stranger: TlsFiles = new TestCa(t, 'Other CA').sign('group')
   const enforcing = { ...group, mode: 'enforcing' } as const
   const clear = await pair(t, enforcing, undefined)
-  await clear.n0.told(/peer connection with 127.0.0.1:\d+ failed: it does not speak TLS/)
+  await clear.n0.told(/peer connection with 127.0.0.1:\d+ failed: it does not use TLS/)
   const other = await pair(t, enforcing, {
     ...stranger,
     trustCertPath: group.certPath,
@@ -102,7 +102,7 @@ test('who has no certificate of the group gets no link, whoever connects', async
   const third = await pair(t, enforcing, deceived)
   await third.n0.told(/peer connection with 127.0.0.1:\d+ failed: its certificate is not trusted/)
   const old = await pair(t, undefined, enforcing)
-  await old.n0.told(/peer connection with 127.0.0.1:\d+ failed: it speaks TLS, which the peer port/)
+  await old.n0.told(/peer connection with 127.0.0.1:\d+ failed: it uses TLS, but the peer port/)
   for (const { n0, n1 } of [clear, other, third, old]) {
     assert.equal(n0.hub.isConnected('n1') || n1.hub.isConnected('n0'), false)
   }
@@ -114,5 +114,5 @@ test('settings with which members could not meet are refused', (t) => {
   checkPeerTls(enforcing)
   checkPeerTls({ ...enforcing, certPath: '', mode: 'disabled' })
   assert.throws(() => checkPeerTls({ ...enforcing, certPath: '' }), /need a certificate/)
-  assert.throws(() => checkPeerTls({ ...enforcing, trustCertPath: '' }), /signed by an authority/)
+  assert.throws(() => checkPeerTls({ ...enforcing, trustCertPath: '' }), /signed by a CA/)
 })

@@ -1,7 +1,6 @@
 /**
- * TLS between the members of a group. Each side shows its certificate and checks that of the other.
- * Owns the rule that under `enforcing` no byte of the log goes to, or comes from, somebody without
- * a certificate of the group.
+ * Mutual TLS between replicas. Invariant: in `enforcing` mode, log bytes are exchanged only with
+ * peers that present a trusted certificate.
  */
 import { X509Certificate } from 'node:crypto'
 import { readFileSync } from 'node:fs'
@@ -12,30 +11,30 @@ import { TlsAcceptor } from './acceptor.ts'
 import { readPemFiles } from './pem-files.ts'
 import type { PeerTlsSettings } from './settings.ts'
 
-/** The certificate of the group itself if no authority is named. */
+/** Without a configured CA, the replicas' shared certificate is the trust anchor. */
 function withAuthority(settings: PeerTlsSettings): PeerTlsSettings {
   const { certPath, trustCertPath } = settings
   return { ...settings, trustCertPath: trustCertPath || certPath }
 }
 
-/** @throws LedgerError BAD_CONFIG if members could not speak TLS with these settings */
+/** @throws LedgerError BAD_CONFIG if replicas cannot use TLS with these settings */
 export function checkPeerTls(settings: PeerTlsSettings): void {
   const { mode, certPath, trustCertPath } = settings
   if (mode === 'disabled') return
   if (certPath === '') {
-    throw new LedgerError('BAD_CONFIG', 'members need a certificate and its key to speak TLS')
+    throw new LedgerError('BAD_CONFIG', 'replicas need a certificate and its key to use TLS')
   }
   readPemFiles(withAuthority(settings))
   if (trustCertPath !== '') return
   const certificate = new X509Certificate(readFileSync(certPath))
   if (certificate.verify(certificate.publicKey)) return
-  const what = `${certPath} was signed by an authority: name that one's certificate, too`
+  const what = `${certPath} was signed by a CA: configure the CA's certificate too`
   throw new LedgerError('BAD_CONFIG', what)
 }
 
 export class PeerTls {
   readonly acceptor: TlsAcceptor
-  /** Of two members that take both, one speaks TLS if the other understands it. */
+  /** Two replicas that accept both TLS and plaintext use TLS if the other side supports it. */
   readonly isOptional: boolean
   #context: SecureContext | undefined
 
@@ -57,7 +56,7 @@ export class PeerTls {
     })
   }
 
-  /** For a connection to another member. Its host name does not count. */
+  /** Options for connecting to another replica. Its host name is not verified. */
   get dialOptions(): ConnectionOptions {
     return {
       ...(this.#context !== undefined && { secureContext: this.#context }),

@@ -1,13 +1,16 @@
 /**
- * Reads certificates and keys. Owns the error messages for operators if they cannot be used, and
- * the rule that files which do not fit together are never used.
+ * Reads certificates and keys, with error messages for operators if they are unusable. Invariant: a
+ * certificate and a key that do not match are never used.
  */
 import { readFileSync } from 'node:fs'
 import { createSecureContext, type SecureContextOptions } from 'node:tls'
 import { LedgerError } from '@ringledger/base'
 import type { TlsFiles } from './settings.ts'
 
-/** What `node:tls` needs to know. @throws LedgerError BAD_CONFIG naming the file and the reason */
+/**
+ * The options for `node:tls`.
+ * @throws LedgerError BAD_CONFIG naming the file and the reason
+ */
 export function readPemFiles(files: TlsFiles): SecureContextOptions {
   const { certPath, keyPath, keyPassword, trustCertPath } = files
   if ((certPath === '') !== (keyPath === '')) {
@@ -45,7 +48,7 @@ function readPem(path: string): Buffer {
     const { code, message } = error as NodeJS.ErrnoException
     const reasons: Record<string, string> = {
       ENOENT: 'there is no such file',
-      EACCES: 'no right to read it',
+      EACCES: 'permission denied',
       EISDIR: 'it is a directory',
     }
     throw new LedgerError('BAD_CONFIG', `cannot read ${path}: ${reasons[code ?? ''] ?? message}`, {
@@ -55,8 +58,8 @@ function readPem(path: string): Buffer {
 }
 
 /**
- * Some wrong passwords, one in hundreds, turn an encrypted key into bytes that only its parser
- * refuses: there the error is the one for a key of an unknown kind.
+ * One in several hundred wrong passwords decrypts a key to bytes that only the parser rejects, with
+ * the error for an unknown key type.
  */
 function reasonOf(error: unknown, isKeyEncrypted: boolean): string {
   const { code = '', message } = error as NodeJS.ErrnoException

@@ -1,6 +1,6 @@
 /**
- * The PROXY protocol, versions 1 and 2: a load balancer begins a connection with the address of the
- * client whose bytes follow. Owns the rule that only named load balancers are believed.
+ * The PROXY protocol, versions 1 and 2, with which a load balancer prefixes a connection with the
+ * client's address. Invariant: only configured load balancers are trusted.
  */
 import { BlockList, isIP } from 'node:net'
 import { LedgerError } from '@ringledger/base'

@@ -1,7 +1,6 @@
 /**
- * Makes a certificate that its own key has signed, for ports that shall speak TLS before somebody
- * has made real ones. Node.js reads certificates but makes none, so this writes the DER format,
- * tag by tag (RFC 5280).
+ * Generates a self-signed certificate, for ports that must use TLS before real certificates exist.
+ * Node.js cannot generate certificates, so this encodes the DER format directly (RFC 5280).
  */
 import { generateKeyPairSync, randomBytes, sign } from 'node:crypto'
 
@@ -11,7 +10,7 @@ const SET = 0x31
 const VERSION = 0xa0
 const ECDSA_WITH_SHA256 = Buffer.from('300a06082a8648ce3d040302', 'hex')
 const COMMON_NAME = Buffer.from('0603550403', 'hex')
-/** The extension that says that the certificate may sign others. */
+/** The basic constraints extension that marks a CA certificate. */
 const AUTHORITY = Buffer.from('a3133011300f0603551d130101ff040530030101ff', 'hex')
 const SERIAL_BYTES = 8
 
@@ -31,7 +30,7 @@ export function makeSelfSigned(name: string): SelfSigned {
   return makeCertificate(name)
 }
 
-/** The same, signed by `issuer` if there is one. An authority may be the issuer of others. */
+/** Likewise, but signed by `issuer` if there is one. A CA certificate can issue others. */
 export function makeCertificate(
   name: string,
   { issuer, isAuthority = false }: { issuer?: Issuer; isAuthority?: boolean } = {},

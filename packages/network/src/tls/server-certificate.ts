@@ -1,6 +1,6 @@
 /**
- * The certificate of a port. Its files are read again when they change. Owns the rule that a broken
- * new certificate leaves the old one in use, with a line in the log.
+ * The certificate of a port, reloaded when its files change. Invariant: if a new certificate is
+ * invalid, the previous one stays in use and the failure is logged.
  */
 
 import { unwatchFile, watchFile } from 'node:fs'
@@ -12,8 +12,8 @@ import { makeSelfSigned } from './self-signed.ts'
 import type { TlsFiles, TlsServerSettings } from './settings.ts'
 
 /**
- * How often to ask for the files' times. Events of the file system would come sooner, but not from
- * a network disk.
+ * The interval for polling the files' timestamps. File system events would be faster, but do not
+ * work on network file systems.
  */
 const CHECK_MS = 2000
 
@@ -28,8 +28,8 @@ export function serverCertificate(settings: TlsServerSettings): SecureContextOpt
 }
 
 /**
- * Calls `onChange` with each new version of the files that can be used. Returns a function that
- * ends this.
+ * Calls `onChange` with each new usable version of the files. Returns a function that stops
+ * watching.
  */
 export function followFiles(
   files: TlsFiles,

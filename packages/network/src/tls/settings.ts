@@ -1,6 +1,6 @@
 /**
- * What a port and a client need to know to speak TLS. Only values that can be copied to a worker;
- * files are named, and read where they are used.
+ * The TLS settings of ports and clients. Plain data that can be sent to a worker: files are named
+ * by path, and read where they are used.
  */
 
 /** `permissive` takes clients with and without TLS. */
@@ -9,11 +9,11 @@ export type TlsMode = (typeof TLS_MODES)[number]
 
 /** Files in PEM format. An empty path means that there is none. */
 export interface TlsFiles {
-  /** The certificate, followed by those that lead from it to its authority. */
+  /** The certificate, followed by its intermediate certificates. */
   readonly certPath: string
   readonly keyPath: string
   readonly keyPassword: string
-  /** The authorities whose certificates are accepted; without it, those that Node.js knows. */
+  /** The trusted CA certificates; by default, those built into Node.js. */
   readonly trustCertPath: string
 }
 
@@ -22,7 +22,7 @@ export interface TlsServerSettings extends TlsFiles {
   /** Use a certificate that is made in memory. Clients cannot check it. */
   readonly selfSigned: boolean
   readonly clientCertificate: 'none' | 'optional' | 'require'
-  /** Whether a client's certificate must come from an authority in `trustCertPath`. */
+  /** Whether a client's certificate must be issued by a CA in `trustCertPath`. */
   readonly verifiesClients: boolean
   /**
    * Addresses and networks of load balancers that may name their clients by the PROXY protocol.
@@ -32,13 +32,13 @@ export interface TlsServerSettings extends TlsFiles {
 }
 
 export interface TlsClientSettings extends TlsFiles {
-  /** Whether the server's certificate must come from an authority in `trustCertPath`. */
+  /** Whether the server's certificate must be issued by a CA in `trustCertPath`. */
   readonly verifiesServer: boolean
 }
 
 /**
- * Between the members of a group. `permissive` speaks TLS with members that understand it. An empty
- * `trustCertPath` means that all members have the certificate in `certPath`.
+ * TLS between replicas. `permissive` uses TLS with replicas that support it. An empty
+ * `trustCertPath` means that all replicas share the certificate in `certPath`.
  */
 export interface PeerTlsSettings extends TlsFiles {
   readonly mode: TlsMode
@@ -49,7 +49,7 @@ export interface TlsSettings {
   readonly server: TlsServerSettings
   /** Absent: its own connections are in clear text. */
   readonly client?: TlsClientSettings
-  /** Absent: members speak with each other in clear text. */
+  /** If absent, replicas communicate in plaintext. */
   readonly peers?: PeerTlsSettings
 }
 

@@ -19,5 +19,5 @@ export interface PlainIoWorkerData {
   readonly coreBell: SharedArrayBuffer
 }
 
-/** From the IO thread to the main thread. */
+/** From the I/O thread to the main thread. */
 export type PlainIoNote = { kind: 'recovered'; recovered: PlainRecovered } | LogNote

@@ -5,10 +5,10 @@ import { WRITE_TIME_BOUNDS_MS } from '@ringledger/io'
 import { Doorbell, Histogram, type HistogramShared } from 'sharedarraybuffer-ringbuffer'
 
 export interface PlainIoShared {
-  /** Wakes the IO thread. */
+  /** Wakes the I/O thread. */
   readonly bell: SharedArrayBuffer
   readonly words: SharedArrayBuffer
-  /** Milliseconds until a write of the log is durable. The IO thread counts. */
+  /** Milliseconds until a write of the log is durable. The I/O thread counts. */
   readonly writeTimes: HistogramShared
 }
 
@@ -38,7 +38,7 @@ export class PlainIoWords {
   }
 
   /**
-   * Set by the IO thread. The kernel has everything below this position, the disk perhaps not yet.
+   * Set by the I/O thread. The kernel has everything below this position, the disk perhaps not yet.
    */
   get written(): number {
     return Number(Atomics.load(this.#written, 0))

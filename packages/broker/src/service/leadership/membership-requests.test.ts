@@ -28,10 +28,10 @@ test('a change goes to the core thread, and a refusal comes back with its reason
   const broker = leader(t)
   const ext = { change: 'add', id: 'n4', address: '10.0.0.5:40911' }
   assert.equal(broker.request({ code: CHANGE, ext })?.code, ResponseCode.SUCCESS)
-  broker.port.membershipRejection = 'another change is under way'
+  broker.port.membershipRejection = 'another membership change is in progress'
   const rejected = broker.request({ code: CHANGE, ext: { change: 'remove', id: 'n3' } })
   assert.equal(rejected?.code, ResponseCode.SYSTEM_ERROR)
-  assert.equal(rejected?.remark, 'another change is under way')
+  assert.equal(rejected?.remark, 'another membership change is in progress')
   assert.deepEqual(broker.port.memberChanges, [
     { kind: 'add', id: 'n4', address: '10.0.0.5:40911' },
     { kind: 'remove', id: 'n3' },

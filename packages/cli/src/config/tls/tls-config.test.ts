@@ -63,7 +63,7 @@ test('less protection than the settings ask for is refused', (t) => {
     ['tls.config.file=/none.properties', /cannot read \/none.properties/],
     ['tls.server.needClientAuth=require', /unknown setting "tls.server.needClientAuth"/],
     ['tls.enable=true\ntls.client.trustCertPath=/none.pem', /tls.client: cannot read \/none.pem/],
-    ['tls.peer.mode=enforcing', /tls.peer: members need a certificate/],
+    ['tls.peer.mode=enforcing', /tls.peer: replicas need a certificate/],
   ] as const
   for (const [text, reason] of cases) {
     assert.match(

@@ -79,7 +79,7 @@ test('a learner stays one, and the same command again changes nothing', async (t
 
 test('a refusal that stays is said with its reason', async (t) => {
   const [cluster, leader] = await led(t)
-  leader.refusal = 'without n1, only 1 of 2 members with a vote would have caught up'
+  leader.refusal = 'without n1, only 1 of 2 voters would be caught up'
   const { code, err } = await cluster.run('removeMember', '-i', 'n1')
   assert.equal(code, 1)
   assert.match(
@@ -87,7 +87,7 @@ test('a refusal that stays is said with its reason', async (t) => {
     /mqadmin: the membership change did not complete: without n1, only 1 of 2 members/,
   )
   const unknown = await cluster.run('removeMember', '-i', 'n9')
-  assert.match(unknown.err, /n9 is not a member of this group: its members are n0, n1, n2/)
+  assert.match(unknown.err, /n9 is not a replica of this Raft group: its replicas are n0, n1, n2/)
 })
 
 test('an older release is named as the reason', async (t) => {

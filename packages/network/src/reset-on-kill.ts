@@ -1,12 +1,12 @@
 /**
- * Lets clients notice at once that this process was killed. The kernel then closes its connections
- * as if it had finished, and RocketMQ's Java client up to 4.9 goes on waiting for answers: 3 s for
- * that to a send, 30 s for that to a pull. A linger time of zero makes the kernel reset the
- * connections instead. Invariant: what this process closes itself is closed in order, so that its
- * last bytes arrive, unless it calls `reset`.
+ * Lets clients detect immediately that this process was killed. The kernel would close its
+ * connections gracefully, and RocketMQ's Java client up to 4.9 would keep waiting for responses: 3
+ * s for a send, 30 s for a pull. A linger time of zero makes the kernel reset the connections
+ * instead. Invariant: connections that this process closes itself are closed gracefully, so that
+ * their last bytes arrive, unless it calls `reset`.
  *
- * Node.js has no function for that, but can call the one of the C library, from 26.1 on. On other
- * versions and systems everything here does nothing.
+ * This uses the C library, which Node.js can call from 26.1. On other versions and systems, these
+ * functions do nothing.
  */
 import type { Socket } from 'node:net'
 import { systemFunction } from '@ringledger/base'
@@ -32,7 +32,7 @@ export function closeInOrder(socket: Socket): void {
   lingerFunction()?.(descriptorOf(socket), false)
 }
 
-/** Ends the connection with a reset, so that the other side fails its pending requests. */
+/** Resets the connection, so that the other side fails its pending requests. */
 export function reset(socket: Socket): void {
   if (socket.destroyed) return
   // Node.js resets only plain sockets that are established and not shutting down.

@@ -1,7 +1,7 @@
 /**
- * The first bytes of a connection, on a port that may speak TLS or stand behind a load balancer or
- * a follower. Owns the rule that no frame is read from a connection before it is known to be as
- * the port wants it.
+ * Inspects the first bytes of a connection for a TLS handshake, a PROXY protocol header or a
+ * follower's preamble. Invariant: no frame is read before the connection satisfies the port's
+ * settings.
  */
 import type { BlockList, Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
@@ -16,16 +16,16 @@ export interface ForwardedGate {
   isOpen(): boolean
 }
 
-export interface EntranceOptions {
+export interface SnifferOptions {
   /** Absent: the port takes only clear text. */
   readonly acceptor: TlsAcceptor | undefined
-  /** Load balancers, which may say for whom they speak. */
+  /** The load balancers that are trusted to send a client's address. */
   readonly balancers?: BlockList | undefined
   /** Absent: no follower forwards connections to this port. */
   readonly forwarded?: ForwardedGate | undefined
 }
 
-export interface EntranceEvents {
+export interface SnifferEvents {
   /** The client speaks TLS, and its handshake is done. */
   onSecure(socket: TLSSocket): void
   onRefused(reason: string): void
@@ -35,21 +35,21 @@ export interface EntranceEvents {
   onForwarded?(isAccepted: boolean): void
 }
 
-export class Entrance {
+export class ConnectionSniffer {
   readonly #acceptor: TlsAcceptor | undefined
   readonly #socket: Socket
-  readonly #events: EntranceEvents
+  readonly #events: SnifferEvents
   readonly #balancers: BlockList | undefined
-  /** Until the first bytes have told whether they are a follower's preamble. */
+  /** Set until the first bytes show whether they are a follower's preamble. */
   #forwarded: ForwardedGate | undefined
   #mayHaveHeader: boolean
   /** The beginning of a header that has not arrived as a whole. */
   #held: Buffer | undefined
 
   constructor(
-    { acceptor, balancers, forwarded }: EntranceOptions,
+    { acceptor, balancers, forwarded }: SnifferOptions,
     socket: Socket,
-    events: EntranceEvents,
+    events: SnifferEvents,
   ) {
     this.#acceptor = acceptor
     this.#balancers = balancers
@@ -60,8 +60,8 @@ export class Entrance {
   }
 
   /**
-   * Takes the bytes that were read. Returns those with which a connection in clear text begins;
-   * undefined: more have to come, or one of the events tells the outcome.
+   * Consumes the bytes read. Returns the first bytes of a plaintext connection, or undefined if
+   * more are needed or an event reports the outcome.
    */
   take(bytes: Buffer): Buffer | undefined {
     let rest: Buffer | undefined = this.#held ? Buffer.concat([this.#held, bytes]) : bytes
@@ -74,7 +74,7 @@ export class Entrance {
       return undefined
     }
     if (this.#acceptor?.mode !== 'enforcing') return rest
-    this.#events.onRefused('it does not speak TLS, which this port demands')
+    this.#events.onRefused('it does not use TLS, which this port requires')
     return undefined
   }
 
@@ -85,7 +85,7 @@ export class Entrance {
       return undefined
     }
     if (preamble === 'forged') {
-      this.#events.onRefused('it names a client address without the signature of a replica')
+      this.#events.onRefused('it sent a client address without the signature of a replica')
       return undefined
     }
     this.#forwarded = undefined
@@ -108,7 +108,7 @@ export class Entrance {
       return undefined
     }
     if (header === 'broken') {
-      this.#events.onRefused('its header of the PROXY protocol is broken')
+      this.#events.onRefused('its PROXY protocol header is invalid')
       return undefined
     }
     this.#mayHaveHeader = false

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { CatchUpPace } from './catch-up-pace.ts'
+import { CatchUpThrottle } from './catch-up-throttle.ts'
 
 const KIB = 1024
 const MIB = 1024 * KIB
@@ -9,7 +9,12 @@ const MIB = 1024 * KIB
  * Clients write for `ticks` ticks. A peer that is behind takes all that it may, in batches. Returns
  * how much that is.
  */
-function taken(pace: CatchUpPace, writtenPerTick: number, ticks: number, batchBytes = MIB): number {
+function taken(
+  pace: CatchUpThrottle,
+  writtenPerTick: number,
+  ticks: number,
+  batchBytes = MIB,
+): number {
   let [endPosition, bytes] = [0, 0]
   for (let tick = 0; tick < ticks; tick++) {
     endPosition += writtenPerTick
@@ -23,11 +28,11 @@ function taken(pace: CatchUpPace, writtenPerTick: number, ticks: number, batchBy
 }
 
 test('while nobody writes, a peer that is behind gets all that it can take', () => {
-  assert.equal(taken(new CatchUpPace(0), 0, 10), 10 * 100 * MIB)
+  assert.equal(taken(new CatchUpThrottle(0), 0, 10), 10 * 100 * MIB)
 })
 
 test('while clients write, a peer that is behind gets one and a half times as much, so that it catches up', () => {
-  const pace = new CatchUpPace(0)
+  const pace = new CatchUpThrottle(0)
   const [writtenPerTick, ticks] = [2 * MIB, 400]
   taken(pace, writtenPerTick, 100)
   const bytes = taken(pace, writtenPerTick, ticks)
@@ -36,7 +41,7 @@ test('while clients write, a peer that is behind gets one and a half times as mu
 })
 
 test('a peer that is behind always gets at least 16 MiB a second, also after a batch that was too long', () => {
-  const pace = new CatchUpPace(0)
+  const pace = new CatchUpThrottle(0)
   taken(pace, 10 * KIB, 100)
   for (const batchBytes of [64 * KIB, 5 * MIB]) {
     const perSecond = taken(pace, 10 * KIB, 400, batchBytes) / 10
@@ -45,7 +50,7 @@ test('a peer that is behind always gets at least 16 MiB a second, also after a b
 })
 
 test('what was sent while nobody wrote is not deducted later', () => {
-  const pace = new CatchUpPace(0)
+  const pace = new CatchUpThrottle(0)
   taken(pace, 0, 100)
   assert.equal(taken(pace, 2 * MIB, 1), MIB)
 })

@@ -5,10 +5,10 @@
  * failed attempt loses no request; a reset on one side is a reset on the other.
  */
 import { connect, type Socket } from 'node:net'
-import { closeInOrder, reset, resetWhenKilled } from '../abrupt-end.ts'
+import { closeInOrder, reset, resetWhenKilled } from '../reset-on-kill.ts'
 import { ACCEPTED, encodePreamble } from './preamble.ts'
 
-/** Where a leader accepts forwarded connections. */
+/** The address at which a leader accepts forwarded connections. */
 export interface ForwardTarget {
   readonly host: string
   readonly port: number
@@ -21,16 +21,16 @@ const MAX_RETRY_MS = 20
 /** Longer than the leader's idle limit, which closes the connection first if all is well. */
 const IDLE_MS = 180_000
 
-export class Detour {
+export class ForwardedConnection {
   readonly #client: Socket
-  readonly #onEnd: (detour: Detour) => void
+  readonly #onEnd: (detour: ForwardedConnection) => void
   readonly #holdLimit: NodeJS.Timeout
   #leader: Socket | undefined
   #retry: NodeJS.Timeout | undefined
   #isSpliced = false
 
   /** `client` must not have been read from. `onEnd` is called once, unless it is released. */
-  constructor(client: Socket, holdMs: number, onEnd: (detour: Detour) => void) {
+  constructor(client: Socket, holdMs: number, onEnd: (detour: ForwardedConnection) => void) {
     this.#client = client
     this.#onEnd = onEnd
     this.#holdLimit = setTimeout(() => this.reset(), holdMs)
@@ -42,7 +42,7 @@ export class Detour {
     return this.#isSpliced
   }
 
-  /** Gives up the current attempt, and tries `target` if there is one. Only until it is spliced. */
+  /** Abandons the current attempt, and tries `target` if there is one. Only before splicing. */
   forwardTo(target: ForwardTarget | undefined, retryMs: number = FIRST_RETRY_MS): void {
     clearTimeout(this.#retry)
     this.#leader?.destroy()

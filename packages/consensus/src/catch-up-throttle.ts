@@ -1,26 +1,24 @@
 /**
- * Limits how fast the leader reads old entries from files for peers that are too far behind to be
- * served from memory. These reads share disks, processors and links with the majority for which
- * clients wait. Such a peer therefore gets a multiple of what clients write at the moment: the more
- * it slows clients down, the less it gets, and it always catches up in the end. Time is counted in
- * ticks, so that this works in the simulator as in production.
+ * Throttles the leader's file reads for peers that are too far behind to be served from memory.
+ * These reads share disks, CPUs and links with the majority that clients wait for. Such a peer
+ * therefore gets a multiple of the current write throughput: the more it slows clients down, the
+ * less it gets, and it always catches up eventually. Time is counted in ticks, so that this works
+ * the same in the simulator.
  */
 
 /** Multiple of what clients write. It must be above one, or no peer would ever catch up. */
 const TIMES_WRITTEN = 1.5
 /** The minimum, however little clients write: 16 MiB/s with ticks of 25 ms. */
 const LEAST_BYTES_PER_TICK = 400 * 1024
-/** If clients write less than this (64 KiB/s), there is nobody to slow down. */
+/** Below this write throughput (64 KiB/s), catch-up is not throttled. */
 const IDLE_BYTES_PER_TICK = 1600
 /** The number of ticks over which the written bytes are averaged. */
 const AVERAGED_TICKS = 20
 
-export class CatchUpPace {
+export class CatchUpThrottle {
   #endPosition: number
   #writtenPerTick = 0
-  /**
-   * What may still be read in this tick. Negative if the last batch was longer than what was left.
-   */
+  /** The remaining read budget of this tick. Negative if the last batch exceeded it. */
   #leftBytes = 0
 
   constructor(endPosition: number) {
@@ -47,7 +45,7 @@ export class CatchUpPace {
 
   /** A batch was read. */
   take(sizeBytes: number): void {
-    // What was read while nobody wrote is not deducted later, when clients write again.
+    // Reads during an idle period are not deducted later, when clients write again.
     if (!this.#idle) this.#leftBytes -= sizeBytes
   }
 }
