@@ -93,7 +93,7 @@ export const UNREACHED: readonly Unreached[] = [
     reason: 'backpressure that needs a longer stall, or more load, than a seed has',
     places: [
       'consensus/src/entry-writer.ts endAfter',
-      'consensus/src/replica.ts #claimRoom',
+      'consensus/src/replica.ts #claimSpace',
       'consensus/src/replicator.ts tick releaseSlowPeers #pump #postpone',
       'io/src/thread/io-agent.ts #hold',
       'io/src/thread/io-client.ts #sendOrKeepWrite #wait',
