@@ -30,7 +30,7 @@ export const UNREACHED: readonly Unreached[] = [
     reason: 'rejects wrong settings and arguments, which the simulation does not give',
     places: [
       'consensus/src/core/config.ts',
-      'consensus/src/core/membership-change.ts refusalOfMember',
+      'consensus/src/core/membership-change.ts rejectionOfMember',
       'consensus/src/entry-writer.ts claim',
       'io/src/files/config.ts',
       'io/src/store/new-group.ts',
@@ -45,7 +45,7 @@ export const UNREACHED: readonly Unreached[] = [
   {
     reason: 'rejects malformed messages; the simulated network does not change bytes',
     places: [
-      'consensus/src/payload-check.ts refuse',
+      'consensus/src/payload-check.ts reject',
 
       'consensus/src/replica.ts onPeerMessage #onPayload',
     ],
@@ -111,7 +111,7 @@ export const UNREACHED: readonly Unreached[] = [
       'io/src/files/index-table.ts firstOfTerm namesAnyFrom',
       'io/src/files/lost-file.ts open',
       'io/src/files/recovered.ts rejectCorruption',
-      'io/src/files/segment-files.ts load #checkLengths #refuse',
+      'io/src/files/segment-files.ts load #checkLengths #reject',
       'io/src/files/slot-file.ts rejectLost',
       'io/src/repair/entry-repair.ts judgeByNextEntry',
       'io/src/repair/scrub.ts #goodEntryBefore #nextKnownEntry #tail',
@@ -124,7 +124,7 @@ export const UNREACHED: readonly Unreached[] = [
     reason: 'a bit flip in padding or in the first header of a log, which few seeds hit',
     places: [
       'io/src/repair/padding-repair.ts fill',
-      'io/src/repair/scrub.ts #reportBlank #damaged',
+      'io/src/repair/scrub.ts #reportPadding #corrupt',
       'io/src/store/recovery.ts #firstEntry',
     ],
   },

@@ -84,7 +84,7 @@ test('a refusal that stays is said with its reason', async (t) => {
   assert.equal(code, 1)
   assert.match(
     err,
-    /mqadmin: the membership change did not complete: without n1, only 1 of 2 members/,
+    /mqadmin: the membership change did not complete: without n1, only 1 of 2 voters/,
   )
   const unknown = await cluster.run('removeMember', '-i', 'n9')
   assert.match(unknown.err, /n9 is not a replica of this Raft group: its replicas are n0, n1, n2/)
