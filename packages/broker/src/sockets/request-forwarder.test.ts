@@ -263,3 +263,16 @@ test('the leader may keep a request for messages, and closing does not wait for 
   const codes = client.outbox.frames.map(({ opaque, code }) => [opaque, code])
   assert.deepEqual(codes, [[8, ResponseCode.POLLING_TIMEOUT]], 'the client asks again')
 })
+
+test('closing also ends long polls at a former leader, and nothing is forwarded afterwards', async (t) => {
+  const { leader, relay, client, take } = await setUp(t)
+  const ext = { method: 'ReceiveMessage' }
+  assert.ok(await take(encodeCommand({ code: RequestCode.GRPC_CALL_FOR_LEADER, opaque: 8, ext })))
+  await leader.has(1)
+  const responded = nextResponse(client)
+  relay.setLeader('', 'all')
+  await relay.close()
+  await responded
+  relay.setLeader(`127.0.0.1:${leader.listener.port}`, 'all')
+  assert.equal(relay.appliesTo(false), false)
+})

@@ -90,6 +90,9 @@ export class RequestForwarder {
   #forwarded: ForwardedKinds = 'all'
   /** Opened for the first request. */
   #leader: LeaderConnection | undefined
+  /** Includes those to former leaders, which may still hold long polls. */
+  readonly #open = new Set<LeaderConnection>()
+  #isClosed = false
   #reconnects: NodeJS.Timeout | undefined
   /** Runs while requests wait for a connection. */
   #limit: NodeJS.Timeout | undefined
@@ -106,6 +109,8 @@ export class RequestForwarder {
 
   /** The leader's client address, `host:port`; empty: forward nothing. */
   setLeader(address: string, forwarded: ForwardedKinds): void {
+    // A connection that was opened after `close` would keep the thread from exiting.
+    if (this.#isClosed) return
     if (address !== this.#address) {
       this.#leader?.retire()
       this.#leader = undefined
@@ -190,6 +195,7 @@ export class RequestForwarder {
     if (this.#leader !== undefined || this.#reconnects !== undefined) return
     const leader = new LeaderConnection(this.#parts.tls)
     this.#leader = leader
+    this.#open.add(leader)
     leader.client.onClose = () => this.#onEnd(leader)
     leader.client.onRequest = (command) => {
       for (const client of this.#parts.connections.values()) client.onLeaderRequest?.(command)
@@ -209,6 +215,7 @@ export class RequestForwarder {
   }
 
   #onEnd(leader: LeaderConnection): void {
+    this.#open.delete(leader)
     if (leader !== this.#leader) return
     this.#leader = undefined
     // If the leader has died, the broker group soon elects another one.
@@ -243,13 +250,13 @@ export class RequestForwarder {
    * Stops forwarding. Resolves when all forwarded requests except long polls have their responses.
    */
   async close(): Promise<void> {
-    const leader = this.#leader
     this.setLeader('', 'all')
+    this.#isClosed = true
     await new Promise<void>((resolve) => {
       this.#onIdle = resolve
       if (this.#pending === 0) resolve()
     })
-    await leader?.client.close()
+    await Promise.all([...this.#open].map(({ client }) => client.close()))
   }
 
   /** Returns the response for the client, unless the request is one-way. */
