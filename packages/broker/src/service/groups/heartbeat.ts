@@ -218,12 +218,14 @@ export function subscriptionOf(
   }
 }
 
-export const handleUnregisterClient: Handler<'groups' | 'rebalanceNotifier' | 'producers'> = (
-  { ext, ticket },
-  context,
-) => {
-  requireExt(ext, 'clientID')
+export const handleUnregisterClient: Handler<
+  'groups' | 'locks' | 'rebalanceNotifier' | 'producers'
+> = ({ ext, ticket }, context) => {
+  const clientId = requireExt(ext, 'clientID')
   const { producerGroup, consumerGroup } = ext
+  if (consumerGroup !== undefined) {
+    context.locks.releaseAll(consumerGroup, clientId, ticket.connectionId)
+  }
   if (producerGroup !== undefined) {
     context.producers.unregister(ticket.connectionId, producerGroup)
   }

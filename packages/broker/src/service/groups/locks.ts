@@ -14,7 +14,10 @@ export interface QueueName extends LockedQueue {
 }
 
 interface Lock {
+  readonly queue: LockedQueue
   clientId: string
+  /** Of the latest lock request. */
+  connectionId: number
   lockedAtMs: number
   /** The grant was sent to the client. */
   isConfirmed: boolean
@@ -22,6 +25,8 @@ interface Lock {
 
 /** A lock that was not renewed for this long may be taken by another client. */
 export const LOCK_EXPIRY_MS = 60_000
+/** For locks that an earlier leader granted. */
+const NO_CONNECTION = -1
 const SCAN_MS = 10_000
 const MAX_LOCKS = 1_000_000
 
@@ -30,6 +35,8 @@ export class QueueLocks implements BrokerService {
   readonly #groups = new Map<string, Map<string, Lock>>()
   #count = 0
   nextMs = 0
+  /** Called with the queues that `releaseAll` has freed. */
+  onReleased: (group: string, clientId: string, queues: LockedQueue[]) => void = () => {}
 
   get size(): number {
     return this.#count
@@ -41,6 +48,7 @@ export class QueueLocks implements BrokerService {
     clientId: string,
     queues: readonly T[],
     nowMs: number,
+    connectionId: number = NO_CONNECTION,
   ): T[] {
     let locks = this.#groups.get(group)
     if (locks === undefined) locks = new Map()
@@ -51,10 +59,11 @@ export class QueueLocks implements BrokerService {
       if (held === undefined) {
         if (this.#count >= MAX_LOCKS) continue
         this.#count += 1
-        locks.set(key, { clientId, lockedAtMs: nowMs, isConfirmed: false })
+        locks.set(key, { queue, clientId, connectionId, lockedAtMs: nowMs, isConfirmed: false })
       } else if (held.clientId === clientId || expired(held, nowMs)) {
         if (expired(held, nowMs)) held.isConfirmed = false
         held.clientId = clientId
+        held.connectionId = connectionId
         held.lockedAtMs = nowMs
       } else {
         continue
@@ -96,6 +105,19 @@ export class QueueLocks implements BrokerService {
     this.#count -= released.length
     if (locks.size === 0) this.#groups.delete(group)
     return released
+  }
+
+  /**
+   * For a consumer that has shut down. Its own unlock request misses a queue that a concurrent
+   * rebalance locked, which would stay blocked until the lock expires. Only locks of the same
+   * connection are freed: the request to unregister is not authorized for their topics.
+   */
+  releaseAll(group: string, clientId: string, connectionId: number): void {
+    const own = [...(this.#groups.get(group)?.values() ?? [])].filter(
+      (lock) => lock.clientId === clientId && lock.connectionId === connectionId,
+    )
+    const queues = own.map(({ queue }) => queue)
+    if (queues.length > 0) this.onReleased(group, clientId, this.unlock(group, clientId, queues))
   }
 
   #heldBy(group: string, clientId: string, queue: LockedQueue): Lock | undefined {

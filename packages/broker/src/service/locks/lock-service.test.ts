@@ -53,6 +53,20 @@ for (const change of [failover, restart]) {
   })
 }
 
+test('a consumer that unregisters frees the locks that it took on that connection', (t) => {
+  const broker = leader(t)
+  const unregister = { code: 35, ext: { clientID: 'a', consumerGroup: 'G' } }
+  lock(broker, 'a', [0, 1])
+  lock(broker, 'c', [2])
+  broker.connect(2)
+  assert.equal(broker.request({ ...unregister, connectionId: 2 })?.code, 0)
+  assert.deepEqual(lock(broker, 'b', [0, 1, 2]), [])
+  assert.equal(broker.request(unregister)?.code, 0)
+  assert.deepEqual(lock(broker, 'b', [0, 2]), [0])
+  failover(broker)
+  assert.deepEqual(lock(broker, 'b', [1, 2]), [1])
+})
+
 test('failovers do not prolong the lock of a consumer that is gone', (t) => {
   const broker = leader(t)
   lock(broker, 'a', [0])

@@ -48,6 +48,9 @@ export class LockService implements BrokerService {
     this.#context = context
     this.#log = new LockLog(context)
     this.#later = new DeferredRequests(context)
+    context.locks.onReleased = (group, clientId, queues) => {
+      this.#log.write({ group, clientId, isLocked: false, queues }, () => {})
+    }
   }
 
   get nextMs(): number {
@@ -82,7 +85,10 @@ export class LockService implements BrokerService {
       context.answer(ticket, { code: ResponseCode.SUCCESS, body: jsonBody({ lockOKMQSet }) })
     const known = wanted.filter(({ topic }) => topicToRead(context, topic) !== undefined)
     // After a failure the locks stay reserved for the client: their record may still commit.
-    const queues = role.serving ? locks.lock(group, clientId, known, clock.monotonicMs()) : []
+    const nowMs = clock.monotonicMs()
+    const queues = role.serving
+      ? locks.lock(group, clientId, known, nowMs, ticket.connectionId)
+      : []
     this.#log.write({ group, clientId, isLocked: true, queues }, (failure) => {
       // Consumption continues on a full disk, and under overload for those who have their locks.
       if (failure === undefined || failure === 'DISK_FULL') {
