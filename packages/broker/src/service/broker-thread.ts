@@ -94,7 +94,12 @@ export class BrokerThread {
   /** Does one duty, and sleeps if that found nothing to do. True if it found something. */
   step(): boolean {
     const { agent } = this
-    if (agent.duty()) return true
+    try {
+      if (agent.duty()) return true
+    } catch (error) {
+      this.store.noteFailure(error)
+      throw error
+    }
     if (this.#isDraining) {
       this.#isDraining = false
       this.#environment.note({ kind: 'drained' })
@@ -130,6 +135,7 @@ export class BrokerThread {
     try {
       this.store.close()
     } catch (error) {
+      this.store.noteFailure(error)
       if (!isNoSpace(error)) throw error
       this.store.abandon()
       this.#events(

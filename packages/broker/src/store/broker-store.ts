@@ -366,6 +366,19 @@ export class BrokerStore {
     this.#marks.close(true)
   }
 
+  /**
+   * For a thread that exits on `error`. After a failed fsync the kernel may keep pages that never
+   * reach the disk and report later fsyncs as successful, so the next start must rewrite them.
+   */
+  noteFailure(error: unknown): void {
+    if (!(error instanceof LedgerError) || error.code !== 'DISK_FAILED') return
+    try {
+      this.#writeBack.distrustPageCache()
+    } catch {
+      // Recovery then notices missing units by their totals, and rebuilds the queues.
+    }
+  }
+
   /** Closes every file without writing, like a crash. For a thread that exits on an error. */
   abandon(): void {
     this.queues.abandon()

@@ -1,7 +1,7 @@
 /**
  * The store on a disk that loses power, or whose process is killed, at any call: also during
- * recovery, and while the disk is full. After each start, queues, key index and tables must
- * equal what the log says. STORE_SEEDS=first-last runs other seeds.
+ * recovery, while the disk is full, and after a failed fsync. After each start, queues, key index
+ * and tables must equal what the log says. STORE_SEEDS=first-last runs other seeds.
  */
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
@@ -17,8 +17,8 @@ const ROOT = '/no-such-directory/store'
 const SEGMENT_BYTES = 16_384
 const TOPICS = ['A', 'B', 'C', 'D', 'E']
 const LIVES = 12
-/** The single ones reach rare moments of a full disk. */
-const SEEDS = '1-21,81,114,132'
+/** The single ones reach rare moments of a full disk or a failed fsync. */
+const SEEDS = '1-21,40,81,114,132'
 
 class Stopped extends Error {}
 
@@ -51,6 +51,7 @@ class Run {
   readonly consumeQueueFileBytes: number
   /** The disk is full now and then. */
   readonly fills: boolean
+  readonly failsSyncs: boolean
   boots = 0
   hasStarted = false
 
@@ -60,6 +61,7 @@ class Run {
     this.disk.wallMs = () => this.clock.wallMs()
     this.consumeQueueFileBytes = this.pick([200, 1400, 20_000])
     this.fills = seed % 3 === 0
+    this.failsSyncs = seed % 3 === 1
     this.world.record({ kind: 'group', config: defaultConsumerGroupConfig('g') })
   }
 
@@ -93,14 +95,20 @@ class Run {
   live(): void {
     const { disk } = this
     disk.changesLeft = this.below(this.pick([30, 300, 1500]))
+    let store: BrokerStore | undefined
     try {
-      const store = this.open()
+      store = this.open()
+      if (this.failsSyncs) this.failSync()
       if (this.below(2) === 0) this.check(store)
       for (let steps = this.below(80); steps > 0; steps--) this.step(store)
       if (this.below(3) === 0) store.close()
     } catch (error) {
-      if (!(error instanceof Stopped) && error.code !== 'DISK_FULL') throw error
+      const isExpected = error.code === (this.failsSyncs ? 'DISK_FAILED' : 'DISK_FULL')
+      if (!(error instanceof Stopped) && !isExpected) throw error
+      disk.changesLeft = Number.POSITIVE_INFINITY
+      store?.noteFailure(error)
     }
+    disk.clearFaults()
     disk.capacityBytes = Number.POSITIVE_INFINITY
     disk.changesLeft = Number.POSITIVE_INFINITY
     if (this.below(3) === 0) disk.kill()
@@ -108,6 +116,11 @@ class Run {
       disk.crash()
       this.boots++
     }
+  }
+
+  failSync(): void {
+    const path = this.pick(['/consumequeue/', '/index/'])
+    this.disk.failOn({ operation: 'fdatasync', path, errno: 'EIO', after: this.below(12) })
   }
 
   step(store: BrokerStore): void {

@@ -118,6 +118,11 @@ export class WriteBack {
     this.#noteSynced(this.#markOfNow())
   }
 
+  /** Makes the next start resume at the synced mark, as after a host crash. */
+  distrustPageCache(): void {
+    this.#write('')
+  }
+
   #noteSynced(mark: DispatchMark): void {
     this.#parts.queues.syncList()
     this.#flushing = undefined
@@ -191,9 +196,8 @@ export class WriteBack {
     return { queuesMs: dispatcher.storeTimestampMs, indexMs: index.lastUpdateTimestampMs }
   }
 
-  #write(): void {
-    const { checkpoint, bootId } = this.#parts
-    checkpoint.write({
+  #write(bootId: string = this.#parts.bootId): void {
+    this.#parts.checkpoint.write({
       bootId,
       handedOver: this.#handedOver,
       synced: this.#synced,
