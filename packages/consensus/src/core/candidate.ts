@@ -165,5 +165,5 @@ export function onTimeoutNow(state: RaftState, message: TimeoutNow): void {
   if (message.term !== state.term || message.from !== state.leaderId) return
   if (state.role !== Role.follower || state.truncatePosition >= 0) return
   if (state.healing !== null || !state.votes) return
-  campaign(state, true, `${message.from} transferred leadership`)
+  campaign(state, true, `${message.from} handed leadership over`)
 }

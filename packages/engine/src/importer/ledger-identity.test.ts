@@ -228,7 +228,7 @@ test('a replica restored from a backup does not help to overwrite what it acknow
   await assertBlocked(
     servers,
     ['n2'],
-    /peer n1 connected(.*?no majority answered the pre-vote){2}/s,
+    /peer n1 connected(.*?no majority responded to the pre-vote){2}/s,
   )
   assert.deepEqual([restored.status().healing, restored.status().leaderId], [true, undefined])
   await start(['n0'], 'disk')
