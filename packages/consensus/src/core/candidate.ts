@@ -115,7 +115,7 @@ export function onPreVoteReply(state: RaftState, message: PreVoteReply): void {
   const outcome = outcomeOf(state)
   if (outcome === Tally.won) campaign(state, false, `${state.reason}; pre-vote won`)
   if (outcome === Tally.lost) {
-    state.setRole(Role.follower, null, `pre-vote rejected by ${message.from}: ${message.reason}`)
+    state.setRole(Role.follower, null, `pre-vote refused by ${message.from}: ${message.reason}`)
   }
 }
 
