@@ -2,10 +2,10 @@
 
 /** Matches the human-readable reasons of `consensus`; any other reason counts as `other`. */
 const REASONS: readonly (readonly [pattern: RegExp, reason: string])[] = [
-  [/handed leadership over/, 'handed_over'],
+  [/transferred leadership/, 'handed_over'],
   [/silent for/, 'leader_silent'],
   [/link to leader .* closed/, 'leader_disconnected'],
-  [/no majority|lost,|refused/, 'no_majority'],
+  [/no majority|lost,|rejected/, 'no_majority'],
   [/^started/, 'started'],
 ]
 
