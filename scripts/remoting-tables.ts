@@ -82,10 +82,10 @@ function tables(): Record<string, string> {
 
 /** Requests whose row in the tables has to be written or deleted by hand, and where. */
 export function handProblems(
-  isResponded: (code: number) => boolean = (code) =>
+  isHandled: (code: number) => boolean = (code) =>
     brokerHandlers.has(code) || nameServerHandlers.has(code),
 ): string[] {
-  return disagreements(isResponded)
+  return disagreements(isHandled)
 }
 
 function requestList(names: readonly (keyof typeof RequestCode)[]): string {
@@ -142,17 +142,17 @@ function table(head: readonly string[], rows: readonly (readonly string[])[]): s
 }
 
 /** Where the lists disagree with the handlers, and what to change. */
-function disagreements(isResponded: (code: number) => boolean): string[] {
+function disagreements(isHandled: (code: number) => boolean): string[] {
   const listed = new Set(UNANSWERED_REQUESTS.flatMap(([, names]) => names))
   const problems: string[] = []
   for (const [name, code] of Object.entries(RequestCode) as [RequestName, number][]) {
     const request = `${code} ${name}`
-    if (isResponded(code) && listed.has(name)) {
+    if (isHandled(code) && listed.has(name)) {
       problems.push(
         `${request} has a handler now: delete it from packages/protocol/src/remoting/unsupported-requests.ts, then npm run docs`,
       )
     }
-    if (!isResponded(code) && !listed.has(name)) {
+    if (!isHandled(code) && !listed.has(name)) {
       problems.push(
         `${request} has no handler: state the reason in packages/protocol/src/remoting/unsupported-requests.ts, then npm run docs`,
       )

@@ -75,7 +75,7 @@ test('a leader whose disk fails hands over and ends, and its log names the cause
 })
 
 function hasHandedOver(leader: string): boolean {
-  const taken = new RegExp(`leader in term \\d+, .*\\(${leader} handed leadership over\\)`)
+  const taken = new RegExp(`leader in term \\d+, .*\\(${leader} transferred leadership\\)`)
   return cluster().ids.some((id) => id !== leader && taken.test(cluster().logOf(id)))
 }
 

@@ -15,14 +15,14 @@ function withoutComments(text) {
   return text.replace(/\/\*\*.*?\*\//gs, '').replace(/^\s*\/\/.*$/gm, '')
 }
 
-/** The string literals of `code`, and its templates with § for each interpolation. */
+/** The string literals of `code`, and its templates with ¤ for each interpolation. */
 function literalsOf(code) {
   const found = []
   const template = (from) => {
     let text = ''
     let at = from + 1
     for (; code[at] !== '`'; at++) {
-      if (code.startsWith('${', at)) [text, at] = [`${text}§`, expression(at + 2)]
+      if (code.startsWith('${', at)) [text, at] = [`${text}¤`, expression(at + 2)]
       else text += code[at]
     }
     found.push({ text, kind: code.endsWith('html', from) ? 'html' : 'template' })
@@ -49,10 +49,10 @@ function untranslated(code) {
     .flatMap(({ text, kind, before }) => {
       if (kind === 'html') {
         const labels = [...text.matchAll(/(?:title|label|placeholder)="([^"]*)"/g)]
-        const parts = [...text.split(/<[^>]*>|§/), ...labels.map(([, label]) => label)]
+        const parts = [...text.split(/<[^>]*>|¤/), ...labels.map(([, label]) => label)]
         return parts.map((part) => part.trim()).filter((part) => /[a-z]{2}/i.test(part))
       }
-      const isProse = /^[>~]?[A-Z][a-z]+(\s|$)|[a-z§] [a-z]{2}|[a-z]{2} §/.test(text)
+      const isProse = /^[>~]?[A-Z][a-z]+(\s|$)|[a-z¤] [a-z]{2}|[a-z]{2} ¤/.test(text)
       if (kind === 'template') return isProse ? [text] : []
       if (/class(=\$\{[^}]*|Name = )$/.test(before.slice(-200))) return []
       const isKnown = Object.hasOwn(CHINESE, text.replace(/^[>~]/, ''))
@@ -67,7 +67,7 @@ test('texts that bypass the translation are noticed', () => {
     'html`<p title="A hint">Plain ${t("Topics")}</p>`',
     "const dialog = { title: `Drop ${name}`, action: 'Delete', text: t('Not in the table') }",
   ].join('\n')
-  const expected = ['Plain', 'A hint', 'Drop §', 'Delete', 'Not in the table']
+  const expected = ['Plain', 'A hint', 'Drop ¤', 'Delete', 'Not in the table']
   assert.deepEqual(untranslated(code), expected)
 })
 

@@ -115,7 +115,7 @@ export function onPreVoteReply(state: RaftState, message: PreVoteReply): void {
   const outcome = outcomeOf(state)
   if (outcome === Tally.won) campaign(state, false, `${state.reason}; pre-vote won`)
   if (outcome === Tally.lost) {
-    state.setRole(Role.follower, null, `pre-vote refused by ${message.from}: ${message.reason}`)
+    state.setRole(Role.follower, null, `pre-vote rejected by ${message.from}: ${message.reason}`)
   }
 }
 
@@ -165,5 +165,5 @@ export function onTimeoutNow(state: RaftState, message: TimeoutNow): void {
   if (message.term !== state.term || message.from !== state.leaderId) return
   if (state.role !== Role.follower || state.truncatePosition >= 0) return
   if (state.healing !== null || !state.votes) return
-  campaign(state, true, `${message.from} handed leadership over`)
+  campaign(state, true, `${message.from} transferred leadership`)
 }

@@ -1,8 +1,8 @@
 /**
  * The group address on one socket thread: each connection is served locally, forwarded to the
  * leader, held during an election, or rejected. Invariants: a connection is forwarded at most once;
- * no connection outlasts the leader that it reached by more than `FORWARD_DRAIN_MS`; connections are
- * closed with a reset, because only then does Java 4.x fail its pending requests.
+ * no connection outlasts the leader that it reached by more than `FORWARD_DRAIN_MS`;
+ * connections are closed with a reset, because only then does Java 4.x fail its pending requests.
  */
 import type { Socket } from 'node:net'
 import type { Connection } from '../connection.ts'

@@ -41,7 +41,7 @@ export class GrpcCall {
   /** The ticket of the call's long poll. */
   poll: Ticket | undefined
   #forwarding: Forwarding | undefined
-  #isResponded = false
+  #hasResponded = false
 
   constructor(request: BrokerRequest, context: BrokerContext, operations: Operations) {
     this.request = request
@@ -117,8 +117,8 @@ export class GrpcCall {
 
   /** `body`: messages with their prefixes. */
   respond(body: Buffer, ext?: Ext): void {
-    if (this.#isResponded) return
-    this.#isResponded = true
+    if (this.#hasResponded) return
+    this.#hasResponded = true
     this.onEnd()
     const forwarding = this.#forwarding
     const all = forwarding === undefined ? ext : { ...ext, forward: JSON.stringify(forwarding) }
