@@ -106,14 +106,14 @@ describe('three servers, by the page alone', { skip }, () => {
   })
 
   it('gives a user rights as the page about rights says', async () => {
-    await administer(servers[0], commandsOf('security.md', 'Give rights')[0])
+    await administer(servers[0], commandsOf('security.md', 'Granting permissions')[0])
     const user = 'export ROCKETMQ_ACCESS_KEY=shop ROCKETMQ_SECRET_KEY="a secret"'
     await administer(servers[0], `${user}\nmqadmin sendMessage -t orders -p message-1`)
     assert.deepEqual(await readAll(servers[2]), ['message-1'])
   })
 
   growing('adds a group to the three servers, and takes it away again', async () => {
-    const [file, add, unit, spread] = commandsOf('grow.md', 'A group more')
+    const [file, add, unit, spread] = commandsOf('grow.md', 'Adding a broker group')
     for (const server of servers) await type(server, file)
     // Where the new group will lead. The first one may lead there already.
     await administer(servers[0], 'mqadmin electMaster -bn broker-a -b 3 || true')
@@ -133,7 +133,7 @@ describe('three servers, by the page alone', { skip }, () => {
     await administer(servers[2], restart)
     const members = await administer(servers[0], 'mqadmin clusterList')
     assert.equal(members.match(/broker-b/g)?.length, 3, 'the next start has both')
-    const [drain, forget] = commandsOf('grow.md', 'A group less')
+    const [drain, forget] = commandsOf('grow.md', 'Removing a broker group')
     await administer(servers[0], drain)
     for (const server of servers) await type(server, forget)
     await well(servers[0])
