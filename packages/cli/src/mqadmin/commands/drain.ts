@@ -10,7 +10,7 @@ import { type AdminCommand, separated } from '../command.ts'
 import { AdminError } from '../errors.ts'
 import { knownBrokers } from '../known-brokers.ts'
 import { type Broker, leaderOf, listedBrokers } from '../queries.ts'
-import { isDone, type Remaining, remainingAt } from '../scaling/remaining.ts'
+import { isDone, isReportedDone, type Remaining, remainingAt } from '../scaling/remaining.ts'
 import { settleRoutes } from '../scaling/settle.ts'
 import {
   brokerGroupAndOthers,
@@ -68,8 +68,9 @@ export const drain: AdminCommand<Options> = {
     }
     const say = reporter(progress)
     say(remainingText(brokerName, first, true))
-    await untilEmpty(brokerName, look, say)
+    const last = await untilReportedDone(brokerName, look, say)
     say('')
+    requireEmpty(brokerName, last)
     if (!stop) {
       const next = `stop it with: mqadmin drain -b ${brokerName} --stop`
       return view(brokerName, `${brokerName} is empty: ${next}`, true)
@@ -85,20 +86,30 @@ export const drain: AdminCommand<Options> = {
   },
 }
 
-async function untilEmpty(
+/** @throws AdminError when the broker group may have work that it does not report */
+export function requireEmpty(brokerName: string, remaining: Remaining): void {
+  if (isDone(remaining)) return
+  throw new AdminError(
+    `${brokerName} has no backlog, but may not be empty: it does not report ${remaining.unreported.join(', ')}`,
+    'its topics stay read-only, and it keeps running. Stop it yourself once the longest delay, transaction timeout and invisibility timeout of your applications have passed, and this command finds no backlog again',
+  )
+}
+
+async function untilReportedDone(
   brokerName: string,
   look: () => Promise<Remaining>,
   say: (line: string) => void,
-): Promise<void> {
+): Promise<Remaining> {
   const beganMs = performance.now()
   // A new leader takes a moment to recover its state, so one check is not enough.
-  for (let empty = 0; empty < EMPTY_SAMPLES; ) {
+  for (let empty = 0; ; ) {
     await wait(SAMPLE_INTERVAL_MS)
     // Clients keep sending here until their next route refresh.
     const isFresh = performance.now() - beganMs < ROUTE_INTERVAL_MS
     try {
       const remaining = await look()
-      empty = !isFresh && isDone(remaining) ? empty + 1 : 0
+      empty = !isFresh && isReportedDone(remaining) ? empty + 1 : 0
+      if (empty === EMPTY_SAMPLES) return remaining
       if (empty === 0) say(remainingText(brokerName, remaining, isFresh))
     } catch (error) {
       if (!(error instanceof AdminError)) throw error
@@ -189,7 +200,9 @@ function remainingText(name: string, remaining: Remaining, isFresh: boolean): st
   if (deadLetters > 0)
     parts.push(`${deadLetters} dead letters (mqadmin resendDeadLetter, or --skip)`)
   if (isFresh) parts.push('producers to refresh their routes')
-  return `${name} is waiting for ${parts.join('; ')}`
+  const { unreported } = remaining
+  const unknown = unreported.length === 0 ? '' : ` (it does not report ${unreported.join(', ')})`
+  return `${name} is waiting for ${parts.join('; ')}${unknown}`
 }
 
 async function stopBrokerGroup(admin: Admin, { cluster, name, addresses }: Broker): Promise<void> {

@@ -3,16 +3,20 @@ import { type TestContext, test } from 'node:test'
 import { jsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { Admin, nameServersFrom } from '../admin.ts'
 import { type BrokerHandler, FakeCluster } from '../cluster-fake.ts'
+import { requireEmpty } from '../commands/drain.ts'
 import { clusterBrokers } from '../queries.ts'
-import { isDone, type Remaining, remainingAt } from './remaining.ts'
+import { isDone, isReportedDone, type Remaining, remainingAt } from './remaining.ts'
 
 interface Work {
   /** How many messages wait for each group in each topic. */
   readonly waiting?: Record<string, Record<string, number>>
   /** Retry and dead-letter topics with their number of messages. */
   readonly special?: Record<string, number>
-  readonly runtime?: Record<string, string>
+  /** Undefined: the broker does not report it. */
+  readonly runtime?: Record<string, string | undefined>
 }
+
+const IDLE = { waitingTimers: '0', openTransactions: '0', unacknowledgedPops: '0' }
 
 const success = (body: object) => ({ code: ResponseCode.SUCCESS, body: jsonBody(body) })
 
@@ -59,7 +63,7 @@ function handlers({ waiting = {}, special = {}, runtime = {} }: Work): [number, 
         return success({ connectionSet: [], messageModel: 'BROADCASTING' })
       },
     ],
-    [RequestCode.GET_BROKER_RUNTIME_INFO, () => success({ table: runtime })],
+    [RequestCode.GET_BROKER_RUNTIME_INFO, () => success({ table: { ...IDLE, ...runtime } })],
   ]
 }
 
@@ -111,6 +115,22 @@ for (const [name, [runtime, key]] of Object.entries(unfinished)) {
     const left = await remaining(context, { runtime })
     assert.equal(left[key], 1)
     assert.ok(!isDone(left))
+  })
+}
+
+const unreported: readonly [Work['runtime'], string][] = [
+  [{ waitingTimers: undefined }, 'delayed messages'],
+  [{ scheduleMessageOffset_3: '4' }, 'delayed messages'],
+  [{ openTransactions: undefined }, 'open transactions'],
+  [{ unacknowledgedPops: undefined }, 'unacknowledged pops'],
+  [{ unacknowledgedPops: '' }, 'unacknowledged pops'],
+]
+for (const [runtime, kind] of unreported) {
+  test(`a broker group with ${Object.entries(runtime!)} is not empty`, async (context) => {
+    const left = await remaining(context, { runtime })
+    assert.ok(isReportedDone(left), 'there is nothing to wait for')
+    assert.ok(!isDone(left))
+    assert.throws(() => requireEmpty('a', left), new RegExp(`does not report ${kind}$`))
   })
 }
 

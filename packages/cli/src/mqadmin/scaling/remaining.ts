@@ -17,6 +17,7 @@ import { runtimeInfo } from '../replica-states.ts'
 import { consumerGroupsAt } from './tables.ts'
 
 const GROUPS_AT_ONCE = 16
+const DELAYED = 'delayed messages'
 
 export interface Remaining {
   /** The backlog of each consumer group. */
@@ -30,6 +31,11 @@ export interface Remaining {
   readonly transactions: number
   /** Messages that consumers popped and have not acknowledged. */
   readonly pops: number
+  /**
+   * Kinds of work that the broker does not report, as Apache's brokers and older releases do not.
+   * The counts above lack them.
+   */
+  readonly unreported: readonly string[]
 }
 
 /** `skipped`: consumer groups whose messages may be lost. */
@@ -67,18 +73,30 @@ export async function remainingAt(
   if ((runtime.raftRole ?? 'leader') !== 'leader') {
     throw new AdminError(`the leader of ${broker.name} has changed`)
   }
+  const unreported = new Set<string>()
+  const countOf = (text: string | undefined, kind: string): number => {
+    if (text !== undefined && /^\d+$/.test(text)) return Number(text)
+    unreported.add(kind)
+    return 0
+  }
   return {
     waiting,
     absent,
     deadLetters: await deadLettersAt(admin, address, topics, skipped),
-    timers: Number(runtime.waitingTimers ?? 0) + undelivered(runtime),
+    timers: countOf(runtime.waitingTimers, DELAYED) + undelivered(runtime, countOf),
     lastDueMs: Number(runtime.lastDueMs ?? 0),
-    transactions: Number(runtime.openTransactions ?? 0),
-    pops: Number(runtime.unacknowledgedPops ?? 0),
+    transactions: countOf(runtime.openTransactions, 'open transactions'),
+    pops: countOf(runtime.unacknowledgedPops, 'unacknowledged pops'),
+    unreported: [...unreported],
   }
 }
 
-export function isDone({ waiting, ...counts }: Remaining): boolean {
+export function isDone(remaining: Remaining): boolean {
+  return isReportedDone(remaining) && remaining.unreported.length === 0
+}
+
+/** Waiting any longer shows no further progress. */
+export function isReportedDone({ waiting, ...counts }: Remaining): boolean {
   const { deadLetters, timers, transactions, pops } = counts
   return waiting.size === 0 && deadLetters + timers + transactions + pops === 0
 }
@@ -97,12 +115,15 @@ async function topicNames(admin: Admin, address: string): Promise<string[]> {
 }
 
 /** Messages with a delay level, as `delivered,all` for each level. */
-function undelivered(runtime: Readonly<Record<string, string>>): number {
+function undelivered(
+  runtime: Readonly<Record<string, string>>,
+  countOf: (text: string | undefined, kind: string) => number,
+): number {
   let count = 0
   for (const [key, value] of Object.entries(runtime)) {
     if (!key.startsWith('scheduleMessageOffset_')) continue
-    const [delivered = 0, all = 0] = value.split(',').map(Number)
-    count += Math.max(0, all - delivered)
+    const [delivered, all] = value.split(',')
+    count += Math.max(0, countOf(all, DELAYED) - countOf(delivered, DELAYED))
   }
   return count
 }
