@@ -1,8 +1,10 @@
 /** Locates the commit log and the other relevant files of a store. Read-only. */
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
+import { existsSync, readFileSync, statSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { LedgerError } from '@ringledger/base'
-import { CQ_UNIT_BYTES, fileNameOfOffset, offsetOfFileName } from '@ringledger/protocol'
+import { offsetOfFileName } from '@ringledger/protocol'
+import { isDirectory, names } from './state/config-file.ts'
+import { readQueueEnds } from './state/queue-ends.ts'
 
 export interface LogFile {
   readonly path: string
@@ -49,7 +51,7 @@ export function findStore({ root, commitLog }: StorePaths): StoreFiles {
     raftDirectories: names(root).filter(
       (name) => /^dledger-/.test(name) && names(join(root, name, 'data')).length > 0,
     ),
-    consumeQueues: consumeQueues(join(root, 'consumequeue')),
+    consumeQueues: consumeQueues(root),
   }
 }
 
@@ -92,36 +94,8 @@ function readEpoch(path: string): number | undefined {
   return epoch === undefined ? undefined : Number(epoch)
 }
 
-/** Counts units from the end of the newest file, because that has zeros after the last unit. */
-function consumeQueues(directory: string): string[] {
-  const queues: string[] = []
-  for (const topic of names(directory)) {
-    for (const queue of names(join(directory, topic))) {
-      if (!/^\d+$/.test(queue)) continue
-      queues.push(`${topic}/${queue}=${unitsOf(join(directory, topic, queue))}`)
-    }
-  }
-  return queues.sort()
-}
-
-function unitsOf(directory: string): number {
-  const offsets = names(directory)
-    .map(offsetOfFileName)
-    .filter((offset) => offset !== undefined)
-    .sort((left, right) => right - left)
-  for (const offset of offsets) {
-    const bytes = readFileSync(join(directory, fileNameOfOffset(offset)))
-    for (let at = bytes.length - CQ_UNIT_BYTES; at >= 0; at -= CQ_UNIT_BYTES) {
-      if (bytes.readInt32BE(at + 8) > 0) return (offset + at) / CQ_UNIT_BYTES + 1
-    }
-  }
-  return 0
-}
-
-function names(directory: string): string[] {
-  return isDirectory(directory) ? readdirSync(directory).sort() : []
-}
-
-function isDirectory(path: string): boolean {
-  return statSync(path, { throwIfNoEntry: false })?.isDirectory() === true
+function consumeQueues(root: string): string[] {
+  return readQueueEnds(root)
+    .map(({ topic, queueId, nextOffset }) => `${topic}/${queueId}=${nextOffset}`)
+    .sort()
 }

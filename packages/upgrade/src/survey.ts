@@ -12,6 +12,7 @@ import { scan, tail as tailOf } from './file-scan.worker.ts'
 import { joinFeatures, joinQueues } from './message-tally.ts'
 import { findProblems } from './problems.ts'
 import { type FileReport, type Mark, REPORT_VERSION, type StoreReport } from './report.ts'
+import { stateProblems } from './state/inventory.ts'
 import { findStore, type StoreFiles, type StorePaths } from './store-files.ts'
 
 export interface SurveyOptions extends StorePaths {
@@ -56,7 +57,7 @@ export async function surveyStore(options: SurveyOptions): Promise<StoreReport> 
     raftDirectories: files.raftDirectories,
     foreignFiles: files.foreignFiles,
   }
-  return { ...report, problems: findProblems(report) }
+  return { ...report, problems: [...findProblems(report), ...stateProblems(files.root)] }
 }
 
 /** The size that most files have. The last file may be shorter when its copy was interrupted. */

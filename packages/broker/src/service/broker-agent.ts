@@ -4,6 +4,7 @@
  * first entry.
  */
 import type { ReplicaView } from '@ringledger/engine/internal'
+import { isPlain } from '../settings/node-settings.ts'
 import type { BrokerGroupChanged } from '../shared/broker-group-changes.ts'
 import type { ClusterResponses } from '../shared/cluster-questions.ts'
 import { type CoreEvents, MEMBERS_CHANGED, type RoleName } from '../shared/core-port-api.ts'
@@ -48,11 +49,12 @@ export class BrokerAgent {
   constructor(parts: AgentDependencies) {
     this.context = createContext(parts, this.#role)
     this.#migration = new MigrationRecords({
-      records: parts.takeOver ?? [],
+      migrated: parts.migrated,
+      isPlain: isPlain(parts.settings),
       port: parts.port,
       clock: parts.clock,
       storeHost: this.context.storeHost,
-      state: parts.store.state,
+      store: parts.store,
     })
     const services = brokerServices(this.context, parts.report)
     this.metrics = new MetricsCollector(this.context, services.all, (...piece) =>

@@ -21,6 +21,7 @@ import { RouteChange } from './leadership/route-change.ts'
 import { LiteExpiry } from './lite/lite-expiry.ts'
 import { LiteService } from './lite/lite-service.ts'
 import { LockService } from './locks/lock-service.ts'
+import { PopMigration } from './pop/pop-migration.ts'
 import { PopService } from './pop/pop-service.ts'
 import type { RespondingServices } from './registry.ts'
 import { SnapshotWriter } from './retention/snapshot-writer.ts'
@@ -79,7 +80,7 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     transactions,
     new FollowerCheckBack(context, grpc.producers),
     context.recalls,
-    new TimerMigration(context),
+    new TimerMigration(context, () => new PopMigration(context, pop.checkpointLog)),
     new TimerDelivery(context),
     new TimerMover(context),
     ...snapshotWriter(context),

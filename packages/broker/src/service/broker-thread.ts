@@ -31,7 +31,7 @@ import {
 import { parseDelayLevels } from '../state/delay-levels.ts'
 import { BrokerStore } from '../store/broker-store.ts'
 import { BrokerAgent } from './broker-agent.ts'
-import { readMigrationRecords } from './migration-records.ts'
+import { readMigratedState } from './migration-records.ts'
 import { RingCorePort } from './port/core-port.ts'
 import { type BrokerLogFiles, openBrokerLog } from './retention/broker-log.ts'
 import { topicsNote } from './topics/topics-note.ts'
@@ -241,9 +241,7 @@ export class BrokerThread {
       random,
       port,
       store,
-      takeOver: isPlain(settings)
-        ? []
-        : readMigrationRecords(settings.storePathRootDir, this.#events, disk),
+      migrated: readMigratedState(settings.storePathRootDir, isPlain(settings), this.#events, disk),
       processId,
       damagedEntries: () => Atomics.load(corruptWord, 0),
       segments,

@@ -38,6 +38,7 @@ import { LiteClients } from './lite/lite-clients.ts'
 import { Deduplicator } from './messages/deduplicator.ts'
 import { LightQueues } from './messages/light-queues.ts'
 import { sentMessages } from './messages/sent-messages.ts'
+import type { MigratedState } from './migration-records.ts'
 import { PopLongPolls } from './pop/long-polling.ts'
 import { ClientCalls } from './port/client-calls.ts'
 import { Connections } from './port/connections.ts'
@@ -70,8 +71,8 @@ export interface AgentDependencies {
   readonly port: CorePort
   readonly store: StoreView
   readonly report: BrokerReport
-  /** The tables that the broker group migrates from earlier brokers, if any. */
-  readonly takeOver?: readonly StateRecord[]
+  /** What the broker group migrates from earlier brokers, if any. */
+  readonly migrated?: MigratedState
   readonly processId: number
   /** The files of this replica's log. */
   readonly segments: LogSegments

@@ -16,7 +16,7 @@ import { CopyRequestKind } from './copy-messages.ts'
 import { decideOldLog, type OldLogDecision } from './decide.ts'
 import { describeDifference } from './difference.ts'
 import { OldLogExchange } from './exchange.ts'
-import { readTableTexts, TAKEN_OVER_FILE, writeTableText } from './table-files.ts'
+import { readTableTexts, saveFromPeers, TAKEN_OVER_FILE, writeTableText } from './table-files.ts'
 
 const LAST_RESPONSES_MS = 3_000
 const LOG_WAIT_AFTER_MS = 2_000
@@ -247,6 +247,7 @@ export class OldLogAgreement {
     const { root } = this.#settings.paths
     const path = join(root, 'config', TAKEN_OVER_FILE)
     if (existsSync(path)) return
+    saveFromPeers(root, others)
     const known = others.map((tables) => tables[TAKEN_OVER_FILE]).find((text) => text !== undefined)
     writeTableText(path, known ?? this.#broker.joinTables([readTableTexts(root), ...others]))
   }

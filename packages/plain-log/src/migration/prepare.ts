@@ -9,6 +9,7 @@ import { NodeDisk, storeLayout } from '@ringledger/io'
 import { replaceText } from '@ringledger/io/readers'
 import type { OldLogAgreement } from '../agreement/agreement.ts'
 import { plainLogFiles } from '../files/file-list.ts'
+import { isForeign, keepExpiredQueues, takeOverTables } from '../files/foreign-state.ts'
 import { forgetForeignRun, hasRunPlain } from '../plain-mode/foreign-run.ts'
 import type { OldLogBroker, OldLogSettings } from '../settings.ts'
 import { migrateOldLog, type OldLog } from './migration.ts'
@@ -29,10 +30,17 @@ export async function prepareOldLog(
     plainLogFiles(layout.dataDirectory).length === 0 &&
     !existsSync(layout.markPath) &&
     !existsSync(agreedPath)
-  if (!isFirst) return migrate()
-  if (hasRunPlain(paths.root)) {
+  if (isFirst && hasRunPlain(paths.root)) {
     forgetForeignRun(paths.root, paths.notes, (line) => broker.log('info', line))
   }
+  // A store of Apache's DLedger mode has a Raft log already.
+  const wasForeign = isForeign(paths)
+  if (wasForeign) takeOverTables(paths.root)
+  if (wasForeign || isFirst) {
+    const [first] = [...plainLogFiles(paths.commitLog), ...plainLogFiles(layout.dataDirectory)]
+    keepExpiredQueues(paths.root, first?.position ?? 0)
+  }
+  if (!isFirst) return migrate()
   // Loaded here, because only a first start needs it.
   const newAgreement = async (): Promise<OldLogAgreement> => {
     const { OldLogAgreement } = await import('../agreement/agreement.ts')

@@ -7,6 +7,7 @@ import { parentPort, workerData } from 'node:worker_threads'
 import { assert, makeDirectory } from '@ringledger/base'
 import { NodeDisk } from '@ringledger/io'
 import { Doorbell } from 'sharedarraybuffer-ringbuffer'
+import { isForeign, keepExpiredQueues, takeOverTables } from '../files/foreign-state.ts'
 import { forgetForeignRun } from './foreign-run.ts'
 import { PlainIoAgent } from './io-agent.ts'
 import type { PlainIoNote, PlainIoWorkerData } from './io-notes.ts'
@@ -23,10 +24,13 @@ makeDirectory(root)
 const lock = disk.lock(join(root, 'ringledger-lock'))
 try {
   rejectRunningApache(root)
+  forgetForeignRun(root, notes, (line) => note({ kind: 'log', level: 'info', line }))
+  const wasForeign = isForeign({ root, notes })
+  if (wasForeign) takeOverTables(root)
   const recovered = recoverPlainLog(config.directories, config.fileBytes, (level, line, event) =>
     note({ kind: 'log', level, line, event }),
   )
-  forgetForeignRun(root, notes, (line) => note({ kind: 'log', level: 'info', line }))
+  if (wasForeign) keepExpiredQueues(root, recovered.firstPosition)
   const nowMs = (): number => performance.now()
   const { endPosition } = recovered
   const agent = new PlainIoAgent({ config, disk, arena, io, coreBell, endPosition, nowMs })

@@ -13,6 +13,7 @@ import xxhash from 'xxhash-wasm'
 import { rejectRunning, rejectSmallDisk } from '../preconditions.ts'
 import { AdoptRejected } from '../rejected.ts'
 import type { StoreReport } from '../report.ts'
+import { expiredQueueEnds, saveQueueEnds } from '../state/queue-ends.ts'
 import { findStore, type LogFile, listLogFiles } from '../store-files.ts'
 import { surveyStore } from '../survey.ts'
 import { copyVerified } from './copy-file.ts'
@@ -243,6 +244,9 @@ function copyTables(paths: AdoptPaths): void {
     preserveTimestamps: true,
     filter: (path) => !basename(path).startsWith('ringledger-'),
   })
+  // The consume queues are not copied, and the log lacks the queues whose messages have expired.
+  const firstOffset = listLogFiles(paths.from).log[0]?.offset ?? 0
+  if (firstOffset > 0) saveQueueEnds(there, expiredQueueEnds(dirname(tables), firstOffset))
 }
 
 /** Only renames files, and skips completed steps. Existing files are kept under a new name. */

@@ -9,6 +9,7 @@
 import { decodeMessage } from '@ringledger/protocol'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import type { Needs } from '../context/context.ts'
+import { isApacheRecord } from '../messages/migrated-pops.ts'
 import {
   Checkpoint,
   CheckpointTable,
@@ -314,6 +315,7 @@ export class CheckpointLog {
 
   #readOne(recordOffset: number, bytes: Buffer): void {
     const message = decodeMessage(bytes, 0)
+    if (isApacheRecord(message)) return
     const read = reviveRecordOf(message)
     if (read?.kind === 'done') for (const mark of read.marks) this.#apply(mark)
     if (read?.kind === 'moved') this.recovery.forget(read.moved)

@@ -207,6 +207,12 @@ export class PopService implements BrokerService {
     return this.#leading.ordered
   }
 
+  /** Only between `start` and `stop`. */
+  get checkpointLog(): CheckpointLog {
+    assert(this.#leading !== undefined, 'checkpoints exist only on the leader')
+    return this.#leading.log
+  }
+
   takeFrame(connectionId: number, frame: Buffer, start: number, end: number): boolean {
     const leading = this.#leading
     return leading?.log.isRead === true && leading.fastAcks.take(connectionId, frame, start, end)

@@ -10,6 +10,8 @@ const READ_TIME_AT = 0
 const QUEUE_OFFSET_AT = 16
 
 export interface ApacheTimers {
+  /** The offset up to which it had read the timer topic. */
+  readonly readTo: number
   hasDelivered(queueOffset: number, outMs: number): boolean
 }
 
@@ -19,12 +21,13 @@ export function readApacheTimers(rootDirectory: string): ApacheTimers {
   try {
     bytes = readFileSync(join(rootDirectory, 'config', 'timercheck'))
   } catch {
-    return { hasDelivered: () => false }
+    return { readTo: 0, hasDelivered: () => false }
   }
   const isWhole = bytes.length >= QUEUE_OFFSET_AT + 8
   const deliveredMs = isWhole ? Number(bytes.readBigInt64BE(READ_TIME_AT)) : 0
   const readTo = isWhole ? Number(bytes.readBigInt64BE(QUEUE_OFFSET_AT)) : 0
   return {
+    readTo,
     hasDelivered: (queueOffset, outMs) => queueOffset < readTo && outMs < deliveredMs,
   }
 }

@@ -1,4 +1,7 @@
 import assert from 'node:assert/strict'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import type { TestBroker } from '../broker-agent-fake.ts'
 import { encodeStored } from '../messages/put-message.ts'
@@ -71,7 +74,7 @@ test('the next leader goes on where the last one died, and later ones have nothi
   broker.lead(5)
   broker.advance(1_000)
   const written = stored(broker, TIMER_TOPIC, 0).length
-  assert.equal(written, 150 + 150 + 1)
+  assert.equal(written, 150 + 150 + 2)
   broker.follow(6)
   broker.restart(false)
   broker.lead(7)
@@ -80,3 +83,31 @@ test('the next leader goes on where the last one died, and later ones have nothi
   broker.advance(30_000)
   assert.deepEqual(delivered(broker).sort(), Array.from({ length: 150 }, (_, n) => `m${n}`).sort())
 })
+
+for (const hasApacheRun of [true, false]) {
+  const title = hasApacheRun
+    ? "timers that RocketMQ's broker stored after an earlier migration are migrated too"
+    : 'a message that a client wrote to the timer topic does not start another migration'
+  test(title, (t) => {
+    const root = mkdtempSync(join(tmpdir(), 'timer-migration-'))
+    t.after(() => rmSync(root, { recursive: true }))
+    const broker = leader(t, { storePathRootDir: root })
+    wait(broker, 'first', 20_000)
+    broker.follow(2)
+    broker.lead(3)
+    broker.advance(30_000)
+    wait(broker, 'second', 20_000)
+    broker.follow(4)
+    const timerCheck = Buffer.alloc(4096)
+    const readTo = hasApacheRun ? broker.store.queues.maxOffset(TIMER_TOPIC, 0) : 1
+    timerCheck.writeBigInt64BE(BigInt(readTo), 16)
+    mkdirSync(join(root, 'config'))
+    writeFileSync(join(root, 'config/timercheck'), timerCheck)
+    for (const term of [5, 7]) {
+      broker.lead(term)
+      broker.advance(30_000)
+      assert.deepEqual(delivered(broker), hasApacheRun ? ['first', 'second'] : ['first'])
+      broker.follow(term + 1)
+    }
+  })
+}

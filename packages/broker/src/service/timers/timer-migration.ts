@@ -1,6 +1,7 @@
 /**
  * Migrates the pending timer messages of an Apache RocketMQ store: the first leader rewrites them
- * to the timer topic with this broker's waiting mark, and a final message records completion.
+ * to the timer topic with this broker's waiting mark. Those that are pop records become checkpoints
+ * instead. A first message records what is to be scanned, and a final one records completion.
  * Invariant: nothing is delivered twice, neither a message that RocketMQ delivered nor one that an
  * earlier leader rewrote before it failed.
  */
@@ -12,11 +13,13 @@ import {
   SystemTopic,
 } from '@ringledger/protocol'
 import { isAlone } from '../../settings/node-settings.ts'
+import { isCount } from '../../state/configs.ts'
 import { timerMark } from '../../state/timer-marks.ts'
 import { orWhenCorrupt } from '../../store/log/log-files.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
+import type { MigratedPops, ReviveRange } from '../messages/migrated-pops.ts'
 import { encodeAgain } from '../messages/put-message.ts'
 import { messagesWithKey } from '../messages/read-message.ts'
 import { type ApacheTimers, readApacheTimers } from './apache-timers.ts'
@@ -31,13 +34,29 @@ const MAX_CANCELLED = 1_000_000
 const RETRY_MS = 100
 /** A client may have put something else between messages of this broker. */
 const NEIGHBOURS = 16
+const BEGUN_KEY = 'RINGLEDGER_TIMERS_BEGUN'
 const DONE_KEY = 'RINGLEDGER_TIMERS_TAKEN_OVER'
+
+/** What Apache's broker left. */
+interface Plan {
+  /** Its messages in the timer topic are within [from, end). */
+  readonly from: number
+  readonly end: number
+  readonly revived: readonly ReviveRange[]
+  /** Where migrated checkpoints begin in `MigratedPops.ownQueue`. */
+  readonly ownFrom: number
+}
 
 interface Migration {
   readonly apache: ApacheTimers
-  /** Offsets of the timer topic from here to `end` remain to be scanned. */
+  readonly pops: MigratedPops
+  readonly plan: Plan
+  isPlanStored: boolean
+  /** These remain to be scanned: Apache's pop records, and those of earlier leaders. */
+  readonly revived: ReviveRange[]
+  readonly own: ReviveRange[]
+  /** Offsets of the timer topic from here on remain to be scanned. */
   at: number
-  readonly end: number
   /** Queue offsets of messages that may be pending. */
   readonly found: number[]
   /** Cancelled messages, by time, topic and unique key. */
@@ -53,14 +72,17 @@ type TimerMigrationContext = Needs<
 export class TimerMigration implements BrokerService {
   readonly runsOn = 'leader'
   readonly #context: TimerMigrationContext
+  readonly #newPops: () => MigratedPops
   readonly #unit: ConsumeQueueUnit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
   /** Undefined: there is nothing to do. */
   #migration: Migration | 'not begun' | undefined
   #isInFlight = false
   #retryAtMs = 0
   #epoch = 0
+  #endAtStart = 0
 
-  constructor(context: TimerMigrationContext) {
+  constructor(context: TimerMigrationContext, newPops: () => MigratedPops) {
+    this.#newPops = newPops
     this.#context = context
   }
 
@@ -69,6 +91,7 @@ export class TimerMigration implements BrokerService {
     this.#isInFlight = false
     this.#migration = 'not begun'
     this.#retryAtMs = 0
+    this.#endAtStart = this.#context.store.queues.maxOffset(SystemTopic.TIMER, 0)
   }
 
   stop(): void {
@@ -89,26 +112,114 @@ export class TimerMigration implements BrokerService {
     return hasWorked
   }
 
-  #advance(migration: Migration | 'not begun' | undefined): true {
-    if (migration === undefined || migration === 'not begun') this.#migration = this.#begin()
-    else if (migration.at < migration.end) this.#scan(migration)
-    else this.#write(migration)
+  /** False: nothing can be done now. */
+  #advance(migration: Migration | 'not begun' | undefined): boolean {
+    if (migration === undefined || migration === 'not begun') {
+      this.#migration = this.#begin()
+      // Clients must not write to the timer topic before the plan is there.
+      return this.#migration === undefined || this.#advance(this.#migration)
+    }
+    const { pops, plan, revived, own } = migration
+    if (!migration.isPlanStored) this.#storePlan(migration)
+    else if (pops.isFull) return this.#writePops(pops)
+    else if (revived.length > 0) this.#scanRevived(revived, (message) => pops.take(message))
+    else if (migration.at < plan.end) this.#scan(migration)
+    else if (migration.next < migration.found.length) this.#write(migration)
+    else if (own.length > 0) this.#scanRevived(own, (message) => pops.takeOwn(message))
+    else if (!pops.isEmpty) return this.#writePops(pops)
+    else this.#finish(migration)
     return true
   }
 
   #begin(): Migration | undefined {
     const { store, settings } = this.#context
     const queue = store.queues.find(SystemTopic.TIMER, 0)
-    if (queue === undefined) return undefined
-    const end = this.#firstOfOurs(queue.minOffset, queue.maxOffset)
-    if (end <= queue.minOffset || !queue.unitAt(end - 1, this.#unit)) return undefined
-    for (const _ of messagesWithKey(this.#context, SystemTopic.TIMER, DONE_KEY)) return undefined
-    const timeOf = (physicalOffset: number, sizeBytes: number): number =>
-      store.reader.storeTimestampAt(physicalOffset, sizeBytes)
-    const newestMs = timeOf(this.#unit.physicalOffset, this.#unit.sizeBytes)
-    const at = queue.offsetByTime(newestMs - LONGEST_WAIT_MS, 'lower', timeOf)
+    const endAtStart = this.#endAtStart
+    if (queue === undefined || endAtStart <= queue.minOffset) return undefined
     const apache = readApacheTimers(settings.storePathRootDir)
-    return { apache, at, end, found: [], cancelled: new Set(), next: 0 }
+    const done = this.#newestWithKey(DONE_KEY)
+    const begun = this.#newestWithKey(BEGUN_KEY)
+    const handledTo = Math.max(done?.queueOffset ?? -1, begun?.queueOffset ?? -1) + 1
+    // The store went back to Apache's broker in between, as after a trial in plain mode.
+    const hasApacheRun =
+      apache.readTo > Math.max(handledTo, queue.minOffset) &&
+      this.#read(endAtStart - 1)?.preparedTransactionOffset === 0
+    const isInterrupted = !hasApacheRun && begun?.queueOffset === handledTo - 1
+    if (!hasApacheRun && !isInterrupted && done !== undefined) return undefined
+    const pops = this.#newPops()
+    const [topic, queueId] = pops.ownQueue
+    const ownEnd = store.queues.maxOffset(topic, queueId)
+    let plan = isInterrupted ? readPlan(begun.body) : undefined
+    const isPlanStored = plan !== undefined
+    if (plan === undefined) {
+      const end = hasApacheRun ? endAtStart : this.#firstOfOurs(queue.minOffset, endAtStart)
+      if (end <= queue.minOffset || !queue.unitAt(end - 1, this.#unit)) return undefined
+      const timeOf = (physicalOffset: number, sizeBytes: number): number =>
+        store.reader.storeTimestampAt(physicalOffset, sizeBytes)
+      const newestMs = timeOf(this.#unit.physicalOffset, this.#unit.sizeBytes)
+      const oldest = queue.offsetByTime(newestMs - LONGEST_WAIT_MS, 'lower', timeOf)
+      const from = Math.max(oldest, done?.queueOffset ?? 0)
+      plan = { from, end, revived: pops.unrevived(), ownFrom: ownEnd }
+    }
+    return {
+      ...{ apache, pops, plan, isPlanStored, at: plan.from, revived: [...plan.revived] },
+      own: [[topic, queueId, plan.ownFrom, ownEnd]],
+      ...{ found: [], cancelled: new Set(), next: 0 },
+    }
+  }
+
+  /** Clients can use the key, but cannot set the mark. */
+  #newestWithKey(key: string): StoredMessage | undefined {
+    for (const message of messagesWithKey(this.#context, SystemTopic.TIMER, key)) {
+      if (message.preparedTransactionOffset !== 0) return message
+    }
+    return undefined
+  }
+
+  /** This broker moves the offsets of the revive queues, so the next leader needs the old ones. */
+  #storePlan(migration: Migration): void {
+    const { plan } = migration
+    const tombstone = timerTombstoneMessage(this.#context, plan.end - 1, BEGUN_KEY)
+    const message = { ...decodeMessage(tombstone, 0), body: JSON.stringify(plan) }
+    this.#append(encodeAgain(this.#context, message), () => {
+      migration.isPlanStored = true
+    })
+  }
+
+  /** Visits the next records of the first range, and removes them from `ranges`. */
+  #scanRevived(ranges: ReviveRange[], visit: (message: StoredMessage) => void): void {
+    const [topic, queueId, from, end] = ranges[0] as ReviveRange
+    const first = Math.max(from, this.#context.store.queues.minOffset(topic, queueId))
+    const to = Math.min(end, first + READ_PER_DUTY)
+    for (let at = first; at < to; at++) {
+      const message = this.#read(at, topic, queueId)
+      if (message !== undefined) visit(message)
+      ranges[0] = [topic, queueId, at + 1, end]
+    }
+    if (to === end) ranges.shift()
+  }
+
+  #writePops(pops: MigratedPops): boolean {
+    const epoch = this.#epoch
+    let hasEnded = false
+    const isAccepted = pops.writeSome((ok) => {
+      if (epoch !== this.#epoch) return
+      hasEnded = true
+      this.#isInFlight = false
+      if (!ok) this.#retryAtMs = this.#context.clock.monotonicMs() + RETRY_MS
+    })
+    this.#isInFlight = isAccepted && !hasEnded
+    return isAccepted
+  }
+
+  #finish({ plan, found, pops }: Migration): void {
+    this.#append(timerTombstoneMessage(this.#context, plan.end - 1, DONE_KEY), () => {
+      this.#migration = undefined
+      this.#context.log(
+        `migration: scanned ${found.length} timer messages of RocketMQ's broker, and found ` +
+          `${pops.openCount} popped messages without an acknowledgement`,
+      )
+    })
   }
 
   /** Finds the first message that this broker wrote. RocketMQ's messages all precede it. */
@@ -130,21 +241,21 @@ export class TimerMigration implements BrokerService {
   }
 
   #scan(migration: Migration): void {
-    const end = Math.min(migration.at + READ_PER_DUTY, migration.end)
+    const end = Math.min(migration.at + READ_PER_DUTY, migration.plan.end)
     for (; migration.at < end; migration.at++) {
       const message = this.#read(migration.at)
       const outMs = message?.properties.get(PropertyName.TIMER_OUT_MS)
-      if (message === undefined || outMs === undefined) continue
+      if (message?.preparedTransactionOffset !== 0 || outMs === undefined) continue
       const cancelled = message.properties.get(PropertyName.TIMER_DEL_UNIQKEY)
       if (cancelled !== undefined) {
         if (migration.cancelled.size < MAX_CANCELLED) migration.cancelled.add(outMs + cancelled)
       } else if (!migration.apache.hasDelivered(migration.at, Number(outMs))) {
-        migration.found.push(migration.at)
+        if (!migration.pops.take(message)) migration.found.push(migration.at)
       }
     }
   }
 
-  /** Writes the next batch of copies, or the completion message. */
+  /** Writes the next batch of copies. */
   #write(migration: Migration): void {
     const { found } = migration
     const copies: Buffer[] = []
@@ -158,18 +269,11 @@ export class TimerMigration implements BrokerService {
       sizeBytes += copy.length
       if (sizeBytes >= MAX_BATCH_BYTES) break
     }
-    const isLast = copies.length === 0 && next >= found.length
-    if (isLast) copies.push(timerTombstoneMessage(this.#context, migration.end - 1, DONE_KEY))
-    if (copies.length === 0) {
+    const onStored = (): void => {
       migration.next = next
-      return
     }
-    this.#append(Buffer.concat(copies), () => {
-      migration.next = next
-      if (!isLast) return
-      this.#migration = undefined
-      this.#context.log(`migration: scanned ${found.length} timer messages of RocketMQ's broker`)
-    })
+    if (copies.length === 0) onStored()
+    else this.#append(Buffer.concat(copies), onStored)
   }
 
   #append(messages: Buffer, onStored: () => void): void {
@@ -238,10 +342,14 @@ export class TimerMigration implements BrokerService {
    * Undefined if the message is no longer in the log.
    * @throws CorruptLogError
    */
-  #read(queueOffset: number): StoredMessage | undefined {
+  #read(
+    queueOffset: number,
+    topic: string = SystemTopic.TIMER,
+    queueId = 0,
+  ): StoredMessage | undefined {
     const { queues, reader } = this.#context.store
     const unit = this.#unit
-    if (!queues.find(SystemTopic.TIMER, 0)?.unitAt(queueOffset, unit)) return undefined
+    if (!queues.find(topic, queueId)?.unitAt(queueOffset, unit)) return undefined
     const { physicalOffset, sizeBytes } = unit
     return this.#unlessLost(undefined, () => {
       const bytes = Buffer.allocUnsafe(sizeBytes)
@@ -257,4 +365,19 @@ export class TimerMigration implements BrokerService {
 
 function rollTimesOf({ properties }: StoredMessage): number {
   return Number(properties.get(PropertyName.TIMER_ROLL_TIMES) ?? 0)
+}
+
+/** Undefined for anything but a plan. */
+function readPlan(body: Buffer): Plan | undefined {
+  const isRange = (range: unknown): boolean =>
+    Array.isArray(range) &&
+    range.length === 4 &&
+    range.every((field, at) => (at === 0 ? typeof field === 'string' : isCount(field)))
+  try {
+    const plan = JSON.parse(body.toString('utf8')) as Plan
+    const hasOffsets = [plan.from, plan.end, plan.ownFrom].every((offset) => isCount(offset))
+    return hasOffsets && plan.revived.every(isRange) ? plan : undefined
+  } catch {
+    return undefined
+  }
 }

@@ -122,6 +122,7 @@ export class StateKeeper {
   /** Plain mode: the record takes effect at once, and is saved with the tables. */
   applyHere(record: StateRecord, position: number): void {
     if (record.kind === 'deleteTopic') this.#store.deleteQueues(record.topic, position)
+    if (record.kind === 'snapshot') this.#raiseQueues(record)
     this.state.change(record)
     if (SAVED_SOON.has(record.kind)) this.#saveAfterMs = this.#saveTookMs * SAVE_PAUSE_FACTOR
     this.#store.onRecord(record, position, position)

@@ -115,7 +115,9 @@ export class ConsumeQueue {
     const last = nextOffset - 1
     if (last > this.#max) this.#fillTo(last)
     // Unlike other fillers this one has a position in the log, so that recovery keeps it.
-    this.append(last, logPosition, CQ_FILLER_SIZE, 0)
+    // Below the log it is an expired unit, because Apache adds a filler's size to its position.
+    const isExpired = logPosition < this.#storage.logMinPosition
+    this.append(last, logPosition, isExpired ? 1 : CQ_FILLER_SIZE, 0)
     this.#minFor = -1
   }
 

@@ -1,0 +1,49 @@
+/** Stores of Apache's 5.5.0 broker, recorded by test/upgrade/record-pending-stores.ts. */
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, test } from 'node:test'
+import { QUEUE_ENDS_FILE } from '@ringledger/upgrade/state'
+import { readTableTexts, saveFromPeers } from '../agreement/table-files.ts'
+import { keepExpiredQueues, takeOverTables } from '../files/foreign-state.ts'
+
+const TESTDATA = join(import.meta.dirname, '../../../broker/testdata/store')
+const FIRST_POSITION = 131_072
+const scratch = mkdtempSync(join(tmpdir(), 'foreign-state-'))
+after(() => rmSync(scratch, { recursive: true }))
+
+function unpack(name: string): string {
+  const directory = mkdtempSync(join(scratch, 'store-'))
+  execFileSync('tar', ['xzf', join(TESTDATA, `${name}.tar.gz`), '-C', directory])
+  return join(directory, 'store')
+}
+
+const config = (root: string, name: string) => readFileSync(join(root, 'config', name))
+
+test('the saved ends survive a start that was killed after it deleted the consume queues', () => {
+  const root = unpack('pending-plain-5.5.0')
+  keepExpiredQueues(root, FIRST_POSITION)
+  rmSync(join(root, 'consumequeue'), { recursive: true })
+  keepExpiredQueues(root, FIRST_POSITION)
+  assert.match(`${config(root, QUEUE_ENDS_FILE)}`, /\["Idle",1,57\]/)
+})
+
+test("an empty replica gets the ends and the progress of Apache's timer from its peers", () => {
+  const master = unpack('pending-plain-5.5.0')
+  keepExpiredQueues(master, FIRST_POSITION)
+  const lagging = { timercheck: Buffer.alloc(4096).toString('base64') }
+  const empty = mkdtempSync(join(scratch, 'empty-'))
+  saveFromPeers(empty, [lagging, readTableTexts(master), { timercheck: 'AAAA' }, {}])
+  for (const name of [QUEUE_ENDS_FILE, 'timercheck']) {
+    assert.deepEqual(config(empty, name), config(master, name), name)
+  }
+})
+
+test('a store whose state would be lost is rejected unchanged', () => {
+  const root = unpack('pending-rocksdb-5.5.0')
+  const before = readTableTexts(root)
+  assert.throws(() => takeOverTables(root), { code: 'BAD_CONFIG', message: /rocksDBConfigToJson/ })
+  assert.deepEqual(readTableTexts(root), before)
+})
