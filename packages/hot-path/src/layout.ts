@@ -21,7 +21,7 @@
  *   0x2100000  staging: bytes that a socket brought
  *   0x4000000  send permissions, with authentication: cells of a hash table, then their names
  *   0x4a00000  keys of signatures, and the texts that are signed
- *   0x5000000  blocks of the log's files, for readers that are further back than the arena
+ *   0x5000000  copies of entries that a filter evaluates and that have left the arena
  *   0x5800000  keys that were sent recently: two tables
  *   0x6800000  the log arena, up to the end
  */

@@ -59,6 +59,11 @@ export const LIMITS: readonly Limit[] = [
   limit('shared/broker-port.ts', 'CONNECTIONS_BYTES', NEARLY_ALL_OF_RING, 512 * KIB, 512 * KIB),
   limit('../../io/src/files/config.ts', 'DEFAULT_INDEX_SEGMENT_BYTES', 8 * KIB),
   limit('store/queues/queue-list.ts', 'DEFAULT_SLACK_BYTES', KIB, 256 * KIB),
+  limit('shared/reader-port.ts', 'MIN_PAGES_BYTES', 32 * KIB, 64 * KIB),
+  limit('shared/reader-port.ts', 'DEFAULT_POOL_THREADS', 4, 36),
+  limit('store/cache/page-cache.ts', 'PAGE_BYTES', 128, 512, 4 * KIB),
+  limit('store/cache/page-cache.ts', 'MAX_PAGES_PER_READ', 4, 64),
+  limit('store/log/recent-log.ts', 'MAX_EXTENT_BYTES', 4 * KIB),
   // At their shipped sizes, these buffers cost more garbage collection than all the rest.
   limit('store/index/index-batch.ts', 'BATCH_ITEMS', 24, 1_024),
   limit('store/index/index-batch.ts', 'CHAINS', 4, 256),

@@ -80,8 +80,8 @@ export const FORMER_DEFECTS: readonly BrokerMutation[] = [
       'delays-after-clock-set-back',
       'store times stay ahead of a corrected clock, so delayed messages are delivered at once',
       'service/timers/schedule.ts',
-      'delayMs - ages.ageMs(next, tagsCode - delayMs, queue.maxOffset)',
-      '(tagsCode > Date.now() + delayMs ? 0 : tagsCode - Date.now())',
+      'delayMs - ages.ageMs(next, dueWallMs - delayMs, queue.maxOffset)',
+      '(dueWallMs > Date.now() + delayMs ? 0 : dueWallMs - Date.now())',
       CLOCK_STEPS,
     ),
     second: {
@@ -404,10 +404,33 @@ const IN_STORE_AND_LEADERSHIP: readonly BrokerMutation[] = [
   ),
 ]
 
+const SLOW_READS: Suits = (seed) =>
+  FAILOVERS(seed) && seed.maxReadMs > 0 && seed.broker.readCacheSizeBytes === 0
+
+const IN_READS: readonly BrokerMutation[] = [
+  bug(
+    'read-in-flight-misses-write',
+    'units that are written while their page is being read are missing in the cache',
+    'store/cache/page-cache.ts',
+    'page.patches ?? []',
+    '[]',
+    SLOW_READS,
+  ),
+  bug(
+    'pull-reads-on-broker-thread',
+    'the broker thread waits for the disk on behalf of a consumer',
+    'service/pull/find-messages.ts',
+    'reader.require(scan)',
+    '0',
+    SLOW_READS,
+  ),
+]
+
 export const BROKER_MUTATIONS: readonly BrokerMutation[] = [
   ...FORMER_DEFECTS,
   ...IN_DELIVERY,
   ...IN_STORE_AND_LEADERSHIP,
+  ...IN_READS,
 ]
 
 /** Every change, under the name of its bug. */

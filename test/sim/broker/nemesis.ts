@@ -132,6 +132,10 @@ export class Nemesis {
       this.#set(disk, 'capacityBytes', disk.usedBytes + 2_048, Number.POSITIVE_INFINITY, lastsMs)
     },
     slowDisk: (node, lastsMs) => this.#set(node, 'slowDiskMs', lastsMs / 10, 0, lastsMs),
+    readError: (node, lastsMs) => {
+      node.hasDiskFault = true
+      this.#set(node, 'readFailureRate', 0.3, 0, lastsMs)
+    },
     transfer: (node) => this.#transfer(node),
     retention: (node, lastsMs) => {
       for (const { disk } of this.#random() < 0.5 ? [node] : this.#world.nodes) {

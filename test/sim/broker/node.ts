@@ -27,6 +27,7 @@ export class SimNode implements ProcessHost {
   process: SimProcess | undefined
   boots = 0
   slowDiskMs = 0
+  readFailureRate = 0
   /** Calls that have changed the disk. */
   diskChanges = 0
   /** A failure of the disk was injected since the last start, so the process may end. */
@@ -87,7 +88,8 @@ export class SimNode implements ProcessHost {
     this.process?.end()
     this.process = undefined
     this.calmDown()
-    this.hasDiskFault = this.disk.capacityBytes < Number.POSITIVE_INFINITY
+    this.hasDiskFault =
+      this.disk.capacityBytes < Number.POSITIVE_INFINITY || this.readFailureRate > 0
     if (ending === Ending.power) this.boots++
     if (ending === Ending.power) this.disk.crash()
     else this.disk.kill()

@@ -2,6 +2,7 @@
  * One process of a broker: the shipped IO, broker, core and network threads, joined by their real
  * rings, on a simulated disk and network. This file only starts, connects and stops them.
  */
+import { getCallSites } from 'node:util'
 import { type Clock, seededRandom } from '@ringledger/base'
 import type { PeerMessage } from '@ringledger/consensus'
 import type { LedgerHub } from '@ringledger/engine/internal'
@@ -11,6 +12,7 @@ import { Doorbell, LogArena } from 'sharedarraybuffer-ringbuffer'
 import { CoreThread } from '../../../packages/broker/src/core/core-thread.ts'
 import { NetworkThread } from '../../../packages/broker/src/network/network-thread.ts'
 import { allocateShared } from '../../../packages/broker/src/process/allocate-shared.ts'
+import { ReaderThread } from '../../../packages/broker/src/reader/reader-thread.ts'
 import { BrokerThread } from '../../../packages/broker/src/service/broker-thread.ts'
 import { ledgerSettingsOf } from '../../../packages/broker/src/settings/ledger-settings.ts'
 import type { NodeSettings } from '../../../packages/broker/src/settings/node-settings.ts'
@@ -22,13 +24,17 @@ import type {
 } from '../../../packages/broker/src/shared/wiring.ts'
 import { SEEN_COUNT } from '../../../packages/hot-path/src/layout.ts'
 import { NO_OLD_LOG } from '../../../packages/plain-log/src/index.ts'
+import { ensure } from '../failure.ts'
 import { SLOT_MS } from '../scheduler.ts'
 import { SimBell } from './bell.ts'
 import type { Environment } from './environment.ts'
 import { type Host, Thread } from './event-loop.ts'
 import { QueueReader, type Unit } from './history.ts'
 import { EAGER_QUEUES, SHIPPED_WINDOW, WINDOW } from './limits.ts'
+import { readerDisk } from './reader-disk.ts'
 import { Registration } from './registration.ts'
+
+const BULK_FILES = /^\/store\/(dledger-[^/]+\/data|consumequeue|index)\//
 
 /** What a process uses of its node, and what it reports to it. */
 export interface ProcessHost {
@@ -42,6 +48,8 @@ export interface ProcessHost {
   readonly boots: number
   /** Additional time that a step of the IO thread takes. */
   readonly slowDiskMs: number
+  /** The share of the reader thread's reads that fail. */
+  readonly readFailureRate: number
   /** Their copies in the files of this node may be wrong until they are repaired. */
   readonly corruptUnits: ReadonlySet<Unit>
   /** Runs one event of any thread. */
@@ -84,9 +92,9 @@ export class SimProcess {
 
   end(): void {
     const { sleepers } = this.#node.world.loop
-    const { ioPort, brokerBell, coreBell, networkWorkers } = this.#shared
+    const { ioPort, brokerBell, coreBell, networkWorkers, reader } = this.#shared
     for (const thread of this.allThreads) thread.isDead = true
-    for (const bell of [ioPort.doorbell, brokerBell, coreBell]) sleepers.delete(bell)
+    for (const bell of [ioPort.doorbell, brokerBell, coreBell, reader.bell]) sleepers.delete(bell)
     for (const { bell } of networkWorkers) sleepers.delete(bell)
   }
 
@@ -231,9 +239,33 @@ export class SimProcess {
         return
       }
       narrowWindow()
-      broker.step()
+      this.#stepWithoutBlocking(broker)
       reader.readNew()
     })
+  }
+
+  /** The broker thread may read the log, the queues and the index only for a declared reason. */
+  #stepWithoutBlocking(broker: BrokerThread): void {
+    const { disk, name, world } = this.#node
+    let undeclared: string | undefined
+    disk.trace = (operation, path) => {
+      if (operation !== 'read' || !BULK_FILES.test(path)) return
+      const reason = broker.store.reads.blockingReason
+      if (reason === undefined) undeclared ??= `${path}\n${callers()}`
+      if (reason === 'oversized') world.count('oversizedReads')
+    }
+    try {
+      broker.step()
+    } finally {
+      disk.trace = () => {}
+    }
+    ensure(undeclared === undefined, `the broker thread of ${name} waits for ${undeclared}`)
+  }
+
+  #startReader(): void {
+    const thread = this.#newThread()
+    const disk = readerDisk(this.#node, thread)
+    this.#node.world.loop.plan(thread, SLOT_MS, () => new ReaderThread(this.#shared.reader, disk))
   }
 
   /**
@@ -261,6 +293,7 @@ export class SimProcess {
     if (note.kind === 'log') node.onLog(note.level, note.line)
     if (note.kind === 'role')
       node.onLog('info', `${note.role} in term ${note.term}: ${note.reason}`)
+    if (note.kind === 'startReader') this.#startReader()
     if (note.kind === 'serving') node.world.count('leaders')
     node.world.loop.plan(this.threads.main, 0, () => {
       if (note.kind === 'halted') node.onHalted(note.reason)
@@ -291,4 +324,9 @@ export class SimProcess {
       },
     }
   }
+}
+
+function callers(): string {
+  const sites = getCallSites(24).slice(2)
+  return sites.map((site) => `  ${site.scriptName}:${site.lineNumber}`).join('\n')
 }

@@ -30,6 +30,7 @@ const FAULT_WEIGHTS = {
   diskError: 1,
   fullDisk: 1,
   slowDisk: 1,
+  readError: 1,
   transfer: 3,
   retention: 3,
   lagBehindRetention: 1,
@@ -72,6 +73,8 @@ export interface Scenario {
   readonly duplicateRate: number
   readonly maxDelaySlots: number
   readonly directBlockBytes: number
+  /** The longest time that a read of the reader thread takes. */
+  readonly maxReadMs: number
   readonly flushMs: number
   readonly syncMs: number
   readonly broker: Partial<NodeSettings>
@@ -121,6 +124,7 @@ export function scenarioOf(seed: number): Scenario {
     broker: hasStraggler ? { ...broker, mappedFileSizeCommitLog: 16 * KIB } : broker,
     limits: { ...drawLimits(random), ...(faults.unitRot > 0 && { [SCRUB_REST]: 3_000 }) },
     strayRate: pick(random, [0.04, 0.04, 0.4]),
+    maxReadMs: pick(random, [0, 20, 100]),
   }
 }
 
@@ -156,6 +160,7 @@ function brokerSettingsOf(random: Random): Partial<NodeSettings> {
     transactionCheckMax: pick(random, [3, 1_000]),
     maxTransferCountOnMessageInMemory: pick(random, [3, 32]),
     deleteFileBatchMax: pick(random, [2, 10]),
+    readCacheSizeBytes: pick(random, [0, 0, 96 * KIB]),
   }
 }
 

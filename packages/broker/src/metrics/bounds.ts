@@ -6,6 +6,7 @@ export const SEND_TIME_BOUNDS_MS: readonly number[] = [
   1_000, 2_000, 3_000, 4_000, 5_000, 10_000,
 ]
 export const REQUEST_TIME_BOUNDS_MS: readonly number[] = [1, 3, 5, 7, 10, 100, 1_000, 2_000, 3_000]
+export const READ_TIME_BOUNDS_MS: readonly number[] = [0.2, 0.5, 1, 2, 5, 10, 20, 50, 100, 1_000]
 export const CREATION_TIME_BOUNDS_MS: readonly number[] = [10, 100, 1_000, 3_000, 5_000]
 /** Seconds. */
 export const TRANSACTION_TIME_BOUNDS: readonly number[] = [5, 60, 600, 3_600, 43_200, 86_400]

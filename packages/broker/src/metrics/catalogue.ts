@@ -8,6 +8,7 @@ import { WRITE_TIME_BOUNDS_MS } from '@ringledger/io/readers'
 import {
   CREATION_TIME_BOUNDS_MS,
   MESSAGE_SIZE_BOUNDS,
+  READ_TIME_BOUNDS_MS,
   REQUEST_TIME_BOUNDS_MS,
   SEND_TIME_BOUNDS_MS,
   TRANSACTION_TIME_BOUNDS,
@@ -234,6 +235,34 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
   ringledger_durable_write_seconds: histogram(
     'Time to write and sync one batch of the log on this disk.',
     inSeconds(WRITE_TIME_BOUNDS_MS),
+  ),
+  ringledger_message_reads_total: counter(
+    'Messages read, by source: arena, recent (the recent log in memory) or files (cold).',
+    'source',
+  ),
+  ringledger_read_cache_misses_total: counter(
+    'Times that a request or a background task had to wait for the disk. Read-ahead keeps it low.',
+  ),
+  ringledger_read_cache_bytes: gauge(
+    'Memory that the read cache uses, for the recent log and for pages of files.',
+    'part',
+  ),
+  ringledger_read_cache_limit_bytes: gauge('Size of the read cache (readCacheSizeBytes).'),
+  ringledger_waiting_reads: gauge('Requests and background tasks that wait for the disk.'),
+  ringledger_disk_read_seconds: histogram(
+    'Latency of the reads of the reader thread.',
+    inSeconds(READ_TIME_BOUNDS_MS),
+  ),
+  ringledger_disk_read_bytes_total: counter(
+    'Bytes that the reader thread has read, including read-ahead.',
+  ),
+  ringledger_blocking_reads_total: counter(
+    'Reads that the broker thread has done itself, by reason.',
+    'reason',
+  ),
+  ringledger_cold_read_bytes_total: counter(
+    'Bytes of the messages that the consumer group has read cold on this replica.',
+    'consumer_group',
   ),
   ringledger_disk_used_ratio: gauge('Disk usage, 0 to 1.', 'part'),
   ringledger_disk_full: gauge('1 while the disk has no space for new messages.'),

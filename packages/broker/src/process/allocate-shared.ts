@@ -12,6 +12,7 @@ import {
   requestRingBytes,
 } from '../shared/core-port-frames.ts'
 import { CLIENT_RING_BYTES, READ_RING_BYTES } from '../shared/read-frames.ts'
+import { allocateReader } from '../shared/reader-port.ts'
 import { CORE_STATE_BYTES, type NetworkWorkerShared, type SharedParts } from '../shared/wiring.ts'
 
 /** Where the kernel spreads connections over the listeners of one port. */
@@ -19,9 +20,11 @@ const SPREADING_SYSTEMS: readonly NodeJS.Platform[] = ['linux', 'freebsd']
 
 export function allocateShared(settings: NodeSettings): SharedParts {
   const workers = countNetworkWorkers(settings)
+  const brokerBell = Doorbell.allocate()
   return {
     ...allocateLedgerShared(ledgerSettingsOf(settings)),
-    brokerBell: Doorbell.allocate(),
+    brokerBell,
+    reader: allocateReader(settings.readCacheSizeBytes, brokerBell),
     coreToBroker: SpscRing.allocate(workers === 0 ? requestRingBytes(settings) : PORT_RING_BYTES),
     brokerToCore: SpscRing.allocate(PORT_RING_BYTES),
     networkWorkers: Array.from({ length: workers }, () => allocateNetworkWorker(settings)),

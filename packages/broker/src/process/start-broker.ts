@@ -34,6 +34,7 @@ import type {
   CoreCommand,
   CoreNote,
   CoreWorkerData,
+  SharedParts,
 } from '../shared/wiring.ts'
 import { rejectHalfAdopted } from './adopt-guard.ts'
 import { allocateShared } from './allocate-shared.ts'
@@ -147,6 +148,7 @@ class BrokerProcess implements RunningBroker {
   #core: Worker | undefined
   #broker: Worker | undefined
   #io: Worker | undefined
+  #reader: Promise<Worker | undefined> | undefined
   #onServing: () => void = () => {}
   #onFailed: (error: Error) => void = () => {}
   #onTransferred: (() => void) | undefined
@@ -380,7 +382,7 @@ class BrokerProcess implements RunningBroker {
       entry: workerUrl('../service/broker.worker.ts', import.meta.url),
       data: brokerData,
       until: 'ready',
-      onNote: (note) => this.#onBrokerNote(note),
+      onNote: (note) => this.#onBrokerNote(note, shared),
     })
     const coreData: CoreWorkerData = { settings, shared, recovered }
     this.#core = await this.#threads.start<CoreNote>({
@@ -472,7 +474,7 @@ class BrokerProcess implements RunningBroker {
     }
   }
 
-  #onBrokerNote(note: BrokerNote): void {
+  #onBrokerNote(note: BrokerNote, shared: SharedParts): void {
     switch (note.kind) {
       case 'log':
         writeNote(note, this.#log, this.#program.debugLog)
@@ -510,9 +512,27 @@ class BrokerProcess implements RunningBroker {
       case 'drained':
         this.#onDrained()
         break
+      case 'startReader':
+        this.#reader = this.#startReader(shared)
+        break
       case 'ready':
       case 'closed':
         break
+    }
+  }
+
+  async #startReader({ reader }: SharedParts): Promise<Worker | undefined> {
+    try {
+      return await this.#threads.start({
+        name: 'reader',
+        entry: workerUrl('../reader/reader.worker.ts', import.meta.url),
+        data: reader,
+        until: 'ready',
+        onNote: () => {},
+      })
+    } catch (error) {
+      this.#threads.fail(`the reader thread did not start: ${(error as Error).message}`)
+      return undefined
     }
   }
 
@@ -674,6 +694,7 @@ class BrokerProcess implements RunningBroker {
     await this.#closeThread(this.#core)
     this.#stopRouting()
     await this.#closeThread(this.#broker)
+    await (await this.#reader)?.terminate()
     await this.#networkWorkers.end()
     await ioEnded
   }

@@ -6,6 +6,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { FakeClock, seededRandom } from '@ringledger/base'
+import { NodeDisk, OpenMode, withFile } from '@ringledger/io/readers'
 import {
   encodeCommand,
   encodeHost,
@@ -23,11 +24,15 @@ import { FORWARDED_FLAG } from '../shared/leader-requests.ts'
 import { parseDelayLevels } from '../state/delay-levels.ts'
 import { encodeStateMessage, type StateRecord } from '../state/records.ts'
 import { BrokerStore } from '../store/broker-store.ts'
+import type { RangeRead } from '../store/cache/range-reader.ts'
+import { FakeRangeReader } from '../store/cache/range-reader-fake.ts'
 import { BrokerAgent } from './broker-agent.ts'
 import { FakeCorePort, type SentFrame } from './port/core-port-fake.ts'
 import type { LogSegment } from './retention/log-segments.ts'
 
 const MAX_DUTIES = 10_000
+const LOG_FILE = { path: 'log', position: 0, sizeBytes: 2 ** 40 }
+const CACHE_BYTES = 16 * 1024 * 1024
 
 export interface TestRequest {
   readonly code: number
@@ -48,6 +53,8 @@ export class TestBroker {
   readonly port: FakeCorePort
   store: BrokerStore
   agent: BrokerAgent
+  /** Pause it to keep reads from disk in flight. */
+  disk!: FakeRangeReader
   readonly storeHost: Buffer
   topicReports = 0
   readonly metricPieces: SamplePiece[] = []
@@ -89,11 +96,14 @@ export class TestBroker {
   #open(): { store: BrokerStore; agent: BrokerAgent } {
     const { arena } = this.port
     let agent: BrokerAgent | undefined
+    this.disk = new FakeRangeReader((read, target) => this.#readRange(read, target), CACHE_BYTES)
     const store = BrokerStore.open(
       {
         rootDirectory: this.#directory,
         arena,
         files: { read: (...args) => this.#readLog(...args) },
+        rangeReader: this.disk,
+        locate: () => LOG_FILE,
         logFirstPosition: 0,
         logEndPosition: arena.committed,
         indexSlots: 1024,
@@ -150,6 +160,21 @@ export class TestBroker {
     return arena.bytes.copy(target, offset, position, end)
   }
 
+  #readRange({ path, position, sizeBytes }: RangeRead, target: Buffer): number {
+    if (path === LOG_FILE.path) return this.#readLog(position, target, 0, sizeBytes)
+    const disk = new NodeDisk()
+    if (!disk.exists(path)) return 0
+    return withFile(disk, path, OpenMode.READ, (file) =>
+      file.readAt(target, 0, sizeBytes, position),
+    )
+  }
+
+  /** From now on, the log so far must be read from disk. */
+  makeCold(): void {
+    this.port.arena.durable = this.port.arena.committed
+    this.port.arena.oldest = this.port.arena.committed
+  }
+
   #segmentsLeft(): LogSegment[] {
     const first = Math.max(0, ...this.port.trims)
     return this.segments.filter(({ endPosition }) => endPosition > first)
@@ -173,7 +198,8 @@ export class TestBroker {
   run(): void {
     for (let duty = 0; duty < MAX_DUTIES; duty++) {
       const { agent, port } = this
-      if (!agent.duty() && !agent.hasUnwritten && !port.pending && agent.waitMs() > 0) return
+      if (agent.duty() || this.disk.hasCompleted) continue
+      if (!agent.hasUnwritten && !port.pending && agent.waitMs() > 0) return
     }
     throw new Error('the agent never comes to rest')
   }

@@ -26,6 +26,8 @@ const DISPATCHED_PER_DUTY = 1_024
 const QUIET_MS = 10
 /** Services and the store's write-back run at least this often. */
 const MAX_WAIT_MS = 500
+/** A hanging disk must not keep the process from stopping. */
+const MAX_DRAIN_MS = 500
 
 export class BrokerAgent {
   readonly context: BrokerContext
@@ -45,6 +47,7 @@ export class BrokerAgent {
   /** This replica was removed from its broker group. */
   #hasLeft = false
   #caughtUpTerm = -1
+  #drainedByMs = 0
 
   constructor(parts: AgentDependencies) {
     this.context = createContext(parts, this.#role)
@@ -100,6 +103,7 @@ export class BrokerAgent {
   /** Runs one bounded round of all work. Returns true if the next round is due immediately. */
   duty(): boolean {
     const { store, port, clock } = this.context
+    store.reads.beginRound()
     const hasApplied = store.duty(DISPATCHED_PER_DUTY)
     const hasReceived = port.poll(this.#events)
     this.#serveWhenCaughtUp()
@@ -109,7 +113,12 @@ export class BrokerAgent {
     if (isBusy) this.#busyAtMs = nowMs
     const isQuiet = nowMs - this.#busyAtMs >= QUIET_MS
     this.#hasUnwritten = store.tick(clock.wallMs(), isQuiet)
+    // Consumers at the tail get their responses before those with a backlog are served.
     port.flush()
+    if (store.reads.endRound()) {
+      port.flush()
+      return true
+    }
     return isBusy || (this.#hasUnwritten && isQuiet)
   }
 
@@ -140,9 +149,16 @@ export class BrokerAgent {
 
   /** Connections are about to close: all long polls complete in the next duty. */
   drain(): void {
+    this.#drainedByMs = this.context.clock.monotonicMs() + MAX_DRAIN_MS
     this.context.held.drain()
     this.context.popLongPolls.wakeAll()
     this.context.liteClients.wakeAll()
+  }
+
+  /** After `drain`: requests still wait for the disk. */
+  get owesResponses(): boolean {
+    const { store, clock } = this.context
+    return store.reads.waitingCount > 0 && clock.monotonicMs() < this.#drainedByMs
   }
 
   /** A replica without a leader receives no messages, so long polls are redirected. */
@@ -210,12 +226,14 @@ export class BrokerAgent {
     if (!this.#migration.complete(role.term)) return
     port.serving(role.term, topics.nextOffsets())
     role.serving = true
+    store.recentLog.isLeader = true
     this.#running = this.#services
     for (const service of this.#services) service.start?.()
   }
 
   #stopServing(): void {
     this.#role.serving = false
+    this.context.store.recentLog.isLeader = false
     this.#running = this.#followerServices
     for (const service of this.#services) service.stop?.()
   }

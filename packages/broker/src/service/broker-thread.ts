@@ -33,6 +33,7 @@ import { BrokerStore } from '../store/broker-store.ts'
 import { BrokerAgent } from './broker-agent.ts'
 import { readMigratedState } from './migration-records.ts'
 import { RingCorePort } from './port/core-port.ts'
+import { ReaderClient } from './port/reader-client.ts'
 import { type BrokerLogFiles, openBrokerLog } from './retention/broker-log.ts'
 import { topicsNote } from './topics/topics-note.ts'
 
@@ -83,7 +84,7 @@ export class BrokerThread {
     // The core thread starts after this. Until then nobody empties the rings, so little may be
     // written.
     environment.note({ kind: 'ready' })
-    this.agent = this.#makeAgent(log)
+    this.agent = this.store.reads.blocking('start', () => this.#makeAgent(log))
     this.#listener = this.agent
   }
 
@@ -100,7 +101,7 @@ export class BrokerThread {
       this.store.noteFailure(error)
       throw error
     }
-    if (this.#isDraining) {
+    if (this.#isDraining && !agent.owesResponses) {
       this.#isDraining = false
       this.#environment.note({ kind: 'drained' })
     }
@@ -157,10 +158,10 @@ export class BrokerThread {
     else bell.wait(waitMs, this.#hasWork)
   }
 
-  readonly #hasRequests = (): boolean => this.port.pending
+  readonly #hasRequests = (): boolean => this.port.pending || this.store.reads.hasCompleted
 
   readonly #hasWork = (): boolean =>
-    this.port.pending || (this.#arena.committed > this.#arena.dispatched && !this.store.stuck)
+    this.#hasRequests() || (this.#arena.committed > this.#arena.dispatched && !this.store.stuck)
 
   #makePort(): RingCorePort {
     const { shared } = this.#data
@@ -181,7 +182,7 @@ export class BrokerThread {
     })
   }
 
-  #openStore({ files, firstPosition }: BrokerLogFiles): BrokerStore {
+  #openStore({ files, locate, firstPosition }: BrokerLogFiles): BrokerStore {
     const { settings, shared, logEndPosition } = this.#data
     const { note, disk, clock, random, bootId } = this.#environment
     // The core thread, which starts later, writes here when the log begins at another position.
@@ -195,6 +196,9 @@ export class BrokerThread {
         arena: this.#arena,
         work: shared.workMemory && openWorkModule(shared.workMemory),
         files,
+        locate,
+        rangeReader: new ReaderClient(shared.reader, () => note({ kind: 'startReader' })),
+        recentLogBytes: Math.max(0, settings.readCacheSizeBytes - shared.reader.pages.byteLength),
         disk,
         clock,
         random,

@@ -2,9 +2,11 @@
  * Maps request codes to handlers, with one list per subject. Invariant: each code has one handler.
  */
 import { assert } from '@ringledger/base'
+import { RequestCode } from '@ringledger/protocol'
 import { ACCESS_HANDLERS } from './access/handlers.ts'
 import type { BrokerContainerRequests } from './admin/broker-container-requests.ts'
 import { ADMIN_HANDLERS } from './admin/handlers.ts'
+import { readOnly } from './context/after-reads.ts'
 import type { Handler } from './context/context.ts'
 import { CONSUMER_GROUP_HANDLERS } from './groups/handlers.ts'
 import type { GrpcService } from './grpc/grpc-service.ts'
@@ -32,6 +34,28 @@ export interface RespondingServices {
   readonly grpc: GrpcService
 }
 
+/** Their handlers read the store and change nothing, so they are repeated after a miss. */
+const READ_ONLY: readonly number[] = [
+  RequestCode.VIEW_MESSAGE_BY_ID,
+  RequestCode.GET_MIN_OFFSET,
+  RequestCode.SEARCH_OFFSET_BY_TIMESTAMP,
+  RequestCode.GET_EARLIEST_MSG_STORETIME,
+  RequestCode.GET_TOPIC_STATS_INFO,
+  RequestCode.GET_CONSUME_STATS,
+  RequestCode.GET_BROKER_CONSUME_STATS,
+  RequestCode.QUERY_CONSUME_TIME_SPAN,
+  RequestCode.QUERY_CONSUME_QUEUE,
+  RequestCode.GET_BROKER_RUNTIME_INFO,
+  RequestCode.GET_LITE_TOPIC_INFO,
+  RequestCode.GET_LITE_GROUP_INFO,
+]
+
+/** Rare requests of administrators that read one message, and then act on it. */
+const BLOCKING: readonly number[] = [
+  RequestCode.CONSUME_MESSAGE_DIRECTLY,
+  RequestCode.RESUME_CHECK_HALF_MESSAGE,
+]
+
 export function requestHandlers(services: RespondingServices): ReadonlyMap<number, Handler> {
   const { pop, lite, transactions, leaderTransfer, groupRequests, groupMembers, grpc } = services
   const subjects = [
@@ -54,5 +78,12 @@ export function requestHandlers(services: RespondingServices): ReadonlyMap<numbe
   const all = new Map(subjects.flatMap((handlers) => [...handlers]))
   const codes = subjects.reduce((sum, { size }) => sum + size, 0)
   assert(all.size === codes, 'one handler answers each request code')
+  for (const code of READ_ONLY) all.set(code, readOnly(all.get(code) as Handler))
+  for (const code of BLOCKING) {
+    const handler = all.get(code) as Handler
+    all.set(code, (request, context) =>
+      context.store.reads.blocking('administration', () => handler(request, context)),
+    )
+  }
   return all
 }

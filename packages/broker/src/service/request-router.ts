@@ -10,15 +10,23 @@ import {
   isResponse,
   notSupportedRemark,
   type RemotingCommand,
+  RequestCode,
   ResponseCode,
 } from '@ringledger/protocol'
 import { ignoresFailure, isGrpcCall } from '../shared/leader-requests.ts'
 import type { ClientCommand } from './access/access-gate.ts'
 import { forwardedFrom, isForwarded } from './access/client-host.ts'
+import { afterReads } from './context/after-reads.ts'
 import type { BrokerContext, Handler } from './context/context.ts'
 import { failureResponse } from './context/failures.ts'
-import type { BrokerRequest, Response } from './context/request.ts'
+import type { BrokerRequest, Caller, Response } from './context/request.ts'
 import { withSignature } from './grpc/call-signature.ts'
+
+/** Their permission depends on the topic of a stored message, which may have to be fetched. */
+const READS_TO_ADMIT: ReadonlySet<number> = new Set([
+  RequestCode.CONSUMER_SEND_MSG_BACK,
+  RequestCode.VIEW_MESSAGE_BY_ID,
+])
 
 export class RequestRouter {
   readonly #context: BrokerContext
@@ -33,6 +41,8 @@ export class RequestRouter {
     let command: RemotingCommand
     try {
       command = decodeCommand(frame)
+      // The ring is reused while such a request waits.
+      if (this.#readsToAdmit(command.code)) command = decodeCommand(Buffer.from(frame))
     } catch (error) {
       this.#closeUnreadable(connectionId, error)
       return
@@ -64,10 +74,20 @@ export class RequestRouter {
     try {
       if (access === undefined) return this.#dispatch(request)
       const signed = isGrpcCall(request.code) ? withSignature(request, this.#context) : request
-      return this.#dispatch({ ...signed, caller: access.gate.admit(signed, command) })
+      const admit = (): Caller | undefined => access.gate.admit(signed, command)
+      const dispatch = (caller: Caller | undefined): Response | undefined =>
+        this.#dispatch({ ...signed, caller })
+      if (this.#readsToAdmit(request.code)) {
+        return afterReads(this.#context, request.ticket, admit, dispatch)
+      }
+      return dispatch(this.#context.store.reads.blocking('administration', admit))
     } catch (error) {
       return failureResponse(this.#context, error)
     }
+  }
+
+  #readsToAdmit(code: number): boolean {
+    return this.#context.access !== undefined && READS_TO_ADMIT.has(code)
   }
 
   #dispatch(request: BrokerRequest): Response | undefined {

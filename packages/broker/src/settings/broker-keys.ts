@@ -228,6 +228,13 @@ class GroupSchema {
     min: MIB,
     max: 1024 * MIB,
   })
+  readonly readCacheSizeBytes: Setting<number> = integerSetting({
+    doc: 'Memory for consumers that are further behind than the arena: copies of the recent log, and a cache for reads from disk. It is used only as needed. 0: an eighth of the memory of the host or container, at most 4 GiB. Values below 16 MiB count as 16 MiB. RingLedger only.',
+    unit: 'bytes',
+    defaultValue: 0,
+    min: 0,
+    max: 64 * 1024 * MIB,
+  })
 }
 
 class StoreSchema {
@@ -294,7 +301,7 @@ class StoreSchema {
     max: 1024 * MIB,
   })
   readonly directLogWrites: Setting<boolean> = booleanSetting({
-    doc: 'Write the log with O_DIRECT, bypassing the page cache, where the file system supports it. This saves CPU time per message, but reads beyond logArenaSizeBytes wait for the disk. RingLedger only.',
+    doc: 'Write the log with O_DIRECT, bypassing the page cache, where the file system supports it. This saves CPU time per message, but reads beyond the arena and readCacheSizeBytes wait for the disk. RingLedger only.',
     defaultValue: true,
   })
 }

@@ -12,6 +12,7 @@ import type { SamplePiece } from '../metrics/samples.ts'
 import type { NodeSettings } from '../settings/node-settings.ts'
 import type { BrokerGroupChange, BrokerGroupChanged } from './broker-group-changes.ts'
 import type { ClusterQuestions, ClusterResponses } from './cluster-questions.ts'
+import type { ReaderShared } from './reader-port.ts'
 
 /** Memory between one network worker and the core and broker threads. */
 export interface NetworkWorkerShared {
@@ -44,6 +45,7 @@ export interface SharedParts extends LedgerShared {
   readonly sendTimes: HistogramShared
   /** Used only by a plain log. */
   readonly plainIo: PlainIoShared
+  readonly reader: ReaderShared
 }
 
 export interface CoreWorkerData {
@@ -126,6 +128,8 @@ export type CoreCommand =
 /** Broker thread to main thread. */
 export type BrokerNote =
   | { kind: 'ready' }
+  /** Sent once, with the first read from disk. */
+  | { kind: 'startReader' }
   | { kind: 'serving'; term: number; leader: boolean }
   /** The current startup work; '' when it is done. */
   | { kind: 'work'; text: string }

@@ -180,3 +180,11 @@ function attributesProblem(value: unknown): string | undefined {
 function isRetryPolicy(value: GroupRetryPolicy): boolean {
   return isObject(value) && (value.type === 'CUSTOMIZED' || value.type === 'EXPONENTIAL')
 }
+
+/** Bytes that a consumer group may read cold per period. */
+export const COLD_READ_THRESHOLD = 'cold.read.threshold'
+
+export function coldReadThresholdOf(config: ConsumerGroupConfig | undefined): number | undefined {
+  const thresholdBytes = Number(config?.attributes[COLD_READ_THRESHOLD])
+  return thresholdBytes > 0 ? thresholdBytes : undefined
+}

@@ -10,11 +10,15 @@ import { EntryPlans, MessageFilterWork, SharedSeenKeys } from '@ringledger/hot-p
 import { isNoSpace, NodeDisk } from '@ringledger/io/readers'
 import { DISPATCH_NOTE, QUEUE_LIST } from '../settings/plain-log-settings.ts'
 import { LOG_RESETTING } from '../shared/wiring.ts'
-import { isBatchTopic, isDeduplicated } from '../state/configs.ts'
+import { coldReadThresholdOf, isBatchTopic, isDeduplicated } from '../state/configs.ts'
 import { DEFAULT_DELAY_LEVELS_MS } from '../state/delay-levels.ts'
 import type { DelayProgress } from '../state/delay-progress.ts'
 import type { StateRecord } from '../state/records.ts'
 import type { ReplicatedState } from '../state/replicated-state.ts'
+import { ColdReads } from './backlog/cold-reads.ts'
+import { ReadAhead } from './backlog/read-ahead.ts'
+import { cachedDisk } from './cache/cached-disk.ts'
+import { Reads } from './cache/reads.ts'
 import { ApacheMarks } from './dispatch/apache-marks.ts'
 import { CheckpointFile, type DispatchMark, readBootId } from './dispatch/checkpoint-file.ts'
 import type { DispatchListener } from './dispatch/dispatch-listener.ts'
@@ -24,8 +28,10 @@ import { DEFAULT_INTERVALS, WriteBack } from './dispatch/write-back.ts'
 import { KeyIndex } from './index/key-index.ts'
 import { LocalSeenKeys, type SeenKeys } from './index/seen-keys.ts'
 import { findLegacyPart } from './legacy/legacy-store.ts'
-import { CorruptLogError, orWhenCorrupt } from './log/log-files.ts'
+import { CorruptLogError, orWhenCorrupt, watchedFiles } from './log/log-files.ts'
 import { MessageReader } from './log/message-reader.ts'
+import { RecentLog } from './log/recent-log.ts'
+import type { ConsumeQueue } from './queues/consume-queue.ts'
 import { ConsumeQueues } from './queues/consume-queues.ts'
 import { LegacyLogScan, requestLegacyScan } from './repair/legacy-log-scan.ts'
 import { QueueRepair } from './repair/queue-repair.ts'
@@ -44,6 +50,10 @@ export class BrokerStore {
   readonly queues: ConsumeQueues
   readonly index: KeyIndex
   readonly reader: MessageReader
+  readonly reads: Reads
+  readonly recentLog: RecentLog
+  readonly readAhead: ReadAhead
+  readonly coldReads: ColdReads
   readonly state: ReplicatedState
   readonly delayProgress: DelayProgress
   readonly timers: WaitingTimers
@@ -78,7 +88,10 @@ export class BrokerStore {
    */
   static open(options: BrokerStoreOptions, listener: StoreListener): BrokerStore {
     const { disk = new NodeDisk(), clock = systemClock } = options
-    return new BrokerStore({ ...options, disk, clock }, listener)
+    const reads = new Reads(clock, options.rangeReader)
+    const files = watchedFiles(options.files, () => reads.countBlocking())
+    const resolved = { ...options, files, disk, clock, reads }
+    return reads.blocking('start', () => new BrokerStore(resolved, listener))
   }
 
   private constructor(options: ResolvedStoreOptions, listener: StoreListener) {
@@ -95,8 +108,13 @@ export class BrokerStore {
     this.seenKeys = work === undefined ? new LocalSeenKeys() : new SharedSeenKeys(work)
     this.queues = new ConsumeQueues(queueOptions(options, log))
     this.index = new KeyIndex(indexOptions(options, log))
-    this.reader = new MessageReader(arena, files, work && new MessageFilterWork(work))
-    this.reader.firstPosition = logFirstPosition
+    this.reads = options.reads
+    this.recentLog = new RecentLog(arena, options.recentLogBytes ?? 0, clock)
+    this.reader = makeReader(options, this.recentLog)
+    this.readAhead = new ReadAhead(this.reads, this.reader, clock)
+    this.coldReads = new ColdReads(clock, (name) =>
+      coldReadThresholdOf(this.state.groups.get(name)),
+    )
     const { queues, index } = this
     const recovered = this.#recover(bootId, log)
     const { mark } = recovered
@@ -105,19 +123,7 @@ export class BrokerStore {
     this.state = this.#keeper.state
     this.#bindTopicAttributes()
     this.delayProgress = this.#keeper.delayProgress
-    this.#dispatcher = new Dispatcher({
-      arena,
-      files,
-      queues,
-      index,
-      listener: this.#dispatchListener(),
-      delayLevelsMs,
-      position: mark.position,
-      stateEnd: mark.stateEnd,
-      plans: work && new EntryPlans(work),
-      seenKeys: this.seenKeys,
-      log,
-    })
+    this.#dispatcher = this.#makeDispatcher(mark, log)
     const repair = new QueueRepair({ files, queues, delayLevelsMs, log })
     this.#repair = repair
     this.timers = new WaitingTimers({ ...options, queues, reader: this.reader, repair, log })
@@ -151,6 +157,10 @@ export class BrokerStore {
    * `CORRUPT` the thread must exit.
    */
   duty(maxEntries: number = DEFAULT_DUTY_ENTRIES): boolean {
+    return this.reads.blocking('dispatch', () => this.#dispatch(maxEntries))
+  }
+
+  #dispatch(maxEntries: number): boolean {
     if (!this.#followLogStart() || this.#stuck) return false
     const before = this.#dispatcher.position
     try {
@@ -233,11 +243,14 @@ export class BrokerStore {
     this.#keeper.tick(nowMs)
     this.timers.tick(nowMs, this.#dispatcher.position)
     if (idle && this.caughtUp) {
-      this.#scrub.tick(nowMs, this.queues.logMinPosition, this.#dispatcher.position)
-      this.#legacyScan?.tick(nowMs, this.queues.logMinPosition)
+      this.reads.blocking('scrub', () => {
+        this.#scrub.tick(nowMs, this.queues.logMinPosition, this.#dispatcher.position)
+        this.#legacyScan?.tick(nowMs, this.queues.logMinPosition)
+      })
     }
     // The first checkpoint without a topic must be a synced one: recovery removes its files.
-    return this.#halfDeleted === undefined && this.#writeBack.tick(nowMs, idle)
+    if (this.#halfDeleted !== undefined) return false
+    return this.reads.blocking('index write', () => this.#writeBack.tick(nowMs, idle))
   }
 
   #resume(): void {
@@ -285,6 +298,10 @@ export class BrokerStore {
   repairUnit(topic: string, queueId: number, queueOffset: number): boolean {
     const queue = this.queues.find(topic, queueId)
     if (queue === undefined) return false
+    return this.reads.blocking('repair', () => this.#repairUnit(queue, queueOffset))
+  }
+
+  #repairUnit(queue: ConsumeQueue, queueOffset: number): boolean {
     if (this.#repair.repairUnit(queue, queueOffset, this.#dispatcher.position)) return true
     const unit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
     if (this.#legacyScan === undefined || !queue.unitAt(queueOffset, unit)) return false
@@ -340,7 +357,7 @@ export class BrokerStore {
   /** Plain mode: applies a record that is not in any log. */
   applyHere(record: StateRecord): void {
     assert(this.#isPlain, 'in Raft mode, state records must come from the log')
-    this.#keeper.applyHere(record, this.#dispatcher.position)
+    this.reads.blocking('dispatch', () => this.#keeper.applyHere(record, this.#dispatcher.position))
   }
 
   get #isPlain(): boolean {
@@ -355,8 +372,10 @@ export class BrokerStore {
   /** Writes and syncs everything. */
   close(): void {
     // Syncing many queues may exceed the shutdown timeout.
-    if (this.#halfDeleted === undefined) this.#writeBack.flushAll()
-    this.#writeBack.settle()
+    this.reads.blocking('index write', () => {
+      if (this.#halfDeleted === undefined) this.#writeBack.flushAll()
+      this.#writeBack.settle()
+    })
     this.#keeper.saveNow()
     this.timers.save(this.#dispatcher.position)
     this.queues.close()
@@ -440,6 +459,25 @@ export class BrokerStore {
     })
   }
 
+  #makeDispatcher({ position, stateEnd }: DispatchMark, log: EventLog): Dispatcher {
+    const { arena, files, work, delayLevelsMs = DEFAULT_DELAY_LEVELS_MS } = this.#options
+    const { queues, index, seenKeys, recentLog } = this
+    return new Dispatcher({
+      arena,
+      files,
+      queues,
+      index,
+      listener: this.#dispatchListener(),
+      delayLevelsMs,
+      position,
+      stateEnd,
+      plans: work && new EntryPlans(work),
+      seenKeys,
+      recentLog,
+      log,
+    })
+  }
+
   #makeKeeper(log: EventLog): StateKeeper {
     const { rootDirectory, arena, logFirstPosition, logEndPosition, limits } = this.#options
     const { disk, clock } = this.#options
@@ -453,6 +491,7 @@ export class BrokerStore {
         raiseQueue: (...raised) => this.queues.raise(...raised),
         onRecord: (record, ...place) => {
           if (record.kind === 'topic') this.queues.followTopics(record.config.topicName)
+          if (record.kind === 'deleteGroup') this.coldReads.forget(record.group)
           this.#listener.onRecord(record, ...place)
         },
         onStateReplaced: () => {
@@ -479,6 +518,7 @@ export class BrokerStore {
    */
   #restartAt(position: number): void {
     this.logFirstPosition = position
+    this.recentLog.clear()
     // The legacy files are no longer contiguous with the Raft log.
     this.#options.files.plain?.removeBelow(position)
     if (this.#unreplayed !== undefined) this.#keeper.logBeginsAt(position)
@@ -528,6 +568,14 @@ export class BrokerStore {
   }
 }
 
+function makeReader(options: ResolvedStoreOptions, recent: RecentLog): MessageReader {
+  const { arena, files, work, reads, locate } = options
+  const filterWork = work && new MessageFilterWork(work)
+  const reader = new MessageReader(arena, files, { filterWork, reads, locate, recent })
+  reader.firstPosition = options.logFirstPosition
+  return reader
+}
+
 function queueOptions(
   options: ResolvedStoreOptions,
   log: EventLog,
@@ -536,7 +584,8 @@ function queueOptions(
     directory: join(options.rootDirectory, 'consumequeue'),
     listPath: join(options.rootDirectory, QUEUE_LIST),
     listSlackBytes: options.queueListSlackBytes,
-    disk: options.disk,
+    disk: cachedDisk(options.disk, options.reads),
+    reads: options.reads,
     random: options.random,
     log,
     ...(options.consumeQueueFileBytes && { fileBytes: options.consumeQueueFileBytes }),
@@ -550,7 +599,7 @@ function indexOptions(
 ): ConstructorParameters<typeof KeyIndex>[0] {
   return {
     directory: join(options.rootDirectory, 'index'),
-    disk: options.disk,
+    disk: cachedDisk(options.disk, options.reads),
     clock: options.clock,
     log,
     ...(options.indexSlots && { slots: options.indexSlots }),

@@ -5,8 +5,10 @@ import type { Disk } from '@ringledger/io/readers'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import type { StateRecord } from '../state/records.ts'
 import type { StateLimits } from '../state/replicated-state.ts'
+import type { RangeReader } from './cache/range-reader.ts'
+import type { Reads } from './cache/reads.ts'
 import type { WriteBackIntervals } from './dispatch/write-back.ts'
-import type { LogFiles } from './log/log-files.ts'
+import type { LocateLog, LogFiles } from './log/log-files.ts'
 import type { ConsumeQueue } from './queues/consume-queue.ts'
 
 export interface StoreListener {
@@ -31,6 +33,11 @@ export interface BrokerStoreOptions {
   /** Parses entries in batches; without it they are parsed one by one. */
   work?: WorkModule | undefined
   files: LogFiles
+  /** Reads for the store without blocking. Without it, or without `locate`, reads block. */
+  rangeReader?: RangeReader
+  locate?: LocateLog
+  /** Memory for the recent log; default 0. */
+  recentLogBytes?: number
   /** The log after recovery: where it begins, including a plain part, and its durable end. */
   logFirstPosition: number
   logEndPosition: number
@@ -82,4 +89,5 @@ export interface BrokerStoreOptions {
 export interface ResolvedStoreOptions extends BrokerStoreOptions {
   disk: Disk
   clock: Clock
+  reads: Reads
 }

@@ -53,6 +53,7 @@ const DEFAULT_NETWORK_THREADS = 2
 const MAX_NETWORK_THREADS = 8
 /** The default replication port of a single-replica broker group. */
 const SINGLE_NODE_PORT = 40911
+const MIB = 1024 * 1024
 
 /**
  * Reads the file at `path`, or uses the defaults without one. `overrides`, from the command line,
@@ -118,6 +119,7 @@ function fillIn(values: BrokerKeys, environment: ConfigEnvironment): BrokerKeys 
   keys.dLegerSelfId ||= 'n0'
   if (keys.threads === 'auto') keys.threads = environment.cores >= 4 ? 'separate' : 'folded'
   keys.sendMessageThreadPoolNums = networkThreads(keys, environment)
+  keys.readCacheSizeBytes = readCacheSizeBytes(keys, environment)
   // RocketMQ rounds up to whole units of 20 bytes, too.
   keys.mappedFileSizeConsumeQueue = Math.ceil(keys.mappedFileSizeConsumeQueue / 20) * 20
   return keys
@@ -175,6 +177,11 @@ function zoneOf(variables: ConfigEnvironment['variables']): { zoneName?: string 
 function networkThreads(keys: BrokerKeys, { cores }: ConfigEnvironment): number {
   const wanted = keys.sendMessageThreadPoolNums || DEFAULT_NETWORK_THREADS
   return Math.max(1, Math.min(wanted, Math.floor(cores / 2), MAX_NETWORK_THREADS))
+}
+
+function readCacheSizeBytes(keys: BrokerKeys, { memoryBytes }: ConfigEnvironment): number {
+  const shareBytes = Math.min(Math.floor(memoryBytes / 8 / MIB), 4_096) * MIB
+  return Math.max(16 * MIB, keys.readCacheSizeBytes || shareBytes)
 }
 
 function toSettings(

@@ -17,6 +17,7 @@ export interface ConfigEnvironment {
   /** All addresses of this machine, with those that only it can reach. */
   readonly addresses: readonly string[]
   readonly cores: number
+  /** Of the host, or the limit of the process's cgroup if that is lower. */
   readonly memoryBytes: number
 }
 
@@ -28,7 +29,7 @@ export function systemEnvironment(): ConfigEnvironment {
     address: firstAddress(),
     addresses: allInterfaces().map(({ address }) => address),
     cores: availableParallelism(),
-    memoryBytes: totalmem(),
+    memoryBytes: Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY),
   }
 }
 

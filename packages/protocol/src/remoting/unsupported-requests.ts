@@ -69,15 +69,7 @@ export const UNANSWERED_REQUESTS: readonly (readonly [
     'there is no RocksDB',
     ['CHECK_ROCKSDB_CQ_WRITE_PROGRESS', 'EXPORT_ROCKSDB_CONFIG_TO_JSON', 'SWITCH_TIMER_ENGINE'],
   ],
-  [
-    'there is no flow control for cold data, and only one read mode',
-    [
-      'UPDATE_COLD_DATA_FLOW_CTR_CONFIG',
-      'REMOVE_COLD_DATA_FLOW_CTR_CONFIG',
-      'GET_COLD_DATA_FLOW_CTR_INFO',
-      'SET_COMMITLOG_READ_MODE',
-    ],
-  ],
+  ['the broker reads ahead automatically', ['SET_COMMITLOG_READ_MODE']],
   ['there is only one store for POP state, so there is nothing to roll back', ['POP_ROLLBACK']],
   [
     "RocketMQ's own servers do not support them either",

@@ -11,10 +11,12 @@ import {
   ResponseCode,
   requireExt,
 } from '@ringledger/protocol'
+import { orWhenPending } from '../../store/cache/reads.ts'
+import { afterReads } from '../context/after-reads.ts'
 import { messageQueue, requireServing } from '../context/change-responses.ts'
-import type { Handler, Needs } from '../context/context.ts'
+import type { BrokerContext, Handler, Needs } from '../context/context.ts'
 import { changeError, failureResponse } from '../context/failures.ts'
-import { RequestError, SUCCESS } from '../context/request.ts'
+import { RequestError, SUCCESS, type Ticket } from '../context/request.ts'
 import { whoLeads } from '../context/role.ts'
 import { appendFailure } from '../messages/put-message.ts'
 import { topicToRead } from '../topics/light-topics.ts'
@@ -42,7 +44,22 @@ export const handleResetOffset: Handler = ({ ext, ticket }, context) => {
       `Group ${group} does not exist`,
     )
   }
-  const entries = resetEntries(ext, topic, config.readQueueNums, context)
+  const read = (): Entries => resetEntries(ext, topic, config.readQueueNums, context)
+  return afterReads(context, ticket, read, (entries) =>
+    reset(topic, group, entries, ticket, context),
+  )
+}
+
+type Entries = [queueId: number, offset: number][]
+
+function reset(
+  topic: string,
+  group: string,
+  entries: Entries,
+  ticket: Ticket,
+  context: BrokerContext,
+): undefined {
+  requireServing(context)
   const table = objectKeyMap(
     entries.map(([queueId, offset]) => [messageQueue(context, topic, queueId), offset] as const),
   )
@@ -62,14 +79,14 @@ function resetEntries(
   topic: string,
   queueCount: number,
   context: Needs<'store'>,
-): [queueId: number, offset: number][] {
+): Entries {
   const queueId = extInt(ext, 'queueId', NOT_GIVEN)
   const offset = extLong(ext, 'offset', NOT_GIVEN)
   const timestampMs = extLong(ext, 'timestamp')
   if (queueId < 0) {
     return Array.from({ length: queueCount }, (_, id) => [
       id,
-      offsetAt(topic, id, timestampMs, context),
+      orWhenPending(0, () => offsetAt(topic, id, timestampMs, context)),
     ])
   }
   if (queueId >= queueCount) {

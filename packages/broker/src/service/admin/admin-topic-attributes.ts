@@ -3,7 +3,7 @@
  * one, `-name` removes one, and commas separate several.
  */
 import { ResponseCode, topicNameProblem } from '@ringledger/protocol'
-import { parseRetention } from '../../state/configs.ts'
+import { COLD_READ_THRESHOLD, parseRetention } from '../../state/configs.ts'
 import { RequestError } from '../context/request.ts'
 import { BATCH_QUEUE } from './shown-attributes.ts'
 
@@ -38,6 +38,8 @@ export const GROUP_RULES: ReadonlyMap<string, AttributeRule> = new Map([
   ['lite.sub.client.quota', { changeable: true, problem: quotaProblem }],
   ['lite.sub.client.max.event.cnt', { changeable: true, problem: eventCountProblem }],
   ['lite.sub.wildcard', { changeable: true, problem: wildcardProblem }],
+  // RocketMQ keeps this one in the memory of each broker.
+  [COLD_READ_THRESHOLD, { changeable: true, problem: thresholdProblem }],
 ])
 
 function oneOf(...values: string[]): (value: string) => string | undefined {
@@ -48,6 +50,10 @@ function percentProblem(value: string): string | undefined {
   return /^\d{1,3}$/.test(value) && Number(value) <= 100
     ? undefined
     : 'expected a number from 0 to 100'
+}
+
+function thresholdProblem(value: string): string | undefined {
+  return /^[1-9]\d{0,14}$/.test(value) ? undefined : 'expected a positive number of bytes per 5 s'
 }
 
 function quotaProblem(value: string): string | undefined {

@@ -2,6 +2,7 @@
 import type { Handler } from '../context/context.ts'
 import { ADMIN_CLIENT_CALL_HANDLERS } from './admin-client-calls.ts'
 import { ADMIN_CLIENT_HANDLERS } from './admin-clients.ts'
+import { ADMIN_COLD_READ_HANDLERS } from './admin-cold-reads.ts'
 import { ADMIN_CONFIG_HANDLERS } from './admin-config.ts'
 import { ADMIN_CONSUME_STATS_HANDLERS } from './admin-consume-stats.ts'
 import { ADMIN_CONSUMER_GROUP_HANDLERS } from './admin-consumer-group.ts'
@@ -14,6 +15,7 @@ import { ADMIN_TOPIC_HANDLERS } from './admin-topic.ts'
 export const ADMIN_HANDLERS: ReadonlyMap<number, Handler> = new Map([
   ...ADMIN_CLIENT_CALL_HANDLERS,
   ...ADMIN_CLIENT_HANDLERS,
+  ...ADMIN_COLD_READ_HANDLERS,
   ...ADMIN_CONFIG_HANDLERS,
   ...ADMIN_CONSUME_STATS_HANDLERS,
   ...ADMIN_CONSUMER_GROUP_HANDLERS,

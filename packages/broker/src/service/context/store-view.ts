@@ -2,9 +2,13 @@
 import type { DelayProgress } from '../../state/delay-progress.ts'
 import type { StateRecord } from '../../state/records.ts'
 import type { ReplicatedState } from '../../state/replicated-state.ts'
+import type { ColdReads } from '../../store/backlog/cold-reads.ts'
+import type { ReadAhead } from '../../store/backlog/read-ahead.ts'
+import type { Reads } from '../../store/cache/reads.ts'
 import type { KeyIndex } from '../../store/index/key-index.ts'
 import type { SeenKeys } from '../../store/index/seen-keys.ts'
 import type { MessageReader } from '../../store/log/message-reader.ts'
+import type { RecentLog } from '../../store/log/recent-log.ts'
 import type { AddedMessages } from '../../store/queues/added-messages.ts'
 import type { ConsumeQueue } from '../../store/queues/consume-queue.ts'
 import type { WaitingTimers } from '../../store/timers/waiting-timers.ts'
@@ -33,7 +37,9 @@ export interface QueuesView {
   /** Where the log begins; units of older messages do not count. */
   readonly logMinPosition: number
   readonly unitsPerFile: number
-  /** Visits all queues without opening them. `visit` may look up only the topic that it is given. */
+  /**
+   * Visits all queues without opening them. `visit` may look up only the topic that it is given.
+   */
   forEachEnd(visit: (topic: string, queueId: number, maxOffset: number) => void): void
   forEachQueueOf(topic: string, visit: (queue: QueueView) => void): void
   /** Gives `visit` what was added to up to `limit` topics; true while there are more. */
@@ -44,6 +50,10 @@ export interface StoreView {
   readonly queues: QueuesView
   readonly index: IndexView
   readonly reader: ReaderView
+  readonly reads: Reads
+  readonly readAhead: ReadAhead
+  readonly coldReads: ColdReads
+  readonly recentLog: Pick<RecentLog, 'isLeader' | 'noteConsumer' | 'usedBytes'>
   readonly state: StateView
   readonly delayProgress: Pick<DelayProgress, 'deliveredEarly'>
   readonly timers: TimersView

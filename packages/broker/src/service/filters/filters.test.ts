@@ -291,7 +291,7 @@ function stored(all: readonly Properties[], log = written): Stored {
 }
 
 function readerOf(log: FakeLog): MessageReader {
-  return new MessageReader(log.arena, log, new MessageFilterWork(log.work!))
+  return new MessageReader(log.arena, log, { filterWork: new MessageFilterWork(log.work!) })
 }
 
 /** What the module says of each message; undefined where it leaves it to JavaScript. */
@@ -299,7 +299,6 @@ function moduleResponses(log: FakeLog, messages: Stored, text: string): (boolean
   const { program } = messageFilter('SQL92', text)
   assert.ok(program, text)
   const reader = readerOf(log)
-  reader.expect(messages.physicalOffsets, messages.sizesBytes, messages.count)
   assert.ok(reader.prepareFilter({ ...QUEUE, program }))
   assert.ok(reader.filter(messages))
   return Array.from({ length: messages.count }, (_, at) => reader.passes(at))

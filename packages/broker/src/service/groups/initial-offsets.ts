@@ -62,7 +62,8 @@ function firstPositionOf(
   const queue = store.queues.find(topic, queueId)
   const first = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
   if (queue === undefined || (queue.minOffset > 0 && !isLiteQueue(topic))) return undefined
-  return queue.unitAt(queue.minOffset, first) ? first.physicalOffset : undefined
+  const isThere = store.reads.mayBlock('first offset', () => queue.unitAt(queue.minOffset, first))
+  return isThere ? first.physicalOffset : undefined
 }
 
 /** Queues that were added to a topic. */

@@ -16,6 +16,7 @@ import {
   statusOf,
   writeStatus,
 } from '../../shared/grpc/status.ts'
+import { afterReads } from '../context/after-reads.ts'
 import { respondLater } from '../context/failures.ts'
 import { checkPopped, inLiteTopic, type PoppedMessage } from '../pop/acknowledgements.ts'
 import { MAX_INVISIBLE_MS } from '../pop/pop-request.ts'
@@ -262,20 +263,27 @@ export function forwardToDeadLetters(
 ): void {
   const { context, operations } = call
   const { topic, group, queueId, offset } = message
-  // The queue is authorized, so take the message's position from it and not from the handle.
-  const unit = { physicalOffset: -1, sizeBytes: 0, tagsCode: 0 }
-  if (!context.store.queues.find(topic, queueId)?.unitAt(offset, unit)) {
-    onDone({ code: INVALID, text: `there is no message ${offset} in queue ${queueId}` })
-    return
-  }
   const { ticket } = call.origin(RequestCode.CONSUMER_SEND_MSG_BACK, (response) => {
     if (response.code !== ResponseCode.SUCCESS) onDone(statusOf(response))
     // Reporting a failure now would make the client create a second dead letter.
     else operations.pop.acknowledge([message], call.origin(ticket.code, () => onDone(OK)).ticket)
   })
+  // The queue is authorized, so take the message's position from it and not from the handle.
+  const unit = { physicalOffset: -1, sizeBytes: 0, tagsCode: 0 }
+  const read = (): boolean =>
+    context.store.queues.find(topic, queueId)?.unitAt(offset, unit) ?? false
   respondLater(context, ticket, () => {
-    const back = { offset: unit.physicalOffset, group, delayLevel: TO_DEAD_LETTERS, maxRetries: 0 }
-    const response = sendBack(back, ticket, context)
+    const response = afterReads(context, ticket, read, (isThere) => {
+      const back = {
+        offset: unit.physicalOffset,
+        group,
+        delayLevel: TO_DEAD_LETTERS,
+        maxRetries: 0,
+      }
+      if (isThere) return sendBack(back, ticket, context)
+      onDone({ code: INVALID, text: `there is no message ${offset} in queue ${queueId}` })
+      return undefined
+    })
     if (response !== undefined) context.answer(ticket, response)
   })
 }

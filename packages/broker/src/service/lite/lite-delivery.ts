@@ -7,6 +7,7 @@ import type { ErrorCode } from '@ringledger/base'
 import { ResponseCode } from '@ringledger/protocol'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import { defaultTopicConfig } from '../../state/configs.ts'
+import { afterReads } from '../context/after-reads.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { failureResponse, respondLater } from '../context/failures.ts'
 import type { Response, Ticket } from '../context/request.ts'
@@ -14,13 +15,24 @@ import { type Subscription, tagSubscription } from '../groups/subscription.ts'
 import { appendFailure } from '../messages/put-message.ts'
 import type { OrderedQueues } from '../pop/ordered-queues.ts'
 import type { PopRequest } from '../pop/pop-request.ts'
-import { type Popped, PopScan, type ScannedQueue } from '../pop/pop-scan.ts'
+import { flowControlRemark, type Popped, PopScan, type ScannedQueue } from '../pop/pop-scan.ts'
 import { ORDERED_QUEUE_ID } from '../pop/receipt.ts'
 import { takesWholeParent } from '../topics/lite-names.ts'
 import type { LiteClient } from './lite-clients.ts'
 import type { LitePop, LitePopParameters } from './lite-requests.ts'
 
 const EVERYTHING = tagSubscription('', '*', 0) as Subscription
+/** A lite topic has one queue and no retry topic. */
+const ONLY_ORDER = { retryDice: 0, queueDice: 0 }
+/** Lite topics whose messages a pop starts to fetch for the next pops. */
+const MAX_SKIPPED = 32
+
+interface Found {
+  readonly client: LiteClient | undefined
+  readonly queues: ScannedQueue[]
+  /** Above 0: flow control has kept the pop from cold messages, and does so for this time. */
+  delayMs: number
+}
 
 interface DeliveredLiteQueue extends ScannedQueue {
   /** How often each message was popped before. */
@@ -40,13 +52,23 @@ export class LiteDelivery {
 
   /** Responds immediately or after a long poll. */
   pop(pop: LitePop, ticket: Ticket): void {
-    const { connections } = this.#context
-    if (ticket.oneWay || !connections.has(ticket.connectionId)) return
-    const client = this.#clientOf(pop, ticket)
-    const found = client === undefined ? [] : this.#find(pop, client)
-    if (client !== undefined && found.length > 0) this.#deliver(pop, client, found, ticket)
-    else if (this.#ordered.quota.isFull(pop.group)) this.#reject(pop, ticket)
-    else this.#wait(pop, client?.id ?? pop.clientId, ticket)
+    if (ticket.oneWay) return
+    const { connections, role } = this.#context
+    const { term } = role
+    const read = (): Found | undefined => {
+      if (!connections.has(ticket.connectionId)) return undefined
+      if (!role.serving || role.term !== term) throw appendFailure('NOT_LEADER')
+      return this.#find(pop, this.#clientOf(pop, ticket))
+    }
+    afterReads(this.#context, ticket, read, (found) => {
+      if (found === undefined) return undefined
+      const { client, queues, delayMs } = found
+      const { quota } = this.#ordered
+      if (client !== undefined && queues.length > 0) this.#deliver(pop, client, queues, ticket)
+      else if (quota.isFull(pop.group)) this.#reject(pop, ticket, quota.reject(pop.group))
+      else this.#wait(pop, client?.id ?? pop.clientId, ticket, delayMs)
+      return undefined
+    })
   }
 
   /** The client whose subscriptions apply; undefined if it has not subscribed yet. */
@@ -63,27 +85,35 @@ export class LiteDelivery {
     return client
   }
 
-  #find(pop: LitePop, client: LiteClient): ScannedQueue[] {
-    const found: ScannedQueue[] = []
+  /** Runs as an attempt, which aborts only as long as it has found nothing. */
+  #find(pop: LitePop, client: LiteClient | undefined): Found {
+    const found: Found = { client, queues: [], delayMs: 0 }
+    if (client === undefined) return found
     const unread: string[] = []
     let left = pop.maxMessages
     let leftBytes = this.#context.settings.maxTransferBytesOnMessageInMemory
-    for (const queueName of candidates(pop, client)) {
-      if (left <= 0 || leftBytes <= 0) break
-      if (this.#ordered.exceedsQuota(queueName, pop.group, 0)) continue
-      client.readyQueues.delete(queueName)
-      const { queues, restCount, hasUnread } = this.#scan.run(asOrdered(pop, queueName, left))
-      const [queue] = queues
-      if (queue === undefined) {
-        // A corrupt message will be repaired, so check the queue again.
-        if (hasUnread || restCount > 0) unread.push(queueName)
-        continue
+    try {
+      for (const queueName of candidates(pop, client)) {
+        if (left <= 0 || leftBytes <= 0) break
+        if (this.#ordered.exceedsQuota(queueName, pop.group, 0)) continue
+        const mayWait = found.queues.length === 0
+        const scanned = this.#scan.run(asOrdered(pop, queueName, left), ONLY_ORDER, mayWait)
+        client.readyQueues.delete(queueName)
+        found.delayMs ||= scanned.delayMs
+        const [queue] = scanned.queues
+        if (queue === undefined) {
+          // Its next message is cold, or corrupt and about to be repaired.
+          if (scanned.hasUnread || scanned.restCount > 0) unread.push(queueName)
+          if (!mayWait && unread.length >= MAX_SKIPPED) break
+          continue
+        }
+        found.queues.push(queue)
+        left -= queue.offsets.length
+        leftBytes -= queue.bytes.length
       }
-      found.push(queue)
-      left -= queue.offsets.length
-      leftBytes -= queue.bytes.length
+    } finally {
+      for (const queueName of unread) client.readyQueues.add(queueName)
     }
-    for (const queueName of unread) client.readyQueues.add(queueName)
     return found
   }
 
@@ -129,20 +159,26 @@ export class LiteDelivery {
     }
   }
 
-  #reject(pop: LitePop, ticket: Ticket): void {
+  #reject(pop: LitePop, ticket: Ticket, remark: string): void {
     const { answer, clock } = this.#context
-    const remark = this.#ordered.quota.reject(pop.group)
     answer(ticket, { code: ResponseCode.POLLING_FULL, remark, ext: headOf(pop, clock.wallMs()) })
   }
 
-  #wait(pop: LitePop, clientId: string, ticket: Ticket): void {
+  #wait(pop: LitePop, clientId: string, ticket: Ticket, delayMs: number): void {
     const { held, liteClients, clock } = this.#context
     const isOver = clock.monotonicMs() >= pop.deadlineMs || held.isDraining
-    const { deadlineMs } = pop
+    const deadlineMs = Math.min(
+      pop.deadlineMs,
+      delayMs > 0 ? clock.monotonicMs() + delayMs : Infinity,
+    )
     const { connectionId } = ticket
     const resume = (): void => this.#resume(pop, ticket)
     const waiting = { clientId, connectionId, deadlineMs, heapIndex: -1, resume }
     if (!isOver && liteClients.hold(waiting)) return
+    if (delayMs > 0) {
+      this.#reject(pop, ticket, flowControlRemark(pop.group))
+      return
+    }
     const code = isOver ? ResponseCode.POLLING_TIMEOUT : ResponseCode.POLLING_FULL
     const ext = headOf(pop, clock.wallMs())
     this.#context.answer(ticket, { code, remark: 'NO_MESSAGE_IN_QUEUE', ext })

@@ -2,6 +2,8 @@
  * Deletes lite topics, with their consumer offsets, that received no message within their parent's
  * `lite.topic.expiration` (minutes). Checks a few per duty, because each check may read the disk.
  */
+
+import { PENDING, type ReadWait } from '../../store/cache/reads.ts'
 import { orWhenCorrupt } from '../../store/log/log-files.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'
@@ -25,11 +27,13 @@ export class LiteExpiry implements BrokerService {
   readonly #context: LiteExpiryContext
   /** Queues that this pass has not checked yet, the next one last. */
   #unchecked: string[] = []
+  readonly #wait: ReadWait
   #deleting = 0
   #checkAtMs = Number.POSITIVE_INFINITY
 
   constructor(context: LiteExpiryContext) {
     this.#context = context
+    this.#wait = context.store.reads.newWait()
   }
 
   start(): void {
@@ -39,7 +43,7 @@ export class LiteExpiry implements BrokerService {
 
   get nextMs(): number {
     if (this.#unchecked.length === 0) return this.#checkAtMs
-    return this.#deleting < MAX_DELETING ? 0 : Number.POSITIVE_INFINITY
+    return this.#deleting < MAX_DELETING && !this.#wait.isWaiting ? 0 : Number.POSITIVE_INFINITY
   }
 
   duty(nowMs: number): boolean {
@@ -51,9 +55,13 @@ export class LiteExpiry implements BrokerService {
       this.#unchecked.reverse()
     }
     for (let count = 0; count < CHECKS_PER_DUTY && this.#deleting < MAX_DELETING; count++) {
-      const queueName = this.#unchecked.pop()
+      const queueName = this.#unchecked.at(-1)
       if (queueName === undefined) break
-      this.#check(queueName)
+      const { reads } = this.#context.store
+      const isExpired = reads.attempt(this.#wait, () => this.#isExpired(queueName))
+      if (isExpired === PENDING) return false
+      this.#unchecked.pop()
+      if (isExpired) this.#delete(queueName)
     }
     return this.#unchecked.length > 0 && this.#deleting < MAX_DELETING
   }
@@ -67,12 +75,17 @@ export class LiteExpiry implements BrokerService {
     return Math.max(SHORTEST_MS, minutes * MINUTE_MS)
   }
 
-  #check(queueName: string): void {
-    const { store, clock, changes, lightQueues, log } = this.#context
+  #isExpired(queueName: string): boolean {
+    const { store, clock, lightQueues } = this.#context
     const queue = store.queues.find(queueName, 0)
     const keptMs = this.#keptMs(queueName)
-    if (queue === undefined || keptMs === undefined || lightQueues.awaitsMessage(queueName)) return
-    if (clock.wallMs() - this.#idleSinceMs(queue) < keptMs) return
+    if (queue === undefined || keptMs === undefined || lightQueues.awaitsMessage(queueName))
+      return false
+    return clock.wallMs() - this.#idleSinceMs(queue) >= keptMs
+  }
+
+  #delete(queueName: string): void {
+    const { changes, log } = this.#context
     // One that cannot be deleted now is found again at the next check.
     const rejection = changes.propose({ kind: 'deleteTopic', topic: queueName }, (failure) => {
       this.#deleting -= 1

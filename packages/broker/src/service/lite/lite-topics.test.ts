@@ -322,7 +322,7 @@ test('requests that fit nothing are refused with their reason', (t) => {
     [subscribe(broker, 'c1', ['a'], { topic: 'TBW102' }), INVALID_PARAMETER, /not LITE/],
     [subscribe(broker, 'c1', ['a'], { group: 'none' }), 26, /not exist/],
     [updateGroup(broker, { 'lite.sub.wildcard': 'false' }), INVALID_PARAMETER, /-lite.sub.wild/],
-    [updateGroup(broker, { 'lite.sub.client.max.event.cnt': '9' }), INVALID_PARAMETER, /from 10/],
+    [updateGroup(broker, { 'lite.sub.client.max.event.cnt': '9' }), INVALID_PARAMETER, /least 10/],
     [broker.request(popRequest('c1', { maxMsgNum: '33' })), INVALID_PARAMETER, /greater than 32/],
   ]
   for (const [response, code, reason] of rejections) {

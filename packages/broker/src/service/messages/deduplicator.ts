@@ -52,6 +52,8 @@ export class Deduplicator implements BrokerService {
   /** Lookups whose keys the core thread may still be adding. */
   #unsettled: (() => void)[] = []
   #earlier: StoredKeys | undefined
+  /** Grows when leadership is lost. */
+  #epoch = 0
 
   constructor(parts: DeduplicatorDependencies) {
     this.#parts = parts
@@ -109,17 +111,30 @@ export class Deduplicator implements BrokerService {
   }
 
   #proceed(claimed: MessageKey, claimant: Claimant, isNew: boolean): void {
-    try {
-      const stored = isNew ? undefined : this.#parts.find(claimed)
+    const epoch = this.#epoch
+    const fail = (error: unknown): void => {
+      claimant.onFailure(error)
+      this.release(claimed)
+    }
+    const read = (): StoredMessage | undefined => {
+      // Another leader may have stored the message while the lookup waited for the disk.
+      if (epoch !== this.#epoch) throw this.#parts.refusal()
+      return this.#parts.find(claimed)
+    }
+    const use = (stored: StoredMessage | undefined): void => {
       if (stored === undefined) {
         claimant.write()
         return
       }
       claimant.onStored(stored)
-    } catch (error) {
-      claimant.onFailure(error)
+      this.release(claimed)
     }
-    this.release(claimed)
+    try {
+      if (isNew) claimant.write()
+      else this.#parts.store.reads.load({ read, use, fail })
+    } catch (error) {
+      fail(error)
+    }
   }
 
   /** Call when the message has been written, or will not be. */
@@ -149,6 +164,7 @@ export class Deduplicator implements BrokerService {
   stop(): void {
     for (const lookup of this.#unsettled.splice(0)) lookup()
     this.#runLookupsUpTo(Number.POSITIVE_INFINITY)
+    this.#epoch += 1
   }
 
   /** Reloads the keys after the tables or queues were replaced. */

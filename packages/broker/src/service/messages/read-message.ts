@@ -12,6 +12,7 @@ import {
   type StoredMessage,
   SystemTopic,
 } from '@ringledger/protocol'
+import { rethrowIfPending } from '../../store/cache/reads.ts'
 import type { Needs } from '../context/context.ts'
 import { isLightTopic } from '../topics/light-topics.ts'
 
@@ -54,24 +55,6 @@ export function* messagesWithKey(
   }
 }
 
-/** Prefetches messages. An unreadable one is reported when it is actually read. */
-export function readAhead(
-  physicalOffsets: Float64Array,
-  sizesBytes: Int32Array,
-  count: number,
-  { store, log }: Needs<'log' | 'store'>,
-): void {
-  try {
-    store.reader.expect(physicalOffsets, sizesBytes, count)
-  } catch (error) {
-    log(
-      `batch read from physical offset ${physicalOffsets[0]} failed: ${String(error)}`,
-      'store.read_failed',
-      { position: physicalOffsets[0] },
-    )
-  }
-}
-
 /** Copies a message; returns false if it is missing. A disk error is logged and returns false. */
 export function readInto(
   physicalOffset: number,
@@ -83,6 +66,7 @@ export function readInto(
   try {
     return context.store.reader.read(physicalOffset, sizeBytes, target, targetOffset)
   } catch (error) {
+    rethrowIfPending(error)
     context.log(
       `reading the message at physical offset ${physicalOffset} failed: ${String(error)}`,
       'store.read_failed',

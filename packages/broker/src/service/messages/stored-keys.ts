@@ -7,6 +7,7 @@ import type { EventLog } from '@ringledger/base'
 import { SEEN_KEYS_LIMIT } from '@ringledger/hot-path'
 import { keyIndexHash, keyIndexKey, PropertyName, type StoredMessage } from '@ringledger/protocol'
 import { isDeduplicated } from '../../state/configs.ts'
+import { PENDING, type ReadWait } from '../../store/cache/reads.ts'
 import type { QueueView, StoreView } from '../context/store-view.ts'
 
 const MESSAGES_PER_STEP = 128
@@ -36,6 +37,7 @@ export class StoredKeys {
   readonly #endPosition: number
   /** All queues of such topics, with the offset from which dispatch adds the keys. */
   readonly #endOffsets = new Map<QueueView, number>()
+  readonly #wait: ReadWait
   #left: number
   #retryAtMs = 0
   #giveUpAtMs: number | undefined
@@ -45,6 +47,7 @@ export class StoredKeys {
     this.#parts = parts
     this.#left = maxKeys
     const { store } = parts
+    this.#wait = store.reads.newWait()
     this.#endPosition = store.dispatchedPosition
     for (const [topic, config] of store.state.topics) {
       if (!isDeduplicated(config)) continue
@@ -61,6 +64,7 @@ export class StoredKeys {
    * a leader has told it the commit position.
    */
   get nextMs(): number {
+    if (this.#wait.isWaiting) return Number.POSITIVE_INFINITY
     const isReadable = this.#parts.store.committedPosition >= this.#endPosition
     return isReadable || this.#queues.length === 0 ? this.#retryAtMs : Number.POSITIVE_INFINITY
   }
@@ -75,11 +79,31 @@ export class StoredKeys {
         this.#reportSkipped()
         return false
       }
-      if (!this.#read(next) && this.#awaitsRepair(nowMs)) return true
+      const step = this.#parts.store.reads.attempt(this.#wait, () => {
+        const before = { ...next }
+        return { isRead: this.#read(before), hasMore: goBack(before), before }
+      })
+      if (step === PENDING) {
+        this.#readBack(next)
+        return true
+      }
+      if (!step.isRead && this.#awaitsRepair(nowMs)) return true
       this.#left -= 1
-      if (!goBack(next)) this.#queues.splice(this.#queues.indexOf(next), 1)
+      Object.assign(next, step.before)
+      if (!step.hasMore) this.#queues.splice(this.#queues.indexOf(next), 1)
     }
     return true
+  }
+
+  /** Fetches the messages that come next, which are the earlier ones. */
+  #readBack({ queue, offset }: Unread): void {
+    const { reads, reader } = this.#parts.store
+    const from = Math.max(0, offset - MESSAGES_PER_STEP)
+    reads.prefetch(() =>
+      queue.read(from, offset - from, (_offset, physicalOffset, sizeBytes) =>
+        reader.readAhead(physicalOffset, sizeBytes),
+      ),
+    )
   }
 
   /** Newer keys count against the limit, or old keys would push them out of the tables. */

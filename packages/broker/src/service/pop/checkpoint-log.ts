@@ -60,6 +60,8 @@ type CheckpointLogContext = Needs<
 export class CheckpointLog {
   readonly quota: PopQuota
   readonly table: CheckpointTable
+  /** Leadership was lost. */
+  isClosed = false
   readonly #context: CheckpointLogContext
   readonly #queue: ReviveQueue
   readonly #order = new RecordOrder()
@@ -235,6 +237,7 @@ export class CheckpointLog {
 
   /** Fails all pending callbacks. */
   close(): void {
+    this.isClosed = true
     const marks = this.#marks
     this.#marks = new Map()
     for (const { waiting } of [...marks.values(), { waiting: this.#unconfirmed.splice(0) }]) {

@@ -17,15 +17,16 @@ import {
   PropertyName,
   ResponseCode,
 } from '@ringledger/protocol'
+import { PENDING } from '../../store/cache/reads.ts'
 import type { Needs } from '../context/context.ts'
 import type { Response } from '../context/request.ts'
 import type { QueueView } from '../context/store-view.ts'
 import { beginsAtFirst } from '../groups/initial-offsets.ts'
 import { type Subscription, tagSubscription } from '../groups/subscription.ts'
 import { ReadBuffers } from '../messages/read-buffers.ts'
-import { isOfQueue, readAhead, readInto } from '../messages/read-message.ts'
+import { isOfQueue, readInto } from '../messages/read-message.ts'
+import { findMessages } from '../pull/find-messages.ts'
 import { readsByPriority } from '../pull/priority-order.ts'
-import { runFiltered } from '../pull/pull-filter.ts'
 import { type PullLimits, PullScan } from '../pull/pull-scan.ts'
 import type { PoppedQueue } from './checkpoint.ts'
 import type { PopOffsetRecovery, ReadPosition } from './checkpoint-log.ts'
@@ -61,6 +62,14 @@ export interface PopScanResult {
   readonly restCount: number
   /** None was found in the part that was read, but there is more to read at once. */
   readonly hasUnread: boolean
+  /** Above 0: flow control has kept the pop from cold messages, and does so for this time. */
+  readonly delayMs: number
+}
+
+/** The random choices of one pop. They stay the same while it waits for the disk. */
+export interface ScanOrder {
+  readonly retryDice: number
+  readonly queueDice: number
 }
 
 /** A consumer group's next offset in each queue, and which queues are blocked for it. */
@@ -83,6 +92,10 @@ export class PopScan {
   #sizeBytes = 0
   #restCount = 0
   #hasUnread = false
+  #delayMs = 0
+  /** A pop that has messages does not wait for the disk to get more. */
+  #mayWait = true
+  #isCut = false
 
   constructor(context: PopScanContext, positions: ScanPositions) {
     this.#context = context
@@ -94,32 +107,46 @@ export class PopScan {
     for (const { buffer } of queues) this.#buffers.give(buffer)
   }
 
-  run(pop: PopRequest): PopScanResult {
+  drawOrder(): ScanOrder {
+    const { random } = this.#context
+    return { retryDice: random(), queueDice: random() }
+  }
+
+  /** Runs as an attempt. Without `mayWait` it never aborts, and takes only what is in memory. */
+  run(pop: PopRequest, { retryDice, queueDice }: ScanOrder, mayWait = true): PopScanResult {
+    this.#delayMs = 0
+    this.#mayWait = mayWait
+    this.#isCut = false
     this.#found = []
     this.#messageCount = 0
     this.#sizeBytes = 0
     this.#restCount = 0
     this.#hasUnread = false
-    const { topics, random, settings } = this.#context
+    const { topics, settings } = this.#context
     const byPriority = !pop.isOrdered && readsByPriority(pop, this.#context)
     const retryFirst = byPriority
       ? settings.popFromRetryProbabilityForPriority
       : settings.popFromRetryProbability
-    const isRetryFirst = random() * 100 < retryFirst
+    const isRetryFirst = retryDice * 100 < retryFirst
     const retryTopics = pop.isOrdered
       ? []
       : popRetryTopicsOf(pop.topic.topicName, pop.group).filter((name) => topics.get(name))
     if (isRetryFirst) for (const topic of retryTopics) this.#take(pop, topic, 0)
     if (pop.queueId >= 0) this.#take(pop, pop.topic.topicName, pop.queueId)
     else if (byPriority) this.#takeByPriority(pop)
-    else this.#takeAny(pop)
+    else this.#takeAny(pop, queueDice)
     if (!isRetryFirst) for (const topic of retryTopics) this.#take(pop, topic, 0)
-    return { queues: this.#found, restCount: this.#restCount, hasUnread: this.#hasUnread }
+    return {
+      queues: this.#found,
+      restCount: this.#restCount,
+      hasUnread: this.#hasUnread,
+      delayMs: this.#delayMs,
+    }
   }
 
-  #takeAny(pop: PopRequest): void {
+  #takeAny(pop: PopRequest, dice: number): void {
     const { topicName, readQueueNums } = pop.topic
-    const first = Math.floor(this.#context.random() * readQueueNums)
+    const first = Math.floor(dice * readQueueNums)
     for (let at = 0; at < readQueueNums; at++) {
       this.#take(pop, topicName, (first + at) % readQueueNums)
     }
@@ -141,15 +168,19 @@ export class PopScan {
     }
     if (this.#positions.isClosed?.(pop, queueId)) return
     let offset = this.#positions.next(topic, pop.group, queueId)
-    if (offset < 0) offset = this.#firstOffset(pop, queue)
+    const { reads } = this.#context.store
+    if (offset < 0) offset = reads.blocking('first offset', () => this.#firstOffset(pop, queue))
     if (offset === queue.maxOffset) return
     const limits = this.#limits(pop)
-    if (limits.maxMessages <= 0 || limits.maxBytes <= 0) {
+    if (this.#isCut || limits.maxMessages <= 0 || limits.maxBytes <= 0) {
       this.#restCount += Math.max(0, queue.maxOffset - offset)
       return
     }
-    const next = this.#read(pop, queue, offset, limits)
-    this.#restCount += Math.max(0, queue.maxOffset - next)
+    const read = (): number => this.#read(pop, queue, offset, limits)
+    const next = this.#mayWait && this.#found.length === 0 ? read() : reads.prefetch(read)
+    // Later queues may have a lower priority.
+    if (next === PENDING) this.#isCut = true
+    this.#restCount += Math.max(0, queue.maxOffset - (next === PENDING ? offset : next))
   }
 
   #limits({ maxMessages }: PopRequest): PullLimits {
@@ -185,10 +216,11 @@ export class PopScan {
     const subscription = isRetry ? this.#everything : pop.subscription
     let queueOffset = from
     for (let start = 0; start < MAX_STARTS; start++) {
-      if (subscription.filter === undefined) scan.run(queue, queueOffset, subscription, limits)
-      else {
-        const pull = { topic, queueId, queueOffset }
-        runFiltered(scan, queue, { pull, subscription }, limits, this.#context)
+      const pull = { group: pop.group, topic, queueId, queueOffset }
+      const delayMs = findMessages(scan, queue, { pull, subscription }, limits, this.#context)
+      if (delayMs > 0) {
+        this.#delayMs = delayMs
+        return from
       }
       if (scan.code !== ResponseCode.PULL_OFFSET_MOVED) break
       queueOffset = scan.nextBeginOffset
@@ -216,7 +248,6 @@ export class PopScan {
     const buffer = this.#buffers.take(capacityBytes)
     let sizeBytes = 0
     let nextOffset = scan.nextBeginOffset
-    readAhead(scan.physicalOffsets, scan.sizesBytes, scan.count, this.#context)
     for (let at = 0; at < scan.count; at++) {
       const physicalOffset = scan.physicalOffsets[at] as number
       const queueOffset = scan.queueOffsets[at] as number
@@ -540,4 +571,9 @@ function headExt(
     reviveQid: String(reviveQueueId),
     restNum: String(restCount),
   }
+}
+
+/** The remark for a pop that flow control has kept from its messages. */
+export function flowControlRemark(group: string): string {
+  return `consumer group ${group} has reached its threshold for reads of cold data`
 }

@@ -10,6 +10,7 @@ import { extBool, extInt, RequestCode, ResponseCode, requireExt } from '@ringled
 import type { MetricSamples } from '../../metrics/samples.ts'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import type { StateRecord } from '../../state/records.ts'
+import { afterReads } from '../context/after-reads.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext, Handler, Needs } from '../context/context.ts'
 import { failureResponse, respondLater } from '../context/failures.ts'
@@ -46,6 +47,7 @@ import {
 import {
   type DeliveredQueue,
   emptyResponse,
+  flowControlRemark,
   type OnPopped,
   PopPositions,
   PopResponses,
@@ -59,7 +61,7 @@ import type { OnWritten } from './revive-queue.ts'
 
 /** All checkpoints are in queue 0 of the revive topic. */
 const REVIVE_QUEUE_ID = 0
-const NOTHING: PopScanResult = { queues: [], restCount: 0, hasUnread: false }
+const NOTHING: PopScanResult = { queues: [], restCount: 0, hasUnread: false, delayMs: 0 }
 
 interface LeaderState {
   readonly log: CheckpointLog
@@ -130,8 +132,10 @@ export class PopService implements BrokerService {
     const hasRead = log.duty(nowMs)
     if (!log.isRead) return hasRead
     if (!wasRead) {
-      positions.restore(log.recovery)
-      ordered.restore(log.recovery.takeOrdered())
+      this.#context.store.reads.blocking('failover', () => {
+        positions.restore(log.recovery)
+        ordered.restore(log.recovery.takeOrdered())
+      })
     }
     ordered.duty(nowMs)
     waiting.proceed()
@@ -363,14 +367,26 @@ export class PopDelivery {
 
   /** Responds immediately or after a long poll. */
   pop(pop: Pop, ticket: Ticket): void {
-    const { connections } = this.#context
-    if (ticket.oneWay || !connections.has(ticket.connectionId)) return
-    const isFull = this.#log.quota.isFull(pop.group)
-    // Ordered messages that are popped again need no further checkpoint.
-    const found = isFull && !pop.isOrdered ? NOTHING : this.#scanOf(pop).run(pop)
-    if (found.queues.length > 0) this.#deliver(pop, ticket, found)
-    else if (isFull) this.#reject(pop, ticket)
-    else this.#wait(pop, ticket, found)
+    if (ticket.oneWay) return
+    const { connections, popLongPolls, topics } = this.#context
+    const { topicName } = pop.topic
+    const scan = this.#scanOf(pop)
+    const order = scan.drawOrder()
+    const read = (): PopScanResult | undefined => {
+      if (!connections.has(ticket.connectionId)) return undefined
+      if (this.#log.isClosed) throw appendFailure('NOT_LEADER')
+      if (topics.get(topicName) === undefined) throw appendFailure('CLOSED')
+      // Ordered messages that are popped again need no further checkpoint.
+      return this.#log.quota.isFull(pop.group) && !pop.isOrdered ? NOTHING : scan.run(pop, order)
+    }
+    afterReads(this.#context, ticket, read, (found) => {
+      // The message that woke this pop is still there for others.
+      if (found === undefined) popLongPolls.wakeOne(topicName, pop.group, pop.queueId)
+      else if (found.queues.length > 0) this.#deliver(pop, ticket, found)
+      else if (!this.#log.quota.isFull(pop.group)) this.#wait(pop, ticket, found)
+      else this.#reject(pop, ticket, this.#log.quota.reject(pop.group))
+      return undefined
+    })
   }
 
   #scanOf({ isOrdered }: PopRequest): PopScan {
@@ -378,20 +394,23 @@ export class PopDelivery {
   }
 
   /** Clients back off after this code. An empty response would claim that there is no message. */
-  #reject(pop: PopRequest, ticket: Ticket): void {
+  #reject(pop: PopRequest, ticket: Ticket, remark: string): void {
     const { answer, clock } = this.#context
     const head = { popTimeMs: clock.wallMs(), reviveQueueId: reviveQueueOf(pop), restCount: 0 }
-    const remark = this.#log.quota.reject(pop.group)
     answer(ticket, { ...emptyResponse(pop, head, ResponseCode.POLLING_FULL), remark })
   }
 
-  #wait(pop: Pop, ticket: Ticket, { restCount, hasUnread }: PopScanResult): void {
+  #wait(pop: Pop, ticket: Ticket, { restCount, hasUnread, delayMs }: PopScanResult): void {
     const { held, popLongPolls, clock } = this.#context
     const isOver = clock.monotonicMs() >= pop.deadlineMs || held.isDraining
-    const isWaiting = !isOver && this.#hold(pop, ticket)
+    const isWaiting = !isOver && this.#hold(pop, ticket, delayMs)
     if (isWaiting) {
       // The rest is read in the next round, after other requests.
       if (hasUnread) popLongPolls.wakeOne(pop.topic.topicName, pop.group, pop.queueId)
+      return
+    }
+    if (delayMs > 0) {
+      this.#reject(pop, ticket, flowControlRemark(pop.group))
       return
     }
     const code = isOver ? ResponseCode.POLLING_TIMEOUT : ResponseCode.POLLING_FULL
@@ -399,8 +418,10 @@ export class PopDelivery {
     this.#context.answer(ticket, emptyResponse(pop, head, code))
   }
 
-  #hold(pop: Pop, ticket: Ticket): boolean {
-    return startLongPoll(this.#context, pop, ticket, () => this.#resume(pop, ticket))
+  #hold(pop: Pop, ticket: Ticket, delayMs: number): boolean {
+    const deadlineMs = Math.min(pop.deadlineMs, this.#context.clock.monotonicMs() + delayMs)
+    const poll = delayMs > 0 ? { ...pop, deadlineMs } : pop
+    return startLongPoll(this.#context, poll, ticket, () => this.#resume(pop, ticket))
   }
 
   #resume(suspended: Pop, ticket: Ticket): void {
@@ -521,7 +542,7 @@ export class PeekHandler {
   peek({ ext, ticket }: BrokerRequest): void {
     const { name, group, queueId } = this.#queueOf(ext)
     const topic = checkTopic(name, queueId, this.#context)
-    const found = this.#scan.run({
+    const wanted = {
       group,
       topic,
       queueId,
@@ -532,17 +553,24 @@ export class PeekHandler {
       fromFirst: true,
       isOrdered: false,
       attemptId: undefined,
-    })
-    const head = { popTime: '0', invisibleTime: '0', reviveQid: '0' }
-    const answer = { ext: { ...head, restNum: String(found.restCount) } }
-    const body = Buffer.concat(found.queues.map(({ bytes }) => bytes))
-    this.#scan.release(found.queues)
-    this.#context.answer(
-      ticket,
-      body.length > 0
-        ? { ...answer, code: ResponseCode.SUCCESS, remark: 'FOUND', body }
-        : { ...answer, code: ResponseCode.PULL_NOT_FOUND, remark: 'NO_MESSAGE_IN_QUEUE' },
-    )
+    }
+    const order = this.#scan.drawOrder()
+    const read = (): Response => this.#peeked(group, this.#scan.run(wanted, order))
+    this.#respond(ticket, read)
+  }
+
+  #respond(ticket: Ticket, read: () => Response): void {
+    const response = afterReads(this.#context, ticket, read, (found) => found)
+    if (response !== undefined) this.#context.answer(ticket, response)
+  }
+
+  #peeked(group: string, { queues, restCount, delayMs }: PopScanResult): Response {
+    const ext = { popTime: '0', invisibleTime: '0', reviveQid: '0', restNum: String(restCount) }
+    const body = Buffer.concat(queues.map(({ bytes }) => bytes))
+    this.#scan.release(queues)
+    if (body.length > 0) return { ext, code: ResponseCode.SUCCESS, remark: 'FOUND', body }
+    if (delayMs > 0) return { code: ResponseCode.SYSTEM_BUSY, remark: flowControlRemark(group) }
+    return { ext, code: ResponseCode.PULL_NOT_FOUND, remark: 'NO_MESSAGE_IN_QUEUE' }
   }
 
   countWaiting({ ext, ticket }: BrokerRequest): void {

@@ -22,7 +22,6 @@ import { defaultTopicConfig } from '../../state/configs.ts'
 import { CorruptLogError } from '../../store/log/log-files.ts'
 import type { Needs } from '../context/context.ts'
 import type { OnChange } from '../context/state-changes.ts'
-import { readAhead } from '../messages/read-message.ts'
 import { StatName } from '../stats/stats.ts'
 import { bitAt, type Checkpoint, MAX_MESSAGES_PER_POP } from './checkpoint.ts'
 import type { CheckpointLog } from './checkpoint-log.ts'
@@ -32,6 +31,8 @@ const MAX_IN_FLIGHT = 1_024
 /** Leaves log memory for producers. */
 const MAX_IN_FLIGHT_BYTES = 4 * 1024 * 1024
 const MAX_PER_DUTY = 256
+/** Checkpoints that wait for the disk. */
+const MAX_LOADING = 32
 /** Pause after a message that could not be read or written. */
 const RETRY_MS = 500
 const NOBODY_WAITS = (): void => {}
@@ -54,6 +55,7 @@ export class Redelivery {
   readonly #copies: RedeliveryCopies
   #inFlight = 0
   #inFlightBytes = 0
+  #loading = 0
 
   constructor(context: RedeliveryContext, log: CheckpointLog) {
     this.#context = context
@@ -63,7 +65,7 @@ export class Redelivery {
 
   /** The number of messages being written to retry topics. */
   get inFlight(): number {
-    return this.#inFlight
+    return this.#inFlight + this.#loading
   }
 
   duty(nowMs: number): boolean {
@@ -83,6 +85,7 @@ export class Redelivery {
   }
 
   get #hasCapacity(): boolean {
+    if (this.#loading >= MAX_LOADING) return false
     return this.#inFlight < MAX_IN_FLIGHT && this.#inFlightBytes < MAX_IN_FLIGHT_BYTES
   }
 
@@ -98,13 +101,25 @@ export class Redelivery {
       })
       return
     }
+    const log = this.#log
+    this.#loading += 1
+    this.#context.store.reads.load({
+      read: () => this.#copies.begin(checkpoint, retryTopic, log.firstRecordPosition(checkpoint)),
+      use: () => {
+        this.#loading -= 1
+        if (!log.isClosed) this.#writeCopies(checkpoint, retryTopic)
+      },
+      isUrgent: true,
+    })
+  }
+
+  #writeCopies(checkpoint: Checkpoint, retryTopic: string): void {
     let waiting = 1
     const onDone = (): void => {
       waiting -= 1
       if (waiting === 0 && !checkpoint.isDone) this.#log.table.add(checkpoint)
     }
     const copies = this.#copies
-    copies.begin(checkpoint, retryTopic, this.#log.firstRecordPosition(checkpoint))
     for (let bytes = copies.next(); bytes !== undefined; bytes = copies.next()) {
       waiting += 1
       this.#write(checkpoint, retryTopic, bytes, copies.copiedMask, onDone)
@@ -221,7 +236,8 @@ export class RedeliveryCopies {
     this.#queue = checkpoint.queue
     const repaired = this.#find(checkpoint, recordPosition).filter((at) => this.#repairUnit(at))
     if (repaired.length > 0) this.#find(checkpoint, recordPosition)
-    readAhead(this.#physicalOffsets, this.#sizesBytes, this.#count, this.#context)
+    const ranges = { physicalOffsets: this.#physicalOffsets, sizesBytes: this.#sizesBytes }
+    this.#context.store.reader.require({ ...ranges, count: this.#count })
   }
 
   /**

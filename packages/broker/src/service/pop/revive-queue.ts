@@ -7,12 +7,13 @@
  * Checkpoints use RocketMQ's format with a few extra fields. Acknowledgements use a batched format
  * that RocketMQ skips, so after a rollback its brokers redeliver a message rather than lose it.
  */
-import { MAX_FRAME_BYTES, PropertyName, type StoredMessage } from '@ringledger/protocol'
+import { PropertyName, type StoredMessage } from '@ringledger/protocol'
 import type { AppendResult } from '../../shared/core-port-api.ts'
+import { PENDING, type ReadWait, rethrowIfPending } from '../../store/cache/reads.ts'
 import { orWhenCorrupt } from '../../store/log/log-files.ts'
 import type { Needs } from '../context/context.ts'
 import { encodeStored } from '../messages/put-message.ts'
-import { readInto } from '../messages/read-message.ts'
+import { type Missing, readQueued } from '../messages/waiting-message.ts'
 import {
   type FormerReceipt,
   MAX_MESSAGES_PER_POP,
@@ -43,6 +44,7 @@ export class ReviveQueue {
   readonly #context: ReviveQueueContext
   readonly #topic: string
   readonly #queueId: number
+  readonly #wait: ReadWait
   #readTo: number
   readonly #readEnd: number
   #end: number
@@ -54,6 +56,7 @@ export class ReviveQueue {
     this.#context = context
     this.#topic = reviveTopicOf(context)
     this.#queueId = queueId
+    this.#wait = context.store.reads.newWait()
     // RocketMQ's brokers store the last consumed offset, not the next one.
     const next = state.offset(this.#topic, GROUP, queueId) + 1
     this.#readTo = Math.max(next, queues.minOffset(this.#topic, queueId))
@@ -78,39 +81,41 @@ export class ReviveQueue {
 
   /** Monotonic time at which `readMore` can continue. */
   get nextReadMs(): number {
-    return this.#readAtMs
+    return this.#wait.isWaiting ? Number.POSITIVE_INFINITY : this.#readAtMs
   }
 
   /** Reads up to `limit` records of earlier leaders. False: the next one cannot be read now. */
   readMore(limit: number, visit: (recordOffset: number, bytes: Buffer) => void): boolean {
     if (this.#context.clock.monotonicMs() < this.#readAtMs) return false
-    const queue = this.#context.store.queues.find(this.#topic, this.#queueId)
     const start = this.#readTo
-    const count = Math.min(limit, this.#readEnd - start)
-    this.#readTo = start + count
-    let failedOffset = -1
-    queue?.read(start, count, (offset, physicalOffset, sizeBytes) => {
-      // A corrupt unit may name any size.
-      const bytes = Buffer.allocUnsafe(
-        sizeBytes > 0 && sizeBytes <= MAX_FRAME_BYTES ? sizeBytes : 0,
-      )
-      if (readInto(physicalOffset, sizeBytes, bytes, 0, this.#context)) visit(offset, bytes)
-      else if (this.#isAwaited(offset, physicalOffset)) {
-        this.#readTo = failedOffset = offset
-        return false
-      }
-      return true
-    })
-    if (failedOffset >= 0) this.#context.store.repairUnit(this.#topic, this.#queueId, failedOffset)
+    const end = Math.min(start + limit, this.#readEnd)
+    for (; this.#readTo < end; this.#readTo++) {
+      const bytes = this.#context.store.reads.attempt(this.#wait, () => this.#read(this.#readTo))
+      if (bytes === PENDING || (bytes === 'unreadable' && this.#isAwaited(this.#readTo))) break
+      if (typeof bytes !== 'string') visit(this.#readTo, bytes)
+    }
     return this.#readTo > start
+  }
+
+  /** A disk error counts as corruption, or one bad sector would keep a single replica down. */
+  #read(queueOffset: number): Buffer | Missing {
+    const topic = this.#topic
+    const queueId = this.#queueId
+    try {
+      return readQueued(this.#context, topic, queueId, queueOffset)
+    } catch (error) {
+      rethrowIfPending(error)
+      const line = `reading record ${queueOffset} of ${topic} failed: ${String(error)}`
+      this.#context.log(line, 'store.read_failed', { topic, queueId, queueOffset })
+      return 'unreadable'
+    }
   }
 
   /**
    * Whether to wait for the record's repair. Skipping it would lose the messages that it covers.
    */
-  #isAwaited(offset: number, physicalOffset: number): boolean {
-    const { clock, log, store } = this.#context
-    if (physicalOffset < store.logFirstPosition) return false
+  #isAwaited(offset: number): boolean {
+    const { clock, log } = this.#context
     const nowMs = clock.monotonicMs()
     if (this.#unreadable?.offset !== offset) this.#unreadable = { offset, sinceMs: nowMs }
     if (nowMs - this.#unreadable.sinceMs >= REPAIR_MS) {

@@ -13,8 +13,10 @@ import {
   type StoredMessage,
 } from '@ringledger/protocol'
 import { retentionMs } from '../../state/configs.ts'
+import { orWhenPending } from '../../store/cache/reads.ts'
+import { afterReads } from '../context/after-reads.ts'
 import type { Handler, Needs } from '../context/context.ts'
-import { RequestError, type Response } from '../context/request.ts'
+import { type BrokerRequest, RequestError, type Response } from '../context/request.ts'
 import { readStoredMessage } from '../messages/read-message.ts'
 import { findByTag } from './tag-query.ts'
 
@@ -37,12 +39,13 @@ export const handleViewMessage: Handler<'store' | 'clock'> = (request, context) 
   return { code: ResponseCode.SUCCESS, body }
 }
 
-export const handleQueryMessage: Handler<'store' | 'topics' | 'duplicateQueries' | 'clock'> = (
-  request,
-  context,
-) => {
-  const { ext } = request
+export const handleQueryMessage: Handler = (request, context) => {
   if (context.duplicateQueries.isRepeated(request)) return NOT_FOUND
+  const read = (): Response => query(request.ext, context)
+  return afterReads(context, request.ticket, read, (response) => response)
+}
+
+function query(ext: BrokerRequest['ext'], context: Needs<'store' | 'topics' | 'clock'>): Response {
   const topic = requireExt(ext, 'topic')
   const key = requireExt(ext, 'key')
   const byUniqueKey = extBool(ext, '_UNIQUE_KEY_QUERY', false)
@@ -80,7 +83,7 @@ function readMatching(
   const found: Buffer[] = []
   let totalBytes = 0
   for (const offset of offsets) {
-    const bytes = readStoredMessage(context, offset)
+    const bytes = orWhenPending(undefined, () => readStoredMessage(context, offset))
     if (bytes === undefined) continue
     const message = decodeMessage(bytes, 0)
     if (!matches(message) || isExpired(message, context)) continue

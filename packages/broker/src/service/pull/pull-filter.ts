@@ -10,22 +10,19 @@ import type { QueueView } from '../context/store-view.ts'
 import type { Expression } from '../filters/expression.ts'
 import { type MessageFilter, passesFilter } from '../filters/message-filter.ts'
 import type { Subscription } from '../groups/subscription.ts'
-import { isOfQueue, readAhead, readInto } from '../messages/read-message.ts'
+import { isOfQueue, readInto } from '../messages/read-message.ts'
 import type { PullRequest } from './pull-request.ts'
 import { type PullLimits, PullScan } from './pull-scan.ts'
 
 /** A pull stops after the step that reaches this number of scanned messages, */
 const MAX_MESSAGES = 4_096
-/** or this duration, for example on a slow disk. */
+/** or this duration, or before a step whose messages are not in memory. */
 const MAX_SCAN_MS = 4
 /** Size of the first step. Later steps grow up to fourfold while they stay fast. */
 const FIRST_STEP_MESSAGES = 32
 const STEP_GROWTH = 4
 const QUICK_STEP_MS = 1
 const STEP_BYTES = 512 * 1024
-const LOG_PART_BYTES = 1024 * 1024
-/** A pull that has scanned fewer messages continues into the next part of the log. */
-const MIN_MESSAGES = 256
 
 /** Larger messages get a buffer of their own. */
 const usualMessage = Buffer.allocUnsafeSlow(64 * 1024)
@@ -37,36 +34,40 @@ type ReadQueue = Pick<PullRequest, 'topic' | 'queueId' | 'queueOffset'>
 /** The messages of one step. */
 const step = new PullScan()
 
+/** Returns the bytes of the cold messages that it has scanned. */
 export function runFiltered(
   scan: PullScan,
   queue: QueueView | undefined,
   { pull, subscription }: { readonly pull: ReadQueue; readonly subscription: Subscription },
   limits: PullLimits,
   context: Reading,
-): void {
+): number {
   const { filter } = subscription
+  const { reader } = context.store
   if (filter?.condition === undefined) {
     scan.run(queue, pull.queueOffset, subscription, limits)
-    return
+    return reader.require(scan)
   }
   scan.clear(queue)
   const { topic, queueId } = pull
   const { program } = filter
-  const isPrepared =
-    program !== undefined && context.store.reader.prepareFilter({ program, topic, queueId })
+  const isPrepared = program !== undefined && reader.prepareFilter({ program, topic, queueId })
   const sizer = new StepSizer(context.clock.monotonicMs(), limits)
   let next = pull.queueOffset
+  let coldBytes = 0
   do {
     step.run(queue, next, subscription, sizer.stepLimits)
     if (step.code !== ResponseCode.SUCCESS) {
       if (sizer.scannedCount === 0) {
         scan.corruptOffset = step.corruptOffset
         scan.end(step.code, step.remark, step.nextBeginOffset)
-        return
+        return 0
       }
       next = Math.max(next, step.nextBeginOffset)
       break
     }
+    if (sizer.scannedCount > 0 && !reader.has(step)) break
+    coldBytes += reader.require(step)
     const endedAt = keepPassing(scan, filter, isPrepared, pull, limits, context)
     if (endedAt < step.count) {
       next = step.queueOffsets[endedAt] as number
@@ -76,6 +77,7 @@ export function runFiltered(
   } while (sizer.shouldContinue(scan, context))
   if (scan.count > 0) scan.end(ResponseCode.SUCCESS, 'FOUND', next)
   else scan.end(ResponseCode.PULL_RETRY_IMMEDIATELY, 'NO_MATCHED_MESSAGE', next)
+  return coldBytes
 }
 
 /** Decides whether another step follows, and how much of the queue it scans. */
@@ -83,7 +85,6 @@ class StepSizer {
   readonly stepLimits = {
     maxMessages: FIRST_STEP_MESSAGES,
     maxBytes: STEP_BYTES,
-    logPartBytes: LOG_PART_BYTES,
   }
   scannedCount = 0
   readonly #startMs: number
@@ -97,7 +98,7 @@ class StepSizer {
   }
 
   /** Call after each step, with the matches so far. */
-  shouldContinue({ unitCount }: PullScan, { clock, store }: Reading): boolean {
+  shouldContinue({ unitCount }: PullScan, { clock }: Reading): boolean {
     const nowMs = clock.monotonicMs()
     this.scannedCount += step.count
     if (nowMs - this.#stepMs < QUICK_STEP_MS) {
@@ -107,14 +108,7 @@ class StepSizer {
       this.stepLimits.maxMessages = Math.max(FIRST_STEP_MESSAGES, Math.min(likelyEnd, longest))
     }
     this.#stepMs = nowMs
-    if (this.scannedCount >= MAX_MESSAGES || nowMs - this.#startMs >= MAX_SCAN_MS) return false
-    // Parts of the log that other pulls read recently are cached, which lets lagging queues catch
-    // up.
-    return (
-      this.scannedCount < MIN_MESSAGES ||
-      step.nextPartAt < 0 ||
-      store.reader.isNear(step.nextPartAt)
-    )
+    return this.scannedCount < MAX_MESSAGES && nowMs - this.#startMs < MAX_SCAN_MS
   }
 }
 
@@ -128,7 +122,6 @@ function keepPassing(
   context: Reading,
 ): number {
   const { reader } = context.store
-  readAhead(step.physicalOffsets, step.sizesBytes, step.count, context)
   const isFiltered = isPrepared && reader.filter(step)
   for (let at = 0; at < step.count; at++) {
     if (scan.unitCount >= limits.maxMessages) return at

@@ -21,11 +21,6 @@ const MAX_MESSAGES = 1_024
 export interface PullLimits {
   readonly maxMessages: number
   readonly maxBytes: number
-  /**
-   * Stops the scan at a log boundary of this size, so that consumers of several queues find
-   * neighbouring messages in the cache. Absent: no such boundary.
-   */
-  readonly logPartBytes?: number
 }
 
 export class PullScan {
@@ -47,16 +42,11 @@ export class PullScan {
   maxOffset = 0
   /** Queue offset of the corrupt unit at which the scan stopped, or -1. */
   corruptOffset = -1
-  /** Physical offset of the message before which the scan stopped at a log boundary, or -1. */
-  nextPartAt = -1
 
   readonly #unit: ConsumeQueueUnit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
   #subscription: Subscription | undefined
   #maxMessages = 0
   #maxBytes = 0
-  #logPartBytes = Number.POSITIVE_INFINITY
-  /** Where the part of the first message ends. */
-  #partEnd = Number.POSITIVE_INFINITY
   /** Queue offset at which the scan stopped early, or -1. */
   #endedAt = -1
   /** The message seen last, and whether it passed. */
@@ -111,9 +101,6 @@ export class PullScan {
     this.#subscription = subscription
     this.#maxMessages = Math.max(1, Math.min(limits.maxMessages, MAX_MESSAGES))
     this.#maxBytes = limits.maxBytes
-    this.#logPartBytes = limits.logPartBytes ?? Number.POSITIVE_INFINITY
-    this.#partEnd = Number.POSITIVE_INFINITY
-    this.nextPartAt = -1
     this.#endedAt = -1
     this.#lastOffset = -1
     // One more than wanted: the last message may be a batch, whose end must be seen.
@@ -183,12 +170,7 @@ export class PullScan {
     this.#lastBytes = sizeBytes
     this.#lastPassed = false
     if (!passesTags(this.#subscription as Subscription, tagsCode)) return true
-    if (this.count === 0) {
-      this.#partEnd = (Math.floor(physicalOffset / this.#logPartBytes) + 1) * this.#logPartBytes
-    }
-    if (physicalOffset >= this.#partEnd) this.nextPartAt = physicalOffset
-    const isFull = this.totalBytes + sizeBytes > this.#maxBytes || this.nextPartAt >= 0
-    if (this.count > 0 && isFull) {
+    if (this.count > 0 && this.totalBytes + sizeBytes > this.#maxBytes) {
       this.#endedAt = queueOffset
       return false
     }

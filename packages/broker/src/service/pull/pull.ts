@@ -8,15 +8,16 @@ import { PullSysFlag, ResponseCode } from '@ringledger/protocol'
 import { isAlone } from '../../settings/node-settings.ts'
 import { BodyResponse } from '../../shared/response-frames.ts'
 import type { TopicConfig } from '../../state/configs.ts'
+import { afterReads } from '../context/after-reads.ts'
 import type { BrokerContext, Handler, Needs } from '../context/context.ts'
 import { failureResponse, respondLater } from '../context/failures.ts'
 import { type BrokerRequest, RequestError, type Response, type Ticket } from '../context/request.ts'
 import { type Subscription, tagSubscription } from '../groups/subscription.ts'
-import { isBatchOf, isOfQueue, readAhead, readInto } from '../messages/read-message.ts'
+import { isBatchOf, isOfQueue, readInto } from '../messages/read-message.ts'
 import { StatName, WHOLE_BROKER } from '../stats/stats.ts'
 import { topicToRead } from '../topics/light-topics.ts'
+import { findMessages } from './find-messages.ts'
 import { readsByPriority } from './priority-order.ts'
-import { runFiltered } from './pull-filter.ts'
 import {
   type CheckedPull,
   checkPull,
@@ -44,6 +45,9 @@ const MAX_SUSPEND_MS = 120_000
 
 /** Interval at which a pull that waits for higher priorities is checked again. */
 const PRIORITY_RECHECK_MS = 20
+
+/** Flow control delays a pull for at most this time. Then the client is told to pull again. */
+const MAX_FLOW_CONTROL_MS = 1_000
 
 /** Whether a pull that finds no message may wait for one, may not, or has waited already. */
 type Waiting = 'allowed' | 'not allowed' | 'over'
@@ -171,19 +175,73 @@ function commitOffset(
 
 const scan = new PullScan()
 
+/** `resumedUntilMs`: the deadline of a long poll that a message has woken. */
 function servePull(
   checked: CheckedPull,
   ticket: Ticket,
   context: BrokerContext,
   waiting: Waiting,
+  resumedUntilMs = 0,
+  mayDelay = true,
+): Response | undefined {
+  const { pull } = checked
+  const startMs = context.clock.monotonicMs()
+  const read = (): number => {
+    // It may have been deleted while the pull waited.
+    if (topicToRead(context, pull.topic) === undefined) throw topicMissing(pull.topic)
+    const queue = context.store.queues.find(pull.topic, pull.queueId)
+    return findMessages(scan, queue, checked, limitsOf(checked, context), context)
+  }
+  return afterReads(context, ticket, read, (delayMs) => {
+    if (delayMs > 0) return delayPull(checked, ticket, context, waiting, mayDelay ? delayMs : 0)
+    const response = respondToScan(checked, ticket, context, waiting, startMs)
+    const isSuspended = response && keepsWaiting(checked, response, ticket, context, resumedUntilMs)
+    return isSuspended ? undefined : response
+  })
+}
+
+/** The consumer group has read more cold data than it may. `delayMs` is 0 after one delay. */
+function delayPull(
+  checked: CheckedPull,
+  ticket: Ticket,
+  context: BrokerContext,
+  waiting: Waiting,
+  delayMs: number,
 ): Response | undefined {
   const { pull, subscription } = checked
-  const startMs = context.clock.monotonicMs()
+  const { held, clock, store } = context
+  if (held.isDraining) return redirectWhenDraining(checked, context)
+  const remark = 'COLD_READ_FLOW_CONTROL'
+  if (delayMs === 0) {
+    const code = ResponseCode.PULL_RETRY_IMMEDIATELY
+    return pullResponse(context, checked, code, remark, pull.queueOffset)
+  }
+  const isSuspended = held.hold({
+    ticket,
+    queue: store.queues.obtain(pull.topic, pull.queueId),
+    // No message ends this wait.
+    queueOffset: Number.POSITIVE_INFINITY,
+    subscription,
+    deadlineMs: clock.monotonicMs() + Math.min(delayMs, MAX_FLOW_CONTROL_MS),
+    heapIndex: -1,
+    resume: () =>
+      respondLater(context, ticket, () => {
+        const response = servePull(checked, ticket, context, waiting, 0, false)
+        if (response !== undefined) context.answer(ticket, response)
+      }),
+  })
+  return isSuspended ? undefined : { code: ResponseCode.SYSTEM_BUSY, remark }
+}
+
+function respondToScan(
+  checked: CheckedPull,
+  ticket: Ticket,
+  context: BrokerContext,
+  waiting: Waiting,
+  startMs: number,
+): Response | undefined {
+  const { pull } = checked
   const resetTo = context.offsets.takeReset(pull.topic, pull.group, pull.queueId)
-  const queue = context.store.queues.find(pull.topic, pull.queueId)
-  const limits = limitsOf(checked, context)
-  if (subscription.filter === undefined) scan.run(queue, pull.queueOffset, subscription, limits)
-  else runFiltered(scan, queue, checked, limits, context)
   if (resetTo !== undefined) {
     return pullResponse(context, checked, ResponseCode.PULL_OFFSET_MOVED, 'OFFSET_RESET', resetTo)
   }
@@ -255,9 +313,7 @@ function resumePull(
     const topic = topicToRead(context, suspended.pull.topic)
     if (topic === undefined) throw topicMissing(suspended.pull.topic)
     const checked = { ...suspended, topic, subscription: currentSubscription(suspended, context) }
-    response = servePull(checked, ticket, context, 'over')
-    if (response !== undefined && keepsWaiting(checked, response, ticket, context, deadlineMs))
-      return
+    response = servePull(checked, ticket, context, 'over', deadlineMs)
   } catch (error) {
     response = failureResponse(context, error)
   }
@@ -289,7 +345,6 @@ function sendFound(checked: CheckedPull, ticket: Ticket, context: BrokerContext)
   const { pull } = checked
   const announced = pullResponse(context, checked, scan.code, scan.remark, scan.nextBeginOffset)
   if (ticket.oneWay) return
-  readAhead(scan.physicalOffsets, scan.sizesBytes, scan.count, context)
   // From here on a response must be sent.
   const response = new BodyResponse(context.port, ticket, announced, scan.totalBytes)
   context.requestTimes.answered(ticket, scan.code)

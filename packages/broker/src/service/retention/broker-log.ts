@@ -2,18 +2,22 @@
  * Opens the log files that the broker thread reads and deletes: a Raft log, optionally above a
  * plain log, or a plain log alone.
  */
+
+import { join } from 'node:path'
 import { type Disk, damageReporter, LogFileReader, NodeDisk } from '@ringledger/io/readers'
 import { JoinedLog, PlainLogReader } from '@ringledger/plain-log/readers'
+import { fileNameOfOffset } from '@ringledger/protocol'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { ledgerSettingsOf } from '../../settings/ledger-settings.ts'
 import { isPlain } from '../../settings/node-settings.ts'
 import type { CorePort } from '../../shared/core-port-api.ts'
 import type { BrokerWorkerData } from '../../shared/wiring.ts'
-import type { LogFiles } from '../../store/log/log-files.ts'
+import type { LocateLog, LogFiles } from '../../store/log/log-files.ts'
 import { LogFileSegments, type LogSegments, PlainLogSegments } from './log-segments.ts'
 
 export interface BrokerLogFiles {
   readonly files: LogFiles
+  readonly locate: LocateLog
   readonly firstPosition: number
   readonly segments: LogSegments
   /** The directory for new log files. */
@@ -41,6 +45,12 @@ export function openBrokerLog(
   const segmentBytes = settings.mappedFileSizeCommitLog
   return {
     files: plain === undefined ? raftFiles : new JoinedLog(plain, raftFiles),
+    locate: (at) => {
+      if (plain !== undefined && at < plain.raftFirstPosition) return plain.fileAt(at)
+      const position = at - (at % segmentBytes)
+      const path = join(directory, fileNameOfOffset(position))
+      return { path, position, sizeBytes: segmentBytes }
+    },
     firstPosition: plain?.firstPosition ?? logFirstPosition,
     segments: new LogFileSegments({ disk, directory, segmentBytes, plain, port }),
     directory,
@@ -55,6 +65,7 @@ function openPlainLog(data: BrokerWorkerData, arena: LogArena, disk: Disk): Brok
   const plain = PlainLogReader.growing({ directories, endPosition })
   return {
     files: new JoinedLog(plain),
+    locate: (position) => plain.fileAt(position),
     firstPosition: logFirstPosition,
     segments: new PlainLogSegments(plain, disk),
     directory: directories.split(',')[0] as string,

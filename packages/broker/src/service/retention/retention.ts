@@ -92,7 +92,12 @@ export class Retention implements BrokerService {
   }
 
   duty(nowMs: number): boolean {
-    if (this.#ends.length > 0) return nowMs >= this.#nextEndMs && this.#deleteNext(nowMs)
+    if (nowMs < this.nextMs) return false
+    return this.#parts.store.reads.blocking('retention', () => this.#work(nowMs))
+  }
+
+  #work(nowMs: number): boolean {
+    if (this.#ends.length > 0) return this.#deleteNext(nowMs)
     if (nowMs < this.#nextRoundMs) return this.#cleaner.duty(nowMs)
     this.#nextRoundMs = nowMs + this.#parts.settings.cleanResourceInterval
     this.#beginRound()

@@ -5,6 +5,7 @@
  */
 import { retentionMs } from '../../state/configs.ts'
 import type { StateRecord } from '../../state/records.ts'
+import { PENDING, type ReadWait } from '../../store/cache/reads.ts'
 import { orWhenCorrupt } from '../../store/log/log-files.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'
@@ -15,18 +16,25 @@ const ROUND_MS = 5_000
 export class TopicRetention implements BrokerService {
   readonly runsOn = 'every node'
   readonly #context: Needs<'clock' | 'store' | 'topics'>
+  readonly #wait: ReadWait
+  /** The queues that this round has not checked yet. */
+  #unchecked: { readonly queue: QueueView; readonly fromMs: number }[] = []
+  /** Until a round has hidden them, readers would see all expired messages. */
+  #isRevealed = true
   #nextRoundMs = 0
   #lastRoundWallMs = 0
 
   constructor(context: Needs<'clock' | 'store' | 'topics'>) {
     this.#context = context
+    this.#wait = context.store.reads.newWait()
   }
 
   get nextMs(): number {
-    return this.#nextRoundMs
+    return this.#unchecked.length > 0 ? Number.POSITIVE_INFINITY : this.#nextRoundMs
   }
 
   duty(nowMs: number): boolean {
+    if (this.#unchecked.length > 0) return this.#checkQueues()
     if (nowMs < this.#nextRoundMs) return false
     // Without such a topic, an idle replica need not wake up.
     this.#nextRoundMs = Number.POSITIVE_INFINITY
@@ -39,12 +47,29 @@ export class TopicRetention implements BrokerService {
       if (keptMs === undefined) continue
       this.#nextRoundMs = nowMs + ROUND_MS
       if (wasSetBack) this.#reveal(config.topicName)
-      this.#hide(config.topicName, keptMs)
+      if (wasSetBack || this.#isRevealed) this.#hide(config.topicName, keptMs)
+      else {
+        const fromMs = wallMs - keptMs
+        this.#forEachQueue(config.topicName, (queue) => this.#unchecked.push({ queue, fromMs }))
+      }
+    }
+    this.#isRevealed = false
+    return true
+  }
+
+  #checkQueues(): boolean {
+    const { reads } = this.#context.store
+    for (let next = this.#unchecked.at(-1); next !== undefined; next = this.#unchecked.at(-1)) {
+      const { queue, fromMs } = next
+      if (reads.attempt(this.#wait, () => this.#hideIn(queue, fromMs)) === PENDING) return false
+      this.#unchecked.pop()
     }
     return true
   }
 
   onReplaced(): void {
+    this.#unchecked = []
+    this.#isRevealed = true
     this.#nextRoundMs = 0
   }
 
@@ -52,6 +77,7 @@ export class TopicRetention implements BrokerService {
   onRecord(record: StateRecord): void {
     if (record.kind !== 'topic') return
     const { topicName } = record.config
+    this.#unchecked = this.#unchecked.filter(({ queue }) => queue.topic !== topicName)
     this.#reveal(topicName)
     const keptMs = retentionMs(record.config)
     if (keptMs === undefined) return
@@ -67,7 +93,9 @@ export class TopicRetention implements BrokerService {
 
   #hide(topic: string, keptMs: number): void {
     const fromMs = this.#context.clock.wallMs() - keptMs
-    this.#forEachQueue(topic, (queue) => this.#hideIn(queue, fromMs))
+    this.#context.store.reads.blocking('retention', () => {
+      this.#forEachQueue(topic, (queue) => this.#hideIn(queue, fromMs))
+    })
   }
 
   #hideIn(queue: QueueView, fromMs: number): void {

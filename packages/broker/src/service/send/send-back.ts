@@ -18,6 +18,7 @@ import {
   TopicPerm,
 } from '@ringledger/protocol'
 import { type ConsumerGroupConfig, defaultTopicConfig } from '../../state/configs.ts'
+import { afterReads } from '../context/after-reads.ts'
 import type { BrokerContext, Handler, Needs } from '../context/context.ts'
 import { failureResponse } from '../context/failures.ts'
 import { RequestError, type Response, SUCCESS, type Ticket } from '../context/request.ts'
@@ -60,7 +61,18 @@ export const handleSendBack: Handler = ({ ext, ticket, version }, context) => {
  * to the ticket later. @throws RequestError
  */
 export function sendBack(
+  back: SendBack,
+  ticket: Ticket,
+  context: BrokerContext,
+): Response | undefined {
+  const read = (): Buffer | undefined =>
+    context.role.serving ? readStoredMessage(context, back.offset) : undefined
+  return afterReads(context, ticket, read, (bytes) => sendBackRead(back, bytes, ticket, context))
+}
+
+function sendBackRead(
   { offset, group, delayLevel: wantedLevel, maxRetries }: SendBack,
+  bytes: Buffer | undefined,
   ticket: Ticket,
   context: BrokerContext,
 ): Response | undefined {
@@ -79,7 +91,6 @@ export function sendBack(
   if (retryTopic !== undefined && !isWriteable(retryTopic.perm)) {
     throw forbidden(`the topic[${retryTopic.topicName}]`)
   }
-  const bytes = readStoredMessage(context, offset)
   if (bytes === undefined) {
     throw new RequestError(ResponseCode.SYSTEM_ERROR, `look message by offset failed, ${offset}`)
   }

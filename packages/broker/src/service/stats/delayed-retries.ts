@@ -5,6 +5,7 @@
  * takes about a millisecond; memory is bounded.
  */
 import { decodeMessage, isRetryTopic, PropertyName, SystemTopic } from '@ringledger/protocol'
+import type { ReadWait } from '../../store/cache/reads.ts'
 import { orWhenCorrupt } from '../../store/log/log-files.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'
@@ -38,12 +39,14 @@ export class DelayedRetries implements BrokerService {
   readonly runsOn = 'every node'
   readonly #context: DelayedRetriesContext
   readonly #counters = new Map<string, Counter>()
+  readonly #wait: ReadWait
   #levels: Level[] = []
   #tracked = 0
   #isCounting = false
 
   constructor(context: DelayedRetriesContext) {
     this.#context = context
+    this.#wait = context.store.reads.newWait()
     this.onReplaced()
     context.openWork.countDelayedRetries = () => this.#refresh()
     context.openWork.delayedRetries = (topic, queueId) =>
@@ -51,12 +54,12 @@ export class DelayedRetries implements BrokerService {
   }
 
   get nextMs(): number {
-    return this.#isCounting ? 0 : Number.POSITIVE_INFINITY
+    return this.#isCounting && !this.#wait.isWaiting ? 0 : Number.POSITIVE_INFINITY
   }
 
   duty(): boolean {
-    if (this.#isCounting) this.#step()
-    return this.#isCounting
+    if (this.nextMs === 0) this.#step()
+    return this.nextMs === 0
   }
 
   onReplaced(): void {
@@ -78,10 +81,15 @@ export class DelayedRetries implements BrokerService {
   }
 
   #step(): void {
+    this.#isCounting = true
+    this.#context.store.reads.attempt(this.#wait, () => this.#count())
+  }
+
+  /** Keeps its progress when a read aborts it. */
+  #count(): void {
     const { clock, store } = this.#context
     const untilMs = clock.monotonicMs() + STEP_MS
     let reads = 0
-    this.#isCounting = true
     for (const [queueId, level] of this.#levels.entries()) {
       if (level.end === 0) continue
       const minOffset = store.queues.minOffset(SystemTopic.SCHEDULE, queueId)
@@ -98,13 +106,17 @@ export class DelayedRetries implements BrokerService {
   }
 
   #retryQueueAt(queueId: number, queueOffset: number): string | undefined {
-    const { queues, reader } = this.#context.store
+    const { queues, reader, readAhead } = this.#context.store
+    const queue = queues.find(SystemTopic.SCHEDULE, queueId)
     const unit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
-    if (!queues.find(SystemTopic.SCHEDULE, queueId)?.unitAt(queueOffset, unit)) return undefined
+    if (!queue?.unitAt(queueOffset, unit)) return undefined
     // A corrupt unit may name any size.
     if (unit.sizeBytes <= 0 || unit.sizeBytes > MAX_MESSAGE_BYTES) return undefined
     const bytes = Buffer.allocUnsafe(unit.sizeBytes)
     if (!reader.read(unit.physicalOffset, bytes.length, bytes, 0)) return undefined
+    if (reader.isCold(unit.physicalOffset, unit.sizeBytes)) {
+      readAhead.advance(queue, 'lag report', queueOffset, queueOffset + 1)
+    }
     const { properties } = decodeMessage(bytes, 0)
     const topic = properties.get(PropertyName.REAL_TOPIC) ?? ''
     if (!isRetryTopic(topic)) return undefined

@@ -11,6 +11,7 @@ import {
   retryTopicOf,
 } from '@ringledger/protocol'
 import type { MetricSamples } from '../../metrics/samples.ts'
+import { PENDING, type Reads, type ReadWait } from '../../store/cache/reads.ts'
 import type { Needs } from '../context/context.ts'
 import { namesIn } from '../topics/lite-names.ts'
 import { queueLag, withRetryTopics } from './consumer-lag.ts'
@@ -36,16 +37,39 @@ type LagContext = Needs<'clock' | 'offsets' | 'openWork' | 'store'>
 export class StoreTimes {
   readonly #known = new Map<string, readonly [offset: number, storedMs: number]>()
   readonly #clock: Clock
+  readonly #store: Reads
+  readonly #wait: ReadWait
   #reads = 0
   #readMs = 0
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, reads: Reads) {
+    this.#store = reads
+    this.#wait = reads.newWait()
     this.#clock = clock
   }
 
   /** Since `begin`. */
   get reads(): number {
     return this.#reads
+  }
+
+  get isWaiting(): boolean {
+    return this.#wait.isWaiting
+  }
+
+  /** Yields until the attempt succeeds. The wait counts against the time of the scrape. */
+  *load<T>(read: () => T): Generator<void, T> {
+    let waitedMs = 0
+    for (;;) {
+      const value = this.#store.attempt(this.#wait, read)
+      if (value !== PENDING) {
+        this.#readMs += waitedMs
+        return value
+      }
+      const startedMs = this.#clock.monotonicMs()
+      yield
+      waitedMs += this.#clock.monotonicMs() - startedMs
+    }
   }
 
   begin(): void {
@@ -59,9 +83,11 @@ export class StoreTimes {
     const known = this.#known.get(key)
     if (known?.[0] === offset) return known[1]
     if (this.#reads >= MAX_READS || this.#readMs >= MAX_READ_MS) return undefined
-    this.#reads += 1
     const startedMs = this.#clock.monotonicMs()
     const storedMs = read()
+    // After a miss it may be a placeholder.
+    if (this.#store.hasMissed) return undefined
+    this.#reads += 1
     this.#readMs += this.#clock.monotonicMs() - startedMs
     this.#known.set(key, [offset, storedMs])
     return storedMs
@@ -94,7 +120,7 @@ export function* lagSamples(
     const parent = namesIn(topic)?.parent
     if (isDlqTopic(topic) || !context.store.state.topics.has(parent ?? topic)) continue
     const readsBefore = times.reads
-    const lag = lagOf(context, times, topic, group, queueIds)
+    const lag = yield* times.load(() => lagOf(context, times, topic, group, queueIds))
     if (parent === undefined) addLag(samples, topic, group, lag, context)
     else liteLags.add(parent, group, lag)
     items += queueIds.length + (times.reads - readsBefore) * READ_ITEMS

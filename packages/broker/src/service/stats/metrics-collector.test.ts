@@ -5,6 +5,7 @@ import { FakeClock } from '@ringledger/base'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import { exposition } from '../../metrics/exposition.ts'
 import { joinPieces } from '../../metrics/samples.ts'
+import { Reads } from '../../store/cache/reads.ts'
 import { CorruptLogError } from '../../store/log/log-files.ts'
 import { TestBroker } from '../broker-agent-fake.ts'
 import { StoreTimes } from './lag-samples.ts'
@@ -127,7 +128,7 @@ test('messages whose time cannot be read because they are damaged are counted', 
 
 test('a slow disk holds up no scrape: what it did not read follows at the next one', () => {
   const clock = new FakeClock(0)
-  const times = new StoreTimes(clock)
+  const times = new StoreTimes(clock, new Reads(clock))
   const read = (offset: number): number | undefined =>
     times.get(`queue-${offset}`, offset, () => {
       clock.advance(20)

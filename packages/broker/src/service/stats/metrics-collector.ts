@@ -9,6 +9,7 @@ import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { oncePerClient } from '../context/once-per-client.ts'
 import { lagSamples, StoreTimes } from './lag-samples.ts'
+import { addReadSamples } from './read-samples.ts'
 import { STEP_ITEMS, versionText } from './sample-labels.ts'
 import { StatName, WHOLE_BROKER } from './stats.ts'
 import { addTimes } from './time-samples.ts'
@@ -46,11 +47,11 @@ export class MetricsCollector implements BrokerService {
     this.#context = context
     this.#services = services
     this.#onPiece = onPiece
-    this.#storeTimes = new StoreTimes(context.clock)
+    this.#storeTimes = new StoreTimes(context.clock, context.store.reads)
   }
 
   get nextMs(): number {
-    return this.#steps === undefined ? Number.POSITIVE_INFINITY : 0
+    return this.#steps === undefined || this.#storeTimes.isWaiting ? Number.POSITIVE_INFINITY : 0
   }
 
   /** Ignored while an earlier collection is in progress. */
@@ -62,7 +63,7 @@ export class MetricsCollector implements BrokerService {
   }
 
   duty(): boolean {
-    if (this.#steps === undefined) return false
+    if (this.#steps === undefined || this.#storeTimes.isWaiting) return false
     const { clock } = this.#context
     const startedMs = clock.monotonicMs()
     const isLast = this.#steps.next().done === true
@@ -78,10 +79,11 @@ export class MetricsCollector implements BrokerService {
     const samples = this.#samples
     const context = this.#context
     while (context.putCounts.refreshSome(STEP_ITEMS)) yield
-    this.#addTotals(samples)
+    yield* this.#addTotals(samples)
     yield
     for (const service of this.#services) service.measure?.(samples)
     addTimes(context, samples)
+    addReadSamples(context, samples)
     yield
     yield* this.#messageTotals(samples)
     yield* this.#topicHistograms(samples)
@@ -89,7 +91,7 @@ export class MetricsCollector implements BrokerService {
     yield* lagSamples(context, this.#storeTimes, samples)
   }
 
-  #addTotals(samples: MetricSamples): void {
+  *#addTotals(samples: MetricSamples): Generator<void> {
     const { clock, held, settings, stats, store, subscriptionGroups } = this.#context
     samples.add('rocketmq_topic_number', store.state.topics.size)
     samples.add('rocketmq_consumer_group_number', subscriptionGroups.size)
@@ -100,8 +102,10 @@ export class MetricsCollector implements BrokerService {
     samples.add('ringledger_busy_answers_total', stats.total(StatName.BUSY_ANSWERS, WHOLE_BROKER))
     samples.add('ringledger_denied_requests_total', this.#context.access?.gate.refusals ?? 0)
     const { reader } = store
-    const first = reader.messageOffsetAt(store.queues.logMinPosition)
-    const firstMs = orWhenCorrupt(-1, () => reader.storeTimestampAt(first, reader.sizeAt(first)))
+    const firstMs = yield* this.#storeTimes.load(() => {
+      const first = reader.messageOffsetAt(store.queues.logMinPosition)
+      return orWhenCorrupt(-1, () => reader.storeTimestampAt(first, reader.sizeAt(first)))
+    })
     if (firstMs <= 0) return
     const ageMs = Math.max(0, clock.wallMs() - firstMs)
     samples.add('rocketmq_storage_message_reserve_time_milliseconds', ageMs, ...STORAGE)

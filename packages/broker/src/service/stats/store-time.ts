@@ -1,4 +1,6 @@
 /** Looks up the store timestamp of a queue offset, for statistics and admin queries. */
+
+import { orWhenPending } from '../../store/cache/reads.ts'
 import { orWhenCorrupt } from '../../store/log/log-files.ts'
 import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'
@@ -11,7 +13,10 @@ export function storeTimeAt(
   queue: QueueView | undefined,
   queueOffset: number,
 ): number {
-  if (queue === undefined || !queue.unitAt(queueOffset, unit)) return -1
-  const { physicalOffset, sizeBytes } = unit
-  return orWhenCorrupt(-1, () => context.store.reader.storeTimestampAt(physicalOffset, sizeBytes))
+  // Callers ask for many queues, whose reads are thus fetched together.
+  return orWhenPending(-1, () => {
+    if (queue === undefined || !queue.unitAt(queueOffset, unit)) return -1
+    const { physicalOffset, sizeBytes } = unit
+    return orWhenCorrupt(-1, () => context.store.reader.storeTimestampAt(physicalOffset, sizeBytes))
+  })
 }

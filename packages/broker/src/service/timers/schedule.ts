@@ -8,6 +8,7 @@
 import { MessageSysFlag, type StoredMessage, SystemTopic } from '@ringledger/protocol'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import { delayMark } from '../../state/delay-levels.ts'
+import { PENDING, type ReadWait } from '../../store/cache/reads.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
@@ -47,6 +48,10 @@ interface LevelState {
   isRecordInFlight: boolean
   /** Monotonic, like all times here. */
   retryAtMs: number
+  readonly wait: ReadWait
+  /** The due time in the unit of `dueOffset`, kept because every duty checks it. */
+  dueOffset: number
+  dueWallMs: number
 }
 
 type Unit = { physicalOffset: number; sizeBytes: number; tagsCode: number }
@@ -90,6 +95,9 @@ export class DelaySchedule implements BrokerService {
         hasSkipped: false,
         isRecordInFlight: false,
         retryAtMs: 0,
+        wait: store.reads.newWait(),
+        dueOffset: -1,
+        dueWallMs: 0,
       }
     })
   }
@@ -150,15 +158,16 @@ export class DelaySchedule implements BrokerService {
     if (level.isRecordInFlight || level.failedAt >= 0) return Number.POSITIVE_INFINITY
     if (level.hasSkipped) return level.inFlight > 0 ? Number.POSITIVE_INFINITY : level.retryAtMs
     const queue = this.#queueOf(level)
-    if (level.next >= queue.maxOffset) return Number.POSITIVE_INFINITY
-    if (!queue.unitAt(level.next, this.#unit)) return level.retryAtMs
-    return Math.max(level.retryAtMs, nowMs + leftMs(level, this.#unit))
+    if (level.next >= queue.maxOffset || level.wait.isWaiting) return Number.POSITIVE_INFINITY
+    if (level.dueOffset !== level.next) return level.retryAtMs
+    return Math.max(level.retryAtMs, nowMs + leftMs(level))
   }
 
   #queueOf(level: LevelState): QueueView {
     if (level.queue.deleted) {
       level.queue = this.#context.store.queues.obtain(SystemTopic.SCHEDULE, level.level - 1)
       level.ages = new MessageAges(this.#context.clock)
+      level.dueOffset = -1
     }
     return level.queue
   }
@@ -173,15 +182,26 @@ export class DelaySchedule implements BrokerService {
     }
     let written = 0
     while (written < budget && level.next < queue.maxOffset && this.#hasCapacity()) {
-      if (level.ahead.has(level.next) || !queue.unitAt(level.next, this.#unit)) {
-        this.#skipGap(level, queue)
-        break
+      if (level.ahead.has(level.next) || level.dueOffset !== level.next) {
+        const { reads } = this.#context.store
+        if (reads.attempt(level.wait, () => this.#readUnit(level, queue)) !== true) break
       }
-      if (leftMs(level, this.#unit) > 0) break
+      if (leftMs(level) > 0) break
       if (!this.#write(level, nowMs)) break
       written += 1
     }
     return written
+  }
+
+  /** False: the next offset has no message to deliver, and was skipped. */
+  #readUnit(level: LevelState, queue: QueueView): boolean {
+    if (level.ahead.has(level.next) || !queue.unitAt(level.next, this.#unit)) {
+      this.#skipGap(level, queue)
+      return false
+    }
+    level.dueOffset = level.next
+    level.dueWallMs = this.#unit.tagsCode
+    return true
   }
 
   #hasCapacity(): boolean {
@@ -190,8 +210,11 @@ export class DelaySchedule implements BrokerService {
 
   /** False: it was not written now. A message that can never be written is skipped. */
   #write(level: LevelState, nowMs: number): boolean {
-    const { port } = this.#context
-    const delayed = readWaiting(this.#context, SystemTopic.SCHEDULE, level.level - 1, level.next)
+    const { port, store } = this.#context
+    const delayed = store.reads.attempt(level.wait, () =>
+      readWaiting(this.#context, SystemTopic.SCHEDULE, level.level - 1, level.next),
+    )
+    if (delayed === PENDING) return false
     if (delayed === 'unreadable') {
       level.retryAtMs = nowMs + RETRY_MS
       return false
@@ -319,6 +342,6 @@ export class DelaySchedule implements BrokerService {
 }
 
 /** Time until the level's next message is due. Its unit has the store time plus the delay. */
-function leftMs({ ages, delayMs, next, queue }: LevelState, { tagsCode }: Unit): number {
-  return delayMs - ages.ageMs(next, tagsCode - delayMs, queue.maxOffset)
+function leftMs({ ages, delayMs, dueWallMs, next, queue }: LevelState): number {
+  return delayMs - ages.ageMs(next, dueWallMs - delayMs, queue.maxOffset)
 }

@@ -4,12 +4,14 @@
  * repeats it. Invariants: nothing is delivered early; a failed write is retried; the number of
  * writes in flight is bounded.
  */
-import { SystemTopic } from '@ringledger/protocol'
+import { type StoredMessage, SystemTopic } from '@ringledger/protocol'
 import type { MetricSamples } from '../../metrics/samples.ts'
 import { isAlone } from '../../settings/node-settings.ts'
+import { PENDING, type ReadWait } from '../../store/cache/reads.ts'
 import { timerDueMs } from '../../store/entries/timer-due.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext } from '../context/context.ts'
+import { type Missing, prefetchQueued } from '../messages/waiting-message.ts'
 import { StatName } from '../stats/stats.ts'
 import { READY_AHEAD_MS, type ReadyTimer, ReadyTimers } from './ready-timers.ts'
 import {
@@ -25,6 +27,8 @@ const MAX_IN_FLIGHT = 8_192
 const MAX_IN_FLIGHT_BYTES = 16 * 1024 * 1024
 const MAX_PER_DUTY = 2_048
 const MADE_READY_PER_DUTY = 64
+/** Due messages that are fetched from disk together. */
+const MAX_UNREAD = 64
 /** Labels of metrics. */
 const STORAGE = ['local', 'disk'] as const
 /** Backoff after a rejected write. */
@@ -47,9 +51,15 @@ export class TimerDelivery implements BrokerService {
   /** Queue offsets of corrupt messages. There may be many, so one is probed for all. */
   #corrupt: number[] = []
   #corruptAtMs = 0
+  /** Due messages, in their order. The first one waits for the disk. */
+  #unread: Omit<ReadyTimer, 'dueMs'>[] = []
+  readonly #messageWait: ReadWait
+  readonly #windowWait: ReadWait
 
   constructor(context: BrokerContext) {
     this.#context = context
+    this.#messageWait = context.store.reads.newWait()
+    this.#windowWait = context.store.reads.newWait()
   }
 
   /** All that earlier leaders delivered has been dispatched here. */
@@ -59,6 +69,7 @@ export class TimerDelivery implements BrokerService {
     this.#inFlightBytes = 0
     this.#again = []
     this.#corrupt = []
+    this.#unread = []
     this.#ready = new ReadyTimers()
     this.#window = new TimerWindow(this.#context.store.timers)
   }
@@ -75,7 +86,7 @@ export class TimerDelivery implements BrokerService {
     samples.add('rocketmq_timing_messages', timers.size, ...STORAGE, SystemTopic.TIMER)
     const nextMs = Math.min(this.#ready.nextMs, this.#window.nextMs)
     const lateMs = Math.max(0, this.#context.clock.wallMs() - nextMs)
-    const lag = this.#inFlight + this.#again.length
+    const lag = this.#inFlight + this.#again.length + this.#unread.length
     samples.add('rocketmq_timer_dequeue_lag', lag, ...STORAGE)
     samples.add('rocketmq_timer_dequeue_latency_milliseconds', lateMs, ...STORAGE)
   }
@@ -89,31 +100,54 @@ export class TimerDelivery implements BrokerService {
       // The messages that awaited a retry have been recalled.
       this.#again = []
       this.#corrupt = []
+      this.#unread = []
       return false
     }
     const nowMs = clock.wallMs()
-    const hasMore = window.advance(nowMs)
+    const hasMore = store.reads.attempt(this.#windowWait, () => window.advance(nowMs)) === true
     const hasWritten = this.#writeDue(window, nowMs)
     return this.#makeReady(window, nowMs) || hasWritten || hasMore
   }
 
   #writeDue(window: TimerWindow, nowMs: number): boolean {
-    let left = MAX_PER_DUTY
+    let left = MAX_PER_DUTY - this.#deliverUnread(nowMs)
     if (this.#corrupt.length > 0) this.#lookAtCorrupt()
     if (this.#again.length > 0 && this.#context.clock.monotonicMs() >= this.#againAtMs) {
       const again = this.#again
       this.#again = []
-      for (const queueOffset of again) this.#deliver(queueOffset, nowMs)
+      for (const queueOffset of again) this.#deliverInOrder(queueOffset, nowMs)
       left -= again.length
     }
     while (left > 0 && this.#hasCapacity()) {
       const ready = this.#ready.takeDue(nowMs)
       const queueOffset = ready === undefined ? window.takeDue(nowMs) : ready.queueOffset
       if (queueOffset < 0) break
-      this.#deliver(queueOffset, nowMs, ready?.copy)
+      this.#deliverInOrder(queueOffset, nowMs, ready?.copy)
       left -= 1
     }
     return left < MAX_PER_DUTY
+  }
+
+  #deliverInOrder(queueOffset: number, nowMs: number, copy?: TimerCopy): void {
+    if (this.#unread.length === 0 && this.#deliver(queueOffset, nowMs, copy)) return
+    this.#unread.push({ queueOffset, copy })
+    if (copy === undefined) prefetchQueued(this.#context, SystemTopic.TIMER, 0, queueOffset)
+  }
+
+  /** Returns how many were delivered. */
+  #deliverUnread(nowMs: number): number {
+    if (this.#unread.length === 0 || this.#messageWait.isWaiting) return 0
+    let count = 0
+    for (const { queueOffset, copy } of this.#unread) {
+      if (!this.#deliver(queueOffset, nowMs, copy)) break
+      count += 1
+    }
+    this.#unread.splice(0, count)
+    // Their first prefetch may have brought only their units.
+    for (const { queueOffset, copy } of this.#unread.slice(0, MAX_UNREAD)) {
+      if (copy === undefined) prefetchQueued(this.#context, SystemTopic.TIMER, 0, queueOffset)
+    }
+    return count
   }
 
   #lookAtCorrupt(): void {
@@ -122,10 +156,15 @@ export class TimerDelivery implements BrokerService {
     this.#corruptAtMs = nowMs + REPAIR_MS
     const first = this.#corrupt.shift() as number
     this.#corrupt.push(first)
-    if (readTimer(this.#context, first) === 'unreadable') return
-    this.#again = this.#again.concat(this.#corrupt)
-    this.#againAtMs = nowMs
-    this.#corrupt = []
+    this.#context.store.reads.load({
+      read: () => readTimer(this.#context, first),
+      use: (waiting) => {
+        if (waiting === 'unreadable') return
+        this.#again = this.#again.concat(this.#corrupt)
+        this.#againAtMs = nowMs
+        this.#corrupt = []
+      },
+    })
   }
 
   #makeReady(window: TimerWindow, nowMs: number): boolean {
@@ -152,32 +191,41 @@ export class TimerDelivery implements BrokerService {
     if (window === undefined || timers.floor >= timers.maxOffset || !this.#hasCapacity())
       return againMs
     const aheadMs = this.#ready.hasCapacity ? READY_AHEAD_MS : 0
-    const nextMs = Math.min(this.#ready.nextMs, window.nextMs - aheadMs, window.searchMs)
+    const searchMs = this.#windowWait.isWaiting ? Number.POSITIVE_INFINITY : window.searchMs
+    const nextMs = Math.min(this.#ready.nextMs, window.nextMs - aheadMs, searchMs)
     return Math.min(againMs, clock.monotonicMs() + nextMs - clock.wallMs())
   }
 
   #hasCapacity(): boolean {
+    if (this.#unread.length >= MAX_UNREAD) return false
     const count = this.#inFlight + this.#again.length
     return count < MAX_IN_FLIGHT && this.#inFlightBytes < MAX_IN_FLIGHT_BYTES
   }
 
   /** A result without a copy is read again when it is due. */
   #prepare(queueOffset: number, dueMs: number): ReadyTimer {
-    const waiting = readTimer(this.#context, queueOffset)
+    const waiting = this.#context.store.reads.prefetch(() => readTimer(this.#context, queueOffset))
     const copy =
-      typeof waiting === 'string' ? undefined : deliveredCopy(this.#context, waiting, dueMs)
+      typeof waiting === 'object' ? deliveredCopy(this.#context, waiting, dueMs) : undefined
     return { dueMs, queueOffset, copy: copy?.lightOffsets === undefined ? copy : undefined }
   }
 
-  #deliver(queueOffset: number, nowMs: number, ready?: TimerCopy): void {
+  /** False: the message must be read first, and nothing was done. */
+  #deliver(queueOffset: number, nowMs: number, ready?: TimerCopy): boolean {
     const { store, recalls } = this.#context
-    if (store.timers.isDone(queueOffset)) return
+    if (store.timers.isDone(queueOffset)) return true
     if (recalls.isInFlight(queueOffset)) {
       this.#tryAgain(queueOffset)
-      return
+      return true
     }
-    if (ready !== undefined && this.#write(queueOffset, ready)) return
-    const waiting = readTimer(this.#context, queueOffset)
+    if (ready !== undefined && this.#write(queueOffset, ready)) return true
+    const read = (): StoredMessage | Missing => readTimer(this.#context, queueOffset)
+    const waiting = store.reads.attempt(this.#messageWait, read)
+    if (waiting !== PENDING) this.#deliverRead(queueOffset, waiting, nowMs)
+    return waiting !== PENDING
+  }
+
+  #deliverRead(queueOffset: number, waiting: StoredMessage | Missing, nowMs: number): void {
     if (waiting === 'gone') {
       // Otherwise it would block log retention permanently.
       if (isAlone(this.#context.settings)) this.#write(queueOffset, this.#endOf(queueOffset))

@@ -15,6 +15,7 @@ import {
 import { isAlone } from '../../settings/node-settings.ts'
 import { isCount } from '../../state/configs.ts'
 import { timerMark } from '../../state/timer-marks.ts'
+import { PENDING, type ReadWait } from '../../store/cache/reads.ts'
 import { orWhenCorrupt } from '../../store/log/log-files.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'
@@ -71,6 +72,7 @@ type TimerMigrationContext = Needs<
 
 export class TimerMigration implements BrokerService {
   readonly runsOn = 'leader'
+  readonly #wait: ReadWait
   readonly #context: TimerMigrationContext
   readonly #newPops: () => MigratedPops
   readonly #unit: ConsumeQueueUnit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
@@ -84,6 +86,7 @@ export class TimerMigration implements BrokerService {
   constructor(context: TimerMigrationContext, newPops: () => MigratedPops) {
     this.#newPops = newPops
     this.#context = context
+    this.#wait = context.store.reads.newWait()
   }
 
   start(): void {
@@ -100,13 +103,20 @@ export class TimerMigration implements BrokerService {
   }
 
   get nextMs(): number {
-    const waits = this.#migration === undefined || this.#isInFlight
+    const waits = this.#migration === undefined || this.#isInFlight || this.#wait.isWaiting
     return waits ? Number.POSITIVE_INFINITY : this.#retryAtMs
   }
 
   duty(nowMs: number): boolean {
     if (this.#migration === undefined || this.#isInFlight || nowMs < this.#retryAtMs) return false
-    const hasWorked = orWhenCorrupt(false, () => this.#advance(this.#migration))
+    const { reads } = this.#context.store
+    const advance = (): boolean => orWhenCorrupt(false, () => this.#advance(this.#migration))
+    // Every new leader checks whether there is anything to migrate.
+    const hasWorked =
+      this.#migration === 'not begun'
+        ? reads.attempt(this.#wait, advance)
+        : reads.blocking('migration', advance)
+    if (hasWorked === PENDING) return false
     // An unreadable message must count neither as delivered nor as written by RocketMQ.
     if (!hasWorked) this.#retryAtMs = nowMs + RETRY_MS
     return hasWorked

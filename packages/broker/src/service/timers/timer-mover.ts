@@ -4,11 +4,13 @@
  * of the log is rewritten. Segments that are mostly pending stay, because moving them frees no
  * space.
  */
-import { PropertyName, SystemTopic } from '@ringledger/protocol'
+import { PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
 import { timerMark } from '../../state/timer-marks.ts'
+import { PENDING, type ReadWait } from '../../store/cache/reads.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext, Needs } from '../context/context.ts'
 import { encodeAgain } from '../messages/put-message.ts'
+import { type Missing, prefetchQueued } from '../messages/waiting-message.ts'
 import { readTimer } from './timer-copy.ts'
 
 /** Pending messages are moved if they take at most 1/SHARE of the space that becomes deletable. */
@@ -54,11 +56,15 @@ export class TimerMover implements BrokerService {
   #search: Search | undefined
   #searchAtMs = 0
   #moving: Move | undefined
+  /** Queue offsets that were chosen and are not read yet. */
+  #chosen: number[] = []
+  readonly #wait: ReadWait
   #inFlight = 0
   #epoch = 0
 
   constructor(context: TimerMoverContext) {
     this.#context = context
+    this.#wait = context.store.reads.newWait()
   }
 
   start(): void {
@@ -70,17 +76,22 @@ export class TimerMover implements BrokerService {
     this.#epoch += 1
     this.#search = undefined
     this.#moving = undefined
+    this.#chosen = []
   }
 
   duty(nowMs: number): boolean {
+    if (this.#wait.isWaiting) return false
+    if (this.#chosen.length > 0) return this.#moveChosen()
     if (this.#inFlight > 0) return false
-    if (this.#moving !== undefined) this.#moveOn(this.#moving)
-    else {
-      this.#search ??= this.#beginSearch(nowMs)
-      if (this.#search === undefined) return false
-      this.#searchOn(this.#search, nowMs)
+    const { reads } = this.#context.store
+    const moving = this.#moving
+    if (moving !== undefined) {
+      reads.attempt(this.#wait, () => this.#moveOn(moving))
+      return this.#moveChosen()
     }
-    return true
+    const search = (this.#search ??= this.#beginSearch(nowMs))
+    if (search !== undefined) reads.attempt(this.#wait, () => this.#searchOn(search, nowMs))
+    return search !== undefined
   }
 
   #beginSearch(nowMs: number): Search | undefined {
@@ -88,7 +99,8 @@ export class TimerMover implements BrokerService {
     const blocked = retention.takeBlocked()
     if (blocked === undefined || nowMs < this.#searchAtMs) return undefined
     const { endPositions } = blocked
-    if (store.timers.oldestPosition >= (endPositions[0] as number)) return undefined
+    const oldestPosition = store.reads.blocking('retention', () => store.timers.oldestPosition)
+    if (oldestPosition >= (endPositions[0] as number)) return undefined
     const sizesBytes = endPositions.map(() => 0)
     return { blocked, startedMs: nowMs, at: store.timers.floor, sizesBytes, totalBytes: 0 }
   }
@@ -133,14 +145,26 @@ export class TimerMover implements BrokerService {
       }
     })
     if (isWhole || move.leftBytes <= 0 || move.at >= timers.maxOffset) this.#moving = undefined
-    for (const queueOffset of found) this.#move(queueOffset)
+    this.#chosen = found
+    for (const queueOffset of found)
+      prefetchQueued(this.#context, SystemTopic.TIMER, 0, queueOffset)
   }
 
-  #move(queueOffset: number): void {
+  #moveChosen(): true {
+    for (; this.#chosen.length > 0; this.#chosen.shift()) {
+      const read = (): StoredMessage | Missing =>
+        readTimer(this.#context, this.#chosen[0] as number)
+      const waiting = this.#context.store.reads.attempt(this.#wait, read)
+      if (waiting === PENDING) break
+      if (typeof waiting !== 'string') this.#move(waiting)
+    }
+    return true
+  }
+
+  #move(waiting: StoredMessage): void {
+    const { queueOffset } = waiting
     const { store, recalls, clock, port, topics } = this.#context
     if (store.timers.isDone(queueOffset) || recalls.isInFlight(queueOffset)) return
-    const waiting = readTimer(this.#context, queueOffset)
-    if (typeof waiting === 'string') return
     const properties = new Map(waiting.properties)
     if (Number(properties.get(PropertyName.TIMER_OUT_MS)) < clock.wallMs() + SOON_MS) return
     const times = Number(properties.get(PropertyName.TIMER_ROLL_TIMES) ?? 0)

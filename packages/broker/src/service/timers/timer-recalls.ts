@@ -5,6 +5,7 @@
 import { decodeMessage, PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import { doneOffsetOfMark, isWaitingMark, timerMark } from '../../state/timer-marks.ts'
+import { PENDING, type ReadWait } from '../../store/cache/reads.ts'
 import { orWhenCorrupt } from '../../store/log/log-files.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { StoreView } from '../context/store-view.ts'
@@ -35,19 +36,23 @@ export function recallTargetOf(name: string): { readonly topic: string; readonly
 
 export class TimerRecalls implements BrokerService {
   readonly runsOn = 'leader'
-  /** Recalls wait only for dispatch, which wakes the thread. */
+  /** Recalls wait only for dispatch and for reads, which wake the thread. */
   readonly nextMs: number = Number.POSITIVE_INFINITY
   readonly #store: StoreView
+  readonly #readWait: ReadWait
   #waiting: { readonly position: number; readonly recall: Recall }[] = []
   /** Queue offsets of messages that are being recalled, moved or delivered. */
   readonly #inFlight = new Set<number>()
   /** Recalls that are blocked because one of their `targets` is in flight. */
   #blocked: { readonly recall: Recall; readonly targets: readonly number[] }[] = []
-  /** Messages that were delivered or moved while recalls waited, with the log's end at that time. */
+  /**
+   * Messages that were delivered or moved while recalls waited, with the log's end at that time.
+   */
   readonly #released = new Map<number, { position: number; isDelivered: boolean }>()
 
   constructor(store: StoreView) {
     this.#store = store
+    this.#readWait = store.reads.newWait()
   }
 
   /** Whether the message is being recalled, moved or delivered, and must not be delivered now. */
@@ -88,23 +93,31 @@ export class TimerRecalls implements BrokerService {
   }
 
   duty(): boolean {
-    if (this.#waiting.length === 0) return false
+    if (this.#waiting.length === 0 || this.#readWait.isWaiting) return false
     const { dispatchedPosition } = this.#store
     const next = this.#waiting.findIndex(({ position }) => position > dispatchedPosition)
-    const ready = this.#waiting.splice(0, next < 0 ? this.#waiting.length : next)
-    for (const { recall } of ready) this.#write(recall)
+    const ready = this.#waiting.slice(0, next < 0 ? this.#waiting.length : next)
+    let count = 0
+    // A recall stays in the list while it waits for the disk, so that it learns of deliveries.
+    for (const { recall } of ready) {
+      if (!this.#preload(recall)) break
+      this.#waiting.shift()
+      this.#write(recall)
+      count += 1
+    }
     const oldestPosition = this.#waiting[0]?.position ?? Number.POSITIVE_INFINITY
     for (const [queueOffset, { position }] of this.#released) {
       if (position >= oldestPosition) break
       this.#released.delete(queueOffset)
     }
-    return ready.length > 0
+    return count > 0
   }
 
   add(recall: Recall): void {
     const count = this.#waiting.length + this.#blocked.length
     const { appendedPosition, dispatchedPosition } = this.#store
-    if (appendedPosition <= dispatchedPosition && count === 0) this.#write(recall)
+    const isNext = appendedPosition <= dispatchedPosition && count === 0
+    if (isNext && this.#preload(recall)) this.#write(recall)
     else if (count >= MAX_WAITING) recall.onDone({ ok: false, code: 'BUSY' })
     else this.#wait(recall)
   }
@@ -115,6 +128,14 @@ export class TimerRecalls implements BrokerService {
    */
   #wait(recall: Recall): void {
     this.#waiting.push({ position: this.#store.appendedPosition, recall })
+  }
+
+  /** Whether all that `#write` reads is in memory. */
+  #preload(recall: Recall): boolean {
+    const { reads, timers } = this.#store
+    const read = (): boolean =>
+      this.#find(recall.name).every((offset) => timers.isDone(offset)) && this.#wasDelivered(recall)
+    return reads.attempt(this.#readWait, () => orWhenCorrupt(false, read)) !== PENDING
   }
 
   #write(recall: Recall): void {

@@ -4,16 +4,16 @@
  * transaction is checked, and when it is abandoned.
  */
 import { PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
+import { PENDING, type ReadWait } from '../../store/cache/reads.ts'
 import { CorruptLogError } from '../../store/log/log-files.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
 import type { QueueView } from '../context/store-view.ts'
 import { MessageAges } from '../messages/message-ages.ts'
-import { readWaiting } from '../messages/waiting-message.ts'
+import { type Missing, readWaiting } from '../messages/waiting-message.ts'
 import { abandoned, hasAbandonedTopic } from './abandoned.ts'
 import {
   CHECK_BYTES_PER_MS,
-  halfAt,
   MAX_BYTES_AT_ONCE,
   producersToCheck,
   sendCheck,
@@ -40,6 +40,7 @@ export class CheckBack {
   readonly #completions: TransactionCompletions
   readonly #halves: QueueView
   readonly #ages: MessageAges
+  readonly #wait: ReadWait
   /** End offset of the current round; -1 between rounds. */
   #roundEnd = -1
   #next = 0
@@ -53,6 +54,7 @@ export class CheckBack {
 
   constructor(context: BrokerContext, outcomes: OutcomeLog, completions: TransactionCompletions) {
     this.#context = context
+    this.#wait = context.store.reads.newWait()
     this.#outcomes = outcomes
     this.#completions = completions
     this.#halves = context.store.queues.obtain(SystemTopic.TRANS_HALF, 0)
@@ -61,6 +63,7 @@ export class CheckBack {
   }
 
   get nextMs(): number {
+    if (this.#wait.isWaiting) return Number.POSITIVE_INFINITY
     return Math.min(this.#eviction?.dueMs ?? Number.POSITIVE_INFINITY, this.#roundMs)
   }
 
@@ -70,6 +73,7 @@ export class CheckBack {
   }
 
   duty(nowMs: number): boolean {
+    if (this.#wait.isWaiting) return false
     const belowPosition = this.#context.retention.takeGiveUpPosition()
     if (belowPosition > 0) {
       this.#outcomes.beginAt(this.#halves.minOffset)
@@ -101,10 +105,8 @@ export class CheckBack {
     let sizeBytes = 0
     for (let count = 0; count < MAX_PER_DUTY && sizeBytes < MAX_BYTES_AT_ONCE; count++) {
       const offset = table.nextOpen(eviction.next, maxOffset)
-      const half =
-        offset < maxOffset
-          ? readWaiting(this.#context, SystemTopic.TRANS_HALF, 0, offset)
-          : undefined
+      const half = offset < maxOffset ? this.#read(offset, true) : undefined
+      if (half === PENDING) return
       const isRead = typeof half === 'object'
       if (half === undefined || (isRead && half.physicalOffset >= eviction.belowPosition)) {
         this.#eviction = undefined
@@ -129,14 +131,36 @@ export class CheckBack {
     for (let count = 0; count < MAX_PER_DUTY && sizeBytes < MAX_BYTES_AT_ONCE; count++) {
       this.#next = this.#outcomes.table.nextOpen(this.#next, this.#roundEnd)
       if (this.#next >= this.#roundEnd) return true
-      const half = this.#completions.isEnding(this.#next)
-        ? undefined
-        : halfAt(this.#context, this.#next)
-      if (half !== undefined && !this.#check(half)) return false
-      sizeBytes += half?.totalSize ?? 0
+      const half = this.#completions.isEnding(this.#next) ? 'gone' : this.#read(this.#next, false)
+      if (half === PENDING) return true
+      if (typeof half === 'object') {
+        if (!this.#check(half)) return false
+        sizeBytes += half.totalSize
+      }
       this.#next += 1
     }
     return true
+  }
+
+  /** The half message, and all that abandoning it reads, if that is due. */
+  #read(offset: number, isEvicted: boolean): StoredMessage | Missing | typeof PENDING {
+    return this.#context.store.reads.attempt(this.#wait, () => {
+      const half = readWaiting(this.#context, SystemTopic.TRANS_HALF, 0, offset)
+      if (typeof half === 'object' && (isEvicted || this.#isOverdue(half))) {
+        this.#completions.preload(half)
+      }
+      return half
+    })
+  }
+
+  #ageMs(half: StoredMessage): number {
+    return this.#ages.ageMs(half.queueOffset, half.storeTimestampMs, this.#halves.maxOffset)
+  }
+
+  #isOverdue(half: StoredMessage): boolean {
+    const { settings } = this.#context
+    const isExpired = this.#ageMs(half) > settings.fileReservedTime * HOUR_MS
+    return isExpired || this.#checksOf(half) >= settings.transactionCheckMax
   }
 
   #beginRound(): void {
@@ -148,13 +172,9 @@ export class CheckBack {
   /** Returns false if the half message must be retried. */
   #check(half: StoredMessage): boolean {
     const { settings } = this.#context
-    const ageMs = this.#ages.ageMs(half.queueOffset, half.storeTimestampMs, this.#halves.maxOffset)
     const checks = this.#checksOf(half)
-    const isExpired = ageMs > settings.fileReservedTime * HOUR_MS
-    if (isExpired || checks >= settings.transactionCheckMax) {
-      return this.#abandon(half, `after ${checks} checks`)
-    }
-    if (ageMs <= (ownImmunityMs(half) ?? settings.transactionTimeOut)) return true
+    if (this.#isOverdue(half)) return this.#abandon(half, `after ${checks} checks`)
+    if (this.#ageMs(half) <= (ownImmunityMs(half) ?? settings.transactionTimeOut)) return true
     this.#sendCheck(half, checks + 1)
     this.#checked.push(half.queueOffset)
     return true

@@ -6,6 +6,7 @@
 import { PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import { isDeduplicated } from '../../state/configs.ts'
+import { orWhenCorrupt } from '../../store/log/log-files.ts'
 import type { Needs } from '../context/context.ts'
 import {
   appendFailure,
@@ -62,6 +63,13 @@ export class TransactionCompletions {
     return this.#inFlight.has(halfOffset)
   }
 
+  /** For an attempt: reads all that `end` may read, so that it does not wait for the disk. */
+  preload(half: StoredMessage): void {
+    if (this.isEnding(half.queueOffset)) return
+    const hasEnded = this.#outcomes.table.hasEnded(half.queueOffset)
+    orWhenCorrupt(false, () => (hasEnded ? this.#isAbandoned(half) : this.#isDone(half)))
+  }
+
   /**
    * Completes a transaction; `result`, if any, replaces its half message.
    * @throws RequestError when nothing was written; then `onEnded` is not called.
@@ -89,8 +97,7 @@ export class TransactionCompletions {
       this.#inFlight.set(queueOffset, [onEnded])
       return
     }
-    const mayBeDone = queueOffset < this.#outcomes.ownFrom || isCopy(half)
-    const isDone = mayBeDone && wasCommitted(this.#context, half)
+    const isDone = this.#isDone(half)
     if (result !== undefined && !isDone) {
       this.#write(queueOffset, result, () => {
         if (this.#abandoned.size >= 2 * MAX_IN_FLIGHT)
@@ -124,11 +131,22 @@ export class TransactionCompletions {
 
   /** A commit that arrived while the transaction was being abandoned has had no effect yet. */
   #endLate(half: StoredMessage, result: OutgoingMessage, onEnded: OnEnded): void {
-    try {
+    const fail = (error: unknown): void => onEnded(error as Error)
+    const use = (): void => {
+      if (this.#isClosed) throw appendFailure('LEADERSHIP_LOST')
       this.end(half, result, onEnded)
-    } catch (error) {
-      onEnded(error as Error)
     }
+    try {
+      this.#context.store.reads.load({ read: () => this.preload(half), use, fail })
+    } catch (error) {
+      fail(error)
+    }
+  }
+
+  /** An earlier leader may have written the message, but not the op message. */
+  #isDone(half: StoredMessage): boolean {
+    const mayBeDone = half.queueOffset < this.#outcomes.ownFrom || isCopy(half)
+    return mayBeDone && wasCommitted(this.#context, half)
   }
 
   /** As in RocketMQ, a producer may still commit an abandoned transaction. */

@@ -5,6 +5,7 @@
  */
 import { PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
 import type { StateRecord } from '../../state/records.ts'
+import { PENDING, type ReadWait } from '../../store/cache/reads.ts'
 import { CorruptLogError } from '../../store/log/log-files.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext } from '../context/context.ts'
@@ -31,6 +32,7 @@ export class FollowerCheckBack implements BrokerService {
   readonly #context: BrokerContext
   /** Connections of producers that know no other replica. */
   readonly #producers: ReadonlySet<number>
+  readonly #wait: ReadWait
   #round: Round | undefined
   #ages: MessageAges
   #dueMs = 0
@@ -39,12 +41,14 @@ export class FollowerCheckBack implements BrokerService {
 
   constructor(context: BrokerContext, producers: ReadonlySet<number>) {
     this.#context = context
+    this.#wait = context.store.reads.newWait()
     this.#producers = producers
     this.#ages = new MessageAges(context.clock)
   }
 
   get nextMs(): number {
-    return this.#isNeeded ? this.#dueMs : Number.POSITIVE_INFINITY
+    const isWaiting = this.#wait.isWaiting || this.#round?.outcomes.isWaiting
+    return this.#isNeeded && !isWaiting ? this.#dueMs : Number.POSITIVE_INFINITY
   }
 
   duty(nowMs: number): boolean {
@@ -52,7 +56,7 @@ export class FollowerCheckBack implements BrokerService {
       this.#round = undefined
       return false
     }
-    if (nowMs < this.#dueMs) return false
+    if (nowMs < this.nextMs) return false
     this.#round ??= this.#begin()
     if (this.#round !== undefined && this.#advance(this.#round, nowMs)) return true
     this.#round = undefined
@@ -89,7 +93,7 @@ export class FollowerCheckBack implements BrokerService {
     const { outcomes } = round
     if (!outcomes.isRead) {
       outcomes.duty(nowMs)
-      if (!outcomes.isRead) this.#dueMs = Math.max(nowMs, outcomes.nextMs)
+      if (!outcomes.isRead && !outcomes.isWaiting) this.#dueMs = Math.max(nowMs, outcomes.nextMs)
       return true
     }
     // Later half messages are too young to be checked.
@@ -100,7 +104,9 @@ export class FollowerCheckBack implements BrokerService {
       round.next = outcomes.table.nextOpen(round.next, end)
       if (round.next >= end) return false
       try {
-        const half = halfAt(this.#context, round.next)
+        const { reads } = this.#context.store
+        const half = reads.attempt(this.#wait, () => halfAt(this.#context, round.next))
+        if (half === PENDING) break
         if (half !== undefined) sentBytes += this.#check(half, outcomes.table.checksOf(round.next))
         sizeBytes += half?.totalSize ?? 0
       } catch (error) {

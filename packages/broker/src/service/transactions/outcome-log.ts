@@ -5,6 +5,7 @@
  */
 import { type StoredMessage, SystemTopic } from '@ringledger/protocol'
 import type { AppendResult } from '../../shared/core-port-api.ts'
+import { PENDING, type ReadWait } from '../../store/cache/reads.ts'
 import type { Needs } from '../context/context.ts'
 import type { StoreView } from '../context/store-view.ts'
 import { readWaiting } from '../messages/waiting-message.ts'
@@ -40,6 +41,7 @@ export class OutcomeLog {
   readonly ownFrom: number
   readonly #context: OutcomeLogContext
   readonly #progress: OpProgress
+  readonly #wait: ReadWait
   #readTo: number
   readonly #readEnd: number
   #saveAtMs = Number.POSITIVE_INFINITY
@@ -48,6 +50,7 @@ export class OutcomeLog {
 
   constructor(context: OutcomeLogContext) {
     this.#context = context
+    this.#wait = context.store.reads.newWait()
     this.ownFrom = context.store.queues.maxOffset(SystemTopic.TRANS_HALF, 0)
     this.table = new OutcomeTable(this.#savedOffset(SystemTopic.TRANS_HALF))
     this.#readTo = this.#savedOffset(SystemTopic.TRANS_OP_HALF)
@@ -60,15 +63,21 @@ export class OutcomeLog {
     return this.#readTo >= this.#readEnd
   }
 
+  /** The replay waits for the disk. */
+  get isWaiting(): boolean {
+    return this.#wait.isWaiting
+  }
+
   /** Monotonic time at which there is something to read, or progress to be saved. */
   get nextMs(): number {
+    if (this.isWaiting) return Number.POSITIVE_INFINITY
     return this.isRead ? this.#saveAtMs : this.#readAtMs
   }
 
   /** Continues the replay; afterwards saves progress periodically. */
   duty(nowMs: number): boolean {
     if (!this.isRead) {
-      if (nowMs < this.#readAtMs) return false
+      if (nowMs < this.nextMs) return false
       if (!this.#readMore()) this.#readAtMs = nowMs + RETRY_MS
       return true
     }
@@ -139,7 +148,10 @@ export class OutcomeLog {
   #readMore(): boolean {
     const end = Math.min(this.#readTo + READ_PER_DUTY, this.#readEnd)
     for (; this.#readTo < end; this.#readTo++) {
-      const message = readWaiting(this.#context, SystemTopic.TRANS_OP_HALF, 0, this.#readTo)
+      const message = this.#context.store.reads.attempt(this.#wait, () =>
+        readWaiting(this.#context, SystemTopic.TRANS_OP_HALF, 0, this.#readTo),
+      )
+      if (message === PENDING) break
       if (message === 'unreadable') return false
       if (message !== 'gone') this.#take(this.#readTo, message)
     }

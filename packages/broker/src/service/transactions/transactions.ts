@@ -17,6 +17,7 @@ import {
 } from '@ringledger/protocol'
 import type { MetricSamples } from '../../metrics/samples.ts'
 import type { StateRecord } from '../../state/records.ts'
+import { afterReads } from '../context/after-reads.ts'
 import { authorize, type RequestOrigin, topicNeed } from '../context/authorize.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext, Handler } from '../context/context.ts'
@@ -150,10 +151,19 @@ export class Transactions implements BrokerService {
       const context = this.#context
       context.answer(ticket, failure === undefined ? SUCCESS : failureResponse(context, failure))
     }
+    const read = (): StoredMessage | undefined => {
+      if (this.#leading === undefined || this.#mustWait(end)) return undefined
+      const half = readHalf(this.#context, end.physicalOffset)
+      if (half !== undefined) this.#leading.completions.preload(half)
+      return half
+    }
+    const use = (half: StoredMessage | undefined): undefined => {
+      if (half === undefined && this.#mustWait(end)) this.#wait(proceed)
+      else this.#end(end, half, respond)
+    }
     const proceed = (): void => {
       try {
-        if (this.#mustWait(end)) this.#wait(proceed)
-        else this.#end(end, respond)
+        afterReads(this.#context, ticket, read, use)
       } catch (error) {
         respond(error)
       }
@@ -178,7 +188,11 @@ export class Transactions implements BrokerService {
     waiting.push(proceed)
   }
 
-  #end(end: EndRequest, respond: (failure: unknown) => void): void {
+  #end(
+    end: EndRequest,
+    found: StoredMessage | undefined,
+    respond: (failure: unknown) => void,
+  ): void {
     const leading = this.#leading
     if (leading === undefined) {
       throw new RequestError(
@@ -186,7 +200,7 @@ export class Transactions implements BrokerService {
         'only the leader of the broker group can end a transaction, and this replica is not the leader',
       )
     }
-    const half = this.#halfOf(end)
+    const half = this.#checkHalf(end, found)
     const topic = half.properties.get(PropertyName.REAL_TOPIC) ?? ''
     const name = end.isCommit ? StatName.COMMITTED_NUMS : StatName.ROLLED_BACK_NUMS
     const isFirst = !leading.outcomes.table.hasEnded(half.queueOffset)
@@ -203,8 +217,7 @@ export class Transactions implements BrokerService {
     transactionTimes.add(topic, Math.max(0, clock.wallMs() - bornMs) / 1000)
   }
 
-  #halfOf(end: EndRequest): StoredMessage {
-    const half = readHalf(this.#context, end.physicalOffset)
+  #checkHalf(end: EndRequest, half: StoredMessage | undefined): StoredMessage {
     if (half === undefined) throw rejected('Find prepared transaction message failed')
     const topic = half.properties.get(PropertyName.REAL_TOPIC) ?? ''
     authorize(end.origin, topicNeed(topic, ['Pub']), this.#context)

@@ -8,6 +8,7 @@ import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { SCHEDULE_TOPIC } from '../entries/entry-plan.ts'
 import type { KeyIndex } from '../index/key-index.ts'
 import type { SeenKeys } from '../index/seen-keys.ts'
+import type { RecentLog } from '../log/recent-log.ts'
 import type { ConsumeQueues } from '../queues/consume-queues.ts'
 import type { TopicQueues } from '../queues/topic-queue-table.ts'
 import type { DispatchListener } from './dispatch-listener.ts'
@@ -19,6 +20,7 @@ export interface BulkDispatchDependencies {
   index: KeyIndex
   listener: DispatchListener
   seenKeys: SeenKeys
+  recentLog?: RecentLog | undefined
 }
 
 export class BulkDispatch {
@@ -73,6 +75,7 @@ export class BulkDispatch {
     const storeTimestampMs = plans.storeTimestampMs(plan)
     queue.append(queueOffset, physicalOffset, messageBytes, tagsCode)
     queue.added.add(messageBytes, 1)
+    this.#parts.recentLog?.offer(queue.added.logShare, physicalOffset, messageBytes)
     this.storeTimestampMs = storeTimestampMs
     const keyCount = plans.keyCount(plan)
     for (let key = 0; key < keyCount; key++) {

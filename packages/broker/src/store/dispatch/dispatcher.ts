@@ -21,6 +21,7 @@ import { LogWalk } from '../entries/log-walk.ts'
 import type { KeyIndex } from '../index/key-index.ts'
 import type { SeenKeys } from '../index/seen-keys.ts'
 import type { LogFiles } from '../log/log-files.ts'
+import type { RecentLog } from '../log/recent-log.ts'
 import type { ConsumeQueue } from '../queues/consume-queue.ts'
 import type { ConsumeQueues } from '../queues/consume-queues.ts'
 import { BulkDispatch } from './bulk-dispatch.ts'
@@ -45,6 +46,7 @@ export interface DispatcherOptions {
   plans?: EntryPlans | undefined
   /** Receives the keys of deduplicated topics. */
   seenKeys: SeenKeys
+  recentLog?: RecentLog | undefined
 }
 
 export class Dispatcher {
@@ -57,6 +59,7 @@ export class Dispatcher {
   readonly #queues: ConsumeQueues
   readonly #index: KeyIndex
   readonly #seenKeys: SeenKeys
+  readonly #recentLog: RecentLog | undefined
   readonly #listener: DispatchListener
   readonly #plan: EntryPlan
   readonly #bulk: BulkDispatch | undefined
@@ -76,6 +79,7 @@ export class Dispatcher {
     this.#queues = options.queues
     this.#index = options.index
     this.#seenKeys = options.seenKeys
+    this.#recentLog = options.recentLog
     this.#listener = options.listener
     this.#plan = new EntryPlan(options.queues, options.delayLevelsMs)
     this.#log = options.log ?? (() => {})
@@ -128,6 +132,7 @@ export class Dispatcher {
         if (this.#position < committed) this.#next(committed)
       }
     } finally {
+      this.#recentLog?.flush()
       this.#arena.dispatched = this.#position
     }
     return true
@@ -223,6 +228,9 @@ export class Dispatcher {
     if (this.#jumps(queue, queueOffset)) return
     queue.append(queueOffset, message.physicalOffset, message.sizeBytes, tagsCode)
     queue.added.add(message.sizeBytes, plan.queueOffsets)
+    if (this.#position >= Math.max(this.#raftFirstPosition, this.#oldestSeen)) {
+      this.#recentLog?.offer(queue.added.logShare, message.physicalOffset, message.sizeBytes)
+    }
     if (topic !== undefined) this.#bulk?.learn(topic)
     if ((message.sysFlag & MessageSysFlag.INNER_BATCH) !== 0) this.#addBatch(queue)
     if (plan.alsoIn.length > 0) this.#addToLightQueues()

@@ -12,11 +12,34 @@ export interface LogFiles {
    * Reports corruption at `position`, so that it is repaired. The caller throws the returned
    * LedgerError `CORRUPT`.
    */
-  damaged?(position: number, reason: string): Error
+  damaged?(position: number, reason: string): Error | undefined
   /** Closes the descriptors of files that were deleted or replaced. */
   forget?(position: number): void
   /** The part of the log whose messages have no entry headers. `read` also covers it. */
-  readonly plain?: PlainLog
+  readonly plain?: PlainLog | undefined
+}
+
+/** A file with the bytes of the log from `position` on. */
+export interface SegmentFile {
+  readonly path: string
+  readonly position: number
+  readonly sizeBytes: number
+}
+
+/** The file that has, or should have, a position of the log. It is not opened. */
+export type LocateLog = (position: number) => SegmentFile | undefined
+
+/** The same files; `onRead` is called before every read. */
+export function watchedFiles(files: LogFiles, onRead: () => void): LogFiles {
+  return {
+    read(position, target, offset, maxBytes) {
+      onRead()
+      return files.read(position, target, offset, maxBytes)
+    },
+    damaged: (position, reason) => files.damaged?.(position, reason),
+    forget: (position) => files.forget?.(position),
+    plain: files.plain,
+  }
 }
 
 /** Bytes of the log are corrupt; a repair may restore them. */

@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { FakeClock } from '@ringledger/base'
 import fc from 'fast-check'
-import { LOG_BLOCK_BYTES } from './log-blocks.ts'
+import { PAGE_BYTES } from '../cache/page-cache.ts'
+import { FakeRangeReader } from '../cache/range-reader-fake.ts'
+import { Reads } from '../cache/reads.ts'
 import { FakeLog } from './log-fake.ts'
-import { CorruptLogError, type LogFiles } from './log-files.ts'
+import { CorruptLogError } from './log-files.ts'
 import { MessageReader } from './message-reader.ts'
 
 const OPTIONS = { arenaBytes: 512 * 1024, maxEntryBytes: 100 * 1024 }
@@ -34,32 +37,62 @@ function logOf(bodySizes: readonly number[]): { log: FakeLog; written: Written }
   return { log, written }
 }
 
-function readOne(reader: MessageReader, written: Written, number: number): void {
-  const sizeBytes = written.sizes[number] as number
-  const body = written.bodies[number] as Buffer
-  assert.ok(reader.read(written.offsets[number] as number, sizeBytes, target, 0))
-  assert.ok(target.subarray(0, sizeBytes).includes(body), `message ${number} is whole`)
+function open(log: FakeLog, written: Written) {
+  const disk = new FakeRangeReader(
+    ({ position, sizeBytes }, bytes) => log.read(position, bytes, 0, sizeBytes),
+    16 * 1024 * 1024,
+  )
+  const reads = new Reads(new FakeClock(0), disk)
+  const locate = () => ({ path: 'log', position: 0, sizeBytes: 2 ** 40 })
+  const reader = new MessageReader(log.arena, log, { reads, locate })
+  const readOne = (number: number): boolean | Error => {
+    const sizeBytes = written.sizes[number] as number
+    try {
+      if (!reader.read(written.offsets[number] as number, sizeBytes, target, 0)) return false
+    } catch (error) {
+      return error as Error
+    }
+    return target.subarray(0, sizeBytes).includes(written.bodies[number] as Buffer)
+  }
+  /** For each message: whether it was read whole, or the error. */
+  const read = (numbers: readonly number[]): (boolean | Error)[] => {
+    const physicalOffsets = Float64Array.from(numbers, (number) => written.offsets[number]!)
+    const sizesBytes = Int32Array.from(numbers, (number) => written.sizes[number]!)
+    let outcomes: (boolean | Error)[] = []
+    reads.load({
+      read: () => reader.require({ physicalOffsets, sizesBytes, count: numbers.length }),
+      use: () => {
+        outcomes = numbers.map(readOne)
+      },
+    })
+    do reads.beginRound()
+    while (reads.endRound() || disk.hasCompleted)
+    assert.equal(outcomes.length, numbers.length)
+    return outcomes
+  }
+  return { disk, read }
 }
 
-function expectAll(reader: MessageReader, written: Written, numbers: readonly number[]): void {
-  const offsets = Float64Array.from(numbers, (number) => written.offsets[number] as number)
-  const sizes = Int32Array.from(numbers, (number) => written.sizes[number] as number)
-  reader.expect(offsets, sizes, numbers.length)
+function oldLogOf(messages: number) {
+  const { log, written } = logOf(Array.from({ length: messages }, () => 1000))
+  const old = log.restarted()
+  return { old, written, all: written.offsets.map((_, number) => number), ...open(old, written) }
 }
 
-test('announced messages are read the same as others', () => {
+const isTrue = (outcome: boolean | Error): boolean => outcome === true
+
+test('messages of any size are read whole from the files and from the arena', () => {
   const sizes = fc.array(fc.oneof(fc.nat(3000), fc.nat(90_000)), { minLength: 1, maxLength: 120 })
   const picks = fc.array(fc.array(fc.nat(119), { maxLength: 40 }), { minLength: 1, maxLength: 6 })
   fc.assert(
     fc.property(sizes, picks, (bodySizes, rounds) => {
       const { log, written } = logOf(bodySizes)
       const old = log.restarted()
-      const reader = new MessageReader(old.arena, old)
+      const { read } = open(old, written)
       for (const round of rounds) {
         const chosen = new Set(round.map((pick) => pick % written.offsets.length))
         const numbers = [...chosen].sort((left, right) => left - right)
-        expectAll(reader, written, numbers)
-        for (const number of numbers) readOne(reader, written, number)
+        assert.ok(read(numbers).every(isTrue))
         append(old, written, (numbers[0] ?? 0) * 10)
       }
     }),
@@ -67,76 +100,42 @@ test('announced messages are read the same as others', () => {
   )
 })
 
-test('neighbouring messages are read from the files in blocks, once for all readers', () => {
-  const { log, written } = logOf(Array.from({ length: 400 }, () => 1000))
-  const old = log.restarted()
-  const reads: number[] = []
-  const files: LogFiles = {
-    read(position, bytes, offset, maxBytes) {
-      reads.push(maxBytes)
-      return old.read(position, bytes, offset, maxBytes)
-    },
-  }
-  const reader = new MessageReader(old.arena, files)
-  const all = written.offsets.map((_offset, number) => number)
+test('neighbouring messages are read in large pieces, once for all readers', () => {
+  const { old, all, disk, read } = oldLogOf(400)
   for (let queue = 0; queue < 8; queue++) {
-    const ofQueue = all.filter((number) => number % 8 === queue)
-    expectAll(reader, written, ofQueue)
-    for (const number of ofQueue) readOne(reader, written, number)
+    assert.ok(read(all.filter((number) => number % 8 === queue)).every(isTrue))
   }
-  const blocks = Math.ceil(old.end / LOG_BLOCK_BYTES)
-  assert.ok(reads.filter((sizeBytes) => sizeBytes > 4096).length <= blocks + 1)
-  assert.ok(reads.length < written.offsets.length / 4, `${reads.length} reads`)
+  assert.ok(disk.started.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) <= old.end)
+  assert.ok(disk.started.length < 8, `${disk.started.length} reads`)
 })
 
 test('few messages far apart are read one by one', () => {
-  const { log, written } = logOf(Array.from({ length: 400 }, () => 1000))
-  const old = log.restarted()
-  let mostBytes = 0
-  const files: LogFiles = {
-    read(position, bytes, offset, maxBytes) {
-      mostBytes = Math.max(mostBytes, maxBytes)
-      return old.read(position, bytes, offset, maxBytes)
-    },
-  }
-  const reader = new MessageReader(old.arena, files)
-  const apart = [0, 100, 200, 300]
-  expectAll(reader, written, apart)
-  for (const number of apart) readOne(reader, written, number)
-  assert.ok(mostBytes < 4096)
+  const { disk, read } = oldLogOf(400)
+  assert.ok(read([0, 100, 200, 300]).every(isTrue))
+  assert.equal(disk.started.length, 4)
+  assert.ok(disk.started.every(({ sizeBytes }) => sizeBytes <= 2 * PAGE_BYTES))
 })
 
-test('damage in a block hides no neighbour, and is forgotten when it is repaired', () => {
-  const { log, written } = logOf(Array.from({ length: 40 }, () => 1000))
-  const old = log.restarted()
-  const reader = new MessageReader(old.arena, old)
-  const all = written.offsets.map((_offset, number) => number)
-  const hurt = (written.offsets[20] as number) + 500
-  old.damage(hurt)
-  expectAll(reader, written, all)
-  for (const number of all) {
-    if (number !== 20) readOne(reader, written, number)
-    else assert.throws(() => readOne(reader, written, number), CorruptLogError)
-  }
-  old.damage(hurt)
-  readOne(reader, written, 20)
+test('a corrupt message hides no neighbour, and is read again when it is repaired', () => {
+  const { old, written, all, read } = oldLogOf(40)
+  const corrupt = (written.offsets[20] as number) + 500
+  old.damage(corrupt)
+  const outcomes = read(all)
+  assert.ok(outcomes.splice(20, 1)[0] instanceof CorruptLogError)
+  assert.ok(outcomes.every(isTrue))
+  old.damage(corrupt)
+  assert.deepEqual(read([20]), [true])
 })
 
-test('a block only has committed bytes', () => {
-  const { log, written } = logOf(Array.from({ length: 40 }, () => 1000))
-  const old = log.restarted()
-  const reader = new MessageReader(old.arena, old)
-  const all = written.offsets.map((_offset, number) => number)
+test('the cache has only committed bytes', () => {
+  const { old, written, all, read } = oldLogOf(40)
   old.arena.committed = written.offsets[20] as number
-  const late = (written.offsets[30] as number) + 100
+  const late = (written.offsets[20] as number) + 100
   old.damage(late)
-  const known = all.slice(0, 20)
-  expectAll(reader, written, known)
-  for (const number of known) readOne(reader, written, number)
-  assert.ok(!reader.read(written.offsets[20] as number, written.sizes[20] as number, target, 0))
-  // The next bytes after the committed part are written only now.
+  assert.ok(read(all.slice(0, 20)).every(isTrue))
+  assert.deepEqual(read([20]), [false])
+  // The bytes after the committed part are written only now.
   old.damage(late)
   old.arena.committed = old.end
-  expectAll(reader, written, all)
-  for (const number of all) readOne(reader, written, number)
+  assert.ok(read(all).every(isTrue))
 })

@@ -1,10 +1,11 @@
 /**
- * Reads committed messages by physical offset: from the arena if possible, otherwise from the
- * segment files or the plain log. Invariant: readers see only whole messages below the commit
- * position.
+ * Reads committed messages by physical offset: from the arena, else from the recent log, else from
+ * the files through the cache. Invariant: readers see only whole messages below the commit
+ * position, and whatever comes from a file is verified.
  */
-import { readAll } from '@ringledger/base/internal'
+import { systemClock } from '@ringledger/base'
 import type { MessageFilterWork } from '@ringledger/hot-path'
+import { DiskError } from '@ringledger/io/readers'
 import {
   checkMessage,
   crc32,
@@ -24,21 +25,24 @@ import {
   msgTotalSize,
 } from '@ringledger/protocol'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
-import { LOG_BLOCK_BYTES, LogBlocks } from './log-blocks.ts'
-import { CorruptLogError, type LogFiles } from './log-files.ts'
+import { Reads } from '../cache/reads.ts'
+import { CachedLog } from './cached-log.ts'
+import { CorruptLogError, type LocateLog, type LogFiles } from './log-files.ts'
+import { RecentLog } from './recent-log.ts'
 
 const CHECK = { verifyBodyCrc: true }
 /** An entry header and the beginning of a message, up to its store timestamp behind IPv6 hosts. */
 const HEAD_BYTES = ENTRY_HEADER_BYTES + MIN_MESSAGE_BYTES
-/** From this many messages of one block on, reading the whole block is cheaper. */
-const MIN_MESSAGES_OF_BLOCK = 3
 
 /** Messages of one queue in offset order; the first `count` elements are valid. */
-export interface FoundMessages {
+export interface MessageRanges {
   readonly physicalOffsets: Float64Array
   readonly sizesBytes: Int32Array
-  readonly queueOffsets: Float64Array
   readonly count: number
+}
+
+export interface FoundMessages extends MessageRanges {
+  readonly queueOffsets: Float64Array
 }
 
 /** A filter compiled for the WebAssembly module, and the queue to which it applies. */
@@ -48,10 +52,21 @@ export interface QueueFilter {
   readonly queueId: number
 }
 
+export interface MessageReaderOptions {
+  readonly filterWork?: MessageFilterWork | undefined
+  readonly reads?: Reads
+  readonly locate?: LocateLog | undefined
+  readonly recent?: RecentLog
+}
+
 export class MessageReader {
+  /** How many messages were read from each source. */
+  readonly readCounts = { arena: 0, recent: 0, files: 0 }
   readonly #arena: LogArena
   readonly #files: LogFiles
-  readonly #blocks: LogBlocks
+  readonly #reads: Reads
+  readonly #recent: RecentLog
+  readonly #log: CachedLog
   readonly #filterWork: MessageFilterWork | undefined
   /** Messages below this position are in the plain log and have no entry header. */
   readonly #raftFirstPosition: number
@@ -70,11 +85,13 @@ export class MessageReader {
   #committed = 0
   #firstPosition = 0
 
-  constructor(arena: LogArena, files: LogFiles, filterWork?: MessageFilterWork) {
+  constructor(arena: LogArena, files: LogFiles, options: MessageReaderOptions = {}) {
     this.#arena = arena
     this.#files = files
-    this.#filterWork = filterWork
-    this.#blocks = new LogBlocks(files, filterWork?.blocks)
+    this.#filterWork = options.filterWork
+    this.#reads = options.reads ?? new Reads(systemClock)
+    this.#recent = options.recent ?? new RecentLog(arena, 0, systemClock)
+    this.#log = new CachedLog(arena, files, this.#reads, options.locate)
     this.#raftFirstPosition = files.plain?.raftFirstPosition ?? 0
   }
 
@@ -85,44 +102,61 @@ export class MessageReader {
 
   set firstPosition(position: number) {
     this.#firstPosition = position
-    this.#blocks.forget()
+    this.#log.forget()
+  }
+
+  /** Whether the message must come from a file, or from the cache of the files. */
+  isCold(physicalOffset: number, sizeBytes: number): boolean {
+    if (sizeBytes < MIN_MESSAGE_BYTES) return false
+    const position = this.#entryPositionOf(physicalOffset)
+    const isInMemory = this.#isInPlainLog(physicalOffset)
+      ? this.#log.isPlainTail(position)
+      : this.#arena.holds(position) || this.#recent.copy(physicalOffset, sizeBytes)
+    return !isInMemory && this.#isCommitted(physicalOffset, sizeBytes)
   }
 
   /**
-   * A prefetch hint: the first `count` of these messages, in offset order, will be read next. Loads
-   * whole blocks where that is cheaper.
+   * Within an attempt, fetches all of these messages together and aborts until they are in memory.
+   * Returns the bytes of the cold ones.
    */
-  expect(physicalOffsets: Float64Array, sizesBytes: Int32Array, count: number): void {
-    if (count === 0 || this.#arena.holds((physicalOffsets[0] as number) - ENTRY_HEADER_BYTES))
-      return
-    let at = 0
-    while (at < count) {
-      const blockEnd = endOfBlock(physicalOffsets[at] as number)
-      let next = at + 1
-      while (next < count && (physicalOffsets[next] as number) < blockEnd) next++
-      if (next - at >= MIN_MESSAGES_OF_BLOCK) {
-        const last = next - 1
-        this.#loadBlocks(
-          (physicalOffsets[at] as number) - ENTRY_HEADER_BYTES,
-          (physicalOffsets[last] as number) + (sizesBytes[last] as number),
-        )
-      }
-      at = next
+  require({ physicalOffsets, sizesBytes, count }: MessageRanges): number {
+    if (count === 0 || this.#isInArena(physicalOffsets[0] as number)) return 0
+    let coldBytes = 0
+    for (let at = 0; at < count; at++) {
+      const physicalOffset = physicalOffsets[at] as number
+      const sizeBytes = sizesBytes[at] as number
+      if (!this.isCold(physicalOffset, sizeBytes)) continue
+      const position = this.#entryPositionOf(physicalOffset)
+      this.#log.require(position, physicalOffset + sizeBytes - position)
+      coldBytes += sizeBytes
     }
+    this.#reads.abortIfMissed()
+    return coldBytes
   }
 
-  /** Whether the message that starts there can be read without a file. */
-  isNear(physicalOffset: number): boolean {
-    const isInBlocks = this.#blocks.offsetOf(physicalOffset, physicalOffset + 1) >= 0
-    return isInBlocks || this.#arena.holds(physicalOffset - ENTRY_HEADER_BYTES)
+  /** Whether `require` would succeed at once. Nothing is fetched. */
+  has({ physicalOffsets, sizesBytes, count }: MessageRanges): boolean {
+    if (count === 0 || this.#isInArena(physicalOffsets[0] as number)) return true
+    for (let at = 0; at < count; at++) {
+      const physicalOffset = physicalOffsets[at] as number
+      const sizeBytes = sizesBytes[at] as number
+      if (!this.isCold(physicalOffset, sizeBytes)) continue
+      const position = this.#entryPositionOf(physicalOffset)
+      if (!this.#log.has(position, physicalOffset + sizeBytes - position)) return false
+    }
+    return true
+  }
+
+  /** Starts to fetch a message if it is cold. False: the cache has no space for it. */
+  readAhead(physicalOffset: number, sizeBytes: number): boolean {
+    if (!this.isCold(physicalOffset, sizeBytes)) return true
+    const position = this.#entryPositionOf(physicalOffset)
+    return this.#log.readAhead(position, physicalOffset + sizeBytes - position)
   }
 
   /** Sets the filter for the next calls of `filter`. False: the caller must read the messages. */
   prepareFilter({ program, topic, queueId }: QueueFilter): boolean {
-    const isReady = this.#filterWork?.begin(program, topic, queueId) ?? false
-    // Filters access many more blocks at once than other readers.
-    if (isReady) this.#blocks.useAll()
-    return isReady
+    return this.#filterWork?.begin(program, topic, queueId) ?? false
   }
 
   /**
@@ -139,6 +173,7 @@ export class MessageReader {
      * Where the arena's lap of the last message begins; a remainder costs more than a comparison.
      */
     let lapStart = Number.POSITIVE_INFINITY
+    let copiedBytes = 0
     for (let at = 0; at < found.count; at++) {
       const physicalOffset = found.physicalOffsets[at] as number
       const sizeBytes = found.sizesBytes[at] as number
@@ -154,8 +189,10 @@ export class MessageReader {
         const offset = physicalOffset - lapStart
         work.putFromArena(at, offset, sizeBytes, physicalOffset, queueOffset)
       } else {
-        const entry = isThere ? this.#blocks.offsetOf(position, physicalOffset + sizeBytes) : -1
-        const offset = entry < 0 ? -1 : entry + ENTRY_HEADER_BYTES
+        const entryBytes = ENTRY_HEADER_BYTES + sizeBytes
+        const isCopied = isThere && this.#copyToFilter(position, entryBytes, work, copiedBytes)
+        const offset = isCopied ? copiedBytes + ENTRY_HEADER_BYTES : -1
+        if (isCopied) copiedBytes += entryBytes
         work.putFromBlocks(at, offset, sizeBytes, physicalOffset, queueOffset)
       }
     }
@@ -181,8 +218,10 @@ export class MessageReader {
   read(physicalOffset: number, sizeBytes: number, target: Buffer, targetOffset: number): boolean {
     if (sizeBytes < MIN_MESSAGE_BYTES || targetOffset + sizeBytes > target.length) return false
     if (!this.#isCommitted(physicalOffset, sizeBytes)) return false
-    if (!this.#copy(physicalOffset, sizeBytes, target, targetOffset)) return false
-    return isMessageOf(target, targetOffset, sizeBytes)
+    const source = this.#copy(physicalOffset, sizeBytes, target, targetOffset)
+    if (source === undefined) return false
+    this.readCounts[source] += 1
+    return isMessageOf(target, targetOffset, sizeBytes) || this.#discard(physicalOffset, sizeBytes)
   }
 
   /**
@@ -190,27 +229,25 @@ export class MessageReader {
    * sends is safe.
    */
   sizeAt(physicalOffset: number): number {
-    if (this.#isInPlainLog(physicalOffset)) return this.#sizeInPlainLog(physicalOffset)
-    if (!this.#readHead(physicalOffset)) return -1
-    return entryBodyBytes(this.#headView, 0)
+    if (!this.#isCommitted(physicalOffset, MIN_MESSAGE_BYTES)) return -1
+    const sizeBytes = this.#isInPlainLog(physicalOffset)
+      ? this.#sizeInPlainLog(physicalOffset)
+      : this.#sizeInEntry(physicalOffset)
+    if (sizeBytes >= MIN_MESSAGE_BYTES && this.#isCommitted(physicalOffset, sizeBytes)) {
+      return sizeBytes
+    }
+    this.#discard(physicalOffset, MIN_MESSAGE_BYTES)
+    return -1
   }
 
   /** When the message of this size was stored, in ms; -1 when it is not there. */
   storeTimestampAt(physicalOffset: number, sizeBytes: number): number {
     if (sizeBytes < MIN_MESSAGE_BYTES || !this.#isCommitted(physicalOffset, sizeBytes)) return -1
     const head = this.#head
-    if (!this.#copy(physicalOffset, MIN_MESSAGE_BYTES, head, 0)) return -1
-    return isMessageOf(head, 0, sizeBytes) ? msgStoreTimestamp(head, 0) : -1
-  }
-
-  #loadBlocks(from: number, end: number): void {
-    if (from < this.#firstPosition) return
-    if (!this.#isCommitted(from + ENTRY_HEADER_BYTES, end - from - ENTRY_HEADER_BYTES)) return
-    // `#committed` may lag behind the block's content, so use the arena's value.
-    const { committed } = this.#arena
-    for (let at = from; at < end; at += LOG_BLOCK_BYTES - (at % LOG_BLOCK_BYTES)) {
-      this.#blocks.load(at, committed)
-    }
+    if (this.#copy(physicalOffset, MIN_MESSAGE_BYTES, head, 0) === undefined) return -1
+    if (isMessageOf(head, 0, sizeBytes)) return msgStoreTimestamp(head, 0)
+    this.#discard(physicalOffset, MIN_MESSAGE_BYTES)
+    return -1
   }
 
   #isCommitted(physicalOffset: number, sizeBytes: number): boolean {
@@ -230,96 +267,118 @@ export class MessageReader {
     return physicalOffset < this.#raftFirstPosition
   }
 
-  #sizeInPlainLog(physicalOffset: number): number {
-    const head = this.#head
-    if (!this.#isCommitted(physicalOffset, MIN_MESSAGE_BYTES)) return -1
-    if (!this.#readFiles(physicalOffset, MIN_MESSAGE_BYTES, head, 0)) return -1
-    const sizeBytes = msgTotalSize(head, 0)
-    const isThere = isMessageOf(head, 0, sizeBytes) && msgPhysicalOffset(head, 0) === physicalOffset
-    const fits = sizeBytes >= MIN_MESSAGE_BYTES && this.#isCommitted(physicalOffset, sizeBytes)
-    return isThere && fits ? sizeBytes : -1
+  #isInArena(physicalOffset: number): boolean {
+    const position = physicalOffset - ENTRY_HEADER_BYTES
+    return !this.#isInPlainLog(physicalOffset) && this.#arena.holds(position)
   }
 
-  /** Copies a whole message, or the beginning of one. */
-  #copyOfPlainLog(
+  #entryPositionOf(physicalOffset: number): number {
+    return this.#isInPlainLog(physicalOffset) ? physicalOffset : physicalOffset - ENTRY_HEADER_BYTES
+  }
+
+  #sizeInPlainLog(physicalOffset: number): number {
+    const head = this.#head
+    if (!this.#log.copy(physicalOffset, MIN_MESSAGE_BYTES, head, 0)) return -1
+    const sizeBytes = msgTotalSize(head, 0)
+    const isThere = isMessageOf(head, 0, sizeBytes) && msgPhysicalOffset(head, 0) === physicalOffset
+    return isThere ? sizeBytes : -1
+  }
+
+  #sizeInEntry(physicalOffset: number): number {
+    const position = physicalOffset - ENTRY_HEADER_BYTES
+    const head = this.#head
+    const view = this.#headView
+    const isCopied =
+      this.#copyFromArena(position, 0, HEAD_BYTES, head, 0) ||
+      this.#recent.copy(position, HEAD_BYTES, head, 0) ||
+      this.#log.copy(position, HEAD_BYTES, head, 0)
+    if (!isCopied || entryMagic(view, 0) !== MAGIC_NORMAL) return -1
+    const sizeBytes = entryBodyBytes(view, 0)
+    const isThere = entryPosition(view, 0) === position
+    return isThere && isMessageOf(head, ENTRY_HEADER_BYTES, sizeBytes) ? sizeBytes : -1
+  }
+
+  /** Copies a message or its beginning, and says from where. Undefined: the files lack it. */
+  #copy(
     physicalOffset: number,
     sizeBytes: number,
     target: Buffer,
     offset: number,
-  ): boolean {
-    if (!this.#readFiles(physicalOffset, sizeBytes, target, offset)) return false
-    const found = checkMessage(target, offset, sizeBytes, CHECK)
-    if (found !== 'bodyCrc') return true
-    this.#blocks.forget()
-    throw new CorruptLogError(this.#files, physicalOffset, found)
-  }
-
-  /** Reads the entry header and the first bytes of the message; true if a message starts there. */
-  #readHead(physicalOffset: number): boolean {
-    if (!this.#isCommitted(physicalOffset, MIN_MESSAGE_BYTES)) return false
-    const position = physicalOffset - ENTRY_HEADER_BYTES
-    const view = this.#headView
-    if (!this.#copyRange(position, HEAD_BYTES, this.#head, 0)) return false
-    if (entryMagic(view, 0) !== MAGIC_NORMAL || entryPosition(view, 0) !== position) return false
-    const sizeBytes = entryBodyBytes(view, 0)
-    return (
-      sizeBytes >= MIN_MESSAGE_BYTES &&
-      isMessageOf(this.#head, ENTRY_HEADER_BYTES, sizeBytes) &&
-      this.#isCommitted(physicalOffset, sizeBytes)
-    )
-  }
-
-  #copy(physicalOffset: number, sizeBytes: number, target: Buffer, targetOffset: number): boolean {
+  ): keyof MessageReader['readCounts'] | undefined {
     if (this.#isInPlainLog(physicalOffset)) {
-      return this.#copyOfPlainLog(physicalOffset, sizeBytes, target, targetOffset)
+      if (!this.#log.copy(physicalOffset, sizeBytes, target, offset)) return undefined
+      if (checkMessage(target, offset, sizeBytes, CHECK) !== 'bodyCrc') return 'files'
+      throw this.#corrupt(physicalOffset, sizeBytes)
     }
-    const arena = this.#arena
     const position = physicalOffset - ENTRY_HEADER_BYTES
-    if (arena.holds(position)) {
-      const start = arena.offsetOf(position) + ENTRY_HEADER_BYTES
-      if (start + sizeBytes <= arena.bytes.length) {
-        arena.bytes.copy(target, targetOffset, start, start + sizeBytes)
-        if (arena.holds(position)) return true
-      }
-    }
-    if (!this.#readFiles(physicalOffset, sizeBytes, target, targetOffset)) return false
-    this.#verify(position, sizeBytes, target, targetOffset)
-    return true
+    if (this.#copyFromArena(position, ENTRY_HEADER_BYTES, sizeBytes, target, offset)) return 'arena'
+    if (this.#recent.copy(physicalOffset, sizeBytes, target, offset)) return 'recent'
+    // So that an attempt fetches the header together with the message.
+    this.#log.require(position, ENTRY_HEADER_BYTES)
+    if (!this.#log.copy(physicalOffset, sizeBytes, target, offset)) return undefined
+    if (this.#isIntact(position, sizeBytes, target, offset)) return 'files'
+    throw this.#corrupt(physicalOffset, sizeBytes)
   }
 
-  /** Verifies bytes from a file: an entry of this size must match its checksum. */
-  #verify(position: number, sizeBytes: number, target: Buffer, targetOffset: number): void {
-    if (!this.#readFiles(position, ENTRY_HEADER_BYTES, this.#verified, 0)) return
+  /** `position` is that of an entry, or any number; the range begins `skipped` bytes behind it. */
+  #copyFromArena(
+    position: number,
+    skippedBytes: number,
+    sizeBytes: number,
+    target: Buffer,
+    targetOffset: number,
+  ): boolean {
+    const arena = this.#arena
+    if (!arena.holds(position)) return false
+    const start = arena.offsetOf(position) + skippedBytes
+    if (start + sizeBytes > arena.bytes.length) return false
+    arena.bytes.copy(target, targetOffset, start, start + sizeBytes)
+    return arena.holds(position)
+  }
+
+  /** The module verifies the entry itself, and leaves a corrupt one to `read`. */
+  #copyToFilter(
+    position: number,
+    entryBytes: number,
+    { blocks }: MessageFilterWork,
+    offset: number,
+  ): boolean {
+    if (offset + entryBytes > blocks.length) return false
+    try {
+      return (
+        this.#recent.copy(position, entryBytes, blocks, offset) ||
+        this.#log.copy(position, entryBytes, blocks, offset)
+      )
+    } catch (error) {
+      if (error instanceof DiskError) return false
+      throw error
+    }
+  }
+
+  /** For bytes from a file: if an entry of this size is there, its checksum must match. */
+  #isIntact(position: number, sizeBytes: number, target: Buffer, targetOffset: number): boolean {
+    if (!this.#log.copy(position, ENTRY_HEADER_BYTES, this.#verified, 0)) return false
     const header = this.#verifiedView
     const bodyCrc = entryBodyCrc(header, 0)
     const isSealed = bodyCrc !== 0 || entryChainCrc(header, 0) !== 0
-    if (!isSealed) return
-    const isEntry = entryMagic(header, 0) === MAGIC_NORMAL && entryPosition(header, 0) === position
-    if (isEntry && entryBodyBytes(header, 0) > sizeBytes) return
-    if (isEntry && crc32(target, targetOffset, targetOffset + sizeBytes) === bodyCrc) return
-    this.#blocks.forget()
-    throw new CorruptLogError(this.#files, position, 'bodyCrc')
+    if (!isSealed) return true
+    if (entryMagic(header, 0) !== MAGIC_NORMAL || entryPosition(header, 0) !== position)
+      return false
+    if (entryBodyBytes(header, 0) > sizeBytes) return true
+    return crc32(target, targetOffset, targetOffset + sizeBytes) === bodyCrc
   }
 
-  /** Copies from the entry's first byte. `position` is untrusted, so validate the result. */
-  #copyRange(position: number, sizeBytes: number, target: Buffer, targetOffset: number): boolean {
-    const arena = this.#arena
-    if (arena.holds(position)) {
-      const start = arena.offsetOf(position)
-      arena.bytes.copy(target, targetOffset, start, start + sizeBytes)
-      if (arena.holds(position)) return true
-    }
-    return this.#readFiles(position, sizeBytes, target, targetOffset)
+  #corrupt(physicalOffset: number, sizeBytes: number): CorruptLogError {
+    this.#discard(physicalOffset, sizeBytes)
+    return new CorruptLogError(this.#files, this.#entryPositionOf(physicalOffset), 'bodyCrc')
   }
 
-  #readFiles(position: number, sizeBytes: number, target: Buffer, targetOffset: number): boolean {
-    if (this.#blocks.copy(position, sizeBytes, target, targetOffset)) return true
-    return readAll(this.#files, position, target, targetOffset, sizeBytes) === sizeBytes
+  /** The file may be repaired, so the cache must not keep what it has read there. */
+  #discard(physicalOffset: number, sizeBytes: number): false {
+    const position = this.#entryPositionOf(physicalOffset)
+    this.#log.discard(position, physicalOffset + sizeBytes - position)
+    return false
   }
-}
-
-function endOfBlock(physicalOffset: number): number {
-  return (Math.floor(physicalOffset / LOG_BLOCK_BYTES) + 1) * LOG_BLOCK_BYTES
 }
 
 function isMessageOf(bytes: Buffer, offset: number, sizeBytes: number): boolean {

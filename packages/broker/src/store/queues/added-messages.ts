@@ -9,6 +9,8 @@ const SMALL_BYTES = MESSAGE_SIZE_BOUNDS[0] as number
 
 export class AddedMessages {
   readonly topic: string
+  /** For `RecentLog`. */
+  readonly logShare = { lastPosition: 0, sparseBytes: 0 }
   readonly #changed: AddedMessages[]
   #messages = 0
   #bytes = 0

@@ -10,6 +10,7 @@ import {
   CQ_UNIT_BYTES,
   writeConsumeQueueUnit,
 } from '@ringledger/protocol'
+import { CachedFile } from '../cache/cached-disk.ts'
 import type { AddedMessages } from './added-messages.ts'
 import type { OpenFile } from './open-files.ts'
 import { openListedQueue } from './queue-recovery.ts'
@@ -48,6 +49,8 @@ export class ConsumeQueue {
   #listedUnwritten = false
   #unsyncedFrom = -1
   #madeFiles = false
+  /** Then the cache keeps the units that leave the buffer: a reader is often a few behind. */
+  #hasReaders = false
 
   /** `listedOffset`: the end according to the queue list, whose totals include this queue. */
   constructor(storage: QueueStorage, topic: string, queueId: number, listedOffset = 0) {
@@ -88,7 +91,8 @@ export class ConsumeQueue {
   get loggedMinOffset(): number {
     const logMinPosition = this.#storage.logMinPosition
     if (this.#minFor !== logMinPosition) {
-      this.#min = findOldestReadable(this, logMinPosition)
+      const search = (): number => findOldestReadable(this, logMinPosition)
+      this.#min = this.#storage.reads.mayBlock('first offset', search)
       this.#minFor = logMinPosition
     }
     return this.#min
@@ -191,6 +195,7 @@ export class ConsumeQueue {
    */
   read(fromOffset: number, maxUnits: number, visit: UnitVisitor): number {
     if (this.#isUnopened) this.#open()
+    this.#hasReaders ||= this.#storage.reads.isAttempting
     let at = Math.max(fromOffset, this.#first)
     const end = Math.min(this.#max, at + maxUnits)
     const scratch = this.#storage.takeScratch()
@@ -218,6 +223,7 @@ export class ConsumeQueue {
    */
   unitAt(queueOffset: number, out: ConsumeQueueUnit): boolean {
     if (this.#isUnopened) this.#open()
+    this.#hasReaders ||= this.#storage.reads.isAttempting
     if (queueOffset < this.#first || queueOffset >= this.#max) return false
     const bufferFirst = this.#bufferFirst()
     if (queueOffset >= bufferFirst) {
@@ -298,7 +304,9 @@ export class ConsumeQueue {
   }
 
   #open(): void {
-    this.#first = openListedQueue(this.#storage, this.topic, this.queueId, this.#max)
+    const storage = this.#storage
+    const open = (): number => openListedQueue(storage, this.topic, this.queueId, this.#max)
+    this.#first = storage.reads.blocking('start', open)
     this.#isUnopened = false
   }
 
@@ -456,6 +464,10 @@ export class ConsumeQueue {
     }
     const position = queueOffset * CQ_UNIT_BYTES - fileStart
     const sizeBytes = units * CQ_UNIT_BYTES
+    if (file.handle instanceof CachedFile) {
+      file.handle.keepsWrites =
+        bytes === this.#buffer?.bytes && (this.#hasReaders || this.waiters > 0)
+    }
     file.handle.writeAt(bytes, offset, sizeBytes, position)
     storage.files.wrote(file, sizeBytes)
     this.#listUnsynced(fileStart)

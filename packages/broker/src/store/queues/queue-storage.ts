@@ -6,9 +6,17 @@
  */
 
 import { join } from 'node:path'
-import { assert, type EventLog, LedgerError, openFileLimit, type Random } from '@ringledger/base'
+import {
+  assert,
+  type EventLog,
+  LedgerError,
+  openFileLimit,
+  type Random,
+  systemClock,
+} from '@ringledger/base'
 import { type Disk, NodeDisk } from '@ringledger/io/readers'
 import { CQ_UNIT_BYTES, fileNameOfOffset } from '@ringledger/protocol'
+import { Reads } from '../cache/reads.ts'
 import { AddedMessages } from './added-messages.ts'
 import { OpenFiles } from './open-files.ts'
 import { QueueList } from './queue-list.ts'
@@ -49,6 +57,7 @@ export interface QueueStorageOptions {
   /** How many bytes of outdated rows the list may always have. */
   listSlackBytes?: number | undefined
   disk?: Disk
+  reads?: Reads
   /** Seeds the hash of topic names. */
   random?: Random | undefined
   /** mappedFileSizeConsumeQueue; a multiple of 20. */
@@ -63,6 +72,7 @@ export interface QueueStorageOptions {
 
 export class QueueStorage {
   readonly disk: Disk
+  readonly reads: Reads
   readonly directory: string
   readonly fileBytes: number
   readonly unitsPerFile: number
@@ -101,6 +111,7 @@ export class QueueStorage {
 
   constructor(options: QueueStorageOptions) {
     this.disk = options.disk ?? new NodeDisk()
+    this.reads = options.reads ?? new Reads(systemClock)
     this.directory = options.directory
     this.fileBytes = options.fileBytes ?? DEFAULT_CONSUME_QUEUE_FILE_BYTES
     if (this.fileBytes <= 0 || this.fileBytes % CQ_UNIT_BYTES !== 0) {

@@ -21,6 +21,7 @@ import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { TIMERS_NOTE } from '../../settings/plain-log-settings.ts'
 import { formatChecksummed, verifyChecksummed } from '../../state/checksummed-json.ts'
 import { doneOffsetOfMark, isWaitingMark } from '../../state/timer-marks.ts'
+import type { Reads, ReadWait } from '../cache/reads.ts'
 import { EntryPlan, PlanKind } from '../entries/entry-plan.ts'
 import { LogWalk } from '../entries/log-walk.ts'
 import { timerDueMs } from '../entries/timer-due.ts'
@@ -51,6 +52,7 @@ export interface WaitingTimersDependencies {
   readonly files: LogFiles
   readonly queues: ConsumeQueues
   readonly reader: MessageReader
+  readonly reads: Reads
   readonly repair: QueueRepair
   readonly logEndPosition: number
   log: EventLog
@@ -66,6 +68,7 @@ type VisitWaiting = (
 export class WaitingTimers {
   readonly #parts: WaitingTimersDependencies
   readonly #path: string
+  readonly #wait: ReadWait
   readonly #unit: ConsumeQueueUnit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
   #queue: ConsumeQueue | undefined
   #done = new DoneOffsets()
@@ -79,6 +82,7 @@ export class WaitingTimers {
 
   constructor(parts: WaitingTimersDependencies) {
     this.#parts = parts
+    this.#wait = parts.reads.newWait()
     this.#path = join(parts.rootDirectory, 'config', TIMERS_NOTE)
     this.#load()
   }
@@ -164,12 +168,13 @@ export class WaitingTimers {
     const queue = this.#timerQueue()
     if (queue === undefined) return from
     const unknown: number[] = []
+    const found: Parameters<VisitWaiting>[] = []
     const start = this.#done.firstMissing(from, queue.maxOffset)
     // Long runs of messages that are done are passed without reading them.
     const limit = Math.min(maxUnits, this.#done.blockEnd(start) - start)
     const end = queue.read(start, limit, (queueOffset, physicalOffset, sizeBytes, dueMs) => {
       if (this.#done.has(queueOffset)) return true
-      if (Math.abs(dueMs) >= HASH_LIMIT) visit(queueOffset, dueMs, physicalOffset, sizeBytes)
+      if (Math.abs(dueMs) >= HASH_LIMIT) found.push([queueOffset, dueMs, physicalOffset, sizeBytes])
       else if (unknown.length === LOOKED_UP_PER_READ) return false
       else unknown.push(queueOffset)
       return true
@@ -177,8 +182,10 @@ export class WaitingTimers {
     for (const queueOffset of unknown) {
       const dueMs = this.#lookUp(queue, queueOffset)
       const { physicalOffset, sizeBytes } = this.#unit
-      if (dueMs >= 0) visit(queueOffset, dueMs, physicalOffset, sizeBytes)
+      if (dueMs >= 0) found.push([queueOffset, dueMs, physicalOffset, sizeBytes])
     }
+    // Only after the last read, so that an aborted attempt has visited nothing.
+    for (const timer of found) visit(...timer)
     return end
   }
 
@@ -192,7 +199,7 @@ export class WaitingTimers {
 
   /** To be called in every turn. `position`: how far dispatch is. */
   tick(nowMs: number, position: number): void {
-    this.#settle()
+    if (this.floor < this.maxOffset) this.#parts.reads.attempt(this.#wait, () => this.#settle())
     const isLate = position - this.#savedPosition > MAX_UNSAVED_BYTES
     const isNeeded = this.#isChanged || (isLate && this.floor < this.maxOffset)
     if (!isNeeded || Math.abs(nowMs - this.#savedMs) < this.#pauseMs) return
@@ -265,6 +272,8 @@ export class WaitingTimers {
       at = this.#done.firstMissing(at, queue.maxOffset)
       if (at >= queue.maxOffset || this.#waits(queue, at)) break
       at += 1
+      // The next read may abort the attempt.
+      this.#done.raiseFloor(at)
     }
     this.#done.raiseFloor(at)
   }

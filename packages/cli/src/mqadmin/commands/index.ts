@@ -6,6 +6,7 @@ import { brokerStatus, getBrokerConfig, updateBrokerConfig } from './broker-stat
 import { cleanExpiredCQ, deleteExpiredCommitLog } from './clean-store.ts'
 import { consumerStatus, producer, producerConnection } from './clients.ts'
 import { clusterList } from './cluster-list.ts'
+import { coldReadCommands } from './cold-reads.ts'
 import { consumerConnection, consumerProgress } from './consumer.ts'
 import { resetOffsetByTime, updateSubGroup } from './consumer-group-change.ts'
 import { getConsumerConfig, groupList } from './consumer-group-list.ts'
@@ -96,6 +97,7 @@ export const commands: readonly AdminCommand[] = [
   skipAccumulatedMessage,
   cloneGroupOffset,
   setConsumeMode,
+  ...coldReadCommands,
   queryMsgById,
   queryMsgByKey,
   queryMsgByTime,

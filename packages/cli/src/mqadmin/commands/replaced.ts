@@ -6,7 +6,6 @@
 const RAFT =
   'a broker group elects its leader by Raft, without a controller. List its replicas with: mqadmin clusterList'
 const FILES = 'RingLedger does not use RocksDB. Export its metadata with: mqadmin exportMetadata'
-const COLD = 'there is no flow control for reads of cold data'
 const STATIC =
   "this tool does not manage static topics. Apache's tool can create one on a single broker group, but not remap it. Add queues with: mqadmin updateTopic"
 
@@ -34,8 +33,5 @@ export const replaced: Readonly<Record<string, string>> = {
   dumpCompactionLog: 'there are no compacted topics',
   updateStaticTopic: STATIC,
   remappingStaticTopic: STATIC,
-  getColdDataFlowCtrInfo: COLD,
-  updateColdDataFlowCtrGroupConfig: COLD,
-  removeColdDataFlowCtrGroupConfig: COLD,
   setCommitLogReadAheadMode: 'the broker reads ahead automatically',
 }

@@ -113,6 +113,21 @@ test('groups change how and where they go on', async (t) => {
   assert.deepEqual(JSON.parse(String(body)), mode)
 })
 
+test('limits for cold reads are set, shown and removed', async (t) => {
+  const info = { configTable: { G: 500 }, runtimeTable: { H: { coldAcc: 7, coldTotal: 9 } } }
+  const { cluster, broker } = await started(t, [
+    [RequestCode.UPDATE_COLD_DATA_FLOW_CTR_CONFIG, responses({})],
+    [RequestCode.REMOVE_COLD_DATA_FLOW_CTR_CONFIG, responses({})],
+    [RequestCode.GET_COLD_DATA_FLOW_CTR_INFO, responses(info)],
+  ])
+  const on = ['-b', broker.address]
+  await cluster.json('updateColdDataFlowCtrGroupConfig', ...on, '-g', 'G', '-v', '500')
+  assert.equal(String(broker.requests.at(-1)?.body), 'G=500\n')
+  assert.deepEqual(await cluster.json('getColdDataFlowCtrInfo', ...on), { [broker.address]: info })
+  await cluster.json('removeColdDataFlowCtrGroupConfig', ...on, '-g', 'G')
+  assert.equal(String(broker.requests.at(-1)?.body), 'G')
+})
+
 test('producers and what consumers do are shown', async (t) => {
   const client = { clientId: 'c1', clientAddr: '10.0.0.7:1', language: 'JAVA', version: 493 }
   const { cluster, broker } = await started(t, [

@@ -1,0 +1,50 @@
+/**
+ * Requests that may have to wait for a read from disk (docs/design/reads.md). Owns the rule that
+ * their number is bounded, and that each gets a response whatever its read throws.
+ */
+import { ResponseCode } from '@ringledger/protocol'
+import type { Handler, Needs } from './context.ts'
+import { failureResponse } from './failures.ts'
+import { RequestError, type Response, type Ticket } from './request.ts'
+
+const MAX_WAITING = 50_000
+
+/**
+ * Runs `read` until all that it needs is in memory, and then `use`. `read` must be safe to abort at
+ * any read of the store, and to repeat. Like a handler, it returns the response or undefined.
+ */
+export function afterReads<T>(
+  context: Needs<'answer' | 'log' | 'store'>,
+  ticket: Ticket,
+  read: () => T,
+  use: (value: T) => Response | undefined,
+): Response | undefined {
+  const { reads } = context.store
+  let isLate = false
+  let response: Response | undefined
+  reads.load({
+    read,
+    use: (value) => {
+      response = use(value)
+      if (isLate && response !== undefined) context.answer(ticket, response)
+    },
+    fail: (error) => context.answer(ticket, failureResponse(context, error)),
+    rejection: reads.waitingCount < MAX_WAITING ? undefined : tooManyWaiting,
+  })
+  isLate = true
+  return response
+}
+
+/** For a handler that changes nothing and returns its response: it is repeated as a whole. */
+export function readOnly(handler: Handler): Handler {
+  return (request, context) => {
+    const kept = { ...request, body: Buffer.from(request.body) }
+    const read = (): Response | undefined => handler(kept, context)
+    return afterReads(context, request.ticket, read, (response) => response)
+  }
+}
+
+function tooManyWaiting(): RequestError {
+  const remark = `${MAX_WAITING} requests are waiting for reads from disk`
+  return new RequestError(ResponseCode.SYSTEM_BUSY, remark)
+}

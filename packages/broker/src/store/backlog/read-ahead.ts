@@ -1,0 +1,113 @@
+/**
+ * Fetches the next messages of a queue before their reader asks for them. A reader's window doubles
+ * while it reads in sequence. Owns the rule that all windows together fit into a part of the cache,
+ * so that nothing is evicted before its reader has come to it.
+ */
+import { type Clock, LedgerError } from '@ringledger/base'
+import { MAX_GAP_PAGES, PAGE_BYTES } from '../cache/page-cache.ts'
+import type { Reads } from '../cache/reads.ts'
+import type { MessageReader } from '../log/message-reader.ts'
+import type { ConsumeQueue } from '../queues/consume-queue.ts'
+
+const MAX_WINDOW_BYTES: number = 4 * 1024 * 1024
+const MAX_WINDOW_UNITS = 4_096
+/** A reader that has not come back after one to two of these periods loses its window. */
+const PERIOD_MS = 2_000
+const MAX_READERS = 16_384
+
+type Queue = Pick<ConsumeQueue, 'topic' | 'queueId' | 'read'>
+
+interface Window {
+  /** Where the reader continues, and the end of what was fetched for it. */
+  nextOffset: number
+  endOffset: number
+  units: number
+  /** What one unit takes of the cache, with the unwanted bytes that are read along with it. */
+  unitBytes: number
+}
+
+export class ReadAhead {
+  readonly #reads: Reads
+  readonly #reader: MessageReader
+  readonly #clock: Clock
+  #windows = new Map<string, Window>()
+  #earlier = new Map<string, Window>()
+  #periodEndMs = 0
+
+  constructor(reads: Reads, reader: MessageReader, clock: Clock) {
+    this.#reads = reads
+    this.#reader = reader
+    this.#clock = clock
+  }
+
+  /** `group` has read the cold units [from, to). `isWanted` tells by its tag what it will skip. */
+  advance(
+    queue: Queue,
+    group: string,
+    from: number,
+    to: number,
+    isWanted?: (tagsCode: number) => boolean,
+  ): void {
+    const window = this.#windowOf(`${queue.topic}@${group}@${queue.queueId}`)
+    const readers = this.#windows.size + this.#earlier.size
+    const maxBytes = Math.min(MAX_WINDOW_BYTES, this.#reads.aheadBytes / readers)
+    if (from < window.nextOffset || from > window.endOffset) {
+      window.units = 0
+      window.endOffset = to
+    }
+    const maxUnits = Math.min(MAX_WINDOW_UNITS, Math.floor(maxBytes / window.unitBytes))
+    window.units = Math.min(2 * Math.max(window.units, to - from), maxUnits)
+    window.nextOffset = to
+    window.endOffset = Math.max(window.endOffset, to)
+    // Filling half of the window at a time makes larger reads.
+    if (2 * (window.endOffset - to) >= window.units) return
+    try {
+      this.#reads.prefetch(() => this.#fill(queue, window, maxBytes, isWanted))
+    } catch (error) {
+      // The reader gets this error when it comes to these units.
+      if (!(error instanceof LedgerError)) throw error
+    }
+  }
+
+  #fill(
+    queue: Queue,
+    window: Window,
+    maxBytes: number,
+    isWanted: ((tagsCode: number) => boolean) | undefined,
+  ): void {
+    const start = window.endOffset
+    let totalBytes = 0
+    let lastEnd = Number.NEGATIVE_INFINITY
+    const count = window.nextOffset + window.units - start
+    queue.read(start, count, (queueOffset, physicalOffset, sizeBytes, tagsCode) => {
+      if (isWanted?.(tagsCode) !== false && physicalOffset >= lastEnd) {
+        const gapBytes = physicalOffset - lastEnd
+        totalBytes += sizeBytes + (gapBytes <= MAX_GAP_PAGES * PAGE_BYTES ? gapBytes : PAGE_BYTES)
+        lastEnd = physicalOffset + sizeBytes
+        if (totalBytes > maxBytes || !this.#reader.readAhead(physicalOffset, sizeBytes))
+          return false
+      }
+      window.endOffset = queueOffset + 1
+      window.unitBytes = Math.max(1, totalBytes / (window.endOffset - start))
+      return true
+    })
+    // The units for the next time.
+    queue.read(window.endOffset, window.units, () => false)
+  }
+
+  #windowOf(key: string): Window {
+    const nowMs = this.#clock.monotonicMs()
+    if (nowMs >= this.#periodEndMs || this.#windows.size >= MAX_READERS) {
+      this.#earlier = nowMs < this.#periodEndMs + PERIOD_MS ? this.#windows : new Map()
+      this.#windows = new Map()
+      this.#periodEndMs = nowMs + PERIOD_MS
+    }
+    let window = this.#windows.get(key)
+    if (window === undefined) {
+      window = this.#earlier.get(key) ?? { nextOffset: -1, endOffset: -1, units: 0, unitBytes: 1 }
+      this.#earlier.delete(key)
+      this.#windows.set(key, window)
+    }
+    return window
+  }
+}

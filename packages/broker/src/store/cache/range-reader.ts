@@ -1,0 +1,29 @@
+/** The source of bytes that are not in memory. A read may take any time, and end in any order. */
+
+export interface RangeRead {
+  /** Below `maxInFlight`, and unique among the reads in flight. */
+  readonly id: number
+  /** The name of a file, or of an object in another kind of storage. */
+  readonly path: string
+  readonly position: number
+  readonly sizeBytes: number
+  /** Where the bytes go in {@link RangeReader.bytes}. */
+  readonly targetOffset: number
+}
+
+/** `sizeBytes` is less than requested if the file ends there, and 0 if it does not exist. */
+export type OnRangeRead = (id: number, sizeBytes: number, error: Error | undefined) => void
+
+export interface RangeReader {
+  /** The memory that reads fill. */
+  readonly bytes: Buffer
+  readonly maxInFlight: number
+  /** Whether `poll` has something to report. */
+  readonly hasCompleted: boolean
+  start(read: RangeRead): void
+  /** Sends the started reads on their way. */
+  flush(): void
+  poll(onRead: OnRangeRead): void
+  /** Files were deleted or replaced: later reads must open them again. */
+  forgetFiles(): void
+}

@@ -1,0 +1,187 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { FakeClock, randomBetween, seededRandom } from '@ringledger/base'
+import { FakeDisk } from '@ringledger/io'
+import { OpenMode, withFile } from '@ringledger/io/readers'
+import { type CachedFile, cachedDisk } from './cached-disk.ts'
+import { PAGE_BYTES } from './page-cache.ts'
+import { FakeRangeReader } from './range-reader-fake.ts'
+import { orWhenPending, PENDING, Reads } from './reads.ts'
+
+const PATH = '/file'
+
+function setUp(filePages: number, cachePages: number, seed = 1) {
+  const random = seededRandom(seed)
+  const disk = new FakeDisk(random)
+  const badPages = new Set<number>()
+  const reader = new FakeRangeReader(({ path, position, sizeBytes }, target) => {
+    for (const page of badPages) {
+      const at = page * PAGE_BYTES
+      if (at >= position && at < position + sizeBytes) throw new Error('EIO')
+    }
+    return withFile(disk, path, OpenMode.READ, (raw) => raw.readAt(target, 0, sizeBytes, position))
+  }, cachePages * PAGE_BYTES)
+  const reads = new Reads(new FakeClock(0), reader)
+  const file = cachedDisk(disk, reads).open(PATH, OpenMode.CREATE) as CachedFile
+  const content = Buffer.alloc(filePages * PAGE_BYTES)
+  for (let at = 0; at < content.length; at += 4) content.writeUInt32BE(at, at)
+  file.writeAt(content, 0, content.length, 0)
+  const bytesAt = (position: number, sizeBytes: number): Buffer => {
+    const bytes = Buffer.alloc(sizeBytes)
+    return bytes.subarray(0, file.readAt(bytes, 0, sizeBytes, position))
+  }
+  const round = (): boolean => {
+    reads.beginRound()
+    return reads.endRound()
+  }
+  const settle = (): void => {
+    while (round() || reader.hasCompleted);
+  }
+  /** The outcome is the only element of the array, once there is one. */
+  const load = <T>(read: () => T, isUrgent = false): unknown[] => {
+    const outcome: unknown[] = []
+    const keep = (value: unknown): void => void outcome.push(value)
+    reads.load({ read, use: keep, fail: keep, isUrgent })
+    return outcome
+  }
+  const loadPages = (first: number, count = 1, isUrgent = false): unknown[] =>
+    load(() => bytesAt(first * PAGE_BYTES, count * PAGE_BYTES).length, isUrgent)
+  return { random, reader, reads, file, content, badPages, bytesAt, round, settle, load, loadPages }
+}
+
+test('readers see the current bytes, whatever is written, evicted or reordered meanwhile', () => {
+  for (let seed = 1; seed <= 40; seed++) {
+    const { random, reader, reads, file, content, bytesAt, round, settle } = setUp(48, 16, seed)
+    const between = (low: number, high: number): number => randomBetween(random, low, high)
+    const range = (): [number, number] => [between(0, content.length - 5000), between(1, 5000)]
+    reader.isPaused = true
+    let open = 0
+    for (let step = 0; step < 600; step++) {
+      const dice = random()
+      if (dice < 0.2) {
+        const ranges = [range(), range()]
+        open += 1
+        reads.load({
+          read: () => ranges.map((one) => bytesAt(...one)),
+          use: (found) => {
+            open -= 1
+            const expected = ranges.map(([at, size]) => content.subarray(at, at + size))
+            assert.deepEqual(found, expected, `seed ${seed}`)
+          },
+          fail: (error) => assert.fail(error as Error),
+        })
+      } else if (dice < 0.45) {
+        const [position, sizeBytes] = range()
+        content.fill(step, position, position + sizeBytes)
+        file.keepsWrites = random() < 0.5
+        file.writeAt(content, position, sizeBytes, position)
+      } else if (dice < 0.5) reads.prefetch(() => bytesAt(...range()))
+      else if (dice < 0.52) reads.cache?.forget(() => true)
+      else if (dice < 0.55) reads.discard(PATH, ...range())
+      else reader.complete(between(0, Math.max(1, reader.inFlight)))
+      round()
+    }
+    reader.isPaused = false
+    settle()
+    assert.deepEqual([open, reads.waitingCount, reads.cache?.pinnedCount], [0, 0, 0])
+    assert.equal(reads.stats.blocking.size, 0)
+  }
+})
+
+test('1,000 readers finish with a small cache, also those that need half of it', () => {
+  const { reader, reads, random, round, loadPages } = setUp(512, 32)
+  reader.isPaused = true
+  const sizes = Array.from({ length: 1000 }, (_, at) => (at % 10 === 0 ? 16 : 3))
+  const outcomes = sizes.map((pages) => loadPages(randomBetween(random, 0, 490), pages))
+  while (round() || reader.inFlight > 0) {
+    assert.ok((reads.cache?.pinnedCount as number) <= 32)
+    reader.complete(randomBetween(random, 0, Math.max(1, reader.inFlight)))
+  }
+  assert.deepEqual(
+    outcomes,
+    sizes.map((pages) => [pages * PAGE_BYTES]),
+  )
+  assert.equal(reads.stats.blocking.size, 0)
+  const wantedBytes = sizes.reduce((sum, pages) => sum + pages * PAGE_BYTES, 0)
+  assert.ok(reads.stats.totalBytes <= wantedBytes, 'nothing is evicted before it is used')
+})
+
+test('a search keeps its earlier steps while other readers sweep the cache', () => {
+  const { reader, reads, bytesAt, round, load, loadPages } = setUp(512, 32)
+  const search = load(() => [0, 1, 2, 3, 4, 5, 6, 7].map((step) => bytesAt(step * 40_960, 4)))
+  for (let page = 100; search.length === 0; page = 100 + ((page + 12) % 400)) {
+    loadPages(page, 4)
+    round()
+  }
+  assert.equal(reader.started.filter(({ position }) => position < 100 * PAGE_BYTES).length, 8)
+  assert.equal(reads.stats.blocking.size, 0)
+})
+
+test('a reader that needs more than half of the cache blocks, and is counted', () => {
+  const { reads, loadPages } = setUp(64, 16)
+  assert.deepEqual(loadPages(0, 9), [9 * PAGE_BYTES])
+  assert.deepEqual([...reads.stats.blocking], [['oversized', 1]])
+  assert.equal(reads.cache?.pinnedCount, 0)
+})
+
+test('neighbouring pages of different readers are one read, distant ones are not', () => {
+  const { reader, settle, loadPages } = setUp(128, 512)
+  for (const page of [12, 10, 15, 11, 60, 10]) loadPages(page)
+  settle()
+  const pages = reader.started.map((read) => [read.position, read.sizeBytes])
+  const expected = [10, 6, 60, 1].map((count) => count * PAGE_BYTES)
+  assert.deepEqual(pages.flat(), expected)
+})
+
+test('independent reads of one attempt are in flight together', () => {
+  const { reader, bytesAt, round, settle, load } = setUp(128, 64)
+  reader.isPaused = true
+  const wordAt = (page: number): number => bytesAt(page * PAGE_BYTES, 4).readUInt32BE()
+  const outcome = load(() => [10, 50, 90].map((page) => orWhenPending(-1, () => wordAt(page))))
+  round()
+  assert.deepEqual([reader.inFlight, outcome], [3, []])
+  reader.isPaused = false
+  settle()
+  assert.deepEqual(outcome, [[10, 50, 90].map((page) => page * PAGE_BYTES)])
+})
+
+test('read-ahead leaves reads in flight to those who wait', () => {
+  const { reader, reads, round, loadPages } = setUp(512, 256)
+  reader.isPaused = true
+  for (let page = 0; page < 400; page += 10) reads.readAhead(PATH, page * PAGE_BYTES, 1, Infinity)
+  round()
+  loadPages(390)
+  round()
+  assert.equal(reader.started.at(-1)?.position, 390 * PAGE_BYTES)
+})
+
+test('an unreadable page fails only its own reader, and is tried again later', () => {
+  const { badPages, settle, loadPages } = setUp(64, 256)
+  badPages.add(11)
+  const outcomes = [10, 11, 12].map((page) => loadPages(page))
+  settle()
+  assert.deepEqual(outcomes, [[PAGE_BYTES], [new Error('EIO')], [PAGE_BYTES]])
+  badPages.clear()
+  const again = loadPages(11)
+  settle()
+  assert.deepEqual(again, [PAGE_BYTES])
+})
+
+test('a read behind the end of the file is short', () => {
+  const { settle, loadPages } = setUp(4, 64)
+  const outcomes = [loadPages(3, 2), loadPages(20)]
+  settle()
+  assert.deepEqual(outcomes, [[PAGE_BYTES], [0]])
+})
+
+test('a service that does not come back keeps no pages', () => {
+  const { reads, bytesAt, settle } = setUp(8, 16)
+  const wait = reads.newWait()
+  assert.equal(
+    reads.attempt(wait, () => bytesAt(0, 4)),
+    PENDING,
+  )
+  assert.equal(wait.isWaiting, true)
+  settle()
+  assert.deepEqual([wait.isWaiting, reads.waitingCount, reads.cache?.pinnedCount], [false, 0, 0])
+})

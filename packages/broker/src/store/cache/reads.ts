@@ -1,0 +1,513 @@
+/**
+ * Lets the broker thread read files without waiting for the disk (docs/design/reads.md). Code that
+ * reads runs as an *attempt*. If it needs bytes that are not in memory, it is aborted, the bytes
+ * are fetched, and it runs again with everything that it has touched pinned in the cache.
+ *
+ * Owns the guarantee of progress: other readers pin at most half of the cache, and the oldest may
+ * use the other half. An attempt that needs more than that runs with blocking reads.
+ */
+import type { Clock } from '@ringledger/base'
+import { bucketOf, READ_TIME_BOUNDS_MS } from '../../metrics/bounds.ts'
+import { MISSING, PAGE_BYTES, type Page, PageCache, Priority } from './page-cache.ts'
+import type { RangeReader } from './range-reader.ts'
+
+/** The result of an attempt that has to run again. */
+export const PENDING: unique symbol = Symbol('pending')
+
+/** Aborts an attempt. There is one instance, because a stack trace costs more than the read. */
+const ABORT = new Error('a read is pending')
+
+/** Why the broker thread waits for the disk. docs/design/reads.md explains each. */
+export type BlockingReason =
+  | 'administration'
+  | 'dispatch'
+  | 'failover'
+  | 'first offset'
+  | 'index write'
+  | 'migration'
+  | 'oversized'
+  | 'plain tail'
+  | 'repair'
+  | 'retention'
+  | 'scrub'
+  | 'start'
+
+/** How much of the cache may be pinned after a reader of each kind has been admitted. */
+const AHEAD_SHARE = 1 / 4
+const DEMAND_SHARE = 3 / 8
+const URGENT_SHARE = 1 / 2
+/** Every step of a search repeats all earlier ones, so a long search is cheaper in one go. */
+const MAX_STEPS = 512
+/** Per round of the broker thread, so that consumers at the tail have their turn in between. */
+const RESUMED_PER_ROUND = 8
+
+/** For a `catch` that handles all errors: the abort of an attempt is none. */
+export function rethrowIfPending(error: unknown): void {
+  if (error === ABORT) throw error
+}
+
+/**
+ * Lets an attempt continue after a miss, so that independent reads are fetched together. The
+ * attempt still runs again, so `placeholder` is never part of a result; it must not be stored.
+ */
+export function orWhenPending<T>(placeholder: T, read: () => T): T {
+  try {
+    return read()
+  } catch (error) {
+    if (error === ABORT) return placeholder
+    throw error
+  }
+}
+
+/** One reader that waits: a request, or a service across its duties. */
+export class ReadWait {
+  /** `ready`: it runs again in this round or the next. `queued`: the cache has no space for it. */
+  state: 'idle' | 'loading' | 'queued' | 'ready' = 'idle'
+  pages: readonly Page[] = []
+  missingPages = 0
+  /** The most pages that one of its attempts has touched, and how often that number has grown. */
+  neededPages = 0
+  steps = 0
+  readonly isUrgent: boolean
+  readonly resume: (() => void) | undefined
+  readonly #onLoaded: (wait: ReadWait) => void
+
+  constructor(onLoaded: (wait: ReadWait) => void, isUrgent: boolean, resume?: () => void) {
+    this.#onLoaded = onLoaded
+    this.isUrgent = isUrgent
+    this.resume = resume
+  }
+
+  /** Another attempt is useless now. When that changes, the broker thread does a round. */
+  get isWaiting(): boolean {
+    return this.state === 'loading' || this.state === 'queued'
+  }
+
+  onPage(): void {
+    if (--this.missingPages === 0) this.#onLoaded(this)
+  }
+}
+
+export class ReadStats {
+  /** Reads of the reader thread by duration, as in a histogram of `READ_TIME_BOUNDS_MS`. */
+  readonly counts: number[] = new Array(READ_TIME_BOUNDS_MS.length + 1).fill(0)
+  /** Attempts that had to wait. */
+  misses = 0
+  totalMs = 0
+  totalBytes = 0
+  /** Reads that the broker thread has done itself; `other`: without a declared reason. */
+  readonly blocking: Map<BlockingReason | 'other', number> = new Map()
+
+  add(sizeBytes: number, tookMs: number): void {
+    this.counts[bucketOf(tookMs, READ_TIME_BOUNDS_MS)]! += 1
+    this.totalMs += tookMs
+    this.totalBytes += sizeBytes
+  }
+}
+
+export interface Load<T> {
+  /** Runs as an attempt, so it must be safe to abort at any read and to repeat. */
+  read(): T
+  /** Runs once, directly after the attempt that succeeded. What that has read is in memory. */
+  use(value: T): void
+  /** Gets what `read` or `use` throw after a wait. Absent: it ends the thread. */
+  fail?(error: unknown): void
+  /** For work of the broker itself, which goes before consumers with a backlog. */
+  readonly isUrgent?: boolean
+  /** Present: it must not wait, and `load` throws this error instead. */
+  readonly rejection?: (() => Error) | undefined
+}
+
+/** Values of one touched range in `#ranges`. */
+const RANGE_FIELDS = 3
+
+export class Reads {
+  readonly stats: ReadStats = new ReadStats()
+  /** Undefined: all reads block, as in tools. */
+  readonly cache: PageCache | undefined
+  readonly #reader: RangeReader | undefined
+  #reason: BlockingReason | undefined
+  /** What an oversized attempt has read is not in memory, and its caller may read it again. */
+  #wasOversized = false
+  #isAttempting = false
+  #hasMissed = false
+  /** What the running attempts have touched: a path each, and position, size and stable bytes. */
+  readonly #paths: string[] = []
+  readonly #ranges: number[] = []
+  #mark = 0
+  /** Those whose last attempt has missed, the oldest first. */
+  readonly #waits = new Set<ReadWait>()
+  readonly #queued = new Set<ReadWait>()
+  /** Ready, with a `resume` and without. */
+  readonly #resumable = new Set<ReadWait>()
+  #readyDuties: ReadWait[] = []
+  /** They have their turn in this round. */
+  #running: ReadWait[] = []
+  #discards: [path: string, position: number, sizeBytes: number][] = []
+
+  constructor(clock: Clock, reader?: RangeReader) {
+    this.#reader = reader
+    const onRead = (sizeBytes: number, tookMs: number): void => this.stats.add(sizeBytes, tookMs)
+    this.cache = reader && new PageCache({ reader, clock, onRead })
+  }
+
+  /** Requests and services that wait for a read. */
+  get waitingCount(): number {
+    return this.#waits.size
+  }
+
+  get hasCompleted(): boolean {
+    return this.#reader?.hasCompleted ?? false
+  }
+
+  /** Why a read may block at the moment. */
+  get blockingReason(): BlockingReason | undefined {
+    return this.#reason ?? (this.#wasOversized ? 'oversized' : undefined)
+  }
+
+  get isAttempting(): boolean {
+    return this.#isAttempting
+  }
+
+  /** The running attempt will be repeated. */
+  get hasMissed(): boolean {
+    return this.#isAttempting && this.#hasMissed
+  }
+
+  /** How much all consumers together should read ahead. */
+  get aheadBytes(): number {
+    return (this.cache?.slotCount ?? 0) * AHEAD_SHARE * PAGE_BYTES
+  }
+
+  /** For a service, which repeats its attempt in a later duty. It need not do so. */
+  newWait(): ReadWait {
+    return new ReadWait(this.#onLoaded, true)
+  }
+
+  /** `read` must be safe to abort at any read and to repeat. */
+  attempt<T>(wait: ReadWait, read: () => T): T | typeof PENDING {
+    if (wait.isWaiting) return PENDING
+    const start = this.#paths.length
+    try {
+      const value = this.#run(read)
+      if (value !== PENDING) this.#onSuccess(wait)
+      if (value !== PENDING || this.#admit(wait, start)) return value
+    } finally {
+      this.#dropRanges(start)
+    }
+    this.#onSuccess(wait)
+    this.#wasOversized = true
+    return this.blocking('oversized', read)
+  }
+
+  /** Repeats the attempt until it succeeds. False: it waits. Without a wait, errors are thrown. */
+  load<T>(load: Load<T>): boolean {
+    const { read, rejection } = load
+    const run = (): boolean => {
+      const value = rejection === undefined ? this.attempt(wait, read) : this.prefetch(read)
+      if (value === PENDING && rejection !== undefined) throw rejection()
+      if (value !== PENDING) load.use(value)
+      return value !== PENDING
+    }
+    const wait: ReadWait = new ReadWait(this.#onLoaded, load.isUrgent ?? false, () => {
+      try {
+        run()
+      } catch (error) {
+        if (load.fail === undefined) throw error
+        load.fail(error)
+      }
+    })
+    return run()
+  }
+
+  /** An attempt that nobody waits for. What it misses is fetched if the cache has space. */
+  prefetch<T>(read: () => T): T | typeof PENDING {
+    const start = this.#paths.length
+    try {
+      const value = this.#run(read)
+      for (let at = start; value === PENDING && at < this.#paths.length; at++) {
+        const [position = 0, sizeBytes = 0, stableBytes = 0] = this.#rangeAt(at)
+        this.readAhead(this.#paths[at] as string, position, sizeBytes, stableBytes)
+      }
+      return value
+    } finally {
+      this.#dropRanges(start)
+    }
+  }
+
+  /** Reads of `run` block, also within an attempt. */
+  blocking<T>(reason: BlockingReason, run: () => T): T {
+    const wasAttempting = this.#isAttempting
+    this.#isAttempting = false
+    try {
+      return this.mayBlock(reason, run)
+    } finally {
+      this.#isAttempting = wasAttempting
+    }
+  }
+
+  /** Reads of `run` block unless they are part of an attempt. */
+  mayBlock<T>(reason: BlockingReason, run: () => T): T {
+    const outer = this.#reason
+    this.#reason = reason
+    try {
+      return run()
+    } finally {
+      this.#reason = outer
+    }
+  }
+
+  /**
+   * Copies a range from the cache, or only requires it without `target`. Returns its size, less
+   * where the file ends. {@link MISSING}: outside of an attempt, the caller reads the file itself.
+   * The file's bytes below `stableBytes` change only through this cache.
+   */
+  read(
+    path: string,
+    position: number,
+    sizeBytes: number,
+    stableBytes: number,
+    target?: Uint8Array,
+    targetOffset = 0,
+  ): number {
+    if (this.cache === undefined) return MISSING
+    if (this.#isAttempting) {
+      this.#paths.push(path)
+      this.#ranges.push(position, sizeBytes, stableBytes)
+    }
+    const count = this.cache.copy(path, position, sizeBytes, target, targetOffset)
+    if (count !== MISSING || !this.#isAttempting) return count
+    this.#hasMissed = true
+    if (target !== undefined) throw ABORT
+    return MISSING
+  }
+
+  /** Whether a range can be read without a wait. Asking does not fetch it. */
+  has(path: string, position: number, sizeBytes: number): boolean {
+    try {
+      return this.cache?.copy(path, position, sizeBytes, undefined, 0) !== MISSING
+    } catch {
+      // The outcome of its read is known, and the reader gets the error.
+      return true
+    }
+  }
+
+  /** Aborts the attempt if a required range is missing. */
+  abortIfMissed(): void {
+    if (this.hasMissed) throw ABORT
+  }
+
+  /** The caller is about to read a file itself. */
+  countBlocking(): void {
+    const reason = this.blockingReason ?? 'other'
+    this.stats.blocking.set(reason, (this.stats.blocking.get(reason) ?? 0) + 1)
+  }
+
+  /** False: the cache has no space for more of it now. */
+  readAhead(path: string, position: number, sizeBytes: number, stableBytes: number): boolean {
+    const { cache } = this
+    if (cache === undefined) return false
+    const end = position + sizeBytes
+    for (let number = Math.floor(position / PAGE_BYTES); number * PAGE_BYTES < end; number++) {
+      if (findPage(cache, path, number, position, end) !== undefined) continue
+      if (cache.pinnedCount >= cache.slotCount * AHEAD_SHARE) return false
+      cache.request(cache.add(path, number, stableBytes), Priority.AHEAD)
+    }
+    return true
+  }
+
+  /** The range has wrong bytes. They stay for this round, so that all its reads agree. */
+  discard(path: string, position: number, sizeBytes: number): void {
+    if (this.cache !== undefined) this.#discards.push([path, position, sizeBytes])
+  }
+
+  /** Call it before the services' duties. */
+  beginRound(): void {
+    this.#wasOversized = false
+    this.cache?.poll()
+    if (this.#readyDuties.length > 0) this.#running.push(...this.#readyDuties.splice(0))
+  }
+
+  /** Resumes requests and starts reads. True: another round is due at once. */
+  endRound(): boolean {
+    const { cache } = this
+    if (cache === undefined) return false
+    const hasResumed = this.#resumable.size > 0
+    if (hasResumed) this.#resumeSome()
+    if (this.#running.length > 0) {
+      for (const wait of this.#running.splice(0)) this.#finish(wait, cache)
+    }
+    if (this.#discards.length > 0) {
+      for (const range of this.#discards.splice(0)) cache.discard(...range)
+    }
+    if (this.#queued.size > 0) this.#wakeQueued(cache)
+    cache.startReads(cache.slotCount * DEMAND_SHARE)
+    return hasResumed || this.#resumable.size + this.#readyDuties.length > 0
+  }
+
+  #run<T>(read: () => T): T | typeof PENDING {
+    if (this.cache === undefined) return read()
+    const wasAttempting = this.#isAttempting
+    const hadMissed = this.#hasMissed
+    this.#isAttempting = true
+    this.#hasMissed = false
+    try {
+      const value = read()
+      return this.#hasMissed ? PENDING : value
+    } catch (error) {
+      // After a miss, any error may be the result of a placeholder.
+      if (this.#hasMissed) return PENDING
+      throw error
+    } finally {
+      this.#isAttempting = wasAttempting
+      this.#hasMissed = hadMissed
+    }
+  }
+
+  #rangeAt(at: number): number[] {
+    return this.#ranges.slice(at * RANGE_FIELDS, (at + 1) * RANGE_FIELDS)
+  }
+
+  #dropRanges(start: number): void {
+    if (this.#paths.length === start) return
+    this.#paths.length = start
+    this.#ranges.length = start * RANGE_FIELDS
+  }
+
+  /** Pins all that the attempt has touched, or queues the wait. False: it needs too much. */
+  #admit(wait: ReadWait, start: number): boolean {
+    const cache = this.cache as PageCache
+    this.stats.misses += 1
+    const { pages, added, missesLog } = this.#pinTouched(cache, start)
+    this.#unpin(wait, cache)
+    wait.pages = pages
+    if (pages.length > wait.neededPages) wait.steps += 1
+    wait.neededPages = Math.max(wait.neededPages, pages.length)
+    const isOversized = pages.length > cache.slotCount * URGENT_SHARE || wait.steps > MAX_STEPS
+    // A consumer at the tail can only miss units of its queue.
+    const isUrgent = wait.isUrgent || !missesLog
+    const isBehindOthers = wait.state === 'idle' && !isUrgent && this.#queued.size > 0
+    if (!isOversized) this.#waits.add(wait)
+    const fits = !isBehindOthers && cache.pinnedCount <= this.#limitOf(wait, isUrgent, cache)
+    if (isOversized || !fits) {
+      for (const page of added) cache.cancel(page)
+      this.#unpin(wait, cache)
+      if (isOversized) return false
+      wait.state = 'queued'
+      this.#queued.add(wait)
+      return true
+    }
+    wait.state = 'loading'
+    wait.missingPages = 1
+    for (const page of pages) {
+      if (page.state === 'loaded') continue
+      cache.request(page, isUrgent ? Priority.URGENT : Priority.DEMAND)
+      page.waiters ??= []
+      page.waiters.push(wait)
+      wait.missingPages += 1
+    }
+    wait.onPage()
+    return true
+  }
+
+  #pinTouched(
+    cache: PageCache,
+    start: number,
+  ): { pages: Page[]; added: Page[]; missesLog: boolean } {
+    const pages: Page[] = []
+    const added: Page[] = []
+    const mark = ++this.#mark
+    let missesLog = false
+    for (let at = start; at < this.#paths.length; at++) {
+      const path = this.#paths[at] as string
+      const [position = 0, sizeBytes = 0, stableBytes = 0] = this.#rangeAt(at)
+      const end = position + sizeBytes
+      for (let number = Math.floor(position / PAGE_BYTES); number * PAGE_BYTES < end; number++) {
+        if (pages.length > cache.slotCount * URGENT_SHARE) return { pages, added, missesLog }
+        let page = findPage(cache, path, number, position, end)
+        if (page === undefined) {
+          page = cache.add(path, number, stableBytes)
+          added.push(page)
+        }
+        if (page.mark === mark) continue
+        // Only the log is written past this cache.
+        if (page.state !== 'loaded' && Number.isFinite(stableBytes)) missesLog = true
+        page.mark = mark
+        cache.pin(page)
+        pages.push(page)
+      }
+    }
+    return { pages, added, missesLog }
+  }
+
+  #limitOf(wait: ReadWait, isUrgent: boolean, { slotCount }: PageCache): number {
+    if (wait === this.#waits.values().next().value) return slotCount
+    return slotCount * (isUrgent ? URGENT_SHARE : DEMAND_SHARE)
+  }
+
+  readonly #onLoaded = (wait: ReadWait): void => {
+    wait.state = 'ready'
+    if (wait.resume === undefined) this.#readyDuties.push(wait)
+    else this.#resumable.add(wait)
+  }
+
+  #resumeSome(): void {
+    let left = RESUMED_PER_ROUND
+    for (const wait of this.#resumable) {
+      this.#resumable.delete(wait)
+      this.#running.push(wait)
+      wait.resume?.()
+      if (--left === 0) return
+    }
+  }
+
+  /** It has had its turn. Unless it waits again, it is done. */
+  #finish(wait: ReadWait, cache: PageCache): void {
+    const isDueAgain = this.#resumable.has(wait) || this.#readyDuties.includes(wait)
+    if (wait.state !== 'ready' || isDueAgain) return
+    this.#unpin(wait, cache)
+    this.#onSuccess(wait)
+    wait.state = 'idle'
+  }
+
+  /** If a service waits again, that is for something else, so it is the youngest. */
+  #onSuccess(wait: ReadWait): void {
+    if (wait.neededPages === 0) return
+    this.#waits.delete(wait)
+    wait.neededPages = 0
+    wait.steps = 0
+  }
+
+  #unpin(wait: ReadWait, cache: PageCache): void {
+    for (const page of wait.pages) cache.unpin(page)
+    wait.pages = []
+  }
+
+  /** The oldest, and then the others in their order, as far as the cache has space. */
+  #wakeQueued(cache: PageCache): void {
+    if (this.#resumable.size + this.#readyDuties.length > 0) return
+    let pinned = cache.pinnedCount
+    const wakes = (wait: ReadWait): boolean => {
+      if (pinned + wait.neededPages > this.#limitOf(wait, wait.isUrgent, cache)) return false
+      pinned += wait.neededPages
+      this.#queued.delete(wait)
+      this.#onLoaded(wait)
+      return true
+    }
+    const oldest = this.#waits.values().next().value as ReadWait
+    if (oldest.state === 'queued') wakes(oldest)
+    for (const wait of this.#queued) if (!wakes(wait)) return
+  }
+}
+
+/** The page for the part of [position, end) that lies in page `number`. */
+function findPage(
+  cache: PageCache,
+  path: string,
+  number: number,
+  position: number,
+  end: number,
+): Page | undefined {
+  const base = number * PAGE_BYTES
+  return cache.find(path, number, Math.max(0, position - base), Math.min(PAGE_BYTES, end - base))
+}

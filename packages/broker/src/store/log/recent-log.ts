@@ -1,0 +1,184 @@
+/**
+ * Copies of recently dispatched entries, for consumers that are further behind than the arena. Only
+ * dispatch adds to it, so no reader can evict anything. Owns the rules that it has only verified
+ * bytes, and that it grows slowly: the first write to a page of memory costs ten times as much as
+ * the copy, and would slow down sends.
+ */
+import type { Clock } from '@ringledger/base'
+import { ENTRY_HEADER_BYTES } from '@ringledger/protocol'
+import type { LogArena } from 'sharedarraybuffer-ringbuffer'
+
+const MIB = 1024 * 1024
+const GROWTH_BYTES_PER_MS: number = (8 * MIB) / 1000
+const MAX_BURST_BYTES: number = 4 * MIB
+/**
+ * A topic with a smaller share of the log is sparse: each of its messages would cost a read of its
+ * own. While the cache cannot grow fast enough for all, sparse topics go first.
+ */
+const SPARSE_SHARE = 1 / 8
+const MAX_SPARSE_BURST_BYTES = MIB
+/** Adjacent entries are copied and evicted together, up to this size. */
+const MAX_EXTENT_BYTES: number = 256 * 1024
+/** An extent has its position in the log, its position in the ring, and its size. */
+const EXTENT_FIELDS = 3
+const BYTES_PER_EXTENT = 1024
+/** A follower fills the cache for so long after a consumer has read from it. */
+const WANTED_MS = 60_000
+
+/** Kept for each topic. */
+export interface LogShare {
+  lastPosition: number
+  /** How many bytes it may still add as a sparse topic. */
+  sparseBytes: number
+}
+
+export class RecentLog {
+  isLeader = false
+  readonly #arena: LogArena
+  readonly #clock: Clock
+  readonly #bytes: Buffer
+  /** A ring, in the order of the log. */
+  readonly #extents: Float64Array
+  readonly #maxExtents: number
+  #isFilling = false
+  #first = 0
+  #end = 0
+  #found = 0
+  /** Bytes that were ever written or skipped; modulo the size it is the next offset. */
+  #written = 0
+  #hasNewConsumer = false
+  #wantedUntilMs = Number.NEGATIVE_INFINITY
+  #growthBytes = MAX_BURST_BYTES
+  #grownAtMs = 0
+  /** Entries that were admitted but not copied yet. */
+  #runFrom = 0
+  #runTo = 0
+
+  /** The system provides the memory page by page, as it is written. */
+  constructor(arena: LogArena, sizeBytes: number, clock: Clock) {
+    this.#arena = arena
+    this.#clock = clock
+    this.#maxExtents = Math.floor(sizeBytes / BYTES_PER_EXTENT)
+    const memory = new SharedArrayBuffer(sizeBytes, { maxByteLength: sizeBytes })
+    this.#extents = new Float64Array(memory, 0, this.#maxExtents * EXTENT_FIELDS)
+    const { byteLength } = this.#extents
+    this.#bytes = Buffer.from(memory, byteLength, sizeBytes - byteLength)
+  }
+
+  get usedBytes(): number {
+    return Math.min(this.#written, this.#bytes.length)
+  }
+
+  noteConsumer(): void {
+    this.#hasNewConsumer = true
+  }
+
+  /** A message of the Raft log was dispatched. Call `flush` after the last one. */
+  offer(share: LogShare, physicalOffset: number, sizeBytes: number): void {
+    if (!this.#isFilling) return
+    const position = physicalOffset - ENTRY_HEADER_BYTES
+    const entryBytes = ENTRY_HEADER_BYTES + sizeBytes
+    if (this.#written < this.#bytes.length && !this.#mayGrow(share, position, entryBytes)) return
+    if (position !== this.#runTo || position - this.#runFrom >= MAX_EXTENT_BYTES) {
+      this.#copyRun()
+      this.#runFrom = position
+    }
+    this.#runTo = position + entryBytes
+  }
+
+  flush(): void {
+    this.#copyRun()
+    const nowMs = this.#clock.monotonicMs()
+    const grownBytes = this.#growthBytes + (nowMs - this.#grownAtMs) * GROWTH_BYTES_PER_MS
+    this.#growthBytes = Math.min(MAX_BURST_BYTES, grownBytes)
+    this.#grownAtMs = nowMs
+    if (this.#hasNewConsumer) this.#wantedUntilMs = nowMs + WANTED_MS
+    this.#hasNewConsumer = false
+    this.#isFilling = this.#maxExtents > 0 && (this.isLeader || nowMs < this.#wantedUntilMs)
+  }
+
+  /** Copies a range of the log, or only looks for it without `target`. */
+  copy(position: number, sizeBytes: number, target?: Buffer, targetOffset = 0): boolean {
+    const at = this.#find(position)
+    if (at < 0) return false
+    const extents = this.#extents
+    const inExtent = position - (extents[at] as number)
+    if (inExtent + sizeBytes > (extents[at + 2] as number)) return false
+    if (target === undefined) return true
+    const start = ((extents[at + 1] as number) % this.#bytes.length) + inExtent
+    this.#bytes.copy(target, targetOffset, start, start + sizeBytes)
+    return true
+  }
+
+  /** The log was replaced. */
+  clear(): void {
+    this.#first = this.#end
+    this.#runFrom = this.#runTo
+  }
+
+  #mayGrow(share: LogShare, position: number, entryBytes: number): boolean {
+    const earnedBytes = share.sparseBytes + (position - share.lastPosition) * SPARSE_SHARE
+    const leftBytes = Math.min(MAX_SPARSE_BURST_BYTES, earnedBytes) - entryBytes
+    share.lastPosition = position
+    share.sparseBytes = Math.max(0, leftBytes)
+    if (this.#growthBytes <= (leftBytes >= 0 ? 0 : MAX_BURST_BYTES / 2)) return false
+    this.#growthBytes -= entryBytes
+    return true
+  }
+
+  #copyRun(): void {
+    const from = this.#runFrom
+    const to = this.#runTo
+    this.#runFrom = to
+    if (from === to || !this.#arena.holds(from)) return
+    const end = this.#end
+    this.#arena.forEachPiece(from, to, this.#add)
+    // The arena may have been overwritten during the copy.
+    if (!this.#arena.holds(from)) this.#end = Math.max(this.#first, end)
+  }
+
+  readonly #add = (position: number, offset: number, sizeBytes: number): void => {
+    const ringBytes = this.#bytes.length
+    if (sizeBytes > ringBytes) return
+    const leftBytes = ringBytes - (this.#written % ringBytes)
+    const start = this.#written + (sizeBytes > leftBytes ? leftBytes : 0)
+    this.#written = start + sizeBytes
+    const extents = this.#extents
+    while (this.#first < this.#end) {
+      const isOverwritten = extents[this.#indexOf(this.#first) + 1]! < this.#written - ringBytes
+      if (!isOverwritten && this.#end - this.#first < this.#maxExtents) break
+      this.#first += 1
+    }
+    this.#arena.bytes.copy(this.#bytes, start % ringBytes, offset, offset + sizeBytes)
+    const at = this.#indexOf(this.#end++)
+    extents[at] = position
+    extents[at + 1] = start
+    extents[at + 2] = sizeBytes
+  }
+
+  /** The index of the last extent that begins at or below `position`; -1 if there is none. */
+  #find(position: number): number {
+    const extents = this.#extents
+    let low = this.#first
+    let high = this.#end
+    if (low === high || position < extents[this.#indexOf(low)]!) return -1
+    // A reader asks for the same message several times, and then for one shortly behind it.
+    const found = this.#found
+    if (found > low && found < high && extents[this.#indexOf(found)]! <= position) low = found
+    for (let step = 1; low + step < high; step *= 4) {
+      if (extents[this.#indexOf(low + step)]! > position) high = low + step
+      else low += step
+    }
+    while (high - low > 1) {
+      const middle = Math.floor((low + high) / 2)
+      if (extents[this.#indexOf(middle)]! <= position) low = middle
+      else high = middle
+    }
+    this.#found = low
+    return this.#indexOf(low)
+  }
+
+  #indexOf(extent: number): number {
+    return (extent % this.#maxExtents) * EXTENT_FIELDS
+  }
+}

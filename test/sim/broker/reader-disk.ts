@@ -1,0 +1,39 @@
+/**
+ * The disk as the reader thread sees it: reads take up to 100 ms, overtake each other, and fail on
+ * request. Each takes its bytes at a random moment of that time, so it may miss a later write.
+ */
+import { type Disk, DiskError, type DiskFile } from '@ringledger/io'
+import type { Environment } from './environment.ts'
+import type { Thread } from './event-loop.ts'
+
+export interface ReaderHost {
+  readonly world: Environment
+  readonly disk: Disk
+  /** The share of reads that fail. */
+  readonly readFailureRate: number
+}
+
+export function readerDisk(node: ReaderHost, thread: Thread): Disk {
+  const { world, disk } = node
+  const { loop, random, scenario } = world
+  const pause = (): Promise<void> => {
+    const delayMs = Math.floor((random() ** 3 * scenario.maxReadMs) / 2)
+    return new Promise((resolve) => loop.plan(thread, delayMs, resolve))
+  }
+  const open: Disk['open'] = (path, mode) => {
+    const file = disk.open(path, mode)
+    const readAtAsync: DiskFile['readAtAsync'] = async (target, offset, sizeBytes, position) => {
+      world.count('reads')
+      target.fill(0xee, offset, offset + sizeBytes)
+      const bytes = Buffer.allocUnsafe(sizeBytes)
+      await pause()
+      const count = file.readAt(bytes, 0, sizeBytes, position)
+      await pause()
+      if (random() < node.readFailureRate) throw new DiskError('read', path, 'EIO', 'injected')
+      bytes.copy(target, offset, 0, count)
+      return count
+    }
+    return { readAtAsync, close: () => file.close() } as DiskFile
+  }
+  return { open } as Disk
+}
