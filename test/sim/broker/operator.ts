@@ -60,6 +60,10 @@ export class Operator implements Model {
       ...GROUPS.map((groupName) => client.insist(createGroup(groupName))),
     ])
     await client.insist(createGroup(LITE_GROUP, { '+lite.bind.topic': Topic.LITE }))
+    const { coldThresholdBytes } = this.#world.scenario
+    if (coldThresholdBytes === 0) return
+    const body = [...GROUPS, LITE_GROUP].map((group) => `${group}=${coldThresholdBytes}`).join('\n')
+    await client.insist({ code: RequestCode.UPDATE_COLD_DATA_FLOW_CTR_CONFIG, ext: {}, body })
   }
 
   start(): void {

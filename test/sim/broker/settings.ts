@@ -75,6 +75,8 @@ export interface Scenario {
   readonly directBlockBytes: number
   /** The longest time that a read of the reader thread takes. */
   readonly maxReadMs: number
+  /** Of the consumer groups' flow control; 0: none. */
+  readonly coldThresholdBytes: number
   readonly flushMs: number
   readonly syncMs: number
   readonly broker: Partial<NodeSettings>
@@ -125,6 +127,7 @@ export function scenarioOf(seed: number): Scenario {
     limits: { ...drawLimits(random), ...(faults.unitRot > 0 && { [SCRUB_REST]: 3_000 }) },
     strayRate: pick(random, [0.04, 0.04, 0.4]),
     maxReadMs: pick(random, [0, 20, 100]),
+    coldThresholdBytes: pick(random, [0, 0, 0, 64 * KIB]),
   }
 }
 
