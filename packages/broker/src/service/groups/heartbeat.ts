@@ -219,11 +219,12 @@ export function subscriptionOf(
 }
 
 export const handleUnregisterClient: Handler<
-  'groups' | 'locks' | 'rebalanceNotifier' | 'producers'
+  'clock' | 'groups' | 'locks' | 'rebalanceNotifier' | 'producers'
 > = ({ ext, ticket }, context) => {
   const clientId = requireExt(ext, 'clientID')
   const { producerGroup, consumerGroup } = ext
   if (consumerGroup !== undefined) {
+    context.locks.noteContact(consumerGroup, clientId, context.clock.monotonicMs())
     context.locks.releaseAll(consumerGroup, clientId, ticket.connectionId)
   }
   if (producerGroup !== undefined) {
