@@ -59,7 +59,7 @@ const OPERATION_COLUMNS = 43
 const NUMBER_COLUMNS = 12
 
 export function tableHead(): string {
-  return row('', ['median', 'p99', 'processor', 'ops/s', 'MB/s'])
+  return row('', ['median', 'p99', 'CPU time', 'ops/s', 'MB/s'])
 }
 
 export function tableRow(measurement: Measurement): string {

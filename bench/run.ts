@@ -1,9 +1,10 @@
 /**
  * `npm run bench`: runs benchmarks, each file in a process of its own, so that they do not
- * influence one another. Prints each figure as soon as it is measured. Exit code 1: a benchmark
+ * influence one another. Prints each result as soon as it is measured. Exit code 1: a benchmark
  * failed or is worse than the baseline. 2: invalid arguments.
  */
-import { existsSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import type { Measurement } from './measure.ts'
 import { type Machine, machine, machineLine, tableHead } from './report.ts'
 import { type Arguments, HELP, readArguments, UsageError } from './suite/arguments.ts'
@@ -18,7 +19,7 @@ import {
   writeBaseline,
 } from './suite/baseline.ts'
 import { catalogue, titleOf } from './suite/catalogue.ts'
-import { page, type Run } from './suite/page.ts'
+import { chartFiles, page, type Run } from './suite/page.ts'
 import { runMicro, runScenario, withLayout } from './suite/run-child.ts'
 import type { Outcome } from './suite/scenario.ts'
 import { tourHeadline, tourPicture } from './suite/tour-picture.ts'
@@ -29,23 +30,23 @@ async function list(): Promise<void> {
   }
 }
 
-/** Above this load for each core, others take so much time that rates say little. */
+/** Above this load for each core, others take so much time that the results say little. */
 const MUCH_LOAD = 0.5
 /** Most benchmarks take less; brokers that start and stop are most of it. */
 const MINUTES_A_BENCHMARK = 0.5
 const PICTURE = 'ringledger-bench.svg'
 
-/** `npm run bench` alone: one scenario, and one picture. */
+/** `npm run bench` alone: one scenario, and one chart. */
 async function tour(): Promise<number> {
   const host = machine()
-  process.stdout.write(`A tour of about two minutes; --help has all benchmarks.\n`)
+  process.stdout.write(`This takes about two minutes; --help lists further benchmarks.\n`)
   const { effort, layouts } = readArguments([])
   const entries = catalogue().filter(({ name }) => name === 'scenario/tour')
   const { outcomes } = await measureAll({ entries, effort, layouts })
   const [outcome] = outcomes
   if (outcome === undefined) return 1
   writeFileSync(PICTURE, tourPicture(outcome, host))
-  process.stdout.write(`\n${tourHeadline(outcome)}.\nThe picture is in ${PICTURE}\n`)
+  process.stdout.write(`\n${tourHeadline(outcome)}.\nThe chart is in ${PICTURE}\n`)
   return 0
 }
 
@@ -53,12 +54,12 @@ function sayWhatComes(entries: readonly unknown[], { load, cores }: Machine): vo
   const minutes = Math.ceil(entries.length * MINUTES_A_BENCHMARK)
   if (entries.length > 1) {
     process.stdout.write(
-      `${entries.length} benchmarks, about ${minutes} minutes; Ctrl-C ends them\n`,
+      `${entries.length} benchmarks, about ${minutes} minutes; Ctrl-C stops them\n`,
     )
   }
   if (load <= MUCH_LOAD * cores) return
-  const text = `WARNING: other programs are at work here (load ${load.toFixed(1)} on ${cores} cores)`
-  process.stdout.write(`${text}: the rates will be too low\n`)
+  const text = `WARNING: other programs are busy (load ${load.toFixed(1)} on ${cores} cores)`
+  process.stdout.write(`${text}: throughput will be too low and latency too high\n`)
 }
 
 async function measureAll({
@@ -76,7 +77,7 @@ async function measureAll({
   const failed: string[] = []
   process.stdout.write(`${machineLine(host)}\n`)
   if (!effort.quick) sayWhatComes(entries, host)
-  if (effort.quick) process.stdout.write('--quick: these figures mean nothing\n')
+  if (effort.quick) process.stdout.write('--quick: these results mean nothing\n')
   let headShown = false
   for (const entry of entries) {
     if (entry.kind === 'micro') {
@@ -99,10 +100,15 @@ async function measureAll({
   return { startedAt: startedAt.toISOString(), ...result }
 }
 
-function write({ json, html, saveBaseline }: Arguments, run: Run, compared?: Comparison): void {
+function write(given: Arguments, run: Run, compared?: Comparison): void {
+  const { json, html, charts, saveBaseline } = given
   const { machine: host, startedAt, outcomes } = run
   if (json !== undefined) writeFileSync(json, `${JSON.stringify(run, null, 2)}\n`)
   if (html !== undefined) writeFileSync(html, page(run, compared))
+  if (charts !== undefined) {
+    mkdirSync(charts, { recursive: true })
+    for (const [name, svg] of chartFiles(run)) writeFileSync(join(charts, name), svg)
+  }
   if (saveBaseline === undefined) return
   const path = baselinePath(saveBaseline, host)
   const before = existsSync(path) ? readBaseline(path, host) : undefined
@@ -139,7 +145,7 @@ async function run(given: Arguments): Promise<number> {
 /** Reads the baseline before the benchmarks run, so that a wrong path is noticed at once. */
 function baselineBefore({ baseline, saveBaseline, effort }: Arguments): Baseline | undefined {
   if (effort.quick && saveBaseline !== undefined) {
-    throw new UsageError('--save-baseline cannot be used with --quick, whose figures mean nothing')
+    throw new UsageError('--save-baseline cannot be used with --quick, whose results mean nothing')
   }
   if (baseline === undefined) return undefined
   try {
@@ -150,7 +156,7 @@ function baselineBefore({ baseline, saveBaseline, effort }: Arguments): Baseline
   }
 }
 
-// Child processes end when this one does, and clean up after themselves.
+// Child processes exit when this one does, and clean up after themselves.
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => process.exit(1))
 try {
   process.exitCode = await main()

@@ -23,8 +23,8 @@ export interface PopSource {
   readonly group: string
   /** Whether one request acknowledges all messages of a pop, instead of one for each. */
   readonly isBatched: boolean
-  /** Hears of every message in the order in which they come. */
-  readonly onMessage?: ((queueId: number) => void) | undefined
+  /** Called for every message in the order of arrival. The message begins at `at`. */
+  readonly onMessage?: ((bytes: Buffer, at: number) => void) | undefined
 }
 
 const BATCH = 32
@@ -130,9 +130,8 @@ export class PopConsumer {
     const places: Place[] = []
     for (let at = 0; at < body.length; at += msgTotalSize(body, at)) {
       places.push({ queueId: msgQueueId(body, at), offset: msgQueueOffset(body, at) })
+      this.#source.onMessage?.(body, at)
     }
-    const { onMessage } = this.#source
-    if (onMessage !== undefined) for (const { queueId } of places) onMessage(queueId)
     const acks = this.#source.isBatched ? [this.#batchAck(places, ext)] : this.#acks(places, ext)
     this.#acksWaiting += acks.length
     this.#messagesWaiting += places.length

@@ -150,6 +150,17 @@ async function connect(address: string, count: number): Promise<RemotingClient[]
   return clients
 }
 
+/** The offset after the last message of each queue. */
+export async function endsOf(options: PullOptions): Promise<number[]> {
+  const [client] = (await connect(options.address, 1)) as [RemotingClient]
+  const queueIds = Array.from({ length: options.queues }, (_, queueId) => queueId)
+  try {
+    return await Promise.all(queueIds.map((queueId) => endOf(client, options.topic, queueId)))
+  } finally {
+    await client.close()
+  }
+}
+
 async function startsOf(client: RemotingClient, options: PullOptions): Promise<number[]> {
   const { topic, queues, lastOfQueue } = options
   if (lastOfQueue === undefined) return Array.from({ length: queues }, () => 0)

@@ -7,7 +7,7 @@ import { OwnProcess } from '../../test/harness/line-process.ts'
 import { brokerIds } from '../../test/harness/name-server.ts'
 import { freeBasePort } from '../../test/support/ports.ts'
 import { createTopics } from '../load/topics.ts'
-import type { Peer, RunningPeer } from './peer.ts'
+import type { FlowPeer, RunningFlowPeer } from './peer.ts'
 import { type ApacheVersion, apacheClassPath } from './program-cache.ts'
 import { QUEUES, remotingPeer } from './remoting-peer.ts'
 
@@ -37,22 +37,28 @@ const OPENED: readonly string[] = [
 const NAME_SERVER_MEMORY: readonly string[] = ['-Xms256m', '-Xmx512m']
 const BROKER_MEMORY: readonly string[] = ['-Xms1g', '-Xmx1500m', '-XX:MaxDirectMemorySize=2g']
 
-export function apache({ batchPush }: { batchPush: boolean }): Peer {
+interface ApacheOptions {
+  readonly batchPush: boolean
+  readonly version?: ApacheVersion
+}
+
+export function apache({ batchPush, version = '5.4.0' }: ApacheOptions): FlowPeer {
   return {
     name: batchPush ? 'Apache DLedger, batch push' : 'Apache DLedger',
     warmShare: 1,
-    start: () => start(batchPush),
+    start: () => start(batchPush, version),
   }
 }
 
-async function start(batchPush: boolean): Promise<RunningPeer> {
-  const { leader, stop } = await startApache(batchPush, '5.4.0')
-  return remotingPeer(leader, TOPIC, stop)
+async function start(batchPush: boolean, version: ApacheVersion): Promise<RunningFlowPeer> {
+  const { leader, leaderPid, stop } = await startApache(batchPush, version)
+  return remotingPeer({ address: leader, brokerName: APACHE_GROUP }, leaderPid, TOPIC, stop)
 }
 
 export interface RunningApache {
   /** Address of the leader, where the topic `Load` is. */
   readonly leader: string
+  readonly leaderPid: number
   readonly brokerPids: readonly number[]
   stop(): Promise<void>
 }
@@ -78,7 +84,9 @@ export async function startApache(
     started.push(java.nameServer(), ...brokers)
     const leader = await leaderOf(`${HOST}:${basePort}`, started)
     await createTopics(leader, [TOPIC], QUEUES)
-    return { leader, brokerPids: brokers.flatMap(({ pid }) => pid ?? []), stop }
+    const brokerPids = brokers.flatMap(({ pid }) => pid ?? [])
+    const leaderNode = (Number(leader.split(':')[1]) - basePort) / BROKER_OFFSET - 1
+    return { leader, leaderPid: brokerPids[leaderNode] ?? Number.NaN, brokerPids, stop }
   } catch (error) {
     process.stderr.write(logs(directory))
     await stop()

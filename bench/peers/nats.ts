@@ -7,8 +7,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { OwnProcess } from '../../test/harness/line-process.ts'
 import { freeBasePort } from '../../test/support/ports.ts'
+import type { FlowLoad } from '../flow/flow.ts'
 import type { MetricsSnapshot } from '../suite/scenario.ts'
-import type { Peer, RunningPeer, Shape } from './peer.ts'
+import type { FlowPeer, RunningFlowPeer, Shape } from './peer.ts'
 import { natsProgram } from './program-cache.ts'
 
 const HOST = '127.0.0.1'
@@ -17,8 +18,15 @@ const CLUSTER_OFFSET = 10
 const PORT_OFFSETS: readonly number[] = NODES.flatMap((node) => [node, CLUSTER_OFFSET + node])
 const SETTLE_SECONDS = 1
 const WARM_SHAPE: Shape = { name: 'warm', connections: 4, window: 64, bodyBytes: 1024 }
+const CHECKS: readonly string[] = ['senderP99Ms', 'failed', 'duplicates']
+const FLOW_METRICS: readonly string[] = ['p50Ms', 'p99Ms', 'p999Ms', 'maxMs', ...CHECKS]
+const CATCH_UP_METRICS: readonly string[] = [
+  ...['aloneP50Ms', 'aloneP99Ms', 'besideP50Ms', 'besideP99Ms', 'phaseP99Ms'],
+  ...['backlogPerSecond', 'backlogSeconds', 'readShare', 'residentBytes', 'peakResidentBytes'],
+  ...CHECKS,
+]
 
-export function nats({ syncAlways }: { syncAlways: boolean }): Peer {
+export function nats({ syncAlways }: { syncAlways: boolean }): FlowPeer {
   return {
     name: syncAlways ? 'NATS R3, sync always' : 'NATS R3',
     warmShare: 0,
@@ -26,7 +34,7 @@ export function nats({ syncAlways }: { syncAlways: boolean }): Peer {
   }
 }
 
-async function start(syncAlways: boolean): Promise<RunningPeer> {
+async function start(syncAlways: boolean): Promise<RunningFlowPeer> {
   const program = natsProgram()
   const basePort = await freeBasePort(PORT_OFFSETS)
   const directory = mkdtempSync(join(tmpdir(), 'ringledger-bench-nats-'))
@@ -57,6 +65,13 @@ async function start(syncAlways: boolean): Promise<RunningPeer> {
     },
     send: (shape, seconds) => send(shape, SETTLE_SECONDS, seconds),
     pull: undefined,
+    flow: async (load) =>
+      inOrder(FLOW_METRICS, await runLoad(program, flowArgs(addresses, load), directory)),
+    catchUp: async ({ live, logMessages, oneIn }) => {
+      const backlog = [`-log-messages=${logMessages}`, `-one-in=${oneIn}`]
+      const args = [...flowArgs(addresses, live), ...backlog]
+      return inOrder(CATCH_UP_METRICS, await runLoad(program, args, directory))
+    },
     stop,
   }
 }
@@ -78,6 +93,17 @@ function serverArgs(
     `-directory=${join(directory, `n${node}`)}`,
     `-sync-always=${syncAlways}`,
   ]
+}
+
+function flowArgs(servers: string, load: FlowLoad): string[] {
+  const shape = [`-per-second=${load.messagesPerSecond}`, `-groups=${load.consumerGroups}`]
+  const times = [`-warm=${load.warmupSeconds}s`, `-measured=${load.seconds}s`]
+  return ['flow', `-servers=${servers}`, ...shape, ...times]
+}
+
+/** Gives the results the columns of the other systems, so that they share a table. */
+function inOrder(names: readonly string[], results: MetricsSnapshot): MetricsSnapshot {
+  return Object.fromEntries(names.map((name) => [name, results[name] ?? Number.NaN]))
 }
 
 function loadArgs(servers: string, shape: Shape, warm: number, seconds: number): string[] {

@@ -3,8 +3,11 @@
  * compared within each round, and the result is the median of these ratios. A ratio of medians
  * would depend on other work of the machine.
  */
+
+import type { CatchUpLoad } from '../flow/catch-up.ts'
+import type { FlowLoad } from '../flow/flow.ts'
 import { median } from '../suite/median.ts'
-import type { Context, MetricsSnapshot } from '../suite/scenario.ts'
+import type { ConsumerKind, Context, MetricsSnapshot } from '../suite/scenario.ts'
 
 /** The shape of a load, the same for every system. */
 export interface Shape {
@@ -50,7 +53,17 @@ export interface Peer {
   start(): Promise<RunningPeer>
 }
 
-/** A figure to compare. `inverse` is true if lower is better. */
+export interface RunningFlowPeer extends RunningPeer {
+  flow(load: FlowLoad, kind: ConsumerKind): Promise<MetricsSnapshot>
+  catchUp(load: CatchUpLoad): Promise<MetricsSnapshot>
+}
+
+/** A system whose consumers are measured too. */
+export interface FlowPeer extends Peer {
+  start(): Promise<RunningFlowPeer>
+}
+
+/** A metric to compare. `inverse` is true if lower is better. */
 export interface ComparedFigure {
   readonly shape: string
   readonly figure: string
@@ -97,6 +110,10 @@ export async function measurePeers(
   }
 }
 
+export function warmSecondsOf({ warmShare }: Peer, { warmSeconds }: Context): number {
+  return Math.max(Math.min(warmSeconds, SHORT_WARM_SECONDS), warmSeconds * warmShare)
+}
+
 async function measureOnce(
   peer: Peer,
   place: string,
@@ -107,10 +124,7 @@ async function measureOnce(
   context.show(`${place}: starting`)
   const running = await peer.start()
   try {
-    const warmSeconds = Math.max(
-      Math.min(context.warmSeconds, SHORT_WARM_SECONDS),
-      context.warmSeconds * peer.warmShare,
-    )
+    const warmSeconds = warmSecondsOf(peer, context)
     context.show(`${place}: warming up for ${warmSeconds} s`)
     if (warmSeconds > 0) await running.warm(warmSeconds)
     for (const shape of shapes) {

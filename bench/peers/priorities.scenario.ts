@@ -2,7 +2,7 @@
  * Compares with Apache RocketMQ in which order messages of ten priorities come that all wait. The
  * figure is the share of pairs of messages that come in the right order: the higher priority first.
  */
-import { PropertyName } from '@ringledger/protocol'
+import { msgQueueId, PropertyName } from '@ringledger/protocol'
 import { fill } from '../load/fill.ts'
 import { popLoad } from '../load/pop-load.ts'
 import { readable } from '../load/pull-load.ts'
@@ -54,7 +54,7 @@ async function measure(name: string, server: PopServer, context: Context): Promi
   const messages = await fill(address, templates, wanted, () => {})
   await readable({ address, topic: TOPIC, queues: PRIORITIES, connections: 1 }, messages)
   const come: number[] = []
-  const onMessage = (queueId: number): void => void come.push(queueId)
+  const onMessage = (bytes: Buffer, at: number): void => void come.push(msgQueueId(bytes, at))
   const source = { ...server, topic: TOPIC, group: 'priorities', isBatched: true, messages }
   await popLoad({ ...source, consumers: CONSUMERS, onMessage })
   const inOrderShare = shareInOrder(come)

@@ -2,12 +2,16 @@
  * Measures systems that speak RocketMQ's protocol, RingLedger and Apache RocketMQ, with the same
  * load.
  */
+
+import { measureCatchUp } from '../flow/catch-up.ts'
+import type { Broker } from '../flow/consumer-group.ts'
+import { measureFlow } from '../flow/flow.ts'
 import { pullAll } from '../load/pull-load.ts'
 import { sendLoad } from '../load/send-load.ts'
 import { sendTemplates } from '../resilience/send-connection.ts'
 import { pullFigures } from '../scenario/cold-reads.scenario.ts'
 import { closedFigures } from '../scenario/measure-send.ts'
-import type { RunningPeer } from './peer.ts'
+import type { RunningFlowPeer } from './peer.ts'
 
 export const QUEUES = 8
 const WARM = { connections: 4, window: 64, warmupSeconds: 0 }
@@ -16,12 +20,14 @@ const SETTLE_SECONDS = 1
 const READ_BACK_OF_QUEUE = 12_500
 const WARM_BODY_BYTES = 1024
 
-/** `address` is the leader, where `topic` has {@link QUEUES} queues. */
+/** `pid` is the leader's process. `topic` has {@link QUEUES} queues. */
 export function remotingPeer(
-  address: string,
+  leader: Broker,
+  pid: number,
   topic: string,
   stop: () => Promise<void>,
-): RunningPeer {
+): RunningFlowPeer {
+  const { address } = leader
   return {
     warm: async (seconds) => {
       const templates = sendTemplates(topic, WARM_BODY_BYTES, QUEUES)
@@ -43,6 +49,8 @@ export function remotingPeer(
       const options = { address, topic, queues: QUEUES, connections: 4, lastOfQueue }
       return pullFigures(await pullAll(options))
     },
+    flow: (load, kind) => measureFlow(leader, { ...load, kind }),
+    catchUp: (load) => measureCatchUp(leader, pid, load),
     remoting: { address, topic },
     stop,
   }

@@ -1,18 +1,37 @@
-/** RingLedger: a group of three with the default settings. */
+/** RingLedger: a broker group of three replicas, with default settings unless options change them. */
+import { BROKER_NAME } from '../../test/harness/cluster.ts'
 import { startGroup, TOPIC } from '../resilience/group.ts'
-import type { Peer } from './peer.ts'
+import type { Options } from '../suite/scenario.ts'
+import type { FlowPeer } from './peer.ts'
+import { slowReadsLibrary } from './program-cache.ts'
 import { QUEUES, remotingPeer } from './remoting-peer.ts'
 
-export const RINGLEDGER: Peer = {
-  name: 'RingLedger',
-  warmShare: 0,
-  start: async () => {
-    const cluster = await startGroup({
-      nodes: 3,
-      settings: { enablePropertyFilter: 'true' },
-      queues: QUEUES,
-    })
-    const address = cluster.addressOf(await cluster.leader())
-    return remotingPeer(address, TOPIC, () => cluster.stop())
-  },
+type BrokerOptions = Pick<Options, 'settings' | 'readDelayUs' | 'checkout'>
+
+export function ringLedger({ settings, readDelayUs, checkout }: BrokerOptions): FlowPeer {
+  return {
+    name: 'RingLedger',
+    warmShare: 0,
+    start: async () => {
+      const cluster = await startGroup({
+        nodes: 3,
+        settings,
+        queues: QUEUES,
+        environment: readDelayUs === 0 ? {} : slowReads(readDelayUs),
+        ...(checkout !== undefined && { checkout: () => checkout }),
+      })
+      const id = await cluster.leader()
+      const leader = { address: cluster.addressOf(id), brokerName: BROKER_NAME }
+      return remotingPeer(leader, cluster.pidOf(id), TOPIC, () => cluster.stop())
+    },
+  }
+}
+
+export const RINGLEDGER: FlowPeer = ringLedger({
+  settings: { enablePropertyFilter: 'true' },
+  readDelayUs: 0,
+})
+
+function slowReads(delayUs: number): NodeJS.ProcessEnv {
+  return { LD_PRELOAD: slowReadsLibrary(), RINGLEDGER_READ_DELAY_US: String(delayUs) }
 }

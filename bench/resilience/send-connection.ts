@@ -38,6 +38,8 @@ export interface SendTemplate {
   readonly opaqueAt: number
   /** Where ten digits begin that make the key of each message another one; -1: it has none. */
   readonly keyAt?: number
+  /** Where the body carries the lane as four bytes, so that a consumer can identify the message. */
+  readonly laneAt?: number
 }
 
 const KEY_BASE = 2_000_000_000
@@ -176,6 +178,7 @@ export class SendConnection {
       frame,
       opaqueAt,
       keyAt = -1,
+      laneAt = -1,
     } = this.#templates[this.#sent++ % this.#templates.length] as SendTemplate
     if (this.#batchBytes + frame.length > this.#batch.length) this.#flush()
     if (frame.length > this.#batch.length) this.#batch = Buffer.allocUnsafeSlow(2 * frame.length)
@@ -183,6 +186,7 @@ export class SendConnection {
     frame.copy(this.#batch, at)
     this.#batch.write(String(OPAQUE_BASE + lane), at + opaqueAt, 'latin1')
     if (keyAt >= 0) this.#batch.write(String(keys++), at + keyAt, 'latin1')
+    if (laneAt >= 0) this.#batch.writeUInt32BE(lane, at + laneAt)
     this.#batchBytes += frame.length
     if (this.#flushing) return
     this.#flushing = true

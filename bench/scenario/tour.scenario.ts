@@ -1,4 +1,6 @@
-/** What a newcomer wants to know, in about a minute: how fast, how soon, and what a crash costs. */
+/** The default run: send throughput, send latency, end-to-end latency and the failover time. */
+import { HEADLINE_PER_SECOND } from '../flow/cases.ts'
+import { measureFlow } from '../flow/flow.ts'
 import { measureFailover } from '../resilience/failover.ts'
 import type { Quantiles } from '../resilience/gaps.ts'
 import { TOPIC, withBrokers } from '../resilience/group.ts'
@@ -7,22 +9,40 @@ import { measureClosed, QUEUES, target } from './measure-send.ts'
 
 const WINDOW = 64
 const FAILOVERS = 3
+const WARMUP_SECONDS = 3
 
 export const scenario: Scenario = {
-  title: 'the tour: rate, latency and the loss of a leader, three nodes, every message synced',
+  title: 'the default run: throughput, end-to-end latency and failover, three replicas',
   plots: [],
   run: async (context) => {
     const group = 'three nodes, 1 KiB messages'
     await withBrokers({ nodes: 3, settings: {}, queues: QUEUES }, async (cluster) => {
       const to = target(cluster.addressOf(await cluster.leader()), TOPIC)
+      // First, because the disk stays busy for a while after the sends at full speed.
+      context.show('end-to-end latency')
+      const { p50Ms: endToEndP50Ms = 0, p99Ms: endToEndP99Ms = 0 } = await measureFlow(
+        { address: to.address, brokerName: cluster.name },
+        {
+          messagesPerSecond: HEADLINE_PER_SECOND,
+          consumerGroups: 1,
+          warmupSeconds: context.quick ? 0.2 : WARMUP_SECONDS,
+          seconds: context.seconds,
+        },
+      )
       context.show('many messages at a time')
       const many = await measureClosed(to, WINDOW, context)
       const messagesPerSecond = many.acknowledgedPerSecond
-      context.point({ group, at: 0, label: '4 × 64 unanswered', figures: { messagesPerSecond } })
+      context.point({ group, at: 0, label: '4 × 64 in flight', figures: { messagesPerSecond } })
       context.show('one message at a time')
       const one = await measureClosed({ ...to, connections: 1 }, 1, context)
       const { p50Ms } = one.latency
       context.point({ group, at: 1, label: 'one message at a time', figures: { p50Ms } })
+      context.point({
+        group,
+        at: 3,
+        label: '5,000 msg/s',
+        figures: { endToEndP50Ms, endToEndP99Ms },
+      })
     })
     const times = context.quick ? 1 : FAILOVERS
     const load = { bodyBytes: 1024, connections: 4, window: 16, rate: 2000 }

@@ -29,8 +29,26 @@ export function figureTitle(name: string): string {
   const unit = unitOf(name)
   const bare = name.slice(0, name.length - unit.ending.length).replace(/^p999/, 'p99.9')
   const [what = '', percent] = bare.split(/At(?=\d+$)/)
-  const words = what.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`)
+  const words = wording(what.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`))
   return `${words}${unit.text}${percent === undefined ? '' : ` at ${percent} %`}`
+}
+
+/** Metrics and ratios are keys in JSON files and baselines, so only their printed names change. */
+const TERMS: readonly (readonly [key: RegExp, printed: string])[] = [
+  [/\bprocessor\b/g, 'CPU'],
+  [/\brate\b/g, 'throughput'],
+  [/\b(node|member)(s?)\b/g, 'replica$2'],
+  [/\banswer\b/g, 'response'],
+  [/\bunanswered\b/g, 'no response'],
+]
+
+/** The printed name of a metric or ratio. */
+export function wording(key: string): string {
+  return TERMS.reduce((text, [pattern, printed]) => text.replace(pattern, printed), key)
+}
+
+export function unitText(name: string): string {
+  return unitOf(name).text
 }
 
 export function figureText(name: string, value: number | undefined): string {

@@ -1,5 +1,7 @@
 /** The middle of measured values. */
 
+import type { MetricsSnapshot } from './scenario.ts'
+
 /** NaN when there are no values. */
 export function median(values: readonly number[]): number {
   const sorted = values.toSorted((a, b) => a - b)
@@ -7,4 +9,16 @@ export function median(values: readonly number[]): number {
   const high = sorted[middle] ?? Number.NaN
   if (sorted.length % 2 === 1) return high
   return ((sorted[middle - 1] ?? Number.NaN) + high) / 2
+}
+
+/** Counts of errors are added up instead, because a median would hide them. */
+const TOTALS: readonly string[] = ['failed', 'duplicates']
+
+/** The median of each metric over several rounds. */
+export function medians(rounds: readonly MetricsSnapshot[]): MetricsSnapshot {
+  const entries = Object.keys(rounds[0] ?? {}).map((name) => {
+    const values = rounds.map((round) => round[name] ?? Number.NaN)
+    return [name, TOTALS.includes(name) ? values.reduce((a, b) => a + b) : median(values)]
+  })
+  return Object.fromEntries(entries)
 }

@@ -1,10 +1,11 @@
 /** Makes an HTML report of a run, in a single file without scripts or references to other files. */
 import type { Measurement } from '../measure.ts'
 import { formatTime, type Machine, machineLine } from '../report.ts'
+import { barChart } from './bar-chart.ts'
 import type { Comparison } from './baseline.ts'
-import { figureText, figureTitle } from './figures-table.ts'
+import { figureText, figureTitle, wording } from './figures-table.ts'
 import { CurveStyles, escapeText, plotSvg } from './plot-svg.ts'
-import type { Outcome, Point } from './scenario.ts'
+import type { Outcome, Plot, Point } from './scenario.ts'
 
 export interface Run {
   readonly startedAt: string
@@ -22,10 +23,7 @@ table { border-collapse: collapse; margin: 0.6em 0 1.4em }
 th, td { padding: 0.15em 0.8em; text-align: right; border-bottom: 1px solid #ddd }
 th:first-child, td:first-child { text-align: left }
 .plots { display: flex; flex-wrap: wrap; gap: 1em }
-svg { width: 620px; font: 12px system-ui, sans-serif }
-svg .title { font-weight: bold }
-svg .axis { fill: none; stroke: #333 }
-svg .grid { stroke: #e4e4e4 }
+svg { width: 620px }
 .bad { color: #b00020 }
 `
 
@@ -49,6 +47,22 @@ export function page(run: Run, comparison: Comparison | undefined): string {
   return parts.join('\n')
 }
 
+/** The charts of a run as SVG files, by names such as `peers-end-to-end-fan-out.svg`. */
+export function chartFiles({ outcomes }: Pick<Run, 'outcomes'>): Map<string, string> {
+  const styles = new CurveStyles()
+  const files = outcomes.flatMap(({ name, plots, points }) =>
+    plots.map((plot) => {
+      const words = `${name} ${plot.title}`.toLowerCase().match(/[a-z0-9]+/g) ?? []
+      return [`${words.join('-')}.svg`, `${chart(plot, points, styles)}\n`] as const
+    }),
+  )
+  return new Map(files)
+}
+
+function chart(plot: Plot, points: readonly Point[], styles: CurveStyles): string {
+  return plot.bars === undefined ? plotSvg(plot, points, styles) : barChart(plot, points)
+}
+
 function comparisonPart({ lines, fallen }: Comparison): string {
   const marked = new Set(fallen)
   const items = [...new Set([...fallen, ...lines])].map((line) => {
@@ -68,13 +82,16 @@ function headline({ outcomes }: Run): string {
   )
   const best = rates.sort((left, right) => right.perSecond - left.perSecond)[0]
   if (best === undefined) return 'RingLedger benchmarks'
-  return `Up to ${figureText('', best.perSecond)} messages a second (${best.where})`
+  return `Up to ${figureText('', best.perSecond)} msg/s (${best.where})`
 }
 
 function outcomePart({ name, title, plots, points, ratios }: Outcome, styles: CurveStyles): string {
   const tables = [...tablesOf(points).values()].map(pointTable)
-  const drawn = plots.map((plot) => plotSvg(plot, points, styles))
-  const ratioRows = Object.entries(ratios).map(([ratio, value]) => [ratio, value.toFixed(3)])
+  const drawn = plots.map((plot) => chart(plot, points, styles))
+  const ratioRows = Object.entries(ratios).map(([ratio, value]) => [
+    wording(ratio),
+    value.toFixed(3),
+  ])
   return [
     `<h2>${escapeText(name)}</h2>`,
     `<p>${escapeText(title)}</p>`,
@@ -110,7 +127,7 @@ function measurementsPart(measurements: readonly Measurement[]): string {
       ? ''
       : figureText('', measurement.megabytesPerSecond),
   ])
-  const head = ['operation', 'median', 'p99', 'processor', 'ops/s', 'MB/s']
+  const head = ['operation', 'median', 'p99', 'CPU time', 'ops/s', 'MB/s']
   return `<h2>micro</h2>\n${table(head, rows)}`
 }
 

@@ -58,9 +58,10 @@ export function plotSvg(
   )
   const height = HEIGHT + curves.length * LEGEND_LINE
   return [
-    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${height}" role="img">`,
+    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${height}" role="img" font-family="system-ui, sans-serif" font-size="12">`,
     `<title>${escapeText(plot.title)}</title>`,
-    text(LEFT, 18, plot.title, 'start', ' class="title"'),
+    `<rect width="${WIDTH}" height="${height}" fill="#ffffff"/>`,
+    text(LEFT, 18, plot.title, 'start', ' font-weight="bold"'),
     ...grid(xAxis, yAxis),
     text((LEFT + WIDTH - RIGHT) / 2, HEIGHT - 8, plot.x, 'middle'),
     ...curves.flatMap((curve, at) => drawn(curve, at, xAxis, yAxis, styles)),
@@ -87,15 +88,15 @@ function curvesOf(plot: Plot, points: readonly Point[]): Curve[] {
 
 function grid(xAxis: Axis, yAxis: Axis): string[] {
   const [bottom, right] = [HEIGHT - BOTTOM, WIDTH - RIGHT]
-  const lines = [`<path class="axis" d="M${LEFT} ${TOP}V${bottom}H${right}"/>`]
+  const lines = [`<path fill="none" stroke="#333333" d="M${LEFT} ${TOP}V${bottom}H${right}"/>`]
   for (const tick of yAxis.ticks) {
     const y = yOf(yAxis, tick)
-    lines.push(`<path class="grid" d="M${LEFT} ${y}H${right}"/>`)
+    lines.push(`<path stroke="#e4e4e4" d="M${LEFT} ${y}H${right}"/>`)
     lines.push(text(LEFT - 6, y + 4, tickText(tick), 'end'))
   }
   for (const tick of xAxis.ticks) {
     const x = xOf(xAxis, tick)
-    lines.push(`<path class="grid" d="M${x} ${TOP}V${bottom}"/>`)
+    lines.push(`<path stroke="#e4e4e4" d="M${x} ${TOP}V${bottom}"/>`)
     lines.push(text(x, bottom + 16, tickText(tick), 'middle'))
   }
   return lines

@@ -7,7 +7,7 @@ import type { ChildMessage } from '../child.ts'
 import type { Measurement } from '../measure.ts'
 import { tableRow } from '../report.ts'
 import type { Entry } from './catalogue.ts'
-import { pointHead, pointRow, sameTable } from './figures-table.ts'
+import { pointHead, pointRow, sameTable, wording } from './figures-table.ts'
 import type { Effort, Outcome, Plot, Point, ScenarioMessage } from './scenario.ts'
 
 const MICRO_CHILD = fileURLToPath(new URL('../child.ts', import.meta.url))
@@ -70,7 +70,7 @@ export async function runScenario(
     else if (message.kind === 'failed') return message.reason
     else if (message.kind === 'ratio') {
       ratios[message.name] = message.value
-      process.stdout.write(`  ${message.name}: ${message.value.toFixed(3)}\n`)
+      process.stdout.write(`  ${wording(message.name)}: ${message.value.toFixed(3)}\n`)
     } else {
       const { point } = message
       if (!sameTable(points.at(-1), point)) process.stdout.write(`${pointHead(point)}\n`)
@@ -108,7 +108,7 @@ function runChild<Message>(
     child.on('close', (code, signal) => {
       progress.clear()
       if (code === 0 && failure === undefined) return resolve(true)
-      const reason = failure ?? `its process ended with ${signal ?? `code ${code}`}`
+      const reason = failure ?? `its process exited with ${signal ?? `code ${code}`}`
       process.stdout.write(`  FAILED: ${reason}\n`)
       resolve(false)
     })

@@ -27,6 +27,8 @@ export interface Plot {
   readonly figures: readonly string[]
   /** Show only points of this group. Absent: show all. */
   readonly group?: string
+  /** Draws these groups as sections of a bar chart instead of curves. `x` is its subtitle. */
+  readonly bars?: readonly string[]
   readonly logX?: boolean
   readonly logY?: boolean
 }
@@ -41,7 +43,27 @@ export interface Outcome {
   readonly ratios: MetricsSnapshot
 }
 
-export interface Effort {
+export const CONSUMER_KINDS = ['pull', 'pop', 'grpc'] as const
+export type ConsumerKind = (typeof CONSUMER_KINDS)[number]
+export const BACKLOG_KINDS = ['sparse', 'dense'] as const
+export type BacklogKind = (typeof BACKLOG_KINDS)[number]
+export const SYSTEM_NAMES = ['apache', 'nats-synced', 'nats'] as const
+export type SystemName = (typeof SYSTEM_NAMES)[number]
+
+/** Options that only some benchmarks take; `--help` describes them. */
+export interface Options {
+  readonly consumer: ConsumerKind
+  readonly backlogs: readonly BacklogKind[]
+  readonly systems: readonly SystemName[]
+  readonly settings: Readonly<Record<string, string>>
+  readonly readDelayUs: number
+  readonly logMib: number
+  readonly readers: number
+  /** An absolute path. */
+  readonly checkout?: string
+}
+
+export interface Effort extends Options {
   /** How long each point is measured. */
   readonly seconds: number
   /** Only check that everything works, as quickly as possible. The figures mean nothing. */

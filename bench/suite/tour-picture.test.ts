@@ -5,7 +5,7 @@ import { machine } from '../report.ts'
 import type { Outcome } from './scenario.ts'
 import { comparisonChart, ratesOf, tourPicture } from './tour-picture.ts'
 
-test('the picture has this machine, and every system of the page of figures', () => {
+test('the picture has this machine, and every system of the performance page', () => {
   const page = readFileSync(new URL('../../docs/performance.md', import.meta.url), 'utf8')
   const rates = ratesOf(page)
   assert.ok(rates.length >= 4 && rates[0]?.name === 'RingLedger')
@@ -13,11 +13,12 @@ test('the picture has this machine, and every system of the page of figures', ()
   const points = [
     { group, at: 0, label: '', figures: { messagesPerSecond: 123_456 } },
     { group, at: 1, label: '', figures: { p50Ms: 0.5 } },
+    { group, at: 3, label: '', figures: { endToEndP50Ms: 2.5, endToEndP99Ms: 8.7 } },
     { group, at: 2, label: '', figures: { withoutAnswerMs: 60 } },
   ]
   const outcome: Outcome = { name: 'scenario/tour', title: '', plots: [], points, ratios: {} }
   const picture = tourPicture(outcome, machine(), page)
-  assert.match(picture, /123,456 messages a second.*0\.50 ms.*60 ms/s)
+  assert.match(picture, /123,456 msg\/s; end-to-end p99 of 8\.7 ms.*p50: 2\.5 ms.*0\.50 ms.*60 ms/s)
   for (const { name } of rates) assert.ok(picture.includes(`>${name}<`), name)
 })
 

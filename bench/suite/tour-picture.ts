@@ -1,6 +1,6 @@
 /**
- * The picture of the tour: this machine's rate beside those of other systems, which come from the
- * first table of docs/performance.md and were measured on the machine that the page names.
+ * The chart of the default run: this machine's throughput beside that of other systems, which comes
+ * from the first table of docs/performance.md and was measured on the machine that the page names.
  */
 import { readFileSync } from 'node:fs'
 import { type Machine, machineLine } from '../report.ts'
@@ -23,7 +23,7 @@ const OTHERS = '#b8bec6'
 const SYNC_NOTE =
   'RingLedger and "synced" acknowledge from the disks of a majority, the others from memory.'
 
-/** The rates at 4 × 64, as the page has them. @throws Error when its table is not there */
+/** The throughputs at 4 × 64, as the page has them. @throws Error when its table is not there */
 export function ratesOf(page: string): Bar[] {
   const row = (start: string): string[] => {
     const line = page.split('\n').find((one) => one.startsWith(start))
@@ -40,14 +40,15 @@ export function ratesOf(page: string): Bar[] {
     .filter(({ name, perSecond }) => name !== '' && perSecond > 0)
 }
 
-/** The figure of a point of the tour. */
+/** A result of the default run. */
 export function tourFigure({ points }: Outcome, name: string): number {
   return points.find(({ figures }) => name in figures)?.figures[name] ?? Number.NaN
 }
 
 export function tourHeadline(outcome: Outcome): string {
-  const rate = Math.round(tourFigure(outcome, 'messagesPerSecond')).toLocaleString('en-US')
-  return `${rate} messages a second, each on the disks of a majority`
+  const throughput = Math.round(tourFigure(outcome, 'messagesPerSecond')).toLocaleString('en-US')
+  const p99 = tourFigure(outcome, 'endToEndP99Ms').toFixed(1)
+  return `${throughput} msg/s; end-to-end p99 of ${p99} ms at 5,000 msg/s`
 }
 
 export function tourPicture(
@@ -61,6 +62,7 @@ export function tourPicture(
   }
   const bars = [here, ...ratesOf(page)]
   const p50 = tourFigure(outcome, 'p50Ms').toFixed(2)
+  const endToEnd = tourFigure(outcome, 'endToEndP50Ms').toFixed(1)
   const gap = Math.round(tourFigure(outcome, 'withoutAnswerMs'))
   const height = FIRST_BAR + bars.length * BAR_STEP + 60
   return [
@@ -68,10 +70,15 @@ export function tourPicture(
     text(
       30,
       76,
-      `One message takes ${p50} ms. When the leader is killed, answers pause for ${gap} ms.`,
+      `End-to-end p50: ${endToEnd} ms. One send: ${p50} ms. Failover after kill -9: ${gap} ms.`,
       16,
     ),
-    text(30, 104, 'Messages of 1 KiB a second, three nodes on one machine:', 14),
+    text(
+      30,
+      104,
+      'Sends of 1 KiB per second, three replicas on one host. RingLedger syncs each to disk.',
+      14,
+    ),
     ...drawBars(bars),
     text(30, height - 34, `This machine: ${machineLine(host)}`, 11),
     text(30, height - 16, 'Grey: measured on the machine that docs/performance.md describes.', 11),

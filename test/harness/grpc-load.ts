@@ -360,6 +360,13 @@ export interface Got {
   readonly handle: string
 }
 
+export interface Received extends Got {
+  readonly queueId: number
+  readonly queueOffset: number
+  /** The position of the body in the response. */
+  readonly bodyAt: number
+}
+
 export function ackRequest(topic: string, group: string, messages: readonly Got[]): Buffer {
   return message((writer) => {
     for (const { id, handle } of messages) {
@@ -382,8 +389,8 @@ export function codeOf(response: Buffer, start = 0, end: number = response.lengt
 }
 
 /** The messages in the answer to a receive. */
-export function messagesIn(response: Buffer): Got[] {
-  const found: Got[] = []
+export function messagesIn(response: Buffer): Received[] {
+  const found: Received[] = []
   for (let at = 0; at < response.length; ) {
     const start = at + 5
     at = start + response.readUInt32BE(at + 1)
@@ -393,14 +400,17 @@ export function messagesIn(response: Buffer): Got[] {
   return found
 }
 
-function gotIn(received: Fields): Got {
-  const got = { id: '', handle: '' }
+function gotIn(received: Fields): Received {
+  const got = { id: '', handle: '', queueId: 0, queueOffset: 0, bodyAt: 0 }
   while (received.next()) {
+    if (received.number === 4) got.bodyAt = received.start
     if (received.number !== 3) continue
     const system = received.inside()
     while (system.next()) {
       if (system.number === 3) got.id = system.text()
       else if (system.number === 12) got.handle = system.text()
+      else if (system.number === 13) got.queueId = system.value
+      else if (system.number === 14) got.queueOffset = system.value
     }
   }
   return got

@@ -191,13 +191,15 @@ func summary(all []*sender, measured time.Duration) figures {
 		one.mutex.Unlock()
 	}
 	slices.Sort(latencies)
-	at := func(share float64) float64 {
-		if len(latencies) == 0 {
-			return 0
-		}
-		place := min(len(latencies)-1, int(share*float64(len(latencies))))
-		return float64(latencies[place].Microseconds()) / 1000
-	}
-	result.P50Ms, result.P99Ms, result.P999Ms, result.MaxMs = at(0.5), at(0.99), at(0.999), at(1)
+	result.P50Ms, result.P99Ms = percentile(latencies, 0.5), percentile(latencies, 0.99)
+	result.P999Ms, result.MaxMs = percentile(latencies, 0.999), percentile(latencies, 1)
 	return result
+}
+
+// percentile is in milliseconds.
+func percentile(sorted []time.Duration, share float64) float64 {
+	if len(sorted) == 0 {
+		return 0
+	}
+	return float64(sorted[min(len(sorted)-1, int(share*float64(len(sorted))))].Microseconds()) / 1000
 }

@@ -1,6 +1,6 @@
-// NATS JetStream for the comparison with RingLedger. `server` runs one node of a group. `load`
-// sends to a stream with three replicas in a closed loop, in which each acknowledgement starts the
-// next message, and prints one line of JSON.
+// NATS JetStream for the comparison with RingLedger. `server` runs one replica. `load` sends to a
+// stream with three replicas in a closed loop, and `flow` measures end-to-end latency in an open
+// loop. Both print one line of JSON.
 package main
 
 import (
@@ -12,7 +12,7 @@ import (
 
 func main() {
 	if len(os.Args) < 2 {
-		fail(fmt.Errorf("usage: %s server|load [flags]", os.Args[0]))
+		fail(fmt.Errorf("usage: %s server|load|flow [flags]", os.Args[0]))
 	}
 	flags := flag.NewFlagSet(os.Args[1], flag.ExitOnError)
 	var err error
@@ -37,8 +37,20 @@ func main() {
 		flags.DurationVar(&options.measured, "measured", 5*time.Second, "time of the measurement")
 		flags.Parse(os.Args[2:])
 		err = runLoad(options)
+	case "flow":
+		options := flowOptions{}
+		flags.StringVar(&options.servers, "servers", "", "nats://host:port, separated by commas")
+		flags.IntVar(&options.perSecond, "per-second", 5000, "throughput of the producer")
+		flags.IntVar(&options.groups, "groups", 1, "consumers that each receive every message")
+		flags.IntVar(&options.bytes, "bytes", 1024, "size of a message body")
+		flags.IntVar(&options.logMessages, "log-messages", 0, "messages to write first, for a catch-up read")
+		flags.IntVar(&options.oneIn, "one-in", 1, "one of this many of them belongs to the backlog")
+		flags.DurationVar(&options.warm, "warm", time.Second, "time before the measurement")
+		flags.DurationVar(&options.measured, "measured", 5*time.Second, "time of each measured phase")
+		flags.Parse(os.Args[2:])
+		err = runFlow(options)
 	default:
-		err = fmt.Errorf("%s: it must be server or load", os.Args[1])
+		err = fmt.Errorf("%s: it must be server, load or flow", os.Args[1])
 	}
 	if err != nil {
 		fail(err)

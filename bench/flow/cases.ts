@@ -1,0 +1,157 @@
+/**
+ * The cases and charts of end-to-end latency and of catch-up reads, for one system or several.
+ * Systems run in turn, each alone. A ratio is the median of the rounds' ratios.
+ */
+import { type FlowPeer, type RunningFlowPeer, warmSecondsOf } from '../peers/peer.ts'
+import { median, medians } from '../suite/median.ts'
+import type { BacklogKind, Context, MetricsSnapshot, Plot } from '../suite/scenario.ts'
+import { catchUpLoad } from './catch-up.ts'
+import type { FlowLoad } from './flow.ts'
+
+interface Case {
+  readonly name: string
+  measure(running: RunningFlowPeer): Promise<MetricsSnapshot>
+}
+
+/** By case, the results of each system in each round. */
+export type CaseResults = Map<string, Map<string, MetricsSnapshot[]>>
+
+interface Shape extends Pick<FlowLoad, 'messagesPerSecond' | 'consumerGroups'> {
+  readonly name: string
+}
+
+/** The throughput at which the default run reports end-to-end latency. */
+export const HEADLINE_PER_SECOND = 5000
+const FAN_OUT_PER_SECOND = 2000
+
+const THROUGHPUTS: readonly Shape[] = [1000, HEADLINE_PER_SECOND, 10_000].map((perSecond) => ({
+  name: `${perSecond.toLocaleString('en-US')} msg/s`,
+  messagesPerSecond: perSecond,
+  consumerGroups: 1,
+}))
+const FAN_OUTS: readonly Shape[] = [1, 4, 16].map((consumerGroups) => ({
+  name: `${consumerGroups} consumer group${consumerGroups === 1 ? '' : 's'}`,
+  messagesPerSecond: FAN_OUT_PER_SECOND,
+  consumerGroups,
+}))
+
+const backlogName = (backlog: BacklogKind): string => `${backlog} backlog`
+
+export const END_TO_END_PLOTS: readonly Plot[] = [
+  {
+    title: 'Latency by throughput',
+    x: 'End to end, from the scheduled send to the consumer. 1 KiB messages, three replicas.',
+    figures: ['p50Ms', 'p99Ms', 'p999Ms'],
+    bars: THROUGHPUTS.map(({ name }) => name),
+  },
+  {
+    title: 'Fan-out',
+    x: 'End-to-end latency at 2,000 msg/s. Each consumer group receives every message.',
+    figures: ['p50Ms', 'p99Ms', 'p999Ms'],
+    bars: FAN_OUTS.map(({ name }) => name),
+  },
+]
+
+export const CATCH_UP_PLOTS: readonly Plot[] = [
+  {
+    title: 'Backlog reads',
+    x: "End-to-end latency at 2,000 msg/s, alone and beside a backlog's first read.",
+    figures: ['aloneP99Ms', 'besideP99Ms', 'backlogPerSecond'],
+    bars: [backlogName('sparse'), backlogName('dense')],
+  },
+]
+
+export async function measureEndToEnd(peers: readonly FlowPeer[], context: Context): Promise<void> {
+  const times = { warmupSeconds: context.quick ? 0.2 : 1, seconds: context.seconds }
+  const cases = [...THROUGHPUTS, ...FAN_OUTS].map((shape) => ({
+    name: shape.name,
+    measure: (running: RunningFlowPeer) => running.flow({ ...shape, ...times }, context.consumer),
+  }))
+  const results = await measureCases(peers, [cases], context)
+  reportRatios(results, ['p50Ms', 'p99Ms'], context)
+}
+
+export async function measureCatchUps(peers: readonly FlowPeer[], context: Context): Promise<void> {
+  const runs = context.backlogs.map((backlog) => [
+    {
+      name: backlogName(backlog),
+      measure: (running: RunningFlowPeer) => running.catchUp(catchUpLoad(backlog, context)),
+    },
+  ])
+  const results = await measureCases(peers, runs, context)
+  for (const [name, bySystem] of results) {
+    const [ours = []] = bySystem.values()
+    const ratios = ours.map(({ aloneP99Ms = 0, besideP99Ms = 0 }) => aloneP99Ms / besideP99Ms)
+    context.ratio(`${name}: live p99, alone / beside the readers`, median(ratios))
+  }
+  reportRatios(results, ['backlogPerSecond', 'besideP99Ms'], context)
+}
+
+/** The cases of a run share one start of the system. */
+async function measureCases(
+  peers: readonly FlowPeer[],
+  runs: readonly (readonly Case[])[],
+  context: Context,
+): Promise<CaseResults> {
+  const results: CaseResults = new Map()
+  const isComparison = peers.length > 1
+  const turns = runs.flatMap((cases) => peers.map((peer) => ({ peer, cases })))
+  for (let round = 1; round <= (isComparison ? context.rounds : 1); round++) {
+    for (const { peer, cases } of turns) {
+      const group = `round ${round}, ${peer.name}`
+      context.show(`${group}: starting`)
+      const running = await peer.start()
+      try {
+        if (isComparison) await warm(peer, running, context)
+        for (const { name, measure } of cases) {
+          context.show(`${group}: ${name}`)
+          const figures = await measure(running)
+          const bySystem = results.get(name) ?? new Map<string, MetricsSnapshot[]>()
+          bySystem.set(peer.name, [...(bySystem.get(peer.name) ?? []), figures])
+          results.set(name, bySystem)
+          if (isComparison) context.point({ group, at: round, label: name, figures })
+        }
+      } finally {
+        await running.stop()
+      }
+    }
+  }
+  for (const [group, bySystem] of results) {
+    for (const [at, [label, rounds]] of [...bySystem].entries()) {
+      context.point({ group, at, label, figures: medians(rounds) })
+    }
+  }
+  return results
+}
+
+/** Warms up the paths of sends, batched reads and long polls. */
+async function warm(peer: FlowPeer, running: RunningFlowPeer, context: Context): Promise<void> {
+  const seconds = warmSecondsOf(peer, context)
+  if (seconds === 0) return
+  context.show(`${peer.name}: warming up for ${seconds} s`)
+  await running.warm(seconds / 2)
+  await running.pull?.()
+  const load = { messagesPerSecond: FAN_OUT_PER_SECOND, consumerGroups: 4, warmupSeconds: 0 }
+  await running.flow({ ...load, seconds: seconds / 2 }, 'pull')
+}
+
+/** Compares the first system with each other one. Latencies are inverted: higher is better. */
+export function reportRatios(
+  results: CaseResults,
+  metrics: readonly string[],
+  context: Pick<Context, 'ratio'>,
+): void {
+  for (const [name, bySystem] of results) {
+    const [first, ...others] = bySystem
+    if (first === undefined) continue
+    for (const other of others) {
+      for (const metric of metrics) {
+        const [above, below] = metric.endsWith('Ms') ? [other, first] : [first, other]
+        const ratios = above[1].map((round, at) => {
+          return (round[metric] ?? Number.NaN) / (below[1][at]?.[metric] ?? Number.NaN)
+        })
+        context.ratio(`${name}: ${metric}, ${above[0]} / ${below[0]}`, median(ratios))
+      }
+    }
+  }
+}

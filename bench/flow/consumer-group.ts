@@ -1,0 +1,140 @@
+/** A consumer group that reads a whole topic with pulls, pops or gRPC receives, 32 at a time. */
+import { RemotingClient, type RequestInit } from '@ringledger/network'
+import {
+  msgBodyRange,
+  msgQueueId,
+  msgQueueOffset,
+  RequestCode,
+  ResponseCode,
+} from '@ringledger/protocol'
+import {
+  ackRequest,
+  codeOf,
+  consumerSettings,
+  GrpcLoadClient,
+  messagesIn,
+  receiveRequest,
+} from '../../test/harness/grpc-load.ts'
+import { PopConsumer } from '../load/pop-consumer.ts'
+import type { ConsumerKind } from '../suite/scenario.ts'
+import { PullConsumer } from './pull-consumer.ts'
+
+/** The leader of a broker group. */
+export interface Broker {
+  readonly address: string
+  readonly brokerName: string
+}
+
+export interface Subscription extends Broker {
+  readonly kind: ConsumerKind
+  readonly topic: string
+  readonly group: string
+  /** The first offset of each queue. */
+  readonly starts: readonly number[]
+  /** For POP and gRPC: consumers with one request in flight each. Pulls have one per queue. */
+  readonly consumers: number
+}
+
+export interface Listener {
+  /** `number` is the start of the body, where a live message has its sequence number. */
+  onMessage(queueId: number, offset: number, number: number): void
+  onError(error: unknown): void
+}
+
+type Stop = () => void
+
+const TIMEOUT_MS = 30_000
+const GROUPS_AT_A_TIME = 250
+const POLL_MS = 5000
+const RESPONSE_BYTES = 64 * 1024
+const GRPC_OK = 20_000
+const GRPC_NO_MESSAGE = 40_401
+const RANGE = msgBodyRange(Buffer.alloc(256), 0)
+
+/** Creates consumer groups and commits their first offsets, so that this is not measured. */
+export async function createConsumerGroups(all: readonly Subscription[]): Promise<void> {
+  const [first] = all
+  if (first === undefined) return
+  const client = new RemotingClient()
+  await client.connect(first.address)
+  const request = async (group: string, command: RequestInit): Promise<void> => {
+    const { code, remark = '' } = await client.request(command, TIMEOUT_MS)
+    if (code === ResponseCode.SUCCESS) return
+    throw new Error(`cannot create the consumer group ${group}: code ${code} ${remark}`)
+  }
+  const create = async ({ kind, topic, group, starts }: Subscription): Promise<void> => {
+    const body = Buffer.from(JSON.stringify({ groupName: group }))
+    await request(group, { code: RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, body })
+    if (kind === 'pull') return
+    const commits = starts.map((start, queueId) => {
+      const ext = { consumerGroup: group, topic, queueId: `${queueId}`, commitOffset: `${start}` }
+      return request(group, { code: RequestCode.UPDATE_CONSUMER_OFFSET, ext })
+    })
+    await Promise.all(commits)
+  }
+  try {
+    for (let at = 0; at < all.length; at += GROUPS_AT_A_TIME) {
+      await Promise.all(all.slice(at, at + GROUPS_AT_A_TIME).map(create))
+    }
+  } finally {
+    await client.close()
+  }
+}
+
+/** Starts the consumers, and returns the function that stops them. */
+export function consume(subscription: Subscription, listener: Listener): Stop {
+  const onError = (error: unknown): void => listener.onError(error)
+  const onMessage = (bytes: Buffer, at: number): void => {
+    const number = bytes.readUInt32BE(msgBodyRange(bytes, at, RANGE).start)
+    listener.onMessage(msgQueueId(bytes, at), msgQueueOffset(bytes, at), number)
+  }
+  if (subscription.kind === 'pull') {
+    const consumer = new PullConsumer({ ...subscription, onMessage, onError })
+    return () => consumer.stop()
+  }
+  const stops = Array.from({ length: subscription.consumers }, (_, at): Stop => {
+    if (subscription.kind === 'grpc') return receive(subscription, at, listener)
+    const consumer = new PopConsumer({ ...subscription, isBatched: true, onMessage }, () => true)
+    consumer.ended().catch(onError)
+    return () => consumer.stop()
+  })
+  return () => {
+    for (const stop of stops) stop()
+  }
+}
+
+/** A simple consumer, which acknowledges each response with one call. */
+function receive(subscription: Subscription, consumer: number, listener: Listener): Stop {
+  const { address, brokerName, topic, group } = subscription
+  let client: GrpcLoadClient | undefined
+  let stopped = false
+  const run = async (): Promise<void> => {
+    client = await GrpcLoadClient.open(address, `${group}-${consumer}`)
+    client.keep('Telemetry', consumerSettings(topic, group))
+    const request = receiveRequest(topic, group, brokerName, POLL_MS)
+    const buffer = Buffer.allocUnsafeSlow(RESPONSE_BYTES)
+    while (!stopped) {
+      const response = await client.call('ReceiveMessage', request, buffer)
+      const messages = messagesIn(response)
+      for (const { queueId, queueOffset, bodyAt } of messages) {
+        listener.onMessage(queueId, queueOffset, response.readUInt32BE(bodyAt))
+      }
+      if (messages.length === 0) checkStatus('ReceiveMessage', response)
+      else if (!stopped) {
+        const ack = ackRequest(topic, group, messages)
+        checkStatus('AckMessage', await client.call('AckMessage', ack, buffer))
+      }
+    }
+    client.close()
+  }
+  run().catch((error: unknown) => stopped || listener.onError(error))
+  return () => {
+    stopped = true
+    client?.close()
+  }
+}
+
+function checkStatus(method: string, response: Buffer): void {
+  const code = codeOf(response)
+  if (code !== GRPC_OK && code !== GRPC_NO_MESSAGE) throw new Error(`${method} failed: ${code}`)
+}

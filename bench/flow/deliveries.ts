@@ -1,0 +1,63 @@
+/**
+ * Records when each message of an open-loop load reaches each consumer group. Latency counts from
+ * the scheduled send time, which avoids coordinated omission. Invariant: `missing` is the number of
+ * deliveries of acknowledged messages that have not happened yet.
+ */
+import { LatencyRecorder, type LatencySummary } from '../load/latency.ts'
+import type { Schedule } from '../load/schedule.ts'
+
+export class Deliveries {
+  readonly #schedule: Schedule
+  readonly #arrivedMs: readonly Float64Array[]
+  readonly #acknowledged: Uint8Array
+  #missing = 0
+  #duplicates = 0
+
+  constructor(schedule: Schedule, consumerGroups: number) {
+    this.#schedule = schedule
+    this.#acknowledged = new Uint8Array(schedule.total)
+    this.#arrivedMs = Array.from({ length: consumerGroups }, () =>
+      new Float64Array(schedule.total).fill(Number.NaN),
+    )
+  }
+
+  get missing(): number {
+    return this.#missing
+  }
+
+  get duplicates(): number {
+    return this.#duplicates
+  }
+
+  /** A consumer can receive a message before its producer receives the acknowledgement. */
+  onAcknowledged(number: number): void {
+    this.#acknowledged[number] = 1
+    for (const arrivedMs of this.#arrivedMs) if (Number.isNaN(arrivedMs[number])) this.#missing++
+  }
+
+  /** @throws Error for a message that is not part of the load */
+  onArrived(consumerGroup: number, number: number, nowMs: number): void {
+    const arrivedMs = this.#arrivedMs[consumerGroup]
+    if (arrivedMs?.[number] === undefined) throw new Error(`message ${number} was never sent`)
+    if (!Number.isNaN(arrivedMs[number])) {
+      this.#duplicates++
+      return
+    }
+    arrivedMs[number] = nowMs
+    if (this.#acknowledged[number] === 1) this.#missing--
+  }
+
+  /** Of all deliveries of the messages that were scheduled in this interval. */
+  latency(fromMs: number, toMs: number): LatencySummary {
+    const recorder = new LatencyRecorder()
+    const end = this.#schedule.dueBy(toMs)
+    for (let number = this.#schedule.dueBy(fromMs); number < end; number++) {
+      const intendedMs = this.#schedule.intendedMs(number)
+      for (const arrivedMs of this.#arrivedMs) {
+        const atMs = arrivedMs[number] as number
+        if (!Number.isNaN(atMs)) recorder.record(intendedMs, atMs)
+      }
+    }
+    return recorder.summary()
+  }
+}
