@@ -30,7 +30,7 @@ async function measureAll(url: string, name: string, quick: boolean): Promise<vo
   close?.()
 }
 
-// The parent process has ended, so the figures are not needed: exit, which also removes the files.
+// The parent process has exited, so the results are not needed: exit, which also removes the files.
 const onOrphaned = (): never => process.exit(1)
 process.once('disconnect', onOrphaned)
 const [url = '', name = '', effort] = process.argv.slice(2)

@@ -1,7 +1,7 @@
 /**
  * What applications with default clients see when a leader goes: the longest time without a
  * success, and how many sends failed. Each round starts new clients, so that they are not about to
- * fetch their routes. Ends with 1 when a bar is missed.
+ * fetch their routes. Exits with 1 when a bar is missed.
  *
  * `node bench/client-gaps.ts kill|follower|restart|handover|rolling|stand|return [--times 10]
  * [--clients 5.5.0,5.4.0,4.9.4] [--watch-seconds 12] [--stand-in true] [--groups 2] [--together]

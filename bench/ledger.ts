@@ -1,5 +1,5 @@
 /**
- * Appends through `openLedger` with a fixed number of appends in flight and all members in this
+ * Appends through `openLedger` with a fixed number of appends in flight and all replicas in this
  * process: `node bench/ledger.ts --members 3`. Prints the acknowledged appends per second and their
  * latency.
  */
@@ -41,7 +41,7 @@ async function measure(directory: string): Promise<void> {
   const result = await appendLoad(leader, body, inFlight, Number(values.seconds))
   const { appendedPerSecond, latency, processorPerAppendUs } = result
   console.log(
-    `${values.members} members, ${inFlight} in flight, ${body.length} bytes, ` +
+    `${values.members} replicas, ${inFlight} in flight, ${body.length} bytes, ` +
       `${durability}: ${Math.round(appendedPerSecond)} appends/s, ` +
       `p50 ${latency.p50Ms.toFixed(2)} ms, p99 ${latency.p99Ms.toFixed(2)} ms, ` +
       `${processorPerAppendUs.toFixed(1)} µs CPU per append`,

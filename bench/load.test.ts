@@ -37,7 +37,7 @@ test('intended starts never decrease, and their mean rate is exact', () => {
   )
   assert.equal(starts.filter((at) => at <= 1000).length, 2500)
   assert.throws(() => new Schedule(0, 1, 0), {
-    message: 'the rate and the duration must be above zero, not 0 and 1',
+    message: 'the throughput and the duration must be above zero, not 0 and 1',
   })
 })
 
@@ -86,11 +86,11 @@ test('a lane can be taken once until it is released, which returns its start tim
   assert.deepEqual(lanes.waiting(), [8])
   assert.throws(
     () => lanes.release(a),
-    /^Error: an answer came for lane \d, which has no unanswered message$/,
+    /^Error: a response came for lane \d, which has no message in flight$/,
   )
   assert.throws(
     () => lanes.release(5),
-    /^Error: an answer came for lane \d, which has no unanswered message$/,
+    /^Error: a response came for lane \d, which has no message in flight$/,
   )
   assert.equal(lanes.take(10), a)
   assert.equal(lanes.taken, 2)

@@ -10,7 +10,7 @@ export interface Measurement {
   readonly operation: string
   readonly medianNs: number
   readonly p99Ns: number
-  /** Processor time of this thread, which hardly depends on other work of the machine. */
+  /** CPU time of this thread, which hardly depends on other work of the machine. */
   readonly processorNs: number
   readonly operationsPerSecond: number
   /** 10^6 bytes per second, for operations that process bytes. */
@@ -26,7 +26,7 @@ export interface Effort {
 }
 
 export const FULL: Effort = { warmupMs: 300, timeMs: 450, minSamples: 64 }
-/** Only shows that everything works; the figures mean nothing. */
+/** Only shows that everything works; the results mean nothing. */
 export const QUICK: Effort = { warmupMs: 0, timeMs: 5, minSamples: 3 }
 
 const NS_PER_MS = 1e6
@@ -64,7 +64,7 @@ interface Latency {
   readonly samplesCount: number
 }
 
-/** Processor time of this thread, with a resolution of one microsecond. */
+/** CPU time of this thread, with a resolution of one microsecond. */
 function processorUs(): number {
   const { user, system } = process.threadCpuUsage()
   return user + system

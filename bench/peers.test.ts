@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { measurePeers, type Peer, ratiosOf, SHAPES } from './peers/peer.ts'
+import { readArguments } from './suite/arguments.ts'
 import { median } from './suite/median.ts'
 import type { Context, MetricsSnapshot, Point } from './suite/scenario.ts'
 
@@ -44,7 +45,7 @@ interface Log {
 function log(rounds: number, warmSeconds: number): Log {
   const [steps, points, ratios] = [[] as string[], [] as Point[], new Map<string, number>()]
   const context: Context = {
-    quick: false,
+    ...readArguments([]).effort,
     seconds: 1,
     rounds,
     warmSeconds,

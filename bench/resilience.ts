@@ -15,7 +15,7 @@ const HELP = `Measures a group of three brokers on this machine under load.
 
 usage: node bench/resilience.ts failover|transfer|catch-up [options]
 
-  failover    kills the leader with kill -9, repeatedly; before the next time the node has been
+  failover    kills the leader with kill -9, repeatedly; before the next time the replica has been
               restarted and has caught up
   transfer    hands leadership over on request (mqadmin electMaster), repeatedly
   catch-up    restarts a follower that has missed gigabytes of log
@@ -27,17 +27,17 @@ usage: node bench/resilience.ts failover|transfer|catch-up [options]
                       transfer 5000, catch-up 0)
   --body <bytes>      size of a message body (1024)
   --connections <n>   connections of the load (4)
-  --window <n>        unanswered messages per connection (16, catch-up 64)
+  --window <n>        messages in flight per connection (16, catch-up 64)
   --set <key=value>   a line for every broker.conf; may be repeated
   --check             exit code 1 when a goal is missed: failover p50 250 ms and p99 800 ms,
                       transfer p99 100 ms, only errors after which a send may be repeated,
                       catch-up 60 % of the throughput before and no change of leader
-  --json <file>       also writes the figures and the machine to a file
+  --json <file>       also writes the results and the machine to a file
   --help              shows this text
 
 A gap is the longest time between two acknowledgements around one event, whichever message
-they belong to. The load knows the addresses of all brokers. When its broker refuses or does
-not answer, one message is sent to all brokers in turn until one acknowledges it, with a
+they belong to. The load knows the addresses of all brokers. When its broker rejects a send or does
+not respond, one message is sent to all brokers in turn until one acknowledges it, with a
 pause of 5 ms after each round. Then the other messages follow it. "Between the events" is
 the longest gap before each event, without any disturbance: the noise of the machine.
 `

@@ -71,3 +71,21 @@ test('a missing baseline is an error before anything is measured', async () => {
   assert.equal(stdout, '')
   assert.match(stderr, /^cannot read the baseline .*none: ENOENT/)
 })
+
+for (const consumer of ['pull', 'pop', 'grpc']) {
+  test(`scenario catch-up loses no message with ${consumer} consumers`, async () => {
+    const json = join(directory, 'figures.json')
+    const options = ['--backlog', 'sparse', '--readers', '2', '--consumer', consumer]
+    const { code, stdout, stderr } = await run(
+      'scenario/catch-up',
+      '--quick',
+      ...options,
+      '--json',
+      json,
+    )
+    assert.equal(code, 0, stdout + stderr)
+    const { outcomes } = JSON.parse(readFileSync(json, 'utf8')) as Run
+    const { aloneP50Ms, phaseP99Ms, readShare } = outcomes[0]!.points[0]!.figures
+    assert.ok(Number.isFinite(aloneP50Ms) && Number.isFinite(phaseP99Ms) && readShare! <= 1, stdout)
+  })
+}

@@ -1,7 +1,7 @@
 /**
  * A second group of brokers takes its share of a cluster by `mqadmin spread`, and the first one is
  * drained and switched off, while applications with default settings send and consume. Prints what
- * they saw. Ends with 1 when a producer gave the second group its share later than after
+ * they saw. Exits with 1 when a producer gave the second group its share later than after
  * `SHARE_LIMIT_MS`, when a message was lost or a send failed, or when a message came twice although
  * no group had come or gone lately.
  *
@@ -25,7 +25,7 @@ const TOPIC = 'Shared'
 const SECOND = 'SecondGroup'
 const QUEUES = 4
 const SHARE_LIMIT_MS = 35_000
-/** After a change, until every member has its queues and has committed an offset. */
+/** After a change, until every consumer has its queues and has committed an offset. */
 const SETTLING_MS = 12_000
 const QUIET_MS = 10_000
 /** A message that waits longer is named. */
@@ -46,7 +46,7 @@ interface Application {
   readonly producers: readonly LiveProducer[]
 }
 
-/** A time in which no member and no group of brokers comes or goes. */
+/** A time in which no consumer and no group of brokers comes or goes. */
 interface Quiet {
   readonly fromMs: number
   readonly toMs: number
@@ -119,7 +119,7 @@ function say(line: string): void {
   process.stdout.write(`${line}\n`)
 }
 
-/** Two members of a group, and producers that were started at different times. */
+/** Two consumers of a group, and producers that were started at different times. */
 async function startApplication(
   scene: Scene,
   cluster: Cluster,
@@ -173,7 +173,7 @@ async function mqadmin(nameServer: string, ...args: string[]): Promise<void> {
     stdio: ['ignore', 'inherit', 'inherit'],
   })
   const code = await new Promise((resolve) => child.on('close', resolve))
-  if (code !== 0) throw new Error(`mqadmin ${args.join(' ')} ended with ${code}`)
+  if (code !== 0) throw new Error(`mqadmin ${args.join(' ')} exited with ${code}`)
 }
 
 function resultOf(
@@ -183,7 +183,7 @@ function resultOf(
 ): GroupResult {
   const wanted = deliveries.filter(({ key }) => keys.has(key))
   const got = new Set(wanted.map(({ key }) => key))
-  // A producer that waits too long for an answer sends a message again, to another place.
+  // A producer that waits too long for a response sends a message again, to another place.
   const places = Map.groupBy(wanted, ({ from, queue, offset, key }) => {
     return `${from} ${queue} ${offset} ${key}`
   })
@@ -215,7 +215,7 @@ async function duringChange<Result>(
   const fromMs = Date.now()
   const result = await happen(fromMs)
   const tookMs = Date.now() - fromMs
-  // What has waited comes only when the members have their new queues.
+  // What has waited comes only when the consumers have their new queues.
   await wait(SETTLING_MS)
   say(`${name}: ${seconds(tookMs)}, messages waited up to ${scene.waited()}`)
   return result

@@ -1,7 +1,7 @@
 /**
- * What `standInEnable` costs while nothing happens: the rate of a saturated Java producer of three
- * nodes with and without it, in pairs, one right after the other. Ends with 1 when the median of
- * the ratios is below 0.97.
+ * What `standInEnable` costs while nothing happens: the throughput of a saturated Java producer of
+ * three replicas with and without it, in pairs, one right after the other. Exits with 1 when the
+ * median of the ratios is below 0.97.
  *
  * `node bench/stand-in-cost.ts [--pairs 10] [--seconds 5] [--client 5.5.0]`
  */

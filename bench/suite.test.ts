@@ -195,7 +195,7 @@ test('the report shows every figure and every failure, and loads nothing from ot
   }
   assert.match(html, /scenario\/rates could not be measured/)
   assert.match(html, /flushes &lt;and&gt; waits/)
-  assert.match(html, /these figures mean nothing/)
+  assert.match(html, /these results mean nothing/)
   const elsewhere = html
     .replaceAll('http://www.w3.org/2000/svg', '')
     .match(/(src|href)=|https?:|url\(/)

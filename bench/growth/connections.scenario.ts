@@ -13,7 +13,7 @@ const COUNTS: readonly number[] = [1, 10, 100, 1000, 10_000]
 const AT_A_TIME = 50
 
 export const scenario: Scenario = {
-  title: 'rate and memory with 1 to 10,000 idle connections, one node',
+  title: 'throughput and memory with 1 to 10,000 idle connections, one replica',
   plots: costPlots('idle connections'),
   run: (context) =>
     withBrokers({ nodes: 1, settings: {}, queues: QUEUES }, async (cluster) => {
@@ -25,7 +25,7 @@ export const scenario: Scenario = {
         // The restart of the broker may have closed them already.
         await Promise.all(idle.map((client) => client.close()))
         const label = `${count} connections`
-        context.point({ group: 'one node', at: count, label, figures })
+        context.point({ group: 'one replica', at: count, label, figures })
       }
     }),
 }

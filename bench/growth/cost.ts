@@ -1,6 +1,6 @@
 /**
- * Measures one broker in its present state: rate and latency of a load, memory, and the time that
- * it needs to start.
+ * Measures one broker in its present state: throughput and latency of a load, memory, and the time
+ * that it needs to start.
  */
 import type { Cluster } from '../../test/harness/cluster.ts'
 import { residentBytes } from '../../test/load/process-memory.ts'
@@ -14,7 +14,7 @@ const WINDOW = 64
 export function costPlots(x: string): Plot[] {
   const plot = (title: string, ...figures: string[]): Plot => ({ title, x, figures, logX: true })
   return [
-    plot('Rate', 'acknowledgedPerSecond'),
+    plot('Throughput', 'acknowledgedPerSecond'),
     plot('Latency', 'p50Ms', 'p99Ms'),
     plot('Memory', 'residentBytes'),
     plot('Start', 'cleanStartMs', 'killedStartMs'),

@@ -1,7 +1,7 @@
 /**
- * The cost of a very long log, without the disk for it. What a node keeps in memory, and reads at a
- * start, goes by the number of its files. So all files are smaller by one factor, and the node has
- * the tables of a log that is longer by that factor.
+ * The cost of a very long log, without the disk space for it. A replica's memory use and start-up
+ * time depend on the number of its files. So all files are smaller by one factor, and the replica
+ * has the tables of a log that is longer by that factor.
  */
 import { fill } from '../load/fill.ts'
 import { TOPIC, withBrokers } from '../resilience/group.ts'
@@ -22,7 +22,8 @@ const SMALL_FILES = {
 }
 
 export const scenario: Scenario = {
-  title: 'rate, memory and start with as many files as a log of up to 300 GB has, one node',
+  title:
+    'throughput, memory and start with as many files as a log of up to 300 GB has, one replica',
   plots: costPlots('GB that the files stand for'),
   run: (context) =>
     withBrokers({ nodes: 1, settings: SMALL_FILES, queues: QUEUES }, async (cluster) => {
@@ -39,7 +40,7 @@ export const scenario: Scenario = {
         const figures = await measureCost(cluster, templates, context)
         messages += Math.round((figures.acknowledgedPerSecond ?? 0) * context.seconds)
         const at = Math.round(messages / MESSAGES_A_GIGABYTE)
-        context.point({ group: 'one node', at, label: `as ${at} GB`, figures })
+        context.point({ group: 'one replica', at, label: `as ${at} GB`, figures })
       }
     }),
 }

@@ -18,7 +18,7 @@ const AT_A_TIME = 250
 
 export const scenario: Scenario = {
   title:
-    'rate, memory and start with 1 to 10,000 consumer groups that have offsets of 8 queues, one node',
+    'throughput, memory and start with 1 to 10,000 consumer groups that have offsets of 8 queues, one replica',
   plots: costPlots('consumer groups'),
   run: (context) =>
     withBrokers({ nodes: 1, settings: {}, queues: QUEUES }, async (cluster) => {
@@ -26,16 +26,21 @@ export const scenario: Scenario = {
       let groups = 0
       for (const count of context.quick ? [10] : GROUPS) {
         const address = cluster.addressOf(await cluster.leader())
-        context.show(`${count} groups commit`)
+        context.show(`${count} consumer groups commit`)
         await commitOffsets(address, groups, count)
         groups = count
         const figures = await measureCost(cluster, templates, context)
-        context.point({ group: 'one node', at: count, label: `${count} groups`, figures })
+        context.point({
+          group: 'one replica',
+          at: count,
+          label: `${count} consumer groups`,
+          figures,
+        })
       }
     }),
 }
 
-/** @throws Error when a commit is refused. */
+/** @throws Error when a commit is rejected. */
 async function commitOffsets(address: string, from: number, to: number): Promise<void> {
   const client = new RemotingClient()
   await client.connect(address)
@@ -71,7 +76,7 @@ async function commitOffset(client: RemotingClient, group: number, queueId: numb
   await request(client, { code: RequestCode.UPDATE_CONSUMER_OFFSET, ext })
 }
 
-/** @throws Error when the request is refused. */
+/** @throws Error when the request is rejected. */
 async function request(
   client: RemotingClient,
   command: Parameters<RemotingClient['request']>[0],

@@ -10,7 +10,7 @@ const BODY_BYTES = 128
 const PARTS: readonly number[] = [0.01, 0.03, 0.1, 0.3, 1]
 
 export const scenario: Scenario = {
-  title: 'rate, memory and start with up to --messages messages in the log, one node',
+  title: 'throughput, memory and start with up to --messages messages in the log, one replica',
   plots: costPlots('messages in the log'),
   run: (context) =>
     withBrokers({ nodes: 1, settings: {}, queues: QUEUES }, async (cluster) => {
@@ -27,7 +27,7 @@ export const scenario: Scenario = {
         const label = `${messages.toLocaleString('en-US')} messages`
         context.show(label)
         const figures = await measureCost(cluster, templates, context)
-        context.point({ group: 'one node', at: messages, label, figures })
+        context.point({ group: 'one replica', at: messages, label, figures })
         messages += Math.round((figures.acknowledgedPerSecond ?? 0) * context.seconds)
       }
     }),

@@ -13,7 +13,7 @@ const TOPICS: readonly number[] = [1, 10, 100, 1250, 12_500]
 const MESSAGES = 4
 
 export const scenario: Scenario = {
-  title: 'rate, memory and start with 8 to 100,000 queues, all with messages, one node',
+  title: 'throughput, memory and start with 8 to 100,000 queues, all with messages, one replica',
   plots: costPlots('queues'),
   run: (context) =>
     withBrokers({ nodes: 1, settings: {}, queues: QUEUES }, async (cluster) => {
@@ -32,7 +32,7 @@ export const scenario: Scenario = {
         )
         const label = `${templates.length.toLocaleString('en-US')} queues`
         const figures = await measureCost(cluster, templates, context)
-        context.point({ group: 'one node', at: templates.length, label, figures })
+        context.point({ group: 'one replica', at: templates.length, label, figures })
       }
     }),
 }

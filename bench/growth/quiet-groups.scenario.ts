@@ -1,4 +1,4 @@
-/** What further groups cost the processes of three nodes while nobody uses them. */
+/** The cost of additional idle broker groups in the processes of three replicas. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { RequestCode } from '@ringledger/protocol'
@@ -14,22 +14,22 @@ import type { MetricsSnapshot, Scenario } from '../suite/scenario.ts'
 const GROUPS: readonly number[] = [1, 2, 3]
 /** Until nobody works on the start of a group any more. */
 const CALM_MS = 8_000
-/** Between the ports of two nodes; those of a node are for members, old clients and clients. */
+/** Between the ports of two replicas. Each has a peer port, a VIP port and a client port. */
 const NODE_STEP = 10
 const NODE_PORTS: readonly number[] = [0, 3, 5]
 
 export const scenario: Scenario = {
-  title: 'memory and processor time of a node with 1 to 3 groups that nobody uses, three nodes',
+  title: 'memory and CPU time of a process with 1 to 3 idle broker groups, three replicas',
   plots: [
-    { title: 'Memory', x: 'groups', figures: ['memoryBytes'] },
-    { title: 'Processor', x: 'groups', figures: ['coreShare'] },
+    { title: 'Memory', x: 'broker groups', figures: ['memoryBytes'] },
+    { title: 'CPU use', x: 'broker groups', figures: ['coreShare'] },
   ],
   run: async (context) => {
     const cluster = await Cluster.start({ nodes: 3 })
     try {
       let last: MetricsSnapshot | undefined
       for (const count of context.quick ? [1, 2] : GROUPS) {
-        context.show(`${count} groups`)
+        context.show(`${count} broker groups`)
         if (count > 1) await addGroup(cluster, `Quiet${count}`)
         if (!context.quick) await pause(CALM_MS)
         const now = await measure(cluster, context.seconds)
@@ -39,7 +39,7 @@ export const scenario: Scenario = {
           addedBytes: added('memoryBytes'),
           addedCoreShare: added('coreShare'),
         }
-        context.point({ group: 'per node', at: count, label: `${count} groups`, figures })
+        context.point({ group: 'per replica', at: count, label: `${count} broker groups`, figures })
         last = now
       }
     } finally {

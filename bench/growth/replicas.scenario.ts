@@ -1,4 +1,4 @@
-/** The cost of replicas: groups of one, three and five members in one process. */
+/** The cost of replication: Raft groups of one, three and five replicas in one process. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -9,16 +9,16 @@ const BODY_BYTES = 1024
 const IN_FLIGHT = 256
 
 export const scenario: Scenario = {
-  title: 'rate and processor time of openLedger with 1, 3 and 5 members in one process',
+  title: 'throughput and CPU time of openLedger with 1, 3 and 5 replicas in one process',
   plots: [
-    { title: 'Rate', x: 'members', figures: ['appendedPerSecond'] },
-    { title: 'Processor', x: 'members', figures: ['processorPerAppendUs'] },
+    { title: 'Throughput', x: 'replicas', figures: ['appendedPerSecond'] },
+    { title: 'Processor', x: 'replicas', figures: ['processorPerAppendUs'] },
   ],
   run: async (context) => {
     for (const members of context.quick ? [1, 3] : [1, 3, 5]) {
-      context.show(`${members} members`)
+      context.show(`${members} replicas`)
       const figures = await measureMembers(members, context)
-      context.point({ group: 'one process', at: members, label: `${members} members`, figures })
+      context.point({ group: 'one process', at: members, label: `${members} replicas`, figures })
     }
   },
 }

@@ -1,5 +1,5 @@
 /**
- * Appends to a ledger in this process, with a fixed number of unanswered appends and without a
+ * Appends to a ledger in this process, with a fixed number of appends in flight and without a
  * broker or client protocol.
  */
 import { createServer } from 'node:net'
@@ -11,18 +11,18 @@ export interface AppendResult {
   readonly appendedPerSecond: number
   readonly latency: LatencySummary
   /**
-   * Processor time of all threads in this process, which are those of every member and of the load.
+   * CPU time of all threads in this process, which are those of every replica and of the load.
    */
   readonly processorPerAppendUs: number
 }
 
-/** A group whose members all run in this process. */
+/** A group whose replicas all run in this process. */
 export interface LocalGroup {
   readonly leader: Ledger
   close(): Promise<void>
 }
 
-/** Resolves when a member leads. Each member gets a directory in `directory`. */
+/** Resolves when a replica leads. Each replica gets a directory in `directory`. */
 export async function openGroup(
   directory: string,
   count: number,
@@ -50,7 +50,7 @@ export async function openGroup(
   }
 }
 
-/** Appends in a closed loop. @throws AppendError when an append is refused. */
+/** Appends in a closed loop. @throws AppendError when an append is rejected. */
 export async function appendLoad(
   leader: Ledger,
   body: Buffer,

@@ -1,5 +1,5 @@
 /**
- * Slots for a fixed number of unanswered messages, called lanes. A lane keeps the time at which its
+ * Slots for a fixed number of messages in flight, called lanes. A lane keeps the time at which its
  * message was meant to start. Invariant: a lane is taken at most once until it is released.
  */
 export class Lanes {
@@ -36,14 +36,14 @@ export class Lanes {
   release(lane: number): number {
     const intendedMs = this.#intendedMs[lane]
     if (intendedMs === undefined || Number.isNaN(intendedMs)) {
-      throw new Error(`an answer came for lane ${lane}, which has no unanswered message`)
+      throw new Error(`a response came for lane ${lane}, which has no message in flight`)
     }
     this.#intendedMs[lane] = Number.NaN
     this.#free[this.#freeCount++] = lane
     return intendedMs
   }
 
-  /** When each unanswered message was meant to start. */
+  /** When each message in flight was meant to start. */
   waiting(): number[] {
     return [...this.#intendedMs].filter((at) => !Number.isNaN(at))
   }

@@ -1,8 +1,8 @@
 /**
  * A consumer that pops 32 messages at a time and acknowledges each one, as push consumers of
- * RocketMQ do. It uses little processor time, because it runs on the same machine as the brokers:
- * only the header of an answer with messages is decoded. Owns the invariant that it pops again only
- * once all acknowledgements were answered.
+ * RocketMQ do. It uses little CPU time, because it runs on the same machine as the brokers: only
+ * the header of a response with messages is decoded. Owns the invariant that it pops again only
+ * once all acknowledgements have a response.
  */
 import { connect, type Socket } from 'node:net'
 import {
@@ -45,7 +45,7 @@ export class PopConsumer {
   readonly #onAcknowledged: (messages: number) => boolean
   readonly #socket: Socket
   #unread: Buffer = NOTHING
-  /** Acknowledgements without an answer, and the messages that they stand for. */
+  /** Acknowledgements without a response, and the messages that they stand for. */
   #acksWaiting = 0
   #messagesWaiting = 0
   readonly #done: Promise<void>
@@ -63,12 +63,12 @@ export class PopConsumer {
     this.#socket.on('connect', () => this.#socket.write(this.#pop()))
     this.#socket.on('data', (chunk) => this.#onData(chunk as Buffer))
     this.#socket.on('error', (error) => this.#finish(error))
-    this.#socket.on('close', () => this.#finish(new Error(`${source.address} has hung up`)))
+    this.#socket.on('close', () => this.#finish(new Error(`${source.address} closed a connection`)))
   }
 
   /**
    * Resolves after `stop`.
-   * @throws Error when a request is refused, or when the connection ends
+   * @throws Error when a request is rejected, or when the connection ends
    */
   ended(): Promise<void> {
     return this.#done

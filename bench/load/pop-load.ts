@@ -1,4 +1,4 @@
-/** Consumers of one group pop and acknowledge everything that a topic has. */
+/** Consumers of one consumer group pop and acknowledge everything that a topic has. */
 import { processorSeconds } from '../../test/load/process-memory.ts'
 import { PopConsumer, type PopSource } from './pop-consumer.ts'
 
@@ -14,7 +14,7 @@ export interface PopLoadResult {
   /** Acknowledged messages. */
   readonly messages: number
   readonly seconds: number
-  /** Processor time of all servers together. */
+  /** CPU time of all servers together. */
   readonly serverSeconds: number
 }
 
@@ -33,7 +33,7 @@ export function popFigures(results: readonly PopLoadResult[]): PopFigures {
   }
 }
 
-/** @throws Error when a request is refused, or when a connection ends */
+/** @throws Error when a request is rejected, or when a connection ends */
 export async function popLoad(options: PopLoadOptions): Promise<PopLoadResult> {
   const { consumers, messages, pids } = options
   const usedSeconds = (): number => pids.reduce((sum, pid) => sum + processorSeconds(pid), 0)

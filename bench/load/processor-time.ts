@@ -1,4 +1,4 @@
-/** Processor time of other processes, from Linux. */
+/** CPU time of other processes, from Linux. */
 import { readdirSync, readFileSync } from 'node:fs'
 
 /** Of all threads of a process that still run, in µs; NaN where the system does not tell. */

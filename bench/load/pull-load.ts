@@ -41,7 +41,7 @@ interface Pulled {
   readonly empty: boolean
 }
 
-/** Reads every queue to its end. @throws Error when a pull is refused. */
+/** Reads every queue to its end. @throws Error when a pull is rejected. */
 export async function pullAll(options: PullOptions): Promise<PullResult> {
   const { queues, connections } = options
   const clients = await connect(options.address, connections)
@@ -103,7 +103,7 @@ export class Tail {
     this.#clients = clients
   }
 
-  /** Starts the consumers. @throws Error when the broker refuses a request. */
+  /** Starts the consumers. @throws Error when the broker rejects a request. */
   static async start(options: PullOptions): Promise<Tail> {
     const tail = new Tail(await connect(options.address, options.connections))
     const { queues, isGroup = false } = options

@@ -1,6 +1,6 @@
 /**
  * When each message of an open-loop load is meant to start, regardless of the server. Messages
- * start in one burst per millisecond, the resolution of timers. The mean rate is exact.
+ * start in one burst per millisecond, the resolution of timers. The mean throughput is exact.
  */
 export class Schedule {
   readonly #ratePerMs: number
@@ -8,11 +8,11 @@ export class Schedule {
   /** The number of messages. */
   readonly total: number
 
-  /** @throws Error when the rate or the duration is not above zero. */
+  /** @throws Error when the throughput or the duration is not above zero. */
   constructor(ratePerSecond: number, seconds: number, startMs: number) {
     if (!(ratePerSecond > 0) || !(seconds > 0)) {
       throw new Error(
-        `the rate and the duration must be above zero, not ${ratePerSecond} and ${seconds}`,
+        `the throughput and the duration must be above zero, not ${ratePerSecond} and ${seconds}`,
       )
     }
     this.#ratePerMs = ratePerSecond / 1000

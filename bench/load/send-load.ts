@@ -1,7 +1,7 @@
 /**
  * Sends messages to one broker. In an open loop (`rate`) each starts at its intended time, in a
- * closed loop (`window`) each answer starts the next. No message is left out of the result: one
- * without an answer counts with the time that it has waited.
+ * closed loop (`window`) each response starts the next. No message is left out of the result: one
+ * without a response counts with the time that it has waited.
  */
 import { SendConnection, type SendTemplate } from '../resilience/send-connection.ts'
 import { Lanes } from './lanes.ts'
@@ -14,18 +14,18 @@ export interface SendLoadOptions {
   readonly connections: number
   /** Messages per second in an open loop; undefined for a closed loop. */
   readonly rate?: number
-  /** Unanswered messages per connection in a closed loop. */
+  /** Messages in flight per connection in a closed loop. */
   readonly window?: number
   readonly warmupSeconds: number
   readonly seconds: number
-  /** How long to wait for answers after the last message. Default: 5 s. */
+  /** How long to wait for responses after the last message. Default: 5 s. */
   readonly drainMs?: number
 }
 
 export interface SendResult {
   /**
    * Open loop: messages that were meant to start in the measured time. Closed loop: messages that
-   * were answered.
+   * have a response.
    */
   readonly due: number
   /** Acknowledgements per second in the measured time. */
@@ -38,11 +38,11 @@ export interface SendResult {
    * it.
    */
   readonly senderDelay: LatencySummary
-  /** Refused messages that were meant to start in the measured time, by reason. */
+  /** Rejected messages that were meant to start in the measured time, by reason. */
   readonly failures: ReadonlyMap<string, number>
-  /** Processor time that the load itself uses per acknowledged message. */
+  /** CPU time that the load itself uses per acknowledged message. */
   readonly processorPerMessageUs: number
-  /** Messages that were due but had no answer when the load ended. */
+  /** Messages that were due but had no response when the load ended. */
   readonly unanswered: number
 }
 
@@ -135,13 +135,13 @@ class SendLoad {
   }
 
   /**
-   * The measured time begins with the first answer, so the wake-up of an idle broker is not
+   * The measured time begins with the first response, so the wake-up of an idle broker is not
    * included.
    */
   #startClosed(): void {
     const { window = 1 } = this.#options
     this.#drainTimer = setTimeout(
-      () => this.#fail(`the broker sent no answer within ${FIRST_RESPONSE_MS} ms`),
+      () => this.#fail(`the broker sent no response within ${FIRST_RESPONSE_MS} ms`),
       FIRST_RESPONSE_MS,
     )
     for (const connection of this.#connections) {
@@ -261,8 +261,8 @@ class SendLoad {
 }
 
 /**
- * The most unanswered messages. In an open loop it is bounded, so that a server that does not
- * answer cannot use up the memory of this process.
+ * The most messages in flight. In an open loop it is bounded, so that a server that does not
+ * respond cannot use up the memory of this process.
  */
 function laneCount({ rate, window = 1, connections, templates }: SendLoadOptions): number {
   if (rate === undefined) return window * connections

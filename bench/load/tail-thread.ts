@@ -10,7 +10,7 @@ export class TailThread {
     this.#worker = worker
   }
 
-  /** Resolves when all consumers are reading. @throws Error when the broker refuses a request. */
+  /** Resolves when all consumers are reading. @throws Error when the broker rejects a request. */
   static async start(options: PullOptions): Promise<TailThread> {
     const worker = new Worker(new URL('./tail.worker.ts', import.meta.url), {
       workerData: options,

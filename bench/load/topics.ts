@@ -5,7 +5,7 @@ import { RequestCode, ResponseCode } from '@ringledger/protocol'
 const AT_A_TIME = 32
 const TIMEOUT_MS = 20_000
 
-/** @throws Error when the broker refuses a topic. */
+/** @throws Error when the broker rejects a topic. */
 export async function createTopics(
   address: string,
   topics: readonly string[],

@@ -1,4 +1,4 @@
-/** Reading and writing the bytes of a message, from the client's frame to the answer. */
+/** Reading and writing the bytes of a message, from the client's frame to the response. */
 import assert from 'node:assert/strict'
 import {
   checkEntry,

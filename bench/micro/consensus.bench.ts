@@ -1,5 +1,5 @@
 /**
- * One turn of a leader with two followers that answer at once: the Raft core alone, and together
+ * One turn of a leader with two followers that respond at once: the Raft core alone, and together
  * with the replica that writes entries into the arena.
  */
 import assert from 'node:assert/strict'

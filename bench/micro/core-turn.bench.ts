@@ -1,7 +1,7 @@
 /**
  * All work of the core thread for fast sends, without system calls: frames into the arena, a turn
- * of consensus with two followers, answers into the outbox. It shows how many messages one
- * processor core could handle if sockets cost nothing.
+ * of consensus with two followers, responses into the outbox. It shows how many messages one
+ * CPU core could handle if sockets cost nothing.
  */
 import assert from 'node:assert/strict'
 import { systemClock } from '@ringledger/base'
@@ -33,7 +33,7 @@ const BROKER_PROPERTIES = Buffer.from(
   'MSG_REGION\u0001DefaultRegion\u0002TRACE_ON\u0001true\u0002CLUSTER\u0001RaftCluster\u0002',
 )
 
-/** Accepts answers like an outbox, and drops them at the end of a turn. */
+/** Accepts responses like an outbox, and drops them at the end of a turn. */
 class FakeOutbox {
   readonly bytes: Buffer = Buffer.alloc(1 << 20)
   usedBytes = 0
@@ -126,7 +126,7 @@ function sends(perTurn: number): Operation {
     answers.complete(leader.replica.committedPosition)
   }
   return {
-    name: `send of 1 KiB and its answer, ${perTurn} per turn`,
+    name: `send of 1 KiB and its response, ${perTurn} per turn`,
     batch: 128,
     bytes: BODY_BYTES,
     run: (count) => {

@@ -45,7 +45,7 @@ export function newRaft(): Raft {
   return new Raft(config, hardState, tail)
 }
 
-/** The answer of a follower that agrees; undefined when the message needs none. */
+/** The response of a follower that agrees; undefined when the message needs none. */
 export function responseOf(message: PeerMessage): PeerMessage | undefined {
   const { to: from, from: to, term } = message
   if (message.type === 'preVote') {
@@ -59,7 +59,7 @@ export function responseOf(message: PeerMessage): PeerMessage | undefined {
   return message.type === 'append' ? acceptedReply(message) : undefined
 }
 
-/** The answer of a follower that has all entries on its disk. */
+/** The response of a follower that has all entries on its disk. */
 export function acceptedReply(append: Append): AppendReply {
   const { to: from, from: to, term, endPosition, round } = append
   return {
@@ -86,7 +86,7 @@ export function leaderMemory(): SharedMemory {
 export class Leader {
   readonly arena: LogArena
   readonly replica: Replica
-  /** Messages to the followers that are not answered yet. */
+  /** Messages to the followers that have no response yet. */
   readonly #sent: PeerMessage[] = []
   #writeTo = 0
   #hardStateId = 0

@@ -100,7 +100,7 @@ export async function startApache(
  */
 function leaderOf(nameServer: string, started: readonly OwnProcess[]): Promise<string> {
   const ended = Promise.race(started.map((one) => one.ended())).then(() => {
-    throw new Error('a process of Apache RocketMQ has ended')
+    throw new Error('a process of Apache RocketMQ has exited')
   })
   // The processes end later, when they are stopped: that is no error.
   ended.catch(() => {})

@@ -1,7 +1,7 @@
 /**
- * Compares pulls with an SQL92 filter: one node each, the same million messages, of which one in a
- * hundred passes. Each reads the whole topic several times, and the fastest reading counts, so that
- * a Java virtual machine has compiled its code.
+ * Compares pulls with an SQL92 filter: one replica each, the same million messages, of which one in
+ * a hundred passes. Each reads the whole topic several times, and the fastest reading counts, so
+ * that a Java virtual machine has compiled its code.
  */
 import { fill } from '../load/fill.ts'
 import { FILTER, pricedTemplates } from '../load/filtered.ts'

@@ -5,7 +5,8 @@ import { BATCHES, measurePeers } from './peer.ts'
 import { RINGLEDGER } from './ringledger.ts'
 
 export const scenario: Scenario = {
-  title: 'Apache Kafka 4.3 with three nodes and acks=all, which does not sync: messages in batches',
+  title:
+    'Apache Kafka 4.3 with three replicas and acks=all, which does not sync: messages in batches',
   plots: [],
   run: (context) => measurePeers([RINGLEDGER, KAFKA], context, [BATCHES]),
 }

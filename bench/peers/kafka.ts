@@ -1,6 +1,6 @@
 /**
- * Apache Kafka: three nodes in KRaft mode with a topic of three replicas, and its own
- * ProducerPerformance as the load. A record is acknowledged when all nodes have it in memory
+ * Apache Kafka: three brokers in KRaft mode with a topic of three replicas, and its own
+ * ProducerPerformance as the load. A record is acknowledged when all replicas have it in memory
  * (`acks=all`); Kafka syncs later.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -51,7 +51,10 @@ async function start(): Promise<RunningPeer> {
   return { ...loadOn(kafka), pull: undefined, stop }
 }
 
-/** The load takes a number of records, so the rate of the last run says how many fill the time. */
+/**
+ * The load takes a number of records, so the throughput of the last run says how many fill the
+ * time.
+ */
 function loadOn(kafka: KafkaGroup): Pick<RunningPeer, 'warm' | 'send'> {
   let perSecond = FIRST_RECORDS
   const send = async (bodyBytes: number, seconds: number): Promise<MetricsSnapshot> => {
@@ -92,9 +95,9 @@ class KafkaGroup {
     }
     const topic = ['--create', '--if-not-exists', '--topic', TOPIC, '--partitions', String(QUEUES)]
     const to = ['--bootstrap-server', this.#addresses, '--replication-factor', '3']
-    // Refused until all nodes are there.
+    // Rejected until all brokers have started.
     await eventually(() => this.#tool('org.apache.kafka.tools.TopicCommand', [...to, ...topic]), {
-      what: 'the nodes of Kafka',
+      what: 'the brokers of Kafka',
       limitMs: START_LIMIT_MS,
     })
   }

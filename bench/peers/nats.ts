@@ -1,5 +1,5 @@
 /**
- * NATS JetStream: three nodes of its server, a stream with three replicas, and a load with its own
+ * NATS JetStream: three servers, a stream with three replicas, and a load with its own
  * Go client.
  */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
@@ -131,7 +131,7 @@ async function startServer(
   })
   servers.push(server)
   if (await Promise.race([serving, server.ended()])) return
-  throw new Error(`a NATS server has ended:\n${readFileSync(logPath, 'utf8')}`)
+  throw new Error(`a NATS server has exited:\n${readFileSync(logPath, 'utf8')}`)
 }
 
 /** @throws Error with the output of the program when it fails. */

@@ -82,7 +82,7 @@ const COMPARED_FIGURES: readonly ComparedFigure[] = [
   { shape: PULL, figure: 'readPerSecond', inverse: false },
 ]
 
-/** The figures of each round, by system and shape. */
+/** The results of each round, by system and shape. */
 export type Rounds = ReadonlyMap<string, ReadonlyMap<string, readonly MetricsSnapshot[]>>
 
 /** Measures all systems. The first one is compared with each of the others. */

@@ -1,6 +1,6 @@
 /**
  * Compares with Apache RocketMQ in which order messages of ten priorities come that all wait. The
- * figure is the share of pairs of messages that come in the right order: the higher priority first.
+ * result is the share of pairs of messages that come in the right order: the higher priority first.
  */
 import { msgQueueId, PropertyName } from '@ringledger/protocol'
 import { fill } from '../load/fill.ts'

@@ -1,6 +1,6 @@
 /**
- * Compares this checkout with the last release. Each load gets new groups, so that their logs do
- * not fill the disk. The group that is not measured keeps running, idle. The group that starts
+ * Compares this checkout with the last release. Each load gets new broker groups, so that their
+ * logs do not fill the disk. The one that is not measured keeps running, idle. The one that starts
  * second is slower by some percent, whichever it is, so each load is measured in both orders.
  */
 import type { Cluster } from '../../test/harness/cluster.ts'

@@ -1,4 +1,6 @@
-/** RingLedger: a broker group of three replicas, with default settings unless options change them. */
+/**
+ * RingLedger: a broker group of three replicas, with default settings unless options change them.
+ */
 import { BROKER_NAME } from '../../test/harness/cluster.ts'
 import { startGroup, TOPIC } from '../resilience/group.ts'
 import type { Options } from '../suite/scenario.ts'

@@ -1,7 +1,7 @@
 /**
  * Restarts a follower that has missed gigabytes of log, while a load is running. Measures the
- * throughput of the load, how fast the follower catches up, the memory of both nodes, and whether
- * the leader stays.
+ * throughput of the load, how fast the follower catches up, the memory of both replicas, and
+ * whether the leader stays.
  */
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
@@ -14,7 +14,7 @@ import { Load } from './load.ts'
 import { errorLines, type Report, type Settings, type Show } from './outcome.ts'
 
 interface Outcome {
-  /** Messages per second with all three nodes running. */
+  /** Messages per second with all three replicas running. */
   readonly wholeRate: number
   /** With the follower down, right before it is restarted. */
   readonly beforeRate: number
@@ -22,7 +22,7 @@ interface Outcome {
   readonly duringRate: number
   /** The worst second while it catches up. */
   readonly worstRate: number
-  /** With all three nodes running again, after it has caught up. */
+  /** With all three replicas running again, after it has caught up. */
   readonly afterRate: number
   /** Log written while the follower was down. */
   readonly missedBytes: number
@@ -70,7 +70,7 @@ export function measureCatchUp(settings: Settings, show: Show): Promise<Report> 
 async function run(settings: Settings, cluster: Cluster, load: Load, show: Show): Promise<Outcome> {
   const { baseSeconds, missedBytes } = settings
   await pause(SETTLE_MS)
-  show('measuring the throughput of the whole group')
+  show('measuring the throughput with all replicas')
   const wholeRate = await rateOf(load, baseSeconds)
   const leader = idOf(cluster, load.leaderAddress)
   const follower = cluster.ids.find((id) => id !== leader) as string
@@ -96,7 +96,7 @@ async function run(settings: Settings, cluster: Cluster, load: Load, show: Show)
   const seconds = (performance.now() - startedMs) / 1000
   const rates = samples.map(({ rate }) => rate)
   const caughtUpBytes = (await positionOf(cluster.addressOf(follower))) - downAt
-  show('measuring the throughput of the whole group again')
+  show('measuring the throughput with all replicas again')
   const afterRate = await rateOf(load, baseSeconds)
   return {
     wholeRate,
@@ -120,11 +120,11 @@ function report(outcome: Outcome): Report {
   const share = duringRate / beforeRate
   const changes = outcome.termsAfter - outcome.termsBefore
   const lines = [
-    row('throughput, messages/s: whole group', outcome.wholeRate),
+    row('throughput, messages/s: all replicas', outcome.wholeRate),
     row('  follower down, before its restart', beforeRate),
     row('  while it catches up', duringRate, `${percent(share)} of before`),
     row('  in the worst second of that', outcome.worstRate),
-    row('  whole group again', outcome.afterRate),
+    row('  all replicas again', outcome.afterRate),
     row('missed, MB', outcome.missedBytes / 1e6),
     row('caught up in, s', seconds, `${Math.round(caughtUpBytes / seconds / 1e6)} MB/s`),
     row('changes of leader', changes),
@@ -183,7 +183,7 @@ async function rateOf(load: Load, seconds: number): Promise<number> {
   return ((acknowledgements.count - before) * 1000) / (performance.now() - startedMs)
 }
 
-/** Up to which position the node has applied the log. */
+/** Up to which position the replica has applied the log. */
 async function positionOf(address: string): Promise<number> {
   return Number((await runtimeOf(address)).commitLogMaxOffset)
 }

@@ -4,7 +4,7 @@ import { addresses, caughtUp, idOf, TOPIC, withBrokerGroup, within } from './gro
 import { Load } from './load.ts'
 import { gapReport, type Report, type Settings, type Show } from './outcome.ts'
 
-/** Messages that must be acknowledged after the kill before the node is restarted. */
+/** Messages that must be acknowledged after the kill before the replica is restarted. */
 const SETTLED_MESSAGES = 500
 const SETTLE_LIMIT_MS = 30_000
 const CATCH_UP_LIMIT_MS = 60_000

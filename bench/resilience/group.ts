@@ -101,7 +101,7 @@ export function idOf(cluster: Cluster, address: string): string {
   return id
 }
 
-/** Resolves when `id` has everything that the node at `leaderAddress` has now. */
+/** Resolves when `id` has everything that the replica at `leaderAddress` has now. */
 export async function caughtUp(
   cluster: Cluster,
   id: string,

@@ -1,6 +1,6 @@
 /**
  * A load that continues when leadership moves. The client knows the address of every broker and
- * sends to one of them over several connections, each with a window. When that broker refuses a
+ * sends to one of them over several connections, each with a window. When that broker rejects a
  * message or a connection ends, one message is sent to all brokers in turn until one acknowledges
  * it, with a pause of 5 ms after each round. Then all connections go to that broker.
  */
@@ -13,7 +13,7 @@ export interface LoadOptions {
   readonly topic: string
   readonly bodyBytes: number
   readonly connections: number
-  /** Unanswered messages per connection. */
+  /** Messages in flight per connection. */
   readonly window: number
   /** Messages per second; 0 means as many as possible. */
   readonly rate: number
@@ -34,7 +34,8 @@ export class Load {
   readonly #templates: ReturnType<typeof sendTemplates>
   #connections: (SendConnection | undefined)[]
   /**
-   * Counts the leaders, so that answers on connections to an earlier one do not start new messages.
+   * Counts the leaders, so that responses on connections to an earlier one do not start new
+   * messages.
    */
   #epoch = 0
   #searching: Promise<void> | undefined
@@ -113,7 +114,7 @@ export class Load {
         else this.acknowledgements.addError(error)
         resolve(error === undefined)
       }
-      const timer = setTimeout(() => done('no answer in time'), RESPONSE_TIMEOUT_MS)
+      const timer = setTimeout(() => done('no response in time'), RESPONSE_TIMEOUT_MS)
       const handlers = {
         onAnswer: (_lane: number, code: number, remark: string) =>
           done(code === 0 ? undefined : errorText(code, remark)),

@@ -4,7 +4,7 @@ import { quantiles } from './gaps.ts'
 export interface LoadSettings {
   readonly bodyBytes: number
   readonly connections: number
-  /** Unanswered messages per connection. */
+  /** Messages in flight per connection. */
   readonly window: number
   /** Messages per second; 0 means as many as possible. */
   readonly rate: number
@@ -28,7 +28,7 @@ export interface Report {
   readonly text: string
   /** For `--json`. */
   readonly figures: Readonly<Record<string, unknown>>
-  /** Goals that were missed, each with its figure. */
+  /** Goals that were missed, each with its result. */
   readonly missed: readonly string[]
 }
 

@@ -1,7 +1,7 @@
 /**
- * One connection that sends the same message repeatedly with as little processor time as possible,
+ * One connection that sends the same message repeatedly with as little CPU time as possible,
  * because the load runs on the same machine as the brokers. The frame is encoded once and only its
- * `opaque` changes, answers are not decoded, and buffers are reused to avoid garbage collection.
+ * `opaque` changes, responses are not decoded, and buffers are reused to avoid garbage collection.
  * Invariant: every message is followed by its `onAnswer` or by `onClosed`.
  */
 import { connect, type Socket } from 'node:net'
@@ -29,7 +29,7 @@ const MINUS = 0x2d
 export interface SendConnectionHandlers {
   /** `remark` is empty for a success. */
   onAnswer(lane: number, code: number, remark: string): void
-  /** The connection has ended: unanswered messages get no answer. */
+  /** The connection has ended: messages in flight get no response. */
   onClosed(): void
 }
 
@@ -172,7 +172,7 @@ export class SendConnection {
     return !this.#closed && !this.#socket.destroyed
   }
 
-  /** Sends one message. Its answer comes with the same `lane`. */
+  /** Sends one message. Its response comes with the same `lane`. */
   send(lane: number): void {
     const {
       frame,

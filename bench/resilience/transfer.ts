@@ -45,7 +45,7 @@ async function run(cluster: Cluster, settings: Settings, show: Show): Promise<Re
   return gapReport({ gaps, quiet, errors, acknowledged: count }, GOALS)
 }
 
-/** Sends the request of `mqadmin electMaster`. @throws Error when the broker refuses. */
+/** Sends the request of `mqadmin electMaster`. @throws Error when the broker rejects it. */
 async function electMaster(address: string, brokerId: number): Promise<void> {
   const ext = { brokerId: String(brokerId), designateElect: 'true' }
   await ask(address, { code: RequestCode.CONTROLLER_ELECT_MASTER, ext })

@@ -50,7 +50,7 @@ function readBack(
     if (dropped) dropPageCache()
     context.show(`${label}: reading it back`)
     const figures = pullFigures(await pullAll(options))
-    context.point({ group: 'one node', at: 0, label, figures })
+    context.point({ group: 'one replica', at: 0, label, figures })
     return figures.readPerSecond ?? Number.NaN
   })
 }

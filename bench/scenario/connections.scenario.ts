@@ -24,7 +24,11 @@ export const scenario: Scenario = {
       const peaks = new Map<number, number>()
       for (const connections of context.quick ? [4, 64] : COUNTS) {
         const to = { ...target(address, TOPIC), connections }
-        const place = { group: 'three nodes', at: connections, label: `${connections} connections` }
+        const place = {
+          group: 'three replicas',
+          at: connections,
+          label: `${connections} connections`,
+        }
         peaks.set(connections, await peakAndLatency(to, place, context))
       }
       const few = peaks.get(4) ?? Number.NaN

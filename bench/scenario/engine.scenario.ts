@@ -10,17 +10,17 @@ const IN_FLIGHT: readonly number[] = [1, 16, 256, 1024]
 
 export const scenario: Scenario = {
   title:
-    'openLedger: appends of 1 KiB from the same process, with one and three members (closed loop)',
+    'openLedger: appends of 1 KiB from the same process, with one and three replicas (closed loop)',
   plots: [
     {
-      title: 'Rate by unanswered appends',
-      x: 'unanswered',
+      title: 'Throughput by appends in flight',
+      x: 'appends in flight',
       figures: ['appendedPerSecond'],
       logX: true,
     },
     {
-      title: 'Latency by unanswered appends',
-      x: 'unanswered',
+      title: 'Latency by appends in flight',
+      x: 'appends in flight',
       figures: ['p50Ms', 'p99Ms'],
       logX: true,
       logY: true,
@@ -33,12 +33,12 @@ export const scenario: Scenario = {
   },
 }
 
-/** Returns the appends per second with the highest number of unanswered appends. */
+/** Returns the appends per second with the highest number of appends in flight. */
 async function measureGroup(members: number, context: Context): Promise<number> {
   const directory = mkdtempSync(join(tmpdir(), 'ringledger-bench-'))
   const remove = (): void => rmSync(directory, { recursive: true, force: true })
   process.once('exit', remove)
-  const group = members === 1 ? 'one member' : 'three members'
+  const group = members === 1 ? 'one replica' : 'three replicas'
   try {
     const { leader, close } = await openGroup(directory, members, 'sync')
     const body = Buffer.alloc(BODY_BYTES, 7)

@@ -22,7 +22,7 @@ export const scenario: Scenario = {
     }
     const { figures } = await measureFailover(settings, context.show)
     const { gapMs, betweenEventsMs } = figures as Record<'gapMs' | 'betweenEventsMs', Quantiles>
-    const group = 'three nodes'
+    const group = 'three replicas'
     context.point({ group, at: 0, label: 'gap at a failover', figures: gapFigures(gapMs) })
     context.point({ group, at: 0, label: 'between them', figures: gapFigures(betweenEventsMs) })
   },

@@ -1,7 +1,7 @@
 /**
  * What the group address costs, against the leader's own address in turn: where the replicas share
  * its port as in the quick start, and where a follower forwards every byte. A latency is reported
- * as its inverse, so that a ratio above 1 is better for every figure.
+ * as its inverse, so that a ratio above 1 is better for every result.
  */
 import type { Cluster } from '../../test/harness/cluster.ts'
 import { TOPIC, withBrokers } from '../resilience/group.ts'
@@ -15,7 +15,7 @@ const RATE = 2_000
 
 export const scenario: Scenario = {
   title: "the group address against the leader's own address, in pairs (--rounds)",
-  plots: [{ title: 'Rate', x: 'pair', figures: ['acknowledgedPerSecond'] }],
+  plots: [{ title: 'Throughput', x: 'pair', figures: ['acknowledgedPerSecond'] }],
   run: async (context) => {
     await withBrokers({ ...GROUP, groupAddress: 'shared' }, (cluster) =>
       compare(cluster, 'shared port', cluster.groupAddress, context),

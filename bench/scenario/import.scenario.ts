@@ -25,7 +25,7 @@ export const scenario: Scenario = {
       context.show(`round ${round}: the log`)
       const log = await appendLines(join(directory, 'log'), count)
       const figures = { linesPerSecond: log, plainLinesPerSecond: plain }
-      context.point({ group: 'one member', at: round, label: `round ${round}`, figures })
+      context.point({ group: 'one replica', at: round, label: `round ${round}`, figures })
       ratios.push(log / plain)
     }
     context.ratio(

@@ -1,6 +1,6 @@
 /**
- * Measurements that several scenarios use: the peak rate in a closed loop, and the latency at a
- * part of the peak.
+ * Measurements that several scenarios use: the peak throughput in a closed loop, and the latency at
+ * a part of the peak.
  */
 
 import type { Credentials } from '@ringledger/protocol'
@@ -34,21 +34,21 @@ export function target(
   }
 }
 
-/** Measures a closed loop, in which each answer starts the next message. */
+/** Measures a closed loop, in which each response starts the next message. */
 export function measureClosed(to: Target, window: number, context: Context): Promise<SendResult> {
   return sendLoad({ ...to, window, ...times(context) })
 }
 
 /**
- * Measures the highest rate: a closed loop with 1024 unanswered messages, or one per connection if
- * there are more connections.
+ * Measures the highest throughput: a closed loop with 1024 messages in flight, or one per
+ * connection if there are more connections.
  */
 export function measurePeak(to: Target, context: Context): Promise<SendResult> {
   const window = Math.ceil((CONNECTIONS * PEAK_WINDOW) / to.connections)
   return measureClosed(to, window, context)
 }
 
-/** Measures an open loop, in which messages start at a fixed rate. */
+/** Measures an open loop, in which messages start at a fixed throughput. */
 export function measureRate(to: Target, rate: number, context: Context): Promise<SendResult> {
   return sendLoad({ ...to, rate: Math.max(1, rate), ...times(context) })
 }

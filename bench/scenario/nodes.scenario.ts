@@ -1,4 +1,4 @@
-/** Compares one node with a group of three, each with SYNC_FLUSH and ASYNC_FLUSH. */
+/** Compares one replica with three replicas, each with SYNC_FLUSH and ASYNC_FLUSH. */
 import { TOPIC, withBrokers } from '../resilience/group.ts'
 import type { Scenario } from '../suite/scenario.ts'
 import { PEAK_PLOT_FIGURES, peakAndLatency, QUEUES, target } from './measure-send.ts'
@@ -7,8 +7,9 @@ const NODES = [1, 3] as const
 const FLUSHES = ['SYNC_FLUSH', 'ASYNC_FLUSH'] as const
 
 export const scenario: Scenario = {
-  title: 'peak, and latency at 50 % and 80 % of it: one node and three, SYNC_FLUSH and ASYNC_FLUSH',
-  plots: [{ title: 'Peak by nodes', x: 'nodes', figures: PEAK_PLOT_FIGURES }],
+  title:
+    'peak, and latency at 50 % and 80 % of it: one replica and three, SYNC_FLUSH and ASYNC_FLUSH',
+  plots: [{ title: 'Peak by replicas', x: 'replicas', figures: PEAK_PLOT_FIGURES }],
   run: async (context) => {
     const peaks = new Map<string, number>()
     for (const flushDiskType of FLUSHES) {
@@ -17,7 +18,7 @@ export const scenario: Scenario = {
         const options = { nodes, settings: { flushDiskType }, queues: QUEUES }
         const peak = await withBrokers(options, async (cluster) => {
           const to = target(cluster.addressOf(await cluster.leader()), TOPIC)
-          const label = nodes === 1 ? 'one node' : 'three nodes'
+          const label = nodes === 1 ? 'one replica' : 'three replicas'
           return await peakAndLatency(to, { group: flushDiskType, at: nodes, label }, context)
         })
         peaks.set(`${flushDiskType} ${nodes}`, peak)

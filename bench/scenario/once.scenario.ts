@@ -1,5 +1,5 @@
 /**
- * What it costs that a topic stores a message once (`store.once=true`): two topics of one group,
+ * The cost of deduplication (`store.once=true`): two topics of one broker group,
  * measured in turn. Each message has a key of its own, as with RocketMQ's clients.
  */
 import { createTopics } from '../load/topics.ts'
@@ -12,8 +12,9 @@ import { comparePairs, measureRound } from './pairs.ts'
 const TOPICS = { ordinary: '', once: '+store.once=true' }
 
 export const scenario: Scenario = {
-  title: 'the rate at 4 x 64 to an ordinary topic and to one with store.once, in pairs (--rounds)',
-  plots: [{ title: 'Rate', x: 'pair', figures: ['acknowledgedPerSecond'] }],
+  title:
+    'the throughput at 4 x 64 to an ordinary topic and to one with store.once, in pairs (--rounds)',
+  plots: [{ title: 'Throughput', x: 'pair', figures: ['acknowledgedPerSecond'] }],
   run: async (context) => {
     await withBrokers({ nodes: 3, settings: {}, queues: QUEUES }, async (cluster) => {
       const address = cluster.addressOf(await cluster.leader())

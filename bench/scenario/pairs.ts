@@ -7,7 +7,7 @@ import { closedFigures, measureClosed, type Target } from './measure-send.ts'
 
 const WINDOW = 64
 
-/** A rate, or several figures by name, of which higher is better. */
+/** A throughput, or several results by name, of which higher is better. */
 type Measure = (pair: number) => Promise<number | MetricsSnapshot>
 
 /** Reports the results of {@link pairRatios}. */
@@ -47,7 +47,7 @@ export async function pairRatios(
   return new Map([...ratios].map(([figure, all]) => [figure, median(all)]))
 }
 
-/** The rate at 4 x 64, and what a message costs all nodes together. */
+/** The throughput at 4 x 64, and what a message costs all replicas together. */
 export async function measureRound(
   cluster: Cluster,
   to: Target,
@@ -60,7 +60,7 @@ export async function measureRound(
   return figures.acknowledgedPerSecond ?? 0
 }
 
-/** A closed loop, with the processor time that all nodes together take for a message. */
+/** A closed loop, with the CPU time that all replicas together take for a message. */
 export async function measureWithNodes(
   cluster: Cluster,
   to: Target,

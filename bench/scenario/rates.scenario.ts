@@ -1,4 +1,4 @@
-/** Latency at rising rates, from 10 % of the peak to 110 %. */
+/** Latency at rising throughputs, from 10 % of the peak to 110 %. */
 import { TOPIC, withBrokers } from '../resilience/group.ts'
 import type { Scenario } from '../suite/scenario.ts'
 import {
@@ -15,17 +15,17 @@ const PERCENTS: readonly number[] = [10, 20, 30, 40, 50, 60, 70, 80, 90, 100, 11
 const OPEN = 'open loop'
 
 export const scenario: Scenario = {
-  title: 'latency of 1 KiB messages at rising rates, three nodes (open loop)',
+  title: 'latency of 1 KiB messages at rising throughputs, three replicas (open loop)',
   plots: [
     {
-      title: 'Latency by rate',
+      title: 'Latency by throughput',
       x: '% of the peak',
       figures: ['p50Ms', 'p99Ms', 'p999Ms'],
       group: OPEN,
       logY: true,
     },
     {
-      title: 'Acknowledged by rate',
+      title: 'Acknowledged by throughput',
       x: '% of the peak',
       figures: ['sentPerSecond', 'acknowledgedPerSecond'],
       group: OPEN,

@@ -1,4 +1,4 @@
-/** What it costs that Prometheus asks every node for its metrics once a second. */
+/** The cost of Prometheus scraping every replica once a second. */
 import type { Cluster } from '../../test/harness/cluster.ts'
 import { createTopics } from '../load/topics.ts'
 import { TOPIC, withBrokers } from '../resilience/group.ts'
@@ -11,8 +11,8 @@ const QUICK_TOPICS = 10
 const EVERY_MS = 1000
 
 export const scenario: Scenario = {
-  title: 'the rate at 4 x 64 while metrics are asked for every second, in pairs (--rounds)',
-  plots: [{ title: 'Rate', x: 'pair', figures: ['acknowledgedPerSecond'] }],
+  title: 'the throughput at 4 x 64 with a metrics scrape every second, in pairs (--rounds)',
+  plots: [{ title: 'Throughput', x: 'pair', figures: ['acknowledgedPerSecond'] }],
   run: async (context) => {
     await withBrokers({ nodes: 3, settings: {}, queues: QUEUES }, async (cluster) => {
       const to = target(cluster.addressOf(await cluster.leader()), TOPIC)
@@ -39,7 +39,7 @@ export const scenario: Scenario = {
   },
 }
 
-/** Each node says in its log where its metrics are. @throws Error when one gives none */
+/** Each replica says in its log where its metrics are. @throws Error when one gives none */
 async function scrape(cluster: Cluster): Promise<void> {
   for (const id of cluster.ids) {
     const [, url] = /metrics at (\S+)/.exec(cluster.logOf(id)) ?? []

@@ -1,5 +1,5 @@
 /**
- * What signatures cost: an open and a protected group, measured in turn. The load signs its
+ * The cost of authentication: broker groups without and with it, in turn. The load signs its
  * messages before it begins.
  */
 import type { Credentials } from '@ringledger/protocol'
@@ -13,8 +13,8 @@ const CREDENTIALS = { accessKey: 'bench', secretKey: 'bench-secret' }
 const GROUP = { nodes: 3, settings: {}, queues: QUEUES } as const
 
 export const scenario: Scenario = {
-  title: 'the rate at 4 x 64 without and with signatures, in pairs (--rounds)',
-  plots: [{ title: 'Rate', x: 'pair', figures: ['acknowledgedPerSecond'] }],
+  title: 'the throughput at 4 x 64 without and with signatures, in pairs (--rounds)',
+  plots: [{ title: 'Throughput', x: 'pair', figures: ['acknowledgedPerSecond'] }],
   run: async (context) => {
     await withBrokers(GROUP, (open) =>
       withBrokers({ ...GROUP, credentials: CREDENTIALS }, (signed) =>

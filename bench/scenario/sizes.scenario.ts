@@ -23,7 +23,7 @@ export const scenario: Scenario = {
       const address = cluster.addressOf(await cluster.leader())
       const peaks = new Map<number, number>()
       for (const bytes of context.quick ? [1024, 4096] : SIZES) {
-        const place = { group: 'three nodes', at: bytes, label: `${bytes} bytes` }
+        const place = { group: 'three replicas', at: bytes, label: `${bytes} bytes` }
         peaks.set(bytes, await peakAndLatency(target(address, TOPIC, bytes), place, context))
       }
       const [small, large] = [peaks.get(1024) ?? Number.NaN, peaks.get(4096) ?? Number.NaN]

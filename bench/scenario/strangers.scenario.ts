@@ -12,8 +12,8 @@ const COUNT = 200
 const RETURN_MS = 1000
 
 export const scenario: Scenario = {
-  title: 'the rate at 4 x 64 beside 400 useless connections, in pairs (--rounds)',
-  plots: [{ title: 'Rate', x: 'pair', figures: ['acknowledgedPerSecond'] }],
+  title: 'the throughput at 4 x 64 beside 400 useless connections, in pairs (--rounds)',
+  plots: [{ title: 'Throughput', x: 'pair', figures: ['acknowledgedPerSecond'] }],
   run: async (context) => {
     await withBrokers({ nodes: 3, settings: {}, queues: QUEUES }, async (cluster) => {
       const to = target(cluster.addressOf(await cluster.leader()), TOPIC)

@@ -1,6 +1,6 @@
 /**
  * How much five consumers that read new messages slow the load down, and how far they fall behind.
- * They are one group, in which each message goes to one of them, or each reads all messages. The
+ * They form one consumer group and share the messages, or each reads all messages. The
  * load sends first as fast as possible, then at a fixed part of the peak.
  */
 import type { SendResult } from '../load/send-load.ts'
@@ -29,7 +29,7 @@ export const scenario: Scenario = {
   run: (context) =>
     withBrokers({ nodes: 3, settings: {}, queues: QUEUES }, async (cluster) => {
       const to = target(cluster.addressOf(await cluster.leader()), TOPIC)
-      const group = 'three nodes'
+      const group = 'three replicas'
       context.show('no consumers')
       const alone = await measurePeak(to, context)
       context.point({ group, at: 0, label: 'no consumers', figures: closedFigures(alone) })
@@ -45,7 +45,7 @@ export const scenario: Scenario = {
         const paced = await tailed(to, isGroup, () => measureRate(to, rate, context))
         const { sent: due, ...readThen } = paced
         context.point({
-          group: 'three nodes, open loop',
+          group: 'three replicas, open loop',
           at,
           label,
           figures: { ...openFigures(rate, due), ...readThen },

@@ -1,6 +1,6 @@
 /**
  * Compares both layouts of threads, each with the WebAssembly module and with the broker thread for
- * every send: so a regression of one of the four ways of a send is seen.
+ * every send: so a regression of one of the four send paths is seen.
  */
 import { TOPIC, withBrokers } from '../resilience/group.ts'
 import type { Context, Scenario } from '../suite/scenario.ts'

@@ -1,4 +1,4 @@
-/** The peak of three groups that share three processes, beside that of one of them alone. */
+/** The peak of three broker groups that share three processes, and of one of them alone. */
 import { eventually } from '../../test/harness/eventually.ts'
 import { leaderOf } from '../../test/harness/name-server.ts'
 import { createTopics } from '../load/topics.ts'
@@ -11,8 +11,9 @@ import { comparePairs } from './pairs.ts'
 const FURTHER: readonly string[] = ['Group2', 'Group0']
 
 export const scenario: Scenario = {
-  title: 'the peak of one group, and of three in the same three processes, in pairs (--rounds)',
-  plots: [{ title: 'Rate', x: 'pair', figures: ['acknowledgedPerSecond'] }],
+  title:
+    'the peak of one broker group, and of three in the same three processes, in pairs (--rounds)',
+  plots: [{ title: 'Throughput', x: 'pair', figures: ['acknowledgedPerSecond'] }],
   run: (context) =>
     withBrokers({ nodes: 3, settings: {}, queues: QUEUES, together: FURTHER }, async (cluster) => {
       const leader = (name: string): Promise<string> =>

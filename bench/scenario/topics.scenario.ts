@@ -31,7 +31,7 @@ export const scenario: Scenario = {
         context.show(`creating ${count} topics`)
         await createTopics(address, topics, QUEUES)
         const templates = topics.flatMap((topic) => sendTemplates(topic, BODY_BYTES, QUEUES))
-        const place = { group: 'three nodes', at: count, label: `${count} topics` }
+        const place = { group: 'three replicas', at: count, label: `${count} topics` }
         const to = { address, templates, connections: CONNECTIONS }
         peaks.push(await peakAndLatency(to, place, context))
       }

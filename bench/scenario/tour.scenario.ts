@@ -15,7 +15,7 @@ export const scenario: Scenario = {
   title: 'the default run: throughput, end-to-end latency and failover, three replicas',
   plots: [],
   run: async (context) => {
-    const group = 'three nodes, 1 KiB messages'
+    const group = 'three replicas, 1 KiB messages'
     await withBrokers({ nodes: 3, settings: {}, queues: QUEUES }, async (cluster) => {
       const to = target(cluster.addressOf(await cluster.leader()), TOPIC)
       // First, because the disk stays busy for a while after the sends at full speed.

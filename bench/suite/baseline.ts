@@ -1,8 +1,8 @@
 /**
  * Compares the ratios of a run with those of an earlier run on the same kind of machine. Only
- * ratios are compared, because rates depend on other work of the machine, while the ratio of two
- * rates within a run hardly does. A ratio that is missing although its scenario has run counts as
- * fallen.
+ * ratios are compared, because throughputs depend on other work of the machine, while the ratio of
+ * two throughputs within a run hardly does. A ratio that is missing although its scenario has run
+ * counts as fallen.
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'

@@ -1,4 +1,4 @@
-/** Formats figures as text. The end of a figure's name determines its unit. */
+/** Formats metrics as text. The end of a metric's name determines its unit. */
 import type { Point } from './scenario.ts'
 
 interface Unit {
@@ -22,7 +22,7 @@ const COLUMN_GAP = 2
 const LEAST_COLUMNS = 9
 
 /**
- * The heading for a figure: `p99 ms` for `p99Ms`, `sent MiB` for `sentBytes`, `p99 ms at 50 %` (of
+ * The heading for a metric: `p99 ms` for `p99Ms`, `sent MiB` for `sentBytes`, `p99 ms at 50 %` (of
  * the peak) for `p99At50Ms`.
  */
 export function figureTitle(name: string): string {

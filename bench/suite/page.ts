@@ -35,7 +35,7 @@ export function page(run: Run, comparison: Comparison | undefined): string {
     `<h1>${escapeText(headline(run))}</h1>`,
     `<p>${escapeText(run.startedAt)}<br>${escapeText(machineLine(run.machine))}</p>`,
   ]
-  if (run.quick) parts.push('<p class="bad">Quick run: these figures mean nothing.</p>')
+  if (run.quick) parts.push('<p class="bad">Quick run: these results mean nothing.</p>')
   for (const name of run.failed) {
     parts.push(`<p class="bad">${escapeText(name)} could not be measured.</p>`)
   }
@@ -71,7 +71,7 @@ function comparisonPart({ lines, fallen }: Comparison): string {
   return `<h2>Comparison with the baseline</h2>\n<ul>\n${items.join('\n')}\n</ul>`
 }
 
-/** The highest rate of the run, which is what people ask for first. */
+/** The highest throughput of the run, which is what people ask for first. */
 function headline({ outcomes }: Run): string {
   const rates = outcomes.flatMap(({ name, points }) =>
     points.flatMap(({ label, figures }) =>
@@ -101,7 +101,7 @@ function outcomePart({ name, title, plots, points, ratios }: Outcome, styles: Cu
   ].join('\n')
 }
 
-/** Puts points with the same group and figures into one table. */
+/** Puts points with the same group and results into one table. */
 function tablesOf(points: readonly Point[]): Map<string, Point[]> {
   return Map.groupBy(points, ({ group, figures }) => `${group} ${Object.keys(figures).join()}`)
 }

@@ -1,5 +1,5 @@
 /**
- * Draws a plot as SVG: one curve for each group and figure, axes and a legend, without scripts or
+ * Draws a plot as SVG: one curve for each group and metric, axes and a legend, without scripts or
  * fonts.
  */
 import { type Axis, axisOf, canShow } from './axis.ts'

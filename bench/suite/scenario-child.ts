@@ -1,7 +1,7 @@
 /**
- * Runs one scenario in a process of its own and reports to `run.ts`. When this process ends, it
- * also ends the processes and deletes the files of the scenario, even after a signal or the end of
- * its parent.
+ * Runs one scenario in a process of its own and reports to `run.ts`. When this process exits, it
+ * also stops the processes and deletes the files of the scenario, even after a signal or when its
+ * parent has exited.
  */
 import type { Context, Effort, Scenario, ScenarioMessage } from './scenario.ts'
 

@@ -1,10 +1,10 @@
 /**
- * The types of a scenario and of its results. A figure is a number whose name ends with its unit,
+ * The types of a scenario and of its results. A metric is a number whose name ends with its unit,
  * so that tables and plots need no list of columns.
  */
 
 /**
- * Figures by name, such as `p99Ms`, `acknowledgedPerSecond` or `residentBytes`. NaN means that
+ * Metrics by name, such as `p99Ms`, `acknowledgedPerSecond` or `residentBytes`. NaN means that
  * there is no value.
  */
 export type MetricsSnapshot = Readonly<Record<string, number>>
@@ -20,7 +20,7 @@ export interface Point {
   readonly figures: MetricsSnapshot
 }
 
-/** A plot with one curve for each group and figure. */
+/** A plot with one curve for each group and metric. */
 export interface Plot {
   readonly title: string
   readonly x: string
@@ -39,7 +39,7 @@ export interface Outcome {
   readonly title: string
   readonly plots: readonly Plot[]
   readonly points: readonly Point[]
-  /** Ratios of two figures of this run, which can be compared between days. Higher is better. */
+  /** Ratios of two results of this run, which can be compared between days. Higher is better. */
   readonly ratios: MetricsSnapshot
 }
 
@@ -66,7 +66,7 @@ export interface Options {
 export interface Effort extends Options {
   /** How long each point is measured. */
   readonly seconds: number
-  /** Only check that everything works, as quickly as possible. The figures mean nothing. */
+  /** Only check that everything works, as quickly as possible. The results mean nothing. */
   readonly quick: boolean
   /** `peers`: number of rounds, of which the median counts. */
   readonly rounds: number

@@ -36,8 +36,8 @@ type figures struct {
 	Failed                int     `json:"failed"`
 }
 
-// sender has one connection and its unanswered messages. Each message takes a lane, an index in
-// sentAt, which its answer frees for the next one. NATS calls onAnswer for one message at a time.
+// sender has one connection and its messages in flight. Each message takes a lane, an index in
+// sentAt, which its response frees for the next one. NATS calls onAnswer for one message at a time.
 type sender struct {
 	connection *nats.Conn
 	prefix     string
@@ -75,7 +75,7 @@ func runLoad(options loadOptions) error {
 	return json.NewEncoder(os.Stdout).Encode(summary(all, options.measured))
 }
 
-// makeStream creates the stream. It tries again until the nodes have connected to one another.
+// makeStream creates the stream. It tries again until the replicas have connected to one another.
 func makeStream(servers string) error {
 	connection, err := nats.Connect(servers)
 	if err != nil {
@@ -174,7 +174,7 @@ func (s *sender) end() error {
 	select {
 	case <-done:
 	case <-time.After(drainLimit):
-		return fmt.Errorf("messages are still unanswered %v after the load", drainLimit)
+		return fmt.Errorf("messages have no response %v after the load", drainLimit)
 	}
 	s.connection.Close()
 	return nil

@@ -19,10 +19,10 @@ func main() {
 	switch os.Args[1] {
 	case "server":
 		options := serverOptions{}
-		flags.StringVar(&options.name, "name", "n0", "name of this node")
+		flags.StringVar(&options.name, "name", "n0", "name of this replica")
 		flags.IntVar(&options.port, "port", 0, "port for clients")
-		flags.IntVar(&options.clusterPort, "cluster-port", 0, "port for other nodes")
-		flags.StringVar(&options.routes, "routes", "", "nats://host:port of all nodes, separated by commas")
+		flags.IntVar(&options.clusterPort, "cluster-port", 0, "port for other replicas")
+		flags.StringVar(&options.routes, "routes", "", "nats://host:port of all replicas, separated by commas")
 		flags.StringVar(&options.directory, "directory", "", "directory for the store")
 		flags.BoolVar(&options.syncAlways, "sync-always", false, "fsync before an acknowledgement")
 		flags.Parse(os.Args[2:])
@@ -31,7 +31,7 @@ func main() {
 		options := loadOptions{}
 		flags.StringVar(&options.servers, "servers", "", "nats://host:port, separated by commas")
 		flags.IntVar(&options.connections, "connections", 4, "number of connections")
-		flags.IntVar(&options.window, "window", 64, "unanswered messages per connection")
+		flags.IntVar(&options.window, "window", 64, "messages in flight per connection")
 		flags.IntVar(&options.bytes, "bytes", 1024, "size of a message body")
 		flags.DurationVar(&options.warm, "warm", 3*time.Second, "time before the measurement")
 		flags.DurationVar(&options.measured, "measured", 5*time.Second, "time of the measurement")
