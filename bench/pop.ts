@@ -15,8 +15,8 @@ usage: node bench/pop.ts <host:port of the leader> <name of the broker> [options
 
   --messages <n>      how many messages to send first, and to pop in each round (100000)
   --body <bytes>      size of a message body (1024)
-  --consumers <n>     consumers of the group, each with a connection of its own (16)
-  --rounds <n>        each with a new group, which gets the same messages (5)
+  --consumers <n>     consumers, each with its own connection (16)
+  --rounds <n>        each with a new consumer group, which gets the same messages (5)
   --batched           acknowledges all messages of a pop with one request
   --pids <n,n,…>      processes of the servers, to show what a message costs them
   --help              shows this text

@@ -11,13 +11,13 @@ import { measureFailover } from './resilience/failover.ts'
 import type { Report, Settings, Show } from './resilience/outcome.ts'
 import { measureTransfer } from './resilience/transfer.ts'
 
-const HELP = `Measures a group of three brokers on this machine under load.
+const HELP = `Measures a broker group of three replicas on this machine under load.
 
 usage: node bench/resilience.ts failover|transfer|catch-up [options]
 
   failover    kills the leader with kill -9, repeatedly; before the next time the replica has been
               restarted and has caught up
-  transfer    hands leadership over on request (mqadmin electMaster), repeatedly
+  transfer    transfers leadership on request (mqadmin electMaster), repeatedly
   catch-up    restarts a follower that has missed gigabytes of log
 
   --times <n>         number of failovers or transfers (100)
@@ -31,14 +31,14 @@ usage: node bench/resilience.ts failover|transfer|catch-up [options]
   --set <key=value>   a line for every broker.conf; may be repeated
   --check             exit code 1 when a goal is missed: failover p50 250 ms and p99 800 ms,
                       transfer p99 100 ms, only errors after which a send may be repeated,
-                      catch-up 60 % of the throughput before and no change of leader
+                      catch-up 60 % of the throughput before and no failover
   --json <file>       also writes the results and the machine to a file
   --help              shows this text
 
 A gap is the longest time between two acknowledgements around one event, whichever message
-they belong to. The load knows the addresses of all brokers. When its broker rejects a send or does
-not respond, one message is sent to all brokers in turn until one acknowledges it, with a
-pause of 5 ms after each round. Then the other messages follow it. "Between the events" is
+they belong to. The load knows the addresses of all brokers. When its broker rejects a send
+or does not respond, one message is sent to all brokers in turn until one acknowledges it, with
+a pause of 5 ms after each round. Then the other messages follow it. "Between the events" is
 the longest gap before each event, without any disturbance: the noise of the machine.
 `
 const COMMANDS = ['failover', 'transfer', 'catch-up'] as const
