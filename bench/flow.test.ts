@@ -211,7 +211,7 @@ test('catch-up options are validated, and rejected by benchmarks that would igno
 test('bars of one unit share a scale within their section', () => {
   const points = [
     { group: 'a', at: 0, label: 'x < y', figures: { p50Ms: 1, p99Ms: 4, readPerSecond: 9000 } },
-    { group: 'a', at: 1, label: 'z', figures: { p50Ms: 2, p99Ms: Number.NaN } },
+    { group: 'a', at: 1, label: 'z', figures: { p50Ms: 2, p99Ms: Number.NaN, failed: 1 } },
     { group: 'other', at: 0, label: 'hidden', figures: { p50Ms: 100 } },
   ]
   const figures = ['p50Ms', 'p99Ms', 'readPerSecond']
@@ -219,6 +219,7 @@ test('bars of one unit share a scale within their section', () => {
   const widths = [...svg.matchAll(/width="(\d+)" height="17"/g)].map(([, width]) => Number(width))
   assert.deepEqual(widths, [37, 147, 147, 73, 1, 1])
   assert.ok(svg.includes('x &lt; y'))
+  assert.match(svg, />z \*<.*Rejected some sends/s)
   assert.doesNotMatch(svg, /NaN|hidden|absent/)
   const outcomes = [{ name: 'peers/end-to-end', plots: END_TO_END_PLOTS, points }]
   assert.deepEqual(

@@ -17,11 +17,13 @@ const FOOT_HEIGHT = 40
 const OURS = '#0b5fa5'
 const OTHERS = '#b8bec6'
 const NOTE = 'Each section has its own scale. Lower latency and higher throughput are better.'
+const REJECTED_NOTE = '* Rejected some sends, which are not counted.'
 
 export function barChart(plot: Plot, points: readonly Point[]): string {
   const columnWidth = (WIDTH - BARS_LEFT - MARGIN) / plot.figures.length
   const leftOf = (column: number): number => Math.round(BARS_LEFT + column * columnWidth)
   const parts = plot.figures.map((name, at) => text(leftOf(at), 90, figureTitle(name), 14, true))
+  let note = NOTE
   let y = HEAD_HEIGHT
   for (const section of plot.bars ?? []) {
     const rows = points.filter(({ group }) => group === section)
@@ -30,7 +32,9 @@ export function barChart(plot: Plot, points: readonly Point[]): string {
     parts.push(text(MARGIN, y + 24, section, 14, true))
     y += SECTION_HEIGHT
     for (const [row, { label, figures }] of rows.entries()) {
-      parts.push(text(MARGIN, y + 13, label, 14))
+      const isPartial = (figures.failed ?? 0) > 0
+      if (isPartial) note = `${NOTE} ${REJECTED_NOTE}`
+      parts.push(text(MARGIN, y + 13, isPartial ? `${label} *` : label, 14))
       for (const [column, name] of plot.figures.entries()) {
         const share = (figures[name] ?? 0) / largest(rows, plot.figures, name) || 0
         const width = Math.max(1, Math.round(share * (columnWidth - VALUE_WIDTH)))
@@ -49,7 +53,7 @@ export function barChart(plot: Plot, points: readonly Point[]): string {
     text(MARGIN, 36, plot.title, 24),
     text(MARGIN, 60, plot.x, 14),
     ...parts,
-    text(MARGIN, height - 14, NOTE, 12),
+    text(MARGIN, height - 14, note, 12),
     '</svg>',
   ].join('\n')
 }
