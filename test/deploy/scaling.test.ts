@@ -60,7 +60,10 @@ test('a group grows from three pods to five, one loses its volume, and it shrink
   const load = new DrivenClient(pods.line('client', ...client), join(pods.directory, 'client.log'))
   context.after(() => load.end())
   await load.answer('more 200')
-  const [grow, shrink] = commandsOf('containers.md', 'Changing the number of replicas') as [string, string]
+  const [grow, shrink] = commandsOf('containers.md', 'Changing the number of replicas') as [
+    string,
+    string,
+  ]
   await pods.follow(grow)
   await pods.has(MOST)
   await load.answer('more 200')
