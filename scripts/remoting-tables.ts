@@ -40,6 +40,12 @@ const NOTES: ReadonlyMap<number, string> = new Map<number, string>([
   [RequestCode.GET_MEMBERS, 'RingLedger only: the membership configuration'],
   [RequestCode.CHANGE_MEMBERS, 'RingLedger only: one step of a membership change'],
   [RequestCode.SETTLE_ROUTES, 'RingLedger only: defers rebalancing during `spread` and `drain`'],
+  [RequestCode.GET_DEAD_LETTERS, 'RingLedger only: the pending dead letters of a consumer group'],
+  [RequestCode.RESEND_DEAD_LETTERS, 'RingLedger only: resends a batch of dead letters'],
+  [RequestCode.DISCARD_DEAD_LETTERS, 'RingLedger only: discards dead letters'],
+  [RequestCode.PURGE_TOPIC, 'RingLedger only: removes all messages of a topic'],
+  [RequestCode.GET_TOPIC_SUMMARIES, 'RingLedger only: size, throughput and lag of all topics'],
+  [RequestCode.GET_CONSUMER_GROUP_SUMMARIES, 'RingLedger only: the lag of all consumer groups'],
 ])
 const BEGIN = (name: string) => `<!-- ${name}: made by npm run docs -->\n`
 const END = (name: string) => `<!-- end of ${name} -->`

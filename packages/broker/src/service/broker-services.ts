@@ -3,6 +3,7 @@
  * after state changes, then the responses to those changes, and last the notifications that other
  * services may have caused. A new service needs one line here.
  */
+
 import { isPlain } from '../settings/node-settings.ts'
 import { AclFileGate } from './access/files/acl-file-gate.ts'
 import { FirstUsers } from './access/first-users.ts'
@@ -11,6 +12,7 @@ import { ClientExpiry } from './client-expiry.ts'
 import type { BrokerService } from './context/broker-service.ts'
 import type { BrokerContext, Needs } from './context/context.ts'
 import type { BrokerReport } from './context/report.ts'
+import { SlicedRequests } from './context/sliced-requests.ts'
 import { InitialOffsets } from './groups/initial-offsets.ts'
 import { RetryTopics } from './groups/retry-topics.ts'
 import { GrpcService } from './grpc/grpc-service.ts'
@@ -32,6 +34,7 @@ import { DelaySchedule } from './timers/schedule.ts'
 import { TimerDelivery } from './timers/timer-delivery.ts'
 import { TimerMigration } from './timers/timer-migration.ts'
 import { TimerMover } from './timers/timer-mover.ts'
+import { RemovedMessages } from './topics/removed-messages.ts'
 import { SystemTopicWriter } from './topics/system-topic-writer.ts'
 import { FollowerCheckBack } from './transactions/follower-check-back.ts'
 import { Transactions } from './transactions/transactions.ts'
@@ -51,9 +54,11 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
   const forwardingTarget = new ForwardingTarget(context, report)
   const routeChange = new RouteChange(context, forwardingTarget)
   const grpc = new GrpcService(context, { pop, lite, transactions })
+  const sliced = new SlicedRequests(context)
   const all = [
     ...(context.access === undefined ? [] : [context.access.grants]),
     context.changes,
+    sliced,
     new FirstUsers(context),
     ...(context.access?.gate instanceof AclFileGate ? [context.access.gate] : []),
     new SystemTopicWriter(context, report),
@@ -86,6 +91,7 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     ...snapshotWriter(context),
     context.retention,
     new TopicRetention(context),
+    new RemovedMessages(context),
     context.locks,
     locks,
     new StatsSampler(context),
@@ -97,7 +103,7 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     context.topics,
   ]
   const responding = { pop, lite, transactions, leaderTransfer, groupRequests, groupMembers, grpc }
-  return { all, ...responding, routeChange, locks }
+  return { all, ...responding, routeChange, locks, sliced }
 }
 
 /** A plain log has no state records, so no snapshots of them either. */

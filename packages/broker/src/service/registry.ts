@@ -1,6 +1,7 @@
 /**
  * Maps request codes to handlers, with one list per subject. Invariant: each code has one handler.
  */
+
 import { assert } from '@ringledger/base'
 import { RequestCode } from '@ringledger/protocol'
 import { ACCESS_HANDLERS } from './access/handlers.ts'
@@ -8,6 +9,7 @@ import type { BrokerContainerRequests } from './admin/broker-container-requests.
 import { ADMIN_HANDLERS } from './admin/handlers.ts'
 import { readOnly } from './context/after-reads.ts'
 import type { Handler } from './context/context.ts'
+import type { AnyHandler, SlicedRequests } from './context/sliced-requests.ts'
 import { CONSUMER_GROUP_HANDLERS } from './groups/handlers.ts'
 import type { GrpcService } from './grpc/grpc-service.ts'
 import type { LeaderTransfer } from './leadership/leader-transfer.ts'
@@ -32,6 +34,7 @@ export interface RespondingServices {
   readonly groupMembers: MembershipRequests
   readonly routeChange: RouteChange
   readonly grpc: GrpcService
+  readonly sliced: SlicedRequests
 }
 
 /** Their handlers read the store and change nothing, so they are repeated after a miss. */
@@ -40,12 +43,10 @@ const READ_ONLY: readonly number[] = [
   RequestCode.GET_MIN_OFFSET,
   RequestCode.SEARCH_OFFSET_BY_TIMESTAMP,
   RequestCode.GET_EARLIEST_MSG_STORETIME,
-  RequestCode.GET_TOPIC_STATS_INFO,
   RequestCode.GET_CONSUME_STATS,
   RequestCode.GET_BROKER_CONSUME_STATS,
   RequestCode.QUERY_CONSUME_TIME_SPAN,
   RequestCode.QUERY_CONSUME_QUEUE,
-  RequestCode.GET_BROKER_RUNTIME_INFO,
   RequestCode.GET_LITE_TOPIC_INFO,
   RequestCode.GET_LITE_GROUP_INFO,
 ]
@@ -58,7 +59,7 @@ const BLOCKING: readonly number[] = [
 
 export function requestHandlers(services: RespondingServices): ReadonlyMap<number, Handler> {
   const { pop, lite, transactions, leaderTransfer, groupRequests, groupMembers, grpc } = services
-  const subjects = [
+  const subjects: ReadonlyMap<number, AnyHandler>[] = [
     SEND_HANDLERS,
     PULL_HANDLERS,
     pop.handlers,
@@ -75,7 +76,8 @@ export function requestHandlers(services: RespondingServices): ReadonlyMap<numbe
     ACCESS_HANDLERS,
     ADMIN_HANDLERS,
   ]
-  const all = new Map(subjects.flatMap((handlers) => [...handlers]))
+  const listed = subjects.flatMap((handlers) => [...handlers])
+  const all = new Map(listed.map(([code, handler]) => [code, services.sliced.adapt(handler)]))
   const codes = subjects.reduce((sum, { size }) => sum + size, 0)
   assert(all.size === codes, 'one handler answers each request code')
   for (const code of READ_ONLY) all.set(code, readOnly(all.get(code) as Handler))

@@ -177,6 +177,15 @@ export const RequestCode = {
   CHANGE_MEMBERS: 900_004,
   /** RingLedger extension: makes clients pick up added or removed broker groups now. */
   SETTLE_ROUTES: 900_005,
+  /** RingLedger extensions: a consumer group's pending dead letters, in batches. */
+  GET_DEAD_LETTERS: 900_010,
+  RESEND_DEAD_LETTERS: 900_011,
+  DISCARD_DEAD_LETTERS: 900_012,
+  /** RingLedger extension: removes the messages that a topic has now. */
+  PURGE_TOPIC: 900_013,
+  /** RingLedger extensions: size, throughput and lag of all topics or consumer groups. */
+  GET_TOPIC_SUMMARIES: 900_014,
+  GET_CONSUMER_GROUP_SUMMARIES: 900_015,
   BATCH_ACK_MESSAGE: 200_151,
 } as const
 

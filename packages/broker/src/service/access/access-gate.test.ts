@@ -153,10 +153,13 @@ const BODY = Buffer.from(
 
 /** The rights that each request needs: all of them, each with one of its actions. */
 const TABLE: Readonly<Record<string, readonly number[]>> = {
-  '': [46, 305, 900001, 900002],
+  '': [46, 305, 900001, 900002, 900_014, 900_015],
   'Topic:T Pub': [10, 310, 320, 324, 325, 37, 370],
   'Topic:T Create': [17, 18, 513],
-  'Topic:T Delete': [215],
+  'Topic:T Delete': [215, 900_013],
+  'Topic:%DLQ%G Sub': [900_010],
+  'Topic:%DLQ%G Sub, Group:G Sub': [900_011],
+  'Topic:%DLQ%G Delete': [900_012],
   'Topic:T Update': [323],
   'Topic:T Get': [33, 202, 300, 351, 200_075, 200_076],
   'Topic:T Sub|Get': [12, 29, 30, 31, 32],

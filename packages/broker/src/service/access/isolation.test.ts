@@ -102,6 +102,7 @@ function headerOf(world, code, { topic, group, client, message }) {
     tranStateTableOffset: message.queueOffset,
     msgId: message.msgId,
     recallHandle: world.timer.recallHandle,
+    ...{ fromOffset: '0', toOffset: '8', consumeMode: 'PULL' },
   }
 }
 
@@ -118,6 +119,7 @@ function bodyOf({ receipt }, { topic, group, client }, action) {
   return {
     ...names,
     mode: 'POP',
+    ranges: [[0, 8]],
     retryMaxTimes: 3,
     mqSet: [{ topic, brokerName: 'broker-a', queueId: 0 }],
     acks: [{ c: group, t: topic, r: '0', q: 0, b: 'AQ==', ...popped }],
@@ -307,9 +309,10 @@ for (const [name, carry] of Object.entries(CARRIERS)) {
 test('the same attempts are noticed where nothing forbids them', () => {
   const codes = [10, 11, 12, 15, 17, 21, 33, 34, 36, 37, 42, 200, 207, 215, 222, 300, 310, 320]
   const more = [323, 324, 325, 345, 370, 401, 200_050, 200_051, 200_052, 200_071, 200_077, 200_151]
+  const own = [900_010, 900_011, 900_012, 900_013, 900_014]
   const methods = ['SendMessage', 'ReceiveMessage', 'AckMessage', 'EndTransaction', 'Telemetry']
   const attempts = [
-    ...[...codes, ...more].map((code) => [code, requestsWith(code)]),
+    ...[...codes, ...more, ...own].map((code) => [code, requestsWith(code)]),
     ...methods.map((method) => [method, callsOf(method)]),
     ['properties', propertiesIn(CARRIERS.send)],
   ]

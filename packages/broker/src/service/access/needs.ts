@@ -6,6 +6,7 @@
  */
 import {
   RequestCode as Code,
+  dlqTopicOf,
   extLong,
   isRetryTopic,
   type JsonObject,
@@ -200,6 +201,11 @@ const acknowledgements: Rule = (request) =>
     ...needsIn(ack, { topic: 't' }, ['Sub']),
   ])
 
+/** The dead-letter queue is a topic like any other, which the request names by its group. */
+function deadLetters(...actions: Action[]): Rule {
+  return ({ ext: { group = '' } }) => [topicNeed(dlqTopicOf(group), actions)]
+}
+
 const consumer = { group: 'consumerGroup', topic: 'topic' }
 const byGroup = { group: 'consumerGroup' }
 const byTopic = { topic: 'topic' }
@@ -258,6 +264,13 @@ const OF_TOPICS_AND_GROUPS: readonly (readonly [number, Rule])[] = [
   ],
   [Code.UPDATE_AND_CREATE_STATIC_TOPIC, fields(byTopic, 'Create')],
   [Code.DELETE_TOPIC_IN_BROKER, fields(byTopic, 'Delete')],
+  [Code.PURGE_TOPIC, fields(byTopic, 'Delete')],
+  [Code.GET_DEAD_LETTERS, deadLetters('Sub')],
+  [Code.RESEND_DEAD_LETTERS, both(deadLetters('Sub'), fields({ group: 'group' }, 'Sub'))],
+  [Code.DISCARD_DEAD_LETTERS, deadLetters('Delete')],
+  // Their handlers leave out the rows that the user may not see.
+  [Code.GET_TOPIC_SUMMARIES, everyUser],
+  [Code.GET_CONSUMER_GROUP_SUMMARIES, everyUser],
   [Code.GET_ALL_TOPIC_CONFIG, every('Topic', 'Get', 'List')],
   [Code.GET_TOPIC_CONFIG, fields(byTopic, 'Get')],
   [Code.GET_TOPIC_STATS_INFO, fields(byTopic, 'Get')],

@@ -70,6 +70,8 @@ export class Tenants {
     this.send('bank', 'VaultLite', { __LITE_TOPIC: 'a' })
     this.own = this.send('shop', 'Own', {})
     this.ownHalf = this.send('shop', 'Own', { TRAN_MSG: 'true', PGROUP: 'Own', UNIQ_KEY: 'half' })
+    const dead = { group: 'VaultGroup', offset: this.plain.physicalOffset, delayLevel: '-1' }
+    this.must('bank', RequestCode.CONSUMER_SEND_MSG_BACK, dead)
     this.receipt = this.#consumeAsBank()
   }
 

@@ -3,6 +3,7 @@
  * one producer group (204) or of all (328), the consumer groups of a topic (300), and a consumer
  * group's topics (343) and subscription (345).
  */
+
 import {
   jsonBody,
   RequestCode,
@@ -13,9 +14,10 @@ import {
 import { ownAddress } from '../../shared/own-host.ts'
 import type { Handler, Needs } from '../context/context.ts'
 import { oncePerClient } from '../context/once-per-client.ts'
-import { RequestError, type Response } from '../context/request.ts'
+import { RequestError } from '../context/request.ts'
+import { jsonResponse, Lazy } from '../context/sliced-json.ts'
+import type { AnyHandler, SlicedHandler } from '../context/sliced-requests.ts'
 import type { Member } from '../groups/consumer-groups.ts'
-import { consumersOf } from '../groups/initial-offsets.ts'
 import type { Subscription } from '../groups/subscription.ts'
 
 export function subscriptionData(subscription: Subscription): SubscriptionData {
@@ -50,19 +52,13 @@ const POPPED_ONLY = {
  * A POP consumer without heartbeats is a proxy, or a follower that names its client. A proxy is
  * listed in place of its clients, so that an active consumer group does not appear offline.
  */
-export const handleConsumerConnections: Handler<
-  'clock' | 'connections' | 'groups' | 'popConsumers' | 'settings'
-> = ({ ext }, context) => {
-  const name = requireExt(ext, 'consumerGroup')
+export function consumersOfGroup(
+  name: string,
+  context: Needs<'clock' | 'connections' | 'groups' | 'popConsumers' | 'settings'>,
+): Member[] {
   const group = context.groups.get(name)
-  const popped = context.popConsumers.groups(context.clock.monotonicMs()).get(name)
-  if (group === undefined && popped === undefined) {
-    throw new RequestError(
-      ResponseCode.CONSUMER_NOT_ONLINE,
-      `the consumer group[${name}] not online`,
-    )
-  }
-  const { consumeFromWhere, consumeType, messageModel } = group ?? POPPED_ONLY
+  const popped = context.popConsumers.of(name, context.clock.monotonicMs())
+  if (group === undefined && popped === undefined) return []
   const members = oncePerClient(group?.members.values() ?? [], context.settings)
   const known = new Set(members.map(({ clientId }) => clientId))
   const others = (popped?.members ?? [])
@@ -73,6 +69,22 @@ export const handleConsumerConnections: Handler<
       const address = context.connections.addressOf(member.connectionId)
       return { ...member, clientId: member.clientId || `proxy@${address}` }
     })
+  return [...members, ...others]
+}
+
+export const handleConsumerConnections: Handler<
+  'clock' | 'connections' | 'groups' | 'popConsumers' | 'settings'
+> = ({ ext }, context) => {
+  const name = requireExt(ext, 'consumerGroup')
+  const group = context.groups.get(name)
+  const popped = context.popConsumers.of(name, context.clock.monotonicMs())
+  if (group === undefined && popped === undefined) {
+    throw new RequestError(
+      ResponseCode.CONSUMER_NOT_ONLINE,
+      `the consumer group[${name}] not online`,
+    )
+  }
+  const { consumeFromWhere, consumeType, messageModel } = group ?? POPPED_ONLY
   const subscriptions = new Map([...(popped?.subscriptions ?? []), ...(group?.subscriptions ?? [])])
   const table = Array.from(
     subscriptions.values(),
@@ -81,7 +93,7 @@ export const handleConsumerConnections: Handler<
   return {
     code: ResponseCode.SUCCESS,
     body: jsonBody({
-      connectionSet: connectionsOf([...members, ...others], context),
+      connectionSet: connectionsOf(consumersOfGroup(name, context), context),
       consumeFromWhere,
       consumeType,
       messageModel,
@@ -106,58 +118,57 @@ export const handleProducerConnections: Handler<'connections' | 'producers' | 's
   }
 }
 
-export const handleAllProducers: Handler<'clock' | 'connections' | 'producers' | 'settings'> = (
-  _request,
-  context,
-) => {
-  const wallBehindMs = context.clock.wallMs() - context.clock.monotonicMs()
-  const groups = Array.from(context.producers.all(), ([group, producers]) => {
-    const clients = oncePerClient(producers.values(), context.settings).map((producer) => ({
-      clientId: producer.clientId,
-      language: producer.language,
-      lastUpdateTimestamp: Math.round(producer.lastUpdateMs + wallBehindMs),
-      remoteIP: `/${context.connections.addressOf(producer.connectionId)}`,
-      version: producer.version,
-    }))
-    return [group, clients] as const
-  })
-  return { code: ResponseCode.SUCCESS, body: jsonBody({ data: Object.fromEntries(groups) }) }
-}
+export const handleAllProducers: SlicedHandler<'clock' | 'connections' | 'producers' | 'settings'> =
+  function* (_request, context) {
+    const wallBehindMs = context.clock.wallMs() - context.clock.monotonicMs()
+    const data = Lazy.object([...context.producers.all()], ([group, producers]) => {
+      const clients = oncePerClient(producers.values(), context.settings).map((producer) => ({
+        clientId: producer.clientId,
+        language: producer.language,
+        lastUpdateTimestamp: Math.round(producer.lastUpdateMs + wallBehindMs),
+        remoteIP: `/${context.connections.addressOf(producer.connectionId)}`,
+        version: producer.version,
+      }))
+      return [group, clients]
+    })
+    return yield* jsonResponse({ data })
+  }
 
 /**
  * The consumer groups that subscribe to the topic or have committed offsets on it. Without a topic,
  * which RocketMQ rejects, it returns those of every topic in one response.
  */
-export const handleWhoConsumes: Handler<'groups' | 'store'> = ({ ext }, context) => {
-  const { topic = '' } = ext
-  if (topic === '') return groupsOfEveryTopic(context)
-  const groupList = [...consumersOf(topic, context)]
-  return { code: ResponseCode.SUCCESS, body: jsonBody({ groupList }) }
-}
-
-function groupsOfEveryTopic({ groups, store }: Needs<'groups' | 'store'>): Response {
-  const found = new Map<string, Set<string>>()
-  for (const topic of store.state.topics.keys()) found.set(topic, new Set())
-  for (const { topic, group } of store.state.offsetPairs()) found.get(topic)?.add(group)
+export const handleWhoConsumes: SlicedHandler<'groups' | 'store'> = function* (
+  { ext: { topic: wanted = '' } },
+  { groups, store: { state } },
+) {
+  const subscribers = new Map<string, string[]>()
   for (const { name, subscriptions } of groups.all()) {
-    for (const topic of subscriptions.keys()) found.get(topic)?.add(name)
+    for (const topic of wanted === '' ? subscriptions.keys() : [wanted]) {
+      const names = subscribers.get(topic) ?? []
+      if (subscriptions.has(topic)) names.push(name)
+      subscribers.set(topic, names)
+      yield
+    }
   }
-  const lists = Array.from(found, ([topic, names]) => [topic, [...names]] as const)
-  return {
-    code: ResponseCode.SUCCESS,
-    body: jsonBody({ groupsOfTopics: new Map(lists) }),
+  const groupsOf = (topic: string): Lazy => {
+    const names = subscribers.get(topic) ?? []
+    state.forEachGroupOfTopic(topic, (group) => names.push(group))
+    const seen = new Set<string>()
+    return Lazy.array(names, (name) => (seen.size < seen.add(name).size ? name : undefined))
   }
+  if (wanted !== '') return yield* jsonResponse({ groupList: groupsOf(wanted) })
+  const groupsOfTopics = Lazy.object([...state.topics.keys()], (topic) => [topic, groupsOf(topic)])
+  return yield* jsonResponse({ groupsOfTopics })
 }
 
-export const handleTopicsOfGroup: Handler<'settings' | 'store'> = ({ ext }, context) => {
-  const topicList: string[] = []
-  context.store.state.forEachTopicOfGroup(requireExt(ext, 'group'), (topic) => {
-    topicList.push(topic)
-  })
-  return {
-    code: ResponseCode.SUCCESS,
-    body: jsonBody({ brokerAddr: ownAddress(context.settings), topicList }),
-  }
+export const handleTopicsOfGroup: SlicedHandler<'settings' | 'store'> = function* (
+  { ext },
+  { settings, store },
+) {
+  const topics: string[] = []
+  store.state.forEachTopicOfGroup(requireExt(ext, 'group'), (topic) => topics.push(topic))
+  return yield* jsonResponse({ brokerAddr: ownAddress(settings), topicList: Lazy.array(topics) })
 }
 
 export const handleSubscriptionOfGroup: Handler<'groups'> = ({ ext }, context) => {
@@ -174,7 +185,7 @@ export const handleSubscriptionOfGroup: Handler<'groups'> = ({ ext }, context) =
   }
 }
 
-export const ADMIN_CLIENT_HANDLERS: ReadonlyMap<number, Handler> = new Map<number, Handler>([
+export const ADMIN_CLIENT_HANDLERS: ReadonlyMap<number, AnyHandler> = new Map<number, AnyHandler>([
   [RequestCode.GET_CONSUMER_CONNECTION_LIST, handleConsumerConnections],
   [RequestCode.GET_PRODUCER_CONNECTION_LIST, handleProducerConnections],
   [RequestCode.GET_ALL_PRODUCER_INFO, handleAllProducers],

@@ -2,6 +2,7 @@
  * Admin requests for consumer group configuration: create and update (200, 225), delete (207), get
  * one (352) or all (201).
  */
+
 import {
   extBool,
   type JsonObject,
@@ -14,9 +15,11 @@ import {
   type SubscriptionGroupConfig,
 } from '@ringledger/protocol'
 import type { StateRecord } from '../../state/records.ts'
-import { requireServing, respondWhenApplied } from '../context/change-responses.ts'
+import { applied, requireServing, respondWhenApplied } from '../context/change-responses.ts'
 import type { Handler, Needs } from '../context/context.ts'
-import { bodyObject, RequestError } from '../context/request.ts'
+import { bodyObject, RequestError, SUCCESS } from '../context/request.ts'
+import { jsonResponse, Lazy } from '../context/sliced-json.ts'
+import type { AnyHandler, SlicedHandler } from '../context/sliced-requests.ts'
 import { requestModesIn } from '../groups/request-mode.ts'
 import { pageOf } from './admin-page.ts'
 import { attributeChangeOf, changedAttributes, GROUP_RULES } from './admin-topic-attributes.ts'
@@ -43,16 +46,15 @@ export const handleUpdateConsumerGroup: Handler<
   return respondWhenApplied(request.ticket, context, [groupChange(bodyObject(request), context)])
 }
 
-export const handleUpdateConsumerGroupList: Handler<
-  'answer' | 'changes' | 'log' | 'role' | 'subscriptionGroups'
-> = (request, context) => {
+export const handleUpdateConsumerGroupList: SlicedHandler<
+  'changes' | 'role' | 'subscriptionGroups'
+> = function* (request, context) {
   requireServing(context)
   const listed = objectsMember(bodyObject(request), 'groupConfigList', MAX_GROUPS_PER_REQUEST)
-  return respondWhenApplied(
-    request.ticket,
-    context,
-    listed.map((data) => groupChange(data, context)),
-  )
+  // An invalid entry rejects the whole list.
+  for (const data of listed) yield void groupChange(data, context)
+  yield* applied(listed, (data) => groupChange(data, context), context)
+  return SUCCESS
 }
 
 /** Deleting an unknown consumer group succeeds. Version 4 tools name the flag `removeOffset`. */
@@ -86,31 +88,29 @@ export const handleConsumerGroupConfig: Handler<'subscriptionGroups'> = ({ ext }
   return known === undefined ? { ...response, ext: { [NEW_GROUP_FIELD]: 'true' } } : response
 }
 
-export const handleAllConsumerGroups: Handler<'store' | 'subscriptionGroups'> = (
+export const handleAllConsumerGroups: SlicedHandler<'store' | 'subscriptionGroups'> = function* (
   { ext },
   context,
-) => {
+) {
   const { groupsVersion } = context.store.state
-  const page = pageOf(ext, { first: 'groupSeq', most: 'maxGroupNum' }, groupsVersion, () =>
-    [...context.subscriptionGroups.all()].map((config) => [config.groupName, config] as const),
-  )
-  return {
-    code: ResponseCode.SUCCESS,
-    ext: { totalGroupNum: String(context.subscriptionGroups.size) },
-    body: jsonBody({
-      dataVersion: groupsVersion,
-      forbiddenTable: {},
-      subscriptionGroupTable: Object.fromEntries(page),
-    }),
-  }
+  const all = [...context.subscriptionGroups.all()]
+  const fields = { first: 'groupSeq', most: 'maxGroupNum' }
+  const page = yield* pageOf(ext, fields, groupsVersion, all, (config) => config.groupName)
+  const response = yield* jsonResponse({
+    dataVersion: groupsVersion,
+    forbiddenTable: {},
+    subscriptionGroupTable: Lazy.object(page, (config) => [config.groupName, config]),
+  })
+  return { ...response, ext: { totalGroupNum: String(all.length) } }
 }
 
-export const ADMIN_CONSUMER_GROUP_HANDLERS: ReadonlyMap<number, Handler> = new Map<number, Handler>(
-  [
-    [RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, handleUpdateConsumerGroup],
-    [RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST, handleUpdateConsumerGroupList],
-    [RequestCode.DELETE_SUBSCRIPTIONGROUP, handleDeleteConsumerGroup],
-    [RequestCode.GET_SUBSCRIPTIONGROUP_CONFIG, handleConsumerGroupConfig],
-    [RequestCode.GET_ALL_SUBSCRIPTIONGROUP_CONFIG, handleAllConsumerGroups],
-  ],
-)
+export const ADMIN_CONSUMER_GROUP_HANDLERS: ReadonlyMap<number, AnyHandler> = new Map<
+  number,
+  AnyHandler
+>([
+  [RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, handleUpdateConsumerGroup],
+  [RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST, handleUpdateConsumerGroupList],
+  [RequestCode.DELETE_SUBSCRIPTIONGROUP, handleDeleteConsumerGroup],
+  [RequestCode.GET_SUBSCRIPTIONGROUP_CONFIG, handleConsumerGroupConfig],
+  [RequestCode.GET_ALL_SUBSCRIPTIONGROUP_CONFIG, handleAllConsumerGroups],
+])

@@ -2,6 +2,7 @@
  * Admin requests for offsets: reset a consumer group's offsets (222), clone them to another
  * consumer group (314), and get the tables of consumer offsets (43) and delay progress (45).
  */
+
 import {
   extInt,
   extLong,
@@ -18,6 +19,9 @@ import type { BrokerContext, Handler, Needs } from '../context/context.ts'
 import { changeError, failureResponse } from '../context/failures.ts'
 import { RequestError, SUCCESS, type Ticket } from '../context/request.ts'
 import { whoLeads } from '../context/role.ts'
+import { jsonResponse, Lazy } from '../context/sliced-json.ts'
+import { type AnyHandler, callback, type SlicedHandler } from '../context/sliced-requests.ts'
+import type { ChangeFailure } from '../context/state-changes.ts'
 import { appendFailure } from '../messages/put-message.ts'
 import { topicToRead } from '../topics/light-topics.ts'
 
@@ -120,9 +124,9 @@ function offsetAt(
 }
 
 /** Without a topic, offsets of all topics are copied. */
-export const handleCloneOffsets: Handler<
-  'answer' | 'clock' | 'lightQueues' | 'log' | 'offsets' | 'role' | 'store' | 'topics'
-> = ({ ext, ticket }, context) => {
+export const handleCloneOffsets: SlicedHandler<
+  'clock' | 'lightQueues' | 'offsets' | 'role' | 'store' | 'topics'
+> = function* ({ ext }, context) {
   requireServing(context)
   const source = requireExt(ext, 'srcGroup')
   const target = requireExt(ext, 'destGroup')
@@ -130,48 +134,40 @@ export const handleCloneOffsets: Handler<
   const wanted = ext.topic ?? ''
   if (wanted !== '') topics.push(wanted)
   else context.store.state.forEachTopicOfGroup(source, (topic) => topics.push(topic))
-  const nowMs = context.clock.monotonicMs()
+  const { clock, offsets } = context
+  const { term } = context.role
   for (const topic of topics) {
-    if (topicToRead(context, topic) === undefined) continue
-    context.offsets.forEach(topic, source, (queueId, offset) => {
-      const isAccepted = context.offsets.update(topic, target, queueId, offset, nowMs)
-      if (!isAccepted) throw appendFailure('BUSY')
-    })
+    if (topicToRead(context, topic) !== undefined) {
+      offsets.forEach(topic, source, (queueId, offset) => {
+        const isAccepted = offsets.update(topic, target, queueId, offset, clock.monotonicMs())
+        if (!isAccepted) throw appendFailure('BUSY')
+      })
+    }
+    yield
+    requireServing(context)
+    // A failover in between has dropped the offsets that were not written yet.
+    if (context.role.term !== term) throw appendFailure('LEADERSHIP_LOST')
   }
-  context.offsets.sync((failure) => {
-    const response =
-      failure === undefined ? SUCCESS : failureResponse(context, changeError(failure))
-    context.answer(ticket, response)
-  }, nowMs)
-  return undefined
+  const failure = yield* callback<ChangeFailure>((done) => offsets.sync(done, clock.monotonicMs()))
+  if (failure !== undefined) throw changeError(failure)
+  return SUCCESS
 }
 
-export const handleAllOffsets: Handler<'store'> = (_request, context) => {
-  const { state } = context.store
-  const groupTopicMap = new Map<string, Set<string>>()
-  const offsetTable = new Map<string, Map<number, number>>()
-  for (const [topic, group, queueId, offset] of state.content().offsets) {
-    findOrAdd(groupTopicMap, group, () => new Set()).add(topic)
-    findOrAdd(offsetTable, `${topic}@${group}`, () => new Map()).set(queueId, offset)
+export const handleAllOffsets: SlicedHandler<'store'> = function* (_request, { store: { state } }) {
+  const dataVersion = state.offsetsVersion
+  const pairs = [...state.offsetPairs()]
+  const topicsOfGroups = new Map<string, string[]>()
+  for (const { topic, group } of pairs) {
+    const topics = topicsOfGroups.get(group)
+    if (topics === undefined) topicsOfGroups.set(group, [topic])
+    else topics.push(topic)
+    yield
   }
-  const topicsOfGroups = Array.from(groupTopicMap, ([group, topics]) => [group, [...topics]])
-  return {
-    code: ResponseCode.SUCCESS,
-    body: jsonBody({
-      dataVersion: state.offsetsVersion,
-      groupTopicMap: Object.fromEntries(topicsOfGroups),
-      offsetTable,
-    }),
-  }
-}
-
-function findOrAdd<V>(map: Map<string, V>, key: string, create: () => V): V {
-  let value = map.get(key)
-  if (value === undefined) {
-    value = create()
-    map.set(key, value)
-  }
-  return value
+  return yield* jsonResponse({
+    dataVersion,
+    groupTopicMap: Lazy.object(topicsOfGroups, ([group, topics]) => [group, Lazy.array(topics)]),
+    offsetTable: Lazy.object(pairs, ({ topic, group, offsets }) => [`${topic}@${group}`, offsets]),
+  })
 }
 
 export const handleDelayOffsets: Handler<'store'> = (_request, context) => {
@@ -185,7 +181,7 @@ export const handleDelayOffsets: Handler<'store'> = (_request, context) => {
   }
 }
 
-export const ADMIN_OFFSET_HANDLERS: ReadonlyMap<number, Handler> = new Map<number, Handler>([
+export const ADMIN_OFFSET_HANDLERS: ReadonlyMap<number, AnyHandler> = new Map<number, AnyHandler>([
   [RequestCode.INVOKE_BROKER_TO_RESET_OFFSET, handleResetOffset],
   [RequestCode.CLONE_GROUP_OFFSET, handleCloneOffsets],
   [RequestCode.GET_ALL_CONSUMER_OFFSET, handleAllOffsets],

@@ -19,7 +19,9 @@ import { regrouped, SEND_TIME_BOUNDS_MS } from '../../metrics/bounds.ts'
 import { isPlain } from '../../settings/node-settings.ts'
 import { formatPeers } from '../../settings/peers.ts'
 import { diskUsageOf } from '../../shared/disk-state.ts'
-import type { Handler, Needs } from '../context/context.ts'
+import type { Needs } from '../context/context.ts'
+import type { AnyHandler, SlicedHandler } from '../context/sliced-requests.ts'
+import { loaded } from '../context/sliced-requests.ts'
 import { StatName, WHOLE_BROKER } from '../stats/stats.ts'
 
 type Table = Record<string, string>
@@ -29,23 +31,24 @@ const RATE_SPANS_MS = [10_000, 60_000, 600_000]
 const DAY_SECONDS = 86_400
 const MAX_LOOKED_AT = 200_000
 
-export const handleRuntimeInfo: Handler = ({ ext }, context) => ({
-  code: ResponseCode.SUCCESS,
-  body: jsonBody({
-    table: {
-      ...identity(context),
-      ...messageTotals(context),
-      ...logState(context),
-      ...diskState(context),
-      ...delayProgress(context),
-      ...unfinished(context),
-      ...(ext.withLastDue === 'true' ? { lastDueMs: String(lastDueMs(context)) } : {}),
-      ...sendTimes(context),
-      getMessageEntireTimeMax: String(Math.ceil(context.stats.longestReadMs)),
-      ...ABSENT_PARTS,
-    },
-  }),
-})
+export const handleRuntimeInfo: SlicedHandler = function* ({ ext }, context) {
+  yield* context.putCounts.refresh()
+  const table = yield* loaded(context, () => ({
+    ...identity(context),
+    ...messageTotals(context),
+    ...logState(context),
+    ...diskState(context),
+    deletionBlockedBy: context.retention.obstacle,
+    limitedGroups: context.stats.limitHits.recent(context.clock.monotonicMs()).join(','),
+    ...delayProgress(context),
+    ...unfinished(context),
+    ...(ext.withLastDue === 'true' ? { lastDueMs: String(lastDueMs(context)) } : {}),
+    ...sendTimes(context),
+    getMessageEntireTimeMax: String(Math.ceil(context.stats.longestReadMs)),
+    ...ABSENT_PARTS,
+  }))
+  return { code: ResponseCode.SUCCESS, body: jsonBody({ table }) }
+}
 
 /** For `mqadmin drain` and `doctor`. */
 function unfinished({ store, openWork }: Needs<'openWork' | 'store'>): Table {
@@ -213,14 +216,8 @@ function durationText(seconds: number): string {
   return `[ ${days} days, ${hours} hours, ${minutes} minutes, ${seconds % 60} seconds ]`
 }
 
-function messageTotals({
-  clock,
-  stats,
-  putCounts,
-  dayTotals,
-}: Needs<'clock' | 'dayTotals' | 'putCounts' | 'stats'>): Table {
+function messageTotals({ clock, stats, dayTotals }: Needs<'clock' | 'dayTotals' | 'stats'>): Table {
   const nowMs = clock.monotonicMs()
-  putCounts.refresh()
   const { todayMorning, yesterdayMorning } = dayTotals
   const ratesOf = (name: StatName, of: 'value' | 'times' = 'value'): number[] =>
     RATE_SPANS_MS.map((spanMs) => stats.rate(name, WHOLE_BROKER, spanMs, nowMs, of))
@@ -297,6 +294,6 @@ function delayProgress({ store, delayLevelsMs }: Needs<'delayLevelsMs' | 'store'
   return table
 }
 
-export const ADMIN_RUNTIME_HANDLERS: ReadonlyMap<number, Handler> = new Map<number, Handler>([
+export const ADMIN_RUNTIME_HANDLERS: ReadonlyMap<number, AnyHandler> = new Map<number, AnyHandler>([
   [RequestCode.GET_BROKER_RUNTIME_INFO, handleRuntimeInfo],
 ])

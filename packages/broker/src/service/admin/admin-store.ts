@@ -3,6 +3,7 @@
  * expired files (306, 316, 329). GET_BROKER_HA_STATUS (907) does not apply to Raft, and gets an
  * error that explains why.
  */
+
 import {
   extInt,
   extLong,
@@ -13,6 +14,7 @@ import {
 } from '@ringledger/protocol'
 import type { Handler, Needs } from '../context/context.ts'
 import { RequestError, SUCCESS } from '../context/request.ts'
+import type { AnyHandler, SlicedHandler } from '../context/sliced-requests.ts'
 import { passesTags } from '../groups/subscription.ts'
 import { StatName, type StatWindow, WHOLE_BROKER } from '../stats/stats.ts'
 import { subscriptionData } from './admin-clients.ts'
@@ -76,14 +78,14 @@ const handleHaStatus: Handler<'role'> = ({ code }, { role }) => {
   )
 }
 
-export const handleStats: Handler<'clock' | 'putCounts' | 'settings' | 'stats'> = (
+export const handleStats: SlicedHandler<'clock' | 'putCounts' | 'settings' | 'stats'> = function* (
   { ext },
   context,
-) => {
+) {
   const name = requireExt(ext, 'statsName')
   const key = requireExt(ext, 'statsKey')
+  yield* context.putCounts.refresh()
   const nowMs = context.clock.monotonicMs()
-  context.putCounts.refresh()
   const view = context.stats.view(name, ownKey(name, key, context), nowMs)
   if (view === undefined) {
     throw new RequestError(ResponseCode.SYSTEM_ERROR, `The stats <${name}> not exist`)
@@ -108,7 +110,7 @@ function statsItem({ avgpt, sum, tps }: StatWindow): object {
   return { avgpt, sum, tps }
 }
 
-export const ADMIN_STORE_HANDLERS: ReadonlyMap<number, Handler> = new Map<number, Handler>([
+export const ADMIN_STORE_HANDLERS: ReadonlyMap<number, AnyHandler> = new Map<number, AnyHandler>([
   [RequestCode.QUERY_CONSUME_QUEUE, handleQueryConsumeQueue],
   [RequestCode.CLEAN_EXPIRED_CONSUMEQUEUE, handleCleanQueues],
   [RequestCode.CLEAN_UNUSED_TOPIC, handleNothingToClean],

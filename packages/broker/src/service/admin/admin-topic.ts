@@ -2,12 +2,12 @@
  * Admin requests for topics: create and update (17, 18), delete (215), get one (351) or all (21),
  * and get queue offsets (202) and system topics (305).
  */
+
 import {
   extBool,
   extInt,
   isSystemTopic,
   jsonBody,
-  objectKeyMap,
   objectsMember,
   RequestCode,
   ResponseCode,
@@ -18,13 +18,23 @@ import {
 } from '@ringledger/protocol'
 import { retentionMs, type TopicConfig } from '../../state/configs.ts'
 import type { StateRecord } from '../../state/records.ts'
-import { messageQueue, requireServing, respondWhenApplied } from '../context/change-responses.ts'
+import { onlyRemovedRanges } from '../../state/removed-ranges.ts'
+import {
+  applied,
+  messageQueue,
+  requireServing,
+  respondWhenApplied,
+} from '../context/change-responses.ts'
 import type { Handler, Needs } from '../context/context.ts'
-import { bodyObject, RequestError, type Response } from '../context/request.ts'
+import { bodyObject, RequestError, type Response, SUCCESS } from '../context/request.ts'
+import { jsonResponse, Lazy } from '../context/sliced-json.ts'
+import type { AnyHandler, SlicedHandler } from '../context/sliced-requests.ts'
+import { loaded } from '../context/sliced-requests.ts'
 import { queuesBelow } from '../lite/lite-admin.ts'
 import { StatName } from '../stats/stats.ts'
 import { storeTimeAt } from '../stats/store-time.ts'
 import { isLightTopic, topicToRead } from '../topics/light-topics.ts'
+import { isLiteParent } from '../topics/lite-names.ts'
 import { systemTopics } from '../topics/system-topics.ts'
 import { pageOf } from './admin-page.ts'
 import { attributeChangeOf, changedAttributes } from './admin-topic-attributes.ts'
@@ -33,6 +43,8 @@ import { shownAttributes, shownTopic, storedAttributes } from './shown-attribute
 import { mappingOf } from './static-mapping.ts'
 
 const MAX_TOPICS_PER_REQUEST = 10_000
+/** Their reads from disk are fetched together. */
+const QUEUES_PER_STEP = 16
 const HOUR_MS = 3_600_000
 
 /** Names that no administrator may create or delete. */
@@ -43,7 +55,7 @@ function systemTopicNames(context: Needs<'delayLevelsMs' | 'settings'>): Set<str
 }
 
 /** @throws RequestError INVALID_PARAMETER for a name that an administrator may not use. */
-function checkTopicName(topic: string, context: Needs<'delayLevelsMs' | 'settings'>): void {
+export function checkTopicName(topic: string, context: Needs<'delayLevelsMs' | 'settings'>): void {
   const problem = topicNameProblem(topic)
   if (problem !== undefined) throw new RequestError(ResponseCode.INVALID_PARAMETER, problem)
   if (isSystemTopic(topic) || systemTopicNames(context).has(topic)) {
@@ -61,7 +73,7 @@ function checkTopicName(topic: string, context: Needs<'delayLevelsMs' | 'setting
 export function topicChange(
   config: Omit<TopicConfig, 'attributes'>,
   attributeChange: string,
-  context: Needs<'delayLevelsMs' | 'lightQueues' | 'settings' | 'topics'>,
+  context: Needs<'changes' | 'delayLevelsMs' | 'lightQueues' | 'settings' | 'topics'>,
   own: Readonly<Record<string, string>> = {},
 ): StateRecord | undefined {
   checkTopicName(config.topicName, context)
@@ -72,7 +84,10 @@ export function topicChange(
   const before = known && shownAttributes(known.attributes)
   const shown = changedAttributes(before, attributeChange)
   if (shown['retention.time'] !== before?.['retention.time']) checkRetention(shown, context)
-  const attributes = { ...storedAttributes(shown, known?.attributes), ...own }
+  // A purge in flight must not be undone, and a topic that is created again has new messages.
+  const latest = context.changes.latestTopic(config.topicName, known)
+  const removed = onlyRemovedRanges(latest?.attributes ?? {})
+  const attributes = { ...storedAttributes(shown, known?.attributes), ...removed, ...own }
   const changed: TopicConfig = { ...config, attributes }
   if (known !== undefined && sameTopic(known, changed)) return undefined
   return { kind: 'topic', config: changed }
@@ -129,34 +144,35 @@ export const handleUpdateTopic: Handler<
   return respondWhenApplied(ticket, context, change === undefined ? [] : [change])
 }
 
-export const handleUpdateTopicList: Handler<
-  'answer' | 'changes' | 'delayLevelsMs' | 'lightQueues' | 'log' | 'role' | 'settings' | 'topics'
-> = (request, context) => {
+export const handleUpdateTopicList: SlicedHandler<
+  'changes' | 'delayLevelsMs' | 'lightQueues' | 'role' | 'settings' | 'topics'
+> = function* (request, context) {
   requireServing(context)
   const listed = objectsMember(bodyObject(request), 'topicConfigList', MAX_TOPICS_PER_REQUEST)
-  const changes: StateRecord[] = []
-  for (const data of listed) {
+  const changeOf = (data: (typeof listed)[number]): StateRecord | undefined => {
     const config = requestedTopicConfig(data)
     if (typeof config === 'string') throw new RequestError(ResponseCode.INVALID_PARAMETER, config)
-    const change = topicChange(config, attributeChangeOf(config.attributes), context)
-    if (change !== undefined) changes.push(change)
+    return topicChange(config, attributeChangeOf(config.attributes), context)
   }
-  return respondWhenApplied(request.ticket, context, changes)
+  // An invalid entry rejects the whole list.
+  for (const data of listed) yield void changeOf(data)
+  yield* applied(listed, changeOf, context)
+  return SUCCESS
 }
 
-export const handleDeleteTopic: Handler = ({ ext, ticket }, context) => {
+export const handleDeleteTopic: SlicedHandler = function* ({ ext }, context) {
   const topic = requireExt(ext, 'topic')
   if (topic.trim() === '') {
     throw new RequestError(ResponseCode.INVALID_PARAMETER, 'The specified topic is blank.')
   }
   requireServing(context)
   checkTopicName(topic, context)
-  const lite = queuesBelow(topic, context).map((queue) => queue.topic)
-  const known = [topic, ...popRetryTopicsOf(topic, context), ...lite].filter(
-    (name) => topicToRead(context, name) !== undefined,
-  )
-  const records = known.map((name): StateRecord => ({ kind: 'deleteTopic', topic: name }))
-  return respondWhenApplied(ticket, context, records)
+  const isLite = isLiteParent(context.topics.get(topic)) || context.lightQueues.count > 0
+  const lite = isLite ? queuesBelow(topic, context).map((queue) => queue.topic) : []
+  const deletionOf = (name: string): StateRecord | undefined =>
+    topicToRead(context, name) && { kind: 'deleteTopic', topic: name }
+  yield* applied([topic, ...popRetryTopicsOf(topic, context), ...lite], deletionOf, context)
+  return SUCCESS
 }
 
 /** POP consumers have a retry topic for each topic; there are two versions of its name. */
@@ -195,45 +211,50 @@ function requireTopic(
   return config
 }
 
-export const handleTopicStats: Handler<
+export const handleTopicStats: SlicedHandler<
   'clock' | 'lightQueues' | 'putCounts' | 'settings' | 'stats' | 'store' | 'topics'
-> = ({ ext }, context) => {
+> = function* ({ ext }, context) {
   const topic = requireExt(ext, 'topic')
   const config = requireTopic(topic, context, NOT_THERE)
-  const queueCount = Math.max(config.readQueueNums, config.writeQueueNums)
-  const entries = Array.from({ length: queueCount }, (_, queueId) => {
+  const entryOf = (queueId: number): [object, object] => {
     const queue = context.store.queues.find(topic, queueId)
     const maxOffset = queue?.maxOffset ?? 0
     const minOffset = queue?.minOffset ?? 0
     const lastMs = maxOffset > 0 ? storeTimeAt(context, queue, maxOffset - 1) : 0
     const stats = { lastUpdateTimestamp: Math.max(lastMs, 0), maxOffset, minOffset }
-    return [messageQueue(context, topic, queueId), stats] as const
-  })
-  const nowMs = context.clock.monotonicMs()
-  context.putCounts.refresh()
-  const topicPutTps = context.stats.view(StatName.TOPIC_PUT_NUMS, topic, nowMs)?.minute.tps ?? 0
-  return {
-    code: ResponseCode.SUCCESS,
-    body: jsonBody({ offsetTable: objectKeyMap(entries), topicPutTps }),
+    return [messageQueue(context, topic, queueId), stats]
   }
+  const queueCount = Math.max(config.readQueueNums, config.writeQueueNums)
+  const entries: [object, object][] = []
+  for (let first = 0; first < queueCount; first += QUEUES_PER_STEP) {
+    const length = Math.min(QUEUES_PER_STEP, queueCount - first)
+    const read = (): typeof entries => Array.from({ length }, (_, at) => entryOf(first + at))
+    entries.push(...(yield* loaded(context, read)))
+    yield
+  }
+  const offsetTable = Lazy.object(entries, (entry) => entry)
+  yield* context.putCounts.refresh()
+  const nowMs = context.clock.monotonicMs()
+  const topicPutTps = context.stats.view(StatName.TOPIC_PUT_NUMS, topic, nowMs)?.minute.tps ?? 0
+  return yield* jsonResponse({ offsetTable, topicPutTps })
 }
 
-export const handleAllTopics: Handler<'startedAtMs' | 'store' | 'topics'> = ({ ext }, context) => {
+export const handleAllTopics: SlicedHandler<'startedAtMs' | 'store' | 'topics'> = function* (
+  { ext },
+  context,
+) {
   const { topicsVersion } = context.store.state
-  const page = pageOf(ext, { first: 'topicSeq', most: 'maxTopicNum' }, topicsVersion, () =>
-    [...context.topics.all()].map((config) => [config.topicName, shownTopic(config)] as const),
-  )
-  return {
-    code: ResponseCode.SUCCESS,
-    ext: { totalTopicNum: String(context.topics.size) },
-    body: jsonBody({
-      dataVersion: topicsVersion,
-      mappingDataVersion: { counter: 0, stateVersion: 0, timestamp: context.startedAtMs },
-      topicConfigTable: Object.fromEntries(page),
-      topicQueueMappingDetailMap: {},
-      topicQueueMappingInfoMap: {},
-    }),
-  }
+  const all = [...context.topics.all()]
+  const fields = { first: 'topicSeq', most: 'maxTopicNum' }
+  const page = yield* pageOf(ext, fields, topicsVersion, all, (config) => config.topicName)
+  const response = yield* jsonResponse({
+    dataVersion: topicsVersion,
+    mappingDataVersion: { counter: 0, stateVersion: 0, timestamp: context.startedAtMs },
+    topicConfigTable: Lazy.object(page, (config) => [config.topicName, shownTopic(config)]),
+    topicQueueMappingDetailMap: {},
+    topicQueueMappingInfoMap: {},
+  })
+  return { ...response, ext: { totalTopicNum: String(all.length) } }
 }
 
 export const handleSystemTopics: Handler<'delayLevelsMs' | 'settings'> = (
@@ -244,7 +265,7 @@ export const handleSystemTopics: Handler<'delayLevelsMs' | 'settings'> = (
   body: jsonBody({ topicList: [...systemTopicNames(context)] }),
 })
 
-export const ADMIN_TOPIC_HANDLERS: ReadonlyMap<number, Handler> = new Map<number, Handler>([
+export const ADMIN_TOPIC_HANDLERS: ReadonlyMap<number, AnyHandler> = new Map<number, AnyHandler>([
   [RequestCode.UPDATE_AND_CREATE_TOPIC, handleUpdateTopic],
   [RequestCode.UPDATE_AND_CREATE_TOPIC_LIST, handleUpdateTopicList],
   [RequestCode.DELETE_TOPIC_IN_BROKER, handleDeleteTopic],

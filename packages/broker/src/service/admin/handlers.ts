@@ -1,5 +1,5 @@
 /** The handlers for requests that only administrators and their tools send. */
-import type { Handler } from '../context/context.ts'
+import type { AnyHandler } from '../context/sliced-requests.ts'
 import { ADMIN_CLIENT_CALL_HANDLERS } from './admin-client-calls.ts'
 import { ADMIN_CLIENT_HANDLERS } from './admin-clients.ts'
 import { ADMIN_COLD_READ_HANDLERS } from './admin-cold-reads.ts'
@@ -11,8 +11,11 @@ import { ADMIN_RUNTIME_HANDLERS } from './admin-runtime-info.ts'
 import { ADMIN_STATIC_TOPIC_HANDLERS } from './admin-static-topic.ts'
 import { ADMIN_STORE_HANDLERS } from './admin-store.ts'
 import { ADMIN_TOPIC_HANDLERS } from './admin-topic.ts'
+import { DEAD_LETTER_HANDLERS } from './dead-letters.ts'
+import { MESSAGE_REMOVAL_HANDLERS } from './message-removal.ts'
+import { SUMMARY_HANDLERS } from './summaries.ts'
 
-export const ADMIN_HANDLERS: ReadonlyMap<number, Handler> = new Map([
+export const ADMIN_HANDLERS: ReadonlyMap<number, AnyHandler> = new Map<number, AnyHandler>([
   ...ADMIN_CLIENT_CALL_HANDLERS,
   ...ADMIN_CLIENT_HANDLERS,
   ...ADMIN_COLD_READ_HANDLERS,
@@ -24,4 +27,7 @@ export const ADMIN_HANDLERS: ReadonlyMap<number, Handler> = new Map([
   ...ADMIN_STATIC_TOPIC_HANDLERS,
   ...ADMIN_STORE_HANDLERS,
   ...ADMIN_TOPIC_HANDLERS,
+  ...DEAD_LETTER_HANDLERS,
+  ...MESSAGE_REMOVAL_HANDLERS,
+  ...SUMMARY_HANDLERS,
 ])

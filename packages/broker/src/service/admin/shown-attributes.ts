@@ -3,6 +3,7 @@
  * stored under names that RocketMQ does not have. Invariant: no client sees such a name.
  */
 import type { TopicConfig } from '../../state/configs.ts'
+import { withoutRemovedRanges } from '../../state/removed-ranges.ts'
 
 type Attributes = Readonly<Record<string, string>>
 
@@ -18,7 +19,11 @@ const QUEUE_TYPE = 'queue.type'
 export const BATCH_QUEUE = 'BatchCQ'
 
 export function shownAttributes(stored: Attributes): Attributes {
-  const { [STATIC_EPOCH]: epoch, [WANTED_QUEUE_TYPE]: wanted, ...attributes } = stored
+  const {
+    [STATIC_EPOCH]: epoch,
+    [WANTED_QUEUE_TYPE]: wanted,
+    ...attributes
+  } = withoutRemovedRanges(stored)
   return wanted === undefined ? attributes : { ...attributes, [QUEUE_TYPE]: wanted }
 }
 

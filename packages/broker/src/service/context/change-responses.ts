@@ -2,12 +2,14 @@
  * Helpers for admin handlers that change state. Invariant: a change is confirmed only after this
  * replica has applied it; otherwise the response names the failure.
  */
+
 import { type MessageQueue, ResponseCode } from '@ringledger/protocol'
 import type { StateRecord } from '../../state/records.ts'
 import type { Needs } from './context.ts'
 import { changeError, failureResponse } from './failures.ts'
 import { RequestError, type Response, SUCCESS, type Ticket } from './request.ts'
 import { whoLeads } from './role.ts'
+import { callback, type Steps } from './sliced-requests.ts'
 import type { ChangeFailure } from './state-changes.ts'
 
 /**
@@ -58,6 +60,42 @@ export function respondWhenApplied(
   if (waiting > 0) return undefined
   if (failed !== undefined) throw changeError(failed)
   return response
+}
+
+/** Records of one request in flight at once. They may all be applied in one duty. */
+const RECORDS_AT_ONCE = 100
+
+/**
+ * `respondWhenApplied` for sliced handlers. Each record is built in the step that proposes it, the
+ * first one in the caller's, so that it is based on current tables. @throws RequestError
+ */
+export function* applied<Item>(
+  items: Iterable<Item>,
+  recordOf: (item: Item) => StateRecord | undefined,
+  context: Needs<'changes' | 'role'>,
+): Steps {
+  let inFlight = 0
+  let failed: ChangeFailure
+  let onIdle = (): void => {}
+  const onDone = (outcome: ChangeFailure): void => {
+    failed ??= outcome
+    inFlight -= 1
+    if (inFlight === 0) onIdle()
+  }
+  function* settled(): Steps {
+    if (inFlight > 0) yield* callback<void>((done) => (onIdle = done))
+    onIdle = (): void => {}
+    if (failed !== undefined) throw changeError(failed)
+  }
+  for (const item of items) {
+    requireServing(context)
+    const record = recordOf(item)
+    if (record !== undefined) failed ??= context.changes.propose(record, onDone)
+    if (record !== undefined && failed === undefined) inFlight += 1
+    if (failed !== undefined || inFlight >= RECORDS_AT_ONCE) yield* settled()
+    yield
+  }
+  yield* settled()
 }
 
 export function messageQueue(

@@ -3,8 +3,10 @@
  * after its record has committed and this replica has applied it. A plain log has no state records:
  * there a change takes effect in the next duty, and is saved with the tables as in Apache RocketMQ.
  */
+
 import { type Clock, type ErrorCode, LedgerError } from '@ringledger/base'
 import type { AppendResult, CorePort } from '../../shared/core-port-api.ts'
+import type { TopicConfig } from '../../state/configs.ts'
 import { encodeStateMessage, type StateRecord } from '../../state/records.ts'
 import type { BrokerService } from './broker-service.ts'
 
@@ -42,8 +44,8 @@ export class StateChanges implements BrokerService {
   /** Written, but perhaps not applied here; in log order, as appends complete in that order. */
   #written: WrittenChange[] = []
   #inFlight = 0
-  /** One element for each deletion of a topic that is in flight. */
-  readonly #deletions = new Set<{ readonly topic: string }>()
+  /** The changes and deletions of each topic that are in flight, in log order. */
+  readonly #ofTopics = new Map<string, StateRecord[]>()
 
   constructor(parts: StateChangesDependencies) {
     this.#parts = parts
@@ -61,7 +63,16 @@ export class StateChanges implements BrokerService {
 
   /** Topics whose deletion is in flight or not applied here yet. */
   topicsBeingDeleted(): Set<string> {
-    return new Set(Array.from(this.#deletions, ({ topic }) => topic))
+    const isDeleted = (topic: string): boolean =>
+      this.#ofTopics.get(topic)?.some(({ kind }) => kind === 'deleteTopic') === true
+    return new Set(this.#ofTopics.keys().filter(isDeleted))
+  }
+
+  /** The topic's configuration after the changes in flight, if it is `applied` now. */
+  latestTopic(topic: string, applied: TopicConfig | undefined): TopicConfig | undefined {
+    const last = this.#ofTopics.get(topic)?.at(-1)
+    if (last === undefined) return applied
+    return last.kind === 'topic' ? last.config : undefined
   }
 
   /**
@@ -69,14 +80,20 @@ export class StateChanges implements BrokerService {
    * Otherwise `onDone` is called once, during a later duty.
    */
   propose(record: StateRecord, onDone: OnChange): ChangeFailure {
-    if (record.kind !== 'deleteTopic') return this.#propose(record, onDone)
-    const deletion = { topic: record.topic }
+    if (record.kind !== 'deleteTopic' && record.kind !== 'topic') {
+      return this.#propose(record, onDone)
+    }
+    const topic = record.kind === 'topic' ? record.config.topicName : record.topic
+    const records = this.#ofTopics.get(topic) ?? []
     const rejection = this.#propose(record, (failure) => {
-      this.#deletions.delete(deletion)
+      records.splice(records.indexOf(record), 1)
+      if (records.length === 0) this.#ofTopics.delete(topic)
       onDone(failure)
     })
-    if (rejection === undefined) this.#deletions.add(deletion)
-    return rejection
+    if (rejection !== undefined) return rejection
+    records.push(record)
+    this.#ofTopics.set(topic, records)
+    return undefined
   }
 
   #propose(record: StateRecord, onDone: OnChange): ChangeFailure {

@@ -78,11 +78,13 @@ export function joinConsumerGroups(
   request: RequestOrigin,
   context: Needs<
     | 'answer'
+    | 'clock'
     | 'groups'
     | 'log'
     | 'producers'
     | 'rebalanceNotifier'
     | 'role'
+    | 'stats'
     | 'subscriptionGroups'
     | 'topics'
   >,
@@ -126,10 +128,13 @@ function registerConsumer(
   heartbeat: ConsumerGroupHeartbeat,
   member: Member,
   fingerprint: number,
-  context: Needs<'groups' | 'rebalanceNotifier'>,
+  context: Needs<'clock' | 'groups' | 'rebalanceNotifier' | 'stats'>,
 ): boolean {
   const outcome: HeartbeatOutcome = context.groups.register(member, heartbeat)
-  if (outcome === 'full') throw busy()
+  if (outcome === 'full') {
+    context.stats.limitHits.note(heartbeat.name, 'consumers', context.clock.monotonicMs())
+    throw busy()
+  }
   if (outcome === 'changed') context.rebalanceNotifier.onMembersChanged(heartbeat.name)
   if (fingerprint === 0) return false
   const group = context.groups.get(heartbeat.name)

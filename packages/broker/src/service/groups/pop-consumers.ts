@@ -28,6 +28,7 @@ export interface PopConsumerGroup {
 export class PopConsumers {
   /** By connection, then by consumer group and client. */
   readonly #connections = new Map<number, Map<string, PopMember>>()
+  readonly #byGroup = new Map<string, Set<PopMember>>()
   #count = 0
 
   note(client: PopClient, group: string, subscription: Subscription, nowMs: number): void {
@@ -40,40 +41,32 @@ export class PopConsumers {
     if (subscriptions.size < MAX_TOPICS) subscriptions.set(subscription.topic, subscription)
   }
 
-  /** The consumer groups with recent pops. */
-  groups(nowMs: number): Map<string, PopConsumerGroup> {
-    const found = new Map<string, PopConsumerGroup>()
-    for (const ofConnection of this.#connections.values()) {
-      for (const { group, member, subscriptions } of ofConnection.values()) {
-        if (member.lastUpdateMs + SILENT_MS < nowMs) continue
-        const popped: PopConsumerGroup = found.get(group) ?? {
-          members: [],
-          subscriptions: new Map(),
-        }
-        found.set(group, popped)
-        popped.members.push(member)
-        for (const [topic, subscription] of subscriptions) {
-          popped.subscriptions.set(topic, subscription)
-        }
-      }
+  /** Undefined if the consumer group has no recent pop. */
+  of(group: string, nowMs: number): PopConsumerGroup | undefined {
+    const popped: PopConsumerGroup = { members: [], subscriptions: new Map() }
+    for (const { member, subscriptions } of this.#byGroup.get(group) ?? []) {
+      if (member.lastUpdateMs + SILENT_MS < nowMs) continue
+      popped.members.push(member)
+      for (const [topic, subscription] of subscriptions)
+        popped.subscriptions.set(topic, subscription)
     }
-    return found
+    return popped.members.length === 0 ? undefined : popped
   }
 
   /** Removes idle consumers. */
   expire(nowMs: number): void {
     for (const [connectionId, groups] of this.#connections) {
-      for (const [name, { member }] of groups) {
-        if (member.lastUpdateMs + SILENT_MS >= nowMs) continue
+      for (const [name, one] of groups) {
+        if (one.member.lastUpdateMs + SILENT_MS >= nowMs) continue
         groups.delete(name)
-        this.#count -= 1
+        this.#remove(one)
       }
       if (groups.size === 0) this.#connections.delete(connectionId)
     }
   }
 
   dropConnection(connectionId: number): void {
-    this.#count -= this.#connections.get(connectionId)?.size ?? 0
+    for (const one of this.#connections.get(connectionId)?.values() ?? []) this.#remove(one)
     this.#connections.delete(connectionId)
   }
 
@@ -85,7 +78,15 @@ export class PopConsumers {
     const groups = this.#connections.get(connectionId)
     if (groups === undefined) this.#connections.set(connectionId, new Map([[key, added]]))
     else groups.set(key, added)
+    this.#byGroup.set(group, (this.#byGroup.get(group) ?? new Set()).add(added))
     this.#count += 1
     return added
+  }
+
+  #remove(one: PopMember): void {
+    const members = this.#byGroup.get(one.group)
+    members?.delete(one)
+    if (members?.size === 0) this.#byGroup.delete(one.group)
+    this.#count -= 1
   }
 }

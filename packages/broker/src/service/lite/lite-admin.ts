@@ -3,10 +3,12 @@
  * (200074), a parent topic (200075), a lite topic (200076), a client (200077) or a consumer group
  * (200078), and triggering dispatch to a consumer group (200079).
  */
+
 import { extInt, jsonBody, RequestCode, ResponseCode, requireExt } from '@ringledger/protocol'
 import { authorize, consumerGroupNeed, topicNeed } from '../context/authorize.ts'
 import type { Handler, Needs } from '../context/context.ts'
 import { RequestError, SUCCESS } from '../context/request.ts'
+import type { AnyHandler, SlicedHandler } from '../context/sliced-requests.ts'
 import type { QueueView } from '../context/store-view.ts'
 import { checkLiteConsumerGroup, invalid } from '../pop/acknowledgements.ts'
 import { topicMissing } from '../pull/pull-request.ts'
@@ -30,20 +32,23 @@ interface Lag {
   readonly next: number
 }
 
-const handleBroker: Handler<
+const handleBroker: SlicedHandler<
   'lightQueues' | 'liteClients' | 'settings' | 'store' | 'subscriptionGroups' | 'topics'
-> = (_request, context) => {
+> = function* (_request, context) {
   const { lightQueues, liteClients, settings, store, topics, subscriptionGroups } = context
   const topicMeta: Record<string, number> = {}
   for (const config of topics.all()) {
     if (isLiteParent(config)) topicMeta[config.topicName] = expirationOf(context, config.topicName)
+    yield
   }
   const groupMeta: Record<string, string[]> = {}
   let offsetTableSize = 0
   for (const { groupName, attributes } of subscriptionGroups.all()) {
+    yield
     const parent = attributes['lite.bind.topic']
     if (parent === undefined) continue
-    groupMeta[parent] = [...(groupMeta[parent] ?? []), groupName]
+    if (!Object.hasOwn(groupMeta, parent)) groupMeta[parent] = []
+    groupMeta[parent]?.push(groupName)
     store.state.forEachTopicOfGroup(groupName, () => {
       offsetTableSize += 1
     })
@@ -251,7 +256,7 @@ function requireLiteGroup(
   return parent
 }
 
-export const LITE_ADMIN_HANDLERS: ReadonlyMap<number, Handler> = new Map<number, Handler>([
+export const LITE_ADMIN_HANDLERS: ReadonlyMap<number, AnyHandler> = new Map<number, AnyHandler>([
   [RequestCode.GET_BROKER_LITE_INFO, handleBroker],
   [RequestCode.GET_PARENT_TOPIC_INFO, handleParent],
   [RequestCode.GET_LITE_TOPIC_INFO, handleTopic],

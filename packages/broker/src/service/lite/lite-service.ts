@@ -2,14 +2,16 @@
  * Serves POP_LITE_MESSAGE (200070) and LITE_SUBSCRIPTION_CTL (200071) on the leader. A subscription
  * change is confirmed after its record commits, so that it survives a failover.
  */
+
 import type { ErrorCode } from '@ringledger/base'
 import { RequestCode } from '@ringledger/protocol'
 import type { RequestOrigin } from '../context/authorize.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import { requireServing } from '../context/change-responses.ts'
-import type { BrokerContext, Handler } from '../context/context.ts'
+import type { BrokerContext } from '../context/context.ts'
 import { changeError, failureResponse } from '../context/failures.ts'
 import { type BrokerRequest, SUCCESS, type Ticket } from '../context/request.ts'
+import type { AnyHandler } from '../context/sliced-requests.ts'
 import { DeferredRequests } from '../messages/deferred-requests.ts'
 import { appendFailure } from '../messages/put-message.ts'
 import type { OnPopped } from '../pop/pop-scan.ts'
@@ -36,7 +38,7 @@ export class LiteService implements BrokerService {
   readonly #context: BrokerContext
   readonly #pop: PopService
   #leading: LeaderState | undefined
-  readonly handlers: ReadonlyMap<number, Handler> = new Map<number, Handler>([
+  readonly handlers: ReadonlyMap<number, AnyHandler> = new Map<number, AnyHandler>([
     ...LITE_ADMIN_HANDLERS,
     [RequestCode.POP_LITE_MESSAGE, (request) => this.#onPop(request)],
     [RequestCode.LITE_SUBSCRIPTION_CTL, (request) => this.#onRequest(request)],

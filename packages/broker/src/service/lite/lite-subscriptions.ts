@@ -94,10 +94,12 @@ export function applyChange(
   connectionId: number,
   context: Needs<
     | 'calls'
+    | 'clock'
     | 'lightQueues'
     | 'liteClients'
     | 'offsets'
     | 'settings'
+    | 'stats'
     | 'store'
     | 'subscriptionGroups'
     | 'topics'
@@ -159,10 +161,12 @@ function add(
   from: OffsetOption | undefined,
   context: Needs<
     | 'calls'
+    | 'clock'
     | 'lightQueues'
     | 'liteClients'
     | 'offsets'
     | 'settings'
+    | 'stats'
     | 'store'
     | 'subscriptionGroups'
   >,
@@ -186,9 +190,9 @@ function add(
 function subscribe(
   client: LiteClient,
   queueName: string,
-  context: Needs<'lightQueues' | 'liteClients' | 'settings'>,
+  context: Needs<'clock' | 'lightQueues' | 'liteClients' | 'settings' | 'stats'>,
 ): void {
-  const { liteClients, lightQueues, settings } = context
+  const { clock, liteClients, lightQueues, settings, stats } = context
   if (!lightQueues.isOn) {
     throw new RequestError(
       ResponseCode.ILLEGAL_OPERATION,
@@ -196,12 +200,14 @@ function subscribe(
     )
   }
   if (!lightQueues.admits(queueName)) {
+    stats.limitHits.note(client.group, 'lightQueues', clock.monotonicMs())
     throw new RequestError(
       ResponseCode.LMQ_QUOTA_EXCEEDED,
       `the limit of ${settings.maxLmqConsumeQueueNum} light queues (maxLmqConsumeQueueNum) is reached`,
     )
   }
   if (liteClients.subscribe(client, queueName)) return
+  stats.limitHits.note(client.group, 'liteSubscriptions', clock.monotonicMs())
   throw new RequestError(
     ResponseCode.LITE_SUBSCRIPTION_QUOTA_EXCEEDED,
     `lite subscription quota exceeded ${liteClients.subscriptionCount}`,

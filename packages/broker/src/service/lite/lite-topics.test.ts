@@ -407,3 +407,11 @@ test('a pop fails: another client of the group that waits gets its messages', (t
   assert.notEqual(broker.answerTo(failing)?.code, 0)
   assert.deepEqual(texts(got(broker.answerTo(waiting))), ['a'])
 })
+
+test('a consumer group that a limit has rejected is reported for two minutes', (t) => {
+  const broker = leader(t, { settings: { maxLmqConsumeQueueNum: 1 } })
+  assert.equal(subscribe(broker, 'c1', ['a', 'b'])?.code, 2017)
+  assert.equal(ask(broker, 28, {}).table.limitedGroups, 'G:lightQueues')
+  broker.advance(120_000)
+  assert.equal(ask(broker, 28, {}).table.limitedGroups, '')
+})

@@ -5,9 +5,9 @@
  */
 import { LedgerError } from '@ringledger/base'
 import { isRetryTopic, retryTopicOf } from '@ringledger/protocol'
-import { popRetryTopicOf, popRetryTopicsOf } from '../topics/pop-retry-topics.ts'
+import { poppedTopicOf, popRetryTopicOf, popRetryTopicsOf } from '../topics/pop-retry-topics.ts'
 
-export { popRetryTopicOf, popRetryTopicsOf }
+export { poppedTopicOf, popRetryTopicOf, popRetryTopicsOf }
 
 /** The revive queue id in receipts of ordered messages. */
 export const ORDERED_QUEUE_ID = 999
@@ -63,11 +63,4 @@ export function markedTopic(topic: string, group: string, mark: string): string 
   if (mark === '0') return topic
   if (mark === '1') return popRetryTopicOf(topic, group)
   return mark === '2' ? `${retryTopicOf(group)}+${topic}` : undefined
-}
-
-/** The original topic of a POP retry topic; any other topic is returned unchanged. */
-export function poppedTopicOf(topic: string, group: string): string {
-  const start = retryTopicOf(group)
-  const isOfPops = topic.startsWith(`${start}_`) || topic.startsWith(`${start}+`)
-  return isOfPops ? topic.slice(start.length + 1) : topic
 }

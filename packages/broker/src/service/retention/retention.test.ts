@@ -191,3 +191,21 @@ test('the hours and sizes can be changed while the broker runs', (t) => {
   assert.equal(change(`fileReservedTime=1\ndeleteWhen=${hour};${(hour + 1) % 24}`)?.code, 0)
   assert.deepEqual(deleted(broker).slice(0, 3), OLDEST)
 })
+
+test('the runtime statistics say why a filling disk is not freed', (t) => {
+  const broker = started(t)
+  const obstacle = (log: number): string => {
+    broker.usedRatios = { log, rest: 0.5 }
+    for (let round = 0; round < 12; round++) broker.advance(10_000)
+    const response = broker.request({ code: RequestCode.GET_BROKER_RUNTIME_INFO })
+    return parseJsonBody(response.body).table.deletionBlockedBy
+  }
+  assert.equal(obstacle(0.5), '')
+  assert.equal(obstacle(0.8), 'unexpired')
+  // The segment with the newest snapshot is no longer the last one.
+  broker.segments.push({ endPosition: 99 * SEGMENT_BYTES, modifiedMs: broker.clock.wallMs() })
+  assert.equal(obstacle(0.88), 'snapshot')
+  broker.segments = broker.segments.slice(-1)
+  assert.equal(obstacle(0.88), 'lastSegment')
+  assert.equal(obstacle(0.5), '')
+})

@@ -40,8 +40,12 @@ export interface BlockedSegments {
   readonly isUrgent: boolean
 }
 
+/** Why the last round deleted nothing although the disk is filling up; empty if that is not so. */
+export type Obstacle = '' | 'transactions' | 'timers' | 'snapshot' | 'unexpired' | 'lastSegment'
+
 export class Retention implements BrokerService {
   readonly runsOn = 'every node'
+  obstacle: Obstacle = ''
   readonly #parts: RetentionDependencies
   readonly #cleaner: QueueCleaner
   #nextRoundMs: number
@@ -108,6 +112,7 @@ export class Retention implements BrokerService {
     const { settings, clock } = this.#parts
     this.#blocked = undefined
     this.#abandonPosition = 0
+    this.obstacle = ''
     const { log, rest } = this.#parts.usedRatios()
     const usedRatio = Math.max(log, rest)
     const atOnce =
@@ -121,7 +126,17 @@ export class Retention implements BrokerService {
     else if (isHour(settings.deleteWhen, hour)) this.#why = `deleteWhen hour ${hour}`
     else return
     this.#choose(atOnce)
-    if (this.#ends.length === 0 && (lacksSpace || atOnce)) this.#logStuck()
+    if (this.#ends.length > 0 || !(lacksSpace || atOnce)) return
+    this.obstacle = this.#findObstacle()
+    this.#logStuck()
+  }
+
+  #findObstacle(): Obstacle {
+    const { store, segments } = this.#parts
+    if (this.#abandonPosition > 0) return 'transactions'
+    const blockedEnd = this.#blocked?.endPositions[0]
+    if (blockedEnd === undefined) return segments.list().length > 1 ? 'unexpired' : 'lastSegment'
+    return store.timers.oldestPosition < blockedEnd ? 'timers' : 'snapshot'
   }
 
   /** Oldest first, up to the first segment that must stay. */
@@ -182,8 +197,9 @@ export class Retention implements BrokerService {
     this.#loggedStuck = true
     const { store, log } = this.#parts
     let cause = ''
-    if (this.#abandonPosition > 0) cause = ': the leader must abandon open transactions first'
-    else if (store.timers.oldestPosition < (this.#blocked?.endPositions[0] ?? 0)) {
+    if (this.obstacle === 'transactions')
+      cause = ': the leader must abandon open transactions first'
+    else if (this.obstacle === 'timers') {
       cause = ': the oldest one contains pending timer messages'
     }
     log(`retention: ${this.#why}, but no segment can be deleted yet${cause}`, 'retention.blocked', {

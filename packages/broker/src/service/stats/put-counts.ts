@@ -2,6 +2,7 @@
  * Counts stored messages and bytes per topic, as dispatch adds them. Invariant: only the leader
  * counts, so that the sum over a broker group's replicas is correct.
  */
+
 import type { AddedMessages } from '../../store/queues/added-messages.ts'
 import type { RoleView } from '../context/role.ts'
 import type { QueuesView } from '../context/store-view.ts'
@@ -15,6 +16,10 @@ export interface PutCountsDependencies {
   readonly role: RoleView
 }
 
+const TOPICS_PER_STEP = 4
+/** More than there are topics. Under load, new messages could keep a refresh from ending. */
+const MAX_STEPS = 25_000
+
 export class PutCounts {
   readonly #parts: PutCountsDependencies
   #isFirst = true
@@ -24,8 +29,8 @@ export class PutCounts {
   }
 
   /** Brings the counters up to date. */
-  refresh(): void {
-    while (this.refreshSome(Number.POSITIVE_INFINITY));
+  *refresh(): Generator<undefined, void, undefined> {
+    for (let step = 0; step < MAX_STEPS && this.refreshSome(TOPICS_PER_STEP); step++) yield
   }
 
   /** The same for up to `limit` topics; true while there are more. */

@@ -68,7 +68,7 @@ test('messages are counted where they are stored, on the leader only', () => {
   const add = (queue: number, sizeBytes: number, messages = 1): void =>
     queues[queue]?.add(sizeBytes, messages)
   const stored = (): number => {
-    counts.refresh()
+    Array.from(counts.refresh())
     return stats.total(BROKER_PUT_NUMS, WHOLE_BROKER)
   }
   add(0, 100)

@@ -3,6 +3,7 @@
  * hour and day. Invariants: the number of counters is bounded (further topics and consumer groups
  * count only in the broker's totals), and a counter that is unchanged for a day is dropped.
  */
+import { LimitHits } from './limit-hits.ts'
 
 /** The name of a statistic in VIEW_BROKER_STATS_DATA. */
 export const StatName = {
@@ -108,6 +109,7 @@ class Counter {
 }
 
 export class BrokerStats {
+  readonly limitHits: LimitHits = new LimitHits()
   readonly #counters = new Map<string, Counter>()
   readonly #windows: readonly [minute: Window, hour: Window, day: Window] = [
     new Window(6, 1),

@@ -106,6 +106,7 @@ for (const [name, ratios, usedRatio, isMoved] of [
     else {
       assert.deepEqual(broker.port.trims, [])
       assert.match(broker.logLines.join('\n'), /the oldest one contains pending timer messages/)
+      assert.equal(broker.agent.context.retention.obstacle, 'timers')
     }
     assertIdleAndDelivered(broker, bodies)
   })

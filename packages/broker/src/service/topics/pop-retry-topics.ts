@@ -13,3 +13,10 @@ export function popRetryTopicOf(topic: string, group: string): string {
 export function popRetryTopicsOf(topic: string, group: string): readonly [string, string] {
   return [popRetryTopicOf(topic, group), `${retryTopicOf(group)}+${topic}`]
 }
+
+/** The original topic of a POP retry topic; any other topic is returned unchanged. */
+export function poppedTopicOf(topic: string, group: string): string {
+  const start = retryTopicOf(group)
+  const isOfPops = topic.startsWith(`${start}_`) || topic.startsWith(`${start}+`)
+  return isOfPops ? topic.slice(start.length + 1) : topic
+}

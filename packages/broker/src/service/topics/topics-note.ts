@@ -1,6 +1,8 @@
 /** Builds the message to the main thread with the topics to register at the name servers. */
+
 import { TopicPerm } from '@ringledger/protocol'
 import type { BrokerNote } from '../../shared/wiring.ts'
+import { withoutRemovedRanges } from '../../state/removed-ranges.ts'
 import type { ReplicatedState } from '../../state/replicated-state.ts'
 
 /** The broker's read and write permission masks that of every topic. */
@@ -16,7 +18,8 @@ export function topicsNote(
     if (config === undefined) changed.set(name, '')
     else {
       const perm = restricted ? config.perm & brokerPermission : config.perm
-      changed.set(name, JSON.stringify({ ...config, perm }))
+      const attributes = withoutRemovedRanges(config.attributes)
+      changed.set(name, JSON.stringify({ ...config, perm, attributes }))
     }
   }
   const { counter, timestamp } = state.topicsVersion

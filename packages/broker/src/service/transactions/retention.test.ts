@@ -80,6 +80,7 @@ test('a follower keeps the segment of an open transaction', (t) => {
   rounds(broker)
   assert.deepEqual(broker.port.trims, [])
   assert.match(broker.logLines.join('\n'), /the leader must abandon open transactions first/)
+  assert.equal(broker.agent.context.retention.obstacle, 'transactions')
   broker.lead(3)
   rounds(broker)
   assert.equal(givenUp(broker).length, 1)

@@ -32,6 +32,8 @@ export class ConsumeQueue {
   waiters = 0
   /** Messages below this offset have exceeded the topic's own retention period. */
   expiredOffset = 0
+  /** An administrator has removed the messages below it. */
+  removedOffset = 0
   /** The end offset according to the queue list. */
   listedOffset = 0
   /** Statistics of dispatched messages, shared by the topic's queues. */
@@ -84,7 +86,10 @@ export class ConsumeQueue {
 
   /** Where readers begin; maxOffset when there is nothing to read. */
   get minOffset(): number {
-    return Math.min(this.#max, Math.max(this.loggedMinOffset, this.expiredOffset))
+    return Math.min(
+      this.#max,
+      Math.max(this.loggedMinOffset, this.expiredOffset, this.removedOffset),
+    )
   }
 
   /** The first unit whose message the log still has; maxOffset when there is none. */

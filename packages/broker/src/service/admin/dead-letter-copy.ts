@@ -1,0 +1,100 @@
+/**
+ * Builds the copy with which a dead letter is resent. Invariant: it goes to a retry topic that only
+ * its consumer group reads, and is rejected if the consumers would never read it there.
+ */
+import {
+  MessageSysFlag,
+  PropertyName,
+  ResponseCode,
+  retryTopicOf,
+  type StoredMessage,
+  TopicPerm,
+} from '@ringledger/protocol'
+import { defaultTopicConfig, type TopicConfig } from '../../state/configs.ts'
+import type { BrokerContext } from '../context/context.ts'
+import { RequestError } from '../context/request.ts'
+import { encodeAgain } from '../messages/put-message.ts'
+import { boundTopicOf } from '../topics/lite-names.ts'
+import { poppedTopicOf, popRetryTopicsOf } from '../topics/pop-retry-topics.ts'
+
+export interface ResentCopy {
+  /** The retry topic, which may not exist yet. */
+  readonly target: TopicConfig
+  readonly bytes: Buffer
+  /** For POP: the topic under whose name consumers receive the copy. */
+  readonly poppedTopic: string | undefined
+}
+
+/** They describe earlier deliveries, or the dead letter itself. */
+const DROPPED: readonly string[] = [
+  PropertyName.DELAY,
+  PropertyName.RECONSUME_TIME,
+  PropertyName.MAX_RECONSUME_TIMES,
+  PropertyName.POP_CK,
+  PropertyName.FIRST_POP_TIME,
+  PropertyName.INNER_MULTI_DISPATCH,
+  PropertyName.INNER_MULTI_QUEUE_OFFSET,
+  PropertyName.DLQ_ORIGIN_TOPIC,
+  PropertyName.DLQ_ORIGIN_MESSAGE_ID,
+  PropertyName.RETRY_TOPIC,
+]
+
+/** `wantedMode`: PULL or POP; undefined to detect it. @throws RequestError */
+export function resentCopy(
+  letter: StoredMessage,
+  group: string,
+  wantedMode: string | undefined,
+  context: BrokerContext,
+): ResentCopy {
+  const lastTopic = letter.properties.get(PropertyName.RETRY_TOPIC)
+  const topic = lastTopic === undefined ? undefined : poppedTopicOf(lastTopic, group)
+  const mode = wantedMode ?? (topic === lastTopic ? modeOf(group, topic, context) : 'POP')
+  if (mode !== 'PULL' && mode !== 'POP') throw invalid('consumeMode must be PULL or POP')
+  const properties = new Map(letter.properties)
+  for (const name of DROPPED) properties.delete(name)
+  // A push consumer restores the topic's name from it.
+  if (mode === 'PULL' && topic !== undefined) properties.set(PropertyName.RETRY_TOPIC, topic)
+  const name = mode === 'PULL' ? retryTopicOf(group) : popRetryTopic(group, topic, context)
+  const { body, flag, bornTimestampMs, bornHost } = letter
+  const sysFlag = letter.sysFlag & ~MessageSysFlag.TRANSACTION_MASK
+  const copy = { topic: name, queueId: 0, body, flag, sysFlag, bornTimestampMs, bornHost }
+  return {
+    target: defaultTopicConfig(name, 1, TopicPerm.READ_WRITE),
+    bytes: encodeAgain(context, { ...copy, reconsumeTimes: 0, properties }),
+    poppedTopic: mode === 'POP' ? topic : undefined,
+  }
+}
+
+/**
+ * Remoting push consumers pull `%RETRY%group`, also in POP mode. gRPC consumers only pop, and read
+ * one retry topic per topic. Connected consumers count first, then the traces of earlier ones.
+ */
+function modeOf(group: string, topic: string | undefined, context: BrokerContext): string {
+  const { clock, groups, offsets, popConsumers, topics } = context
+  if (groups.get(group)?.subscriptions.has(retryTopicOf(group))) return 'PULL'
+  if (popConsumers.of(group, clock.monotonicMs()) !== undefined) return 'POP'
+  const hasPulled = offsets.query(retryTopicOf(group), group, 0) >= 0
+  const hasPopped =
+    topic !== undefined && popRetryTopicsOf(topic, group).some((name) => topics.get(name))
+  if (hasPulled !== hasPopped) return hasPulled ? 'PULL' : 'POP'
+  throw new RequestError(
+    ResponseCode.CONSUMER_NOT_ONLINE,
+    `it is unknown how ${group} receives retries: start one of its consumers, or name the consume mode`,
+  )
+}
+
+function popRetryTopic(group: string, topic: string | undefined, context: BrokerContext): string {
+  const config = context.subscriptionGroups.get(group)
+  if (config?.consumeMessageOrderly === true || (config && boundTopicOf(config)) !== undefined) {
+    throw invalid(`${group} pops in order and reads no retry topic, so nothing can be resent to it`)
+  }
+  if (topic === undefined || context.topics.get(topic) === undefined) {
+    throw invalid(`the topic of a dead letter does not exist: ${topic ?? 'it names none'}`)
+  }
+  const [first, second] = popRetryTopicsOf(topic, group)
+  return context.settings.enableRetryTopicV2 ? second : first
+}
+
+function invalid(reason: string): RequestError {
+  return new RequestError(ResponseCode.INVALID_PARAMETER, reason)
+}

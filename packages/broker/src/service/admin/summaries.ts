@@ -1,0 +1,132 @@
+/**
+ * One row of figures for each topic or consumer group, for lists. Invariant: a user gets only the
+ * figures of the topics and consumer groups on which it has `Get`, or those of all
+ * consumer groups with `Get` on the cluster.
+ */
+
+import {
+  dlqTopicOf,
+  isDlqTopic,
+  isSystemGroup,
+  RequestCode,
+  type TopicConfig,
+} from '@ringledger/protocol'
+import { lengthOf } from '../../state/removed-ranges.ts'
+import { authorize, consumerGroupNeed, topicNeed } from '../context/authorize.ts'
+import type { Needs } from '../context/context.ts'
+import type { BrokerRequest } from '../context/request.ts'
+import { jsonResponse, Lazy } from '../context/sliced-json.ts'
+import type { AnyHandler, SlicedHandler, Steps } from '../context/sliced-requests.ts'
+import type { QueueView } from '../context/store-view.ts'
+import {
+  consumedTopics,
+  isConsumed,
+  type LagContext,
+  refreshLag,
+  topicLag,
+  withRetryTopics,
+} from '../stats/consumer-lag.ts'
+import { StatName } from '../stats/stats.ts'
+import { remainingIn } from '../topics/removed-messages.ts'
+import { consumersOfGroup } from './admin-clients.ts'
+
+type Need = ReturnType<typeof topicNeed>
+
+const handleTopicSummaries: SlicedHandler = function* (request, context) {
+  yield* context.putCounts.refresh()
+  const isLagComplete = refreshLag(context)
+  const topics = []
+  for (const config of [...context.topics.all()]) {
+    const topic = config.topicName
+    yield
+    if (!mayGet(request, topicNeed(topic, ['Get']), context)) continue
+    const groups: string[] = []
+    context.store.state.forEachGroupOfTopic(topic, (group) => groups.push(group))
+    let [outTps, lag] = [0, 0]
+    for (const group of groups) {
+      yield
+      if (!mayGet(request, consumerGroupNeed(group, ['Get']), context)) continue
+      if (!isConsumed(context, topic, group)) continue
+      const progress = yield* progressOf(group, [topic], context)
+      outTps += progress.outTps
+      lag += progress.lag
+    }
+    const inTps = tpsOf(StatName.TOPIC_PUT_NUMS, topic, context)
+    const messages = yield* messagesIn(config, context)
+    topics.push([topic, config.readQueueNums, messages, inTps, outTps, lag])
+  }
+  const columns = ['topic', 'queues', 'messages', 'inTps', 'outTps', 'lag']
+  return yield* jsonResponse({ isLagComplete, columns, rows: Lazy.array(topics) })
+}
+
+/** With `topic`: only the consumer groups that have offsets on it, and only their lag there. */
+const handleConsumerGroupSummaries: SlicedHandler = function* (request, context) {
+  const { topic: wanted } = request.ext
+  const { store, subscriptionGroups } = context
+  if (wanted !== undefined) authorize(request, topicNeed(wanted, ['Get']), context)
+  const names: string[] = []
+  if (wanted === undefined) for (const one of subscriptionGroups.all()) names.push(one.groupName)
+  else store.state.forEachGroupOfTopic(wanted, (group) => names.push(group))
+  const isLagComplete = refreshLag(context)
+  // GET_BROKER_CONSUME_STATS shows such a user every consumer group, too.
+  const name = context.settings.brokerClusterName
+  const seesAll = mayGet(request, { type: 'Cluster', name, actions: ['Get'] }, context)
+  const groups = []
+  for (const group of names) {
+    yield
+    const isShown = seesAll || mayGet(request, consumerGroupNeed(group, ['Get']), context)
+    if (isSystemGroup(group) || !isShown) continue
+    const topics =
+      wanted === undefined
+        ? consumedTopics(context, group)
+        : [wanted].filter((topic) => isConsumed(context, topic, group))
+    const { outTps, lag } = yield* progressOf(group, topics, context)
+    const letters = context.topics.get(dlqTopicOf(group))
+    const deadLetters = letters === undefined ? 0 : yield* messagesIn(letters, context)
+    groups.push([group, consumersOfGroup(group, context).length, outTps, lag, deadLetters])
+  }
+  const columns = ['group', 'consumers', 'outTps', 'lag', 'deadLetters']
+  return yield* jsonResponse({ isLagComplete, columns, rows: Lazy.array(groups) })
+}
+
+function mayGet({ caller, code }: BrokerRequest, need: Need, { access }: Needs<'access'>): boolean {
+  return access?.gate.allows(caller, code, need) ?? true
+}
+
+/** Over the last minute, rounded to hundredths. */
+function tpsOf(name: StatName, key: string, { clock, stats }: Needs<'clock' | 'stats'>): number {
+  return Math.round(stats.rate(name, key, 60_000, clock.monotonicMs()) * 100) / 100
+}
+
+function* messagesIn(config: TopicConfig, { store }: Needs<'store'>): Steps<number> {
+  const queues: QueueView[] = []
+  store.queues.forEachQueueOf(config.topicName, (queue) => queues.push(queue))
+  let count = 0
+  for (const queue of queues) {
+    const isScattered = isDlqTopic(config.topicName)
+    count += isScattered ? lengthOf(remainingIn(queue, config)) : queue.maxOffset - queue.minOffset
+    yield
+  }
+  return count
+}
+
+/** `consumerGroupLag` for some topics, in steps. */
+function* progressOf(
+  group: string,
+  topics: Iterable<string>,
+  context: LagContext & Needs<'clock' | 'stats'>,
+): Steps<{ outTps: number; lag: number }> {
+  const isBroadcast = context.groups.get(group)?.messageModel === 'BROADCASTING'
+  let [outTps, lag] = [0, 0]
+  for (const topic of withRetryTopics(context, group, topics)) {
+    outTps += tpsOf(StatName.GROUP_GET_NUMS, `${topic}@${group}`, context)
+    if (!isBroadcast) lag += topicLag(context, topic, group).messages
+    yield
+  }
+  return { outTps, lag }
+}
+
+export const SUMMARY_HANDLERS: ReadonlyMap<number, AnyHandler> = new Map([
+  [RequestCode.GET_TOPIC_SUMMARIES, handleTopicSummaries],
+  [RequestCode.GET_CONSUMER_GROUP_SUMMARIES, handleConsumerGroupSummaries],
+])
