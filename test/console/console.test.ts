@@ -3,10 +3,13 @@ import { after, before, describe, test } from 'node:test'
 import { RemotingClient } from '@ringledger/network'
 import { RequestCode } from '@ringledger/protocol'
 import type { Page } from 'playwright-core'
+import { Admin } from '../../packages/cli/src/mqadmin/admin.ts'
 import { Cluster, STEADY_LEADER } from '../harness/cluster.ts'
+import { ask } from '../harness/name-server.ts'
 import { missingTools } from '../support/external-tools.ts'
 import { runCommand } from '../support/run-command.ts'
 import { type RunningConsole, startConsole } from './browser.ts'
+import { addDeadLetters, messagesAt } from './dead-letter-scene.ts'
 
 const MARKUP = '<img src=x onerror="document.title=1">'
 const GROUP = 'readers'
@@ -18,7 +21,7 @@ const faults: string[] = []
 
 describe('the console in a browser', { skip: missingTools('chromium') }, () => {
   before(async () => {
-    cluster = await Cluster.start({ nodes: 3, settings: STEADY_LEADER })
+    cluster = await Cluster.start({ nodes: 3, joining: 1, settings: STEADY_LEADER })
     running = await startConsole(cluster.nameServer)
     page = await running.browser.newPage()
     page.on('pageerror', (error) => faults.push(error.message))
@@ -40,7 +43,7 @@ describe('the console in a browser', { skip: missingTools('chromium') }, () => {
     const leader = await cluster.leader()
     const rowOf = (id) => page.getByRole('row').filter({ hasText: `${id} (127.0.0.1)` })
     await rowOf(leader).getByText('leader', { exact: true }).waitFor()
-    const other = cluster.ids.find((id) => id !== leader)
+    const other = cluster.runningIds.find((id) => id !== leader)
     await rowOf(other).getByRole('button').click()
     await page.getByRole('dialog').getByRole('button', { name: 'Make leader' }).click()
     await rowOf(other).getByText('leader', { exact: true }).waitFor()
@@ -155,5 +158,87 @@ describe('the console in a browser', { skip: missingTools('chromium') }, () => {
     }[]
     assert.ok(back?.body.includes('onerror'), again.stderr)
     assert.equal(back?.properties.RETRY_TOPIC, 'orders')
+  })
+
+  test('dead letters are filtered, resent and discarded, and the warning clears', async (t) => {
+    const client = new Admin({ addresses: [cluster.nameServer], source: 'option' })
+    t.after(() => client.close())
+    const leader = { broker: cluster.name, address: cluster.addressOf(await cluster.leader()) }
+    const letters = Array.from({ length: 2_400 }, (_, at) => {
+      return { topic: 'many', tag: at % 8 === 0 ? 'rare' : 'common', body: `letter ${at}` }
+    })
+    await addDeadLetters(client, leader, 'mailer', letters)
+    await page.goto(`${running.url}/#/cluster`)
+    const warning = page.locator('p', { hasText: 'mailer has 2,400 dead letters' })
+    await warning.getByRole('link').click()
+    const act = async (button: string, verb: string, outcome: string, pending: string) => {
+      await page.getByRole('button', { name: button }).click()
+      await page.getByRole('dialog').getByRole('button', { name: verb }).click()
+      await page.getByRole('status').getByText(outcome, { exact: true }).waitFor()
+      await page.getByRole('heading', { name: `Pending: ${pending}`, exact: true }).waitFor()
+    }
+    for (const at of [0, 2]) await page.getByRole('checkbox').nth(at).check()
+    const chosen = await page.locator('tr:has(:checked) a').allTextContents()
+    await act('Discard selected', 'Discard', 'Discarded: 2', '2,398')
+    const rare = letters.filter(({ tag, body }) => tag === 'rare' && !chosen.includes(body))
+    await page.getByLabel('Tag').fill('rare')
+    await page.getByRole('button', { name: 'Filter' }).click()
+    const left = (2_398 - rare.length).toLocaleString('en-US')
+    await act('Resend matching', 'Resend', `Resent: ${rare.length}`, left)
+    const bodies = (all) => all.map(({ body }) => body).sort()
+    assert.deepEqual(bodies(await messagesAt(client, leader, '%RETRY%mailer')), bodies(rare))
+    await page.getByLabel('Tag').fill('')
+    await page.getByRole('button', { name: 'Filter' }).click()
+    await act('Discard all', 'Discard', `Discarded: ${left}`, '0')
+    assert.doesNotMatch((await admin('doctor')).stdout, /mailer has .* dead letter/)
+  })
+
+  test('lists are sorted, searched and paged, and a topic is purged', async () => {
+    const leader = cluster.addressOf(await cluster.leader())
+    const topicConfigList = Array.from({ length: 60 }, (_, at) => ({ topicName: `zz-${at + 10}` }))
+    const body = Buffer.from(JSON.stringify({ topicConfigList }))
+    await ask(leader, { code: RequestCode.UPDATE_AND_CREATE_TOPIC_LIST, body })
+    await page.goto(`${running.url}/#/topics`)
+    const names = () => page.locator('tbody td:first-child').allTextContents()
+    await page.getByRole('button', { name: 'Next' }).click()
+    await page.getByText('Page 2 of 2').waitFor()
+    assert.equal((await names()).at(-1), 'zz-69')
+    await page.getByLabel('Find a topic').fill('ZZ-6')
+    await page.getByText('10 of 63').waitFor()
+    await page.getByLabel('Find a topic').fill('')
+    await page.getByRole('button', { name: 'Messages' }).click()
+    await page.reload()
+    await page.getByText('63 of 63').waitFor()
+    assert.deepEqual((await names()).slice(0, 2), ['many', 'orders'])
+    await page.getByRole('link', { name: 'many' }).click()
+    await page.getByRole('heading', { name: '2,403 messages' }).waitFor()
+    await page.getByRole('button', { name: 'Purge' }).click()
+    await page.getByRole('dialog').getByRole('button', { name: 'Purge' }).click()
+    await page.getByRole('heading', { name: '0 messages', exact: true }).waitFor()
+  })
+
+  test('a replica that is being added is joining', async () => {
+    const leader = cluster.addressOf(await cluster.leader())
+    const change = (ext) => ask(leader, { code: RequestCode.CHANGE_MEMBERS, ext })
+    await change({ change: 'add', id: 'n3', address: cluster.peerAddressOf('n3') })
+    await page.goto(`${running.url}/#/cluster`)
+    const row = page.getByRole('row').filter({ hasText: 'n3 (127.0.0.1)' })
+    await row.getByText('joining, not connected yet').waitFor()
+    await page.getByText('n3 is joining').waitFor()
+    assert.equal(await page.getByText('down').count(), 0)
+    await cluster.boot('n3')
+    await row.getByText('learner').waitFor()
+    await cluster.kill('n3', 'SIGTERM')
+    await row.getByText('down').waitFor()
+    await change({ change: 'remove', id: 'n3' })
+  })
+
+  test('the page switches to Chinese, and remembers that', async () => {
+    await page.goto(`${running.url}/#/topics`)
+    await page.getByRole('button', { name: '中文' }).click()
+    await page.getByRole('button', { name: '新建主题' }).waitFor()
+    await page.reload()
+    await page.getByRole('button', { name: '堆积量' }).waitFor()
+    assert.equal(await page.locator('html').getAttribute('lang'), 'zh-CN')
   })
 })

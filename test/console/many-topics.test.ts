@@ -1,4 +1,4 @@
-/** What the page asks for and draws does not grow with the number of topics and groups. */
+/** On Apache's brokers, the page's requests and rows do not grow with the size of the lists. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RequestCode } from '@ringledger/protocol'
@@ -40,23 +40,23 @@ test('ten thousand topics and two thousand groups', {
   await page.goto(url)
   await page.getByRole('row').filter({ hasText: broker.address }).waitFor()
   context.diagnostic(`the first page took ${Math.round(performance.now() - startedMs)} ms`)
-  assert.ok(!commands.some((command) => command.startsWith('topicList')), commands.join())
+  assert.ok(!commands.some((command) => command.startsWith('topic')), commands.join())
 
   const rows = page.locator('tbody tr')
   await page.getByRole('link', { name: 'Topics' }).click()
-  await page.getByText('10000 of 10000').waitFor()
+  await page.getByText('10,000 of 10,000').waitFor()
   assert.equal(await rows.count(), SHOWN_ROWS)
 
   await page.getByRole('link', { name: 'Consumers' }).click()
-  await page.getByText('2000 of 2000').waitFor()
+  await page.getByText('2,000 of 2,000').waitFor()
   const isFilled = () =>
     document
-      .querySelectorAll('tbody td:last-child')
+      .querySelectorAll('tbody td:nth-child(4)')
       .values()
       .every((cell) => cell.textContent === '0')
   await page.waitForFunction(isFilled)
   assert.equal(await rows.count(), SHOWN_ROWS)
   const blocks = commands.filter((command) => command.startsWith('consumerProgress'))
-  assert.deepEqual(blocks, ['consumerProgress 200', 'consumerProgress 200'])
+  assert.deepEqual(blocks, ['consumerProgress 200'])
   for (const code of QUESTIONS) assert.equal(broker.asked(code).length, SHOWN_ROWS)
 })

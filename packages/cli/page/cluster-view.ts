@@ -14,7 +14,7 @@ export function ClusterView({ isReadOnly }: { isReadOnly: boolean }): ComponentC
   const [times, puts, gots, sends] = rates
   if (nodes === undefined) return renderResponse({ value: nodes, error }, () => undefined)
   const groups = Map.groupBy(nodes, ({ cluster, broker }) => `${cluster} / ${broker}`)
-  const missing = nodes.filter(({ answers, refusal }) => !answers && refusal === undefined)
+  const missing = nodes.filter(({ answers, refusal, joining }) => !answers && !refusal && !joining)
   const trouble = [...missing, ...leaderless(groups)].map(({ name }) => name).join()
   const stale =
     error &&
@@ -61,6 +61,11 @@ function row(
 ): readonly unknown[] {
   const { id, address, runtime, refusal } = member
   const name = html`<span title=${address}>${member.name}</span>`
+  if (member.joining !== undefined) {
+    const { isConnected, behindBytes } = member.joining
+    const state = isConnected ? t('joining') : t('joining, not connected yet')
+    return [name, html`<b>${state}</b>`, isConnected && size(behindBytes)]
+  }
   if (refusal !== undefined) {
     return [
       name,

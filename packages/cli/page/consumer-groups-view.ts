@@ -1,15 +1,29 @@
 /** The consumer group pages: lag, consumers, settings and dead letters. */
+
 import type { ComponentChild } from 'preact'
+import { deadLettersLink } from './dead-letters-view.ts'
 import { confirmChange, type Field } from './dialogs.ts'
 import { html } from './html.ts'
 import { t } from './language.ts'
-import { body, type Column, failure, head, Names, renderResponse, table } from './parts.ts'
-import { time, whole } from './texts.ts'
+import { type Column, failure, renderResponse, table } from './parts.ts'
+import { type Figure, gaps, type Row, type Summary, SummaryList, totals } from './summary-list.ts'
+import { tenths, time, whole } from './texts.ts'
 import { useCluster } from './throughput.ts'
 import { useResponse } from './use-response.ts'
 
 const RETRY = '%RETRY%'
-const COLUMNS: Column[] = ['~Name', '>Consumers', '>Lag']
+const LIST_EVERY_MS = 10_000
+const FIGURES: readonly Figure[] = [
+  { key: 'consumers', heading: 'Consumers' },
+  { key: 'outTps', heading: 'Out/s', draw: tenths },
+  { key: 'lag', heading: 'Lag' },
+  {
+    key: 'deadLetters',
+    heading: 'Dead letters',
+    draw: (count, { name }) =>
+      count === 0 ? '0' : html`<a class="bad" href=${deadLettersLink(name)}>${whole(count)}</a>`,
+  },
+]
 
 interface Progress {
   readonly consumeTps: number
@@ -49,7 +63,7 @@ interface Settings {
 }
 
 export function ConsumerGroupsView({ isReadOnly }: { isReadOnly: boolean }): ComponentChild {
-  const response = useResponse<string[]>('groupList', {}, 10_000)
+  const response = useResponse<Summary>('groupSummary', {}, LIST_EVERY_MS)
   const { nodes = [] } = useCluster()
   const clusters = [...new Set(nodes.map(({ cluster }) => cluster))]
   return html`
@@ -59,8 +73,9 @@ export function ConsumerGroupsView({ isReadOnly }: { isReadOnly: boolean }): Com
     </div>
     ${renderResponse(
       response,
-      (names) =>
-        html`<${Names} names=${names} prompt=${t('Find a consumer group')} columns=${COLUMNS} Rows=${GroupRows} />`,
+      (summary) =>
+        html`${totals(summary.rows, FIGURES)}
+          <section class="card">${gaps(summary)}${list(summary.rows, summary)}</section>`,
     )}`
 }
 
@@ -115,32 +130,37 @@ function create(clusters: readonly string[], done: () => void): void {
   )
 }
 
-interface Summary {
-  readonly group: string
+/** The consumer groups that read a topic. `names` includes those that have no offsets yet. */
+export function Readers({ topic, names }: { topic: string; names: string[] }): ComponentChild {
+  const response = useResponse<Summary>('groupSummary', { topic }, LIST_EVERY_MS)
+  const draw = (summary: Summary): ComponentChild => {
+    const known = new Map(summary.rows.map((row) => [row.name, row]))
+    const rows = names.map((name) => known.get(name) ?? { name })
+    return html`${gaps(summary)}${list(rows, summary, topic)}`
+  }
+  const none = html`<p class="quiet">${t('No consumer group has read this topic.')}</p>`
+  return html`<section class="card"><h2>${t('Consumer groups')}</h2>
+    ${names.length === 0 ? none : renderResponse(response, draw)}</section>`
+}
+
+function list(rows: readonly Row[], { unsupported }: Summary, topicName?: string): ComponentChild {
+  // Apache's brokers are asked about each consumer group, so only about the visible ones.
+  const useDetails = (shown: readonly Row[]): readonly Row[] => {
+    const groups = unsupported.length === 0 ? '' : shown.map(({ name }) => name).join()
+    const command = groups === '' ? undefined : 'consumerProgress'
+    const { value } = useResponse<Details[]>(command, { groups, topicName }, LIST_EVERY_MS)
+    return shown.map((row, at) => {
+      const details = value?.[at]
+      return details ? { ...row, consumers: details.members, lag: details.diffTotal } : row
+    })
+  }
+  return html`<${SummaryList} rows=${rows} figures=${FIGURES} view="groups"
+    prompt=${t('Find a consumer group')} useDetails=${useDetails} />`
+}
+
+interface Details {
   readonly members: number
   readonly diffTotal: number
-}
-
-/** The consumer groups that read a topic. */
-export function Readers({ names }: { names: readonly string[] }): ComponentChild {
-  return html`<section class="card"><h2>${t('Consumer groups')}</h2>
-    ${
-      names.length === 0
-        ? html`<p class="quiet">${t('No consumer group has read this topic.')}</p>`
-        : html`<div class="wide"><table>${head(COLUMNS)}<${GroupRows} names=${names} /></table></div>`
-    }
-  </section>`
-}
-
-/** Loads only the visible rows, because a cluster may have thousands of consumer groups. */
-function GroupRows({ names }: { names: readonly string[] }): ComponentChild {
-  const { value } = useResponse<Summary[]>('consumerProgress', { groups: names.join(',') }, 10_000)
-  const rows = names.map((group, at) => [
-    html`<a href=${`#/groups/${encodeURIComponent(group)}`}>${group}</a>`,
-    value?.[at]?.members ?? '–',
-    whole(value?.[at]?.diffTotal),
-  ])
-  return body(COLUMNS, rows)
 }
 
 const QUEUE_COLUMNS: Column[] = [
@@ -170,12 +190,11 @@ export function ConsumerGroupView({
   const settings = useResponse<Settings[]>('getConsumerConfig', { groupName: group })
   const [current] = settings.value ?? []
   const topics = topicsOf(progress.value?.queues ?? [])
-  const letters = `#/messages?topic=${encodeURIComponent(`%DLQ%${group}`)}`
   return html`
     <p><a href="#/groups">${t('All consumer groups')}</a></p>
     <div class="row">
       <h1>${group}</h1>
-      <a href=${letters}>${t('Dead letters')}</a>
+      <a href=${deadLettersLink(group)}>${t('Dead letters')}</a>
       ${!isReadOnly && groupButtons(group, topics, progress.again)}
       ${!isReadOnly && current && settingButtons(group, current, settings.again)}
     </div>

@@ -15,6 +15,14 @@ export interface Field {
   readonly isOptional?: boolean
 }
 
+/** For an action of many steps. */
+export interface Progress {
+  /** The user has closed the dialog, so no further step should start. */
+  readonly isCancelled: boolean
+  /** `share`: from 0 to 1. */
+  report(share: number, text: string): void
+}
+
 export interface DialogSpec {
   readonly title: string
   readonly text?: string
@@ -22,8 +30,8 @@ export interface DialogSpec {
   /** The label of the submit button. */
   readonly action: string
   readonly isDanger?: boolean
-  act(values: Record<string, string>): Promise<unknown>
-  /** Called after the action has succeeded. */
+  act(values: Record<string, string>, progress: Progress): Promise<unknown>
+  /** Called after the action has succeeded, or has stopped because it was cancelled. */
   done(): void
 }
 
@@ -51,6 +59,7 @@ function Dialog({ question, close }: { question: DialogSpec; close(): void }): C
   const dialog = useRef<HTMLDialogElement>(null)
   const [error, setError] = useState('')
   const [isBusy, setBusy] = useState(false)
+  const [reported, setReported] = useState<{ share: number; text: string }>()
   // Opens before the first paint, so that the next keystroke goes to the dialog.
   useLayoutEffect(() => dialog.current?.showModal(), [])
   const submit = async (event: SubmitEvent): Promise<void> => {
@@ -58,8 +67,14 @@ function Dialog({ question, close }: { question: DialogSpec; close(): void }): C
     const data = new FormData(event.target as HTMLFormElement)
     const values = [...data].map(([name, value]) => [name, String(value)])
     setBusy(true)
+    setError('')
     try {
-      await question.act(Object.fromEntries(values))
+      await question.act(Object.fromEntries(values), {
+        get isCancelled() {
+          return dialog.current?.open !== true
+        },
+        report: (share, text) => setReported({ share, text }),
+      })
       close()
       question.done()
     } catch (reason) {
@@ -73,6 +88,7 @@ function Dialog({ question, close }: { question: DialogSpec; close(): void }): C
       <h2>${title}</h2>
       ${text && html`<p>${text}</p>`}
       ${fields.map(labelled)}
+      ${reported && html`<p><progress value=${reported.share} />${reported.text}</p>`}
       ${error && html`<div role="alert">${error}</div>`}
       <div class="row">
         <button type="button" onClick=${close}>${t('Cancel')}</button>

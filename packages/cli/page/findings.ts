@@ -1,9 +1,11 @@
 /** The findings of `mqadmin doctor`. Links and buttons replace commands that the page offers. */
+
 import type { ComponentChild } from 'preact'
-import { useEffect } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
+import { deadLettersLink } from './dead-letters-view.ts'
 import { confirmChange } from './dialogs.ts'
 import { html } from './html.ts'
-import { t } from './language.ts'
+import { type Text, t } from './language.ts'
 import { renderResponse } from './parts.ts'
 import { useResponse } from './use-response.ts'
 
@@ -11,7 +13,6 @@ interface Finding {
   readonly kind: string
   readonly problem: string
   readonly advice: string
-  readonly topic?: string
   readonly group?: string
   /** A missing broker group, which may have been removed on purpose. */
   readonly missing?: string
@@ -25,9 +26,37 @@ interface Props {
   readonly isReadOnly: boolean
 }
 
+/** `doctor` words its findings in English, so each gets a heading in the page's language. */
+const HEADINGS: Readonly<Record<string, Text>> = {
+  aclFilesDiffer: 'ACL files differ',
+  certificateEnds: 'Certificate expires',
+  clocksApart: 'Clocks differ',
+  damage: 'Data corruption',
+  deadLetters: 'Dead letters',
+  diskFull: 'Disk full',
+  diskUse: 'Disk filling up',
+  groupBehind: 'Consumer lag',
+  memberBehind: 'Replica lagging',
+  memberDown: 'Replica down',
+  memberJoining: 'Replica joining',
+  nameServerDown: 'Name server down',
+  noBroker: 'No broker',
+  nobodyConsumes: 'No consumer',
+  noLeader: 'No leader',
+  notRegistered: 'Broker not registered',
+  oldAddress: 'Outdated address',
+  peersOutdated: 'Outdated membership',
+  popLimit: 'Limit reached',
+  consumerLimit: 'Limit reached',
+  settingsDiffer: 'Settings differ',
+}
+/** The most urgent come first. Hundreds of others must not push the replicas off the screen. */
+const FIRST_FINDINGS = 5
+
 export function Findings({ trouble, isReadOnly }: Props): ComponentChild {
   const response = useResponse<Finding[]>('doctor', {}, 15_000)
   const { value, again } = response
+  const [showsAll, setShowsAll] = useState(false)
   // Runs `doctor` again when that set changes.
   useEffect(again, [trouble])
   if (value?.length === 0) {
@@ -36,20 +65,26 @@ export function Findings({ trouble, isReadOnly }: Props): ComponentChild {
       : html`<p class="bad">${t('A replica or leader is missing; diagnosing …')}</p>`
   }
   return renderResponse(response, (found) => {
-    const entries = found.map(
+    const entries = (showsAll ? found : found.slice(0, FIRST_FINDINGS)).map(
       (finding) =>
-        html`<p><b class="bad">${finding.problem}</b><br />${remedy(finding)}
+        html`<p><b class="badge">${t(HEADINGS[finding.kind] ?? 'Problems')}</b>
+          <b>${finding.problem}</b><br />${remedy(finding)}
           ${!isReadOnly && finding.missing && forgetButton(finding.missing, again)}</p>`,
     )
-    return html`<section class="card" aria-label=${t('Problems')}>${entries}</section>`
+    const more =
+      entries.length < found.length &&
+      html`<button onClick=${() => setShowsAll(true)}>
+        ${t('Show all {count}', { count: found.length })}</button>`
+    return html`<section class="card" aria-label=${t('Problems')}>${entries}${more}</section>`
   })
 }
 
 /** The remedy, as a link instead of a command where the page has an equivalent. */
-function remedy({ kind, advice, topic, group }: Finding): ComponentChild {
-  if (topic !== undefined) {
-    return html`<a href=${`#/messages?topic=${encodeURIComponent(topic)}`}>${t('Show the messages')}</a>`
+function remedy({ kind, advice, group }: Finding): ComponentChild {
+  if (kind === 'deadLetters' && group !== undefined) {
+    return html`<a href=${deadLettersLink(group)}>${t('Resend or discard them')}</a>`
   }
+  if (kind === 'popLimit' || kind === 'consumerLimit') return advice
   if (group === undefined) return advice.replace(/\. If it was removed permanently.*/s, '.')
   const place = `#/groups/${encodeURIComponent(group)}`
   return kind === 'nobodyConsumes'

@@ -1,9 +1,11 @@
 /** The page's entry point and router: the URL fragment selects the view. */
+
 import { type ComponentChild, render } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { type About, about, signOut } from './cluster-client.ts'
 import { ClusterView } from './cluster-view.ts'
 import { ConsumerGroupsView, ConsumerGroupView } from './consumer-groups-view.ts'
+import { DeadLettersView } from './dead-letters-view.ts'
 import { html } from './html.ts'
 import { LANGUAGE, switchLanguage, t } from './language.ts'
 import { MessagesView } from './messages-view.ts'
@@ -36,9 +38,9 @@ function Page(): ComponentChild {
     onSigned()
   }, [])
   const [path = '', query] = hash.replace(/^#\/?/, '').split('?')
-  const [view = '', name = ''] = path.split('/')
+  const [view = '', name = '', part = ''] = path.split('/')
   const current = Object.hasOwn(VIEWS, view) || view === SIGN_IN ? view : 'cluster'
-  const place = { view: current, name: decoded(name), query: new URLSearchParams(query) }
+  const place = { view: current, name: decoded(name), part, query: new URLSearchParams(query) }
   return html`
     <header>
       <strong>RingLedger</strong>
@@ -67,15 +69,19 @@ function decoded(name: string): string {
 interface Route {
   readonly view: string
   readonly name: string
+  readonly part: string
   readonly query: URLSearchParams
 }
 
-function show({ view, name, query }: Route, { isReadOnly }: About): ComponentChild {
+function show({ view, name, part, query }: Route, { isReadOnly }: About): ComponentChild {
   if (view === SIGN_IN) return html`<${SignIn} isDemanded=${false} />`
   if (view === 'topics') {
     return name === ''
       ? html`<${TopicsView} isReadOnly=${isReadOnly} />`
       : html`<${TopicView} key=${name} topic=${name} isReadOnly=${isReadOnly} />`
+  }
+  if (view === 'groups' && part === 'dead-letters') {
+    return html`<${DeadLettersView} key=${name} group=${name} isReadOnly=${isReadOnly} />`
   }
   if (view === 'groups') {
     return name === ''

@@ -16,6 +16,8 @@ export interface BrokerNode {
   readonly answers: boolean
   /** The replica replicates the log without voting. */
   readonly learner?: boolean
+  /** The replica is being added, and has not registered yet. */
+  readonly joining?: { readonly isConnected: boolean; readonly behindBytes: number }
   /** Set if the replica is running but rejects this user. */
   readonly refusal?: string
   readonly runtime?: Readonly<Record<string, string>>

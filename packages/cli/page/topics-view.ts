@@ -1,22 +1,30 @@
 /** The topic pages: the list of topics, and one topic with its queues and consumer groups. */
+
 import type { ComponentChild } from 'preact'
 import { useState } from 'preact/hooks'
+import { Rejection, change as runChange } from './cluster-client.ts'
 import { Readers } from './consumer-groups-view.ts'
-import { confirmChange, type Field } from './dialogs.ts'
+import { confirmChange, type Field, showDialog } from './dialogs.ts'
 import { html } from './html.ts'
 import { t } from './language.ts'
-import { body, type Column, Names, renderResponse, table } from './parts.ts'
-import { time, whole } from './texts.ts'
+import { type Column, renderResponse, table } from './parts.ts'
+import { type Figure, gaps, type Summary, SummaryList, totals } from './summary-list.ts'
+import { tenths, time, whole } from './texts.ts'
 import { useCluster } from './throughput.ts'
 import { useResponse } from './use-response.ts'
 
-/** A new topic appears once its broker has registered it with the name servers. */
-const LIST_EVERY_MS = 5_000
+const LIST_EVERY_MS = 10_000
+const FIGURES: readonly Figure[] = [
+  { key: 'queues', heading: 'Queues' },
+  { key: 'messages', heading: 'Messages' },
+  { key: 'inTps', heading: 'In/s', draw: tenths },
+  { key: 'outTps', heading: 'Out/s', draw: tenths },
+  { key: 'lag', heading: 'Lag' },
+]
 
 export function TopicsView({ isReadOnly }: { isReadOnly: boolean }): ComponentChild {
   const [withSystem, setWithSystem] = useState(false)
-  const options = withSystem ? {} : { user: 'true' }
-  const response = useResponse<string[]>('topicList', options, LIST_EVERY_MS)
+  const response = useResponse<Summary>('topicSummary', { all: withSystem }, LIST_EVERY_MS)
   const { nodes = [] } = useCluster()
   const clusters = [...new Set(nodes.map(({ cluster }) => cluster))]
   const onSystem = (event: Event): void => setWithSystem((event.target as HTMLInputElement).checked)
@@ -28,20 +36,11 @@ export function TopicsView({ isReadOnly }: { isReadOnly: boolean }): ComponentCh
     </div>
     ${renderResponse(
       response,
-      (names) =>
-        html`<${Names} names=${names} prompt=${t('Find a topic')} columns=${NAME} Rows=${TopicRows} />`,
+      (summary) =>
+        html`${totals(summary.rows, FIGURES)}<section class="card">${gaps(summary)}
+          <${SummaryList} rows=${summary.rows} figures=${FIGURES} view="topics"
+            prompt=${t('Find a topic')} /></section>`,
     )}`
-}
-
-const NAME: Column[] = ['~Name']
-
-function TopicRows({ names }: { names: readonly string[] }): ComponentChild {
-  const link = (topic: string): ComponentChild =>
-    html`<a href=${`#/topics/${encodeURIComponent(topic)}`}>${topic}</a>`
-  return body(
-    NAME,
-    names.map((topic) => [link(topic)]),
-  )
 }
 
 /** By RocketMQ's permission bits. */
@@ -92,6 +91,7 @@ function settings(values: Record<string, string>, before: Attributes = {}): Reco
 }
 
 export interface TopicStatus {
+  readonly topic: string
   readonly queues: readonly {
     readonly broker: string
     readonly queueId: number
@@ -133,7 +133,7 @@ export function TopicView({
   isReadOnly: boolean
 }): ComponentChild {
   const response = useResponse<TopicStatus>('topicStatus', { topic }, 5_000)
-  const { value: route, again: readRoute } = useResponse<Route>('topicRoute', { topic })
+  const { value: route, again: readRoute } = useResponse<Route>('topicRoute', { topic }, 5_000)
   const attributes = response.value?.attributes ?? {}
   const changed = (): void => {
     response.again()
@@ -173,7 +173,7 @@ export function attributeChange(before: Attributes, text: string): string {
   ].join(',')
 }
 
-function topicStatus({ queues, groups }: TopicStatus): ComponentChild {
+function topicStatus({ topic, queues, groups }: TopicStatus): ComponentChild {
   const total = queues.reduce((sum, { minOffset, maxOffset }) => sum + maxOffset - minOffset, 0)
   const rows = queues.map(({ broker, queueId, minOffset, maxOffset, lastUpdateTimestamp }) => [
     broker,
@@ -185,7 +185,7 @@ function topicStatus({ queues, groups }: TopicStatus): ComponentChild {
   ])
   return html`<section class="card"><h2>${t('{count} messages', { count: whole(total) })}</h2>
       ${table(QUEUE_COLUMNS, rows, t('This topic has no queues.'))}</section>
-    <${Readers} names=${groups} />`
+    <${Readers} topic=${topic} names=${groups} />`
 }
 
 function topicButtons(
@@ -212,11 +212,28 @@ function topicButtons(
       clusterName,
       ...settings(values, attributes),
     }))
+  const emptying = {
+    title: t('Purge {name}?', { name: topic }),
+    text: t(
+      'No consumer group receives the messages that its queues hold now. This cannot be undone.',
+    ),
+    action: t('Purge'),
+    isDanger: true,
+    done,
+  }
+  const purge = (): void => showDialog({ ...emptying, act: () => purgeAll(topic) })
   const remove = (): void => confirmChange('deleteTopic', drop, () => ({ topic, clusterName }))
   return html`
     <button onClick=${() => sendTo(topic, done)}>${t('Send a message')}</button>
     <button onClick=${change}>${t('Change')}</button>
+    <button class="danger" onClick=${purge}>${t('Purge')}</button>
     <button class="danger" onClick=${remove}>${t('Delete')}</button>`
+}
+
+async function purgeAll(topic: string): Promise<void> {
+  const result = await runChange('purgeTopic', { topic, yes: true })
+  const names = (result as { unreachable: string[] }).unreachable.join(', ')
+  if (names !== '') throw new Rejection(t('Not included, because it is down: {names}', { names }))
 }
 
 function sendTo(topic: string, done: () => void): void {

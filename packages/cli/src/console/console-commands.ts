@@ -13,7 +13,10 @@ const READING: readonly string[] = [
   'topicList',
   'topicRoute',
   'topicStatus',
+  'topicSummary',
   'groupList',
+  'groupSummary',
+  'deadLetterList',
   'getConsumerConfig',
   'consumerProgress',
   'consumerConnection',
@@ -35,6 +38,9 @@ const CHANGING: readonly string[] = [
   'skipAccumulatedMessage',
   'sendMessage',
   'resendDeadLetter',
+  'resendDeadLetters',
+  'discardDeadLetters',
+  'purgeTopic',
 ]
 
 export type Values = Readonly<Record<string, unknown>>

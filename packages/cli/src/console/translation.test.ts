@@ -85,3 +85,17 @@ test('every translation is used, and has the placeholders of its English text', 
     assert.deepEqual(placeholders(chinese), placeholders(english), english)
   }
 })
+
+test('every kind of finding has a heading', () => {
+  const doctor = new URL('../mqadmin/doctor/', import.meta.url)
+  const code = readdirSync(doctor)
+    .filter((name) => name.endsWith('-findings.ts'))
+    .map((name) => readFileSync(new URL(name, doctor), 'utf8'))
+  const { code: page } = SOURCES.find(({ name }) => name === 'findings.ts')
+  const kinds = Array.from(code.join().matchAll(/kind: '(\w+)'/g), ([, kind]) => kind)
+  assert.ok(kinds.length > 20)
+  assert.deepEqual(
+    kinds.filter((kind) => !page.includes(`  ${kind}: '`)),
+    [],
+  )
+})

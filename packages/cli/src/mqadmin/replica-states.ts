@@ -2,9 +2,11 @@
  * Collects the runtime statistics of every replica: those that the name server lists, and
  * optionally the missing ones.
  */
+
 import { asJsonObject, parseJsonBody, RequestCode } from '@ringledger/protocol'
 import type { Admin } from './admin.ts'
 import { AdminError, RejectedError } from './errors.ts'
+import { type Joining, joiningReplicas } from './joining-replicas.ts'
 import type { KnownBrokers } from './known-brokers.ts'
 import type { Broker } from './queries.ts'
 import { peersIn } from './replica-names.ts'
@@ -21,9 +23,11 @@ export interface ReplicaState {
   readonly runtime: Readonly<Record<string, string>> | undefined
   /** Set if the replica is running but rejects this user. */
   readonly refusal?: RejectedError
+  /** Set if the replica is being added, and has not registered yet. */
+  readonly joining?: Joining
 }
 
-type ReplicaLocation = Omit<ReplicaState, 'runtime' | 'refusal'>
+type ReplicaLocation = Omit<ReplicaState, 'runtime' | 'refusal' | 'joining'>
 
 export const NOT_LISTED = -1
 
@@ -86,7 +90,15 @@ export async function missingReplicas(
   })
   const states = places.map((place) => queryReplica(admin, place, MISSING_LIMIT_MS))
   const neverSeen = [...there].flatMap(([broker, members]) => unseenPeers(broker, members, known))
-  return [...(await Promise.all(states)), ...neverSeen]
+  const seen = await Promise.all(states)
+  const joining = new Map<string, ReadonlyMap<string, Joining>>()
+  for (const [broker, replicas] of Map.groupBy([...listed, ...seen], (one) => one.broker)) {
+    joining.set(broker, await joiningReplicas(admin, replicas))
+  }
+  return [...seen, ...neverSeen].map((state) => {
+    const progress = joining.get(state.broker)?.get(state.selfId ?? '')
+    return progress === undefined ? state : { ...state, joining: progress }
+  })
 }
 
 /** Peers that no name server has ever seen. Only their replication address is known. */

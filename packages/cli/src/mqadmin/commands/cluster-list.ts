@@ -57,17 +57,20 @@ function inOrder(left: ReplicaState, right: ReplicaState): number {
 }
 
 function viewOf(states: readonly ReplicaState[], table: Section): View {
-  const json = states.map(({ cluster, broker, id, address, selfId, runtime, refusal }) => ({
-    cluster,
-    broker,
-    id,
-    address,
-    name: replicaName(selfId, address),
-    answers: runtime !== undefined,
-    ...(isLearner(selfId, runtime?.dLegerLearners) ? { learner: true } : {}),
-    refusal: refusal?.message,
-    runtime,
-  }))
+  const json = states.map(
+    ({ cluster, broker, id, address, selfId, runtime, refusal, joining }) => ({
+      cluster,
+      broker,
+      id,
+      address,
+      name: replicaName(selfId, address),
+      answers: runtime !== undefined,
+      ...(isLearner(selfId, runtime?.dLegerLearners) ? { learner: true } : {}),
+      refusal: refusal?.message,
+      joining,
+      runtime,
+    }),
+  )
   return { json, sections: [table] }
 }
 
@@ -91,23 +94,25 @@ function loadTable(states: readonly ReplicaState[]): Section {
       'Release',
       'Active',
     ),
-    rows: states.map(({ cluster, broker, id, address, selfId, runtime, refusal }): Cell[] => {
-      const place = [cluster, broker, id, address]
-      const silent = refusal === undefined ? 'no response' : 'rejected'
-      if (runtime === undefined) return [...place, '', '', '', '', '', '', selfId, '', silent]
-      return [
-        ...place,
-        runtime.brokerVersionDesc,
-        firstRate(runtime.putTps),
-        firstRate(runtime.getTransferredTps),
-        runtime.sendThreadPoolQueueSize,
-        hoursSince(runtime.earliestMessageTimeStamp),
-        percent(runtime.commitLogDiskRatio),
-        isLearner(selfId, runtime.dLegerLearners) ? `${selfId} (learner)` : selfId,
-        runtime.release,
-        runtime.brokerActive ?? 'true',
-      ]
-    }),
+    rows: states.map(
+      ({ cluster, broker, id, address, selfId, runtime, refusal, joining }): Cell[] => {
+        const place = [cluster, broker, id, address]
+        const silent = joining ? 'joining' : refusal ? 'rejected' : 'no response'
+        if (runtime === undefined) return [...place, '', '', '', '', '', '', selfId, '', silent]
+        return [
+          ...place,
+          runtime.brokerVersionDesc,
+          firstRate(runtime.putTps),
+          firstRate(runtime.getTransferredTps),
+          runtime.sendThreadPoolQueueSize,
+          hoursSince(runtime.earliestMessageTimeStamp),
+          percent(runtime.commitLogDiskRatio),
+          isLearner(selfId, runtime.dLegerLearners) ? `${selfId} (learner)` : selfId,
+          runtime.release,
+          runtime.brokerActive ?? 'true',
+        ]
+      },
+    ),
     empty: NO_BROKER,
   }
 }

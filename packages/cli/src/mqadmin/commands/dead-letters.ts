@@ -1,8 +1,11 @@
 /** resendDeadLetter: resends a dead letter to its consumer group through the retry topic. */
-import { PropertyName, retryTopicOf } from '@ringledger/protocol'
+
+import { PropertyName, ResponseCode, retryTopicOf } from '@ringledger/protocol'
 import type { Admin } from '../admin.ts'
+import { UnsupportedError } from '../at-leader.ts'
 import type { AdminCommand } from '../command.ts'
-import { AdminError } from '../errors.ts'
+import { DeadLetterQueue } from '../dead-letter-queue.ts'
+import { AdminError, RejectedError } from '../errors.ts'
 import type { MessageFacts } from '../messages.ts'
 import { leaderOf, writableQueues } from '../queries.ts'
 import { sendTo } from '../send.ts'
@@ -28,7 +31,7 @@ const NOT_KEPT: readonly string[] = [
 
 export const resendDeadLetter: AdminCommand<Options> = {
   name: 'resendDeadLetter',
-  summary: 'Resend a dead letter to its consumer group as a new message.',
+  summary: 'Resend one dead letter to its consumer group; also works with Apache RocketMQ.',
   options: [
     { flags: '-g, --group <group>', description: 'consumer group name', required: true },
     {
@@ -45,11 +48,33 @@ export const resendDeadLetter: AdminCommand<Options> = {
         `${msgId} is a message of ${letter.topic}, not a dead letter of ${group}`,
       )
     }
-    const topic = retryTopicOf(group)
-    await send(admin, topic, letter)
-    const text = `resent ${letter.messageId} to the consumer group ${group}; it also stays in the dead-letter queue`
+    const isRemoved = await resendPending(admin, group, letter)
+    if (!isRemoved) await send(admin, retryTopicOf(group), letter)
+    const rest = isRemoved ? '' : '; it also stays in the dead-letter queue'
+    const text = `resent ${letter.messageId} to the consumer group ${group}${rest}`
     return { json: { group, messageId: letter.messageId }, sections: [{ kind: 'text', text }] }
   },
+}
+
+/** False if the dead letter is not pending, or the broker cannot or may not resend it itself. */
+async function resendPending(admin: Admin, group: string, letter: MessageFacts): Promise<boolean> {
+  const { queueId, queueOffset: from, offsetMessageId } = letter
+  const queue = new DeadLetterQueue(admin, group)
+  try {
+    const { ranges } = await queue.pending()
+    const places = ranges.map(({ broker }) => ({ broker, queueId, from, to: from + 1 }))
+    for await (const { letters } of queue.batches(places)) {
+      if (letters[0]?.offsetMessageId !== offsetMessageId) continue
+      await queue.resend(letters)
+      return true
+    }
+  } catch (error) {
+    const isRejected = error instanceof RejectedError
+    const isModeUnknown = isRejected && error.code === ResponseCode.CONSUMER_NOT_ONLINE
+    const isDenied = isRejected && error.isAccessDenied
+    if (!(error instanceof UnsupportedError || isModeUnknown || isDenied)) throw error
+  }
+  return false
 }
 
 /** Only this consumer group reads its retry topic, so no other one receives a duplicate. */

@@ -7,12 +7,14 @@ import {
   findClocksApart,
   findDifferentAclFiles,
   findDifferentSettings,
+  findJoiningReplicas,
   findLaggingReplicas,
   findMissingReplicas,
   findOutdatedPeers,
 } from '../doctor/broker-group-findings.ts'
 import { findExpiringCertificates } from '../doctor/certificate-findings.ts'
 import {
+  findConsumerLimits,
   findDeadLetters,
   findIdleConsumerGroups,
   findLaggingConsumerGroups,
@@ -41,6 +43,7 @@ const CHECKS: readonly Check[] = [
   findFullDisks,
   findCorruption,
   findLaggingReplicas,
+  findJoiningReplicas,
   findExpiringCertificates,
   findSilentNameServers,
   findUnregisteredBrokers,
@@ -50,6 +53,7 @@ const CHECKS: readonly Check[] = [
   findDifferentSettings,
   findDifferentAclFiles,
   findPopLimits,
+  findConsumerLimits,
   findIdleConsumerGroups,
   findLaggingConsumerGroups,
   findDeadLetters,
@@ -65,6 +69,7 @@ const SERVER_CHECKS: readonly Check[] = [
   findMissingLeaders,
   findMissingReplicas,
   findLaggingReplicas,
+  findJoiningReplicas,
   findSilentNameServers,
 ]
 
@@ -120,7 +125,7 @@ async function check(
   checks: readonly Check[],
 ): Promise<CheckResult> {
   try {
-    const facts = await examine(admin, clusterName, expect)
+    const facts = await examine(admin, clusterName, expect, checks === CHECKS)
     const answering = facts.nodes.filter(({ runtime }) => runtime !== undefined).length
     return {
       findings: checks.flatMap((find) => find(facts)),

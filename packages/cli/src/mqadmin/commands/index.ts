@@ -1,4 +1,5 @@
 /** Every command of mqadmin, in the order of the help text. */
+
 import type { AdminCommand } from '../command.ts'
 import { copyAcl, createAcl, deleteAcl, getAcl, listAcl, updateAcl } from './acl.ts'
 import { addBroker, removeBroker } from './broker-process.ts'
@@ -13,6 +14,7 @@ import { getConsumerConfig, groupList } from './consumer-group-list.ts'
 import { cloneGroupOffset, setConsumeMode } from './consumer-group-offsets.ts'
 import { deleteSubGroup, skipAccumulatedMessage } from './consumer-group-removal.ts'
 import { resendDeadLetter } from './dead-letters.ts'
+import { deadLetterList, discardDeadLetters, resendDeadLetters } from './dead-letters-bulk.ts'
 import { doctor } from './doctor.ts'
 import { drain } from './drain.ts'
 import { electMaster } from './elect-master.ts'
@@ -38,8 +40,10 @@ import { printMsg, printMsgByQueue, queryCq, queryMsgByOffset } from './print-me
 import { checkMsgSendRT, clusterRT, sendMsgStatus } from './send-latency.ts'
 import { spread } from './spread.ts'
 import { brokerConsumeStats, statsAll } from './statistics.ts'
+import { groupSummary, topicSummary } from './summary-lists.ts'
 import { deleteTopic, updateTopic } from './topic-change.ts'
 import { topicList, topicRoute, topicStatus } from './topic-list.ts'
+import { purgeTopic } from './topic-purge.ts'
 import { allocateMQ, cleanUnusedTopic, topicClusterList } from './topic-routes.ts'
 import { copyUser, createUser, deleteUser, getUser, listUser, updateUser } from './users.ts'
 
@@ -74,6 +78,7 @@ export const commands: readonly AdminCommand[] = [
   exportMetadata,
   exportConfigs,
   topicList,
+  topicSummary,
   topicRoute,
   topicStatus,
   topicClusterList,
@@ -82,8 +87,10 @@ export const commands: readonly AdminCommand[] = [
   updateTopicList,
   updateTopicPerm,
   updateOrderConf,
+  purgeTopic,
   deleteTopic,
   groupList,
+  groupSummary,
   getConsumerConfig,
   updateSubGroup,
   updateSubGroupList,
@@ -124,6 +131,9 @@ export const commands: readonly AdminCommand[] = [
   listAcl,
   copyAcl,
   importAcl,
+  deadLetterList,
+  resendDeadLetters,
+  discardDeadLetters,
   resendDeadLetter,
   ...liteCommands,
 ]

@@ -69,7 +69,7 @@ export async function allTopics(admin: Admin): Promise<string[]> {
   return Array.isArray(topics) ? topics.map(String).sort(compare) : []
 }
 
-function usersTopics(brokers: readonly Broker[], topics: readonly string[]): string[] {
+export function usersTopics(brokers: readonly Broker[], topics: readonly string[]): string[] {
   const ofNames = new Set(brokers.flatMap(({ cluster, name }) => topicsOfNames(cluster, name)))
   return topics.filter((topic) => {
     const isOfGroup = isRetryTopic(topic) || isDlqTopic(topic)

@@ -29,7 +29,8 @@ export function findMissingReplicas({ nodes }: ClusterFacts): Finding[] {
     const isVoter = ([id]: readonly [string, string]): boolean => !isLearner(id, dLegerLearners)
     if (peers.size <= 1) return silentBrokers(members)
     const alive = new Set(members.flatMap((node) => (node.runtime ? [memberId(node)] : [])))
-    const missing = [...peers].filter(([id]) => !alive.has(id))
+    const isJoining = (id: string): boolean => members.some(({ joining }) => joining?.has(id))
+    const missing = [...peers].filter(([id]) => !alive.has(id) && !isJoining(id))
     if (missing.length === 0) return []
     const voters = [...peers].filter(isVoter).length
     const spare = Math.floor((voters - 1) / 2) - missing.filter(isVoter).length
@@ -48,6 +49,20 @@ export function findMissingReplicas({ nodes }: ClusterFacts): Finding[] {
       advice: `restart ${missing.map(([id]) => id).join(' and ')}, or check its log; it catches up automatically`,
     }
   })
+}
+
+export function findJoiningReplicas({ nodes }: ClusterFacts): Finding[] {
+  return nodes.flatMap(({ broker, joining = new Map() }) =>
+    [...joining].map(([id, { isConnected, behindBytes }]) => ({
+      kind: 'memberJoining',
+      problem: isConnected
+        ? `${broker}: ${id} is joining, with ${numberText(behindBytes / 1024 ** 2)} MiB left to replicate`
+        : `${broker}: ${id} is joining, but has not connected yet`,
+      advice: isConnected
+        ? 'wait until it has caught up'
+        : `start it with joinsGroup=true, or cancel with: mqadmin removeMember -i ${id}`,
+    })),
+  )
 }
 
 /** After a membership change, brokers report the membership; before, broker.conf defines it. */

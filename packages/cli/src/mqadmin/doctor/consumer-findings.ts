@@ -1,4 +1,4 @@
-/** Findings about consumer groups: no consumers, lag, the POP limit, and dead letters. */
+/** Findings about consumer groups: no consumers, lag, limits, and dead letters. */
 import { dlqTopicOf, isSystemGroup } from '@ringledger/protocol'
 import {
   amount,
@@ -6,7 +6,6 @@ import {
   type ConsumerGroupFacts,
   durationText,
   type Finding,
-  numberText,
 } from './facts.ts'
 
 /** Long enough for consumers to restart. */
@@ -15,6 +14,8 @@ const IDLE_MS = 5 * 60_000
 const BEHIND_MS = 10 * 60_000
 /** The backlog threshold, which also applies if the age of the oldest message is unknown. */
 const MANY_WAITING = 10_000
+/** Consumer groups with dead letters that get a finding of their own. */
+const MAX_NAMED = 200
 
 export function findIdleConsumerGroups({ groups }: ClusterFacts): Finding[] {
   return groups
@@ -46,6 +47,34 @@ export function findPopLimits({ nodes }: ClusterFacts): Finding[] {
   )
 }
 
+/** By the names that brokers report in `limitedGroups`. */
+const LIMITS: Readonly<Record<string, readonly [effect: string, advice: string]>> = {
+  consumers: [
+    'its heartbeats are rejected',
+    'a broker serves 50,000 consumer groups and 200,000 consumers: stop unused ones',
+  ],
+  liteSubscriptions: [
+    'its subscriptions to lite topics are rejected',
+    'a broker holds 100,000 subscriptions: unsubscribe from unused lite topics',
+  ],
+  lightQueues: [
+    'its subscriptions to new lite topics are rejected',
+    'set lite.topic.expiration on the parent topic, or raise maxLmqConsumeQueueNum',
+  ],
+}
+
+export function findConsumerLimits({ nodes }: ClusterFacts): Finding[] {
+  return nodes.flatMap(({ broker, runtime }) =>
+    (runtime?.limitedGroups ?? '').split(',').flatMap((hit) => {
+      const [, group, limit = ''] = /^(.+):(\w+)$/.exec(hit) ?? []
+      if (group === undefined) return []
+      const [effect, advice] = LIMITS[limit] ?? ['requests are rejected', "see the broker's log"]
+      const problem = `${group} has reached a limit at ${broker}: ${effect}`
+      return { kind: 'consumerLimit', problem, advice, group }
+    }),
+  )
+}
+
 export function findLaggingConsumerGroups({ groups }: ClusterFacts): Finding[] {
   return groups
     .filter(({ group, members, oldestMs = 0 }) => {
@@ -67,10 +96,15 @@ function backlog({ broker, waiting, waitingLater, oldestMs }: ConsumerGroupFacts
 }
 
 export function findDeadLetters({ deadLetters }: ClusterFacts): Finding[] {
-  return deadLetters.map(({ group, messages }) => ({
+  const findings = deadLetters.slice(0, MAX_NAMED).map(({ group, messages }) => ({
     kind: 'deadLetters',
-    problem: `${group} has ${numberText(messages)} ${messages === 1 ? 'dead letter' : 'dead letters'}`,
-    advice: `inspect ${messages === 1 ? 'it' : 'them'} with: mqadmin consumeMessage -t ${dlqTopicOf(group)}`,
+    problem: `${group} has ${amount(messages, 'dead letter', 'dead letters')}`,
+    advice: `list ${messages === 1 ? 'it' : 'them'} with: mqadmin deadLetterList -g ${group}, then use resendDeadLetters or discardDeadLetters`,
     topic: dlqTopicOf(group),
+    group,
   }))
+  if (deadLetters.length <= MAX_NAMED) return findings
+  const others = amount(deadLetters.length - MAX_NAMED, 'consumer group', 'consumer groups')
+  const advice = 'list them with: mqadmin groupSummary --sort deadLetters'
+  return [...findings, { kind: 'deadLetters', problem: `dead letters of ${others} more`, advice }]
 }

@@ -1,6 +1,7 @@
 /**
  * Measures each consumer group's backlog, the age of its oldest message, and its consumer count.
  */
+
 import {
   asJsonObject,
   type MessageQueue,
@@ -12,6 +13,7 @@ import type { Admin } from '../admin.ts'
 import { consumerGroupConnections } from '../consumer-groups.ts'
 import { inParallel } from '../parallel.ts'
 import { pull } from '../pulls.ts'
+import { summariesAt } from '../summaries.ts'
 import type { ConsumerGroupFacts, NodeFacts } from './facts.ts'
 import { orNothing } from './or-nothing.ts'
 
@@ -31,33 +33,63 @@ interface WaitingGroup {
   readonly node: NodeFacts
   readonly group: string
   readonly messages: number
-  readonly queues: readonly WaitingQueue[]
+  /** Undefined: not requested yet. */
+  readonly queues?: readonly WaitingQueue[]
 }
 
 /** Keyed by broker and consumer group; only consumer groups with a backlog. */
 type Waiting = ReadonlyMap<string, WaitingGroup>
 
-export async function backlogsOf(admin: Admin, leaders: readonly NodeFacts[]): Promise<Waiting> {
-  const waiting = new Map<string, WaitingGroup>()
+export interface Backlogs {
+  readonly waiting: Waiting
+  /** Pending dead letters by consumer group, except those on `withoutSummaries`. */
+  readonly deadLetters: ReadonlyMap<string, number>
+  /** Leaders that run Apache RocketMQ or an earlier release. */
+  readonly withoutSummaries: readonly NodeFacts[]
+}
+
+export async function backlogsOf(admin: Admin, leaders: readonly NodeFacts[]): Promise<Backlogs> {
+  const found: WaitingGroup[][] = []
+  const deadLetters = new Map<string, number>()
+  const withoutSummaries: NodeFacts[] = []
   for (const node of leaders) {
-    const code = RequestCode.GET_BROKER_CONSUME_STATS
-    const response = await orNothing(
-      admin.invokeBroker(node.address, { code, ext: { isOrder: 'false', withLag: true } }),
+    const request = { code: RequestCode.GET_CONSUMER_GROUP_SUMMARIES }
+    const summaries = await orNothing(summariesAt(admin, node.address, request))
+    if (summaries === undefined) {
+      withoutSummaries.push(node)
+      found.push(await backlogsPerQueue(admin, node))
+      continue
+    }
+    found.push(
+      Array.from(summaries.rows, ([group, { lag = 0 }]) => ({ node, group, messages: lag })),
     )
-    if (response === undefined) continue
-    const { consumeStatsList } = asJsonObject(
-      parseJsonBody(response.body),
-      'the consume statistics',
-    )
-    for (const entry of Array.isArray(consumeStatsList) ? consumeStatsList : []) {
-      for (const [group, stats] of Object.entries(asJsonObject(entry, 'a consumer group'))) {
-        const queues = Array.isArray(stats) ? stats.flatMap(waitingQueues) : []
-        const messages = queues.reduce((sum, queue) => sum + queue.messages, 0)
-        if (messages > 0) waiting.set(`${node.broker}@${group}`, { node, group, messages, queues })
-      }
+    for (const [group, { deadLetters: count = 0 }] of summaries.rows) {
+      if (count > 0) deadLetters.set(group, (deadLetters.get(group) ?? 0) + count)
     }
   }
-  return waiting
+  const behind = found.flat().filter(({ messages }) => messages > 0)
+  const waiting = new Map(behind.map((one) => [`${one.node.broker}@${one.group}`, one]))
+  return { waiting, deadLetters, withoutSummaries }
+}
+
+async function backlogsPerQueue(admin: Admin, node: NodeFacts): Promise<WaitingGroup[]> {
+  const request = { code: RequestCode.GET_BROKER_CONSUME_STATS, ext: { isOrder: 'false' } }
+  const response = await orNothing(admin.invokeBroker(node.address, request))
+  if (response === undefined) return []
+  const { consumeStatsList } = asJsonObject(parseJsonBody(response.body), 'the consume statistics')
+  return (Array.isArray(consumeStatsList) ? consumeStatsList : []).flatMap((entry) =>
+    Object.entries(asJsonObject(entry, 'a consumer group')).map(([group, stats]) => {
+      const queues = Array.isArray(stats) ? stats.flatMap(waitingQueues) : []
+      return { node, group, queues, messages: queues.reduce((sum, one) => sum + one.messages, 0) }
+    }),
+  )
+}
+
+async function queuesOf(admin: Admin, { node, group }: WaitingGroup): Promise<WaitingQueue[]> {
+  const ext = { consumerGroup: group, withLag: true }
+  const request = { code: RequestCode.GET_CONSUME_STATS, ext }
+  const response = await orNothing(admin.invokeBroker(node.address, request))
+  return response === undefined ? [] : waitingQueues(parseJsonBody(response.body))
 }
 
 function waitingQueues(stats: unknown): WaitingQueue[] {
@@ -102,10 +134,9 @@ export async function consumerGroupFacts(
 }
 
 /** The age of the oldest unconsumed message; undefined if it cannot be read. */
-async function oldestMs(
-  admin: Admin,
-  { node: { address }, queues }: WaitingGroup,
-): Promise<number | undefined> {
+async function oldestMs(admin: Admin, waiting: WaitingGroup): Promise<number | undefined> {
+  const { address } = waiting.node
+  const queues = waiting.queues ?? (await queuesOf(admin, waiting))
   const storedMs: number[] = []
   for (const { queue, consumerOffset } of queues.slice(0, MAX_QUEUES)) {
     const place = { ...queue, address }

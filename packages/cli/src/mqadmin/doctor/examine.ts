@@ -1,37 +1,34 @@
 /** Collects from name servers and brokers the facts from which `doctor` derives its findings. */
+
 import { setTimeout as sleep } from 'node:timers/promises'
-import {
-  asJsonObject,
-  dlqTopicOf,
-  groupOfRetryOrDlqTopic,
-  isDlqTopic,
-  RequestCode,
-} from '@ringledger/protocol'
+import { asJsonObject, groupOfRetryOrDlqTopic, isDlqTopic, RequestCode } from '@ringledger/protocol'
 import type { Admin } from '../admin.ts'
 import { brokerConfig } from '../commands/broker-status.ts'
 import { allTopics } from '../commands/topic-list.ts'
 import { RejectedError } from '../errors.ts'
+import { joiningReplicas } from '../joining-replicas.ts'
 import { type KnownBrokers, knownBrokers } from '../known-brokers.ts'
 import { inParallel } from '../parallel.ts'
-import { type Broker, readBrokers } from '../queries.ts'
+import { type Broker, compare, readBrokers } from '../queries.ts'
 import { queueEntries } from '../queue-keys.ts'
 import { NOT_LISTED, runtimeInfo } from '../replica-states.ts'
 import { withoutRemovedReplicas } from './broker-group-findings.ts'
-import { backlogsOf, consumerGroupFacts } from './consumer-lag.ts'
-import type { ClusterFacts, NodeFacts } from './facts.ts'
+import { type Backlogs, backlogsOf, consumerGroupFacts } from './consumer-lag.ts'
+import { byBroker, type ClusterFacts, type NodeFacts } from './facts.ts'
 import { orNothing } from './or-nothing.ts'
 
 /** The interval between the two samples of offsets and backlogs. */
 const SAMPLE_INTERVAL_MS = 2_000
 const MAX_CONCURRENT_REQUESTS = 16
-/** At most this many dead-letter topics are examined. */
+/** At most this many dead-letter topics are examined on brokers without summaries. */
 const MAX_DEAD_LETTER_TOPICS = 200
 
-/** @throws NoNameServerError */
+/** Without `withConsumers`, the facts have no backlogs or dead letters. @throws NoNameServerError */
 export async function examine(
   admin: Admin,
   cluster: string | undefined,
   expected: readonly string[],
+  withConsumers: boolean,
 ): Promise<ClusterFacts> {
   const nameServers = await queryNameServers(admin, cluster)
   const known = await knownBrokers(admin, cluster)
@@ -41,17 +38,22 @@ export async function examine(
     queryReplica(admin, place),
   )
   const nodes = withoutRemovedReplicas(asked)
-  const leaders = nodes.filter(({ id, runtime }) => id === 0 && runtime !== undefined)
-  const waiting = await backlogsOf(admin, leaders)
-  const deadLetters = await deadLettersOf(admin, leaders)
+  const leaders = nodes.filter(({ id, runtime }) => withConsumers && id === 0 && runtime)
+  const first = await backlogsOf(admin, leaders)
+  const deadLetters = await deadLettersOf(admin, first)
   const startedMs = performance.now()
   await sleep(SAMPLE_INTERVAL_MS)
   const later = await inParallel(nodes, MAX_CONCURRENT_REQUESTS, async (node) => ({
     ...node,
+    joining:
+      node.id === 0
+        ? await joiningReplicas(admin, byBroker(nodes).get(node.broker) ?? [])
+        : undefined,
     later: node.runtime && (await orNothing(runtimeInfo(admin, node.address))),
   }))
   const lookMs = performance.now() - startedMs
-  const groups = await consumerGroupFacts(admin, leaders, waiting, await backlogsOf(admin, leaders))
+  const second = await backlogsOf(admin, leaders)
+  const groups = await consumerGroupFacts(admin, leaders, first.waiting, second.waiting)
   return { nameServers, known, expected, nodes: later, lookMs, groups, deadLetters }
 }
 
@@ -122,19 +124,24 @@ async function queryRuntime(
   }
 }
 
+/** The largest first. */
 async function deadLettersOf(
   admin: Admin,
-  leaders: readonly NodeFacts[],
+  { deadLetters, withoutSummaries }: Backlogs,
 ): Promise<ClusterFacts['deadLetters']> {
-  const topics = (await allTopics(admin)).filter(isDlqTopic).slice(0, MAX_DEAD_LETTER_TOPICS)
-  const counted = await inParallel(topics, MAX_CONCURRENT_REQUESTS, async (topic) => {
+  const counts = new Map(deadLetters)
+  const all = withoutSummaries.length === 0 ? [] : await allTopics(admin)
+  const topics = all.filter(isDlqTopic).slice(0, MAX_DEAD_LETTER_TOPICS)
+  await inParallel(topics, MAX_CONCURRENT_REQUESTS, async (topic) => {
     const group = groupOfRetryOrDlqTopic(topic) ?? topic
-    let messages = 0
-    for (const { address } of leaders)
-      messages += await messagesOf(admin, address, dlqTopicOf(group))
-    return { group, messages }
+    for (const { address } of withoutSummaries) {
+      const messages = await messagesOf(admin, address, topic)
+      if (messages > 0) counts.set(group, (counts.get(group) ?? 0) + messages)
+    }
   })
-  return counted.filter(({ messages }) => messages > 0)
+  return Array.from(counts, ([group, messages]) => ({ group, messages })).sort(
+    (left, right) => right.messages - left.messages || compare(left.group, right.group),
+  )
 }
 
 async function messagesOf(admin: Admin, address: string, topic: string): Promise<number> {

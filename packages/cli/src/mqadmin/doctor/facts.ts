@@ -1,4 +1,5 @@
 /** The cluster state that `mqadmin doctor` checks, and helpers that format its findings. */
+import type { Joining } from '../joining-replicas.ts'
 import type { KnownBrokers } from '../known-brokers.ts'
 import type { Broker } from '../queries.ts'
 import { replicaName } from '../replica-names.ts'
@@ -21,6 +22,8 @@ export interface NodeFacts {
   /** The local time of its response. */
   readonly askedAtMs: number
   readonly certificateEndsAtMs?: number | undefined
+  /** Of a leader: the replicas that are being added, by `dLegerSelfId`. */
+  readonly joining?: ReadonlyMap<string, Joining> | undefined
   /** The second sample of `runtime`, if one was taken. */
   readonly later?: Values | undefined
 }

@@ -5,6 +5,7 @@ import {
   findClocksApart,
   findDifferentAclFiles,
   findDifferentSettings,
+  findJoiningReplicas,
   findLaggingReplicas,
   findMissingReplicas,
   findOutdatedPeers,
@@ -12,6 +13,7 @@ import {
 } from './broker-group-findings.ts'
 import { findExpiringCertificates } from './certificate-findings.ts'
 import {
+  findConsumerLimits,
   findDeadLetters,
   findIdleConsumerGroups,
   findLaggingConsumerGroups,
@@ -307,4 +309,35 @@ test('a replica that is not admitted yet counts as behind', () => {
     ['memberBehind'],
   )
   assert.match(findings[0]!.problem, /n1 .* does not vote/)
+})
+
+test('a replica that is being added is joining, not down', () => {
+  const log = { dLegerPeers: `${PEERS};n3-10.0.0.4:40911`, dLegerLearners: 'n3' }
+  const joining = new Map([['n3', { isConnected: true, behindBytes: 3 * 2 ** 30 }]])
+  const found = facts({ nodes: [{ ...member(0, log), joining }, member(1, log), member(2, log)] })
+  assert.deepEqual(problems([...findMissingReplicas(found), ...findJoiningReplicas(found)]), [
+    'broker-a: n3 is joining, with 3,072 MiB left to replicate',
+  ])
+})
+
+test('a filling disk is reported with what prevents deletion', () => {
+  const of = (runtime: Values): string =>
+    problems(
+      findFullDisks(facts({ nodes: [member(0, { commitLogDiskRatio: '0.8', ...runtime })] })),
+    ).join()
+  assert.doesNotMatch(of({ deletionBlockedBy: '' }), /Nothing can be deleted/)
+  assert.match(
+    of({ deletionBlockedBy: 'timers', waitingTimers: '1200', diskFull: 'true' }),
+    /rejected\. Nothing can be deleted: the oldest segment has pending timer messages \(1,200 /,
+  )
+  for (const deletionBlockedBy of ['transactions', 'snapshot', 'unexpired', 'lastSegment']) {
+    assert.match(of({ deletionBlockedBy }), /Nothing can be deleted: \w/, deletionBlockedBy)
+  }
+})
+
+test('consumer groups at another limit', () => {
+  const nodes = [member(0, { limitedGroups: 'A:lightQueues' }), member(1, { limitedGroups: '' })]
+  assert.deepEqual(problems(findConsumerLimits(facts({ nodes }))), [
+    'A has reached a limit at broker-a: its subscriptions to new lite topics are rejected',
+  ])
 })

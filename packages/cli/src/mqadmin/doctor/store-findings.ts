@@ -5,6 +5,7 @@ import {
   type Finding,
   type NodeFacts,
   nameOf,
+  numberText,
   type Values,
 } from './facts.ts'
 
@@ -22,11 +23,14 @@ function diskFinding(node: NodeFacts): Finding | undefined {
   const config = node.config ?? {}
   const usedPercent = Math.round(Number(runtime.commitLogDiskRatio) * 100)
   const name = nameOf(node)
+  const [reason, remedy] = obstacleOf(runtime, config)
+  const cause = reason === undefined ? '' : `. Nothing can be deleted: ${reason}`
   if (runtime.diskFull === 'true') {
     return {
       kind: 'diskFull',
-      problem: `${name}: the disk is full (${usedPercent} % in use), new messages are rejected`,
+      problem: `${name}: the disk is full (${usedPercent} % in use), new messages are rejected${cause}`,
       advice:
+        remedy ??
         'free space, or lower fileReservedTime with: mqadmin updateBrokerConfig, then: mqadmin deleteExpiredCommitLog',
     }
   }
@@ -34,8 +38,41 @@ function diskFinding(node: NodeFacts): Finding | undefined {
   if (!(usedPercent >= cleanPercent)) return undefined
   return {
     kind: 'diskUse',
-    problem: `${name}: disk ${usedPercent} %: ${whatHappens(config, usedPercent)}`,
-    advice: 'add disk space, or shorten the retention period (fileReservedTime)',
+    problem: `${name}: disk ${usedPercent} %: ${whatHappens(config, usedPercent)}${cause}`,
+    advice: remedy ?? 'add disk space, or shorten the retention period (fileReservedTime)',
+  }
+}
+
+/** What kept the broker's last cleanup from deleting its oldest segment, and the remedy. */
+function obstacleOf(runtime: Values, config: Values): [reason?: string, remedy?: string] {
+  switch (runtime.deletionBlockedBy) {
+    case 'timers':
+      return [
+        `the oldest segment has pending timer messages (${numberText(Number(runtime.waitingTimers))} in the whole log)`,
+        'the leader moves them only while they are a small part of the log: if this persists, add disk space',
+      ]
+    case 'transactions':
+      return [
+        'the oldest segment has an open transaction',
+        'the leader abandons it; if this persists, check that the broker group has a leader',
+      ]
+    case 'snapshot':
+      return [
+        'recovery still needs the oldest segment, until the queues and a snapshot are written',
+        'this needs a leader and free space: if it persists, add disk space',
+      ]
+    case 'unexpired':
+      return [
+        `no segment is older than the retention period of ${config.fileReservedTime ?? 72} hours`,
+        'add disk space, or lower fileReservedTime with: mqadmin updateBrokerConfig',
+      ]
+    case 'lastSegment':
+      return [
+        'the log has only the segment that is being written',
+        'other files fill the disk, or it is too small for mappedFileSizeCommitLog: free space',
+      ]
+    default:
+      return []
   }
 }
 

@@ -1,0 +1,156 @@
+/**
+ * A list of topics or consumer groups with sortable figures, a search field and pages. It holds all
+ * rows, so that none of these needs a request, and draws only one page.
+ */
+import type { ComponentChild } from 'preact'
+import { useMemo, useState } from 'preact/hooks'
+import { html } from './html.ts'
+import { type Text, t } from './language.ts'
+import { whole } from './texts.ts'
+
+/** A figure is absent if the user may not see it, or if no broker group reports it. */
+export type Row = { readonly name: string } & Readonly<Record<string, unknown>>
+
+/** The response of `topicSummary` and `groupSummary`. */
+export interface Summary {
+  readonly rows: readonly Row[]
+  readonly unreachable: readonly string[]
+  readonly unsupported: readonly string[]
+  readonly isLagComplete: boolean
+}
+
+export interface Figure {
+  readonly key: string
+  readonly heading: Text
+  draw?(value: number, row: Row): ComponentChild
+}
+
+export interface ListProps {
+  /** Sorted by name. */
+  readonly rows: readonly Row[]
+  readonly figures: readonly Figure[]
+  readonly prompt: string
+  /** The first segment of the rows' links. */
+  readonly view: string
+  /** A hook that adds figures to the rows of the current page. */
+  useDetails?(rows: readonly Row[]): readonly Row[]
+}
+
+interface ListState {
+  readonly search: string
+  readonly sort: string
+  readonly isAscending: boolean
+  readonly page: number
+}
+
+const PAGE_ROWS = 50
+
+export function SummaryList(props: ListProps): ComponentChild {
+  const { rows, figures, prompt, view, useDetails = (same) => same } = props
+  const [state, change] = useListState()
+  const { search, sort, isAscending } = state
+  const ordered = useMemo(() => inOrder(rows, sort, isAscending), [rows, sort, isAscending])
+  const wanted = search.trim().toLowerCase()
+  const found = ordered.filter(({ name }) => name.toLowerCase().includes(wanted))
+  const pages = Math.max(1, Math.ceil(found.length / PAGE_ROWS))
+  const page = Math.min(state.page, pages)
+  const shown = useDetails(found.slice((page - 1) * PAGE_ROWS, page * PAGE_ROWS))
+  const onInput = (event: InputEvent): void =>
+    change({ search: (event.target as HTMLInputElement).value, page: 1 })
+  const counts = { count: whole(found.length), total: whole(rows.length) }
+  const headings = [{ key: 'name', heading: 'Name' } as const, ...figures]
+  return html`
+    <div class="row">
+      <input type="search" placeholder=${prompt} aria-label=${prompt}
+        value=${search} onInput=${onInput} />
+      <span class="quiet">${t('{count} of {total}', counts)}</span>
+      ${pages > 1 && pager(page, pages, (next) => change({ page: next }))}
+    </div>
+    ${found.length === 0 && html`<p class="quiet">${t('Nothing found.')}</p>`}
+    <div class="wide" hidden=${found.length === 0}><table class="list">
+      <thead><tr>${headings.map((figure) => sortButton(figure, state, change))}</tr></thead>
+      <tbody>${shown.map((row) => line(row, figures, view))}</tbody>
+    </table></div>`
+}
+
+/** The URL holds the state, so that it can be shared and survives a visit to a row's page. */
+function useListState(): [ListState, (change: Partial<ListState>) => void] {
+  const [state, setState] = useState<ListState>(() => {
+    const query = new URLSearchParams(location.hash.split('?')[1])
+    const sort = query.get('sort') ?? 'name'
+    const page = Math.max(1, Math.floor(Number(query.get('page'))) || 1)
+    return { search: query.get('search') ?? '', sort, isAscending: !query.has('down'), page }
+  })
+  const change = (changed: Partial<ListState>): void => {
+    const next = { ...state, ...changed }
+    const query = new URLSearchParams({ search: next.search, sort: next.sort })
+    query.set('page', String(next.page))
+    if (!next.isAscending) query.set('down', '1')
+    history.replaceState(null, '', `${location.hash.split('?')[0]}?${query}`)
+    setState(next)
+  }
+  return [state, change]
+}
+
+/** Rows without the figure come last. */
+function inOrder(rows: readonly Row[], key: string, isAscending: boolean): readonly Row[] {
+  if (key === 'name') return isAscending ? rows : rows.toReversed()
+  const rank = ({ [key]: value }: Row): number =>
+    typeof value === 'number' ? value * (isAscending ? 1 : -1) : Number.MAX_VALUE
+  return rows.toSorted((left, right) => rank(left) - rank(right))
+}
+
+function sortButton(
+  { key, heading }: Figure,
+  { sort, isAscending }: ListState,
+  change: (change: Partial<ListState>) => void,
+): ComponentChild {
+  const order = key !== sort ? undefined : isAscending ? 'ascending' : 'descending'
+  // Figures start with the largest.
+  const onClick = (): void =>
+    change({ sort: key, isAscending: key === sort ? !isAscending : key === 'name', page: 1 })
+  return html`<th class=${key === 'name' ? '' : 'number'} aria-sort=${order}>
+    <button onClick=${onClick}>${t(heading)}</button></th>`
+}
+
+function line(row: Row, figures: readonly Figure[], view: string): ComponentChild {
+  const cells = figures.map(({ key, draw = whole }) => {
+    const value = row[key]
+    const text = typeof value === 'number' ? draw(value, row) : '–'
+    return html`<td class=${value ? 'number' : 'number quiet'}>${text}</td>`
+  })
+  const target = `#/${view}/${encodeURIComponent(row.name)}`
+  return html`<tr key=${row.name}><td class="text"><a href=${target}>${row.name}</a></td>${cells}</tr>`
+}
+
+function pager(page: number, pages: number, go: (page: number) => void): ComponentChild {
+  return html`
+    <button disabled=${page === 1} onClick=${() => go(page - 1)}>${t('Previous')}</button>
+    <span>${t('Page {page} of {pages}', { page, pages })}</span>
+    <button disabled=${page === pages} onClick=${() => go(page + 1)}>${t('Next')}</button>`
+}
+
+/** Says what the figures leave out. */
+export function gaps({ unreachable, unsupported, isLagComplete }: Summary): ComponentChild {
+  const names = unsupported.join(', ')
+  const others = t('{names} does not report figures for whole lists.', { names })
+  return html`${downNote(unreachable)}
+    ${names !== '' && html`<p class="quiet">${others}</p>`}
+    ${!isLagComplete && html`<p class="quiet">${t('Lag is still being counted, and may be higher.')}</p>`}`
+}
+
+export function downNote(brokers: readonly string[]): ComponentChild {
+  const text = t('Not included, because it is down: {names}', { names: brokers.join(', ') })
+  return brokers.length > 0 && html`<p class="bad">${text}</p>`
+}
+
+/** The sums of figures over all rows that have them, above a list. */
+export function totals(rows: readonly Row[], figures: readonly Figure[]): ComponentChild {
+  const sumOf = (key: string): number | undefined => {
+    const known = rows.filter((row) => typeof row[key] === 'number')
+    return known.length === 0 ? undefined : known.reduce((sum, row) => sum + Number(row[key]), 0)
+  }
+  return html`<dl class="card totals">${figures.map(
+    ({ key, heading }) => html`<div><dt>${t(heading)}</dt><dd>${whole(sumOf(key))}</dd></div>`,
+  )}</dl>`
+}

@@ -1,0 +1,118 @@
+/** topicSummary and groupSummary: all topics or consumer groups with size, throughput and lag. */
+import { RequestCode } from '@ringledger/protocol'
+import { type AdminCommand, count, type OptionSpec, oneOf } from '../command.ts'
+import { clusterBrokers, compare } from '../queries.ts'
+import { type Summaries, summariesOf } from '../summaries.ts'
+import { columns, type Section, type View } from '../view.ts'
+import { allConsumerGroups } from './consumer-group-list.ts'
+import { downNote } from './dead-letters-bulk.ts'
+import { allTopics, usersTopics } from './topic-list.ts'
+
+interface ListOptions {
+  readonly search?: string
+  readonly sort?: string
+  readonly limit?: number
+}
+
+/** The headings of the figures, by their names in `--json`. */
+type Headings = Readonly<Record<string, string>>
+
+const TOPIC_FIGURES: Headings = {
+  queues: 'Queues',
+  messages: 'Messages',
+  inTps: 'In/s',
+  outTps: 'Out/s',
+  lag: 'Lag',
+}
+const GROUP_FIGURES: Headings = {
+  consumers: 'Consumers',
+  outTps: 'Out/s',
+  lag: 'Lag',
+  deadLetters: 'Dead letters',
+}
+
+function listOptions(headings: Headings): OptionSpec[] {
+  const names = Object.keys(headings)
+  return [
+    { flags: '--search <text>', description: 'only names that contain this text' },
+    {
+      flags: '-s, --sort <figure>',
+      description: `largest first: ${names.join(', ')} (default: by name)`,
+      parse: oneOf(...names),
+    },
+    { flags: '--limit <count>', description: 'show at most this many', parse: count(1) },
+  ]
+}
+
+export const topicSummary: AdminCommand<ListOptions & { readonly all?: boolean }> = {
+  name: 'topicSummary',
+  summary: 'List the topics with their message count, throughput and consumer lag.',
+  options: [
+    ...listOptions(TOPIC_FIGURES),
+    { flags: '-a, --all', description: 'include system, retry and dead-letter topics' },
+  ],
+  example: 'topicSummary --sort lag --limit 20',
+  async run(admin, options) {
+    const brokers = await clusterBrokers(admin)
+    const [registered, summaries] = await Promise.all([
+      allTopics(admin),
+      summariesOf(admin, brokers, { code: RequestCode.GET_TOPIC_SUMMARIES }),
+    ])
+    const all = [...new Set([...registered, ...summaries.figures.keys()])]
+    const names = options.all === true ? all : usersTopics(brokers, all)
+    return viewOf('Topic', TOPIC_FIGURES, names, summaries, options)
+  },
+}
+
+export const groupSummary: AdminCommand<ListOptions & { readonly topic?: string }> = {
+  name: 'groupSummary',
+  summary: 'List the consumer groups with their consumers, throughput, lag and dead letters.',
+  options: [
+    ...listOptions(GROUP_FIGURES),
+    { flags: '-t, --topic <topic>', description: 'only throughput and lag on this topic' },
+  ],
+  example: 'groupSummary --sort lag --limit 20',
+  async run(admin, options) {
+    const { topic } = options
+    const ext = topic === undefined ? {} : { topic }
+    const request = { code: RequestCode.GET_CONSUMER_GROUP_SUMMARIES, ext }
+    const summaries = await summariesOf(admin, await clusterBrokers(admin), request)
+    const needsNames = topic === undefined && summaries.unsupported.length > 0
+    const others = needsNames ? await allConsumerGroups(admin) : []
+    const names = [...new Set([...summaries.figures.keys(), ...others])]
+    return viewOf('Consumer group', GROUP_FIGURES, names, summaries, options)
+  },
+}
+
+/** A row lacks the figures that this user may not see, or that no broker group reported. */
+function viewOf(
+  title: string,
+  headings: Headings,
+  names: readonly string[],
+  { figures, unreachable, unsupported, isLagComplete }: Summaries,
+  { search = '', sort = '', limit }: ListOptions,
+): View {
+  const sizeOf = (name: string): number => figures.get(name)?.[sort] ?? -1
+  const shown = names
+    .filter((name) => name.toLowerCase().includes(search.toLowerCase()))
+    .sort((left, right) => (sort && sizeOf(right) - sizeOf(left)) || compare(left, right))
+    .slice(0, limit)
+  const rows = shown.map((name) => ({ name, ...figures.get(name) }))
+  const keys = Object.keys(headings)
+  const table: Section = {
+    kind: 'table',
+    columns: columns(title, ...Object.values(headings).map((heading) => `>${heading}`)),
+    get rows() {
+      return shown.map((name) => [name, ...keys.map((key) => figures.get(name)?.[key])])
+    },
+    empty: `no ${title.toLowerCase()} found`,
+  }
+  const text = `not included, because it does not report these figures: ${unsupported.join(', ')}`
+  const notes: Section[] = unsupported.length === 0 ? [] : [{ kind: 'text', text }]
+  if (!isLagComplete)
+    notes.push({ kind: 'text', text: 'lag is still being counted: a lower bound' })
+  return {
+    json: { rows, unreachable, unsupported, isLagComplete },
+    sections: [table, ...downNote(unreachable), ...notes],
+  }
+}

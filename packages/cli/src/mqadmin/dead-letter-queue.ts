@@ -1,0 +1,166 @@
+/**
+ * Walks through the pending dead letters of a consumer group on all broker groups, in batches.
+ * Invariant: a walk covers only the offsets that existed at its start, so it ends even if resent
+ * messages fail again.
+ */
+import {
+  asJsonObject,
+  isRetryTopic,
+  PropertyName,
+  parseJsonBody,
+  RequestCode,
+  retryTopicOf,
+} from '@ringledger/protocol'
+import type { Admin } from './admin.ts'
+import { Leaders } from './at-leader.ts'
+import { AdminError, UsageError } from './errors.ts'
+import { type MessageFacts, readMessages } from './messages.ts'
+import { clusterBrokers, missingBrokers } from './queries.ts'
+
+/** Offsets in one queue of a dead-letter topic; `to` is excluded. */
+export interface LetterRange {
+  readonly broker: string
+  readonly queueId: number
+  readonly from: number
+  readonly to: number
+}
+
+export interface DeadLetter extends MessageFacts {
+  readonly broker: string
+  /** The topic to which the message was sent. */
+  readonly originTopic: string | undefined
+}
+
+export interface LetterFilter {
+  readonly topic?: string
+  readonly tag?: string
+  readonly key?: string
+  readonly msgId?: string
+  readonly contains?: string
+  readonly beginTimestamp?: number
+  readonly endTimestamp?: number
+}
+
+export interface Pending {
+  readonly count: number
+  readonly ranges: readonly LetterRange[]
+  /** Broker groups that are down, whose dead letters are unknown. */
+  readonly unreachable: readonly string[]
+}
+
+export interface LetterBatch {
+  /** Of one queue, by ascending offset. */
+  readonly letters: readonly DeadLetter[]
+  /** What follows this batch. */
+  readonly rest: readonly LetterRange[]
+}
+
+export class DeadLetterQueue {
+  readonly #admin: Admin
+  readonly #leaders: Leaders
+  readonly #group: string
+
+  constructor(admin: Admin, group: string) {
+    this.#admin = admin
+    this.#leaders = new Leaders(admin)
+    this.#group = group
+  }
+
+  async pending(): Promise<Pending> {
+    const brokers = await clusterBrokers(this.#admin)
+    const request = { code: RequestCode.GET_DEAD_LETTERS, ext: { group: this.#group } }
+    const ranges: LetterRange[] = []
+    let count = 0
+    for (const { name: broker } of brokers) {
+      const { body } = await this.#leaders.invoke(broker, request)
+      const { queues } = asJsonObject(parseJsonBody(body), 'the dead letters')
+      for (const value of Array.isArray(queues) ? queues : []) {
+        const queue = asJsonObject(value, 'a queue')
+        const [from, to] = [Number(queue.fromOffset), Number(queue.toOffset)]
+        ranges.push({ broker, queueId: Number(queue.queueId), from, to })
+        count += Number(queue.count)
+      }
+    }
+    return { count, ranges, unreachable: await missingBrokers(this.#admin, brokers) }
+  }
+
+  async *batches(ranges: readonly LetterRange[]): AsyncGenerator<LetterBatch> {
+    const rest = [...ranges]
+    for (let range = rest.shift(); range !== undefined; range = rest.shift()) {
+      const { broker, queueId, from, to } = range
+      const { ext, body } = await this.#leaders.invoke(broker, {
+        code: RequestCode.GET_DEAD_LETTERS,
+        ext: { group: this.#group, queueId, fromOffset: from, toOffset: to },
+      })
+      const next = Number(ext.nextOffset)
+      if (next > from && next < to) rest.unshift({ ...range, from: next })
+      else if (next !== to) throw new AdminError(`${broker} sent an invalid offset: ${next}`)
+      const letters = readMessages(body).map((message) => {
+        return { ...message, broker, originTopic: originOf(message, this.#group) }
+      })
+      yield { letters, rest: [...rest] }
+    }
+  }
+
+  /** `letters`: some of one batch. Without `consumeMode` the broker detects it. */
+  resend(letters: readonly DeadLetter[], consumeMode?: string): Promise<void> {
+    const ext = consumeMode === undefined ? {} : { consumeMode }
+    return this.#change(RequestCode.RESEND_DEAD_LETTERS, letters, ext)
+  }
+
+  discard(letters: readonly DeadLetter[]): Promise<void> {
+    return this.#change(RequestCode.DISCARD_DEAD_LETTERS, letters, {})
+  }
+
+  async #change(code: number, letters: readonly DeadLetter[], ext: object): Promise<void> {
+    let left = letters
+    while (left[0] !== undefined) {
+      const { broker, queueId } = left[0]
+      const ranges = left.map(({ queueOffset }) => [queueOffset, queueOffset + 1])
+      const response = await this.#leaders.invoke(broker, {
+        code,
+        ext: { group: this.#group, queueId, ...ext },
+        body: Buffer.from(JSON.stringify({ ranges })),
+      })
+      const { nextOffset } = asJsonObject(parseJsonBody(response.body), 'the response')
+      left = left.filter(({ queueOffset }) => queueOffset >= Number(nextOffset))
+    }
+  }
+}
+
+/** A popped message may name its retry topic, `%RETRY%group_topic` or `%RETRY%group+topic`. */
+function originOf({ properties }: MessageFacts, group: string): string | undefined {
+  const topic = properties[PropertyName.RETRY_TOPIC]
+  if (topic === undefined || !isRetryTopic(topic)) return topic
+  return topic.slice(retryTopicOf(group).length + 1) || topic
+}
+
+export function matches(letter: DeadLetter, filter: LetterFilter): boolean {
+  const { topic, tag, key, msgId, contains } = filter
+  const { beginTimestamp = 0, endTimestamp = Number.POSITIVE_INFINITY } = filter
+  const ids = [letter.messageId, letter.offsetMessageId, letter.properties.ORIGIN_MESSAGE_ID]
+  return (
+    (topic === undefined || letter.originTopic === topic) &&
+    (tag === undefined || letter.tags === tag) &&
+    (key === undefined || (letter.keys ?? '').split(' ').includes(key)) &&
+    (msgId === undefined || ids.includes(msgId)) &&
+    (contains === undefined || (letter.body ?? '').includes(contains)) &&
+    letter.storeTimestamp >= beginTimestamp &&
+    letter.storeTimestamp <= endTimestamp
+  )
+}
+
+/** `broker-a:0:17-40,broker-b:0:0-3` */
+export function rangesText(ranges: readonly LetterRange[]): string {
+  return ranges.map(({ broker, queueId, from, to }) => `${broker}:${queueId}:${from}-${to}`).join()
+}
+
+/** @throws UsageError */
+export function parseRanges(text: string): LetterRange[] {
+  return text.split(',').map((part) => {
+    const [, broker, ...digits] = /^(.+):(\d{1,5}):(\d{1,15})-(\d{1,15})$/.exec(part) ?? []
+    const [queueId = 0, from = 0, to = 0] = digits.map(Number)
+    if (broker !== undefined && from < to) return { broker, queueId, from, to }
+    throw new UsageError(`'${part}' is not broker:queue:from-to`)
+  })
+}
