@@ -130,7 +130,9 @@ async function main(): Promise<void> {
       'invisible-seconds': { type: 'string', default: '60' },
     },
   })
-  const cluster = await Cluster.start({ nodes: 3 })
+  // The limit is for the state of pops, and not for a cache that may fill what it is given.
+  const settings = { readCacheSizeBytes: String(16 * 2 ** 20) }
+  const cluster = await Cluster.start({ nodes: 3, settings })
   try {
     // The first start of changed sources also holds Node's compiler, in each thread.
     for (const id of cluster.ids) {

@@ -128,6 +128,14 @@ test('a pull whose messages are deleted during its read is moved on', (t) => {
   assert.equal(response.ext.nextBeginOffset, '5')
 })
 
+test('a pull whose client disconnects during its read gets no response', (t) => {
+  const broker = withBacklog(t, 5)
+  const finish = stalled(broker, pullRequest(0))
+  broker.disconnect(1)
+  assert.equal(finish(), undefined)
+  assert.equal(broker.store.coldReads.readers.size, 0)
+})
+
 test('pops that wait for the same messages get different ones', (t) => {
   const broker = withBacklog(t, 6, 1)
   const second = broker.post(popRequest({ maxMsgNums: '3' }))

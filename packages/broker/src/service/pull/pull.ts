@@ -186,13 +186,15 @@ function servePull(
 ): Response | undefined {
   const { pull } = checked
   const startMs = context.clock.monotonicMs()
-  const read = (): number => {
+  const read = (): number | undefined => {
+    if (!context.connections.has(ticket.connectionId)) return undefined
     // It may have been deleted while the pull waited.
     if (topicToRead(context, pull.topic) === undefined) throw topicMissing(pull.topic)
     const queue = context.store.queues.find(pull.topic, pull.queueId)
     return findMessages(scan, queue, checked, limitsOf(checked, context), context)
   }
   return afterReads(context, ticket, read, (delayMs) => {
+    if (delayMs === undefined) return undefined
     if (delayMs > 0) return delayPull(checked, ticket, context, waiting, mayDelay ? delayMs : 0)
     const response = respondToScan(checked, ticket, context, waiting, startMs)
     const isSuspended = response && keepsWaiting(checked, response, ticket, context, resumedUntilMs)

@@ -7,11 +7,12 @@ import { RecentLog } from './recent-log.ts'
 
 const MIB = 1024 * 1024
 
-function setUp(sizeBytes: number) {
+function setUp(sizeBytes: number, hasConsumer = true) {
   const log = new FakeLog({ segmentBytes: 64 * 1024 })
   const clock = new FakeClock(0)
   const recent = new RecentLog(log.arena, sizeBytes, clock)
   recent.isLeader = true
+  if (hasConsumer) recent.noteConsumer()
   recent.flush()
   const shares = [0, 1].map(() => ({ lastPosition: 0, sparseBytes: 0 }))
   const append = (topic: number, bodyBytes: number): [number, number] => {
@@ -47,8 +48,8 @@ test('it has the newest messages, and never wrong bytes', () => {
   )
 })
 
-function writeAt(bytesPerSecond: number, sizeBytes: number) {
-  const { clock, recent, append } = setUp(sizeBytes)
+function writeAt(bytesPerSecond: number, sizeBytes: number, hasConsumer = true) {
+  const { clock, recent, append } = setUp(sizeBytes, hasConsumer)
   const messages: [number, number][][] = [[], []]
   for (let count = 0; count < 4000; count++) {
     const topic = count % 40 < 2 ? 1 : 0
@@ -76,4 +77,9 @@ test('at a high throughput it grows slowly, and keeps sparse topics first', () =
 
 test('once it has its size, it keeps everything at any throughput', () => {
   assert.equal(writeAt(100 * MIB, 2 * MIB).kept(0, -400), 1)
+})
+
+test('without consumers it keeps only sparse topics', () => {
+  const { kept } = writeAt(4 * MIB, 64 * MIB, false)
+  assert.deepEqual([kept(0), kept(1)], [0, 1])
 })

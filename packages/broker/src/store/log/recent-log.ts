@@ -22,8 +22,11 @@ const MAX_EXTENT_BYTES: number = 256 * 1024
 /** An extent has its position in the log, its position in the ring, and its size. */
 const EXTENT_FIELDS = 3
 const BYTES_PER_EXTENT = 1024
-/** A follower fills the cache for so long after a consumer has read from it. */
-const WANTED_MS = 60_000
+/**
+ * For so long after a consumer has read from this replica, all topics are kept. Otherwise a leader
+ * keeps only sparse ones, and a follower none.
+ */
+const WANTED_MS: number = 5 * 60_000
 
 /** Kept for each topic. */
 export interface LogShare {
@@ -41,6 +44,7 @@ export class RecentLog {
   readonly #extents: Float64Array
   readonly #maxExtents: number
   #isFilling = false
+  #isWanted = false
   #first = 0
   #end = 0
   #found = 0
@@ -78,7 +82,8 @@ export class RecentLog {
     if (!this.#isFilling) return
     const position = physicalOffset - ENTRY_HEADER_BYTES
     const entryBytes = ENTRY_HEADER_BYTES + sizeBytes
-    if (this.#written < this.#bytes.length && !this.#mayGrow(share, position, entryBytes)) return
+    const isSparse = spend(share, position, entryBytes)
+    if (!(isSparse || this.#isWanted) || !this.#mayGrow(isSparse, entryBytes)) return
     if (position !== this.#runTo || position - this.#runFrom >= MAX_EXTENT_BYTES) {
       this.#copyRun()
       this.#runFrom = position
@@ -94,7 +99,8 @@ export class RecentLog {
     this.#grownAtMs = nowMs
     if (this.#hasNewConsumer) this.#wantedUntilMs = nowMs + WANTED_MS
     this.#hasNewConsumer = false
-    this.#isFilling = this.#maxExtents > 0 && (this.isLeader || nowMs < this.#wantedUntilMs)
+    this.#isWanted = nowMs < this.#wantedUntilMs
+    this.#isFilling = this.#maxExtents > 0 && (this.isLeader || this.#isWanted)
   }
 
   /** Copies a range of the log, or only looks for it without `target`. */
@@ -116,12 +122,9 @@ export class RecentLog {
     this.#runFrom = this.#runTo
   }
 
-  #mayGrow(share: LogShare, position: number, entryBytes: number): boolean {
-    const earnedBytes = share.sparseBytes + (position - share.lastPosition) * SPARSE_SHARE
-    const leftBytes = Math.min(MAX_SPARSE_BURST_BYTES, earnedBytes) - entryBytes
-    share.lastPosition = position
-    share.sparseBytes = Math.max(0, leftBytes)
-    if (this.#growthBytes <= (leftBytes >= 0 ? 0 : MAX_BURST_BYTES / 2)) return false
+  #mayGrow(isSparse: boolean, entryBytes: number): boolean {
+    if (this.#written >= this.#bytes.length) return true
+    if (this.#growthBytes <= (isSparse ? 0 : MAX_BURST_BYTES / 2)) return false
     this.#growthBytes -= entryBytes
     return true
   }
@@ -181,4 +184,13 @@ export class RecentLog {
   #indexOf(extent: number): number {
     return (extent % this.#maxExtents) * EXTENT_FIELDS
   }
+}
+
+/** Whether the topic's entry is within the share of a sparse topic. */
+function spend(share: LogShare, position: number, entryBytes: number): boolean {
+  const earnedBytes = share.sparseBytes + (position - share.lastPosition) * SPARSE_SHARE
+  const leftBytes = Math.min(MAX_SPARSE_BURST_BYTES, earnedBytes) - entryBytes
+  share.lastPosition = position
+  share.sparseBytes = Math.max(0, leftBytes)
+  return leftBytes >= 0
 }
