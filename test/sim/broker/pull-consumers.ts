@@ -39,6 +39,8 @@ export function startPullConsumers(world: Environment): PullConsumer[] {
   return QUEUE_IDS.map((queueId) => new PullConsumer(world, queueId))
 }
 
+const MAX_STALL_MS = 2_500
+
 export class PullConsumer implements Model {
   readonly queueId: number
   /** The last offset whose commit was acknowledged after the faults had ended. */
@@ -51,6 +53,8 @@ export class PullConsumer implements Model {
   readonly #offered = new Set<number>([0])
   readonly #sentBack: Unit[] = []
   #offset = 0
+  /** Until then a commit without a response may still take effect, after a later one. */
+  #doubtUntilMs = 0
 
   constructor(world: Environment, queueId: number) {
     this.#world = world
@@ -88,8 +92,10 @@ export class PullConsumer implements Model {
         const ext = { ...this.#queue, commitOffset }
         this.#offered.add(commitOffset)
         const request = { code: RequestCode.UPDATE_CONSUMER_OFFSET, ext }
+        const isLast = isCalm && world.loop.nowMs >= this.#doubtUntilMs
         const response = await client.ask(request, `${commitOffset}`)
-        if (isCalm && response?.code === ResponseCode.SUCCESS) this.committedOffset = commitOffset
+        if (response === undefined) this.#doubtUntilMs = world.loop.nowMs + MAX_STALL_MS
+        if (isLast && response?.code === ResponseCode.SUCCESS) this.committedOffset = commitOffset
       }
       await client.pause(100)
     }

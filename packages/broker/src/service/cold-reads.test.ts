@@ -94,6 +94,19 @@ test('a consumer that reads in sequence waits only at its start', (t) => {
   assert.ok(broker.disk.started.length < 20, `${broker.disk.started.length} reads`)
 })
 
+test('consumers with a backlog take turns, behind those at the tail', (t) => {
+  const broker = leader(t)
+  for (let at = 0; at < 1_100; at++) send(broker, String(at))
+  send(broker, '7', 'A', 1)
+  const opaques = upTo(40).map(() => broker.post(pullRequest(0)))
+  const tail = broker.post(pullRequest(0, { queueId: '1' }))
+  broker.run()
+  const order = broker.frames().map(({ command }) => command.opaque)
+  assert.ok(order.indexOf(tail) <= 4, `served as number ${order.indexOf(tail)}`)
+  assert.deepEqual(order.toSorted(), [...opaques, tail].toSorted())
+  assert.equal(broker.store.reads.waitingCount, 0)
+})
+
 test('a filter scans a cold backlog without skipping anything', (t) => {
   const broker = withBacklog(t, 300)
   const filter = { expressionType: 'SQL92', subscription: "even = 'true'" }

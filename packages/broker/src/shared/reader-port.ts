@@ -4,7 +4,7 @@ import { allocateRegion, Doorbell, SpscRing } from 'sharedarraybuffer-ringbuffer
 const MIB = 1024 * 1024
 /** Half of it must hold the largest response to a pull. */
 const MIN_PAGES_BYTES: number = 16 * MIB
-const MAX_PAGES_BYTES: number = 128 * MIB
+const MAX_PAGES_BYTES: number = 64 * MIB
 /** Of `readCacheSizeBytes`. The rest is for the recent log. */
 const PAGES_SHARE = 1 / 8
 const MAX_READS_IN_FLIGHT = 32

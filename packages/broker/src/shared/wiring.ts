@@ -128,7 +128,7 @@ export type CoreCommand =
 /** Broker thread to main thread. */
 export type BrokerNote =
   | { kind: 'ready' }
-  /** Sent once, with the first read from disk. */
+  /** Sent once, when reads from disk are needed or likely. */
   | { kind: 'startReader' }
   | { kind: 'serving'; term: number; leader: boolean }
   /** The current startup work; '' when it is done. */

@@ -53,7 +53,7 @@ export interface StoreView {
   readonly reads: Reads
   readonly readAhead: ReadAhead
   readonly coldReads: ColdReads
-  readonly recentLog: Pick<RecentLog, 'isLeader' | 'noteConsumer' | 'usedBytes'>
+  readonly recentLog: Pick<RecentLog, 'isLeader' | 'usedBytes'>
   readonly state: StateView
   readonly delayProgress: Pick<DelayProgress, 'deliveredEarly'>
   readonly timers: TimersView

@@ -177,10 +177,15 @@ export class PopScan {
       return
     }
     const read = (): number => this.#read(pop, queue, offset, limits)
-    const next = this.#mayWait && this.#found.length === 0 ? read() : reads.prefetch(read)
+    const next = this.#isWaiting ? read() : reads.prefetch(read)
     // Later queues may have a lower priority.
     if (next === PENDING) this.#isCut = true
     this.#restCount += Math.max(0, queue.maxOffset - (next === PENDING ? offset : next))
+  }
+
+  /** Whether the pop waits for what it cannot have at once. */
+  get #isWaiting(): boolean {
+    return this.#mayWait && this.#found.length === 0
   }
 
   #limits({ maxMessages }: PopRequest): PullLimits {
@@ -217,7 +222,14 @@ export class PopScan {
     let queueOffset = from
     for (let start = 0; start < MAX_STARTS; start++) {
       const pull = { group: pop.group, topic, queueId, queueOffset }
-      const delayMs = findMessages(scan, queue, { pull, subscription }, limits, this.#context)
+      const delayMs = findMessages(
+        scan,
+        queue,
+        { pull, subscription },
+        limits,
+        this.#context,
+        this.#isWaiting,
+      )
       if (delayMs > 0) {
         this.#delayMs = delayMs
         return from

@@ -1,4 +1,4 @@
-/** The broker thread's end of the rings to the reader thread, which starts with the first read. */
+/** The broker thread's end of the rings to the reader thread, which starts when needed. */
 import { assert } from '@ringledger/base'
 import { DiskError } from '@ringledger/io/readers'
 import { Doorbell, regionBuffer, SpscRing } from 'sharedarraybuffer-ringbuffer'
@@ -50,6 +50,10 @@ export class ReaderClient implements RangeReader {
 
   flush(): void {
     if (this.#requests.publish()) this.#bell.ring()
+    this.prepare()
+  }
+
+  prepare(): void {
     this.#startThread?.()
     this.#startThread = undefined
   }

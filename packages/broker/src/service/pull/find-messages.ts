@@ -11,7 +11,7 @@ import { runFiltered } from './pull-filter.ts'
 import type { PullRequest } from './pull-request.ts'
 import type { PullLimits, PullScan } from './pull-scan.ts'
 
-/** Further behind, a consumer reads its units from files even if the messages are in memory. */
+/** A consumer that is further behind has a backlog, even if its messages are in memory. */
 const NEAR_UNITS = 1_024
 /** So that the queues of a consumer group that waits do not always resume in the same order. */
 const MAX_JITTER_MS = 10
@@ -32,10 +32,12 @@ export function findMessages(
   wanted: WantedMessages,
   limits: PullLimits,
   context: Needs<'clock' | 'log' | 'random' | 'store'>,
+  mayWait = true,
 ): number {
   const { pull, subscription } = wanted
-  const { coldReads, readAhead, reader, recentLog } = context.store
-  recentLog.noteConsumer()
+  const { coldReads, readAhead, reader, reads } = context.store
+  reader.noteConsumer()
+  if (mayWait && (queue?.maxOffset ?? 0) - pull.queueOffset > NEAR_UNITS) reads.awaitTurn()
   const delayMs = coldReads.delayMs(pull.group)
   if (delayMs > 0 && isCold(queue, pull.queueOffset, context)) {
     scan.clear(queue)

@@ -65,6 +65,8 @@ export class FakeRangeReader implements RangeReader {
     }
   }
 
+  prepare(): void {}
+
   flush(): void {}
 
   forgetFiles(): void {}

@@ -20,6 +20,8 @@ export interface RangeReader {
   readonly maxInFlight: number
   /** Whether `poll` has something to report. */
   readonly hasCompleted: boolean
+  /** Reads are likely, so it gets ready for them. Optional: the first read does that, too. */
+  prepare(): void
   start(read: RangeRead): void
   /** Sends the started reads on their way. */
   flush(): void

@@ -38,8 +38,8 @@ const DEMAND_SHARE = 3 / 8
 const URGENT_SHARE = 1 / 2
 /** Every step of a search repeats all earlier ones, so a long search is cheaper in one go. */
 const MAX_STEPS = 512
-/** Per round of the broker thread, so that consumers at the tail have their turn in between. */
-const RESUMED_PER_ROUND = 8
+/** Requests with a backlog per round of the broker thread. Between rounds the tail is served. */
+const TURNS_PER_ROUND = 4
 
 /** For a `catch` that handles all errors: the abort of an attempt is none. */
 export function rethrowIfPending(error: unknown): void {
@@ -135,6 +135,8 @@ export class Reads {
   readonly #paths: string[] = []
   readonly #ranges: number[] = []
   #mark = 0
+  #turnsLeft = TURNS_PER_ROUND
+  #isResuming = false
   /** Those whose last attempt has missed, the oldest first. */
   readonly #waits = new Set<ReadWait>()
   readonly #queued = new Set<ReadWait>()
@@ -179,6 +181,21 @@ export class Reads {
     return (this.cache?.slotCount ?? 0) * AHEAD_SHARE * PAGE_BYTES
   }
 
+  prepare(): void {
+    this.#reader?.prepare()
+  }
+
+  /**
+   * For the attempt of a consumer with a backlog. Once this round has served enough of them, it is
+   * aborted like at a miss, and resumed in its turn.
+   */
+  awaitTurn(): void {
+    if (!this.#isAttempting || this.#isResuming) return
+    if (this.#resumable.size === 0 && this.#turnsLeft-- > 0) return
+    this.#hasMissed = true
+    throw ABORT
+  }
+
   /** For a service, which repeats its attempt in a later duty. It need not do so. */
   newWait(): ReadWait {
     return new ReadWait(this.#onLoaded, true)
@@ -195,7 +212,8 @@ export class Reads {
     } finally {
       this.#dropRanges(start)
     }
-    this.#onSuccess(wait)
+    this.#waits.delete(wait)
+    wait.neededPages = wait.steps = 0
     this.#wasOversized = true
     return this.blocking('oversized', read)
   }
@@ -324,6 +342,7 @@ export class Reads {
   /** Call it before the services' duties. */
   beginRound(): void {
     this.#wasOversized = false
+    this.#turnsLeft = TURNS_PER_ROUND
     this.cache?.poll()
     if (this.#readyDuties.length > 0) this.#running.push(...this.#readyDuties.splice(0))
   }
@@ -377,16 +396,23 @@ export class Reads {
   /** Pins all that the attempt has touched, or queues the wait. False: it needs too much. */
   #admit(wait: ReadWait, start: number): boolean {
     const cache = this.cache as PageCache
-    this.stats.misses += 1
+    if (this.#paths.length === start) {
+      // It only waits for its turn.
+      this.#waits.add(wait)
+      this.#onLoaded(wait)
+      return true
+    }
     const { pages, added, missesLog } = this.#pinTouched(cache, start)
     this.#unpin(wait, cache)
     wait.pages = pages
+    const isFirstMiss = wait.state === 'idle' || wait.neededPages === 0
+    this.stats.misses += 1
     if (pages.length > wait.neededPages) wait.steps += 1
     wait.neededPages = Math.max(wait.neededPages, pages.length)
     const isOversized = pages.length > cache.slotCount * URGENT_SHARE || wait.steps > MAX_STEPS
     // A consumer at the tail can only miss units of its queue.
     const isUrgent = wait.isUrgent || !missesLog
-    const isBehindOthers = wait.state === 'idle' && !isUrgent && this.#queued.size > 0
+    const isBehindOthers = isFirstMiss && !isUrgent && this.#queued.size > 0
     if (!isOversized) this.#waits.add(wait)
     const fits = !isBehindOthers && cache.pinnedCount <= this.#limitOf(wait, isUrgent, cache)
     if (isOversized || !fits) {
@@ -452,13 +478,15 @@ export class Reads {
   }
 
   #resumeSome(): void {
-    let left = RESUMED_PER_ROUND
+    let left = TURNS_PER_ROUND
+    this.#isResuming = true
     for (const wait of this.#resumable) {
       this.#resumable.delete(wait)
       this.#running.push(wait)
       wait.resume?.()
-      if (--left === 0) return
+      if (--left === 0) break
     }
+    this.#isResuming = false
   }
 
   /** It has had its turn. Unless it waits again, it is done. */
@@ -472,7 +500,7 @@ export class Reads {
 
   /** If a service waits again, that is for something else, so it is the youngest. */
   #onSuccess(wait: ReadWait): void {
-    if (wait.neededPages === 0) return
+    if (wait.state === 'idle') return
     this.#waits.delete(wait)
     wait.neededPages = 0
     wait.steps = 0

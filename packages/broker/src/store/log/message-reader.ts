@@ -105,6 +105,12 @@ export class MessageReader {
     this.#log.forget()
   }
 
+  /** A consumer reads from this replica. If there is cold data, one may want it soon. */
+  noteConsumer(): void {
+    this.#recent.noteConsumer()
+    if (this.#arena.oldest > this.#firstPosition) this.#reads.prepare()
+  }
+
   /** Whether the message must come from a file, or from the cache of the files. */
   isCold(physicalOffset: number, sizeBytes: number): boolean {
     if (sizeBytes < MIN_MESSAGE_BYTES) return false

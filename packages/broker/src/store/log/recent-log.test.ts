@@ -81,5 +81,5 @@ test('once it has its size, it keeps everything at any throughput', () => {
 
 test('without consumers it keeps only sparse topics', () => {
   const { kept } = writeAt(4 * MIB, 64 * MIB, false)
-  assert.deepEqual([kept(0), kept(1)], [0, 1])
+  assert.deepEqual([kept(0), kept(1, 2)], [0, 1])
 })
