@@ -224,12 +224,11 @@ export function subscriptionOf(
 }
 
 export const handleUnregisterClient: Handler<
-  'clock' | 'groups' | 'locks' | 'rebalanceNotifier' | 'producers'
+  'groups' | 'locks' | 'rebalanceNotifier' | 'producers'
 > = ({ ext, ticket }, context) => {
   const clientId = requireExt(ext, 'clientID')
   const { producerGroup, consumerGroup } = ext
   if (consumerGroup !== undefined) {
-    context.locks.noteContact(consumerGroup, clientId, context.clock.monotonicMs())
     context.locks.releaseAll(consumerGroup, clientId, ticket.connectionId)
   }
   if (producerGroup !== undefined) {

@@ -27,16 +27,17 @@ interface Lock {
 export const LOCK_EXPIRY_MS = 60_000
 /** For locks that an earlier leader granted. */
 const NO_CONNECTION = -1
-/** Clients renew all their locks every 20 s, and stop consuming 30 s after the last renewal. */
-const CLIENT_VALIDITY_MS = 30_000
+/**
+ * The same for a lock that an earlier leader granted, whose release may have been lost with that
+ * leader. Clients stop consuming 30 s after their last renewal.
+ */
+export const RESTORED_LOCK_EXPIRY_MS = 33_000
 const SCAN_MS = 10_000
 const MAX_LOCKS = 1_000_000
 
 export class QueueLocks implements BrokerService {
   readonly runsOn = 'leader'
   readonly #groups = new Map<string, Map<string, Lock>>()
-  /** Holders of restored locks that have not contacted this leader yet, by consumer group. */
-  readonly #awaited = new Map<string, Set<string>>()
   #count = 0
   nextMs = 0
   /** Called with the queues that `releaseAll` has freed. */
@@ -96,20 +97,8 @@ export class QueueLocks implements BrokerService {
   restore(group: string, clientId: string, queues: readonly LockedQueue[], atMs: number): void {
     const locks = this.#groups.get(group)
     for (const queue of queues) if (locks?.delete(keyOf(queue))) this.#count -= 1
-    this.confirm(group, clientId, this.lock(group, clientId, queues, atMs))
-    this.#awaited.set(group, (this.#awaited.get(group) ?? new Set()).add(clientId))
-  }
-
-  /**
-   * Shortens the restored locks of a client that has found this leader, because it now renews those
-   * that it still holds. It may have released the others with a one-way request to the old leader.
-   */
-  noteContact(group: string, clientId: string, nowMs: number): void {
-    if (!this.#awaited.get(group)?.delete(clientId)) return
-    const latestMs = nowMs + CLIENT_VALIDITY_MS - LOCK_EXPIRY_MS
-    for (const lock of this.#groups.get(group)?.values() ?? []) {
-      if (lock.clientId === clientId) lock.lockedAtMs = Math.min(lock.lockedAtMs, latestMs)
-    }
+    const lockedAtMs = atMs + RESTORED_LOCK_EXPIRY_MS - LOCK_EXPIRY_MS
+    this.confirm(group, clientId, this.lock(group, clientId, queues, lockedAtMs))
   }
 
   /** Returns the queues that `clientId` had locked. */
@@ -167,7 +156,6 @@ export class QueueLocks implements BrokerService {
 
   stop(): void {
     this.#groups.clear()
-    this.#awaited.clear()
     this.#count = 0
   }
 }

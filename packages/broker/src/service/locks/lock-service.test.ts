@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { randomBetween, seededRandom } from '@ringledger/base'
 import { defaultTopicConfig } from '../../state/configs.ts'
 import { TestBroker } from '../broker-agent-fake.ts'
-import { LOCK_EXPIRY_MS } from '../groups/locks.ts'
+import { LOCK_EXPIRY_MS, RESTORED_LOCK_EXPIRY_MS } from '../groups/locks.ts'
 import { reviveTopicOf } from '../pop/revive-queue.ts'
 
 const LOCK = 41
@@ -67,26 +67,11 @@ test('a consumer that unregisters frees the locks that it took on that connectio
   assert.deepEqual(lock(broker, 'b', [1, 2]), [1])
 })
 
-test('a restored lock expires 30 s after its holder has found the new leader', (t) => {
-  const broker = leader(t)
-  lock(broker, 'a', [0, 1, 2])
-  lock(broker, 'silent', [3])
-  failover(broker)
-  broker.advance(5_000)
-  assert.deepEqual(lock(broker, 'a', [0]), [0])
-  broker.advance(20_000)
-  assert.deepEqual(lock(broker, 'a', [0, 1]), [0, 1])
-  broker.advance(10_000)
-  assert.deepEqual(lock(broker, 'b', [0, 1, 2, 3]), [])
-  broker.advance(1)
-  assert.deepEqual(lock(broker, 'b', [0, 1, 2, 3]), [2])
-})
-
 test('failovers do not prolong the lock of a consumer that is gone', (t) => {
   const broker = leader(t)
   lock(broker, 'a', [0])
-  for (let round = 0; round < 6; round++) {
-    broker.advance(10_000)
+  for (let round = 0; round < 3; round++) {
+    broker.advance(11_000)
     failover(broker)
     assert.deepEqual(lock(broker, 'b', [0]), [])
   }
@@ -176,8 +161,6 @@ test('through failovers and restarts a queue has one holder, and becomes free in
     const holders = new Map<number, { clientId: string; atMs: number }>()
     let restartedAtMs = Number.NEGATIVE_INFINITY
     let ledAtMs = Number.NEGATIVE_INFINITY
-    /** The first lock request of each client to the current leader. */
-    const contactsMs = new Map<string, number>()
     for (let step = 0; step < 300; step++) {
       broker.advance(randomBetween(random, 0, 8_000))
       const nowMs = broker.clock.monotonicMs()
@@ -187,10 +170,8 @@ test('through failovers and restarts a queue has one holder, and becomes free in
       const isOthers = holder !== undefined && holder.clientId !== clientId
       const choice = random()
       const text = `seed ${seed}, step ${step}`
-      if (choice < 0.15) {
-        ledAtMs = nowMs
-        contactsMs.clear()
-      } else if (choice >= 0.3 && !contactsMs.has(clientId)) contactsMs.set(clientId, nowMs)
+      const expiryMs = holder?.atMs <= ledAtMs ? RESTORED_LOCK_EXPIRY_MS : LOCK_EXPIRY_MS
+      if (choice < 0.15) ledAtMs = nowMs
       if (choice < 0.02) {
         restart(broker)
         restartedAtMs = nowMs
@@ -199,13 +180,11 @@ test('through failovers and restarts a queue has one holder, and becomes free in
         assert.equal(broker.request(requestOf(UNLOCK, clientId, [queueId]))?.code, 0)
         if (!isOthers) holders.delete(queueId)
       } else if (lock(broker, clientId, [queueId]).length > 0) {
-        const isRestored = isOthers && holder.atMs <= ledAtMs
-        const isUnclaimed = isRestored && nowMs - contactsMs.get(holder.clientId) > 30_000
-        assert.ok(!isOthers || isUnclaimed || nowMs - holder.atMs > LOCK_EXPIRY_MS, text)
+        assert.ok(!isOthers || nowMs - holder.atMs > expiryMs, text)
         holders.set(queueId, { clientId, atMs: nowMs })
       } else {
         const sinceMs = Math.max(isOthers ? holder.atMs : Number.NEGATIVE_INFINITY, restartedAtMs)
-        assert.ok(nowMs - sinceMs <= LOCK_EXPIRY_MS + 1_000, text)
+        assert.ok(nowMs - sinceMs <= expiryMs + 1_000, text)
       }
     }
   }

@@ -86,7 +86,6 @@ export class LockService implements BrokerService {
     const known = wanted.filter(({ topic }) => topicToRead(context, topic) !== undefined)
     // After a failure the locks stay reserved for the client: their record may still commit.
     const nowMs = clock.monotonicMs()
-    locks.noteContact(group, clientId, nowMs)
     const queues = role.serving
       ? locks.lock(group, clientId, known, nowMs, ticket.connectionId)
       : []
