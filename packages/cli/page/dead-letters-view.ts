@@ -41,7 +41,7 @@ const FILTERS: readonly (readonly [option: string, label: Text])[] = [
   ['topic', 'Topic'],
   ['tag', 'Tag'],
   ['key', 'Key'],
-  ['contains', 'Body contains'],
+  ['contains', 'Body'],
 ]
 const TIMES = [
   ['beginTimestamp', 'from'],
@@ -126,7 +126,7 @@ interface LettersProps extends Listing {
   done(outcome: string): void
 }
 
-const COLUMNS: Column[] = ['', '~Body', '~Topic', 'Tag', '~Keys', 'Dead since', 'Broker']
+const COLUMNS: Column[] = ['', 'Body', 'Topic', 'Tag', 'Keys', 'Dead since', 'Broker']
 
 function Letters(props: LettersProps): ComponentChild {
   const { letters, pending, rest, isReadOnly } = props
@@ -141,10 +141,10 @@ function Letters(props: LettersProps): ComponentChild {
       !isReadOnly &&
         html`<input type="checkbox" aria-label=${t('Select')} checked=${isSelected}
           onChange=${toggle} />`,
-      html`<a href=${`#/messages?${new URLSearchParams(query)}`}>${text}</a>`,
+      html`<a class="excerpt" href=${`#/messages?${new URLSearchParams(query)}`}>${text}</a>`,
       letter.originTopic,
       letter.tags,
-      letter.keys,
+      letter.keys?.slice(0, 40),
       time(letter.storeTimestamp),
       letter.broker,
     ]

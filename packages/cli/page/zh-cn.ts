@@ -12,7 +12,6 @@ export const CHINESE = {
   'Attributes, such as retention.time=12h': '属性，例如 retention.time=12h',
   'Backlog: {count} messages': '消息堆积：{count} 条',
   Body: '消息体',
-  'Body contains': '消息体包含',
   Broker: 'Broker',
   'Broker not registered': 'Broker 未注册',
   'Broker offset': 'Broker 位点',

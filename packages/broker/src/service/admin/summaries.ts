@@ -6,7 +6,9 @@
 
 import {
   dlqTopicOf,
+  extBool,
   isDlqTopic,
+  isRetryTopic,
   isSystemGroup,
   RequestCode,
   type TopicConfig,
@@ -32,13 +34,16 @@ import { consumersOfGroup } from './admin-clients.ts'
 
 type Need = ReturnType<typeof topicNeed>
 
+/** Retry and dead-letter topics, of which each consumer group has some, only with `all`. */
 const handleTopicSummaries: SlicedHandler = function* (request, context) {
   yield* context.putCounts.refresh()
   const isLagComplete = refreshLag(context)
+  const withAll = extBool(request.ext, 'all', false)
   const topics = []
   for (const config of [...context.topics.all()]) {
     const topic = config.topicName
     yield
+    if (!withAll && (isRetryTopic(topic) || isDlqTopic(topic))) continue
     if (!mayGet(request, topicNeed(topic, ['Get']), context)) continue
     const groups: string[] = []
     context.store.state.forEachGroupOfTopic(topic, (group) => groups.push(group))

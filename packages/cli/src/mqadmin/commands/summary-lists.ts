@@ -54,9 +54,10 @@ export const topicSummary: AdminCommand<ListOptions & { readonly all?: boolean }
   example: 'topicSummary --sort lag --limit 20',
   async run(admin, options) {
     const brokers = await clusterBrokers(admin)
+    const request = { code: RequestCode.GET_TOPIC_SUMMARIES, ext: { all: options.all === true } }
     const [registered, summaries] = await Promise.all([
       allTopics(admin),
-      summariesOf(admin, brokers, { code: RequestCode.GET_TOPIC_SUMMARIES }),
+      summariesOf(admin, brokers, request),
     ])
     const all = [...new Set([...registered, ...summaries.figures.keys()])]
     const names = options.all === true ? all : usersTopics(brokers, all)
