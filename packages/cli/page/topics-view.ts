@@ -1,7 +1,7 @@
 /** The topic pages: the list of topics, and one topic with its queues and consumer groups. */
 
 import type { ComponentChild } from 'preact'
-import { useState } from 'preact/hooks'
+import { useMemo, useState } from 'preact/hooks'
 import { Rejection, change as runChange } from './cluster-client.ts'
 import { Readers } from './consumer-groups-view.ts'
 import { confirmChange, type Field, showDialog } from './dialogs.ts'
@@ -25,6 +25,10 @@ const FIGURES: readonly Figure[] = [
 export function TopicsView({ isReadOnly }: { isReadOnly: boolean }): ComponentChild {
   const [withSystem, setWithSystem] = useState(false)
   const response = useResponse<Summary>('topicSummary', { all: withSystem }, LIST_EVERY_MS)
+  // The names alone come sooner, above all after a restart, when brokers first open their queues.
+  const { value: names } = useResponse<string[]>('topicList', { user: !withSystem })
+  const unmeasured = useMemo(() => names?.map((name) => ({ name })), [names])
+  const { value: summary, error } = response
   const { nodes = [] } = useCluster()
   const clusters = [...new Set(nodes.map(({ cluster }) => cluster))]
   const onSystem = (event: Event): void => setWithSystem((event.target as HTMLInputElement).checked)
@@ -35,10 +39,10 @@ export function TopicsView({ isReadOnly }: { isReadOnly: boolean }): ComponentCh
       ${!isReadOnly && html`<button class="main" onClick=${() => create(clusters, response.again)}>${t('New topic')}</button>`}
     </div>
     ${renderResponse(
-      response,
-      (summary) =>
-        html`${totals(summary.rows, FIGURES)}<section class="card">${gaps(summary)}
-          <${SummaryList} rows=${summary.rows} figures=${FIGURES} view="topics"
+      { value: summary?.rows ?? unmeasured, error },
+      (rows) =>
+        html`${totals(rows, FIGURES)}<section class="card">${summary && gaps(summary)}
+          <${SummaryList} rows=${rows} figures=${FIGURES} view="topics"
             prompt=${t('Find a topic')} /></section>`,
     )}`
 }
