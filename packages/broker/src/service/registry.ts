@@ -43,8 +43,6 @@ const READ_ONLY: readonly number[] = [
   RequestCode.GET_MIN_OFFSET,
   RequestCode.SEARCH_OFFSET_BY_TIMESTAMP,
   RequestCode.GET_EARLIEST_MSG_STORETIME,
-  RequestCode.GET_CONSUME_STATS,
-  RequestCode.GET_BROKER_CONSUME_STATS,
   RequestCode.QUERY_CONSUME_TIME_SPAN,
   RequestCode.QUERY_CONSUME_QUEUE,
   RequestCode.GET_LITE_TOPIC_INFO,

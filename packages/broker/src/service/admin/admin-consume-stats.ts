@@ -2,6 +2,7 @@
  * Admin queries about consumer lag: for one consumer group (208), for the whole broker (317), as
  * time spans (303), and relative to other consumer groups (308).
  */
+
 import {
   extBool,
   jsonBody,
@@ -18,6 +19,8 @@ import type { TopicConfig } from '../../state/configs.ts'
 import { messageQueue } from '../context/change-responses.ts'
 import type { Handler, Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
+import { jsonResponse, Lazy } from '../context/sliced-json.ts'
+import { type AnyHandler, loaded, type SlicedHandler } from '../context/sliced-requests.ts'
 import {
   type ConsumerLag,
   consumedTopics,
@@ -77,7 +80,7 @@ function requestedTopics(
  * With `withLag`, a RingLedger extension, each queue also has its lag, and POP retry topics are
  * included. RocketMQ's tools subtract the offsets, and get the response that they expect.
  */
-export const handleConsumeStats: Handler = ({ ext }, context) => {
+export const handleConsumeStats: SlicedHandler = function* ({ ext }, context) {
   const group = requireExt(ext, 'consumerGroup')
   const withLag = extBool(ext, 'withLag', false)
   const completeness = withLag && { isLagComplete: refreshLag(context) }
@@ -87,22 +90,22 @@ export const handleConsumeStats: Handler = ({ ext }, context) => {
   for (const topic of withLag ? withRetryTopics(context, group, topics) : topics) {
     const config = topicToRead(context, topic)
     if (config === undefined) continue
-    entries.push(...progressOf(config, group, context, withLag))
+    entries.push(...(yield* loaded(context, () => progressOf(config, group, context, withLag))))
     tps += consumeTps(topic, group, context)
+    yield
   }
-  return {
-    code: ResponseCode.SUCCESS,
-    body: jsonBody({ consumeTps: tps, offsetTable: objectKeyMap(entries), ...completeness }),
-  }
+  const offsetTable = Lazy.object(entries, (entry) => entry)
+  return yield* jsonResponse({ consumeTps: tps, offsetTable, ...completeness })
 }
 
-export const handleBrokerConsumeStats: Handler = ({ ext }, context) => {
+export const handleBrokerConsumeStats: SlicedHandler = function* ({ ext }, context) {
   const isOrder = extBool(ext, 'isOrder', false)
   const withLag = extBool(ext, 'withLag', false)
   if (withLag) refreshLag(context)
   let totalDiff = 0
   let totalInflightDiff = 0
-  const consumeStatsList = Array.from(context.subscriptionGroups.all(), ({ groupName }) => {
+  const consumeStatsList: Lazy[] = []
+  for (const { groupName } of [...context.subscriptionGroups.all()]) {
     const statsList: object[] = []
     const topics: string[] = []
     context.store.state.forEachTopicOfGroup(groupName, (topic) => {
@@ -115,25 +118,24 @@ export const handleBrokerConsumeStats: Handler = ({ ext }, context) => {
     for (const topic of reported) {
       const config = topicToRead(context, topic)
       if (config === undefined || (isOrder && !config.order)) continue
-      const entries = progressOf(config, groupName, context, withLag)
+      const entries = yield* loaded(context, () => progressOf(config, groupName, context, withLag))
       for (const [, { brokerOffset, consumerOffset, pullOffset }] of entries) {
         totalDiff += brokerOffset - consumerOffset
         totalInflightDiff += pullOffset - consumerOffset
       }
       const offsetTable = objectKeyMap(entries)
       statsList.push({ consumeTps: consumeTps(topic, groupName, context), offsetTable })
+      yield
     }
-    return { [groupName]: statsList }
-  })
-  return {
-    code: ResponseCode.SUCCESS,
-    body: jsonBody({
-      brokerAddr: ownAddress(context.settings),
-      consumeStatsList,
-      totalDiff,
-      totalInflightDiff,
-    }),
+    consumeStatsList.push(Lazy.of({ [groupName]: Lazy.array(statsList) }))
+    yield
   }
+  return yield* jsonResponse({
+    brokerAddr: ownAddress(context.settings),
+    consumeStatsList: Lazy.array(consumeStatsList),
+    totalDiff,
+    totalInflightDiff,
+  })
 }
 
 export const handleConsumeTimeSpan: Handler<
@@ -191,19 +193,25 @@ export function timeText(ms: number): string {
 const NO_CORRECTION = 9_223_372_036_854_775_807n
 
 /** For each queue, the smallest offset of any consumer group, unless the compared one is lower. */
-export const handleCorrectionOffset: Handler<'offsets' | 'store'> = ({ ext }, context) => {
+export const handleCorrectionOffset: SlicedHandler<'offsets' | 'store'> = function* (
+  { ext },
+  context,
+) {
   const topic = requireExt(ext, 'topic')
   const compared = requireExt(ext, 'compareGroup')
   const ignored = new Set((ext.filterGroups ?? '').split(',').filter((group) => group !== ''))
   const smallest = new Map<number, number>()
   const comparedOffsets = new Map<number, number>()
-  context.store.state.forEachGroupOfTopic(topic, (group) => {
+  const groups: string[] = []
+  context.store.state.forEachGroupOfTopic(topic, (group) => groups.push(group))
+  for (const group of groups) {
     context.offsets.forEach(topic, group, (queueId, offset) => {
       if (group === compared) comparedOffsets.set(queueId, offset)
       if (ignored.has(group) || offset < context.store.queues.minOffset(topic, queueId)) return
       smallest.set(queueId, Math.min(smallest.get(queueId) ?? offset, offset))
     })
-  })
+    yield
+  }
   const corrections = Array.from(smallest, ([queueId, offset]) => {
     const isBehind = offset > (comparedOffsets.get(queueId) ?? offset)
     return [queueId, isBehind ? NO_CORRECTION : offset] as const
@@ -214,7 +222,10 @@ export const handleCorrectionOffset: Handler<'offsets' | 'store'> = ({ ext }, co
   }
 }
 
-export const ADMIN_CONSUME_STATS_HANDLERS: ReadonlyMap<number, Handler> = new Map<number, Handler>([
+export const ADMIN_CONSUME_STATS_HANDLERS: ReadonlyMap<number, AnyHandler> = new Map<
+  number,
+  AnyHandler
+>([
   [RequestCode.GET_CONSUME_STATS, handleConsumeStats],
   [RequestCode.GET_BROKER_CONSUME_STATS, handleBrokerConsumeStats],
   [RequestCode.QUERY_CONSUME_TIME_SPAN, handleConsumeTimeSpan],

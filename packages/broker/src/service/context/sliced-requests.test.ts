@@ -124,8 +124,7 @@ test('with 10,000 topics and consumer groups, admin requests work in slices', (t
   const { most, response } = mostWorkPerDuty(broker, deletion)
   assert.equal(response.code, 0)
   assert.ok(most < MAX_WORK_PER_DUTY)
-  const unsliced = [RequestCode.GET_BROKER_CONSUME_STATS, RequestCode.QUERY_CORRECTION_OFFSET]
-  assert.deepEqual([...tooLong], unsliced)
+  assert.deepEqual([...tooLong], [])
   assert.ok(broker.store.state.topics.has('New2999') && broker.store.state.groups.has('New2999'))
 
   // Requests share one slice, and a short one overtakes a long one.
