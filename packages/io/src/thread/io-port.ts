@@ -109,8 +109,9 @@ export function damageReporter(port: IoPort): (position: number) => void {
   const suspect = new BigInt64Array(port.suspect)
   const doorbell = new Doorbell(port.doorbell)
   return (position) => {
-    // One position at a time. Other corruption is detected and reported again when it is next read.
-    Atomics.compareExchange(suspect, 0, 0n, BigInt(position) + 1n)
+    // One position at a time; others are reported again when they are next read. The last one wins:
+    // a reader may probe wrong positions, but it stops at real corruption.
+    Atomics.store(suspect, 0, BigInt(position) + 1n)
     doorbell.ring()
   }
 }
