@@ -363,6 +363,17 @@ test('a follower asks the producers that hold to it about transactions that are 
   assert.deepEqual(commands(broker), [])
 })
 
+test("a follower's check-backs do not coincide with the new leader's", (t) => {
+  const broker = grpcLeader(t, CHECKS)
+  call(broker, 'SendMessage', oneMessage('open', { type: 4 }))
+  broker.follow(2)
+  broker.advance(3_000)
+  produce(broker)
+  assert.deepEqual(commands(broker), [])
+  broker.advance(CHECKS.transactionCheckInterval - 1)
+  assert.equal(commands(broker).length, 1)
+})
+
 test('a follower asks about an open transaction although its clock is behind', (t) => {
   const broker = grpcLeader(t, CHECKS)
   call(broker, 'SendMessage', oneMessage('open', { type: 4 }))

@@ -4,6 +4,7 @@
  * Invariant: a follower writes nothing.
  */
 import { PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
+import { followerBrokerId } from '../../settings/node-settings.ts'
 import type { StateRecord } from '../../state/records.ts'
 import { PENDING, type ReadWait } from '../../store/cache/reads.ts'
 import { CorruptLogError } from '../../store/log/log-files.ts'
@@ -21,6 +22,8 @@ import { ownImmunityMs } from './half-message.ts'
 import { OutcomeLog } from './outcome-log.ts'
 
 const MAX_PER_DUTY = 64
+/** The leader has the first one. */
+const PHASES = 8
 
 interface Round {
   readonly outcomes: OutcomeLog
@@ -54,6 +57,7 @@ export class FollowerCheckBack implements BrokerService {
   duty(nowMs: number): boolean {
     if (!this.#isNeeded) {
       this.#round = undefined
+      this.#dueMs = nowMs + this.#phaseMs
       return false
     }
     if (nowMs < this.nextMs) return false
@@ -73,6 +77,16 @@ export class FollowerCheckBack implements BrokerService {
   /** Offsets of the half topic begin again when it is deleted. */
   onRecord(record: StateRecord): void {
     if (record.kind === 'deleteTopic' && record.topic === SystemTopic.TRANS_HALF) this.onReplaced()
+  }
+
+  /**
+   * A failover starts the rounds of all replicas, so each is shifted. Check-backs that arrive on
+   * two streams at once can block all worker threads of the Java client permanently.
+   */
+  get #phaseMs(): number {
+    const { dLegerSelfId, transactionCheckInterval } = this.#context.settings
+    const share = ((followerBrokerId(dLegerSelfId) - 1) % (PHASES - 1)) + 1
+    return (transactionCheckInterval * share) / PHASES
   }
 
   get #isNeeded(): boolean {
