@@ -380,6 +380,8 @@ test('a follower asks about an open transaction although its clock is behind', (
   broker.follow(2)
   broker.clock.jump(-3_600_000)
   produce(broker)
+  // The age counts from the first round that sees the transaction.
+  broker.advance(CHECKS.transactionCheckInterval)
   assert.deepEqual(commands(broker), [])
   broker.advance(3_000)
   assert.equal(commands(broker).length, 1)
