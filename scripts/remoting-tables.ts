@@ -39,6 +39,8 @@ const NOTES: ReadonlyMap<number, string> = new Map<number, string>([
   [RequestCode.GRPC_CALL_FOR_LEADER, 'RingLedger only: a gRPC call that only the leader serves'],
   [RequestCode.GET_MEMBERS, 'RingLedger only: the membership configuration'],
   [RequestCode.CHANGE_MEMBERS, 'RingLedger only: one step of a membership change'],
+  [RequestCode.QUERY_MESSAGE_TIMELINE, 'RingLedger only: what happened to a message'],
+  [RequestCode.QUERY_HELD_MESSAGES, 'RingLedger only: timer, delayed and half messages by key'],
   [RequestCode.SETTLE_ROUTES, 'RingLedger only: defers rebalancing during `spread` and `drain`'],
   [RequestCode.GET_DEAD_LETTERS, 'RingLedger only: the pending dead letters of a consumer group'],
   [RequestCode.RESEND_DEAD_LETTERS, 'RingLedger only: resends a batch of dead letters'],

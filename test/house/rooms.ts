@@ -109,6 +109,14 @@ const ROOMS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
       'service/stats',
       'service/context',
     ],
+    'service/timeline': [
+      'service/pop',
+      'service/groups',
+      'service/filters',
+      'service/messages',
+      'service/topics',
+      'service/context',
+    ],
     'service/timers': ['service/messages', 'service/stats', 'service/context'],
     'service/groups': [
       'service/filters',

@@ -1,4 +1,4 @@
-/** What commands need of a stopped broker: its store and its ACL files. */
+/** What commands need of a stopped broker: its store and its ACL files. Also response types. */
 
 export type { BackupInfo, SurvivorReport } from '@ringledger/io'
 export {
@@ -9,6 +9,7 @@ export {
 } from './process/disaster-recovery.ts'
 export { type AclRules, readAclFiles } from './service/access/files/acl-files.ts'
 export type { FileAccount, Permission } from './service/access/files/acl-yaml.ts'
+export type * from './service/timeline/timeline-types.ts'
 export { StoppedQueues } from './store/queues/stopped-queues.ts'
 export {
   type BuilderMark,

@@ -28,6 +28,7 @@ const FIGURES: readonly Figure[] = [
 interface Progress {
   readonly consumeTps: number
   readonly diffTotal: number
+  readonly isLowerBound?: boolean
   readonly queues: readonly {
     readonly topic: string
     readonly broker: string
@@ -35,6 +36,8 @@ interface Progress {
     readonly brokerOffset: number
     readonly consumerOffset: number
     readonly diff: number
+    readonly inflight: number
+    readonly retrying: number
     readonly lastTimestamp: number
   }[]
 }
@@ -167,6 +170,8 @@ const QUEUE_COLUMNS: Column[] = [
   '~Topic',
   '>Queue',
   '>Lag',
+  '>In flight',
+  '>In retry',
   '>Consumer offset',
   '>Broker offset',
   'Last consumed',
@@ -204,17 +209,20 @@ export function ConsumerGroupView({
       ${renderResponse(connections, members)}</section>`
 }
 
-function waiting({ diffTotal, queues }: Progress): ComponentChild {
+function waiting({ diffTotal, isLowerBound, queues }: Progress): ComponentChild {
   const rows = queues.map((queue) => [
     queue.topic,
     queue.queueId,
     whole(queue.diff),
+    whole(queue.inflight),
+    whole(queue.retrying),
     queue.consumerOffset,
     queue.brokerOffset,
     time(queue.lastTimestamp),
     queue.broker,
   ])
   return html`<h2>${t('Backlog: {count} messages', { count: whole(diffTotal) })}</h2>
+    ${isLowerBound && html`<p class="quiet">${t('The lag may be higher: a broker is still counting.')}</p>`}
     ${table(QUEUE_COLUMNS, rows, t('This consumer group has no offsets yet.'))}`
 }
 

@@ -10,6 +10,7 @@ import { html } from './html.ts'
 import { t } from './language.ts'
 import { type Column, renderResponse, table } from './parts.ts'
 import { readable, time } from './texts.ts'
+import { TimelineView } from './timeline-view.ts'
 import { useResponse } from './use-response.ts'
 
 interface Message {
@@ -28,6 +29,8 @@ interface Message {
   readonly bodyBytes: number
   readonly body?: string
   readonly bodyBase64?: string
+  /** Set for a timer, delayed or half message that has not reached its topic. */
+  readonly heldAs?: string
   readonly properties: Readonly<Record<string, string>>
 }
 
@@ -152,7 +155,9 @@ function SearchResults({ query, isReadOnly }: Props): ComponentChild {
       message.keys,
       message.tags,
       time(message.storeTimestamp),
-      `${message.queueId} / ${message.queueOffset}`,
+      message.heldAs
+        ? t('not delivered to its topic')
+        : `${message.queueId} / ${message.queueOffset}`,
     ])
     return html`
       ${shown && html`<${OneMessage} message=${shown} isReadOnly=${isReadOnly} />`}
@@ -214,33 +219,12 @@ function OneMessage({
     <div class="row"><h2>${message.messageId}</h2>
       <a href=${linkTo(message)}>${t('Link')}</a>
       ${isLetter && html`<button onClick=${() => sendAgain(message)}>${t('Resend')}</button>`}</div>
+    <${TimelineView} topic=${topic} msgId=${message.offsetMessageId} />
+    <h2>${t('Message')}</h2>
     ${table(['Field', '~Value'], [...facts, ...Object.entries(properties)], '')}
     <h2>${t('Body')}</h2>
     <pre>${text}</pre>
-    <${Readers} topic=${topic} msgId=${message.offsetMessageId} />
   </section>`
-}
-
-const READ_STATES: Readonly<Record<string, string>> = {
-  CONSUMED: t('consumed'),
-  CONSUMED_BUT_FILTERED: t('filtered out by tag'),
-  NOT_CONSUME_YET: t('not consumed yet'),
-  NOT_ONLINE: t('not consumed; no consumer is online'),
-  PULL: t('pull consumer'),
-}
-
-interface Reader {
-  readonly group: string
-  readonly state: string
-}
-
-/** The consumption state of the message in each consumer group. */
-function Readers(options: { topic: string; msgId: string }): ComponentChild {
-  const response = useResponse<{ readers: readonly Reader[] }>('queryMsgById', { ...options })
-  return renderResponse(response, ({ readers }) => {
-    const rows = readers.map(({ group, state }) => [group, READ_STATES[state] ?? state])
-    return table(['Consumer group', '~Status'], rows, t('No consumer group reads this topic.'))
-  })
 }
 
 /** A permalink to the message. */

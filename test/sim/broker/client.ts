@@ -75,7 +75,11 @@ export class SimClient {
   /** Undefined: no response, so the request may or may not take effect. */
   async ask(request: Request, about = '', address?: string): Promise<RemotingCommand | undefined> {
     const target = address ?? (await this.#target())
+    const { history, loop } = this.#world
+    const exchange = { request, about, askedMs: loop.nowMs, endedMs: 0, response: undefined }
+    history.exchanges.push(exchange)
     const response = target === undefined ? undefined : await this.#exchange(target, request)
+    Object.assign(exchange, { endedMs: loop.nowMs, response })
     const result =
       response === undefined ? 'no response' : `${response.code} ${response.remark ?? ''}`
     this.#world.say(this.name, `${target} ${requestName(request.code)} ${about}: ${result}`)

@@ -7,6 +7,7 @@ import { DiskError } from '@ringledger/io'
 import {
   decodeMessage,
   LIGHT_TOPIC_PREFIX,
+  type RemotingCommand,
   type StoredMessage,
   SystemTopic,
 } from '@ringledger/protocol'
@@ -67,12 +68,25 @@ export interface Unit {
   readonly sent: Sent | undefined
 }
 
+/** A client's request. Without a response it may or may not have taken effect. */
+export interface Exchange {
+  readonly request: {
+    readonly code: number
+    readonly ext?: Readonly<Record<string, string | number | boolean>>
+  }
+  readonly about: string
+  readonly askedMs: number
+  endedMs: number
+  response: RemotingCommand | undefined
+}
+
 export function nameOf({ body }: { readonly body: Buffer }): string {
   return body.toString('latin1').split(' ', 1)[0] as string
 }
 
 export class History {
   readonly sent: Map<string, Sent> = new Map()
+  readonly exchanges: Exchange[] = []
   /** Retention has deleted the log below this position on some replica. */
   deletedBelow = 0
   /** Some replica has applied the log up to here. */

@@ -28,6 +28,7 @@ import { FAR_MS, LITE_TOPICS, Producers } from './producers.ts'
 import { type PullConsumer, startPullConsumers } from './pull-consumers.ts'
 import { NAME_SERVER, type Scenario, scenarioOf } from './settings.ts'
 import { Wires } from './sockets.ts'
+import { Timelines } from './timelines.ts'
 
 /** The longest wait for anything that must happen in a healthy group. */
 const PATIENCE_MS = 45_000
@@ -158,8 +159,11 @@ export class World implements Cluster {
     await this.#await(() => this.#unrepaired())
     await this.#awaitSilence()
     this.#checkReplicas(operator, pulls)
+    const timelines = new Timelines(this)
+    timelines.check(this.nodes.find(({ isServing }) => isServing) as SimNode)
     await this.#expire()
     this.#checkReplicas(operator, [])
+    await timelines.request(this.nodes.find(({ isServing }) => isServing) as SimNode)
   }
 
   #enter(phase: Phase): void {

@@ -30,6 +30,7 @@ import { SnapshotWriter } from './retention/snapshot-writer.ts'
 import { TopicRetention } from './retention/topic-retention.ts'
 import { DelayedRetries } from './stats/delayed-retries.ts'
 import { StatsSampler } from './stats/stats-sampler.ts'
+import { TimelineService } from './timeline/timeline-service.ts'
 import { DelaySchedule } from './timers/schedule.ts'
 import { TimerDelivery } from './timers/timer-delivery.ts'
 import { TimerMigration } from './timers/timer-migration.ts'
@@ -55,9 +56,11 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
   const routeChange = new RouteChange(context, forwardingTarget)
   const grpc = new GrpcService(context, { pop, lite, transactions })
   const sliced = new SlicedRequests(context)
+  const timeline = new TimelineService(context)
   const all = [
     ...(context.access === undefined ? [] : [context.access.grants]),
     context.changes,
+    timeline,
     sliced,
     new FirstUsers(context),
     ...(context.access?.gate instanceof AclFileGate ? [context.access.gate] : []),
@@ -103,7 +106,7 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     context.topics,
   ]
   const responding = { pop, lite, transactions, leaderTransfer, groupRequests, groupMembers, grpc }
-  return { all, ...responding, routeChange, locks, sliced }
+  return { all, ...responding, routeChange, locks, sliced, timeline }
 }
 
 /** A plain log has no state records, so no snapshots of them either. */

@@ -20,6 +20,7 @@ import type { LockService } from './locks/lock-service.ts'
 import type { PopService } from './pop/pop-service.ts'
 import { PULL_HANDLERS } from './pull/handlers.ts'
 import { SEND_HANDLERS } from './send/handlers.ts'
+import type { TimelineService } from './timeline/timeline-service.ts'
 import { RECALL_HANDLERS } from './timers/recall.ts'
 import type { Transactions } from './transactions/transactions.ts'
 
@@ -34,6 +35,7 @@ export interface RespondingServices {
   readonly groupMembers: MembershipRequests
   readonly routeChange: RouteChange
   readonly grpc: GrpcService
+  readonly timeline: TimelineService
   readonly sliced: SlicedRequests
 }
 
@@ -71,6 +73,7 @@ export function requestHandlers(services: RespondingServices): ReadonlyMap<numbe
     groupMembers.handlers,
     services.routeChange.handlers,
     grpc.handlers,
+    services.timeline.handlers,
     ACCESS_HANDLERS,
     ADMIN_HANDLERS,
   ]

@@ -50,6 +50,8 @@ const LEADER_ONLY: ReadonlySet<number> = new Set<number>([
   RequestCode.QUERY_ASSIGNMENT,
   RequestCode.GET_PRODUCER_CONNECTION_LIST,
   RequestCode.QUERY_MESSAGE,
+  RequestCode.QUERY_MESSAGE_TIMELINE,
+  RequestCode.QUERY_HELD_MESSAGES,
   RequestCode.QUERY_CONSUME_TIME_SPAN,
   RequestCode.AUTH_CREATE_USER,
   RequestCode.AUTH_UPDATE_USER,

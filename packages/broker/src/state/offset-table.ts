@@ -3,11 +3,13 @@
  * counts its entries, which are limited. Invariant: each pair is indexed by topic and by consumer
  * group, so neither lookup scans all pairs.
  */
+import { OffsetGaps } from './offset-gaps.ts'
 
 export interface PairOffsets {
   readonly topic: string
   readonly group: string
   readonly offsets: Map<number, number>
+  readonly gaps: OffsetGaps
 }
 
 type Index = Map<string, Set<PairOffsets>>
@@ -34,9 +36,20 @@ export class OffsetTable {
   }
 
   set(topic: string, group: string, queueId: number, offset: number): void {
-    const pair = this.pair(topic, group) ?? this.#add({ topic, group, offsets: new Map() })
-    if (!pair.offsets.has(queueId)) this.#entryCount++
+    const pair =
+      this.pair(topic, group) ??
+      this.#add({ topic, group, offsets: new Map(), gaps: new OffsetGaps() })
+    if (!pair.offsets.has(queueId)) {
+      this.#entryCount++
+      pair.gaps.noteFirst(queueId, offset)
+    }
     pair.offsets.set(queueId, offset)
+  }
+
+  reset(topic: string, group: string, queueId: number, offset: number): void {
+    const before = Math.max(0, this.get(topic, group, queueId))
+    this.set(topic, group, queueId, offset)
+    this.pair(topic, group)?.gaps.noteReset(queueId, before, offset)
   }
 
   pair(topic: string, group: string): PairOffsets | undefined {

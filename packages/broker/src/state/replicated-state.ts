@@ -8,6 +8,7 @@ import { LedgerError } from '@ringledger/base'
 import { groupNameProblem, isRetryTopic, topicNameProblem } from '@ringledger/protocol'
 import { AccessTables, isAccessRecord } from './access-tables.ts'
 import type { ConsumerGroupConfig, DataVersion, TopicConfig } from './configs.ts'
+import type { OffsetGap } from './offset-gaps.ts'
 import { OffsetTable, type PairOffsets } from './offset-table.ts'
 import { readRecord, type StateRecord } from './records.ts'
 import { type SnapshotPart, SnapshotTracker } from './snapshot.ts'
@@ -116,6 +117,22 @@ export class ReplicatedState {
   /** The next queue offset to consume; -1 when none was ever committed. */
   offset(topic: string, group: string, queueId: number): number {
     return this.#offsets.get(topic, group, queueId)
+  }
+
+  /** Why the consumer offset may have passed this queue offset without a consumer. */
+  offsetGapAt(
+    topic: string,
+    group: string,
+    queueId: number,
+    offset: number,
+  ): OffsetGap | undefined {
+    const pair = this.#offsets.pair(topic, group)
+    return pair === undefined ? 'first' : pair.gaps.at(queueId, offset)
+  }
+
+  /** The leader saw this offset before the first one that it wrote to the log. */
+  noteFirstOffset(topic: string, group: string, queueId: number, offset: number): void {
+    this.#offsets.pair(topic, group)?.gaps.noteFirst(queueId, offset)
   }
 
   forEachOffset(
@@ -275,7 +292,7 @@ export class ReplicatedState {
         return
       case 'resetOffset':
         for (const [queueId, offset] of record.entries) {
-          this.#offsets.set(record.topic, record.group, queueId, offset)
+          this.#offsets.reset(record.topic, record.group, queueId, offset)
         }
         this.#offsetsVersion = this.#next(this.#offsetsVersion)
         return

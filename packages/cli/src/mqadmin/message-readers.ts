@@ -1,72 +1,63 @@
-/** Message tracking: whether each consumer group of a topic has consumed a given message. */
+/** Message tracking: a message with its timeline, and RocketMQ's summary for each consumer group. */
+import type { GroupOutcome } from '@ringledger/broker/internal'
+import { isDlqTopic } from '@ringledger/protocol'
 import type { Admin } from './admin.ts'
-import { consumerGroupConnections, consumerGroupProgress } from './consumer-groups.ts'
 import { type MessageFacts, messageFields } from './messages.ts'
-import { type Broker, findRoute, respondingAddress } from './queries.ts'
-import { consumerGroupsOfTopic } from './topic-consumer-groups.ts'
-import { columns, type Section } from './view.ts'
+import { type Timeline, timelineOf } from './timeline/merged-timeline.ts'
+import { timelineSections } from './timeline/timeline-view.ts'
+import type { Section } from './view.ts'
 
-/** The names are those of RocketMQ's `TrackType`. */
-type ReadState = 'CONSUMED' | 'CONSUMED_BUT_FILTERED' | 'NOT_CONSUME_YET' | 'NOT_ONLINE' | 'PULL'
+/** The names are those of RocketMQ's `TrackType`, except for the last two. */
+type ReadState =
+  | 'CONSUMED'
+  | 'CONSUMED_BUT_FILTERED'
+  | 'NOT_CONSUME_YET'
+  | 'NOT_ONLINE'
+  | 'PULL'
+  | 'UNKNOWN'
+  | 'DEAD_LETTERED'
+  | 'EXPIRED'
 
 interface Reader {
   readonly group: string
   readonly state: ReadState
 }
 
-export type TrackedMessage = MessageFacts & { readonly readers: readonly Reader[] }
+export type TrackedMessage = MessageFacts & {
+  readonly readers: readonly Reader[]
+  readonly timeline: Timeline
+}
 
-/** The message, with its consumption state in each consumer group of its topic. */
 export async function tracked(admin: Admin, message: MessageFacts): Promise<TrackedMessage> {
-  const brokers = (await findRoute(admin, message.topic))?.brokers ?? []
-  const home = brokers.find(({ addresses }) => [...addresses.values()].includes(message.storeHost))
-  const broker = home ?? (brokers.length === 1 ? brokers[0] : undefined)
-  const address = broker === undefined ? undefined : respondingAddress(broker)
-  if (broker === undefined || address === undefined) return { ...message, readers: [] }
-  const readers: Reader[] = []
-  for (const group of await consumerGroupsOfTopic(admin, address, message.topic)) {
-    readers.push({ group, state: await stateOf(admin, message, broker, address, group) })
+  const timeline = await timelineOf(admin, message)
+  // A dead letter's timeline is that of its original, but its readers are those of its own queue.
+  const isElsewhere = isDlqTopic(message.topic) && timeline.topic !== message.topic
+  const { groups } = isElsewhere
+    ? await timelineOf(admin, message, { topic: message.topic })
+    : timeline
+  const readers = groups.map((outcome) => ({ group: outcome.group, state: stateOf(outcome) }))
+  return { ...message, readers, timeline }
+}
+
+function stateOf({ status, consumeType }: GroupOutcome): ReadState {
+  switch (status) {
+    case 'ACKNOWLEDGED':
+    case 'CONSUMED':
+      return 'CONSUMED'
+    case 'FILTERED':
+      return 'CONSUMED_BUT_FILTERED'
+    case 'IN_FLIGHT':
+    case 'RETRY_PENDING':
+      return 'NOT_CONSUME_YET'
+    case 'WAITING':
+      if (consumeType === undefined) return 'NOT_ONLINE'
+      return consumeType === 'CONSUME_ACTIVELY' ? 'PULL' : 'NOT_CONSUME_YET'
+    default:
+      return status
   }
-  return { ...message, readers }
 }
 
-async function stateOf(
-  admin: Admin,
-  { topic, tags, queueId, queueOffset }: MessageFacts,
-  broker: Broker,
-  address: string,
-  group: string,
-): Promise<ReadState> {
-  const connections = await consumerGroupConnections(admin, [address], group)
-  const { queues } = await consumerGroupProgress(admin, [broker], group, topic)
-  const queue = queues.find((one) => one.topic === topic && one.queueId === queueId)
-  if (queue !== undefined && queue.consumerOffset > queueOffset) {
-    const expressions = connections?.subscriptions.filter((one) => one.topic === topic) ?? []
-    const isWanted = expressions.length === 0 || expressions.some((one) => hasTag(one, tags))
-    return isWanted ? 'CONSUMED' : 'CONSUMED_BUT_FILTERED'
-  }
-  if (connections === undefined) return 'NOT_ONLINE'
-  return connections.consumeType === 'CONSUME_ACTIVELY' ? 'PULL' : 'NOT_CONSUME_YET'
-}
-
-/** Only tag filters are evaluated; every message counts as matching an SQL92 filter. */
-function hasTag(
-  { expression, expressionType }: { expression: string; expressionType: string },
-  tags: string | undefined,
-): boolean {
-  if (expressionType !== 'TAG' || expression === '' || expression === '*') return true
-  return expression.split('||').some((tag) => tag.trim() === tags)
-}
-
-/** All fields of a message, followed by its state in each consumer group. */
+/** All fields of a message, followed by its timeline. */
 export function trackedSections(message: TrackedMessage): Section[] {
-  return [
-    { kind: 'fields', fields: messageFields(message) },
-    {
-      kind: 'table',
-      columns: columns('Consumer group', 'Status'),
-      rows: message.readers.map(({ group, state }) => [group, state]),
-      empty: `no consumer group reads ${message.topic}`,
-    },
-  ]
+  return timelineSections(message.timeline, messageFields(message))
 }

@@ -101,6 +101,8 @@ function headerOf(world, code, { topic, group, client, message }) {
     commitLogOffset: message.physicalOffset,
     tranStateTableOffset: message.queueOffset,
     msgId: message.msgId,
+    offsetMsgId: message.msgId,
+    bodyCrc: '0',
     recallHandle: world.timer.recallHandle,
     ...{ fromOffset: '0', toOffset: '8', consumeMode: 'PULL' },
   }

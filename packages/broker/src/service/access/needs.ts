@@ -273,6 +273,9 @@ const OF_TOPICS_AND_GROUPS: readonly (readonly [number, Rule])[] = [
   [Code.GET_CONSUMER_GROUP_SUMMARIES, everyUser],
   [Code.GET_ALL_TOPIC_CONFIG, every('Topic', 'Get', 'List')],
   [Code.GET_TOPIC_CONFIG, fields(byTopic, 'Get')],
+  // The handler omits the consumer groups that the user may not see.
+  [Code.QUERY_MESSAGE_TIMELINE, fields(byTopic, 'Get')],
+  [Code.QUERY_HELD_MESSAGES, fields(byTopic, 'Get')],
   [Code.GET_TOPIC_STATS_INFO, fields(byTopic, 'Get')],
   [Code.QUERY_TOPIC_CONSUME_BY_WHO, fields(byTopic, 'Get')],
   [Code.RESUME_CHECK_HALF_MESSAGE, both(fields(byTopic, 'Update'), messageWithId('Update'))],

@@ -24,6 +24,8 @@ export interface OpenCheckpoints {
 
 export class OpenWork {
   transactions: () => number = () => 0
+  /** By the half message's queue offset. Undefined until a new leader has replayed the outcomes. */
+  isTransactionOpen: (halfOffset: number) => boolean | undefined = () => undefined
   /** Pops with messages that are not acknowledged yet. */
   pops: () => number = () => 0
   /** Consumer groups that have reached their quota of such pops, and get no further messages. */

@@ -4,6 +4,7 @@
  * a closed connection is in none; consumers and subscriptions are bounded.
  */
 import type { Subscription } from './subscription.ts'
+import { SubscriptionHistory } from './subscription-history.ts'
 
 export interface Member {
   readonly connectionId: number
@@ -57,6 +58,7 @@ export const DEFAULT_CONSUMER_GROUP_LIMITS: ConsumerGroupLimits = {
 export type HeartbeatOutcome = 'unchanged' | 'changed' | 'full'
 
 export class ConsumerGroups {
+  readonly history: SubscriptionHistory = new SubscriptionHistory()
   readonly #limits: ConsumerGroupLimits
   readonly #groups = new Map<string, ConsumerGroup>()
   readonly #groupsOfConnection = new Map<number, Set<string>>()
@@ -93,6 +95,9 @@ export class ConsumerGroups {
     group.messageModel = heartbeat.messageModel
     group.consumeFromWhere = heartbeat.consumeFromWhere
     this.#putMember(group, member)
+    for (const subscription of heartbeat.subscriptions ?? []) {
+      this.history.note(group.name, subscription, member.lastUpdateMs)
+    }
     const subscribed = updateSubscriptions(group, heartbeat.subscriptions)
     return isNew || subscribed ? 'changed' : 'unchanged'
   }

@@ -22,13 +22,15 @@ interface PendingOffset {
   readonly group: string
   readonly queueId: number
   offset: number
+  /** The consumer group's first offset in the queue, until it has one in the log; else -1. */
+  firstOffset: number
   /** Changed since it was last written to a record. */
   dirty: boolean
   /** In-flight records that contain an offset of this queue. */
   recordsInFlight: number
 }
 
-type StoredOffsets = Pick<ReplicatedState, 'offset' | 'forEachOffset'>
+type StoredOffsets = Pick<ReplicatedState, 'offset' | 'forEachOffset' | 'noteFirstOffset'>
 
 export class ConsumerOffsets implements BrokerService {
   readonly runsOn = 'leader'
@@ -78,9 +80,11 @@ export class ConsumerOffsets implements BrokerService {
     if (this.#resets.has(key) || this.#resetting.has(key)) return true
     let pending = this.#overlay.get(key)
     if (pending === undefined) {
-      if (this.#state.offset(topic, group, queueId) === offset) return true
+      const stored = this.#state.offset(topic, group, queueId)
+      if (stored === offset) return true
       if (this.#overlay.size >= MAX_DIRTY) return false
-      pending = { topic, group, queueId, offset, dirty: true, recordsInFlight: 0 }
+      const firstOffset = stored < 0 ? offset : -1
+      pending = { topic, group, queueId, offset, firstOffset, dirty: true, recordsInFlight: 0 }
       this.#overlay.set(key, pending)
     } else if (pending.offset === offset) {
       return true
@@ -257,6 +261,11 @@ export class ConsumerOffsets implements BrokerService {
       pending.recordsInFlight -= 1
       const key = keyOf(pending.topic, pending.group, pending.queueId)
       if (this.#overlay.get(key) !== pending) continue
+      if (failure === undefined && pending.firstOffset >= 0) {
+        const { topic, group, queueId, firstOffset } = pending
+        this.#state.noteFirstOffset(topic, group, queueId, firstOffset)
+        pending.firstOffset = -1
+      }
       if (failure !== undefined) {
         pending.dirty = true
         this.#dirty.add(pending)

@@ -65,6 +65,10 @@ export class Transactions implements BrokerService {
   constructor(context: BrokerContext) {
     this.#context = context
     context.openWork.transactions = () => this.#openCount ?? 0
+    context.openWork.isTransactionOpen = (halfOffset) => {
+      const outcomes = this.#leading?.outcomes
+      return outcomes?.isRead ? !outcomes.table.hasEnded(halfOffset) : undefined
+    }
     this.handlers = new Map<number, Handler>([
       [RequestCode.END_TRANSACTION, (request) => this.#onEnd(request)],
       [RequestCode.RESUME_CHECK_HALF_MESSAGE, (request) => resumeCheck(request, context)],

@@ -26,7 +26,12 @@ import { liteCommands } from './lite-topics.ts'
 import { addMember, removeMember, replaceMember } from './members.ts'
 import { queryMsgByTime } from './message-list.ts'
 import { consumeMessage, sendMessage } from './message-move.ts'
-import { queryMsgById, queryMsgByKey, queryMsgByUniqueKey } from './message-query.ts'
+import {
+  messageTimeline,
+  queryMsgById,
+  queryMsgByKey,
+  queryMsgByUniqueKey,
+} from './message-query.ts'
 import { queryMsgTraceById } from './message-trace.ts'
 import {
   deleteKvConfig,
@@ -114,6 +119,7 @@ export const commands: readonly AdminCommand[] = [
   printMsgByQueue,
   queryMsgByUniqueKey,
   queryMsgTraceById,
+  messageTimeline,
   sendMessage,
   sendMsgStatus,
   checkMsgSendRT,

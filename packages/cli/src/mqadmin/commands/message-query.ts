@@ -1,26 +1,29 @@
-/** queryMsgById, queryMsgByKey and queryMsgByUniqueKey: find messages. */
+/** Finds messages by id or key, and shows their timelines. */
 
 import { shorten } from '@ringledger/base'
-import {
-  PropertyName,
-  parseOffsetMessageId,
-  type RemotingCommand,
-  RequestCode,
-  ResponseCode,
-} from '@ringledger/protocol'
+import { PropertyName, parseOffsetMessageId, RequestCode, SystemTopic } from '@ringledger/protocol'
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, count, OPTION, oneOf } from '../command.ts'
 import { AdminError, UsageError } from '../errors.ts'
 import { type TrackedMessage, tracked, trackedSections } from '../message-readers.ts'
 import { bodyText, type MessageFacts, readMessages } from '../messages.ts'
-import { findRoute, respondingAddress, routeOf } from '../queries.ts'
+import { findRoute, listedBrokers, respondingAddresses } from '../queries.ts'
 import { formatTime } from '../time.ts'
+import { type TimelineOptions, timelineOf } from '../timeline/merged-timeline.ts'
+import {
+  byUniqueKey,
+  type FoundMessage,
+  isSameMessage,
+  NO_END,
+  query,
+  queryWithHeld,
+  UNIQUE_KEY_LIMIT,
+} from '../timeline/message-search.ts'
+import { timelineSections } from '../timeline/timeline-view.ts'
 import { columns, type Section } from '../view.ts'
 
-const UNIQUE_KEY_LIMIT = 32
 const KEY_LIMIT = 64
-/** Java's Long.MAX_VALUE, which means "no end". */
-export const NO_END = 9_223_372_036_854_775_807n
+const TIMELINE_LIMIT = 10
 const SHOWN_BODY_LENGTH = 60
 
 const CLUSTER = { flags: '-c, --cluster <cluster>', description: 'accepted but not needed' }
@@ -51,19 +54,45 @@ export async function messageById(
   let lastError: unknown
   for (const candidate of await candidateAddresses(admin, home, topic)) {
     try {
-      const question = {
-        code: RequestCode.VIEW_MESSAGE_BY_ID,
-        ext: { topic, offset: physicalOffset },
-      }
-      const response = await admin.invokeBroker(candidate, question)
-      const [message] = readMessages(response.body)
+      const message = await messageAt(admin, candidate, topic, physicalOffset)
       if (message !== undefined) return message
     } catch (error) {
       if (!(error instanceof AdminError)) throw error
       lastError ??= error
     }
   }
+  const message = await onAnyBrokerGroup(admin, msgId, topic)
+  if (message !== undefined) return message
   throw lastError ?? new AdminError(`no message has the id ${msgId}`)
+}
+
+async function messageAt(
+  admin: Admin,
+  address: string,
+  topic: string,
+  offset: number,
+): Promise<MessageFacts | undefined> {
+  const request = { code: RequestCode.VIEW_MESSAGE_BY_ID, ext: { topic, offset } }
+  return readMessages((await admin.invokeBroker(address, request)).body)[0]
+}
+
+/**
+ * The replica in an id may be down, and then nothing says to which broker group it belongs. Every
+ * replica stores the message with that id, so a message of another broker group is recognized.
+ */
+async function onAnyBrokerGroup(
+  admin: Admin,
+  msgId: string,
+  topic: string,
+): Promise<MessageFacts | undefined> {
+  const { physicalOffset } = offsetIdParts(msgId)
+  for (const address of respondingAddresses(await listedBrokers(admin))) {
+    const message = await messageAt(admin, address, topic, physicalOffset).catch((error) => {
+      if (!(error instanceof AdminError)) throw error
+    })
+    if (message?.offsetMessageId === msgId.toUpperCase()) return message
+  }
+  return undefined
 }
 
 function offsetIdParts(msgId: string): ReturnType<typeof parseOffsetMessageId> {
@@ -98,7 +127,8 @@ interface KeyOptions {
 
 export const queryMsgByKey: AdminCommand<KeyOptions> = {
   name: 'queryMsgByKey',
-  summary: 'List the newest messages of a topic that have a key.',
+  summary:
+    'List the newest messages of a topic that have a key, also undelivered timer and half messages.',
   options: [
     OPTION.topic,
     { flags: '-k, --msgKey <key>', description: 'message key', required: true },
@@ -128,7 +158,8 @@ export const queryMsgByKey: AdminCommand<KeyOptions> = {
   example: 'queryMsgByKey -t TopicTest -k order-17',
   async run(admin, options) {
     const keyType = options.keyType ?? 'K'
-    const messages = await query(admin, options.topic, {
+    const search = keyType === 'K' ? queryWithHeld : query
+    const messages = await search(admin, options.topic, {
       key: options.msgKey,
       maxNum: options.maxNum ?? KEY_LIMIT,
       beginTimestamp: options.beginTimestamp ?? 0,
@@ -167,13 +198,10 @@ export const queryMsgByUniqueKey: AdminCommand<UniqueKeyOptions> = {
   ],
   example: 'queryMsgByUniqueKey -t TopicTest -i 7F0000015F7C18B4AAC2000000000000',
   async run(admin, { topic, msgId, showAll, startTime, endTime }) {
-    const messages = await query(admin, topic, {
-      key: msgId,
-      maxNum: UNIQUE_KEY_LIMIT,
+    const messages = await queryWithHeld(admin, topic, {
+      ...byUniqueKey(msgId),
       beginTimestamp: startTime ?? 0,
       endTimestamp: endTime ?? NO_END,
-      _UNIQUE_KEY_QUERY: true,
-      indexType: 'U',
     })
     const found = messages.filter(({ properties }) => properties[PropertyName.UNIQ_KEY] === msgId)
     if (found.length === 0) {
@@ -188,34 +216,103 @@ export const queryMsgByUniqueKey: AdminCommand<UniqueKeyOptions> = {
   },
 }
 
-type QueryFields = Record<string, string | number | bigint | boolean | undefined>
+interface TimelineCommandOptions extends TimelineOptions {
+  readonly topic: string
+  readonly msgId?: string
+  readonly msgKey?: string
+  readonly maxNum?: number
+}
 
-/** Queries every broker of the topic. */
-export async function query(
+export const messageTimeline: AdminCommand<TimelineCommandOptions> = {
+  name: 'messageTimeline',
+  summary: 'Show what happened to a message, and its status in each consumer group.',
+  options: [
+    OPTION.topic,
+    { flags: '-i, --msgId <id>', description: 'unique message id or offset message id' },
+    { flags: '-k, --msgKey <key>', description: 'message key, instead of an id' },
+    { flags: '-g, --consumerGroup <group>', description: 'only this consumer group' },
+    {
+      flags: '-m, --maxNum <count>',
+      description: `the newest so many messages with the key (default: ${TIMELINE_LIMIT})`,
+      parse: count(1),
+    },
+    { flags: '--traceTopic <topic>', description: `trace topic (default: ${SystemTopic.TRACE})` },
+  ],
+  example: 'messageTimeline -t TopicTest -k order-17',
+  async run(admin, { topic, msgId, msgKey, maxNum = TIMELINE_LIMIT, consumerGroup, traceTopic }) {
+    const key = msgId ?? msgKey
+    if (key === undefined || (msgId !== undefined && msgKey !== undefined)) {
+      throw new UsageError('specify either -i id or -k key')
+    }
+    const messages = await messagesWith(admin, topic, key, msgId !== undefined)
+    const shown = []
+    for (const message of messages.slice(0, maxNum)) {
+      const { messageId, offsetMessageId, keys, tags } = message
+      const timeline = await timelineOf(admin, message, { consumerGroup, traceTopic })
+      shown.push({ messageId, offsetMessageId, keys, tags, timeline })
+    }
+    const sections = shown.flatMap(({ messageId, keys, timeline }): Section[] => {
+      const fields = [
+        ['Message ID', messageId],
+        ['Keys', keys],
+      ] as const
+      return timelineSections(timeline, fields)
+    })
+    if (messages.length > maxNum) {
+      sections.push({ kind: 'text', text: 'older messages have this key too: raise --maxNum' })
+    }
+    return { json: shown, sections }
+  },
+}
+
+/** Each message once, the newest first. @throws AdminError if there is none */
+async function messagesWith(
   admin: Admin,
   topic: string,
-  fields: QueryFields,
+  key: string,
+  isId: boolean,
 ): Promise<MessageFacts[]> {
-  const { brokers } = await routeOf(admin, topic)
-  const messages: MessageFacts[] = []
-  for (const broker of brokers) {
-    const address = respondingAddress(broker)
-    if (address === undefined) continue
-    const response: RemotingCommand = await admin.invokeBroker(address, {
-      code: RequestCode.QUERY_MESSAGE,
-      ext: { topic, ...fields },
-      accept: [ResponseCode.QUERY_NOT_FOUND],
-    })
-    if (response.code === ResponseCode.SUCCESS) messages.push(...readMessages(response.body))
+  const fields = { key, maxNum: KEY_LIMIT, beginTimestamp: 0, endTimestamp: NO_END }
+  const found = (await queryWithHeld(admin, topic, fields))
+    .filter((message) =>
+      isId ? message.messageId === key : message.keys?.split(' ').includes(key),
+    )
+    .filter((message, at, all) => all.findIndex((other) => isSameMessage(other, message)) === at)
+  if (found.length > 0)
+    return found.sort((left, right) => right.storeTimestamp - left.storeTimestamp)
+  // Both kinds of id can have 32 digits.
+  const byOffset = isId && isOffsetId(key) ? await onAnyBrokerGroup(admin, key, topic) : undefined
+  if (byOffset !== undefined) return [byOffset]
+  throw new AdminError(
+    `no message of ${topic} has the ${isId ? 'id' : 'key'} ${key}`,
+    'it was not stored, or retention has deleted it',
+  )
+}
+
+function isOffsetId(id: string): boolean {
+  try {
+    parseOffsetMessageId(id)
+    return true
+  } catch {
+    return false
   }
-  return messages
 }
 
 /** A table with one message per line. */
-export function messageTable(messages: readonly MessageFacts[], empty: string): Section {
+export function messageTable(messages: readonly FoundMessage[], empty: string): Section {
+  const hasHeld = messages.some(({ heldAs }) => heldAs !== undefined)
   return {
     kind: 'table',
-    columns: columns('Message ID', '>Queue', '>Offset', 'Tags', 'Keys', 'Stored', 'Body'),
+    columns: columns(
+      'Message ID',
+      '>Queue',
+      '>Offset',
+      'Tags',
+      'Keys',
+      'Stored',
+      ...(hasHeld ? ['Undelivered'] : []),
+      'Body',
+    ),
     rows: messages.map((message) => [
       message.messageId,
       message.queueId,
@@ -223,6 +320,7 @@ export function messageTable(messages: readonly MessageFacts[], empty: string): 
       message.tags,
       message.keys,
       formatTime(message.storeTimestamp),
+      ...(hasHeld ? [message.heldAs?.toLowerCase()] : []),
       shorten(bodyText(message), SHOWN_BODY_LENGTH),
     ]),
     empty,

@@ -28,11 +28,15 @@ test('queryMsgById shows all fields of a message', async (t) => {
   assert.equal(code, 0)
   assert.match(out, new RegExp(`^Message ID +${UNIQUE_ID}\n`))
   assert.match(out, /\nTags +TagA\nKeys +Key1 Key2\n/)
-  assert.match(out, /\nBody +hello normal\n\nno consumer group reads Cap54Normal\n$/)
+  assert.match(
+    out,
+    /\nBody +hello normal\nStatus +STORED.*\n\nno consumer group reads Cap54Normal\n/,
+  )
+  assert.match(out, /\nbroker-a is not included: its version has no timelines\n$/)
   assert.deepEqual(broker.asked(33), [{ topic: 'Cap54Normal', offset: '0' }])
 })
 
-test('a message is shown with what became of it in each group', async (t) => {
+test('on a broker without timelines, a consumer offset past a message does not count as consumed', async (t) => {
   const key = JSON.stringify({ brokerName: 'broker-a', queueId: 0, topic: 'Cap54Normal' })
   /** Offset of the group in the message's queue, and what its members subscribe to. */
   const groups: Record<string, [number, string | undefined]> = {
@@ -69,13 +73,16 @@ test('a message is shown with what became of it in each group', async (t) => {
     readers: { group: string; state: string }[]
   }
   assert.deepEqual(Object.fromEntries(readers.map(({ group, state }) => [group, state])), {
-    done: 'CONSUMED',
+    done: 'UNKNOWN',
     filters: 'CONSUMED_BUT_FILTERED',
     behind: 'NOT_CONSUME_YET',
-    left: 'CONSUMED',
+    left: 'UNKNOWN',
     paused: 'NOT_ONLINE',
   })
-  assert.match((await cluster.run(...words)).out, /\nfilters +CONSUMED_BUT_FILTERED\n/)
+  assert.match(
+    (await cluster.run(...words)).out,
+    /\ndone +UNKNOWN .* reports only consumer offsets\n/,
+  )
 })
 
 test('queryMsgById asks the other nodes when the one in the id does not answer', async (t) => {

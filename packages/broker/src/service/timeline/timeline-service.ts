@@ -1,0 +1,168 @@
+/**
+ * QUERY_MESSAGE_TIMELINE (900020) and QUERY_HELD_MESSAGES (900021). Invariants: only the leader
+ * builds a timeline, because only it knows what is in flight; a timeline names only the consumer
+ * groups that its caller may see.
+ */
+import {
+  extInt,
+  extLong,
+  PropertyName,
+  parseOffsetMessageId,
+  RequestCode,
+  ResponseCode,
+  requireExt,
+} from '@ringledger/protocol'
+import { consumerGroupNeed } from '../context/authorize.ts'
+import type { BrokerService } from '../context/broker-service.ts'
+import type { Needs } from '../context/context.ts'
+import { type BrokerRequest, RequestError, type Response } from '../context/request.ts'
+import { callback, type SlicedHandler, type Steps } from '../context/sliced-requests.ts'
+import {
+  HOLDING_TOPICS,
+  isRecall,
+  messageAt,
+  realTopicOf,
+  type StoreContext,
+  step,
+} from './copies.ts'
+import { MAX_GROUPS, TimelineBuilder, type TimelineContext } from './timeline.ts'
+
+const DISPATCH_WAIT_MS = 2_000
+/** Searches that wait for the disk keep what they have found so far. */
+const MAX_SEARCHES = 32
+const MAX_HELD = 64
+/** Per holding topic. Those of other topics may have the same key. */
+const MAX_CANDIDATES = 1_024
+const MAX_HELD_BYTES = 4 * 1024 * 1024
+
+type TimelineServiceContext = TimelineContext & Needs<'access' | 'role'>
+
+interface DispatchWait {
+  readonly position: number
+  readonly untilMs: number
+  resume(isDispatched: boolean): void
+}
+
+export class TimelineService implements BrokerService {
+  readonly runsOn = 'leader'
+  readonly handlers: ReadonlyMap<number, SlicedHandler>
+  readonly #context: TimelineServiceContext
+  /** In order of both position and time. */
+  readonly #waits: DispatchWait[] = []
+  readonly #searches = new Set<BrokerRequest>()
+
+  constructor(context: TimelineServiceContext) {
+    this.#context = context
+    this.handlers = new Map([
+      [RequestCode.QUERY_MESSAGE_TIMELINE, this.#limited((request) => this.#respond(request))],
+      [RequestCode.QUERY_HELD_MESSAGES, this.#limited((request) => heldMessages(request, context))],
+    ])
+  }
+
+  #limited(search: (request: BrokerRequest) => Steps<Response>): SlicedHandler {
+    const searches = this.#searches
+    return function* (request) {
+      if (searches.size >= MAX_SEARCHES) {
+        throw new RequestError(ResponseCode.SYSTEM_BUSY, `${MAX_SEARCHES} searches are in progress`)
+      }
+      searches.add(request)
+      try {
+        return yield* search(request)
+      } finally {
+        searches.delete(request)
+      }
+    }
+  }
+
+  get nextMs(): number {
+    return this.#waits[0]?.untilMs ?? Number.POSITIVE_INFINITY
+  }
+
+  duty(nowMs: number): boolean {
+    const [wait] = this.#waits
+    if (wait === undefined) return false
+    const isDispatched = wait.position <= this.#context.store.dispatchedPosition
+    if (!isDispatched && nowMs < wait.untilMs) return false
+    this.#waits.shift()
+    wait.resume(isDispatched)
+    return true
+  }
+
+  stop(): void {
+    for (const { resume } of this.#waits.splice(0)) resume(false)
+  }
+
+  *#respond({ code, ext, caller }: BrokerRequest): Steps<Response> {
+    const { access, role } = this.#context
+    const { term } = role
+    const offsetMessageId = requireExt(ext, 'offsetMsgId').toUpperCase()
+    const builder = new TimelineBuilder(this.#context, {
+      topic: requireExt(ext, 'topic'),
+      uniqueKey: ext.uniqueKey || undefined,
+      bodyCrc: extLong(ext, 'bodyCrc'),
+      offsetMessageId,
+      physicalOffset: parseOffsetMessageId(offsetMessageId).physicalOffset,
+      group: ext.consumerGroup || undefined,
+      otherGroups: (ext.otherGroups ?? '').split(',', MAX_GROUPS).filter((name) => name !== ''),
+      maySee: (group) =>
+        access?.gate.allows(caller, code, consumerGroupNeed(group, ['Get'])) ?? true,
+      dispatched: (position) => this.#dispatched(position),
+    })
+    if (!role.serving) throw unavailable()
+    const timeline = yield* builder.build()
+    yield
+    if (!role.serving || role.term !== term) throw unavailable()
+    return { code: ResponseCode.SUCCESS, body: Buffer.from(JSON.stringify(timeline)) }
+  }
+
+  *#dispatched(position: number): Steps {
+    const { clock, role, store } = this.#context
+    if (!role.serving) throw unavailable()
+    if (position <= store.dispatchedPosition) return
+    const untilMs = clock.monotonicMs() + DISPATCH_WAIT_MS
+    const isDispatched = yield* callback<boolean>((resume) => {
+      this.#waits.push({ position, untilMs, resume })
+    })
+    if (!isDispatched) throw unavailable()
+  }
+}
+
+function unavailable(): RequestError {
+  return new RequestError(
+    ResponseCode.SERVICE_NOT_AVAILABLE,
+    'a timeline needs a leader that commits, and this replica is none at the moment',
+  )
+}
+
+/**
+ * Like QUERY_MESSAGE, for the timer, delayed and half messages of a topic, whatever their outcome.
+ * The key index has them under the system topic in which they wait.
+ */
+function* heldMessages({ ext }: BrokerRequest, context: StoreContext): Steps<Response> {
+  const topic = requireExt(ext, 'topic')
+  const key = requireExt(ext, 'key')
+  const maxCount = Math.min(Math.max(extInt(ext, 'maxNum'), 1), MAX_HELD)
+  const beginMs = extLong(ext, 'beginTimestamp')
+  const endMs = extLong(ext, 'endTimestamp')
+  const positions: number[] = []
+  for (const name of HOLDING_TOPICS) {
+    const query = (): number[] =>
+      context.store.index.query(name, key, MAX_CANDIDATES, beginMs, endMs)
+    positions.push(...(yield* step(context, query)))
+  }
+  const held: Buffer[] = []
+  let sizeBytes = 0
+  for (const position of [...new Set(positions)].sort((left, right) => right - left)) {
+    const found = yield* step(context, () => messageAt(context, position))
+    if (typeof found === 'string') continue
+    const { properties } = found.message
+    const keys = properties.get(PropertyName.KEYS)?.split(' ') ?? []
+    const hasKey = properties.get(PropertyName.UNIQ_KEY) === key || keys.includes(key)
+    const isHeld = HOLDING_TOPICS.includes(found.message.topic) && !isRecall(properties)
+    if (!hasKey || !isHeld || realTopicOf(found.message) !== topic) continue
+    sizeBytes += found.bytes.length
+    if (held.length > 0 && sizeBytes > MAX_HELD_BYTES) break
+    if (held.push(found.bytes) === maxCount) break
+  }
+  return { code: ResponseCode.SUCCESS, body: Buffer.concat(held) }
+}

@@ -1,0 +1,162 @@
+/** A message's timeline: its status in each consumer group, and the events that led there. */
+import type { ComponentChild } from 'preact'
+import { html } from './html.ts'
+import { t } from './language.ts'
+import { type Column, renderResponse, table } from './parts.ts'
+import { time } from './texts.ts'
+import { useResponse } from './use-response.ts'
+
+interface Outcome {
+  readonly status: string
+  readonly reason?: string
+  readonly dueMs?: number
+}
+
+interface TimelineEvent {
+  readonly kind: string
+  readonly timeMs: number
+  readonly broker?: string
+  readonly group?: string
+  readonly attempt?: number
+  readonly dueMs?: number
+  readonly bornHost?: string
+  readonly producerGroup?: string
+  readonly queueId?: number
+  readonly queueOffset?: number
+  readonly trace?: {
+    readonly type: string
+    readonly group?: string
+    readonly clientHost: string
+    readonly costMs?: number
+    readonly success?: boolean
+  }
+}
+
+interface Timeline {
+  readonly message: Outcome
+  readonly groups: readonly (Outcome & { readonly group: string; readonly attempt?: number })[]
+  readonly events: readonly TimelineEvent[]
+  readonly missing: readonly { readonly broker: string; readonly error: string }[]
+  readonly hasHiddenGroups: boolean
+  readonly hasMoreGroups: boolean
+}
+
+type Texts = Readonly<Record<string, string>>
+
+const STATUSES: Texts = {
+  STORED: t('stored in its topic'),
+  TIMER_PENDING: t('waiting for its delivery time'),
+  DELAY_PENDING: t('waiting for its delivery time'),
+  RECALLED: t('recalled'),
+  TRANSACTION_OPEN: t('transaction open'),
+  ROLLED_BACK: t('transaction rolled back'),
+  ABANDONED: t('transaction abandoned'),
+  WAITING: t('not consumed yet'),
+  FILTERED: t('filtered out'),
+  IN_FLIGHT: t('in flight'),
+  RETRY_PENDING: t('waiting for a redelivery'),
+  ACKNOWLEDGED: t('acknowledged'),
+  CONSUMED: t('consumed (offset committed)'),
+  DEAD_LETTERED: t('moved to the dead-letter queue'),
+  EXPIRED: t('removed before its delivery'),
+  UNKNOWN: t('unknown'),
+}
+
+const REASONS: Texts = {
+  BEFORE_KNOWN_OFFSETS: t(
+    'The consumer offset is past it, but the consumer group began later or the leader has restarted.',
+  ),
+  OFFSET_RESET: t('An offset reset may have skipped it.'),
+  NO_SUBSCRIPTION: t('The consumer offset is past it, but the filter is not known.'),
+  FILTER_CHANGED: t('The consumer offset is past it, but the filter has changed.'),
+  NOT_POPPED: t('The consumer offset is past it, but the log has no acknowledged pop.'),
+  UNSUPPORTED: t('This broker version reports only consumer offsets.'),
+  BROADCASTING: t('Broadcasting consumers keep their offsets themselves.'),
+  REMOVED: t('Retention, a purge or a topic deletion removed the evidence.'),
+  NO_SUCCESSOR: t('It no longer waits, but no delivered copy was found.'),
+  SEARCH_LIMIT: t('The search limit was reached.'),
+  UNREADABLE: t('A part of the log or the key index is unreadable.'),
+  CHANGING: t('It changed during the search. Try again.'),
+  BROKER_UNAVAILABLE: t('A broker group that may have a copy did not report.'),
+}
+
+const EVENTS: Texts = {
+  SENT: t('sent'),
+  TIMER_SET: t('timer set'),
+  DELAYED: t('delayed'),
+  RECALLED: t('recalled'),
+  PREPARED: t('half message stored'),
+  ABANDONED: t('transaction abandoned'),
+  TRANSACTION_COMMITTED: t('transaction committed'),
+  STORED: t('stored in its topic'),
+  POPPED: t('popped'),
+  TIMEOUT_CHANGED: t('invisibility timeout changed'),
+  ACKNOWLEDGED: t('acknowledged'),
+  SENT_BACK: t('sent back for retry'),
+  REQUEUED: t('stored in the retry topic'),
+  DEAD_LETTERED: t('moved to the dead-letter queue'),
+}
+
+const GROUP_COLUMNS: Column[] = ['Consumer group', 'Status', '>Attempt', '~Detail']
+const EVENT_COLUMNS: Column[] = ['Time', 'Consumer group', 'Event', '>Attempt', '~Detail']
+
+export function TimelineView(options: { topic: string; msgId: string }): ComponentChild {
+  const response = useResponse<{ timeline: Timeline }>('queryMsgById', { ...options })
+  return html`<section aria-label=${t('Timeline')}>
+    <div class="row"><h2>${t('Timeline')}</h2>
+      <button onClick=${response.again}>${t('Refresh')}</button></div>
+    ${renderResponse(response, ({ timeline }) => content(timeline))}</section>`
+}
+
+function content(timeline: Timeline): ComponentChild {
+  const { message, groups, events, hasHiddenGroups } = timeline
+  const notes = [
+    ...timeline.missing.map((part) => t('{broker} is not included: {error}', part)),
+    hasHiddenGroups && t('Consumer groups that you may not see are omitted.'),
+    timeline.hasMoreGroups && t('More consumer groups read it than are shown.'),
+  ]
+  const rows = groups.map((one) => [one.group, statusOf(one), one.attempt, detailOf(one)])
+  const showsGroups = rows.length > 0 || (message.status === 'STORED' && !hasHiddenGroups)
+  return html`<p>${t('Status')}: <strong>${statusOf(message)}</strong> ${detailOf(message)}</p>
+    ${showsGroups && table(GROUP_COLUMNS, rows, t('No consumer group reads this topic.'))}
+    ${events.length > 0 && html`<h2>${t('Events')}</h2>`}
+    ${events.length > 0 && table(EVENT_COLUMNS, events.map(eventRow), '')}
+    ${notes.map((note) => note && html`<p class="quiet">${note}</p>`)}`
+}
+
+function statusOf({ status }: Outcome): string {
+  return STATUSES[status] ?? status
+}
+
+function detailOf({ status, reason, dueMs }: Outcome): string | undefined {
+  if (reason !== undefined) return REASONS[reason] ?? reason
+  return dueText(dueMs, status === 'IN_FLIGHT')
+}
+
+function dueText(dueMs: number | undefined, isInvisible: boolean): string | undefined {
+  if (dueMs === undefined) return undefined
+  return t(isInvisible ? 'invisible until {time}' : 'due {time}', { time: time(dueMs) })
+}
+
+function eventRow(event: TimelineEvent): unknown[] {
+  const { kind, trace, broker = '', queueId, queueOffset = 0 } = event
+  const isOfConsumer = /^Sub/.test(trace?.type ?? '')
+  const host = trace?.clientHost ?? event.bornHost
+  const producerGroup = isOfConsumer ? undefined : (trace?.group ?? event.producerGroup)
+  const details = [
+    host && t('from {host}', { host }),
+    producerGroup && t('producer group {name}', { name: producerGroup }),
+    queueId !== undefined &&
+      t('{broker}, queue {queueId}, offset {queueOffset}', { broker, queueId, queueOffset }),
+    dueText(event.dueMs, kind === 'POPPED' || kind === 'TIMEOUT_CHANGED'),
+    trace?.success !== undefined && t(trace.success ? 'success' : 'failed'),
+    trace?.costMs !== undefined && t('{count} ms', { count: trace.costMs }),
+  ]
+  return [
+    time(event.timeMs),
+    isOfConsumer ? trace?.group : event.group,
+    trace === undefined ? (EVENTS[kind] ?? kind) : t('client trace: {type}', { type: trace.type }),
+    event.attempt,
+    details.filter(Boolean).join(', '),
+  ]
+}
