@@ -161,7 +161,7 @@ const TABLE: Readonly<Record<string, readonly number[]>> = {
   'Topic:%DLQ%G Sub, Group:G Sub': [900_011],
   'Topic:%DLQ%G Delete': [900_012],
   'Topic:T Update': [323],
-  'Topic:T Get': [33, 202, 300, 351, 200_075, 200_076],
+  'Topic:T Get': [33, 202, 300, 351, 200_075, 200_076, 900_020, 900_021],
   'Topic:T Sub|Get': [12, 29, 30, 31, 32],
   'Topic:* Get|List': [21],
   'Group:G Sub': [35],
