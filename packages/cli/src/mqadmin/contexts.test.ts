@@ -51,7 +51,7 @@ test('bash completes commands and options', async (t) => {
     const script = `${out}\nCOMP_WORDS=(${list}) COMP_CWORD=${words.length - 1}\n_mqadmin; echo "\${COMPREPLY[@]}"`
     return spawnSync('bash', ['-c', script], { encoding: 'utf8' }).stdout.trim().split(' ')
   }
-  assert.deepEqual(complete('mqadmin', 'topicS'), ['topicStatus'])
+  assert.deepEqual(complete('mqadmin', 'topicS'), ['topicSummary', 'topicStatus'])
   assert.deepEqual(complete('mqadmin', 'topicStatus', '--top'), ['--topic'])
   assert.deepEqual(complete('mqadmin', 'haSta'), [''], 'not what is not supported')
   const fish = await runAdmin(['completion', 'fish'], { HOME: home(t) })

@@ -118,6 +118,22 @@ test('producers of a group take turns, and one that has left is not asked', (t) 
   assert.deepEqual(asked.map(({ connectionId }) => connectionId).sort(), [1, 1, 3, 3])
 })
 
+test('a producer with two connections is checked on the one that it used last', (t) => {
+  const broker = transactionLeader(t, SETTINGS)
+  for (const connectionId of [2, 1]) {
+    const body = JSON.stringify({ clientID: 'same', producerDataSet: [{ groupName: 'P' }] })
+    if (connectionId !== 1) broker.connect(connectionId)
+    assert.equal(broker.request({ code: 34, body, connectionId })?.code, 0)
+    broker.advance(1)
+  }
+  for (const key of ['a', 'b', 'c']) sendHalf(broker, key)
+  broker.advance(6_001)
+  assert.deepEqual(
+    questions(broker).map(({ connectionId }) => connectionId),
+    [1, 1, 1],
+  )
+})
+
 test('a message has its own time until its producer is asked', (t) => {
   const broker = transactionLeader(t, SETTINGS)
   connectProducer(broker, 1)

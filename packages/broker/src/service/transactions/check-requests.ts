@@ -28,17 +28,25 @@ export function halfAt(
 /**
  * The connections that may receive a half message's check-back. Any user can join any producer
  * group, and the request contains the whole message, so only those who may end the transaction
- * qualify.
+ * qualify. Of a client's connections only the most recently used one does: concurrent check-backs
+ * on two streams can deadlock the Java gRPC client.
  */
 export function producersToCheck(
   { properties }: StoredMessage,
   { access, producers }: Needs<'access' | 'producers'>,
+  among?: ReadonlySet<number>,
 ): number[] {
   const group = producers.of(properties.get(PropertyName.PRODUCER_GROUP) ?? '')
   const need = topicNeed(properties.get(PropertyName.REAL_TOPIC) ?? '', ['Pub'])
-  return [...(group?.values() ?? [])]
-    .filter(({ caller }) => access?.gate.allows(caller, RequestCode.END_TRANSACTION, need) ?? true)
-    .map(({ connectionId }) => connectionId)
+  const byClient = new Map<string, { connectionId: number; lastUpdateMs: number }>()
+  for (const producer of group?.values() ?? []) {
+    const { caller, clientId, connectionId, lastUpdateMs } = producer
+    if (among?.has(connectionId) === false) continue
+    if (access?.gate.allows(caller, RequestCode.END_TRANSACTION, need) === false) continue
+    const other = byClient.get(clientId)
+    if (other === undefined || other.lastUpdateMs <= lastUpdateMs) byClient.set(clientId, producer)
+  }
+  return Array.from(byClient.values(), ({ connectionId }) => connectionId)
 }
 
 /** `checks` is the number of check-backs including this one. Returns the bytes sent. */

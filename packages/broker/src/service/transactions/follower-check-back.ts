@@ -146,8 +146,7 @@ export class FollowerCheckBack implements BrokerService {
   }
 
   #producerOf(half: StoredMessage): number | undefined {
-    const all = producersToCheck(half, this.#context)
-    const producers = all.filter((connectionId) => this.#producers.has(connectionId))
+    const producers = producersToCheck(half, this.#context, this.#producers)
     this.#turn += 1
     return producers[this.#turn % producers.length]
   }
