@@ -284,7 +284,8 @@ export async function assertAllFound(reader: ContentReader, content: BrokerConte
 /**
  * A search by the time of a message leads to the place where a later part of its queue begins.
  * Apache's DLedger brokers set the time before they order the messages, so times may go back by a
- * millisecond or two. Then there are several such places, and any of them is right.
+ * millisecond or two. Then there are several such places, and any of them is right: also
+ * the end of the queue, if its last message has an earlier time.
  */
 export async function assertFoundByTime(
   reader: ContentReader,
@@ -296,9 +297,10 @@ export async function assertFoundByTime(
       if (storeTimestampMs <= latestMs) continue
       latestMs = storeTimestampMs
       const found = await reader.offsetAt(topic, queueId, storeTimestampMs)
-      const at = messages.findIndex(({ queueOffset }) => queueOffset === found)
+      const isEnd = found === (messages.at(-1)?.queueOffset ?? -1) + 1
+      const at = isEnd ? messages.length : messages.findIndex((one) => one.queueOffset === found)
       const said = `${name} at ${storeTimestampMs}: ${found}`
-      assert.ok((messages[at]?.storeTimestampMs ?? -1) >= storeTimestampMs, said)
+      assert.ok(isEnd || (messages[at]?.storeTimestampMs ?? -1) >= storeTimestampMs, said)
       assert.ok((messages[at - 1]?.storeTimestampMs ?? -1) < storeTimestampMs, said)
     }
   })
