@@ -114,6 +114,9 @@ export class Timelines {
       if (!holds) ensure(false, `${sent.name}: ${what}, in ${JSON.stringify(timeline)}`)
     }
     this.#world.count('timelines')
+    // This read may be the first to find a corrupt entry, and says so instead of a status.
+    const isUnreadable = groups.some(({ reason }) => reason === 'UNREADABLE')
+    if (isUnreadable && this.#world.scenario.faults.rot > 0) return
     const kept = sent.copies.filter(({ position }) => position >= firstPosition)
     const stored = timeline.events.filter(({ kind }) => kind === 'STORED')
     const placesOf = (list: readonly { queueId?: unknown; queueOffset?: unknown }[]): string =>
@@ -127,6 +130,7 @@ export class Timelines {
     for (const outcome of groups) {
       const { group, status } = outcome
       this.#world.count(status === 'UNKNOWN' ? 'unknownStatuses' : 'knownStatuses')
+      if (status === 'WAITING' && this.#mayFollowConsumers(sent, group)) continue
       const agrees =
         group === 'Pull' ? this.#agreesOnPull(sent, outcome) : this.#agreesOnPop(sent, outcome)
       demand(agrees, `the status of ${group} is wrong`)
@@ -151,6 +155,12 @@ export class Timelines {
       default:
         return false
     }
+  }
+
+  /** Consumers do not wait for a timer whose send or recall had an uncertain outcome. */
+  #mayFollowConsumers({ name, dueMs, receipts }: Sent, group: string): boolean {
+    const isUncertain = receipts.length === 0 || this.#all(name, 'recall').length > 0
+    return dueMs > 0 && isUncertain && this.#all(name, group, 'receive').length === 0
   }
 
   /** Another replica may have deleted more than the leader, and let consumers skip that. */
