@@ -33,6 +33,7 @@ export interface Request {
   readonly code: number
   readonly ext?: Readonly<Record<string, string | number | boolean>>
   readonly body?: string | Buffer | object
+  readonly timeoutMs?: number
 }
 
 interface Route {
@@ -123,7 +124,7 @@ export class SimClient {
     const link = await this.#links.get(address)
     const heldMs = Number(request.ext?.pollTime ?? request.ext?.suspendTimeoutMillis ?? 0)
     try {
-      return await link?.request(this.#encode(request), TIMEOUT_MS + heldMs)
+      return await link?.request(this.#encode(request), request.timeoutMs ?? TIMEOUT_MS + heldMs)
     } catch (error) {
       if (!(error instanceof LedgerError)) throw error
       if (this.#world.random() < 0.3) void link?.close()

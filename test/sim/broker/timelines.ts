@@ -23,6 +23,9 @@ import { LITE_GROUP } from './ordered-consumers.ts'
 
 const NO_ID = '0'.repeat(32)
 const REQUESTED_AT_THE_END = 8
+/** A timeline needs dozens of reads, one after the other, and each may take 100 ms. */
+const TIMEOUT_MS = 20_000
+const ATTEMPTS = 20
 const RECEIVING: readonly number[] = [
   RequestCode.PULL_MESSAGE,
   RequestCode.POP_MESSAGE,
@@ -91,11 +94,15 @@ export class Timelines {
     const far = all.filter(({ kind }) => kind === 'far').slice(-REQUESTED_AT_THE_END / 2)
     for (const sent of [...far, ...all.slice(far.length - REQUESTED_AT_THE_END)]) {
       const ext = { ...identityOf(sent), offsetMsgId: NO_ID }
-      const request = { code: RequestCode.QUERY_MESSAGE_TIMELINE, ext }
+      const request = { code: RequestCode.QUERY_MESSAGE_TIMELINE, ext, timeoutMs: TIMEOUT_MS }
       const firstPosition = leader.store?.logFirstPosition
-      const response = await client.ask(request, sent.name, client.anyReplica())
+      let response = await client.ask(request, sent.name, client.anyReplica())
       // A replica that was removed from the broker group does not forward.
-      const { body } = response?.code === 0 ? response : await client.insist(request, sent.name)
+      for (let attempt = 0; response?.code !== ResponseCode.SUCCESS; attempt++) {
+        ensure(attempt < ATTEMPTS, `the timeline of ${sent.name} gets no response`)
+        response = await client.ask(request, sent.name)
+      }
+      const { body } = response
       if (!leader.isServing || firstPosition !== leader.store?.logFirstPosition) continue
       const { message } = JSON.parse(body.toString()) as BrokerTimeline
       const isKept = sent.copies.some(({ position }) => position >= (firstPosition ?? 0))
