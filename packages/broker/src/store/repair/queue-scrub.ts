@@ -8,6 +8,7 @@ import type { QueueRepair } from './queue-repair.ts'
 /** At most 256 KiB of the log per second, which takes 0.1% of a CPU core. */
 const STEP_BYTES = 64 * 1024
 const STEP_INTERVAL_MS = 250
+const RETRY_MS = 1_000
 /** Between two passes over the whole log. */
 const REST_MS = 60 * 60 * 1000
 
@@ -15,6 +16,7 @@ export class QueueScrub {
   readonly #repair: QueueRepair
   readonly #log: EventLog
   #position: number
+  #retriedPosition = -1
   #dueMs = 0
 
   constructor(repair: QueueRepair, fromPosition: number, log: EventLog) {
@@ -29,6 +31,12 @@ export class QueueScrub {
     this.#dueMs = nowMs + STEP_INTERVAL_MS
     this.#position = Math.max(this.#position, first)
     if (this.step(STEP_BYTES, end)) return
+    // A corrupt entry is usually repaired within milliseconds, and the pass continues there.
+    if (this.#position < end && this.#retriedPosition !== this.#position) {
+      this.#retriedPosition = this.#position
+      this.#dueMs = nowMs + RETRY_MS
+      return
+    }
     this.#position = first
     this.#dueMs = nowMs + REST_MS
   }
@@ -42,7 +50,7 @@ export class QueueScrub {
       }
     } catch (error) {
       if (!(error instanceof LedgerError) || error.code !== 'CORRUPT') throw error
-      // The log scrub finds and repairs the corruption. This pass stops; a later one retries.
+      // The log scrub finds and repairs the corruption.
       this.#log(
         `consume queue scrub stopped at position ${this.#position}: ${error.message}`,
         'store.check_incomplete',
