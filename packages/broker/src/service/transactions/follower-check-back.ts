@@ -36,6 +36,11 @@ export class FollowerCheckBack implements BrokerService {
   /** Connections of producers that know no other replica. */
   readonly #producers: ReadonlySet<number>
   readonly #wait: ReadWait
+  /**
+   * A failover starts the rounds of all replicas, so each is shifted. Check-backs that arrive on
+   * two streams at once can block all worker threads of the Java client permanently.
+   */
+  readonly #phase: number
   #round: Round | undefined
   #ages: MessageAges
   #dueMs = 0
@@ -46,6 +51,7 @@ export class FollowerCheckBack implements BrokerService {
     this.#context = context
     this.#wait = context.store.reads.newWait()
     this.#producers = producers
+    this.#phase = ((followerBrokerId(context.settings.dLegerSelfId) - 1) % (PHASES - 1)) + 1
     this.#ages = new MessageAges(context.clock)
   }
 
@@ -57,7 +63,7 @@ export class FollowerCheckBack implements BrokerService {
   duty(nowMs: number): boolean {
     if (!this.#isNeeded) {
       this.#round = undefined
-      this.#dueMs = nowMs + this.#phaseMs
+      this.#dueMs = nowMs + (this.#context.settings.transactionCheckInterval * this.#phase) / PHASES
       return false
     }
     if (nowMs < this.nextMs) return false
@@ -77,16 +83,6 @@ export class FollowerCheckBack implements BrokerService {
   /** Offsets of the half topic begin again when it is deleted. */
   onRecord(record: StateRecord): void {
     if (record.kind === 'deleteTopic' && record.topic === SystemTopic.TRANS_HALF) this.onReplaced()
-  }
-
-  /**
-   * A failover starts the rounds of all replicas, so each is shifted. Check-backs that arrive on
-   * two streams at once can block all worker threads of the Java client permanently.
-   */
-  get #phaseMs(): number {
-    const { dLegerSelfId, transactionCheckInterval } = this.#context.settings
-    const share = ((followerBrokerId(dLegerSelfId) - 1) % (PHASES - 1)) + 1
-    return (transactionCheckInterval * share) / PHASES
   }
 
   get #isNeeded(): boolean {
