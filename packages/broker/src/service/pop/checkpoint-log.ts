@@ -48,6 +48,7 @@ const MIN_DROPPED = 512
 /** Messages of one checkpoint that the next record marks as done. */
 export interface OpenMarks {
   mask: number
+  timedOutMask: number
   readonly waiting: OnWritten[]
   /** The record is in flight, so nothing can be added. */
   isWritten: boolean
@@ -163,12 +164,18 @@ export class CheckpointLog {
     let open = this.#marks.get(checkpoint)
     if (open === undefined) {
       checkpoint.unwritten += 1
-      open = { mask: 0, waiting: [], isWritten: false }
+      open = { mask: 0, timedOutMask: 0, waiting: [], isWritten: false }
       this.#marks.set(checkpoint, open)
     }
     open.waiting.push(onWritten)
     this.doneToo(checkpoint, mask, open)
     return open
+  }
+
+  /** Like `done`, for messages that were redelivered or deleted without an acknowledgement. */
+  timedOut(checkpoint: Checkpoint, mask: number): void {
+    const open = this.done(checkpoint, mask, () => {})
+    open.timedOutMask = (open.timedOutMask | mask) >>> 0
   }
 
   /**
@@ -262,7 +269,7 @@ export class CheckpointLog {
       const part = all.slice(at, at + MAX_MARKS_PER_RECORD)
       const marks = part.map(([{ id }, open]): DoneMark => {
         open.isWritten = true
-        return { id, mask: open.mask }
+        return { id, mask: open.mask, timedOutMask: open.timedOutMask }
       })
       this.#marksInFlight += 1
       const onDone: OnWritten = (result) => {

@@ -35,7 +35,6 @@ const MAX_PER_DUTY = 256
 const MAX_LOADING = 32
 /** Pause after a message that could not be read or written. */
 const RETRY_MS = 500
-const NOBODY_WAITS = (): void => {}
 
 const KEPT_BYTES = 128 * 1024
 /** The copy is a message of its own. */
@@ -185,7 +184,7 @@ export class Redelivery {
   /** Some may have been acknowledged meanwhile. */
   #finish(checkpoint: Checkpoint, mask: number): void {
     const open = (mask & checkpoint.openMask) >>> 0
-    if (open !== 0) this.#log.done(checkpoint, open, NOBODY_WAITS)
+    if (open !== 0) this.#log.timedOut(checkpoint, open)
   }
 }
 

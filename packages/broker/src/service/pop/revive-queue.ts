@@ -167,6 +167,8 @@ export class ReviveQueue {
 export interface DoneMark {
   readonly id: number
   readonly mask: number
+  /** The part of `mask` that timed out and was not acknowledged. Older versions omit it. */
+  readonly timedOutMask?: number | undefined
 }
 
 export interface CheckpointRecord {
@@ -348,15 +350,22 @@ function isCount(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0
 }
 
-/** `id:mask,id:mask,…` with decimal ids and hexadecimal masks. */
+/**
+ * `id:mask,id:mask,…` with decimal ids and hexadecimal masks. `!timedOutMask` follows its mark as
+ * an element of its own, which older versions skip.
+ */
 function marksText(marks: readonly DoneMark[]): string {
-  return marks.map(({ id, mask }) => `${id}:${mask.toString(16)}`).join(',')
+  const textOf = ({ id, mask, timedOutMask }: DoneMark): string =>
+    `${id}:${mask.toString(16)}${timedOutMask ? `,!${timedOutMask.toString(16)}` : ''}`
+  return marks.map(textOf).join(',')
 }
 
+const MARK = /(?<=^|,)(\d{1,15}):([0-9a-f]{1,8})(?:,!([0-9a-f]{1,8}))?(?=,|$)/g
+
 function readMarks(text: string): DoneMark[] {
-  return text
-    .split(',')
-    .map((piece) => /^(\d{1,15}):([0-9a-f]{1,8})$/.exec(piece))
-    .filter((match) => match !== null)
-    .map((match) => ({ id: Number(match[1]), mask: Number.parseInt(match[2] as string, 16) }))
+  return Array.from(text.matchAll(MARK), ([, id, mask = '', timedOut]) => ({
+    id: Number(id),
+    mask: Number.parseInt(mask, 16),
+    ...(timedOut !== undefined && { timedOutMask: Number.parseInt(timedOut, 16) }),
+  }))
 }

@@ -209,6 +209,8 @@ function ofDelivery(delivery: Observed, facts: ConsumerGroupFacts): Outcome<Deli
 
 function ofPassed({ history, progress }: Observed): Outcome<DeliveryStatus> {
   const { gap, isRemoved, isWanted } = progress
+  // A retry copy would decide instead. There is none if that leader had deleted the message.
+  if (history.done?.hasTimedOut) return unknown('REMOVED')
   if (history.done !== undefined) return { status: 'ACKNOWLEDGED' }
   const pop = history.pops.at(-1)
   // The record of its acknowledgement is not in the log yet.
@@ -252,8 +254,8 @@ export function consumptionEvents(facts: ConsumerGroupFacts): LoggedEvent[] {
       const kind = isChange ? 'TIMEOUT_CHANGED' : 'POPPED'
       events.push({ kind, timeMs, physicalOffset, group, attempt: first + count, dueMs })
     }
-    if (history.done === undefined || facts.doubt !== undefined) continue
-    // The same record ends a pop that timed out or failed, after its copy was written.
+    if (history.done?.hasTimedOut !== false || facts.doubt !== undefined) continue
+    // The same record ends a pop that failed, after its copy was written.
     const { timeMs, physicalOffset, pop } = history.done
     const poppedAt = (history.pops[0] ?? pop).physicalOffset
     if (hasSuccessor(facts, poppedAt, physicalOffset)) continue

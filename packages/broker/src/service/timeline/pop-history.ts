@@ -46,8 +46,8 @@ export interface Pop extends Logged {
 
 export interface PopHistory {
   readonly pops: Pop[]
-  /** The record that finished a pop: an acknowledgement, or a redelivery. */
-  done: (Logged & { readonly pop: Pop }) | undefined
+  /** The record that finished a pop: an acknowledgement, or a timeout. */
+  done: (Logged & { readonly pop: Pop; readonly hasTimedOut: boolean }) | undefined
   /** A pop went past the message without taking it. */
   wasSkipped: boolean
   /** The consumer group popped from the queue after the copy was stored. */
@@ -166,10 +166,11 @@ export class PopHistoryScan {
     target.until = offset + WINDOW_RECORDS
   }
 
-  #onDone({ id, mask }: DoneMark, logged: Logged): void {
+  #onDone({ id, mask, timedOutMask = 0 }: DoneMark, logged: Logged): void {
     for (const { history } of this.#byCheckpoint.get(id) ?? []) {
       const pop = history.pops.findLast((one) => one.id === id)
-      if (pop !== undefined && (mask & pop.bit) !== 0) history.done ??= { ...logged, pop }
+      if (pop === undefined || (mask & pop.bit) === 0) continue
+      history.done ??= { ...logged, pop, hasTimedOut: (timedOutMask & pop.bit) !== 0 }
     }
   }
 }

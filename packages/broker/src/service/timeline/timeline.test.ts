@@ -89,6 +89,20 @@ test('a purged message is not consumed, and a deleted retry topic leaves the out
   assert.equal(statusOf(broker, message, 'Pull'), 'REMOVED')
 })
 
+test('a pop whose message an earlier leader had deleted at its timeout is not acknowledged', (t) => {
+  const broker = popLeader(t)
+  const [lost, acknowledged] = ['a', 'b'].map((name) => produce(broker, name))
+  const [, second] = pop(broker)
+  ack(broker, second)
+  const queue = broker.store.queues.find('T', 0)
+  const read = t.mock.method(queue, 'read', () => {})
+  broker.advance(11_000)
+  read.mock.restore()
+  assert.equal(statusOf(broker, lost, 'G'), 'REMOVED')
+  assert.deepEqual(kindsOf(broker, lost), ['SENT', 'STORED', 'POPPED'])
+  assert.equal(statusOf(broker, acknowledged, 'G'), 'ACKNOWLEDGED')
+})
+
 test('another message with the same unique key has its own timeline', (t) => {
   const broker = popLeader(t)
   const first = produce(broker, 'a')
