@@ -81,7 +81,8 @@ export class Outbox implements Flushable {
     this.#socket.write(joinsQueue ? Buffer.from(ready) : ready)
     const backlogBytes = this.#socket.writableLength
     if (backlogBytes > 0) {
-      if (!joinsQueue || this.bytes.length > KEPT_BUFFER_BYTES) this.bytes = NO_BYTES
+      // A large buffer stays too: growing a new one in each turn makes more garbage than is queued.
+      if (!joinsQueue) this.bytes = NO_BYTES
       this.#owner.onBacklog(backlogBytes)
     } else if (this.bytes.length > KEPT_BUFFER_BYTES) {
       this.bytes = NO_BYTES

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { type RemotingCommand, RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { TestBroker, TestRequest } from './broker-agent-fake.ts'
+import { MAX_WAITING_PER_CONNECTION } from './context/after-reads.ts'
 import { pop, popLeader, poppedIn, popRequest, send, texts } from './pop/pop-client-fake.ts'
 import { messagesIn } from './recorded-frames-fake.ts'
 
@@ -105,6 +106,23 @@ test('consumers with a backlog take turns, behind those at the tail', (t) => {
   assert.ok(order.indexOf(tail) <= 4, `served as number ${order.indexOf(tail)}`)
   assert.deepEqual(order.toSorted(), [...opaques, tail].toSorted())
   assert.equal(broker.store.reads.waitingCount, 0)
+})
+
+test('a connection with too many waiting requests is rejected, and no other', (t) => {
+  const broker = withBacklog(t, 1, 10)
+  broker.connect(2)
+  broker.disk.isPaused = true
+  const waiting = upTo(MAX_WAITING_PER_CONNECTION).map(() => broker.post(pullRequest(0)))
+  const excess = broker.request(pullRequest(0))
+  assert.equal(excess?.code, ResponseCode.SYSTEM_BUSY)
+  assert.match(excess.remark, /2048 per connection/)
+  const other = broker.post({ ...pullRequest(0), connectionId: 2 })
+  broker.disk.isPaused = false
+  while (broker.store.reads.waitingCount > 0) broker.run()
+  for (const opaque of [waiting[0], waiting.at(-1), other]) {
+    assert.deepEqual(numbersIn(broker.answerTo(opaque)), [0])
+  }
+  assert.equal(broker.store.reads.waitingCountOf(1), 0)
 })
 
 test('a filter scans a cold backlog without skipping anything', (t) => {

@@ -8,6 +8,8 @@ import { failureResponse } from './failures.ts'
 import { RequestError, type Response, type Ticket } from './request.ts'
 
 const MAX_WAITING = 50_000
+/** One for each queue of a large consumer. More would take memory and turns from other clients. */
+export const MAX_WAITING_PER_CONNECTION = 2_048
 
 /**
  * Runs `read` until all that it needs is in memory, and then `use`. `read` must be safe to abort at
@@ -20,6 +22,10 @@ export function afterReads<T>(
   use: (value: T) => Response | undefined,
 ): Response | undefined {
   const { reads } = context.store
+  const { connectionId } = ticket
+  const mayWait =
+    reads.waitingCount < MAX_WAITING &&
+    reads.waitingCountOf(connectionId) < MAX_WAITING_PER_CONNECTION
   let isLate = false
   let response: Response | undefined
   reads.load({
@@ -29,7 +35,8 @@ export function afterReads<T>(
       if (isLate && response !== undefined) context.answer(ticket, response)
     },
     fail: (error) => context.answer(ticket, failureResponse(context, error)),
-    rejection: reads.waitingCount < MAX_WAITING ? undefined : tooManyWaiting,
+    rejection: mayWait ? undefined : tooManyWaiting,
+    connectionId,
   })
   isLate = true
   return response
@@ -45,6 +52,8 @@ export function readOnly(handler: Handler): Handler {
 }
 
 function tooManyWaiting(): RequestError {
-  const remark = `${MAX_WAITING} requests are waiting for reads from disk`
+  const remark =
+    'too many requests are waiting for reads: ' +
+    `the limit is ${MAX_WAITING_PER_CONNECTION} per connection, and ${MAX_WAITING} in all`
   return new RequestError(ResponseCode.SYSTEM_BUSY, remark)
 }

@@ -116,6 +116,8 @@ export interface Load<T> {
   readonly isUrgent?: boolean
   /** Present: it must not wait, and `load` throws this error instead. */
   readonly rejection?: (() => Error) | undefined
+  /** The connection that waits, for `waitingCountOf`. */
+  readonly connectionId?: number
 }
 
 /** Values of one touched range in `#ranges`. */
@@ -139,6 +141,7 @@ export class Reads {
   #isResuming = false
   /** Those whose last attempt has missed, the oldest first. */
   readonly #waits = new Set<ReadWait>()
+  readonly #waitingByConnection = new Map<number, number>()
   readonly #queued = new Set<ReadWait>()
   /** Ready, with a `resume` and without. */
   readonly #resumable = new Set<ReadWait>()
@@ -156,6 +159,10 @@ export class Reads {
   /** Requests and services that wait for a read. */
   get waitingCount(): number {
     return this.#waits.size
+  }
+
+  waitingCountOf(connectionId: number): number {
+    return this.#waitingByConnection.get(connectionId) ?? 0
   }
 
   get hasCompleted(): boolean {
@@ -224,10 +231,12 @@ export class Reads {
     const run = (): boolean => {
       const value = rejection === undefined ? this.attempt(wait, read) : this.prefetch(read)
       if (value === PENDING && rejection !== undefined) throw rejection()
-      if (value !== PENDING) load.use(value)
+      if (value === PENDING) this.#countWaiting(load, 1)
+      else load.use(value)
       return value !== PENDING
     }
     const wait: ReadWait = new ReadWait(this.#onLoaded, load.isUrgent ?? false, () => {
+      this.#countWaiting(load, -1)
       try {
         run()
       } catch (error) {
@@ -381,6 +390,13 @@ export class Reads {
       this.#isAttempting = wasAttempting
       this.#hasMissed = hadMissed
     }
+  }
+
+  #countWaiting({ connectionId }: Load<unknown>, change: 1 | -1): void {
+    if (connectionId === undefined) return
+    const count = this.waitingCountOf(connectionId) + change
+    if (count === 0) this.#waitingByConnection.delete(connectionId)
+    else this.#waitingByConnection.set(connectionId, count)
   }
 
   #rangeAt(at: number): number[] {
