@@ -145,7 +145,10 @@ export class Timelines {
   }
 
   #mayBe(sent: Sent, status: string | undefined, firstPosition: number): boolean {
+    const { history } = this.#world
     const { name, kind, copies, receipts, alsoIn } = sent
+    // An earlier leader may have deleted more of the log than this one.
+    const isDeleted = history.deletedBelow > 0 && receipts.every((one) => history.isDeleted(one))
     if (copies.some(({ position }) => position >= firstPosition)) return status === 'STORED'
     switch (status) {
       case undefined:
@@ -156,7 +159,10 @@ export class Timelines {
       case 'RECALLED':
         return copies.length === 0 && this.#all(name, 'recall').length > 0
       case 'ROLLED_BACK':
+        if (copies.length === 0 && isDeleted && history.hasFilledDisk) return true
         return kind === 'rollback' && this.#all(name, 'end').length > 0
+      case 'UNKNOWN':
+        return kind === 'delayed' && copies.length === 0 && isDeleted
       case 'ABANDONED':
         return copies.length === 0 && alsoIn.some((topic) => topic.startsWith('TRANS_CHECK'))
       default:
