@@ -108,7 +108,7 @@ function dispatch(directory: string): DispatchBench {
       onTimerDone: () => assert.fail('there are no timer messages'),
     },
     delayLevelsMs: [],
-    seenKeys: { meet: () => false, isSettled: true },
+    seenKeys: { meet: () => false, addEarlier: () => false, forget: () => {}, isSettled: true },
     position: 0,
   })
   const operation: Operation = {

@@ -29,6 +29,20 @@ export function meetKey(keyHash: i32): bool {
   return isInOlder
 }
 
+/** Adds a key that precedes all others since `forgetKeys`. False: it is outside of the window. */
+export function addEarlierKey(keyHash: i32): bool {
+  if (atomic.load<u32>(SEEN_NEWER) !== 0) return false
+  find(tableOf(1), <u32>keyHash + 1, true)
+  return true
+}
+
+/** No other thread may insert meanwhile. */
+export function forgetKeys(): void {
+  memory.fill(SEEN_TABLES, 0, 2 * SEEN_TABLE_BYTES)
+  atomic.store<u32>(SEEN_COUNT, 0)
+  atomic.store<u32>(SEEN_NEWER, 0)
+}
+
 function tableOf(number: u32): usize {
   return SEEN_TABLES + number * SEEN_TABLE_BYTES
 }

@@ -14,6 +14,8 @@ export interface WorkExports {
   takeSends(start: number, end: number): number
   answerSends(slot: number, count: number, committed: number): number
   meetKey(keyHash: number): number
+  addEarlierKey(keyHash: number): number
+  forgetKeys(): void
   verifyEntries(start: number, end: number): number
   sealEntry(entry: number, previousChainCrc: number): number
   filterMessages(count: number): void

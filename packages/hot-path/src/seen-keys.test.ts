@@ -25,6 +25,20 @@ test('a key that one thread has met is known to the other', () => {
   assert.equal(broker!.meet(7), false)
 })
 
+test('keys that are read at a start displace no newer key, and end with the window', () => {
+  const [keys] = twoThreads()
+  keys.meet(3)
+  keys.forget()
+  assert.equal(keys.meet(3), false)
+  for (let hash = 0; hash < SEEN_KEYS_LIMIT; hash++) keys.addEarlier(2 * SEEN_KEYS_LIMIT + hash)
+  for (let hash = 4; hash < SEEN_KEYS_LIMIT; hash++) keys.meet(hash)
+  assert.equal(keys.meet(2 * SEEN_KEYS_LIMIT), true)
+  assert.equal(keys.addEarlier(0), true)
+  for (const hash of [1, 2]) keys.meet(hash)
+  assert.equal(keys.addEarlier(0), false)
+  assert.equal(keys.meet(3), true)
+})
+
 test('a key is known until a million others came, and forgotten after two million', () => {
   const [keys] = twoThreads()
   let next = 1000

@@ -8,6 +8,8 @@ import type { WorkModule } from './module.ts'
 export class SharedSeenKeys {
   readonly #module: WorkModule
   readonly #unpublished: Int32Array
+  /** Clearing unused tables would make the system allocate their memory. */
+  #isUsed = false
 
   constructor(module: WorkModule) {
     this.#module = module
@@ -15,7 +17,18 @@ export class SharedSeenKeys {
   }
 
   meet(keyHash: number): boolean {
+    this.#isUsed = true
     return this.#module.run.meetKey(keyHash) !== 0
+  }
+
+  addEarlier(keyHash: number): boolean {
+    this.#isUsed = true
+    return this.#module.run.addEarlierKey(keyHash) !== 0
+  }
+
+  forget(): void {
+    if (this.#isUsed) this.#module.run.forgetKeys()
+    this.#isUsed = false
   }
 
   get isSettled(): boolean {

@@ -35,8 +35,6 @@ export class StoredKeys {
   readonly #queues: Unread[] = []
   /** The queues had every message below this position when they were listed. */
   readonly #endPosition: number
-  /** All queues of such topics, with the offset from which dispatch adds the keys. */
-  readonly #endOffsets = new Map<QueueView, number>()
   readonly #wait: ReadWait
   #left: number
   #retryAtMs = 0
@@ -49,10 +47,10 @@ export class StoredKeys {
     const { store } = parts
     this.#wait = store.reads.newWait()
     this.#endPosition = store.dispatchedPosition
+    store.seenKeys.forget()
     for (const [topic, config] of store.state.topics) {
       if (!isDeduplicated(config)) continue
       store.queues.forEachQueueOf(topic, (queue) => {
-        this.#endOffsets.set(queue, queue.maxOffset)
         const unread = { queue, offset: queue.maxOffset, physicalOffset: 0 }
         if (goBack(unread)) this.#queues.push(unread)
       })
@@ -72,7 +70,6 @@ export class StoredKeys {
   /** False: everything is read. */
   readSome(nowMs: number): boolean {
     if (nowMs < this.nextMs) return true
-    this.#countDispatched()
     for (let count = 0; count < MESSAGES_PER_STEP; count++) {
       const next = this.#newest()
       if (next === undefined || this.#left <= 0) {
@@ -106,14 +103,6 @@ export class StoredKeys {
     )
   }
 
-  /** Newer keys count against the limit, or old keys would push them out of the tables. */
-  #countDispatched(): void {
-    for (const [queue, endOffset] of this.#endOffsets) {
-      this.#left -= Math.max(0, queue.maxOffset - endOffset)
-      this.#endOffsets.set(queue, queue.maxOffset)
-    }
-  }
-
   #newest(): Unread | undefined {
     let newest: Unread | undefined
     for (const unread of this.#queues) {
@@ -129,7 +118,8 @@ export class StoredKeys {
     if (queue.deleted || physicalOffset < store.logFirstPosition) return true
     const message = messageAt(physicalOffset)
     const key = message?.properties.get(PropertyName.UNIQ_KEY)
-    if (key !== undefined) store.seenKeys.meet(keyIndexHash(keyIndexKey(queue.topic, key)))
+    const keyHash = key === undefined ? undefined : keyIndexHash(keyIndexKey(queue.topic, key))
+    if (keyHash !== undefined && !store.seenKeys.addEarlier(keyHash)) this.#left = 0
     if (message !== undefined) return true
     if (!store.repairUnit(queue.topic, queue.queueId, offset)) return false
     unread.offset += 1

@@ -330,7 +330,7 @@ for (const isRepaired of [true, false]) {
   })
 }
 
-test('keys that arrive after the start take the place of the oldest ones', (t) => {
+test('a start reads the newest keys first, up to the size of the window', (t) => {
   const broker = leader(t)
   for (let at = 0; at < 10; at++) broker.request(sendOf(`old${at}`, at % 4))
   const parts = sentMessages(broker.store, assert.fail, assert.fail)
@@ -340,7 +340,7 @@ test('keys that arrive after the start take the place of the oldest ones', (t) =
     read.push(message.properties.get('UNIQ_KEY'))
     return message
   }
-  const earlier = new StoredKeys({ ...parts, messageAt }, 8)
+  const earlier = new StoredKeys({ ...parts, messageAt }, 3)
   for (let at = 0; at < 5; at++) broker.request(sendOf(`new${at}`, at % 4))
   assert.equal(earlier.readSome(0), false)
   assert.deepEqual(read, ['old9', 'old8', 'old7'])

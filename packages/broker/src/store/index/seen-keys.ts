@@ -9,6 +9,12 @@ export interface SeenKeys {
   /** Records a key's hash (see `keyIndexHash`). True if it may have been recorded before. */
   meet(keyHash: number): boolean
   /**
+   * Records one of at most `SEEN_KEYS_LIMIT` keys that precede all those met since `forget`, without
+   * displacing any. False: so many have followed that it need not be remembered.
+   */
+  addEarlier(keyHash: number): boolean
+  forget(): void
+  /**
    * All messages with recorded keys are in the log. If false, retry after the core thread's turn.
    */
   readonly isSettled: boolean
@@ -19,6 +25,7 @@ export class LocalSeenKeys implements SeenKeys {
   readonly isSettled = true
   #newer = new Set<number>()
   #older = new Set<number>()
+  #hasRotated = false
 
   meet(keyHash: number): boolean {
     if (this.#newer.has(keyHash)) return true
@@ -27,7 +34,19 @@ export class LocalSeenKeys implements SeenKeys {
     if (this.#newer.size >= SEEN_KEYS_LIMIT) {
       this.#older = this.#newer
       this.#newer = new Set()
+      this.#hasRotated = true
     }
     return wasThere
+  }
+
+  addEarlier(keyHash: number): boolean {
+    if (!this.#hasRotated) this.#older.add(keyHash)
+    return !this.#hasRotated
+  }
+
+  forget(): void {
+    this.#newer.clear()
+    this.#older.clear()
+    this.#hasRotated = false
   }
 }
