@@ -125,7 +125,7 @@ export class BrokerAgent {
   /** How long the thread may sleep when nothing arrives. */
   waitMs(): number {
     const nowMs = this.context.clock.monotonicMs()
-    let nextMs = nowMs + MAX_WAIT_MS
+    let nextMs = Math.min(nowMs + MAX_WAIT_MS, this.context.store.reads.nextMs)
     for (const service of this.#running) nextMs = Math.min(nextMs, service.nextMs)
     return Math.max(0, nextMs - nowMs)
   }

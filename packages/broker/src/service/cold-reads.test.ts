@@ -96,8 +96,8 @@ test('a consumer that reads in sequence waits only at its start', (t) => {
 })
 
 test('consumers with a backlog take turns, behind those at the tail', (t) => {
-  const broker = leader(t)
-  for (let at = 0; at < 1_100; at++) send(broker, String(at))
+  const broker = withBacklog(t, 40)
+  broker.request(pullRequest(0))
   send(broker, '7', 'A', 1)
   const opaques = upTo(40).map(() => broker.post(pullRequest(0)))
   const tail = broker.post(pullRequest(0, { queueId: '1' }))
@@ -123,6 +123,26 @@ test('a connection with too many waiting requests is rejected, and no other', (t
     assert.deepEqual(numbersIn(broker.answerTo(opaque)), [0])
   }
   assert.equal(broker.store.reads.waitingCountOf(1), 0)
+})
+
+test('beside the tail, a backlog pauses unless its queue grows faster than it is read', (t) => {
+  const broker = withBacklog(t, 200)
+  const { reader } = broker.store
+  const read = reader.read.bind(reader)
+  reader.read = (...range) => {
+    broker.clock.advance(1 / 32)
+    return read(...range)
+  }
+  send(broker, '7', 'A', 1)
+  broker.request(pullRequest(0, { queueId: '1' }))
+  assert.equal(numbersIn(broker.request(pullRequest(0))).length, 32)
+  const paused = broker.post(pullRequest(32))
+  broker.run()
+  assert.equal(broker.answerTo(paused), undefined)
+  for (let at = 0; at < 40; at++) send(broker, '0')
+  broker.advance(10)
+  assert.equal(numbersIn(broker.answerTo(paused)).length, 32)
+  assert.equal(numbersIn(broker.request(pullRequest(64))).length, 32)
 })
 
 test('a filter scans a cold backlog without skipping anything', (t) => {

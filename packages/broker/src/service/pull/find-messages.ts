@@ -11,10 +11,12 @@ import { runFiltered } from './pull-filter.ts'
 import type { PullRequest } from './pull-request.ts'
 import type { PullLimits, PullScan } from './pull-scan.ts'
 
-/** A consumer that is further behind has a backlog, even if its messages are in memory. */
+/** Further behind, a consumer reads its units from files even if the arena has the messages. */
 const NEAR_UNITS = 1_024
 /** So that the queues of a consumer group that waits do not always resume in the same order. */
 const MAX_JITTER_MS = 10
+
+const first = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
 
 export interface WantedMessages {
   readonly pull: Pick<PullRequest, 'group' | 'topic' | 'queueId' | 'queueOffset'>
@@ -31,18 +33,19 @@ export function findMessages(
   queue: QueueView | undefined,
   wanted: WantedMessages,
   limits: PullLimits,
-  context: Needs<'clock' | 'log' | 'random' | 'store'>,
+  context: Needs<'clock' | 'log' | 'random' | 'settings' | 'store'>,
   mayWait = true,
 ): number {
   const { pull, subscription } = wanted
   const { coldReads, readAhead, reader, reads } = context.store
   reader.noteConsumer()
-  if (mayWait && (queue?.maxOffset ?? 0) - pull.queueOffset > NEAR_UNITS) reads.awaitTurn()
-  const delayMs = coldReads.delayMs(pull.group)
-  if (delayMs > 0 && isCold(queue, pull.queueOffset, context)) {
+  const isBacklog = queue?.unitAt(pull.queueOffset, first) && !reader.isAtTail(first.physicalOffset)
+  const delayMs = isBacklog ? coldReads.delayMs(pull.group) : 0
+  if (delayMs > 0 && reader.isCold(first.physicalOffset, first.sizeBytes)) {
     scan.clear(queue)
     return delayMs + context.random() * MAX_JITTER_MS
   }
+  if (queue && isBacklog && mayWait) reads.awaitTurn(readAhead.isGaining(queue, pull.group))
   let coldBytes: number
   if (subscription.filter?.condition === undefined) {
     scan.run(queue, pull.queueOffset, subscription, limits)
@@ -50,16 +53,11 @@ export function findMessages(
   } else coldBytes = runFiltered(scan, queue, wanted, limits, context)
   if (coldBytes > 0) coldReads.add(pull.group, coldBytes)
   const next = scan.nextBeginOffset
-  const isBehind = coldBytes > 0 || scan.maxOffset - next > NEAR_UNITS
+  if (!isBacklog && scan.count > 0 && context.settings.threads === 'folded') reads.noteTail()
+  const isBehind = isBacklog || scan.maxOffset - next > NEAR_UNITS
   if (isBehind && queue !== undefined && scan.code !== ResponseCode.PULL_OFFSET_MOVED) {
     const isWanted = (tagsCode: number): boolean => passesTags(subscription, tagsCode)
     readAhead.advance(queue, pull.group, pull.queueOffset, next, isWanted)
   }
   return 0
-}
-
-function isCold(queue: QueueView | undefined, offset: number, { store }: Needs<'store'>): boolean {
-  const unit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
-  if (queue === undefined || !queue.unitAt(offset, unit)) return false
-  return store.reader.isCold(unit.physicalOffset, unit.sizeBytes)
 }

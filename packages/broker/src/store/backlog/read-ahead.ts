@@ -13,9 +13,11 @@ const MAX_WINDOW_BYTES: number = 4 * 1024 * 1024
 const MAX_WINDOW_UNITS = 4_096
 /** A reader that has not come back after one to two of these periods loses its window. */
 const PERIOD_MS = 2_000
+/** A reader is gaining on its queue if it reads this many times as fast as that grows. */
+const CATCH_UP_FACTOR = 2
 const MAX_READERS = 16_384
 
-type Queue = Pick<ConsumeQueue, 'topic' | 'queueId' | 'read'>
+type Queue = Pick<ConsumeQueue, 'topic' | 'queueId' | 'maxOffset' | 'read'>
 
 interface Window {
   /** Where the reader continues, and the end of what was fetched for it. */
@@ -24,6 +26,9 @@ interface Window {
   units: number
   /** What one unit takes of the cache, with the unwanted bytes that are read along with it. */
   unitBytes: number
+  /** The end of the queue when the reader last came, and what it must read to gain on it. */
+  maxOffset: number
+  owedUnits: number
 }
 
 export class ReadAhead {
@@ -40,7 +45,12 @@ export class ReadAhead {
     this.#clock = clock
   }
 
-  /** `group` has read the cold units [from, to). `isWanted` tells by its tag what it will skip. */
+  isGaining(queue: Queue, group: string): boolean {
+    const key = keyOf(queue, group)
+    return ((this.#windows.get(key) ?? this.#earlier.get(key))?.owedUnits ?? 0) === 0
+  }
+
+  /** `group` has read the units [from, to). `isWanted` tells by its tag what it will skip. */
   advance(
     queue: Queue,
     group: string,
@@ -48,7 +58,11 @@ export class ReadAhead {
     to: number,
     isWanted?: (tagsCode: number) => boolean,
   ): void {
-    const window = this.#windowOf(`${queue.topic}@${group}@${queue.queueId}`)
+    const window = this.#windowOf(keyOf(queue, group))
+    const addedUnits = Math.max(0, queue.maxOffset - window.maxOffset)
+    const owedUnits = window.owedUnits + CATCH_UP_FACTOR * addedUnits - (to - from)
+    window.owedUnits = Math.max(0, Math.min(MAX_WINDOW_UNITS, owedUnits))
+    window.maxOffset = queue.maxOffset
     const readers = this.#windows.size + this.#earlier.size
     const maxBytes = Math.min(MAX_WINDOW_BYTES, this.#reads.aheadBytes / readers)
     if (from < window.nextOffset || from > window.endOffset) {
@@ -104,10 +118,19 @@ export class ReadAhead {
     }
     let window = this.#windows.get(key)
     if (window === undefined) {
-      window = this.#earlier.get(key) ?? { nextOffset: -1, endOffset: -1, units: 0, unitBytes: 1 }
+      window = this.#earlier.get(key) ?? newWindow()
       this.#earlier.delete(key)
       this.#windows.set(key, window)
     }
     return window
   }
+}
+
+function keyOf(queue: Queue, group: string): string {
+  return `${queue.topic}@${group}@${queue.queueId}`
+}
+
+function newWindow(): Window {
+  const maxOffset = Number.POSITIVE_INFINITY
+  return { nextOffset: -1, endOffset: -1, units: 0, unitBytes: 1, maxOffset, owedUnits: 0 }
 }

@@ -40,6 +40,12 @@ const URGENT_SHARE = 1 / 2
 const MAX_STEPS = 512
 /** Requests with a backlog per round of the broker thread. Between rounds the tail is served. */
 const TURNS_PER_ROUND = 4
+/**
+ * After `noteTail`, consumers with a backlog pause for this multiple of the time they have taken.
+ */
+const PAUSE_FACTOR = 4
+const MAX_PAUSE_MS = 10
+const TAIL_ACTIVE_MS = 200
 
 /** For a `catch` that handles all errors: the abort of an attempt is none. */
 export function rethrowIfPending(error: unknown): void {
@@ -68,6 +74,8 @@ export class ReadWait {
   /** The most pages that one of its attempts has touched, and how often that number has grown. */
   neededPages = 0
   steps = 0
+  /** It is resumed only between the pauses of backlog readers. */
+  isPaced = false
   readonly isUrgent: boolean
   readonly resume: (() => void) | undefined
   readonly #onLoaded: (wait: ReadWait) => void
@@ -128,6 +136,7 @@ export class Reads {
   /** Undefined: all reads block, as in tools. */
   readonly cache: PageCache | undefined
   readonly #reader: RangeReader | undefined
+  readonly #clock: Clock
   #reason: BlockingReason | undefined
   /** What an oversized attempt has read is not in memory, and its caller may read it again. */
   #wasOversized = false
@@ -139,12 +148,18 @@ export class Reads {
   #mark = 0
   #turnsLeft = TURNS_PER_ROUND
   #isResuming = false
+  /** What the running attempt has asked of `awaitTurn`. */
+  #wantsPace = false
+  #onlyLacksTurn = false
+  #tailUntilMs = Number.NEGATIVE_INFINITY
+  #pausedUntilMs = 0
   /** Those whose last attempt has missed, the oldest first. */
   readonly #waits = new Set<ReadWait>()
   readonly #waitingByConnection = new Map<number, number>()
   readonly #queued = new Set<ReadWait>()
   /** Ready, with a `resume` and without. */
   readonly #resumable = new Set<ReadWait>()
+  readonly #paced = new Set<ReadWait>()
   #readyDuties: ReadWait[] = []
   /** They have their turn in this round. */
   #running: ReadWait[] = []
@@ -152,6 +167,7 @@ export class Reads {
 
   constructor(clock: Clock, reader?: RangeReader) {
     this.#reader = reader
+    this.#clock = clock
     const onRead = (sizeBytes: number, tookMs: number): void => this.stats.add(sizeBytes, tookMs)
     this.cache = reader && new PageCache({ reader, clock, onRead })
   }
@@ -163,6 +179,11 @@ export class Reads {
 
   waitingCountOf(connectionId: number): number {
     return this.#waitingByConnection.get(connectionId) ?? 0
+  }
+
+  /** Monotonic time at which `endRound` has work, even if no read completes. */
+  get nextMs(): number {
+    return this.#paced.size > 0 ? this.#pausedUntilMs : Number.POSITIVE_INFINITY
   }
 
   get hasCompleted(): boolean {
@@ -192,14 +213,21 @@ export class Reads {
     this.#reader?.prepare()
   }
 
+  /** A consumer at the tail was served, and competes with backlog readers for few cores. */
+  noteTail(): void {
+    this.#tailUntilMs = this.#clock.monotonicMs() + TAIL_ACTIVE_MS
+  }
+
   /**
-   * For the attempt of a consumer with a backlog. Once this round has served enough of them, it is
-   * aborted like at a miss, and resumed in its turn.
+   * For the attempt of a consumer with a backlog. Unless it is its turn, the attempt is aborted as
+   * at a miss. With `mayPause`, it also leaves CPU time to consumers at the tail.
    */
-  awaitTurn(): void {
-    if (!this.#isAttempting || this.#isResuming) return
-    if (this.#resumable.size === 0 && this.#turnsLeft-- > 0) return
-    this.#hasMissed = true
+  awaitTurn(mayPause: boolean): void {
+    if (!this.#isAttempting) return
+    this.#wantsPace = mayPause && this.#clock.monotonicMs() < this.#tailUntilMs
+    if (this.#isResuming) return
+    if (!this.#wantsPace && this.#resumable.size === 0 && this.#turnsLeft-- > 0) return
+    this.#hasMissed = this.#onlyLacksTurn = true
     throw ABORT
   }
 
@@ -213,7 +241,9 @@ export class Reads {
     if (wait.isWaiting) return PENDING
     const start = this.#paths.length
     try {
+      this.#wantsPace = this.#onlyLacksTurn = false
       const value = this.#run(read)
+      wait.isPaced = this.#wantsPace
       if (value !== PENDING) this.#onSuccess(wait)
       if (value !== PENDING || this.#admit(wait, start)) return value
     } finally {
@@ -360,8 +390,9 @@ export class Reads {
   endRound(): boolean {
     const { cache } = this
     if (cache === undefined) return false
-    const hasResumed = this.#resumable.size > 0
-    if (hasResumed) this.#resumeSome()
+    let hasResumed = this.#resumable.size > 0
+    if (hasResumed) this.#resume(this.#resumable, TURNS_PER_ROUND)
+    if (this.#paced.size > 0 && this.#resumePaced()) hasResumed = true
     if (this.#running.length > 0) {
       for (const wait of this.#running.splice(0)) this.#finish(wait, cache)
     }
@@ -412,8 +443,7 @@ export class Reads {
   /** Pins all that the attempt has touched, or queues the wait. False: it needs too much. */
   #admit(wait: ReadWait, start: number): boolean {
     const cache = this.cache as PageCache
-    if (this.#paths.length === start) {
-      // It only waits for its turn.
+    if (this.#onlyLacksTurn) {
       this.#waits.add(wait)
       this.#onLoaded(wait)
       return true
@@ -490,24 +520,36 @@ export class Reads {
   readonly #onLoaded = (wait: ReadWait): void => {
     wait.state = 'ready'
     if (wait.resume === undefined) this.#readyDuties.push(wait)
-    else this.#resumable.add(wait)
+    else (wait.isPaced ? this.#paced : this.#resumable).add(wait)
   }
 
-  #resumeSome(): void {
-    let left = TURNS_PER_ROUND
+  #resumePaced(): boolean {
+    const startMs = this.#clock.monotonicMs()
+    if (startMs < this.#pausedUntilMs) return false
+    this.#resume(this.#paced, TURNS_PER_ROUND / 2)
+    // Elapsed time grows when other threads compete for the core, and the pause with it.
+    const nowMs = this.#clock.monotonicMs()
+    const pauseMs = Math.min(MAX_PAUSE_MS, (nowMs - startMs) * PAUSE_FACTOR)
+    this.#pausedUntilMs = nowMs < this.#tailUntilMs ? nowMs + pauseMs : 0
+    return true
+  }
+
+  #resume(waits: Set<ReadWait>, maxCount: number): void {
+    let left = maxCount
     this.#isResuming = true
-    for (const wait of this.#resumable) {
-      this.#resumable.delete(wait)
+    for (const wait of waits) {
+      waits.delete(wait)
       this.#running.push(wait)
       wait.resume?.()
-      if (--left === 0) break
+      if (--left <= 0) break
     }
     this.#isResuming = false
   }
 
   /** It has had its turn. Unless it waits again, it is done. */
   #finish(wait: ReadWait, cache: PageCache): void {
-    const isDueAgain = this.#resumable.has(wait) || this.#readyDuties.includes(wait)
+    const isDueAgain =
+      this.#resumable.has(wait) || this.#paced.has(wait) || this.#readyDuties.includes(wait)
     if (wait.state !== 'ready' || isDueAgain) return
     this.#unpin(wait, cache)
     this.#onSuccess(wait)
@@ -535,6 +577,8 @@ export class Reads {
       if (pinned + wait.neededPages > this.#limitOf(wait, wait.isUrgent, cache)) return false
       pinned += wait.neededPages
       this.#queued.delete(wait)
+      // It claims the space in the next round, and waits for its turn after its read.
+      wait.isPaced = false
       this.#onLoaded(wait)
       return true
     }

@@ -111,6 +111,13 @@ export class MessageReader {
     if (this.#arena.oldest > this.#firstPosition) this.#reads.prepare()
   }
 
+  /** Whether the message is in the arena or, in plain mode, equally new. So are all later ones. */
+  isAtTail(physicalOffset: number): boolean {
+    return this.#isInPlainLog(physicalOffset)
+      ? this.#log.isPlainTail(physicalOffset)
+      : this.#arena.holds(physicalOffset - ENTRY_HEADER_BYTES)
+  }
+
   /** Whether the message must come from a file, or from the cache of the files. */
   isCold(physicalOffset: number, sizeBytes: number): boolean {
     if (sizeBytes < MIN_MESSAGE_BYTES) return false
@@ -126,7 +133,7 @@ export class MessageReader {
    * Returns the bytes of the cold ones.
    */
   require({ physicalOffsets, sizesBytes, count }: MessageRanges): number {
-    if (count === 0 || this.#isInArena(physicalOffsets[0] as number)) return 0
+    if (count === 0 || this.isAtTail(physicalOffsets[0] as number)) return 0
     let coldBytes = 0
     for (let at = 0; at < count; at++) {
       const physicalOffset = physicalOffsets[at] as number
@@ -142,7 +149,7 @@ export class MessageReader {
 
   /** Whether `require` would succeed at once. Nothing is fetched. */
   has({ physicalOffsets, sizesBytes, count }: MessageRanges): boolean {
-    if (count === 0 || this.#isInArena(physicalOffsets[0] as number)) return true
+    if (count === 0 || this.isAtTail(physicalOffsets[0] as number)) return true
     for (let at = 0; at < count; at++) {
       const physicalOffset = physicalOffsets[at] as number
       const sizeBytes = sizesBytes[at] as number
@@ -271,11 +278,6 @@ export class MessageReader {
 
   #isInPlainLog(physicalOffset: number): boolean {
     return physicalOffset < this.#raftFirstPosition
-  }
-
-  #isInArena(physicalOffset: number): boolean {
-    const position = physicalOffset - ENTRY_HEADER_BYTES
-    return !this.#isInPlainLog(physicalOffset) && this.#arena.holds(position)
   }
 
   #entryPositionOf(physicalOffset: number): number {
