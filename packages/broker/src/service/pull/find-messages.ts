@@ -13,6 +13,8 @@ import type { PullLimits, PullScan } from './pull-scan.ts'
 
 /** Further behind, a consumer reads its units from files even if the arena has the messages. */
 const NEAR_UNITS = 1_024
+/** A consumer that has had a backlog keeps it until it is this close to the end. */
+const CAUGHT_UP_UNITS = 64
 /** So that the queues of a consumer group that waits do not always resume in the same order. */
 const MAX_JITTER_MS = 10
 
@@ -39,7 +41,10 @@ export function findMessages(
   const { pull, subscription } = wanted
   const { coldReads, readAhead, reader, reads } = context.store
   reader.noteConsumer()
-  const isBacklog = queue?.unitAt(pull.queueOffset, first) && !reader.isAtTail(first.physicalOffset)
+  const isBacklog =
+    queue?.unitAt(pull.queueOffset, first) &&
+    (!reader.isAtTail(first.physicalOffset) ||
+      (queue.maxOffset - pull.queueOffset > CAUGHT_UP_UNITS && readAhead.knows(queue, pull.group)))
   const delayMs = isBacklog ? coldReads.delayMs(pull.group) : 0
   if (delayMs > 0 && reader.isCold(first.physicalOffset, first.sizeBytes)) {
     scan.clear(queue)

@@ -45,6 +45,12 @@ export class ReadAhead {
     this.#clock = clock
   }
 
+  /** Whether `group` has been behind in the queue lately. */
+  knows(queue: Queue, group: string): boolean {
+    const key = keyOf(queue, group)
+    return this.#windows.has(key) || this.#earlier.has(key)
+  }
+
   isGaining(queue: Queue, group: string): boolean {
     const key = keyOf(queue, group)
     return ((this.#windows.get(key) ?? this.#earlier.get(key))?.owedUnits ?? 0) === 0

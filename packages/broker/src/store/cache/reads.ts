@@ -43,8 +43,8 @@ const TURNS_PER_ROUND = 4
 /**
  * After `noteTail`, consumers with a backlog pause for this multiple of the time they have taken.
  */
-const PAUSE_FACTOR = 4
-const MAX_PAUSE_MS = 10
+const PAUSE_FACTOR = 12
+const MAX_PAUSE_MS = 4
 const TAIL_ACTIVE_MS = 200
 
 /** For a `catch` that handles all errors: the abort of an attempt is none. */
