@@ -112,14 +112,12 @@ export class BrokerAgent {
     for (const service of this.#running) if (service.duty(nowMs)) isBusy = true
     if (isBusy) this.#busyAtMs = nowMs
     const isQuiet = nowMs - this.#busyAtMs >= QUIET_MS
-    this.#hasUnwritten = store.tick(clock.wallMs(), isQuiet)
-    // Consumers at the tail get their responses before those with a backlog are served.
+    // Consumers at the tail get their responses before write-back and backlog readers have a turn.
     port.flush()
-    if (store.reads.endRound()) {
-      port.flush()
-      return true
-    }
-    return isBusy || (this.#hasUnwritten && isQuiet)
+    this.#hasUnwritten = store.tick(clock.wallMs(), isQuiet)
+    const hasResumed = store.reads.endRound()
+    port.flush()
+    return hasResumed || isBusy || (this.#hasUnwritten && isQuiet)
   }
 
   /** How long the thread may sleep when nothing arrives. */
@@ -169,7 +167,8 @@ export class BrokerAgent {
 
   /** From the store's dispatch. */
   onMessage(queue: QueueView, queueOffset: number, tagsCode: number): void {
-    const { held, popLongPolls, liteClients } = this.context
+    const { held, popLongPolls, liteClients, settings, store } = this.context
+    if (queue.waiters > 0 && settings.threads === 'folded') store.reads.noteTail()
     held.onMessage(queue, queueOffset, tagsCode)
     if (popLongPolls.size > 0) popLongPolls.onMessage(queue, tagsCode)
     if (liteClients.watchesQueues) liteClients.onMessage(queue)

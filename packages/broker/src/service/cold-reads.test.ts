@@ -133,8 +133,8 @@ test('beside the tail, a backlog pauses unless its queue grows faster than it is
     broker.clock.advance(1 / 32)
     return read(...range)
   }
-  send(broker, '7', 'A', 1)
   broker.request(pullRequest(0, { queueId: '1' }))
+  send(broker, '7', 'A', 1)
   assert.equal(numbersIn(broker.request(pullRequest(0))).length, 32)
   const paused = broker.post(pullRequest(32))
   broker.run()

@@ -34,9 +34,18 @@ function languageOf(value: unknown): Language {
   return LANGUAGES.find((language) => language === value) ?? 'OTHER'
 }
 
+/** As nearly all clients send their fields, so that they need no copy. */
+function hasOnlyTexts(fields: object): fields is Record<string, string> {
+  for (const name in fields) {
+    if (typeof fields[name as keyof object] !== 'string' || name === '__proto__') return false
+  }
+  return true
+}
+
 function extOf(value: unknown): Record<string, string> {
   if (value === undefined || value === null) return {}
   if (typeof value !== 'object' || Array.isArray(value)) corrupt('extFields is not an object')
+  if (hasOnlyTexts(value)) return value
   const ext: Record<string, string> = {}
   for (const [name, item] of Object.entries(value)) {
     // Assigning to this name would set the prototype. No client uses it.

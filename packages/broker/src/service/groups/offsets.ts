@@ -170,6 +170,7 @@ export class ConsumerOffsets implements BrokerService {
 
   /** The offset to which the queue was reset. Only the first call after a reset returns it. */
   takeReset(topic: string, group: string, queueId: number): number | undefined {
+    if (this.#resets.size === 0) return undefined
     const key = keyOf(topic, group, queueId)
     const offset = this.#resets.get(key)
     if (offset !== undefined) this.#resets.delete(key)

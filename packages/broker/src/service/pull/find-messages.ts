@@ -4,6 +4,7 @@
  * consumer group's flow control, and followed by read-ahead.
  */
 import { ResponseCode } from '@ringledger/protocol'
+import { QueueReaders } from '../../store/queues/queue-readers.ts'
 import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'
 import { passesTags, type Subscription } from '../groups/subscription.ts'
@@ -35,7 +36,7 @@ export function findMessages(
   queue: QueueView | undefined,
   wanted: WantedMessages,
   limits: PullLimits,
-  context: Needs<'clock' | 'log' | 'random' | 'settings' | 'store'>,
+  context: Needs<'clock' | 'log' | 'random' | 'store'>,
   mayWait = true,
 ): number {
   const { pull, subscription } = wanted
@@ -58,9 +59,10 @@ export function findMessages(
   } else coldBytes = runFiltered(scan, queue, wanted, limits, context)
   if (coldBytes > 0) coldReads.add(pull.group, coldBytes)
   const next = scan.nextBeginOffset
-  if (!isBacklog && scan.count > 0 && context.settings.threads === 'folded') reads.noteTail()
-  const isBehind = isBacklog || scan.maxOffset - next > NEAR_UNITS
-  if (isBehind && queue !== undefined && scan.code !== ResponseCode.PULL_OFFSET_MOVED) {
+  if (queue === undefined || scan.code === ResponseCode.PULL_OFFSET_MOVED) return 0
+  queue.readers ??= new QueueReaders()
+  queue.readers.note(pull.group, next, context.clock.monotonicMs())
+  if (isBacklog || scan.maxOffset - next > NEAR_UNITS) {
     const isWanted = (tagsCode: number): boolean => passesTags(subscription, tagsCode)
     readAhead.advance(queue, pull.group, pull.queueOffset, next, isWanted)
   }

@@ -151,6 +151,7 @@ export class Reads {
   /** What the running attempt has asked of `awaitTurn`. */
   #wantsPace = false
   #onlyLacksTurn = false
+  #hasTail = false
   #tailUntilMs = Number.NEGATIVE_INFINITY
   #pausedUntilMs = 0
   /** Those whose last attempt has missed, the oldest first. */
@@ -213,9 +214,9 @@ export class Reads {
     this.#reader?.prepare()
   }
 
-  /** A consumer at the tail was served, and competes with backlog readers for few cores. */
+  /** A waiting consumer gets a message, and competes with backlog readers for few cores. */
   noteTail(): void {
-    this.#tailUntilMs = this.#clock.monotonicMs() + TAIL_ACTIVE_MS
+    this.#hasTail = true
   }
 
   /**
@@ -390,6 +391,8 @@ export class Reads {
   endRound(): boolean {
     const { cache } = this
     if (cache === undefined) return false
+    if (this.#hasTail) this.#tailUntilMs = this.#clock.monotonicMs() + TAIL_ACTIVE_MS
+    this.#hasTail = false
     let hasResumed = this.#resumable.size > 0
     if (hasResumed) this.#resume(this.#resumable, TURNS_PER_ROUND)
     if (this.#paced.size > 0 && this.#resumePaced()) hasResumed = true

@@ -75,7 +75,7 @@ export class BulkDispatch {
     const storeTimestampMs = plans.storeTimestampMs(plan)
     queue.append(queueOffset, physicalOffset, messageBytes, tagsCode)
     queue.added.add(messageBytes, 1)
-    this.#parts.recentLog?.offer(queue.added.logShare, physicalOffset, messageBytes)
+    this.#parts.recentLog?.offer(queue, physicalOffset, messageBytes)
     this.storeTimestampMs = storeTimestampMs
     const keyCount = plans.keyCount(plan)
     for (let key = 0; key < keyCount; key++) {

@@ -132,7 +132,7 @@ export class Dispatcher {
         if (this.#position < committed) this.#next(committed)
       }
     } finally {
-      this.#recentLog?.flush()
+      this.#recentLog?.flush(this.position)
       this.#arena.dispatched = this.#position
     }
     return true
@@ -229,7 +229,7 @@ export class Dispatcher {
     queue.append(queueOffset, message.physicalOffset, message.sizeBytes, tagsCode)
     queue.added.add(message.sizeBytes, plan.queueOffsets)
     if (this.#position >= Math.max(this.#raftFirstPosition, this.#oldestSeen)) {
-      this.#recentLog?.offer(queue.added.logShare, message.physicalOffset, message.sizeBytes)
+      this.#recentLog?.offer(queue, message.physicalOffset, message.sizeBytes)
     }
     if (topic !== undefined) this.#bulk?.learn(topic)
     if ((message.sysFlag & MessageSysFlag.INNER_BATCH) !== 0) this.#addBatch(queue)

@@ -107,7 +107,6 @@ export class MessageReader {
 
   /** A consumer reads from this replica. If there is cold data, one may want it soon. */
   noteConsumer(): void {
-    this.#recent.noteConsumer()
     if (this.#arena.oldest > this.#firstPosition) this.#reads.prepare()
   }
 

@@ -7,17 +7,19 @@ import { RecentLog } from './recent-log.ts'
 
 const MIB = 1024 * 1024
 
-function setUp(sizeBytes: number, hasConsumer = true) {
+function setUp(sizeBytes: number, hasBacklog = true) {
   const log = new FakeLog({ segmentBytes: 64 * 1024 })
   const clock = new FakeClock(0)
   const recent = new RecentLog(log.arena, sizeBytes, clock)
   recent.isLeader = true
-  if (hasConsumer) recent.noteConsumer()
   recent.flush()
-  const shares = [0, 1].map(() => ({ lastPosition: 0, sparseBytes: 0 }))
+  const queues = [0, 1].map(() => ({
+    added: { logShare: { lastPosition: 0, sparseBytes: 0 } },
+    readers: { hasBacklog: () => hasBacklog },
+  }))
   const append = (topic: number, bodyBytes: number): [number, number] => {
     const offset = log.append({ topic: `T${topic}`, body: Buffer.alloc(bodyBytes, log.end) })
-    recent.offer(shares[topic]!, offset, log.end - offset)
+    recent.offer(queues[topic], offset, log.end - offset)
     return [offset, log.end - offset]
   }
   return { log, clock, recent, append }
@@ -48,8 +50,8 @@ test('it has the newest messages, and never wrong bytes', () => {
   )
 })
 
-function writeAt(bytesPerSecond: number, sizeBytes: number, hasConsumer = true) {
-  const { clock, recent, append } = setUp(sizeBytes, hasConsumer)
+function writeAt(bytesPerSecond: number, sizeBytes: number, hasBacklog = true) {
+  const { clock, recent, append } = setUp(sizeBytes, hasBacklog)
   const messages: [number, number][][] = [[], []]
   for (let count = 0; count < 4000; count++) {
     const topic = count % 40 < 2 ? 1 : 0
@@ -79,7 +81,7 @@ test('once it has its size, it keeps everything at any throughput', () => {
   assert.equal(writeAt(100 * MIB, 2 * MIB).kept(0, -400), 1)
 })
 
-test('without consumers it keeps only sparse topics', () => {
+test('while no consumer is behind it keeps only sparse topics', () => {
   const { kept } = writeAt(4 * MIB, 64 * MIB, false)
   assert.deepEqual([kept(0), kept(1, 2)], [0, 1])
 })

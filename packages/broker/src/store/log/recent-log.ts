@@ -1,8 +1,8 @@
 /**
  * Copies of recently dispatched entries, for consumers that are further behind than the arena. Only
  * dispatch adds to it, so no reader can evict anything. Owns the rules that it has only verified
- * bytes, and that it grows slowly: the first write to a page of memory costs ten times as much as
- * the copy, and would slow down sends.
+ * bytes, and that it grows slowly and only for messages that somebody may need: the first write to
+ * a page of memory costs ten times as much as the copy, and would delay sends and the tail.
  */
 import type { Clock } from '@ringledger/base'
 import { ENTRY_HEADER_BYTES } from '@ringledger/protocol'
@@ -19,20 +19,23 @@ const SPARSE_SHARE = 1 / 8
 const MAX_SPARSE_BURST_BYTES = MIB
 /** Adjacent entries are copied and evicted together, up to this size. */
 const MAX_EXTENT_BYTES: number = 256 * 1024
+/** A run is copied once the log has grown by this much. */
+const COPY_BYTES: number = 64 * 1024
 /** An extent has its position in the log, its position in the ring, and its size. */
 const EXTENT_FIELDS = 3
 const BYTES_PER_EXTENT = 1024
-/**
- * For so long after a consumer has read from this replica, all topics are kept. Otherwise a leader
- * keeps only sparse ones, and a follower none.
- */
-const WANTED_MS: number = 5 * 60_000
 
 /** Kept for each topic. */
 export interface LogShare {
   lastPosition: number
   /** How many bytes it may still add as a sparse topic. */
   sparseBytes: number
+}
+
+export interface OfferingQueue {
+  readonly maxOffset: number
+  readonly added: { readonly logShare: LogShare }
+  readonly readers: { hasBacklog(maxOffset: number, nowMs: number): boolean } | undefined
 }
 
 export class RecentLog {
@@ -43,15 +46,11 @@ export class RecentLog {
   /** A ring, in the order of the log. */
   readonly #extents: Float64Array
   readonly #maxExtents: number
-  #isFilling = false
-  #isWanted = false
   #first = 0
   #end = 0
   #found = 0
   /** Bytes that were ever written or skipped; modulo the size it is the next offset. */
   #written = 0
-  #hasNewConsumer = false
-  #wantedUntilMs = Number.NEGATIVE_INFINITY
   #growthBytes = MAX_BURST_BYTES
   #grownAtMs = 0
   /** Entries that were admitted but not copied yet. */
@@ -73,17 +72,15 @@ export class RecentLog {
     return Math.min(this.#written, this.#bytes.length)
   }
 
-  noteConsumer(): void {
-    this.#hasNewConsumer = true
-  }
-
   /** A message of the Raft log was dispatched. Call `flush` after the last one. */
-  offer(share: LogShare, physicalOffset: number, sizeBytes: number): void {
-    if (!this.#isFilling) return
+  offer(queue: OfferingQueue, physicalOffset: number, sizeBytes: number): void {
+    const { readers } = queue
+    if ((readers === undefined && !this.isLeader) || this.#maxExtents === 0) return
     const position = physicalOffset - ENTRY_HEADER_BYTES
     const entryBytes = ENTRY_HEADER_BYTES + sizeBytes
-    const isSparse = spend(share, position, entryBytes)
-    if (!(isSparse || this.#isWanted) || !this.#mayGrow(isSparse, entryBytes)) return
+    const isSparse = spend(queue.added.logShare, position, entryBytes)
+    const isWanted = isSparse || readers?.hasBacklog(queue.maxOffset, this.#grownAtMs)
+    if (!isWanted || !this.#mayGrow(isSparse, entryBytes)) return
     if (position !== this.#runTo || position - this.#runFrom >= MAX_EXTENT_BYTES) {
       this.#copyRun()
       this.#runFrom = position
@@ -91,16 +88,15 @@ export class RecentLog {
     this.#runTo = position + entryBytes
   }
 
-  flush(): void {
-    this.#copyRun()
+  /** `endPosition`: how far the log is dispatched. */
+  flush(endPosition: number = Number.POSITIVE_INFINITY): void {
+    // Until then the arena serves the run, and consumers at the tail do not wait for its copy.
+    const waitingBytes = endPosition - this.#runFrom
+    if (waitingBytes >= Math.min(COPY_BYTES, this.#arena.sizeBytes / 16)) this.#copyRun()
     const nowMs = this.#clock.monotonicMs()
     const grownBytes = this.#growthBytes + (nowMs - this.#grownAtMs) * GROWTH_BYTES_PER_MS
     this.#growthBytes = Math.min(MAX_BURST_BYTES, grownBytes)
     this.#grownAtMs = nowMs
-    if (this.#hasNewConsumer) this.#wantedUntilMs = nowMs + WANTED_MS
-    this.#hasNewConsumer = false
-    this.#isWanted = nowMs < this.#wantedUntilMs
-    this.#isFilling = this.#maxExtents > 0 && (this.isLeader || this.#isWanted)
   }
 
   /** Copies a range of the log, or only looks for it without `target`. */

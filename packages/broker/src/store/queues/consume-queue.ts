@@ -13,6 +13,7 @@ import {
 import { CachedFile } from '../cache/cached-disk.ts'
 import type { AddedMessages } from './added-messages.ts'
 import type { OpenFile } from './open-files.ts'
+import type { QueueReaders } from './queue-readers.ts'
 import { openListedQueue } from './queue-recovery.ts'
 import { findOffsetByTime, findOldestReadable, type TimeBoundary } from './queue-search.ts'
 import type { QueueStorage, Scratch } from './queue-storage.ts'
@@ -30,6 +31,8 @@ export class ConsumeQueue {
    * messages only while it is above 0.
    */
   waiters = 0
+  /** Absent until a consumer reads it from this replica. */
+  readers: QueueReaders | undefined
   /** Messages below this offset have exceeded the topic's own retention period. */
   expiredOffset = 0
   /** An administrator has removed the messages below it. */
