@@ -7,17 +7,16 @@
 import type { Socket } from 'node:net'
 import type { Flushable, Turn } from './turn.ts'
 
-const FIRST_BUFFER_BYTES = 2048
-/** Buffers larger than this are not kept for the next turn. */
-const KEPT_BUFFER_BYTES = 256 * 1024
-const NO_BYTES = Buffer.alloc(0)
+const MIN_BUFFER_BYTES = 2048
+const MAX_EXPECTED_BYTES: number = 1024 * 1024
+const NO_BYTES: Buffer = Buffer.alloc(0)
 
 /**
- * First buffers that no connection of this thread needs between two turns. Most connections are
- * quiet, and have none then. Larger ones stay with their connection, which will need them again.
+ * The thread's unused buffers by size, a power of two. A connection has a buffer only during a turn
+ * in which it sends, so memory does not grow with the number of connections.
  */
-const spares: Buffer[] = []
-const MAX_SPARES = 2048
+const spares = new Map<number, Buffer[]>()
+const MAX_SPARE_BYTES_PER_SIZE: number = 4 * 1024 * 1024
 
 export interface OutboxOwner {
   /** Called after a flush if the kernel has not accepted all bytes. */
@@ -36,6 +35,8 @@ export class Outbox implements Flushable {
   readonly #owner: OutboxOwner
   #usedBytes = 0
   #queuedForFlush = false
+  /** What the last turn sent. The next buffer has at least this size, so that it need not grow. */
+  #lastBytes = 0
 
   constructor(socket: Socket, turn: Turn, owner: OutboxOwner) {
     this.#socket = socket
@@ -80,16 +81,10 @@ export class Outbox implements Flushable {
     const joinsQueue = this.#socket.writableLength > 0
     this.#socket.write(joinsQueue ? Buffer.from(ready) : ready)
     const backlogBytes = this.#socket.writableLength
-    if (backlogBytes > 0) {
-      // A large buffer stays too: growing a new one in each turn makes more garbage than is queued.
-      if (!joinsQueue) this.bytes = NO_BYTES
-      this.#owner.onBacklog(backlogBytes)
-    } else if (this.bytes.length > KEPT_BUFFER_BYTES) {
-      this.bytes = NO_BYTES
-    } else if (this.bytes.length === FIRST_BUFFER_BYTES && spares.length < MAX_SPARES) {
-      spares.push(this.bytes)
-      this.bytes = NO_BYTES
-    }
+    if (joinsQueue || backlogBytes === 0) release(this.bytes)
+    this.bytes = NO_BYTES
+    this.#lastBytes = Math.min(usedBytes, MAX_EXPECTED_BYTES)
+    if (backlogBytes > 0) this.#owner.onBacklog(backlogBytes)
   }
 
   /** Bytes that the kernel has not accepted yet. */
@@ -97,20 +92,26 @@ export class Outbox implements Flushable {
     return this.#usedBytes + this.#socket.writableLength
   }
 
-  /** Frees the kept buffer if nothing is waiting. For connections that have become quiet. */
+  /** Frees the buffer of a claim that was not committed. For connections that have become quiet. */
   trim(): void {
-    if (this.#usedBytes === 0) this.bytes = NO_BYTES
+    if (this.#usedBytes > 0) return
+    this.bytes = NO_BYTES
+    this.#lastBytes = 0
   }
 
   #grow(neededBytes: number): void {
-    if (neededBytes <= FIRST_BUFFER_BYTES) {
-      this.bytes = spares.pop() ?? Buffer.allocUnsafeSlow(FIRST_BUFFER_BYTES)
-      return
-    }
-    let size = Math.max(this.bytes.length * 2, FIRST_BUFFER_BYTES)
-    while (size < neededBytes) size *= 2
-    const bytes = Buffer.allocUnsafeSlow(size)
+    let sizeBytes = MIN_BUFFER_BYTES
+    while (sizeBytes < neededBytes || sizeBytes < this.#lastBytes) sizeBytes *= 2
+    const bytes = spares.get(sizeBytes)?.pop() ?? Buffer.allocUnsafeSlow(sizeBytes)
     if (this.#usedBytes > 0) this.bytes.copy(bytes, 0, 0, this.#usedBytes)
+    release(this.bytes)
     this.bytes = bytes
   }
+}
+
+function release(bytes: Buffer): void {
+  if (bytes === NO_BYTES) return
+  const ofSize = spares.get(bytes.length) ?? []
+  if ((ofSize.length + 1) * bytes.length > MAX_SPARE_BYTES_PER_SIZE) return
+  if (ofSize.push(bytes) === 1) spares.set(bytes.length, ofSize)
 }
