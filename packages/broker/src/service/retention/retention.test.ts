@@ -181,6 +181,19 @@ test('a clean-up of queues that an administrator asks for keeps their next offse
   assert.equal(maxOffset(), before)
 })
 
+test('index files stay until their segments are gone, which a crash could bring back', (t) => {
+  const broker = started(t)
+  const trim = t.mock.method(broker.port, 'trim', () => {})
+  const remove = t.mock.method(broker.store.index, 'removeOldestFile')
+  broker.usedRatios = { log: 0.95, rest: 0.95 }
+  for (let n = 0; n < 400; n++) broker.advance(100)
+  assert.ok(broker.store.logFirstPosition > 0)
+  assert.equal(remove.mock.callCount(), 0)
+  trim.mock.restore()
+  for (let n = 0; n < 400; n++) broker.advance(100)
+  assert.ok(remove.mock.callCount() > 0)
+})
+
 test('the hours and sizes can be changed while the broker runs', (t) => {
   const broker = started(t, { fileReservedTime: 72 })
   const change = (text: string) =>

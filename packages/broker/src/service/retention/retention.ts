@@ -60,7 +60,7 @@ export class Retention implements BrokerService {
 
   constructor(parts: RetentionDependencies) {
     this.#parts = parts
-    this.#cleaner = new QueueCleaner(parts.store, parts.settings)
+    this.#cleaner = new QueueCleaner(parts.store, parts.segments, parts.settings)
     const firstMs = INTERVALS_BEFORE_FIRST * parts.settings.cleanResourceInterval
     this.#nextRoundMs = parts.clock.monotonicMs() + firstMs
   }
