@@ -56,7 +56,7 @@ export const CATCH_UP_PLOTS: readonly Plot[] = [
   {
     title: 'Backlog reads',
     x: "End-to-end latency at 2,000 msg/s, alone and beside a backlog's first read.",
-    figures: ['aloneP99Ms', 'besideP99Ms', 'backlogPerSecond'],
+    figures: ['aloneP99Ms', 'besideP99Ms', 'backlogPerSecond', 'soloPerSecond'],
     bars: [backlogName('sparse'), backlogName('dense')],
   },
 ]
@@ -84,7 +84,7 @@ export async function measureCatchUps(peers: readonly FlowPeer[], context: Conte
     const ratios = ours.map(({ aloneP99Ms = 0, besideP99Ms = 0 }) => aloneP99Ms / besideP99Ms)
     context.ratio(`${name}: live p99, alone / beside the readers`, median(ratios))
   }
-  reportRatios(results, ['backlogPerSecond', 'besideP99Ms'], context)
+  reportRatios(results, ['soloPerSecond', 'backlogPerSecond', 'besideP99Ms'], context)
 }
 
 /** The cases of a run share one start of the system. */
@@ -150,6 +150,7 @@ export function reportRatios(
         const ratios = above[1].map((round, at) => {
           return (round[metric] ?? Number.NaN) / (below[1][at]?.[metric] ?? Number.NaN)
         })
+        if (ratios.some(Number.isNaN)) continue
         context.ratio(`${name}: ${metric}, ${above[0]} / ${below[0]}`, median(ratios))
       }
     }

@@ -1,6 +1,6 @@
 /**
- * Measures a live topic alone, and then beside consumer groups that read a backlog. Invariant: the
- * backlog has not been read before, so no earlier read has cached it.
+ * Measures a live topic alone, then beside consumer groups that read a backlog, and then the read
+ * of a second backlog without the live topic. Invariant: no earlier read has cached a backlog.
  */
 import { once } from 'node:events'
 import { Worker } from 'node:worker_threads'
@@ -75,6 +75,8 @@ export async function measureCatchUp(
     const alone = flow.latency(flow.measuredFromMs, fromMs)
     const during = flow.latency(fromMs, fromMs + Math.max(1, seconds * 1000))
     const checks = flow.checks()
+    const peakBytes = NO_PROC ? Number.NaN : peakResidentBytes(pid)
+    const solo = await read(await prepare(broker, { ...load, topic: 'Solo', limitMs: phaseMs }))
     return {
       aloneP50Ms: alone.p50Ms,
       aloneP99Ms: alone.p99Ms,
@@ -83,9 +85,10 @@ export async function measureCatchUp(
       phaseP99Ms: flow.latency(fromMs).p99Ms,
       backlogPerSecond: messages / seconds,
       backlogSeconds: seconds,
+      soloPerSecond: solo.messages / solo.seconds,
       readShare: backlog.readShare,
       residentBytes: backlog.beforeBytes,
-      peakResidentBytes: NO_PROC ? Number.NaN : peakResidentBytes(pid),
+      peakResidentBytes: peakBytes,
       ...checks,
       duplicates: (checks.duplicates ?? 0) + backlog.duplicates,
     }
