@@ -64,6 +64,7 @@ export class RemotingClient {
   #address = ''
   #nextOpaque = 1
   #closeReason = ''
+  #whenClosed: Promise<void> | undefined
 
   constructor(options: RemotingClientOptions = {}) {
     this.#options = options
@@ -156,10 +157,8 @@ export class RemotingClient {
     const socket = this.#socket
     if (!socket) return
     this.#closeReason ||= 'closed by this client'
-    await new Promise<void>((resolve) => {
-      socket.once('close', () => resolve())
-      socket.destroy()
-    })
+    socket.destroy()
+    await this.#whenClosed
   }
 
   #opened(dial: (onOpen: () => void) => Socket): Promise<void> {
@@ -186,6 +185,7 @@ export class RemotingClient {
         if (open) this.onClose?.(this.#closeReason || 'closed by the server')
         else reject(notConnected(this.#address, failure))
       })
+      this.#whenClosed = new Promise((onClosed) => socket.once('close', () => onClosed()))
     })
   }
 
