@@ -100,7 +100,7 @@ test('an idle agent sleeps until its next timer and flushes what it wrote', (t) 
   assert.ok(waitMs > 0 && waitMs <= 500)
   const flushes = broker.port.flushes
   broker.agent.duty()
-  assert.equal(broker.port.flushes, flushes + 1)
+  assert.equal(broker.port.flushes, flushes + 2)
   broker.request({ code: 310, ext: SEND })
   const group = { groupName: 'G', subscriptionDataSet: [] }
   const body = JSON.stringify({ clientID: 'c', consumerDataSet: [group] })

@@ -167,8 +167,8 @@ export class BrokerAgent {
 
   /** From the store's dispatch. */
   onMessage(queue: QueueView, queueOffset: number, tagsCode: number): void {
-    const { held, popLongPolls, liteClients, settings, store } = this.context
-    if (queue.waiters > 0 && settings.threads === 'folded') store.reads.noteTail()
+    const { held, popLongPolls, liteClients, store } = this.context
+    if (queue.waiters > 0) store.reads.noteTail()
     held.onMessage(queue, queueOffset, tagsCode)
     if (popLongPolls.size > 0) popLongPolls.onMessage(queue, tagsCode)
     if (liteClients.watchesQueues) liteClients.onMessage(queue)

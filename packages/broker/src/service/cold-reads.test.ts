@@ -125,8 +125,9 @@ test('a connection with too many waiting requests is rejected, and no other', (t
   assert.equal(broker.store.reads.waitingCountOf(1), 0)
 })
 
-test('beside the tail, a backlog pauses unless its queue grows faster than it is read', (t) => {
+test('while the tail lacks CPU time, a backlog pauses unless its queue outgrows it', (t) => {
   const broker = withBacklog(t, 200)
+  broker.isCpuContended = true
   const { reader } = broker.store
   const read = reader.read.bind(reader)
   reader.read = (...range) => {

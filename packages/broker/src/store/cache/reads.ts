@@ -40,12 +40,11 @@ const URGENT_SHARE = 1 / 2
 const MAX_STEPS = 512
 /** Requests with a backlog per round of the broker thread. Between rounds the tail is served. */
 const TURNS_PER_ROUND = 4
-/**
- * After `noteTail`, consumers with a backlog pause for this multiple of the time they have taken.
- */
+/** While the tail lacks CPU time, backlog readers pause for this multiple of their run time. */
 const PAUSE_FACTOR = 12
 const MAX_PAUSE_MS = 4
-const TAIL_ACTIVE_MS = 200
+const CONTENTION_PERIOD_MS = 100
+const TAIL_ACTIVE_MS = 300
 
 /** For a `catch` that handles all errors: the abort of an attempt is none. */
 export function rethrowIfPending(error: unknown): void {
@@ -137,6 +136,7 @@ export class Reads {
   readonly cache: PageCache | undefined
   readonly #reader: RangeReader | undefined
   readonly #clock: Clock
+  readonly #isCpuContended: () => boolean
   #reason: BlockingReason | undefined
   /** What an oversized attempt has read is not in memory, and its caller may read it again. */
   #wasOversized = false
@@ -152,6 +152,7 @@ export class Reads {
   #wantsPace = false
   #onlyLacksTurn = false
   #hasTail = false
+  #judgeAtMs = 0
   #tailUntilMs = Number.NEGATIVE_INFINITY
   #pausedUntilMs = 0
   /** Those whose last attempt has missed, the oldest first. */
@@ -166,7 +167,8 @@ export class Reads {
   #running: ReadWait[] = []
   #discards: [path: string, position: number, sizeBytes: number][] = []
 
-  constructor(clock: Clock, reader?: RangeReader) {
+  constructor(clock: Clock, reader?: RangeReader, isCpuContended: () => boolean = () => false) {
+    this.#isCpuContended = isCpuContended
     this.#reader = reader
     this.#clock = clock
     const onRead = (sizeBytes: number, tookMs: number): void => this.stats.add(sizeBytes, tookMs)
@@ -214,7 +216,7 @@ export class Reads {
     this.#reader?.prepare()
   }
 
-  /** A waiting consumer gets a message, and competes with backlog readers for few cores. */
+  /** A waiting consumer gets a message. */
   noteTail(): void {
     this.#hasTail = true
   }
@@ -391,8 +393,7 @@ export class Reads {
   endRound(): boolean {
     const { cache } = this
     if (cache === undefined) return false
-    if (this.#hasTail) this.#tailUntilMs = this.#clock.monotonicMs() + TAIL_ACTIVE_MS
-    this.#hasTail = false
+    if (this.#hasTail) this.#judgeContention()
     let hasResumed = this.#resumable.size > 0
     if (hasResumed) this.#resume(this.#resumable, TURNS_PER_ROUND)
     if (this.#paced.size > 0 && this.#resumePaced()) hasResumed = true
@@ -405,6 +406,14 @@ export class Reads {
     if (this.#queued.size > 0) this.#wakeQueued(cache)
     cache.startReads(cache.slotCount * DEMAND_SHARE)
     return hasResumed || this.#resumable.size + this.#readyDuties.length > 0
+  }
+
+  #judgeContention(): void {
+    this.#hasTail = false
+    const nowMs = this.#clock.monotonicMs()
+    if (nowMs < this.#judgeAtMs) return
+    this.#judgeAtMs = nowMs + CONTENTION_PERIOD_MS
+    if (this.#isCpuContended()) this.#tailUntilMs = nowMs + TAIL_ACTIVE_MS
   }
 
   #run<T>(read: () => T): T | typeof PENDING {
