@@ -7,7 +7,7 @@ import { type Timeline, timelineOf } from './timeline/merged-timeline.ts'
 import { timelineSections } from './timeline/timeline-view.ts'
 import type { Section } from './view.ts'
 
-/** The names are those of RocketMQ's `TrackType`, except for the last two. */
+/** The names are those of RocketMQ's `TrackType`, except for the last four. */
 type ReadState =
   | 'CONSUMED'
   | 'CONSUMED_BUT_FILTERED'
@@ -16,7 +16,9 @@ type ReadState =
   | 'PULL'
   | 'UNKNOWN'
   | 'DEAD_LETTERED'
+  | 'DISCARDED'
   | 'EXPIRED'
+  | 'PURGED'
 
 interface Reader {
   readonly group: string

@@ -9,6 +9,7 @@ import { passes } from '../filters/evaluate.ts'
 import { BROADCASTING } from '../groups/consumer-groups.ts'
 import type { Subscription } from '../groups/subscription.ts'
 import { isLiteQueue } from '../topics/lite-names.ts'
+import { isRemovedAt } from '../topics/removed-messages.ts'
 import { type Copy, inLogOrder } from './copies.ts'
 import type { PopHistory, QueuedCopy } from './pop-history.ts'
 import { dueMsOf, type LoggedEvent, unknown } from './production.ts'
@@ -29,6 +30,7 @@ export interface Progress {
   readonly dueMs?: number | undefined
   /** Retention or a purge hides it from consumers. */
   readonly isRemoved: boolean
+  readonly isPurged: boolean
   /** The consumer offset may have passed it without a consumer. */
   readonly gap: UnknownReason | undefined
   /** Whether it passes the consumer group's filter, or why that is not known. */
@@ -46,6 +48,8 @@ export interface ConsumerGroupFacts {
   /** Copies in the schedule topic, on their way to the retry topic. */
   readonly sentBack: readonly { readonly copy: Copy; readonly isPending: boolean }[]
   readonly deadLetters: readonly Copy[]
+  /** The dead letters that were resent or discarded. */
+  readonly handled: ReadonlySet<Copy>
   readonly doubt: UnknownReason | undefined
 }
 
@@ -65,6 +69,7 @@ export function progressOf(
   return {
     ...stageOf(context, delivery, firstRecord),
     isRemoved: offset < store.queues.minOffset(topic, queueId),
+    isPurged: isRemovedAt(context, topic, queueId, offset),
     gap: gap && (gap === 'reset' ? 'OFFSET_RESET' : 'BEFORE_KNOWN_OFFSETS'),
     isWanted: isWanted(context, delivery),
   }
@@ -134,6 +139,13 @@ type Verdict = Outcome<DeliveryStatus> & Pick<GroupOutcome, 'attempt' | 'copyMs'
 
 /** A copy that will still be delivered decides over those that are finished. */
 const UNFINISHED: readonly DeliveryStatus[] = ['IN_FLIGHT', 'RETRY_PENDING', 'WAITING']
+const UNDELIVERED: readonly DeliveryStatus[] = [
+  'FILTERED',
+  'WAITING',
+  'EXPIRED',
+  'PURGED',
+  'UNKNOWN',
+]
 
 export function groupOutcome(
   { clock, groups, popConsumers }: ConsumptionContext,
@@ -154,7 +166,12 @@ function decide(facts: ConsumerGroupFacts): Verdict {
       const pending = { status: 'RETRY_PENDING', dueMs: dueMsOf(copy) } as const
       return verdictOn(copy, copy.reconsumeTimes + 1, isPending ? pending : unknown('NO_SUCCESSOR'))
     }),
-    ...facts.deadLetters.map((copy) => verdictOn(copy, undefined, { status: 'DEAD_LETTERED' })),
+    // The copy of a dead letter that was resent follows it, and decides instead.
+    ...facts.deadLetters.map((copy) => {
+      return verdictOn(copy, undefined, {
+        status: facts.handled.has(copy) ? 'DISCARDED' : 'DEAD_LETTERED',
+      })
+    }),
   ].sort(inLogOrder)
   for (const status of UNFINISHED) {
     const found = verdicts.findLast(({ verdict }) => verdict.status === status)
@@ -171,7 +188,7 @@ function verdictOn(
   attempt: number | undefined,
   outcome: Outcome<DeliveryStatus>,
 ): { physicalOffset: number; verdict: Verdict } {
-  const isDelivered = !['FILTERED', 'WAITING', 'EXPIRED', 'UNKNOWN'].includes(outcome.status)
+  const isDelivered = !UNDELIVERED.includes(outcome.status)
   const verdict = { ...outcome, attempt: isDelivered ? attempt : undefined }
   return { physicalOffset, verdict: { ...verdict, copyMs: storeTimestampMs } }
 }
@@ -192,13 +209,14 @@ function awaitsOrderedRetry({ history, progress }: Observed): boolean {
 }
 
 function ofDelivery(delivery: Observed, facts: ConsumerGroupFacts): Outcome<DeliveryStatus> {
-  const { stage, dueMs, isRemoved, isWanted } = delivery.progress
+  const { stage, dueMs, isRemoved, isPurged, isWanted } = delivery.progress
   if (!delivery.isQueued) return unknown('REMOVED')
   if (stage === 'replaying') return unknown('CHANGING')
   if (stage === 'popped') return { status: 'IN_FLIGHT', dueMs }
   if (stage === 'timed out') return { status: 'RETRY_PENDING', dueMs }
   if (stage === 'passed') return ofPassed(delivery)
-  if (isRemoved) return stage === 'waiting' ? { status: 'EXPIRED' } : unknown('REMOVED')
+  if (isRemoved && stage === 'waiting') return { status: isPurged ? 'PURGED' : 'EXPIRED' }
+  if (isRemoved) return unknown(isPurged ? 'TOPIC_PURGED' : 'REMOVED')
   if (awaitsOrderedRetry(delivery)) return { status: 'RETRY_PENDING' }
   if (isWanted === false) return { status: 'FILTERED' }
   if (stage === 'waiting') return { status: delivery.isRetry ? 'RETRY_PENDING' : 'WAITING' }
@@ -208,14 +226,14 @@ function ofDelivery(delivery: Observed, facts: ConsumerGroupFacts): Outcome<Deli
 }
 
 function ofPassed({ history, progress }: Observed): Outcome<DeliveryStatus> {
-  const { gap, isRemoved, isWanted } = progress
+  const { gap, isRemoved, isPurged, isWanted } = progress
   // A retry copy would decide instead. There is none if that leader had deleted the message.
   if (history.done?.hasTimedOut) return unknown('REMOVED')
   if (history.done !== undefined) return { status: 'ACKNOWLEDGED' }
   const pop = history.pops.at(-1)
   // The record of its acknowledgement is not in the log yet.
   if (history.isComplete && pop?.isOrdered === false) return unknown('CHANGING')
-  if (isRemoved) return unknown('REMOVED')
+  if (isRemoved) return unknown(isPurged ? 'TOPIC_PURGED' : 'REMOVED')
   if (history.wasSkipped && history.isComplete && pop === undefined) return { status: 'FILTERED' }
   if (gap !== undefined) return unknown(gap)
   if (isWanted === false && pop === undefined) return { status: 'FILTERED' }

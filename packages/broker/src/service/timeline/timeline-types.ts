@@ -22,8 +22,12 @@ export type DeliveryStatus =
   /** A consumer moved its offset past the message, and there is no retry or dead letter. */
   | 'CONSUMED'
   | 'DEAD_LETTERED'
-  /** Topic retention or a purge removed it before the consumer offset reached it. */
+  /** An administrator removed it from the dead-letter queue without resending it. */
+  | 'DISCARDED'
+  /** Retention removed it before the consumer offset reached it. */
   | 'EXPIRED'
+  /** A purge of its topic did so. */
+  | 'PURGED'
   | 'UNKNOWN'
 
 /** docs/operate/message-timeline.md explains each. The last two come from mqadmin. */
@@ -35,6 +39,7 @@ export type UnknownReason =
   | 'BROADCASTING'
   | 'NOT_POPPED'
   | 'REMOVED'
+  | 'TOPIC_PURGED'
   | 'NO_SUCCESSOR'
   | 'SEARCH_LIMIT'
   | 'UNREADABLE'

@@ -84,9 +84,25 @@ test('a purged message is not consumed, and a deleted retry topic leaves the out
   must(broker, RequestCode.DELETE_TOPIC_IN_BROKER, { topic: '%RETRY%G_T' })
   assert.equal(statusOf(broker, message, 'G'), 'REMOVED')
   must(broker, RequestCode.PURGE_TOPIC, { topic: 'T' })
-  assert.equal(statusOf(broker, message, 'Pull'), 'EXPIRED')
+  assert.equal(statusOf(broker, message, 'Pull'), 'PURGED')
   commit(broker, 'Pull', 1)
-  assert.equal(statusOf(broker, message, 'Pull'), 'REMOVED')
+  assert.equal(statusOf(broker, message, 'Pull'), 'TOPIC_PURGED')
+})
+
+test('a discarded dead letter is told from those that remain, also after a restart', (t) => {
+  const broker = popLeader(t)
+  const messages = ['a', 'b', 'c'].map((name) => produce(broker, name))
+  for (const [at, popped] of pop(broker).entries()) {
+    must(broker, 36, { offset: messages[at].physicalOffset, group: 'G', delayLevel: -1 })
+    ack(broker, popped)
+  }
+  must(broker, RequestCode.DISCARD_DEAD_LETTERS, { group: 'G', queueId: 0 }, '{"ranges":[[1,2]]}')
+  const statuses = () => messages.map((message) => statusOf(broker, message, 'G'))
+  broker.advance(250)
+  assert.deepEqual(statuses(), ['DEAD_LETTERED', 'DISCARDED', 'DEAD_LETTERED'])
+  broker.restart(false)
+  broker.lead(2)
+  assert.deepEqual(statuses(), ['DEAD_LETTERED', 'DISCARDED', 'DEAD_LETTERED'])
 })
 
 test('a pop whose message an earlier leader had deleted at its timeout is not acknowledged', (t) => {

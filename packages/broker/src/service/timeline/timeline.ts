@@ -17,6 +17,7 @@ import { poppedTopicOf } from '../pop/receipt.ts'
 import { isLightTopic } from '../topics/light-topics.ts'
 import { boundTopicOf } from '../topics/lite-names.ts'
 import { popRetryTopicsOf } from '../topics/pop-retry-topics.ts'
+import { isRemovedAt } from '../topics/removed-messages.ts'
 import {
   type ConsumerGroupFacts,
   type ConsumptionContext,
@@ -80,6 +81,7 @@ interface Found {
 interface Snapshot extends Found {
   readonly pending: ReadonlyMap<Copy, boolean | undefined>
   readonly progress: ReadonlyMap<Delivery, Progress>
+  readonly handled: ReadonlySet<Copy>
   /** The end of the log afterwards. */
   readonly position: number
 }
@@ -249,7 +251,12 @@ export class TimelineBuilder {
     const pending = new Map<Copy, boolean | undefined>()
     const progress = new Map<Delivery, Progress>()
     for (const copy of found.origin.copies) pending.set(copy, isPending(context, copy))
-    for (const { deliveries, sentBack } of found.groups.values()) {
+    const handled = new Set<Copy>()
+    for (const { deliveries, sentBack, deadLetters } of found.groups.values()) {
+      for (const copy of deadLetters) {
+        const { topic, queueId, queueOffset, isQueued } = copy
+        if (isQueued && isRemovedAt(context, topic, queueId, queueOffset)) handled.add(copy)
+      }
       for (const copy of sentBack) pending.set(copy, isPending(context, copy))
       for (const delivery of deliveries) {
         const firstRecord = yield* this.#pops.firstRecordAfter(delivery.physicalOffset)
@@ -257,7 +264,7 @@ export class TimelineBuilder {
         progress.set(delivery, now)
       }
     }
-    return { ...found, pending, progress, position: context.store.appendedPosition }
+    return { ...found, pending, progress, handled, position: context.store.appendedPosition }
   }
 
   /** `again`: the search that confirmed the snapshot. */
@@ -278,7 +285,8 @@ export class TimelineBuilder {
         return { copy, isPending: snapshot.pending.get(copy) === true }
       })
       const doubt = copies.doubt ?? again.groups.get(group)?.doubt ?? change
-      all.push({ group, deliveries, sentBack, deadLetters: copies.deadLetters, doubt })
+      const { deadLetters } = copies
+      all.push({ group, deliveries, sentBack, deadLetters, handled: snapshot.handled, doubt })
     }
     yield* this.#pops.run(snapshot.position, this.#deadlineMs)
     const { copies } = snapshot.origin

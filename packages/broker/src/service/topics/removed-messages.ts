@@ -52,3 +52,15 @@ export function remainingIn(queue: QueueView, { attributes }: TopicConfig): Offs
   const removed = removedRangesOf(attributes).get(queue.queueId) ?? []
   return remainderOf([queue.minOffset, queue.maxOffset], removed)
 }
+
+/** Whether an administrator has removed the message at this offset. */
+export function isRemovedAt(
+  { store }: Needs<'store'>,
+  topic: string,
+  queueId: number,
+  offset: number,
+): boolean {
+  const { attributes = {} } = store.state.topics.get(topic) ?? {}
+  const removed = removedRangesOf(attributes).get(queueId) ?? []
+  return remainderOf([offset, offset + 1], removed).length === 0
+}

@@ -26,7 +26,9 @@ const STATUSES: Readonly<Record<MessageStatus | DeliveryStatus, string>> = {
   ACKNOWLEDGED: 'a consumer acknowledged it',
   CONSUMED: 'a consumer committed its offset past it',
   DEAD_LETTERED: 'moved to the dead-letter queue',
-  EXPIRED: 'removed by retention or a purge before its delivery',
+  DISCARDED: 'removed from the dead-letter queue without being resent',
+  EXPIRED: 'removed by retention before its delivery',
+  PURGED: 'removed by a purge of its topic before its delivery',
   UNKNOWN: '',
 }
 
@@ -39,7 +41,8 @@ const REASONS: Readonly<Record<UnknownReason, string>> = {
   NOT_POPPED: `${PASSED} the log has no acknowledged pop of it`,
   UNSUPPORTED: 'this broker version reports only consumer offsets',
   BROADCASTING: 'broadcasting consumers keep their offsets themselves',
-  REMOVED: 'retention, a purge or a topic deletion removed the evidence',
+  REMOVED: 'retention or a topic deletion removed the evidence',
+  TOPIC_PURGED: 'its topic was purged, and a consumer may or may not have received it before',
   NO_SUCCESSOR: 'it no longer waits, but no delivered copy was found',
   SEARCH_LIMIT: 'the search limit was reached',
   UNREADABLE: 'a part of the log or the key index is unreadable',
