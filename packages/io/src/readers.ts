@@ -16,6 +16,7 @@ export {
   readText,
   replaceFile,
   replaceText,
+  replaceTextInSteps,
   syncOrFail,
   withFile,
 } from './disk/whole-files.ts'

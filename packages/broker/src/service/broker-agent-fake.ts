@@ -70,13 +70,13 @@ export class TestBroker {
   #opaque = 100
   #others: SentFrame[] = []
 
-  constructor(override: Partial<NodeSettings> = {}) {
+  constructor(override: Partial<NodeSettings> = {}, logBytes?: number) {
     this.#directory = mkdtempSync(join(tmpdir(), 'broker-agent-'))
     const configFile = this.pathOf('broker.conf')
     writeFileSync(configFile, '')
     this.settings = testSettings({ listenPort: 20911, configFile, ...override })
     this.storeHost = encodeHost(this.settings.brokerIP1, this.settings.listenPort)
-    this.port = new FakeCorePort(this.clock)
+    this.port = new FakeCorePort(this.clock, logBytes)
     const opened = this.#open()
     this.store = opened.store
     this.agent = opened.agent

@@ -46,7 +46,6 @@ const READ_ONLY: readonly number[] = [
   RequestCode.SEARCH_OFFSET_BY_TIMESTAMP,
   RequestCode.GET_EARLIEST_MSG_STORETIME,
   RequestCode.QUERY_CONSUME_TIME_SPAN,
-  RequestCode.QUERY_CONSUME_QUEUE,
   RequestCode.GET_LITE_TOPIC_INFO,
   RequestCode.GET_LITE_GROUP_INFO,
 ]

@@ -8,13 +8,36 @@ import { crc32 } from '@ringledger/protocol'
 
 const FIELD = 'ringledgerChecksum'
 const TAIL = new RegExp(`,?"${FIELD}":"([0-9a-f]{8})"\\}\\s*$`)
+const PIECE_CHARACTERS = 256 * 1024
 
-/** The object's text, with its checksum as the last field. */
+/** Builds the text of an object in pieces, with its checksum as the last field. */
+export class ChecksummedText {
+  readonly #pieces: Buffer[] = []
+  #text = ''
+  #checksum = 0
+
+  /** All calls together must give an object with at least one field, without its last brace. */
+  add(text: string): void {
+    this.#text += text
+    if (this.#text.length < PIECE_CHARACTERS) return
+    const piece = Buffer.from(this.#text)
+    this.#checksum = crc32(piece, 0, piece.length, this.#checksum)
+    this.#pieces.push(piece)
+    this.#text = ''
+  }
+
+  finish(): [Buffer, ...Buffer[]] {
+    const last = `${this.#text},"${FIELD}":"${checksumOf(this.#text, this.#checksum)}"}`
+    this.#pieces.push(Buffer.from(last))
+    return this.#pieces as [Buffer, ...Buffer[]]
+  }
+}
+
+/** The same at once. */
 export function formatChecksummed(value: object): string {
-  const text = JSON.stringify(value)
-  const open = text.slice(0, -1)
-  const comma = open === '{' ? '' : ','
-  return `${open}${comma}"${FIELD}":"${checksumOf(open)}"}`
+  const text = new ChecksummedText()
+  text.add(JSON.stringify(value).slice(0, -1))
+  return Buffer.concat(text.finish()).toString()
 }
 
 /** @throws LedgerError CORRUPT on a checksum mismatch. */
@@ -28,7 +51,7 @@ export function verifyChecksummed(text: string): void {
   )
 }
 
-function checksumOf(text: string): string {
+function checksumOf(text: string, seed = 0): string {
   const bytes = Buffer.from(text)
-  return crc32(bytes, 0, bytes.length).toString(16).padStart(8, '0')
+  return crc32(bytes, 0, bytes.length, seed).toString(16).padStart(8, '0')
 }

@@ -17,10 +17,10 @@ test('pairs are found by topic and by group, until they are removed', () => {
       ['A', 'B'],
     ],
   )
-  table.remove(table.ofTopic('A'))
+  table.removeTopic('A')
   assert.deepEqual([groupsOf(table, 'A'), topicsOf(table, 'h')], [[], ['B']])
   assert.equal(table.entryCount, 4)
-  table.remove(table.ofGroup('h'))
+  table.removeGroup('h')
   assert.deepEqual([groupsOf(table, 'B'), topicsOf(table, 'h')], [['g'], []])
   assert.deepEqual([table.get('B', 'g', 1), table.get('B', 'h', 1)], [5, -1])
   assert.equal(table.entryCount, 2)

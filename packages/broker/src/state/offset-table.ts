@@ -3,6 +3,7 @@
  * counts its entries, which are limited. Invariant: each pair is indexed by topic and by consumer
  * group, so neither lookup scans all pairs.
  */
+import { assert } from '@ringledger/base'
 import { OffsetGaps } from './offset-gaps.ts'
 
 export interface PairOffsets {
@@ -12,15 +13,23 @@ export interface PairOffsets {
   readonly gaps: OffsetGaps
 }
 
-type Index = Map<string, Set<PairOffsets>>
+/** The pairs of one moment. Later changes of the table do not show in it. */
+export interface FrozenOffsets {
+  readonly pairs: readonly PairOffsets[]
+  offsetsOf(pair: PairOffsets): ReadonlyMap<number, number>
+  /** Ends the copying of pairs that change. */
+  release(): void
+}
 
-const NONE: ReadonlySet<PairOffsets> = new Set()
+/** By topic and then by consumer group, or the other way round. */
+type Index = Map<string, Map<string, PairOffsets>>
 
 export class OffsetTable {
-  /** By Apache's key `topic@group`; neither name may contain an `@`. */
-  readonly #pairs = new Map<string, PairOffsets>()
+  readonly #pairs = new Set<PairOffsets>()
   readonly #byTopic: Index = new Map()
   readonly #byGroup: Index = new Map()
+  /** While the table is frozen: the former offsets of the pairs that have changed. */
+  #former: Map<PairOffsets, ReadonlyMap<number, number>> | undefined
   #entryCount = 0
 
   get entryCount(): number {
@@ -28,7 +37,7 @@ export class OffsetTable {
   }
 
   get(topic: string, group: string, queueId: number): number {
-    return this.#pairs.get(`${topic}@${group}`)?.offsets.get(queueId) ?? -1
+    return this.pair(topic, group)?.offsets.get(queueId) ?? -1
   }
 
   has(topic: string, group: string, queueId: number): boolean {
@@ -39,6 +48,7 @@ export class OffsetTable {
     const pair =
       this.pair(topic, group) ??
       this.#add({ topic, group, offsets: new Map(), gaps: new OffsetGaps() })
+    if (this.#former?.has(pair) === false) this.#former.set(pair, new Map(pair.offsets))
     if (!pair.offsets.has(queueId)) {
       this.#entryCount++
       pair.gaps.noteFirst(queueId, offset)
@@ -53,7 +63,7 @@ export class OffsetTable {
   }
 
   pair(topic: string, group: string): PairOffsets | undefined {
-    return this.#pairs.get(`${topic}@${group}`)
+    return this.#byTopic.get(topic)?.get(group)
   }
 
   pairs(): IterableIterator<PairOffsets> {
@@ -61,21 +71,35 @@ export class OffsetTable {
   }
 
   ofTopic(topic: string): Iterable<PairOffsets> {
-    return this.#byTopic.get(topic) ?? NONE
+    return this.#byTopic.get(topic)?.values() ?? []
   }
 
   ofGroup(group: string): Iterable<PairOffsets> {
-    return this.#byGroup.get(group) ?? NONE
+    return this.#byGroup.get(group)?.values() ?? []
   }
 
-  remove(pairs: Iterable<PairOffsets>): void {
-    for (const pair of pairs) {
-      const { topic, group, offsets } = pair
-      if (!this.#pairs.delete(`${topic}@${group}`)) continue
-      this.#entryCount -= offsets.size
-      removeFrom(this.#byTopic, topic, pair)
-      removeFrom(this.#byGroup, group, pair)
+  /** Copies only the list of pairs; a pair's offsets are copied before their first change. */
+  freeze(): FrozenOffsets {
+    assert(this.#former === undefined, 'the offsets are frozen for one reader at a time')
+    const former = new Map<PairOffsets, ReadonlyMap<number, number>>()
+    this.#former = former
+    return {
+      pairs: [...this.#pairs],
+      offsetsOf: (pair) => former.get(pair) ?? pair.offsets,
+      release: () => {
+        this.#former = undefined
+      },
     }
+  }
+
+  removeTopic(topic: string): void {
+    for (const pair of this.ofTopic(topic)) this.#remove(pair, this.#byGroup, pair.group, topic)
+    this.#byTopic.delete(topic)
+  }
+
+  removeGroup(group: string): void {
+    for (const pair of this.ofGroup(group)) this.#remove(pair, this.#byTopic, pair.topic, group)
+    this.#byGroup.delete(group)
   }
 
   clear(): void {
@@ -84,21 +108,23 @@ export class OffsetTable {
   }
 
   #add(pair: PairOffsets): PairOffsets {
-    this.#pairs.set(`${pair.topic}@${pair.group}`, pair)
-    addTo(this.#byTopic, pair.topic, pair)
-    addTo(this.#byGroup, pair.group, pair)
+    this.#pairs.add(pair)
+    addTo(this.#byTopic, pair.topic, pair.group, pair)
+    addTo(this.#byGroup, pair.group, pair.topic, pair)
     return pair
+  }
+
+  #remove(pair: PairOffsets, index: Index, outer: string, inner: string): void {
+    this.#pairs.delete(pair)
+    this.#entryCount -= pair.offsets.size
+    const pairs = index.get(outer)
+    if (pairs?.size === 1) index.delete(outer)
+    else pairs?.delete(inner)
   }
 }
 
-function addTo(index: Index, name: string, pair: PairOffsets): void {
-  const pairs = index.get(name)
-  if (pairs === undefined) index.set(name, new Set([pair]))
-  else pairs.add(pair)
-}
-
-function removeFrom(index: Index, name: string, pair: PairOffsets): void {
-  const pairs = index.get(name)
-  pairs?.delete(pair)
-  if (pairs?.size === 0) index.delete(name)
+function addTo(index: Index, outer: string, inner: string, pair: PairOffsets): void {
+  const pairs = index.get(outer)
+  if (pairs === undefined) index.set(outer, new Map([[inner, pair]]))
+  else pairs.set(inner, pair)
 }

@@ -9,7 +9,7 @@ import { groupNameProblem, isRetryTopic, topicNameProblem } from '@ringledger/pr
 import { AccessTables, isAccessRecord } from './access-tables.ts'
 import type { ConsumerGroupConfig, DataVersion, TopicConfig } from './configs.ts'
 import type { OffsetGap } from './offset-gaps.ts'
-import { OffsetTable, type PairOffsets } from './offset-table.ts'
+import { type FrozenOffsets, OffsetTable, type PairOffsets } from './offset-table.ts'
 import { readRecord, type StateRecord } from './records.ts'
 import { type SnapshotPart, SnapshotTracker } from './snapshot.ts'
 import type { StateContent } from './state-content.ts'
@@ -150,6 +150,11 @@ export class ReplicatedState {
     return this.#offsets.pairs()
   }
 
+  /** The offsets as they are now, for a reader that takes several duties. */
+  freezeOffsets(): FrozenOffsets {
+    return this.#offsets.freeze()
+  }
+
   /** Visits the topics on which the consumer group has committed offsets. */
   forEachTopicOfGroup(group: string, visit: (topic: string) => void): void {
     for (const pair of this.#offsets.ofGroup(group)) visit(pair.topic)
@@ -270,7 +275,7 @@ export class ReplicatedState {
       case 'deleteTopic':
         this.#topics.delete(record.topic)
         this.#topicsVersion = this.#next(this.#topicsVersion)
-        this.#offsets.remove(this.#offsets.ofTopic(record.topic))
+        this.#offsets.removeTopic(record.topic)
         this.#offsetsVersion = this.#next(this.#offsetsVersion)
         return
       case 'group':
@@ -281,7 +286,7 @@ export class ReplicatedState {
         this.#groups.delete(record.group)
         this.#groupsVersion = this.#next(this.#groupsVersion)
         if (!record.cleanOffset) return
-        this.#offsets.remove(this.#offsets.ofGroup(record.group))
+        this.#offsets.removeGroup(record.group)
         this.#offsetsVersion = this.#next(this.#offsetsVersion)
         return
       case 'offsets':

@@ -54,7 +54,7 @@ export interface SnapshotPart extends Partial<SnapshotRows> {
 type SnapshotHead = Pick<SnapshotPart, 'position' | 'term'>
 
 /** Length of a part's rows as JSON text; a single row may be longer. */
-const PART_CHARACTERS: number = 64 * 1024
+const PART_CHARACTERS: number = 32 * 1024
 
 /**
  * Yields the parts lazily, so that a snapshot never blocks the thread. The tables may change
@@ -77,7 +77,7 @@ export function* snapshotParts(
   for (const [table, row] of allRows(content, queues)) {
     const ofTable = (rows[table] ?? []) as unknown[]
     ofTable.push(row)
-    rows = { ...rows, [table]: ofTable }
+    if (ofTable.length === 1) rows = { ...rows, [table]: ofTable }
     characters += JSON.stringify(row).length
     if (characters < PART_CHARACTERS) continue
     yield { kind: 'snapshot', ...head, part: part++, isLast: false, versions, ...rows }

@@ -5,11 +5,11 @@
  */
 import { join } from 'node:path'
 import { type EventLog, LedgerError } from '@ringledger/base'
-import { type Disk, NodeDisk, readText, replaceText } from '@ringledger/io/readers'
+import { type Disk, NodeDisk, readText, replaceTextInSteps } from '@ringledger/io/readers'
 import { parseLenientJson } from '@ringledger/protocol'
 import { TABLES_NOTE } from '../settings/plain-log-settings.ts'
 import { type AccessContent, readAccessFile } from './access-tables.ts'
-import { formatChecksummed, verifyChecksummed } from './checksummed-json.ts'
+import { ChecksummedText, verifyChecksummed } from './checksummed-json.ts'
 import {
   type ConsumerGroupConfig,
   type DataVersion,
@@ -20,6 +20,7 @@ import {
   readTopicConfig,
   type TopicConfig,
 } from './configs.ts'
+import type { FrozenOffsets } from './offset-table.ts'
 import type { ReplicatedState } from './replicated-state.ts'
 import type { StateContent } from './state-content.ts'
 
@@ -32,6 +33,7 @@ const DELAY = 'delayOffset.json'
 /** Users with their secrets. RocketMQ has them in a database. */
 const USERS = 'ringledger-users.json'
 const OWNER_ONLY = 0o600
+const ROWS_PER_STEP = 100
 
 export const VERSION_NAMES = [
   'topicsVersion',
@@ -43,6 +45,9 @@ export const VERSION_NAMES = [
 type VersionName = (typeof VERSION_NAMES)[number]
 type Versions = Record<VersionName, DataVersion>
 type Fields = Record<string, unknown>
+type Steps = Generator<undefined, void>
+/** A file's JSON without its last brace, with at most one row of a table in each text. */
+type Texts = Iterable<string>
 
 const NO_RECORDS = { term: 0, leaderAddress: '', snapshotPosition: 0, takenOver: false } as const
 
@@ -111,43 +116,64 @@ export class StateFiles {
   /** Writes what changed since the last call; true if anything did. Durable when it returns. */
   save(state: ReplicatedState): boolean {
     if (this.isSaved(state)) return false
-    this.#noteLoaded()
-    const content = state.content()
-    const saved = this.#saved
-    const differs = (name: VersionName): boolean => saved?.[name] !== content[name]
-    if (differs('topicsVersion')) this.#write(TOPICS, topicsFile(content))
-    if (differs('groupsVersion')) this.#write(GROUPS, groupsFile(content))
-    if (differs('offsetsVersion')) this.#write(OFFSETS, offsetsFile(content))
-    if (differs('delayVersion')) this.#write(DELAY, delayFile(content))
-    if (differs('accessVersion')) this.#saveAccess(content)
-    const { appliedPosition, term, leaderAddress, snapshotPosition, takenOver } = content
-    const versions = versionsIn(content)
-    const progress = { appliedPosition, term, leaderAddress, snapshotPosition, takenOver }
-    this.#write(TABLES_NOTE, { ...progress, ...versions })
-    this.#saved = versions
-    this.#savedPosition = appliedPosition
+    for (const _ of this.saveInSteps(state));
     return true
   }
 
-  /** No file for a broker that never had users. */
-  #saveAccess({ accessVersion, users, acls }: StateContent): void {
-    if (accessVersion.counter === 0) return
-    const rows = { dataVersion: accessVersion, users: [...users], acls: [...acls] }
-    replaceText(this.#disk, join(this.#directory, USERS), formatChecksummed(rows), OWNER_ONLY)
+  /**
+   * Writes the tables as they are at the first step; they may change between steps. Ending it early
+   * with `return` leaves the files as a crash would. Only one save may be in progress.
+   */
+  *saveInSteps(state: ReplicatedState): Steps {
+    const content = state.content()
+    const differs = (name: VersionName): boolean => this.#saved?.[name] !== content[name]
+    // Rows are replaced and never modified, so a copy of their list does not change.
+    const files: [name: string, texts: Texts, permissions?: number][] = []
+    if (differs('topicsVersion')) files.push([TOPICS, topicsFile(content, [...content.topics])])
+    if (differs('groupsVersion')) files.push([GROUPS, groupsFile(content, [...content.groups])])
+    const offsets = differs('offsetsVersion') ? state.freezeOffsets() : undefined
+    try {
+      if (offsets !== undefined) files.push([OFFSETS, offsetsFile(content, offsets)])
+      if (differs('delayVersion')) files.push([DELAY, delayFile(content)])
+      // No file for a broker that never had users.
+      if (differs('accessVersion') && content.accessVersion.counter > 0) {
+        files.push([USERS, usersFile(content, [...content.users], [...content.acls]), OWNER_ONLY])
+      }
+      yield* this.#noteLoaded()
+      for (const file of files) {
+        yield* this.#write(...file)
+        yield
+      }
+    } finally {
+      offsets?.release()
+    }
+    const { appliedPosition, term, leaderAddress, snapshotPosition, takenOver } = content
+    const versions = versionsIn(content)
+    const progress = { appliedPosition, term, leaderAddress, snapshotPosition, takenOver }
+    yield* this.#write(TABLES_NOTE, [opened({ ...progress, ...versions })])
+    this.#saved = versions
+    this.#savedPosition = appliedPosition
   }
 
   /**
    * Versions continue from the recorded ones. Without this first note, a crash between a table and
    * the note would count the records that are in the table twice.
    */
-  #noteLoaded(): void {
+  *#noteLoaded(): Steps {
     if (this.#unnoted === undefined) return
-    this.#write(TABLES_NOTE, { appliedPosition: 0, ...NO_RECORDS, ...this.#unnoted })
+    const note = { appliedPosition: 0, ...NO_RECORDS, ...this.#unnoted }
+    yield* this.#write(TABLES_NOTE, [opened(note)])
     this.#unnoted = undefined
   }
 
-  #write(name: string, value: object): void {
-    replaceText(this.#disk, join(this.#directory, name), formatChecksummed(value))
+  *#write(name: string, texts: Texts, permissions?: number): Steps {
+    const whole = new ChecksummedText()
+    let count = 0
+    for (const text of texts) {
+      whole.add(text)
+      if (++count % ROWS_PER_STEP === 0) yield
+    }
+    yield* replaceTextInSteps(this.#disk, join(this.#directory, name), whole.finish(), permissions)
   }
 
   #read(name: string): Fields | undefined {
@@ -187,41 +213,64 @@ export function readTables(read: (name: string) => Fields | undefined): TableCon
   }
 }
 
-function topicsFile(content: StateContent): object {
-  const table = Object.fromEntries([...content.topics].map((config) => [config.topicName, config]))
-  return { dataVersion: content.topicsVersion, topicConfigTable: table }
+function opened(fields: object): string {
+  return JSON.stringify(fields).slice(0, -1)
 }
 
-function groupsFile(content: StateContent): object {
-  const table = Object.fromEntries([...content.groups].map((config) => [config.groupName, config]))
-  return {
-    dataVersion: content.groupsVersion,
-    forbiddenTable: {},
-    subscriptionGroupTable: table,
+/** A further field of the file, whose value has one member or element for each row. */
+function* table<Row>(
+  name: string,
+  [open, close]: '{}' | '[]',
+  rows: Iterable<Row>,
+  textOf: (row: Row) => string,
+): Texts {
+  yield `,"${name}":${open}`
+  let separator = ''
+  for (const row of rows) {
+    yield separator + textOf(row)
+    separator = ','
   }
+  yield `${close}`
 }
 
-function offsetsFile(content: StateContent): object {
-  const offsetTable: Record<string, Record<string, number>> = {}
-  const topicsOf = new Map<string, Set<string>>()
-  for (const [topic, group, queueId, offset] of content.offsets) {
-    const ofPair = (offsetTable[`${topic}@${group}`] ??= {})
-    ofPair[queueId] = offset
+function member(name: string, value: unknown): string {
+  return `${JSON.stringify(name)}:${JSON.stringify(value)}`
+}
+
+function* topicsFile({ topicsVersion }: Versions, topics: readonly TopicConfig[]): Texts {
+  yield opened({ dataVersion: topicsVersion })
+  yield* table('topicConfigTable', '{}', topics, (config) => member(config.topicName, config))
+}
+
+function* groupsFile({ groupsVersion }: Versions, groups: readonly ConsumerGroupConfig[]): Texts {
+  yield opened({ dataVersion: groupsVersion, forbiddenTable: {} })
+  yield* table('subscriptionGroupTable', '{}', groups, (config) => member(config.groupName, config))
+}
+
+function* offsetsFile({ offsetsVersion }: Versions, { pairs, offsetsOf }: FrozenOffsets): Texts {
+  yield opened({ dataVersion: offsetsVersion })
+  const topicsOf = new Map<string, string[]>()
+  for (const { topic, group } of pairs) {
     const topics = topicsOf.get(group)
-    if (topics === undefined) topicsOf.set(group, new Set([topic]))
-    else topics.add(topic)
+    if (topics === undefined) topicsOf.set(group, [topic])
+    else topics.push(topic)
+    // It counts as a row.
+    yield ''
   }
-  const groupTopicMap = Object.fromEntries(
-    Array.from(topicsOf, ([group, topics]) => [group, [...topics]]),
+  yield* table('groupTopicMap', '{}', topicsOf, (row) => member(...row))
+  yield* table('offsetTable', '{}', pairs, (pair) =>
+    member(`${pair.topic}@${pair.group}`, Object.fromEntries(offsetsOf(pair))),
   )
-  return { dataVersion: content.offsetsVersion, groupTopicMap, offsetTable }
 }
 
-function delayFile(content: StateContent): object {
-  return {
-    dataVersion: content.delayVersion,
-    offsetTable: Object.fromEntries(content.delayOffsets),
-  }
+function delayFile({ delayVersion, delayOffsets }: StateContent): Texts {
+  return [opened({ dataVersion: delayVersion, offsetTable: Object.fromEntries(delayOffsets) })]
+}
+
+function* usersFile({ accessVersion }: Versions, users: object[], acls: object[]): Texts {
+  yield opened({ dataVersion: accessVersion })
+  yield* table('users', '[]', users, JSON.stringify)
+  yield* table('acls', '[]', acls, JSON.stringify)
 }
 
 function versionsIn({

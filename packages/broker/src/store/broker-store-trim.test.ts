@@ -99,7 +99,7 @@ function trimmedLeader(
 }
 
 function settle(store: BrokerStore): void {
-  for (let nowMs = 10_000; nowMs < 400_000; nowMs += 6000) store.tick(nowMs, true)
+  for (let nowMs = 10_000; nowMs < 400_000; nowMs += 6000) while (store.tick(nowMs, true));
 }
 
 test('nothing of the log may be deleted before a snapshot stands behind it', () => {

@@ -278,7 +278,7 @@ describe('the broker store', () => {
       const read = () => store.reader.read(physicalOffset, sizeBytes, Buffer.alloc(sizeBytes), 0)
       assert.throws(read, { code: 'CORRUPT', message: /damage at/ })
       world.log.damage(physicalOffset + 28)
-      store.tick(1_000_000, true)
+      while (store.tick(1_000_000, true));
       while (store.duty());
       assert.equal(store.queues.maxOffset('A', 0), 5)
       assert.ok(read())
@@ -327,16 +327,16 @@ describe('the broker store', () => {
       const { store } = openStore(directory, world)
       const read = (name: string): string => readFileSync(join(directory, 'config', name), 'utf8')
       const nowMs = 10_000
-      store.tick(nowMs, false)
+      while (store.tick(nowMs, false));
       world.record({ kind: 'topic', config: defaultTopicConfig('A') })
       drain(store)
-      store.tick(nowMs + 1, false)
+      while (store.tick(nowMs + 1, false));
       assert.match(read('topics.json'), /"topicName":"A"/)
       world.record({ kind: 'offsets', entries: [['A', 'g', 0, 7]] })
       drain(store)
-      store.tick(nowMs + 1000, false)
+      while (store.tick(nowMs + 1000, false));
       assert.doesNotMatch(read('consumerOffset.json'), /A@g/)
-      store.tick(nowMs + 60_000, false)
+      while (store.tick(nowMs + 60_000, false));
       assert.match(read('consumerOffset.json'), /A@g/)
       store.close()
     })
@@ -350,7 +350,7 @@ describe('the broker store', () => {
       for (let n = 0; n < 50; n++) world.send('A', 0, 100)
       drain(store)
       assert.equal(store.neededFromPosition, 0)
-      for (let nowMs = 10_000; nowMs < 400_000; nowMs += 6000) store.tick(nowMs, true)
+      for (let nowMs = 10_000; nowMs < 400_000; nowMs += 6000) while (store.tick(nowMs, true));
       assert.equal(store.neededFromPosition, world.log.end)
       assert.equal(existsSync(join(directory, 'abort')), true)
       assert.equal(readFileSync(join(directory, 'abort'), 'utf8'), String(process.pid))

@@ -45,6 +45,8 @@ const PROGRESS_STEP_BYTES = 64 * 1024 * 1024
 const DEFAULT_DUTY_ENTRIES = 1024
 /** Opening a queue takes about 0.1 ms. */
 const DEFAULT_EAGER_QUEUES = 1000
+/** Ends a duty before a topic's deletion. Dispatch resumes at that record in the next one. */
+const DELETION_WAITS = new Error('the deletion of a topic waits for the next duty')
 
 export class BrokerStore {
   readonly queues: ConsumeQueues
@@ -79,6 +81,7 @@ export class BrokerStore {
   #lackedAtMs = 0
   /** A full disk interrupted the deletion of this topic, so its files still exist. */
   #halfDeleted: string | undefined
+  #hasDeletedInDuty = false
   /** Corruption prevented tables and timers from replaying the log up to this mark. */
   #unreplayed: DispatchMark | undefined
 
@@ -163,6 +166,7 @@ export class BrokerStore {
   #dispatch(maxEntries: number): boolean {
     if (!this.#followLogStart() || this.#stuck) return false
     const before = this.#dispatcher.position
+    this.#hasDeletedInDuty = false
     try {
       if (this.#unreplayed !== undefined) {
         this.#replayTo(this.#unreplayed)
@@ -172,6 +176,7 @@ export class BrokerStore {
       if (!this.#dispatcher.duty(maxEntries)) return false
       this.#keeper.takeSnapshot(this.#dispatcher.position)
     } catch (error) {
+      if (error === DELETION_WAITS) return true
       if (!this.#followLogStart()) return false
       this.#waitForSpace(error)
       this.#stuck = true
@@ -230,9 +235,15 @@ export class BrokerStore {
     if (this.#lacksSpace && Math.abs(nowMs - this.#lackedAtMs) < SPACE_RETRY_MS) return false
     this.#lackedAtMs = nowMs
     try {
+      const isSaving = this.#keeper.tick(nowMs)
+      if (isSaving && this.#lacksSpace) {
+        // Only the end of the save shows whether there is space again.
+        this.#lackedAtMs = Number.NEGATIVE_INFINITY
+        return true
+      }
       const more = this.#writeSome(nowMs, idle)
       if (this.#lacksSpace) this.#resume()
-      return more
+      return more || isSaving
     } catch (error) {
       this.#waitForSpace(error)
       return false
@@ -240,7 +251,6 @@ export class BrokerStore {
   }
 
   #writeSome(nowMs: number, idle: boolean): boolean {
-    this.#keeper.tick(nowMs)
     this.timers.tick(nowMs, this.#dispatcher.position)
     if (idle && this.caughtUp) {
       this.reads.blocking('scrub', () => {
@@ -547,10 +557,13 @@ export class BrokerStore {
 
   /**
    * The files are removed after the checkpoint that no longer counts them, so that recovery finds
-   * the totals it expects after a crash at any moment.
+   * the totals it expects after a crash at any moment. That checkpoint needs all queues on disk.
+   * They are synced over several duties, while dispatch waits and requests are served.
    */
   #deleteQueues(topic: string, endPosition: number): void {
     if (!this.queues.hasTopic(topic) && this.#halfDeleted !== topic) return
+    if (!this.#isPlain && (this.#hasDeletedInDuty || this.queues.syncSome())) throw DELETION_WAITS
+    this.#hasDeletedInDuty = true
     this.#writeBack.settle()
     this.#halfDeleted = topic
     this.queues.forgetTopic(topic)

@@ -59,7 +59,7 @@ test('everything that a full disk stopped is written when there is space again, 
               world.record({ kind: 'topic', config: defaultTopicConfig('A', 4) })
             } else if (action.kind === 'tick') {
               nowMs += action.ms
-              store.tick(nowMs, true)
+              while (store.tick(nowMs, true));
             } else {
               for (let sent = 0; sent < action.count; sent++) {
                 world.send(action.topic, action.queueId, 20)
@@ -93,14 +93,15 @@ test('lack of space and its end are each logged once', () => {
     lack = 'bytes'
     try {
       store.duty()
-      for (let nowMs = RETRY_MS; nowMs < 5 * RETRY_MS; nowMs += RETRY_MS) store.tick(nowMs, true)
+      for (let nowMs = RETRY_MS; nowMs < 5 * RETRY_MS; nowMs += RETRY_MS)
+        while (store.tick(nowMs, true));
     } finally {
       lack = 'none'
     }
     const logged = (): string[] => seen.lines.filter((line) => line.includes('space'))
     assert.equal(logged().length, 1)
     assert.match(logged()[0] ?? '', /waiting for disk space: .*no space left/)
-    store.tick(9 * RETRY_MS, true)
+    while (store.tick(9 * RETRY_MS, true));
     assert.equal(logged().at(-1), 'dispatch resumed: the disk has space again')
     store.close()
   })

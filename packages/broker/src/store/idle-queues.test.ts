@@ -38,7 +38,7 @@ for (const end of ['stop', 'kill', 'power loss']) {
     const { store } = open({ intervals: { flushMs: 0, syncMs: 1e9 } })
     world.send('T1', 0, 10)
     drain(store)
-    store.tick(1000, true)
+    while (store.tick(1000, true));
     if (end === 'stop') store.close()
     else if (end === 'kill') disk.kill()
     else disk.crash()
@@ -121,7 +121,7 @@ test('the list does not grow with the number of checkpoints', () => {
   for (let second = 1; second <= 200; second++) {
     world.send('T1', 0, 10)
     drain(store)
-    store.tick(second * 1000, true)
+    while (store.tick(second * 1000, true));
   }
   for (const file of [0, 1]) {
     assert.ok(disk.content(`${ROOT}/ringledger-queues-${file}`).length < 1000)

@@ -71,17 +71,48 @@ export function replaceFile(disk: Disk, path: string, bytes: Uint8Array): void {
  * directory if necessary.
  */
 export function replaceText(disk: Disk, path: string, text: string, permissions?: number): void {
-  const bytes = Buffer.from(text)
+  for (const _ of replaceTextInSteps(disk, path, [Buffer.from(text)], permissions));
+}
+
+/**
+ * `replaceText` that yields between two pieces of the text. Each piece is synced, so that no step
+ * waits for more than one. No file stays open at a `yield`, so the caller may stop there.
+ */
+export function* replaceTextInSteps(
+  disk: Disk,
+  path: string,
+  pieces: readonly [Uint8Array, ...Uint8Array[]],
+  permissions?: number,
+): Generator<undefined, void> {
   disk.makeDirectory(dirname(path))
-  const draft = writeDraft(disk, path, bytes, permissions)
+  const draft = yield* writeDraftInSteps(disk, path, pieces, permissions)
   if (disk.exists(path)) disk.rename(path, `${path}.bak`)
   else {
     // The first text gets a backup, too: the file may be corrupted before it is ever replaced.
     disk.rename(draft, `${path}.bak`)
-    writeDraft(disk, path, bytes, permissions)
+    yield* writeDraftInSteps(disk, path, pieces, permissions)
   }
   disk.rename(draft, path)
   disk.syncDirectory(dirname(path))
+}
+
+function* writeDraftInSteps(
+  disk: Disk,
+  path: string,
+  [first, ...rest]: readonly [Uint8Array, ...Uint8Array[]],
+  permissions?: number,
+): Generator<undefined, string> {
+  const draft = writeDraft(disk, path, first, permissions)
+  let position = first.length
+  for (const piece of rest) {
+    yield
+    withFile(disk, draft, OpenMode.WRITE, (file) => {
+      file.writeAt(piece, 0, piece.length, position)
+      file.syncMetadata()
+    })
+    position += piece.length
+  }
+  return draft
 }
 
 /**

@@ -43,10 +43,21 @@ function objectKeyMapText(map: ObjectKeyMap, depth: number): string {
   return `{${members.join(',')}}`
 }
 
+/** The built-in writer gives the same text for such a row, several times faster. */
+function isFlat(value: object): boolean {
+  if (Array.isArray(value)) return value.every(isSimple)
+  return Object.getPrototypeOf(value) === Object.prototype && Object.values(value).every(isSimple)
+}
+
+function isSimple(value: unknown): boolean {
+  return typeof value === 'string' || typeof value === 'number' || typeof value === 'boolean'
+}
+
 function valueText(value: unknown, depth: number): string {
   if (typeof value === 'bigint') return String(value)
   if (typeof value !== 'object' || value === null) return JSON.stringify(value) ?? 'null'
   if (depth === MAX_DEPTH) throw new LedgerError('BAD_REQUEST', 'JSON nested too deeply')
+  if (isFlat(value)) return JSON.stringify(value)
   if (Array.isArray(value)) return `[${value.map((item) => valueText(item, depth + 1)).join(',')}]`
   if (value instanceof ObjectKeyMap) return objectKeyMapText(value, depth + 1)
   if (value instanceof Map) {

@@ -72,8 +72,8 @@ function requestedTopics(
   const asked = [ext.topic ?? '', ...(ext.topicList ?? '').split(';')]
     .map((topic) => topic.trim())
     .filter((topic) => topic !== '')
-  const topics = asked.length > 0 ? asked : [...consumedTopics(context, group)]
-  return new Set(topics.filter((topic) => isConsumed(context, topic, group)))
+  if (asked.length === 0) return consumedTopics(context, group)
+  return new Set(asked.filter((topic) => isConsumed(context, topic, group)))
 }
 
 /**

@@ -8,7 +8,6 @@ import {
   type JsonObject,
   jsonBody,
   NEW_GROUP_FIELD,
-  objectsMember,
   RequestCode,
   ResponseCode,
   requireExt,
@@ -23,6 +22,7 @@ import type { AnyHandler, SlicedHandler } from '../context/sliced-requests.ts'
 import { requestModesIn } from '../groups/request-mode.ts'
 import { pageOf } from './admin-page.ts'
 import { attributeChangeOf, changedAttributes, GROUP_RULES } from './admin-topic-attributes.ts'
+import { listInBody } from './body-list.ts'
 import { requestedConsumerGroupConfig } from './requested-configs.ts'
 
 const MAX_GROUPS_PER_REQUEST = 10_000
@@ -50,7 +50,7 @@ export const handleUpdateConsumerGroupList: SlicedHandler<
   'changes' | 'role' | 'subscriptionGroups'
 > = function* (request, context) {
   requireServing(context)
-  const listed = objectsMember(bodyObject(request), 'groupConfigList', MAX_GROUPS_PER_REQUEST)
+  const listed = yield* listInBody(request, 'groupConfigList', MAX_GROUPS_PER_REQUEST)
   // An invalid entry rejects the whole list.
   for (const data of listed) yield void groupChange(data, context)
   yield* applied(listed, (data) => groupChange(data, context), context)

@@ -14,14 +14,19 @@ import {
 } from '@ringledger/protocol'
 import type { Handler, Needs } from '../context/context.ts'
 import { RequestError, SUCCESS } from '../context/request.ts'
-import type { AnyHandler, SlicedHandler } from '../context/sliced-requests.ts'
+import { jsonResponse, Lazy } from '../context/sliced-json.ts'
+import { type AnyHandler, loaded, type SlicedHandler } from '../context/sliced-requests.ts'
 import { passesTags } from '../groups/subscription.ts'
 import { StatName, type StatWindow, WHOLE_BROKER } from '../stats/stats.ts'
 import { subscriptionData } from './admin-clients.ts'
 
 const MAX_UNITS = 10_000
+const UNITS_PER_STEP = 500
 
-export const handleQueryConsumeQueue: Handler<'groups' | 'store'> = ({ ext }, context) => {
+export const handleQueryConsumeQueue: SlicedHandler<'groups' | 'store'> = function* (
+  { ext },
+  context,
+) {
   const topic = requireExt(ext, 'topic')
   const queueId = extInt(ext, 'queueId')
   const index = Math.max(extLong(ext, 'index'), 0)
@@ -33,21 +38,33 @@ export const handleQueryConsumeQueue: Handler<'groups' | 'store'> = ({ ext }, co
   const group = ext.consumerGroup ?? ''
   const subscription = context.groups.get(group)?.subscriptions.get(topic)
   const queueData: object[] = []
-  const first = Math.max(index, queue.minOffset)
-  queue.read(first, count, (_offset, physicalOffset, sizeBytes, tagsCode) => {
-    const isMatch = subscription !== undefined && passesTags(subscription, tagsCode)
-    queueData.push({ eval: isMatch, physicOffset: physicalOffset, physicSize: sizeBytes, tagsCode })
-    return true
-  })
-  return {
-    code: ResponseCode.SUCCESS,
-    body: jsonBody({
-      maxQueueIndex: queue.maxOffset,
-      minQueueIndex: queue.minOffset,
-      queueData,
-      subscriptionData: subscription === undefined ? undefined : subscriptionData(subscription),
-    }),
+  const minQueueIndex = yield* loaded(context, () => queue.minOffset)
+  const first = Math.max(index, minQueueIndex)
+  const end = Math.min(first + count, queue.maxOffset)
+  for (let from = first; from < end; from += UNITS_PER_STEP) {
+    const read = (): object[] => {
+      const units: object[] = []
+      if (queue.deleted) return units
+      queue.read(
+        from,
+        Math.min(UNITS_PER_STEP, end - from),
+        (_, physicOffset, physicSize, tagsCode) => {
+          const isMatch = subscription !== undefined && passesTags(subscription, tagsCode)
+          units.push({ eval: isMatch, physicOffset, physicSize, tagsCode })
+          return true
+        },
+      )
+      return units
+    }
+    queueData.push(...(yield* loaded(context, read)))
+    yield
   }
+  return yield* jsonResponse({
+    maxQueueIndex: queue.maxOffset,
+    minQueueIndex,
+    queueData: Lazy.array(queueData),
+    subscriptionData: subscription === undefined ? undefined : subscriptionData(subscription),
+  })
 }
 
 /** The queues of a topic are deleted together with it, so nothing is left to clean. */

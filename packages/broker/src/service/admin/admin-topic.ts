@@ -8,7 +8,6 @@ import {
   extInt,
   isSystemTopic,
   jsonBody,
-  objectsMember,
   RequestCode,
   ResponseCode,
   requireExt,
@@ -26,7 +25,7 @@ import {
   respondWhenApplied,
 } from '../context/change-responses.ts'
 import type { Handler, Needs } from '../context/context.ts'
-import { bodyObject, RequestError, type Response, SUCCESS } from '../context/request.ts'
+import { RequestError, type Response, SUCCESS } from '../context/request.ts'
 import { jsonResponse, Lazy } from '../context/sliced-json.ts'
 import type { AnyHandler, SlicedHandler } from '../context/sliced-requests.ts'
 import { loaded } from '../context/sliced-requests.ts'
@@ -35,9 +34,11 @@ import { StatName } from '../stats/stats.ts'
 import { storeTimeAt } from '../stats/store-time.ts'
 import { isLightTopic, topicToRead } from '../topics/light-topics.ts'
 import { isLiteParent } from '../topics/lite-names.ts'
+import { popRetryTopicsOf } from '../topics/pop-retry-topics.ts'
 import { systemTopics } from '../topics/system-topics.ts'
 import { pageOf } from './admin-page.ts'
 import { attributeChangeOf, changedAttributes } from './admin-topic-attributes.ts'
+import { listInBody } from './body-list.ts'
 import { requestedTopicConfig } from './requested-configs.ts'
 import { shownAttributes, shownTopic, storedAttributes } from './shown-attributes.ts'
 import { mappingOf } from './static-mapping.ts'
@@ -148,7 +149,7 @@ export const handleUpdateTopicList: SlicedHandler<
   'changes' | 'delayLevelsMs' | 'lightQueues' | 'role' | 'settings' | 'topics'
 > = function* (request, context) {
   requireServing(context)
-  const listed = objectsMember(bodyObject(request), 'topicConfigList', MAX_TOPICS_PER_REQUEST)
+  const listed = yield* listInBody(request, 'topicConfigList', MAX_TOPICS_PER_REQUEST)
   const changeOf = (data: (typeof listed)[number]): StateRecord | undefined => {
     const config = requestedTopicConfig(data)
     if (typeof config === 'string') throw new RequestError(ResponseCode.INVALID_PARAMETER, config)
@@ -171,17 +172,17 @@ export const handleDeleteTopic: SlicedHandler = function* ({ ext }, context) {
   const lite = isLite ? queuesBelow(topic, context).map((queue) => queue.topic) : []
   const deletionOf = (name: string): StateRecord | undefined =>
     topicToRead(context, name) && { kind: 'deleteTopic', topic: name }
-  yield* applied([topic, ...popRetryTopicsOf(topic, context), ...lite], deletionOf, context)
+  // The deletion removes the offsets that tell its consumer groups.
+  const groups: string[] = []
+  context.store.state.forEachGroupOfTopic(topic, (group) => groups.push(group))
+  yield* applied(deletedWith(topic, groups, lite), deletionOf, context)
   return SUCCESS
 }
 
-/** POP consumers have a retry topic for each topic; there are two versions of its name. */
-function popRetryTopicsOf(topic: string, context: Needs<'store'>): string[] {
-  const names: string[] = []
-  context.store.state.forEachGroupOfTopic(topic, (group) => {
-    names.push(`%RETRY%${group}_${topic}`, `%RETRY%${group}+${topic}`)
-  })
-  return names
+function* deletedWith(topic: string, groups: string[], liteTopics: string[]): Generator<string> {
+  yield topic
+  for (const group of groups) yield* popRetryTopicsOf(topic, group)
+  yield* liteTopics
 }
 
 export const handleTopicConfig: Handler<'lightQueues' | 'settings' | 'store' | 'topics'> = (

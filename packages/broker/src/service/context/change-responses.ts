@@ -63,7 +63,7 @@ export function respondWhenApplied(
 }
 
 /** Records of one request in flight at once. They may all be applied in one duty. */
-const RECORDS_AT_ONCE = 100
+const RECORDS_AT_ONCE = 50
 
 /**
  * `respondWhenApplied` for sliced handlers. Each record is built in the step that proposes it, the

@@ -4,14 +4,17 @@ import { test } from 'node:test'
 import { seededRandom } from '@ringledger/base'
 import { jsonBody, objectKeyMap, parseJsonBody, RequestCode } from '@ringledger/protocol'
 import { defaultConsumerGroupConfig, defaultTopicConfig } from '../../state/configs.ts'
+import { StateFiles } from '../../state/state-files.ts'
 import { ADMIN_HANDLERS } from '../admin/handlers.ts'
 import { TestBroker } from '../broker-agent-fake.ts'
+import { produce } from '../timeline/timeline-client-fake.ts'
 import { jsonResponse, Lazy } from './sliced-json.ts'
 import { sorted } from './sliced-requests.ts'
 
 const COUNT = 10_000
 /** Fewer operations than there are topics or consumer groups. */
 const MAX_WORK_PER_DUTY = 9_000
+const CHARACTERS_PER_OPERATION = 200
 
 function finished(steps) {
   for (;;) {
@@ -76,21 +79,22 @@ function mostWorkPerDuty(broker, request) {
     [Map.prototype, 'has'],
     [Set.prototype, 'add'],
     [JSON, 'stringify'],
+    [JSON, 'parse'],
     [Array.prototype, 'sort'],
   ].map(([owner, name]) => [owner, name, owner[name]])
-  // The store saves its tables periodically, whatever the requests are.
-  broker.store.tick = () => false
-  const opaque = broker.post(request)
+  const opaque = request && broker.post(request)
   for (const [owner, name, original] of counted) {
     owner[name] = function (...args) {
-      work += name === 'sort' ? this.length : 1
-      return original.apply(this, args)
+      const result = original.apply(this, args)
+      const text = owner === JSON ? (name === 'parse' ? args[0] : result) : ''
+      work += name === 'sort' ? this.length : 1 + (text?.length ?? 0) / CHARACTERS_PER_OPERATION
+      return result
     }
   }
   let most = 0
   try {
     for (let isBusy = true; isBusy; work = 0) {
-      isBusy = broker.agent.duty() || broker.port.pending
+      isBusy = broker.agent.duty() || broker.port.pending || broker.agent.hasUnwritten
       most = Math.max(most, work)
     }
   } finally {
@@ -103,7 +107,9 @@ test('with 10,000 topics and consumer groups, admin requests work in slices', (t
   const broker = largeBroker(t)
   const names = { group: 'G1', consumerGroup: 'G1', compareGroup: 'G1', groupName: 'G2' }
   const more = { srcGroup: 'G1', destGroup: 'G3', statsName: 'TOPIC_PUT_NUMS', statsKey: 'T0' }
-  const configs = (key) => Array.from({ length: 3_000 }, (_, at) => ({ [key]: `New${at}` }))
+  const padding = ' '.repeat(700)
+  const configs = (key) =>
+    Array.from({ length: 3_000 }, (_, at) => ({ [key]: `New${at}`, padding }))
   const bodies = new Map([
     [RequestCode.UPDATE_AND_CREATE_TOPIC_LIST, { topicConfigList: configs('topicName') }],
     [
@@ -127,6 +133,13 @@ test('with 10,000 topics and consumer groups, admin requests work in slices', (t
   assert.deepEqual([...tooLong], [])
   assert.ok(broker.store.state.topics.has('New2999') && broker.store.state.groups.has('New2999'))
 
+  // So do the save of the tables and the sampling of the statistics.
+  for (let at = 0; at < COUNT; at++) broker.agent.context.stats.pulled(`T${at}`, `G${at}`, 1, 1)
+  broker.clock.advance(60_000)
+  assert.ok(mostWorkPerDuty(broker).most < MAX_WORK_PER_DUTY)
+  const saved = new StateFiles(broker.pathOf('config')).load()
+  assert.equal(saved.appliedPosition, broker.store.state.appliedPosition)
+
   // Requests share one slice, and a short one overtakes a long one.
   const long = broker.post({ code: RequestCode.GET_ALL_SUBSCRIPTIONGROUP_CONFIG })
   const short = broker.post({ code: RequestCode.GET_BROKER_RUNTIME_INFO })
@@ -137,4 +150,46 @@ test('with 10,000 topics and consumer groups, admin requests work in slices', (t
   const { subscriptionGroupTable } = parseJsonBody(broker.answerTo(long).body)
   const all = [...broker.agent.context.subscriptionGroups.all()].map(({ groupName }) => groupName)
   assert.deepEqual(Object.keys(subscriptionGroupTable), all.sort())
+})
+
+test('new topics and added queues get their initial offsets in slices', (t) => {
+  const broker = largeBroker(t)
+  for (let at = 0; at < 3_000; at++) {
+    broker.writeRecord({ kind: 'topic', config: defaultTopicConfig(`New${at}`, 1) })
+  }
+  broker.writeRecord({ kind: 'topic', config: defaultTopicConfig('T0', 3) })
+  broker.port.commit()
+  while (broker.store.duty());
+  const { offsets } = broker.agent.context
+  const update = t.mock.method(offsets, 'update', () => true)
+  for (let before = 0; broker.agent.duty(); before = update.mock.callCount()) {
+    assert.ok(update.mock.callCount() - before <= 500)
+  }
+  assert.equal(update.mock.callCount(), 2 * COUNT)
+})
+
+test('the deletion of a topic syncs a few files per duty, and requests are served meanwhile', (t) => {
+  const broker = new TestBroker()
+  t.after(() => broker.close())
+  broker.lead()
+  for (let at = 0; at < 30; at++) produce(broker, `m${at}`, {}, { b: `T${at}` })
+  const syncs = t.mock.method(broker.store.queues, 'syncStep')
+  const deletion = broker.post({ code: RequestCode.DELETE_TOPIC_IN_BROKER, ext: { topic: 'T0' } })
+  let duties = 0
+  for (; broker.answerTo(deletion) === undefined; duties++) {
+    syncs.mock.resetCalls()
+    const other = broker.post({
+      code: RequestCode.GET_MAX_OFFSET,
+      ext: { topic: 'T1', queueId: '0' },
+    })
+    broker.agent.duty()
+    assert.equal(broker.answerTo(other).ext.offset, '1')
+    assert.ok(syncs.mock.callCount() <= 8)
+  }
+  assert.ok(duties > 30 / 4)
+  broker.restart(false)
+  assert.deepEqual(
+    [broker.store.queues.hasTopic('T0'), broker.store.queues.maxOffset('T29', 0)],
+    [false, 1],
+  )
 })

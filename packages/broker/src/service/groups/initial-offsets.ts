@@ -24,6 +24,7 @@ import { BROADCASTING } from './consumer-groups.ts'
 const REMEMBERED_MS = 10 * 60_000
 const RETRY_MS = 10_000
 const MAX_ASKED_AT_ONCE = 200
+const OFFSETS_PER_DUTY = 500
 
 /** Rule 2. */
 export function beginsAtFirst(
@@ -40,13 +41,11 @@ export function beginsAtFirst(
   return behindBytes <= (totalmem() * context.settings.accessMessageInMemoryMaxRatio) / 100
 }
 
-/** The consumer groups that subscribe to the topic or have committed offsets on it. */
-export function consumersOf(topic: string, context: Needs<'groups' | 'store'>): Set<string> {
-  const found = new Set<string>()
+/** Adds the consumer groups that subscribe to the topic or have committed offsets on it. */
+function addConsumers(topic: string, found: Set<string>, context: Needs<'groups' | 'store'>): void {
   for (const group of context.groups.all())
     if (group.subscriptions.has(topic)) found.add(group.name)
   context.store.state.forEachGroupOfTopic(topic, (group) => found.add(group))
-  return found
 }
 
 /**
@@ -72,10 +71,10 @@ interface Growth {
   /** The log position that all their messages follow. */
   readonly position: number
   readonly sinceMs: number
-  /** The locally known consumer groups have their offsets. */
-  isDone: boolean
-  /** When to query other brokers for their consumer groups; Infinity: no query is needed. */
-  askAtMs: number
+  /** The locally known consumer groups were added to `groups`. */
+  isListed: boolean
+  /** The consumer groups that have yet to get their offsets. */
+  readonly groups: Set<string>
 }
 
 type Context = Needs<'clock' | 'groups' | 'offsets' | 'role' | 'settings' | 'store' | 'topics'>
@@ -88,6 +87,14 @@ export class InitialOffsets implements BrokerService {
   readonly #queueCounts = new Map<string, number>()
   /** By topic, oldest first. Every replica tracks them, because it may be the next leader. */
   readonly #growths = new Map<string, Growth>()
+  /** Those of them with offsets to write. */
+  readonly #unfinished = new Map<string, Growth>()
+  /** New topics whose consumer groups on other brokers were not queried yet. */
+  readonly #unasked = new Set<string>()
+  /** Those that were, without a response so far: when to query again, earliest first. */
+  readonly #asked = new Map<string, number>()
+  /** Later than now while too many offsets wait to be written. */
+  #writeAtMs = 0
   nextMs: number = Number.POSITIVE_INFINITY
 
   constructor(context: Context, { askCluster }: Pick<BrokerReport, 'askCluster'>) {
@@ -106,7 +113,10 @@ export class InitialOffsets implements BrokerService {
   onRecord(record: StateRecord): void {
     if (record.kind === 'deleteTopic') {
       this.#queueCounts.delete(record.topic)
-      this.#growths.delete(record.topic)
+      this.#forget(record.topic)
+    }
+    if (record.kind === 'deleteGroup' && record.cleanOffset) {
+      for (const { groups } of this.#unfinished.values()) groups.delete(record.group)
     }
     if (record.kind !== 'topic') return
     const { topicName } = record.config
@@ -121,15 +131,22 @@ export class InitialOffsets implements BrokerService {
     const sinceMs = clock.monotonicMs()
     for (const [old, growth] of this.#growths) {
       if (sinceMs - growth.sinceMs < REMEMBERED_MS) break
-      this.#growths.delete(old)
+      this.#forget(old)
     }
-    const hasOthers = firstQueueId === 0 && settings.nameServers.length > 0
-    const askAtMs = hasOthers ? sinceMs : Number.POSITIVE_INFINITY
+    if (firstQueueId === 0 && settings.nameServers.length > 0) this.#unasked.add(topic)
     // If a topic grows twice within minutes, the first growth still applies.
-    const last = this.#growths.get(topic) ?? { firstQueueId, position: store.dispatchedPosition }
+    const first = { firstQueueId, position: store.dispatchedPosition, groups: new Set<string>() }
+    const growth = { ...(this.#growths.get(topic) ?? first), sinceMs, isListed: false }
     this.#growths.delete(topic)
-    this.#growths.set(topic, { ...last, sinceMs, isDone: false, askAtMs })
+    this.#growths.set(topic, growth)
+    this.#unfinished.set(topic, growth)
     this.nextMs = sinceMs
+  }
+
+  #forget(topic: string): void {
+    for (const topics of [this.#growths, this.#unfinished, this.#unasked, this.#asked]) {
+      topics.delete(topic)
+    }
   }
 
   /** Whether the topic belongs to the brokers or to a single consumer group. */
@@ -140,53 +157,74 @@ export class InitialOffsets implements BrokerService {
   }
 
   start(): void {
-    const nowMs = this.#context.clock.monotonicMs()
-    for (const growth of this.#growths.values()) growth.isDone = false
-    this.nextMs = nowMs
+    for (const [topic, growth] of this.#growths) {
+      growth.isListed = false
+      this.#unfinished.set(topic, growth)
+    }
+    this.#writeAtMs = 0
+    this.nextMs = this.#context.clock.monotonicMs()
   }
 
   duty(nowMs: number): boolean {
     if (nowMs < this.nextMs) return false
-    this.nextMs = Number.POSITIVE_INFINITY
-    const asked: string[] = []
-    for (const [topic, growth] of this.#growths) {
-      if (!growth.isDone) {
-        growth.isDone = this.#begin(topic, consumersOf(topic, this.#context), growth)
-        this.nextMs = growth.isDone ? nowMs : nowMs + RETRY_MS
-        return growth.isDone
-      }
-      if (nowMs >= growth.askAtMs && asked.length < MAX_ASKED_AT_ONCE) {
-        asked.push(topic)
-        growth.askAtMs = nowMs + RETRY_MS
-      }
-      this.nextMs = Math.min(this.nextMs, growth.askAtMs)
+    const [unfinished] = this.#unfinished
+    if (unfinished !== undefined && nowMs >= this.#writeAtMs) {
+      if (!this.#writeSome(...unfinished)) this.#writeAtMs = nowMs + RETRY_MS
+      return true
     }
-    if (asked.length > 0) this.#ask({ routes: [], consumers: asked })
+    if (this.#askSome(nowMs)) return true
+    const [askAtMs = Number.POSITIVE_INFINITY] = this.#asked.values()
+    this.nextMs = unfinished === undefined ? askAtMs : Math.min(askAtMs, this.#writeAtMs)
     return false
+  }
+
+  /** False if no query is due. */
+  #askSome(nowMs: number): boolean {
+    const topics = this.#unasked.values().take(MAX_ASKED_AT_ONCE).toArray()
+    for (const [topic, askAtMs] of this.#asked) {
+      if (askAtMs > nowMs || topics.length >= MAX_ASKED_AT_ONCE) break
+      topics.push(topic)
+    }
+    for (const topic of topics) {
+      this.#unasked.delete(topic)
+      this.#asked.delete(topic)
+      this.#asked.set(topic, nowMs + RETRY_MS)
+    }
+    if (topics.length > 0) this.#ask({ routes: [], consumers: topics })
+    return topics.length > 0
   }
 
   onClusterResponses({ consumers }: ClusterResponses): void {
     if (!this.#context.role.serving) return
     for (const [topic, groups] of consumers) {
       const growth = this.#growths.get(topic)
-      if (growth !== undefined && this.#begin(topic, groups, growth)) {
-        growth.askAtMs = Number.POSITIVE_INFINITY
-      }
+      if (growth === undefined) continue
+      for (const group of groups) growth.groups.add(group)
+      this.#unfinished.set(topic, growth)
+      this.#unasked.delete(topic)
+      this.#asked.delete(topic)
+      this.nextMs = 0
     }
   }
 
   /** False: too many offsets are waiting to be written. */
-  #begin(topic: string, groups: Iterable<string>, growth: Growth): boolean {
+  #writeSome(topic: string, growth: Growth): boolean {
     const { groups: members, offsets, clock } = this.#context
+    if (!growth.isListed) addConsumers(topic, growth.groups, this.#context)
+    growth.isListed = true
     const queueIds = this.#newQueues(topic, growth)
-    for (const group of groups) {
-      // Their clients keep the offsets themselves.
-      if (members.get(group)?.messageModel === BROADCASTING) continue
-      for (const queueId of queueIds) {
+    let count = 0
+    for (const group of growth.groups) {
+      if (count >= OFFSETS_PER_DUTY) return true
+      count += 1 + queueIds.length
+      // The clients of a broadcasting consumer group keep the offsets themselves.
+      for (const queueId of members.get(group)?.messageModel === BROADCASTING ? [] : queueIds) {
         if (offsets.query(topic, group, queueId) >= 0) continue
         if (!offsets.update(topic, group, queueId, 0, clock.monotonicMs())) return false
       }
+      growth.groups.delete(group)
     }
+    this.#unfinished.delete(topic)
     return true
   }
 

@@ -38,6 +38,8 @@ export class ConsumerOffsets implements BrokerService {
   readonly #changes: StateChanges
   readonly #overlay = new Map<string, PendingOffset>()
   readonly #dirty = new Set<PendingOffset>()
+  /** By topic and consumer group: the overlay's entries that began without a stored offset. */
+  readonly #unstored = new Map<string, Set<PendingOffset>>()
   /** Where each consumer group's last pull ended, for statistics only. */
   readonly #pulledTo = new Map<string, number>()
   /** Reset offsets that the consumer has not got yet. */
@@ -47,6 +49,7 @@ export class ConsumerOffsets implements BrokerService {
   /** Called back with the next record. */
   #nextSync: OnChange[] = []
   #recordsInFlight = 0
+  #recordsOfFlush = 0
   #flushAtMs = Number.POSITIVE_INFINITY
   #lastMs = 0
 
@@ -68,9 +71,8 @@ export class ConsumerOffsets implements BrokerService {
       seen.add(queueId)
       visit(queueId, this.query(topic, group, queueId))
     })
-    for (const pending of this.#overlay.values()) {
-      if (pending.topic !== topic || pending.group !== group || seen.has(pending.queueId)) continue
-      visit(pending.queueId, pending.offset)
+    for (const pending of this.#unstored.get(`${topic}@${group}`) ?? []) {
+      if (!seen.has(pending.queueId)) visit(pending.queueId, pending.offset)
     }
   }
 
@@ -86,6 +88,7 @@ export class ConsumerOffsets implements BrokerService {
       const firstOffset = stored < 0 ? offset : -1
       pending = { topic, group, queueId, offset, firstOffset, dirty: true, recordsInFlight: 0 }
       this.#overlay.set(key, pending)
+      if (stored < 0) this.#noteUnstored(pending)
     } else if (pending.offset === offset) {
       return true
     }
@@ -122,21 +125,15 @@ export class ConsumerOffsets implements BrokerService {
       : this.#flushAtMs
   }
 
-  /** Writes changed offsets to the log. */
+  /** Writes changed offsets to the log: a few records per flush, and one per duty. */
   duty(nowMs: number): boolean {
     if (nowMs < this.nextMs) return false
     this.#lastMs = nowMs
     this.#flushAtMs = Number.POSITIVE_INFINITY
-    let failure: ChangeFailure
-    while (this.#dirty.size > 0 && this.#recordsInFlight < MAX_RECORDS_IN_FLIGHT) {
-      const entries = this.#takeDirty()
-      const waiters = this.#dirty.size === 0 ? this.#takeSyncs() : []
-      failure = this.#write(entries, waiters)
-      if (failure === undefined) continue
-      this.#onRecordDone(entries, failure)
-      for (const onDone of waiters) onDone(failure)
-      break
-    }
+    const failure = this.#dirty.size > 0 ? this.#writeRecord() : undefined
+    const continues = failure === undefined && this.#dirty.size > 0
+    this.#recordsOfFlush = continues ? (this.#recordsOfFlush + 1) % MAX_RECORDS_IN_FLIGHT : 0
+    if (this.#recordsOfFlush > 0) this.#flushAtMs = nowMs
     if (this.#dirty.size > 0) this.#writeLater(nowMs)
     else if (this.#recordsInFlight === 0) for (const onDone of this.#takeSyncs()) onDone(failure)
     return failure === undefined
@@ -208,12 +205,23 @@ export class ConsumerOffsets implements BrokerService {
   /** Discards unwritten offsets. */
   stop(): void {
     this.#overlay.clear()
+    this.#unstored.clear()
     this.#dirty.clear()
     this.#flushAtMs = Number.POSITIVE_INFINITY
     this.#resetting.clear()
     for (const onDone of this.#takeSyncs()) {
       onDone({ code: 'LEADERSHIP_LOST', message: 'this replica is no longer the leader' })
     }
+  }
+
+  #writeRecord(): ChangeFailure {
+    const entries = this.#takeDirty()
+    const waiters = this.#dirty.size === 0 ? this.#takeSyncs() : []
+    const failure = this.#write(entries, waiters)
+    if (failure === undefined) return undefined
+    this.#onRecordDone(entries, failure)
+    for (const onDone of waiters) onDone(failure)
+    return failure
   }
 
   #writeLater(nowMs: number): void {
@@ -272,7 +280,7 @@ export class ConsumerOffsets implements BrokerService {
         this.#dirty.add(pending)
         this.#writeLater(this.#lastMs)
       } else if (!pending.dirty && pending.recordsInFlight === 0) {
-        this.#overlay.delete(key)
+        this.#forget(key)
       }
     }
   }
@@ -287,6 +295,15 @@ export class ConsumerOffsets implements BrokerService {
     if (pending === undefined) return
     this.#overlay.delete(key)
     this.#dirty.delete(pending)
+    if (this.#unstored.size === 0) return
+    const pair = `${pending.topic}@${pending.group}`
+    const unstored = this.#unstored.get(pair)
+    if (unstored?.delete(pending) && unstored.size === 0) this.#unstored.delete(pair)
+  }
+
+  #noteUnstored(pending: PendingOffset): void {
+    const pair = `${pending.topic}@${pending.group}`
+    this.#unstored.set(pair, (this.#unstored.get(pair) ?? new Set<PendingOffset>()).add(pending))
   }
 }
 

@@ -13,6 +13,8 @@ import type { ClientCalls } from '../port/client-calls.ts'
 import { BROADCASTING, type ConsumerGroups } from './consumer-groups.ts'
 import type { SubscriptionGroups } from './subscription-groups.ts'
 
+const GROUPS_PER_DUTY = 100
+
 export interface RebalanceNotifierDependencies {
   readonly groups: Pick<ConsumerGroups, 'get' | 'all'>
   readonly subscriptionGroups: Pick<SubscriptionGroups, 'get'>
@@ -62,8 +64,10 @@ export class RebalanceNotifier implements BrokerService {
       for (const { name } of this.#parts.groups.all()) this.#changed.add(name)
     }
     if (this.#changed.size === 0) return false
-    for (const name of this.#changed) this.#notify(name)
-    this.#changed.clear()
+    for (const name of this.#changed.values().take(GROUPS_PER_DUTY)) {
+      this.#changed.delete(name)
+      this.#notify(name)
+    }
     return true
   }
 

@@ -13,8 +13,8 @@ import type { StateRecord } from '../../state/records.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'
 
-/** Bounded, so that thousands of consumer groups do not block a new leader. */
-const AT_ONCE = 100
+/** Creations in flight. They may all be applied in one duty. */
+const AT_ONCE = 50
 const AGAIN_MS = 1_000
 
 export class RetryTopics implements BrokerService {
@@ -23,6 +23,7 @@ export class RetryTopics implements BrokerService {
   readonly #missing = new Set<string>()
   #isLeading = false
   #againMs = 0
+  #inFlight = 0
 
   constructor(context: Needs<'clock' | 'subscriptionGroups' | 'topics'>) {
     this.#context = context
@@ -46,19 +47,24 @@ export class RetryTopics implements BrokerService {
   }
 
   get nextMs(): number {
-    return this.#missing.size === 0 ? Number.POSITIVE_INFINITY : this.#againMs
+    const mayCreate = this.#missing.size > 0 && this.#inFlight < AT_ONCE
+    return mayCreate ? this.#againMs : Number.POSITIVE_INFINITY
   }
 
   duty(nowMs: number): boolean {
     if (nowMs < this.nextMs) return false
     const { subscriptionGroups, topics } = this.#context
-    for (const group of [...this.#missing].slice(0, AT_ONCE)) {
+    const onDone = (): void => {
+      this.#inFlight -= 1
+    }
+    for (const group of this.#missing.values().take(AT_ONCE - this.#inFlight)) {
       const config = subscriptionGroups.get(group)
       const topic = config && retryTopicConfig(config)
-      if (topic !== undefined && topics.create(topic, () => {}) !== undefined) {
+      if (topic !== undefined && topics.create(topic, onDone) !== undefined) {
         this.#againMs = nowMs + AGAIN_MS
         return true
       }
+      if (topic !== undefined) this.#inFlight += 1
       this.#missing.delete(group)
     }
     return true

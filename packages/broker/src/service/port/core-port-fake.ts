@@ -44,9 +44,7 @@ interface Uncommitted {
 }
 
 export class FakeCorePort implements CorePort {
-  readonly arena: LogArena = new LogArena(
-    LogArena.allocate({ sizeBytes: ARENA_BYTES, maxEntryBytes: MAX_ENTRY_BYTES }),
-  )
+  readonly arena: LogArena
   readonly published: Map<string, PublishedTopic> = new Map()
   /** Sends that other threads may take now. */
   grants: SendGrant[] = []
@@ -81,8 +79,9 @@ export class FakeCorePort implements CorePort {
   #term = 0
   #claimed: { connectionId: number; bytes: Buffer } | undefined
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, sizeBytes: number = ARENA_BYTES) {
     this.#clock = clock
+    this.arena = new LogArena(LogArena.allocate({ sizeBytes, maxEntryBytes: MAX_ENTRY_BYTES }))
     this.arena.reset(0)
   }
 

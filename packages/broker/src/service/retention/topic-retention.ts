@@ -12,12 +12,15 @@ import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'
 
 const ROUND_MS = 5_000
+/** Topics or queues. */
+const CHECKS_PER_DUTY = 100
 
 export class TopicRetention implements BrokerService {
   readonly runsOn = 'every node'
   readonly #context: Needs<'clock' | 'store' | 'topics'>
   readonly #wait: ReadWait
-  /** The queues that this round has not checked yet. */
+  /** The topics that this round has not checked yet, and the queues of the current one. */
+  #topics: string[] = []
   #unchecked: { readonly queue: QueueView; readonly fromMs: number }[] = []
   /** Until a round has hidden them, readers would see all expired messages. */
   #isRevealed = true
@@ -30,11 +33,15 @@ export class TopicRetention implements BrokerService {
   }
 
   get nextMs(): number {
-    return this.#unchecked.length > 0 ? Number.POSITIVE_INFINITY : this.#nextRoundMs
+    return this.#isInRound ? Number.POSITIVE_INFINITY : this.#nextRoundMs
+  }
+
+  get #isInRound(): boolean {
+    return this.#topics.length + this.#unchecked.length > 0
   }
 
   duty(nowMs: number): boolean {
-    if (this.#unchecked.length > 0) return this.#checkQueues()
+    if (this.#isInRound) return this.#checkSome()
     if (nowMs < this.#nextRoundMs) return false
     // Without such a topic, an idle replica need not wake up.
     this.#nextRoundMs = Number.POSITIVE_INFINITY
@@ -48,26 +55,37 @@ export class TopicRetention implements BrokerService {
       this.#nextRoundMs = nowMs + ROUND_MS
       if (wasSetBack) this.#reveal(config.topicName)
       if (wasSetBack || this.#isRevealed) this.#hide(config.topicName, keptMs)
-      else {
-        const fromMs = wallMs - keptMs
-        this.#forEachQueue(config.topicName, (queue) => this.#unchecked.push({ queue, fromMs }))
-      }
+      else this.#topics.push(config.topicName)
     }
     this.#isRevealed = false
     return true
   }
 
-  #checkQueues(): boolean {
+  #checkSome(): boolean {
     const { reads } = this.#context.store
-    for (let next = this.#unchecked.at(-1); next !== undefined; next = this.#unchecked.at(-1)) {
-      const { queue, fromMs } = next
-      if (reads.attempt(this.#wait, () => this.#hideIn(queue, fromMs)) === PENDING) return false
-      this.#unchecked.pop()
+    for (let count = 0; count < CHECKS_PER_DUTY && this.#isInRound; count++) {
+      const next = this.#unchecked.at(-1)
+      if (next === undefined) this.#listQueues(this.#topics.pop() as string)
+      else {
+        const { queue, fromMs } = next
+        if (reads.attempt(this.#wait, () => this.#hideIn(queue, fromMs)) === PENDING) return false
+        this.#unchecked.pop()
+      }
     }
     return true
   }
 
+  #listQueues(topic: string): void {
+    const config = this.#context.topics.get(topic)
+    const keptMs = config && retentionMs(config)
+    if (keptMs === undefined) return
+    // The round's own time, so that the next round notices a clock that was set back.
+    const fromMs = this.#lastRoundWallMs - keptMs
+    this.#forEachQueue(topic, (queue) => this.#unchecked.push({ queue, fromMs }))
+  }
+
   onReplaced(): void {
+    this.#topics = []
     this.#unchecked = []
     this.#isRevealed = true
     this.#nextRoundMs = 0

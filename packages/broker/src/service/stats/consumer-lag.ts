@@ -124,19 +124,18 @@ export function isConsumed(context: Needs<'groups'>, topic: string, group: strin
  * Adds the existing POP retry topics. Nobody subscribes to them, and they have no consumer offset
  * before their first pop.
  */
-export function withRetryTopics(
+export function* withRetryTopics(
   { store }: Needs<'store'>,
   group: string,
   topics: Iterable<string>,
-): Set<string> {
-  const all = new Set<string>()
+): Generator<string> {
+  const seen = new Set<string>()
   for (const topic of topics) {
-    all.add(topic)
-    for (const name of popRetryTopicsOf(topic, group)) {
-      if (store.state.topics.has(name)) all.add(name)
-    }
+    const retryTopics = popRetryTopicsOf(topic, group).filter((name) =>
+      store.state.topics.has(name),
+    )
+    for (const name of [topic, ...retryTopics]) if (seen.size < seen.add(name).size) yield name
   }
-  return all
 }
 
 export function noLag(): ConsumerLag {

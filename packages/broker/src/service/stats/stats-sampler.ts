@@ -16,7 +16,7 @@ export class StatsSampler implements BrokerService {
   }
 
   duty(nowMs: number): boolean {
-    if (nowMs < this.nextMs) return false
+    if (nowMs < this.nextMs) return this.#context.stats.sampleSome()
     const { clock, stats, putCounts, sendLatency, dayTotals } = this.#context
     if (putCounts.refreshSome(STEP_ITEMS)) return true
     this.nextMs = nowMs + SAMPLE_MS
@@ -25,6 +25,6 @@ export class StatsSampler implements BrokerService {
     const put = stats.total(StatName.BROKER_PUT_NUMS, WHOLE_BROKER)
     const get = stats.total(StatName.BROKER_GET_NUMS, WHOLE_BROKER)
     dayTotals.observe(clock.wallMs(), { put, get })
-    return false
+    return stats.sampleSome()
   }
 }

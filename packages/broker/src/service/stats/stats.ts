@@ -36,6 +36,7 @@ export const WHOLE_BROKER = ''
 const MAX_KEYS = 100_000
 /** Time between two samples. */
 export const SAMPLE_MS = 10_000
+const COUNTERS_PER_STEP = 500
 const SAMPLES_PER_TEN_MINUTES = 60
 const SAMPLES_PER_HOUR = 360
 
@@ -96,13 +97,16 @@ class Counter {
   readonly key: string
   value = 0
   times = 0
+  /** The number of the broker's samples when this counter last took part in one. */
+  tick: number
   readonly samples: readonly [minute: Samples, hour: Samples, day: Samples] = [
     newSamples(),
     newSamples(),
     newSamples(),
   ]
 
-  constructor(name: StatName, key: string) {
+  constructor(name: StatName, key: string, tick: number) {
+    this.tick = tick
     this.name = name
     this.key = key
   }
@@ -117,6 +121,8 @@ export class BrokerStats {
     new Window(24, SAMPLES_PER_HOUR),
   ]
   #tick = 0
+  /** The counters that the newest sample has not reached yet. */
+  #unsampled: Iterator<[string, Counter], undefined> | undefined
   /** The longest time of a read since each of the last samples. */
   readonly #readTimesMs: number[] = [0]
 
@@ -124,6 +130,7 @@ export class BrokerStats {
   add(name: StatName, key: string, value: number, times = 1): void {
     const counter = this.#counterOf(name, key)
     if (counter === undefined) return
+    this.#catchUp(counter)
     counter.value += value
     counter.times += times
   }
@@ -161,6 +168,7 @@ export class BrokerStats {
   view(name: string, key: string, nowMs: number): StatView | undefined {
     const counter = this.#counters.get(`${name}:${key}`)
     if (counter === undefined) return undefined
+    this.#catchUp(counter)
     const [minute, hour, day] = this.#windows
     return {
       minute: windowOf(counter, counter.samples[0], minute, nowMs),
@@ -182,6 +190,7 @@ export class BrokerStats {
   ): number {
     const counter = this.#counters.get(`${name}:${key}`)
     if (counter === undefined) return 0
+    this.#catchUp(counter)
     const [minute, hour] = this.#windows
     const isLong = spanMs > minute.steps * SAMPLE_MS
     const window = isLong ? hour : minute
@@ -192,18 +201,37 @@ export class BrokerStats {
     return seconds > 0 ? (counter[of] - (samples.at(-1 - after) ?? 0)) / seconds : 0
   }
 
-  /** Called every SAMPLE_MS. */
+  /** Called every SAMPLE_MS. Counters take the sample at their next use, or in `sampleSome`. */
   sample(nowMs: number): void {
-    const due = this.#windows.map((window) => window.isDue(this.#tick))
-    for (const [index, window] of this.#windows.entries()) if (due[index]) window.sampledAt(nowMs)
-    for (const [key, counter] of this.#counters) {
-      for (const [index, window] of this.#windows.entries()) {
-        if (due[index]) takeSample(counter, counter.samples[index] as Samples, window)
-      }
-      if (due[2] && this.#isUnchanged(counter)) this.#counters.delete(key)
-    }
+    while (this.sampleSome());
+    for (const window of this.#windows) if (window.isDue(this.#tick)) window.sampledAt(nowMs)
     keep(this.#readTimesMs, 0, this.#windows[0].steps)
     this.#tick += 1
+    this.#unsampled = this.#counters.entries()
+    this.sampleSome()
+  }
+
+  /** Continues the newest sample; true while counters are left. */
+  sampleSome(): boolean {
+    for (let count = 0; count < COUNTERS_PER_STEP && this.#unsampled !== undefined; count++) {
+      const entry = this.#unsampled.next().value
+      if (entry === undefined) this.#unsampled = undefined
+      else {
+        const [key, counter] = entry
+        this.#catchUp(counter)
+        const isHourly = this.#windows[2].isDue(this.#tick - 1)
+        if (isHourly && this.#isUnchanged(counter)) this.#counters.delete(key)
+      }
+    }
+    return this.#unsampled !== undefined
+  }
+
+  #catchUp(counter: Counter): void {
+    if (counter.tick === this.#tick) return
+    for (const [index, window] of this.#windows.entries()) {
+      if (window.isDue(counter.tick)) takeSample(counter, counter.samples[index] as Samples, window)
+    }
+    counter.tick = this.#tick
   }
 
   #isUnchanged({ value, samples: [, , day] }: Counter): boolean {
@@ -214,7 +242,7 @@ export class BrokerStats {
     const full = `${name}:${key}`
     const known = this.#counters.get(full)
     if (known !== undefined || this.#counters.size >= MAX_KEYS) return known
-    const counter = new Counter(name, key)
+    const counter = new Counter(name, key, this.#tick)
     this.#counters.set(full, counter)
     return counter
   }

@@ -47,8 +47,11 @@ const SAVED_SOON: ReadonlySet<StateRecord['kind']> = new Set([
   'group',
   'deleteGroup',
 ])
-/** The next save waits at least this multiple of the last save's duration. */
+/** The next save waits at least this multiple of the time that the last one took in all its turns. */
 const SAVE_PAUSE_FACTOR = 50
+/** One turn continues a save for this many steps, or for this time if its steps are slow. */
+const SAVE_SLICE_STEPS = 10
+const SAVE_SLICE_MS = 1
 
 const Replay = { NONE: 0, ALL: 1, SNAPSHOT_ROWS: 2 } as const
 type Replay = (typeof Replay)[keyof typeof Replay]
@@ -67,6 +70,8 @@ export class StateKeeper {
   #savedMs = 0
   #saveAfterMs = 0
   #saveTookMs = 0
+  #isSaveUrgent = false
+  #saving: Generator<undefined, void> | undefined
 
   constructor(options: StateKeeperOptions, store: StateStore) {
     this.#options = options
@@ -115,7 +120,7 @@ export class StateKeeper {
     const isNew = this.state.apply(record, position, endPosition)
     if (isNew && record.kind === 'snapshot') this.#noteSnapshotPart(record)
     if (!isNew || !isLive) return
-    if (SAVED_SOON.has(record.kind)) this.#saveAfterMs = this.#saveTookMs * SAVE_PAUSE_FACTOR
+    if (SAVED_SOON.has(record.kind)) this.#saveAfterMs = 0
     this.#store.onRecord(record, position, endPosition)
   }
 
@@ -124,7 +129,7 @@ export class StateKeeper {
     if (record.kind === 'deleteTopic') this.#store.deleteQueues(record.topic, position)
     if (record.kind === 'snapshot') this.#raiseQueues(record)
     this.state.change(record)
-    if (SAVED_SOON.has(record.kind)) this.#saveAfterMs = this.#saveTookMs * SAVE_PAUSE_FACTOR
+    if (SAVED_SOON.has(record.kind)) this.#saveAfterMs = 0
     this.#store.onRecord(record, position, position)
   }
 
@@ -152,23 +157,39 @@ export class StateKeeper {
     this.#store.onStateReplaced()
   }
 
-  /** The next turn saves the tables. */
+  /** The next save begins without a pause. */
   saveSoon(): void {
-    this.#saveAfterMs = 0
+    this.#isSaveUrgent = true
   }
 
-  /** Saves the tables if they changed and a save is due. */
-  tick(nowMs: number): void {
-    if (Math.abs(nowMs - this.#savedMs) < this.#saveAfterMs) return
-    const { appliedPosition } = this.state
-    if (this.#options.arena.durable < appliedPosition) return
+  /** Saves a slice of the tables if they changed and a save is due; true while more is left. */
+  tick(nowMs: number): boolean {
+    // A save that fails is dropped.
+    const saving = this.#saving ?? this.#beginSave(nowMs)
+    this.#saving = undefined
+    if (saving === undefined) return false
+    const { clock } = this.#options
+    const startedMs = clock.monotonicMs()
+    let isDone = false
+    let tookMs = 0
+    for (let step = 0; step < SAVE_SLICE_STEPS && tookMs < SAVE_SLICE_MS && !isDone; step++) {
+      isDone = saving.next().done === true
+      tookMs = clock.monotonicMs() - startedMs
+    }
+    this.#saveTookMs += tookMs
+    if (!isDone) this.#saving = saving
+    return !isDone
+  }
+
+  #beginSave(nowMs: number): Generator<undefined, void> | undefined {
+    const pauseMs = Math.max(this.#saveAfterMs, this.#saveTookMs * SAVE_PAUSE_FACTOR)
+    if (!this.#isSaveUrgent && Math.abs(nowMs - this.#savedMs) < pauseMs) return undefined
+    if (this.#options.arena.durable < this.state.appliedPosition) return undefined
     this.#savedMs = nowMs
     this.#saveAfterMs = STATE_SAVE_MS
-    if (this.lacking || this.#isSaved) return
-    const startedMs = this.#options.clock.monotonicMs()
-    this.#files.save(this.state)
-    this.#saveTookMs = this.#options.clock.monotonicMs() - startedMs
-    this.#saveAfterMs = Math.max(STATE_SAVE_MS, this.#saveTookMs * SAVE_PAUSE_FACTOR)
+    this.#saveTookMs = 0
+    this.#isSaveUrgent = false
+    return this.lacking || this.#isSaved ? undefined : this.#files.saveInSteps(this.state)
   }
 
   /** With a Raft log only records change the tables. */
@@ -178,6 +199,8 @@ export class StateKeeper {
   }
 
   saveNow(): void {
+    this.#saving?.return()
+    this.#saving = undefined
     if (!this.lacking) this.#files.save(this.state)
   }
 

@@ -21,7 +21,7 @@ export interface WriteBackIntervals {
 export const DEFAULT_INTERVALS: WriteBackIntervals = { flushMs: 1000, syncMs: 30_000 }
 /** The time budget of one call, with and without other pending work. */
 const BUSY_BUDGET_MS = 0.5
-const IDLE_BUDGET_MS = 10
+const IDLE_BUDGET_MS = 2
 const QUEUES_PER_STEP = 2
 const INDEX_STEPS = 4
 

@@ -19,6 +19,8 @@ import type { UnitVisitor } from './units.ts'
 const TRASH_SUFFIX = '.deleted'
 /** A start from the queue list opens this many topics, to notice deleted directories. */
 const SAMPLED_TOPICS = 32
+/** Queues that `syncSome` writes, and files that it syncs. */
+const SYNC_STEPS = 4
 
 export class ConsumeQueues {
   /** Whether Apache keeps batch queues for the topic (its attribute is `queue.type=BatchCQ`). */
@@ -270,7 +272,9 @@ export class ConsumeQueues {
 
   /** Visits all queues without opening them. `visit` may look up only the topic that it is given. */
   forEachEnd(visit: EndVisitor): void {
-    for (const { topic, queueId, maxOffset } of this.#table.all()) visit(topic, queueId, maxOffset)
+    for (const { topic, queues } of this.#table.topics()) {
+      for (const { queueId, maxOffset } of queues.values()) visit(topic, queueId, maxOffset)
+    }
     this.#saved?.forEachEnd(visit)
   }
 
@@ -387,6 +391,15 @@ export class ConsumeQueues {
     this.flush()
     this.beginSync()
     while (this.syncStep());
+  }
+
+  /** A bounded part of `sync`; true while more is left. */
+  syncSome(): boolean {
+    if (this.#storage.unwritten.length > 0) this.beginFlush()
+    if (this.flushStep(SYNC_STEPS)) return true
+    if (this.#storage.unsynced.length > 0) this.beginSync()
+    for (let step = 0; step < SYNC_STEPS; step++) if (!this.syncStep()) return false
+    return true
   }
 
   /** Writes everything and closes every file. */

@@ -1,0 +1,223 @@
+/**
+ * How long one duty of the broker thread lasts, for each administrative request and for the
+ * periodic work, with 10,000 topics and consumer groups: `node bench/admin-duties.ts [name …]`.
+ * The agent and its store are real, on the real disk and clock; the core thread is a fake.
+ */
+import fs from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
+import { PerformanceObserver } from 'node:perf_hooks'
+import { setImmediate } from 'node:timers/promises'
+import { RequestCode as Code } from '@ringledger/protocol'
+import { ADMIN_HANDLERS } from '../packages/broker/src/service/admin/handlers.ts'
+import { TestBroker, type TestRequest } from '../packages/broker/src/service/broker-agent-fake.ts'
+import * as client from '../packages/broker/src/service/timeline/timeline-client-fake.ts'
+import {
+  defaultConsumerGroupConfig,
+  defaultTopicConfig,
+} from '../packages/broker/src/state/configs.ts'
+
+const COUNT = 10_000
+const QUEUES = 4
+/** Each has a file that the broker must create and sync. */
+const TOPICS_WITH_MESSAGES = 500
+const SEGMENT_BYTES = 64 * 1024 * 1024
+const BAR_MS = 10
+
+const pauses: PerformanceEntry[] = []
+const observer = new PerformanceObserver((list) => pauses.push(...list.getEntries()))
+observer.observe({ entryTypes: ['gc'] })
+
+let syncMs = 0
+for (const name of ['fsyncSync', 'fdatasyncSync'] as const) {
+  const sync = fs[name]
+  fs[name] = (descriptor) => {
+    const startMs = performance.now()
+    sync(descriptor)
+    syncMs += performance.now() - startMs
+  }
+}
+syncBuiltinESMExports()
+
+const SCHEDULER_FILE = '/proc/thread-self/schedstat'
+
+/** How long this thread has waited for a core so far; 0 where the kernel does not tell. */
+function preemptedMs(): number {
+  if (!fs.existsSync(SCHEDULER_FILE)) return 0
+  return Number(fs.readFileSync(SCHEDULER_FILE, 'latin1').split(' ')[1]) / 1e6
+}
+
+const broker = new TestBroker({ mappedFileSizeCommitLog: SEGMENT_BYTES }, 4 * SEGMENT_BYTES)
+
+/** Each consumer group reads a topic of its own and `T`; the consumer group `Wide` reads all. */
+function fillTables(): void {
+  for (let at = 0; at < COUNT; at++) {
+    const [topic, group] = [at === 0 ? 'T' : `T${at}`, at === 0 ? 'Wide' : `G${at}`]
+    broker.writeRecord({ kind: 'group', config: defaultConsumerGroupConfig(group) })
+    broker.writeRecord({ kind: 'topic', config: defaultTopicConfig(topic, QUEUES) })
+    broker.writeRecord({ kind: 'topic', config: defaultTopicConfig(`%RETRY%${group}`, 1) })
+    const entries: [string, string, number, number][] = []
+    for (let queueId = 0; queueId < QUEUES; queueId++) entries.push([topic, group, queueId, 0])
+    entries.push(['T', group, 0, 0], [topic, 'Wide', 0, 0])
+    broker.writeRecord({ kind: 'offsets', entries })
+    broker.agent.context.stats.pulled(topic, group, 1, 100)
+  }
+  broker.port.commit()
+  broker.run()
+  // The topics count as old ones.
+  broker.clock.advance(3_600_000)
+  broker.writeRecord({ kind: 'topic', config: defaultTopicConfig('Newest', 1) })
+  broker.lead()
+}
+
+function sendToMany(): void {
+  for (let at = 1; at <= TOPICS_WITH_MESSAGES; at++) {
+    client.produce(broker, `m${at}`, {}, { b: `T${at}` })
+  }
+}
+
+/** Slices end by the clock, so it must run. */
+function startClock(): void {
+  const { clock } = broker
+  for (const name of ['monotonicMs', 'wallMs'] as const) {
+    const manualMs = clock[name].bind(clock)
+    const startMs = performance.now()
+    const round = name === 'wallMs' ? Math.floor : Number
+    clock[name] = () => manualMs() + round(performance.now() - startMs)
+  }
+}
+
+interface Duty {
+  readonly startMs: number
+  readonly endMs: number
+  readonly syncMs: number
+  readonly waitMs: number
+}
+
+function runDuties(duties: Duty[]): void {
+  const { agent, port, disk } = broker
+  for (let isBusy = true; isBusy; ) {
+    syncMs = 0
+    const startMs = performance.now()
+    const beforeMs = preemptedMs()
+    isBusy = agent.duty()
+    const waitMs = preemptedMs() - beforeMs
+    duties.push({ startMs, endMs: performance.now(), syncMs, waitMs })
+    isBusy ||= disk.hasCompleted || agent.hasUnwritten || port.pending || agent.waitMs() === 0
+  }
+}
+
+/** `start` returns the opaque of its request, if it sends one. */
+async function measure(name: string, start: () => number | undefined): Promise<void> {
+  const wanted = process.argv.slice(2)
+  if (wanted.length > 0 && !wanted.some((part) => name.includes(part))) return
+  const duties: Duty[] = []
+  const opaque = start()
+  runDuties(duties)
+  // Offsets are written in later rounds, and belong to the request that changed them.
+  for (let round = 0; round === 0 || broker.agent.context.offsets.nextMs < Infinity; round++) {
+    broker.clock.advance(250)
+    runDuties(duties)
+  }
+  const code = opaque === undefined ? '' : (broker.answerTo(opaque)?.code ?? 'none')
+  await setImmediate()
+  await setImmediate()
+  const collections = [...pauses.splice(0), ...observer.takeRecords()]
+  const longest = { dutyMs: 0, syncMs: 0, pauseMs: 0, waitMs: 0 }
+  for (const duty of duties) {
+    const pauseMs = collections
+      .filter(({ startTime }) => startTime >= duty.startMs && startTime < duty.endMs)
+      .reduce((sum, { duration }) => sum + duration, 0)
+    // The two may overlap, so only the longer one is subtracted.
+    const dutyMs = duty.endMs - duty.startMs - Math.max(pauseMs, duty.waitMs)
+    longest.dutyMs = Math.max(longest.dutyMs, dutyMs)
+    longest.waitMs = Math.max(longest.waitMs, duty.waitMs)
+    longest.syncMs = Math.max(longest.syncMs, duty.syncMs)
+    longest.pauseMs = Math.max(longest.pauseMs, pauseMs)
+  }
+  const times = Object.values(longest).map((timeMs) => timeMs.toFixed(1))
+  printRow(name, [code, duties.length, ...times, longest.dutyMs > BAR_MS ? 'over' : ''])
+}
+
+function printRow(name: string, cells: readonly unknown[]): void {
+  console.log(
+    `${name.padEnd(48)}${cells.map((cell) => String(cell).padStart(8)).join('')}`.trimEnd(),
+  )
+}
+
+function measureRequest(request: TestRequest, note = ''): Promise<void> {
+  const name = Object.entries(Code).find(([, code]) => code === request.code)?.[0]
+  return measure(`${name} ${note}`, () => broker.post(request))
+}
+
+function listOf(name: string, config: (name: string) => object): string {
+  return JSON.stringify({ [name]: Array.from({ length: COUNT }, (_, at) => config(`New${at}`)) })
+}
+
+/** They fit most requests. */
+const FIELDS = {
+  ...{ group: 'Wide', consumerGroup: 'Wide', compareGroup: 'Wide', groupName: 'G9' },
+  ...{ srcGroup: 'Wide', destGroup: 'G9', statsName: 'GROUP_GET_NUMS', statsKey: 'T@Wide' },
+  ...{ queueId: '0', index: '0', count: '10000', timestamp: '0', withLag: 'true' },
+  ...{ readQueueNums: '8', writeQueueNums: '8', perm: '6', fromOffset: '0', toOffset: '1000' },
+}
+const SEPARATE: readonly number[] = [
+  Code.UPDATE_AND_CREATE_TOPIC_LIST,
+  Code.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST,
+  Code.DELETE_TOPIC_IN_BROKER,
+  Code.GET_BROKER_CONSUME_STATS,
+]
+const BY_TOPIC: readonly number[] = [
+  Code.QUERY_TOPIC_CONSUME_BY_WHO,
+  Code.GET_CONSUME_STATS,
+  Code.CLONE_GROUP_OFFSET,
+  Code.GET_CONSUMER_GROUP_SUMMARIES,
+]
+
+async function measureAll(): Promise<void> {
+  const message = client.produce(broker, 'first')
+  for (let at = 0; at < COUNT; at++) {
+    broker.post({ code: Code.SEND_MESSAGE_V2, ext: client.sendFields('T') as never, body: 'x' })
+  }
+  broker.run()
+  broker.frames()
+  sendToMany()
+  startClock()
+  console.log(
+    'Maxima in ms. A duty includes fsync, but not garbage collection or waits for a core.',
+  )
+  printRow('', ['code', 'duties', 'duty', 'fsync', 'GC', 'no core'])
+  await measure('periodic: tables, queues, statistics', () => void broker.clock.advance(61_000))
+  await measure('periodic: metrics', () => void broker.agent.metrics.request(100_000))
+  await measureRequest({ code: Code.QUERY_MESSAGE_TIMELINE, ext: client.timelineFields(message) })
+  for (const code of [...ADMIN_HANDLERS.keys(), Code.GET_BROKER_LITE_INFO]) {
+    if (SEPARATE.includes(code)) continue
+    await measureRequest({ code, ext: { ...FIELDS, topic: 'T' }, body: '{"groupName":"G8"}' })
+    if (BY_TOPIC.includes(code)) await measureRequest({ code, ext: FIELDS }, '(all topics)')
+  }
+  await measure('periodic: snapshot for retention', () => {
+    const config = defaultTopicConfig('Newest', 1)
+    const filler = { kind: 'topic', config, padding: ' '.repeat(1024 * 1024) } as const
+    const { port, store } = broker
+    while (port.endPosition < SEGMENT_BYTES) broker.writeRecord(filler)
+    port.commit()
+    while (store.duty());
+    return undefined
+  })
+  sendToMany()
+  await measureRequest({ code: Code.DELETE_TOPIC_IN_BROKER, ext: { topic: 'T' } })
+  const clone = { groupName: 'G9', cleanOffset: 'true' }
+  await measureRequest({ code: Code.DELETE_SUBSCRIPTIONGROUP, ext: clone }, '(all topics)')
+  // Only without that topic does the response fit into a frame.
+  await measureRequest({ code: Code.GET_BROKER_CONSUME_STATS })
+  const topics = listOf('topicConfigList', (name) => defaultTopicConfig(name, QUEUES))
+  await measureRequest({ code: Code.UPDATE_AND_CREATE_TOPIC_LIST, body: topics })
+  const groups = listOf('groupConfigList', defaultConsumerGroupConfig)
+  await measureRequest({ code: Code.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST, body: groups })
+}
+
+try {
+  fillTables()
+  await measureAll()
+} finally {
+  broker.close()
+}

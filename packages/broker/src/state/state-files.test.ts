@@ -1,0 +1,77 @@
+/** A save that takes many steps, while records are applied in between. */
+import assert from 'node:assert/strict'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { seededRandom } from '@ringledger/base'
+import { defaultConsumerGroupConfig, defaultTopicConfig } from './configs.ts'
+import { ReplicatedState } from './replicated-state.ts'
+import { StateFiles } from './state-files.ts'
+
+/** The file of the consumer groups then has several pieces. */
+const NAMES = 1_000
+
+function rowsOf({ topics, groups, offsets }) {
+  return [topics, groups, offsets].map((rows) =>
+    Array.from(rows, (row) => JSON.stringify(row)).sort(),
+  )
+}
+
+function newWorld(t) {
+  const directory = mkdtempSync(join(tmpdir(), 'state-files-'))
+  t.after(() => rmSync(directory, { recursive: true, force: true }))
+  const files = new StateFiles(directory)
+  const state = new ReplicatedState(files.load())
+  const records = []
+  const apply = (record) => state.apply(record, records.length, records.push(record))
+  const random = seededRandom(5)
+  const pick = (count) => Math.floor(random() * count)
+  const change = () => {
+    const at = pick(NAMES)
+    const [topic, group] = [`T${at}`, `G${at}`]
+    apply({ kind: 'offsets', entries: [[topic, group, pick(3), pick(1_000)]] })
+    const others = [
+      { kind: 'topic', config: defaultTopicConfig(topic, 1 + pick(8)) },
+      { kind: 'group', config: { ...defaultConsumerGroupConfig(group), retryMaxTimes: pick(9) } },
+      { kind: 'deleteTopic', topic },
+      { kind: 'deleteGroup', group, cleanOffset: true },
+      { kind: 'resetOffset', topic, group, entries: [[0, pick(9)]] },
+    ]
+    apply(others[pick(others.length)])
+  }
+  for (let at = 0; at < NAMES; at++) {
+    apply({ kind: 'topic', config: defaultTopicConfig(`T${at}`, 1) })
+    apply({ kind: 'group', config: defaultConsumerGroupConfig(`G${at}`) })
+    apply({ kind: 'offsets', entries: [[`T${at}`, `G${at}`, 0, 7]] })
+  }
+  return { files, state, records, change, load: () => new StateFiles(directory).load() }
+}
+
+test('the files have the tables of the position at which the save began', (t) => {
+  const { files, state, change, load } = newWorld(t)
+  for (let save = 0; save < 2; save++) {
+    const { appliedPosition } = state
+    const expected = rowsOf(state.content())
+    let steps = 0
+    for (const _ of files.saveInSteps(state)) {
+      assert.ok(files.savedPosition < appliedPosition)
+      steps += 1
+      change()
+    }
+    assert.ok(steps > 40)
+    const loaded = load()
+    assert.deepEqual([loaded.appliedPosition, rowsOf(loaded)], [appliedPosition, expected])
+  }
+})
+
+test('after a save that ended early, the files and the later records give the tables', (t) => {
+  const { files, state, records, change, load } = newWorld(t)
+  for (const stepCount of [5, 13, 23, 25, 40, 70, 13, 23, 40]) {
+    for (const _ of files.saveInSteps(state).take(stepCount)) change()
+    const restarted = new ReplicatedState(load())
+    for (const [position, record] of records.entries())
+      restarted.apply(record, position, position + 1)
+    assert.deepEqual(rowsOf(restarted.content()), rowsOf(state.content()))
+  }
+})
