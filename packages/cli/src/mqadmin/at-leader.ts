@@ -18,7 +18,7 @@ export class Leaders {
     this.#admin = admin
   }
 
-  /** @throws AdminError if no leader responds in time, RejectedError */
+  /** @throws NoLeaderError, UnsupportedError, RejectedError */
   async invoke(brokerName: string, request: AdminRequest): Promise<RemotingCommand> {
     const endMs = performance.now() + PATIENCE_MS
     for (;;) {
@@ -30,7 +30,7 @@ export class Leaders {
         }
         if (!isTemporary(error)) throw error
         // A follower's rejection has the code of a missing permission.
-        if (performance.now() >= endMs) throw new AdminError(error.message)
+        if (performance.now() >= endMs) throw new NoLeaderError(error.message)
         this.#addresses.delete(brokerName)
         await sleep(PAUSE_MS)
       }
@@ -48,6 +48,9 @@ export class Leaders {
     return address
   }
 }
+
+/** No leader of the broker group responded in time. */
+export class NoLeaderError extends AdminError {}
 
 /** The broker is Apache's, or an earlier release. */
 export class UnsupportedError extends AdminError {}

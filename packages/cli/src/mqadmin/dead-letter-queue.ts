@@ -12,7 +12,7 @@ import {
   retryTopicOf,
 } from '@ringledger/protocol'
 import type { Admin } from './admin.ts'
-import { Leaders } from './at-leader.ts'
+import { Leaders, NoLeaderError } from './at-leader.ts'
 import { AdminError, UsageError } from './errors.ts'
 import { type MessageFacts, readMessages } from './messages.ts'
 import { clusterBrokers, missingBrokers } from './queries.ts'
@@ -69,19 +69,23 @@ export class DeadLetterQueue {
   async pending(): Promise<Pending> {
     const brokers = await clusterBrokers(this.#admin)
     const request = { code: RequestCode.GET_DEAD_LETTERS, ext: { group: this.#group } }
-    const ranges: LetterRange[] = []
-    let count = 0
-    for (const { name: broker } of brokers) {
-      const { body } = await this.#leaders.invoke(broker, request)
-      const { queues } = asJsonObject(parseJsonBody(body), 'the dead letters')
-      for (const value of Array.isArray(queues) ? queues : []) {
-        const queue = asJsonObject(value, 'a queue')
-        const [from, to] = [Number(queue.fromOffset), Number(queue.toOffset)]
-        ranges.push({ broker, queueId: Number(queue.queueId), from, to })
-        count += Number(queue.count)
+    const unreachable = await missingBrokers(this.#admin, brokers)
+    let silent = 0
+    const ask = async (broker: string): Promise<(LetterRange & PendingQueue)[]> => {
+      try {
+        const { body } = await this.#leaders.invoke(broker, request)
+        return pendingQueuesIn(body).map((queue) => ({ ...queue, broker }))
+      } catch (error) {
+        // A broker group without a leader stays registered, and must not block the others.
+        if (!(error instanceof NoLeaderError) || ++silent === brokers.length) throw error
+        unreachable.push(broker)
+        return []
       }
     }
-    return { count, ranges, unreachable: await missingBrokers(this.#admin, brokers) }
+    const queues: (LetterRange & PendingQueue)[] = []
+    for (const { name } of brokers) queues.push(...(await ask(name)))
+    const count = queues.reduce((sum, queue) => sum + queue.count, 0)
+    return { count, ranges: queues, unreachable: unreachable.sort() }
   }
 
   async *batches(ranges: readonly LetterRange[]): AsyncGenerator<LetterBatch> {
@@ -102,18 +106,22 @@ export class DeadLetterQueue {
     }
   }
 
-  /** `letters`: some of one batch. Without `consumeMode` the broker detects it. */
-  resend(letters: readonly DeadLetter[], consumeMode?: string): Promise<void> {
+  /**
+   * `letters`: some of one batch. Without `consumeMode` the broker detects it. Returns how many
+   * were still pending, like `discard`.
+   */
+  resend(letters: readonly DeadLetter[], consumeMode?: string): Promise<number> {
     const ext = consumeMode === undefined ? {} : { consumeMode }
     return this.#change(RequestCode.RESEND_DEAD_LETTERS, letters, ext)
   }
 
-  discard(letters: readonly DeadLetter[]): Promise<void> {
+  discard(letters: readonly DeadLetter[]): Promise<number> {
     return this.#change(RequestCode.DISCARD_DEAD_LETTERS, letters, {})
   }
 
-  async #change(code: number, letters: readonly DeadLetter[], ext: object): Promise<void> {
+  async #change(code: number, letters: readonly DeadLetter[], ext: object): Promise<number> {
     let left = letters
+    let changed = 0
     while (left[0] !== undefined) {
       const { broker, queueId } = left[0]
       const ranges = left.map(({ queueOffset }) => [queueOffset, queueOffset + 1])
@@ -122,10 +130,30 @@ export class DeadLetterQueue {
         ext: { group: this.#group, queueId, ...ext },
         body: Buffer.from(JSON.stringify({ ranges })),
       })
-      const { nextOffset } = asJsonObject(parseJsonBody(response.body), 'the response')
+      const { count, nextOffset } = asJsonObject(parseJsonBody(response.body), 'the response')
+      changed += Number(count)
       left = left.filter(({ queueOffset }) => queueOffset >= Number(nextOffset))
     }
+    return changed
   }
+}
+
+interface PendingQueue extends Omit<LetterRange, 'broker'> {
+  readonly count: number
+}
+
+/** Reads a response to GET_DEAD_LETTERS without a queue id. */
+export function pendingQueuesIn(body: Buffer): PendingQueue[] {
+  const { queues } = asJsonObject(parseJsonBody(body), 'the dead letters')
+  return (Array.isArray(queues) ? queues : []).map((value) => {
+    const { queueId, fromOffset, toOffset, count } = asJsonObject(value, 'a queue')
+    return {
+      queueId: Number(queueId),
+      from: Number(fromOffset),
+      to: Number(toOffset),
+      count: Number(count),
+    }
+  })
 }
 
 /** A popped message may name its retry topic, `%RETRY%group_topic` or `%RETRY%group+topic`. */

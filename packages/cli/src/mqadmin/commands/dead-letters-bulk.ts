@@ -149,7 +149,8 @@ export const resendDeadLetters: AdminCommand<ChangeOptions> = {
   example: 'resendDeadLetters -g my_group -t TopicTest --yes',
   run(admin, options, progress) {
     const queue = new DeadLetterQueue(admin, options.group)
-    const act = (letters: DeadLetter[]): Promise<void> => queue.resend(letters, options.consumeMode)
+    const act = (letters: DeadLetter[]): Promise<number> =>
+      queue.resend(letters, options.consumeMode)
     return changeAll(queue, options, { done: 'resent', act }, progress)
   },
 }
@@ -161,7 +162,7 @@ export const discardDeadLetters: AdminCommand<ChangeOptions> = {
   example: 'discardDeadLetters -g my_group -e 2026-01-31#00:00:00:000 --yes',
   run(admin, options, progress) {
     const queue = new DeadLetterQueue(admin, options.group)
-    const act = (letters: DeadLetter[]): Promise<void> => queue.discard(letters)
+    const act = (letters: DeadLetter[]): Promise<number> => queue.discard(letters)
     return changeAll(queue, options, { done: 'discarded', act }, progress)
   },
 }
@@ -169,7 +170,8 @@ export const discardDeadLetters: AdminCommand<ChangeOptions> = {
 interface Action {
   /** The past participle. */
   readonly done: string
-  act(letters: DeadLetter[]): Promise<void>
+  /** Returns how many of them were still pending. */
+  act(letters: DeadLetter[]): Promise<number>
 }
 
 async function changeAll(
@@ -181,11 +183,11 @@ async function changeAll(
   const { group, yes = false, examine = Number.POSITIVE_INFINITY } = options
   const { count: pending, unreachable, ranges } = await queue.pending()
   let rest: readonly LetterRange[] = []
-  let [examined, matched, shownAtMs] = [0, 0, performance.now()]
+  let [examined, matched, alreadyHandled, shownAtMs] = [0, 0, 0, performance.now()]
   try {
     for await (const batch of queue.batches(options.ranges ?? ranges)) {
       const matching = batch.letters.filter((letter) => matches(letter, options))
-      if (yes) await act(matching)
+      if (yes) alreadyHandled += matching.length - (await act(matching))
       rest = batch.rest
       examined += batch.letters.length
       matched += matching.length
@@ -207,10 +209,15 @@ async function changeAll(
   const text = yes
     ? `${done} ${share} of ${group}`
     : `${share} of ${group} would be ${done}; confirm with --yes`
+  const doubt =
+    `${numberText(alreadyHandled)} of them had left the queue already: an attempt before a ` +
+    'failover, another command or retention removed them'
+  const notes: Section[] = alreadyHandled === 0 ? [] : [{ kind: 'text', text: doubt }]
+  const counts = { pending, examined, matched, alreadyHandled }
   const isComplete = (yes || matched === 0) && unreachable.length === 0
   return {
-    json: { group, pending, examined, matched, changed: yes, rest: rangesText(rest), unreachable },
-    sections: [{ kind: 'text', text }, ...downNote(unreachable)],
+    json: { group, ...counts, changed: yes, rest: rangesText(rest), unreachable },
+    sections: [{ kind: 'text', text }, ...notes, ...downNote(unreachable)],
     exitCode: isComplete ? ExitCode.OK : ExitCode.FAILURE,
   }
 }

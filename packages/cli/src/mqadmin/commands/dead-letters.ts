@@ -50,7 +50,7 @@ export const resendDeadLetter: AdminCommand<Options> = {
     }
     const isRemoved = await resendPending(admin, group, letter)
     if (!isRemoved) await send(admin, retryTopicOf(group), letter)
-    const rest = isRemoved ? '' : '; it also stays in the dead-letter queue'
+    const rest = isRemoved ? '' : '; the dead-letter queue is unchanged'
     const text = `resent ${letter.messageId} to the consumer group ${group}${rest}`
     return { json: { group, messageId: letter.messageId }, sections: [{ kind: 'text', text }] }
   },

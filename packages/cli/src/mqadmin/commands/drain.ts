@@ -198,7 +198,9 @@ function remainingText(name: string, remaining: Remaining, isFresh: boolean): st
   if (pops > 0) parts.push(`${pops} unacknowledged pops`)
   if (transactions > 0) parts.push(`${transactions} open transactions`)
   if (deadLetters > 0)
-    parts.push(`${deadLetters} dead letters (mqadmin resendDeadLetter, or --skip)`)
+    parts.push(
+      `${deadLetters} dead letters (mqadmin resendDeadLetters or discardDeadLetters, or --skip)`,
+    )
   if (isFresh) parts.push('producers to refresh their routes')
   const { unreported } = remaining
   const unknown = unreported.length === 0 ? '' : ` (it does not report ${unreported.join(', ')})`

@@ -52,9 +52,11 @@ export async function backlogsOf(admin: Admin, leaders: readonly NodeFacts[]): P
   const found: WaitingGroup[][] = []
   const deadLetters = new Map<string, number>()
   const withoutSummaries: NodeFacts[] = []
-  for (const node of leaders) {
-    const request = { code: RequestCode.GET_CONSUMER_GROUP_SUMMARIES }
-    const summaries = await orNothing(summariesAt(admin, node.address, request))
+  const request = { code: RequestCode.GET_CONSUMER_GROUP_SUMMARIES }
+  const responses = await inParallel(leaders, MAX_CONCURRENT_REQUESTS, async (node) => {
+    return { node, summaries: await orNothing(summariesAt(admin, node.address, request)) }
+  })
+  for (const { node, summaries } of responses) {
     if (summaries === undefined) {
       withoutSummaries.push(node)
       found.push(await backlogsPerQueue(admin, node))

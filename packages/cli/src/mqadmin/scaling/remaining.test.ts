@@ -12,6 +12,8 @@ interface Work {
   readonly waiting?: Record<string, Record<string, number>>
   /** Retry and dead-letter topics with their number of messages. */
   readonly special?: Record<string, number>
+  /** Pending dead letters by consumer group. Undefined: the broker does not track them. */
+  readonly pending?: Record<string, number>
   /** Undefined: the broker does not report it. */
   readonly runtime?: Record<string, string | undefined>
 }
@@ -24,7 +26,12 @@ function queue(topic: string): string {
   return JSON.stringify({ brokerName: 'a', queueId: 0, topic })
 }
 
-function handlers({ waiting = {}, special = {}, runtime = {} }: Work): [number, BrokerHandler][] {
+function handlers({
+  waiting = {},
+  special = {},
+  pending,
+  runtime = {},
+}: Work): [number, BrokerHandler][] {
   const groups = Object.keys(waiting).map((groupName) => [groupName, { groupName }])
   return [
     [
@@ -62,6 +69,13 @@ function handlers({ waiting = {}, special = {}, runtime = {} }: Work): [number, 
         }
         return success({ connectionSet: [], messageModel: 'BROADCASTING' })
       },
+    ],
+    [
+      RequestCode.GET_DEAD_LETTERS,
+      ({ ext }) =>
+        pending === undefined
+          ? { code: ResponseCode.REQUEST_CODE_NOT_SUPPORTED }
+          : success({ queues: [{ count: pending[ext.group!] }] }),
     ],
     [RequestCode.GET_BROKER_RUNTIME_INFO, () => success({ table: { ...IDLE, ...runtime } })],
   ]
@@ -102,6 +116,12 @@ test('dead letters wait until they are given up', async (context) => {
   const work = { waiting: { readers: {} }, special: { '%DLQ%readers': 5 } }
   assert.equal((await remaining(context, work)).deadLetters, 5)
   assert.ok(isDone(await remaining(context, work, ['readers'])))
+})
+
+test('dead letters that were resent or discarded do not count', async (context) => {
+  const work = { waiting: { 'a%b': {} }, special: { '%DLQ%a%b': 5 }, pending: { 'a%b': 2 } }
+  assert.equal((await remaining(context, work)).deadLetters, 2)
+  assert.ok(isDone(await remaining(context, work, ['a%b'])))
 })
 
 const unfinished: Readonly<Record<string, [Record<string, string>, keyof Remaining]>> = {

@@ -1,6 +1,7 @@
 /** Measures the work that remains on a broker group before it can be stopped without loss. */
 import {
   asJsonObject,
+  groupOfRetryOrDlqTopic,
   isDlqTopic,
   isRetryTopic,
   parseJsonBody,
@@ -8,8 +9,10 @@ import {
   retryTopicOf,
 } from '@ringledger/protocol'
 import type { Admin } from '../admin.ts'
+import { isUnsupported } from '../at-leader.ts'
 import { consumerGroupConnections, consumerGroupProgress, totalDiff } from '../consumer-groups.ts'
-import { AdminError } from '../errors.ts'
+import { pendingQueuesIn } from '../dead-letter-queue.ts'
+import { AdminError, RejectedError } from '../errors.ts'
 import { inParallel } from '../parallel.ts'
 import { type Broker, leaderOf } from '../queries.ts'
 import { queueEntries } from '../queue-keys.ts'
@@ -136,16 +139,29 @@ async function deadLettersAt(
 ): Promise<number> {
   const wanted = topics.filter((topic) => isDlqTopic(topic) && !skipped.has(groupOf(topic)))
   const counts = await inParallel(wanted, GROUPS_AT_ONCE, async (topic) => {
-    const question = { code: RequestCode.GET_TOPIC_STATS_INFO, ext: { topic } }
-    const queues = queueEntries((await admin.invokeBroker(address, question)).body, 'offsetTable')
-    return queues.reduce((sum, [, value]) => {
-      const { maxOffset, minOffset } = asJsonObject(value, 'a queue')
-      return sum + Number(maxOffset) - Number(minOffset)
-    }, 0)
+    try {
+      const question = { code: RequestCode.GET_DEAD_LETTERS, ext: { group: groupOf(topic) } }
+      const queues = pendingQueuesIn((await admin.invokeBroker(address, question)).body)
+      return queues.reduce((sum, { count }) => sum + count, 0)
+    } catch (error) {
+      const isDenied = error instanceof RejectedError && error.isAccessDenied
+      if (!isDenied && !isUnsupported(error)) throw error
+      return await messagesIn(admin, address, topic)
+    }
   })
   return counts.reduce((sum, count) => sum + count, 0)
 }
 
+/** For dead letters an upper bound: it includes the handled ones behind the oldest pending one. */
+async function messagesIn(admin: Admin, address: string, topic: string): Promise<number> {
+  const question = { code: RequestCode.GET_TOPIC_STATS_INFO, ext: { topic } }
+  const queues = queueEntries((await admin.invokeBroker(address, question)).body, 'offsetTable')
+  return queues.reduce((sum, [, value]) => {
+    const { maxOffset, minOffset } = asJsonObject(value, 'a queue')
+    return sum + Number(maxOffset) - Number(minOffset)
+  }, 0)
+}
+
 function groupOf(deadLetterTopic: string): string {
-  return deadLetterTopic.slice(deadLetterTopic.lastIndexOf('%') + 1)
+  return groupOfRetryOrDlqTopic(deadLetterTopic) ?? deadLetterTopic
 }
