@@ -39,6 +39,9 @@ describe('the console in a browser', { skip: missingTools('chromium') }, () => {
     return runCommand('bin/mqadmin', [...args, '-n', cluster.nameServer])
   }
 
+  const messageCount = (count: string) =>
+    page.locator('.totals div:first-child', { hasText: new RegExp(`^Messages${count}$`) })
+
   test('the first page shows the members, and hands leadership over', async () => {
     const leader = await cluster.leader()
     const rowOf = (id) => page.getByRole('row').filter({ hasText: `${id} (127.0.0.1)` })
@@ -56,13 +59,22 @@ describe('the console in a browser', { skip: missingTools('chromium') }, () => {
     await page.keyboard.press('Enter')
     await page.getByRole('link', { name: 'orders' }).click()
     await page.getByRole('button', { name: 'Send a message' }).click()
-    await page.getByLabel('Message').fill(`{"text":${JSON.stringify(MARKUP)}}`)
+    await page
+      .getByLabel('Message')
+      .fill(`{"text":${JSON.stringify(MARKUP)},"id":[9007199254740993,{}]}`)
     await page.getByRole('button', { name: 'Send', exact: true }).click()
-    await page.getByRole('heading', { name: '1 messages' }).waitFor()
+    await messageCount('1').waitFor()
     await page.getByRole('link', { name: 'Messages' }).last().click()
     await page.getByRole('button', { name: 'Show' }).click()
     const body = await page.locator('pre').textContent()
-    assert.deepEqual(JSON.parse(body ?? ''), { text: MARKUP })
+    const lines = [
+      `"text": ${JSON.stringify(MARKUP)},`,
+      '"id": [',
+      '  9007199254740993,',
+      '  {}',
+      ']',
+    ]
+    assert.equal(body, `{\n  ${lines.join('\n  ')}\n}`)
     await page.getByText('No consumer group reads this topic.').waitFor()
     assert.equal(await page.title(), 'RingLedger console')
   })
@@ -90,7 +102,7 @@ describe('the console in a browser', { skip: missingTools('chromium') }, () => {
       const place = ['-b', 'TestGroup', '-i', String(at)]
       await admin('sendMessage', '-t', 'many', '-p', `body ${at}`, '-k', `key-${at}`, ...place)
     }
-    const rows = page.locator('tbody tr')
+    const rows = page.locator('.results tbody tr')
     const texts = async () =>
       (await rows.allTextContents()).map((text) => /body \d/.exec(text)?.[0])
     await page.goto(`${running.url}/#/messages?topic=many`)
@@ -101,7 +113,7 @@ describe('the console in a browser', { skip: missingTools('chromium') }, () => {
     await page.getByRole('button', { name: 'Find' }).click()
     await page.waitForURL(/topic=many&by=key&value=key-1$/)
     await page.reload()
-    await page.getByText('body 1').waitFor()
+    await page.locator('pre', { hasText: 'body 1' }).waitFor()
     assert.deepEqual(await texts(), ['body 1'])
     assert.equal(await page.getByLabel('Topic').inputValue(), 'many')
     await page.goBack()
@@ -212,10 +224,10 @@ describe('the console in a browser', { skip: missingTools('chromium') }, () => {
     await page.getByRole('cell', { name: '2,403' }).waitFor()
     assert.deepEqual((await names()).slice(0, 2), ['many', 'orders'])
     await page.getByRole('link', { name: 'many' }).click()
-    await page.getByRole('heading', { name: '2,403 messages' }).waitFor()
+    await messageCount('2,403').waitFor()
     await page.getByRole('button', { name: 'Purge' }).click()
     await page.getByRole('dialog').getByRole('button', { name: 'Purge' }).click()
-    await page.getByRole('heading', { name: '0 messages', exact: true }).waitFor()
+    await messageCount('0').waitFor()
   })
 
   test('a replica that is being added is joining', async () => {

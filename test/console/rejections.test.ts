@@ -44,7 +44,7 @@ test('a cluster with users asks to sign in, and pages say what may not be seen',
   await signIn('shop')
   await page.getByRole('button', { name: 'Sign out shop' }).waitFor()
   await page.getByText(`Permission denied: ${SHOP} Group:billing`).first().waitFor()
-  for (const claim of ['no offsets yet', 'No consumer is online', 'Backlog:']) {
+  for (const claim of ['no offsets yet', 'No consumer is online', 'In retry']) {
     assert.equal(await page.getByText(claim).count(), 0, claim)
   }
   await page.goto(`${url}/#/groups/shop`)

@@ -5,7 +5,7 @@ import { deadLettersLink } from './dead-letters-view.ts'
 import { confirmChange, type Field } from './dialogs.ts'
 import { html } from './html.ts'
 import { t } from './language.ts'
-import { type Column, failure, renderResponse, table } from './parts.ts'
+import { type Column, failure, keyFigures, renderResponse, table } from './parts.ts'
 import { type Figure, gaps, type Row, type Summary, SummaryList, totals } from './summary-list.ts'
 import { tenths, time, whole } from './texts.ts'
 import { useCluster } from './throughput.ts'
@@ -204,12 +204,27 @@ export function ConsumerGroupView({
       ${!isReadOnly && current && settingButtons(group, current, settings.again)}
     </div>
     ${settings.error?.kind === 'failed' && failure(settings.error)}
-    <section class="card">${renderResponse(progress, waiting)}</section>
+    ${progress.value && figuresOf(progress.value)}
     <section class="card"><h2>${t('Consumers')}</h2>
-      ${renderResponse(connections, members)}</section>`
+      ${renderResponse(connections, members)}</section>
+    <section class="card"><h2>${t('Queue details')}</h2>
+      ${renderResponse(progress, waiting)}</section>`
 }
 
-function waiting({ diffTotal, isLowerBound, queues }: Progress): ComponentChild {
+function figuresOf({ diffTotal, consumeTps, isLowerBound, queues }: Progress): ComponentChild {
+  const sumOf = (part: 'inflight' | 'retrying'): string =>
+    whole(queues.reduce((sum, queue) => sum + queue[part], 0))
+  const figures = keyFigures([
+    ['Lag', whole(diffTotal)],
+    ['In flight', sumOf('inflight')],
+    ['In retry', sumOf('retrying')],
+    ['Out/s', tenths(consumeTps)],
+  ])
+  return html`${figures}
+    ${isLowerBound && html`<p class="quiet">${t('The lag may be higher: a broker is still counting.')}</p>`}`
+}
+
+function waiting({ queues }: Progress): ComponentChild {
   const rows = queues.map((queue) => [
     queue.topic,
     queue.queueId,
@@ -221,9 +236,7 @@ function waiting({ diffTotal, isLowerBound, queues }: Progress): ComponentChild 
     time(queue.lastTimestamp),
     queue.broker,
   ])
-  return html`<h2>${t('Backlog: {count} messages', { count: whole(diffTotal) })}</h2>
-    ${isLowerBound && html`<p class="quiet">${t('The lag may be higher: a broker is still counting.')}</p>`}
-    ${table(QUEUE_COLUMNS, rows, t('This consumer group has no offsets yet.'))}`
+  return table(QUEUE_COLUMNS, rows, t('This consumer group has no offsets yet.'))
 }
 
 function members({ members: all }: Connections): ComponentChild {

@@ -234,7 +234,7 @@ function confirm(action: Action, scope: Scope, { group, done }: LettersProps): v
       : t('Dead letters: {count}.', { count: whole(scope.count) })
   // These outlive a failed attempt, so that the next one continues.
   let { ranges } = scope.options
-  let [examined, matched] = [0, 0]
+  let [examined, matched, alreadyHandled] = [0, 0, 0]
   const act = async (values: Record<string, string>, progress: Progress): Promise<void> => {
     const report = (): void =>
       progress.report(examined / scope.toExamine, t(outcome, { count: whole(matched) }))
@@ -243,10 +243,14 @@ function confirm(action: Action, scope: Scope, { group, done }: LettersProps): v
       const step = (await change(command, { ...options, yes: true })) as Step
       examined += step.examined
       matched += step.matched
+      alreadyHandled += step.alreadyHandled
       ranges = step.rest
     }
   }
-  const finish = (): void => done(t(outcome, { count: whole(matched) }))
+  const finish = (): void => {
+    const doubt = t('{count} of them had left the queue already', { count: whole(alreadyHandled) })
+    done(t(outcome, { count: whole(matched) }) + (alreadyHandled > 0 ? ` (${doubt})` : ''))
+  }
   const text = `${size} ${t(effect, { group })}`
   const title = t(labels[scope.kind])
   showDialog({ title, text, fields, action: t(verb), isDanger, act, done: finish })
@@ -255,5 +259,6 @@ function confirm(action: Action, scope: Scope, { group, done }: LettersProps): v
 interface Step {
   readonly examined: number
   readonly matched: number
+  readonly alreadyHandled: number
   readonly rest: string
 }

@@ -8,8 +8,9 @@ import type { Options } from './cluster-client.ts'
 import { confirmChange } from './dialogs.ts'
 import { html } from './html.ts'
 import { t } from './language.ts'
+import { readable } from './message-body.ts'
 import { type Column, renderResponse, table } from './parts.ts'
-import { readable, time } from './texts.ts'
+import { time } from './texts.ts'
 import { TimelineView } from './timeline-view.ts'
 import { useResponse } from './use-response.ts'
 
@@ -136,7 +137,7 @@ function pageOf(response: Page | Message | readonly Message[]): Page {
 }
 
 /** The distinguishing columns come first, so that they are visible on a phone. */
-const COLUMNS: Column[] = ['', '~Body', '~Keys', '~Tag', 'Stored', 'Queue / offset']
+const COLUMNS: Column[] = ['', 'Body', '~Keys', '~Tag', 'Stored', 'Queue / offset']
 
 function SearchResults({ query, isReadOnly }: Props): ComponentChild {
   const [command, options] = commandOf(query)
@@ -144,14 +145,17 @@ function SearchResults({ query, isReadOnly }: Props): ComponentChild {
   // A client's unique id can look like an offset message id.
   const isOther = command === 'queryMsgById' && first.error !== undefined
   const other = useResponse<Message[]>(isOther ? 'queryMsgByUniqueKey' : undefined, options)
-  const [shown, setShown] = useState<Message>()
+  /** False: the visitor has closed the message. */
+  const [chosen, setShown] = useState<Message | false>()
   const response = isOther ? other : first
   useSearchAgain(response.again)
   return renderResponse(response, (value) => {
     const { messages, next } = pageOf(value)
+    // A search by id or key usually has one result, which needs no further click.
+    const shown = chosen ?? (command !== 'queryMsgByTime' && messages.length === 1 && messages[0])
     const rows = messages.map((message) => [
-      html`<button onClick=${() => setShown(message)}>${t('Show')}</button>`,
-      (message.body ?? t('{count} bytes', { count: message.bodyBytes })).slice(0, 120),
+      html`<button class="plain" onClick=${() => setShown(message)}>${t('Show')}</button>`,
+      html`<span class="excerpt">${excerptOf(message)}</span>`,
       message.keys,
       message.tags,
       time(message.storeTimestamp),
@@ -160,10 +164,18 @@ function SearchResults({ query, isReadOnly }: Props): ComponentChild {
         : `${message.queueId} / ${message.queueOffset}`,
     ])
     return html`
-      ${shown && html`<${OneMessage} message=${shown} isReadOnly=${isReadOnly} />`}
-      <section class="card">${table(COLUMNS, rows, t('No message found.'))}
+      ${
+        shown &&
+        html`<${OneMessage} message=${shown} isReadOnly=${isReadOnly}
+        isChosen=${shown === chosen} close=${() => setShown(false)} />`
+      }
+      <section class="card results">${table(COLUMNS, rows, t('No message found.'))}
         ${pages(query, next)}</section>`
   })
+}
+
+function excerptOf({ body, bodyBytes }: Message): string {
+  return body?.slice(0, 120) ?? t('{count} bytes', { count: bodyBytes })
 }
 
 function useSearchAgain(again: () => void): void {
@@ -187,17 +199,21 @@ function pages(query: URLSearchParams, next: Page['next']): ComponentChild {
     ${next && html`<a href=${`#/messages?${older}`}>${t('Older')}</a>`}</p>`
 }
 
-function OneMessage({
-  message,
-  isReadOnly,
-}: {
-  message: Message
-  isReadOnly: boolean
-}): ComponentChild {
+interface OneMessageProps {
+  readonly message: Message
+  readonly isReadOnly: boolean
+  /** By a click in the list. */
+  readonly isChosen: boolean
+  close(): void
+}
+
+function OneMessage({ message, isReadOnly, isChosen, close }: OneMessageProps): ComponentChild {
   const { topic, properties, body, bodyBase64 } = message
   const place = useRef<HTMLElement>(null)
   // The clicked row may be far down in the list.
-  useLayoutEffect(() => place.current?.scrollIntoView({ block: 'nearest' }), [message])
+  useLayoutEffect(() => {
+    if (isChosen) place.current?.scrollIntoView({ block: 'nearest' })
+  }, [message, isChosen])
   const isLetter = topic.startsWith(DEAD_LETTERS) && !isReadOnly
   const text = body === undefined ? `${t('not text; in base64:')}\n${bodyBase64}` : readable(body)
   const facts = [
@@ -218,12 +234,14 @@ function OneMessage({
   return html`<section class="card" aria-label=${t('Message')} ref=${place}>
     <div class="row"><h2>${message.messageId}</h2>
       <a href=${linkTo(message)}>${t('Link')}</a>
-      ${isLetter && html`<button onClick=${() => sendAgain(message)}>${t('Resend')}</button>`}</div>
+      ${isLetter && html`<button onClick=${() => sendAgain(message)}>${t('Resend')}</button>`}
+      <button onClick=${close}>${t('Close')}</button></div>
     <${TimelineView} topic=${topic} msgId=${message.offsetMessageId} />
-    <h2>${t('Message')}</h2>
-    ${table(['Field', '~Value'], [...facts, ...Object.entries(properties)], '')}
-    <h2>${t('Body')}</h2>
-    <pre>${text}</pre>
+    <div class="halves">
+      <div><h2>${t('Body')}</h2><pre>${text}</pre></div>
+      <div><h2>${t('Message')}</h2>
+        ${table(['Field', '~Value'], [...facts, ...Object.entries(properties)], '')}</div>
+    </div>
   </section>`
 }
 
@@ -236,7 +254,7 @@ function sendAgain({ topic, offsetMessageId }: Message): void {
   const group = topic.slice(DEAD_LETTERS.length)
   const question = {
     title: t('Resend this message to {group}?', { group }),
-    text: t('Only this consumer group receives it. It also stays in the dead-letter queue.'),
+    text: t('Only this consumer group receives it.'),
     action: t('Resend'),
     done: () => {},
   }

@@ -29,9 +29,20 @@ function heading(column: Column): string {
 
 function body(columns: readonly Column[], rows: readonly (readonly unknown[])[]): ComponentChild {
   const styles = columns.map((column) => STYLES[column[0] ?? ''])
+  // Among many zeros, the other figures stand out.
+  const styleOf = (cell: unknown, at: number): string | undefined =>
+    cell === '0' ? [styles[at], 'quiet'].join(' ') : styles[at]
   return html`<tbody>${rows.map(
-    (row) => html`<tr>${row.map((cell, at) => html`<td class=${styles[at]}>${cell}</td>`)}</tr>`,
+    (row) =>
+      html`<tr>${row.map((cell, at) => html`<td class=${styleOf(cell, at)}>${cell}</td>`)}</tr>`,
   )}</tbody>`
+}
+
+/** The key figures above a page's tables. */
+export function keyFigures(figures: readonly (readonly [Text, string])[]): ComponentChild {
+  return html`<dl class="card totals">${figures.map(
+    ([heading, value]) => html`<div><dt>${t(heading)}</dt><dd>${value}</dd></div>`,
+  )}</dl>`
 }
 
 const STYLES: Readonly<Record<string, string>> = { '>': 'number', '~': 'text' }

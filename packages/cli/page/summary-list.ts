@@ -6,6 +6,7 @@ import type { ComponentChild } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
 import { html } from './html.ts'
 import { type Text, t } from './language.ts'
+import { keyFigures } from './parts.ts'
 import { whole } from './texts.ts'
 
 /** A figure is absent if the user may not see it, or if no broker group reports it. */
@@ -150,7 +151,5 @@ export function totals(rows: readonly Row[], figures: readonly Figure[]): Compon
     const known = rows.filter((row) => typeof row[key] === 'number')
     return known.length === 0 ? undefined : known.reduce((sum, row) => sum + Number(row[key]), 0)
   }
-  return html`<dl class="card totals">${figures.map(
-    ({ key, heading }) => html`<div><dt>${t(heading)}</dt><dd>${whole(sumOf(key))}</dd></div>`,
-  )}</dl>`
+  return keyFigures(figures.map(({ key, heading }) => [heading, whole(sumOf(key))]))
 }

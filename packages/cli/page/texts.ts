@@ -6,6 +6,10 @@ const LOCALE = LANGUAGE === 'en' && navigator.language.startsWith('en') ? undefi
 const WHOLE = new Intl.NumberFormat(LOCALE, { maximumFractionDigits: 0 })
 const TENTHS = new Intl.NumberFormat(LOCALE, { maximumFractionDigits: 1 })
 const TIME = new Intl.DateTimeFormat(LOCALE, { dateStyle: 'medium', timeStyle: 'medium' })
+const EXACT_TIME = new Intl.DateTimeFormat(LOCALE, {
+  ...{ year: 'numeric', month: 'short', day: 'numeric' },
+  ...{ hour: 'numeric', minute: '2-digit', second: '2-digit', fractionalSecondDigits: 3 },
+})
 const CLOCK = new Intl.DateTimeFormat('en-GB', { timeStyle: 'medium' })
 const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB'] as const
 
@@ -31,6 +35,11 @@ export function time(timestampMs: number | undefined): string {
   return timestampMs !== undefined && timestampMs > 0 ? TIME.format(timestampMs) : t('never')
 }
 
+/** With milliseconds. */
+export function exactTime(timestampMs: number): string {
+  return timestampMs > 0 ? EXACT_TIME.format(timestampMs) : '–'
+}
+
 const SPANS = [
   ['day', 86_400],
   ['hour', 3_600],
@@ -44,13 +53,4 @@ export function since(timestampMs: number): string {
   const count = Math.max(0, Math.floor(seconds / unitSeconds))
   if (Number.isNaN(count)) return ''
   return count.toLocaleString(LOCALE, { style: 'unit', unit, unitDisplay: 'long' })
-}
-
-/** Pretty-prints JSON, and returns other text unchanged. */
-export function readable(body: string): string {
-  try {
-    return JSON.stringify(JSON.parse(body), null, 2)
-  } catch {
-    return body
-  }
 }

@@ -3,7 +3,7 @@ import type { ComponentChild } from 'preact'
 import { html } from './html.ts'
 import { t } from './language.ts'
 import { type Column, renderResponse, table } from './parts.ts'
-import { time } from './texts.ts'
+import { exactTime, time } from './texts.ts'
 import { useResponse } from './use-response.ts'
 
 interface Outcome {
@@ -58,7 +58,9 @@ const STATUSES: Texts = {
   ACKNOWLEDGED: t('acknowledged'),
   CONSUMED: t('consumed (offset committed)'),
   DEAD_LETTERED: t('moved to the dead-letter queue'),
-  EXPIRED: t('removed before its delivery'),
+  DISCARDED: t('discarded from the dead-letter queue'),
+  EXPIRED: t('expired before its delivery'),
+  PURGED: t('purged before its delivery'),
   UNKNOWN: t('unknown'),
 }
 
@@ -72,7 +74,8 @@ const REASONS: Texts = {
   NOT_POPPED: t('The consumer offset is past it, but the log has no acknowledged pop.'),
   UNSUPPORTED: t('This broker version reports only consumer offsets.'),
   BROADCASTING: t('Broadcasting consumers keep their offsets themselves.'),
-  REMOVED: t('Retention, a purge or a topic deletion removed the evidence.'),
+  REMOVED: t('Retention or a topic deletion removed the evidence.'),
+  TOPIC_PURGED: t('Its topic was purged. A consumer may or may not have received it before.'),
   NO_SUCCESSOR: t('It no longer waits, but no delivered copy was found.'),
   SEARCH_LIMIT: t('The search limit was reached.'),
   UNREADABLE: t('A part of the log or the key index is unreadable.'),
@@ -117,15 +120,19 @@ function content(timeline: Timeline): ComponentChild {
   ]
   const rows = groups.map((one) => [one.group, statusOf(one), one.attempt, detailOf(one)])
   const showsGroups = rows.length > 0 || (message.status === 'STORED' && !hasHiddenGroups)
-  return html`<p>${t('Status')}: <strong>${statusOf(message)}</strong> ${detailOf(message)}</p>
+  return html`<p>${t('Status')}: ${statusOf(message)} ${detailOf(message)}</p>
     ${showsGroups && table(GROUP_COLUMNS, rows, t('No consumer group reads this topic.'))}
     ${events.length > 0 && html`<h2>${t('Events')}</h2>`}
     ${events.length > 0 && table(EVENT_COLUMNS, events.map(eventRow), '')}
     ${notes.map((note) => note && html`<p class="quiet">${note}</p>`)}`
 }
 
-function statusOf({ status }: Outcome): string {
-  return STATUSES[status] ?? status
+const DONE: readonly string[] = ['STORED', 'ACKNOWLEDGED', 'CONSUMED']
+const FAILED: readonly string[] = ['DEAD_LETTERED', 'DISCARDED', 'EXPIRED', 'PURGED', 'ABANDONED']
+
+function statusOf({ status }: Outcome): ComponentChild {
+  const tone = DONE.includes(status) ? 'good' : FAILED.includes(status) ? 'bad' : 'quiet'
+  return html`<b class="status ${tone}">${STATUSES[status] ?? status}</b>`
 }
 
 function detailOf({ status, reason, dueMs }: Outcome): string | undefined {
@@ -153,7 +160,7 @@ function eventRow(event: TimelineEvent): unknown[] {
     trace?.costMs !== undefined && t('{count} ms', { count: trace.costMs }),
   ]
   return [
-    time(event.timeMs),
+    exactTime(event.timeMs),
     isOfConsumer ? trace?.group : event.group,
     trace === undefined ? (EVENTS[kind] ?? kind) : t('client trace: {type}', { type: trace.type }),
     event.attempt,

@@ -7,7 +7,7 @@ import { Readers } from './consumer-groups-view.ts'
 import { confirmChange, type Field, showDialog } from './dialogs.ts'
 import { html } from './html.ts'
 import { t } from './language.ts'
-import { type Column, renderResponse, table } from './parts.ts'
+import { type Column, keyFigures, renderResponse, table } from './parts.ts'
 import { type Figure, gaps, type Summary, SummaryList, totals } from './summary-list.ts'
 import { tenths, time, whole } from './texts.ts'
 import { useCluster } from './throughput.ts'
@@ -187,9 +187,14 @@ function topicStatus({ topic, queues, groups }: TopicStatus): ComponentChild {
     maxOffset,
     time(lastUpdateTimestamp),
   ])
-  return html`<section class="card"><h2>${t('{count} messages', { count: whole(total) })}</h2>
-      ${table(QUEUE_COLUMNS, rows, t('This topic has no queues.'))}</section>
-    <${Readers} topic=${topic} names=${groups} />`
+  const figures = keyFigures([
+    ['Messages', whole(total)],
+    ['Queues', whole(queues.length)],
+    ['Consumer groups', whole(groups.length)],
+  ])
+  return html`${figures}<${Readers} topic=${topic} names=${groups} />
+    <section class="card"><h2>${t('Queue details')}</h2>
+      ${table(QUEUE_COLUMNS, rows, t('This topic has no queues.'))}</section>`
 }
 
 function topicButtons(
