@@ -32,10 +32,14 @@ export function about(): Promise<About> {
 }
 
 /** Runs a command of mqadmin that only reads. */
-export function read<Result>(command: string, options: Options = {}): Promise<Result> {
+export function read<Result>(
+  command: string,
+  options: Options = {},
+  signal: AbortSignal | null = null,
+): Promise<Result> {
   const given = Object.entries(options).filter(([, value]) => value !== undefined)
   const query = new URLSearchParams(given.map(([name, value]) => [name, String(value)]))
-  return request(`/api/commands/${command}?${query}`) as Promise<Result>
+  return request(`/api/commands/${command}?${query}`, { signal }) as Promise<Result>
 }
 
 /** Runs a command of mqadmin that changes the cluster. */

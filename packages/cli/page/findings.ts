@@ -1,7 +1,7 @@
 /** The findings of `mqadmin doctor`. Links and buttons replace commands that the page offers. */
 
 import type { ComponentChild } from 'preact'
-import { useEffect, useState } from 'preact/hooks'
+import { useEffect, useRef, useState } from 'preact/hooks'
 import { deadLettersLink } from './dead-letters-view.ts'
 import { confirmChange } from './dialogs.ts'
 import { html } from './html.ts'
@@ -58,7 +58,11 @@ export function Findings({ trouble, isReadOnly }: Props): ComponentChild {
   const { value, again } = response
   const [showsAll, setShowsAll] = useState(false)
   // Runs `doctor` again when that set changes.
-  useEffect(again, [trouble])
+  const examined = useRef(trouble)
+  useEffect(() => {
+    if (examined.current !== trouble) again()
+    examined.current = trouble
+  }, [trouble])
   if (value?.length === 0) {
     return trouble === ''
       ? html`<p class="good">${t('The cluster is healthy.')}</p>`

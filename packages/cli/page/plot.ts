@@ -42,6 +42,11 @@ export function Plot({ title, times, values, text = whole }: PlotProps): Compone
   </section>`
 }
 
+/** uPlot's own range for a single point spans days. */
+function timeRange(first = Date.now() / 1_000, last = first): [number, number] {
+  return [Math.min(first, last - SHORTEST_SECONDS), last]
+}
+
 function sizeOf({ clientWidth, clientHeight }: HTMLElement): { width: number; height: number } {
   return { width: clientWidth, height: clientHeight }
 }
@@ -62,8 +67,7 @@ function optionsFor(element: HTMLElement, text: typeof whole): uPlot.Options {
     legend: { show: false },
     cursor: { drag: { x: false, y: false } },
     scales: {
-      // Without a minimum range, uPlot centres a single point in a range of two days.
-      x: { range: (_plot, low, high) => [Math.min(low, high - SHORTEST_SECONDS), high] },
+      x: { range: ({ data: [times] }) => timeRange(times[0], times[times.length - 1]) },
       y: { range: (_plot, _low, high) => [0, Math.max(1, high * 1.1)] },
     },
     axes: [

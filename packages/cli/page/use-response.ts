@@ -25,11 +25,12 @@ export function useResponse<Response>(
   const key = `${command} ${JSON.stringify(options)}`
   useEffect(() => {
     let isShown = true
+    const requests = new AbortController()
     let timer: ReturnType<typeof setTimeout> | undefined
     const ask = async (): Promise<void> => {
       if (command === undefined) return
       try {
-        const value = await read<Response>(command, options)
+        const value = await read<Response>(command, options, requests.signal)
         if (isShown) setState({ value, of: key })
       } catch (error) {
         if (isShown) setState((before) => ({ ...kept(before, key), error: error as Rejection }))
@@ -39,6 +40,7 @@ export function useResponse<Response>(
     void ask()
     return () => {
       isShown = false
+      requests.abort()
       clearTimeout(timer)
     }
   }, [key, turn, everyMs])

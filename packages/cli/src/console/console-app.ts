@@ -21,6 +21,7 @@ import { runtimeInfo } from '../mqadmin/replica-states.ts'
 import { AnonymousAccess } from './anonymous-access.ts'
 import { findCommand, optionsOf, type Values } from './console-commands.ts'
 import { libraryFile, type PageFile, pageFile } from './page-files.ts'
+import { SharedReads } from './shared-reads.ts'
 import { SignIns } from './sign-ins.ts'
 
 export interface ConsoleSettings {
@@ -61,7 +62,7 @@ export function consoleApp(settings: ConsoleSettings): Hono {
 }
 
 function addCommands(app: Hono, settings: ConsoleSettings, signIns: SignIns): void {
-  const inFlight = new Map<string, Promise<string>>()
+  const reads = new SharedReads()
   const anonymous = new AnonymousAccess((ask) => withAdmin(settings, settings.credentials, ask))
   const run = async (context: Context, changes: boolean, values: Values): Promise<Response> => {
     const command = findCommand(context.req.param('name') ?? '', changes)
@@ -70,12 +71,12 @@ function addCommands(app: Hono, settings: ConsoleSettings, signIns: SignIns): vo
     const signedIn = signIns.find(getCookie(context, COOKIE))
     if (signedIn === undefined) await anonymous.check(command.name)
     const credentials = signedIn ?? settings.credentials
-    const ask = async (): Promise<string> => {
+    const ask = async (signal?: AbortSignal): Promise<string> => {
       const run = async (admin: Admin): Promise<unknown> => (await command.run(admin, options)).json
-      return stringifyJson(await withAdmin(settings, credentials, run))
+      return stringifyJson(await withAdmin(settings, credentials, run, signal))
     }
     const question = JSON.stringify([credentials, command.name, values])
-    const json = changes ? await ask() : await shared(inFlight, question, ask)
+    const json = changes ? await ask() : await reads.ask(question, context.req.raw.signal, ask)
     return context.body(json, 200, {
       'content-type': 'application/json',
       'cache-control': 'private, no-cache',
@@ -87,19 +88,6 @@ function addCommands(app: Hono, settings: ConsoleSettings, signIns: SignIns): vo
     if (settings.isReadOnly) return context.json(rejection, 403)
     return await run(context, true, await context.req.json<Values>())
   })
-}
-
-/** Coalesces identical requests in flight, so that the brokers receive only one. */
-function shared(
-  inFlight: Map<string, Promise<string>>,
-  question: string,
-  ask: () => Promise<string>,
-): Promise<string> {
-  const known = inFlight.get(question)
-  if (known !== undefined) return known
-  const response = ask().finally(() => inFlight.delete(question))
-  inFlight.set(question, response)
-  return response
 }
 
 function addSignIn(app: Hono, settings: ConsoleSettings, signIns: SignIns): void {
@@ -127,8 +115,9 @@ async function withAdmin<Result>(
   { nameServers, tls }: ConsoleSettings,
   credentials: Credentials | undefined,
   ask: (admin: Admin) => Promise<Result>,
+  signal?: AbortSignal,
 ): Promise<Result> {
-  const admin = new Admin(nameServers, { credentials, tls })
+  const admin = new Admin(nameServers, { credentials, tls, signal })
   try {
     return await ask(admin)
   } finally {

@@ -66,6 +66,8 @@ export interface AdminOptions {
   readonly credentials?: Credentials | undefined
   /** Absent: connections use plaintext. */
   readonly tls?: TlsClientSettings | undefined
+  /** Once it is aborted, every further request fails with an AdminError. */
+  readonly signal?: AbortSignal | undefined
 }
 
 export class Admin {
@@ -73,6 +75,7 @@ export class Admin {
   readonly #timeoutMs: number
   readonly #credentials: Credentials | undefined
   readonly #tls: TlsClientSettings | undefined
+  readonly #signal: AbortSignal | undefined
   readonly #clients = new Map<string, Promise<RemotingClient>>()
 
   constructor(nameServers: NameServers, options: AdminOptions = {}) {
@@ -80,6 +83,7 @@ export class Admin {
     this.#timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS
     this.#credentials = options.credentials
     this.#tls = options.tls
+    this.#signal = options.signal
   }
 
   /**
@@ -175,6 +179,7 @@ export class Admin {
   }
 
   async #invoke(address: string, request: AdminRequest): Promise<RemotingCommand> {
+    if (this.#signal?.aborted) throw new AdminError('the command was cancelled')
     const { code, ext, body, timeoutMs = this.#timeoutMs } = request
     const client = await this.#connected(address, timeoutMs)
     // Name servers return producer routes to Java and Go clients.
