@@ -41,7 +41,7 @@ const MAX_STEPS = 512
 /** Requests with a backlog per round of the broker thread. Between rounds the tail is served. */
 const TURNS_PER_ROUND = 4
 /** While the tail lacks CPU time, backlog readers pause for this multiple of their run time. */
-const PAUSE_FACTOR = 12
+const PAUSE_FACTOR = 20
 const MAX_PAUSE_MS = 4
 const CONTENTION_PERIOD_MS = 100
 const TAIL_ACTIVE_MS = 300
