@@ -52,6 +52,7 @@ export const LIMITS: readonly Limit[] = [
   limit('state/snapshot.ts', 'PART_CHARACTERS', KIB, 4 * KIB),
   limit('store/queues/queue-storage.ts', 'DEFAULT_MAX_OPEN_FILES', 4, 256),
   limit('store/dispatch/state-keeper.ts', 'STATE_SAVE_MS', 300, 2_000),
+  limit('store/dispatch/state-keeper.ts', 'SAVE_SLICE_STEPS', 1, 10),
   limit('store/timers/waiting-timers.ts', 'SAVE_MS', 300, 2_000),
   limit('store/broker-store.ts', 'DEFAULT_EAGER_QUEUES', 2, 1_000),
   limit('store/repair/queue-scrub.ts', 'REST_MS', HOUR_MS),
