@@ -77,7 +77,7 @@ export function javaAcl(rocketmqHome: string, home: string): Program {
 
 /** The driver of rocketmq-client-go. */
 export function goClient(): Program {
-  const sources = ['main', 'consuming', 'producing', 'replying', 'signing', 'transacting']
+  const sources = ['main', 'consuming', 'live', 'producing', 'replying', 'signing', 'transacting']
   const files = ['go.mod', 'go.sum', ...sources.map((name) => `${name}.go`)]
   const command = goProgram(join(CLIENTS, 'go'), files)
   return {
@@ -109,6 +109,11 @@ export function h2spec(): string {
 /** The driver of npm's ali-ons. */
 export function aliOnsClient(): Program {
   return { command: process.execPath, args: [join(CLIENTS, 'ali-ons', 'driver.ts')] }
+}
+
+/** Applications under a live migration (test/clients/java/LiveLoad.java). */
+export function liveLoad(version: JavaVersion, home: string, options: readonly string[]): Program {
+  return java(version, 'LiveLoad', ['LiveLoad'], home, [...SMALL_JVM, ...options])
 }
 
 function java(

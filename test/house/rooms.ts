@@ -30,6 +30,7 @@ const ROOMS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
   'plain-log': {
     migration: ['agreement', 'plain-mode', 'files'],
     agreement: ['files'],
+    live: ['files'],
     'plain-mode': ['files'],
     files: [],
   },

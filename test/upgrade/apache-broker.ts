@@ -24,7 +24,7 @@ const SHOWN_LOG_LINES = 60
 /**
  * The JDK options of Apache's own start script, with as little memory as the broker can start with.
  */
-const JVM_OPTIONS: readonly string[] = [
+export const JVM_OPTIONS: readonly string[] = [
   '-Xms256m',
   '-Xmx512m',
   '-XX:MaxDirectMemorySize=512m',
@@ -47,7 +47,7 @@ const LOGGING = `<configuration>
 
 export interface ApacheStart {
   readonly version: ApacheVersion | '5.5.0'
-  /** Of a version that is not among `APACHE_VERSIONS`. */
+  /** Default: the jars that Maven fetches. */
   readonly classPath?: string
   /**
    * The settings for its broker.conf. They include brokerName, brokerIP1, listenPort, namesrvAddr
@@ -56,6 +56,8 @@ export interface ApacheStart {
   readonly settings: Settings
   /** The directory for its broker.conf, its home and its log. Created if missing. */
   readonly directory: string
+  /** Uses the broker.conf of the last run, which the broker may have rewritten. */
+  readonly keepsConfig?: boolean
 }
 
 export class ApacheBroker {
@@ -65,7 +67,7 @@ export class ApacheBroker {
   readonly #process: OwnProcess
   readonly #logPath: string
 
-  private constructor({ version, classPath, settings, directory }: ApacheStart) {
+  private constructor({ version, classPath, settings, directory, keepsConfig }: ApacheStart) {
     this.version = version
     this.settings = settings
     this.address = `${settings.brokerIP1}:${settings.listenPort}`
@@ -75,9 +77,9 @@ export class ApacheBroker {
     writeFileSync(join(home, 'conf', 'logback_broker.xml'), LOGGING)
     const configPath = join(directory, 'broker.conf')
     const lines = Object.entries(settings).map((pair) => pair.join('='))
-    writeFileSync(configPath, `${lines.join('\n')}\n`)
+    if (!keepsConfig) writeFileSync(configPath, `${lines.join('\n')}\n`)
     const main = 'org.apache.rocketmq.broker.BrokerStartup'
-    const jars = classPath ?? fetchBroker(version as ApacheVersion)
+    const jars = classPath ?? fetchBroker(version)
     const options = [...JVM_OPTIONS, `-Duser.home=${home}`, '-cp', jars]
     this.#process = new OwnProcess({
       command: 'java',
@@ -148,7 +150,7 @@ export class ApacheBroker {
 }
 
 /** Returns the class path of a broker of that version, fetched once. */
-export function fetchBroker(version: ApacheVersion): string {
+export function fetchBroker(version: ApacheStart['version']): string {
   const pom = join(import.meta.dirname, `rocketmq-${version}`, 'pom.xml')
   const jars = CACHE.once(`broker-${version}`, [pom], (made) => {
     const copy = ['-q', '-B', 'dependency:copy-dependencies', `-DoutputDirectory=${made}`]

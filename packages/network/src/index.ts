@@ -13,7 +13,9 @@ export {
   remotingFrameLength,
 } from './connection.ts'
 export { ReadBudget } from './frame-reader.ts'
+export type { ForwardTarget } from './group/forwarded-connection.ts'
 export { GroupPort, type GroupRouting } from './group/group-port.ts'
+export { RequestRelay } from './group/request-relay.ts'
 export { type ListenAddress, probePort } from './listen.ts'
 export { RemotingListener, type RemotingListenerOptions } from './listener.ts'
 export { type NetworkLog, silentLog } from './log.ts'

@@ -82,6 +82,10 @@ func signed(command string, s *signing, args arguments) error {
 
 func main() {
 	nameServer := os.Args[1]
+	if len(os.Args) > 2 && os.Args[2] == "live" {
+		liveLoad(nameServer)
+		return
+	}
 	p := &producing{nameServer: nameServer}
 	c := &consuming{nameServer: nameServer, members: map[string]member{}}
 	in := bufio.NewScanner(os.Stdin)

@@ -231,6 +231,21 @@ export const LOG_EVENTS = {
     meaning:
       'A commit log file was corrupted in transfer and is fetched again. If it recurs, check disks and network.',
   },
+  'migration.copy_failed': {
+    level: 'warn',
+    meaning:
+      "A replica that stands by cannot copy the old master's commit log. It retries, unless the line says that the migration must start over.",
+  },
+  'migration.reverted': {
+    level: 'warn',
+    meaning:
+      'A live migration returned the clients to the old broker group. Remove the cause that the line names, and run mqadmin migrate again.',
+  },
+  'migration.old_broker_active': {
+    level: 'error',
+    meaning:
+      'After a live migration, an old broker became a master or stored messages, which the new broker group does not have. Stop the old brokers.',
+  },
   'network.listen_failed': {
     level: 'warn',
     meaning: 'An additional or temporary port cannot be opened. Stop the process that uses it.',

@@ -45,9 +45,11 @@ import { ClusterView } from './cluster-view.ts'
 import { findOldLog, startIoThread, waitForStore } from './io-thread.ts'
 import { NetworkWorkers } from './network-workers.ts'
 import type { NodeState } from './node-state.ts'
+import { openStandby } from './open-standby.ts'
 import { type RegisteredAddresses, Registrar } from './registrar.ts'
 import type { Registration } from './registration.ts'
 import { SharedPortClaim } from './shared-port-claim.ts'
+import type { Standby } from './standby/standby.ts'
 
 export type BrokerLog = LogSink
 
@@ -141,6 +143,8 @@ class BrokerProcess implements RunningBroker {
   readonly #networkWorkers: NetworkWorkers
   readonly #clientRouting: ClientRouting
   readonly #portClaim: SharedPortClaim | undefined
+  /** With `migrationPort`. */
+  #standby: Standby | undefined
   /** The threads with clients' sockets run. */
   #hasClientPorts = false
   /** Clients are reset once in each period without a leader. */
@@ -179,10 +183,11 @@ class BrokerProcess implements RunningBroker {
 
   constructor(settings: NodeSettings, log: BrokerLog, program: Program) {
     this.#isMember = !settings.joinsGroup
+    const isForwardedTo = settings.groupAddress !== '' || settings.migrationPort !== 0
     this.#settings = {
       ...withSharedLevel(withSharedHost(settings)),
       memberCount: new SharedArrayBuffer(4),
-      ...(settings.groupAddress !== '' && { forwardingKey: randomBytes(32).toString('hex') }),
+      ...(isForwardedTo && { forwardingKey: randomBytes(32).toString('hex') }),
     }
     this.#log = (level, line, event) => {
       if (isLogged(level, currentLevel(this.#settings))) log(level, line, event)
@@ -208,8 +213,10 @@ class BrokerProcess implements RunningBroker {
     this.#portClaim = this.#makePortClaim()
     this.#clientRouting = new ClientRouting({
       electionTimeoutMs: settings.electionTimeoutMs,
-      publish: (routing, isLeaderless) =>
-        this.#postToClientPorts({ kind: 'routing', routing, isLeaderless }),
+      publish: (routing, isLeaderless) => {
+        this.#postToClientPorts({ kind: 'routing', routing, isLeaderless })
+        this.#standby?.onRouting(routing)
+      },
       onLeaderless: (isLeaderless) => this.#onLeaderless(isLeaderless),
     })
   }
@@ -340,6 +347,7 @@ class BrokerProcess implements RunningBroker {
   async #abandon(): Promise<void> {
     this.#stopRouting()
     clearTimeout(this.#succession)
+    await this.#standby?.close()
     await this.#metrics?.close()
     await Promise.all([this.#registrar.close(this.#followerId), this.#clusterView.close()])
     await this.#threads.terminate()
@@ -358,10 +366,13 @@ class BrokerProcess implements RunningBroker {
     const settings = this.#settings
     rejectHalfAdopted(settings.storePathRootDir)
     await waitForStore(settings, this.#log, this.#program.tellProgress)
-    const oldLog = await findOldLog(settings, this.#log, this.#program.tellProgress, () => {
-      if (!settings.joinsGroup) this.#announce()
-      onWaits()
-    })
+    this.#standby = await openStandby(settings, this.#log)
+    const oldLog =
+      (await this.#standby?.awaitPlan(this.#program.tellProgress, onWaits)) ??
+      (await findOldLog(settings, this.#log, this.#program.tellProgress, () => {
+        if (!settings.joinsGroup) this.#announce()
+        onWaits()
+      }))
     this.#program.tellProgress('starting threads')
     const shared = allocateShared(settings)
     this.#brokerBell = new Doorbell(shared.brokerBell)
@@ -376,6 +387,7 @@ class BrokerProcess implements RunningBroker {
       oldLog,
       logFirstPosition: firstPosition,
       logEndPosition: endPosition,
+      standby: this.#standby?.shared,
     }
     this.#broker = await this.#threads.start<BrokerNote>({
       name: 'broker',
@@ -384,6 +396,7 @@ class BrokerProcess implements RunningBroker {
       until: 'ready',
       onNote: (note) => this.#onBrokerNote(note, shared),
     })
+    this.#standby?.start(shared, this.#broker, (reason) => this.#threads.fail(reason))
     const coreData: CoreWorkerData = { settings, shared, recovered }
     this.#core = await this.#threads.start<CoreNote>({
       name: 'core',
@@ -509,6 +522,12 @@ class BrokerProcess implements RunningBroker {
       case 'changeGroups':
         void this.#changeGroups(note.id, note.change)
         break
+      case 'standby':
+        this.#standby?.onNote(note)
+        if (note.event !== 'applied') break
+        this.#serveIfFollowing()
+        this.#register()
+        break
       case 'drained':
         this.#onDrained()
         break
@@ -566,6 +585,7 @@ class BrokerProcess implements RunningBroker {
   }
 
   #serveIfFollowing(): void {
+    if (this.#standby?.isWaiting) return
     if (this.#role === 'follower' && this.#leaderId !== '' && !this.#isRecovering) this.#onServing()
   }
 
@@ -575,6 +595,7 @@ class BrokerProcess implements RunningBroker {
     this.#term = term
     this.#leaderId = leaderId
     if (!changed) return
+    this.#standby?.onRole(role === 'leader', term)
     this.#routeClients()
     if (role === 'leader') this.#onElected()
     this.#metrics?.elections.onRole(role, leaderId, reason)
@@ -629,6 +650,7 @@ class BrokerProcess implements RunningBroker {
   #registrationAs(brokerId: number): Registration | undefined {
     const version = this.#topicsVersion
     if (version === undefined || this.#closing || !this.#isMember) return undefined
+    if (this.#standby?.isWaiting) return undefined
     return {
       brokerId,
       stateVersion: this.#term,
@@ -678,6 +700,7 @@ class BrokerProcess implements RunningBroker {
   async close(): Promise<void> {
     if (this.#failure !== '') return await this.#abandon()
     if (this.#closing) return
+    await this.#standby?.close()
     await this.#transferLeadership()
     this.#closing = true
     this.#threads.expectExits()

@@ -35,6 +35,7 @@ import { readMigratedState } from './migration-records.ts'
 import { RingCorePort } from './port/core-port.ts'
 import { ReaderClient } from './port/reader-client.ts'
 import { type BrokerLogFiles, openBrokerLog } from './retention/broker-log.ts'
+import { StandbyJournal } from './standby-journal.ts'
 import { topicsNote } from './topics/topics-note.ts'
 
 /** Longest time for which committed entries wait to be applied, while nobody waits for them. */
@@ -71,6 +72,8 @@ export class BrokerThread {
   readonly #arena: LogArena
   /** The same agent. The store reports records while it is opened, before there is one. */
   readonly #listener: BrokerAgent | undefined
+  /** Until a live migration is sealed and applied. */
+  #standby: StandbyJournal | undefined
   readonly #events: EventLog = eventLogOf((level, line, event) => this.#log(level, line, event))
   #dispatchedBefore = -1
   #isClosing = false
@@ -88,6 +91,15 @@ export class BrokerThread {
     environment.note({ kind: 'ready' })
     this.agent = this.store.reads.blocking('start', () => this.#makeAgent(log))
     this.#listener = this.agent
+    if (data.standby === undefined) return
+    this.#standby = new StandbyJournal({
+      memory: data.standby,
+      arena: this.#arena,
+      files: log.files,
+      store: this.store,
+      context: this.agent.context,
+      note: (note) => environment.note(note),
+    })
   }
 
   get isClosing(): boolean {
@@ -98,6 +110,7 @@ export class BrokerThread {
   step(): boolean {
     const { agent } = this
     try {
+      if (this.#standby?.duty() === 'done') this.#standby = undefined
       if (agent.duty()) return true
     } catch (error) {
       this.store.noteFailure(error)
@@ -126,6 +139,7 @@ export class BrokerThread {
     if (command?.kind === 'cluster') agent?.onClusterResponses(command.answers)
     if (command?.kind === 'groupsChanged') agent?.onGroupsChanged(command.id, command.answer)
     if (command?.kind === 'metrics') agent?.metrics.request(command.maxSeries)
+    if (command?.kind === 'standby') this.#standby?.onCommand(command)
     if (command?.kind === 'drain') {
       this.#isDraining = true
       agent?.drain()
@@ -163,7 +177,9 @@ export class BrokerThread {
   readonly #hasRequests = (): boolean => this.port.pending || this.store.reads.hasCompleted
 
   readonly #hasWork = (): boolean =>
-    this.#hasRequests() || (this.#arena.committed > this.#arena.dispatched && !this.store.stuck)
+    this.#hasRequests() ||
+    (this.#standby?.hasWork ??
+      (this.#arena.committed > this.#arena.dispatched && !this.store.stuck))
 
   #makePort(): RingCorePort {
     const { shared } = this.#data
@@ -248,7 +264,10 @@ export class BrokerThread {
       random,
       port,
       store,
-      migrated: readMigratedState(settings.storePathRootDir, isPlain(settings), this.#events, disk),
+      migrated: {
+        ...readMigratedState(settings.storePathRootDir, isPlain(settings), this.#events, disk),
+        isLive: this.#data.standby !== undefined,
+      },
       processId,
       damagedEntries: () => Atomics.load(corruptWord, 0),
       segments,

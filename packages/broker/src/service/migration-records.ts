@@ -29,6 +29,8 @@ export interface MigratedState {
   readonly records: readonly StateRecord[]
   /** Undefined if the log was complete, so that no queue has expired. */
   readonly queueEnds: readonly QueueRow[] | undefined
+  /** A live migration writes the records instead (`standby-journal.ts`). */
+  readonly isLive?: boolean
 }
 
 export interface MigrationDependencies {
@@ -63,13 +65,14 @@ export class MigrationRecords {
   complete(term: number): boolean {
     const { migrated, isPlain, store, port, clock, storeHost } = this.#parts
     if (migrated === undefined || store.state.takenOver) return true
+    if (migrated.isLive) return false
     // A plain log has no records, so every start restores the ends.
     if (isPlain) {
-      for (const record of this.#queueRecords(migrated, term)) store.applyHere(record)
+      for (const record of this.queueRecords(migrated, term)) store.applyHere(record)
       return true
     }
     if (this.#attempt?.term !== term) {
-      const ends = this.#queueRecords(migrated, term)
+      const ends = this.queueRecords(migrated, term)
       const records = migrated.records.toSpliced(-1, 0, ...ends)
       this.#attempt = { term, records, next: 0, endPosition: Number.POSITIVE_INFINITY }
     }
@@ -92,7 +95,7 @@ export class MigrationRecords {
    * Parts of a snapshot that is never completed. Replicas, also of 0.1.0+3057885, raise their
    * queues to the rows of such a part, and ignore it otherwise.
    */
-  #queueRecords(migrated: MigratedState, term: number): StateRecord[] {
+  queueRecords(migrated: MigratedState, term: number): StateRecord[] {
     const { state, logFirstPosition } = this.#parts.store
     const rows = this.#queueRows(migrated)
     if (rows.length === 0) return []

@@ -251,6 +251,12 @@ class StoreSchema {
     defaultValue: '',
     check: checkIdList,
   })
+  readonly migrationPort: Setting<number> = integerSetting({
+    doc: 'A replica with an empty store stands by on this port for mqadmin migrate, which moves a running Apache broker group of the same brokerName here (docs/operate/migrate.md). Clients connect to it during the migration. 0: no live migration. RingLedger only.',
+    defaultValue: 0,
+    min: 0,
+    max: 65535,
+  })
   readonly storePathDLedgerCommitLog: Setting<string> = textSetting({
     doc: 'Directory of the log segments; only one. Default: <storePathRootDir>/dledger-<dLegerSelfId>/data.',
     defaultValue: '',

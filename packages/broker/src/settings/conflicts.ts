@@ -32,6 +32,7 @@ export function findConflicts(
   if (!keys.enableDLegerCommitLog) checkPlain(keys, settings, report)
   checkGroup(keys, settings, report)
   checkGroupPort(settings, report)
+  checkMigration(settings, report)
   checkSizes(settings, report)
   checkRisks(keys, settings, report, lineOf)
   checkMetrics(keys, report)
@@ -180,6 +181,22 @@ function checkGroupPort(settings: NodeSettings, report: Report): void {
       'to replicas on other hosts; use a floating IP or a load balancer, and set ' +
       'groupListenPort if the load balancer runs on this host'
     report('problems', 'groupAddress', message)
+  }
+}
+
+function checkMigration(settings: NodeSettings, report: Report): void {
+  const { migrationPort: port, listenPort, peers, dLegerSelfId } = settings
+  if (port === 0) return
+  const reject = (reason: string): void =>
+    report('problems', 'migrationPort', `migrationPort=${port} ${reason}`)
+  if (!settings.enableDLegerCommitLog) reject('needs enableDLegerCommitLog=true')
+  if (settings.joinsGroup) reject('is for a new broker group; remove it, or remove joinsGroup')
+  if (settings.nameServers.length === 0) reject("needs the old broker group's namesrvAddr")
+  const clientPorts = [listenPort, groupListenPortOf(settings)?.port ?? listenPort]
+  const taken = clientPorts.flatMap((one) => [one, one - VIP_PORT_DISTANCE])
+  taken.push(peers.find(({ id }) => id === dLegerSelfId)?.port ?? listenPort)
+  if (taken.includes(port) || taken.includes(port - VIP_PORT_DISTANCE)) {
+    reject(`needs the ports ${port} and ${port - VIP_PORT_DISTANCE}, but this replica uses one`)
   }
 }
 

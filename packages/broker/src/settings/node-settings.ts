@@ -52,7 +52,7 @@ export interface NodeSettings
   readonly memberCount?: SharedArrayBuffer
   /** The index of the current log level, shared by all threads (log-level.ts). */
   readonly sharedLevel?: Int32Array
-  /** With a group address: followers sign the addresses of forwarded clients with it. */
+  /** With a group address or `migrationPort`: replicas sign the addresses of forwarded clients with it. */
   readonly forwardingKey?: string
   /** Every key and value in effect, as `mqadmin getBrokerConfig` shows them. */
   readonly configuration: Readonly<Record<string, string>>

@@ -11,6 +11,8 @@ export const QUEUE_LIST = 'ringledger-queues'
 export const TABLES_NOTE = 'ringledger-state.json'
 /** Below `config/`: which messages of the timer topic are done. */
 export const TIMERS_NOTE = 'ringledger-timers.json'
+/** Below `config/`: the plan and the progress of a live migration. */
+export const STANDBY_NOTE = 'ringledger-standby.json'
 
 export function logPathsOf(settings: NodeSettings): LogPaths {
   const tables = [TABLES_NOTE, TIMERS_NOTE].flatMap((name) => [

@@ -13,6 +13,7 @@ import type { NodeSettings } from '../settings/node-settings.ts'
 import type { BrokerGroupChange, BrokerGroupChanged } from './broker-group-changes.ts'
 import type { ClusterQuestions, ClusterResponses } from './cluster-questions.ts'
 import type { ReaderShared } from './reader-port.ts'
+import type { StandbyCommand, StandbyNote } from './standby-port.ts'
 
 /** Memory between one network worker and the core and broker threads. */
 export interface NetworkWorkerShared {
@@ -61,6 +62,8 @@ export interface BrokerWorkerData {
   /** Of the Raft log, or of the plain log in plain mode. */
   readonly logFirstPosition: number
   readonly logEndPosition: number
+  /** Set while the replica stands by for a live migration: the memory of `StandbyWords`. */
+  readonly standby?: SharedArrayBuffer | undefined
 }
 
 export interface NetworkWorkerData {
@@ -150,6 +153,7 @@ export type BrokerNote =
   | { kind: 'changeGroups'; id: number; change: BrokerGroupChange }
   /** All pending requests have received a response. */
   | { kind: 'drained' }
+  | StandbyNote
   | { kind: 'closed' }
   | LogNote
 
@@ -167,6 +171,7 @@ export type BrokerCommand =
   | { kind: 'leaderless'; isLeaderless: boolean }
   | { kind: 'cluster'; answers: ClusterResponses }
   | { kind: 'groupsChanged'; id: number; answer: BrokerGroupChanged }
+  | StandbyCommand
 
 /** Network worker to main thread. */
 export type NetworkNote =

@@ -16,6 +16,7 @@ export class ClientPort {
   readonly #options: Options
   readonly #listener: RemotingListener
   readonly #group: GroupPort | undefined
+  #isServing = false
 
   constructor(gate: ClientGate, settings: NodeSettings, options: Options) {
     this.#gate = gate
@@ -23,7 +24,12 @@ export class ClientPort {
     this.#listener = new RemotingListener(gate, options)
     const group = groupListenPortOf(settings)
     const { forwardingKey: key } = settings
-    if (group === undefined || key === undefined) return
+    if (key === undefined) return
+    if (group === undefined) {
+      // The relay of a live migration forwards connections as a follower does.
+      this.#listener.acceptForwarded({ key, isOpen: () => this.#isServing })
+      return
+    }
     this.#group = new GroupPort(this.#listener, {
       ...group,
       host: options.host,
@@ -53,6 +59,7 @@ export class ClientPort {
         connection.reset('partitioned from the leader')
       return
     }
+    this.#isServing = command.routing.leads && command.routing.action === 'serve'
     this.#group?.route(command.routing)
     // A gRPC client tries the next address only when its connection fails.
     this.#listener.rejectHttp2(command.isLeaderless)

@@ -12,7 +12,8 @@ import { ACCEPTED, encodePreamble } from './preamble.ts'
 export interface ForwardTarget {
   readonly host: string
   readonly port: number
-  readonly key: string
+  /** Undefined for Apache's broker, which knows no preamble. */
+  readonly key: string | undefined
 }
 
 /** A new leader rejects connections for the few milliseconds until it serves. */
@@ -24,14 +25,24 @@ const IDLE_MS = 180_000
 export class ForwardedConnection {
   readonly #client: Socket
   readonly #onEnd: (detour: ForwardedConnection) => void
+  readonly #couple: ((leader: Socket) => void) | undefined
   readonly #holdLimit: NodeJS.Timeout
   #leader: Socket | undefined
   #retry: NodeJS.Timeout | undefined
   #isSpliced = false
 
-  /** `client` must not have been read from. `onEnd` is called once, unless it is released. */
-  constructor(client: Socket, holdMs: number, onEnd: (detour: ForwardedConnection) => void) {
+  /**
+   * `onEnd` is called once, unless the connection is released. With `couple`, the caller moves the
+   * bytes (`relayed-connection.ts`); without it, `client` must not have been read from.
+   */
+  constructor(
+    client: Socket,
+    holdMs: number,
+    onEnd: (detour: ForwardedConnection) => void,
+    couple?: (leader: Socket) => void,
+  ) {
     this.#client = client
+    this.#couple = couple
     this.#onEnd = onEnd
     this.#holdLimit = setTimeout(() => this.reset(), holdMs)
     client.on('error', this.reset).once('close', this.#onClientClosed)
@@ -55,13 +66,16 @@ export class ForwardedConnection {
     }
     const leader = connect({ host: target.host, port: target.port, noDelay: true })
     this.#leader = leader
-    leader.write(encodePreamble({ address, port }, target.key))
     // 'close' follows.
     leader.on('error', () => {})
-    leader.once('data', (bytes: Buffer) => {
-      if (bytes.equals(ACCEPTED)) this.#splice(leader)
-      else leader.destroy()
-    })
+    if (target.key === undefined) leader.once('connect', () => this.#splice(leader))
+    else {
+      leader.write(encodePreamble({ address, port }, target.key))
+      leader.once('data', (bytes: Buffer) => {
+        if (bytes.equals(ACCEPTED)) this.#splice(leader)
+        else leader.destroy()
+      })
+    }
     leader.once('close', () => {
       if (this.#isSpliced || leader !== this.#leader) return
       const nextMs = Math.min(2 * retryMs, MAX_RETRY_MS)
@@ -69,7 +83,7 @@ export class ForwardedConnection {
     })
   }
 
-  /** Returns the unread socket, for this replica to serve. Only until it is spliced. */
+  /** Returns the client's socket. After splicing, only a caller with `couple` may do so. */
   release(): Socket {
     this.forwardTo(undefined)
     clearTimeout(this.#holdLimit)
@@ -95,7 +109,8 @@ export class ForwardedConnection {
       })
     }
     leader.on('error', this.reset)
-    client.pipe(leader).pipe(client)
+    if (this.#couple === undefined) client.pipe(leader).pipe(client)
+    else this.#couple(leader)
   }
 
   readonly #onClientClosed = (): void => {

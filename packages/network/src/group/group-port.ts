@@ -29,7 +29,7 @@ export interface GroupPortOptions extends GroupSocketOptions {
 }
 
 /** The Java client's timeout for a send. A connection held for longer has no request left. */
-const HOLD_MS = 3_000
+export const HOLD_MS = 3_000
 /** After a leadership transfer, a connection is reset between two requests, or after this time. */
 const DRAIN_MS = 250
 const DRAIN_CHECK_MS = 5

@@ -13,12 +13,14 @@ const MAX_OPEN_FILES = 4
 /** Higher than any position. */
 const NO_RAFT_LOG: number = Number.MAX_SAFE_INTEGER
 
-/** A log that is being written. */
+/** A log that is being written, or copied from a running broker. */
 export interface GrowingLog {
   /** storePathCommitLog */
   readonly directories: string
   /** Nothing at or behind it is read. */
   endPosition(): number
+  /** Once a copy is sealed: only padding lies between here and the Raft log. */
+  sealedPosition?(): number
 }
 
 export class PlainLogReader implements PlainLog {
@@ -43,11 +45,15 @@ export class PlainLogReader implements PlainLog {
   }
 
   get isWholeLog(): boolean {
-    return this.#growing !== undefined
+    return this.raftFirstPosition === NO_RAFT_LOG
   }
 
   get endPosition(): number {
     return this.#growing?.endPosition() ?? this.raftFirstPosition
+  }
+
+  get sealedPosition(): number {
+    return this.#growing?.sealedPosition?.() ?? Number.POSITIVE_INFINITY
   }
 
   get files(): readonly PlainLogFile[] {
@@ -127,7 +133,7 @@ export class PlainLogReader implements PlainLog {
     return file !== undefined && position < fileEnd(file) ? file : undefined
   }
 
-  /** In plain mode the log gets new files all the time. */
+  /** A growing log gets new files all the time. */
   #addNewFiles(last: PlainLogFile | undefined): void {
     if (this.#growing === undefined) return
     const from = last === undefined ? 0 : fileEnd(last)

@@ -9,6 +9,7 @@ import { fileEnd } from './file-list.ts'
 /** The part of the log reader that the iteration needs. */
 interface WalkedLog extends ReadByPosition {
   readonly endPosition: number
+  readonly sealedPosition: number
   fileAt(position: number): PlainLogFile | undefined
   nextFileFrom(position: number): number
 }
@@ -40,6 +41,14 @@ export class MessageWalk implements PlainWalk {
   }
 
   look(position: number): void {
+    const { endPosition, sealedPosition } = this.#log
+    if (position >= sealedPosition && position < endPosition) {
+      // One step, because clients wait. The reader must still know the files, for retention.
+      this.#log.fileAt(endPosition - 1)
+      this.kind = 'blank'
+      this.sizeBytes = endPosition - position
+      return
+    }
     const file = this.#log.fileAt(position)
     if (file === undefined) {
       this.kind = 'gap'

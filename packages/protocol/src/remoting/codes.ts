@@ -189,6 +189,8 @@ export const RequestCode = {
   /** RingLedger extensions: a message's timeline, and timer, delayed and half messages by key. */
   QUERY_MESSAGE_TIMELINE: 900_020,
   QUERY_HELD_MESSAGES: 900_021,
+  /** RingLedger extension: controls a live migration, on `migrationPort` only. */
+  LIVE_MIGRATION: 900_030,
   BATCH_ACK_MESSAGE: 200_151,
 } as const
 

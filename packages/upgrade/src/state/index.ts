@@ -11,4 +11,4 @@ export {
   type QueueEndRow,
   saveQueueEnds,
 } from './queue-ends.ts'
-export { convertTables } from './table-conversion.ts'
+export { convertTables, withRequestModes } from './table-conversion.ts'

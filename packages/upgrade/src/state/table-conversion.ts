@@ -45,8 +45,17 @@ function offsetsWithLightQueues(root: string): Table | undefined {
  * does not fit into the attributes.
  */
 export function groupsWithRequestModes(root: string): { groups?: Table; leftOut: string[] } {
-  const modes = tableOf(readConfigFile(root, 'messageRequestMode.json')?.messageRequestModeMap)
-  const { ringledgerChecksum: _outdated, ...file } = readConfigFile(root, GROUPS) ?? {}
+  const modes = readConfigFile(root, 'messageRequestMode.json')
+  return withRequestModes(readConfigFile(root, GROUPS) ?? {}, modes ?? {})
+}
+
+/** The same for the contents of the two files, which a running broker also returns. */
+export function withRequestModes(
+  groupsFile: Table,
+  modesFile: Table,
+): { groups?: Table; leftOut: string[] } {
+  const modes = tableOf(modesFile.messageRequestModeMap)
+  const { ringledgerChecksum: _outdated, ...file } = groupsFile
   const table = new Map(Object.entries(tableOf(file.subscriptionGroupTable)))
   const leftOut: string[] = []
   let isChanged = false

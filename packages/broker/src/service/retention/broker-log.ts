@@ -11,6 +11,7 @@ import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { ledgerSettingsOf } from '../../settings/ledger-settings.ts'
 import { isPlain } from '../../settings/node-settings.ts'
 import type { CorePort } from '../../shared/core-port-api.ts'
+import { StandbyWords } from '../../shared/standby-port.ts'
 import type { BrokerWorkerData } from '../../shared/wiring.ts'
 import type { LocateLog, LogFiles } from '../../store/log/log-files.ts'
 import { LogFileSegments, type LogSegments, PlainLogSegments } from './log-segments.ts'
@@ -37,10 +38,16 @@ export function openBrokerLog(
     disk,
     damageReporter(shared.ioPort),
   )
+  const words = data.standby && new StandbyWords(data.standby)
+  const copy = words && {
+    directories: settings.storePathCommitLog,
+    endPosition: () => words.copiedPosition,
+    sealedPosition: () => words.sealedPosition,
+  }
   const plain =
-    oldLog.files.length === 0
+    oldLog.files.length === 0 && copy === undefined
       ? undefined
-      : new PlainLogReader(oldLog.files, oldLog.raftFirstPosition)
+      : new PlainLogReader(oldLog.files, oldLog.raftFirstPosition, copy)
   const directory = settings.storePathDLedgerCommitLog
   const segmentBytes = settings.mappedFileSizeCommitLog
   return {

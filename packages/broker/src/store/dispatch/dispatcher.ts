@@ -56,6 +56,7 @@ export class Dispatcher {
   readonly #raftFirstPosition: number
   /** Plain mode: there is no Raft log. */
   readonly #isPlain: boolean
+  readonly #plain: LogFiles['plain']
   readonly #queues: ConsumeQueues
   readonly #index: KeyIndex
   readonly #seenKeys: SeenKeys
@@ -89,6 +90,7 @@ export class Dispatcher {
     this.#unknownGapBytes = isFromStart ? 0 : Number.POSITIVE_INFINITY
     this.#raftFirstPosition = plain?.raftFirstPosition ?? 0
     this.#isPlain = plain?.isWholeLog ?? false
+    this.#plain = plain
     const { plans } = options
     this.#bulk = plans && !this.#isPlain ? new BulkDispatch({ ...options, plans }) : undefined
     this.#position = options.position
@@ -122,9 +124,7 @@ export class Dispatcher {
 
   /** Dispatches up to `maxEntries` committed entries; true if there were any. */
   duty(maxEntries: number): boolean {
-    const committed = this.#isPlain
-      ? this.#arena.committed
-      : Math.max(this.#arena.committed, this.#raftFirstPosition)
+    const committed = this.#isPlain ? this.#arena.committed : this.#joinedEnd()
     if (this.#position >= committed) return false
     try {
       for (let count = 0; count < maxEntries && this.#position < committed; count++) {
@@ -149,6 +149,12 @@ export class Dispatcher {
       this.#stateOnly = false
       this.#position = resumeAt
     }
+  }
+
+  /** The Raft log waits until a live migration has sealed the plain log below it. */
+  #joinedEnd(): number {
+    const plainEnd = this.#plain?.endPosition ?? 0
+    return plainEnd < this.#raftFirstPosition ? plainEnd : Math.max(this.#arena.committed, plainEnd)
   }
 
   #addMany(committed: number, limit: number): number {

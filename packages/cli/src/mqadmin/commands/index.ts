@@ -1,6 +1,7 @@
 /** Every command of mqadmin, in the order of the help text. */
 
 import type { AdminCommand } from '../command.ts'
+import { migrate } from '../upgrade/migrate-command.ts'
 import { copyAcl, createAcl, deleteAcl, getAcl, listAcl, updateAcl } from './acl.ts'
 import { addBroker, removeBroker } from './broker-process.ts'
 import { brokerStatus, getBrokerConfig, updateBrokerConfig } from './broker-status.ts'
@@ -66,6 +67,7 @@ export const commands: readonly AdminCommand[] = [
   addWritePerm,
   spread,
   drain,
+  migrate,
   addBroker,
   removeBroker,
   electMaster,

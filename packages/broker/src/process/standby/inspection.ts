@@ -1,0 +1,235 @@
+/**
+ * Checks from one replica whether the old broker group can be migrated to it, and changes nothing.
+ * Invariant: whatever would be lost, or would make clients fail, is a problem and not a note.
+ */
+import { statfsSync } from 'node:fs'
+import { connect } from 'node:net'
+import { makeDirectory } from '@ringledger/base'
+import { parseHostPort } from '@ringledger/base/internal'
+import { RequestCode } from '@ringledger/protocol'
+import type { NodeSettings } from '../../settings/node-settings.ts'
+import type { Inspection, SourceFacts } from './control.ts'
+import type { LogRange, Master, OldBrokers } from './old-brokers.ts'
+import { hasTimer, type OldTables, readOldTables } from './old-tables.ts'
+import { bodyOf, messageOf, type Remote, type Timers, tableIn, tableOf } from './remote.ts'
+import type { Routes } from './routes.ts'
+
+const V4_9_0 = 393
+const SAMPLE_MS = 1_000
+const CONNECT_TIMEOUT_MS = 3_000
+const MAX_LISTED_GROUPS = 200
+/** Consume queues and key index come on top of the log. */
+const SPACE_FACTOR = 1.2
+const OFFLINE = 'use the offline migration'
+
+/** Settings of the master that block a live migration if they are true. */
+const UNSUPPORTED: Readonly<Record<string, string>> = {
+  enableDLegerCommitLog: `a broker group in DLedger mode cannot be migrated live; ${OFFLINE}`,
+  aclEnable: `the relay would hide the clients' addresses from the allowlists; ${OFFLINE}`,
+  enableLmq: `the offsets of light queues are not read; ${OFFLINE}`,
+  enableSlaveActingMaster: 'a slave would act for the fenced master',
+  enableRemoteEscape: 'the fenced master would pass messages to other broker groups',
+  duplicationEnable: 'the fence would not stop sends',
+  popConsumerKVServiceEnable: `pops in RocksDB cannot be read; ${OFFLINE}`,
+  transRocksDBEnable: `transactions in RocksDB cannot be read; ${OFFLINE}`,
+  timerRocksDBEnable: `the progress of timers in RocksDB cannot be read; ${OFFLINE}`,
+}
+const MUST_EQUAL = [
+  'brokerClusterName',
+  'mappedFileSizeCommitLog',
+  'messageDelayLevel',
+  'enableRetryTopicV2',
+] as const
+/** If the master has these, the new replicas need them. */
+const MUST_KEEP = ['enablePropertyFilter', 'timerWheelEnable'] as const
+const SHOULD_EQUAL = [
+  'autoCreateTopicEnable',
+  'autoCreateSubscriptionGroup',
+  'fileReservedTime',
+  'brokerPermission',
+  'transactionCheckMax',
+] as const
+
+export interface InspectionDependencies {
+  readonly settings: NodeSettings
+  readonly old: OldBrokers
+  readonly routes: Routes
+  readonly timers: Timers
+  /** Where this replica's copy ends, if it has one. */
+  readonly copiedPosition: number | undefined
+}
+
+export async function inspect(parts: InspectionDependencies): Promise<Inspection> {
+  const problems: string[] = []
+  const notes: string[] = []
+  try {
+    return { source: await inspectSource(parts, problems, notes), problems, notes }
+  } catch (error) {
+    return { source: undefined, problems: [...problems, messageOf(error)], notes }
+  }
+}
+
+async function inspectSource(
+  { settings, old, routes, timers, copiedPosition }: InspectionDependencies,
+  problems: string[],
+  notes: string[],
+): Promise<SourceFacts> {
+  const members = await routes.members()
+  const master = await old.findMaster(members.flatMap(({ 0: address }) => address ?? []))
+  const { address } = master
+  const before = await old.rangeOf(address)
+  const sampledMs = timers.nowMs()
+  const sampled = timers.after(SAMPLE_MS)
+  problems.push(...settingProblems(master, before, settings))
+  notes.push(...settingNotes(master, settings))
+  // Without a body the request changes nothing, but needs the same permission as the fence.
+  await bodyOf(old.remote, address, { code: RequestCode.UPDATE_BROKER_CONFIG })
+  if (master.settings.enableDLegerCommitLog !== 'true') problems.push(...(await haProblems(master)))
+  const readMs = timers.nowMs()
+  const tables = await readOldTables(old.remote, master)
+  const tablesMs = Math.ceil(timers.nowMs() - readMs)
+  checkTables(tables, problems, notes)
+  const groups = Object.keys(tableOf(tables.groups.subscriptionGroupTable))
+  const clients = await clientsOf(old.remote, address, groups)
+  await sampled
+  const { minPosition, maxPosition, version } = await old.rangeOf(address)
+  problems.push(...spaceProblems(settings, maxPosition - (copiedPosition ?? minPosition)))
+  const writtenBytes = maxPosition - before.maxPosition
+  return {
+    ...{ master: address, version, minPosition, maxPosition, tablesMs, clients },
+    others: [...new Set(members.flatMap(({ 0: _, ...slaves }) => Object.values(slaves)))],
+    isControllerMode: master.settings.enableControllerMode === 'true',
+    stateVersion: Number(tableOf(tables.topics.dataVersion).stateVersion ?? 0),
+    fileBytes: Number(master.settings.mappedFileSizeCommitLog),
+    writeBytesPerSecond: Math.round((1_000 * writtenBytes) / (timers.nowMs() - sampledMs)),
+    topics: Object.keys(tableOf(tables.topics.topicConfigTable)).length,
+    consumerGroups: groups.length,
+    users: tables.records.flatMap((record) => (record.kind === 'users' ? record.users : [])).length,
+  }
+}
+
+function settingProblems(master: Master, range: LogRange, own: NodeSettings): string[] {
+  const theirs = master.settings
+  const differs = (key: keyof NodeSettings & string): string =>
+    `${key} is ${theirs[key] ?? false} on the master and ${own[key]} here: set the master's value`
+  const isOn = (key: string): boolean => theirs[key] === 'true'
+  const problems = [
+    ...Object.entries(UNSUPPORTED).flatMap(([key, why]) =>
+      isOn(key) ? `${key}=true: ${why}` : [],
+    ),
+    ...MUST_EQUAL.filter((key) => key in theirs && theirs[key] !== String(own[key])).map(differs),
+    ...MUST_KEEP.filter((key) => isOn(key) && !own[key]).map(differs),
+  ]
+  for (const key of ['authenticationEnabled', 'authorizationEnabled'] as const) {
+    if (isOn(key) !== own[key]) problems.push(differs(key))
+  }
+  if (Number(theirs.maxMessageSize) > own.maxMessageSize) problems.push(differs('maxMessageSize'))
+  if (!(range.versionNumber >= V4_9_0))
+    problems.push(`the master runs ${range.version}, but 4.9 is needed`)
+  if (theirs.messageStorePlugIn) {
+    problems.push(
+      `messageStorePlugIn=${theirs.messageStorePlugIn}: only the local commit log is copied`,
+    )
+  }
+  if (hasTimer(master) && !('timerEnableRetryUntilSuccess' in theirs)) {
+    problems.push(
+      `${range.version} lacks the setting timerEnableRetryUntilSuccess, so a revert could lose timer messages; upgrade it, or ${OFFLINE}`,
+    )
+  }
+  if (own.tls?.server.mode === 'enforcing') {
+    problems.push('the relay forwards plaintext, so tls.server.mode must not be enforcing here')
+  }
+  if (own.authenticationEnabled && own.access?.innerCredentials === undefined) {
+    problems.push('innerClientAuthenticationCredentials must name a super user of the master')
+  }
+  return problems
+}
+
+function settingNotes({ settings: theirs }: Master, own: NodeSettings): string[] {
+  const notes = SHOULD_EQUAL.filter((key) => key in theirs && theirs[key] !== String(own[key])).map(
+    (key) => `${key} is ${theirs[key]} on the master and ${own[key]} here`,
+  )
+  if (theirs.enablePopBufferMerge === 'true') {
+    notes.push('enablePopBufferMerge=true: the pops in its buffer are delivered again')
+  }
+  return notes
+}
+
+function checkTables(tables: OldTables, problems: string[], notes: string[]): void {
+  for (const topic of Object.keys(tableOf(tables.topics.topicQueueMappingDetailMap))) {
+    problems.push(`${topic} is a static topic: move its clients to an ordinary one, and delete it`)
+  }
+  for (const [topic, config] of Object.entries(tableOf(tables.topics.topicConfigTable))) {
+    if (tableOf(tableOf(config).attributes)['cleanup.policy'] !== 'COMPACTION') continue
+    problems.push(`${topic} is a compacted topic, and would lose what the commit log no longer has`)
+  }
+  for (const record of tables.records) {
+    if (record.kind !== 'rights') continue
+    for (const { subject, policies } of record.acls) {
+      if (!policies.some(({ entries }) => entries.some(({ sourceIps }) => sourceIps))) continue
+      problems.push(
+        `the ACL of ${subject} has source addresses, but the master would see the relay's`,
+      )
+    }
+  }
+  for (const group of Object.keys(tableOf(tables.groups.forbiddenTable))) {
+    notes.push(`the topics forbidden to ${group} are not migrated: deny them in an ACL`)
+  }
+  for (const name of tables.leftOutModes) notes.push(`the POP mode of ${name} is not migrated`)
+}
+
+function spaceProblems(settings: NodeSettings, logBytes: number): string[] {
+  makeDirectory(settings.storePathCommitLog)
+  const { bavail, bfree, blocks, bsize } = statfsSync(settings.storePathCommitLog)
+  const usedBytes = (blocks - bfree) * bsize
+  const limitBytes = ((usedBytes + bavail * bsize) * settings.diskSpaceCleanForciblyRatio) / 100
+  const neededBytes = Math.ceil(SPACE_FACTOR * logBytes)
+  if (usedBytes + neededBytes <= limitBytes) return []
+  const mebibytes = (sizeBytes: number): number => Math.max(0, Math.ceil(sizeBytes / 2 ** 20))
+  return [
+    `the copy needs ${mebibytes(neededBytes)} MiB, but ${settings.storePathCommitLog} has ` +
+      `${mebibytes(limitBytes - usedBytes)} MiB below diskSpaceCleanForciblyRatio`,
+  ]
+}
+
+function haProblems({ haAddress }: Master): Promise<string[]> {
+  const address = parseHostPort(haAddress)
+  if (typeof address === 'string') return Promise.resolve([`the master's HA address ${address}`])
+  return new Promise((resolve) => {
+    const socket = connect({ ...address, timeout: CONNECT_TIMEOUT_MS })
+    const end = (cause?: string): void => {
+      socket.destroy()
+      resolve(
+        cause === undefined ? [] : [`the master's HA port ${haAddress} is unreachable: ${cause}`],
+      )
+    }
+    socket
+      .on('connect', end)
+      .on('timeout', () => end('timeout'))
+      .on('error', (error) => end(error.message))
+  })
+}
+
+async function clientsOf(
+  remote: Remote,
+  master: string,
+  groups: readonly string[],
+): Promise<Record<string, number>> {
+  const languages = new Map<unknown, string>()
+  const note = (list: unknown): void => {
+    for (const client of Array.isArray(list) ? list.map(tableOf) : []) {
+      languages.set(client.clientId, String(client.language))
+    }
+  }
+  // Both are rejected if there is nobody, and the first is unknown before 4.9.4.
+  const producers = await remote.request(master, { code: RequestCode.GET_ALL_PRODUCER_INFO })
+  if (producers.code === 0) Object.values(tableOf(tableIn(producers.body).data)).forEach(note)
+  for (const consumerGroup of groups.slice(0, MAX_LISTED_GROUPS)) {
+    const request = { code: RequestCode.GET_CONSUMER_CONNECTION_LIST, ext: { consumerGroup } }
+    const { code, body } = await remote.request(master, request)
+    if (code === 0) note(tableIn(body).connectionSet)
+  }
+  const counts: Record<string, number> = {}
+  for (const language of languages.values()) counts[language] = (counts[language] ?? 0) + 1
+  return counts
+}

@@ -1,0 +1,31 @@
+/** The leader's requests to all replicas that stand by, itself included. */
+import { LedgerError } from '@ringledger/base'
+import { jsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
+import { messageOf, type Remote, type Table, tableIn } from './remote.ts'
+import type { Replicas } from './switchover.ts'
+
+/** `replicas`: their addresses by id. */
+export function remoteReplicas(
+  remote: Remote,
+  replicas: Readonly<Record<string, string>>,
+): Replicas {
+  const ask = async (id: string, action: string, argument: object): Promise<Table> => {
+    const request = { code: RequestCode.LIVE_MIGRATION, ext: { action }, body: jsonBody(argument) }
+    try {
+      const { code, remark, body } = await remote.request(replicas[id] ?? '', request)
+      if (code !== ResponseCode.SUCCESS) throw new Error(remark)
+      const result = tableIn(body)
+      if (result.mustStartOver === true) throw new Error(String(result.problem))
+      return result
+    } catch (cause) {
+      throw new LedgerError('CLOSED', `the replica ${id} failed: ${messageOf(cause)}`, { cause })
+    }
+  }
+  const askAll = (action: string, argument: object): Promise<Table[]> =>
+    Promise.all(Object.keys(replicas).map((id) => ask(id, action, argument)))
+  return {
+    addresses: Object.values(replicas),
+    areCaughtUp: async () => (await askAll('status', {})).every((one) => one.isCaughtUp === true),
+    confirm: async (confirmation) => void (await askAll('confirm', confirmation)),
+  }
+}

@@ -1,0 +1,84 @@
+/**
+ * After the seal, moves the old brokers to broker ids that no new replica has, and keeps them from
+ * becoming a master until the operator has stopped them. Every replica does so, because the work is
+ * idempotent and must not depend on one of them.
+ */
+import type { EventLog } from '@ringledger/base'
+import { OLD_MASTER_ID, type OldBrokers } from './old-brokers.ts'
+import type { Attempt, Seal } from './records.ts'
+import { messageOf, type Timers } from './remote.ts'
+
+const ROUND_MS = 1_000
+/** After this time the addresses may belong to other brokers. */
+const GUARD_MS = 60 * 60_000
+
+export class Retirement {
+  readonly #old: OldBrokers
+  readonly #attempt: Attempt
+  readonly #seal: Seal
+  readonly #timers: Timers
+  readonly #log: EventLog
+  readonly #warnings = new Map<string, string>()
+  #isClosed = false
+
+  constructor(old: OldBrokers, attempt: Attempt, seal: Seal, timers: Timers, log: EventLog) {
+    this.#old = old
+    this.#attempt = attempt
+    this.#seal = seal
+    this.#timers = timers
+    this.#log = log
+  }
+
+  get addresses(): string[] {
+    const { master, others, absent } = this.#attempt
+    return [master, ...others, ...absent]
+  }
+
+  /** Until all clients have routes without the relay. */
+  get remainingMs(): number {
+    return Math.max(0, this.#seal.atMs + this.#attempt.waitMs - this.#timers.wallMs())
+  }
+
+  get warnings(): string[] {
+    return [...this.#warnings.values()]
+  }
+
+  /** Never rejects. */
+  async work(): Promise<void> {
+    await Promise.all(this.addresses.map((address, at) => this.#guard(address, OLD_MASTER_ID + at)))
+  }
+
+  close(): void {
+    this.#isClosed = true
+  }
+
+  async #guard(address: string, id: number): Promise<void> {
+    const { atMs, endPosition } = this.#seal
+    let isRetired = false
+    while (!this.#isClosed && this.#timers.wallMs() < atMs + GUARD_MS) {
+      try {
+        const wasMaster = await this.#old.retire(address, id, !isRetired)
+        isRetired = true
+        this.#warnings.delete(address)
+        if (wasMaster) this.#alarm(address, 'became a master again, and was fenced')
+        const { maxPosition } = await this.#old.rangeOf(address)
+        if (maxPosition > endPosition) {
+          this.#alarm(
+            address,
+            `has stored messages after position ${endPosition}, which were not migrated`,
+          )
+        }
+      } catch (error) {
+        const advice = 'do not start it again with its old configuration'
+        if (!isRetired) this.#warnings.set(address, `${messageOf(error)}; ${advice}`)
+      }
+      await this.#timers.after(ROUND_MS)
+    }
+  }
+
+  #alarm(address: string, what: string): void {
+    const line = `the old broker ${address} ${what}`
+    if (!this.#warnings.has(line)) this.#log(line, 'migration.old_broker_active', { address })
+    this.#warnings.set(line, line)
+  }
+}

@@ -1,0 +1,106 @@
+/**
+ * What a broker knows of a relayed client only in memory: its heartbeat and its queue locks. The
+ * relay repeats them to the next broker. Invariant: a lock is repeated only for the client to which
+ * it was last granted.
+ */
+import { jsonBody, parseJsonBody, type RemotingCommand, RequestCode } from '@ringledger/protocol'
+import type { RequestInit } from '../client.ts'
+
+/** Apache's broker keeps a lock for this long. */
+const LOCK_LIFE_MS = 60_000
+const MAX_LOCKS = 1_000_000
+const MAX_UNREGISTRATIONS = 1_000
+
+type Fields = Readonly<Record<string, unknown>>
+
+export interface Heartbeat {
+  readonly clientId: string
+  readonly consumerGroups: readonly string[]
+  /** The heartbeat, and the unregistrations since. */
+  readonly requests: RemotingCommand[]
+}
+
+interface Lock<Holder> {
+  readonly holder: Holder
+  readonly consumerGroup: unknown
+  readonly clientId: unknown
+  readonly queue: Fields
+  readonly atMs: number
+}
+
+export class ClientMemory<Holder> {
+  readonly #heartbeats = new Map<Holder, Heartbeat>()
+  readonly #locks = new Map<string, Lock<Holder>>()
+
+  heartbeatOf(holder: Holder): Heartbeat | undefined {
+    return this.#heartbeats.get(holder)
+  }
+
+  onRequest(holder: Holder, request: RemotingCommand): void {
+    if (request.code === RequestCode.UNREGISTER_CLIENT) {
+      const requests = this.#heartbeats.get(holder)?.requests
+      if (requests !== undefined && requests.length <= MAX_UNREGISTRATIONS) requests.push(request)
+    }
+    if (request.code !== RequestCode.HEART_BEAT) return
+    const { clientID, consumerDataSet, withoutSub } = fieldsOf(request.body)
+    // Such a heartbeat refers to the subscriptions of the last full one.
+    if (withoutSub === true || typeof clientID !== 'string') return
+    const consumerGroups = listOf(consumerDataSet).map(({ groupName }) => String(groupName))
+    this.#heartbeats.set(holder, { clientId: clientID, consumerGroups, requests: [request] })
+  }
+
+  /** For a successful request. */
+  onResponse(holder: Holder, request: RemotingCommand, response: RemotingCommand): void {
+    const isLock = request.code === RequestCode.LOCK_BATCH_MQ
+    if (!isLock && request.code !== RequestCode.UNLOCK_BATCH_MQ) return
+    const { consumerGroup, clientId, mqSet } = fieldsOf(request.body)
+    const atMs = performance.now()
+    for (const queue of listOf(isLock ? fieldsOf(response.body).lockOKMQSet : mqSet)) {
+      const key = `${consumerGroup} ${queue.topic} ${queue.queueId}`
+      if (isLock && this.#locks.size < MAX_LOCKS) {
+        this.#locks.set(key, { holder, consumerGroup, clientId, queue, atMs })
+      } else if (!isLock && this.#locks.get(key)?.clientId === clientId) this.#locks.delete(key)
+    }
+  }
+
+  /** The requests that give each holder its locks again. */
+  lockRequests(): [Holder, RequestInit][] {
+    const oldestMs = performance.now() - LOCK_LIFE_MS
+    const valid = [...this.#locks.values()].filter(({ atMs }) => atMs > oldestMs)
+    const byClient = new Map<string, Lock<Holder>[]>()
+    for (const lock of valid) {
+      const key = `${lock.consumerGroup} ${lock.clientId}`
+      const known = byClient.get(key)
+      if (known === undefined) byClient.set(key, [lock])
+      else known.push(lock)
+    }
+    return Array.from(byClient.values(), (locks) => {
+      const { holder, consumerGroup, clientId } = locks[0] as Lock<Holder>
+      const body = jsonBody({ consumerGroup, clientId, mqSet: locks.map(({ queue }) => queue) })
+      return [holder, { code: RequestCode.LOCK_BATCH_MQ, body }]
+    })
+  }
+
+  forget(holder: Holder): void {
+    this.#heartbeats.delete(holder)
+    for (const [key, lock] of this.#locks) if (lock.holder === holder) this.#locks.delete(key)
+  }
+}
+
+/** Empty for a malformed body: the broker rejects that request. */
+export function fieldsOf(body: Buffer): Fields {
+  try {
+    const value = parseJsonBody(body)
+    return isFields(value) ? value : {}
+  } catch {
+    return {}
+  }
+}
+
+function listOf(value: unknown): Fields[] {
+  return Array.isArray(value) ? value.filter(isFields) : []
+}
+
+function isFields(value: unknown): value is Fields {
+  return typeof value === 'object' && value !== null
+}

@@ -1,0 +1,6 @@
+/** What a live migration needs of the plain log: a copy that follows a running Apache master. */
+
+export { withRequestModes } from '@ringledger/upgrade/state'
+export { plainLogFiles } from './files/file-list.ts'
+export { HaStream } from './live/ha-stream.ts'
+export { type CopyLayout, LogCopy } from './live/log-copy.ts'

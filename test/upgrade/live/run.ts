@@ -1,0 +1,119 @@
+/**
+ * Measures live migrations: `node test/upgrade/live/run.ts --help`. Exits with 1 if a run misses a
+ * bar: nothing lost or reordered, and without a kill no failed send and a pause of at most 1 s.
+ */
+import { parseArgs } from 'node:util'
+import { type Kill, PHASES, Scene, type SceneOptions, VICTIMS } from './scene.ts'
+import type { KindResult } from './tally.ts'
+
+const HELP = `node test/upgrade/live/run.ts [options]
+  --source KIND      master-slave (default), controller, or fake (needs no Java)
+  --version V        5.5.0 (default) or 4.9.4, of the brokers and of the Java client
+  --slaves N         default: 1
+  --mb N             size of the commit log in MiB (default: 2048)
+  --file-mb N        size of its files (default: 1024)
+  --rate N           of the copy, in MiB/s (default: that of the command)
+  --runs N           default: 1
+  --refresh-ms N     shortens the Java clients' route refresh, and the command's wait to match
+  --go               also runs Go clients, which always refresh every 30 s
+  --users            with authentication and ACLs (5.5.0)
+  --own-name-server  RingLedger's instead of Apache's 5.5.0
+  --kill V:PHASE,…   one run for each; V: ${VICTIMS.join(', ')}; PHASE: ${PHASES.join(', ')}; or "all"
+  --logs             prints the replicas' logs`
+const MAX_PAUSE_MS = 1_000
+const MEBIBYTE = 1024 * 1024
+
+const text = { type: 'string' } as const
+const flag = { type: 'boolean' } as const
+const { values } = parseArgs({
+  options: {
+    ...{ source: text, version: text, slaves: text, mb: text, 'file-mb': text, rate: text },
+    ...{
+      runs: text,
+      'refresh-ms': text,
+      kill: text,
+      go: flag,
+      users: flag,
+      help: flag,
+      logs: flag,
+    },
+    'own-name-server': flag,
+  },
+})
+
+function choice<Word extends string>(given: string | undefined, words: readonly Word[]): Word {
+  const word = words.find((one) => one === (given ?? words[0]))
+  if (word === undefined) throw new Error(`${given} is none of ${words.join(', ')}`)
+  return word
+}
+
+function killsOf(given: string | undefined): (Kill | undefined)[] {
+  if (given === undefined) return [undefined]
+  if (given === 'all')
+    return VICTIMS.flatMap((victim) => PHASES.map((phase) => ({ victim, phase })))
+  return given.split(',').map((one) => {
+    const [victim, phase] = one.split(':')
+    return { victim: choice(victim, VICTIMS), phase: choice(phase, PHASES) }
+  })
+}
+
+function sceneOptions(): SceneOptions {
+  const source = choice(values.source, ['master-slave', 'controller', 'fake'])
+  const beganMs = performance.now()
+  return {
+    source,
+    version: choice(values.version, ['5.5.0', '4.9.4']),
+    slaves: Number(values.slaves ?? 1),
+    logBytes: Number(values.mb ?? 2_048) * MEBIBYTE,
+    fileBytes: Number(values['file-mb'] ?? 1_024) * MEBIBYTE,
+    ...(values.rate !== undefined && { rate: Number(values.rate) }),
+    ...(values['refresh-ms'] !== undefined && { refreshMs: Number(values['refresh-ms']) }),
+    ...{ hasGo: values.go === true, hasUsers: values.users === true },
+    hasApacheNameServer: source !== 'fake' && values['own-name-server'] !== true,
+    say: (line) =>
+      console.log(`${((performance.now() - beganMs) / 1_000).toFixed(1).padStart(6)} s  ${line}`),
+  }
+}
+
+async function runOnce(kill: Kill | undefined): Promise<Record<string, unknown>> {
+  return await Scene.play(sceneOptions(), async (scene) => {
+    const outcomes = await scene.migrateFully(kill)
+    const kinds = await scene.finish()
+    if (values.logs) console.log(scene.cluster.logs())
+    console.table(kinds.map(({ error, ...counts }) => counts))
+    for (const { kind, error } of kinds) if (error !== '') console.log(`${kind}: ${error}`)
+    const sum = (name: keyof KindResult): number =>
+      kinds.reduce((total, one) => total + Number(one[name]), 0)
+    const pauseMs = Math.max(...kinds.map(({ longestSendMs }) => longestSendMs))
+    // A one-way message is not acknowledged, so a kill may lose it.
+    const oneWays =
+      kill === undefined ? 0 : (kinds.find(({ kind }) => kind === 'oneway')?.lost ?? 0)
+    const isKept = sum('lost') === oneWays && sum('reordered') === 0
+    return {
+      kill: kill === undefined ? '' : `${kill.victim}:${kill.phase}`,
+      commands: outcomes.length,
+      heldMs: Number(/held for (\d+) ms\./.exec(outcomes.at(-1)?.output ?? '')?.[1]),
+      ...{
+        pauseMs,
+        acknowledged: sum('acknowledged'),
+        failed: sum('failed'),
+        lost: sum('lost') - oneWays,
+      },
+      ...{ duplicated: sum('duplicated'), reordered: sum('reordered') },
+      passed: isKept && (kill !== undefined || (sum('failed') === 0 && pauseMs <= MAX_PAUSE_MS)),
+    }
+  })
+}
+
+if (values.help) console.log(HELP)
+else {
+  const rows: Record<string, unknown>[] = []
+  for (const kill of killsOf(values.kill)) {
+    for (let run = 0; run < Number(values.runs ?? 1); run++) rows.push(await runOnce(kill))
+  }
+  console.log(
+    'pauseMs is the longest send of any client; heldMs is how long the relay held requests',
+  )
+  console.table(rows)
+  process.exitCode = rows.every(({ passed }) => passed) ? 0 : 1
+}

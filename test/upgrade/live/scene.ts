@@ -1,0 +1,330 @@
+/**
+ * One live migration under load, from the start of the old broker group to the last delivery.
+ * Only processes that it started are signalled.
+ */
+import { appendFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { parseJsonBody, RequestCode, signed } from '@ringledger/protocol'
+import type { StandbyStatus } from '../../../packages/broker/src/internal.ts'
+import { Cluster, STEADY_LEADER } from '../../harness/cluster.ts'
+import { eventually } from '../../harness/eventually.ts'
+import { OwnProcess } from '../../harness/line-process.ts'
+import { ask } from '../../harness/name-server.ts'
+import { goClient, liveLoad } from '../../harness/tools.ts'
+import { readTopic } from '../../load/read-topic.ts'
+import { freeBasePort } from '../../support/ports.ts'
+import { ROOT } from '../../support/run-command.ts'
+import { FakeGroup, produceKeyed } from './fake-group.ts'
+import {
+  ADMIN,
+  APPLICATION,
+  type OldGroup,
+  RealGroup,
+  startApacheNameServer,
+  USER_SETTINGS,
+} from './old-group.ts'
+import { type KindResult, Tally } from './tally.ts'
+
+export const VICTIMS = ['command', 'leader', 'master'] as const
+export const PHASES = ['copying', 'moving', 'switching', 'sealed'] as const
+
+export interface Kill {
+  readonly victim: (typeof VICTIMS)[number]
+  readonly phase: (typeof PHASES)[number]
+}
+
+export interface SceneOptions {
+  readonly version: '4.9.4' | '5.5.0'
+  readonly source: 'master-slave' | 'controller' | 'fake'
+  readonly slaves: number
+  readonly logBytes: number
+  readonly fileBytes: number
+  /** The clients' route refresh interval. Absent: their default, and that of the command. */
+  readonly refreshMs?: number | undefined
+  /** For a machine that may be slow: no limit on time decides the outcome. */
+  readonly isPatient?: boolean
+  readonly hasGo?: boolean
+  readonly hasUsers?: boolean
+  readonly hasApacheNameServer?: boolean
+  /** In MiB/s. */
+  readonly rate?: number
+  /** Further settings of the new replicas. */
+  readonly settings?: Readonly<Record<string, string>>
+  /** Gets the output of the command, and the steps of the run. */
+  readonly say?: (line: string) => void
+}
+
+export interface Outcome {
+  readonly code: number | null
+  readonly output: string
+}
+
+const PHASE_LIMIT_MS = 600_000
+const MAX_COMMANDS = 4
+const DRAIN_LIMIT_MS = 90_000
+const MQADMIN = join(ROOT, 'packages/cli/bin/mqadmin.mjs')
+
+export class Scene {
+  readonly cluster: Cluster
+  readonly tally: Tally = new Tally()
+  readonly nameServer: string
+  readonly #options: SceneOptions
+  readonly #processes: OwnProcess[] = []
+  readonly #loads: OwnProcess[] = []
+  #old: OldGroup | undefined
+  #command: OwnProcess | undefined
+  #stopProducer: (() => Promise<void>) | undefined
+
+  private constructor(options: SceneOptions, cluster: Cluster, nameServer: string) {
+    this.#options = options
+    this.cluster = cluster
+    this.nameServer = nameServer
+  }
+
+  /** Runs `use` when the applications work and the replicas stand by. Shows the logs if it fails. */
+  static async play<Result>(
+    options: SceneOptions,
+    use: (scene: Scene) => Promise<Result>,
+  ): Promise<Result> {
+    const settings = {
+      mappedFileSizeCommitLog: String(options.fileBytes),
+      ...{ mappedFileSizeConsumeQueue: '600000', maxHashSlotNum: '10000', maxIndexNum: '100000' },
+      ...{ maxMessageSize: '65536', messageDelayLevel: '1s 4s 4s 4s 4s 4s' },
+      ...{ transactionCheckInterval: '3000', transactionTimeOut: '3000' },
+      ...(options.hasUsers && USER_SETTINGS),
+    }
+    const isApaches = options.hasApacheNameServer || options.source === 'controller'
+    const port = await freeBasePort([0, 1])
+    const cluster = await Cluster.start({
+      nodes: 3,
+      later: ['n0', 'n1', 'n2'],
+      settings: {
+        ...{ ...settings, ...(options.isPatient && STEADY_LEADER), ...options.settings },
+        ...(isApaches && { namesrvAddr: `127.0.0.1:${port}` }),
+      },
+    })
+    const scene = new Scene(options, cluster, isApaches ? `127.0.0.1:${port}` : cluster.nameServer)
+    try {
+      if (isApaches) {
+        const directory = join(cluster.directory, 'apache')
+        scene.#processes.push(
+          await startApacheNameServer(port, directory, options.source === 'controller'),
+        )
+      }
+      await scene.#begin(settings)
+      return await use(scene)
+    } catch (error) {
+      process.stderr.write(`${scene.#old?.logs() ?? ''}${cluster.logs()}`)
+      throw error
+    } finally {
+      await scene.#stopProducer?.()
+      await Promise.all([...scene.#processes.map((one) => one.end('SIGKILL')), scene.#old?.stop()])
+      await cluster.stop()
+    }
+  }
+
+  get old(): OldGroup {
+    if (this.#old === undefined) throw new Error('the old broker group does not run')
+    return this.#old
+  }
+
+  /** One run of `mqadmin migrate`. Its code is null if it was killed. */
+  async migrate(...more: string[]): Promise<Outcome> {
+    const { refreshMs, isPatient, hasUsers, rate, say } = this.#options
+    const args = [
+      MQADMIN,
+      'migrate',
+      '-s',
+      this.cluster.ids.map((id) => this.#relayOf(id)).join(','),
+    ]
+    if (refreshMs !== undefined) args.push('--wait', String(Math.ceil((4 * refreshMs) / 1_000)))
+    if (isPatient) args.push('--hold-limit', '50000')
+    if (rate !== undefined) args.push('--rate', String(rate))
+    const keys = { ROCKETMQ_ACCESS_KEY: ADMIN.accessKey, ROCKETMQ_SECRET_KEY: ADMIN.secretKey }
+    let output = ''
+    const command = new OwnProcess(
+      {
+        // Progress goes to stderr.
+        command: 'sh',
+        args: ['-c', 'exec "$@" 2>&1', 'sh', process.execPath, ...args, ...more],
+        env: { ...process.env, ...(hasUsers && keys) },
+        logPath: this.#logPath('command'),
+      },
+      (line) => {
+        output += `${line}\n`
+        say?.(line)
+      },
+    )
+    this.#command = command
+    this.#processes.push(command)
+    await command.closed()
+    return { code: command.exitCode, output }
+  }
+
+  /** Repeats the command, as an operator would, until it succeeds. Returns every outcome. */
+  async migrateFully(kill?: Kill): Promise<Outcome[]> {
+    const killed = kill && this.#kill(kill)
+    killed?.catch(() => this.#command?.end('SIGKILL'))
+    const outcomes = [await this.migrate()]
+    await killed
+    while (outcomes.at(-1)?.code !== 0) {
+      if (outcomes.length === MAX_COMMANDS)
+        throw new Error(`not migrated:\n${outcomes.at(-1)?.output}`)
+      outcomes.push(await this.migrate())
+    }
+    return outcomes
+  }
+
+  async status(id: string): Promise<StandbyStatus> {
+    const request = { code: RequestCode.LIVE_MIGRATION, ext: { action: 'status' } }
+    const credentials = this.#options.hasUsers ? ADMIN : undefined
+    return parseJsonBody(
+      (await ask(this.#relayOf(id), signed(request, credentials))).body,
+    ) as StandbyStatus
+  }
+
+  /** Resolves with the leader's status, or after the seal with any. */
+  whenIn(phase: StandbyStatus['phase']): Promise<StandbyStatus> {
+    const look = async (): Promise<StandbyStatus | undefined> => {
+      const all = await Promise.all(this.cluster.ids.map((id) => this.status(id)))
+      // A poll can miss the short switch.
+      const isPast = (one: StandbyStatus): boolean => ['sealed', 'finished'].includes(one.phase)
+      return all.find((one) => one.leads && one.phase === phase) ?? all.find(isPast)
+    }
+    return eventually(look, { what: `the phase ${phase}`, limitMs: PHASE_LIMIT_MS, pauseMs: 20 })
+  }
+
+  /** kill -9 of a replica, and its new start. */
+  async crashReplica(id: string): Promise<void> {
+    await this.cluster.kill(id, 'SIGKILL')
+    await this.#boot(id)
+  }
+
+  /** Stops the old brokers and the producers, and waits for the last deliveries. */
+  async finish(): Promise<KindResult[]> {
+    const { tally } = this
+    await this.old.stop()
+    const sent = tally.acknowledged('keyed')
+    await eventually(async () => tally.acknowledged('keyed') > sent + 20 || undefined, {
+      what: 'sends without the old brokers',
+    })
+    for (const load of this.#loads) load.write('stop')
+    if (this.#stopProducer === undefined) {
+      const isComplete = async () => tally.results().every(({ lost }) => lost === 0) || undefined
+      // What is still missing then shows in the results.
+      await eventually(isComplete, {
+        what: 'all deliveries',
+        limitMs: DRAIN_LIMIT_MS,
+        pauseMs: 250,
+      }).catch(() => {})
+    } else {
+      await this.#stopProducer()
+      const leader = this.cluster.addressOf(await this.cluster.leader())
+      await readTopic(leader, 'Keyed', ({ body }) => tally.onLine(`got ${body}`))
+    }
+    return tally.results()
+  }
+
+  async #begin(settings: Record<string, string>): Promise<void> {
+    const { source, version, slaves, logBytes, hasUsers = false, say } = this.#options
+    const { cluster, nameServer, tally } = this
+    const { directory } = cluster
+    for (const id of cluster.ids) {
+      appendFileSync(join(directory, `${id}.conf`), `migrationPort=${cluster.groupPortOf(id)}\n`)
+    }
+    say?.(`starting the old broker group (${source}, ${version})`)
+    const isControllerMode = source === 'controller'
+    this.#old =
+      source === 'fake'
+        ? await FakeGroup.start(version !== '4.9.4', nameServer, settings)
+        : await RealGroup.start({
+            version,
+            isControllerMode,
+            slaves,
+            hasUsers,
+            nameServer,
+            directory,
+            settings,
+          })
+    await this.#old.prepare(logBytes)
+    say?.('starting the applications, and three replicas that stand by')
+    const kinds = this.#startLoads()
+    await Promise.all(cluster.ids.map((id) => this.#boot(id)))
+    const works = (kind: string): boolean =>
+      (source === 'fake' ? tally.acknowledged(kind) : tally.delivered(kind)) > 10
+    await eventually(async () => kinds.every(works) || undefined, { what: `messages of ${kinds}` })
+    tally.isWarm = true
+  }
+
+  /** Returns the kinds whose first deliveries show that the applications run. */
+  #startLoads(): string[] {
+    const { source, version, refreshMs, isPatient, hasGo, hasUsers } = this.#options
+    const onLine = (line: string): void => this.tally.onLine(line)
+    if (source === 'fake') {
+      this.#stopProducer = produceKeyed(this.nameServer, refreshMs ?? 30_000, onLine)
+      return ['keyed']
+    }
+    const properties = {
+      'live.five': version !== '4.9.4',
+      ...(refreshMs !== undefined && {
+        'live.refreshMs': refreshMs,
+        'rocketmq.client.rebalance.waitInterval': refreshMs,
+        'rocketmq.client.rebalance.lockInterval': refreshMs,
+      }),
+      ...(isPatient && { 'live.sendTimeoutMs': 60_000 }),
+      ...(hasUsers && { 'live.user': APPLICATION.accessKey, 'live.secret': APPLICATION.secretKey }),
+    }
+    const options = Object.entries(properties).map(([key, value]) => `-D${key}=${value}`)
+    const java = liveLoad(version, join(this.cluster.directory, 'client'), options)
+    const programs = [{ ...java, args: [...java.args, this.nameServer] }]
+    if (hasGo) programs.push({ ...goClient(), args: [this.nameServer, 'live'] })
+    for (const program of programs) {
+      this.#loads.push(new OwnProcess({ ...program, logPath: this.#logPath('load') }, onLine))
+    }
+    this.#processes.push(...this.#loads)
+    return [
+      'sync',
+      'keyed',
+      ...(version === '4.9.4' ? [] : ['popped']),
+      ...(hasGo ? ['go-sync', 'go-keyed'] : []),
+    ]
+  }
+
+  /** Resolves when the replica responds. It serves only after the seal. */
+  async #boot(id: string): Promise<void> {
+    this.cluster.boot(id).catch(() => {})
+    await eventually(() => this.status(id), { what: `the start of ${id}` })
+  }
+
+  async #kill({ victim, phase }: Kill): Promise<void> {
+    const strike = async ({ id, phase: actual }: StandbyStatus): Promise<void> => {
+      this.#options.say?.(`kill -9 of the ${victim} in the phase ${actual}`)
+      if (victim === 'command') await this.#command?.end('SIGKILL')
+      else if (victim === 'master') await this.old.crashMaster()
+      else await this.crashReplica(phase === 'sealed' ? await this.#relayInUse(id) : id)
+    }
+    const { old } = this
+    if (phase !== 'switching' || !(old instanceof FakeGroup))
+      return await strike(await this.whenIn(phase))
+    const done = Promise.withResolvers<void>()
+    old.onFence = async () => {
+      old.onFence = async () => {}
+      await this.whenIn(phase).then(strike).then(done.resolve, done.reject)
+    }
+    await done.promise
+  }
+
+  /** After the seal no status says who leads, but the leader held the requests. */
+  async #relayInUse(otherwise: string): Promise<string> {
+    const all = await Promise.all(this.cluster.ids.map((id) => this.status(id)))
+    return all.find(({ relayedClients }) => relayedClients > 0)?.id ?? otherwise
+  }
+
+  #relayOf(id: string): string {
+    return `127.0.0.1:${this.cluster.groupPortOf(id)}`
+  }
+
+  #logPath(name: string): string {
+    return join(this.cluster.directory, 'logs', `${name}.log`)
+  }
+}

@@ -1,0 +1,78 @@
+/**
+ * The oracle of a live migration. Applications report `ack KIND NUMBER MS`, `fail KIND NUMBER TEXT`
+ * and `got KIND NUMBER`. A message of a `keyed` kind has the key NUMBER % 8, and one of the kind
+ * `rollback` must never arrive.
+ */
+const KEYS = 8
+
+export interface KindResult {
+  readonly kind: string
+  readonly acknowledged: number
+  readonly failed: number
+  readonly lost: number
+  readonly duplicated: number
+  readonly reordered: number
+  readonly longestSendMs: number
+  readonly error: string
+}
+
+class Kind {
+  readonly acknowledged = new Set<number>()
+  readonly deliveries = new Map<number, number>()
+  readonly lastOfKey = new Map<number, number>()
+  failed = 0
+  reordered = 0
+  longestSendMs = 0
+  error = ''
+}
+
+export class Tally {
+  /** A cold client's first sends are slow and may fail, so those do not count. */
+  isWarm = false
+  readonly #kinds = new Map<string, Kind>()
+
+  onLine(line: string): void {
+    const [, event, name = '', digits, rest = ''] =
+      /^(ack|fail|got) (\S+) (\d+) ?(.*)/.exec(line) ?? []
+    if (event === undefined) return
+    const kind = this.#kinds.get(name) ?? new Kind()
+    this.#kinds.set(name, kind)
+    const number = Number(digits)
+    if (event === 'ack') {
+      kind.acknowledged.add(number)
+      if (this.isWarm) kind.longestSendMs = Math.max(kind.longestSendMs, Number(rest))
+    } else if (event === 'fail' && this.isWarm) {
+      kind.failed += 1
+      kind.error = rest
+    } else if (event === 'got') {
+      kind.deliveries.set(number, (kind.deliveries.get(number) ?? 0) + 1)
+      if (!name.endsWith('keyed') || kind.deliveries.get(number) !== 1) return
+      const isLate = number < (kind.lastOfKey.get(number % KEYS) ?? -1)
+      // A send that failed may be stored later.
+      if (isLate && kind.acknowledged.has(number)) kind.reordered += 1
+      if (!isLate) kind.lastOfKey.set(number % KEYS, number)
+    }
+  }
+
+  /** How many messages of this kind have arrived. */
+  delivered(kind: string): number {
+    return this.#kinds.get(kind)?.deliveries.size ?? 0
+  }
+
+  acknowledged(kind: string): number {
+    return this.#kinds.get(kind)?.acknowledged.size ?? 0
+  }
+
+  results(): KindResult[] {
+    return Array.from(this.#kinds, ([kind, { acknowledged, deliveries, ...counts }]) => {
+      const isRolledBack = kind === 'rollback'
+      const { failed, reordered, longestSendMs, error } = counts
+      return {
+        ...{ kind, acknowledged: acknowledged.size, failed },
+        lost: isRolledBack ? 0 : [...acknowledged].filter((one) => !deliveries.has(one)).length,
+        duplicated: [...deliveries.values()].filter((count) => isRolledBack || count > 1).length,
+        ...{ reordered, longestSendMs, error },
+      }
+    }).sort((left, right) => left.kind.localeCompare(right.kind))
+  }
+}
