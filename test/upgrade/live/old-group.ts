@@ -204,7 +204,9 @@ export class RealGroup implements OldGroup {
   }
 
   logs(): string {
-    return this.#brokers.map((broker) => `--- ${broker.address}\n${broker.log()}\n`).join('')
+    return this.#brokers
+      .map((broker) => `--- ${broker.address}\n${broker.log().replace(/^.*\|-INFO.*\n/gm, '')}\n`)
+      .join('')
   }
 
   async stop(): Promise<void> {

@@ -90,7 +90,7 @@ export class Scene {
       mappedFileSizeCommitLog: String(options.fileBytes),
       ...{ mappedFileSizeConsumeQueue: '600000', maxHashSlotNum: '10000', maxIndexNum: '100000' },
       ...{ maxMessageSize: '65536', messageDelayLevel: '1s 4s 4s 4s 4s 4s' },
-      ...{ transactionCheckInterval: '3000', transactionTimeOut: '3000' },
+      ...{ transactionCheckInterval: '3000' },
       ...(options.hasUsers && USER_SETTINGS),
     }
     const isApaches = options.hasApacheNameServer || options.source === 'controller'
@@ -162,15 +162,15 @@ export class Scene {
   }
 
   /** Repeats the command, as an operator would, until it succeeds. Returns every outcome. */
-  async migrateFully(kill?: Kill): Promise<Outcome[]> {
+  async migrateFully(kill?: Kill, ...more: string[]): Promise<Outcome[]> {
     const killed = kill && this.#kill(kill)
     killed?.catch(() => this.#command?.end('SIGKILL'))
-    const outcomes = [await this.migrate()]
+    const outcomes = [await this.migrate(...more)]
     await killed
     while (outcomes.at(-1)?.code !== 0) {
       if (outcomes.length === MAX_COMMANDS)
         throw new Error(`not migrated:\n${outcomes.at(-1)?.output}`)
-      outcomes.push(await this.migrate())
+      outcomes.push(await this.migrate(...more))
     }
     return outcomes
   }

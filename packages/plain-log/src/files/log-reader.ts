@@ -57,6 +57,8 @@ export class PlainLogReader implements PlainLog {
   }
 
   get files(): readonly PlainLogFile[] {
+    // Nothing reads the padding files of a sealed copy, but retention must delete them.
+    if (this.sealedPosition < this.raftFirstPosition) this.fileAt(this.raftFirstPosition - 1)
     return this.#files
   }
 
@@ -138,7 +140,10 @@ export class PlainLogReader implements PlainLog {
     if (this.#growing === undefined) return
     const from = last === undefined ? 0 : fileEnd(last)
     for (const file of plainLogFiles(this.#growing.directories)) {
-      if (file.position >= from) this.#files.push(file)
+      const newest = this.#files.at(-1)
+      // A listing can miss a file that is created meanwhile, and still show the next.
+      const skips = !this.isWholeLog && newest !== undefined && file.position > fileEnd(newest)
+      if (file.position >= from && !skips) this.#files.push(file)
     }
   }
 

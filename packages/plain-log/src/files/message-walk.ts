@@ -43,8 +43,7 @@ export class MessageWalk implements PlainWalk {
   look(position: number): void {
     const { endPosition, sealedPosition } = this.#log
     if (position >= sealedPosition && position < endPosition) {
-      // One step, because clients wait. The reader must still know the files, for retention.
-      this.#log.fileAt(endPosition - 1)
+      // These files are written only after clients have resumed.
       this.kind = 'blank'
       this.sizeBytes = endPosition - position
       return

@@ -13,8 +13,8 @@ import {
   renameSync,
   rmSync,
 } from 'node:fs'
-import { open } from 'node:fs/promises'
 import { join } from 'node:path'
+import { setImmediate } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { LedgerError, makeDirectory } from '@ringledger/base'
 import { onDisk, onSync, readAll, syncDirectory, writeFully } from '@ringledger/base/internal'
@@ -76,6 +76,7 @@ export class LogCopy {
   #bufferPosition = 0
   #bufferedBytes = 0
   #streamPosition = 0
+  #isClosed = false
 
   /** Finds the end of an earlier copy. @throws LedgerError DISK_FAILED, DISK_FULL */
   constructor(layout: CopyLayout, limit: number = Number.POSITIVE_INFINITY) {
@@ -137,42 +138,57 @@ export class LogCopy {
     await synced
   }
 
-  /**
-   * Ends the log at `endPosition`, and fills the space up to the Raft log with sparse files. Each
-   * holds one message that no queue gets, so that every tool sees an ordinary, gapless log. The
-   * bytes are the same on every replica. Nothing is durable until `syncSeal` has resolved.
-   */
-  seal(endPosition: number, atMs: number): void {
+  /** Ends the log at `endPosition`, without a sync. @throws LedgerError CORRUPT, DISK_FAILED */
+  seal(endPosition: number): void {
     if (this.endPosition !== endPosition) {
       const text = `the copy ends at ${this.endPosition}, but was sealed at ${endPosition}`
       throw new LedgerError('CORRUPT', text)
     }
-    const { fileBytes, raftFirstPosition } = this.#layout
-    for (let at = endPosition; at < raftFirstPosition; at = this.#fileStart(at) + fileBytes) {
-      const message = at === this.#fileStart(at) ? paddingMessage(at, atMs) : Buffer.alloc(0)
-      const bytes = Buffer.concat([message], message.length + PLAIN_LOG_BLANK_BYTES)
-      writePlainLogBlank(bytes, message.length, fileBytes - (at % fileBytes) - message.length)
-      const path = this.#pathOf(at)
-      onDisk(`padding of ${path}`, () => {
-        const descriptor = message.length > 0 ? this.#create(path) : openSync(path, 'r+')
-        writeFully(descriptor, bytes, 0, bytes.length, at % fileBytes, path)
-        closeSync(descriptor)
-      })
-    }
+    const at = endPosition - this.#fileStart(endPosition)
+    if (at === 0) return
+    const blank = Buffer.alloc(PLAIN_LOG_BLANK_BYTES)
+    writePlainLogBlank(blank, 0, this.#layout.fileBytes - at)
+    const { descriptor } = this.#fileFor(endPosition)
+    writeFully(descriptor, blank, 0, blank.length, at, this.#pathOf(endPosition))
   }
 
-  /** @throws LedgerError DISK_FAILED */
-  async syncSeal(): Promise<void> {
+  /**
+   * Makes the seal durable, and fills the space up to the Raft log with sparse files. Each holds one
+   * message that no queue gets, so that every tool sees an ordinary log without a gap. The bytes are
+   * the same on every replica. False if the copy was closed meanwhile. @throws LedgerError
+   */
+  async pad(atMs: number): Promise<boolean> {
     const { directory, fileBytes, raftFirstPosition } = this.#layout
-    for (let at = this.#fileStart(this.endPosition); at < raftFirstPosition; at += fileBytes) {
-      const handle = await open(this.#pathOf(at), 'r+')
-      await handle.sync().catch(failedSync)
-      await handle.close()
+    const first = Math.ceil(this.endPosition / fileBytes) * fileBytes
+    const last = this.#file
+    if (last !== undefined) onSync('sync of the copy', () => fsyncSync(last.descriptor))
+    for (let at = first; at < raftFirstPosition; at += fileBytes) {
+      if (this.#isClosed) return false
+      const message = paddingMessage(at, atMs)
+      const bytes = Buffer.concat([message], message.length + PLAIN_LOG_BLANK_BYTES)
+      writePlainLogBlank(bytes, message.length, fileBytes - message.length)
+      const path = this.#pathOf(at)
+      const descriptor = onDisk(`creation of ${path}`, () => this.#create(path))
+      writeFully(descriptor, bytes, 0, bytes.length, 0, path)
+      closeSync(descriptor)
+      await setImmediate()
+    }
+    // Synced afterwards, so that the file system commits its journal once and not for each file.
+    for (let at = first; at < raftFirstPosition && !this.#isClosed; at += fileBytes) {
+      const descriptor = onDisk('sync of the padding', () => openSync(this.#pathOf(at), 'r+'))
+      await promisify(fsync)(descriptor).catch(failedSync)
+      closeSync(descriptor)
     }
     syncDirectory(directory)
+    return !this.#isClosed
   }
 
   close(): void {
+    this.#isClosed = true
+    this.#closeFile()
+  }
+
+  #closeFile(): void {
     const file = this.#file
     this.#file = undefined
     if (file === undefined) return
@@ -263,7 +279,7 @@ export class LogCopy {
     const before = this.#file
     if (before?.position === this.#fileStart(position)) return before
     if (before !== undefined) onSync('sync of the copy', () => fsyncSync(before.descriptor))
-    this.close()
+    this.#closeFile()
     const path = this.#pathOf(position)
     const descriptor = onDisk(`creation of ${path}`, () => this.#create(path))
     this.#file = { position: this.#fileStart(position), descriptor }

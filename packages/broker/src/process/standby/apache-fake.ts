@@ -188,10 +188,9 @@ export class ApacheFake {
     const dataVersion = { counter: 1, timestamp: 1 }
     switch (code) {
       case RequestCode.GET_BROKER_RUNTIME_INFO: {
-        const version = this.#isFive ? ['V5_5_0', 513] : ['V4_9_4', 401]
-        const [brokerVersionDesc, brokerVersion] = version.map(String)
+        const brokerVersionDesc = this.#isFive ? 'V5_5_0' : 'V4_9_4'
         const range = { commitLogMinOffset: this.minPosition, commitLogMaxOffset: this.maxPosition }
-        return { table: { ...range, bootTimestamp: this.#boots, brokerVersionDesc, brokerVersion } }
+        return { table: { ...range, bootTimestamp: this.#boots, brokerVersionDesc } }
       }
       case RequestCode.GET_ALL_TOPIC_CONFIG:
         return { dataVersion, topicConfigTable: Object.fromEntries(this.topics) }

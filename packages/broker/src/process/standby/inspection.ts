@@ -14,7 +14,7 @@ import { hasTimer, type OldTables, readOldTables } from './old-tables.ts'
 import { bodyOf, messageOf, type Remote, type Timers, tableIn, tableOf } from './remote.ts'
 import type { Routes } from './routes.ts'
 
-const V4_9_0 = 393
+const VERSIONS = /^V(4_9|5)_/
 const SAMPLE_MS = 1_000
 const CONNECT_TIMEOUT_MS = 3_000
 const MAX_LISTED_GROUPS = 200
@@ -124,8 +124,9 @@ function settingProblems(master: Master, range: LogRange, own: NodeSettings): st
     if (isOn(key) !== own[key]) problems.push(differs(key))
   }
   if (Number(theirs.maxMessageSize) > own.maxMessageSize) problems.push(differs('maxMessageSize'))
-  if (!(range.versionNumber >= V4_9_0))
-    problems.push(`the master runs ${range.version}, but 4.9 is needed`)
+  if (!VERSIONS.test(range.version)) {
+    problems.push(`the master runs ${range.version}, but only 4.9 and 5.x can be migrated live`)
+  }
   if (theirs.messageStorePlugIn) {
     problems.push(
       `messageStorePlugIn=${theirs.messageStorePlugIn}: only the local commit log is copied`,

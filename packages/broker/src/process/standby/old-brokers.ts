@@ -27,7 +27,6 @@ export interface LogRange {
   readonly maxPosition: number
   readonly bootedAt: string
   readonly version: string
-  readonly versionNumber: number
 }
 
 export interface Master {
@@ -74,7 +73,6 @@ export class OldBrokers {
       maxPosition,
       bootedAt: String(table.bootTimestamp),
       version: String(table.brokerVersionDesc),
-      versionNumber: Number(table.brokerVersion),
     }
   }
 

@@ -22,7 +22,6 @@ export class StandbyStore {
   readonly copy: LogCopy
   readonly #settings: NodeSettings
   #file: StandbyFile
-  #isClosed = false
 
   /** @throws LedgerError DISK_FULL, DISK_FAILED */
   constructor(settings: NodeSettings, file: StandbyFile) {
@@ -80,22 +79,16 @@ export class StandbyStore {
   }
 
   /** Without a sync, because clients wait. Until `makeDurable`, a restart repeats it. */
-  seal({ endPosition, atMs, timerCheck }: Seal): void {
-    this.copy.seal(endPosition, atMs)
+  seal({ endPosition, timerCheck }: Seal): void {
+    this.copy.seal(endPosition)
     if (timerCheck === '') return
     onDisk(`write of ${this.#timerPath}`, () => writeFileSync(this.#timerPath, padded(timerCheck)))
   }
 
-  async makeDurable(sealed: Attempt, { timerCheck }: Seal): Promise<void> {
-    if (!this.#isClosed) await this.copy.syncSeal()
-    if (this.#isClosed) return
+  async makeDurable(sealed: Attempt, { atMs, timerCheck }: Seal): Promise<void> {
+    if (!(await this.copy.pad(atMs))) return
     if (timerCheck !== '') replaceFile(this.#timerPath, padded(timerCheck))
     this.#save({ sealed, frozen: undefined })
-    this.copy.close()
-  }
-
-  close(): void {
-    this.#isClosed = true
     this.copy.close()
   }
 

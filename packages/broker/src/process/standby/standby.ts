@@ -48,8 +48,8 @@ import { Switchover } from './switchover.ts'
 
 const DISPATCH_CHECK_MS = 20
 const VERIFY_LIMIT_MS = 120_000
-/** Syncing the padding files would slow down the first requests. */
-const SYNC_SEAL_AFTER_MS = 500
+/** Writing the padding files would slow down the first requests. */
+const SYNC_SEAL_AFTER_MS = 2_000
 /** For a stopping leader to lift its fence. */
 const CLOSE_LIMIT_MS = 3_000
 
@@ -225,7 +225,7 @@ export class Standby {
     this.#retirement?.close()
     await Promise.race([running?.whenEnded, systemTimers.after(CLOSE_LIMIT_MS)])
     running?.journal.close()
-    this.#store?.close()
+    this.#store?.copy.close()
     this.#relay.close()
     this.#toBrokers.close()
     this.#toNameServers.close()

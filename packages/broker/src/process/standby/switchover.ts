@@ -278,6 +278,7 @@ export class Switchover {
     await run.do(() => replicas.areCaughtUp())
     await run.do(() => routes.readTopics(master))
     run.step = 'moving'
+    run.waitEndsMs = timers.nowMs() + run.options.waitMs
     relay.isShared = true
     await run.doChange(() => old.prepare(attempt))
     await run.doChange(() => routes.register(term))
@@ -352,6 +353,7 @@ export class Switchover {
         journal.stage(term, records, queueEnds),
       ]),
     )
+    log(`live migration: all replicas have the log up to position ${endPosition}`)
     const { maxPosition } = await run.do(() => old.expectMaster(attempt, 'fenced'))
     if (maxPosition !== endPosition) {
       throw new LedgerError('BUSY', `the old master's log grew to ${maxPosition} behind the fence`)

@@ -206,6 +206,7 @@ function isSealed({ phase }: StandbyStatus): boolean {
 function newest(all: readonly StandbyStatus[]): StandbyStatus {
   const sealed = all.filter(isSealed)
   return (sealed.find(({ pauseMs }) => pauseMs !== undefined) ??
+    sealed.find(({ relayedClients }) => relayedClients > 0) ??
     sealed[0] ??
     all.find(({ leads }) => leads) ??
     all[0]) as StandbyStatus

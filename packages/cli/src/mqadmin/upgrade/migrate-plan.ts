@@ -8,7 +8,7 @@ export const MEBIBYTE: number = 1024 * 1024
 /** The default headroom lasts for the copy and this long, at the master's present write rate. */
 const HEADROOM_S = 6 * 3_600
 const MIN_HEADROOM_FILES = 16
-/** Each file of the headroom is created while requests are held. */
+/** What is left of the headroom becomes sparse files, which retention deletes a few at a time. */
 const MAX_HEADROOM_FILES = 256
 /** A controller raises the state version by 1 at each failover. */
 const EPOCH_MARGIN = 1_000

@@ -1,0 +1,23 @@
+/** SEEDS=n runs more seeds, and FROM=n begins at another. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { SwitchoverWorld } from './switchover-world-fake.ts'
+
+const FROM = Number(process.env.FROM ?? 1)
+const SEEDS = Number(process.env.SEEDS ?? 100)
+
+test('under any faults a live migration completes or reverts, and only one side accepts writes', async (context) => {
+  const counts = new Map<string, number>()
+  for (let seed = FROM; seed < FROM + SEEDS; seed++) {
+    const world = new SwitchoverWorld(seed)
+    await world.run().catch((error) => assert.fail(`seed ${seed}: ${error.message}`))
+    for (const [name, count] of Object.entries(world.counts)) {
+      counts.set(name, (counts.get(name) ?? 0) + count)
+    }
+  }
+  context.diagnostic(JSON.stringify(Object.fromEntries(counts)))
+  if (SEEDS < 100) return
+  for (const name of ['kill', 'pause', 'partition', 'reverted', 'ends sealed', 'ends restored']) {
+    assert.ok((counts.get(name) ?? 0) >= 10, `too few of: ${name}`)
+  }
+})
