@@ -3,7 +3,7 @@
  * a run with kills.
  */
 import assert from 'node:assert/strict'
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { randomBetween, seededRandom } from '@ringledger/base'
@@ -61,7 +61,7 @@ test('a migration that must not switch leaves the old master as it was', async (
     await context.test('a hold that lasts too long is reverted', async () => {
       const reverting = Promise.withResolvers<void>()
       old.onFence = () => reverting.promise
-      const command = scene.migrate('--hold-limit', '300', '--headroom', '4')
+      const command = scene.migrate('--hold-limit', '300', '--headroom', '200')
       const hasGivenUp = async () =>
         cluster.logs().includes('held for 300 ms without a seal') || undefined
       await eventually(hasGivenUp, { what: 'the end of the hold' })
@@ -136,12 +136,9 @@ test('a migrated broker group has everything, and its stores are ordinary ones',
     }
 
     await cluster.kill('n0', 'SIGTERM')
-    await mqadmin(['upgrade', 'rollback', cluster.storeOf('n0')])
-    assert.ok(!existsSync(join(cluster.storeOf('n0'), 'dledger-n0')))
-    assert.match(
-      await mqadmin(['upgrade', 'check', cluster.storeOf('n0')]),
-      /No problems were found/,
-    )
+    const plain = join(cluster.directory, 'plain')
+    await mqadmin(['upgrade', 'rollback', cluster.storeOf('n0'), '--to', plain])
+    assert.match(await mqadmin(['upgrade', 'check', plain]), /No problems were found/)
   })
 })
 

@@ -20,6 +20,7 @@ import {
   readClusterOptions,
 } from './layout.ts'
 import { add as addBroker, remove as removeBroker } from './membership-commands.ts'
+import { demonstrateMigration } from './migration-demo.ts'
 import { callerOf, type Output, terminalOutput } from './output.ts'
 
 const PORT_HELP = `
@@ -78,6 +79,16 @@ export async function quickStartMain(argv: readonly string[]): Promise<number> {
       exitCode = runConfigure(servers, options)
     },
   )
+  program
+    .command('migrate [release]')
+    .description(
+      "demonstrate a live migration from Apache's broker, apart from the cluster. Needs Java, and the folder of RocketMQ's release (here or in ROCKETMQ_HOME) or Maven",
+    )
+    .action(async (release: string | undefined) => {
+      exitCode = await demonstrateMigration(release, terminalOutput(undefined)).catch((error) =>
+        sayFailure(callerOf().name, error),
+      )
+    })
   await program.parseAsync(argv as string[], { from: 'user' })
   return exitCode
 }
