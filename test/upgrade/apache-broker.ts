@@ -58,6 +58,8 @@ export interface ApacheStart {
   readonly directory: string
   /** Uses the broker.conf of the last run, which the broker may have rewritten. */
   readonly keepsConfig?: boolean
+  /** In DLedger mode, the start does not wait for this broker to lead. */
+  readonly mayFollow?: boolean
 }
 
 export class ApacheBroker {
@@ -97,7 +99,7 @@ export class ApacheBroker {
   static async start(start: ApacheStart): Promise<ApacheBroker> {
     const broker = new ApacheBroker(start)
     try {
-      await Promise.race([broker.#serves(), broker.#endedEarly()])
+      await Promise.race([broker.#serves(start.mayFollow === true), broker.#endedEarly()])
     } catch (error) {
       process.stderr.write(broker.log())
       await broker.end('SIGKILL')
@@ -132,8 +134,9 @@ export class ApacheBroker {
     return readFileSync(this.#logPath, 'utf8').split('\n').slice(-SHOWN_LOG_LINES).join('\n')
   }
 
-  #serves(): Promise<true> {
-    const role = this.settings.enableDLegerCommitLog === 'true' ? LEADER_ROLE : 'brokerRole='
+  #serves(mayFollow: boolean): Promise<true> {
+    const mustLead = this.settings.enableDLegerCommitLog === 'true' && !mayFollow
+    const role = mustLead ? LEADER_ROLE : 'brokerRole='
     return eventually(
       async () => {
         const { body } = await ask(this.address, { code: RequestCode.GET_BROKER_CONFIG })

@@ -44,12 +44,12 @@ test('a migration that must not switch leaves the old master as it was', async (
     const ownSettings = { ...master.settings }
 
     await context.test('a dry run names what blocks, and changes nothing', async () => {
-      Object.assign(master.settings, { messageDelayLevel: '1h', enableDLegerCommitLog: 'true' })
+      Object.assign(master.settings, { messageDelayLevel: '1h', enableLmq: 'true' })
       const { code, output } = await scene.migrate()
       assert.equal(code, 1)
       assert.match(output, /STOP {2}messageDelayLevel is 1h on the master/)
-      assert.match(output, /STOP {2}enableDLegerCommitLog=true: .* cannot be migrated live/)
-      delete master.settings.enableDLegerCommitLog
+      assert.match(output, /STOP {2}enableLmq=true: .* use the offline migration/)
+      delete master.settings.enableLmq
       Object.assign(master.settings, ownSettings)
       const dry = await scene.migrate('--dry-run')
       assert.equal(dry.code, 0, dry.output)
@@ -137,7 +137,15 @@ test('a migrated broker group has everything, and its stores are ordinary ones',
 
     await cluster.kill('n0', 'SIGTERM')
     const plain = join(cluster.directory, 'plain')
-    await mqadmin(['upgrade', 'rollback', cluster.storeOf('n0'), '--to', plain])
+    await mqadmin([
+      'upgrade',
+      'rollback',
+      cluster.storeOf('n0'),
+      '--to',
+      plain,
+      '--config',
+      join(cluster.directory, 'n0.conf'),
+    ])
     assert.match(await mqadmin(['upgrade', 'check', plain]), /No problems were found/)
   })
 })

@@ -2,5 +2,11 @@
 
 export { withRequestModes } from '@ringledger/upgrade/state'
 export { plainLogFiles } from './files/file-list.ts'
+export {
+  DLedgerClient,
+  type DLedgerPeer,
+  DLedgerStream,
+  plainEndOf,
+} from './live/dledger-stream.ts'
 export { HaStream } from './live/ha-stream.ts'
 export { type CopyLayout, LogCopy } from './live/log-copy.ts'

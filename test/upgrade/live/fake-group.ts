@@ -103,7 +103,7 @@ export class FakeGroup implements OldGroup {
               encodeCommand({ ...response, opaque: request.opaque, flag: RESPONSE_FLAG }),
             )
           }
-          const isFence = String(request.body) === 'brokerRole=SLAVE\nbrokerId=100'
+          const isFence = String(request.body).includes('startAcceptSendRequestTimeStamp=9')
           if (isFence) void this.onFence().then(respond)
           else respond()
           return true

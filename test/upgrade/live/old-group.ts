@@ -58,7 +58,7 @@ export interface OldGroup {
 
 export interface RealGroupOptions {
   readonly version: '4.9.4' | '5.5.0'
-  readonly isControllerMode: boolean
+  readonly source: 'master-slave' | 'controller' | 'dledger'
   readonly slaves: number
   readonly hasUsers: boolean
   readonly nameServer: string
@@ -123,18 +123,13 @@ export class RealGroup implements OldGroup {
   }
 
   static async start(options: RealGroupOptions): Promise<RealGroup> {
-    const { version, isControllerMode, slaves, hasUsers, nameServer, directory } = options
+    const { version, slaves, hasUsers, nameServer, directory } = options
     const starts: ApacheStart[] = []
-    for (let id = 0; id <= slaves; id++) {
-      const port = 2 + (await freeBasePort([0, 2, 3]))
+    const ports: number[] = []
+    while (ports.length <= slaves) ports.push(2 + (await freeBasePort([0, 2, 3, 4])))
+    for (const [id, port] of ports.entries()) {
       const store = join(directory, `old${id}`, 'store')
-      const masterRole = slaves > 0 ? 'SYNC_MASTER' : 'ASYNC_MASTER'
-      const role: Settings = isControllerMode
-        ? {
-            ...{ enableControllerMode: 'true', allAckInSyncStateSet: 'true' },
-            controllerAddr: nameServer.replace(/\d+$/, (own) => String(Number(own) + 1)),
-          }
-        : { brokerId: String(id), brokerRole: id === 0 ? masterRole : 'SLAVE' }
+      const role = roleOf(options, id, ports)
       const settings = {
         ...{ brokerClusterName: CLUSTER_NAME, brokerName: BROKER_NAME, namesrvAddr: nameServer },
         ...{ brokerIP1: HOST, brokerIP2: HOST, bindAddress: HOST, diskMaxUsedSpaceRatio: '95' },
@@ -144,7 +139,7 @@ export class RealGroup implements OldGroup {
         waitTimeMillsInSendQueue: '10000',
         ...{ ...role, ...options.settings, ...(hasUsers && APACHE_USER_SETTINGS) },
       }
-      starts.push({ version, settings, directory: join(directory, `old${id}`) })
+      starts.push({ version, settings, directory: join(directory, `old${id}`), mayFollow: true })
     }
     const group = new RealGroup(options, starts)
     group.#brokers.push(...(await Promise.all(starts.map((start) => ApacheBroker.start(start)))))
@@ -212,6 +207,28 @@ export class RealGroup implements OldGroup {
   async stop(): Promise<void> {
     await Promise.all(this.#brokers.map((broker) => broker.end('SIGKILL')))
   }
+}
+
+function roleOf(
+  { source, nameServer }: RealGroupOptions,
+  id: number,
+  ports: readonly number[],
+): Settings {
+  if (source === 'controller') {
+    const controllerAddr = nameServer.replace(/\d+$/, (own) => String(Number(own) + 1))
+    return { enableControllerMode: 'true', allAckInSyncStateSet: 'true', controllerAddr }
+  }
+  if (source === 'dledger') {
+    const dLegerPeers = ports.map((port, at) => `n${at}-${HOST}:${port + 2}`).join(';')
+    return {
+      enableDLegerCommitLog: 'true',
+      dLegerGroup: BROKER_NAME,
+      dLegerSelfId: `n${id}`,
+      dLegerPeers,
+    }
+  }
+  const masterRole = ports.length > 1 ? 'SYNC_MASTER' : 'ASYNC_MASTER'
+  return { brokerId: String(id), brokerRole: id === 0 ? masterRole : 'SLAVE' }
 }
 
 /** Sends until the master has stored `logBytes`, and has once waited for its slaves with success. */

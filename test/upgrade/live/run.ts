@@ -7,9 +7,9 @@ import { type Kill, PHASES, Scene, type SceneOptions, VICTIMS } from './scene.ts
 import type { KindResult } from './tally.ts'
 
 const HELP = `node test/upgrade/live/run.ts [options]
-  --source KIND      master-slave (default), controller, or fake (needs no Java)
+  --source KIND      master-slave (default), controller, dledger, or fake (needs no Java)
   --version V        5.5.0 (default) or 4.9.4, of the brokers and of the Java client
-  --slaves N         default: 1
+  --slaves N         default: 1, and 2 in DLedger mode
   --mb N             size of the commit log in MiB (default: 2048)
   --file-mb N        size of its files (default: 1024)
   --rate N           of the copy, in MiB/s (default: that of the command)
@@ -58,12 +58,12 @@ function killsOf(given: string | undefined): (Kill | undefined)[] {
 }
 
 function sceneOptions(): SceneOptions {
-  const source = choice(values.source, ['master-slave', 'controller', 'fake'])
+  const source = choice(values.source, ['master-slave', 'controller', 'dledger', 'fake'])
   const beganMs = performance.now()
   return {
     source,
     version: choice(values.version, ['5.5.0', '4.9.4']),
-    slaves: Number(values.slaves ?? 1),
+    slaves: Number(values.slaves ?? (source === 'dledger' ? 2 : 1)),
     logBytes: Number(values.mb ?? 2_048) * MEBIBYTE,
     fileBytes: Number(values['file-mb'] ?? 1_024) * MEBIBYTE,
     ...(values.rate !== undefined && { rate: Number(values.rate) }),

@@ -35,7 +35,7 @@ export interface Kill {
 
 export interface SceneOptions {
   readonly version: '4.9.4' | '5.5.0'
-  readonly source: 'master-slave' | 'controller' | 'fake'
+  readonly source: 'master-slave' | 'controller' | 'dledger' | 'fake'
   readonly slaves: number
   readonly logBytes: number
   readonly fileBytes: number
@@ -233,13 +233,12 @@ export class Scene {
       appendFileSync(join(directory, `${id}.conf`), `migrationPort=${cluster.groupPortOf(id)}\n`)
     }
     say?.(`starting the old broker group (${source}, ${version})`)
-    const isControllerMode = source === 'controller'
     this.#old =
       source === 'fake'
         ? await FakeGroup.start(version !== '4.9.4', nameServer, settings)
         : await RealGroup.start({
             version,
-            isControllerMode,
+            source,
             slaves,
             hasUsers,
             nameServer,

@@ -233,6 +233,8 @@ export class BrokerThread {
         asyncFlush: settings.flushDiskType === 'ASYNC_FLUSH',
         log,
         onProgress: (position, endPosition) => {
+          // The end of a copy is not known yet, and `mqadmin migrate` shows its progress.
+          if (this.#data.standby !== undefined) return
           const doneBytes = position - firstPosition
           work.progress(
             'building consume queues and key index',

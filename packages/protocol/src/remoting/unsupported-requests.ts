@@ -69,6 +69,7 @@ export const UNANSWERED_REQUESTS: readonly (readonly [
     'there is no RocksDB',
     ['CHECK_ROCKSDB_CQ_WRITE_PROGRESS', 'EXPORT_ROCKSDB_CONFIG_TO_JSON', 'SWITCH_TIMER_ENGINE'],
   ],
+  ['only the `migrationPort` of a replica serves it, for `mqadmin migrate`', ['LIVE_MIGRATION']],
   ['the broker reads ahead automatically', ['SET_COMMITLOG_READ_MODE']],
   ['there is only one store for POP state, so there is nothing to roll back', ['POP_ROLLBACK']],
   [

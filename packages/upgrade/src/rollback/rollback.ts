@@ -20,6 +20,8 @@ import { type Progress, ProgressFile } from './rollback-progress.ts'
 import { findSource, type RollbackSource } from './rollback-source.ts'
 import type { RollbackOptions, RollbackReport, StoreBuilder } from './rollback-types.ts'
 
+/** A file with a thousandth of its size on disk, in blocks of 512 bytes. */
+const SPARSE_BYTES_PER_BLOCK = 512_000
 const SAVE_EVERY_BYTES = 1024 ** 3
 const REPORT_EVERY_BYTES = 16 * 1024 ** 2
 /** Space for consume queues, key index and tables, as a fraction of the log size. */
@@ -230,7 +232,13 @@ class Rollback {
   }
 
   #rejectSmallDisk(): void {
-    const left = this.#source.totalBytes - (this.#position - this.#source.firstOffset)
+    const { totalBytes, firstOffset, plain, segmentBytes } = this.#source
+    // The padding files of a live migration are sparse, and so are their copies.
+    const sparse = plain.filter(
+      ({ path, offset }) =>
+        offset > this.#position && statSync(path).blocks * SPARSE_BYTES_PER_BLOCK < segmentBytes,
+    )
+    const left = totalBytes - (this.#position - firstOffset) - sparse.length * segmentBytes
     rejectSmallDisk(this.#part, Math.ceil(left * (1 + DERIVED_FILES_RATIO)))
   }
 }

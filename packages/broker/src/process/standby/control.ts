@@ -96,11 +96,13 @@ export interface Inspection {
   readonly source: SourceFacts | undefined
 }
 
+export type SourceMode = 'Master/Slave' | 'controller mode' | 'DLedger mode'
+
 export interface SourceFacts {
   readonly master: string
   readonly others: readonly string[]
   readonly version: string
-  readonly isControllerMode: boolean
+  readonly mode: SourceMode
   readonly stateVersion: number
   readonly fileBytes: number
   readonly minPosition: number

@@ -5,9 +5,9 @@
  */
 import { type EventLog, LedgerError } from '@ringledger/base'
 import { parseHostPort } from '@ringledger/base/internal'
-import { HaStream, type LogCopy } from '@ringledger/plain-log/live'
+import { DLedgerStream, HaStream, type LogCopy } from '@ringledger/plain-log/live'
 import type { Confirmation } from './control.ts'
-import type { Master, OldBrokers } from './old-brokers.ts'
+import { type LogRange, ledgerPeerOf, type Master, type OldBrokers } from './old-brokers.ts'
 import { messageOf, type Timers } from './remote.ts'
 
 const SYNC_MS = 100
@@ -16,6 +16,8 @@ const RETRY_MS = 500
 /** A copy that is further behind would lengthen the pause. */
 const CAUGHT_UP_MS = 3 * POLL_MS
 const CONFIRM_LIMIT_MS = 60_000
+
+type Stream = HaStream | DLedgerStream
 
 export interface FollowerDependencies {
   readonly copy: LogCopy
@@ -35,7 +37,7 @@ export class Follower {
   /** The master's end, as last seen. */
   sourcePosition = 0
   readonly #parts: FollowerDependencies
-  #stream: HaStream | undefined
+  #stream: Stream | undefined
   #source: { readonly master: string; readonly bootedAt: string } | undefined
   /** Ends of the master's log that are not dispatched here yet, oldest first. */
   #behind: { readonly position: number; readonly atMs: number }[] = []
@@ -70,6 +72,7 @@ export class Follower {
   async reach(position: number, limitMs: number): Promise<void> {
     const { copy, timers } = this.#parts
     const endMs = timers.nowMs() + limitMs
+    if (this.#stream instanceof DLedgerStream) this.#stream.hurry()
     while (copy.checkedPosition < position) {
       if (this.#source === undefined || timers.nowMs() > endMs) {
         throw new LedgerError(
@@ -109,34 +112,45 @@ export class Follower {
 
   /** Returns why the stream has ended. */
   async #follow(): Promise<Error> {
-    const { copy, old, findMaster, bytesPerSecond } = this.#parts
+    const { copy, old, findMaster } = this.#parts
     const master = await findMaster()
     const { minPosition, maxPosition, bootedAt } = await old.rangeOf(master.address)
-    const address = parseHostPort(master.haAddress)
-    if (typeof address === 'string') return new Error(`the master's HA address ${address}`)
     if (this.#isClosed) return new Error('closed')
     if (maxPosition < copy.endPosition) {
       const text = `the log of ${master.address} ends at ${maxPosition}, before the copy's end ${copy.endPosition}`
-      // In controller mode, a deposed master may have had messages that its successor lacks.
+      // A new DLedger leader has every committed entry, but may not know yet that it is committed.
+      if (master.mode === 'DLedger mode') return new Error(text)
       return new LedgerError('CORRUPT', `${text}: the master has lost messages, or was replaced`)
     }
-    const stream = new HaStream({
-      address,
-      isControllerMode: master.settings.enableControllerMode === 'true',
-      fromPosition: copy.beginStream(minPosition),
-      bytesPerSecond: () =>
-        Number.isFinite(copy.limit) ? Number.POSITIVE_INFINITY : bytesPerSecond(),
-      onBytes: (position, bytes) => {
-        copy.feed(position, bytes)
-        this.#wakeWaiters()
-      },
-    })
+    const stream = this.#open(master, copy.beginStream(minPosition))
     this.#stream = stream
     this.#source = { master: master.address, bootedAt }
     const failure = this.#watch(stream, master.address).catch((error: Error) => error)
     const cause = await Promise.race([stream.whenEnded, failure])
     stream.close()
     return cause ?? (await stream.whenEnded)
+  }
+
+  #open(master: Master, fromPosition: number): Stream {
+    const { copy, old, bytesPerSecond } = this.#parts
+    const common = {
+      fromPosition,
+      // While an end is to be confirmed, clients wait.
+      bytesPerSecond: () =>
+        Number.isFinite(copy.limit) ? Number.POSITIVE_INFINITY : bytesPerSecond(),
+      onBytes: (position: number, bytes: Buffer) => {
+        copy.feed(position, bytes)
+        this.#wakeWaiters()
+      },
+    }
+    if (master.mode === 'DLedger mode') {
+      const fileBytes = Number(master.settings.mappedFileSizeCommitLog)
+      const range = (): Promise<LogRange> => old.rangeOf(master.address)
+      return new DLedgerStream({ ...common, peer: ledgerPeerOf(master), fileBytes, range })
+    }
+    const address = parseHostPort(master.haAddress)
+    if (typeof address === 'string') throw new Error(`the master's HA address ${address}`)
+    return new HaStream({ ...common, address, isControllerMode: master.mode === 'controller mode' })
   }
 
   #wakeWaiters(): void {
@@ -146,7 +160,7 @@ export class Follower {
   }
 
   /** A master that has deleted the next file sends heartbeats for ever, and no error. */
-  async #watch(stream: HaStream, master: string): Promise<undefined> {
+  async #watch(stream: Stream, master: string): Promise<undefined> {
     const { old, copy, timers } = this.#parts
     for (let stalledAt = -1; this.#stream === stream; await timers.after(POLL_MS)) {
       const atMs = timers.nowMs()

@@ -6,10 +6,11 @@ import { statfsSync } from 'node:fs'
 import { connect } from 'node:net'
 import { makeDirectory } from '@ringledger/base'
 import { parseHostPort } from '@ringledger/base/internal'
+import { DLedgerClient } from '@ringledger/plain-log/live'
 import { RequestCode } from '@ringledger/protocol'
 import type { NodeSettings } from '../../settings/node-settings.ts'
 import type { Inspection, SourceFacts } from './control.ts'
-import type { LogRange, Master, OldBrokers } from './old-brokers.ts'
+import { type LogRange, ledgerPeerOf, type Master, type OldBrokers } from './old-brokers.ts'
 import { hasTimer, type OldTables, readOldTables } from './old-tables.ts'
 import { bodyOf, messageOf, type Remote, type Timers, tableIn, tableOf } from './remote.ts'
 import type { Routes } from './routes.ts'
@@ -24,7 +25,6 @@ const OFFLINE = 'use the offline migration'
 
 /** Settings of the master that block a live migration if they are true. */
 const UNSUPPORTED: Readonly<Record<string, string>> = {
-  enableDLegerCommitLog: `a broker group in DLedger mode cannot be migrated live; ${OFFLINE}`,
   aclEnable: `the relay would hide the clients' addresses from the allowlists; ${OFFLINE}`,
   enableLmq: `the offsets of light queues are not read; ${OFFLINE}`,
   enableSlaveActingMaster: 'a slave would act for the fenced master',
@@ -84,7 +84,11 @@ async function inspectSource(
   notes.push(...settingNotes(master, settings))
   // Without a body the request changes nothing, but needs the same permission as the fence.
   await bodyOf(old.remote, address, { code: RequestCode.UPDATE_BROKER_CONFIG })
-  if (master.settings.enableDLegerCommitLog !== 'true') problems.push(...(await haProblems(master)))
+  problems.push(
+    ...(await (master.mode === 'DLedger mode'
+      ? ledgerProblems(master, before)
+      : haProblems(master))),
+  )
   const readMs = timers.nowMs()
   const tables = await readOldTables(old.remote, master)
   const tablesMs = Math.ceil(timers.nowMs() - readMs)
@@ -98,7 +102,7 @@ async function inspectSource(
   return {
     ...{ master: address, version, minPosition, maxPosition, tablesMs, clients },
     others: [...new Set(members.flatMap(({ 0: _, ...slaves }) => Object.values(slaves)))],
-    isControllerMode: master.settings.enableControllerMode === 'true',
+    mode: master.mode,
     stateVersion: Number(tableOf(tables.topics.dataVersion).stateVersion ?? 0),
     fileBytes: Number(master.settings.mappedFileSizeCommitLog),
     writeBytesPerSecond: Math.round((1_000 * writtenBytes) / (timers.nowMs() - sampledMs)),
@@ -146,10 +150,15 @@ function settingProblems(master: Master, range: LogRange, own: NodeSettings): st
   return problems
 }
 
-function settingNotes({ settings: theirs }: Master, own: NodeSettings): string[] {
+function settingNotes({ settings: theirs, mode }: Master, own: NodeSettings): string[] {
   const notes = SHOULD_EQUAL.filter((key) => key in theirs && theirs[key] !== String(own[key])).map(
     (key) => `${key} is ${theirs[key]} on the master and ${own[key]} here`,
   )
+  if (mode === 'DLedger mode') {
+    notes.push(
+      'DLedger returns one message for each request, so the copy may take much longer than planned',
+    )
+  }
   if (theirs.enablePopBufferMerge === 'true') {
     notes.push('enablePopBufferMerge=true: the pops in its buffer are delivered again')
   }
@@ -191,6 +200,23 @@ function spaceProblems(settings: NodeSettings, logBytes: number): string[] {
     `the copy needs ${mebibytes(neededBytes)} MiB, but ${settings.storePathCommitLog} has ` +
       `${mebibytes(limitBytes - usedBytes)} MiB below diskSpaceCleanForciblyRatio`,
   ]
+}
+
+async function ledgerProblems(master: Master, range: LogRange): Promise<string[]> {
+  const { minPosition, committedPosition } = range
+  if (committedPosition <= minPosition) return []
+  const client = new DLedgerClient(ledgerPeerOf(master))
+  try {
+    const first = await client.get(await client.indexAt(minPosition, committedPosition))
+    if (first?.position === minPosition) return []
+    return [
+      `the leader still has commit log files from before DLedger mode; let them expire, or ${OFFLINE}`,
+    ]
+  } catch (error) {
+    return [`the leader's DLedger port cannot be read: ${messageOf(error)}`]
+  } finally {
+    client.close()
+  }
 }
 
 function haProblems({ haAddress }: Master): Promise<string[]> {

@@ -1,18 +1,21 @@
 /**
  * Reads and changes the brokers of the old broker group, with Apache's admin requests. Invariant:
- * the master is fenced together with a change of its broker id, and a role is restored only at a
- * broker that still has that id. So a broker that somebody else demoted is never promoted.
+ * the master is fenced together with a change of its broker id and with a stamp, and only a broker
+ * that still has both is made a master again. So neither a broker that somebody else demoted, nor
+ * one that other replicas have migrated, is ever promoted.
  */
 import { LedgerError } from '@ringledger/base'
-import { RequestCode } from '@ringledger/protocol'
+import { type DLedgerPeer, plainEndOf } from '@ringledger/plain-log/live'
+import { crc32, RequestCode } from '@ringledger/protocol'
+import type { SourceMode } from './control.ts'
 import type { Attempt, Settings } from './records.ts'
 import { bodyOf, type Remote, tableIn, tableOf } from './remote.ts'
 
 /** The old master's broker id while it is displaced. The other old brokers get the next ones. */
 export const OLD_MASTER_ID = 100
 const FENCED: Settings = { brokerRole: 'SLAVE', brokerId: String(OLD_MASTER_ID) }
-/** A controller undoes a change of role, but not this: sends are rejected until the year 5138. */
-const NO_SENDS = { startAcceptSendRequestTimeStamp: '99999999999999' } as const
+/** In the year 4821. An election undoes a change of role, but not this setting. */
+const FIRST_STAMP = 9e13
 const TUNING: Settings = {
   // Apache 5 records the end of a transaction up to 3 s late, and it would be committed again.
   transactionOpBatchInterval: '10',
@@ -24,7 +27,10 @@ const SHORT_TIMEOUT_MS = 1_000
 
 export interface LogRange {
   readonly minPosition: number
+  /** Where the copy of the whole log ends. */
   readonly maxPosition: number
+  /** The broker's own end. It differs only in DLedger mode. */
+  readonly committedPosition: number
   readonly bootedAt: string
   readonly version: string
 }
@@ -32,12 +38,15 @@ export interface LogRange {
 export interface Master {
   readonly address: string
   readonly haAddress: string
+  readonly mode: SourceMode
   readonly settings: Settings
 }
 
 export class OldBrokers {
   readonly remote: Remote
   readonly #brokerName: string
+  /** The file size of a broker group in DLedger mode. Known once any settings were read. */
+  #ledgerFileBytes: number | undefined
 
   constructor(remote: Remote, brokerName: string) {
     this.remote = remote
@@ -51,26 +60,31 @@ export class OldBrokers {
     // Apache writes these lines without escapes.
     const lines = text.matchAll(/^([^=\n]+)=(.*)$/gm)
     const settings: Settings = Object.fromEntries(Array.from(lines, ([, ...pair]) => pair))
-    if (settings.brokerName === this.#brokerName && !('electionTimeoutMs' in settings))
-      return settings
-    throw new LedgerError(
-      'BAD_REQUEST',
-      `${address} is not an Apache broker of ${this.#brokerName}`,
-    )
+    if (settings.brokerName !== this.#brokerName || 'electionTimeoutMs' in settings) {
+      throw new LedgerError(
+        'BAD_REQUEST',
+        `${address} is not an Apache broker of ${this.#brokerName}`,
+      )
+    }
+    const isLedger = modeOf(settings) === 'DLedger mode'
+    this.#ledgerFileBytes = isLedger ? Number(settings.mappedFileSizeCommitLog) : undefined
+    return settings
   }
 
   async rangeOf(address: string): Promise<LogRange> {
     const request = { code: RequestCode.GET_BROKER_RUNTIME_INFO }
     const table = tableOf(tableIn(await bodyOf(this.remote, address, request)).table)
     const positions = [table.commitLogMinOffset, table.commitLogMaxOffset].map(Number)
-    const [min = 0, maxPosition = 0] = positions
+    const [min = 0, end = 0] = positions
+    const fileBytes = this.#ledgerFileBytes
     if (!positions.every(Number.isSafeInteger) || table.bootTimestamp === undefined) {
       throw new LedgerError('BAD_REQUEST', `${address} does not report the range of its commit log`)
     }
     return {
       // An empty log begins at -1.
       minPosition: Math.max(0, min),
-      maxPosition,
+      maxPosition: fileBytes === undefined ? end : plainEndOf(end, fileBytes),
+      committedPosition: end,
       bootedAt: String(table.bootTimestamp),
       version: String(table.brokerVersionDesc),
     }
@@ -88,7 +102,12 @@ export class OldBrokers {
         if (settings.brokerRole === 'SLAVE' && settings.brokerId !== FENCED.brokerId) continue
         const { brokerIP1, brokerIP2, listenPort, haListenPort } = settings
         const haAddress = `${brokerIP2 || brokerIP1}:${haListenPort}`
-        return { address: `${brokerIP1}:${listenPort}`, haAddress, settings }
+        return {
+          address: `${brokerIP1}:${listenPort}`,
+          haAddress,
+          mode: modeOf(settings),
+          settings,
+        }
       } catch (error) {
         failure = error
       }
@@ -122,13 +141,10 @@ export class OldBrokers {
   }
 
   /** Settles only when every request has. */
-  async fence({ master, others, isControllerMode }: Attempt): Promise<void> {
-    const changes = isControllerMode
-      ? [
-          this.#set(master, { ...FENCED, ...NO_SENDS }),
-          ...others.map((one) => this.#set(one, NO_SENDS)),
-        ]
-      : [this.#set(master, FENCED)]
+  async fence({ master, others, electsMaster, stamp }: Attempt): Promise<void> {
+    const noSends = { startAcceptSendRequestTimeStamp: stamp }
+    const changes = [this.#set(master, { ...FENCED, ...noSends })]
+    if (electsMaster) changes.push(...others.map((one) => this.#set(one, noSends)))
     await Promise.allSettled(changes)
     await Promise.all(changes)
   }
@@ -152,9 +168,13 @@ export class OldBrokers {
    * warning for the operator, or ''.
    */
   async restoreMaster(attempt: Attempt): Promise<string> {
-    const { master, saved, bootedAt } = attempt
+    const { master, saved, bootedAt, stamp } = attempt
     const [settings, range] = await Promise.all([this.settingsOf(master), this.rangeOf(master)])
-    const changes: Record<string, string> = sendsAllowed(settings)
+    const isFenced = settings.brokerRole === 'SLAVE' && settings.brokerId === FENCED.brokerId
+    if (isFenced && settings.startAcceptSendRequestTimeStamp !== stamp) {
+      throw new LedgerError('BAD_REQUEST', `${master} was fenced by another migration`)
+    }
+    const changes = sendsAllowed(settings, stamp)
     for (const [key, tuned] of Object.entries(TUNING)) {
       const own = saved[key]
       if (settings[key] === tuned && own !== undefined && own !== tuned) changes[key] = own
@@ -166,7 +186,9 @@ export class OldBrokers {
       const successor = wasRestarted ? await this.otherMaster(attempt) : undefined
       if (successor === undefined)
         Object.assign(changes, { brokerId: '0', brokerRole: saved.brokerRole })
-      if (successor === undefined && wasRestarted && settings.brokerRole === 'SLAVE') {
+      // It stays a slave, under an id that no longer looks like the fence.
+      else changes.brokerId = String(OLD_MASTER_ID - 1)
+      if (successor === undefined && wasRestarted && isFenced) {
         warning =
           `the old master ${master} was started while it was fenced. It accepts sends again, but ` +
           'restart it once more, or it delivers no delayed messages and checks no transactions'
@@ -177,10 +199,10 @@ export class OldBrokers {
   }
 
   /** Undoes `fence` at the other brokers. False if one of this attempt cannot be reached. */
-  async restoreOthers({ others, absent, isControllerMode }: Attempt): Promise<boolean> {
-    if (!isControllerMode) return true
+  async restoreOthers({ others, absent, electsMaster, stamp }: Attempt): Promise<boolean> {
+    if (!electsMaster) return true
     const restore = async (address: string): Promise<void> => {
-      const changes = sendsAllowed(await this.settingsOf(address, SHORT_TIMEOUT_MS))
+      const changes = sendsAllowed(await this.settingsOf(address, SHORT_TIMEOUT_MS), stamp)
       if (Object.keys(changes).length > 0) await this.#set(address, changes)
     }
     const results = await Promise.allSettled([...others, ...absent].map(restore))
@@ -220,8 +242,25 @@ export class OldBrokers {
   }
 }
 
-function sendsAllowed({ startAcceptSendRequestTimeStamp: from }: Settings): Record<string, string> {
-  return from === NO_SENDS.startAcceptSendRequestTimeStamp
-    ? { startAcceptSendRequestTimeStamp: '0' }
-    : {}
+/** The same for every attempt of the replicas with these addresses. */
+export function stampOf(replicas: readonly string[]): string {
+  const bytes = Buffer.from(replicas.toSorted().join())
+  return String(FIRST_STAMP + crc32(bytes, 0, bytes.length))
+}
+
+function sendsAllowed(settings: Settings, stamp: string): Record<string, string> {
+  const isOurs = settings.startAcceptSendRequestTimeStamp === stamp
+  return isOurs ? { startAcceptSendRequestTimeStamp: '0' } : {}
+}
+
+function modeOf(settings: Settings): SourceMode {
+  if (settings.enableDLegerCommitLog === 'true') return 'DLedger mode'
+  return settings.enableControllerMode === 'true' ? 'controller mode' : 'Master/Slave'
+}
+
+/** For a master in DLedger mode. */
+export function ledgerPeerOf({ settings }: Master): DLedgerPeer {
+  const { dLegerGroup: group = '', dLegerSelfId: id = '', dLegerPeers = '' } = settings
+  const own = dLegerPeers.split(';').find((peer) => peer.startsWith(`${id}-`)) ?? ''
+  return { address: own.slice(id.length + 1), group, id }
 }

@@ -23,7 +23,10 @@ export interface Attempt {
   readonly others: readonly string[]
   /** Old brokers of earlier attempts that are not registered now. */
   readonly absent: readonly string[]
-  readonly isControllerMode: boolean
+  /** The old broker group replaces a failed master: controller mode or DLedger mode. */
+  readonly electsMaster: boolean
+  /** The time until which a fenced broker rejects sends. It identifies this migration's fence. */
+  readonly stamp: string
   /** The master's own values of the settings that the attempt changes. */
   readonly saved: Settings
   readonly waitMs: number
@@ -91,7 +94,8 @@ const isAttempt = shaped({
   bootedAt: isText,
   others: isAddressList,
   absent: isAddressList,
-  isControllerMode: (value) => typeof value === 'boolean',
+  electsMaster: (value) => typeof value === 'boolean',
+  stamp: isText,
   saved: tableOf(isText),
   waitMs: isNumber,
   reason: isText,

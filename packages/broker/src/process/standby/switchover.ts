@@ -10,7 +10,7 @@ import { RequestCode } from '@ringledger/protocol'
 import type { QueueEnd } from '../../shared/standby-port.ts'
 import type { StateRecord } from '../../state/records.ts'
 import type { Confirmation, SwitchOptions } from './control.ts'
-import type { Master, OldBrokers } from './old-brokers.ts'
+import { type Master, type OldBrokers, stampOf } from './old-brokers.ts'
 import { type CopiedQueues, hasTimer, readOldTables, verifyQueues } from './old-tables.ts'
 import type { Attempt } from './records.ts'
 import { bodyOf, messageOf, type Timers } from './remote.ts'
@@ -202,7 +202,8 @@ export class Switchover {
       ...{ number: (before?.number ?? 0) + 1, phase: 'moving', reason: '', waitMs: options.waitMs },
       ...{ master: master.address, bootedAt, others, saved: old.savedOf(master) },
       absent: earlier.filter((one) => isOther(one) && !others.includes(one)),
-      isControllerMode: master.settings.enableControllerMode === 'true',
+      stamp: stampOf(replicas.addresses),
+      electsMaster: master.mode !== 'Master/Slave',
     }
     this.#run = new Run(this.#leaderTerm, master, attempt, options)
     this.warning = ''

@@ -167,11 +167,13 @@ async function follow(
     if (all.length > 0 && all.every(({ phase }) => phase === 'finished')) return finishedView(all)
     const isBack = status?.leads && status.attempt >= attempt && status.phase.startsWith('revert')
     if (isBack && status.isRestored) return revertedView(status, isAborted)
+    if (status?.leads && !isBack && (status.phase === 'copying' || status.phase === 'reverted')) {
+      throw new AdminError('the leader changed before the switch began', RESUME)
+    }
     const isLagging = status?.phase === 'finished'
     const isSound =
       status !== undefined && !isLagging && (isSealed(status) || (status.leads && !isBack))
-    if (isSound && status.phase !== 'copying' && status.phase !== 'reverted')
-      soundMs = performance.now()
+    if (isSound) soundMs = performance.now()
     const otherwise = isLagging
       ? 'a replica has not applied the seal'
       : 'the replicas have no leader'
@@ -195,7 +197,7 @@ function describe({ phase, remainingMs, relayedClients }: StandbyStatus): string
   if (phase === 'verifying') return "comparing the copy's queues with the master's"
   if (phase === 'moving') return `clients move to the relay; ${left}`
   if (phase === 'sealed') return `the new broker group serves, and clients move to it; ${left}`
-  return phase === 'switching' ? 'requests are held' : 'the leader has not begun'
+  return phase === 'switching' ? 'requests are held' : 'waiting for the leader'
 }
 
 function isSealed({ phase }: StandbyStatus): boolean {

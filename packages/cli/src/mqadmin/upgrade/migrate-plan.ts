@@ -10,7 +10,7 @@ const HEADROOM_S = 6 * 3_600
 const MIN_HEADROOM_FILES = 16
 /** What is left of the headroom becomes sparse files, which retention deletes a few at a time. */
 const MAX_HEADROOM_FILES = 256
-/** A controller raises the state version by 1 at each failover. */
+/** Each failover of the old broker group raises its state version. */
 const EPOCH_MARGIN = 1_000
 
 export interface PlanOptions {
@@ -66,7 +66,7 @@ export async function makePlan(group: StandbyGroup, options: PlanOptions): Promi
     master: source.master,
     firstPosition: minPosition,
     raftFirstPosition: (Math.floor(maxPosition / fileBytes) + 1 + files) * fileBytes,
-    baseTerm: source.stateVersion + (source.isControllerMode ? EPOCH_MARGIN : 0),
+    baseTerm: source.stateVersion + (source.mode === 'Master/Slave' ? 0 : EPOCH_MARGIN),
     replicas: Object.fromEntries(replicas.map(({ id, address }) => [id, address])),
   }
   if (plan.raftFirstPosition - maxPosition <= (writeBytesPerSecond * (copyMs + waitMs)) / 1_000) {
@@ -104,12 +104,11 @@ export function planView(checked: CheckedPlan): View {
 function sourceSection({ brokerName }: CheckedPlan, source: SourceFacts): Section {
   const { minPosition, maxPosition, topics, consumerGroups, users } = source
   const clients = Object.entries(source.clients).map(([language, count]) => `${count} ${language}`)
-  const mode = source.isControllerMode ? 'controller mode' : 'Master/Slave'
   const growth = `growing by ${mebibytes(source.writeBytesPerSecond)} MiB/s`
   return {
     kind: 'fields',
     fields: [
-      ['Broker group', `${brokerName}, ${source.version}, ${mode}`],
+      ['Broker group', `${brokerName}, ${source.version}, ${source.mode}`],
       ['Master', source.master],
       ['Slaves', source.others.join(', ') || 'none'],
       ['Commit log', `${mebibytes(maxPosition - minPosition)} MiB, ${growth}`],
