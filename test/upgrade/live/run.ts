@@ -18,7 +18,8 @@ const HELP = `node test/upgrade/live/run.ts [options]
   --go               also runs Go clients, which always refresh every 30 s
   --users            with authentication and ACLs (5.5.0)
   --own-name-server  RingLedger's instead of Apache's 5.5.0
-  --kill V:PHASE,…   one run for each; V: ${VICTIMS.join(', ')}; PHASE: ${PHASES.join(', ')}; or "all"
+  --kill V:PHASE,…   one run for each, or "all". V: ${VICTIMS.join(', ')}
+                     PHASE: ${PHASES.join(', ')}
   --logs             prints the replicas' logs`
 const MAX_PAUSE_MS = 1_000
 const MEBIBYTE = 1024 * 1024

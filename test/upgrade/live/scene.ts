@@ -210,7 +210,9 @@ export class Scene {
     })
     for (const load of this.#loads) load.write('stop')
     if (this.#stopProducer === undefined) {
-      const isComplete = async () => tally.results().every(({ lost }) => lost === 0) || undefined
+      // A one-way message that is missing now was lost on its way, and never arrives.
+      const isComplete = async () =>
+        tally.results().every(({ kind, lost }) => lost === 0 || kind === 'oneway') || undefined
       // What is still missing then shows in the results.
       await eventually(isComplete, {
         what: 'all deliveries',

@@ -91,12 +91,12 @@ test('committed entries become a plain log with the same offsets, also across re
           fromPosition: copy.beginStream(FIRST),
           bytesPerSecond: () => 1e12,
         },
-        range: async () => ({ minPosition: FIRST, committedPosition: pos + size }),
         onBytes: (position, bytes) => {
           copy.feed(position, bytes)
           if (copy.checkedPosition >= plainEndOf(pos + size, FILE_BYTES)) stream.close()
         },
       })
+      stream.advanceTo(plainEndOf(pos + size, FILE_BYTES))
       assert.match((await stream.whenEnded).message, /was closed/)
       assert.equal(copy.endPosition, plainEndOf(pos + size, FILE_BYTES))
     }

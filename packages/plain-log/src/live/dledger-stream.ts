@@ -1,8 +1,8 @@
 /**
- * Reads the committed entries of a running Apache DLedger leader, and turns them into a plain commit
- * log. A plain log has no entry headers, so each message is lengthened by the 48 bytes of the next
- * one, as empty properties. Invariant: a message keeps its physical offset, unless it is the first
- * of its file or follows an empty entry; then it moves down to close the gap.
+ * Reads the committed entries of a running Apache DLedger leader, and turns them into a plain
+ * commit log. A plain log has no entry headers, so each message is lengthened by the 48 bytes of
+ * the next one, as empty properties. Invariant: a message keeps its physical offset, unless it is
+ * the first of its file or follows an empty entry; then it moves down to close the gap.
  */
 import { LedgerError } from '@ringledger/base'
 import { RemotingClient } from '@ringledger/network'
@@ -22,10 +22,10 @@ const SUCCESS = 200
 /** Beyond the end, and before the beginning. Apache 4.9 responds with the first to both. */
 const NO_SUCH_INDEX: readonly number[] = [410, 419]
 const TIMEOUT_MS = 10_000
-const MAX_IN_FLIGHT = 128
+const MAX_IN_FLIGHT = 512
 const MAX_IN_FLIGHT_BYTES = 8 * 1024 * 1024
 const MAX_PROBES = 1 << 16
-const POLL_MS = 100
+const IDLE_MS = 1_000
 const PROPERTY_END = 2
 const SHAPE_ONLY = { verifyBodyCrc: false }
 
@@ -117,8 +117,6 @@ export interface DLedgerStreamOptions {
   readonly fileBytes: number
   /** Of the plain log: where a message begins, or the log ends. */
   readonly fromPosition: number
-  /** The leader's own positions. */
-  range(): Promise<{ readonly minPosition: number; readonly committedPosition: number }>
   bytesPerSecond(): number
   onBytes(position: number, bytes: Buffer): void
 }
@@ -132,11 +130,11 @@ export class DLedgerStream {
   #index: number | undefined
   /** The end of the last entry that was read. */
   #readPosition = -1
-  /** Among the last entries. The leader logs an error for each request beyond its end. */
-  #largestBytes = MAX_IN_FLIGHT_BYTES
+  /** Of the last entries. It sizes a round, because the leader logs each request beyond its end. */
+  #meanBytes = MAX_IN_FLIGHT_BYTES
   #isClosed = false
   #wake: () => void = () => {}
-  #isUrgent = false
+  #committedPosition = 0
 
   constructor(options: DLedgerStreamOptions) {
     this.#options = options
@@ -147,53 +145,52 @@ export class DLedgerStream {
       .finally(() => this.#client.close())
   }
 
-  /** Looks for new entries now. */
-  hurry(): void {
-    this.#isUrgent = true
+  /** The leader has committed the entries up to this end of the plain log. */
+  advanceTo(position: number): void {
+    this.#committedPosition = Math.max(this.#committedPosition, position)
     this.#wake()
   }
 
   close(): void {
     this.#isClosed = true
-    this.hurry()
+    this.#wake()
   }
 
   async #run(): Promise<Error> {
     while (!this.#isClosed) {
-      this.#isUrgent = false
-      const { minPosition, committedPosition } = await this.#options.range()
-      if (committedPosition > minPosition) await this.#readTo(committedPosition)
-      await this.#pause(POLL_MS)
+      const beganMs = performance.now()
+      const before = this.#position
+      const end = this.#committedPosition
+      const hasRead = end > Math.max(before, this.#readPosition) && (await this.#readSome(end))
+      const costMs = (1_000 * (this.#position - before)) / this.#options.bytesPerSecond()
+      const isIdle = !hasRead && end === this.#committedPosition
+      await this.#pause(isIdle ? IDLE_MS : beganMs + costMs - performance.now())
     }
     return new LedgerError('CLOSED', 'the stream was closed')
   }
 
-  async #readTo(committedPosition: number): Promise<void> {
-    this.#index ??= await this.#client.indexAt(this.#position, committedPosition)
-    while (this.#readPosition < committedPosition && !this.#isClosed) {
-      const beganMs = performance.now()
-      const leftBytes = Math.min(MAX_IN_FLIGHT_BYTES, committedPosition - this.#readPosition)
-      const length = Math.min(MAX_IN_FLIGHT, Math.ceil(leftBytes / this.#largestBytes))
-      const first: number = this.#index
-      const entries = await Promise.all(
-        Array.from({ length }, (_, at) => this.#client.get(first + at)),
-      )
-      const before = this.#position
-      this.#largestBytes = ENTRY_HEADER_BYTES
-      for (const entry of entries) {
-        // An entry that is not committed may be replaced.
-        if (entry === undefined || entry.endPosition > committedPosition || this.#isClosed) {
-          this.#largestBytes = MAX_IN_FLIGHT_BYTES
-          return
-        }
-        if (entry.body.length > 0) this.#take(entry)
-        this.#largestBytes = Math.max(this.#largestBytes, entry.endPosition - entry.position)
-        this.#readPosition = entry.endPosition
-        this.#index += 1
-      }
-      const costMs = (1_000 * (this.#position - before)) / this.#options.bytesPerSecond()
-      await this.#pause(beganMs + costMs - performance.now())
+  /** One round trip. False if it brought nothing. */
+  async #readSome(committedPosition: number): Promise<boolean> {
+    const first = (this.#index ??= await this.#client.indexAt(this.#position, committedPosition))
+    const leftBytes = Math.min(MAX_IN_FLIGHT_BYTES, committedPosition - this.#position)
+    const length = Math.min(MAX_IN_FLIGHT, Math.ceil(leftBytes / this.#meanBytes))
+    const entries = await Promise.all(
+      Array.from({ length }, (_, at) => this.#client.get(first + at)),
+    )
+    let [count, sizeBytes] = [0, 0]
+    for (const entry of entries) {
+      if (entry === undefined || this.#isClosed) break
+      const end = plainEndOf(entry.endPosition, this.#options.fileBytes)
+      // An entry that is not committed may be replaced.
+      if (end > committedPosition) break
+      if (entry.body.length > 0) this.#take(entry)
+      this.#readPosition = end
+      sizeBytes += entry.endPosition - entry.position
+      count += 1
     }
+    this.#index = first + count
+    if (count > 0) this.#meanBytes = sizeBytes / count
+    return count > 0
   }
 
   #take(entry: DLedgerEntry): void {
@@ -214,7 +211,7 @@ export class DLedgerStream {
   }
 
   async #pause(delayMs: number): Promise<void> {
-    if (delayMs < 1 || this.#isUrgent) return
+    if (delayMs < 1 || this.#isClosed) return
     const { promise, resolve } = Promise.withResolvers<void>()
     const timer = setTimeout(resolve, delayMs)
     this.#wake = resolve

@@ -153,9 +153,10 @@ export class LogCopy {
   }
 
   /**
-   * Makes the seal durable, and fills the space up to the Raft log with sparse files. Each holds one
-   * message that no queue gets, so that every tool sees an ordinary log without a gap. The bytes are
-   * the same on every replica. False if the copy was closed meanwhile. @throws LedgerError
+   * Makes the seal durable, and fills the space up to the Raft log with sparse files. Each holds
+   * one message that no queue gets, so that every tool sees an ordinary log without a gap. The
+   * bytes are the same on every replica. False if the copy was closed meanwhile. @throws
+   * LedgerError
    */
   async pad(atMs: number): Promise<boolean> {
     const { directory, fileBytes, raftFirstPosition } = this.#layout

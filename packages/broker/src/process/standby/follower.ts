@@ -7,11 +7,12 @@ import { type EventLog, LedgerError } from '@ringledger/base'
 import { parseHostPort } from '@ringledger/base/internal'
 import { DLedgerStream, HaStream, type LogCopy } from '@ringledger/plain-log/live'
 import type { Confirmation } from './control.ts'
-import { type LogRange, ledgerPeerOf, type Master, type OldBrokers } from './old-brokers.ts'
+import { ledgerPeerOf, type Master, type OldBrokers } from './old-brokers.ts'
 import { messageOf, type Timers } from './remote.ts'
 
 const SYNC_MS = 100
-const POLL_MS = 500
+/** Apache 5 walks its whole timer wheel to report the end of its log. */
+const POLL_MS = 1_000
 const RETRY_MS = 500
 /** A copy that is further behind would lengthen the pause. */
 const CAUGHT_UP_MS = 3 * POLL_MS
@@ -68,11 +69,12 @@ export class Follower {
     }
   }
 
-  /** Resolves when the copy is on disk up to `position`. @throws LedgerError TIMEOUT */
+  /** Resolves when the copy is on disk up to `position`, which the master has reported.
+   * @throws LedgerError TIMEOUT */
   async reach(position: number, limitMs: number): Promise<void> {
     const { copy, timers } = this.#parts
     const endMs = timers.nowMs() + limitMs
-    if (this.#stream instanceof DLedgerStream) this.#stream.hurry()
+    if (this.#stream instanceof DLedgerStream) this.#stream.advanceTo(position)
     while (copy.checkedPosition < position) {
       if (this.#source === undefined || timers.nowMs() > endMs) {
         throw new LedgerError(
@@ -132,7 +134,7 @@ export class Follower {
   }
 
   #open(master: Master, fromPosition: number): Stream {
-    const { copy, old, bytesPerSecond } = this.#parts
+    const { copy, bytesPerSecond } = this.#parts
     const common = {
       fromPosition,
       // While an end is to be confirmed, clients wait.
@@ -145,8 +147,7 @@ export class Follower {
     }
     if (master.mode === 'DLedger mode') {
       const fileBytes = Number(master.settings.mappedFileSizeCommitLog)
-      const range = (): Promise<LogRange> => old.rangeOf(master.address)
-      return new DLedgerStream({ ...common, peer: ledgerPeerOf(master), fileBytes, range })
+      return new DLedgerStream({ ...common, peer: ledgerPeerOf(master), fileBytes })
     }
     const address = parseHostPort(master.haAddress)
     if (typeof address === 'string') throw new Error(`the master's HA address ${address}`)
@@ -163,6 +164,8 @@ export class Follower {
   async #watch(stream: Stream, master: string): Promise<undefined> {
     const { old, copy, timers } = this.#parts
     for (let stalledAt = -1; this.#stream === stream; await timers.after(POLL_MS)) {
+      // While an end is to be confirmed, clients wait for the master's other responses.
+      if (Number.isFinite(copy.limit) && stalledAt >= 0) continue
       const atMs = timers.nowMs()
       const { minPosition, maxPosition } = await old.rangeOf(master)
       if (this.#stream !== stream) break
@@ -172,6 +175,7 @@ export class Follower {
       stalledAt = copy.checkedPosition
       this.problem = ''
       this.sourcePosition = maxPosition
+      if (stream instanceof DLedgerStream) stream.advanceTo(maxPosition)
       this.#noteReached()
       this.#behind = [
         ...this.#behind.slice(-2 * (CAUGHT_UP_MS / POLL_MS)),

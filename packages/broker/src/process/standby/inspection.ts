@@ -203,11 +203,11 @@ function spaceProblems(settings: NodeSettings, logBytes: number): string[] {
 }
 
 async function ledgerProblems(master: Master, range: LogRange): Promise<string[]> {
-  const { minPosition, committedPosition } = range
-  if (committedPosition <= minPosition) return []
+  const { minPosition, maxPosition } = range
+  if (maxPosition <= minPosition) return []
   const client = new DLedgerClient(ledgerPeerOf(master))
   try {
-    const first = await client.get(await client.indexAt(minPosition, committedPosition))
+    const first = await client.get(await client.indexAt(minPosition, maxPosition))
     if (first?.position === minPosition) return []
     return [
       `the leader still has commit log files from before DLedger mode; let them expire, or ${OFFLINE}`,

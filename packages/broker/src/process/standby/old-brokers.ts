@@ -29,8 +29,6 @@ export interface LogRange {
   readonly minPosition: number
   /** Where the copy of the whole log ends. */
   readonly maxPosition: number
-  /** The broker's own end. It differs only in DLedger mode. */
-  readonly committedPosition: number
   readonly bootedAt: string
   readonly version: string
 }
@@ -84,7 +82,6 @@ export class OldBrokers {
       // An empty log begins at -1.
       minPosition: Math.max(0, min),
       maxPosition: fileBytes === undefined ? end : plainEndOf(end, fileBytes),
-      committedPosition: end,
       bootedAt: String(table.bootTimestamp),
       version: String(table.brokerVersionDesc),
     }

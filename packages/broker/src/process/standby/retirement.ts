@@ -9,6 +9,8 @@ import type { Attempt, Seal } from './records.ts'
 import { messageOf, type Timers } from './remote.ts'
 
 const ROUND_MS = 1_000
+/** Reporting the end of its log costs Apache 5 much more than reporting its role. */
+const GROWTH_ROUNDS = 4
 /** After this time the addresses may belong to other brokers. */
 const GUARD_MS = 60 * 60_000
 
@@ -55,14 +57,14 @@ export class Retirement {
   async #guard(address: string, id: number): Promise<void> {
     const { atMs, endPosition } = this.#seal
     let isRetired = false
-    while (!this.#isClosed && this.#timers.wallMs() < atMs + GUARD_MS) {
+    for (let round = 1; !this.#isClosed && this.#timers.wallMs() < atMs + GUARD_MS; round++) {
       try {
         const wasMaster = await this.#old.retire(address, id, !isRetired)
         isRetired = true
         this.#warnings.delete(address)
         if (wasMaster) this.#alarm(address, 'became a master again, and was fenced')
-        const { maxPosition } = await this.#old.rangeOf(address)
-        if (maxPosition > endPosition) {
+        const isDue = round % GROWTH_ROUNDS === 0
+        if (isDue && (await this.#old.rangeOf(address)).maxPosition > endPosition) {
           this.#alarm(
             address,
             `has stored messages after position ${endPosition}, which were not migrated`,

@@ -1,8 +1,9 @@
 /**
- * Three replicas' `Switchover` and `Retirement` in virtual time, against `ApacheFake`, a name server
- * and a model of Raft. Requests are delayed and reordered; processes are killed, paused and
+ * Three replicas' `Switchover` and `Retirement` in virtual time, against `ApacheFake`, a name
+ * server and a model of Raft. Requests are delayed and reordered; processes are killed, paused and
  * partitioned. The oracle: after the seal the old master stores nothing; what it acknowledged lies
- * below the sealed end; once the faults stop, the migration is sealed or the old master is restored.
+ * below the sealed end; once the faults stop, the migration is sealed or the old master is
+ * restored.
  */
 import { assert, LedgerError, type Random, randomBetween, seededRandom } from '@ringledger/base'
 import type { RequestInit } from '@ringledger/network'

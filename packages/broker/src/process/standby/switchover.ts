@@ -460,7 +460,8 @@ export class Switchover {
     const master = await old.findMaster([attempt.master, ...attempt.others]).catch(() => undefined)
     if (master !== undefined) await routes.readTopics(master)
     if (hasRelay) {
-      // The first registration displaces the relay of a former leader, the second yields to anybody.
+      // The first registration displaces the relay of a former leader, the second yields to
+      // anybody.
       await routes.register(term).catch(() => {})
       await routes.register(0).catch(() => {})
     }

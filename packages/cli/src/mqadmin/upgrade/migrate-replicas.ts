@@ -73,8 +73,8 @@ export class StandbyGroup {
   }
 
   /**
-   * Returns the plan in effect. The first replica's counts, so that two commands at once cannot give
-   * the replicas different ones.
+   * Returns the plan in effect. The first replica's counts, so that two commands at once cannot
+   * give the replicas different ones.
    */
   async prepare(wanted: MigrationPlan, bytesPerSecond: number): Promise<MigrationPlan> {
     let plan: MigrationPlan | undefined
