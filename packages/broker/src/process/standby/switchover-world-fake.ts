@@ -34,6 +34,8 @@ class Host {
   isUp = true
   pausedUntilMs = 0
   cutUntilMs = 0
+  /** The cut is only from the other replicas, so it can still change the old brokers. */
+  reachesOld = false
 }
 
 class Replica extends Host {
@@ -209,6 +211,7 @@ export class SwitchoverWorld {
     const name = host instanceof Replica ? host.address : old.broker.address
     const forMs = this.#random() * (this.#random() < 0.3 ? 12_000 : 1_500)
     const kind = this.#random()
+    host.reachesOld = host instanceof Replica && this.#random() < 0.6
     if (kind < 0.3) host.pausedUntilMs = this.#nowMs + forMs
     else if (kind < 0.6) host.cutUntilMs = this.#nowMs + forMs
     else
@@ -334,8 +337,10 @@ export class SwitchoverWorld {
   #call<Value>(from: Host, to: Host, handle: () => Value, timeoutMs = TIMEOUT_MS): Promise<Value> {
     const { life } = from
     return new Promise((resolve, reject) => {
-      const isCut = (): boolean =>
-        Math.max(from.cutUntilMs, to.cutUntilMs) > this.#nowMs && from !== to
+      const isCut = (): boolean => {
+        const ownCutMs = from.reachesOld && !(to instanceof Replica) ? 0 : from.cutUntilMs
+        return Math.max(ownCutMs, to.cutUntilMs) > this.#nowMs && from !== to
+      }
       const respond = (settle: () => void): void => {
         if (from.life === life && !isCut()) this.#later(from, this.#latencyMs(), settle)
       }

@@ -1,10 +1,11 @@
 /** SEEDS=n runs more seeds, and FROM=n begins at another. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { Switchover } from './switchover.ts'
 import { SwitchoverWorld } from './switchover-world-fake.ts'
 
 const FROM = Number(process.env.FROM ?? 1)
-const SEEDS = Number(process.env.SEEDS ?? 100)
+const SEEDS = Number(process.env.SEEDS ?? 200)
 
 test('under any faults a live migration completes or reverts, and only one side accepts writes', async (context) => {
   const counts = new Map<string, number>()
@@ -20,4 +21,15 @@ test('under any faults a live migration completes or reverts, and only one side 
   for (const name of ['kill', 'pause', 'partition', 'reverted', 'ends sealed', 'ends restored']) {
     assert.ok((counts.get(name) ?? 0) >= 10, `too few of: ${name}`)
   }
+})
+
+test('a replica confirms no end while it lifts the fence, nor to an outdated leader', () => {
+  const never = () => new Promise(() => {})
+  const switchover = new Switchover({ old: { restoreMaster: never, restoreOthers: never } })
+  switchover.onRole(true, 2)
+  switchover.onJournal(2, { number: 1, phase: 'reverting' })
+  assert.throws(() => switchover.promise(1), { code: 'BUSY' })
+  switchover.promise(2)
+  void switchover.work()
+  assert.throws(() => switchover.promise(3), { code: 'BUSY' })
 })
