@@ -76,7 +76,7 @@ export class PageCache {
   /** Pages with at least one pin. Whoever pins keeps it at or below `slotCount`. */
   pinnedCount = 0
   readonly #parts: PageCacheDependencies
-  readonly #bytes: Buffer
+  readonly bytes: Buffer
   readonly #files = new Map<string, CachedFile>()
   readonly #slots: (Page | undefined)[] = []
   /** By priority. */
@@ -89,8 +89,8 @@ export class PageCache {
 
   constructor(parts: PageCacheDependencies) {
     this.#parts = parts
-    this.#bytes = parts.reader.bytes
-    this.slotCount = Math.floor(this.#bytes.length / PAGE_BYTES)
+    this.bytes = parts.reader.bytes
+    this.slotCount = Math.floor(this.bytes.length / PAGE_BYTES)
     this.#freeIds = Array.from({ length: parts.reader.maxInFlight }, (_, id) => id)
   }
 
@@ -136,9 +136,25 @@ export class PageCache {
     return done
   }
 
+  /** Where a range lies in `bytes`; {@link MISSING} unless it is there in one piece. */
+  offsetOf(path: string, position: number, sizeBytes: number): number {
+    const number = Math.floor(position / PAGE_BYTES)
+    const first = this.#files.get(path)?.pages.get(number)
+    if (first === undefined) return MISSING
+    const from = position - number * PAGE_BYTES
+    for (let at = 0; at * PAGE_BYTES < from + sizeBytes; at++) {
+      const page = this.#slots[first.slot + at]
+      if (page?.state !== 'loaded' || page.file !== first.file) return MISSING
+      const to = Math.min(PAGE_BYTES, from + sizeBytes - at * PAGE_BYTES)
+      const isCovered = page.from <= (at === 0 ? from : 0) && to <= page.to
+      if (page.number !== number + at || !isCovered || page.error !== undefined) return MISSING
+    }
+    return first.slot * PAGE_BYTES + from
+  }
+
   #copyOut(start: number, end: number, target: Uint8Array | undefined, targetEnd: number): void {
     if (target === undefined || end === start) return
-    this.#bytes.copy(target, targetEnd - (end - start), start, end)
+    this.bytes.copy(target, targetEnd - (end - start), start, end)
   }
 
   /** The page that has, or will have, the bytes [from, to) of page `number`. */
@@ -317,7 +333,7 @@ export class PageCache {
     const end = offset + bytes.length
     if (page.isShort) this.#unmap(page)
     else if (offset <= page.to && end >= page.from) {
-      this.#bytes.set(bytes, page.slot * PAGE_BYTES + offset)
+      this.bytes.set(bytes, page.slot * PAGE_BYTES + offset)
       page.from = Math.min(page.from, offset)
       page.to = Math.max(page.to, end)
     }

@@ -47,6 +47,17 @@ export class CachedLog {
     return count === MISSING ? readFile() : count === sizeBytes
   }
 
+  /**
+   * Where the cache has the range in one piece, or {@link MISSING}. Never within an attempt, which
+   * must know all that it has touched.
+   */
+  cachedOffsetOf(position: number, sizeBytes: number): number {
+    const { cache, isAttempting } = this.#reads
+    const file = isAttempting ? undefined : this.#fileOf(position, sizeBytes)
+    if (cache === undefined || file === undefined) return MISSING
+    return cache.offsetOf(file.path, position - file.position, sizeBytes)
+  }
+
   /** Makes the range part of the running attempt. */
   require(position: number, sizeBytes: number): void {
     try {

@@ -25,6 +25,7 @@ import {
   msgTotalSize,
 } from '@ringledger/protocol'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
+import { MISSING } from '../cache/page-cache.ts'
 import { Reads } from '../cache/reads.ts'
 import { CachedLog } from './cached-log.ts'
 import { CorruptLogError, type LocateLog, type LogFiles } from './log-files.ts'
@@ -67,6 +68,8 @@ export class MessageReader {
   readonly #reads: Reads
   readonly #recent: RecentLog
   readonly #log: CachedLog
+  readonly #cacheBytes: Buffer
+  readonly #cacheView: DataView
   readonly #filterWork: MessageFilterWork | undefined
   /** Messages below this position are in the plain log and have no entry header. */
   readonly #raftFirstPosition: number
@@ -90,6 +93,9 @@ export class MessageReader {
     this.#files = files
     this.#filterWork = options.filterWork
     this.#reads = options.reads ?? new Reads(systemClock)
+    const cacheBytes = this.#reads.cache?.bytes ?? Buffer.alloc(0)
+    this.#cacheBytes = cacheBytes
+    this.#cacheView = new DataView(cacheBytes.buffer, cacheBytes.byteOffset, cacheBytes.length)
     this.#recent = options.recent ?? new RecentLog(arena, 0, systemClock)
     this.#log = new CachedLog(arena, files, this.#reads, options.locate)
     this.#raftFirstPosition = files.plain?.raftFirstPosition ?? 0
@@ -320,10 +326,21 @@ export class MessageReader {
     const position = physicalOffset - ENTRY_HEADER_BYTES
     if (this.#copyFromArena(position, ENTRY_HEADER_BYTES, sizeBytes, target, offset)) return 'arena'
     if (this.#recent.copy(physicalOffset, sizeBytes, target, offset)) return 'recent'
-    // So that an attempt fetches the header together with the message.
-    this.#log.require(position, ENTRY_HEADER_BYTES)
-    if (!this.#log.copy(physicalOffset, sizeBytes, target, offset)) return undefined
-    if (this.#isIntact(position, sizeBytes, target, offset)) return 'files'
+    const cached = this.#log.cachedOffsetOf(position, ENTRY_HEADER_BYTES + sizeBytes)
+    let isIntact: boolean
+    if (cached !== MISSING) {
+      const start = cached + ENTRY_HEADER_BYTES
+      this.#cacheBytes.copy(target, offset, start, start + sizeBytes)
+      isIntact = matchesHeader(this.#cacheView, cached, position, sizeBytes, target, offset)
+    } else {
+      // So that an attempt fetches the header together with the message.
+      this.#log.require(position, ENTRY_HEADER_BYTES)
+      if (!this.#log.copy(physicalOffset, sizeBytes, target, offset)) return undefined
+      isIntact =
+        this.#log.copy(position, ENTRY_HEADER_BYTES, this.#verified, 0) &&
+        matchesHeader(this.#verifiedView, 0, position, sizeBytes, target, offset)
+    }
+    if (isIntact) return 'files'
     throw this.#corrupt(physicalOffset, sizeBytes)
   }
 
@@ -362,19 +379,6 @@ export class MessageReader {
     }
   }
 
-  /** For bytes from a file: if an entry of this size is there, its checksum must match. */
-  #isIntact(position: number, sizeBytes: number, target: Buffer, targetOffset: number): boolean {
-    if (!this.#log.copy(position, ENTRY_HEADER_BYTES, this.#verified, 0)) return false
-    const header = this.#verifiedView
-    const bodyCrc = entryBodyCrc(header, 0)
-    const isSealed = bodyCrc !== 0 || entryChainCrc(header, 0) !== 0
-    if (!isSealed) return true
-    if (entryMagic(header, 0) !== MAGIC_NORMAL || entryPosition(header, 0) !== position)
-      return false
-    if (entryBodyBytes(header, 0) > sizeBytes) return true
-    return crc32(target, targetOffset, targetOffset + sizeBytes) === bodyCrc
-  }
-
   #corrupt(physicalOffset: number, sizeBytes: number): CorruptLogError {
     this.#discard(physicalOffset, sizeBytes)
     return new CorruptLogError(this.#files, this.#entryPositionOf(physicalOffset), 'bodyCrc')
@@ -386,6 +390,24 @@ export class MessageReader {
     this.#log.discard(position, physicalOffset + sizeBytes - position)
     return false
   }
+}
+
+/** For bytes from a file: if an entry of this size is there, its checksum must match. */
+function matchesHeader(
+  header: DataView,
+  at: number,
+  position: number,
+  sizeBytes: number,
+  bytes: Buffer,
+  offset: number,
+): boolean {
+  const bodyCrc = entryBodyCrc(header, at)
+  const isSealed = bodyCrc !== 0 || entryChainCrc(header, at) !== 0
+  if (!isSealed) return true
+  if (entryMagic(header, at) !== MAGIC_NORMAL || entryPosition(header, at) !== position)
+    return false
+  if (entryBodyBytes(header, at) > sizeBytes) return true
+  return crc32(bytes, offset, offset + sizeBytes) === bodyCrc
 }
 
 function isMessageOf(bytes: Buffer, offset: number, sizeBytes: number): boolean {
