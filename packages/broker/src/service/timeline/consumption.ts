@@ -234,6 +234,7 @@ function ofPassed({ history, progress }: Observed): Outcome<DeliveryStatus> {
   // The record of its acknowledgement is not in the log yet.
   if (history.isComplete && pop?.isOrdered === false) return unknown('CHANGING')
   if (isRemoved) return unknown(isPurged ? 'TOPIC_PURGED' : 'REMOVED')
+  if (history.isUnreadable) return unknown('UNREADABLE')
   if (history.wasSkipped && history.isComplete && pop === undefined) return { status: 'FILTERED' }
   if (gap !== undefined) return unknown(gap)
   if (isWanted === false && pop === undefined) return { status: 'FILTERED' }

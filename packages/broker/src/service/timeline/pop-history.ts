@@ -54,6 +54,8 @@ export interface PopHistory {
   isPopped: boolean
   /** All records after the copy were read. */
   isComplete: boolean
+  /** One of them is corrupt. */
+  isUnreadable: boolean
 }
 
 interface Target {
@@ -89,7 +91,7 @@ export class PopHistoryScan {
   /** `run` fills the history. */
   *add(copy: QueuedCopy): Steps<PopHistory> {
     const from = yield* this.firstRecordAfter(copy.physicalOffset)
-    const flags = { wasSkipped: false, isPopped: false, isComplete: true }
+    const flags = { wasSkipped: false, isPopped: false, isComplete: true, isUnreadable: false }
     const history: PopHistory = { pops: [], done: undefined, ...flags }
     const target = { copy, history, from, until: from + WINDOW_RECORDS }
     this.#targets.push(target)
@@ -125,7 +127,9 @@ export class PopHistoryScan {
     const found = yield* step(this.#context, () => messageAt(this.#context, physicalOffset))
     if (typeof found === 'string' || found.message.queueOffset !== recordOffset) {
       for (const { history, from } of this.#targets) {
-        if (from <= recordOffset && !isEnded(history)) history.isComplete = false
+        if (from > recordOffset || isEnded(history)) continue
+        history.isComplete = false
+        history.isUnreadable = true
       }
       return
     }

@@ -119,6 +119,18 @@ test('a pop whose message an earlier leader had deleted at its timeout is not ac
   assert.equal(statusOf(broker, acknowledged, 'G'), 'ACKNOWLEDGED')
 })
 
+test('a consumer offset does not decide in place of a corrupt pop record', (t) => {
+  const broker = popLeader(t)
+  const message = produce(broker, 'a')
+  ack(broker, pop(broker)[0])
+  const { reader, queues } = broker.store
+  const unit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
+  queues.find(reviveTopicOf(broker.agent.context), 0).unitAt(0, unit)
+  const read = reader.read.bind(reader)
+  reader.read = (offset, ...rest) => offset !== unit.physicalOffset && read(offset, ...rest)
+  assert.equal(statusOf(broker, message, 'G'), 'UNREADABLE')
+})
+
 test('another message with the same unique key has its own timeline', (t) => {
   const broker = popLeader(t)
   const first = produce(broker, 'a')
