@@ -123,6 +123,7 @@ test('a consumer offset does not decide in place of a corrupt pop record', (t) =
   const broker = popLeader(t)
   const message = produce(broker, 'a')
   ack(broker, pop(broker)[0])
+  broker.advance(5_000)
   const { reader, queues } = broker.store
   const unit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
   queues.find(reviveTopicOf(broker.agent.context), 0).unitAt(0, unit)
