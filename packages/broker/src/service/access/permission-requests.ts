@@ -15,7 +15,7 @@ import { isObject } from '../../state/configs.ts'
 import { respondWhenApplied } from '../context/change-responses.ts'
 import type { Handler, Needs } from '../context/context.ts'
 import { type BrokerRequest, SUCCESS } from '../context/request.ts'
-import { accessSettingsOf, rejected } from './user-requests.ts'
+import { accessSettingsOf, confirmUnchanged, rejected } from './user-requests.ts'
 
 /** The subject of the request, whose user exists. */
 function subjectIn({ ext }: BrokerRequest, context: Needs<'settings' | 'store'>): string {
@@ -49,7 +49,7 @@ const handleDelete: Handler<'answer' | 'changes' | 'log' | 'settings' | 'store'>
   const { resource: written = '', policyType = '' } = request.ext
   const known = context.store.state.access.acls.get(subject)
   // mqadmin sends this to every replica, and all forward it to the leader.
-  if (known === undefined) return SUCCESS
+  if (known === undefined) return confirmUnchanged(request, context)
   if (written === '') {
     return respondWhenApplied(request.ticket, context, [{ kind: 'deleteRights', subject }])
   }

@@ -17,7 +17,7 @@ import type { AccessSettings } from '../../settings/access-keys.ts'
 import { readUser, type UserRow } from '../../state/access-rows.ts'
 import { respondWhenApplied } from '../context/change-responses.ts'
 import type { Handler, Needs } from '../context/context.ts'
-import { type BrokerRequest, RequestError, SUCCESS } from '../context/request.ts'
+import { type BrokerRequest, RequestError, type Response, SUCCESS } from '../context/request.ts'
 import { seal, unseal } from './sealed-secret.ts'
 
 /** RocketMQ returns the same code, but its text does not explain the remedy. */
@@ -76,7 +76,7 @@ const handleCreate: Handler<'answer' | 'changes' | 'log' | 'settings' | 'store'>
   if (known === undefined)
     return respondWhenApplied(request.ticket, context, [{ kind: 'users', users: [user] }])
   // mqadmin sends this to every replica, and all forward it to the leader.
-  if (JSON.stringify(known) === JSON.stringify(user)) return SUCCESS
+  if (JSON.stringify(known) === JSON.stringify(user)) return confirmUnchanged(request, context)
   throw rejected('The user is existed')
 }
 
@@ -104,12 +104,23 @@ const handleDelete: Handler<'answer' | 'changes' | 'log' | 'settings' | 'store'>
   accessSettingsOf(context)
   const username = usernameIn(request)
   const known = context.store.state.access.users.get(username)
-  if (known === undefined) return SUCCESS
+  if (known === undefined) return confirmUnchanged(request, context)
   if (known.userType === 'Super' && request.caller?.isSuper !== true) {
     throw rejected('The super user can only be update by super user')
   }
   keepOneSuper(known, context)
   return respondWhenApplied(request.ticket, context, [{ kind: 'deleteUser', username }])
+}
+
+/**
+ * Responds to a request that changes nothing here. A follower or a deposed leader may lack the row
+ * that it is meant to change, so the success waits until an empty record has committed.
+ */
+export function confirmUnchanged(
+  { ticket }: BrokerRequest,
+  context: Needs<'answer' | 'changes' | 'log'>,
+): Response | undefined {
+  return respondWhenApplied(ticket, context, [{ kind: 'rights', acls: [] }])
 }
 
 function isActiveSuper({ userType, userStatus }: UserRow): boolean {
