@@ -47,13 +47,11 @@ export class ReadAhead {
 
   /** Whether `group` has been behind in the queue lately. */
   knows(queue: Queue, group: string): boolean {
-    const key = keyOf(queue, group)
-    return this.#windows.has(key) || this.#earlier.has(key)
+    return this.#find(queue, group) !== undefined
   }
 
   isGaining(queue: Queue, group: string): boolean {
-    const key = keyOf(queue, group)
-    return ((this.#windows.get(key) ?? this.#earlier.get(key))?.owedUnits ?? 0) === 0
+    return (this.#find(queue, group)?.owedUnits ?? 0) === 0
   }
 
   /** `group` has read the units [from, to). `isWanted` tells by its tag what it will skip. */
@@ -113,6 +111,11 @@ export class ReadAhead {
     })
     // The units for the next time.
     queue.read(window.endOffset, window.units, () => false)
+  }
+
+  #find(queue: Queue, group: string): Window | undefined {
+    const key = keyOf(queue, group)
+    return this.#windows.get(key) ?? this.#earlier.get(key)
   }
 
   #windowOf(key: string): Window {
