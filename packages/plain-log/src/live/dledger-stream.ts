@@ -22,8 +22,9 @@ const SUCCESS = 200
 /** Beyond the end, and before the beginning. Apache 4.9 responds with the first to both. */
 const NO_SUCH_INDEX: readonly number[] = [410, 419]
 const TIMEOUT_MS = 10_000
-const MAX_IN_FLIGHT = 512
-const MAX_IN_FLIGHT_BYTES = 8 * 1024 * 1024
+/** The leader's replication shares threads and heap with these requests. */
+const MAX_IN_FLIGHT = 256
+const MAX_IN_FLIGHT_BYTES = 1024 * 1024
 const MAX_PROBES = 1 << 16
 const IDLE_MS = 1_000
 const PROPERTY_END = 2

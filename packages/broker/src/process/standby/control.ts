@@ -1,7 +1,7 @@
 /**
  * The requests LIVE_MIGRATION on `migrationPort`. The field `action` names the request, and its
- * argument and its result are JSON bodies. `confirm` is sent by the leader, all others by
- * `mqadmin migrate`.
+ * argument and its result are JSON bodies. `catchUp` and `confirm` are sent by the leader, all
+ * others by `mqadmin migrate`.
  */
 
 export interface MigrationRequests {
@@ -14,6 +14,8 @@ export interface MigrationRequests {
   switch: { argument: SwitchOptions; result: { attempt: number } }
   /** To the leader: reverts the attempt, unless its seal is proposed. */
   abort: { argument: object; result: object }
+  /** Waits a few seconds at most, until the replica has dispatched the log up to the end. */
+  catchUp: { argument: { endPosition: number }; result: { isCaughtUp: boolean } }
   /** Succeeds once the replica has the log up to the end on disk, and will copy no further. */
   confirm: { argument: Confirmation; result: object }
 }

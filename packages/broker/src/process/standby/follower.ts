@@ -12,10 +12,9 @@ import { messageOf, type Timers } from './remote.ts'
 
 const SYNC_MS = 100
 /** Apache 5 walks its whole timer wheel to report the end of its log. */
-const POLL_MS = 1_000
+const POLL_MS = 5_000
 const RETRY_MS = 500
-/** A copy that is further behind would lengthen the pause. */
-const CAUGHT_UP_MS = 3 * POLL_MS
+const DISPATCH_CHECK_MS = 10
 const CONFIRM_LIMIT_MS = 60_000
 
 type Stream = HaStream | DLedgerStream
@@ -40,10 +39,9 @@ export class Follower {
   readonly #parts: FollowerDependencies
   #stream: Stream | undefined
   #source: { readonly master: string; readonly bootedAt: string } | undefined
-  /** Ends of the master's log that are not dispatched here yet, oldest first. */
-  #behind: { readonly position: number; readonly atMs: number }[] = []
-  /** When the master had the newest end that is dispatched here. */
-  #reachedMs = Number.NEGATIVE_INFINITY
+  /** The master's end before `sourcePosition`, which a busy master is always ahead of. */
+  #earlierPosition = 0
+  #seenMs = 0
   #onBytes: () => void = () => {}
   #isClosed = false
 
@@ -52,8 +50,9 @@ export class Follower {
   }
 
   get isCaughtUp(): boolean {
-    this.#noteReached()
-    return this.problem === '' && this.#parts.timers.nowMs() - this.#reachedMs <= CAUGHT_UP_MS
+    const { copy, dispatchedPosition } = this.#parts
+    const position = Math.min(dispatchedPosition(), copy.checkedPosition)
+    return this.problem === '' && position >= this.#earlierPosition
   }
 
   /** Never rejects. */
@@ -69,35 +68,25 @@ export class Follower {
     }
   }
 
-  /** Resolves when the copy is on disk up to `position`, which the master has reported.
-   * @throws LedgerError TIMEOUT */
-  async reach(position: number, limitMs: number): Promise<void> {
-    const { copy, timers } = this.#parts
+  /** True once the log is dispatched up to `position`, an end that the master has just reported. */
+  async catchUp(position: number, limitMs: number): Promise<boolean> {
+    const { dispatchedPosition, timers } = this.#parts
     const endMs = timers.nowMs() + limitMs
-    if (this.#stream instanceof DLedgerStream) this.#stream.advanceTo(position)
-    while (copy.checkedPosition < position) {
-      if (this.#source === undefined || timers.nowMs() > endMs) {
-        throw new LedgerError(
-          'TIMEOUT',
-          `its copy does not reach ${position}: ${this.problem || 'too slow'}`,
-        )
-      }
-      await new Promise<void>((resolve) => {
-        const others = this.#onBytes
-        this.#onBytes = () => {
-          others()
-          resolve()
-        }
-        void timers.after(SYNC_MS).then(resolve)
-      })
+    if (!(await this.#reach(position, endMs))) return false
+    while (dispatchedPosition() < position) {
+      if (timers.nowMs() > endMs) return false
+      await timers.after(DISPATCH_CHECK_MS)
     }
-    await this.#sync()
+    return true
   }
 
   /** The copy's limit is set already. @throws LedgerError */
   async confirm({ master, bootedAt, endPosition }: Confirmation): Promise<void> {
     const source = this.#source
-    await this.reach(endPosition, CONFIRM_LIMIT_MS)
+    if (!(await this.#reach(endPosition, this.#parts.timers.nowMs() + CONFIRM_LIMIT_MS))) {
+      const cause = this.problem || 'too slow'
+      throw new LedgerError('TIMEOUT', `its copy does not reach ${endPosition}: ${cause}`)
+    }
     if (source !== this.#source || source?.master !== master || source.bootedAt !== bootedAt) {
       throw new LedgerError('BUSY', `it does not copy from the running process of ${master}`)
     }
@@ -110,6 +99,32 @@ export class Follower {
   close(): void {
     this.#isClosed = true
     this.#stream?.close()
+  }
+
+  /** True once the copy is on disk up to `position`. */
+  async #reach(position: number, endMs: number): Promise<boolean> {
+    const { copy, timers } = this.#parts
+    this.#noteEnd(position)
+    while (copy.checkedPosition < position) {
+      if (this.#source === undefined || timers.nowMs() > endMs) return false
+      await new Promise<void>((resolve) => {
+        const others = this.#onBytes
+        this.#onBytes = () => {
+          others()
+          resolve()
+        }
+        void timers.after(SYNC_MS).then(resolve)
+      })
+    }
+    await this.#sync()
+    return true
+  }
+
+  #noteEnd(position: number): void {
+    this.#earlierPosition = this.sourcePosition
+    this.sourcePosition = position
+    this.#seenMs = this.#parts.timers.nowMs()
+    if (this.#stream instanceof DLedgerStream) this.#stream.advanceTo(position)
   }
 
   /** Returns why the stream has ended. */
@@ -127,6 +142,9 @@ export class Follower {
     const stream = this.#open(master, copy.beginStream(minPosition))
     this.#stream = stream
     this.#source = { master: master.address, bootedAt }
+    this.problem = ''
+    this.sourcePosition = maxPosition
+    this.#noteEnd(maxPosition)
     const failure = this.#watch(stream, master.address).catch((error: Error) => error)
     const cause = await Promise.race([stream.whenEnded, failure])
     stream.close()
@@ -163,33 +181,19 @@ export class Follower {
   /** A master that has deleted the next file sends heartbeats for ever, and no error. */
   async #watch(stream: Stream, master: string): Promise<undefined> {
     const { old, copy, timers } = this.#parts
-    for (let stalledAt = -1; this.#stream === stream; await timers.after(POLL_MS)) {
-      // While an end is to be confirmed, clients wait for the master's other responses.
-      if (Number.isFinite(copy.limit) && stalledAt >= 0) continue
-      const atMs = timers.nowMs()
+    for (;;) {
+      const before = copy.checkedPosition
+      await timers.after(POLL_MS)
+      if (this.#stream !== stream) return undefined
+      // During a switch the leader reports the end, and clients may wait for the master.
+      if (timers.nowMs() - this.#seenMs < POLL_MS / 2) continue
       const { minPosition, maxPosition } = await old.rangeOf(master)
-      if (this.#stream !== stream) break
-      const isStalled = copy.checkedPosition === stalledAt
-      if (isStalled && copy.checkedPosition < minPosition)
+      if (this.#stream !== stream) return undefined
+      if (copy.checkedPosition === before && before < minPosition) {
         throw new Error('the master deleted a file')
-      stalledAt = copy.checkedPosition
-      this.problem = ''
-      this.sourcePosition = maxPosition
-      if (stream instanceof DLedgerStream) stream.advanceTo(maxPosition)
-      this.#noteReached()
-      this.#behind = [
-        ...this.#behind.slice(-2 * (CAUGHT_UP_MS / POLL_MS)),
-        { position: maxPosition, atMs },
-      ]
+      }
+      this.#noteEnd(maxPosition)
     }
-    return undefined
-  }
-
-  #noteReached(): void {
-    const { copy, dispatchedPosition } = this.#parts
-    const position = Math.min(dispatchedPosition(), copy.checkedPosition)
-    this.#reachedMs =
-      this.#behind.findLast((end) => end.position <= position)?.atMs ?? this.#reachedMs
   }
 
   async #syncAlways(): Promise<void> {

@@ -114,6 +114,10 @@ export const readSwitchOptions: Reader<SwitchOptions> = reader(
   'an option',
   shaped({ waitMs: isNumber, holdLimitMs: isPositive }),
 )
+export const readEnd: Reader<Pick<Confirmation, 'endPosition'>> = reader(
+  'the end',
+  shaped({ endPosition: isNumber }),
+)
 export const readConfirmation: Reader<Confirmation> = reader(
   'the end',
   shaped({

@@ -14,9 +14,7 @@ export function remoteReplicas(
     try {
       const { code, remark, body } = await remote.request(replicas[id] ?? '', request)
       if (code !== ResponseCode.SUCCESS) throw new Error(remark)
-      const result = tableIn(body)
-      if (result.mustStartOver === true) throw new Error(String(result.problem))
-      return result
+      return tableIn(body)
     } catch (cause) {
       throw new LedgerError('CLOSED', `the replica ${id} failed: ${messageOf(cause)}`, { cause })
     }
@@ -25,7 +23,8 @@ export function remoteReplicas(
     Promise.all(Object.keys(replicas).map((id) => ask(id, action, argument)))
   return {
     addresses: Object.values(replicas),
-    areCaughtUp: async () => (await askAll('status', {})).every((one) => one.isCaughtUp === true),
+    catchUp: async (endPosition) =>
+      (await askAll('catchUp', { endPosition })).every((one) => one.isCaughtUp === true),
     confirm: async (confirmation) => void (await askAll('confirm', confirmation)),
   }
 }

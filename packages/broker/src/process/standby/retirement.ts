@@ -9,8 +9,7 @@ import type { Attempt, Seal } from './records.ts'
 import { messageOf, type Timers } from './remote.ts'
 
 const ROUND_MS = 1_000
-/** Reporting the end of its log costs Apache 5 much more than reporting its role. */
-const GROWTH_ROUNDS = 4
+const GROWTH_BACKOFF = 4
 /** After this time the addresses may belong to other brokers. */
 const GUARD_MS = 60 * 60_000
 
@@ -57,13 +56,19 @@ export class Retirement {
   async #guard(address: string, id: number): Promise<void> {
     const { atMs, endPosition } = this.#seal
     let isRetired = false
-    for (let round = 1; !this.#isClosed && this.#timers.wallMs() < atMs + GUARD_MS; round++) {
+    let growthRound = GROWTH_BACKOFF
+    for (let round = 1; this.#timers.wallMs() < atMs + GUARD_MS; round++) {
+      // First, because the held requests are being released now.
+      await this.#timers.after(ROUND_MS)
+      if (this.#isClosed) return
       try {
         const wasMaster = await this.#old.retire(address, id, !isRetired)
         isRetired = true
         this.#warnings.delete(address)
         if (wasMaster) this.#alarm(address, 'became a master again, and was fenced')
-        const isDue = round % GROWTH_ROUNDS === 0
+        // Reporting the end of its log costs Apache 5 much more than reporting its role.
+        const isDue = wasMaster || round >= growthRound
+        if (round >= growthRound) growthRound = GROWTH_BACKOFF * round
         if (isDue && (await this.#old.rangeOf(address)).maxPosition > endPosition) {
           this.#alarm(
             address,
@@ -74,7 +79,6 @@ export class Retirement {
         const advice = 'do not start it again with its old configuration'
         if (!isRetired) this.#warnings.set(address, `${messageOf(error)}; ${advice}`)
       }
-      await this.#timers.after(ROUND_MS)
     }
   }
 

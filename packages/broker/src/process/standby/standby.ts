@@ -32,6 +32,7 @@ import {
   type Attempt,
   readAttempt,
   readConfirmation,
+  readEnd,
   readPrepare,
   readStandbyFile,
   readSwitchOptions,
@@ -46,8 +47,9 @@ import { Routes } from './routes.ts'
 import { hasRun, StandbyStore } from './standby-store.ts'
 import { Switchover } from './switchover.ts'
 
-const DISPATCH_CHECK_MS = 20
 const VERIFY_LIMIT_MS = 120_000
+/** A copy that is further behind would lengthen the pause. */
+const CATCH_UP_LIMIT_MS = 3_000
 /** Writing the padding files would slow down the first requests. */
 const SYNC_SEAL_AFTER_MS = 2_000
 /** For a stopping leader to lift its fence. */
@@ -186,7 +188,7 @@ export class Standby {
     const switchover = new Switchover({
       ...{ ...common, journal, routes: this.#routes, relay: this.#relay },
       replicas: remoteReplicas(this.#toBrokers, store.plan.replicas),
-      queues: { ends: () => this.#dispatchAll(follower, arena).then(() => journal.queueEnds()) },
+      queues: { ends: () => this.#dispatchAll(follower).then(() => journal.queueEnds()) },
       senders: {
         watch: () => this.#senders.watch(() => this.#masterEnd()),
         findDirect: () => this.#senders.findDirect(),
@@ -308,15 +310,11 @@ export class Standby {
     return (await this.#old.rangeOf(this.#master ?? '')).maxPosition
   }
 
-  async #dispatchAll(follower: Follower, arena: LogArena): Promise<void> {
+  async #dispatchAll(follower: Follower): Promise<void> {
     const position = await this.#masterEnd()
-    const endMs = systemTimers.nowMs() + VERIFY_LIMIT_MS
-    await follower.reach(position, VERIFY_LIMIT_MS)
-    while (arena.dispatched < position) {
-      if (systemTimers.nowMs() > endMs)
-        throw new LedgerError('TIMEOUT', 'dispatch does not progress')
-      await systemTimers.after(DISPATCH_CHECK_MS)
-    }
+    if (await follower.catchUp(position, VERIFY_LIMIT_MS)) return
+    const cause = follower.problem || 'too slow'
+    throw new LedgerError('TIMEOUT', `the leader's copy does not reach ${position}: ${cause}`)
   }
 
   async #consumersOf(consumerGroup: string): Promise<string[]> {
@@ -353,6 +351,7 @@ export class Standby {
       throw new LedgerError('BAD_REQUEST', 'this replica is not copying a commit log')
     }
     if (action === 'abort') return running.switchover.abort()
+    if (action === 'catchUp') return await this.#catchUp(running, readEnd(argument).endPosition)
     if (action === 'confirm') return await this.#confirm(running, readConfirmation(argument))
     if (action !== 'switch') throw new LedgerError('BAD_REQUEST', `unknown action ${action}`)
     return { attempt: await running.switchover.begin(readSwitchOptions(argument)) }
@@ -381,6 +380,12 @@ export class Standby {
     )
     this.#planned.resolve(this.#file)
     return plan
+  }
+
+  async #catchUp({ follower }: Running, position: number): Promise<{ isCaughtUp: boolean }> {
+    const isCaughtUp = await follower.catchUp(position, CATCH_UP_LIMIT_MS)
+    if (follower.mustStartOver) throw new LedgerError('CORRUPT', follower.problem)
+    return { isCaughtUp }
   }
 
   async #confirm({ switchover, store, follower }: Running, end: Confirmation): Promise<void> {

@@ -435,7 +435,7 @@ export class SwitchoverWorld {
       },
       replicas: {
         addresses: this.#replicas.map(({ address }) => address),
-        areCaughtUp: () =>
+        catchUp: () =>
           Promise.all(this.#replicas.map((to) => this.#call(replica, to, () => true))).then(
             () => true,
           ),

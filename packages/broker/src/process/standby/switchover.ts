@@ -44,8 +44,8 @@ export interface Relay {
 export interface Replicas {
   /** The addresses of their relays. */
   readonly addresses: readonly string[]
-  /** Whether all follow the master closely. @throws LedgerError if one cannot */
-  areCaughtUp(): Promise<boolean>
+  /** Whether all reach this end of the master's log soon. @throws LedgerError if one cannot */
+  catchUp(endPosition: number): Promise<boolean>
   confirm(confirmation: Confirmation): Promise<void>
 }
 
@@ -274,9 +274,9 @@ export class Switchover {
   }
 
   async #moveClients(run: Run): Promise<void> {
-    const { old, routes, relay, replicas, senders, timers, log } = this.#parts
+    const { old, routes, relay, senders, timers, log } = this.#parts
     const { attempt, master, term } = run
-    await run.do(() => replicas.areCaughtUp())
+    await this.#catchUp(run)
     await run.do(() => routes.readTopics(master))
     run.step = 'moving'
     run.waitEndsMs = timers.nowMs() + run.options.waitMs
@@ -305,15 +305,21 @@ export class Switchover {
 
   /** Also renews the registration. True if all replicas have caught up. */
   async #checkAll(run: Run): Promise<boolean> {
-    const { old, routes, relay, replicas } = this.#parts
-    await run.do(() => old.expectMaster(run.attempt, 'writable'))
+    const { routes, relay } = this.#parts
     await run.do(() => routes.expectRelay())
     await run.do(() => routes.readTopics(run.master))
     await run.doChange(() => routes.register(run.term))
     if (relay.encryptedClient !== undefined) {
       throw new LedgerError('BAD_REQUEST', `the client ${relay.encryptedClient} uses TLS`)
     }
-    return await run.do(() => replicas.areCaughtUp())
+    // Last, so that little is left to copy while requests are held.
+    return await this.#catchUp(run)
+  }
+
+  async #catchUp(run: Run): Promise<boolean> {
+    const { old, replicas } = this.#parts
+    const { maxPosition } = await run.do(() => old.expectMaster(run.attempt, 'writable'))
+    return await run.do(() => replicas.catchUp(maxPosition))
   }
 
   async #switch(run: Run, queueEnds: QueueEnd[]): Promise<void> {

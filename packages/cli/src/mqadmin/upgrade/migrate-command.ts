@@ -22,7 +22,7 @@ interface Options {
   readonly headroom?: number
 }
 
-const DEFAULT_RATE = 32
+const DEFAULT_MIB_PER_S = 32
 /** 30 s for the route refresh and 20 s for a long poll that was sent just before, with a margin. */
 const DEFAULT_WAIT_S = 53
 /** Java and Go clients give a send up after 3 s. */
@@ -54,7 +54,7 @@ export const migrate: AdminCommand<Options> = {
     },
     {
       flags: '--rate <MiB/s>',
-      description: `what each replica may read from the master (default: ${DEFAULT_RATE})`,
+      description: `what each replica may read from the master (default: ${DEFAULT_MIB_PER_S})`,
       parse: count(1),
     },
     {
@@ -87,7 +87,7 @@ export const migrate: AdminCommand<Options> = {
 }
 
 async function run(group: StandbyGroup, options: Options, display: Display): Promise<View> {
-  const { rate = DEFAULT_RATE, wait: waitS = DEFAULT_WAIT_S, headroom } = options
+  const { rate = DEFAULT_MIB_PER_S, wait: waitS = DEFAULT_WAIT_S, headroom } = options
   const known = await group.reachable()
   const current = newest(known)
   const isSwitching = ['verifying', 'moving', 'switching'].includes(current.phase)
