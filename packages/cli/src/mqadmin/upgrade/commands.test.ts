@@ -74,6 +74,7 @@ test('a report of another version is refused', async () => {
 test('progress shows the rate and the time left', () => {
   const line = progressLine('/data/store', 2 ** 30, 4 * 2 ** 30, 1000)
   assert.equal(line, '/data/store  25 %  1.00 of 4.00 GiB  1.00 GiB/s  3 s left')
+  assert.match(progressLine('', 2 ** 30, 2 ** 32, 100_000), / 10\.2 MiB\/s /)
 })
 
 test('a rollback of a store that is not a group member ends with 3 and the reason', async () => {

@@ -43,9 +43,13 @@ export function progressLine(
 ): string {
   const percent = totalBytes === 0 ? 100 : Math.floor((100 * doneBytes) / totalBytes)
   const bytesPerMs = doneBytes / Math.max(1, elapsedMs)
-  const rate = (bytesPerMs * 1000) / GIB
+  const gibPerSecond = (bytesPerMs * 1000) / GIB
+  const throughput =
+    gibPerSecond < 1
+      ? `${(1024 * gibPerSecond).toFixed(1)} MiB/s`
+      : `${gibPerSecond.toFixed(2)} GiB/s`
   const left =
     bytesPerMs === 0 ? '' : `  ${Math.ceil((totalBytes - doneBytes) / bytesPerMs / 1000)} s left`
   const done = `${(doneBytes / GIB).toFixed(2)} of ${(totalBytes / GIB).toFixed(2)} GiB`
-  return `${what}  ${percent} %  ${done}  ${rate.toFixed(2)} GiB/s${left}`
+  return `${what}  ${percent} %  ${done}  ${throughput}${left}`
 }
