@@ -37,6 +37,7 @@ const FIVE_ONLY = {
   timerWheelEnable: 'true',
   timerEnableRetryUntilSuccess: 'false',
   transactionOpBatchInterval: '3000',
+  reviveScanTime: '10000',
 }
 
 export class ApacheFake {
@@ -46,6 +47,8 @@ export class ApacheFake {
   readonly offsets: Record<string, Record<number, number>> = {}
   minPosition = 0
   maxPosition = 0
+  /** Where it began to run in controller mode. */
+  firstEpochPosition = 0
   /** Called when it would register with the name servers. */
   onRegister: () => void = () => {}
   onAppend: () => void = () => {}
@@ -192,6 +195,8 @@ export class ApacheFake {
         const range = { commitLogMinOffset: this.minPosition, commitLogMaxOffset: this.maxPosition }
         return { table: { ...range, bootTimestamp: this.#boots, brokerVersionDesc } }
       }
+      case RequestCode.GET_BROKER_EPOCH_CACHE:
+        return { epochList: [{ epoch: 1, startOffset: this.firstEpochPosition }] }
       case RequestCode.GET_ALL_TOPIC_CONFIG:
         return { dataVersion, topicConfigTable: Object.fromEntries(this.topics) }
       case RequestCode.GET_ALL_SUBSCRIPTIONGROUP_CONFIG: {

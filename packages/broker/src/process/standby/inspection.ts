@@ -89,6 +89,9 @@ async function inspectSource(
       ? ledgerProblems(master, before)
       : haProblems(master))),
   )
+  if (master.mode === 'controller mode') {
+    problems.push(...(await epochProblems(old.remote, address, before)))
+  }
   const readMs = timers.nowMs()
   const tables = await readOldTables(old.remote, master)
   const tablesMs = Math.ceil(timers.nowMs() - readMs)
@@ -140,6 +143,9 @@ function settingProblems(master: Master, range: LogRange, own: NodeSettings): st
     problems.push(
       `${range.version} lacks the setting timerEnableRetryUntilSuccess, so a revert could lose timer messages; upgrade it, or ${OFFLINE}`,
     )
+  }
+  if (Number(theirs.reviveScanTime) < 0) {
+    problems.push('the master redelivers no popped messages: set reviveScanTime=10000 there')
   }
   if (own.tls?.server.mode === 'enforcing') {
     problems.push('the relay forwards plaintext, so tls.server.mode must not be enforcing here')
@@ -217,6 +223,17 @@ async function ledgerProblems(master: Master, range: LogRange): Promise<string[]
   } finally {
     client.close()
   }
+}
+
+/** For a position that no epoch has, the HA port sends heartbeats and no error. */
+async function epochProblems(remote: Remote, master: string, range: LogRange): Promise<string[]> {
+  const request = { code: RequestCode.GET_BROKER_EPOCH_CACHE }
+  const { epochList } = tableIn(await bodyOf(remote, master, request))
+  const { startOffset = 0 } = tableOf(Array.isArray(epochList) ? epochList[0] : undefined)
+  if (Number(startOffset) <= range.minPosition) return []
+  return [
+    `the master still has messages from before controller mode; let them expire, or ${OFFLINE}`,
+  ]
 }
 
 function haProblems({ haAddress }: Master): Promise<string[]> {

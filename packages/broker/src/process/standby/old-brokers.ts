@@ -16,12 +16,21 @@ export const OLD_MASTER_ID = 100
 const FENCED: Settings = { brokerRole: 'SLAVE', brokerId: String(OLD_MASTER_ID) }
 /** In the year 4821. An election undoes a change of role, but not this setting. */
 const FIRST_STAMP = 9e13
-const TUNING: Settings = {
-  // Apache 5 records the end of a transaction up to 3 s late, and it would be committed again.
-  transactionOpBatchInterval: '10',
-  // Otherwise a fenced timer drops a message after three tries.
+/** Without these, a fenced master of 5.x loses messages. */
+const LOSSLESS: Settings = {
+  // Its timer would drop a message after three tries.
   timerEnableRetryUntilSuccess: 'true',
+  // It would drop a popped message that it fails to redeliver. This stops its scans for those.
+  reviveScanTime: '-1',
 }
+/**
+ * Apache 5 records the end of a transaction up to 3 s late, and it would be committed again. A
+ * thread of 5.5 spins with this setting, so it lasts only from `tune` until the fence.
+ */
+const OP_INTERVAL = 'transactionOpBatchInterval'
+const TUNING: Settings = { ...LOSSLESS, [OP_INTERVAL]: '10' }
+/** A scan for popped messages waits up to 4 s for more of them. */
+export const TUNING_MS = 5_000
 /** For a broker that may be gone, while clients wait. */
 const SHORT_TIMEOUT_MS = 1_000
 
@@ -112,7 +121,7 @@ export class OldBrokers {
     throw failure
   }
 
-  /** What `prepare` and `fence` change. */
+  /** What an attempt changes. */
   savedOf({ settings }: Master): Settings {
     const keys = ['brokerRole', ...Object.keys(TUNING)].filter((key) => key in settings)
     return Object.fromEntries(keys.map((key) => [key, settings[key] as string]))
@@ -123,12 +132,14 @@ export class OldBrokers {
    * of 5.x, which has the tuned settings, would stop serving pulls under another id.
    */
   async prepare({ master, saved }: Attempt): Promise<void> {
-    const tuning = Object.entries(TUNING).filter(([key]) => key in saved)
-    const isFour = tuning.length === 0
-    await this.#set(
-      master,
-      isFour ? { brokerId: String(OLD_MASTER_ID) } : Object.fromEntries(tuning),
-    )
+    if (!(OP_INTERVAL in saved)) await this.#set(master, { brokerId: String(OLD_MASTER_ID) })
+  }
+
+  /** Returns the time until the master's services have all read the new settings. */
+  async tune({ master, saved }: Attempt): Promise<number> {
+    if (!(OP_INTERVAL in saved)) return 0
+    await this.#set(master, TUNING)
+    return TUNING_MS
   }
 
   /** Makes the broker register with the name servers now. */
@@ -138,9 +149,11 @@ export class OldBrokers {
   }
 
   /** Settles only when every request has. */
-  async fence({ master, others, electsMaster, stamp }: Attempt): Promise<void> {
+  async fence({ master, others, electsMaster, stamp, saved }: Attempt): Promise<void> {
     const noSends = { startAcceptSendRequestTimeStamp: stamp }
-    const changes = [this.#set(master, { ...FENCED, ...noSends })]
+    const own = saved[OP_INTERVAL]
+    const tuning = own === undefined ? {} : { ...LOSSLESS, [OP_INTERVAL]: own }
+    const changes = [this.#set(master, { ...FENCED, ...tuning, ...noSends })]
     if (electsMaster) changes.push(...others.map((one) => this.#set(one, noSends)))
     await Promise.allSettled(changes)
     await Promise.all(changes)
@@ -161,7 +174,7 @@ export class OldBrokers {
   }
 
   /**
-   * Undoes `prepare` and `fence` at the master, as far as they are still in effect. Returns a
+   * Undoes the changes of an attempt at the master, as far as they are still in effect. Returns a
    * warning for the operator, or ''.
    */
   async restoreMaster(attempt: Attempt): Promise<string> {

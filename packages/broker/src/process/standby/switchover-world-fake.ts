@@ -188,6 +188,8 @@ export class SwitchoverWorld {
   /** A producer that ignores the routes, and so finds any moment in which the master is writable. */
   #send(): void {
     const { broker, host } = this.#old[0] as { broker: ApacheFake; host: Host }
+    const { brokerRole, reviveScanTime = '-1' } = broker.settings
+    this.#check(brokerRole !== 'SLAVE' || reviveScanTime === '-1', 'no redelivery meets the fence')
     if (!host.isUp || host.pausedUntilMs > this.#nowMs || broker.handle(SEND).code !== 0) return
     this.#acknowledgedEnd = broker.maxPosition
     this.#check(this.#seal === undefined, 'the old master accepts no write after the seal')

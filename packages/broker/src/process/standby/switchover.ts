@@ -10,7 +10,7 @@ import { RequestCode } from '@ringledger/protocol'
 import type { QueueEnd } from '../../shared/standby-port.ts'
 import type { StateRecord } from '../../state/records.ts'
 import type { Confirmation, SwitchOptions } from './control.ts'
-import { type Master, type OldBrokers, stampOf } from './old-brokers.ts'
+import { type Master, type OldBrokers, stampOf, TUNING_MS } from './old-brokers.ts'
 import { type CopiedQueues, hasTimer, readOldTables, verifyQueues } from './old-tables.ts'
 import type { Attempt } from './records.ts'
 import { bodyOf, messageOf, type Timers } from './remote.ts'
@@ -103,7 +103,7 @@ class Run {
     return result
   }
 
-  doChange(work: () => Promise<void>): Promise<void> {
+  doChange<Result>(work: () => Promise<Result>): Promise<Result> {
     return this.do(() => {
       const change = work()
       this.change = change.catch(() => {})
@@ -289,15 +289,19 @@ export class Switchover {
     const beganMs = timers.nowMs()
     run.waitEndsMs = beganMs + waitMs
     log(`live migration: routes name the relay; switching in ${waitMs / 1_000} s`)
+    let tunedMs: number | undefined
     for (;;) {
       await run.do(() => timers.after(Math.min(ROUND_MS, Math.max(RETRY_MS, waitMs / 10))))
       const waitedMs = timers.nowMs() - beganMs
       relay.isShared = waitedMs < ROUTE_SHARE * waitMs
       if (waitedMs >= DIRECT_SHARE * waitMs) senders.watch()
-      const isCaughtUp = await this.#checkAll(run)
+      if (tunedMs === undefined && waitedMs >= waitMs - TUNING_MS) {
+        tunedMs = (await run.doChange(() => old.tune(attempt))) + timers.nowMs()
+      }
+      const isReady = (await this.#checkAll(run)) && timers.nowMs() >= (tunedMs ?? 0)
       const isOverdue = waitedMs >= 2 * waitMs + ROUND_MS
-      if (waitedMs >= waitMs && isCaughtUp && (isOverdue || !relay.lacksHeartbeats)) return
-      if (isOverdue && waitedMs >= 10 * ROUND_MS) {
+      if (waitedMs >= waitMs && isReady && (isOverdue || !relay.lacksHeartbeats)) return
+      if (isOverdue && waitedMs >= 10 * ROUND_MS + TUNING_MS) {
         throw new LedgerError('BUSY', 'a replica does not keep up with the old master')
       }
     }
