@@ -20,6 +20,7 @@ const START_LIMIT_MS = 600_000
 /** In DLedger mode, a broker reports this role only once it leads and takes messages. */
 const LEADER_ROLE = 'brokerRole=SYNC_MASTER'
 const SHOWN_LOG_LINES = 60
+const QUICK_JIT = '-XX:TieredStopAtLevel=1'
 
 /**
  * The JDK options of Apache's own start script, with as little memory as the broker can start with.
@@ -29,7 +30,7 @@ export const JVM_OPTIONS: readonly string[] = [
   '-Xmx512m',
   '-XX:MaxDirectMemorySize=512m',
   '-XX:+UseSerialGC',
-  '-XX:TieredStopAtLevel=1',
+  QUICK_JIT,
   '--add-exports=java.base/jdk.internal.ref=ALL-UNNAMED',
   ...['java.nio', 'sun.nio.ch', 'java.lang', 'java.util'].map(
     (name) => `--add-opens=java.base/${name}=ALL-UNNAMED`,
@@ -60,6 +61,8 @@ export interface ApacheStart {
   readonly keepsConfig?: boolean
   /** In DLedger mode, the start does not wait for this broker to lead. */
   readonly mayFollow?: boolean
+  /** As in production. The start takes longer, but an idle broker of 5.x needs far less CPU time. */
+  readonly hasFullJit?: boolean
 }
 
 export class ApacheBroker {
@@ -69,7 +72,8 @@ export class ApacheBroker {
   readonly #process: OwnProcess
   readonly #logPath: string
 
-  private constructor({ version, classPath, settings, directory, keepsConfig }: ApacheStart) {
+  private constructor(start: ApacheStart) {
+    const { version, classPath, settings, directory, keepsConfig, hasFullJit } = start
     this.version = version
     this.settings = settings
     this.address = `${settings.brokerIP1}:${settings.listenPort}`
@@ -82,7 +86,8 @@ export class ApacheBroker {
     if (!keepsConfig) writeFileSync(configPath, `${lines.join('\n')}\n`)
     const main = 'org.apache.rocketmq.broker.BrokerStartup'
     const jars = classPath ?? fetchBroker(version)
-    const options = [...JVM_OPTIONS, `-Duser.home=${home}`, '-cp', jars]
+    const jvmOptions = JVM_OPTIONS.filter((one) => !hasFullJit || one !== QUICK_JIT)
+    const options = [...jvmOptions, `-Duser.home=${home}`, '-cp', jars]
     this.#process = new OwnProcess({
       command: 'java',
       args: [...options, main, '-c', configPath],

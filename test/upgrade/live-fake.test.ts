@@ -10,9 +10,10 @@ import { randomBetween, seededRandom } from '@ringledger/base'
 import { encodeHost, RequestCode } from '@ringledger/protocol'
 import { eventually } from '../harness/eventually.ts'
 import { ask } from '../harness/name-server.ts'
-import { readTopic } from '../load/read-topic.ts'
 import { BrokerReader } from './broker-reader.ts'
-import { EXPIRED, type FakeGroup } from './live/fake-group.ts'
+import { bodiesAt } from './live/aftermath.ts'
+import type { FakeGroup } from './live/fake-group.ts'
+import { EXPIRED } from './live/provision.ts'
 import { PHASES, Scene, VICTIMS } from './live/scene.ts'
 import { mqadmin } from './mqadmin.ts'
 
@@ -22,14 +23,6 @@ const OPTIONS = {
   ...{ logBytes: 2 * MEBIBYTE, fileBytes: MEBIBYTE, refreshMs: 250, isPatient: true },
 }
 const SEED = Number(process.env.SEED ?? Math.floor(Math.random() * 1e9))
-
-async function bodiesAt(address: string): Promise<string[]> {
-  const bodies: string[] = []
-  await readTopic(address, 'Keyed', ({ body, physicalOffset }) =>
-    bodies.push(`${physicalOffset} ${body}`),
-  )
-  return bodies
-}
 
 function removeMigrationPort({ cluster }: Scene, id: string): void {
   const path = join(cluster.directory, `${id}.conf`)
@@ -44,12 +37,15 @@ test('a migration that must not switch leaves the old master as it was', async (
     const ownSettings = { ...master.settings }
 
     await context.test('a dry run names what blocks, and changes nothing', async () => {
-      Object.assign(master.settings, { messageDelayLevel: '1h', enableLmq: 'true' })
+      const blocking = { enableLmq: 'true', enableControllerMode: 'true' }
+      Object.assign(master.settings, { messageDelayLevel: '1h', ...blocking })
+      master.firstEpochPosition = master.maxPosition
       const { code, output } = await scene.migrate()
       assert.equal(code, 1)
       assert.match(output, /STOP {2}messageDelayLevel is 1h on the master/)
       assert.match(output, /STOP {2}enableLmq=true: .* use the offline migration/)
-      delete master.settings.enableLmq
+      assert.match(output, /STOP {2}the master still has messages from before controller mode/)
+      for (const key of Object.keys(blocking)) delete master.settings[key]
       Object.assign(master.settings, ownSettings)
       const dry = await scene.migrate('--dry-run')
       assert.equal(dry.code, 0, dry.output)

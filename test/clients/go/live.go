@@ -91,6 +91,28 @@ func liveLoad(nameServer string) {
 	}
 	go loop("go-sync", "GoPlain", 20, plain)
 	go loop("go-keyed", "GoKeyed", 20, plain)
+	go loop("go-async", "GoPlain", 100, func(m *primitive.Message) (result *primitive.SendResult, err error) {
+		done := make(chan error, 1)
+		onResult := func(_ context.Context, r *primitive.SendResult, e error) {
+			result = r
+			done <- e
+		}
+		if err = p.SendAsync(context.Background(), onResult, m); err == nil {
+			err = <-done
+		}
+		return
+	})
+	go loop("go-oneway", "GoPlain", 100, func(m *primitive.Message) (*primitive.SendResult, error) {
+		return &primitive.SendResult{Status: primitive.SendOK}, p.SendOneWay(context.Background(), m)
+	})
+	go loop("go-batch", "GoPlain", 200, func(m *primitive.Message) (*primitive.SendResult, error) {
+		return p.SendSync(context.Background(), primitive.NewMessage("GoPlain", []byte("first of a batch")), m)
+	})
+	// A broker of 4.9 delivers it at once.
+	go loop("go-timer", "GoPlain", 200, func(m *primitive.Message) (*primitive.SendResult, error) {
+		m.WithProperty("TIMER_DELAY_MS", "5000")
+		return plain(m)
+	})
 	go loop("go-retried", "GoPlain", 200, plain)
 	go loop("go-delayed", "GoPlain", 100, func(m *primitive.Message) (*primitive.SendResult, error) {
 		return plain(m.WithDelayTimeLevel(2))

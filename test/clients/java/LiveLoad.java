@@ -35,6 +35,8 @@ public class LiveLoad {
             consumer(instance, "Orderly", "Keyed");
             Thread.sleep(Long.getLong("live.refreshMs", 30_000) / 10);
         }
+        consumer("a", "Rejecting", "Rejected");
+        consumer("a", "DeadLetters", "%DLQ%Rejecting");
         if (isFive) consumer("c", "Popping", "Popped");
         DefaultMQProducer p = configure(new DefaultMQProducer("Producers", signer), "p");
         p.start();
@@ -68,6 +70,7 @@ public class LiveLoad {
         loop("oneway", "Plain", 50, (m, n, at) -> { p.sendOneway(m); return true; });
         loop("delayed", "Plain", 100, (m, n, at) -> { m.setDelayTimeLevel(2); return isStored(p.send(m)); });
         loop("retried", "Plain", 200, (m, n, at) -> isStored(p.send(m)));
+        loop("dead", "Rejected", 500, (m, n, at) -> isStored(p.send(m)));
         loop("committed", "Plain", 100, (m, n, at) -> isStored(t.sendMessageInTransaction(m, LocalTransactionState.COMMIT_MESSAGE)));
         loop("rollback", "Plain", 500, (m, n, at) -> isStored(t.sendMessageInTransaction(m, LocalTransactionState.ROLLBACK_MESSAGE)));
         loop("checked", "Plain", 500, (m, n, at) -> isStored(t.sendMessageInTransaction(m, LocalTransactionState.UNKNOW)));
@@ -122,9 +125,10 @@ public class LiveLoad {
         return client;
     }
 
-    /** False: the first delivery of a message that is to be retried. */
+    /** False: the message is to be retried. */
     static boolean consume(MessageExt message) {
         String body = new String(message.getBody());
+        if (message.getTopic().equals("Rejected")) return false;
         if (body.startsWith("retried") && message.getReconsumeTimes() == 0) return false;
         System.out.println("got " + body);
         return true;
@@ -134,6 +138,7 @@ public class LiveLoad {
         DefaultMQPushConsumer c = configure(new DefaultMQPushConsumer(group, signer, new AllocateMessageQueueAveragely()), instance);
         c.setConsumeFromWhere(ConsumeFromWhere.CONSUME_FROM_FIRST_OFFSET);
         c.subscribe(topic, "*");
+        if (topic.equals("Rejected")) c.setMaxReconsumeTimes(1);
         // Clients of 4.9 lack this method.
         if (topic.equals("Popped")) c.getClass().getMethod("setClientRebalance", boolean.class).invoke(c, false);
         if (topic.equals("Keyed")) {

@@ -19,14 +19,13 @@ import { eventually } from '../../harness/eventually.ts'
 import { routeOf } from '../../harness/name-server.ts'
 import { freeBasePort } from '../../support/ports.ts'
 import type { Settings } from '../apache-broker.ts'
-import { type OldGroup, TOPICS } from './old-group.ts'
+import type { OldGroup } from './old-group.ts'
+import { EXPIRED, TOPICS } from './provision.ts'
 
 const HOST = '127.0.0.1'
 const PIECE_BYTES = 32 * 1024
 const KEYS = 8
 const QUEUES = 4
-/** All its messages have expired, and its consumer group has read some of them. */
-export const EXPIRED = { topic: 'Expired', group: 'Slow', messages: 7, consumed: 5 } as const
 
 export class FakeGroup implements OldGroup {
   readonly master: ApacheFake

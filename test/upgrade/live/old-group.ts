@@ -1,12 +1,20 @@
 /** The old broker group of a live migration: Apache's real servers, each a process. */
-import { mkdirSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { RemotingClient } from '@ringledger/network'
-import { type Credentials, jsonBody, RequestCode, signed } from '@ringledger/protocol'
+import { execFileSync } from 'node:child_process'
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  renameSync,
+  statSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs'
+import { basename, dirname, join } from 'node:path'
+import { RequestCode } from '@ringledger/protocol'
 import { BROKER_NAME, CLUSTER_NAME } from '../../harness/cluster.ts'
 import { eventually } from '../../harness/eventually.ts'
 import { OwnProcess } from '../../harness/line-process.ts'
-import { ask, brokerIds, createTopic } from '../../harness/name-server.ts'
+import { ask, brokerIds } from '../../harness/name-server.ts'
 import { freeBasePort } from '../../support/ports.ts'
 import {
   ApacheBroker,
@@ -15,28 +23,11 @@ import {
   JVM_OPTIONS,
   type Settings,
 } from '../apache-broker.ts'
-
-export const TOPICS: readonly string[] = [
-  'Plain',
-  'Keyed',
-  'Popped',
-  'GoPlain',
-  'GoKeyed',
-  'Filler',
-]
-export const ADMIN: Credentials = { accessKey: 'admin', secretKey: 'made-up-admin' }
-export const APPLICATION: Credentials = { accessKey: 'shop', secretKey: 'made-up-shop' }
-export const USER_SETTINGS: Settings = {
-  authenticationEnabled: 'true',
-  authorizationEnabled: 'true',
-  initAuthenticationUser: JSON.stringify({ username: ADMIN.accessKey, password: ADMIN.secretKey }),
-  innerClientAuthenticationCredentials: JSON.stringify(ADMIN),
-}
+import { EXPIRED, fill, provision, TOPICS, writeExpiring } from './provision.ts'
 
 const HOST = '127.0.0.1'
-const QUEUES = 4
-const FILLER_BYTES = 16 * 1024
-const FILLERS_IN_FLIGHT = 16
+const LOG_FILE = /^(commitlog|dledger-n\d\/data)\/\d{20}$/
+const EVERY_HOUR = Array.from({ length: 24 }, (_, hour) => hour).join(';')
 const AUTH = 'org.apache.rocketmq.auth'
 const APACHE_USER_SETTINGS: Settings = {
   authenticationMetadataProvider: `${AUTH}.authentication.provider.LocalAuthenticationMetadataProvider`,
@@ -61,6 +52,10 @@ export interface RealGroupOptions {
   readonly source: 'master-slave' | 'controller' | 'dledger'
   readonly slaves: number
   readonly hasUsers: boolean
+  /** Apache's retention deletes the first file, which takes a minute. */
+  readonly hasExpired: boolean
+  /** Every broker begins with a copy of this store, which the first run creates. */
+  readonly filledStore?: { readonly path: string; readonly logBytes: number } | undefined
   readonly nameServer: string
   readonly directory: string
   readonly settings: Settings
@@ -123,12 +118,19 @@ export class RealGroup implements OldGroup {
   }
 
   static async start(options: RealGroupOptions): Promise<RealGroup> {
-    const { version, slaves, hasUsers, nameServer, directory } = options
+    const { version, slaves, hasUsers, nameServer, directory, filledStore } = options
+    if (filledStore !== undefined && !existsSync(filledStore.path)) {
+      const alone = await RealGroup.start({ ...options, slaves: 0, filledStore: undefined })
+      await alone.prepare(filledStore.logBytes).finally(() => alone.stop('SIGTERM'))
+      renameSync(join(directory, 'old0', 'store'), filledStore.path)
+    }
     const starts: ApacheStart[] = []
     const ports: number[] = []
     while (ports.length <= slaves) ports.push(2 + (await freeBasePort([0, 2, 3, 4])))
     for (const [id, port] of ports.entries()) {
       const store = join(directory, `old${id}`, 'store')
+      const fileBytes = Number(options.settings.mappedFileSizeCommitLog)
+      if (filledStore) cloneStore(filledStore.path, store, id, fileBytes, filledStore.logBytes)
       const role = roleOf(options, id, ports)
       const settings = {
         ...{ brokerClusterName: CLUSTER_NAME, brokerName: BROKER_NAME, namesrvAddr: nameServer },
@@ -137,9 +139,11 @@ export class RealGroup implements OldGroup {
         ...{ storePathRootDir: store, storePathCommitLog: join(store, 'commitlog') },
         // With the default of 200 ms a busy test machine rejects sends.
         waitTimeMillsInSendQueue: '10000',
+        ...{ deleteWhen: EVERY_HOUR, cleanResourceInterval: '1000' },
         ...{ ...role, ...options.settings, ...(hasUsers && APACHE_USER_SETTINGS) },
       }
-      starts.push({ version, settings, directory: join(directory, `old${id}`), mayFollow: true })
+      const home = join(directory, `old${id}`)
+      starts.push({ version, settings, directory: home, mayFollow: true, hasFullJit: true })
     }
     const group = new RealGroup(options, starts)
     group.#brokers.push(...(await Promise.all(starts.map((start) => ApacheBroker.start(start)))))
@@ -147,40 +151,23 @@ export class RealGroup implements OldGroup {
   }
 
   async prepare(logBytes: number): Promise<void> {
-    const { nameServer, hasUsers, version, slaves } = this.#options
-    const master = await eventually(
+    const { nameServer, hasUsers, version, slaves, filledStore, hasExpired, settings } =
+      this.#options
+    const address = await eventually(
       async () => {
         const known = await brokerIds(nameServer, BROKER_NAME)
         return known.size > slaves ? known.get(0) : undefined
       },
       { what: 'the old brokers in the routes', pauseMs: 200 },
     )
-    const credentials = hasUsers ? ADMIN : undefined
-    for (const topic of TOPICS)
-      await createTopic(master, nameServer, topic, QUEUES, '', credentials)
-    const change = (code: number, ext: Record<string, string>, value: object) =>
-      ask(master, signed({ code, ext, body: jsonBody(value) }, credentials))
-    if (version !== '4.9.4') {
-      const mode = { topic: 'Popped', consumerGroup: 'Popping', mode: 'POP', popShareQueueNum: 0 }
-      await change(RequestCode.SET_MESSAGE_REQUEST_MODE, {}, mode)
-    }
-    if (hasUsers) {
-      const { accessKey: username, secretKey: password } = APPLICATION
-      await change(
-        RequestCode.AUTH_CREATE_USER,
-        { username },
-        { username, password, userType: 'Normal' },
-      )
-      const entry = { actions: ['Pub', 'Sub', 'Get'], decision: 'Allow' }
-      const entries = ['Topic:*', 'Group:*'].map((resource) => ({ resource, ...entry }))
-      const subject = `User:${username}`
-      await change(
-        RequestCode.AUTH_CREATE_ACL,
-        { subject },
-        { subject, policies: [{ policyType: 'Custom', entries }] },
-      )
-    }
-    await fill(master, logBytes, credentials)
+    const target = { address, nameServer, hasUsers }
+    if (filledStore !== undefined) return await fill(target, 0)
+    await provision(target, [...TOPICS, EXPIRED.topic], version !== '4.9.4')
+    if (!hasExpired) return await fill(target, logBytes)
+    await fill(target, 0)
+    await writeExpiring(target)
+    await fill(target, Number(settings.mappedFileSizeCommitLog) + logBytes)
+    await this.#expireFirstFile()
   }
 
   async crashMaster(): Promise<void> {
@@ -204,8 +191,22 @@ export class RealGroup implements OldGroup {
       .join('')
   }
 
-  async stop(): Promise<void> {
-    await Promise.all(this.#brokers.map((broker) => broker.end('SIGKILL')))
+  async stop(signal: 'SIGTERM' | 'SIGKILL' = 'SIGKILL'): Promise<void> {
+    await Promise.all(this.#brokers.map((broker) => broker.end(signal)))
+  }
+
+  async #expireFirstFile(): Promise<void> {
+    const paths = this.#starts.flatMap(({ settings: { storePathRootDir: store = '' } }) =>
+      readdirSync(store, { recursive: true, encoding: 'utf8' })
+        .filter((path) => LOG_FILE.test(path) && Number(basename(path)) === 0)
+        .map((path) => join(store, path)),
+    )
+    const isDeleted = async (): Promise<true | undefined> => {
+      const left = paths.filter((path) => existsSync(path))
+      for (const path of left) utimesSync(path, 1, 1)
+      return left.length === 0 || undefined
+    }
+    await eventually(isDeleted, { what: "Apache's retention", limitMs: 300_000, pauseMs: 250 })
   }
 }
 
@@ -231,30 +232,15 @@ function roleOf(
   return { brokerId: String(id), brokerRole: id === 0 ? masterRole : 'SLAVE' }
 }
 
-/** Sends until the master has stored `logBytes`, and has once waited for its slaves with success. */
-async function fill(
-  master: string,
-  logBytes: number,
-  credentials: Credentials | undefined,
-): Promise<void> {
-  const client = new RemotingClient()
-  await client.connect(master)
-  const ext = { a: 'Filling', b: 'Filler', c: 'TBW102', d: QUEUES, e: 0, f: 0, g: 0, h: 0, i: '' }
-  const send = {
-    code: RequestCode.SEND_MESSAGE_V2,
-    ext,
-    body: Buffer.alloc(FILLER_BYTES, 'filler'),
+/** Full log files never change, so they are linked. */
+function cloneStore(from: string, to: string, id: number, fileBytes: number, logBytes: number) {
+  mkdirSync(dirname(to), { recursive: true })
+  execFileSync('cp', ['-al', from, to])
+  for (const path of readdirSync(from, { recursive: true, encoding: 'utf8' })) {
+    const isFull = LOG_FILE.test(path) && Number(basename(path)) + fileBytes <= logBytes
+    if (isFull || !statSync(join(from, path)).isFile()) continue
+    execFileSync('cp', ['-a', '--remove-destination', join(from, path), join(to, path)])
   }
-  const request = signed(send, credentials)
-  const isStored = async () => (await client.request(request, 60_000)).code === 0 || undefined
-  await eventually(isStored, { what: 'a replicated message', pauseMs: 500 })
-  let leftBytes = logBytes
-  const sender = async (): Promise<void> => {
-    while (leftBytes > 0) {
-      leftBytes -= FILLER_BYTES
-      await eventually(isStored, { what: 'a stored message' })
-    }
-  }
-  await Promise.all(Array.from({ length: FILLERS_IN_FLIGHT }, sender))
-  await client.close()
+  if (existsSync(join(to, 'dledger-n0')))
+    renameSync(join(to, 'dledger-n0'), join(to, `dledger-n${id}`))
 }

@@ -2,7 +2,11 @@
  * Measures live migrations: `node test/upgrade/live/run.ts --help`. Exits with 1 if a run misses a
  * bar: nothing lost or reordered, and without a kill no failed send and a pause of at most 1 s.
  */
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { parseArgs } from 'node:util'
+import { assertOutlivesOldLog, assertRollsBack } from './aftermath.ts'
 import { type Kill, PHASES, Scene, type SceneOptions, VICTIMS } from './scene.ts'
 import type { KindResult } from './tally.ts'
 
@@ -17,6 +21,9 @@ const HELP = `node test/upgrade/live/run.ts [options]
   --refresh-ms N     shortens the Java clients' route refresh, and the command's wait to match
   --go               also runs Go clients, which always refresh every 30 s
   --users            with authentication and ACLs (5.5.0)
+  --expired          Apache's retention has deleted the first file
+  --neighbor         a second broker group serves some of the same topics
+  --afterwards WHAT  failover: under load, and again after retention; rollback: to Apache's broker
   --own-name-server  RingLedger's instead of Apache's 5.5.0
   --kill V:PHASE,…   one run for each, or "all". V: ${VICTIMS.join(', ')}
                      PHASE: ${PHASES.join(', ')}
@@ -33,14 +40,18 @@ const { values } = parseArgs({
       runs: text,
       'refresh-ms': text,
       kill: text,
+      afterwards: text,
       go: flag,
       users: flag,
       help: flag,
       logs: flag,
     },
-    'own-name-server': flag,
+    ...{ 'own-name-server': flag, expired: flag, neighbor: flag },
   },
 })
+
+const shared = mkdtempSync(join(tmpdir(), 'live-runs-'))
+process.once('exit', () => rmSync(shared, { recursive: true, force: true }))
 
 function choice<Word extends string>(given: string | undefined, words: readonly Word[]): Word {
   const word = words.find((one) => one === (given ?? words[0]))
@@ -70,6 +81,9 @@ function sceneOptions(): SceneOptions {
     ...(values.rate !== undefined && { rate: Number(values.rate) }),
     ...(values['refresh-ms'] !== undefined && { refreshMs: Number(values['refresh-ms']) }),
     ...{ hasGo: values.go === true, hasUsers: values.users === true },
+    ...{ hasExpired: values.expired === true, hasNeighbor: values.neighbor === true },
+    // A store of controller mode belongs to the state of its controller.
+    filledStore: source === 'controller' || values.expired ? undefined : join(shared, 'store'),
     hasApacheNameServer: source !== 'fake' && values['own-name-server'] !== true,
     say: (line) =>
       console.log(`${((performance.now() - beganMs) / 1_000).toFixed(1).padStart(6)} s  ${line}`),
@@ -77,18 +91,23 @@ function sceneOptions(): SceneOptions {
 }
 
 async function runOnce(kill: Kill | undefined): Promise<Record<string, unknown>> {
+  const afterwards = choice(values.afterwards, ['nothing', 'failover', 'rollback'])
+  const hasFaults = kill !== undefined || afterwards === 'failover'
   return await Scene.play(sceneOptions(), async (scene) => {
     const outcomes = await scene.migrateFully(kill)
+    if (afterwards === 'failover') await scene.failOver()
     const kinds = await scene.finish()
     if (values.logs) console.log(scene.cluster.logs())
     console.table(kinds.map(({ error, ...counts }) => counts))
     for (const { kind, error } of kinds) if (error !== '') console.log(`${kind}: ${error}`)
+    if (afterwards === 'failover') await assertOutlivesOldLog(scene)
+    if (afterwards === 'rollback') await assertRollsBack(scene)
     const sum = (name: keyof KindResult): number =>
       kinds.reduce((total, one) => total + Number(one[name]), 0)
     const pauseMs = Math.max(...kinds.map(({ longestSendMs }) => longestSendMs))
     // A one-way message is not acknowledged, so a kill may lose it.
-    const oneWays =
-      kill === undefined ? 0 : (kinds.find(({ kind }) => kind === 'oneway')?.lost ?? 0)
+    const mayBeLost = kinds.filter(({ kind }) => hasFaults && kind.endsWith('oneway'))
+    const oneWays = mayBeLost.reduce((total, { lost }) => total + lost, 0)
     const isKept = sum('lost') === oneWays && sum('reordered') === 0
     return {
       kill: kill === undefined ? '' : `${kill.victim}:${kill.phase}`,
@@ -101,7 +120,7 @@ async function runOnce(kill: Kill | undefined): Promise<Record<string, unknown>>
         lost: sum('lost') - oneWays,
       },
       ...{ duplicated: sum('duplicated'), reordered: sum('reordered') },
-      passed: isKept && (kill !== undefined || (sum('failed') === 0 && pauseMs <= MAX_PAUSE_MS)),
+      passed: isKept && (hasFaults || (sum('failed') === 0 && pauseMs <= MAX_PAUSE_MS)),
     }
   })
 }
@@ -110,7 +129,12 @@ if (values.help) console.log(HELP)
 else {
   const rows: Record<string, unknown>[] = []
   for (const kill of killsOf(values.kill)) {
-    for (let run = 0; run < Number(values.runs ?? 1); run++) rows.push(await runOnce(kill))
+    for (let run = 0; run < Number(values.runs ?? 1); run++) {
+      rows.push(
+        await runOnce(kill).catch((error: Error) => ({ passed: false, error: error.message })),
+      )
+      console.log(JSON.stringify(rows.at(-1)))
+    }
   }
   console.log(
     'pauseMs is the longest send of any client; heldMs is how long the relay held requests',

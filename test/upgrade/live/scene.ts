@@ -9,20 +9,14 @@ import type { StandbyStatus } from '../../../packages/broker/src/internal.ts'
 import { Cluster, STEADY_LEADER } from '../../harness/cluster.ts'
 import { eventually } from '../../harness/eventually.ts'
 import { OwnProcess } from '../../harness/line-process.ts'
-import { ask } from '../../harness/name-server.ts'
+import { ask, brokerIds, routeOf } from '../../harness/name-server.ts'
 import { goClient, liveLoad } from '../../harness/tools.ts'
 import { readTopic } from '../../load/read-topic.ts'
 import { freeBasePort } from '../../support/ports.ts'
 import { ROOT } from '../../support/run-command.ts'
 import { FakeGroup, produceKeyed } from './fake-group.ts'
-import {
-  ADMIN,
-  APPLICATION,
-  type OldGroup,
-  RealGroup,
-  startApacheNameServer,
-  USER_SETTINGS,
-} from './old-group.ts'
+import { type OldGroup, RealGroup, startApacheNameServer } from './old-group.ts'
+import { ADMIN, APPLICATION, provision, SHARED_TOPICS, USER_SETTINGS } from './provision.ts'
 import { type KindResult, Tally } from './tally.ts'
 
 export const VICTIMS = ['command', 'leader', 'master'] as const
@@ -45,7 +39,13 @@ export interface SceneOptions {
   readonly isPatient?: boolean
   readonly hasGo?: boolean
   readonly hasUsers?: boolean
+  /** Retention has deleted the first file of Apache's log. The fake's always has. */
+  readonly hasExpired?: boolean
+  /** A second broker group, of RingLedger, serves some of the same topics. */
+  readonly hasNeighbor?: boolean
   readonly hasApacheNameServer?: boolean
+  /** A path at which runs with the same options share Apache's filled store. */
+  readonly filledStore?: string | undefined
   /** In MiB/s. */
   readonly rate?: number
   /** Further settings of the new replicas. */
@@ -68,17 +68,19 @@ export class Scene {
   readonly cluster: Cluster
   readonly tally: Tally = new Tally()
   readonly nameServer: string
-  readonly #options: SceneOptions
+  readonly options: SceneOptions
   readonly #processes: OwnProcess[] = []
   readonly #loads: OwnProcess[] = []
   #old: OldGroup | undefined
+  #neighbor: Cluster | undefined
   #command: OwnProcess | undefined
   #stopProducer: (() => Promise<void>) | undefined
 
   private constructor(options: SceneOptions, cluster: Cluster, nameServer: string) {
-    this.#options = options
+    this.options = options
     this.cluster = cluster
     this.nameServer = nameServer
+    this.tally.onDuplicate = options.say
   }
 
   /** Runs `use` when the applications work and the replicas stand by. Shows the logs if it fails. */
@@ -119,7 +121,7 @@ export class Scene {
     } finally {
       await scene.#stopProducer?.()
       await Promise.all([...scene.#processes.map((one) => one.end('SIGKILL')), scene.#old?.stop()])
-      await cluster.stop()
+      await Promise.all([cluster.stop(), scene.#neighbor?.stop()])
     }
   }
 
@@ -130,7 +132,7 @@ export class Scene {
 
   /** One run of `mqadmin migrate`. Its code is null if it was killed. */
   async migrate(...more: string[]): Promise<Outcome> {
-    const { refreshMs, isPatient, hasUsers, rate, say } = this.#options
+    const { refreshMs, isPatient, hasUsers, rate, say } = this.options
     const args = [
       MQADMIN,
       'migrate',
@@ -177,7 +179,7 @@ export class Scene {
 
   async status(id: string): Promise<StandbyStatus> {
     const request = { code: RequestCode.LIVE_MIGRATION, ext: { action: 'status' } }
-    const credentials = this.#options.hasUsers ? ADMIN : undefined
+    const credentials = this.options.hasUsers ? ADMIN : undefined
     return parseJsonBody(
       (await ask(this.#relayOf(id), signed(request, credentials))).body,
     ) as StandbyStatus
@@ -192,6 +194,25 @@ export class Scene {
       return all.find((one) => one.leads && one.phase === phase) ?? all.find(isPast)
     }
     return eventually(look, { what: `the phase ${phase}`, limitMs: PHASE_LIMIT_MS, pauseMs: 20 })
+  }
+
+  /** After the seal, once the routes name the new leader itself. */
+  leader(): Promise<string> {
+    const { cluster, nameServer } = this
+    const look = async (): Promise<string | undefined> => {
+      const address = (await brokerIds(nameServer, cluster.name)).get(0)
+      return cluster.runningIds.find((id) => cluster.addressOf(id) === address)
+    }
+    return eventually(look, { what: 'a registered leader' })
+  }
+
+  /** After the seal: kill -9 of the leader, which starts again once it has a successor. */
+  async failOver(): Promise<void> {
+    const id = await this.leader()
+    this.options.say?.(`kill -9 of the leader ${id}`)
+    await this.cluster.kill(id, 'SIGKILL')
+    await this.leader()
+    await this.cluster.boot(id)
   }
 
   /** kill -9 of a replica, and its new start. */
@@ -212,7 +233,8 @@ export class Scene {
     if (this.#stopProducer === undefined) {
       // A one-way message that is missing now was lost on its way, and never arrives.
       const isComplete = async () =>
-        tally.results().every(({ kind, lost }) => lost === 0 || kind === 'oneway') || undefined
+        tally.results().every(({ kind, lost }) => lost === 0 || kind.endsWith('oneway')) ||
+        undefined
       // What is still missing then shows in the results.
       await eventually(isComplete, {
         what: 'all deliveries',
@@ -228,7 +250,8 @@ export class Scene {
   }
 
   async #begin(settings: Record<string, string>): Promise<void> {
-    const { source, version, slaves, logBytes, hasUsers = false, say } = this.#options
+    const { source, version, slaves, logBytes, filledStore: path, say } = this.options
+    const { hasUsers = false, hasExpired = false, hasNeighbor } = this.options
     const { cluster, nameServer, tally } = this
     const { directory } = cluster
     for (const id of cluster.ids) {
@@ -239,15 +262,11 @@ export class Scene {
       source === 'fake'
         ? await FakeGroup.start(version !== '4.9.4', nameServer, settings)
         : await RealGroup.start({
-            version,
-            source,
-            slaves,
-            hasUsers,
-            nameServer,
-            directory,
-            settings,
+            ...{ version, source, slaves, hasUsers, hasExpired, nameServer, directory, settings },
+            filledStore: path === undefined ? undefined : { path, logBytes },
           })
     await this.#old.prepare(logBytes)
+    if (hasNeighbor) await this.#startNeighbor(settings)
     say?.('starting the applications, and three replicas that stand by')
     const kinds = this.#startLoads()
     await Promise.all(cluster.ids.map((id) => this.#boot(id)))
@@ -257,9 +276,24 @@ export class Scene {
     tally.isWarm = true
   }
 
+  async #startNeighbor(settings: Record<string, string>): Promise<void> {
+    const { cluster, nameServer } = this
+    const { version, hasUsers = false } = this.options
+    const neighbor = await Cluster.start({
+      ...{ nodes: 1, later: ['n0'], beside: { cluster, name: 'Neighbor' } },
+      settings: { ...settings, namesrvAddr: nameServer },
+    })
+    this.#neighbor = neighbor
+    await neighbor.boot('n0')
+    const target = { address: neighbor.addressOf('n0'), nameServer, hasUsers }
+    await provision(target, SHARED_TOPICS, version !== '4.9.4')
+    const isRouted = async () => (await routeOf(nameServer, 'GoPlain', neighbor.name))[0]
+    await eventually(isRouted, { what: 'the second broker group in the routes' })
+  }
+
   /** Returns the kinds whose first deliveries show that the applications run. */
   #startLoads(): string[] {
-    const { source, version, refreshMs, isPatient, hasGo, hasUsers } = this.#options
+    const { source, version, refreshMs, isPatient, hasGo, hasUsers } = this.options
     const onLine = (line: string): void => this.tally.onLine(line)
     if (source === 'fake') {
       this.#stopProducer = produceKeyed(this.nameServer, refreshMs ?? 30_000, onLine)
@@ -299,7 +333,7 @@ export class Scene {
 
   async #kill({ victim, phase }: Kill): Promise<void> {
     const strike = async ({ id, phase: actual }: StandbyStatus): Promise<void> => {
-      this.#options.say?.(`kill -9 of the ${victim} in the phase ${actual}`)
+      this.options.say?.(`kill -9 of the ${victim} in the phase ${actual}`)
       if (victim === 'command') await this.#command?.end('SIGKILL')
       else if (victim === 'master') await this.old.crashMaster()
       else await this.crashReplica(phase === 'sealed' ? await this.#relayInUse(id) : id)

@@ -13,22 +13,28 @@ export interface KindResult {
   readonly duplicated: number
   readonly reordered: number
   readonly longestSendMs: number
+  /** From the acknowledgement to the first delivery. */
+  readonly longestDeliveryMs: number
   readonly error: string
 }
 
 class Kind {
   readonly acknowledged = new Set<number>()
   readonly deliveries = new Map<number, number>()
+  /** When each message was acknowledged, until it arrives. */
+  readonly pending = new Map<number, number>()
   readonly lastOfKey = new Map<number, number>()
   failed = 0
   reordered = 0
   longestSendMs = 0
+  longestDeliveryMs = 0
   error = ''
 }
 
 export class Tally {
   /** A cold client's first sends are slow and may fail, so those do not count. */
   isWarm = false
+  onDuplicate: ((line: string) => void) | undefined
   readonly #kinds = new Map<string, Kind>()
 
   onLine(line: string): void {
@@ -40,12 +46,19 @@ export class Tally {
     const number = Number(digits)
     if (event === 'ack') {
       kind.acknowledged.add(number)
-      if (this.isWarm) kind.longestSendMs = Math.max(kind.longestSendMs, Number(rest))
+      if (!this.isWarm) return
+      kind.longestSendMs = Math.max(kind.longestSendMs, Number(rest))
+      if (!kind.deliveries.has(number)) kind.pending.set(number, performance.now())
     } else if (event === 'fail' && this.isWarm) {
       kind.failed += 1
       kind.error = rest
     } else if (event === 'got') {
       kind.deliveries.set(number, (kind.deliveries.get(number) ?? 0) + 1)
+      if (kind.deliveries.get(number) === 2)
+        this.onDuplicate?.(`delivered again: ${name} ${number}`)
+      const delayMs = performance.now() - (kind.pending.get(number) ?? Number.POSITIVE_INFINITY)
+      kind.longestDeliveryMs = Math.max(kind.longestDeliveryMs, Math.round(delayMs))
+      kind.pending.delete(number)
       if (!name.endsWith('keyed') || kind.deliveries.get(number) !== 1) return
       const isLate = number < (kind.lastOfKey.get(number % KEYS) ?? -1)
       // A send that failed may be stored later.
@@ -66,12 +79,12 @@ export class Tally {
   results(): KindResult[] {
     return Array.from(this.#kinds, ([kind, { acknowledged, deliveries, ...counts }]) => {
       const isRolledBack = kind === 'rollback'
-      const { failed, reordered, longestSendMs, error } = counts
+      const { failed, reordered, longestSendMs, longestDeliveryMs, error } = counts
       return {
         ...{ kind, acknowledged: acknowledged.size, failed },
         lost: isRolledBack ? 0 : [...acknowledged].filter((one) => !deliveries.has(one)).length,
         duplicated: [...deliveries.values()].filter((count) => isRolledBack || count > 1).length,
-        ...{ reordered, longestSendMs, error },
+        ...{ reordered, longestSendMs, longestDeliveryMs, error },
       }
     }).sort((left, right) => left.kind.localeCompare(right.kind))
   }
