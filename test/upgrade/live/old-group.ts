@@ -23,7 +23,14 @@ import {
   JVM_OPTIONS,
   type Settings,
 } from '../apache-broker.ts'
-import { EXPIRED, fill, provision, TOPICS, writeExpiring } from './provision.ts'
+import {
+  createApplicationUser,
+  EXPIRED,
+  fill,
+  provision,
+  TOPICS,
+  writeExpiring,
+} from './provision.ts'
 
 const HOST = '127.0.0.1'
 const LOG_FILE = /^(commitlog|dledger-n\d\/data)\/\d{20}$/
@@ -163,6 +170,10 @@ export class RealGroup implements OldGroup {
     const target = { address, nameServer, hasUsers }
     if (filledStore !== undefined) return await fill(target, 0)
     await provision(target, [...TOPICS, EXPIRED.topic], version !== '4.9.4')
+    // Apache does not replicate users, and a slave may become the master.
+    for (const other of this.#brokers.filter((one) => hasUsers && one.address !== address)) {
+      await createApplicationUser({ ...target, address: other.address })
+    }
     if (!hasExpired) return await fill(target, logBytes)
     await fill(target, 0)
     await writeExpiring(target)

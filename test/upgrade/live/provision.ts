@@ -51,7 +51,10 @@ export async function provision(
     const mode = { topic: 'Popped', consumerGroup: 'Popping', mode: 'POP', popShareQueueNum: 0 }
     await change(target, RequestCode.SET_MESSAGE_REQUEST_MODE, {}, mode)
   }
-  if (!hasUsers) return
+  if (hasUsers) await createApplicationUser(target)
+}
+
+export async function createApplicationUser(target: Target): Promise<void> {
   const { accessKey: username, secretKey: password } = APPLICATION
   const user = { username, password, userType: 'Normal' }
   await change(target, RequestCode.AUTH_CREATE_USER, { username }, user)
