@@ -2,6 +2,7 @@
  * Measures live migrations: `node test/upgrade/live/run.ts --help`. Exits with 1 if a run misses a
  * bar: nothing lost or reordered, and without a kill no failed send and a pause of at most 1 s.
  */
+import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -27,6 +28,7 @@ const HELP = `node test/upgrade/live/run.ts [options]
   --own-name-server  RingLedger's instead of Apache's 5.5.0
   --kill V:PHASE,…   one run for each, or "all". V: ${VICTIMS.join(', ')}
                      PHASE: ${PHASES.join(', ')}
+  --keep DIR         copies the stores and logs of a run with a loss there
   --logs             prints the replicas' logs`
 const MAX_PAUSE_MS = 1_000
 const MEBIBYTE = 1024 * 1024
@@ -41,6 +43,7 @@ const { values } = parseArgs({
       'refresh-ms': text,
       kill: text,
       afterwards: text,
+      keep: text,
       go: flag,
       users: flag,
       help: flag,
@@ -100,6 +103,7 @@ async function runOnce(kill: Kill | undefined): Promise<Record<string, unknown>>
     if (values.logs) console.log(scene.cluster.logs())
     console.table(kinds.map(({ error, ...counts }) => counts))
     for (const { kind, error } of kinds) if (error !== '') console.log(`${kind}: ${error}`)
+    for (const line of scene.tally.losses()) console.log(line)
     if (afterwards === 'failover') await assertOutlivesOldLog(scene)
     if (afterwards === 'rollback') await assertRollsBack(scene)
     const sum = (name: keyof KindResult): number =>
@@ -109,8 +113,11 @@ async function runOnce(kill: Kill | undefined): Promise<Record<string, unknown>>
     const mayBeLost = kinds.filter(({ kind }) => hasFaults && kind.endsWith('oneway'))
     const oneWays = mayBeLost.reduce((total, { lost }) => total + lost, 0)
     const isKept = sum('lost') === oneWays && sum('reordered') === 0
+    if (!isKept && values.keep !== undefined) {
+      execFileSync('cp', ['-a', scene.cluster.directory, values.keep])
+    }
     return {
-      kill: kill === undefined ? '' : `${kill.victim}:${kill.phase}`,
+      kill: kill === undefined ? '' : `${kill.victim}:${scene.killedIn}`,
       commands: outcomes.length,
       heldMs: Number(/held for (\d+) ms\./.exec(outcomes.at(-1)?.output ?? '')?.[1]),
       ...{

@@ -71,6 +71,8 @@ export class Scene {
   readonly options: SceneOptions
   readonly #processes: OwnProcess[] = []
   readonly #loads: OwnProcess[] = []
+  /** The phase that the replicas reported just before the kill. */
+  killedIn: string | undefined
   #old: OldGroup | undefined
   #neighbor: Cluster | undefined
   #command: OwnProcess | undefined
@@ -167,13 +169,15 @@ export class Scene {
   async migrateFully(kill?: Kill, ...more: string[]): Promise<Outcome[]> {
     const killed = kill && this.#kill(kill)
     killed?.catch(() => this.#command?.end('SIGKILL'))
-    const outcomes = [await this.migrate(...more)]
-    await killed
+    const outcomes: Outcome[] = []
     while (outcomes.at(-1)?.code !== 0) {
       if (outcomes.length === MAX_COMMANDS)
         throw new Error(`not migrated:\n${outcomes.at(-1)?.output}`)
       outcomes.push(await this.migrate(...more))
+      // A command may also fail before the phase of the kill.
+      if (this.killedIn !== undefined) await killed
     }
+    await killed
     return outcomes
   }
 
@@ -333,6 +337,7 @@ export class Scene {
 
   async #kill({ victim, phase }: Kill): Promise<void> {
     const strike = async ({ id, phase: actual }: StandbyStatus): Promise<void> => {
+      this.killedIn = actual
       this.options.say?.(`kill -9 of the ${victim} in the phase ${actual}`)
       if (victim === 'command') await this.#command?.end('SIGKILL')
       else if (victim === 'master') await this.old.crashMaster()

@@ -29,6 +29,10 @@ class Kind {
   longestSendMs = 0
   longestDeliveryMs = 0
   error = ''
+
+  get lost(): number[] {
+    return [...this.acknowledged].filter((one) => !this.deliveries.has(one))
+  }
 }
 
 export class Tally {
@@ -76,13 +80,21 @@ export class Tally {
     return this.#kinds.get(kind)?.acknowledged.size ?? 0
   }
 
+  /** One line for each kind with acknowledged messages that have not arrived. */
+  losses(): string[] {
+    return [...this.#kinds].flatMap(([name, { lost }]) => {
+      return name === 'rollback' || lost.length === 0 ? [] : `lost: ${name} ${lost.join(' ')}`
+    })
+  }
+
   results(): KindResult[] {
-    return Array.from(this.#kinds, ([kind, { acknowledged, deliveries, ...counts }]) => {
+    return Array.from(this.#kinds, ([kind, counts]) => {
+      const { acknowledged, deliveries, lost } = counts
       const isRolledBack = kind === 'rollback'
       const { failed, reordered, longestSendMs, longestDeliveryMs, error } = counts
       return {
         ...{ kind, acknowledged: acknowledged.size, failed },
-        lost: isRolledBack ? 0 : [...acknowledged].filter((one) => !deliveries.has(one)).length,
+        lost: isRolledBack ? 0 : lost.length,
         duplicated: [...deliveries.values()].filter((count) => isRolledBack || count > 1).length,
         ...{ reordered, longestSendMs, longestDeliveryMs, error },
       }
