@@ -34,6 +34,8 @@ type StoredOffsets = Pick<ReplicatedState, 'offset' | 'forEachOffset' | 'noteFir
 
 export class ConsumerOffsets implements BrokerService {
   readonly runsOn = 'leader'
+  /** A migration has yet to record the offsets of this consumer group, so they must not move. */
+  pinnedGroup: string | undefined
   readonly #state: StoredOffsets
   readonly #changes: StateChanges
   readonly #overlay = new Map<string, PendingOffset>()
@@ -76,7 +78,10 @@ export class ConsumerOffsets implements BrokerService {
     }
   }
 
-  /** Leader only. False: too many offsets are unwritten. Ignored while a reset is pending. */
+  /**
+   * Leader only. False: too many offsets are unwritten, or the consumer group is pinned. Ignored
+   * while a reset is pending.
+   */
   update(topic: string, group: string, queueId: number, offset: number, nowMs: number): boolean {
     const key = keyOf(topic, group, queueId)
     if (this.#resets.has(key) || this.#resetting.has(key)) return true
@@ -84,7 +89,7 @@ export class ConsumerOffsets implements BrokerService {
     if (pending === undefined) {
       const stored = this.#state.offset(topic, group, queueId)
       if (stored === offset) return true
-      if (this.#overlay.size >= MAX_DIRTY) return false
+      if (this.#overlay.size >= MAX_DIRTY || group === this.pinnedGroup) return false
       const firstOffset = stored < 0 ? offset : -1
       pending = { topic, group, queueId, offset, firstOffset, dirty: true, recordsInFlight: 0 }
       this.#overlay.set(key, pending)

@@ -197,8 +197,7 @@ export class LiteSubscriptionLog {
     for (const { recordOffset } of this.#context.liteClients.all()) {
       if (recordOffset >= 0) next = Math.min(next, recordOffset)
     }
-    if (next !== this.#released) this.#queue.release(next, nowMs)
-    this.#released = next
+    if (next !== this.#released && this.#queue.release(next, nowMs)) this.#released = next
     this.#saveAtMs = nowMs + SAVE_MS
   }
 }

@@ -4,6 +4,9 @@
  */
 import { PropertyName, type StoredMessage } from '@ringledger/protocol'
 
+/** Its offset in a revive queue is that of the last record that is finished. */
+export const REVIVE_GROUP = 'CID_RMQ_SYS_REVIVE_GROUP'
+
 /** The queue offsets [from, end) of a revive queue. */
 export type ReviveRange = readonly [topic: string, queueId: number, from: number, end: number]
 

@@ -319,8 +319,8 @@ export class CheckpointLog {
   #save(nowMs: number): void {
     const { end } = this.#queue
     const next = this.#order.oldest() ?? end
-    this.#queue.release(next, nowMs)
-    this.#saveAtMs = next >= end ? Number.POSITIVE_INFINITY : nowMs + SAVE_MS
+    const isSaved = this.#queue.release(next, nowMs)
+    this.#saveAtMs = isSaved && next >= end ? Number.POSITIVE_INFINITY : nowMs + SAVE_MS
   }
 
   #readOne(recordOffset: number, bytes: Buffer): void {

@@ -11,10 +11,13 @@ import { type TestContext, test } from 'node:test'
 import { decodeMessage, MESSAGE_MAGIC_V1, type StoredMessage } from '@ringledger/protocol'
 import { recordsOf } from '../../state/joined-tables.ts'
 import { TestBroker } from '../broker-agent-fake.ts'
+import { OFFSETS_FLUSH_MS } from '../groups/offsets.ts'
+import { REVIVE_GROUP } from '../messages/migrated-pops.ts'
 import { stored, TIMER_TOPIC } from '../timers/timer-world-fake.ts'
 import { ack, type Popped, pop, texts } from './pop-client-fake.ts'
 
 const SAMPLE = join(import.meta.dirname, '../../../testdata/store/pending-plain-5.5.0.tar.gz')
+const REVIVE_TOPIC = 'rmq_sys_REVIVE_LOG_DefaultCluster'
 const LONG_MS = 600_000
 const eight = (name: string) => Array.from({ length: 8 }, (_, n) => `${name}-${n}`)
 const DUE = eight('open-due')
@@ -130,10 +133,27 @@ test("the records in revive queue 0 are found after this broker has moved that q
   broker.port.appendBatch = (...args) => ++batches === 1 && appendBatch.apply(broker.port, args)
   broker.lead(1)
   broker.advance(10_000)
-  const topic = 'rmq_sys_REVIVE_LOG_DefaultCluster'
-  const offset = broker.store.state.offset(topic, 'CID_RMQ_SYS_REVIVE_GROUP', 0)
-  assert.equal(offset, broker.store.queues.maxOffset(topic, 0) - 1)
+  broker.advance(OFFSETS_FLUSH_MS)
+  const offset = broker.store.state.offset(REVIVE_TOPIC, REVIVE_GROUP, 0)
+  assert.equal(offset, broker.store.queues.maxOffset(REVIVE_TOPIC, 0) - 1)
   broker.follow(2)
   broker.port.appendBatch = appendBatch
   assertRedeliveries(broker.lead(3))
+})
+
+test("the offsets of Apache's revive queues stay until the plan is stored", (t) => {
+  const broker = migrating(t)
+  const { appendBatch } = broker.port
+  const offsets = () =>
+    [0, 1].map((queueId) => broker.store.state.offset(REVIVE_TOPIC, REVIVE_GROUP, queueId))
+  const before = offsets()
+  broker.port.appendBatch = () => false
+  broker.lead(1)
+  broker.advance(10_000)
+  broker.advance(OFFSETS_FLUSH_MS)
+  const after = offsets()
+  broker.follow(2)
+  broker.port.appendBatch = appendBatch
+  assertRedeliveries(broker.lead(3))
+  assert.deepEqual(after, before)
 })

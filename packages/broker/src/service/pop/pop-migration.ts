@@ -8,14 +8,18 @@
 import { PropertyName, type StoredMessage } from '@ringledger/protocol'
 import { isCount, isObject } from '../../state/configs.ts'
 import type { Needs } from '../context/context.ts'
-import { isApacheRecord, type MigratedPops, type ReviveRange } from '../messages/migrated-pops.ts'
+import {
+  isApacheRecord,
+  type MigratedPops,
+  REVIVE_GROUP,
+  type ReviveRange,
+} from '../messages/migrated-pops.ts'
 import { messagesWithKey } from '../messages/read-message.ts'
 import { Checkpoint, MAX_MESSAGES_PER_POP, type PoppedQueue } from './checkpoint.ts'
 import type { CheckpointLog } from './checkpoint-log.ts'
 import { reviveTopicOf } from './revive-queue.ts'
 
 const REVIVE_PREFIX = 'rmq_sys_REVIVE_LOG_'
-const REVIVE_GROUP = 'CID_RMQ_SYS_REVIVE_GROUP'
 /** Beyond this the oldest pops are written without waiting for their acknowledgements. */
 const MAX_UNPAIRED = 200_000
 const WRITTEN_AT_ONCE = 64

@@ -12,6 +12,7 @@ import type { AppendResult } from '../../shared/core-port-api.ts'
 import { PENDING, type ReadWait, rethrowIfPending } from '../../store/cache/reads.ts'
 import { orWhenCorrupt } from '../../store/log/log-files.ts'
 import type { Needs } from '../context/context.ts'
+import { REVIVE_GROUP } from '../messages/migrated-pops.ts'
 import { encodeStored } from '../messages/put-message.ts'
 import { type Missing, readQueued } from '../messages/waiting-message.ts'
 import {
@@ -20,8 +21,6 @@ import {
   type OrderState,
   type PoppedMessages,
 } from './checkpoint.ts'
-
-const GROUP = 'CID_RMQ_SYS_REVIVE_GROUP'
 
 /** Retry interval for an unreadable record, while the broker group repairs it. */
 const RETRY_MS = 100
@@ -58,7 +57,7 @@ export class ReviveQueue {
     this.#queueId = queueId
     this.#wait = context.store.reads.newWait()
     // RocketMQ's brokers store the last consumed offset, not the next one.
-    const next = state.offset(this.#topic, GROUP, queueId) + 1
+    const next = state.offset(this.#topic, REVIVE_GROUP, queueId) + 1
     this.#readTo = Math.max(next, queues.minOffset(this.#topic, queueId))
     this.#readEnd = queues.maxOffset(this.#topic, queueId)
     this.#end = this.#readEnd
@@ -153,9 +152,10 @@ export class ReviveQueue {
     return isIntact ? physicalOffset : undefined
   }
 
-  /** Saves `next` as the start of the next leader's replay. */
-  release(next: number, nowMs: number): void {
-    if (next > 0) this.#context.offsets.update(this.#topic, GROUP, this.#queueId, next - 1, nowMs)
+  /** Saves `next` as the start of the next leader's replay. False: try again later. */
+  release(next: number, nowMs: number): boolean {
+    const { offsets } = this.#context
+    return next === 0 || offsets.update(this.#topic, REVIVE_GROUP, this.#queueId, next - 1, nowMs)
   }
 
   get #slot(): number {

@@ -20,7 +20,7 @@ import { orWhenCorrupt } from '../../store/log/log-files.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
-import type { MigratedPops, ReviveRange } from '../messages/migrated-pops.ts'
+import { type MigratedPops, REVIVE_GROUP, type ReviveRange } from '../messages/migrated-pops.ts'
 import { encodeAgain } from '../messages/put-message.ts'
 import { messagesWithKey } from '../messages/read-message.ts'
 import { type ApacheTimers, readApacheTimers } from './apache-timers.ts'
@@ -67,7 +67,7 @@ interface Migration {
 }
 
 type TimerMigrationContext = Needs<
-  'clock' | 'log' | 'port' | 'settings' | 'store' | 'storeHost' | 'topics'
+  'clock' | 'log' | 'offsets' | 'port' | 'settings' | 'store' | 'storeHost' | 'topics'
 >
 
 export class TimerMigration implements BrokerService {
@@ -93,6 +93,7 @@ export class TimerMigration implements BrokerService {
     this.#epoch += 1
     this.#isInFlight = false
     this.#migration = 'not begun'
+    this.#context.offsets.pinnedGroup = REVIVE_GROUP
     this.#retryAtMs = 0
     this.#endAtStart = this.#context.store.queues.maxOffset(SystemTopic.TIMER, 0)
   }
@@ -126,6 +127,7 @@ export class TimerMigration implements BrokerService {
   #advance(migration: Migration | 'not begun' | undefined): boolean {
     if (migration === undefined || migration === 'not begun') {
       this.#migration = this.#begin()
+      if (this.#migration?.isPlanStored !== false) this.#context.offsets.pinnedGroup = undefined
       // Clients must not write to the timer topic before the plan is there.
       return this.#migration === undefined || this.#advance(this.#migration)
     }
@@ -193,6 +195,7 @@ export class TimerMigration implements BrokerService {
     const message = { ...decodeMessage(tombstone, 0), body: JSON.stringify(plan) }
     this.#append(encodeAgain(this.#context, message), () => {
       migration.isPlanStored = true
+      this.#context.offsets.pinnedGroup = undefined
     })
   }
 
