@@ -75,7 +75,9 @@ func liveLoad(nameServer string) {
 			began := time.Now()
 			if result, err := send(m); err != nil {
 				fmt.Printf("fail %s %d %s\n", kind, number, strings.Split(err.Error(), "\n")[0])
-			} else if result.Status == primitive.SendOK {
+			} else if result.Status != primitive.SendOK {
+				fmt.Printf("fail %s %d status %d\n", kind, number, result.Status)
+			} else {
 				fmt.Printf("ack %s %d %d\n", kind, number, time.Since(began).Milliseconds())
 			}
 			time.Sleep(pauseMs * time.Millisecond)

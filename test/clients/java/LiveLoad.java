@@ -56,13 +56,16 @@ public class LiveLoad {
         loop("batch", "Plain", 200, (m, n, at) -> {
             List<Message> batch = new ArrayList<>();
             for (int i = 0; i < BATCH; i++) batch.add(message("batch", "Plain", n * BATCH + i));
-            boolean isStored = isStored(p.send(batch));
-            for (int i = 0; i < BATCH && isStored; i++) acknowledged("batch", n * BATCH + i, at);
+            isStored(p.send(batch));
+            for (int i = 0; i < BATCH; i++) acknowledged("batch", n * BATCH + i, at);
             return false;
         });
         loop("async", "Plain", 50, (m, n, at) -> {
             p.send(m, new SendCallback() {
-                public void onSuccess(SendResult result) { if (isStored(result)) acknowledged("async", n, at); }
+                public void onSuccess(SendResult result) {
+                    if (result.getSendStatus() == SendStatus.SEND_OK) acknowledged("async", n, at);
+                    else failed("async", n, new IllegalStateException(result.getSendStatus().name()));
+                }
                 public void onException(Throwable error) { failed("async", n, error); }
             });
             return false;
@@ -83,7 +86,11 @@ public class LiveLoad {
         sends = false;
     }
 
-    static boolean isStored(SendResult result) { return result.getSendStatus() == SendStatus.SEND_OK; }
+    /** True, or it throws: any other status counts as a failed send. */
+    static boolean isStored(SendResult result) {
+        if (result.getSendStatus() == SendStatus.SEND_OK) return true;
+        throw new IllegalStateException(result.getSendStatus().name());
+    }
 
     static void acknowledged(String kind, long number, long beganMs) {
         System.out.println("ack " + kind + " " + number + " " + (System.currentTimeMillis() - beganMs));
