@@ -61,7 +61,8 @@ export interface Outcome {
 
 const PHASE_LIMIT_MS = 600_000
 const MAX_COMMANDS = 4
-const DRAIN_LIMIT_MS = 90_000
+/** A popped message whose response was lost returns after a minute. */
+const DRAIN_LIMIT_MS = 180_000
 const MQADMIN = join(ROOT, 'packages/cli/bin/mqadmin.mjs')
 
 export class Scene {
