@@ -22,6 +22,7 @@ const OPTIONS = {
   ...({ source: 'fake', version: '5.5.0', slaves: 0 } as const),
   ...{ logBytes: 2 * MEBIBYTE, fileBytes: MEBIBYTE, refreshMs: 250, isPatient: true },
 }
+const BLOCKING = { enableLmq: 'true', enableControllerMode: 'true' }
 const SEED = Number(process.env.SEED ?? Math.floor(Math.random() * 1e9))
 
 function removeMigrationPort({ cluster }: Scene, id: string): void {
@@ -37,15 +38,14 @@ test('a migration that must not switch leaves the old master as it was', async (
     const ownSettings = { ...master.settings }
 
     await context.test('a dry run names what blocks, and changes nothing', async () => {
-      const blocking = { enableLmq: 'true', enableControllerMode: 'true' }
-      Object.assign(master.settings, { messageDelayLevel: '1h', ...blocking })
+      Object.assign(master.settings, { messageDelayLevel: '1h', ...BLOCKING })
       master.firstEpochPosition = master.maxPosition
       const { code, output } = await scene.migrate()
       assert.equal(code, 1)
       assert.match(output, /STOP {2}messageDelayLevel is 1h on the master/)
       assert.match(output, /STOP {2}enableLmq=true: .* use the offline migration/)
       assert.match(output, /STOP {2}the master still has messages from before controller mode/)
-      for (const key of Object.keys(blocking)) delete master.settings[key]
+      for (const key of Object.keys(BLOCKING)) delete master.settings[key]
       Object.assign(master.settings, ownSettings)
       const dry = await scene.migrate('--dry-run')
       assert.equal(dry.code, 0, dry.output)
