@@ -71,15 +71,10 @@ const ROOMS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
       'service/stats',
       'service/context',
     ],
-    'service/locks': [
-      'service/pop',
-      'service/groups',
-      'service/messages',
-      'service/topics',
-      'service/context',
-    ],
+    'service/locks': ['service/groups', 'service/messages', 'service/topics', 'service/context'],
     'service/pop': [
       'service/pull',
+      'service/scan',
       'service/groups',
       'service/messages',
       'service/topics',
@@ -95,7 +90,15 @@ const ROOMS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
       'service/stats',
       'service/context',
     ],
+    'service/scan': [
+      'service/groups',
+      'service/filters',
+      'service/messages',
+      'service/topics',
+      'service/context',
+    ],
     'service/pull': [
+      'service/scan',
       'service/groups',
       'service/filters',
       'service/messages',

@@ -12,7 +12,7 @@ import {
   SystemTopic,
 } from '@ringledger/protocol'
 import { tagSubscription } from '../../../packages/broker/src/service/groups/subscription.ts'
-import { PullScan } from '../../../packages/broker/src/service/pull/pull-scan.ts'
+import { PullScan } from '../../../packages/broker/src/service/scan/pull-scan.ts'
 import type { BrokerStore } from '../../../packages/broker/src/store/broker-store.ts'
 import type { ConsumeQueue } from '../../../packages/broker/src/store/queues/consume-queue.ts'
 import { ensure } from '../failure.ts'

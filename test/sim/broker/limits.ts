@@ -72,7 +72,7 @@ export const LIMITS: readonly Limit[] = [
   limit('store/cache/page-cache.ts', 'PAGE_BYTES', 128, 512, 4 * KIB),
   limit('store/cache/page-cache.ts', 'MAX_PAGES_PER_READ', 4, 64),
   limit('store/cache/reads.ts', 'TURNS_PER_ROUND', 1, 4),
-  limit('service/pull/find-messages.ts', 'NEAR_UNITS', 2, 1_024),
+  limit('service/scan/find-messages.ts', 'NEAR_UNITS', 2, 1_024),
   limit('store/queues/queue-readers.ts', 'NEAR_UNITS', 1),
   limit('store/log/recent-log.ts', 'MAX_EXTENT_BYTES', 4 * KIB),
   // At their shipped sizes, these buffers cost more garbage collection than all the rest.

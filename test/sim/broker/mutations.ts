@@ -373,7 +373,7 @@ const IN_STORE_AND_LEADERSHIP: readonly BrokerMutation[] = [
   bug(
     'tag-codes-trusted',
     'a tag filter skips a message whose unit has a corrupt tag code',
-    'service/pull/pull-scan.ts',
+    'service/scan/pull-scan.ts',
     "state === 'intact'",
     'true',
     mostly('unitRot'),
@@ -460,7 +460,7 @@ const IN_READS: readonly BrokerMutation[] = [
   bug(
     'pull-reads-on-broker-thread',
     'the broker thread waits for the disk on behalf of a consumer',
-    'service/pull/find-messages.ts',
+    'service/scan/find-messages.ts',
     'reader.require(scan)',
     '0',
     SLOW_READS,

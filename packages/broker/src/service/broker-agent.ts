@@ -207,7 +207,8 @@ export class BrokerAgent {
   /** Connections are about to close: all long polls complete in the next duty. */
   drain(): void {
     this.#drainedByMs = this.context.clock.monotonicMs() + MAX_DRAIN_MS
-    this.context.held.drain()
+    this.#role.isDraining = true
+    this.context.held.wakeAll()
     this.context.popLongPolls.wakeAll()
     this.context.liteClients.wakeAll()
   }
@@ -255,12 +256,12 @@ export class BrokerAgent {
 
   /** A removed replica receives no messages, so it redirects consumers as a stopping one does. */
   #onMembers(members: readonly ReplicaView[]): void {
-    const { held, settings } = this.context
+    const { settings } = this.context
     const hadLeft = this.#hasLeft
     this.#role.members = members
     this.#hasLeft = !members.some(({ id }) => id === settings.dLegerSelfId)
     if (this.#hasLeft) this.drain()
-    else if (hadLeft) held.drain(false)
+    else if (hadLeft) this.#role.isDraining = false
   }
 
   /** An error delays the consumer's next poll, which then takes a new connection. */

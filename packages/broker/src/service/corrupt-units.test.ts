@@ -3,8 +3,8 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { SystemTopic } from '@ringledger/protocol'
 import type { TestBroker } from './broker-agent-fake.ts'
+import { reviveTopicOf } from './messages/revive-queue.ts'
 import { pop, popLeader, send, texts } from './pop/pop-client-fake.ts'
-import { reviveTopicOf } from './pop/revive-queue.ts'
 import {
   connectProducer,
   questions,

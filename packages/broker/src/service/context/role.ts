@@ -9,6 +9,8 @@ export interface RoleView {
   readonly leaderId: string
   /** This replica leads, and has applied everything up to its own first entry. */
   readonly serving: boolean
+  /** No long polls: this replica is about to close its connections, or was removed. */
+  readonly isDraining: boolean
   /** Monotonic time of the last reported change of role or leader. */
   readonly changedMs: number
   /** Monotonic time since which this replica has shed clients for lack of a leader, if it does. */
@@ -24,6 +26,7 @@ export class RoleState implements RoleView {
   term = 0
   leaderId = ''
   serving = false
+  isDraining = false
   changedMs: number = Number.NEGATIVE_INFINITY
   leaderlessSinceMs: number | undefined
   members: readonly ReplicaView[] = []

@@ -245,6 +245,6 @@ function renewedText(group: string, topic: string, found: readonly ReceivedMessa
 /** After OK a client polls again immediately, so OK is returned only after a long poll. */
 function emptyStatus(call: GrpcCall, wanted: ReceiveRequest): Status {
   if (!wanted.autoRenew || !missesNotFound(call.request.ext.language)) return NOTHING
-  const hasWaited = !call.context.held.isDraining && pollTimeOf(call, wanted) >= SHORT_POLL_MS
+  const hasWaited = !call.context.role.isDraining && pollTimeOf(call, wanted) >= SHORT_POLL_MS
   return hasWaited ? OK : ENDED_EARLY
 }

@@ -72,7 +72,7 @@ test('consumers are redirected by a node that has left its group', (t) => {
     broker.run()
   }
   members('n3')
-  assert.equal(broker.agent.context.held.isDraining, true)
+  assert.equal(broker.agent.context.role.isDraining, true)
   members('n0', 'n3')
-  assert.equal(broker.agent.context.held.isDraining, false)
+  assert.equal(broker.agent.context.role.isDraining, false)
 })

@@ -165,8 +165,8 @@ export class LiteDelivery {
   }
 
   #wait(pop: LitePop, clientId: string, ticket: Ticket, delayMs: number): void {
-    const { held, liteClients, clock } = this.#context
-    const isOver = clock.monotonicMs() >= pop.deadlineMs || held.isDraining
+    const { role, liteClients, clock } = this.#context
+    const isOver = clock.monotonicMs() >= pop.deadlineMs || role.isDraining
     const deadlineMs = Math.min(
       pop.deadlineMs,
       delayMs > 0 ? clock.monotonicMs() + delayMs : Infinity,

@@ -7,7 +7,7 @@
 import type { ErrorCode } from '@ringledger/base'
 import { asJsonObject, decodeMessage, PropertyName } from '@ringledger/protocol'
 import type { BrokerContext } from '../context/context.ts'
-import { encodeReviveRecord, ReviveQueue } from '../pop/revive-queue.ts'
+import { encodeReviveRecord, ReviveQueue } from '../messages/revive-queue.ts'
 import { boundTopicOf, isLiteName, liteQueueOf, namesIn } from '../topics/lite-names.ts'
 import type { LiteClient } from './lite-clients.ts'
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { defaultTopicConfig } from '../../state/configs.ts'
 import type { TestBroker } from '../broker-agent-fake.ts'
-import { encodeReviveRecord, reviveTopicOf } from '../pop/revive-queue.ts'
+import { encodeReviveRecord, reviveTopicOf } from '../messages/revive-queue.ts'
 import {
   ack,
   ask,

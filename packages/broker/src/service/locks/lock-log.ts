@@ -8,7 +8,7 @@ import type { ErrorCode } from '@ringledger/base'
 import { asJsonObject, decodeMessage, PropertyName } from '@ringledger/protocol'
 import type { Needs } from '../context/context.ts'
 import { LOCK_EXPIRY_MS, type LockedQueue } from '../groups/locks.ts'
-import { encodeReviveRecord, ReviveQueue, reviveTopicOf } from '../pop/revive-queue.ts'
+import { encodeReviveRecord, ReviveQueue, reviveTopicOf } from '../messages/revive-queue.ts'
 
 /** Queue 0 has the checkpoints of POP, queue 1 the subscriptions to lite topics. */
 const QUEUE_ID = 2

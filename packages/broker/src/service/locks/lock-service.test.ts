@@ -4,7 +4,7 @@ import { randomBetween, seededRandom } from '@ringledger/base'
 import { defaultTopicConfig } from '../../state/configs.ts'
 import { TestBroker } from '../broker-agent-fake.ts'
 import { LOCK_EXPIRY_MS, RESTORED_LOCK_EXPIRY_MS } from '../groups/locks.ts'
-import { reviveTopicOf } from '../pop/revive-queue.ts'
+import { reviveTopicOf } from '../messages/revive-queue.ts'
 
 const LOCK = 41
 const UNLOCK = 42

@@ -37,6 +37,7 @@ import {
   SUCCESS,
 } from '../context/request.ts'
 import { appendFailure } from '../messages/put-message.ts'
+import type { OnWritten } from '../messages/revive-queue.ts'
 import { topicMissing } from '../pull/pull-request.ts'
 import { isLightTopic } from '../topics/light-topics.ts'
 import { boundTopicOf, isLiteName, isLiteQueue, liteQueueOf } from '../topics/lite-names.ts'
@@ -53,7 +54,6 @@ import {
   type Receipt,
   readReceipt,
 } from './receipt.ts'
-import type { OnWritten } from './revive-queue.ts'
 
 const PERCENT_SIGN = 0x25
 const MAX_ACKS_PER_BATCH = 10_000

@@ -10,6 +10,7 @@ import { decodeMessage } from '@ringledger/protocol'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import type { Needs } from '../context/context.ts'
 import { isApacheRecord } from '../messages/migrated-pops.ts'
+import { type OnWritten, ReviveQueue } from '../messages/revive-queue.ts'
 import {
   Checkpoint,
   CheckpointTable,
@@ -24,10 +25,8 @@ import {
   encodeDone,
   encodeMoved,
   type OffsetReset,
-  type OnWritten,
-  ReviveQueue,
   reviveRecordOf,
-} from './revive-queue.ts'
+} from './revive-records.ts'
 
 const QUEUE_ID = 0
 const READ_PER_DUTY = 512

@@ -8,12 +8,12 @@
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import { DeadlineHeap } from '../../shared/deadline-heap.ts'
 import type { Needs } from '../context/context.ts'
+import type { OnWritten } from '../messages/revive-queue.ts'
 import { isLiteQueue } from '../topics/lite-names.ts'
 import { Checkpoint, type OrderState, type PoppedQueue, type PopQuota } from './checkpoint.ts'
 import type { CheckpointLog } from './checkpoint-log.ts'
 import type { PopRequest } from './pop-request.ts'
 import type { ScannedQueue, ScanPositions } from './pop-scan.ts'
-import type { OnWritten } from './revive-queue.ts'
 
 type OrderedQueuesContext = Needs<'clock' | 'liteClients' | 'offsets' | 'popLongPolls'>
 

@@ -3,8 +3,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { defaultTopicConfig } from '../../state/configs.ts'
 import type { TestBroker } from '../broker-agent-fake.ts'
+import { reviveTopicOf } from '../messages/revive-queue.ts'
 import { changeTime, pop, popLeader, send, texts } from './pop-client-fake.ts'
-import { encodeDone, reviveTopicOf } from './revive-queue.ts'
+import { encodeDone } from './revive-records.ts'
 
 const HOUR_MS = 3_600_000
 const INVISIBLE_MS = 10_000

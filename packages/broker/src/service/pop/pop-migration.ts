@@ -15,10 +15,10 @@ import {
   REVIVE_GROUP,
   type ReviveRange,
 } from '../messages/migrated-pops.ts'
+import { reviveTopicOf } from '../messages/revive-queue.ts'
 import { Checkpoint, MAX_MESSAGES_PER_POP, type PoppedQueue } from './checkpoint.ts'
 import type { CheckpointLog } from './checkpoint-log.ts'
 import type { EarlyReceipts } from './early-receipts.ts'
-import { reviveTopicOf } from './revive-queue.ts'
 
 const REVIVE_PREFIX = 'rmq_sys_REVIVE_LOG_'
 /** Beyond this the oldest pops are written without waiting for their acknowledgements. */

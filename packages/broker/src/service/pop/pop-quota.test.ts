@@ -6,6 +6,7 @@ import { parseJsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { testSettings } from '../../settings/settings-fake.ts'
 import type { TestBroker } from '../broker-agent-fake.ts'
 import * as lite from '../lite/lite-client-fake.ts'
+import { reviveTopicOf } from '../messages/revive-queue.ts'
 import { PopQuota } from './checkpoint.ts'
 import {
   ack,
@@ -16,7 +17,7 @@ import {
   popRequest,
   send,
 } from './pop-client-fake.ts'
-import { encodeCheckpoint, encodeDone, reviveTopicOf } from './revive-queue.ts'
+import { encodeCheckpoint, encodeDone } from './revive-records.ts'
 
 const SMALL = { maxOpenPops: 1_000 }
 const SHARE = 500

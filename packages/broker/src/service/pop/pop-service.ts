@@ -19,6 +19,7 @@ import { type BrokerRequest, RequestError, type Response, type Ticket } from '..
 import { tagSubscription } from '../groups/subscription.ts'
 import { DeferredRequests } from '../messages/deferred-requests.ts'
 import { appendFailure } from '../messages/put-message.ts'
+import type { OnWritten } from '../messages/revive-queue.ts'
 import {
   AckRequests,
   changedResponse,
@@ -59,7 +60,6 @@ import {
 } from './pop-scan.ts'
 import { ORDERED_QUEUE_ID, popRetryTopicsOf } from './receipt.ts'
 import { Redelivery } from './redelivery.ts'
-import type { OnWritten } from './revive-queue.ts'
 
 /** All checkpoints are in queue 0 of the revive topic. */
 const REVIVE_QUEUE_ID = 0
@@ -414,8 +414,8 @@ export class PopDelivery {
   }
 
   #wait(pop: Pop, ticket: Ticket, { restCount, hasUnread, delayMs }: PopScanResult): void {
-    const { held, popLongPolls, clock } = this.#context
-    const isOver = clock.monotonicMs() >= pop.deadlineMs || held.isDraining
+    const { role, popLongPolls, clock } = this.#context
+    const isOver = clock.monotonicMs() >= pop.deadlineMs || role.isDraining
     const isWaiting = !isOver && this.#hold(pop, ticket, delayMs)
     if (isWaiting) {
       // The rest is read in the next round, after other requests.
@@ -603,12 +603,12 @@ export class PeekHandler {
   }
 
   #notify(wanted: Notification, ticket: Ticket): void {
-    const { clock, held, answer } = this.#context
+    const { clock, role, answer } = this.#context
     if (this.#hasMessage(wanted)) {
       answer(ticket, noticeResponse(true, false))
       return
     }
-    const mayWait = clock.monotonicMs() < wanted.deadlineMs && !held.isDraining && !ticket.oneWay
+    const mayWait = clock.monotonicMs() < wanted.deadlineMs && !role.isDraining && !ticket.oneWay
     const resume = (): void => this.#resume(wanted, ticket)
     if (mayWait && startLongPoll(this.#context, wanted, ticket, resume, true)) return
     answer(ticket, noticeResponse(false, mayWait))

@@ -4,6 +4,7 @@ import { defaultTopicConfig } from '../../state/configs.ts'
 import { encodeStateMessage } from '../../state/records.ts'
 import { OFFSETS_FLUSH_MS } from '../groups/offsets.ts'
 import { encodeStored } from '../messages/put-message.ts'
+import { reviveTopicOf } from '../messages/revive-queue.ts'
 import {
   ack,
   ackRequest,
@@ -16,7 +17,7 @@ import {
   send,
   texts,
 } from './pop-client-fake.ts'
-import { encodeDone, reviveTopicOf } from './revive-queue.ts'
+import { encodeDone } from './revive-records.ts'
 
 test('popped messages are invisible, and gone once they are acknowledged', (t) => {
   const broker = popLeader(t)

@@ -30,7 +30,6 @@ export class PullLongPolls implements BrokerService {
   readonly #byQueue = new Map<WatchedQueue, Set<PullLongPoll>>()
   readonly #byConnection = new Map<number, Set<PullLongPoll>>()
   readonly #polls = new LongPolls<PullLongPoll>((pull) => this.#forget(pull))
-  #isDraining = false
 
   constructor(maxSuspended: number) {
     this.#maxSuspended = maxSuspended
@@ -38,11 +37,6 @@ export class PullLongPolls implements BrokerService {
 
   get size(): number {
     return this.#polls.size
-  }
-
-  /** This replica is about to close its connections, or no longer receives messages. */
-  get isDraining(): boolean {
-    return this.#isDraining
   }
 
   get nextMs(): number {
@@ -83,12 +77,6 @@ export class PullLongPolls implements BrokerService {
   }
 
   onReplaced(): void {
-    this.wakeAll()
-  }
-
-  /** Disables long polling; `false` enables it again. */
-  drain(isDraining = true): void {
-    this.#isDraining = isDraining
     this.wakeAll()
   }
 

@@ -11,8 +11,8 @@ import type { Needs } from '../context/context.ts'
 import { respondLater } from '../context/failures.ts'
 import type { Response, Ticket } from '../context/request.ts'
 import { isBatchOf, isOfQueue, readInto } from '../messages/read-message.ts'
+import type { PullScan } from '../scan/pull-scan.ts'
 import { isLightTopic } from '../topics/light-topics.ts'
-import type { PullScan } from './pull-scan.ts'
 
 /** A queue with entries that are corrupt, or have no checksum, would return each delivery. */
 const COPY_AFTER_DOUBT_MS = 5_000

@@ -15,9 +15,10 @@ import type { QueueView } from '../context/store-view.ts'
 import type { OnReport } from '../groups/reported-subscriptions.ts'
 import { askForReport } from '../groups/running-info.ts'
 import { type Subscription, tagSubscription } from '../groups/subscription.ts'
+import { findMessages } from '../scan/find-messages.ts'
+import { type PullLimits, PullScan } from '../scan/pull-scan.ts'
 import { StatName, WHOLE_BROKER } from '../stats/stats.ts'
 import { topicToRead } from '../topics/light-topics.ts'
-import { findMessages } from './find-messages.ts'
 import { readsByPriority } from './priority-order.ts'
 import {
   type CheckedPull,
@@ -30,7 +31,6 @@ import {
   topicMissing,
 } from './pull-request.ts'
 import { corruptResponse, pullResponse, sendFound } from './pull-response.ts'
-import { type PullLimits, PullScan } from './pull-scan.ts'
 import {
   brokerIdWhenDraining,
   brokerIdWhenLeaderless,
@@ -107,7 +107,7 @@ function askForSubscription(request: PullCall, context: BrokerContext): boolean 
   const { ticket, language, pull } = request
   // The Go client responds only to a request with its client id, which a pull does not carry.
   if (language !== 'JAVA' || waitingOf(pull, request) !== 'allowed') return false
-  if (context.held.isDraining) return false
+  if (context.role.isDraining) return false
   const ask = (onReport: OnReport): boolean =>
     askForReport(context.calls, ticket.connectionId, pull.group, onReport)
   return context.groups.reported.request(ticket.connectionId, pull.group, ask, () =>
@@ -145,7 +145,7 @@ function redirectWhenLeaderless(
   // No message ends this wait.
   const never = { queueOffset: Number.POSITIVE_INFINITY, subscription }
   const pull = { ticket, queue, ...never, deadlineMs, heapIndex: -1, resume }
-  return !ticket.oneWay && !context.held.isDraining && context.held.hold(pull)
+  return !ticket.oneWay && !context.role.isDraining && context.held.hold(pull)
 }
 
 function readerOf({ topic, pull }: CheckedPull): { topic: TopicConfig; group: string } {
@@ -164,11 +164,11 @@ function serveByPriority(
   deadlineMs: number,
 ): Response | undefined {
   const { pull } = checked
-  const { held, priorityOrder, clock, store } = context
+  const { held, role, priorityOrder, clock, store } = context
   const nowMs = clock.monotonicMs()
   const mustWait =
     nowMs < deadlineMs &&
-    !held.isDraining &&
+    !role.isDraining &&
     priorityOrder.isBefore(readerOf(checked), pull.queueId, nowMs, context)
   const isSuspended =
     mustWait &&
@@ -269,8 +269,8 @@ function delayPull(
   delayMs: number,
 ): Response | undefined {
   const { pull, subscription } = checked
-  const { held, clock, store } = context
-  if (held.isDraining) return redirectWhenDraining(checked, context)
+  const { held, role, clock, store } = context
+  if (role.isDraining) return redirectWhenDraining(checked, context)
   const remark = 'COLD_READ_FLOW_CONTROL'
   if (delayMs === 0) {
     const code = ResponseCode.PULL_RETRY_IMMEDIATELY
@@ -330,7 +330,7 @@ function respondToScan(
     )
   }
   if (waiting !== 'not allowed' && scan.code === ResponseCode.PULL_NOT_FOUND) {
-    if (context.held.isDraining) return redirectWhenDraining(checked, context)
+    if (context.role.isDraining) return redirectWhenDraining(checked, context)
     if (waiting === 'allowed' && suspendPull(checked, ticket, context)) return undefined
   }
   return responseTo(context, checked, scan.code, scan.remark, scan.nextBeginOffset)
@@ -401,7 +401,7 @@ function keepsWaiting(
   context: BrokerContext,
   deadlineMs: number,
 ): boolean {
-  if (checked.subscription.filter === undefined || context.held.isDraining) return false
+  if (checked.subscription.filter === undefined || context.role.isDraining) return false
   const { PULL_RETRY_IMMEDIATELY } = ResponseCode
   const noneHasPassed =
     response.code === PULL_RETRY_IMMEDIATELY && scan.code === PULL_RETRY_IMMEDIATELY

@@ -5,13 +5,9 @@
  */
 import type { Needs } from '../context/context.ts'
 import type { Steps } from '../context/sliced-requests.ts'
+import { reviveTopicOf } from '../messages/revive-queue.ts'
 import type { PoppedQueue } from '../pop/checkpoint.ts'
-import {
-  type CheckpointRecord,
-  type DoneMark,
-  reviveRecordOf,
-  reviveTopicOf,
-} from '../pop/revive-queue.ts'
+import { type CheckpointRecord, type DoneMark, reviveRecordOf } from '../pop/revive-records.ts'
 import { firstAfter, messageAt, step, unitsOf } from './copies.ts'
 
 /** Records that are read after a copy, or after its latest pop. */

@@ -3,8 +3,9 @@ import { test } from 'node:test'
 import { decodeMessage, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { Tenants } from '../access/tenants-fake.ts'
 import { readStoredMessage } from '../messages/read-message.ts'
+import { reviveTopicOf } from '../messages/revive-queue.ts'
 import { ack, pop, popLeader } from '../pop/pop-client-fake.ts'
-import { encodeDone, reviveTopicOf } from '../pop/revive-queue.ts'
+import { encodeDone } from '../pop/revive-records.ts'
 import { WINDOW_RECORDS } from './pop-history.ts'
 import {
   commit,

@@ -9,8 +9,7 @@ import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'
 import { passesTags, type Subscription } from '../groups/subscription.ts'
 import { isForeignAt, mayBeShared } from '../topics/retry-owners.ts'
-import { runFiltered } from './pull-filter.ts'
-import type { PullRequest } from './pull-request.ts'
+import { type ReadQueue, runFiltered } from './pull-filter.ts'
 import type { PullLimits, PullScan } from './pull-scan.ts'
 import { verifySkipped } from './skipped-units.ts'
 
@@ -24,7 +23,7 @@ const MAX_JITTER_MS = 10
 const first = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
 
 export interface WantedMessages {
-  readonly pull: Pick<PullRequest, 'group' | 'topic' | 'queueId' | 'queueOffset'>
+  readonly pull: ReadQueue & { readonly group: string }
   readonly subscription: Subscription
 }
 

@@ -11,7 +11,6 @@ import type { Expression } from '../filters/expression.ts'
 import { type MessageFilter, passesFilter } from '../filters/message-filter.ts'
 import type { Subscription } from '../groups/subscription.ts'
 import { isBatchOf, isOfQueue, readInto } from '../messages/read-message.ts'
-import type { PullRequest } from './pull-request.ts'
 import { type PullLimits, PullScan } from './pull-scan.ts'
 
 /** A pull stops after the step that reaches this number of scanned messages, */
@@ -29,7 +28,7 @@ const usualMessage = Buffer.allocUnsafeSlow(64 * 1024)
 
 type Condition = Extract<MessageFilter, { problem?: undefined }>
 type Reading = Needs<'clock' | 'log' | 'store'>
-type ReadQueue = Pick<PullRequest, 'topic' | 'queueId' | 'queueOffset'>
+export type ReadQueue = Readonly<{ topic: string; queueId: number; queueOffset: number }>
 
 /** The messages of one step. */
 const step = new PullScan()
