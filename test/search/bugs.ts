@@ -2,17 +2,14 @@
  * Planted bugs, which show that the search notices what it is meant to. Each replaces texts in
  * files of the core while they are loaded. A test fails when a text is not there exactly once.
  */
-export interface Edit {
-  /** In packages/consensus/src/core. */
-  readonly file: string
-  readonly find: string
-  readonly replace: string
-}
+import type { SourceEdit } from '../support/planted-bugs.ts'
+
+export const CORE = 'packages/consensus/src/core/'
 
 export interface PlantedBug {
   readonly name: string
   readonly about: string
-  readonly edits: readonly Edit[]
+  readonly edits: readonly SourceEdit[]
   /** The scenario that must find it, with its quick budget. */
   readonly scenario: string
   /** The invariant that must fail, so that a mistake in an edit does not count as a find. */
@@ -23,7 +20,9 @@ const SURVIVAL = /^committed entries survive/
 const SPLIT = /^(one leader per term|committed entries survive)/
 const STALE_READ = /^reads are not stale/
 
-const edit = (file: string, find: string, replace: string): Edit => ({ file, find, replace })
+function edit(file: string, find: string, replace: string): SourceEdit {
+  return { file: CORE + file, find, replace }
+}
 
 /** As in 3057885: a store with a log is a member's, unless it has a record of lost entries. */
 const TRUST_ANY_LOG = edit(

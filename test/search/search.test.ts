@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
+import { edited } from '../support/planted-bugs.ts'
 import {
   ANY,
   BUDGET_WORDS,
@@ -14,7 +15,6 @@ import {
   spend,
 } from './budget.ts'
 import { BUGS } from './bugs.ts'
-import { CORE_URL, plant } from './load.ts'
 import { copyOf, fingerprintOf } from './objects.ts'
 import { SCENARIOS } from './scenarios.ts'
 
@@ -32,8 +32,8 @@ function packed(budget) {
 test('the texts of each planted bug are in the core exactly once', () => {
   for (const bug of BUGS) {
     for (const { file } of bug.edits) {
-      const source = readFileSync(new URL(file, CORE_URL), 'utf8')
-      assert.notEqual(plant(bug, file, source), source)
+      const source = readFileSync(new URL(`../../${file}`, import.meta.url), 'utf8')
+      assert.notEqual(edited(file, source, bug.edits), source)
     }
   }
 })

@@ -3,12 +3,10 @@
  * one text in one shipped file while it is loaded, so the shipped code needs no switch. The
  * simulation must find each one. A test fails when a text is no longer there exactly once.
  */
-export interface Mutation {
+import type { SourceEdit } from '../support/planted-bugs.ts'
+
+export interface Mutation extends SourceEdit {
   readonly name: string
-  /** Path from the root of the repository. */
-  readonly file: string
-  readonly find: string
-  readonly replace: string
   /** What goes wrong with it. */
   readonly breaks: string
   /** Found within this many seeds. */

@@ -5,11 +5,11 @@
  */
 import { registerHooks } from 'node:module'
 import { posix } from 'node:path'
+import { rewriteSources } from '../../support/planted-bugs.ts'
 import { withLimits } from './limits.ts'
 import { activateBug, withBugs } from './mutations.ts'
 
 const PACKAGES = new URL('../../../packages/', import.meta.url).href
-const BROKER = `${PACKAGES}broker/src/`
 const SOCKETS = new URL('./sockets.ts', import.meta.url).href
 const TIMERS = new URL('./timers.ts', import.meta.url).href
 
@@ -22,15 +22,10 @@ export async function loadWorld(mutation: string): Promise<typeof import('./worl
       const fake = isSocket ? SOCKETS : specifier === 'node:timers/promises' ? TIMERS : specifier
       return nextResolve(context.parentURL?.startsWith(PACKAGES) ? fake : specifier, context)
     },
-    load(url, context, nextLoad) {
-      const loaded = nextLoad(url, context)
-      if (!url.startsWith(PACKAGES)) return loaded
-      const source = Buffer.from(loaded.source as Uint8Array).toString('utf8')
-      const file = posix.relative(BROKER, url)
-      const path = `packages/${url.slice(PACKAGES.length)}`
-      const mutated = mutation === '' ? source : withBugs(path, source)
-      return { ...loaded, source: withLimits(file, mutated) }
-    },
+  })
+  rewriteSources((file, source) => {
+    const mutated = mutation === '' ? source : withBugs(file, source)
+    return withLimits(posix.relative('packages/broker/src', file), mutated)
   })
   return await import('./world.ts')
 }

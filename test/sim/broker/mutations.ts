@@ -3,6 +3,7 @@
  * them into the shipped code behind a switch, so that one warm thread can try one after another.
  * The first ones were real defects of a release. The simulation must find each one.
  */
+import { edited, type SourceEdit } from '../../support/planted-bugs.ts'
 import { mutationNamed } from '../mutate.ts'
 import type { Mutation } from '../mutations.ts'
 import { CLUSTER_MUTATIONS } from './cluster/mutations.ts'
@@ -12,14 +13,12 @@ import { type Fault, FIRST_GROUP_ADDRESS_SEED, type Scenario } from './settings.
 /** Whether a seed has what a bug needs. The others are skipped, which saves most of the runs. */
 type Suits = (scenario: Scenario) => boolean
 
-type Change = Pick<Mutation, 'file' | 'find' | 'replace'>
-
 export interface BrokerMutation extends Mutation {
   readonly suits: Suits
   /** The first seed to try. Default: 1. */
   readonly from?: number
   /** The second change of a bug that needs two. */
-  readonly second?: Change
+  readonly second?: SourceEdit
 }
 
 /** Each is found within so many seeds that suit it. */
@@ -546,13 +545,11 @@ export function isActiveBug(name: string): boolean {
 export function withBugs(file: string, source: string): string {
   const own = CHANGES.filter((one) => one.file === file)
   if (own.length === 0) return source
-  let changed = source
-  for (const { name, find, replace } of own) {
-    // No parenthesis in front: at the start of a line it would continue the line before.
-    const parts = changed.split(find)
-    if (parts.length !== 2) throw new Error(`${name}: its text is not there once`)
-    changed = parts.join(`either(isActiveBug('${name}') ? ${replace} : ${find})`)
-  }
+  // No parenthesis in front: at the start of a line it would continue the line before.
+  const switches = own.map(({ name, find, replace }) => {
+    return { file, find, replace: `either(isActiveBug('${name}') ? ${replace} : ${find})` }
+  })
+  const changed = edited(file, source, switches)
   const imported = `import { isActiveBug } from '${import.meta.url}'`
   return `${changed}\n${imported}\nfunction either(value) { return value }\n`
 }
