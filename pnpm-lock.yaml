@@ -248,6 +248,9 @@ importers:
       '@ringledger/protocol':
         specifier: workspace:*
         version: link:../protocol
+      '@ringledger/store':
+        specifier: workspace:*
+        version: link:../store
       sharedarraybuffer-ringbuffer:
         specifier: workspace:*
         version: link:../ring
@@ -482,6 +485,27 @@ importers:
       '@types/node':
         specifier: '>=24'
         version: 26.6.6
+
+  packages/store:
+    dependencies:
+      '@ringledger/base':
+        specifier: workspace:*
+        version: link:../base
+      '@ringledger/hot-path':
+        specifier: workspace:*
+        version: link:../hot-path
+      '@ringledger/io':
+        specifier: workspace:*
+        version: link:../io
+      '@ringledger/plain-log':
+        specifier: workspace:*
+        version: link:../plain-log
+      '@ringledger/protocol':
+        specifier: workspace:*
+        version: link:../protocol
+      sharedarraybuffer-ringbuffer:
+        specifier: workspace:*
+        version: link:../ring
 
   packages/upgrade:
     dependencies:

@@ -14,7 +14,7 @@ import * as client from '../packages/broker/src/service/timeline/timeline-client
 import {
   defaultConsumerGroupConfig,
   defaultTopicConfig,
-} from '../packages/broker/src/state/configs.ts'
+} from '../packages/store/src/state/configs.ts'
 
 const COUNT = 10_000
 const QUEUES = 4

@@ -45,7 +45,7 @@ function isLibrary(path: string): boolean {
 /** The broker's store, without its test helpers and the tool that builds a store for Apache. */
 function isSimulatedStore(path: string): boolean {
   const isHelper = /-fake\.ts$|\/(sample-store|plain-sample)\.ts$|\/rollback\//.test(path)
-  return /^packages\/broker\/src\/(store|state)\//.test(path) && !isTest(path) && !isHelper
+  return /^packages\/store\/src\//.test(path) && !isTest(path) && !isHelper
 }
 
 export const BANS: readonly Ban[] = [

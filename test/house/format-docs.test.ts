@@ -2,8 +2,6 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { seededRandom } from '../../packages/base/src/index.ts'
-import { ACCESS_KINDS } from '../../packages/broker/src/state/access-tables.ts'
-import { readRecord } from '../../packages/broker/src/state/records.ts'
 import { type Disk, OpenMode } from '../../packages/io/src/disk/disk.ts'
 import { FakeDisk } from '../../packages/io/src/disk/disk-fake.ts'
 import { storeLayout } from '../../packages/io/src/files/config.ts'
@@ -21,6 +19,8 @@ import {
   writeConsumeQueueUnit,
   writeEntryHeader,
 } from '../../packages/protocol/src/index.ts'
+import { ACCESS_KINDS } from '../../packages/store/src/state/access-tables.ts'
+import { readRecord } from '../../packages/store/src/state/records.ts'
 import { ROOT } from './sources.ts'
 
 const SLOT_HEAD_BYTES = 24
@@ -233,7 +233,7 @@ test('files.md names every kind of state record', () => {
   const text = readFileSync(`${ROOT}/docs/reference/files.md`, 'utf8')
   const section = text.slice(text.indexOf('## State records'))
   const documented = [...section.matchAll(/^\| `(\w+)` \|/gm)].map((match) => match[1]!)
-  const source = readFileSync(`${ROOT}/packages/broker/src/state/records.ts`, 'utf8')
+  const source = readFileSync(`${ROOT}/packages/store/src/state/records.ts`, 'utf8')
   const type = source.slice(
     source.indexOf('export type StateRecord'),
     source.indexOf('export const MAX_OFFSETS'),

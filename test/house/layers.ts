@@ -16,6 +16,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   grpc: ['base'],
   engine: ['base', 'ring', 'protocol', 'consensus', 'io', 'network', 'hot-path'],
   'plain-log': ['base', 'ring', 'protocol', 'consensus', 'io', 'network', 'engine', 'upgrade'],
+  store: ['base', 'ring', 'protocol', 'io', 'hot-path', 'plain-log'],
   broker: [
     'base',
     'ring',
@@ -27,6 +28,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'grpc',
     'engine',
     'plain-log',
+    'store',
   ],
   'name-server': ['base', 'protocol', 'network'],
   'ledger-cli': ['base', 'protocol', 'network', 'io', 'engine'],

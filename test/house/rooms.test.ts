@@ -20,12 +20,15 @@ test('no circle of imports', () => {
 
 test('an import that runs up and a circle are found', () => {
   const up = sample(
-    'packages/broker/src/store/log/a.ts',
-    "import type { B } from '../../core/b.ts'",
+    'packages/store/src/store/log/a.ts',
+    "import type { B } from '../dispatch/b.ts'",
   )
-  assert.match(roomProblems(up).join('\n'), /log\/a\.ts:1: store\/log must not import core; it may/)
+  assert.match(
+    roomProblems(up).join('\n'),
+    /log\/a\.ts:1: store\/log must not import store\/dispatch; it may/,
+  )
   const inner = "import '../dispatch/a.ts'\nimport '../a.ts'\nimport '../index/a.ts'"
-  const problems = roomProblems(sample('packages/broker/src/store/queues/a.ts', inner)).join('\n')
+  const problems = roomProblems(sample('packages/store/src/store/queues/a.ts', inner)).join('\n')
   assert.match(problems, /a\.ts:1: store\/queues must not import store\/dispatch; it may/)
   assert.match(problems, /a\.ts:2: store\/queues must not import store; it may/)
   assert.doesNotMatch(problems, /a\.ts:3/)

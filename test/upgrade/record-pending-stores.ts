@@ -1,5 +1,5 @@
 /**
- * Records the sample stores `pending-*` of packages/broker/testdata/store with Apache's 5.5.0
+ * Records the sample stores `pending-*` of packages/store/testdata with Apache's 5.5.0
  * broker. They have state that the commit log alone does not show: queues whose messages have all
  * expired, unacknowledged pops, and the less common files of `config/`.
  *
@@ -78,7 +78,7 @@ try {
   const log = join(store, variant === 'dledger' ? 'dledger-n0/data' : 'commitlog')
   // What retention would do three days later.
   rmSync(join(log, readdirSync(log).sort()[0] as string))
-  const target = join(ROOT, `packages/broker/testdata/store/pending-${variant}-5.5.0.tar.gz`)
+  const target = join(ROOT, `packages/store/testdata/pending-${variant}-5.5.0.tar.gz`)
   const logs = ['--exclude=LOG', '--exclude=OPTIONS-*', '--exclude=timerwheel']
   execFileSync('tar', ['czSf', target, ...logs, '-C', directory, 'store'])
 } finally {

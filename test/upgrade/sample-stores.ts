@@ -1,5 +1,5 @@
 /**
- * Stores that real brokers wrote (packages/broker/testdata/store), and what an independent program
+ * Stores that real brokers wrote (packages/store/testdata), and what an independent program
  * found in them.
  */
 import { execFileSync } from 'node:child_process'
@@ -7,7 +7,7 @@ import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node
 import { dirname, join } from 'node:path'
 import { ROOT } from '../support/run-command.ts'
 
-const TESTDATA = join(ROOT, 'packages/broker/testdata/store')
+const TESTDATA = join(ROOT, 'packages/store/testdata')
 
 export interface SampleMessage {
   readonly topic: string

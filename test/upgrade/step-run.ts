@@ -7,9 +7,9 @@ import {
   PlainStoreBuilder,
   type PlainStoreBuilderOptions,
 } from '../../packages/broker/src/internal.ts'
-import { BrokerStore } from '../../packages/broker/src/store/broker-store.ts'
-import { emptyArena, SAMPLE_SIZES } from '../../packages/broker/src/store/sample-store.ts'
 import { JoinedLog, migrateOldLog, PlainLogReader } from '../../packages/plain-log/src/index.ts'
+import { BrokerStore } from '../../packages/store/src/store/broker-store.ts'
+import { emptyArena, SAMPLE_SIZES } from '../../packages/store/src/store/sample-store.ts'
 import { adoptLog, rollbackStore } from '../../packages/upgrade/src/index.ts'
 
 const SIZES = { consumeQueueFileBytes: 2000, indexSlots: 100, indexEntries: 400 }

@@ -5,6 +5,13 @@
 
 export type { BackupInfo, SurvivorReport } from '@ringledger/io'
 export {
+  type BuilderMark,
+  type BuiltStore,
+  PlainStoreBuilder,
+  type PlainStoreBuilderOptions,
+} from '@ringledger/store/plain-store-builder'
+export { StoppedQueues } from '@ringledger/store/stopped-queues'
+export {
   backupBroker,
   confirmBrokerMoved,
   forceBroker,
@@ -16,10 +23,3 @@ export { type AclRules, readAclFiles } from './service/access/files/acl-files.ts
 export type { FileAccount, Permission } from './service/access/files/acl-yaml.ts'
 export { hasDefaultSettings } from './service/admin/requested-configs.ts'
 export type * from './service/timeline/timeline-types.ts'
-export { StoppedQueues } from './store/queues/stopped-queues.ts'
-export {
-  type BuilderMark,
-  type BuiltStore,
-  PlainStoreBuilder,
-  type PlainStoreBuilderOptions,
-} from './store/rollback/plain-store-builder.ts'

@@ -5,8 +5,8 @@
  */
 import type { Random } from '@ringledger/base'
 import { liteQueueOf } from '../../../packages/broker/src/service/topics/lite-names.ts'
-import { snapshotParts } from '../../../packages/broker/src/state/snapshot.ts'
-import type { BrokerStore } from '../../../packages/broker/src/store/broker-store.ts'
+import { snapshotParts } from '../../../packages/store/src/state/snapshot.ts'
+import type { BrokerStore } from '../../../packages/store/src/store/broker-store.ts'
 import { ensure } from '../failure.ts'
 import type { SimNetwork } from '../network.ts'
 import { Clocks } from './clocks.ts'

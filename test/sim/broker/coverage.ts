@@ -3,21 +3,20 @@
  * gRPC service for seeds with several broker groups.
  */
 import { type FileCoverage, measureCoverage } from '../coverage.ts'
-import { FIRST_CLUSTER_SEED } from './limits.ts'
+import { FIRST_CLUSTER_SEED, sourcePath } from './limits.ts'
 import { loadWorld } from './loader.ts'
 
-const BROKER = 'packages/broker/src/'
 const SERVICES = ['send', 'pull', 'pop', 'lite', 'timers', 'transactions', 'locks', 'messages']
 const FOLDERS = ['store', 'state', ...[...SERVICES, 'retention'].map((name) => `service/${name}`)]
 const CLUSTER_FOLDERS = ['service/grpc']
 /** They unpack sample stores for unit tests, and no shipped code imports them. */
-const FIXTURES = ['store/sample-store.ts', 'store/legacy/plain-sample.ts']
+const FIXTURES = ['store/sample-store.ts', 'store/legacy/plain-sample.ts'].map(sourcePath)
 const MIN_PERCENT = 80
 
 /** Resolves with true if every seed passes, and they reach enough lines of each folder. */
 export async function checkCoverage(from: number, seeds: number): Promise<boolean> {
   const folders = from < FIRST_CLUSTER_SEED ? FOLDERS : CLUSTER_FOLDERS
-  const paths = folders.map((folder) => BROKER + folder)
+  const paths = folders.map(sourcePath)
   const measured = await measureCoverage(paths, async () => {
     const { World } = await loadWorld('')
     for (let seed = from; seed < from + seeds; seed++) {
@@ -25,15 +24,15 @@ export async function checkCoverage(from: number, seeds: number): Promise<boolea
       if (failure !== '') throw new Error(`seed ${seed} failed: ${failure}`)
     }
   })
-  const files = measured.filter(({ file }) => !FIXTURES.includes(file.slice(BROKER.length)))
+  const files = measured.filter(({ file }) => !FIXTURES.includes(file))
   for (const one of files.filter(({ gaps }) => gaps.length > 0)) {
     const places = new Set(one.gaps.map(({ within }) => within || '(whole file)'))
-    console.log(`${lineOf(one.file.slice(BROKER.length), [one])}; gaps in ${[...places].join(' ')}`)
+    console.log(`${lineOf(one.file, [one])}; gaps in ${[...places].join(' ')}`)
   }
   console.log('')
   let lowestPercent = 100
   for (const folder of folders) {
-    const own = files.filter(({ file }) => file.startsWith(`${BROKER}${folder}/`))
+    const own = files.filter(({ file }) => file.startsWith(`${sourcePath(folder)}/`))
     console.log(lineOf(folder, own))
     lowestPercent = Math.min(lowestPercent, percentOf(own))
   }

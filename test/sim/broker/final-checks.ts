@@ -1,5 +1,5 @@
 /** What must hold on every replica once all have applied the same log. */
-import type { BrokerStore } from '../../../packages/broker/src/store/broker-store.ts'
+import type { BrokerStore } from '../../../packages/store/src/store/broker-store.ts'
 import { ensure } from '../failure.ts'
 import { type History, QUEUE_IDS, Topic, type Unit } from './history.ts'
 

@@ -2,10 +2,11 @@
  * Constants of the shipped code that each seed draws again, mostly much smaller, so that a short
  * run crosses them. They become variables while their files are loaded; the product has no switch.
  */
+import { posix } from 'node:path'
 import { type Random, randomBetween } from '@ringledger/base'
 
 export interface Limit {
-  /** Relative to `packages/broker/src`. */
+  /** As `sourcePath` takes it. */
   readonly file: string
   readonly name: string
   readonly values: readonly number[]
@@ -23,6 +24,11 @@ export const EAGER_QUEUES = 'store/broker-store.ts DEFAULT_EAGER_QUEUES'
 export const SCRUB_REST = 'store/repair/queue-scrub.ts REST_MS'
 /** A reserve that leaves 8 KiB of a request ring for requests. */
 const NEARLY_ALL_OF_RING = 7 * MIB - 136 * KIB
+
+/** The path in the repository of a file below `src` of the store or the broker. */
+export function sourcePath(file: string): string {
+  return posix.join('packages', /^(store|state)\b/.test(file) ? 'store' : 'broker', 'src', file)
+}
 
 function limit(file: string, name: string, ...values: number[]): Limit {
   return { file, name, values }
@@ -108,11 +114,11 @@ export function offerLimit(file: string, name: string, set: (value: number) => v
 }
 
 /** The source with its limits as variables. Offsets stay, which the coverage report relies on. */
-export function withLimits(file: string, source: string): string {
-  const own = [...LIMITS, ...PERIODS].filter((one) => one.file === file)
+export function withLimits(path: string, source: string): string {
+  const own = [...LIMITS, ...PERIODS].filter((one) => sourcePath(one.file) === path)
   if (own.length === 0) return source
   let changed = `${source}\nimport { offerLimit } from '${import.meta.url}'\n`
-  for (const { name } of own) {
+  for (const { file, name } of own) {
     const parts = changed.split(new RegExp(`\\bconst(?= ${name}\\b)`))
     if (parts.length !== 2) throw new Error(`${file} does not define ${name} once`)
     changed = `${parts.join('let  ')}offerLimit('${file}', '${name}', (v) => { ${name} = v })\n`

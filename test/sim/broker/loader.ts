@@ -4,7 +4,6 @@
  * in. Nothing of the broker may have been imported before.
  */
 import { registerHooks } from 'node:module'
-import { posix } from 'node:path'
 import { rewriteSources } from '../../support/planted-bugs.ts'
 import { withLimits } from './limits.ts'
 import { activateBug, withBugs } from './mutations.ts'
@@ -25,7 +24,7 @@ export async function loadWorld(mutation: string): Promise<typeof import('./worl
   })
   rewriteSources((file, source) => {
     const mutated = mutation === '' ? source : withBugs(file, source)
-    return withLimits(posix.relative('packages/broker/src', file), mutated)
+    return withLimits(file, mutated)
   })
   return await import('./world.ts')
 }

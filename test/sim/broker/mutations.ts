@@ -7,7 +7,7 @@ import { edited, type SourceEdit } from '../../support/planted-bugs.ts'
 import { mutationNamed } from '../mutate.ts'
 import type { Mutation } from '../mutations.ts'
 import { CLUSTER_MUTATIONS } from './cluster/mutations.ts'
-import { SHIPPED_WINDOW, WINDOW } from './limits.ts'
+import { SHIPPED_WINDOW, sourcePath, WINDOW } from './limits.ts'
 import { type Fault, FIRST_GROUP_ADDRESS_SEED, type Scenario } from './settings.ts'
 
 /** Whether a seed has what a bug needs. The others are skipped, which saves most of the runs. */
@@ -32,7 +32,7 @@ function bug(
   replace: string,
   suits: Suits = FAILOVERS,
 ): BrokerMutation {
-  return { name, breaks, file: `packages/broker/src/${path}`, find, replace, seeds: SEEDS, suits }
+  return { name, breaks, file: sourcePath(path), find, replace, seeds: SEEDS, suits }
 }
 
 /** Three replicas, and frequent faults of which most are of these kinds. */

@@ -5,7 +5,7 @@
 import { LedgerError, randomBetween, seededRandom } from '@ringledger/base'
 import { FakeDisk } from '@ringledger/io'
 import type { NodeSettings } from '../../../packages/broker/src/settings/node-settings.ts'
-import type { BrokerStore } from '../../../packages/broker/src/store/broker-store.ts'
+import type { BrokerStore } from '../../../packages/store/src/store/broker-store.ts'
 import { Ending } from '../ending.ts'
 import { ensure } from '../failure.ts'
 import type { Environment } from './environment.ts'

@@ -5,7 +5,7 @@
  */
 import { decodeMessage, formatProperties, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { DOUBTED_SENDS } from '../../../packages/broker/src/core/granted-sends.ts'
-import type { BrokerStore } from '../../../packages/broker/src/store/broker-store.ts'
+import type { BrokerStore } from '../../../packages/store/src/store/broker-store.ts'
 import { ensure } from '../failure.ts'
 import { type Request, SimClient } from './client.ts'
 import type { Environment, Model } from './environment.ts'

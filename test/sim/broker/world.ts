@@ -1,6 +1,6 @@
 /** One run: broker groups, name servers and clients, from one seed. */
 import { type Random, seededRandom } from '@ringledger/base'
-import { DEFAULT_INTERVALS } from '../../../packages/broker/src/store/dispatch/write-back.ts'
+import { DEFAULT_INTERVALS } from '../../../packages/store/src/store/dispatch/write-back.ts'
 import { SimFailure } from '../failure.ts'
 import { Scheduler } from '../scheduler.ts'
 import { Trace } from '../trace.ts'

@@ -23,6 +23,9 @@ import { openWorkModule, waitingSendArrays } from '@ringledger/hot-path'
 import { Turn } from '@ringledger/network'
 import { type OldLogExchange, openOldLogExchange, PlainCore } from '@ringledger/plain-log'
 import { ENTRY_HEADER_BYTES, patchMessage, sendExtConstants } from '@ringledger/protocol'
+import { LOG_RESETTING } from '@ringledger/store/constants'
+import { encodeStateMessage } from '@ringledger/store/records'
+import { restoredGroupOf } from '@ringledger/store/restore-point'
 import { Counters, Doorbell, Histogram, SpscRing } from 'sharedarraybuffer-ringbuffer'
 import { CoreCounters, type REJECTION_NAMES } from '../metrics/core-counters.ts'
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
@@ -46,7 +49,6 @@ import {
   type CoreNote,
   type CoreWorkerData,
   DISK_FULL_WORD_AT,
-  LOG_RESETTING,
   LOG_START_WORD_AT,
   MAX_PENDING_SENDS,
   type SharedParts,
@@ -59,8 +61,6 @@ import { ClientPort } from '../sockets/client-port.ts'
 import { grpcLimits } from '../sockets/grpc/grpc-limits.ts'
 import { RequestForwarder } from '../sockets/request-forwarder.ts'
 import { SendHold } from '../sockets/send-hold.ts'
-import { encodeStateMessage } from '../state/records.ts'
-import { restoredGroupOf } from '../state/restore-point.ts'
 import { BulkSends } from './bulk-sends.ts'
 import { CoreAgent, type CoreClients } from './core-agent.ts'
 import type { CoreLog, RaftLog } from './core-log.ts'

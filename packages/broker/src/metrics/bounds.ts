@@ -6,13 +6,9 @@ export const SEND_TIME_BOUNDS_MS: readonly number[] = [
   1_000, 2_000, 3_000, 4_000, 5_000, 10_000,
 ]
 export const REQUEST_TIME_BOUNDS_MS: readonly number[] = [1, 3, 5, 7, 10, 100, 1_000, 2_000, 3_000]
-export const READ_TIME_BOUNDS_MS: readonly number[] = [0.2, 0.5, 1, 2, 5, 10, 20, 50, 100, 1_000]
 export const CREATION_TIME_BOUNDS_MS: readonly number[] = [10, 100, 1_000, 3_000, 5_000]
 /** Seconds. */
 export const TRANSACTION_TIME_BOUNDS: readonly number[] = [5, 60, 600, 3_600, 43_200, 86_400]
-export const MESSAGE_SIZE_BOUNDS: readonly number[] = [
-  1_024, 4_096, 524_288, 1_048_576, 2_097_152, 4_194_304,
-]
 
 /** Converts counts for `bounds` into counts for a subset; the last one is the overflow bucket. */
 export function regrouped(
@@ -28,13 +24,6 @@ export function regrouped(
     result[group] = (result[group] as number) + count
   }
   return result
-}
-
-/** The index of the bucket that counts `value`. */
-export function bucketOf(value: number, bounds: readonly number[]): number {
-  let bucket = 0
-  while (bucket < bounds.length && value > (bounds[bucket] as number)) bucket++
-  return bucket
 }
 
 /** Estimates the quantile `part` by interpolation within its bucket; 0 without samples. */

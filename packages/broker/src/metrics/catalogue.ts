@@ -5,10 +5,9 @@
  */
 
 import { WRITE_TIME_BOUNDS_MS } from '@ringledger/io/readers'
+import { MESSAGE_SIZE_BOUNDS, READ_TIME_BOUNDS_MS } from '@ringledger/store/constants'
 import {
   CREATION_TIME_BOUNDS_MS,
-  MESSAGE_SIZE_BOUNDS,
-  READ_TIME_BOUNDS_MS,
   REQUEST_TIME_BOUNDS_MS,
   SEND_TIME_BOUNDS_MS,
   TRANSACTION_TIME_BOUNDS,

@@ -17,11 +17,11 @@ import {
   restoreStore,
   type StoreConfig,
 } from '@ringledger/io'
+import { DISPATCH_NOTE, QUEUE_LIST } from '@ringledger/store/constants'
+import { readTableSnapshot } from '@ringledger/store/table-snapshot'
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
 import { isPlain, type NodeSettings } from '../settings/node-settings.ts'
 import type { PeerAddress } from '../settings/peers.ts'
-import { DISPATCH_NOTE, QUEUE_LIST } from '../settings/plain-log-settings.ts'
-import { readTableSnapshot } from '../state/table-snapshot.ts'
 import { rejectHalfAdopted } from './adopt-guard.ts'
 
 const PLAIN_LOCK = 'ringledger-lock'

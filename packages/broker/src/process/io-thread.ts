@@ -18,13 +18,13 @@ import {
   prepareOldLog,
   rejectRaftLog,
 } from '@ringledger/plain-log'
+import { recordsOf } from '@ringledger/store/joined-tables'
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
 import type { NodeSettings } from '../settings/node-settings.ts'
 import { isPlain } from '../settings/node-settings.ts'
 import { logPathsOf, oldLogSettingsOf, plainIoConfigOf } from '../settings/plain-log-settings.ts'
 import { StartProgress, type TellProgress } from '../shared/start-progress.ts'
 import type { SharedParts } from '../shared/wiring.ts'
-import { recordsOf } from '../state/joined-tables.ts'
 import type { BrokerThreads } from './broker-threads.ts'
 import { WaitingPort } from './waiting-port.ts'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { defaultTopicConfig } from '../state/configs.ts'
-import { staticAttributes } from '../state/static-queues.ts'
+import { defaultTopicConfig } from '@ringledger/store/configs'
+import { staticAttributes } from '@ringledger/store/static-queues'
 import { RegistrationBodies } from './registration.ts'
 
 test('each part of a registration has the mappings of its static topics', () => {

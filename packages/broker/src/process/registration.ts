@@ -4,7 +4,7 @@
  */
 import type { RequestInit } from '@ringledger/network'
 import { type QueueMappingInfo, RequestCode } from '@ringledger/protocol'
-import { mappingInfoOf } from '../state/static-queues.ts'
+import { mappingInfoOf } from '@ringledger/store/static-queues'
 
 /** It is always replaced as a whole. */
 export interface Registration {

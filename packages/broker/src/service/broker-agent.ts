@@ -5,11 +5,11 @@
  */
 import type { ReplicaView } from '@ringledger/engine/internal'
 import { ResponseCode } from '@ringledger/protocol'
+import type { StateRecord } from '@ringledger/store/records'
 import { isPlain } from '../settings/node-settings.ts'
 import type { BrokerGroupChanged } from '../shared/broker-group-changes.ts'
 import type { ClusterResponses } from '../shared/cluster-questions.ts'
 import { type CoreEvents, MEMBERS_CHANGED, type RoleName } from '../shared/core-port-api.ts'
-import type { StateRecord } from '../state/records.ts'
 import { brokerServices } from './broker-services.ts'
 import type { BrokerService } from './context/broker-service.ts'
 import type { BrokerContext, Handler } from './context/context.ts'

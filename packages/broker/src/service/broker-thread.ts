@@ -13,6 +13,8 @@ import {
 import { isNoSpace } from '@ringledger/base/internal'
 import { openWorkModule } from '@ringledger/hot-path'
 import type { Disk } from '@ringledger/io/readers'
+import { BrokerStore } from '@ringledger/store/broker-store'
+import { parseDelayLevels } from '@ringledger/store/delay-levels'
 import { Doorbell, Histogram, LogArena, SpscRing } from 'sharedarraybuffer-ringbuffer'
 import { hasLightQueues, isPlain } from '../settings/node-settings.ts'
 import { START_OVER_BYTES } from '../shared/core-port-frames.ts'
@@ -28,8 +30,6 @@ import {
   LOG_START_WORD_AT,
   USERS_READ_WORD_AT,
 } from '../shared/wiring.ts'
-import { parseDelayLevels } from '../state/delay-levels.ts'
-import { BrokerStore } from '../store/broker-store.ts'
 import { BrokerAgent } from './broker-agent.ts'
 import { readMigratedState } from './migration-records.ts'
 import { RingCorePort } from './port/core-port.ts'

@@ -3,8 +3,9 @@
  * Invariants: a closed connection belongs to no consumer group or producer group; a client without
  * heartbeats loses its connection.
  */
+
+import type { StateRecord } from '@ringledger/store/records'
 import type { MetricSamples } from '../metrics/samples.ts'
-import type { StateRecord } from '../state/records.ts'
 import type { BrokerService } from './context/broker-service.ts'
 import type { Needs } from './context/context.ts'
 import { groupsWithConsumers, mixedSubscriptions } from './groups/mixed-subscriptions.ts'

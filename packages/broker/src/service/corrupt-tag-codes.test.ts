@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { existsSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { mock, test } from 'node:test'
 import { CQ_UNIT_BYTES, decodeMessage, SystemTopic } from '@ringledger/protocol'
-import { QueueScrub } from '../store/repair/queue-scrub.ts'
+import { QueueScrub } from '../../../store/src/store/repair/queue-scrub.ts'
 import { pop, popLeader, send, texts } from './pop/pop-client-fake.ts'
 import { delivered, leader, send as sendWith } from './timers/timer-world-fake.ts'
 

@@ -5,8 +5,8 @@
  */
 import type { QueueListing } from '@ringledger/plain-log/readers'
 import { isSystemTopic } from '@ringledger/protocol'
-import type { StateRecord } from '../state/records.ts'
-import { withQueuesHidden } from '../state/removed-ranges.ts'
+import type { StateRecord } from '@ringledger/store/records'
+import { withQueuesHidden } from '@ringledger/store/removed-ranges'
 import type { StoreView } from './context/store-view.ts'
 import { isLightTopic } from './topics/light-topics.ts'
 

@@ -17,9 +17,9 @@ import {
   TAKEN_OVER_FILE,
 } from '@ringledger/plain-log/readers'
 import { SystemTopic } from '@ringledger/protocol'
+import { encodeStateMessage, readRecord, type StateRecord } from '@ringledger/store/records'
+import { type QueueRow, snapshotParts } from '@ringledger/store/snapshot'
 import type { CorePort } from '../shared/core-port-api.ts'
-import { encodeStateMessage, readRecord, type StateRecord } from '../state/records.ts'
-import { type QueueRow, snapshotParts } from '../state/snapshot.ts'
 import type { StoreView } from './context/store-view.ts'
 import { deletionRecords } from './deleted-topics.ts'
 import { isLightTopic } from './topics/light-topics.ts'

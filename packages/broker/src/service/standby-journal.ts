@@ -4,6 +4,12 @@
  * `takeOver` record, and the record `end` is the seal. Invariants: only committed entries are
  * reported; records are appended only in the term for which they were meant.
  */
+
+import type { BrokerStore } from '@ringledger/store/broker-store'
+import { EntryPlan, PlanKind } from '@ringledger/store/entry-plan'
+import { type LogFiles, orWhenCorrupt } from '@ringledger/store/log-files'
+import { LogWalk } from '@ringledger/store/log-walk'
+import { encodeStateMessage, type StateRecord } from '@ringledger/store/records'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import {
   type QueueEnd,
@@ -11,11 +17,6 @@ import {
   type StandbyNote,
   StandbyWords,
 } from '../shared/standby-port.ts'
-import { encodeStateMessage, type StateRecord } from '../state/records.ts'
-import type { BrokerStore } from '../store/broker-store.ts'
-import { EntryPlan, PlanKind } from '../store/entries/entry-plan.ts'
-import { LogWalk } from '../store/entries/log-walk.ts'
-import { type LogFiles, orWhenCorrupt } from '../store/log/log-files.ts'
 import type { Needs } from './context/context.ts'
 import { MigrationRecords } from './migration-records.ts'
 

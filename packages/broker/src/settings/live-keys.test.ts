@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { brokerSchema } from './broker-keys.ts'
 
 /** The broker thread, which makes the change. Every other one has a copy of the settings. */
-const ITS_ROOMS = /^(?:service|store|state|settings)\//
+const ITS_ROOMS = /^(?:service|settings)\//
 /** What the log gets when it is opened. */
 const OF_THE_LOG = /^settings\/(?:plain-log|ledger)-settings/
 /** They read the settings of Apache's master, and compare them with those of the start. */

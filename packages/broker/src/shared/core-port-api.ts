@@ -6,7 +6,8 @@
 import type { ErrorCode } from '@ringledger/base'
 import type { MembershipChange } from '@ringledger/consensus'
 import type { RaftGroupView } from '@ringledger/engine/internal'
-import type { Delivery, Pieces } from './delivery.ts'
+import type { Pieces } from '@ringledger/store/pieces'
+import type { Delivery } from './delivery.ts'
 import type { ForwardedKinds } from './leader-requests.ts'
 
 export type RoleName = 'leader' | 'follower' | 'candidate'

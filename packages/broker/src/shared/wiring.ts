@@ -94,8 +94,6 @@ export const LOG_START_WORD_AT = 72
 export const USERS_READ_WORD_AT = 80
 /** Byte offset in `coreState` of the number of user and ACL changes. */
 export const ACCESS_CHANGES_WORD_AT = 84
-/** In the word of the log's beginning while the log is being replaced: nothing may be read. */
-export const LOG_RESETTING = -1
 /** Core thread to main thread. */
 export type CoreNote =
   /** `port` of the clients, where this thread has them. */

@@ -14,7 +14,7 @@ import {
 import { readTableTexts, saveFromPeers } from '../agreement/table-files.ts'
 import { keepExpiredQueues, takeOverTables } from '../files/foreign-state.ts'
 
-const TESTDATA = join(import.meta.dirname, '../../../broker/testdata/store')
+const TESTDATA = join(import.meta.dirname, '../../../store/testdata')
 const FIRST_POSITION = 131_072
 const scratch = mkdtempSync(join(tmpdir(), 'foreign-state-'))
 after(() => rmSync(scratch, { recursive: true }))

@@ -11,7 +11,7 @@ import { stateProblems } from './inventory.ts'
 import { expiredQueueEnds, parseQueueEnds, QUEUE_ENDS_FILE, saveQueueEnds } from './queue-ends.ts'
 import { convertTables } from './table-conversion.ts'
 
-const TESTDATA = join(import.meta.dirname, '../../../broker/testdata/store')
+const TESTDATA = join(import.meta.dirname, '../../../store/testdata')
 const FIRST_POSITION = 131_072
 const EXPIRED = [
   ['Idle', 0, 5],

@@ -1,5 +1,6 @@
 /** The main thread's end of `shared/standby-port.ts`: each command gets one reply. */
 import { LedgerError } from '@ringledger/base'
+import type { StateRecord } from '@ringledger/store/records'
 import type {
   QueueEnd,
   StandbyCommand,
@@ -7,7 +8,6 @@ import type {
   StandbyRequest,
   StandbyWords,
 } from '../../shared/standby-port.ts'
-import type { StateRecord } from '../../state/records.ts'
 import type { Attempt } from './records.ts'
 import type { Journal } from './switchover.ts'
 

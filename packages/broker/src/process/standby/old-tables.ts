@@ -12,11 +12,11 @@ import {
   ResponseCode,
   stringifyJson,
 } from '@ringledger/protocol'
+import { readAcl, readUser } from '@ringledger/store/access-rows'
+import { recordsOf } from '@ringledger/store/joined-tables'
+import type { StateRecord } from '@ringledger/store/records'
+import { withQueuesHidden } from '@ringledger/store/removed-ranges'
 import type { QueueEnd } from '../../shared/standby-port.ts'
-import { readAcl, readUser } from '../../state/access-rows.ts'
-import { recordsOf } from '../../state/joined-tables.ts'
-import type { StateRecord } from '../../state/records.ts'
-import { withQueuesHidden } from '../../state/removed-ranges.ts'
 import type { Master } from './old-brokers.ts'
 import { bodyOf, type Remote, type Table, type Timers, tableIn, tableOf } from './remote.ts'
 

@@ -6,9 +6,9 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { LedgerError, makeDirectory } from '@ringledger/base'
 import { parseHostPort, replaceFile } from '@ringledger/base/internal'
+import { formatChecksummed, verifyChecksummed } from '@ringledger/store/checksummed-json'
+import { isCount, isObject } from '@ringledger/store/configs'
 import { STANDBY_NOTE } from '../../settings/plain-log-settings.ts'
-import { formatChecksummed, verifyChecksummed } from '../../state/checksummed-json.ts'
-import { isCount, isObject } from '../../state/configs.ts'
 import type { Confirmation, MigrationPlan, SwitchOptions } from './control.ts'
 
 export type Settings = Readonly<Record<string, string>>

@@ -9,7 +9,7 @@ import {
   requestName,
   signed,
 } from '@ringledger/protocol'
-import { isObject } from '../../state/configs.ts'
+import { isObject } from '@ringledger/store/configs'
 
 export type Table = Readonly<Record<string, unknown>>
 export type Result = Pick<RemotingCommand, 'code' | 'remark' | 'body'> &

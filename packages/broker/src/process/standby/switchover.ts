@@ -7,8 +7,8 @@
  */
 import { type EventLog, LedgerError } from '@ringledger/base'
 import { RequestCode } from '@ringledger/protocol'
+import type { StateRecord } from '@ringledger/store/records'
 import type { QueueEnd } from '../../shared/standby-port.ts'
-import type { StateRecord } from '../../state/records.ts'
 import type { Confirmation, SwitchOptions } from './control.ts'
 import { type Master, type OldBrokers, stampOf, TUNING_MS } from './old-brokers.ts'
 import {

@@ -10,8 +10,8 @@ import {
   RequestCode,
   ResponseCode,
 } from '@ringledger/protocol'
+import { subjectOf, type UserRow } from '@ringledger/store/access-rows'
 import type { AccessSettings } from '../../settings/access-keys.ts'
-import { subjectOf, type UserRow } from '../../state/access-rows.ts'
 import type { Authorizer, RequestOrigin } from '../context/authorize.ts'
 import { type BrokerRequest, type Caller, RequestError } from '../context/request.ts'
 import type { Connections } from '../port/connections.ts'

@@ -10,8 +10,8 @@ import {
   readResource,
   subjectOf,
   usernameOf,
-} from '../../state/access-rows.ts'
-import { isObject } from '../../state/configs.ts'
+} from '@ringledger/store/access-rows'
+import { isObject } from '@ringledger/store/configs'
 import { respondWhenApplied } from '../context/change-responses.ts'
 import type { Handler, Needs } from '../context/context.ts'
 import { type BrokerRequest, SUCCESS } from '../context/request.ts'

@@ -10,7 +10,7 @@ import {
   addressesIn,
   type PolicyEntry,
   type ResourceType,
-} from '../../state/access-rows.ts'
+} from '@ringledger/store/access-rows'
 
 /** A permission that a request needs. Any one of the actions is sufficient. */
 export interface Need {

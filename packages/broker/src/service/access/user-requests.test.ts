@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type RemotingCommand, signed } from '@ringledger/protocol'
+import { defaultTopicConfig } from '@ringledger/store/configs'
 import type { AccessSettings } from '../../settings/access-keys.ts'
-import { defaultTopicConfig } from '../../state/configs.ts'
 import { TestBroker } from '../broker-agent-fake.ts'
 
 const ROOT = { accessKey: 'root', secretKey: 'root-secret' }

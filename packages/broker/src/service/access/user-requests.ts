@@ -13,8 +13,8 @@ import {
   RequestCode,
   ResponseCode,
 } from '@ringledger/protocol'
+import { readUser, type UserRow } from '@ringledger/store/access-rows'
 import type { AccessSettings } from '../../settings/access-keys.ts'
-import { readUser, type UserRow } from '../../state/access-rows.ts'
 import { respondWhenApplied } from '../context/change-responses.ts'
 import type { Handler, Needs } from '../context/context.ts'
 import { type BrokerRequest, RequestError, type Response, SUCCESS } from '../context/request.ts'

@@ -2,10 +2,11 @@
  * The users and permissions against which requests are checked. Invariants: the configured initial
  * users apply only while the user table is empty, and a change takes effect with the next request.
  */
+
+import { subjectOf, type UserRow } from '@ringledger/store/access-rows'
+import type { AccessTables } from '@ringledger/store/access-tables'
+import type { DataVersion } from '@ringledger/store/configs'
 import type { AccessSettings } from '../../settings/access-keys.ts'
-import { subjectOf, type UserRow } from '../../state/access-rows.ts'
-import type { AccessTables } from '../../state/access-tables.ts'
-import type { DataVersion } from '../../state/configs.ts'
 import { Permissions } from './permissions.ts'
 
 export class Users {

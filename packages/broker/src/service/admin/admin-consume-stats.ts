@@ -14,8 +14,8 @@ import {
   requireExt,
   retryTopicOf,
 } from '@ringledger/protocol'
+import type { TopicConfig } from '@ringledger/store/configs'
 import { ownAddress } from '../../shared/own-host.ts'
-import type { TopicConfig } from '../../state/configs.ts'
 import { messageQueue } from '../context/change-responses.ts'
 import type { Handler, Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'

@@ -12,7 +12,7 @@ import {
   ResponseCode,
   requireExt,
 } from '@ringledger/protocol'
-import { orWhenPending } from '../../store/cache/reads.ts'
+import { orWhenPending } from '@ringledger/store/reads'
 import { afterReads } from '../context/after-reads.ts'
 import { messageQueue, requireServing } from '../context/change-responses.ts'
 import type { BrokerContext, Handler, Needs } from '../context/context.ts'

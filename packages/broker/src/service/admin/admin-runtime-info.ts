@@ -15,11 +15,11 @@ import {
   ResponseCode,
   SystemTopic,
 } from '@ringledger/protocol'
+import { STATIC_EPOCH } from '@ringledger/store/static-queues'
 import { regrouped, SEND_TIME_BOUNDS_MS } from '../../metrics/bounds.ts'
 import { isPlain } from '../../settings/node-settings.ts'
 import { formatPeers } from '../../settings/peers.ts'
 import { diskUsageOf } from '../../shared/disk-state.ts'
-import { STATIC_EPOCH } from '../../state/static-queues.ts'
 import type { Needs } from '../context/context.ts'
 import type { AnyHandler, SlicedHandler, Steps } from '../context/sliced-requests.ts'
 import { loaded } from '../context/sliced-requests.ts'

@@ -14,8 +14,12 @@ import {
   ResponseCode,
   textMember,
 } from '@ringledger/protocol'
-import { isCount, MAX_QUEUES_PER_TOPIC, type TopicConfig } from '../../state/configs.ts'
-import { type StaticQueues, staticAttributes, staticQueuesOf } from '../../state/static-queues.ts'
+import { isCount, MAX_QUEUES_PER_TOPIC, type TopicConfig } from '@ringledger/store/configs'
+import {
+  type StaticQueues,
+  staticAttributes,
+  staticQueuesOf,
+} from '@ringledger/store/static-queues'
 import { requireServing, respondWhenApplied } from '../context/change-responses.ts'
 import type { Handler } from '../context/context.ts'
 import { bodyObject, RequestError } from '../context/request.ts'

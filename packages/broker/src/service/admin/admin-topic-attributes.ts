@@ -4,7 +4,7 @@
  */
 import { ResponseCode, topicNameProblem } from '@ringledger/protocol'
 import { SENDS_PAUSED } from '@ringledger/protocol/internal'
-import { COLD_READ_THRESHOLD, parseRetention } from '../../state/configs.ts'
+import { COLD_READ_THRESHOLD, parseRetention } from '@ringledger/store/configs'
 import { RequestError } from '../context/request.ts'
 import { BATCH_QUEUE } from './shown-attributes.ts'
 

@@ -16,10 +16,10 @@ import {
   type TopicFilterType,
   topicNameProblem,
 } from '@ringledger/protocol'
-import { retentionMs, type TopicConfig } from '../../state/configs.ts'
-import type { StateRecord } from '../../state/records.ts'
-import { onlyRemovedRanges } from '../../state/removed-ranges.ts'
-import { isSharedStatic, STATIC_EPOCH } from '../../state/static-queues.ts'
+import { retentionMs, type TopicConfig } from '@ringledger/store/configs'
+import type { StateRecord } from '@ringledger/store/records'
+import { onlyRemovedRanges } from '@ringledger/store/removed-ranges'
+import { isSharedStatic, STATIC_EPOCH } from '@ringledger/store/static-queues'
 import {
   applied,
   messageQueue,

@@ -5,7 +5,7 @@ import {
   defaultConsumerGroupConfig,
   defaultTopicConfig,
   isBatchTopic,
-} from '../../state/configs.ts'
+} from '@ringledger/store/configs'
 import { TestBroker } from '../broker-agent-fake.ts'
 import {
   jsonIn,

@@ -9,13 +9,13 @@ import {
   parseOffsetMessageId,
   ResponseCode,
 } from '@ringledger/protocol'
-import { defaultConsumerGroupConfig } from '../../state/configs.ts'
+import { defaultConsumerGroupConfig } from '@ringledger/store/configs'
 import {
   MAX_RANGES,
   removedRangesOf,
   withoutRemovedRanges,
   withRemovedRanges,
-} from '../../state/removed-ranges.ts'
+} from '@ringledger/store/removed-ranges'
 import { ack, pop, popLeader, send, texts } from '../pop/pop-client-fake.ts'
 
 const DLQ = '%DLQ%G'

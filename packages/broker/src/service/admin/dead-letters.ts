@@ -14,15 +14,15 @@ import {
   ResponseCode,
   requireExt,
 } from '@ringledger/protocol'
-import type { AppendResult } from '../../shared/core-port-api.ts'
-import { isCount, type TopicConfig } from '../../state/configs.ts'
+import { isCount, type TopicConfig } from '@ringledger/store/configs'
 import {
   lengthOf,
   type OffsetRange,
   remainderOf,
   removedRangesOf,
   unionOf,
-} from '../../state/removed-ranges.ts'
+} from '@ringledger/store/removed-ranges'
+import type { AppendResult } from '../../shared/core-port-api.ts'
 import { authorize, topicNeed } from '../context/authorize.ts'
 import { requireServing } from '../context/change-responses.ts'
 import type { BrokerContext, Needs } from '../context/context.ts'

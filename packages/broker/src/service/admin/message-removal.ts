@@ -4,7 +4,7 @@
  * a concurrent change both take effect.
  */
 import { jsonBody, RequestCode, ResponseCode, requireExt } from '@ringledger/protocol'
-import type { TopicConfig } from '../../state/configs.ts'
+import type { TopicConfig } from '@ringledger/store/configs'
 import {
   lengthOf,
   MAX_RANGES,
@@ -13,7 +13,7 @@ import {
   removedRangesOf,
   unionOf,
   withRemovedRanges,
-} from '../../state/removed-ranges.ts'
+} from '@ringledger/store/removed-ranges'
 import { applied, requireServing } from '../context/change-responses.ts'
 import type { Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'

@@ -2,9 +2,9 @@
  * Converts topic attributes between their stored form and the form that clients see. Some are
  * stored under names that RocketMQ does not have. Invariant: no client sees such a name.
  */
-import type { TopicConfig } from '../../state/configs.ts'
-import { withoutRemovedRanges } from '../../state/removed-ranges.ts'
-import { STATIC_EPOCH, STATIC_QUEUES } from '../../state/static-queues.ts'
+import type { TopicConfig } from '@ringledger/store/configs'
+import { withoutRemovedRanges } from '@ringledger/store/removed-ranges'
+import { STATIC_EPOCH, STATIC_QUEUES } from '@ringledger/store/static-queues'
 
 type Attributes = Readonly<Record<string, string>>
 

@@ -1,6 +1,6 @@
 /** How RocketMQ's tools see the mapping of a static topic: each queue is mapped to its own id. */
-import type { TopicConfig } from '../../state/configs.ts'
-import { mappingInfoOf } from '../../state/static-queues.ts'
+import type { TopicConfig } from '@ringledger/store/configs'
+import { mappingInfoOf } from '@ringledger/store/static-queues'
 import type { Needs } from '../context/context.ts'
 
 /** Undefined for an ordinary topic. */

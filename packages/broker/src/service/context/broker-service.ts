@@ -3,12 +3,12 @@
  * `broker-services.ts` lists all of them.
  */
 import type { RaftGroupView } from '@ringledger/engine/internal'
+import type { StateRecord } from '@ringledger/store/records'
 import type { MetricSamples } from '../../metrics/samples.ts'
 import type { BrokerGroupChanged } from '../../shared/broker-group-changes.ts'
 import type { ClusterResponses } from '../../shared/cluster-questions.ts'
 import type { RoleName } from '../../shared/core-port-api.ts'
 import type { Ticket } from '../../shared/response-frames.ts'
-import type { StateRecord } from '../../state/records.ts'
 
 export interface BrokerService {
   /** With 'leader', `duty` and `nextMs` are used only between `start` and `stop`. */

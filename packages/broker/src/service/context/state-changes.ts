@@ -5,9 +5,9 @@
  */
 
 import { type Clock, type ErrorCode, LedgerError } from '@ringledger/base'
+import type { TopicConfig } from '@ringledger/store/configs'
+import { encodeStateMessage, type StateRecord } from '@ringledger/store/records'
 import type { AppendResult, CorePort } from '../../shared/core-port-api.ts'
-import type { TopicConfig } from '../../state/configs.ts'
-import { encodeStateMessage, type StateRecord } from '../../state/records.ts'
 import type { BrokerService } from './broker-service.ts'
 
 /** Undefined if applied. After LEADERSHIP_LOST or CLOSED the change may still take effect. */

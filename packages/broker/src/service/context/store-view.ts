@@ -1,17 +1,18 @@
 /** The part of the store that the services of the broker thread use; `BrokerStore` has it. */
-import type { DelayProgress } from '../../state/delay-progress.ts'
-import type { StateRecord } from '../../state/records.ts'
-import type { ReplicatedState } from '../../state/replicated-state.ts'
-import type { ColdReads } from '../../store/backlog/cold-reads.ts'
-import type { ReadAhead } from '../../store/backlog/read-ahead.ts'
-import type { Reads } from '../../store/cache/reads.ts'
-import type { KeyIndex } from '../../store/index/key-index.ts'
-import type { SeenKeys } from '../../store/index/seen-keys.ts'
-import type { IndexedMessage, MessageReader } from '../../store/log/message-reader.ts'
-import type { RecentLog } from '../../store/log/recent-log.ts'
-import type { AddedMessages } from '../../store/queues/added-messages.ts'
-import type { ConsumeQueue } from '../../store/queues/consume-queue.ts'
-import type { WaitingTimers } from '../../store/timers/waiting-timers.ts'
+
+import type { AddedMessages } from '@ringledger/store/added-messages'
+import type { ColdReads } from '@ringledger/store/cold-reads'
+import type { ConsumeQueue } from '@ringledger/store/consume-queue'
+import type { DelayProgress } from '@ringledger/store/delay-progress'
+import type { KeyIndex } from '@ringledger/store/key-index'
+import type { IndexedMessage, MessageReader } from '@ringledger/store/message-reader'
+import type { ReadAhead } from '@ringledger/store/read-ahead'
+import type { Reads } from '@ringledger/store/reads'
+import type { RecentLog } from '@ringledger/store/recent-log'
+import type { StateRecord } from '@ringledger/store/records'
+import type { ReplicatedState } from '@ringledger/store/replicated-state'
+import type { SeenKeys } from '@ringledger/store/seen-keys'
+import type { WaitingTimers } from '@ringledger/store/waiting-timers'
 
 /** The public members of a class, so that a fake needs no private ones. */
 type PublicSide<T> = { [K in keyof T]: T[K] }

@@ -4,7 +4,7 @@
  * share one declaration; memory is bounded, and a consumer beyond the bound has no declaration.
  */
 import type { Clock } from '@ringledger/base'
-import type { ReplicatedState } from '../../state/replicated-state.ts'
+import type { ReplicatedState } from '@ringledger/store/replicated-state'
 import {
   BROADCASTING,
   type ConsumerGroupHeartbeat,

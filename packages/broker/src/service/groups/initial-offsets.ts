@@ -11,9 +11,9 @@
  */
 import { totalmem } from 'node:os'
 import { isDlqTopic, isRetryTopic, isSystemTopic, topicsOfNames } from '@ringledger/protocol'
+import type { TopicConfig } from '@ringledger/store/configs'
+import type { StateRecord } from '@ringledger/store/records'
 import type { ClusterResponses } from '../../shared/cluster-questions.ts'
-import type { TopicConfig } from '../../state/configs.ts'
-import type { StateRecord } from '../../state/records.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'
 import type { BrokerReport } from '../context/report.ts'

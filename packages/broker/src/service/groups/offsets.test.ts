@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { randomBetween, seededRandom } from '@ringledger/base'
-import type { StateRecord } from '../../state/records.ts'
-import { ReplicatedState } from '../../state/replicated-state.ts'
+import type { StateRecord } from '@ringledger/store/records'
+import { ReplicatedState } from '@ringledger/store/replicated-state'
 import type { ChangeFailure, OnChange, StateChanges } from '../context/state-changes.ts'
 import { ConsumerOffsets, OFFSETS_FLUSH_MS } from './offsets.ts'
 

@@ -4,8 +4,8 @@
  * is applied; only the leader has an overlay; after an administrator's reset, a queue keeps that
  * offset until its consumer has received it.
  */
-import { MAX_OFFSETS_PER_RECORD, type StateRecord } from '../../state/records.ts'
-import type { ReplicatedState } from '../../state/replicated-state.ts'
+import { MAX_OFFSETS_PER_RECORD, type StateRecord } from '@ringledger/store/records'
+import type { ReplicatedState } from '@ringledger/store/replicated-state'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { ChangeFailure, OnChange, StateChanges } from '../context/state-changes.ts'
 import { StaleOffsets, type StaleOffsetsEnvironment } from './stale-offsets.ts'

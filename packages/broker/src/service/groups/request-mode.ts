@@ -4,7 +4,7 @@
  * read.
  */
 import { topicNameProblem } from '@ringledger/protocol'
-import type { ConsumerGroupConfig } from '../../state/configs.ts'
+import type { ConsumerGroupConfig } from '@ringledger/store/configs'
 
 export interface RequestMode {
   readonly mode: 'PULL' | 'POP'

@@ -8,8 +8,8 @@ import {
   type ConsumerGroupConfig,
   defaultTopicConfig,
   type TopicConfig,
-} from '../../state/configs.ts'
-import type { StateRecord } from '../../state/records.ts'
+} from '@ringledger/store/configs'
+import type { StateRecord } from '@ringledger/store/records'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'
 

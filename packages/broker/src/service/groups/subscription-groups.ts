@@ -3,8 +3,8 @@
  * creation, at most one per consumer group is in flight, and requests never wait for it.
  */
 import { groupNameProblem, isSystemGroup, LIGHT_TOPIC_PREFIX } from '@ringledger/protocol'
+import { type ConsumerGroupConfig, defaultConsumerGroupConfig } from '@ringledger/store/configs'
 import type { NodeSettings } from '../../settings/node-settings.ts'
-import { type ConsumerGroupConfig, defaultConsumerGroupConfig } from '../../state/configs.ts'
 import type { RoleView } from '../context/role.ts'
 import type { StateChanges } from '../context/state-changes.ts'
 

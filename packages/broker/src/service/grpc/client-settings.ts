@@ -3,8 +3,9 @@
  * only on the request and the configuration, so every replica returns the same, including a new
  * leader that has never seen the client.
  */
+
+import { type ConsumerGroupConfig, defaultConsumerGroupConfig } from '@ringledger/store/configs'
 import type { Proto, ProtoDraft } from '../../shared/grpc/schema.ts'
-import { type ConsumerGroupConfig, defaultConsumerGroupConfig } from '../../state/configs.ts'
 import { MAX_MESSAGES_PER_POP } from '../pop/checkpoint.ts'
 import { boundTopicOf } from '../topics/lite-names.ts'
 import type { GrpcCall } from './grpc-call.ts'

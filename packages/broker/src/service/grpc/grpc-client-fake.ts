@@ -1,7 +1,7 @@
 /** A gRPC client for a `TestBroker`: encodes calls and decodes responses. */
 import { Fields, MESSAGE_PREFIX_BYTES, MessageWriter } from '@ringledger/grpc'
+import { defaultTopicConfig, type TopicConfig } from '@ringledger/store/configs'
 import type { NodeSettings } from '../../settings/node-settings.ts'
-import { defaultTopicConfig, type TopicConfig } from '../../state/configs.ts'
 import { TestBroker } from '../broker-agent-fake.ts'
 
 type Write = (writer: MessageWriter) => void

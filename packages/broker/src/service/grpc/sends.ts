@@ -4,6 +4,7 @@
  * this one has failed.
  */
 import { PropertyName, RequestCode, SystemTopic } from '@ringledger/protocol'
+import { isSharedStatic } from '@ringledger/store/static-queues'
 import { framed, type ProtoDraft } from '../../shared/grpc/schema.ts'
 import { readMessage, type SentMessage } from '../../shared/grpc/sent-messages.ts'
 import {
@@ -14,7 +15,6 @@ import {
   type Status,
   statusOf,
 } from '../../shared/grpc/status.ts'
-import { isSharedStatic } from '../../state/static-queues.ts'
 import { sendNeeds } from '../access/needs.ts'
 import { topicNeed } from '../context/authorize.ts'
 import { respondLater } from '../context/failures.ts'

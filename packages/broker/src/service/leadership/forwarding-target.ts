@@ -7,11 +7,11 @@
  */
 import type { Clock } from '@ringledger/base'
 import type { RaftGroupView } from '@ringledger/engine/internal'
+import type { StateRecord } from '@ringledger/store/records'
 import type { NodeSettings } from '../../settings/node-settings.ts'
 import type { ClusterResponses } from '../../shared/cluster-questions.ts'
 import { type CorePort, MEMBERS_CHANGED, type RoleName } from '../../shared/core-port-api.ts'
 import type { ForwardedKinds } from '../../shared/leader-requests.ts'
-import type { StateRecord } from '../../state/records.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerReport } from '../context/report.ts'
 import type { StateView } from '../context/store-view.ts'

@@ -5,8 +5,8 @@
  */
 import type { ErrorCode } from '@ringledger/base'
 import { ResponseCode } from '@ringledger/protocol'
+import { defaultTopicConfig } from '@ringledger/store/configs'
 import type { AppendResult } from '../../shared/core-port-api.ts'
-import { defaultTopicConfig } from '../../state/configs.ts'
 import { afterReads } from '../context/after-reads.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { failureResponse, respondLater } from '../context/failures.ts'

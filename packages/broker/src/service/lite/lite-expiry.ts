@@ -3,8 +3,8 @@
  * `lite.topic.expiration` (minutes). Checks a few per duty, because each check may read the disk.
  */
 
-import { PENDING, type ReadWait } from '../../store/cache/reads.ts'
-import { orWhenCorrupt } from '../../store/log/log-files.ts'
+import { orWhenCorrupt } from '@ringledger/store/log-files'
+import { PENDING, type ReadWait } from '@ringledger/store/reads'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'

@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeMessage, type RemotingCommand } from '@ringledger/protocol'
+import { defaultTopicConfig } from '@ringledger/store/configs'
+import {
+  type Checkpoint,
+  CheckpointFile,
+} from '../../../../store/src/store/dispatch/checkpoint-file.ts'
 import type { NodeSettings } from '../../settings/node-settings.ts'
-import { defaultTopicConfig } from '../../state/configs.ts'
-import { type Checkpoint, CheckpointFile } from '../../store/dispatch/checkpoint-file.ts'
 import { TestBroker } from '../broker-agent-fake.ts'
 
 const ON = { enableLmq: true, enableMultiDispatch: true }

@@ -11,9 +11,9 @@ import {
   ResponseCode,
   SystemTopic,
 } from '@ringledger/protocol'
+import type { StateRecord } from '@ringledger/store/records'
+import { LIGHT_MARK } from '@ringledger/store/timer-marks'
 import { hasLightQueues, type NodeSettings } from '../../settings/node-settings.ts'
-import type { StateRecord } from '../../state/records.ts'
-import { LIGHT_MARK } from '../../state/timer-marks.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import { RequestError } from '../context/request.ts'
 import type { StoreView } from '../context/store-view.ts'

@@ -9,7 +9,7 @@ import {
   msgTopicRange,
   SystemTopic,
 } from '@ringledger/protocol'
-import { rethrowIfPending } from '../../store/cache/reads.ts'
+import { rethrowIfPending } from '@ringledger/store/reads'
 import type { Needs } from '../context/context.ts'
 import { isLightTopic } from '../topics/light-topics.ts'
 

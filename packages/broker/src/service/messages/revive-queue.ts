@@ -4,9 +4,9 @@
  * in RocketMQ, that position is saved as a consumer offset.
  */
 import { PropertyName } from '@ringledger/protocol'
+import { orWhenCorrupt } from '@ringledger/store/log-files'
+import { PENDING, type ReadWait, rethrowIfPending } from '@ringledger/store/reads'
 import type { AppendResult } from '../../shared/core-port-api.ts'
-import { PENDING, type ReadWait, rethrowIfPending } from '../../store/cache/reads.ts'
-import { orWhenCorrupt } from '../../store/log/log-files.ts'
 import type { Needs } from '../context/context.ts'
 import { REVIVE_GROUP } from './migrated-pops.ts'
 import { encodeStored } from './put-message.ts'

@@ -1,7 +1,7 @@
 /** The store lookups with which `Deduplicator` finds previously sent messages. */
 import { decodeMessage, PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
-import { orWhenCorrupt } from '../../store/log/log-files.ts'
-import { messagesWithKey } from '../../store/log/messages-with-key.ts'
+import { orWhenCorrupt } from '@ringledger/store/log-files'
+import { messagesWithKey } from '@ringledger/store/messages-with-key'
 import type { StoreView } from '../context/store-view.ts'
 import type { DeduplicatorDependencies, MessageKey } from './deduplicator.ts'
 import { appendFailure } from './put-message.ts'

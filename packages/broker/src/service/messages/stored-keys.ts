@@ -6,8 +6,8 @@
 import type { EventLog } from '@ringledger/base'
 import { SEEN_KEYS_LIMIT } from '@ringledger/hot-path'
 import { keyIndexHash, keyIndexKey, PropertyName, type StoredMessage } from '@ringledger/protocol'
-import { isDeduplicated } from '../../state/configs.ts'
-import { PENDING, type ReadWait } from '../../store/cache/reads.ts'
+import { isDeduplicated } from '@ringledger/store/configs'
+import { PENDING, type ReadWait } from '@ringledger/store/reads'
 import type { QueueView, StoreView } from '../context/store-view.ts'
 
 const MESSAGES_PER_STEP = 128

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { SystemTopic } from '@ringledger/protocol'
-import { CorruptLogError } from '../../store/log/log-files.ts'
+import { CorruptLogError } from '@ringledger/store/log-files'
 import { delivered, leader, send, stored, TIMER_TOPIC } from '../timers/timer-world-fake.ts'
 import {
   COMMIT,

@@ -3,8 +3,8 @@
  * local corruption loses no message while the broker group can repair it.
  */
 import { decodeMessage, type StoredMessage } from '@ringledger/protocol'
+import { orWhenCorrupt } from '@ringledger/store/log-files'
 import { isAlone } from '../../settings/node-settings.ts'
-import { orWhenCorrupt } from '../../store/log/log-files.ts'
 import type { Needs } from '../context/context.ts'
 import { isOfQueue } from './read-message.ts'
 

@@ -1,7 +1,7 @@
 /** A POP consumer for tests with a `TestBroker`. Builds receipts as the Java client does. */
 import { decodeMessage, type RemotingCommand, type StoredMessage } from '@ringledger/protocol'
+import { defaultTopicConfig } from '@ringledger/store/configs'
 import type { NodeSettings } from '../../settings/node-settings.ts'
-import { defaultTopicConfig } from '../../state/configs.ts'
 import { TestBroker, type TestRequest } from '../broker-agent-fake.ts'
 import { topicMark } from './receipt.ts'
 

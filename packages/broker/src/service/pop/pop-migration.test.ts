@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { decodeMessage, MESSAGE_MAGIC_V1, type StoredMessage } from '@ringledger/protocol'
-import { recordsOf } from '../../state/joined-tables.ts'
+import { recordsOf } from '@ringledger/store/joined-tables'
 import { TestBroker, type TestRequest } from '../broker-agent-fake.ts'
 import { OFFSETS_FLUSH_MS } from '../groups/offsets.ts'
 import { acknowledging, at, postCall, responseTo } from '../grpc/grpc-client-fake.ts'
@@ -17,7 +17,7 @@ import { REVIVE_GROUP } from '../messages/migrated-pops.ts'
 import { stored, TIMER_TOPIC } from '../timers/timer-world-fake.ts'
 import { ack, ackRequest, changeTimeRequest, type Popped, pop, texts } from './pop-client-fake.ts'
 
-const SAMPLE = join(import.meta.dirname, '../../../testdata/store/pending-plain-5.5.0.tar.gz')
+const SAMPLE = join(import.meta.dirname, '../../../../store/testdata/pending-plain-5.5.0.tar.gz')
 const REVIVE_TOPIC = 'rmq_sys_REVIVE_LOG_DefaultCluster'
 const LONG_MS = 600_000
 const eight = (name: string) => Array.from({ length: 8 }, (_, n) => `${name}-${n}`)

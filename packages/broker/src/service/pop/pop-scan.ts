@@ -17,7 +17,7 @@ import {
   PropertyName,
   ResponseCode,
 } from '@ringledger/protocol'
-import { PENDING } from '../../store/cache/reads.ts'
+import { PENDING } from '@ringledger/store/reads'
 import type { Needs } from '../context/context.ts'
 import type { Response } from '../context/request.ts'
 import type { QueueView } from '../context/store-view.ts'

@@ -7,9 +7,9 @@
  */
 import { assert, type ErrorCode } from '@ringledger/base'
 import { extBool, extInt, RequestCode, ResponseCode, requireExt } from '@ringledger/protocol'
+import type { StateRecord } from '@ringledger/store/records'
 import type { MetricSamples } from '../../metrics/samples.ts'
 import type { AppendResult } from '../../shared/core-port-api.ts'
-import type { StateRecord } from '../../state/records.ts'
 import { afterReads } from '../context/after-reads.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext, Handler, Needs } from '../context/context.ts'

@@ -20,8 +20,8 @@ import {
   parseProperties,
   TopicPerm,
 } from '@ringledger/protocol'
-import { defaultTopicConfig } from '../../state/configs.ts'
-import { CorruptLogError } from '../../store/log/log-files.ts'
+import { defaultTopicConfig } from '@ringledger/store/configs'
+import { CorruptLogError } from '@ringledger/store/log-files'
 import type { Needs } from '../context/context.ts'
 import type { OnChange } from '../context/state-changes.ts'
 import { StatName } from '../stats/stats.ts'

@@ -14,6 +14,7 @@ import {
   sealEntry,
   writeEntryHeader,
 } from '@ringledger/protocol'
+import type { Pieces } from '@ringledger/store/pieces'
 import { LogArena } from 'sharedarraybuffer-ringbuffer'
 import type {
   AppendResult,
@@ -28,7 +29,6 @@ import {
   type Delivery,
   type DeliverySources,
   maxDeliveryBytes,
-  type Pieces,
   readDelivery,
   writeDelivery,
 } from '../../shared/delivery.ts'

@@ -5,6 +5,7 @@
  */
 import { assert, LedgerError } from '@ringledger/base'
 import type { MembershipChange } from '@ringledger/consensus'
+import type { Pieces } from '@ringledger/store/pieces'
 import type { Doorbell, SpscRing } from 'sharedarraybuffer-ringbuffer'
 import type {
   AppendResult,
@@ -16,12 +17,7 @@ import type {
   SendGrant,
 } from '../../shared/core-port-api.ts'
 import { FromBroker } from '../../shared/core-port-frames.ts'
-import {
-  type Delivery,
-  maxDeliveryBytes,
-  type Pieces,
-  writeDelivery,
-} from '../../shared/delivery.ts'
+import { type Delivery, maxDeliveryBytes, writeDelivery } from '../../shared/delivery.ts'
 import { claimShortItem, PART_BYTES, writeItem } from '../../shared/frame-parts.ts'
 import type { ForwardedKinds } from '../../shared/leader-requests.ts'
 import { PortReader } from './port-reader.ts'

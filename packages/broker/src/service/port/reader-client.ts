@@ -1,6 +1,7 @@
 /** The broker thread's end of the rings to the reader thread, which starts when needed. */
 import { assert } from '@ringledger/base'
 import { DiskError } from '@ringledger/io/readers'
+import type { OnRangeRead, RangeRead, RangeReader } from '@ringledger/store/range-reader'
 import { Doorbell, regionBuffer, SpscRing } from 'sharedarraybuffer-ringbuffer'
 import {
   Completion,
@@ -8,7 +9,6 @@ import {
   type ReadFailure,
   Request,
 } from '../../shared/reader-port.ts'
-import type { OnRangeRead, RangeRead, RangeReader } from '../../store/cache/range-reader.ts'
 
 export class ReaderClient implements RangeReader {
   readonly bytes: Buffer

@@ -12,8 +12,8 @@ import {
   requireExt,
   type StoredMessage,
 } from '@ringledger/protocol'
-import { retentionMs } from '../../state/configs.ts'
-import { orWhenPending } from '../../store/cache/reads.ts'
+import { retentionMs } from '@ringledger/store/configs'
+import { orWhenPending } from '@ringledger/store/reads'
 import { afterReads } from '../context/after-reads.ts'
 import type { Handler, Needs } from '../context/context.ts'
 import { type BrokerRequest, RequestError, type Response } from '../context/request.ts'

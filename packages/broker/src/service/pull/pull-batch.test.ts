@@ -9,9 +9,9 @@ import {
   messageSize,
   type RemotingCommand,
 } from '@ringledger/protocol'
+import { defaultTopicConfig } from '@ringledger/store/configs'
 import fc from 'fast-check'
-import { defaultTopicConfig } from '../../state/configs.ts'
-import { batchBody, INNER_BATCH_FLAGS } from '../../store/store-world-fake.ts'
+import { batchBody, INNER_BATCH_FLAGS } from '../../../../store/src/store/store-world-fake.ts'
 import { TestBroker } from '../broker-agent-fake.ts'
 
 const TOPIC = 'B'

@@ -3,7 +3,7 @@
  * heap and its connection's set, or in none of them; a queue's `waiters` is the size of its set;
  * the number of suspended pulls is bounded.
  */
-import type { StateRecord } from '../../state/records.ts'
+import type { StateRecord } from '@ringledger/store/records'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Ticket } from '../context/request.ts'
 import { passesTags, type Subscription } from '../groups/subscription.ts'

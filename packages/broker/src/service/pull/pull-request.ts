@@ -8,7 +8,7 @@ import {
   ResponseCode,
   requireExt,
 } from '@ringledger/protocol'
-import type { ConsumerGroupConfig, TopicConfig } from '../../state/configs.ts'
+import type { ConsumerGroupConfig, TopicConfig } from '@ringledger/store/configs'
 import type { BrokerContext, Needs } from '../context/context.ts'
 import { filtersDisabled } from '../context/failures.ts'
 import { type BrokerRequest, RequestError } from '../context/request.ts'

@@ -4,7 +4,8 @@
  * takes everything unusual, and every delivery that comes back.
  */
 import { ResponseCode } from '@ringledger/protocol'
-import { type Delivery, Pieces, type PullHeader } from '../../shared/delivery.ts'
+import { Pieces } from '@ringledger/store/pieces'
+import type { Delivery, PullHeader } from '../../shared/delivery.ts'
 import { BodyResponse } from '../../shared/response-frames.ts'
 import { afterReads } from '../context/after-reads.ts'
 import type { Needs } from '../context/context.ts'

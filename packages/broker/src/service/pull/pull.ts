@@ -4,9 +4,9 @@
  * because a follower may simply be lagging.
  */
 import { PullSysFlag, ResponseCode } from '@ringledger/protocol'
+import type { TopicConfig } from '@ringledger/store/configs'
 import { isAlone } from '../../settings/node-settings.ts'
 import type { PullHeader } from '../../shared/delivery.ts'
-import type { TopicConfig } from '../../state/configs.ts'
 import { afterReads } from '../context/after-reads.ts'
 import type { BrokerContext, Handler, Needs } from '../context/context.ts'
 import { failureResponse, respondLater } from '../context/failures.ts'

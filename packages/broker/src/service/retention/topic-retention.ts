@@ -3,10 +3,10 @@
  * because all topics share the log. Each replica uses its own clock. Invariant: a temporarily
  * unreadable message never causes others to be hidden.
  */
-import { retentionMs } from '../../state/configs.ts'
-import type { StateRecord } from '../../state/records.ts'
-import { PENDING, type ReadWait } from '../../store/cache/reads.ts'
-import { orWhenCorrupt } from '../../store/log/log-files.ts'
+import { retentionMs } from '@ringledger/store/configs'
+import { orWhenCorrupt } from '@ringledger/store/log-files'
+import { PENDING, type ReadWait } from '@ringledger/store/reads'
+import type { StateRecord } from '@ringledger/store/records'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'

@@ -4,7 +4,7 @@
  * consumer group's flow control, and followed by read-ahead.
  */
 import { ResponseCode } from '@ringledger/protocol'
-import { QueueReaders } from '../../store/queues/queue-readers.ts'
+import { QueueReaders } from '@ringledger/store/queue-readers'
 import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'
 import { passesTags, type Subscription } from '../groups/subscription.ts'

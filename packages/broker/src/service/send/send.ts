@@ -15,9 +15,9 @@ import {
   topicNameProblem,
   transactionType,
 } from '@ringledger/protocol'
+import { isDeduplicated, isPaused, type TopicConfig } from '@ringledger/store/configs'
+import { isSharedStatic, ownQueuesOf } from '@ringledger/store/static-queues'
 import type { AppendResult } from '../../shared/core-port-api.ts'
-import { isDeduplicated, isPaused, type TopicConfig } from '../../state/configs.ts'
-import { isSharedStatic, ownQueuesOf } from '../../state/static-queues.ts'
 import type { RequestOrigin } from '../context/authorize.ts'
 import type { BrokerContext, Handler, Needs } from '../context/context.ts'
 import { failureResponse, topicText } from '../context/failures.ts'

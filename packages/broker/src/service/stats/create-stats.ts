@@ -1,11 +1,8 @@
 /** Creates the broker thread's counters and histograms, for metrics and RocketMQ's tools. */
 import type { Clock } from '@ringledger/base'
+import { MESSAGE_SIZE_BOUNDS } from '@ringledger/store/constants'
 import { Histogram } from 'sharedarraybuffer-ringbuffer'
-import {
-  MESSAGE_SIZE_BOUNDS,
-  SEND_TIME_BOUNDS_MS,
-  TRANSACTION_TIME_BOUNDS,
-} from '../../metrics/bounds.ts'
+import { SEND_TIME_BOUNDS_MS, TRANSACTION_TIME_BOUNDS } from '../../metrics/bounds.ts'
 import type { BrokerContext } from '../context/context.ts'
 import type { RoleView } from '../context/role.ts'
 import type { QueuesView } from '../context/store-view.ts'

@@ -6,9 +6,9 @@
  * takes about a millisecond; memory is bounded.
  */
 import { decodeMessage, isRetryTopic, PropertyName, SystemTopic } from '@ringledger/protocol'
-import { carriedMarkOf } from '../../state/carried-delays.ts'
-import type { ReadWait } from '../../store/cache/reads.ts'
-import { orWhenCorrupt } from '../../store/log/log-files.ts'
+import { carriedMarkOf } from '@ringledger/store/carried-delays'
+import { orWhenCorrupt } from '@ringledger/store/log-files'
+import type { ReadWait } from '@ringledger/store/reads'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'
 

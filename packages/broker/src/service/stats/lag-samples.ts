@@ -11,9 +11,9 @@ import {
   isSystemTopic,
   retryTopicOf,
 } from '@ringledger/protocol'
+import { PENDING, type Reads, type ReadWait } from '@ringledger/store/reads'
+import { STATE_TOPIC } from '@ringledger/store/records'
 import type { MetricSamples } from '../../metrics/samples.ts'
-import { STATE_TOPIC } from '../../state/records.ts'
-import { PENDING, type Reads, type ReadWait } from '../../store/cache/reads.ts'
 import type { Needs } from '../context/context.ts'
 import { namesIn } from '../topics/lite-names.ts'
 import { isForeignRetryTopic } from '../topics/retry-owners.ts'

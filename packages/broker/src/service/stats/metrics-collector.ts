@@ -3,8 +3,8 @@
  * about 1 ms, so that a scrape never blocks clients.
  */
 import { isDlqTopic, isRetryTopic, isSystemGroup, isSystemTopic } from '@ringledger/protocol'
+import { orWhenCorrupt } from '@ringledger/store/log-files'
 import { MetricSamples, type SamplePiece } from '../../metrics/samples.ts'
-import { orWhenCorrupt } from '../../store/log/log-files.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { oncePerClient } from '../context/once-per-client.ts'

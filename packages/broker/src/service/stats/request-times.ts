@@ -5,8 +5,9 @@
  */
 import type { Clock, DebugLog } from '@ringledger/base'
 import { RequestCode, ResponseCode, requestName } from '@ringledger/protocol'
+import { bucketOf } from '@ringledger/store/constants'
 import type { Histogram } from 'sharedarraybuffer-ringbuffer'
-import { bucketOf, CREATION_TIME_BOUNDS_MS, REQUEST_TIME_BOUNDS_MS } from '../../metrics/bounds.ts'
+import { CREATION_TIME_BOUNDS_MS, REQUEST_TIME_BOUNDS_MS } from '../../metrics/bounds.ts'
 import type { Ticket } from '../context/request.ts'
 
 /** RocketMQ writes the names like this in its labels. */

@@ -1,7 +1,7 @@
 /** Looks up the store timestamp of a queue offset, for statistics and admin queries. */
 
-import { orWhenPending } from '../../store/cache/reads.ts'
-import { orWhenCorrupt } from '../../store/log/log-files.ts'
+import { orWhenCorrupt } from '@ringledger/store/log-files'
+import { orWhenPending } from '@ringledger/store/reads'
 import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'
 

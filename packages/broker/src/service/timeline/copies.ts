@@ -13,9 +13,9 @@ import {
   type StoredMessage,
   SystemTopic,
 } from '@ringledger/protocol'
-import { isCarried } from '../../state/carried-delays.ts'
-import { orWhenCorrupt } from '../../store/log/log-files.ts'
-import type { IndexedMessage } from '../../store/log/message-reader.ts'
+import { isCarried } from '@ringledger/store/carried-delays'
+import { orWhenCorrupt } from '@ringledger/store/log-files'
+import type { IndexedMessage } from '@ringledger/store/message-reader'
 import type { Needs } from '../context/context.ts'
 import { loaded, type Steps } from '../context/sliced-requests.ts'
 import type { QueueView } from '../context/store-view.ts'

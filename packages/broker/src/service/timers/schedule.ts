@@ -14,9 +14,9 @@ import {
   type StoredMessage,
   SystemTopic,
 } from '@ringledger/protocol'
+import { delayMark } from '@ringledger/store/delay-levels'
+import { PENDING, type ReadWait } from '@ringledger/store/reads'
 import type { AppendResult } from '../../shared/core-port-api.ts'
-import { delayMark } from '../../state/delay-levels.ts'
-import { PENDING, type ReadWait } from '../../store/cache/reads.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'

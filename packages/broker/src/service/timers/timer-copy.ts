@@ -6,10 +6,10 @@ import {
   type StoredMessage,
   SystemTopic,
 } from '@ringledger/protocol'
-import { CARRIED_DELAY, carriedMarkOf } from '../../state/carried-delays.ts'
-import { delayMark } from '../../state/delay-levels.ts'
-import { isWaitingMark, timerMark } from '../../state/timer-marks.ts'
-import { TIMER_STEP_MS } from '../../store/entries/timer-due.ts'
+import { CARRIED_DELAY, carriedMarkOf } from '@ringledger/store/carried-delays'
+import { delayMark } from '@ringledger/store/delay-levels'
+import { TIMER_STEP_MS } from '@ringledger/store/timer-due'
+import { isWaitingMark, timerMark } from '@ringledger/store/timer-marks'
 import type { Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
 import type { LightOffsets } from '../messages/light-queues.ts'

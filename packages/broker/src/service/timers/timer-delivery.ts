@@ -5,10 +5,10 @@
  * writes in flight is bounded.
  */
 import { type StoredMessage, SystemTopic } from '@ringledger/protocol'
+import { PENDING, type ReadWait } from '@ringledger/store/reads'
+import { timerDueMs } from '@ringledger/store/timer-due'
 import type { MetricSamples } from '../../metrics/samples.ts'
 import { isAlone } from '../../settings/node-settings.ts'
-import { PENDING, type ReadWait } from '../../store/cache/reads.ts'
-import { timerDueMs } from '../../store/entries/timer-due.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { type Missing, prefetchQueued } from '../messages/waiting-message.ts'

@@ -12,12 +12,12 @@ import {
   type StoredMessage,
   SystemTopic,
 } from '@ringledger/protocol'
+import { isCount } from '@ringledger/store/configs'
+import { orWhenCorrupt } from '@ringledger/store/log-files'
+import { messagesWithKey } from '@ringledger/store/messages-with-key'
+import { PENDING, type ReadWait } from '@ringledger/store/reads'
+import { timerMark } from '@ringledger/store/timer-marks'
 import { isAlone } from '../../settings/node-settings.ts'
-import { isCount } from '../../state/configs.ts'
-import { timerMark } from '../../state/timer-marks.ts'
-import { PENDING, type ReadWait } from '../../store/cache/reads.ts'
-import { orWhenCorrupt } from '../../store/log/log-files.ts'
-import { messagesWithKey } from '../../store/log/messages-with-key.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'

@@ -3,12 +3,12 @@
  * Invariant: a message whose recall was confirmed is never delivered.
  */
 import { PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
+import { carriedMarkOf } from '@ringledger/store/carried-delays'
+import { orWhenCorrupt } from '@ringledger/store/log-files'
+import { messagesWithKey } from '@ringledger/store/messages-with-key'
+import { PENDING, type ReadWait } from '@ringledger/store/reads'
+import { doneOffsetOfMark, isWaitingMark, timerMark } from '@ringledger/store/timer-marks'
 import type { AppendResult } from '../../shared/core-port-api.ts'
-import { carriedMarkOf } from '../../state/carried-delays.ts'
-import { doneOffsetOfMark, isWaitingMark, timerMark } from '../../state/timer-marks.ts'
-import { PENDING, type ReadWait } from '../../store/cache/reads.ts'
-import { orWhenCorrupt } from '../../store/log/log-files.ts'
-import { messagesWithKey } from '../../store/log/messages-with-key.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { StoreView } from '../context/store-view.ts'
 

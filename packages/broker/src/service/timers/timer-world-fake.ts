@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import type { TestContext } from 'node:test'
 import { decodeMessage, type RemotingCommand, type StoredMessage } from '@ringledger/protocol'
+import { defaultTopicConfig } from '@ringledger/store/configs'
 import type { NodeSettings } from '../../settings/node-settings.ts'
-import { defaultTopicConfig } from '../../state/configs.ts'
 import { TestBroker } from '../broker-agent-fake.ts'
 
 export const TIMER_TOPIC = 'rmq_sys_wheel_timer'

@@ -3,14 +3,14 @@
  * their queues. Nothing is deleted, because all topics share the log. Invariant: a queue begins
  * behind its first removed range if that range starts at offset 0.
  */
-import type { TopicConfig } from '../../state/configs.ts'
-import type { StateRecord } from '../../state/records.ts'
+import type { TopicConfig } from '@ringledger/store/configs'
+import type { StateRecord } from '@ringledger/store/records'
 import {
   hasRemovedRanges,
   type OffsetRange,
   remainderOf,
   removedRangesOf,
-} from '../../state/removed-ranges.ts'
+} from '@ringledger/store/removed-ranges'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'

@@ -12,9 +12,9 @@ import {
   RETRY_TOPIC_PREFIX,
   type StoredMessage,
 } from '@ringledger/protocol'
-import { PENDING } from '../../store/cache/reads.ts'
-import { orWhenCorrupt } from '../../store/log/log-files.ts'
-import { messagesWithKey } from '../../store/log/messages-with-key.ts'
+import { orWhenCorrupt } from '@ringledger/store/log-files'
+import { messagesWithKey } from '@ringledger/store/messages-with-key'
+import { PENDING } from '@ringledger/store/reads'
 import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'
 import { popRetryTopicsOf } from './pop-retry-topics.ts'

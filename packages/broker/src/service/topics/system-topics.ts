@@ -3,8 +3,8 @@
  * some, above all of those with the names of the cluster and the broker.
  */
 import { replyTopicOf, SystemTopic, TopicPerm } from '@ringledger/protocol'
+import { defaultTopicConfig, type TopicConfig } from '@ringledger/store/configs'
 import type { NodeSettings } from '../../settings/node-settings.ts'
-import { defaultTopicConfig, type TopicConfig } from '../../state/configs.ts'
 
 const BENCHMARK_QUEUES = 1_024
 const CLUSTER_TOPIC_QUEUES = 16

@@ -1,9 +1,9 @@
 /** Builds the message to the main thread with the topics to register at the name servers. */
 
 import { TopicPerm } from '@ringledger/protocol'
+import { withoutRemovedRanges } from '@ringledger/store/removed-ranges'
+import type { ReplicatedState } from '@ringledger/store/replicated-state'
 import type { BrokerNote } from '../../shared/wiring.ts'
-import { withoutRemovedRanges } from '../../state/removed-ranges.ts'
-import type { ReplicatedState } from '../../state/replicated-state.ts'
 
 /** The broker's read and write permission masks that of every topic. */
 export function topicsNote(

@@ -11,17 +11,17 @@ import {
   TopicPerm,
   topicNameProblem,
 } from '@ringledger/protocol'
-import type { NodeSettings } from '../../settings/node-settings.ts'
-import type { CorePort } from '../../shared/core-port-api.ts'
 import {
   defaultTopicConfig,
   isDeduplicated,
   isPaused,
   type TopicConfig,
-} from '../../state/configs.ts'
-import type { StateRecord } from '../../state/records.ts'
-import { isSharedStatic } from '../../state/static-queues.ts'
-import { topicPrefixHash } from '../../store/index/key-hash.ts'
+} from '@ringledger/store/configs'
+import { topicPrefixHash } from '@ringledger/store/key-hash'
+import type { StateRecord } from '@ringledger/store/records'
+import { isSharedStatic } from '@ringledger/store/static-queues'
+import type { NodeSettings } from '../../settings/node-settings.ts'
+import type { CorePort } from '../../shared/core-port-api.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerReport } from '../context/report.ts'
 import type { ChangeFailure, OnChange, StateChanges } from '../context/state-changes.ts'

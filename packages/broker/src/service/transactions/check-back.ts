@@ -4,8 +4,8 @@
  * transaction is checked, and when it is abandoned.
  */
 import { PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
-import { PENDING, type ReadWait } from '../../store/cache/reads.ts'
-import { CorruptLogError } from '../../store/log/log-files.ts'
+import { CorruptLogError } from '@ringledger/store/log-files'
+import { PENDING, type ReadWait } from '@ringledger/store/reads'
 import type { BrokerContext } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
 import type { QueueView } from '../context/store-view.ts'

@@ -4,9 +4,9 @@
  * message is written only after the message itself has committed.
  */
 import { PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
+import { isDeduplicated } from '@ringledger/store/configs'
+import { orWhenCorrupt } from '@ringledger/store/log-files'
 import type { AppendResult } from '../../shared/core-port-api.ts'
-import { isDeduplicated } from '../../state/configs.ts'
-import { orWhenCorrupt } from '../../store/log/log-files.ts'
 import type { Needs } from '../context/context.ts'
 import {
   appendFailure,

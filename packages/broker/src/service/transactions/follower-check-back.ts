@@ -4,10 +4,10 @@
  * Invariant: a follower writes nothing.
  */
 import { PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
+import { CorruptLogError } from '@ringledger/store/log-files'
+import { PENDING, type ReadWait } from '@ringledger/store/reads'
+import type { StateRecord } from '@ringledger/store/records'
 import { followerBrokerId } from '../../settings/node-settings.ts'
-import type { StateRecord } from '../../state/records.ts'
-import { PENDING, type ReadWait } from '../../store/cache/reads.ts'
-import { CorruptLogError } from '../../store/log/log-files.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { MessageAges } from '../messages/message-ages.ts'

@@ -10,7 +10,7 @@ import {
   SystemTopic,
   transactionType,
 } from '@ringledger/protocol'
-import { messagesWithKey } from '../../store/log/messages-with-key.ts'
+import { messagesWithKey } from '@ringledger/store/messages-with-key'
 import type { Needs } from '../context/context.ts'
 import type { OutgoingMessage } from '../messages/put-message.ts'
 import { readStoredMessage } from '../messages/read-message.ts'

@@ -4,8 +4,8 @@
  * has committed.
  */
 import { type StoredMessage, SystemTopic } from '@ringledger/protocol'
+import { PENDING, type ReadWait } from '@ringledger/store/reads'
 import type { AppendResult } from '../../shared/core-port-api.ts'
-import { PENDING, type ReadWait } from '../../store/cache/reads.ts'
 import type { Needs } from '../context/context.ts'
 import type { StoreView } from '../context/store-view.ts'
 import { readWaiting } from '../messages/waiting-message.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { seededRandom } from '@ringledger/base'
-import { defaultTopicConfig } from '../../state/configs.ts'
+import { defaultTopicConfig } from '@ringledger/store/configs'
 import { encodeStored } from '../messages/put-message.ts'
 import {
   COMMIT,

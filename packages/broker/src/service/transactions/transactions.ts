@@ -15,8 +15,8 @@ import {
   type StoredMessage,
   SystemTopic,
 } from '@ringledger/protocol'
+import type { StateRecord } from '@ringledger/store/records'
 import type { MetricSamples } from '../../metrics/samples.ts'
-import type { StateRecord } from '../../state/records.ts'
 import { afterReads } from '../context/after-reads.ts'
 import { authorize, type RequestOrigin, topicNeed } from '../context/authorize.ts'
 import type { BrokerService } from '../context/broker-service.ts'

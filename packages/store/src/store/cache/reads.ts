@@ -7,7 +7,7 @@
  * use the other half. An attempt that needs more than that runs with blocking reads.
  */
 import type { Clock } from '@ringledger/base'
-import { bucketOf, READ_TIME_BOUNDS_MS } from '../../metrics/bounds.ts'
+import { bucketOf, READ_TIME_BOUNDS_MS } from '../../constants.ts'
 import { type Extent, ExtentCache } from './extent-cache.ts'
 import { MISSING, PAGE_BYTES, type Page, PageCache, Priority } from './page-cache.ts'
 import type { RangeReader } from './range-reader.ts'

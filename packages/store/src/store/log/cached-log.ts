@@ -6,9 +6,9 @@
 import { readAll } from '@ringledger/base/internal'
 import { DiskError } from '@ringledger/io/readers'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
-import type { Pieces } from '../../shared/delivery.ts'
 import type { SegmentFile } from '../cache/extent-cache.ts'
 import { MISSING, PAGE_BYTES } from '../cache/page-cache.ts'
+import type { Pieces } from '../cache/pieces.ts'
 import type { Reads } from '../cache/reads.ts'
 import type { LocateLog, LogFiles } from './log-files.ts'
 

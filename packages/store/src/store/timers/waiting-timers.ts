@@ -19,7 +19,7 @@ import {
   transactionType,
 } from '@ringledger/protocol'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
-import { TIMERS_NOTE } from '../../settings/plain-log-settings.ts'
+import { TIMERS_NOTE } from '../../constants.ts'
 import { formatChecksummed, verifyChecksummed } from '../../state/checksummed-json.ts'
 import { doneOffsetOfMark, isWaitingMark } from '../../state/timer-marks.ts'
 import { orWhenPending, type Reads, type ReadWait } from '../cache/reads.ts'

@@ -5,7 +5,7 @@
  * mapped page equal those of its file, because every write is applied to it.
  */
 import { assert } from '@ringledger/base'
-import { passRange, type ReadTarget, Source } from '../../shared/delivery.ts'
+import { passRange, type ReadTarget, Source } from './pieces.ts'
 import type { RangeReader } from './range-reader.ts'
 import type { ReadsInFlight } from './reads-in-flight.ts'
 

@@ -7,7 +7,7 @@ import { test } from 'node:test'
 import { decodeMessage } from '@ringledger/protocol'
 import { openPlain } from './plain-sample.ts'
 
-const SAMPLE = join(import.meta.dirname, '../../../testdata/store/controller-5.5.0.tar.gz')
+const SAMPLE = join(import.meta.dirname, '../../../testdata/controller-5.5.0.tar.gz')
 /** What was sent before the Master was killed, to the next one, and when both were there again. */
 const SENT = { first: 60, second: 60, third: 20 }
 

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { type EventLog, LedgerError } from '@ringledger/base'
 import { type Disk, NodeDisk, readText, replaceTextInSteps } from '@ringledger/io/readers'
 import { parseLenientJson } from '@ringledger/protocol'
-import { TABLES_NOTE } from '../settings/plain-log-settings.ts'
+import { TABLES_NOTE } from '../constants.ts'
 import { type AccessContent, readAccessFile } from './access-tables.ts'
 import { ChecksummedText, verifyChecksummed } from './checksummed-json.ts'
 import {

@@ -25,7 +25,7 @@ import {
   msgTotalSize,
 } from '@ringledger/protocol'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
-import { type FoundMessages, type Pieces, Source } from '../../shared/delivery.ts'
+import { type FoundMessages, type Pieces, Source } from '../cache/pieces.ts'
 import { Reads } from '../cache/reads.ts'
 import { CachedLog } from './cached-log.ts'
 import { CorruptLogError, type LocateLog, type LogFiles } from './log-files.ts'

@@ -1,5 +1,5 @@
 /**
- * Test fixture: a store written by RocketMQ 5.4.0 (testdata/store), with a message list from an
+ * Test fixture: a store written by RocketMQ 5.4.0 (testdata), with a message list from an
  * independent program.
  */
 import { execFileSync } from 'node:child_process'
@@ -18,7 +18,7 @@ import { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { CheckpointFile, type DispatchMark, readBootId } from './dispatch/checkpoint-file.ts'
 import type { LogFiles } from './log/log-files.ts'
 
-const TESTDATA = join(import.meta.dirname, '../../testdata/store')
+const TESTDATA = join(import.meta.dirname, '../../testdata')
 const SEGMENT_BYTES = 262_144
 
 export const SAMPLE_SIZES = {

@@ -1,5 +1,5 @@
 /**
- * Test fixtures: plain stores written by Apache's brokers (testdata/store), opened as the legacy
+ * Test fixtures: plain stores written by Apache's brokers (testdata), opened as the legacy
  * part of a Raft log, with a message list from an independent program.
  */
 import assert from 'node:assert/strict'
@@ -13,7 +13,7 @@ import { BrokerStore } from '../broker-store.ts'
 import { emptyArena, SAMPLE_SIZES } from '../sample-store.ts'
 import type { BrokerStoreOptions } from '../store-options.ts'
 
-const TESTDATA = join(import.meta.dirname, '../../../testdata/store')
+const TESTDATA = join(import.meta.dirname, '../../../testdata')
 const NO_LISTENER = { onMessage() {}, onRecord() {}, onReplaced() {} }
 
 export interface PlainMessage {

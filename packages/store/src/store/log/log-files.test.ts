@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { LogFileReader } from '@ringledger/io/readers'
 import { fileNameOfOffset } from '@ringledger/protocol'
-import { ledgerSettingsOf } from '../../settings/ledger-settings.ts'
-import { testSettings } from '../../settings/settings-fake.ts'
+import { ledgerSettingsOf } from '../../../../broker/src/settings/ledger-settings.ts'
+import { testSettings } from '../../../../broker/src/settings/settings-fake.ts'
 import { watchedFiles } from './log-files.ts'
 
 const SEGMENT_BYTES = 1024 * 1024

@@ -3,8 +3,9 @@
  * shortcut: nothing is pinned, and whoever finds no extent reads pages. Invariant: an extent keeps
  * its slot during its read, and until the end of the round in which somebody has found it.
  */
-import { passRange, type ReadTarget, Source } from '../../shared/delivery.ts'
+
 import { PAGE_BYTES, type PageWaiter } from './page-cache.ts'
+import { passRange, type ReadTarget, Source } from './pieces.ts'
 import type { ReadsInFlight } from './reads-in-flight.ts'
 
 const PAGES_PER_EXTENT = 16

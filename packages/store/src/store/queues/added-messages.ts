@@ -3,7 +3,7 @@
  * topics with new messages are listed for collection, because a broker may have thousands of idle
  * ones.
  */
-import { bucketOf, MESSAGE_SIZE_BOUNDS } from '../../metrics/bounds.ts'
+import { bucketOf, MESSAGE_SIZE_BOUNDS } from '../../constants.ts'
 
 const SMALL_BYTES = MESSAGE_SIZE_BOUNDS[0] as number
 

@@ -7,7 +7,7 @@
 import type { Clock } from '@ringledger/base'
 import { ENTRY_HEADER_BYTES } from '@ringledger/protocol'
 import { copyBytes, type LogArena } from 'sharedarraybuffer-ringbuffer'
-import { passRange, type ReadTarget, Source } from '../../shared/delivery.ts'
+import { passRange, type ReadTarget, Source } from '../cache/pieces.ts'
 
 const MIB = 1024 * 1024
 const GROWTH_BYTES_PER_MS: number = (8 * MIB) / 1000
