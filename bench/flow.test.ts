@@ -18,7 +18,7 @@ import { measureFlow } from './flow/flow.ts'
 import { Schedule } from './load/schedule.ts'
 import { readArguments } from './suite/arguments.ts'
 import { barChart } from './suite/bar-chart.ts'
-import { figureTitle, wording } from './suite/figures-table.ts'
+import { metricTitle, wording } from './suite/figures-table.ts'
 import { medians } from './suite/median.ts'
 import { chartFiles } from './suite/page.ts'
 
@@ -229,6 +229,6 @@ test('bars of one unit share a scale within their section', () => {
 })
 
 test('keys of released results are printed in current terms', () => {
-  assert.equal(figureTitle('nodesProcessorUs'), 'replicas CPU µs')
+  assert.equal(metricTitle('nodesProcessorUs'), 'replicas CPU µs')
   assert.equal(wording('rate, three nodes / one'), 'throughput, three replicas / one')
 })

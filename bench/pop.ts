@@ -4,7 +4,7 @@
  */
 import { parseArgs } from 'node:util'
 import { fill } from './load/fill.ts'
-import { popFigures, popLoad } from './load/pop-load.ts'
+import { popLoad, popResults } from './load/pop-load.ts'
 import { readable } from './load/pull-load.ts'
 import { createTopics } from './load/topics.ts'
 import { sendTemplates } from './resilience/send-connection.ts'
@@ -80,7 +80,7 @@ async function measure(given: Arguments): Promise<void> {
   for (let round = 1; round <= rounds; round++) {
     const group = `pop-load-${run}-${round}`
     const result = await popLoad({ ...given, topic, group, messages })
-    const { acknowledgedPerSecond, serverProcessorUs } = popFigures([result])
+    const { acknowledgedPerSecond, serverProcessorUs } = popResults([result])
     const cost = pids.length === 0 ? '' : `, ${serverProcessorUs.toFixed(1)} µs of the servers each`
     process.stdout.write(
       `round ${round}: ${Math.round(acknowledgedPerSecond)} messages a second${cost}\n`,

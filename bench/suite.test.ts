@@ -16,7 +16,7 @@ import {
   writeBaseline,
 } from './suite/baseline.ts'
 import { choose, type Entry } from './suite/catalogue.ts'
-import { figureText, figureTitle, pointHead, pointRow, sameTable } from './suite/figures-table.ts'
+import { metricText, metricTitle, pointHead, pointRow, sameTable } from './suite/figures-table.ts'
 import { page, type Run } from './suite/page.ts'
 import { plotSvg } from './suite/plot-svg.ts'
 import type { Outcome, Point } from './suite/scenario.ts'
@@ -133,14 +133,14 @@ test('options with invalid numbers are refused', () => {
 })
 
 test('the end of its name determines the unit of a figure', () => {
-  assert.equal(figureTitle('acknowledgedPerSecond'), 'acknowledged/s')
-  assert.equal(figureTitle('p999Ms'), 'p99.9 ms')
-  assert.equal(figureTitle('p999At50Ms'), 'p99.9 ms at 50 %')
-  assert.equal(figureTitle('residentBytes'), 'resident MiB')
-  assert.equal(figureText('residentBytes', 5 * 2 ** 20), '5.00')
-  assert.equal(figureText('slowestShare', 0.995), '99.5')
-  assert.equal(figureText('acknowledgedPerSecond', 123_456.7), '123,457')
-  assert.equal(figureText('p99Ms', Number.NaN), '–')
+  assert.equal(metricTitle('acknowledgedPerSecond'), 'acknowledged/s')
+  assert.equal(metricTitle('p999Ms'), 'p99.9 ms')
+  assert.equal(metricTitle('p999At50Ms'), 'p99.9 ms at 50 %')
+  assert.equal(metricTitle('residentBytes'), 'resident MiB')
+  assert.equal(metricText('residentBytes', 5 * 2 ** 20), '5.00')
+  assert.equal(metricText('slowestShare', 0.995), '99.5')
+  assert.equal(metricText('acknowledgedPerSecond', 123_456.7), '123,457')
+  assert.equal(metricText('p99Ms', Number.NaN), '–')
 })
 
 test('the columns of a table are aligned with their headings', () => {

@@ -95,8 +95,8 @@ async function play(deployment: Deployment, event: string): Promise<Gaps[]> {
   }
 }
 
-function say(label: string, figure: (lane: string) => string): void {
-  const figures = LANES.map((lane) => `${lane} ${figure(lane)} ms`)
+function say(label: string, metric: (lane: string) => string): void {
+  const figures = LANES.map((lane) => `${lane} ${metric(lane)} ms`)
   process.stdout.write(`${front} ${label}: ${figures.join(', ')}\n`)
 }
 

@@ -53,7 +53,7 @@ export async function writeBacklog(
   const { promise, resolve, reject } = Promise.withResolvers<void>()
   const stalled = setTimeout(() => reject(new Error('the broker stopped responding')), TIMEOUT_MS)
   const count = { sent: 0, acknowledged: 0, rejected: 0, ofTopic: 0 }
-  const onAnswer = (number: number, code: number, remark: string): void => {
+  const onResponse = (number: number, code: number, remark: string): void => {
     if (number % WINDOW === 0) stalled.refresh()
     if (code === 0) count.acknowledged++
     if (code === 0 && number % oneIn === 0) count.ofTopic++
@@ -67,7 +67,7 @@ export async function writeBacklog(
   let connection: SendConnection
   try {
     const templates = backlogTemplates(topic, oneIn)
-    connection = await SendConnection.open(address, templates, { onAnswer, onClosed }, TIMEOUT_MS)
+    connection = await SendConnection.open(address, templates, { onResponse, onClosed }, TIMEOUT_MS)
     while (count.sent < Math.min(WINDOW, messages)) connection.send(count.sent++)
     await promise.finally(() => connection.close())
   } finally {

@@ -95,7 +95,7 @@ export class Flow {
     })
     let flow: Flow | undefined
     const handlers = {
-      onAnswer: (number: number, code: number, remark: string): void => {
+      onResponse: (number: number, code: number, remark: string): void => {
         if (flow !== undefined) flow.#onResponse(number, code, remark)
       },
       onClosed: (): void => {

@@ -19,12 +19,12 @@ export interface PopLoadResult {
 }
 
 /** A type, and no interface, so that it can be reported as it is. */
-export type PopFigures = {
+export type PopResults = {
   readonly acknowledgedPerSecond: number
   readonly serverProcessorUs: number
 }
 
-export function popFigures(results: readonly PopLoadResult[]): PopFigures {
+export function popResults(results: readonly PopLoadResult[]): PopResults {
   const sum = (name: keyof PopLoadResult): number =>
     results.reduce((total, result) => total + result[name], 0)
   return {

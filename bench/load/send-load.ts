@@ -119,7 +119,7 @@ class SendLoad {
   #openOne(number: number): Promise<SendConnection> {
     const { address, templates } = this.#options
     const handlers = {
-      onAnswer: (lane: number, code: number, remark: string) =>
+      onResponse: (lane: number, code: number, remark: string) =>
         this.#onResponse(number, lane, code, remark),
       onClosed: () => this.#fail('the broker has closed a connection of the load'),
     }

@@ -55,7 +55,7 @@ class FakeOutbox {
 interface CoreThread {
   readonly leader: Leader
   readonly bulk: BulkSends
-  readonly answers: SendResponses
+  readonly responses: SendResponses
   readonly appender: LogAppender
   readonly connection: Connection
   readonly outbox: FakeOutbox
@@ -107,13 +107,20 @@ function coreThread(): CoreThread {
   })
   const connections = new Map([[1, connection]])
   const bulk = new BulkSends({ work, log: replica, appender, connections })
-  const answers = new SendResponses({ pending, brokerPort, bulk, connections, ext, onRefused() {} })
+  const responses = new SendResponses({
+    pending,
+    brokerPort,
+    bulk,
+    connections,
+    ext,
+    onRejected() {},
+  })
   appender.serving = true
-  return { leader, appender, bulk, answers, connection, outbox }
+  return { leader, appender, bulk, responses, connection, outbox }
 }
 
 function sends(perTurn: number): Operation {
-  const { leader, appender, bulk, answers, connection, outbox } = coreThread()
+  const { leader, appender, bulk, responses, connection, outbox } = coreThread()
   const frames = Array.from({ length: perTurn }, (_, at) => sendFrame(BODY_BYTES, at, at % QUEUES))
   const input = Buffer.concat(frames)
   const left = { hasCapacityFor: () => true, leave: () => assert.fail('all are fast sends') }
@@ -123,7 +130,7 @@ function sends(perTurn: number): Operation {
     const taken = bulk.take(connection, input, 0, input.length, left)
     assert.equal(taken, input.length)
     leader.settle()
-    answers.complete(leader.replica.committedPosition)
+    responses.complete(leader.replica.committedPosition)
   }
   return {
     name: `send of 1 KiB and its response, ${perTurn} per turn`,

@@ -9,7 +9,7 @@ import { HEADLINE_PER_SECOND } from '../flow/cases.ts'
 import { measureFlow } from '../flow/flow.ts'
 import { sendLoad } from '../load/send-load.ts'
 import { TOPIC, withBrokers } from '../resilience/group.ts'
-import { closedFigures, QUEUES, target } from '../scenario/measure-send.ts'
+import { closedResults, QUEUES, target } from '../scenario/measure-send.ts'
 import { pairRatios } from '../scenario/pairs.ts'
 import { medians } from '../suite/median.ts'
 import type { Context, MetricsSnapshot, Scenario } from '../suite/scenario.ts'
@@ -45,7 +45,7 @@ const LOADS: readonly Load[] = [
   {
     name: 'sends at 4 × 64',
     measure: async (address, warmupSeconds, seconds) =>
-      closedFigures(
+      closedResults(
         await sendLoad({ ...target(address, TOPIC), window: 64, warmupSeconds, seconds }),
       ),
     compared: ({ acknowledgedPerSecond = 0 }) => ({

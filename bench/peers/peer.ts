@@ -64,7 +64,7 @@ export interface FlowPeer extends Peer {
 }
 
 /** A metric to compare. `inverse` is true if lower is better. */
-export interface ComparedFigure {
+export interface ComparedMetric {
   readonly shape: string
   readonly figure: string
   readonly inverse: boolean
@@ -73,7 +73,7 @@ export interface ComparedFigure {
 const PULL = 'pull'
 const SHORT_WARM_SECONDS = 3
 
-const COMPARED_FIGURES: readonly ComparedFigure[] = [
+const COMPARED_METRICS: readonly ComparedMetric[] = [
   { shape: '4 × 64', figure: 'acknowledgedPerSecond', inverse: false },
   { shape: '4 × 64', figure: 'p99Ms', inverse: true },
   { shape: '4 × 256', figure: 'acknowledgedPerSecond', inverse: false },
@@ -144,15 +144,15 @@ async function measureOnce(
 /** The ratios of the first system to another one. In all of them higher is better. */
 export function ratiosOf(rounds: Rounds, ours: string, other: string): Map<string, number> {
   const ratios = new Map<string, number>()
-  for (const { shape, figure, inverse } of COMPARED_FIGURES) {
+  for (const { shape, figure: metric, inverse } of COMPARED_METRICS) {
     const [a, b] = [rounds.get(ours)?.get(shape) ?? [], rounds.get(other)?.get(shape) ?? []]
     const ratiosOfRounds = a.flatMap((figures, round) => {
-      const [own, theirs] = [figures[figure], b[round]?.[figure]]
+      const [own, theirs] = [figures[metric], b[round]?.[metric]]
       if (own === undefined || theirs === undefined) return []
       return [inverse ? theirs / own : own / theirs]
     })
     if (ratiosOfRounds.length === 0) continue
-    const what = inverse ? `${figure}, ${other} / ${ours}` : `${figure}, ${ours} / ${other}`
+    const what = inverse ? `${metric}, ${other} / ${ours}` : `${metric}, ${ours} / ${other}`
     ratios.set(`${shape}: ${what}`, median(ratiosOfRounds))
   }
   return ratios

@@ -3,7 +3,7 @@
  * that costs the servers. Both systems have the same messages, and run one after the other.
  */
 import { fill } from '../load/fill.ts'
-import { type PopFigures, type PopLoadResult, popFigures, popLoad } from '../load/pop-load.ts'
+import { type PopLoadResult, type PopResults, popLoad, popResults } from '../load/pop-load.ts'
 import { readable } from '../load/pull-load.ts'
 import { sendLoad } from '../load/send-load.ts'
 import { createTopics } from '../load/topics.ts'
@@ -27,7 +27,7 @@ export const scenario: Scenario = {
     const rates: number[] = []
     const costs: number[] = []
     for (let round = 1; round <= context.rounds; round++) {
-      const measured: PopFigures[] = []
+      const measured: PopResults[] = []
       for (const [name, start] of Object.entries(POP_SERVERS)) {
         context.show(`round ${round} of ${context.rounds}, ${name}`)
         const server = await start(QUEUES)
@@ -39,7 +39,7 @@ export const scenario: Scenario = {
           await server.stop()
         }
       }
-      const [ours, theirs] = measured as [PopFigures, PopFigures]
+      const [ours, theirs] = measured as [PopResults, PopResults]
       rates.push(ours.acknowledgedPerSecond / theirs.acknowledgedPerSecond)
       costs.push(theirs.serverProcessorUs / ours.serverProcessorUs)
     }
@@ -49,7 +49,7 @@ export const scenario: Scenario = {
 }
 
 /** Each group gets all messages. The first ones only warm the server up. */
-async function measure(server: PopServer, context: Context): Promise<PopFigures> {
+async function measure(server: PopServer, context: Context): Promise<PopResults> {
   const { quick, warmSeconds, seconds } = context
   const { address } = server
   await createTopics(address, [TOPIC], QUEUES)
@@ -67,5 +67,5 @@ async function measure(server: PopServer, context: Context): Promise<PopFigures>
     return results
   }
   await popFor(warmSeconds, 'warming')
-  return popFigures(await popFor(seconds, 'measured'))
+  return popResults(await popFor(seconds, 'measured'))
 }

@@ -27,9 +27,9 @@ export const scenario: Scenario = {
     for (const load of context.quick ? LOADS.slice(0, 1) : LOADS) {
       const one = await compare(load, true, context)
       const other = context.quick ? one : await compare(load, false, context)
-      for (const [figure, ratio] of one) {
-        const mean = Math.sqrt(ratio * (other.get(figure) ?? ratio))
-        context.ratio(`now / released, ${figure}`, mean)
+      for (const [metric, ratio] of one) {
+        const mean = Math.sqrt(ratio * (other.get(metric) ?? ratio))
+        context.ratio(`now / released, ${metric}`, mean)
       }
     }
   },

@@ -9,8 +9,8 @@ import { measureFlow } from '../flow/flow.ts'
 import { pullAll } from '../load/pull-load.ts'
 import { sendLoad } from '../load/send-load.ts'
 import { sendTemplates } from '../resilience/send-connection.ts'
-import { pullFigures } from '../scenario/cold-reads.scenario.ts'
-import { closedFigures } from '../scenario/measure-send.ts'
+import { pullResults } from '../scenario/cold-reads.scenario.ts'
+import { closedResults } from '../scenario/measure-send.ts'
 import type { RunningFlowPeer } from './peer.ts'
 
 export const QUEUES = 8
@@ -36,7 +36,7 @@ export function remotingPeer(
     send: async ({ connections, window, bodyBytes, batchMessages = 1 }, seconds) => {
       const templates = sendTemplates(topic, bodyBytes, QUEUES, batchMessages)
       const load = { address, templates, connections, window, seconds }
-      const figures = closedFigures(await sendLoad({ ...load, warmupSeconds: SETTLE_SECONDS }))
+      const figures = closedResults(await sendLoad({ ...load, warmupSeconds: SETTLE_SECONDS }))
       const { acknowledgedPerSecond = 0, loadProcessorUs = 0 } = figures
       return {
         ...figures,
@@ -47,7 +47,7 @@ export function remotingPeer(
     pull: async () => {
       const lastOfQueue = READ_BACK_OF_QUEUE
       const options = { address, topic, queues: QUEUES, connections: 4, lastOfQueue }
-      return pullFigures(await pullAll(options))
+      return pullResults(await pullAll(options))
     },
     flow: (load, kind) => measureFlow(leader, { ...load, kind }),
     catchUp: (load) => measureCatchUp(leader, pid, load),

@@ -116,7 +116,7 @@ export class Load {
       }
       const timer = setTimeout(() => done('no response in time'), RESPONSE_TIMEOUT_MS)
       const handlers = {
-        onAnswer: (_lane: number, code: number, remark: string) =>
+        onResponse: (_lane: number, code: number, remark: string) =>
           done(code === 0 ? undefined : errorText(code, remark)),
         onClosed: () => done('connection closed'),
       }
@@ -138,7 +138,7 @@ export class Load {
     const address = this.leaderAddress
     const opened = Array.from({ length: connections }, async (_, number) => {
       const handlers = {
-        onAnswer: (lane: number, code: number, remark: string) =>
+        onResponse: (lane: number, code: number, remark: string) =>
           this.#onResponse(epoch, lane, code, remark),
         onClosed: () => this.#onFailure(epoch, 'connection closed'),
       }

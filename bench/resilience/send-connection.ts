@@ -2,7 +2,7 @@
  * One connection that sends the same message repeatedly with as little CPU time as possible,
  * because the load runs on the same machine as the brokers. The frame is encoded once and only its
  * `opaque` changes, responses are not decoded, and buffers are reused to avoid garbage collection.
- * Invariant: every message is followed by its `onAnswer` or by `onClosed`.
+ * Invariant: every message is followed by its `onResponse` or by `onClosed`.
  */
 import { connect, type Socket } from 'node:net'
 import {
@@ -28,7 +28,7 @@ const MINUS = 0x2d
 
 export interface SendConnectionHandlers {
   /** `remark` is empty for a success. */
-  onAnswer(lane: number, code: number, remark: string): void
+  onResponse(lane: number, code: number, remark: string): void
   /** The connection has ended: messages in flight get no response. */
   onClosed(): void
 }
@@ -230,7 +230,7 @@ export class SendConnection {
     const code = numberAfter(bytes, from, to, CODE)
     const lane = numberAfter(bytes, from, to, OPAQUE) - OPAQUE_BASE
     const header = code === 0 ? undefined : JSON.parse(bytes.toString('utf8', from, to))
-    this.#handlers.onAnswer(lane, code, String(header?.remark ?? ''))
+    this.#handlers.onResponse(lane, code, String(header?.remark ?? ''))
   }
 }
 

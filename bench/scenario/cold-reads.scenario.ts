@@ -49,13 +49,13 @@ function readBack(
     await readable(options, written)
     if (dropped) dropPageCache()
     context.show(`${label}: reading it back`)
-    const figures = pullFigures(await pullAll(options))
+    const figures = pullResults(await pullAll(options))
     context.point({ group: 'one replica', at: 0, label, figures })
     return figures.readPerSecond ?? Number.NaN
   })
 }
 
-export function pullFigures({ messages, bytes, seconds }: PullResult): MetricsSnapshot {
+export function pullResults({ messages, bytes, seconds }: PullResult): MetricsSnapshot {
   return { messages, readPerSecond: messages / seconds, megabytesPerSecond: bytes / seconds / 1e6 }
 }
 

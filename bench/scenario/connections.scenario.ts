@@ -2,8 +2,8 @@
 import { TOPIC, withBrokers } from '../resilience/group.ts'
 import type { Scenario } from '../suite/scenario.ts'
 import {
-  LATENCY_PLOT_FIGURES,
-  PEAK_PLOT_FIGURES,
+  LATENCY_PLOT_METRICS,
+  PEAK_PLOT_METRICS,
   peakAndLatency,
   QUEUES,
   target,
@@ -15,8 +15,8 @@ const X = 'connections'
 export const scenario: Scenario = {
   title: 'peak, and latency at 50 % and 80 % of it, with 1 to 1,000 connections',
   plots: [
-    { title: 'Peak by connections', x: X, figures: PEAK_PLOT_FIGURES, logX: true },
-    { title: 'Latency by connections', x: X, figures: LATENCY_PLOT_FIGURES, logX: true },
+    { title: 'Peak by connections', x: X, figures: PEAK_PLOT_METRICS, logX: true },
+    { title: 'Latency by connections', x: X, figures: LATENCY_PLOT_METRICS, logX: true },
   ],
   run: (context) =>
     withBrokers({ nodes: 3, settings: {}, queues: QUEUES }, async (cluster) => {

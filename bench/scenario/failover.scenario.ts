@@ -23,11 +23,11 @@ export const scenario: Scenario = {
     const { figures } = await measureFailover(settings, context.show)
     const { gapMs, betweenEventsMs } = figures as Record<'gapMs' | 'betweenEventsMs', Quantiles>
     const group = 'three replicas'
-    context.point({ group, at: 0, label: 'gap at a failover', figures: gapFigures(gapMs) })
-    context.point({ group, at: 0, label: 'between them', figures: gapFigures(betweenEventsMs) })
+    context.point({ group, at: 0, label: 'gap at a failover', figures: gapResults(gapMs) })
+    context.point({ group, at: 0, label: 'between them', figures: gapResults(betweenEventsMs) })
   },
 }
 
-function gapFigures({ count, p50, max }: Quantiles): MetricsSnapshot {
+function gapResults({ count, p50, max }: Quantiles): MetricsSnapshot {
   return { times: count, p50Ms: p50, maxMs: max }
 }

@@ -53,14 +53,14 @@ export function measureRate(to: Target, rate: number, context: Context): Promise
   return sendLoad({ ...to, rate: Math.max(1, rate), ...times(context) })
 }
 
-export function closedFigures(result: SendResult): MetricsSnapshot {
+export function closedResults(result: SendResult): MetricsSnapshot {
   const { p50Ms, p99Ms, p999Ms, maxMs } = result.latency
   const { acknowledgedPerSecond, processorPerMessageUs: loadProcessorUs } = result
   const failed = failedOf(result)
   return { acknowledgedPerSecond, p50Ms, p99Ms, p999Ms, maxMs, loadProcessorUs, failed }
 }
 
-export function openFigures(rate: number, result: SendResult): MetricsSnapshot {
+export function openResults(rate: number, result: SendResult): MetricsSnapshot {
   const { acknowledgedPerSecond, latency, senderDelay, unanswered } = result
   const { p50Ms, p99Ms, p999Ms, maxMs } = latency
   return {
@@ -107,5 +107,5 @@ export async function peakAndLatency(
   return peak.acknowledgedPerSecond
 }
 
-export const PEAK_PLOT_FIGURES: readonly string[] = ['peakPerSecond']
-export const LATENCY_PLOT_FIGURES: readonly string[] = ['p50At50Ms', 'p99At50Ms', 'p99At80Ms']
+export const PEAK_PLOT_METRICS: readonly string[] = ['peakPerSecond']
+export const LATENCY_PLOT_METRICS: readonly string[] = ['p50At50Ms', 'p99At50Ms', 'p99At80Ms']

@@ -1,7 +1,7 @@
 /** Compares one replica with three replicas, each with SYNC_FLUSH and ASYNC_FLUSH. */
 import { TOPIC, withBrokers } from '../resilience/group.ts'
 import type { Scenario } from '../suite/scenario.ts'
-import { PEAK_PLOT_FIGURES, peakAndLatency, QUEUES, target } from './measure-send.ts'
+import { PEAK_PLOT_METRICS, peakAndLatency, QUEUES, target } from './measure-send.ts'
 
 const NODES = [1, 3] as const
 const FLUSHES = ['SYNC_FLUSH', 'ASYNC_FLUSH'] as const
@@ -9,7 +9,7 @@ const FLUSHES = ['SYNC_FLUSH', 'ASYNC_FLUSH'] as const
 export const scenario: Scenario = {
   title:
     'peak, and latency at 50 % and 80 % of it: one replica and three, SYNC_FLUSH and ASYNC_FLUSH',
-  plots: [{ title: 'Peak by replicas', x: 'replicas', figures: PEAK_PLOT_FIGURES }],
+  plots: [{ title: 'Peak by replicas', x: 'replicas', figures: PEAK_PLOT_METRICS }],
   run: async (context) => {
     const peaks = new Map<string, number>()
     for (const flushDiskType of FLUSHES) {

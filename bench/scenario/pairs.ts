@@ -3,7 +3,7 @@ import type { Cluster } from '../../test/harness/cluster.ts'
 import { processorUs } from '../load/processor-time.ts'
 import { median } from '../suite/median.ts'
 import type { Context, MetricsSnapshot } from '../suite/scenario.ts'
-import { closedFigures, measureClosed, type Target } from './measure-send.ts'
+import { closedResults, measureClosed, type Target } from './measure-send.ts'
 
 const WINDOW = 64
 
@@ -16,8 +16,8 @@ export async function comparePairs(
   measures: Readonly<Record<string, Measure>>,
 ): Promise<void> {
   const [first, second] = Object.keys(measures)
-  for (const [figure, ratio] of await pairRatios(context, measures)) {
-    context.ratio(`${second} / ${first}, ${figure}`, ratio)
+  for (const [metric, ratio] of await pairRatios(context, measures)) {
+    context.ratio(`${second} / ${first}, ${metric}`, ratio)
   }
 }
 
@@ -40,11 +40,11 @@ export async function pairRatios(
       results[name] = typeof result === 'number' ? { median: result } : result
     }
     if (pair === 0) continue
-    for (const [figure, value] of Object.entries(results[second] ?? {})) {
-      ratios.set(figure, [...(ratios.get(figure) ?? []), value / (results[first]?.[figure] ?? 1)])
+    for (const [metric, value] of Object.entries(results[second] ?? {})) {
+      ratios.set(metric, [...(ratios.get(metric) ?? []), value / (results[first]?.[metric] ?? 1)])
     }
   }
-  return new Map([...ratios].map(([figure, all]) => [figure, median(all)]))
+  return new Map([...ratios].map(([metric, all]) => [metric, median(all)]))
 }
 
 /** The throughput at 4 x 64, and what a message costs all replicas together. */
@@ -71,7 +71,7 @@ export async function measureWithNodes(
   const before = processor()
   const result = await measureClosed(to, window, context)
   return {
-    ...closedFigures(result),
+    ...closedResults(result),
     nodesProcessorUs: (processor() - before) / result.acknowledged,
   }
 }

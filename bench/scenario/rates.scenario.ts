@@ -2,11 +2,11 @@
 import { TOPIC, withBrokers } from '../resilience/group.ts'
 import type { Scenario } from '../suite/scenario.ts'
 import {
-  closedFigures,
+  closedResults,
   measureClosed,
   measurePeak,
   measureRate,
-  openFigures,
+  openResults,
   QUEUES,
   target,
 } from './measure-send.ts'
@@ -37,14 +37,14 @@ export const scenario: Scenario = {
       context.show('one in flight')
       const one = await measureClosed({ ...to, connections: 1 }, 1, context)
       const closed = { group: 'closed loop', at: 0 }
-      context.point({ ...closed, label: 'one in flight', figures: closedFigures(one) })
+      context.point({ ...closed, label: 'one in flight', figures: closedResults(one) })
       context.show('peak')
       const peak = await measurePeak(to, context)
-      context.point({ ...closed, label: 'peak, 4 × 256', figures: closedFigures(peak) })
+      context.point({ ...closed, label: 'peak, 4 × 256', figures: closedResults(peak) })
       for (const percent of context.quick ? [50, 80] : PERCENTS) {
         const rate = (peak.acknowledgedPerSecond * percent) / 100
         context.show(`${percent} % of the peak`)
-        const figures = openFigures(rate, await measureRate(to, rate, context))
+        const figures = openResults(rate, await measureRate(to, rate, context))
         context.point({ group: OPEN, at: percent, label: `${percent} % of peak`, figures })
       }
     }),

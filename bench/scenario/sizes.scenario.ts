@@ -2,8 +2,8 @@
 import { TOPIC, withBrokers } from '../resilience/group.ts'
 import type { Scenario } from '../suite/scenario.ts'
 import {
-  LATENCY_PLOT_FIGURES,
-  PEAK_PLOT_FIGURES,
+  LATENCY_PLOT_METRICS,
+  PEAK_PLOT_METRICS,
   peakAndLatency,
   QUEUES,
   target,
@@ -15,8 +15,8 @@ const X = 'bytes of a body'
 export const scenario: Scenario = {
   title: 'peak, and latency at 50 % and 80 % of it, by size of the body: 128 B to 64 KiB',
   plots: [
-    { title: 'Peak by size', x: X, figures: PEAK_PLOT_FIGURES, logX: true, logY: true },
-    { title: 'Latency by size', x: X, figures: LATENCY_PLOT_FIGURES, logX: true, logY: true },
+    { title: 'Peak by size', x: X, figures: PEAK_PLOT_METRICS, logX: true, logY: true },
+    { title: 'Latency by size', x: X, figures: LATENCY_PLOT_METRICS, logX: true, logY: true },
   ],
   run: (context) =>
     withBrokers({ nodes: 3, settings: {}, queues: QUEUES }, async (cluster) => {

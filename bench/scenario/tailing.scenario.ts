@@ -8,10 +8,10 @@ import { TailThread } from '../load/tail-thread.ts'
 import { TOPIC, withBrokers } from '../resilience/group.ts'
 import type { Scenario } from '../suite/scenario.ts'
 import {
-  closedFigures,
+  closedResults,
   measurePeak,
   measureRate,
-  openFigures,
+  openResults,
   QUEUES,
   type Target,
   target,
@@ -32,12 +32,12 @@ export const scenario: Scenario = {
       const group = 'three replicas'
       context.show('no consumers')
       const alone = await measurePeak(to, context)
-      context.point({ group, at: 0, label: 'no consumers', figures: closedFigures(alone) })
+      context.point({ group, at: 0, label: 'no consumers', figures: closedResults(alone) })
       const rate = alone.acknowledgedPerSecond * KEPT_SHARE
       for (const { at, who, isGroup } of READERS) {
         context.show(who)
         const { sent, ...read } = await tailed(to, isGroup, () => measurePeak(to, context))
-        const figures = { ...closedFigures(sent), ...read }
+        const figures = { ...closedResults(sent), ...read }
         context.point({ group, at, label: who, figures })
         context.ratio(`rate with ${who} / without consumers`, share(sent, alone))
         const label = `${who}, ${KEPT_SHARE * 100} % of the peak`
@@ -48,7 +48,7 @@ export const scenario: Scenario = {
           group: 'three replicas, open loop',
           at,
           label,
-          figures: { ...openFigures(rate, due), ...readThen },
+          figures: { ...openResults(rate, due), ...readThen },
         })
         context.ratio(`part read by the slowest consumer: ${label}`, paced.slowestShare)
       }

@@ -4,7 +4,7 @@
  */
 import { TOPIC, withBrokers } from '../resilience/group.ts'
 import type { Context, Scenario } from '../suite/scenario.ts'
-import { closedFigures, measurePeak, QUEUES, target } from './measure-send.ts'
+import { closedResults, measurePeak, QUEUES, target } from './measure-send.ts'
 
 const LAYOUTS = ['folded', 'separate'] as const
 
@@ -29,7 +29,7 @@ function peak(threads: string, withModule: boolean, context: Context): Promise<n
     const to = target(cluster.addressOf(await cluster.leader()), TOPIC)
     const result = await measurePeak(to, context)
     const at = withModule ? 1 : 0
-    context.point({ group: `threads=${threads}`, at, label, figures: closedFigures(result) })
+    context.point({ group: `threads=${threads}`, at, label, figures: closedResults(result) })
     return result.acknowledgedPerSecond
   })
 }

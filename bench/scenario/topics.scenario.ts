@@ -6,8 +6,8 @@ import type { Scenario } from '../suite/scenario.ts'
 import {
   BODY_BYTES,
   CONNECTIONS,
-  LATENCY_PLOT_FIGURES,
-  PEAK_PLOT_FIGURES,
+  LATENCY_PLOT_METRICS,
+  PEAK_PLOT_METRICS,
   peakAndLatency,
   QUEUES,
 } from './measure-send.ts'
@@ -18,8 +18,8 @@ const X = 'topics of 8 queues'
 export const scenario: Scenario = {
   title: 'peak, and latency at 50 % and 80 % of it, over 1 to 1,024 topics of 8 queues',
   plots: [
-    { title: 'Peak by topics', x: X, figures: PEAK_PLOT_FIGURES, logX: true },
-    { title: 'Latency by topics', x: X, figures: LATENCY_PLOT_FIGURES, logX: true },
+    { title: 'Peak by topics', x: X, figures: PEAK_PLOT_METRICS, logX: true },
+    { title: 'Latency by topics', x: X, figures: LATENCY_PLOT_METRICS, logX: true },
   ],
   run: (context) =>
     withBrokers({ nodes: 3, settings: {}, queues: QUEUES }, async (cluster) => {

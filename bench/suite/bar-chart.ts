@@ -2,7 +2,7 @@
  * Draws results as horizontal bars: a section for each case, a row for each system, and a column
  * for each metric. Within a section, bars of the same unit have the same scale and start at zero.
  */
-import { figureText, figureTitle, unitText } from './figures-table.ts'
+import { metricText, metricTitle, unitText } from './figures-table.ts'
 import { escapeText } from './plot-svg.ts'
 import type { Plot, Point } from './scenario.ts'
 
@@ -22,7 +22,7 @@ const REJECTED_NOTE = '* Rejected some sends, which are not counted.'
 export function barChart(plot: Plot, points: readonly Point[]): string {
   const columnWidth = (WIDTH - BARS_LEFT - MARGIN) / plot.figures.length
   const leftOf = (column: number): number => Math.round(BARS_LEFT + column * columnWidth)
-  const parts = plot.figures.map((name, at) => text(leftOf(at), 90, figureTitle(name), 14, true))
+  const parts = plot.figures.map((name, at) => text(leftOf(at), 90, metricTitle(name), 14, true))
   let note = NOTE
   let y = HEAD_HEIGHT
   for (const section of plot.bars ?? []) {
@@ -40,7 +40,7 @@ export function barChart(plot: Plot, points: readonly Point[]): string {
         const width = Math.max(1, Math.round(share * (columnWidth - VALUE_WIDTH)))
         const [x, fill] = [leftOf(column), row === 0 ? OURS : OTHERS]
         parts.push(`<rect x="${x}" y="${y}" width="${width}" height="17" fill="${fill}"/>`)
-        parts.push(text(x + width + 6, y + 13, figureText(name, figures[name]), 13))
+        parts.push(text(x + width + 6, y + 13, metricText(name, figures[name]), 13))
       }
       y += ROW_HEIGHT
     }

@@ -25,7 +25,7 @@ const LEAST_COLUMNS = 9
  * The heading for a metric: `p99 ms` for `p99Ms`, `sent MiB` for `sentBytes`, `p99 ms at 50 %` (of
  * the peak) for `p99At50Ms`.
  */
-export function figureTitle(name: string): string {
+export function metricTitle(name: string): string {
   const unit = unitOf(name)
   const bare = name.slice(0, name.length - unit.ending.length).replace(/^p999/, 'p99.9')
   const [what = '', percent] = bare.split(/At(?=\d+$)/)
@@ -51,7 +51,7 @@ export function unitText(name: string): string {
   return unitOf(name).text
 }
 
-export function figureText(name: string, value: number | undefined): string {
+export function metricText(name: string, value: number | undefined): string {
   if (value === undefined) return ''
   return Number.isFinite(value) ? unitOf(name).show(value) : '–'
 }
@@ -60,14 +60,14 @@ export function figureText(name: string, value: number | undefined): string {
 export function pointHead(point: Point): string {
   return row(
     `  ${point.group}`,
-    Object.keys(point.figures).map((name) => [name, figureTitle(name)]),
+    Object.keys(point.figures).map((name) => [name, metricTitle(name)]),
   )
 }
 
 export function pointRow({ label, figures }: Point): string {
   return row(
     `    ${label}`,
-    Object.entries(figures).map(([name, value]) => [name, figureText(name, value)]),
+    Object.entries(figures).map(([name, value]) => [name, metricText(name, value)]),
   )
 }
 
@@ -78,8 +78,8 @@ export function sameTable(a: Point | undefined, b: Point): boolean {
 }
 
 function row(name: string, cells: readonly (readonly [name: string, text: string])[]): string {
-  const padded = cells.map(([figure, text]) => {
-    const columns = Math.max(LEAST_COLUMNS, figureTitle(figure).length)
+  const padded = cells.map(([metric, text]) => {
+    const columns = Math.max(LEAST_COLUMNS, metricTitle(metric).length)
     return text.padStart(columns + COLUMN_GAP)
   })
   return `${name.padEnd(LABEL_COLUMNS)}${padded.join('')}`.trimEnd()

@@ -3,7 +3,7 @@ import type { Measurement } from '../measure.ts'
 import { formatTime, type Machine, machineLine } from '../report.ts'
 import { barChart } from './bar-chart.ts'
 import type { Comparison } from './baseline.ts'
-import { figureText, figureTitle, wording } from './figures-table.ts'
+import { metricText, metricTitle, wording } from './figures-table.ts'
 import { CurveStyles, escapeText, plotSvg } from './plot-svg.ts'
 import type { Outcome, Plot, Point } from './scenario.ts'
 
@@ -76,13 +76,13 @@ function headline({ outcomes }: Run): string {
   const rates = outcomes.flatMap(({ name, points }) =>
     points.flatMap(({ label, figures }) =>
       Object.entries(figures)
-        .filter(([figure]) => /(acknowledged|messages|peak|appended)PerSecond$/.test(figure))
+        .filter(([metric]) => /(acknowledged|messages|peak|appended)PerSecond$/.test(metric))
         .map(([, perSecond]) => ({ perSecond, where: `${name}, ${label}` })),
     ),
   )
   const best = rates.sort((left, right) => right.perSecond - left.perSecond)[0]
   if (best === undefined) return 'RingLedger benchmarks'
-  return `Up to ${figureText('', best.perSecond)} msg/s (${best.where})`
+  return `Up to ${metricText('', best.perSecond)} msg/s (${best.where})`
 }
 
 function outcomePart({ name, title, plots, points, ratios }: Outcome, styles: CurveStyles): string {
@@ -111,9 +111,9 @@ function pointTable(points: readonly Point[]): string {
   if (first === undefined) return ''
   const names = Object.keys(first.figures)
   const rows = points.map(({ label, figures }) => {
-    return [label, ...names.map((name) => figureText(name, figures[name]))]
+    return [label, ...names.map((name) => metricText(name, figures[name]))]
   })
-  return table([first.group, ...names.map(figureTitle)], rows)
+  return table([first.group, ...names.map(metricTitle)], rows)
 }
 
 function measurementsPart(measurements: readonly Measurement[]): string {
@@ -122,10 +122,10 @@ function measurementsPart(measurements: readonly Measurement[]): string {
     formatTime(measurement.medianNs),
     formatTime(measurement.p99Ns),
     formatTime(measurement.processorNs),
-    figureText('', measurement.operationsPerSecond),
+    metricText('', measurement.operationsPerSecond),
     measurement.megabytesPerSecond === undefined
       ? ''
-      : figureText('', measurement.megabytesPerSecond),
+      : metricText('', measurement.megabytesPerSecond),
   ])
   const head = ['operation', 'median', 'p99', 'CPU time', 'ops/s', 'MB/s']
   return `<h2>micro</h2>\n${table(head, rows)}`

@@ -3,7 +3,7 @@
  * fonts.
  */
 import { type Axis, axisOf, canShow } from './axis.ts'
-import { figureTitle } from './figures-table.ts'
+import { metricTitle } from './figures-table.ts'
 import type { Plot, Point } from './scenario.ts'
 
 const WIDTH = 620
@@ -73,14 +73,14 @@ function curvesOf(plot: Plot, points: readonly Point[]): Curve[] {
   const curves: Curve[] = []
   const wanted = points.filter(({ group }) => plot.group === undefined || group === plot.group)
   for (const [group, groupPoints] of Map.groupBy(wanted, (point) => point.group)) {
-    for (const figure of plot.figures) {
+    for (const metric of plot.figures) {
       const places = groupPoints
-        .map(({ at, figures }) => ({ at, value: figures[figure] ?? Number.NaN }))
+        .map(({ at, figures }) => ({ at, value: figures[metric] ?? Number.NaN }))
         .filter(({ at, value }) => {
           return canShow(at, plot.logX === true) && canShow(value, plot.logY === true)
         })
         .sort((a, b) => a.at - b.at)
-      if (places.length > 0) curves.push({ name: `${group}: ${figureTitle(figure)}`, places })
+      if (places.length > 0) curves.push({ name: `${group}: ${metricTitle(metric)}`, places })
     }
   }
   return curves

@@ -41,13 +41,13 @@ export function ratesOf(page: string): Bar[] {
 }
 
 /** A result of the default run. */
-export function tourFigure({ points }: Outcome, name: string): number {
+export function tourMetric({ points }: Outcome, name: string): number {
   return points.find(({ figures }) => name in figures)?.figures[name] ?? Number.NaN
 }
 
 export function tourHeadline(outcome: Outcome): string {
-  const throughput = Math.round(tourFigure(outcome, 'messagesPerSecond')).toLocaleString('en-US')
-  const p99 = tourFigure(outcome, 'endToEndP99Ms').toFixed(1)
+  const throughput = Math.round(tourMetric(outcome, 'messagesPerSecond')).toLocaleString('en-US')
+  const p99 = tourMetric(outcome, 'endToEndP99Ms').toFixed(1)
   return `${throughput} msg/s; end-to-end p99 of ${p99} ms at 5,000 msg/s`
 }
 
@@ -58,12 +58,12 @@ export function tourPicture(
 ): string {
   const here = {
     name: 'RingLedger, this machine',
-    perSecond: tourFigure(outcome, 'messagesPerSecond'),
+    perSecond: tourMetric(outcome, 'messagesPerSecond'),
   }
   const bars = [here, ...ratesOf(page)]
-  const p50 = tourFigure(outcome, 'p50Ms').toFixed(2)
-  const endToEnd = tourFigure(outcome, 'endToEndP50Ms').toFixed(1)
-  const gap = Math.round(tourFigure(outcome, 'withoutAnswerMs'))
+  const p50 = tourMetric(outcome, 'p50Ms').toFixed(2)
+  const endToEnd = tourMetric(outcome, 'endToEndP50Ms').toFixed(1)
+  const gap = Math.round(tourMetric(outcome, 'withoutAnswerMs'))
   const height = FIRST_BAR + bars.length * BAR_STEP + 60
   return [
     ...canvas(height, tourHeadline(outcome)),

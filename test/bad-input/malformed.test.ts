@@ -18,8 +18,8 @@ function linesAbout(name: string, from: string): string[] {
 async function assertClosedWithOneLine(name: string, address: string): Promise<void> {
   const clients: [string, string][] = []
   for (const { name: what, bytes } of NO_FRAMES) {
-    const { from, answer } = await exchange(address, bytes)
-    assert.equal(answer, undefined, `${what} was answered`)
+    const { from, response } = await exchange(address, bytes)
+    assert.equal(response, undefined, `${what} was answered`)
     clients.push([what, from])
   }
   for (const [what, from] of clients) {
@@ -39,12 +39,12 @@ test('bytes that are no frame close the connection and give one line in the log'
 test("a request that cannot be served gets RocketMQ's response code", async () => {
   const leader = cluster().addressOf(await cluster().leader())
   for (const { name, bytes, code } of REJECTED_REQUESTS) {
-    const { answer } = await exchange(leader, bytes)
-    assert.equal(answer?.code, code, `${name}: ${answer?.remark}`)
-    assert.notEqual(answer?.remark, '', name)
+    const { response } = await exchange(leader, bytes)
+    assert.equal(response?.code, code, `${name}: ${response?.remark}`)
+    assert.notEqual(response?.remark, '', name)
   }
-  const { answer } = await exchange(cluster().nameServer, UNKNOWN_CODE.bytes)
-  assert.equal(answer?.code, UNKNOWN_CODE.code)
+  const { response } = await exchange(cluster().nameServer, UNKNOWN_CODE.bytes)
+  assert.equal(response?.code, UNKNOWN_CODE.code)
 })
 
 test('other clients are not affected', async (context) => {

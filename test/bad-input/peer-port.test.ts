@@ -52,8 +52,8 @@ test('garbage closes the connection and gives one line in the log for each kind'
   const address = cluster().peerAddressOf(leader)
   for (let time = 0; time < TIMES; time++) {
     for (const { name, bytes } of NO_FRAMES) {
-      const { answer } = await exchange(address, bytes)
-      assert.equal(answer, undefined, name)
+      const { response } = await exchange(address, bytes)
+      assert.equal(response, undefined, name)
     }
   }
   const lines = strangerLines(leader)

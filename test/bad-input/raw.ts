@@ -6,7 +6,7 @@ export interface Exchange {
   /** The `host:port` of this end, as the server's log names it. */
   readonly from: string
   /** The first frame that came back; undefined if the server closed without one. */
-  readonly answer: RemotingCommand | undefined
+  readonly response: RemotingCommand | undefined
 }
 
 /**
@@ -31,7 +31,7 @@ export function dial(address: string): Promise<Socket> {
 export async function exchange(address: string, bytes: Buffer): Promise<Exchange> {
   const socket = await dial(address)
   const from = `${socket.localAddress}:${socket.localPort}`
-  const answer = await new Promise<RemotingCommand | undefined>((resolve) => {
+  const response = await new Promise<RemotingCommand | undefined>((resolve) => {
     let received: Buffer = Buffer.alloc(0)
     socket.on('data', (chunk: Buffer) => {
       received = Buffer.concat([received, chunk])
@@ -42,7 +42,7 @@ export async function exchange(address: string, bytes: Buffer): Promise<Exchange
     socket.write(bytes)
   })
   socket.destroy()
-  return { from, answer }
+  return { from, response }
 }
 
 export interface FrameShape {

@@ -116,11 +116,11 @@ async function consume(
   let consumed: Consumed | undefined
   await Promise.all(
     clients.map(async (client) => {
-      const room = Buffer.allocUnsafeSlow(RESPONSE_BYTES)
+      const buffer = Buffer.allocUnsafeSlow(RESPONSE_BYTES)
       while (consumed === undefined) {
-        const messages = messagesIn(await client.call('ReceiveMessage', request, room))
+        const messages = messagesIn(await client.call('ReceiveMessage', request, buffer))
         if (messages.length === 0) continue
-        await client.call('AckMessage', ackRequest(TOPIC, group, messages), room)
+        await client.call('AckMessage', ackRequest(TOPIC, group, messages), buffer)
         done += messages.length
         if (done < wanted) continue
         // Others may wait in vain for a while, which is no part of it.

@@ -175,8 +175,8 @@ async function broken(run: Run, course: Course): Promise<string[]> {
       `${count('left behind')} left behind by a member, ${count('too late')} too late for the dead ` +
       `leader's time, ${count('unknown')} without a reason\n`,
   )
-  for (const { key, reason, story } of repeats) {
-    process.stdout.write(`    ${key}, ${reason}: ${story}\n`)
+  for (const { key, reason, history } of repeats) {
+    process.stdout.write(`    ${key}, ${reason}: ${history}\n`)
   }
   return [
     ...(sent.length < messages ? [`only ${sent.length} of ${messages} were sent`] : []),

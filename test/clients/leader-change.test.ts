@@ -184,7 +184,7 @@ test('Go: messages that fail while a leader stalls are redelivered', {
 })
 
 /** Transfers leadership, as `mqadmin electMaster` does. */
-async function handOver(driver: ClientDriver): Promise<void> {
+async function transferLeadership(driver: ClientDriver): Promise<void> {
   const leader = await cluster().leader()
   const { ids } = cluster()
   const at = (ids.indexOf(leader) + 1) % ids.length
@@ -203,7 +203,7 @@ test('Java 5.4.0: a producer that keeps its route for 30 s does not notice a lea
   const before = driver.sent.length
   const producing = produce(driver, values)
   await driver.acknowledged(before + 1_000)
-  await handOver(driver)
+  await transferLeadership(driver)
   assert.equal((await producing).length, 6_000, 'no send has failed')
 })
 

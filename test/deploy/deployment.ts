@@ -216,7 +216,7 @@ export class DrivenClient {
   }
 
   /** Writes `line` to it and resolves with the next line that it writes. */
-  async answer(line = ''): Promise<Record<string, unknown>> {
+  async request(line = ''): Promise<Record<string, unknown>> {
     if (line !== '') this.#process.write(line)
     while (this.#said.length === 0) {
       if (!this.#process.runs) throw new Error(readFileSync(this.#logPath, 'utf8'))

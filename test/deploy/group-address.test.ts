@@ -22,17 +22,17 @@ for (const front of ['keepalived', 'haproxy'] as const) {
     await deployment.createTopic(TOPIC)
     const words = [CLIENT_MODE[front], NAME_SERVERS, TOPIC]
     const load = deployment.client(context, CLIENT.name, ...words)
-    assert.deepEqual(await load.answer(), { master: `${GROUP_HOST}:10901` })
-    await load.answer(SOME)
+    assert.deepEqual(await load.request(), { master: `${GROUP_HOST}:10901` })
+    await load.request(SOME)
 
     const vanished = await deployment.settled()
     deployment.network.cut(vanished.name)
-    await load.answer(SOME)
+    await load.request(SOME)
     deployment.network.heal(vanished.name)
 
     await deployment.killBroker((await deployment.settled()).name)
-    await load.answer(SOME)
-    const { summary, audit, bornHosts } = await load.answer('end')
+    await load.request(SOME)
+    const { summary, audit, bornHosts } = await load.request('end')
     context.diagnostic(String(summary))
     assert.deepEqual(audit, NOTHING_WRONG)
     assert.deepEqual(bornHosts, [CLIENT.address])

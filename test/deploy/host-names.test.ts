@@ -52,7 +52,7 @@ test('a member of a group with host names changes its address and rejoins automa
   ]
   const load = new DrivenClient(pods.line('client', ...client), join(pods.directory, 'client.log'))
   context.after(() => load.end())
-  await load.answer('more 200')
+  await load.request('more 200')
 
   pods.network.move(short(MOVED), '10.0.0.99')
   pods.addresses.set(`${MOVED}.ringledger`, '10.0.0.99')
@@ -68,8 +68,8 @@ test('a member of a group with host names changes its address and rejoins automa
   )
   // From here on nothing can be written without the member that moved.
   await pods.servers.get('ringledger-0').stop('SIGTERM')
-  await load.answer('more 200')
-  const { summary, audit } = await load.answer('end')
+  await load.request('more 200')
+  const { summary, audit } = await load.request('end')
   context.diagnostic(String(summary))
   assert.deepEqual(audit, NOTHING_WRONG)
 })

@@ -59,24 +59,24 @@ test('a group grows from three pods to five, one loses its volume, and it shrink
   const client = [process.execPath, join(ROOT, 'test/deploy/client.ts'), ...words]
   const load = new DrivenClient(pods.line('client', ...client), join(pods.directory, 'client.log'))
   context.after(() => load.end())
-  await load.answer('more 200')
+  await load.request('more 200')
   const [grow, shrink] = commandsOf('containers.md', 'Changing the number of replicas') as [
     string,
     string,
   ]
   await pods.follow(grow)
   await pods.has(MOST)
-  await load.answer('more 200')
+  await load.request('more 200')
 
   await pods.servers.get('ringledger-1')?.stop()
   rmSync(join(pods.directory, 'ringledger-1'), { recursive: true })
   await pods.start('ringledger-1', commandOf('ringledger')).reached('serving')
-  await load.answer('more 200')
+  await load.request('more 200')
 
   await pods.follow(shrink)
   await pods.has(BROKERS)
-  await load.answer('more 200')
-  const { summary, audit } = await load.answer('end')
+  await load.request('more 200')
+  const { summary, audit } = await load.request('end')
   context.diagnostic(String(summary))
   assert.deepEqual(audit, NOTHING_WRONG)
 })

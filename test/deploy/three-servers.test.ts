@@ -14,25 +14,25 @@ test('a group with the documented configuration files survives the loss of a lin
   const ids = await deployment.clusterUntil((all) => all.size === 3 && leaderOf(all) !== undefined)
   assert.deepEqual([...ids.keys()].sort(), ['10.0.0.11', '10.0.0.12', '10.0.0.13'])
   const load = deployment.load(context, 'Isolation')
-  await load.answer(SOME)
+  await load.request(SOME)
 
   const leader = leaderOf(ids)
   const lost = servers.find(({ address }) => address === leader)
   assert.ok(lost)
   network.cut(lost.name)
-  await load.answer(SOME)
+  await load.request(SOME)
   await deployment.clusterUntil(
     (all) =>
       all.size === 2 && ![undefined, leader].includes(leaderOf(all)) && !all.has(lost.address),
   )
   const inside = deployment.client(context, lost.name, 'send', `${lost.address}:10911`, 'Isolation')
-  const { code, remark } = await inside.answer()
+  const { code, remark } = await inside.request()
   assert.equal(code, 14, `an isolated node must refuse writes: ${remark}`)
 
   network.heal(lost.name)
   await deployment.clusterUntil((all) => all.size === 3 && leaderOf(all) !== undefined)
-  await load.answer(SOME)
-  const { summary, audit } = await load.answer('end')
+  await load.request(SOME)
+  const { summary, audit } = await load.request('end')
   context.diagnostic(String(summary))
   assert.deepEqual(audit, NOTHING_WRONG)
 })

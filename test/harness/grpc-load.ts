@@ -113,10 +113,10 @@ export class GrpcLoadClient {
   }
 
   /** Resolves with all messages of the response, each with its prefix; in `room` if they fit. */
-  call(method: string, message: Buffer, room: Buffer = NO_BYTES): Promise<Buffer> {
+  call(method: string, message: Buffer, buffer: Buffer = NO_BYTES): Promise<Buffer> {
     const id = this.#open(method, message, FrameFlag.END_STREAM)
     return new Promise((resolve, reject) => {
-      this.#waiting.set(id, { resolve, reject, bytes: room, sizeBytes: 0 })
+      this.#waiting.set(id, { resolve, reject, bytes: buffer, sizeBytes: 0 })
     })
   }
 

@@ -33,7 +33,7 @@ export interface Repeat {
   readonly key: string
   readonly reason: 'sent twice' | 'left behind' | 'too late' | 'unknown'
   /** When, by whom, and what the log says of it. */
-  readonly story: string
+  readonly history: string
 }
 
 export function repeatsIn(evidence: Evidence): Repeat[] {
@@ -48,7 +48,7 @@ export function repeatsIn(evidence: Evidence): Repeat[] {
         }),
         ...deliveries.map((delivery) => timelineOf(delivery, evidence)),
       ]
-      return { key, reason: reasonOf(deliveries, copies, evidence), story: events.join('; ') }
+      return { key, reason: reasonOf(deliveries, copies, evidence), history: events.join('; ') }
     })
 }
 

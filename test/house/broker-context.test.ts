@@ -13,8 +13,8 @@ const MEMBERS = `
   clusterRoutes subscriptionGroups groups popConsumers producers lightQueues deduplicator
   recalls offsets locks held priorityOrder popLongPolls liteClients connections calls
   rebalanceNotifier consumerWaker duplicateQueries stats putCounts messageSizes transactionTimes
-  openWork requestTimes sendLatency dayTotals retention deferred uniqueIds delayLevelsMs
-  startedAtMs diskFull damagedEntries answer log
+  openWork requestTimes respond sendLatency dayTotals retention deferred uniqueIds delayLevelsMs
+  startedAtMs diskFull damagedEntries log
 `
   .trim()
   .split(/\s+/)

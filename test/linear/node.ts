@@ -62,7 +62,7 @@ class Node {
     this.#reach(ledger.status().committed.index)
   }
 
-  async answer(request: Request): Promise<object> {
+  async respond(request: Request): Promise<object> {
     switch (request.op as string) {
       case 'write':
       case 'cas':
@@ -177,7 +177,7 @@ function serve(node: Node, socket: Socket): void {
   lines.on('error', () => socket.destroy())
   lines.on('line', (line) => {
     const request = JSON.parse(line) as Request
-    node.answer(request).then(
+    node.respond(request).then(
       (fields) => response(socket, { id: request.id, outcome: 'ok', ...fields }),
       (error: unknown) => response(socket, { id: request.id, ...rejection(error) }),
     )

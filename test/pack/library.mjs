@@ -48,8 +48,8 @@ async function leaveThread() {
   })`
   const worker = new Worker(code, { eval: true })
   await once(worker, 'message')
-  const refusal = await openLedger({ directory }).catch((error) => error)
-  assert.deepEqual([refusal.code, refusal.cause.code], ['BAD_REQUEST', 'IN_USE'])
+  const rejection = await openLedger({ directory }).catch((error) => error)
+  assert.deepEqual([rejection.code, rejection.cause.code], ['BAD_REQUEST', 'IN_USE'])
   await worker.terminate()
   await (await openLedger({ directory })).close()
 }

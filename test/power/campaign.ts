@@ -65,7 +65,7 @@ export interface CampaignResult {
   readonly kept: string | undefined
   readonly lost: Loss
   /** Rejections and failures that clients met, with their numbers. */
-  readonly refusals: ReadonlyMap<string, number>
+  readonly rejections: ReadonlyMap<string, number>
   readonly roundMs: readonly number[]
 }
 
@@ -120,7 +120,7 @@ export class Campaign {
       failure,
       kept,
       lost: this.#lost,
-      refusals: this.#rejections,
+      rejections: this.#rejections,
       roundMs: this.#roundMs,
     }
   }

@@ -70,7 +70,7 @@ export const BUGS: readonly PlantedBug[] = [
       edit(
         'candidate.ts',
         'state.voteCount, votesNeeded(state))',
-        `state.voteCount, [...state.answers.keys()].some((id) =>
+        `state.voteCount, [...state.voteResponses.keys()].some((id) =>
           state.identities.get(id)?.standing === 'recovering')
           ? state.voteCount : votesNeeded(state))`,
       ),

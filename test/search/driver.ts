@@ -197,7 +197,7 @@ export class Driver {
       if (state.reads.$round < 0) progress.ackedRound = -1
       progress.epoch = 0
     }
-    if (state.role === 'follower') state.answers.clear()
+    if (state.role === 'follower') state.voteResponses.clear()
     if (state.role === 'leader') return
     state.round = state.term * ROUNDS_PER_TERM
     state.groupIdPosition = -1

@@ -19,7 +19,7 @@ export class DiskFaults {
   }
 
   backUp(machine: Machine): void {
-    if (machine.up && !machine.damaged && !machine.isLegacy) {
+    if (machine.up && !machine.isCorrupt && !machine.isLegacy) {
       this.#backups.set(machine, machine.backUp())
     }
   }

@@ -99,7 +99,7 @@ export class Machine implements Witness, Host {
   /** Additional time that disk work takes. */
   slowDiskSlots = 0
   /** The node refused to start because of corruption that the simulation injected. */
-  refused = false
+  wasStartRejected = false
   /** When it was last up. */
   #memberList: Membership | undefined
   /** Number of bits flipped in its log and index since they were last whole. */
@@ -166,7 +166,7 @@ export class Machine implements Witness, Host {
     this.preferred = preferred < 0 ? undefined : (world.names[preferred] as string)
   }
 
-  get damaged(): boolean {
+  get isCorrupt(): boolean {
     return this.flips > 0
   }
 
@@ -240,7 +240,7 @@ export class Machine implements Witness, Host {
   /** Opens the store and joins the group. Tries again later if the disk fails. */
   start(): void {
     const { world } = this
-    if (this.up || this.refused) return
+    if (this.up || this.wasStartRejected) return
     clearShared(this.arenaShared, this.port)
     let opened: ReturnType<typeof openStore>
     try {
@@ -324,7 +324,7 @@ export class Machine implements Witness, Host {
     this.shownIndex = -1
     this.committedIndex = -1
     this.isOutcast = false
-    this.refused = false
+    this.wasStartRejected = false
     this.forgetCorruption()
     if (original !== undefined) {
       this.isNew = false
@@ -648,7 +648,7 @@ export class Machine implements Witness, Host {
     const { trace, counts } = this.world
     trace.print && trace.line(this.number, `${kind} ${id}: ${rejection || 'done'}`)
     if (rejection === '') counts.memberChanges++
-    else counts.refusedChanges++
+    else counts.rejectedChanges++
   }
 
   onRole(role: Role, term: number, reason: string): void {
@@ -675,7 +675,7 @@ export class Machine implements Witness, Host {
     const meetsForeign = reason.includes(FOREIGN_GROUP_ID) && this.voters.length === 1
     const expected =
       meetsForeign ||
-      this.damaged ||
+      this.isCorrupt ||
       this.#stopped ||
       (this.faultsPending > 0 && reason.includes('injected'))
     ensure(expected, `${this.name} halted: ${reason}`)

@@ -215,7 +215,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: 'start-does-not-write-anew',
     file: 'packages/io/src/store/indexing-scan.ts',
-    find: '    this.#data.writeAnew(proven.position, result.end.position)\n',
+    find: '    this.#data.rewrite(proven.position, result.end.position)\n',
     replace: '',
     breaks: 'what a failed sync left in the page cache is believed to be on the disk',
     seeds: 300,

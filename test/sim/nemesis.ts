@@ -131,7 +131,7 @@ export class Nemesis implements Supervisor {
   repair(): boolean {
     let done = true
     for (const machine of this.#world.machines) {
-      if (!machine.damaged || machine.refused) continue
+      if (!machine.isCorrupt || machine.wasStartRejected) continue
       machine.scrub()
       done = done && machine.healthy
     }
@@ -147,7 +147,7 @@ export class Nemesis implements Supervisor {
     for (const machine of this.#world.machines) {
       const isBeyondRepair =
         machine.reports && (machine.flips >= 2 || isLastCopy(this.#world, machine))
-      if (!machine.refused && !isBeyondRepair && !this.#hasLeftHalfway(machine)) continue
+      if (!machine.wasStartRejected && !isBeyondRepair && !this.#hasLeftHalfway(machine)) continue
       this.#world.counts.reported++
       machine.stop(Ending.kill, false)
       if (machine.isLegacy) machine.upgrade()
@@ -156,15 +156,15 @@ export class Nemesis implements Supervisor {
     }
   }
 
-  #hasLeftHalfway({ name, damaged, process }: Machine): boolean {
+  #hasLeftHalfway({ name, isCorrupt, process }: Machine): boolean {
     const isMember = this.#world.leader?.memberList.members.some(({ id }) => id === name) ?? true
-    return damaged && !isMember && (process?.raft.status().healing?.untilPosition ?? 0) > 0
+    return isCorrupt && !isMember && (process?.raft.status().healing?.untilPosition ?? 0) > 0
   }
 
   /** Everything is repaired: members may be corrupted again. */
   forgetRepaired(): void {
     for (const machine of this.#world.machines) {
-      if (!machine.damaged || machine.refused) continue
+      if (!machine.isCorrupt || machine.wasStartRejected) continue
       machine.forgetCorruption()
       this.#world.counts.repairs++
     }
@@ -176,7 +176,7 @@ export class Nemesis implements Supervisor {
    */
   #isMinor(voters: readonly string[], more?: string): boolean {
     const corrupted = this.#world.machines.filter(
-      (machine) => voters.includes(machine.name) && (machine.damaged || machine.name === more),
+      (machine) => voters.includes(machine.name) && (machine.isCorrupt || machine.name === more),
     )
     return corrupted.length === 0 || corrupted.length * 2 < voters.length
   }
@@ -250,10 +250,10 @@ export class Nemesis implements Supervisor {
       return
     }
     const path = machine.endangeredSlotPath
-    const hasCause = machine.damaged || (path !== undefined && text.includes(path))
+    const hasCause = machine.isCorrupt || (path !== undefined && text.includes(path))
     if (!hasCause || !(error instanceof LedgerError) || error.code !== 'CORRUPT') throw error
-    counts.refusedStarts++
-    machine.refused = true
+    counts.rejectedStarts++
+    machine.wasStartRejected = true
     machine.stop(Ending.kill, false)
   }
 

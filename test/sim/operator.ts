@@ -22,7 +22,7 @@ export function hasLostMajority(world: Group): boolean {
     process !== undefined && process.raft.identity.standing !== 'member'
   if (!machines.some((one) => one.isOnLaterDisk && isUnadmitted(one))) return false
   // The lost disk had the only other copy of an entry that is corrupt.
-  if (machines.some((one) => one.damaged && one.reports && isLastCopy(world, one))) return true
+  if (machines.some((one) => one.isCorrupt && one.reports && isLastCopy(world, one))) return true
   const intact = machines.filter((one) => one.process?.raft.status().healing === null)
   const members = intact.filter((one) => one.process?.raft.identity.standing !== 'new')
   const best = mostComplete(members)
@@ -39,7 +39,7 @@ export function isLastCopy({ machines }: Group, machine: Machine): boolean {
   const { flippedIndex: index } = machine
   const chain = machine.log.chainOf(index)
   return !peers.some(
-    (one) => one.firstIndex <= index && !one.damaged && hasSynced(one, index, chain),
+    (one) => one.firstIndex <= index && !one.isCorrupt && hasSynced(one, index, chain),
   )
 }
 
@@ -51,7 +51,7 @@ export function mostComplete(machines: readonly Machine[]): Machine | undefined 
 export async function forceGroup(world: Group, random: Random): Promise<void> {
   const { machines, trace } = world
   const usable = machines.filter(
-    ({ damaged, log, firstIndex }) => !damaged && log.last >= firstIndex,
+    ({ isCorrupt, log, firstIndex }) => !isCorrupt && log.last >= firstIndex,
   )
   const survivor = mostComplete(usable) ?? emptied(machines[0] as Machine)
   const asConfigured = survivor.configuredVoters.length > 0 && random() < 0.5
@@ -78,9 +78,9 @@ export async function forceGroup(world: Group, random: Random): Promise<void> {
   await awaitNewGroup(world, left)
 }
 
-function holdsNothing({ process, log, damaged }: Machine): boolean {
+function holdsNothing({ process, log, isCorrupt }: Machine): boolean {
   const hasConfiguration = (process?.raft.memberList.firstPosition ?? -1) >= 0
-  return log.last < 0 && !damaged && !hasConfiguration && process?.raft.identity.groupId === ''
+  return log.last < 0 && !isCorrupt && !hasConfiguration && process?.raft.identity.groupId === ''
 }
 
 /** No store has an entry that could be saved. */

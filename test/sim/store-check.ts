@@ -12,7 +12,7 @@ let buffer = Buffer.alloc(64 * 1024)
 
 export function checkStores(machines: readonly Machine[]): void {
   for (const machine of machines) {
-    if (machine.refused) continue
+    if (machine.wasStartRejected) continue
     checkStore(machine)
   }
 }

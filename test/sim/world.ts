@@ -269,7 +269,7 @@ export class World implements Group {
     const { leader, history } = this
     if (leader === undefined) return false
     for (const machine of this.machines) {
-      if (machine.refused || !isMember(leader, machine.name)) continue
+      if (machine.wasStartRejected || !isMember(leader, machine.name)) continue
       if (machine.log.last !== history.last || machine.committedIndex !== history.last) return false
       if (machine.syncedEnd !== machine.log.endPosition) return false
       if (!history.holdsAll(machine) || machine.process?.replica.leading !== (machine === leader)) {
@@ -298,7 +298,7 @@ export class World implements Group {
     const taken = machine.process.append(count, random() < 0.3, () =>
       large ? randomBetween(random, 200, 900) : (BODY_SIZES[randomBetween(random, 0, 5)] as number),
     )
-    if (taken < count) this.counts.refused++
+    if (taken < count) this.counts.rejected++
     machine.touch()
   }
 

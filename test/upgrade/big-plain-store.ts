@@ -133,7 +133,7 @@ class Maker {
   #addMessage(): void {
     const message = this.#messages
     const { bytes, keyAt } = this.#shapeOf(message)
-    this.#makeRoom(bytes.length)
+    this.#ensureCapacity(bytes.length)
     const at = this.#filled
     bytes.copy(this.#chunk, at)
     this.#chunk.writeInt32BE(message % BIG_QUEUES, at + 12)
@@ -153,7 +153,7 @@ class Maker {
     this.#builder.addMessage(bytes, view, 0, bytes.length, offset, true)
   }
 
-  #makeRoom(sizeBytes: number): void {
+  #ensureCapacity(sizeBytes: number): void {
     const leftInFile = BIG_SEGMENT_BYTES - (this.#end % BIG_SEGMENT_BYTES)
     if (sizeBytes + PADDING_BYTES > leftInFile) {
       const next = this.#end + leftInFile
@@ -173,7 +173,7 @@ class Maker {
   /** Writes a message of which only the beginning reached the file. */
   #tearOne(): void {
     const { bytes } = this.#shapeOf(this.#messages)
-    this.#makeRoom(bytes.length)
+    this.#ensureCapacity(bytes.length)
     bytes.copy(this.#chunk, this.#filled, 0, bytes.length >> 1)
     patchMessage(this.#view, this.#filled, 0, this.#end, FIRST_STORED_MS)
     this.#filled += bytes.length >> 1

@@ -89,6 +89,6 @@ function isWide(codePoint: number): boolean {
 }
 
 function pad(text: string, size: number, align: Column['align']): string {
-  const blanks = ' '.repeat(Math.max(0, size - width(text)))
-  return align === 'right' ? blanks + text : text + blanks
+  const spaces = ' '.repeat(Math.max(0, size - width(text)))
+  return align === 'right' ? spaces + text : text + spaces
 }

@@ -67,9 +67,9 @@ async function request(path: string, init?: RequestInit): Promise<unknown> {
   } catch {
     throw new Rejection(t('The console is not running. Restart it with: ringledger console'))
   }
-  const answer = (await response.json()) as { error?: string; hint?: string }
-  if (response.ok) return answer
-  const text = [answer.error, answer.hint].filter(Boolean).join('\n')
+  const body = (await response.json()) as { error?: string; hint?: string }
+  if (response.ok) return body
+  const text = [body.error, body.hint].filter(Boolean).join('\n')
   const rejection = new Rejection(text, KINDS[response.status])
   // Any unauthenticated request brings up the sign-in form.
   if (rejection.kind === 'unsigned') dispatchEvent(new Event('unsigned'))

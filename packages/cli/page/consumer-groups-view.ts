@@ -164,7 +164,7 @@ function list(rows: readonly Row[], { unsupported }: Summary, topicName?: string
       return details ? { ...row, consumers: details.members, lag: details.diffTotal } : row
     })
   }
-  return html`<${SummaryList} rows=${rows} figures=${METRICS} view="groups"
+  return html`<${SummaryList} rows=${rows} metrics=${METRICS} view="groups"
     prompt=${t('Find a consumer group')} useDetails=${useDetails} />`
 }
 

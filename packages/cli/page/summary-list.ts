@@ -29,7 +29,7 @@ export interface Metric {
 export interface ListProps {
   /** Sorted by name. */
   readonly rows: readonly Row[]
-  readonly figures: readonly Metric[]
+  readonly metrics: readonly Metric[]
   readonly prompt: string
   /** The first segment of the rows' links. */
   readonly view: string
@@ -47,7 +47,7 @@ interface ListState {
 const PAGE_ROWS = 50
 
 export function SummaryList(props: ListProps): ComponentChild {
-  const { rows, figures, prompt, view, useDetails = (same) => same } = props
+  const { rows, metrics, prompt, view, useDetails = (same) => same } = props
   const [state, change] = useListState()
   const { search, sort, isAscending } = state
   const ordered = useMemo(() => inOrder(rows, sort, isAscending), [rows, sort, isAscending])
@@ -59,7 +59,7 @@ export function SummaryList(props: ListProps): ComponentChild {
   const onInput = (event: InputEvent): void =>
     change({ search: (event.target as HTMLInputElement).value, page: 1 })
   const counts = { count: whole(found.length), total: whole(rows.length) }
-  const headings = [{ key: 'name', heading: 'Name' } as const, ...figures]
+  const headings = [{ key: 'name', heading: 'Name' } as const, ...metrics]
   return html`
     <div class="row">
       <input type="search" placeholder=${prompt} aria-label=${prompt}
@@ -70,7 +70,7 @@ export function SummaryList(props: ListProps): ComponentChild {
     ${found.length === 0 && html`<p class="quiet">${t('Nothing found.')}</p>`}
     <div class="wide" hidden=${found.length === 0}><table class="list">
       <thead><tr>${headings.map((metric) => sortButton(metric, state, change))}</tr></thead>
-      <tbody>${shown.map((row) => line(row, figures, view))}</tbody>
+      <tbody>${shown.map((row) => line(row, metrics, view))}</tbody>
     </table></div>`
 }
 

@@ -42,7 +42,7 @@ export function TopicsView({ isReadOnly }: { isReadOnly: boolean }): ComponentCh
       { value: summary?.rows ?? unmeasured, error },
       (rows) =>
         html`${totals(rows, METRICS)}<section class="card">${summary && gaps(summary)}
-          <${SummaryList} rows=${rows} figures=${METRICS} view="topics"
+          <${SummaryList} rows=${rows} metrics=${METRICS} view="topics"
             prompt=${t('Find a topic')} /></section>`,
     )}`
 }

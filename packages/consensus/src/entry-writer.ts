@@ -90,9 +90,9 @@ export class EntryWriter {
       return ClaimRefusal.TOO_LARGE
     }
     const end = this.#end.endPosition
-    const blank = blankNeeded(end % this.#segmentBytes, entryBytes, this.#segmentBytes)
-    if (blank > 0 && !this.#writePadding(end, blank)) return ClaimRefusal.BUSY
-    const position = end + blank
+    const padding = blankNeeded(end % this.#segmentBytes, entryBytes, this.#segmentBytes)
+    if (padding > 0 && !this.#writePadding(end, padding)) return ClaimRefusal.BUSY
+    const position = end + padding
     const offset = this.#arena.claim(position, entryBytes)
     if (offset < 0) return ClaimRefusal.BUSY
     this.#claimedPosition = position

@@ -125,8 +125,8 @@ function checkEachEntry(
     const available = Math.min(chain.segmentRest, end - at)
     const step = chain.take(checkEntry(bytes, view, at, available, chain.expected), view, at)
     if (step !== 'entry' && step !== 'blank') return reject(run, PROBLEMS[step] ?? step)
-    const room = place.maxPieceBytes + (step === 'blank' ? BLANK_HEADER_BYTES : 0)
-    if (chain.nextPosition - position > room) return reject(run, TOO_LONG)
+    const capacity = place.maxPieceBytes + (step === 'blank' ? BLANK_HEADER_BYTES : 0)
+    if (chain.nextPosition - position > capacity) return reject(run, TOO_LONG)
     pieces.add(position, chain.nextPosition)
     if (step === 'blank') continue
     if (chain.term !== run.lastTerm) {

@@ -47,7 +47,7 @@ function start(peerIds: readonly string[] = ['n1', 'n2']) {
     },
     log: (_level, line) => log.push(line),
   })
-  const answer = (from: string, bytes: Buffer): void => {
+  const respond = (from: string, bytes: Buffer): void => {
     const { position, endPosition } = ENTRY
     const message = {
       type: 'repairAnswer',
@@ -63,31 +63,31 @@ function start(peerIds: readonly string[] = ['n1', 'n2']) {
     storage.repairing = false
     repairer.onRepaired(position, rejection)
   }
-  return { repairer, sent, given, log, files, connected, answer, said }
+  return { repairer, sent, given, log, files, connected, answer: respond, said }
 }
 
 test('one peer is asked, and the next one if its copy is rejected', () => {
-  const { repairer, sent, given, answer, said } = start()
+  const { repairer, sent, given, answer: respond, said } = start()
   repairer.damaged(ENTRY)
   assert.deepEqual(
     sent.map(({ to, message }) => [to, message.type]),
     [['n1', 'repairAsk']],
   )
-  answer('n2', entryBytes())
+  respond('n2', entryBytes())
   assert.equal(given.length, 0, 'it was not asked')
-  answer('n1', entryBytes())
+  respond('n1', entryBytes())
   assert.equal(given.length, 1)
   said(ENTRY.position, 'wrong chainCrc')
   assert.equal(sent.at(-1)?.to, 'n2')
-  answer('n2', entryBytes())
+  respond('n2', entryBytes())
   said(ENTRY.position, '')
   assert.equal(repairer.count, 0)
 })
 
 test('a peer that lacks the entry or does not respond is skipped, and after the last one there is a pause', () => {
-  const { repairer, sent, log, answer } = start()
+  const { repairer, sent, log, answer: respond } = start()
   repairer.damaged(ENTRY)
-  answer('n1', Buffer.alloc(0))
+  respond('n1', Buffer.alloc(0))
   assert.equal(sent.length, 2)
   for (let tick = 0; tick < 90; tick++) repairer.tick()
   assert.equal(sent.length, 2, 'no peer is asked in a loop')

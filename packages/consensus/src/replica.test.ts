@@ -124,8 +124,8 @@ function eventsHandled(): Promise<void> {
 function endAfter(node: TestReplica, bodyBytes: number): number {
   const { endPosition } = node.replica
   const entryBytes = ENTRY_HEADER_BYTES + bodyBytes
-  const blank = blankNeeded(endPosition % SEGMENT_BYTES, entryBytes, SEGMENT_BYTES)
-  return endPosition + blank + entryBytes
+  const padding = blankNeeded(endPosition % SEGMENT_BYTES, entryBytes, SEGMENT_BYTES)
+  return endPosition + padding + entryBytes
 }
 
 /** At first no majority responds; then one does, and the node leads a later term. */

@@ -23,7 +23,7 @@ export interface Call {
   /** Sends messages that have their gRPC prefixes. The bytes may be used again at once. */
   write(messages: Uint8Array): void
   /** Responds with the messages in `bytes[start..end)`, and ends the call, which has succeeded. */
-  answer(bytes: Buffer, start: number, end: number): void
+  respond(bytes: Buffer, start: number, end: number): void
   /** Ends the call; without a status it has succeeded. */
   end(status?: GrpcStatus, reason?: string): void
 }

@@ -229,7 +229,7 @@ class NameServer implements RunningNameServer {
       return
     }
     if (isResponse(request)) {
-      this.#classifier.onAnswer(connection.id, request)
+      this.#classifier.onResponse(connection.id, request)
       return
     }
     this.#classifier.onRequest(connection.id, request.code)

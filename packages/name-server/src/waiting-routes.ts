@@ -12,7 +12,7 @@ const MAX_WAITING = 10_000
 interface Waiting {
   readonly connectionId: number
   readonly topic: string
-  readonly answer: () => void
+  readonly respond: () => void
   readonly cancel: () => void
 }
 
@@ -26,12 +26,12 @@ export class WaitingRoutes {
     this.#awaitsLeader = awaitsLeader
   }
 
-  /** False: there is nothing to wait for, and `answer` will not be called. */
-  hold(connectionId: number, topic: string | undefined, answer: () => void): boolean {
+  /** False: there is nothing to wait for, and `respond` will not be called. */
+  hold(connectionId: number, topic: string | undefined, respond: () => void): boolean {
     if (topic === undefined || this.#waiting.size >= MAX_WAITING) return false
     if (!this.#awaitsLeader(topic)) return false
     const cancel = this.#timers.after(LEADER_WAIT_MS, () => this.#end(waiting))
-    const waiting: Waiting = { connectionId, topic, answer, cancel }
+    const waiting: Waiting = { connectionId, topic, respond, cancel }
     this.#waiting.add(waiting)
     return true
   }
@@ -54,7 +54,7 @@ export class WaitingRoutes {
   }
 
   #end(waiting: Waiting): void {
-    if (this.#drop(waiting)) waiting.answer()
+    if (this.#drop(waiting)) waiting.respond()
   }
 
   #drop(waiting: Waiting): boolean {

@@ -205,7 +205,7 @@ export class Connection implements ByteTaker {
         if (!isAccepted) this.close('forwarded to a replica that is not the serving leader')
       },
       onSecure: (secure) => this.#onSecure(secure),
-      onRefused: (reason) => {
+      onRejected: (reason) => {
         const client = this.#remoteAddress
         const key = `${client.replace(/:\d+$/, '')} ${reason}`
         const line = `closed the connection of ${client}: ${reason}`

@@ -11,21 +11,21 @@ interface Reading {
   readonly budget: ReadBudget
   readonly frames: string[]
   /** How many of the next frames are rejected. */
-  refusals: number
+  rejections: number
 }
 
 function reading(keptBytes = 4096, maxBytes = 1 << 20, buffers?: ReadBuffers): Reading {
   const budget = new ReadBudget(maxBytes)
   const frames: string[] = []
-  const state: Reading = { reader: undefined as never, budget, frames, refusals: 0 }
+  const state: Reading = { reader: undefined as never, budget, frames, rejections: 0 }
   const reader = new FrameReader({
     keptBytes,
     budget,
     ...(buffers !== undefined && { buffers }),
     frameLength: remotingFrameLength,
     onFrame: (buffer, start, end) => {
-      if (state.refusals > 0) {
-        state.refusals--
+      if (state.rejections > 0) {
+        state.rejections--
         return false
       }
       frames.push(buffer.toString('latin1', start + 8, end))
@@ -95,7 +95,7 @@ test('property: any frames, in any pieces and with any rejections, are accepted 
         const rejecting = cycle(rejections)
         const piece = cycle(pieces)
         for (let offset = 0; offset < stream.length; ) {
-          state.refusals = rejecting.next().value
+          state.rejections = rejecting.next().value
           const sizeBytes = Math.min(piece.next().value, stream.length - offset)
           const part = stream.subarray(offset, offset + sizeBytes)
           offset += sizeBytes
@@ -119,7 +119,7 @@ test('property: readers with common buffers get their own frames, in whatever tu
   const turn = fc.record({
     who: fc.nat(2),
     sizeBytes: fc.integer({ min: 1, max: 5_000 }),
-    refusals: fc.nat(1),
+    rejections: fc.nat(1),
     isChunk: fc.boolean(),
   })
   fc.assert(
@@ -130,12 +130,17 @@ test('property: readers with common buffers get their own frames, in whatever tu
       )
       const streams = texts.map((each) => Buffer.concat(each.map(frame)))
       const readers = texts.map(() => reading(4_096, 1 << 20, buffers))
-      const last = texts.map((_, who) => ({ who, sizeBytes: 1 << 20, refusals: 0, isChunk: false }))
-      for (const { who, sizeBytes, refusals, isChunk } of [...turns, ...last]) {
+      const last = texts.map((_, who) => ({
+        who,
+        sizeBytes: 1 << 20,
+        rejections: 0,
+        isChunk: false,
+      }))
+      for (const { who, sizeBytes, rejections, isChunk } of [...turns, ...last]) {
         const state = readers[who]!
         const part = streams[who]!.subarray(0, sizeBytes)
         streams[who] = streams[who]!.subarray(sizeBytes)
-        state.refusals = refusals
+        state.rejections = rejections
         if (!isChunk) deliver(state, part, always(1 << 20))
         else if (!state.reader.feed(part)) while (!state.reader.restart());
       }

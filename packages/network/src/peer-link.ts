@@ -118,7 +118,7 @@ export class PeerLink implements ByteTaker {
           this.attach(secure)
           readByEvents(secure, this)
         },
-        onRefused: (reason) => this.close(reason),
+        onRejected: (reason) => this.close(reason),
       })
     this.#address = `${socket.remoteAddress ?? '?'}:${socket.remotePort ?? '?'}`
     socket.setNoDelay(true)

@@ -40,7 +40,7 @@ export class RefusalPace {
       return undefined
     }
     this.#told.delete(key)
-    if (!this.#hasRoom(nowMs)) {
+    if (!this.#hasCapacity(nowMs)) {
       this.#untold += 1
       return undefined
     }
@@ -51,7 +51,7 @@ export class RefusalPace {
   }
 
   /** Evicts old records; their repetitions count as suppressed. */
-  #hasRoom(nowMs: number): boolean {
+  #hasCapacity(nowMs: number): boolean {
     for (const [key, { atMs, repeated }] of this.#told) {
       if (this.#told.size < MAX_TOLD) break
       if (nowMs - atMs < MINUTE_MS) return false

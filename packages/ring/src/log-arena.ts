@@ -60,7 +60,7 @@ export class LogArena {
   #oldestSeen: number
   #durableSeen: number
   /** Below this position, sockets may still read bytes of a suffix that was truncated. */
-  #cutBelow = 0
+  #truncatedBelow = 0
 
   /**
    * `sizeBytes` is a multiple of the page size and has space for at least four of the longest
@@ -220,7 +220,7 @@ export class LogArena {
       position >= this.#appendedSeen && position <= this.#end,
       'claims follow one another without a gap',
     )
-    if (position < this.#cutBelow && this.pinned < end) return -1
+    if (position < this.#truncatedBelow && this.pinned < end) return -1
     const overwrittenTo = end - this.sizeBytes
     if (overwrittenTo > this.#oldestSeen && !this.#raiseOldest(overwrittenTo)) return -1
     if (position < Math.floor(end / this.sizeBytes) * this.sizeBytes) this.endLap(end)
@@ -234,7 +234,7 @@ export class LogArena {
    * positions.
    */
   pinFloor(position: number, end: number): number {
-    return position < this.#cutBelow ? end : end - this.sizeBytes
+    return position < this.#truncatedBelow ? end : end - this.sizeBytes
   }
 
   /**
@@ -243,7 +243,7 @@ export class LogArena {
    */
   truncate(position: number): void {
     assert(position <= this.#end, 'truncation does not lengthen the log')
-    this.#cutBelow = Math.max(this.#cutBelow, this.#end)
+    this.#truncatedBelow = Math.max(this.#truncatedBelow, this.#end)
     this.#durableSeen = Math.min(this.#durableSeen, position)
     if (position < this.#oldestSeen) {
       this.#restartAt(position)

@@ -120,7 +120,7 @@ export class SpscRing {
     const toLapEnd = this.capacityBytes - offset
     const isLapOver = frameBytes > toLapEnd || this.#startsOver(offset, frameBytes)
     const padBytes = isLapOver ? toLapEnd : 0
-    if (!this.#hasRoom(padBytes + frameBytes)) return -1
+    if (!this.#hasCapacity(padBytes + frameBytes)) return -1
     let start = this.#claimed
     if (padBytes > 0) {
       this.#words[offset >> 2] = padBytes - FRAME_HEADER_BYTES
@@ -247,7 +247,7 @@ export class SpscRing {
     return this.#consumedSeen === this.#claimed
   }
 
-  #hasRoom(sizeBytes: number): boolean {
+  #hasCapacity(sizeBytes: number): boolean {
     const limit = this.capacityBytes - sizeBytes
     if (sequenceDistance(this.#claimed, this.#consumedSeen) <= limit) return true
     this.#consumedSeen = Atomics.load(this.#control, RING_CONSUMED_WORD)

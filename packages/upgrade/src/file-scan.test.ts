@@ -74,9 +74,9 @@ test('one flipped bit anywhere in the data is found, and what follows it is kept
   const clean = scan(bytes).file
   fc.assert(
     fc.property(fc.nat({ max: clean.endOffset * 8 - 1 }), (bit) => {
-      const rotten = Buffer.from(bytes)
-      rotten[bit >> 3]! ^= 1 << (bit & 7)
-      const { file } = scan(rotten)
+      const corrupted = Buffer.from(bytes)
+      corrupted[bit >> 3]! ^= 1 << (bit & 7)
+      const { file } = scan(corrupted)
       assert.notEqual(file.digest, clean.digest)
       // No message follows the last one that would prove it.
       if (bit >> 3 < store.offsets.at(-1)!) assert.ok(file.messages >= clean.messages - 1)

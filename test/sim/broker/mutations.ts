@@ -490,7 +490,7 @@ const IN_ROLLING_RESTARTS: readonly BrokerMutation[] = [
     'long-polls-not-ended',
     'a reset cuts off the long polls of a drained connection',
     'sockets/client-gate.ts',
-    'this.#parts.brokerPort.endLongPolls(connection.id)',
+    'this.#dependencies.brokerPort.endLongPolls(connection.id)',
     'undefined',
     ROLLS,
   ),

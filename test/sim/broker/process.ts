@@ -19,9 +19,9 @@ import type { NodeSettings } from '../../../packages/broker/src/settings/node-se
 import type {
   BrokerCommand,
   BrokerNote,
+  BrokerShared,
   ClientPortCommand,
   CoreNote,
-  SharedParts,
 } from '../../../packages/broker/src/shared/wiring.ts'
 import { SEEN_COUNT } from '../../../packages/hot-path/src/layout.ts'
 import { NO_OLD_LOG } from '../../../packages/plain-log/src/index.ts'
@@ -75,7 +75,7 @@ export class SimProcess {
   isClosing = false
   readonly #node: ProcessHost
   readonly #settings: NodeSettings
-  readonly #shared: SharedParts
+  readonly #shared: BrokerShared
   readonly #clock: Clock
   readonly #networks: { readonly thread: Thread; readonly network: NetworkThread }[] = []
   readonly #commands: BrokerCommand[] = []

@@ -81,8 +81,8 @@ export class Registration {
     else if (note.kind === 'followerStops') {
       this.#tellPorts({ kind: 'drainForwarded', followerId: note.id })
     } else if (note.kind === 'askCluster') {
-      void this.#clusterView.ask(note.questions).then((answers) => {
-        this.#tell({ kind: 'cluster', answers })
+      void this.#clusterView.ask(note.questions).then((responses) => {
+        this.#tell({ kind: 'cluster', responses })
       })
     } else if (this.#changesRoute(note)) this.#register()
     this.#routeClients()

@@ -113,15 +113,15 @@ function unescapeText(text: string, line: number, say: Say): string {
       say('problems', line, '\\u must be followed by four hexadecimal digits')
       return whole
     }
-    const way = 'write "\\\\" or "/" in a path'
+    const hint = 'write "\\\\" or "/" in a path'
     const control = SIMPLE_ESCAPES[escaped]
     if (control !== undefined) {
       // Only Windows paths have it: for D:\rocketmq Java makes a directory with a CR in its name.
-      say('problems', line, `"\\${escaped}" is a control character here; ${way}`)
+      say('problems', line, `"\\${escaped}" is a control character here; ${hint}`)
       return control
     }
     if (/[A-Za-z0-9]/.test(escaped)) {
-      say('warnings', line, `"\\${escaped}" means "${escaped}" in this format; ${way}`)
+      say('warnings', line, `"\\${escaped}" means "${escaped}" in this format; ${hint}`)
     }
     return escaped
   })

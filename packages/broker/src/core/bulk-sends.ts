@@ -32,18 +32,18 @@ const LENGTH_BYTES = 4
 export class BulkSends implements FastSends {
   /** Sends for which the log has no capacity are rejected, not queued. */
   readonly isFull = false
-  readonly #parts: BulkSendsDependencies
+  readonly #dependencies: BulkSendsDependencies
 
-  constructor(parts: BulkSendsDependencies) {
-    this.#parts = parts
+  constructor(dependencies: BulkSendsDependencies) {
+    this.#dependencies = dependencies
   }
 
   get serving(): boolean {
-    return this.#parts.appender.serving
+    return this.#dependencies.appender.serving
   }
 
   get holding(): boolean {
-    return this.#parts.appender.holding
+    return this.#dependencies.appender.holding
   }
 
   canRetry(): boolean {
@@ -57,7 +57,7 @@ export class BulkSends implements FastSends {
     end: number,
     left: DeclinedFrames,
   ): number {
-    const { work, appender, grants } = this.#parts
+    const { work, appender, grants } = this.#dependencies
     const { serving, diskFull, holding, topics, nowMs } = appender
     if (work === undefined || !serving || diskFull || holding) return start
     if (!isLikelySend(buffer, start, end) || grants?.trust(connection.id) === false) return start
@@ -76,7 +76,7 @@ export class BulkSends implements FastSends {
   }
 
   #claim(roomBytes: number): boolean {
-    const { log, appender } = this.#parts
+    const { log, appender } = this.#dependencies
     const claimed = log.claimRun(roomBytes, true)
     appender.holding ||= claimed === ClaimRefusal.HANDING_OVER
     return claimed >= 0
@@ -91,7 +91,7 @@ export class BulkSends implements FastSends {
     end: number,
     left: DeclinedFrames,
   ): number {
-    const { log, appender, grants } = this.#parts
+    const { log, appender, grants } = this.#dependencies
     const { pending } = appender
     const run: LogRun = { ...log.end, term: log.term, lapEnd: 0 }
     const nextAt = pending.nextAt
@@ -117,8 +117,8 @@ export class BulkSends implements FastSends {
   }
 
   /** Responds to the oldest sends that end at or below `position`, as far as the module can. */
-  answer(position: number): void {
-    const { work, appender, connections } = this.#parts
+  respond(position: number): void {
+    const { work, appender, connections } = this.#dependencies
     const { pending, nowMs } = appender
     if (work === undefined || pending.size === 0) return
     work.beginTurn(nowMs)

@@ -157,7 +157,7 @@ export class SendWorld implements DeclinedFrames {
       bulk,
       connections,
       ext,
-      onRefused() {},
+      onRejected() {},
     })
     this.appender.serving = true
     this.appender.beginTurn()

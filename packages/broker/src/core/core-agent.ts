@@ -38,7 +38,7 @@ export interface CoreAgentDependencies {
   replica: Omit<CoreReplica, 'committedBoundary'>
   brokerPort: BrokerPort
   appender: LogAppender
-  answers: SendResponses
+  responses: SendResponses
   sendTimes: SendTimes
   clients: CoreClients
   /** Undefined where sends need no signature. */
@@ -48,7 +48,7 @@ export interface CoreAgentDependencies {
   turn: Turn
   hold: SendHold
   /** The log rejected a message for a queue. */
-  onRefused(reason: AppendError): void
+  onRejected(reason: AppendError): void
   /**
    * Transfers leadership to the follower with this broker id, -1: to any. See `onTransferEnded`.
    */
@@ -66,39 +66,39 @@ export interface CoreAgentDependencies {
 }
 
 export class CoreAgent implements LogCommands {
-  readonly #parts: CoreAgentDependencies
+  readonly #dependencies: CoreAgentDependencies
   readonly #receivers: BrokerPortReceivers
   #commitAdvanced = false
   #inTurn = false
   /** The latest term whose barrier the broker thread has applied. */
   #caughtUpTerm = -1
 
-  constructor(parts: CoreAgentDependencies) {
-    this.#parts = parts
-    this.#receivers = { clients: parts.sockets, log: this }
-    parts.turn.onEnd(() => this.endTurn())
+  constructor(dependencies: CoreAgentDependencies) {
+    this.#dependencies = dependencies
+    this.#receivers = { clients: dependencies.sockets, log: this }
+    dependencies.turn.onEnd(() => this.endTurn())
   }
 
   /** Call it for every event: what the event causes is finished at the end of this turn. */
   touch(): void {
     if (this.#inTurn) return
     this.#inTurn = true
-    this.#parts.appender.beginTurn()
-    this.#parts.sendTimes.beginTurn()
-    this.#parts.turn.schedule()
+    this.#dependencies.appender.beginTurn()
+    this.#dependencies.sendTimes.beginTurn()
+    this.#dependencies.turn.schedule()
   }
 
   endTurn(): void {
-    const { replica, brokerPort, appender, answers, sendTimes, clients } = this.#parts
+    const { replica, brokerPort, appender, responses, sendTimes, clients } = this.#dependencies
     appender.beginTurn()
-    this.#parts.pollStorage()
+    this.#dependencies.pollStorage()
     this.drainBroker()
     this.#updateHolding()
     clients.drain?.()
     sendTimes.taken(appender.log.endPosition)
-    this.#parts.endLedgerTurn()
-    answers.complete(replica.committedPosition)
-    sendTimes.answered(replica.committedPosition)
+    this.#dependencies.endLedgerTurn()
+    responses.complete(replica.committedPosition)
+    sendTimes.responded(replica.committedPosition)
     this.#updateHolding()
     brokerPort.flush(this.#commitAdvanced)
     this.#commitAdvanced = false
@@ -107,14 +107,14 @@ export class CoreAgent implements LogCommands {
   }
 
   drainBroker(): void {
-    const { brokerPort } = this.#parts
+    const { brokerPort } = this.#dependencies
     if (brokerPort.drain(this.#receivers) > 0 && brokerPort.brokerStarved())
-      this.#parts.wakeBroker()
+      this.#dependencies.wakeBroker()
   }
 
   /** True: there is no space for new segments, and sends are rejected until there is. */
   setDiskFull(full: boolean): void {
-    this.#parts.appender.diskFull = full
+    this.#dependencies.appender.diskFull = full
   }
 
   onCommit(): void {
@@ -122,12 +122,12 @@ export class CoreAgent implements LogCommands {
   }
 
   onRole(role: Role, term: number, leaderId: string, barrierEnd: number): void {
-    const { appender, answers, sendTimes, brokerPort, hold } = this.#parts
+    const { appender, responses, sendTimes, brokerPort, hold } = this.#dependencies
     appender.serving = false
     hold.onRole()
     this.#updateHolding()
     if (role !== Role.leader) {
-      answers.failAll('LEADERSHIP_LOST')
+      responses.failAll('LEADERSHIP_LOST')
       sendTimes.forget()
     }
     brokerPort.role(roleName(role), term, leaderId, barrierEnd)
@@ -147,59 +147,59 @@ export class CoreAgent implements LogCommands {
       this.#rejectionOf(queueSlot, isForRetention) ??
       this.#appendAll(sequence, queueSlot, bytes, start, end, isAsOne)
     if (rejection === undefined) return
-    if (queueSlot >= 0) this.#parts.onRefused(rejection)
+    if (queueSlot >= 0) this.#dependencies.onRejected(rejection)
     if (isAsOne) {
-      this.#parts.brokerPort.appendFailed(sequence, rejection)
+      this.#dependencies.brokerPort.appendFailed(sequence, rejection)
       return
     }
     let failed = sequence
     for (let at = start; at < end; at += bytes.readInt32BE(at)) {
-      this.#parts.brokerPort.appendFailed(failed++, rejection)
+      this.#dependencies.brokerPort.appendFailed(failed++, rejection)
     }
   }
 
   onTransfer(brokerId: number): void {
-    this.#parts.transfer(brokerId)
+    this.#dependencies.transfer(brokerId)
   }
 
   onAskMembers(question: number, change: MembershipChange | undefined): void {
-    this.#parts.askMembers(question, change)
+    this.#dependencies.askMembers(question, change)
   }
 
   /** The result of `onAskMembers`. */
   onMembers(question: number, rejection: string, view: RaftGroupView): void {
-    this.#parts.brokerPort.members(question, rejection, view)
+    this.#dependencies.brokerPort.members(question, rejection, view)
     this.touch()
   }
 
   onLeaderKnown(): void {
-    this.#parts.hold.onLeaderKnown()
+    this.#dependencies.hold.onLeaderKnown()
   }
 
   onTrim(position: number): void {
-    this.#parts.trim(position)
+    this.#dependencies.trim(position)
   }
 
   onTopic(topic: PublishedTopic): void {
-    this.#parts.appender.topics.put(topic)
+    this.#dependencies.appender.topics.put(topic)
   }
 
   onTopicRemoved(name: string): void {
-    this.#parts.appender.topics.remove(name)
+    this.#dependencies.appender.topics.remove(name)
   }
 
   onGrant(grant: CountedGrant): void {
-    this.#parts.grants?.put(grant)
+    this.#dependencies.grants?.put(grant)
   }
 
   onTransferEnded(done: boolean, reason: string): void {
-    this.#parts.brokerPort.transferEnded(done, reason)
+    this.#dependencies.brokerPort.transferEnded(done, reason)
     this.touch()
   }
 
   onQueueOffset(queueSlot: number, nextOffset: number): void {
-    assert(!this.#parts.appender.serving, 'queue offsets are set before a leader serves')
-    this.#parts.appender.topics.setNextOffset(queueSlot, nextOffset)
+    assert(!this.#dependencies.appender.serving, 'queue offsets are set before a leader serves')
+    this.#dependencies.appender.topics.setNextOffset(queueSlot, nextOffset)
   }
 
   onCaughtUp(term: number): void {
@@ -207,19 +207,19 @@ export class CoreAgent implements LogCommands {
   }
 
   onServing(term: number): void {
-    const { replica, appender, hold } = this.#parts
+    const { replica, appender, hold } = this.#dependencies
     if (!replica.leading || replica.term !== term) return
     appender.serving = true
     hold.onServing()
   }
 
   #updateHolding(): void {
-    const { appender, replica, hold } = this.#parts
+    const { appender, replica, hold } = this.#dependencies
     appender.holding = hold.holds || replica.handingOver
   }
 
   #rejectionOf(queueSlot: number, isForRetention: boolean): AppendError | undefined {
-    const { appender, replica } = this.#parts
+    const { appender, replica } = this.#dependencies
     if (!replica.leading) return 'NOT_LEADER'
     // A record from an earlier term would overwrite what other leaders have committed since.
     if (this.#caughtUpTerm !== replica.term) return 'NOT_SERVING'
@@ -235,7 +235,7 @@ export class CoreAgent implements LogCommands {
     end: number,
     isAsOne: boolean,
   ): AppendError | undefined {
-    const { appender, sendTimes } = this.#parts
+    const { appender, sendTimes } = this.#dependencies
     // The broker thread waited for a time that may have come within this turn.
     appender.beginTurn()
     const before = appender.pending.size

@@ -44,6 +44,7 @@ import { ownAddress, ownHost } from '../shared/own-host.ts'
 import { deliverySources } from '../shared/reader-port.ts'
 import { vipPortOf } from '../shared/vip-port.ts'
 import {
+  type BrokerShared,
   type ClientPortCommand,
   CORRUPT_WORD_AT,
   type CoreNote,
@@ -51,7 +52,6 @@ import {
   DISK_FULL_WORD_AT,
   LOG_START_WORD_AT,
   MAX_PENDING_SENDS,
-  type SharedParts,
   USERS_READ_WORD_AT,
 } from '../shared/wiring.ts'
 import type { ClientConnection, ConnectionFinder } from '../sockets/client-connection.ts'
@@ -404,7 +404,7 @@ export class CoreThread {
     setImmediate(() => this.#note(note))
   }
 
-  #makeAgent(shared: SharedParts): CoreAgent {
+  #makeAgent(shared: BrokerShared): CoreAgent {
     const brokerBell = new Doorbell(shared.brokerBell)
     const brokerPort = new BrokerPort({
       fromBroker: new SpscRing(shared.brokerToCore),
@@ -430,21 +430,21 @@ export class CoreThread {
       shared.networkWorkers.length === 0
         ? this.#ownClients(brokerPort, shared, makeBulk)
         : this.#workers(appender, shared, work !== undefined, makeBulk)
-    const rejections = new Counters(shared.refusals)
-    const onRefused = (reason: AppendError) => rejections.add(rejections.slot(REJECTIONS[reason]))
+    const rejections = new Counters(shared.rejections)
+    const onRejected = (reason: AppendError) => rejections.add(rejections.slot(REJECTIONS[reason]))
     const ext = sendExtConstants(settings.regionId, settings.traceOn)
     return new CoreAgent({
       replica,
       brokerPort,
       appender,
-      answers: new SendResponses({ pending, brokerPort, bulk, connections, ext, onRefused }),
+      responses: new SendResponses({ pending, brokerPort, bulk, connections, ext, onRejected }),
       sendTimes: new SendTimes(pending, new Histogram(shared.sendTimes), this.#clock),
       clients,
       grants,
       sockets: this.#gate,
       turn: this.#turn,
       hold: new SendHold(this.#clock),
-      onRefused,
+      onRejected,
       transfer: (brokerId) => this.#transferTo(brokerId),
       askMembers: (question, change) => this.#askMembers(question, change),
       trim: (position) => this.#trim(position),
@@ -458,11 +458,11 @@ export class CoreThread {
   }
 
   /** For clients whose sockets belong to this thread. */
-  #ownClients(brokerPort: BrokerPort, shared: SharedParts, makeBulk: MakeBulk): Clients {
+  #ownClients(brokerPort: BrokerPort, shared: BrokerShared, makeBulk: MakeBulk): Clients {
     const settings = this.#settings
     const connections = new Map<number, ClientConnection>()
     const bulk = makeBulk(connections)
-    const relay = new RequestForwarder({
+    const forwarder = new RequestForwarder({
       connections,
       credentials: settings.access?.innerCredentials,
       tls: settings.tls?.client,
@@ -470,7 +470,7 @@ export class CoreThread {
     })
     const gate = new ClientGate({
       brokerPort,
-      relay,
+      forwarder,
       sends: bulk,
       connections,
       sources: deliverySources(shared),
@@ -493,7 +493,7 @@ export class CoreThread {
 
   #workers(
     appender: LogAppender,
-    shared: SharedParts,
+    shared: BrokerShared,
     takesReads: boolean,
     makeBulk: MakeBulk,
   ): Clients {

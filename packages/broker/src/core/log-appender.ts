@@ -120,7 +120,7 @@ export class LogAppender {
       if (pendingAt < 0) {
         log.takeBack(endBefore)
         pending.takeBack(pendingBefore)
-        if (queueSlot >= 0) topics.giveBack(queueSlot, count)
+        if (queueSlot >= 0) topics.releaseOffsets(queueSlot, count)
         return pendingAt
       }
       pending.sequence[pendingAt] = isAsOne ? sequence : sequence + count

@@ -70,7 +70,7 @@ export class NetworkWorkerPort implements DeclinedFrames {
   }
 
   /** Bytes for a client's socket. */
-  answer(connectionId: number, bytes: Uint8Array): void {
+  respond(connectionId: number, bytes: Uint8Array): void {
     this.#pass(ClientFrame.RESPONSES, connectionId, bytes)
   }
 

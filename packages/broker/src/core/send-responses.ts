@@ -25,26 +25,26 @@ export interface SendResponsesDependencies {
   readonly pending: PendingSends
   readonly brokerPort: BrokerPort
   /** Responds to clients whose messages have committed. */
-  readonly bulk: Pick<BulkSends, 'answer'>
+  readonly bulk: Pick<BulkSends, 'respond'>
   readonly connections: ConnectionFinder
   /** The header fields of every send response. */
   readonly ext: SendExtConstants
   /** A client received an error: its message may not be stored. */
-  onRefused(reason: AppendError): void
+  onRejected(reason: AppendError): void
 }
 
 export class SendResponses {
-  readonly #parts: SendResponsesDependencies
+  readonly #dependencies: SendResponsesDependencies
 
-  constructor(parts: SendResponsesDependencies) {
-    this.#parts = parts
+  constructor(dependencies: SendResponsesDependencies) {
+    this.#dependencies = dependencies
   }
 
   /** Completes everything that ends at or before the commit position `position`. */
   complete(position: number): void {
-    const { pending, bulk } = this.#parts
+    const { pending, bulk } = this.#dependencies
     for (;;) {
-      bulk.answer(position)
+      bulk.respond(position)
       const at = pending.oldestUpTo(position)
       if (at < 0) return
       const kind = pending.kind[at]
@@ -59,7 +59,7 @@ export class SendResponses {
 
   /** Leadership was lost: pending messages may or may not be in the log. */
   failAll(code: AppendError): void {
-    const { pending, brokerPort } = this.#parts
+    const { pending, brokerPort } = this.#dependencies
     for (;;) {
       const at = pending.oldestUpTo(Number.POSITIVE_INFINITY)
       if (at < 0) return
@@ -71,8 +71,8 @@ export class SendResponses {
   }
 
   #reject(at: number, reason: AppendError): void {
-    const { pending, connections, ext, onRefused } = this.#parts
-    onRefused(reason)
+    const { pending, connections, ext, onRejected } = this.#dependencies
+    onRejected(reason)
     const outbox = connections.get(pending.connectionId[at] as number)?.outbox
     if (outbox === undefined) return
     const opaque = pending.opaque[at] as number
@@ -82,7 +82,7 @@ export class SendResponses {
   }
 
   #notifyBroker(at: number): void {
-    const { pending, brokerPort } = this.#parts
+    const { pending, brokerPort } = this.#dependencies
     brokerPort.appended(
       pending.sequence[at] as number,
       pending.physicalOffset[at] as number,

@@ -18,9 +18,9 @@ class World {
     this.times.taken(endPosition)
   }
 
-  answer(count: number, position: number): void {
+  respond(count: number, position: number): void {
     this.pending.size -= count
-    this.times.answered(position)
+    this.times.responded(position)
   }
 }
 
@@ -30,13 +30,13 @@ test('the sends of a turn count when the last of them gets a response', () => {
   world.take(3, 2, 500)
   clock.advance(4)
   world.take(10, 0, 900)
-  world.answer(4, 499)
+  world.respond(4, 499)
   assert.deepEqual(histogram.counts(), [0, 0, 0, 0])
-  world.answer(1, 500)
+  world.respond(1, 500)
   assert.deepEqual(histogram.counts(), [0, 3, 0, 0])
   clock.advance(6)
   world.take(1, 0, 950)
-  world.answer(11, 950)
+  world.respond(11, 950)
   assert.deepEqual(histogram.counts(), [1, 3, 10, 0])
   assert.equal(histogram.sum, 3 * 4 + 10 * 6)
 })
@@ -47,6 +47,6 @@ test('sends that were lost with the leadership do not count as responses', () =>
   world.pending.size = 0
   world.times.forget()
   world.take(2, 0, 800)
-  world.answer(2, 800)
+  world.respond(2, 800)
   assert.deepEqual(world.histogram.counts(), [2, 0, 0, 0])
 })

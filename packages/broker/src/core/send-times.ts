@@ -54,7 +54,7 @@ export class SendTimes {
   }
 
   /** Everything that ends at or before `position` has its response. */
-  answered(position: number): void {
+  responded(position: number): void {
     this.#known = this.#pending.size
     if (this.#oldest === this.#next || this.#ends[this.#oldest % MAX_TURNS]! > position) return
     const nowMs = this.#clock.monotonicMs()

@@ -63,7 +63,7 @@ export class TopicTable {
   }
 
   /** Takes back the queue's last `count` offsets, which were not used. */
-  giveBack(queueSlot: number, count: number): void {
+  releaseOffsets(queueSlot: number, count: number): void {
     this.#nextOffsets[queueSlot] = (this.#nextOffsets[queueSlot] as number) - count
   }
 

@@ -43,7 +43,7 @@ class WorkerConnection implements ClientConnection {
   constructor(port: NetworkWorkerPort, number: number) {
     this.remoteAddress = `a client of network worker ${number}`
     this.outbox = new RingOutbox((bytes, sizeBytes) =>
-      port.answer(this.id, bytes.subarray(0, sizeBytes)),
+      port.respond(this.id, bytes.subarray(0, sizeBytes)),
     )
   }
 

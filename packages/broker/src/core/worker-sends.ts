@@ -26,40 +26,40 @@ export interface WorkerSendsDependencies {
 }
 
 export class WorkerSends implements CoreClients {
-  readonly #parts: WorkerSendsDependencies
+  readonly #dependencies: WorkerSendsDependencies
   #shownState = 0
   #moreWaits = false
 
-  constructor(parts: WorkerSendsDependencies) {
-    this.#parts = parts
+  constructor(dependencies: WorkerSendsDependencies) {
+    this.#dependencies = dependencies
   }
 
   drain(): void {
     this.#moreWaits = false
     // Sends stay in the rings until it is known who leads.
-    if (this.#parts.appender.holding) return
-    for (const port of this.#parts.ports) {
+    if (this.#dependencies.appender.holding) return
+    for (const port of this.#dependencies.ports) {
       if (port.drain((read) => this.#take(port, read))) this.#moreWaits = true
     }
   }
 
   flush(): void {
-    const { appender, ports, takesReads } = this.#parts
+    const { appender, ports, takesReads } = this.#dependencies
     const serving = appender.serving ? CoreState.SERVING : 0
     const holding = appender.holding ? CoreState.HOLDING : 0
     const state = serving | holding | (takesReads ? CoreState.TAKES_READS : 0)
     if (state !== this.#shownState) {
       this.#shownState = state
-      Atomics.store(this.#parts.state, 0, state)
+      Atomics.store(this.#dependencies.state, 0, state)
       for (const port of ports) port.wake()
     }
     for (const port of ports) port.flush()
-    if (this.#moreWaits) this.#parts.touch()
+    if (this.#moreWaits) this.#dependencies.touch()
   }
 
   /** Returns where the first frame begins that has to wait. */
   #take(port: NetworkWorkerPort, { connectionId, bytes, host, start, end }: SocketRead): number {
-    const { bulk, appender, connections } = this.#parts
+    const { bulk, appender, connections } = this.#dependencies
     const connection = connections.get(connectionId)
     connection.remoteHost = host
     for (let at = bulk.take(connection, bytes, start, end, port); at < end; ) {

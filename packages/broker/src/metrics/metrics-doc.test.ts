@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { ABSENT_METRICS, METRICS } from './catalogue.ts'
 import { metricsDoc } from './metrics-doc.ts'
 
-const BOARD = 'deploy/grafana/grafana-board.json'
+const DASHBOARD = 'deploy/grafana/grafana-board.json'
 
 function readDoc(name: string): string {
   return readFileSync(new URL(`../../../../${name}`, import.meta.url), 'utf8')
@@ -21,7 +21,7 @@ const STORED = new Set(
   ),
 )
 
-for (const file of [BOARD, 'deploy/helm/files/alert-rules.yml']) {
+for (const file of [DASHBOARD, 'deploy/helm/files/alert-rules.yml']) {
   test(`every metric in ${file} exists, with its labels`, () => {
     const text = readDoc(file)
     const used = text.match(/\b(?:rocketmq|ringledger|process)_[a-z_0-9]+/g) ?? []
@@ -47,10 +47,10 @@ for (const file of [BOARD, 'deploy/helm/files/alert-rules.yml']) {
 }
 
 test('the dashboard is JSON that Grafana can import', () => {
-  const board = JSON.parse(readDoc(BOARD))
-  const ids = board.panels.map(({ id }: { id: number }) => id)
+  const dashboard = JSON.parse(readDoc(DASHBOARD))
+  const ids = dashboard.panels.map(({ id }: { id: number }) => id)
   assert.equal(new Set(ids).size, ids.length)
-  assert.ok(board.panels.every((panel: { gridPos?: object }) => panel.gridPos))
+  assert.ok(dashboard.panels.every((panel: { gridPos?: object }) => panel.gridPos))
 })
 
 test('every metric of RocketMQ 5.5.0 is here with its type and labels, or has a stated reason for its absence', () => {

@@ -18,29 +18,29 @@ export interface NetworkAgentDependencies {
 }
 
 export class NetworkAgent {
-  readonly #parts: NetworkAgentDependencies
+  readonly #dependencies: NetworkAgentDependencies
   #inTurn = false
 
-  constructor(parts: NetworkAgentDependencies) {
-    this.#parts = parts
-    parts.turn.onEnd(() => this.endTurn())
+  constructor(dependencies: NetworkAgentDependencies) {
+    this.#dependencies = dependencies
+    dependencies.turn.onEnd(() => this.endTurn())
   }
 
   /** Call it for every event: what the event causes is finished at the end of this turn. */
   touch(): void {
     if (this.#inTurn) return
     this.#inTurn = true
-    this.#parts.turn.schedule()
+    this.#dependencies.turn.schedule()
   }
 
   endTurn(): void {
-    const { brokerPort, reads, gate } = this.#parts
+    const { brokerPort, reads, gate } = this.#dependencies
     reads.flush()
     // Before the turn's requests are published to the broker thread: the core thread returns some.
     reads.drain()
     brokerPort.flush(false)
     if (brokerPort.drain({ clients: gate, log: undefined }) > 0 && brokerPort.brokerStarved()) {
-      this.#parts.wakeBroker()
+      this.#dependencies.wakeBroker()
     }
     this.#inTurn = false
     gate.flush()

@@ -107,7 +107,7 @@ export class NetworkThread {
     const gate: ClientGate = new ClientGate({
       brokerPort,
       sends: reads,
-      relay: new RequestForwarder({
+      forwarder: new RequestForwarder({
         connections,
         credentials: settings.access?.innerCredentials,
         tls: settings.tls?.client,

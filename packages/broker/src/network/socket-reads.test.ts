@@ -21,7 +21,7 @@ class Pair {
   readonly sends: WorkerSends
   /** Frames that were passed to the broker thread. */
   readonly passed: Buffer[] = []
-  hasRoom = true
+  hasCapacity = true
 
   constructor(toClientsBytes = 1 << 20) {
     for (let id = 1; id <= CONNECTIONS; id++) {
@@ -56,8 +56,8 @@ class Pair {
       state,
       connections: this.clients,
       pass: (_, frame, start, end) => {
-        if (this.hasRoom) this.passed.push(Buffer.from(frame.subarray(start, end)))
-        return this.hasRoom
+        if (this.hasCapacity) this.passed.push(Buffer.from(frame.subarray(start, end)))
+        return this.hasCapacity
       },
     })
   }
@@ -126,14 +126,14 @@ test('requests for the broker thread are returned, and the others get responses'
 
 test('a frame that meets a full ring is retried until accepted, and no more are read', () => {
   const pair = new Pair()
-  pair.hasRoom = false
+  pair.hasCapacity = false
   pair.receive(1, Buffer.concat([delayed(1), delayed(2)]))
   pair.turn()
   pair.turn()
   assert.equal(pair.receive(2, plain(3)), 0)
   assert.equal(pair.reads.isFull, true)
   assert.equal(pair.reads.canRetry(), false)
-  pair.hasRoom = true
+  pair.hasCapacity = true
   pair.turn()
   assert.deepEqual(pair.passed, [delayed(1), delayed(2)])
   assert.equal(pair.reads.canRetry(), true)

@@ -36,33 +36,33 @@ interface DeclinedFrame {
 
 export class SocketReads implements FastSends {
   isFull = false
-  readonly #parts: SocketReadsDependencies
+  readonly #dependencies: SocketReadsDependencies
   /** Declined frames that did not fit into the ring to the broker thread. */
   #left: DeclinedFrame[] = []
 
-  constructor(parts: SocketReadsDependencies) {
-    this.#parts = parts
+  constructor(dependencies: SocketReadsDependencies) {
+    this.#dependencies = dependencies
   }
 
   get serving(): boolean {
-    const state = Atomics.load(this.#parts.state, 0)
+    const state = Atomics.load(this.#dependencies.state, 0)
     return (state & (CoreState.SERVING | CoreState.HOLDING)) === CoreState.SERVING
   }
 
   get holding(): boolean {
-    return (Atomics.load(this.#parts.state, 0) & CoreState.HOLDING) !== 0
+    return (Atomics.load(this.#dependencies.state, 0) & CoreState.HOLDING) !== 0
   }
 
   take(connection: ClientConnection, buffer: Buffer, start: number, end: number): number {
-    const { reads, state } = this.#parts
+    const { reads, state } = this.#dependencies
     this.isFull = false
     const isTaken = Atomics.load(state, 0) === (CoreState.SERVING | CoreState.TAKES_READS)
     const next = isTaken
       ? likelySendsEnd(buffer, start, Math.min(end, start + MAX_READ_BYTES))
       : start
     if (next === start) return start
-    const hasRoom = this.#left.length === 0
-    const offset = hasRoom ? reads.claim(READ_HEAD_BYTES + next - start, READ_FRAME) : -1
+    const hasCapacity = this.#left.length === 0
+    const offset = hasCapacity ? reads.claim(READ_HEAD_BYTES + next - start, READ_FRAME) : -1
     this.isFull = offset < 0
     if (this.isFull) return start
     const { id, remoteHost } = connection
@@ -78,7 +78,7 @@ export class SocketReads implements FastSends {
     if (!this.isFull) return true
     if (this.#left.length > 0) return false
     // After a failed claim the core thread rings once there is capacity: claim the longest frame.
-    const { reads } = this.#parts
+    const { reads } = this.#dependencies
     if (reads.claim(READ_HEAD_BYTES + MAX_READ_BYTES, READ_FRAME) < 0) return false
     reads.abort()
     this.isFull = false
@@ -87,12 +87,12 @@ export class SocketReads implements FastSends {
 
   /** Publishes the turn's reads to the core thread. */
   flush(): void {
-    if (this.#parts.reads.publish()) this.#parts.coreBell.ring()
+    if (this.#dependencies.reads.publish()) this.#dependencies.coreBell.ring()
   }
 
   /** Dispatches the core thread's output. */
   drain(): void {
-    const { toClients, connections, coreBell } = this.#parts
+    const { toClients, connections, coreBell } = this.#dependencies
     const rest = this.#left.findIndex((left) => !this.#pass(left))
     this.#left = rest < 0 ? [] : this.#left.slice(rest)
     const drained = toClients.drain((type, offset, sizeBytes) => {
@@ -111,7 +111,7 @@ export class SocketReads implements FastSends {
 
   /** False: the ring is full. Frames of a disconnected client are dropped. */
   #pass({ connectionId, frame }: DeclinedFrame): boolean {
-    const { connections, pass } = this.#parts
+    const { connections, pass } = this.#dependencies
     const connection = connections.get(connectionId)
     return connection === undefined || pass(connection, frame, 0, frame.length)
   }

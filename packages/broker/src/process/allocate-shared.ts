@@ -13,12 +13,12 @@ import {
 } from '../shared/core-port-frames.ts'
 import { CLIENT_RING_BYTES, READ_RING_BYTES } from '../shared/read-frames.ts'
 import { allocateReader } from '../shared/reader-port.ts'
-import { CORE_STATE_BYTES, type NetworkWorkerShared, type SharedParts } from '../shared/wiring.ts'
+import { type BrokerShared, CORE_STATE_BYTES, type NetworkWorkerShared } from '../shared/wiring.ts'
 
 /** Where the kernel spreads connections over the listeners of one port. */
 const SPREADING_SYSTEMS: readonly NodeJS.Platform[] = ['linux', 'freebsd']
 
-export function allocateShared(settings: NodeSettings): SharedParts {
+export function allocateShared(settings: NodeSettings): BrokerShared {
   const workers = countNetworkWorkers(settings)
   const brokerBell = Doorbell.allocate()
   return {
@@ -30,7 +30,7 @@ export function allocateShared(settings: NodeSettings): SharedParts {
     networkWorkers: Array.from({ length: workers }, () => allocateNetworkWorker(settings)),
     coreState: new SharedArrayBuffer(CORE_STATE_BYTES),
     coreCounters: allocateCoreCounters(),
-    refusals: allocateRejections(),
+    rejections: allocateRejections(),
     sendTimes: Histogram.allocate(SEND_TIME_BOUNDS_MS),
     plainIo: PlainIoWords.allocate(),
   }

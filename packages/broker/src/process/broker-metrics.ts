@@ -9,7 +9,7 @@ import { joinPieces, MetricSamples, type SamplePiece } from '../metrics/samples.
 import type { ScrapeText } from '../metrics/scrape-response.ts'
 import type { MetricsSettings } from '../settings/metrics-keys.ts'
 import type { NodeSettings } from '../settings/node-settings.ts'
-import type { SharedParts } from '../shared/wiring.ts'
+import type { BrokerShared } from '../shared/wiring.ts'
 import { ElectionCounts } from './election-counts.ts'
 import { GroupAddressCheck } from './group-address-check.ts'
 import { commonLabels, MetricsPush, type MetricsSnapshot } from './metrics-push.ts'
@@ -34,10 +34,10 @@ export interface BrokerMetricsDependencies {
 
 export class BrokerMetrics {
   readonly elections: ElectionCounts = new ElectionCounts()
-  readonly #parts: BrokerMetricsDependencies
+  readonly #dependencies: BrokerMetricsDependencies
   readonly #server: MetricsServer
   readonly #groupAddress: GroupAddressCheck | undefined
-  #shared: SharedParts | undefined
+  #shared: BrokerShared | undefined
   #push: MetricsPush | undefined
   #pieces: SamplePiece[] = []
   #last: SamplePiece = new Map()
@@ -45,31 +45,31 @@ export class BrokerMetrics {
   #pending: Promise<void> | undefined
   #onResponse: () => void = () => {}
 
-  constructor(parts: BrokerMetricsDependencies) {
-    this.#parts = parts
-    const { groupAddress: address, brokerName, access, tls } = parts.settings
+  constructor(dependencies: BrokerMetricsDependencies) {
+    this.#dependencies = dependencies
+    const { groupAddress: address, brokerName, access, tls } = dependencies.settings
     const check = { address, brokerName, credentials: access?.innerCredentials, tls: tls?.client }
     this.#groupAddress = address === '' ? undefined : new GroupAddressCheck(check)
     this.#server = new MetricsServer({
       metrics: () => this.#text(),
-      ...probes(() => ({ ...parts.status(), ...parts.probed() })),
+      ...probes(() => ({ ...dependencies.status(), ...dependencies.probed() })),
     })
   }
 
   /** @throws LedgerError PORT_BUSY */
   async listen(): Promise<void> {
-    const { metrics, log } = this.#parts
+    const { metrics, log } = this.#dependencies
     const port = await this.#server.listen(metrics, eventLogOf(log))
     if (port > 0) log('info', `serving metrics at http://${metrics.host}:${port}/metrics`)
   }
 
   /** Call when the other threads start. */
-  start(shared: SharedParts): void {
+  start(shared: BrokerShared): void {
     this.#shared = shared
-    const { metrics, log } = this.#parts
+    const { metrics, log } = this.#dependencies
     const { push } = metrics
     if (push === undefined) return
-    this.#push = new MetricsPush({ push, figures: () => this.#snapshot(), log })
+    this.#push = new MetricsPush({ push, snapshot: () => this.#snapshot(), log })
   }
 
   /** `workMs`: the broker thread's CPU time for all pieces. */
@@ -94,7 +94,7 @@ export class BrokerMetrics {
   }
 
   async #snapshot(): Promise<MetricsSnapshot> {
-    const { settings, metrics, place, status } = this.#parts
+    const { settings, metrics, place, status } = this.#dependencies
     const samples = new MetricSamples(metrics.maxSeries)
     const shared = this.#shared
     if (shared !== undefined) {
@@ -122,7 +122,7 @@ export class BrokerMetrics {
   #refresh(): Promise<boolean> {
     this.#pending ??= new Promise((resolve) => {
       this.#onResponse = resolve
-      this.#parts.ask(this.#parts.metrics.maxSeries)
+      this.#dependencies.ask(this.#dependencies.metrics.maxSeries)
     })
     const responded = this.#pending.then(() => true)
     return new Promise((resolve) => {

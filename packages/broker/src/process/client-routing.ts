@@ -24,7 +24,7 @@ export interface ClientRoutingDependencies {
 }
 
 export class ClientRouting {
-  readonly #parts: ClientRoutingDependencies
+  readonly #dependencies: ClientRoutingDependencies
   /** By replica id: `host:port key`, from the replicas that accept forwarded connections. */
   readonly #greetings = new Map<string, string>()
   #leadership: Leadership | undefined
@@ -32,8 +32,8 @@ export class ClientRouting {
   #isLeaderless = false
   #published = ''
 
-  constructor(parts: ClientRoutingDependencies) {
-    this.#parts = parts
+  constructor(dependencies: ClientRoutingDependencies) {
+    this.#dependencies = dependencies
   }
 
   get isLeaderless(): boolean {
@@ -53,7 +53,7 @@ export class ClientRouting {
       this.close()
       this.#setLeaderless(false)
     } else {
-      const limitMs = Math.max(LEADERLESS_MS, 2 * this.#parts.electionTimeoutMs)
+      const limitMs = Math.max(LEADERLESS_MS, 2 * this.#dependencies.electionTimeoutMs)
       this.#timer ??= setTimeout(() => this.#setLeaderless(true), limitMs).unref()
       this.#publish()
     }
@@ -68,7 +68,7 @@ export class ClientRouting {
     const hasChanged = isLeaderless !== this.#isLeaderless
     this.#isLeaderless = isLeaderless
     this.#publish()
-    if (hasChanged) this.#parts.onLeaderless(isLeaderless)
+    if (hasChanged) this.#dependencies.onLeaderless(isLeaderless)
   }
 
   #publish(): void {
@@ -78,7 +78,7 @@ export class ClientRouting {
     const text = JSON.stringify([routing, this.#isLeaderless])
     if (text === this.#published) return
     this.#published = text
-    this.#parts.publish(routing, this.#isLeaderless)
+    this.#dependencies.publish(routing, this.#isLeaderless)
   }
 
   #actionOf({ leaderId, leads, serving, isMember }: Leadership): GroupRouting['action'] {

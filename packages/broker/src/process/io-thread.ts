@@ -24,7 +24,7 @@ import type { NodeSettings } from '../settings/node-settings.ts'
 import { isPlain } from '../settings/node-settings.ts'
 import { logPathsOf, oldLogSettingsOf, plainIoConfigOf } from '../settings/plain-log-settings.ts'
 import { StartProgress, type TellProgress } from '../shared/start-progress.ts'
-import type { SharedParts } from '../shared/wiring.ts'
+import type { BrokerShared } from '../shared/wiring.ts'
 import type { BrokerThreads } from './broker-threads.ts'
 import { WaitingPort } from './waiting-port.ts'
 
@@ -81,7 +81,7 @@ export interface OpenedLog {
 
 export function startIoThread(
   settings: NodeSettings,
-  shared: SharedParts,
+  shared: BrokerShared,
   oldLog: OldLog,
   threads: BrokerThreads,
   log: LogSink,
@@ -93,7 +93,7 @@ export function startIoThread(
 
 async function startRaftIo(
   settings: NodeSettings,
-  shared: SharedParts,
+  shared: BrokerShared,
   oldLog: OldLog,
   threads: BrokerThreads,
   log: LogSink,
@@ -113,7 +113,7 @@ async function startRaftIo(
 
 async function startPlainIo(
   settings: NodeSettings,
-  shared: SharedParts,
+  shared: BrokerShared,
   threads: BrokerThreads,
   log: LogSink,
 ): Promise<OpenedLog> {

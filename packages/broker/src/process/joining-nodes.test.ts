@@ -19,7 +19,7 @@ async function change(group: TestNodes, goal: MembershipGoal): Promise<void> {
     view: async () => JSON.parse((await ask(RequestCode.GET_MEMBERS)).body.toString()),
     change: async ({ kind, ...member }) =>
       rejectionIn(await ask(RequestCode.CHANGE_MEMBERS, { change: kind, ...member })),
-    handOver: async () => rejectionIn(await ask(RequestCode.CONTROLLER_ELECT_MASTER)),
+    transferLeadership: async () => rejectionIn(await ask(RequestCode.CONTROLLER_ELECT_MASTER)),
     pause: async () => void (await ask(RequestCode.GET_MEMBERS)),
   }
   await reachGoal(goal, control, () => {})
@@ -97,8 +97,8 @@ test('the preferred leader regains leadership, until it is removed', async (t) =
   const node = await group.startJoining(settings)
   await change(group, { kind: 'add', ...placeOf(node) })
   const client = await group.client(await group.leader('n0'))
-  const handOver = { code: RequestCode.CONTROLLER_ELECT_MASTER }
-  const { code, remark } = await client.remoting.request(handOver, REQUEST_TIMEOUT_MS)
+  const transferLeadership = { code: RequestCode.CONTROLLER_ELECT_MASTER }
+  const { code, remark } = await client.remoting.request(transferLeadership, REQUEST_TIMEOUT_MS)
   assert.equal(code, ResponseCode.SUCCESS, remark)
   await group.leader('n1')
   await group.leader('n0')

@@ -113,7 +113,7 @@ test('a collector gets the metrics, as deltas if configured', async (t) => {
     collector: { target: `http://127.0.0.1:${port}`, headers: { 'x-key': 'k' }, timeoutMs: 9_000 },
   }
   let sent = 0
-  const figures = () => {
+  const snapshot = () => {
     sent += 5
     const samples = new MetricSamples(100)
     samples.add('rocketmq_messages_in_total', sent, 'orders', 'normal', 'false')
@@ -126,7 +126,7 @@ test('a collector gets the metrics, as deltas if configured', async (t) => {
     return Promise.resolve({ samples: samples.take(), common: { cluster: 'C' } })
   }
   const lines: string[] = []
-  const pusher = new MetricsPush({ push, figures, log: (_level, line) => lines.push(line) })
+  const pusher = new MetricsPush({ push, snapshot, log: (_level, line) => lines.push(line) })
   t.after(() => pusher.close())
   for (let round = 0; round < 3; round++) {
     const got = await next()
@@ -157,7 +157,7 @@ test('the log of a broker gets them as lines, and a collector that is lost is na
   let isBroken = false
   const pusher = new MetricsPush({
     push: { ...common, to: 'log' },
-    figures: () => (isBroken ? Promise.reject(new Error('broken')) : Promise.resolve(metrics)),
+    snapshot: () => (isBroken ? Promise.reject(new Error('broken')) : Promise.resolve(metrics)),
     log,
   })
   await once(written, 'line')

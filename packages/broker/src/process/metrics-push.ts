@@ -21,7 +21,7 @@ export interface MetricsSnapshot {
 
 export interface MetricsPushDependencies {
   readonly push: PushSettings
-  readonly figures: () => Promise<MetricsSnapshot>
+  readonly snapshot: () => Promise<MetricsSnapshot>
   readonly log: LogSink
 }
 
@@ -31,22 +31,22 @@ interface Open {
 }
 
 export class MetricsPush {
-  readonly #parts: MetricsPushDependencies
+  readonly #dependencies: MetricsPushDependencies
   readonly #open: Promise<Open>
   readonly #timer: NodeJS.Timeout
   #isLost = false
   #inFlight: Promise<void> | undefined
 
-  constructor(parts: MetricsPushDependencies) {
-    this.#parts = parts
-    this.#open = openExporter(parts)
+  constructor(dependencies: MetricsPushDependencies) {
+    this.#dependencies = dependencies
+    this.#open = openExporter(dependencies)
     // `#send` reports the failure.
     this.#open.catch(() => {})
     this.#timer = setInterval(() => {
       this.#inFlight ??= this.#send().finally(() => {
         this.#inFlight = undefined
       })
-    }, parts.push.intervalMs)
+    }, dependencies.push.intervalMs)
     this.#timer.unref()
   }
 
@@ -69,11 +69,11 @@ export class MetricsPush {
   }
 
   async #send(): Promise<void> {
-    const { push, figures, log } = this.#parts
+    const { push, snapshot, log } = this.#dependencies
     const where = push.to === 'log' ? 'the log' : push.collector.target
     try {
       const { exporter, messages } = await this.#open
-      const { samples, common } = await figures()
+      const { samples, common } = await snapshot()
       for (const message of messages.of(samples, common, Date.now())) await exporter.send(message)
       if (this.#isLost) log('info', `metrics export to ${where} resumed`)
       this.#isLost = false

@@ -9,11 +9,11 @@ import { groupListenPortOf } from '../settings/group-address.ts'
 import type { NodeSettings } from '../settings/node-settings.ts'
 import { logVipPortFailure, vipPortOf } from '../shared/vip-port.ts'
 import type {
+  BrokerShared,
   ClientPortCommand,
   NetworkCommand,
   NetworkNote,
   NetworkWorkerData,
-  SharedParts,
 } from '../shared/wiring.ts'
 import type { BrokerThreads } from './broker-threads.ts'
 
@@ -34,7 +34,7 @@ export class NetworkWorkers {
   }
 
   /** Resolves with the clients' port. @throws LedgerError PORT_BUSY, BAD_CONFIG */
-  async start(settings: NodeSettings, shared: SharedParts): Promise<number> {
+  async start(settings: NodeSettings, shared: BrokerShared): Promise<number> {
     const port = await probePort({ host: settings.bindAddress, port: settings.listenPort })
     const group = groupListenPortOf(settings)
     if (group?.isShared === false) await probePort({ host: settings.bindAddress, port: group.port })

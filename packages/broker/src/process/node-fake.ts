@@ -49,7 +49,7 @@ export class TestNodes {
   readonly #directory = mkdtempSync(join(tmpdir(), 'broker-nodes-'))
   readonly #clients: RemotingClient[] = []
   /** Called at each line that a replica logs. */
-  readonly #looking: (() => void)[] = []
+  readonly #watchers: (() => void)[] = []
 
   /**
    * Starts a broker group of `count` replicas and waits until it accepts writes. With `beforeNext`
@@ -103,13 +103,13 @@ export class TestNodes {
 
   /** Resolves at the next line that a replica logs. */
   nextLine(): Promise<void> {
-    return new Promise((resolve) => this.#looking.push(resolve))
+    return new Promise((resolve) => this.#watchers.push(resolve))
   }
 
   async #startOne(id: string, settings: NodeSettings): Promise<TestNode> {
     const log = (level: string, line: string): void => {
       this.lines.push(`${id} ${level} ${line}`)
-      for (const look of this.#looking.splice(0)) look()
+      for (const look of this.#watchers.splice(0)) look()
     }
     const broker = await startBroker(settings, log, undefined, undefined, undefined, log)
     return { settings, broker }

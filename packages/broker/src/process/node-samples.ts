@@ -7,7 +7,7 @@ import { threadSeconds } from '../metrics/thread-times.ts'
 import type { NodeSettings } from '../settings/node-settings.ts'
 import { isPlain } from '../settings/node-settings.ts'
 import { diskUsageOf } from '../shared/disk-state.ts'
-import type { SharedParts } from '../shared/wiring.ts'
+import type { BrokerShared } from '../shared/wiring.ts'
 import type { ElectionCounts } from './election-counts.ts'
 import type { NodeState } from './node-state.ts'
 
@@ -15,7 +15,7 @@ const ROLES = ['leader', 'follower', 'candidate'] as const
 
 export interface NodeMetrics {
   readonly settings: NodeSettings
-  readonly shared: SharedParts
+  readonly shared: BrokerShared
   /** 1 for the first broker of the process. */
   readonly place: number
   readonly status: NodeState
@@ -27,7 +27,7 @@ export function addNodeSamples(samples: MetricSamples, metrics: NodeMetrics): vo
   if (!isPlain(settings)) addGroup(samples, metrics)
   addLog(samples, metrics)
   addDisk(samples, metrics)
-  const rejections = new Counters(shared.refusals)
+  const rejections = new Counters(shared.rejections)
   for (const [slot, reason] of REJECTION_NAMES.entries()) {
     samples.add('ringledger_refused_sends_total', rejections.get(slot), reason)
   }

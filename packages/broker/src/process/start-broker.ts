@@ -30,12 +30,12 @@ import type { TellProgress } from '../shared/start-progress.ts'
 import type {
   BrokerCommand,
   BrokerNote,
+  BrokerShared,
   BrokerWorkerData,
   ClientPortCommand,
   CoreCommand,
   CoreNote,
   CoreWorkerData,
-  SharedParts,
 } from '../shared/wiring.ts'
 import { rejectHalfAdopted } from './adopt-guard.ts'
 import { allocateShared } from './allocate-shared.ts'
@@ -507,7 +507,7 @@ class BrokerProcess implements RunningBroker {
     }
   }
 
-  #onBrokerNote(note: BrokerNote, shared: SharedParts): void {
+  #onBrokerNote(note: BrokerNote, shared: BrokerShared): void {
     switch (note.kind) {
       case 'log':
         writeNote(note, this.#log, this.#program.debugLog)
@@ -534,8 +534,8 @@ class BrokerProcess implements RunningBroker {
         this.#metrics?.onPiece(note.piece, note.isLast, note.workMs)
         break
       case 'askCluster':
-        void this.#clusterView.ask(note.questions).then((answers) => {
-          this.#post(this.#broker, { kind: 'cluster', answers })
+        void this.#clusterView.ask(note.questions).then((responses) => {
+          this.#post(this.#broker, { kind: 'cluster', responses })
           this.#brokerBell?.ring()
         })
         break
@@ -560,7 +560,7 @@ class BrokerProcess implements RunningBroker {
     }
   }
 
-  async #startReader({ reader }: SharedParts): Promise<Worker | undefined> {
+  async #startReader({ reader }: BrokerShared): Promise<Worker | undefined> {
     try {
       return await this.#threads.start({
         name: 'reader',
@@ -576,8 +576,8 @@ class BrokerProcess implements RunningBroker {
   }
 
   async #changeGroups(id: number, change: BrokerGroupChange): Promise<void> {
-    const answer = await this.#program.changeGroups(change)
-    this.#post(this.#broker, { kind: 'groupsChanged', id, answer })
+    const result = await this.#program.changeGroups(change)
+    this.#post(this.#broker, { kind: 'groupsChanged', id, result })
     this.#brokerBell?.ring()
   }
 

@@ -159,7 +159,7 @@ test('a response larger than a frame becomes an error', (t) => {
   const broker = new TestBroker().lead()
   t.after(() => broker.close())
   const ticket = { connectionId: 1, opaque: 5, oneWay: false, code: 1 }
-  broker.agent.context.answer(ticket, { code: 0, body: Buffer.alloc(17 * 1024 * 1024) })
+  broker.agent.context.respond(ticket, { code: 0, body: Buffer.alloc(17 * 1024 * 1024) })
   assert.equal(broker.responseFor(5)?.code, ResponseCode.SYSTEM_ERROR)
 })
 

@@ -60,19 +60,19 @@ export class BrokerAgent {
   #caughtUpTerm = -1
   #drainedByMs = 0
 
-  constructor(parts: AgentDependencies) {
-    this.context = createContext(parts, this.#role)
+  constructor(dependencies: AgentDependencies) {
+    this.context = createContext(dependencies, this.#role)
     this.#migration = new MigrationRecords({
-      migrated: parts.migrated,
-      isPlain: isPlain(parts.settings),
-      port: parts.port,
-      clock: parts.clock,
+      migrated: dependencies.migrated,
+      isPlain: isPlain(dependencies.settings),
+      port: dependencies.port,
+      clock: dependencies.clock,
       storeHost: this.context.storeHost,
-      store: parts.store,
+      store: dependencies.store,
     })
-    const services = brokerServices(this.context, parts.report)
+    const services = brokerServices(this.context, dependencies.report)
     this.metrics = new MetricsCollector(this.context, services.all, (...piece) =>
-      parts.report.metrics(...piece),
+      dependencies.report.metrics(...piece),
     )
     this.#services = [...services.all, this.metrics]
     this.#followerServices = this.#services.filter(({ runsOn }) => runsOn === 'every node')
@@ -268,7 +268,7 @@ export class BrokerAgent {
   #endLongPolls(connectionId: number): void {
     const remark = 'this connection is about to be closed: poll again'
     for (const ticket of this.#services.flatMap((one) => one.takeLongPolls?.(connectionId) ?? [])) {
-      this.context.answer(ticket, { code: ResponseCode.SYSTEM_BUSY, remark })
+      this.context.respond(ticket, { code: ResponseCode.SYSTEM_BUSY, remark })
     }
   }
 

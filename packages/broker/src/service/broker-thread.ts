@@ -138,8 +138,8 @@ export class BrokerThread {
       agent.context.duplicateQueries.isWanted = command.areGiven
     }
     if (command?.kind === 'leaderless') agent?.setLeaderless(command.isLeaderless)
-    if (command?.kind === 'cluster') agent?.onClusterResponses(command.answers)
-    if (command?.kind === 'groupsChanged') agent?.onGroupsChanged(command.id, command.answer)
+    if (command?.kind === 'cluster') agent?.onClusterResponses(command.responses)
+    if (command?.kind === 'groupsChanged') agent?.onGroupsChanged(command.id, command.result)
     if (command?.kind === 'metrics') agent?.metrics.request(command.maxSeries)
     if (command?.kind === 'standby') this.#standby?.onCommand(command)
     if (command?.kind === 'drain') {

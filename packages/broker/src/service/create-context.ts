@@ -89,27 +89,27 @@ export interface AgentDependencies {
   readonly fastSendTimes: Histogram
 }
 
-export function createContext(parts: AgentDependencies, role: RoleView): BrokerContext {
-  const { settings, clock, random, port, store, report } = parts
+export function createContext(dependencies: AgentDependencies, role: RoleView): BrokerContext {
+  const { settings, clock, random, port, store, report } = dependencies
   const storeHost = ownHost(settings)
   const changes = new StateChanges({
     port,
     clock,
     storeHost,
-    check: (record) => checkChange(record, parts),
+    check: (record) => checkChange(record, dependencies),
     applyHere: isPlain(settings) ? (record) => store.applyHere(record) : undefined,
     dispatchedPosition: () => store.dispatchedPosition,
   })
-  const { topics, deduplicator } = createTopics(parts, changes)
+  const { topics, deduplicator } = createTopics(dependencies, changes)
   const table = store.state.groups
   const subscriptionGroups = new SubscriptionGroups({ table, changes, settings, role })
   const groups = new ConsumerRegistry(clock, store.state)
   const connections = new Connections()
   const calls = new ClientCalls({ port, clock, connections })
-  const counted = createStats({ ...parts, queues: store.queues, role })
+  const counted = createStats({ ...dependencies, queues: store.queues, role })
   const { stats, requestTimes } = counted
   const { log } = new LogRateLimiter(eventLogOf(report.log), { clock })
-  requestTimes.logTo(debugLogOf(parts), connections)
+  requestTimes.logTo(debugLogOf(dependencies), connections)
   return {
     settings,
     liveSettings: new LiveSettings(settings, clock),
@@ -145,17 +145,17 @@ export function createContext(parts: AgentDependencies, role: RoleView): BrokerC
     duplicateQueries: new DuplicateQueryFilter({ clock, connections }),
     ...counted,
     retention: new Retention({
-      ...parts,
+      ...dependencies,
       openTransactionPosition: () => openTransactionPosition(store),
       log: eventLogOf(report.log),
     }),
     deferred: new ByteBudget(MAX_DEFERRED_BYTES),
-    uniqueIds: new UniqueIds(storeHost.subarray(0, 4), parts.processId, random),
+    uniqueIds: new UniqueIds(storeHost.subarray(0, 4), dependencies.processId, random),
     delayLevelsMs: parseDelayLevels(settings.messageDelayLevel),
     startedAtMs: clock.wallMs(),
-    diskFull: parts.diskFull,
-    damagedEntries: parts.damagedEntries,
-    answer: createResponder({ port, connections, stats, requestTimes, log }),
+    diskFull: dependencies.diskFull,
+    damagedEntries: dependencies.damagedEntries,
+    respond: createResponder({ port, connections, stats, requestTimes, log }),
     log,
   }
 }
@@ -185,9 +185,9 @@ function createTopics(
 
 /** Creates the function that sends responses, except to one-way requests and closed connections. */
 function createResponder(
-  parts: Pick<BrokerContext, 'port' | 'connections' | 'stats' | 'requestTimes' | 'log'>,
-): BrokerContext['answer'] {
-  const { port, connections, stats, requestTimes } = parts
+  dependencies: Pick<BrokerContext, 'port' | 'connections' | 'stats' | 'requestTimes' | 'log'>,
+): BrokerContext['respond'] {
+  const { port, connections, stats, requestTimes } = dependencies
   return (ticket, response) => {
     if (ticket.onResponse !== undefined) {
       ticket.onResponse(response)
@@ -202,10 +202,10 @@ function createResponder(
       return
     }
     if (response.code === SYSTEM_BUSY) stats.add(StatName.BUSY_ANSWERS, WHOLE_BROKER, 1)
-    requestTimes.answered(ticket, response.code)
+    requestTimes.responded(ticket, response.code)
     if (ticket.oneWay || !connections.has(ticket.connectionId)) return
     if (response.code === SUCCESS || !ticket.ignoresFailure) sendResponse(port, ticket, response)
-    else logDroppedResponse(parts, ticket, response)
+    else logDroppedResponse(dependencies, ticket, response)
   }
 }
 

@@ -60,12 +60,12 @@ interface Attempt {
 }
 
 export class MigrationRecords {
-  readonly #parts: MigrationDependencies
+  readonly #dependencies: MigrationDependencies
   #attempt: Attempt | undefined
   #deletions: Attempt | undefined
 
-  constructor(parts: MigrationDependencies) {
-    this.#parts = parts
+  constructor(dependencies: MigrationDependencies) {
+    this.#dependencies = dependencies
   }
 
   /** Proposes the remaining records. True once all are in the log and applied. */
@@ -78,7 +78,7 @@ export class MigrationRecords {
    * delete a topic that was created again before the seal.
    */
   #completeDeletions(term: number): boolean {
-    const { migrated, isPlain, store } = this.#parts
+    const { migrated, isPlain, store } = this.#dependencies
     if (migrated === undefined) return true
     if (this.#deletions?.term !== term) {
       const { listings = [], isLive = false } = migrated
@@ -93,7 +93,7 @@ export class MigrationRecords {
   }
 
   #completeTables(term: number): boolean {
-    const { migrated, isPlain, store } = this.#parts
+    const { migrated, isPlain, store } = this.#dependencies
     if (migrated === undefined || store.state.takenOver) return true
     if (migrated.isLive) return false
     // A plain log has no records, so every start restores the ends.
@@ -110,7 +110,7 @@ export class MigrationRecords {
   }
 
   #propose(attempt: Attempt): boolean {
-    const { store, port, clock, storeHost } = this.#parts
+    const { store, port, clock, storeHost } = this.#dependencies
     const { records } = attempt
     for (; attempt.next < records.length; attempt.next++) {
       const isLast = attempt.next === records.length - 1
@@ -130,7 +130,7 @@ export class MigrationRecords {
    * queues to the rows of such a part, and ignore it otherwise.
    */
   queueRecords(migrated: MigratedState, term: number): StateRecord[] {
-    const { state, logFirstPosition } = this.#parts.store
+    const { state, logFirstPosition } = this.#dependencies.store
     const rows = this.#queueRows(migrated)
     if (rows.length === 0) return []
     const none = { topics: [], groups: [], offsets: [], delayOffsets: [], users: [], acls: [] }
@@ -141,7 +141,7 @@ export class MigrationRecords {
 
   #queueRows({ records, queueEnds }: MigratedState): QueueRow[] {
     if (queueEnds === undefined) return []
-    const { queues } = this.#parts.store
+    const { queues } = this.#dependencies.store
     const highest = new Map<string, QueueRow>()
     const note = ([topic, queueId, nextOffset]: QueueRow): void => {
       const key = `${topic}/${queueId}`
@@ -161,7 +161,7 @@ export class MigrationRecords {
    * that was deleted, or kept in RocksDB.
    */
   *#consumedEnds(records: readonly StateRecord[]): Generator<QueueRow> {
-    const { state } = this.#parts.store
+    const { state } = this.#dependencies.store
     const { offsets, delayOffsets } = state.content()
     const tables: readonly StateRecord[] =
       records.length > 0

@@ -72,12 +72,12 @@ export function replayAndCompare(
   name: string,
   options: CompareOptions = {},
 ): RemotingCommand {
-  const answer = replay(broker, name)
+  const reply = replay(broker, name)
   const { response } = recorded(name)
-  assert.ok(answer, `${name} is answered`)
+  assert.ok(reply, `${name} is answered`)
   assert.ok(response, `${name} has a recorded answer`)
-  compareResponses(name, answer, response, options)
-  return answer
+  compareResponses(name, reply, response, options)
+  return reply
 }
 
 export function compareResponses(
@@ -131,14 +131,14 @@ export function shapeOf(value: unknown): unknown {
 
 /** Replays and compares the code and the body's shape. */
 export function replayAndCompareShape(broker: TestBroker, name: string): RemotingCommand {
-  const answer = replay(broker, name)
+  const reply = replay(broker, name)
   const { response } = recorded(name)
-  assert.ok(answer, `${name} is answered`)
+  assert.ok(reply, `${name} is answered`)
   assert.ok(response, `${name} has a recorded answer`)
-  assert.equal(answer.code, response.code, `${name}: code (${answer.remark ?? ''})`)
-  assert.deepEqual(Object.keys(answer.ext), Object.keys(response.ext), `${name}: ext`)
-  assert.deepEqual(shapeOf(jsonIn(answer.body)), shapeOf(jsonIn(response.body)), `${name}: shape`)
-  return answer
+  assert.equal(reply.code, response.code, `${name}: code (${reply.remark ?? ''})`)
+  assert.deepEqual(Object.keys(reply.ext), Object.keys(response.ext), `${name}: ext`)
+  assert.deepEqual(shapeOf(jsonIn(reply.body)), shapeOf(jsonIn(response.body)), `${name}: shape`)
+  return reply
 }
 
 /** The messages in a pull's body, without what differs between two runs. */

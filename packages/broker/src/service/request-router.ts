@@ -65,7 +65,7 @@ export class RequestRouter {
     requestTimes.handling(ticket)
     const from = { isForwarded: isForwarded(command), forwardedFrom: forwardedFrom(command) }
     const response = this.#handle({ ticket, code, version, language, ext, body, ...from }, command)
-    if (response !== undefined) this.#context.answer(ticket, response)
+    if (response !== undefined) this.#context.respond(ticket, response)
     requestTimes.handled()
   }
 

@@ -40,7 +40,7 @@ interface Append {
 }
 
 export class StandbyJournal {
-  readonly #parts: StandbyJournalDependencies
+  readonly #dependencies: StandbyJournalDependencies
   readonly #words: StandbyWords
   readonly #plan: EntryPlan
   readonly #walk: LogWalk
@@ -55,17 +55,17 @@ export class StandbyJournal {
   #isSealed = false
   #isCorrupt = false
 
-  constructor(parts: StandbyJournalDependencies) {
-    this.#parts = parts
-    this.#words = new StandbyWords(parts.memory)
-    this.#plan = new EntryPlan(parts.store.queues, [])
-    this.#walk = new LogWalk(parts.files, this.#plan, parts.context.log)
-    this.#position = parts.files.plain?.raftFirstPosition ?? 0
+  constructor(dependencies: StandbyJournalDependencies) {
+    this.#dependencies = dependencies
+    this.#words = new StandbyWords(dependencies.memory)
+    this.#plan = new EntryPlan(dependencies.store.queues, [])
+    this.#walk = new LogWalk(dependencies.files, this.#plan, dependencies.context.log)
+    this.#position = dependencies.files.plain?.raftFirstPosition ?? 0
   }
 
   /** Replaces the broker thread's test for undispatched entries. */
   get hasWork(): boolean {
-    const { arena, store, files } = this.#parts
+    const { arena, store, files } = this.#dependencies
     const { copiedPosition, lastCommandId } = this.#words
     const end = copiedPosition === files.plain?.raftFirstPosition ? arena.committed : copiedPosition
     const isScanned = this.#isSealed || this.#isCorrupt || this.#position >= arena.committed
@@ -80,7 +80,7 @@ export class StandbyJournal {
 
   /** `done`: the tables are applied, and this object is no longer needed. */
   duty(): 'done' | undefined {
-    const { store, note } = this.#parts
+    const { store, note } = this.#dependencies
     this.#isCorrupt = store.reads.blocking('migration', () =>
       orWhenCorrupt(true, () => this.#scan()),
     )
@@ -103,7 +103,7 @@ export class StandbyJournal {
   }
 
   #scan(): false {
-    const { arena, note } = this.#parts
+    const { arena, note } = this.#dependencies
     const { committed } = arena
     const before = { term: this.#term, entry: this.#entry }
     try {
@@ -121,7 +121,7 @@ export class StandbyJournal {
   }
 
   #parse(committed: number): void {
-    const { arena } = this.#parts
+    const { arena } = this.#dependencies
     const { bytes, view } = arena
     const position = this.#position
     if (arena.holds(position)) {
@@ -145,8 +145,8 @@ export class StandbyJournal {
     this.#lastCommandId = id
     if (command.action === 'queueEnds') {
       const ends: QueueEnd[] = []
-      this.#parts.store.queues.forEachEnd((...end) => ends.push(end))
-      this.#parts.note({ kind: 'standby', event: 'reply', id, ends })
+      this.#dependencies.store.queues.forEachEnd((...end) => ends.push(end))
+      this.#dependencies.note({ kind: 'standby', event: 'reply', id, ends })
       return
     }
     const { term, queueEnds } = command
@@ -165,7 +165,7 @@ export class StandbyJournal {
     const gone = new Set(this.#topics)
     for (const record of records) if (record.kind === 'topic') gone.delete(record.config.topicName)
     const migrated = { records, queueEnds }
-    const { context, store } = this.#parts
+    const { context, store } = this.#dependencies
     const writer = new MigrationRecords({ ...context, store, migrated, isPlain: false })
     return [
       ...records,
@@ -175,7 +175,7 @@ export class StandbyJournal {
   }
 
   #send(append: Append): void {
-    const { role, port, storeHost, clock } = this.#parts.context
+    const { role, port, storeHost, clock } = this.#dependencies.context
     const { term, records } = append
     if (append.error !== undefined || append.sent === records.length) return
     if (role.role !== 'leader' || role.term !== term || this.#term !== term || this.#isSealed) {

@@ -32,7 +32,7 @@ export interface ClientCommands {
   onReturnedSend(connectionId: number, frame: Buffer): void
   onCloseRequest(connectionId: number): void
   /** The leader to which these kinds of requests are forwarded; empty: none. */
-  onForwardingTarget(address: string, relayed: ForwardedKinds): void
+  onForwardingTarget(address: string, forwarded: ForwardedKinds): void
 }
 
 /** Commands from the broker thread to the core thread, the only writer of the log. */
@@ -193,8 +193,8 @@ export class BrokerPort {
     this.#write(ToBroker.TRANSFER_ENDED, { done, reason })
   }
 
-  members(question: number, refusal: string, view: RaftGroupView): void {
-    this.#write(ToBroker.MEMBERS, { question, refusal, json: JSON.stringify(view) })
+  members(question: number, rejection: string, view: RaftGroupView): void {
+    this.#write(ToBroker.MEMBERS, { question, rejection, json: JSON.stringify(view) })
   }
 
   /**
@@ -246,9 +246,9 @@ export class BrokerPort {
   #onFrame(type: number, offset: number, sizeBytes: number, receivers: BrokerPortReceivers): void {
     const { clients, log } = receivers
     switch (type) {
-      case FromBroker.RELAY.type: {
-        const { address, relayed } = readFrame(this.#in, FromBroker.RELAY, offset)
-        clients?.onForwardingTarget(address, relayed as ForwardedKinds)
+      case FromBroker.FORWARDING_TARGET.type: {
+        const { address, forwarded } = readFrame(this.#in, FromBroker.FORWARDING_TARGET, offset)
+        clients?.onForwardingTarget(address, forwarded as ForwardedKinds)
         if (address !== '') log?.onLeaderKnown()
         return
       }

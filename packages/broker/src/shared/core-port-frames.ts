@@ -18,7 +18,7 @@ export const ToBroker = {
   /** `done`: leadership moved. */
   TRANSFER_ENDED: { type: 7, done: 'flag', reason: 'text' },
   /** `refusal`: why the membership change was rejected, or empty. `json`: a `RaftGroupView`. */
-  MEMBERS: { type: 8, question: 'f64', refusal: 'text', json: 'text' },
+  MEMBERS: { type: 8, question: 'f64', rejection: 'text', json: 'text' },
   /** A `DELIVERY` for which nothing was sent. */
   RETURNED: 9,
   /** The connection is about to be reset. */
@@ -48,7 +48,7 @@ export const FromBroker = {
    * `address`: `host:port` of the leader to which leader-only requests are forwarded; empty: none.
    * `relayed`: which requests, see `ForwardedKinds`.
    */
-  RELAY: { type: 9, relayed: 'text', address: 'text' },
+  FORWARDING_TARGET: { type: 9, forwarded: 'text', address: 'text' },
   /** Whole segments below `position` are to be deleted. */
   TRIM: { type: 10, position: 'f64' },
   /** JSON of a `CountedGrant`. */

@@ -28,7 +28,7 @@ export interface NetworkWorkerShared {
   readonly fromBroker: SharedArrayBuffer
 }
 
-export interface SharedParts extends LedgerShared {
+export interface BrokerShared extends LedgerShared {
   readonly brokerBell: SharedArrayBuffer
   /** Requests, roles and completions. */
   readonly coreToBroker: SharedArrayBuffer
@@ -41,7 +41,7 @@ export interface SharedParts extends LedgerShared {
   /** The core thread's metric counters. */
   readonly coreCounters: CountersShared
   /** Sends that the core thread rejected. */
-  readonly refusals: CountersShared
+  readonly rejections: CountersShared
   /** Latency of sends on the fast path, in ms. */
   readonly sendTimes: HistogramShared
   /** Used only by a plain log. */
@@ -51,13 +51,13 @@ export interface SharedParts extends LedgerShared {
 
 export interface CoreWorkerData {
   readonly settings: NodeSettings
-  readonly shared: SharedParts
+  readonly shared: BrokerShared
   readonly recovered: Recovered | PlainRecovered
 }
 
 export interface BrokerWorkerData {
   readonly settings: NodeSettings
-  readonly shared: SharedParts
+  readonly shared: BrokerShared
   readonly oldLog: OldLog
   /** Of the Raft log, or of the plain log in plain mode. */
   readonly logFirstPosition: number
@@ -68,7 +68,7 @@ export interface BrokerWorkerData {
 
 export interface NetworkWorkerData {
   readonly settings: NodeSettings
-  readonly shared: SharedParts
+  readonly shared: BrokerShared
   /** Which of `shared.networkWorkers` this worker is. */
   readonly number: number
   /** Port of the clients; 0: any. */
@@ -176,8 +176,8 @@ export type BrokerCommand =
   | { kind: 'standIns'; areGiven: boolean }
   /** This replica has been without a leader for longer than an election takes. */
   | { kind: 'leaderless'; isLeaderless: boolean }
-  | { kind: 'cluster'; answers: ClusterResponses }
-  | { kind: 'groupsChanged'; id: number; answer: BrokerGroupChanged }
+  | { kind: 'cluster'; responses: ClusterResponses }
+  | { kind: 'groupsChanged'; id: number; result: BrokerGroupChanged }
   | StandbyCommand
 
 /** Network worker to main thread. */

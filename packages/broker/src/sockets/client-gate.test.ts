@@ -29,7 +29,7 @@ function setUp() {
   const gate = new ClientGate({
     brokerPort,
     sends,
-    relay: new RequestForwarder({ connections, touch: () => {} }),
+    forwarder: new RequestForwarder({ connections, touch: () => {} }),
     connections,
     sources: [Buffer.alloc(0), Buffer.alloc(0), Buffer.alloc(0)],
     requestLimitBytes: LIMIT_BYTES,

@@ -21,7 +21,7 @@ import { ForwardResult, isForLeader, type RequestForwarder } from './request-for
 export interface ClientGateDependencies {
   brokerPort: BrokerPort
   sends: FastSends
-  relay: RequestForwarder
+  forwarder: RequestForwarder
   connections: Map<number, ClientConnection>
   sources: DeliverySources
   /** For gRPC clients. */
@@ -37,21 +37,21 @@ export interface ClientGateDependencies {
 const NOBODY_WAITS = 1
 
 export class ClientGate implements ClientCommands, DeclinedFrames {
-  readonly #parts: ClientGateDependencies
+  readonly #dependencies: ClientGateDependencies
   readonly #lines: LogRateLimiter
   /** Connections that stopped reading because of a full ring. */
   readonly #paused = new Set<ClientConnection>()
   /** Sends that were on their way to the log when leadership moved. New ones wait behind them. */
   readonly #returned = new Set<{ connectionId: number; frame: Buffer }>()
 
-  constructor(parts: ClientGateDependencies) {
-    this.#parts = parts
-    this.#lines = new LogRateLimiter(eventLogOf(parts.log), { clock: systemClock })
+  constructor(dependencies: ClientGateDependencies) {
+    this.#dependencies = dependencies
+    this.#lines = new LogRateLimiter(eventLogOf(dependencies.log), { clock: systemClock })
   }
 
   onOpen(connection: ClientConnection): void {
     const { id, remoteAddress, remoteHost } = connection
-    if (!this.#parts.brokerPort.connected(id, remoteAddress, remoteHost)) {
+    if (!this.#dependencies.brokerPort.connected(id, remoteAddress, remoteHost)) {
       const reason = 'the request queue is full'
       this.#lines.log(`closed the connection of ${remoteAddress}: ${reason}`, 'broker.overloaded', {
         client: remoteAddress,
@@ -59,30 +59,30 @@ export class ClientGate implements ClientCommands, DeclinedFrames {
       connection.close(reason)
       return
     }
-    this.#parts.connections.set(id, connection)
-    this.#parts.touch()
+    this.#dependencies.connections.set(id, connection)
+    this.#dependencies.touch()
   }
 
   /** The client uses gRPC. From now on, its responses go through a `GrpcClient`. */
   onHttp2(connection: Connection): GrpcClient {
-    const client = new GrpcClient(connection, this, this.#parts.grpc)
-    this.#parts.connections.set(connection.id, client)
+    const client = new GrpcClient(connection, this, this.#dependencies.grpc)
+    this.#dependencies.connections.set(connection.id, client)
     return client
   }
 
   onClose(connection: ClientConnection): void {
-    const known = this.#parts.connections.get(connection.id)
+    const known = this.#dependencies.connections.get(connection.id)
     // One that lingers calls again.
     if (known === undefined || known.lingers) return
-    this.#parts.connections.delete(connection.id)
+    this.#dependencies.connections.delete(connection.id)
     this.#paused.delete(known)
-    this.#parts.brokerPort.closed(connection.id)
-    this.#parts.touch()
+    this.#dependencies.brokerPort.closed(connection.id)
+    this.#dependencies.touch()
   }
 
   endLongPolls(connection: ClientConnection): void {
-    this.#parts.brokerPort.endLongPolls(connection.id)
-    this.#parts.touch()
+    this.#dependencies.brokerPort.endLongPolls(connection.id)
+    this.#dependencies.touch()
   }
 
   /**
@@ -90,14 +90,14 @@ export class ClientGate implements ClientCommands, DeclinedFrames {
    * goes to `onFrame`.
    */
   onFrames(connection: ClientConnection, buffer: Buffer, start: number, end: number): number {
-    const { touch, sends, relay } = this.#parts
+    const { touch, sends, forwarder } = this.#dependencies
     touch()
-    return relay.forwardsAllSends ? start : sends.take(connection, buffer, start, end, this)
+    return forwarder.forwardsAllSends ? start : sends.take(connection, buffer, start, end, this)
   }
 
   /** Consumes one client frame. False: the connection keeps it until there is capacity. */
   onFrame(connection: ClientConnection, frame: Buffer, start: number, end: number): boolean {
-    const { touch, sends } = this.#parts
+    const { touch, sends } = this.#dependencies
     touch()
     const waits =
       (sends.isFull && isLikelySend(frame, start, end)) ||
@@ -109,9 +109,9 @@ export class ClientGate implements ClientCommands, DeclinedFrames {
 
   /** Passes a frame to the broker thread, or forwards it to the leader. False: no capacity. */
   pass(connection: ClientConnection, frame: Buffer, start: number, end: number): boolean {
-    const { sends, relay, brokerPort, requestLimitBytes } = this.#parts
-    const forwarded = relay.appliesTo(sends.serving)
-      ? relay.take(connection, frame, start, end)
+    const { sends, forwarder, brokerPort, requestLimitBytes } = this.#dependencies
+    const forwarded = forwarder.appliesTo(sends.serving)
+      ? forwarder.take(connection, frame, start, end)
       : ForwardResult.NO
     if (forwarded !== ForwardResult.NO) return forwarded === ForwardResult.YES
     if (end - start <= requestLimitBytes)
@@ -121,7 +121,7 @@ export class ClientGate implements ClientCommands, DeclinedFrames {
   }
 
   hasCapacityFor(sizeBytes: number): boolean {
-    return this.#parts.brokerPort.hasCapacityFor(sizeBytes)
+    return this.#dependencies.brokerPort.hasCapacityFor(sizeBytes)
   }
 
   leave(connection: ClientConnection, frame: Buffer, start: number, end: number): void {
@@ -129,7 +129,7 @@ export class ClientGate implements ClientCommands, DeclinedFrames {
   }
 
   onResponse(connectionId: number, bytes: Buffer, start: number, end: number): void {
-    const connection = this.#parts.connections.get(connectionId)
+    const connection = this.#dependencies.connections.get(connectionId)
     if (connection === undefined) return
     const { outbox } = connection
     const at = outbox.claim(end - start)
@@ -138,7 +138,7 @@ export class ClientGate implements ClientCommands, DeclinedFrames {
   }
 
   onDelivery(frames: SpscRing, start: number): number {
-    const { connections, sources } = this.#parts
+    const { connections, sources } = this.#dependencies
     const connectionId = frames.view.getFloat64(start + DeliveryFrame.CONNECTION_ID_AT, true)
     const outbox = connections.get(connectionId | 0)?.outbox
     return outbox === undefined
@@ -151,31 +151,34 @@ export class ClientGate implements ClientCommands, DeclinedFrames {
   }
 
   onForwardingTarget(address: string, forwarded: ForwardedKinds): void {
-    this.#parts.relay.setLeader(address, forwarded)
+    this.#dependencies.forwarder.setLeader(address, forwarded)
   }
 
   /** No request waits in its socket, or for the response of a leader. */
   get isIdle(): boolean {
-    const { relay, grpc } = this.#parts
-    return this.#paused.size + this.#returned.size === 0 && relay.isIdle && grpc.forwarder.isIdle
+    const { forwarder, grpc } = this.#dependencies
+    return (
+      this.#paused.size + this.#returned.size === 0 && forwarder.isIdle && grpc.forwarder.isIdle
+    )
   }
 
   /** Stops forwarding. Resolves when all forwarded requests have their responses. */
   async endForwarding(): Promise<void> {
-    await this.#parts.relay.close()
-    await this.#parts.grpc.forwarder.close()
+    await this.#dependencies.forwarder.close()
+    await this.#dependencies.grpc.forwarder.close()
   }
 
   onCloseRequest(connectionId: number): void {
-    this.#parts.connections.get(connectionId)?.close('closed by the broker')
+    this.#dependencies.connections.get(connectionId)?.close('closed by the broker')
   }
 
   /** After a turn: resumes paused connections once there is capacity. */
   flush(): void {
-    if (this.#parts.brokerPort.needsTurn) this.#parts.touch()
+    if (this.#dependencies.brokerPort.needsTurn) this.#dependencies.touch()
     if (this.#paused.size + this.#returned.size === 0) return
-    const { brokerPort, sends, relay } = this.#parts
-    if (sends.holding || !brokerPort.canRetry() || !sends.canRetry() || !relay.canRetry()) return
+    const { brokerPort, sends, forwarder } = this.#dependencies
+    if (sends.holding || !brokerPort.canRetry() || !sends.canRetry() || !forwarder.canRetry())
+      return
     if (!this.#passReturned()) return
     const waiting = [...this.#paused]
     this.#paused.clear()
@@ -186,17 +189,17 @@ export class ClientGate implements ClientCommands, DeclinedFrames {
   #passReturned(): boolean {
     for (const send of this.#returned) {
       const { connectionId, frame } = send
-      const connection = this.#parts.connections.get(connectionId)
+      const connection = this.#dependencies.connections.get(connectionId)
       if (connection !== undefined && !this.pass(connection, frame, 0, frame.length)) return false
       this.#returned.delete(send)
-      this.#parts.touch()
+      this.#dependencies.touch()
     }
     return true
   }
 
   #rejectLarge(connection: ClientConnection, frame: Buffer, start: number, end: number): void {
     const opaque = opaqueOf(frame, start, end)
-    const limitBytes = this.#parts.requestLimitBytes
+    const limitBytes = this.#dependencies.requestLimitBytes
     const remark = `a request of ${end - start} bytes is over the limit of ${limitBytes}`
     const client = connection.remoteAddress
     this.#lines.log(`rejected a request from ${client}: ${remark}`, 'request.too_large', { client })

@@ -32,7 +32,7 @@ class Leader {
     while (this.requests.length < count) await once(this.#arrivals, 'request')
   }
 
-  answer(at: number, code: number, ext: Record<string, string>): void {
+  respond(at: number, code: number, ext: Record<string, string>): void {
     const { command, connection } = this.requests[at] ?? assert.fail('no such request')
     connection.outbox.write(encodeCommand({ code, opaque: command.opaque, flag: 1, ext }))
   }
@@ -42,17 +42,21 @@ type Handover = (frame: Buffer) => Promise<boolean>
 
 /** Gives a relay the frames of one client, as the gate does. */
 class Client extends FakeConnection {
-  readonly relay: RequestForwarder
+  readonly forwarder: RequestForwarder
   readonly #touched = new EventTarget()
 
   constructor(leaderLimitMs?: number) {
     super(5)
     const touch = (): void => void this.#touched.dispatchEvent(new Event('touch'))
-    this.relay = new RequestForwarder({ connections: new Map([[5, this]]), leaderLimitMs, touch })
+    this.forwarder = new RequestForwarder({
+      connections: new Map([[5, this]]),
+      leaderLimitMs,
+      touch,
+    })
   }
 
   offer(frame: Buffer): ForwardResult {
-    return this.relay.take(this, frame, 0, frame.length)
+    return this.forwarder.take(this, frame, 0, frame.length)
   }
 
   /** Offers the frame until it is forwarded; false: it stays here. */
@@ -60,27 +64,27 @@ class Client extends FakeConnection {
     for (;;) {
       const taken = this.offer(frame)
       if (taken !== ForwardResult.LATER) return taken === ForwardResult.YES
-      while (!this.relay.canRetry()) await once(this.#touched, 'touch')
+      while (!this.forwarder.canRetry()) await once(this.#touched, 'touch')
     }
   }
 }
 
 async function setUp(t: TestContext): Promise<{
   leader: Leader
-  relay: RequestForwarder
+  forwarder: RequestForwarder
   client: Client
   take: Handover
 }> {
   const leader = new Leader()
   await leader.listener.listen()
   const client = new Client()
-  const { relay, take } = client
-  relay.setLeader(`127.0.0.1:${leader.listener.port}`, 'all')
+  const { forwarder, take } = client
+  forwarder.setLeader(`127.0.0.1:${leader.listener.port}`, 'all')
   t.after(async () => {
     await leader.listener.close()
-    await relay.close()
+    await forwarder.close()
   })
-  return { leader, relay, client, take }
+  return { leader, forwarder, client, take }
 }
 
 function send(opaque: number, flag = 0): Buffer {
@@ -90,16 +94,16 @@ function send(opaque: number, flag = 0): Buffer {
 }
 
 test('sends reach the leader in order, and each response its sender', async (t) => {
-  const { leader, relay, client, take } = await setUp(t)
+  const { leader, forwarder, client, take } = await setUp(t)
   assert.ok(await take(send(71)))
   assert.ok(await take(send(72)))
   await leader.has(2)
   const bodies = leader.requests.map(({ command }) => command.body.toString())
   assert.deepEqual(bodies, ['message 71', 'message 72'])
   assert.deepEqual(leader.requests[0]?.command.ext, { b: 'orders', e: '2' })
-  leader.answer(1, ResponseCode.SYSTEM_BUSY, {})
-  leader.answer(0, ResponseCode.SUCCESS, { queueOffset: '9' })
-  await relay.close()
+  leader.respond(1, ResponseCode.SYSTEM_BUSY, {})
+  leader.respond(0, ResponseCode.SUCCESS, { queueOffset: '9' })
+  await forwarder.close()
   const responses = client.outbox.frames.map(({ opaque, code, ext }) => [opaque, code, ext])
   assert.deepEqual(responses, [
     [72, ResponseCode.SYSTEM_BUSY, {}],
@@ -108,7 +112,7 @@ test('sends reach the leader in order, and each response its sender', async (t) 
 })
 
 test('only leader-only requests are forwarded, and none a third time', async (t) => {
-  const { leader, relay, take } = await setUp(t)
+  const { leader, forwarder, take } = await setUp(t)
   assert.equal(await take(encodeCommand({ code: RequestCode.PULL_MESSAGE, opaque: 2 })), false)
   assert.equal(await take(Buffer.alloc(20)), false)
   assert.ok(await take(send(3)))
@@ -118,22 +122,22 @@ test('only leader-only requests are forwarded, and none a third time', async (t)
   assert.ok(await take(send(1, once)), 'leadership had moved when it arrived')
   await leader.has(2)
   assert.equal(await take(send(1, leader.requests[1]?.command.flag)), false)
-  relay.setLeader('', 'all')
+  forwarder.setLeader('', 'all')
   assert.equal(await take(send(4)), false)
-  leader.answer(0, ResponseCode.SUCCESS, {})
-  leader.answer(1, ResponseCode.SUCCESS, {})
+  leader.respond(0, ResponseCode.SUCCESS, {})
+  leader.respond(1, ResponseCode.SUCCESS, {})
 })
 
 test('a one-way send is forwarded and gets no response', async (t) => {
-  const { leader, relay, client, take } = await setUp(t)
+  const { leader, forwarder, client, take } = await setUp(t)
   assert.ok(await take(send(1, 2)))
   await leader.has(1)
-  await relay.close()
+  await forwarder.close()
   assert.deepEqual(client.outbox.frames, [])
 })
 
 test('when the leader goes, a send that reached it may be stored, the next one waits', async (t) => {
-  const { leader, relay, client, take } = await setUp(t)
+  const { leader, forwarder, client, take } = await setUp(t)
   assert.ok(await take(send(1)))
   await leader.has(1)
   const lost = nextResponse(client)
@@ -143,11 +147,11 @@ test('when the leader goes, a send that reached it may be stored, the next one w
   const next = new Leader()
   await next.listener.listen()
   t.after(() => next.listener.close())
-  relay.setLeader(`127.0.0.1:${next.listener.port}`, 'all')
+  forwarder.setLeader(`127.0.0.1:${next.listener.port}`, 'all')
   assert.ok(await take(send(2)))
   await next.has(1)
-  next.answer(0, ResponseCode.SUCCESS, {})
-  await relay.close()
+  next.respond(0, ResponseCode.SUCCESS, {})
+  await forwarder.close()
   const codes = client.outbox.frames.map(({ opaque, code }) => [opaque, code])
   assert.deepEqual(codes, [
     [1, ResponseCode.SYSTEM_ERROR],
@@ -161,17 +165,17 @@ test('the number of sends that wait for the leader is limited', async (t) => {
   let taken = 1
   while (client.offer(send(taken)) === ForwardResult.YES) taken++
   assert.equal(taken, 4_096)
-  assert.equal(client.relay.canRetry(), false)
+  assert.equal(client.forwarder.canRetry(), false)
   await leader.has(1)
-  leader.answer(0, ResponseCode.SUCCESS, {})
+  leader.respond(0, ResponseCode.SUCCESS, {})
   assert.ok(await take(send(taken)))
 })
 
 const GIVE_BACK = RequestCode.CONSUMER_SEND_MSG_BACK
 
 test('a follower forwards what clients ask of any node, but no sends', async (t) => {
-  const { leader, relay, take } = await setUp(t)
-  relay.setLeader(`127.0.0.1:${leader.listener.port}`, 'all but sends')
+  const { leader, forwarder, take } = await setUp(t)
+  forwarder.setLeader(`127.0.0.1:${leader.listener.port}`, 'all but sends')
   const forLeader = [
     GIVE_BACK,
     RequestCode.UPDATE_CONSUMER_OFFSET,
@@ -185,11 +189,11 @@ test('a follower forwards what clients ask of any node, but no sends', async (t)
     leader.requests.map(({ command }) => command.code),
     forLeader,
   )
-  for (const at of forLeader.keys()) leader.answer(at, ResponseCode.SUCCESS, {})
+  for (const at of forLeader.keys()) leader.respond(at, ResponseCode.SUCCESS, {})
 })
 
 test('a Go client, which ignores the code, gets a response to a successful send-back only', async (t) => {
-  const { leader, relay, client, take } = await setUp(t)
+  const { leader, forwarder, client, take } = await setUp(t)
   for (const [opaque, language] of [
     [1, 'GO'],
     [2, 'GO'],
@@ -199,11 +203,11 @@ test('a Go client, which ignores the code, gets a response to a successful send-
     assert.ok(await take(encodeCommand({ code: GIVE_BACK, opaque, language })))
   }
   await leader.has(4)
-  leader.answer(0, ResponseCode.SUCCESS, {})
-  leader.answer(1, ResponseCode.SYSTEM_BUSY, {})
-  leader.answer(2, ResponseCode.SYSTEM_BUSY, {})
+  leader.respond(0, ResponseCode.SUCCESS, {})
+  leader.respond(1, ResponseCode.SYSTEM_BUSY, {})
+  leader.respond(2, ResponseCode.SYSTEM_BUSY, {})
   await leader.listener.close()
-  await relay.close()
+  await forwarder.close()
   const responses = client.outbox.frames.map(({ opaque, code }) => [opaque, code])
   assert.deepEqual(responses, [
     [1, ResponseCode.SUCCESS],
@@ -226,13 +230,13 @@ function nextResponse({ outbox }: FakeConnection): Promise<void> {
 test('a leader that was not reached in time is called again for the next request', async (t) => {
   const { port, listener } = await freePort()
   const client = new Client(1)
-  const { relay, take } = client
-  relay.setLeader(`127.0.0.1:${port}`, 'all')
+  const { forwarder, take } = client
+  forwarder.setLeader(`127.0.0.1:${port}`, 'all')
   assert.equal(await take(send(1)), false, 'this node refuses it')
   await listener.listen()
   t.after(() => listener.close())
   while (!(await take(send(2)))) await new Promise((next) => setImmediate(next))
-  await relay.close()
+  await forwarder.close()
   assert.deepEqual(
     client.outbox.frames.map(({ code, opaque }) => [opaque, code]),
     [[2, ResponseCode.SUCCESS]],
@@ -253,26 +257,26 @@ async function freePort(): Promise<{ port: number; listener: RemotingListener }>
 }
 
 test('the leader may keep a request for messages, and closing does not wait for it', async (t) => {
-  const { leader, relay, client, take } = await setUp(t)
+  const { leader, forwarder, client, take } = await setUp(t)
   const ext = { method: 'ReceiveMessage' }
   assert.ok(await take(encodeCommand({ code: RequestCode.GRPC_CALL_FOR_LEADER, opaque: 8, ext })))
   await leader.has(1)
   const responded = nextResponse(client)
-  await relay.close()
+  await forwarder.close()
   await responded
   const codes = client.outbox.frames.map(({ opaque, code }) => [opaque, code])
   assert.deepEqual(codes, [[8, ResponseCode.POLLING_TIMEOUT]], 'the client asks again')
 })
 
 test('closing also ends long polls at a former leader, and nothing is forwarded afterwards', async (t) => {
-  const { leader, relay, client, take } = await setUp(t)
+  const { leader, forwarder, client, take } = await setUp(t)
   const ext = { method: 'ReceiveMessage' }
   assert.ok(await take(encodeCommand({ code: RequestCode.GRPC_CALL_FOR_LEADER, opaque: 8, ext })))
   await leader.has(1)
   const responded = nextResponse(client)
-  relay.setLeader('', 'all')
-  await relay.close()
+  forwarder.setLeader('', 'all')
+  await forwarder.close()
   await responded
-  relay.setLeader(`127.0.0.1:${leader.listener.port}`, 'all')
-  assert.equal(relay.appliesTo(false), false)
+  forwarder.setLeader(`127.0.0.1:${leader.listener.port}`, 'all')
+  assert.equal(forwarder.appliesTo(false), false)
 })

@@ -85,7 +85,7 @@ class LeaderConnection {
 }
 
 export class RequestForwarder {
-  readonly #parts: RequestForwarderDependencies
+  readonly #dependencies: RequestForwarderDependencies
   #address = ''
   #forwarded: ForwardedKinds = 'all'
   /** Opened for the first request. */
@@ -103,8 +103,8 @@ export class RequestForwarder {
   #polls = 0
   #onIdle: () => void = () => {}
 
-  constructor(parts: RequestForwarderDependencies) {
-    this.#parts = parts
+  constructor(dependencies: RequestForwarderDependencies) {
+    this.#dependencies = dependencies
   }
 
   /** The leader's client address, `host:port`; empty: forward nothing. */
@@ -160,7 +160,7 @@ export class RequestForwarder {
       this.#pendingBytes -= sizeBytes
       leader.done()
       if (response !== undefined) this.#respond(connection.id, command, response)
-      this.#parts.touch()
+      this.#dependencies.touch()
       if (this.#pending === 0) this.#onIdle()
     })
     return ForwardResult.YES
@@ -173,7 +173,7 @@ export class RequestForwarder {
       this.#polls--
       leader.done()
       if (response !== undefined) this.#respond(connection.id, command, response)
-      this.#parts.touch()
+      this.#dependencies.touch()
     })
   }
 
@@ -193,25 +193,26 @@ export class RequestForwarder {
   #connect(): void {
     if (!this.#gaveUp) this.#limit ??= setTimeout(() => this.#giveUp(), this.#limitMs).unref()
     if (this.#leader !== undefined || this.#reconnects !== undefined) return
-    const leader = new LeaderConnection(this.#parts.tls)
+    const leader = new LeaderConnection(this.#dependencies.tls)
     this.#leader = leader
     this.#open.add(leader)
     leader.client.onClose = () => this.#onEnd(leader)
     leader.client.onRequest = (command) => {
-      for (const client of this.#parts.connections.values()) client.onLeaderRequest?.(command)
+      for (const client of this.#dependencies.connections.values())
+        client.onLeaderRequest?.(command)
     }
     leader.client.connect(this.#address).then(
       () => {
         if (leader !== this.#leader) return
         this.#endWait()
-        this.#parts.touch()
+        this.#dependencies.touch()
       },
       () => this.#onEnd(leader),
     )
   }
 
   get #limitMs(): number {
-    return this.#parts.leaderLimitMs ?? HOLD_MS
+    return this.#dependencies.leaderLimitMs ?? HOLD_MS
   }
 
   #onEnd(leader: LeaderConnection): void {
@@ -228,7 +229,7 @@ export class RequestForwarder {
   #giveUp(): void {
     this.#limit = undefined
     this.#gaveUp = true
-    this.#parts.touch()
+    this.#dependencies.touch()
   }
 
   #endWait(): void {
@@ -239,7 +240,7 @@ export class RequestForwarder {
 
   /** The first replica that forwards a request vouches for the client's address. */
   #withAddress(command: RemotingCommand, { remoteAddress }: ClientConnection): RemotingCommand {
-    const { credentials } = this.#parts
+    const { credentials } = this.#dependencies
     const host = hostIn(remoteAddress)
     if (host === undefined || wasForwarded(command)) return command
     const remark = credentials === undefined ? host : vouchFor(host, command.ext, credentials)
@@ -280,7 +281,7 @@ export class RequestForwarder {
   }
 
   #respond(connectionId: number, command: RemotingCommand, response: Response): void {
-    const connection = this.#parts.connections.get(connectionId)
+    const connection = this.#dependencies.connections.get(connectionId)
     const { code, remark, ext, body } = response
     if (code !== ResponseCode.SUCCESS && ignoresFailure(command)) return
     const { opaque } = command

@@ -104,12 +104,12 @@ export class Admin {
   }
 
   /**
-   * Sends the request to every name server; `answer` is undefined for one that does not respond.
+   * Sends the request to every name server; `response` is undefined for one that does not respond.
    * @throws AdminError when none responds, RejectedError when the request is rejected.
    */
   async invokeEachNameServer(
     request: AdminRequest,
-  ): Promise<{ readonly address: string; readonly answer: RemotingCommand | undefined }[]> {
+  ): Promise<{ readonly address: string; readonly response: RemotingCommand | undefined }[]> {
     const failures: string[] = []
     const responses = []
     for (const address of this.#nameServers.addresses) {
@@ -117,12 +117,12 @@ export class Admin {
         const response = await this.#invoke(address, request)
         responses.push({
           address,
-          answer: this.#accepted(response, address, request, 'name server'),
+          response: this.#accepted(response, address, request, 'name server'),
         })
       } catch (error) {
         if (!(error instanceof LedgerError)) throw error
         failures.push(reasonOf(error))
-        responses.push({ address, answer: undefined })
+        responses.push({ address, response: undefined })
       }
     }
     if (failures.length === responses.length) throw this.#noNameServer(failures)

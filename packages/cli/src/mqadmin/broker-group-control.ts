@@ -51,7 +51,7 @@ export class BrokerGroupControl implements MembershipControl {
     return this.#send({ code: RequestCode.CHANGE_MEMBERS, ext: { change: kind, ...member } })
   }
 
-  handOver(): Promise<string> {
+  transferLeadership(): Promise<string> {
     const ext = { brokerId: -1, designateElect: true }
     return this.#send({ code: RequestCode.CONTROLLER_ELECT_MASTER, ext })
   }

@@ -25,9 +25,9 @@ const REQUEST: AdminRequest = {
 /** The merged records of all name servers. */
 export async function knownBrokers(admin: Admin, cluster?: string): Promise<KnownBrokers> {
   const known = new Map<string, KnownBroker>()
-  for (const { answer } of await admin.invokeEachNameServer(REQUEST)) {
-    if (answer === undefined || answer.body.length === 0) continue
-    const { table } = asJsonObject(parseJsonBody(answer.body), 'the known brokers')
+  for (const { response } of await admin.invokeEachNameServer(REQUEST)) {
+    if (response === undefined || response.body.length === 0) continue
+    const { table } = asJsonObject(parseJsonBody(response.body), 'the known brokers')
     for (const [name, text] of Object.entries(asJsonObject(table ?? {}, 'table'))) {
       const broker = parseKnownBroker(String(text))
       if (broker === undefined || (cluster !== undefined && broker.cluster !== cluster)) continue

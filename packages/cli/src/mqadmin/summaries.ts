@@ -35,7 +35,7 @@ export async function summariesAt(
 }
 
 export interface Summaries {
-  readonly figures: ReadonlyMap<string, Metrics>
+  readonly metrics: ReadonlyMap<string, Metrics>
   /** Broker groups that are down or have no leader. */
   readonly unreachable: readonly string[]
   /** Broker groups that run Apache RocketMQ or an earlier release. */
@@ -50,7 +50,7 @@ export async function summariesOf(
   brokers: readonly Broker[],
   request: AdminRequest,
 ): Promise<Summaries> {
-  const figures = new Map<string, Metrics>()
+  const metrics = new Map<string, Metrics>()
   const unreachable = await missingBrokers(admin, brokers)
   const unsupported: string[] = []
   let isLagComplete = true
@@ -61,7 +61,7 @@ export async function summariesOf(
       const found = await summariesAt(admin, leader, request)
       if (found === undefined) unsupported.push(name)
       else isLagComplete &&= found.isLagComplete
-      for (const [key, own] of found?.rows ?? []) figures.set(key, combined(own, figures.get(key)))
+      for (const [key, own] of found?.rows ?? []) metrics.set(key, combined(own, metrics.get(key)))
     } catch (error) {
       const isDenied = error instanceof RejectedError && error.isAccessDenied
       if (isDenied || !(error instanceof AdminError)) throw error
@@ -70,7 +70,7 @@ export async function summariesOf(
   }
   await Promise.all(brokers.map(add))
   return {
-    figures,
+    metrics,
     unreachable: unreachable.sort(),
     unsupported: unsupported.sort(),
     isLagComplete,

@@ -21,7 +21,7 @@ export function startPreVote(state: RaftState, reason: string): void {
     campaign(state, false, reason)
     return
   }
-  state.answers.clear()
+  state.voteResponses.clear()
   state.setRole(Role.preCandidate, null, reason)
   state.attempts++
   state.setRetryTimer()
@@ -46,7 +46,7 @@ export function startPreVote(state: RaftState, reason: string): void {
 /** Starts a new term and requests votes. */
 export function campaign(state: RaftState, transfer: boolean, reason: string): void {
   assert(state.role !== Role.leader, 'a leader does not campaign')
-  state.answers.clear()
+  state.voteResponses.clear()
   const founding = foundingField(state)
   if (isFounding(state)) becomeFounder(state, state.log.lastTerm !== NO_TERM, founding.founds)
   state.enterTerm(state.term + 1, state.config.selfId)
@@ -138,7 +138,7 @@ export function onOwnVoteSaved(state: RaftState): void {
 }
 
 function recordResponse(state: RaftState, from: NodeId, granted: boolean): void {
-  state.answers.set(from, granted ? VoteResponse.granted : VoteResponse.refused)
+  state.voteResponses.set(from, granted ? VoteResponse.granted : VoteResponse.rejected)
 }
 
 function isGranted({ granted, learns }: PreVoteReply | VoteReply): boolean {
@@ -146,7 +146,7 @@ function isGranted({ granted, learns }: PreVoteReply | VoteReply): boolean {
 }
 
 function outcomeOf(state: RaftState): Tally {
-  return tally(state.answers.values(), state.voteCount, votesNeeded(state))
+  return tally(state.voteResponses.values(), state.voteCount, votesNeeded(state))
 }
 
 function settle(state: RaftState, rejection: string): void {
@@ -154,7 +154,7 @@ function settle(state: RaftState, rejection: string): void {
   if (outcome === Tally.won) becomeLeader(state)
   if (outcome === Tally.lost) {
     state.attempts++
-    state.answers.clear()
+    state.voteResponses.clear()
     state.setRole(Role.follower, null, `election of term ${state.term} lost, ${rejection}`)
     state.setRetryTimer()
   }

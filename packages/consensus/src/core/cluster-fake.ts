@@ -65,7 +65,7 @@ type Counts = typeof NO_COUNTS
 export class FakeCluster {
   readonly random: Random
   readonly nodes: FakeDriver[]
-  trouble: FaultRates = NO_FAULTS
+  faultRates: FaultRates = NO_FAULTS
   /** Whether clients write. */
   writing = true
   wire: Letter[] = []
@@ -106,7 +106,7 @@ export class FakeCluster {
 
   /** One random event. */
   step(): void {
-    const { random, trouble } = this
+    const { random, faultRates } = this
     const node = this.nodes[randomBetween(random, 0, this.nodes.length)] as FakeDriver
     const dice = random()
     if (dice < 0.05) this.#tickAll()
@@ -115,25 +115,25 @@ export class FakeCluster {
     else if (dice < 0.98) this.#write(node)
     else this.#read(node)
     if (!node.alive && random() < RECOVERY) this.#restart(node)
-    if (trouble.emptyDisk > 0 && random() < trouble.emptyDisk) this.#loseDisk(node)
-    if (node.alive && random() < trouble.crash) this.#crash(node)
-    if (random() < trouble.partition) this.#repartition()
-    if (random() < trouble.disconnect) this.#flap(node)
+    if (faultRates.emptyDisk > 0 && random() < faultRates.emptyDisk) this.#loseDisk(node)
+    if (node.alive && random() < faultRates.crash) this.#crash(node)
+    if (random() < faultRates.partition) this.#repartition()
+    if (random() < faultRates.disconnect) this.#flap(node)
     if (this.#stalled.has(node.id) && random() < RECOVERY) this.#stalled.delete(node.id)
-    if (random() < trouble.stall) this.#stalled.add(node.id)
-    if (random() < trouble.transfer && node.alive) {
+    if (random() < faultRates.stall) this.#stalled.add(node.id)
+    if (random() < faultRates.transfer && node.alive) {
       const target = this.nodes[randomBetween(random, 0, this.nodes.length)] as FakeDriver
       node.raft.step({ type: 'transfer', target: target.id })
       node.act()
     }
-    if (random() < trouble.fullDisk) this.#setFull(node, random() < 0.6)
-    if (random() < trouble.change) this.#change(node)
+    if (random() < faultRates.fullDisk) this.#setFull(node, random() < 0.6)
+    if (random() < faultRates.change) this.#change(node)
     this.#collect()
   }
 
   /** Clears all faults: every replica runs and is connected to every other. */
   heal(): void {
-    this.trouble = NO_FAULTS
+    this.faultRates = NO_FAULTS
     this.#cut = new Set()
     this.#stalled.clear()
     for (const node of this.nodes) {
@@ -182,7 +182,7 @@ export class FakeCluster {
   }
 
   #sync(node: FakeDriver): void {
-    if (!this.#runs(node) || this.random() < this.trouble.slowDisk) return
+    if (!this.#runs(node) || this.random() < this.faultRates.slowDisk) return
     for (let times = randomBetween(this.random, 1, 4); times > 0 && node.sync(); times--);
   }
 
@@ -204,15 +204,15 @@ export class FakeCluster {
   }
 
   #deliver(): void {
-    const { random, trouble, wire } = this
+    const { random, faultRates, wire } = this
     if (wire.length === 0) return
-    const at = random() < trouble.reorder ? randomBetween(random, 0, wire.length) : 0
+    const at = random() < faultRates.reorder ? randomBetween(random, 0, wire.length) : 0
     const letter = wire[at] as Letter
     const target = this.nodes.find((node) => node.id === letter.message.to) as FakeDriver
-    if (random() >= trouble.duplicate) wire.splice(at, 1)
+    if (random() >= faultRates.duplicate) wire.splice(at, 1)
     if (this.#stalled.has(target.id)) return
     const cut = this.#cut.has(letter.message.from) !== this.#cut.has(letter.message.to)
-    if (!target.alive || cut || random() < trouble.loss) return
+    if (!target.alive || cut || random() < faultRates.loss) return
     target.receive(letter)
   }
 

@@ -82,7 +82,7 @@ export class FakeDriver {
   alive = true
   first: LogFirst = { position: 0, index: 0 }
   /** The position of a corrupt entry on the disk; -1 if there is none. */
-  damagedAt = -1
+  corruptAt = -1
   /** Set while acknowledged entries are missing. Stored on the disk. */
   lost: { readonly untilPosition: number; readonly term: number } | undefined
   /** Stored on the disk. */
@@ -121,8 +121,8 @@ export class FakeDriver {
   }
 
   #healing(): Pick<RecoveredLog, 'healing'> {
-    if (this.damagedAt < 0 && this.lost === undefined) return {}
-    const soundPosition = this.damagedAt < 0 ? Number.POSITIVE_INFINITY : this.damagedAt
+    if (this.corruptAt < 0 && this.lost === undefined) return {}
+    const soundPosition = this.corruptAt < 0 ? Number.POSITIVE_INFINITY : this.corruptAt
     const { untilPosition = 0, term = this.savedHardState.term } = this.lost ?? {}
     return { healing: { soundPosition, untilPosition, term } }
   }
@@ -140,7 +140,7 @@ export class FakeDriver {
 
   /** The corrupt entry was replaced with a peer's copy. */
   mend(): void {
-    this.damagedAt = -1
+    this.corruptAt = -1
     this.raft.step({ type: 'mended', soundPosition: Number.POSITIVE_INFINITY })
     this.act()
   }
@@ -226,7 +226,7 @@ export class FakeDriver {
       this.raft.step({ type: 'truncated' })
     } else if (work.kind === 'truncate') {
       this.disk = this.disk.filter((entry) => entry.end <= work.position)
-      if (this.damagedAt >= work.position) this.damagedAt = -1
+      if (this.corruptAt >= work.position) this.corruptAt = -1
       this.raft.step({ type: 'truncated' })
     } else {
       this.disk.push(...work.entries)

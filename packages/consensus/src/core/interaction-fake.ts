@@ -319,8 +319,8 @@ export class Interaction {
   }
 
   #corruption(node: FakeDriver, index: number): void {
-    node.damagedAt = node.disk[index]?.position ?? -1
-    assert(node.damagedAt >= 0, 'there was a corrupt entry')
+    node.corruptAt = node.disk[index]?.position ?? -1
+    assert(node.corruptAt >= 0, 'there was a corrupt entry')
   }
 
   #lose(node: FakeDriver, index: number): void {

@@ -38,7 +38,7 @@ export interface AppendPlan {
 }
 
 export function becomeLeader(state: RaftState): void {
-  state.answers.clear()
+  state.voteResponses.clear()
   state.attempts = 0
   state.termStartPosition = state.log.endPosition
   state.transfer = null

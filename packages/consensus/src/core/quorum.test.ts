@@ -24,7 +24,7 @@ test('majorityReached finds the highest value that a majority has reached', () =
 })
 
 test('an election is open until a majority has granted its votes or no longer can', () => {
-  const { granted: yes, refused: no } = VoteResponse
+  const { granted: yes, rejected: no } = VoteResponse
   assert.equal(tally([yes, yes], 3), Tally.won)
   assert.equal(tally([yes, no], 3), Tally.open)
   assert.equal(tally([yes, no, no], 3), Tally.lost)
@@ -34,7 +34,7 @@ test('an election is open until a majority has granted its votes or no longer ca
 })
 
 test('a founding that needs every voter is lost with one rejection', () => {
-  const { granted: yes, refused: no } = VoteResponse
+  const { granted: yes, rejected: no } = VoteResponse
   assert.equal(tally([yes, yes], 3, 3), Tally.open)
   assert.equal(tally([yes, yes, yes], 3, 3), Tally.won)
   assert.equal(tally([yes, no], 3, 3), Tally.lost)

@@ -28,7 +28,7 @@ export type Tally = (typeof Tally)[keyof typeof Tally]
 
 export const VoteResponse = {
   granted: 'granted',
-  refused: 'refused',
+  rejected: 'rejected',
 } as const
 export type VoteResponse = (typeof VoteResponse)[keyof typeof VoteResponse]
 
@@ -38,8 +38,8 @@ export function tally(
   memberCount: number,
   needed: number = majorityOf(memberCount),
 ): Tally {
-  const counts = { granted: 0, refused: 0 }
+  const counts = { granted: 0, rejected: 0 }
   for (const response of responses) counts[response]++
   if (counts.granted >= needed) return Tally.won
-  return memberCount - counts.refused < needed ? Tally.lost : Tally.open
+  return memberCount - counts.rejected < needed ? Tally.lost : Tally.open
 }

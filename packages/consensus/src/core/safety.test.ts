@@ -51,7 +51,7 @@ const FAULT_FREE_STEPS = 30_000
 function run(seed: number, fault: FaultRates): FakeCluster {
   const size = SIZES[seed % SIZES.length] as number
   const cluster = new FakeCluster(seed, size, fault.change > 0 ? 2 : 0)
-  cluster.trouble = fault
+  cluster.faultRates = fault
   for (let step = 0; step < FAULTY_STEPS; step++) {
     cluster.step()
     if (step % 100 === 0) cluster.checkLogs()

@@ -132,7 +132,7 @@ export class RaftState implements MemberState {
   waiting: PeerMessage[] = []
 
   /** Pre-candidate and candidate: the responses so far, including the replica's own vote. */
-  readonly answers: Map<NodeId, VoteResponse> = new Map()
+  readonly voteResponses: Map<NodeId, VoteResponse> = new Map()
   /** Pre-candidate: a random number that decides between equal candidates. */
   priority = 0
   /** Candidate: the id of the hard state that contains its own vote. */
@@ -245,9 +245,9 @@ export class RaftState implements MemberState {
    * Whether this replica is the leader or had recent contact with a leader other than `asker`. If
    * so, it grants no votes.
    */
-  leaderAlive(asker: NodeId): boolean {
+  leaderAlive(requester: NodeId): boolean {
     if (this.role === Role.leader) return true
-    if (this.leaderId === null || this.leaderId === asker) return false
+    if (this.leaderId === null || this.leaderId === requester) return false
     return this.now - this.leaderHeardTick < this.config.electionTicksMin
   }
 
@@ -266,7 +266,7 @@ export class RaftState implements MemberState {
     assert(term >= this.term, 'a term never goes back')
     if (this.role === Role.leader) this.#leaveLeadership(reason)
     if (term > this.term) this.enterTerm(term, null)
-    this.answers.clear()
+    this.voteResponses.clear()
     this.setRole(Role.follower, leaderId, reason)
   }
 

@@ -19,11 +19,11 @@ const BATCH_BYTES: number = 256 * 1024
 const BATCH_ENTRIES = 2_048
 
 export async function appendAll(
-  parts: AppendAllDependencies,
+  dependencies: AppendAllDependencies,
   bodies: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
   signal: AbortSignal | undefined,
 ): Promise<AppendedAll> {
-  const run = new AppendRun(parts)
+  const run = new AppendRun(dependencies)
   if (signal === undefined) return await run.all(bodies)
   const stop = (): void => run.stop(abortError('the import was aborted by its signal', signal))
   if (signal.aborted) stop()
@@ -36,7 +36,7 @@ export async function appendAll(
 }
 
 class AppendRun {
-  readonly #parts: AppendAllDependencies
+  readonly #dependencies: AppendAllDependencies
   #batch: Uint8Array[] = []
   #batchBytes = 0
   #taken = 0
@@ -53,8 +53,8 @@ class AppendRun {
     this.#onStopped = resolve
   })
 
-  constructor(parts: AppendAllDependencies) {
-    this.#parts = parts
+  constructor(dependencies: AppendAllDependencies) {
+    this.#dependencies = dependencies
   }
 
   async all(bodies: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): Promise<AppendedAll> {
@@ -115,9 +115,9 @@ class AppendRun {
     if (batch.length === 0) return
     this.#batch = []
     this.#batchBytes = 0
-    await this.#parts.ready()
+    await this.#dependencies.ready()
     this.#throwIfEnded()
-    const done = this.#parts.append(batch).then(
+    const done = this.#dependencies.append(batch).then(
       (last) => this.#onAppended(batch.length, last),
       (error) => {
         this.#hasGap = true

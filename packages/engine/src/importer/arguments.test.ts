@@ -57,9 +57,9 @@ test('an unknown option of a call is named in one warning', async () => {
 test('wrong arguments of the calls are rejected by name, and nothing is written', async (t) => {
   await using ledger = await openLedger(optionsOf(t))
   const bad = (message: string | RegExp) => ({ code: 'BAD_REQUEST', message })
-  const way = 'use Buffer.from(text), or open with valueEncoding'
+  const hint = 'use Buffer.from(text), or open with valueEncoding'
   const body = (name: string) =>
-    bad(`${name} must be a Buffer or another Uint8Array, not a string: ${way}`)
+    bad(`${name} must be a Buffer or another Uint8Array, not a string: ${hint}`)
   await assert.rejects(ledger.append('text' as never), { ...body('body'), mayCommit: false })
   const mixed = [Buffer.from('a'), 'b'] as never
   await assert.rejects(ledger.appendBatch(mixed), body('bodies[1]'))

@@ -21,8 +21,8 @@ export function kindOf(value: unknown): string {
 /** The error for a body that is not one; undefined when it is. */
 export function wrongBody(body: unknown, name = 'body'): AppendError | undefined {
   if (isUint8Array(body)) return undefined
-  const way = typeof body === 'string' ? ': use Buffer.from(text), or open with valueEncoding' : ''
-  return badRequest(`${name} must be a Buffer or another Uint8Array, not ${kindOf(body)}${way}`)
+  const hint = typeof body === 'string' ? ': use Buffer.from(text), or open with valueEncoding' : ''
+  return badRequest(`${name} must be a Buffer or another Uint8Array, not ${kindOf(body)}${hint}`)
 }
 
 export function wrongBodies(bodies: unknown): AppendError | undefined {

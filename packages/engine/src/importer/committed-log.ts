@@ -51,7 +51,7 @@ export interface CommittedLogDependencies {
 }
 
 export class CommittedLog {
-  readonly #parts: CommittedLogDependencies
+  readonly #dependencies: CommittedLogDependencies
   readonly #arena: LogArena
   readonly #state: LedgerStateReader
   readonly #segmentBytes: number
@@ -62,12 +62,12 @@ export class CommittedLog {
   /** The last result of `indexBefore`. */
   #lastMatch: LogPoint = { position: -1, index: -1 }
 
-  constructor(parts: CommittedLogDependencies) {
-    this.#parts = parts
-    this.#arena = parts.arena
-    this.#state = parts.state
-    this.#segmentBytes = parts.segmentBytes
-    this.#files = new LogFileReader(parts.store, new NodeDisk(), parts.onCorruption)
+  constructor(dependencies: CommittedLogDependencies) {
+    this.#dependencies = dependencies
+    this.#arena = dependencies.arena
+    this.#state = dependencies.state
+    this.#segmentBytes = dependencies.segmentBytes
+    this.#files = new LogFileReader(dependencies.store, new NodeDisk(), dependencies.onCorruption)
   }
 
   close(): void {
@@ -86,7 +86,7 @@ export class CommittedLog {
     const position = this.#currentFiles().entryPositionOfIndex(index)
     this.requireKept(index)
     if (position >= 0) return position
-    await this.#parts.trimsSettled()
+    await this.#dependencies.trimsSettled()
     this.requireKept(index)
     throw corrupt(`the index file has no readable position for entry ${index}`)
   }
@@ -96,7 +96,7 @@ export class CommittedLog {
     const index = this.#currentFiles().indexOfPosition(position)
     this.#requireKeptAt(position)
     if (index >= 0) return index
-    await this.#parts.trimsSettled()
+    await this.#dependencies.trimsSettled()
     this.#requireKeptAt(position)
     throw corrupt(`the index files have no entry at position ${position}`)
   }
@@ -159,7 +159,7 @@ export class CommittedLog {
    * @throws TrimmedError when entry `index` is no longer kept
    */
   async throwIfTrimmed(index: number): Promise<void> {
-    await this.#parts.trimsSettled()
+    await this.#dependencies.trimsSettled()
     this.requireKept(index)
   }
 
@@ -230,7 +230,7 @@ export class CommittedLog {
       await this.#readFiles(await this.positionOf(index - 1), header)
     } catch (error) {
       // A trim may have deleted the file before, so that this entry is now the first one.
-      await this.#parts.trimsSettled()
+      await this.#dependencies.trimsSettled()
       this.#state.refresh()
       if (index > this.#state.get(StateWord.firstIndex)) throw error
       return UNKNOWN_CHAIN
@@ -243,7 +243,7 @@ export class CommittedLog {
       await this.#currentFiles().readAsync(position, position + target.length, target)
     } catch (error) {
       if (!(error instanceof LedgerError) || error.code !== 'BAD_REQUEST') throw error
-      await this.#parts.trimsSettled()
+      await this.#dependencies.trimsSettled()
       this.#requireKeptAt(position)
       throw corrupt(error.message)
     }

@@ -88,7 +88,7 @@ const CLOSE_WAIT_MS = 5_000
 const RECHECK_MS = 250
 
 export class LedgerHandle implements Ledger, AsyncDisposable {
-  readonly #parts: LedgerHandleDependencies
+  readonly #dependencies: LedgerHandleDependencies
   readonly #snapshots: SnapshotExchange
   readonly #members: MembershipAdmin
   readonly #handlers = new Set<LedgerHandlers>()
@@ -116,22 +116,22 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
     this.#hurry = resolve
   })
 
-  constructor(parts: LedgerHandleDependencies) {
-    this.#parts = parts
+  constructor(dependencies: LedgerHandleDependencies) {
+    this.#dependencies = dependencies
     this.#snapshots = new SnapshotExchange({
-      selfId: parts.settings.selfId,
-      snapshot: parts.snapshot,
+      selfId: dependencies.settings.selfId,
+      snapshot: dependencies.snapshot,
       leaderId: () => this.status().leaderId,
-      tell: (message, bytes) => parts.send({ kind: 'tell', message, bytes }),
+      tell: (message, bytes) => dependencies.send({ kind: 'tell', message, bytes }),
     })
     this.#members = new MembershipAdmin({
-      settings: parts.settings,
+      settings: dependencies.settings,
       leaderId: () => this.status().leaderId,
-      send: parts.send,
-      handOver: () => this.transferLeadership(),
+      send: dependencies.send,
+      transferLeadership: () => this.transferLeadership(),
     })
-    this.#reportedPosition = parts.reads.committed.position
-    this.#listening = parts.bell.listen(() => this.#onBell(), RECHECK_MS)
+    this.#reportedPosition = dependencies.reads.committed.position
+    this.#listening = dependencies.bell.listen(() => this.#onBell(), RECHECK_MS)
   }
 
   append(body: Uint8Array, options?: AppendOptions): Promise<Appended> {
@@ -139,7 +139,7 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
     const { signal, expectedLastIndex } = options ?? {}
     const wrong = wrongBody(body) ?? wrongSignal(signal) ?? wrongIndex(expectedLastIndex)
     if (wrong !== undefined) return Promise.reject(wrong)
-    const { queue } = this.#parts
+    const { queue } = this.#dependencies
     if (!appendChannel.hasSubscribers) return queue.append(body, signal, expectedLastIndex)
     return this.#traced([body], () => queue.append(body, signal, expectedLastIndex))
   }
@@ -147,7 +147,7 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
   appendBatch(bodies: readonly Uint8Array[]): Promise<Appended[]> {
     const wrong = wrongBodies(bodies)
     if (wrong !== undefined) return Promise.reject(wrong)
-    const { queue } = this.#parts
+    const { queue } = this.#dependencies
     if (!appendChannel.hasSubscribers) return queue.appendBatch(bodies)
     return this.#traced(bodies, () => queue.appendBatch(bodies))
   }
@@ -160,7 +160,7 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
     const signal = options?.signal
     const wrong = wrongSignal(signal)
     if (wrong !== undefined) return Promise.reject(wrong)
-    const { queue } = this.#parts
+    const { queue } = this.#dependencies
     const append = (run: readonly Uint8Array[]): Promise<Appended> => {
       if (!appendChannel.hasSubscribers) return queue.appendRun(run)
       return this.#traced(run, () => queue.appendRun(run))
@@ -173,26 +173,26 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
     options?: ReadOptions,
   ): AsyncGenerator<LedgerEntry, void, undefined> {
     checkOptions('read', options, READ_OPTIONS)
-    return this.#parts.reads.read(from, options)
+    return this.#dependencies.reads.read(from, options)
   }
 
   get(index: number): Promise<LedgerEntry | undefined> {
-    return this.#parts.reads.get(index)
+    return this.#dependencies.reads.get(index)
   }
 
   ready(): Promise<void> {
-    return this.#parts.queue.ready()
+    return this.#dependencies.queue.ready()
   }
 
   readIndex(): Promise<LogPoint> {
-    return this.#parts.queue.read()
+    return this.#dependencies.queue.read()
   }
 
   catchUp(options?: { readonly signal?: AbortSignal }): Promise<LogPoint> {
     checkOptions('catchUp', options, SIGNAL_OPTION)
     const signal = options?.signal
     const wrong = wrongSignal(signal)
-    return wrong === undefined ? this.#parts.queue.catchUp(signal) : Promise.reject(wrong)
+    return wrong === undefined ? this.#dependencies.queue.catchUp(signal) : Promise.reject(wrong)
   }
 
   async waitForLeader(options?: { readonly signal?: AbortSignal }): Promise<string> {
@@ -226,7 +226,7 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
 
   async transferLeadership(targetId?: string): Promise<void> {
     this.#requireOpen()
-    const { settings, send } = this.#parts
+    const { settings, send } = this.#dependencies
     const others = this.#members.known.view.members.filter(({ id }) => id !== settings.selfId)
     if (targetId !== undefined && !others.some(({ id }) => id === targetId)) {
       throw new LedgerError('BAD_REQUEST', `${targetId} is not another replica of the Raft group`)
@@ -246,7 +246,7 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
   }
 
   status(): LedgerStatus {
-    const { settings, state, reads, durablePosition } = this.#parts
+    const { settings, state, reads, durablePosition } = this.#dependencies
     const matchIndex = (position: number): number => reads.indexBefore(position)
     const { known } = this.#members
     const status = makeStatus({
@@ -320,7 +320,7 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
 
   async trimPrefix(throughIndex: number): Promise<{ firstIndex: number }> {
     this.#requireOpen()
-    const { index } = this.#parts.reads.committed
+    const { index } = this.#dependencies.reads.committed
     if (!Number.isSafeInteger(throughIndex) || throughIndex < -1 || throughIndex > index) {
       const message = `cannot trim up to index ${throughIndex}: entries are committed up to index ${index}`
       throw new LedgerError('BAD_REQUEST', message)
@@ -343,8 +343,8 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
   /** Resolves when no trim and no reset is moving the log's start. */
   async trimsSettled(): Promise<void> {
     await this.#trims
-    this.#parts.state.refresh()
-    if (this.#parts.state.get(StateWord.resetting) === 0) return
+    this.#dependencies.state.refresh()
+    if (this.#dependencies.state.get(StateWord.resetting) === 0) return
     await new Promise<void>((resolve) => this.#resetWaits.push(resolve))
   }
 
@@ -365,7 +365,7 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
 
   /** Sets whether the consensus thread wakes this thread for commits. */
   wantCommits(): void {
-    const { reads, state } = this.#parts
+    const { reads, state } = this.#dependencies
     this.#commitsTraced = commitChannel.hasSubscribers
     const watched =
       this.#commitsTraced || [...this.#handlers].some(({ onCommit }) => onCommit !== undefined)
@@ -373,10 +373,10 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
   }
 
   onNote(note: LedgerNote): void {
-    this.#parts.state.noteTaken()
+    this.#dependencies.state.noteTaken()
     switch (note.kind) {
       case 'log':
-        writeNote(note, this.#parts.log, this.#parts.debugLog)
+        writeNote(note, this.#dependencies.log, this.#dependencies.debugLog)
         return
       case 'role':
         this.#onRole(note)
@@ -409,7 +409,7 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
         else this.#snapshots.onMessage(note.message, note.bytes)
         return
       case 'members':
-        this.#parts.queue.memberIds = note.names
+        this.#dependencies.queue.memberIds = note.names
         this.#members.onNote(note)
         return
       case 'membersChanged':
@@ -429,12 +429,12 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
     if (this.#broken) return
     this.#broken = true
     this.#onHalted(reason)
-    this.#parts.queue.abandon()
+    this.#dependencies.queue.abandon()
     this.#closed?.()
   }
 
   async #close(): Promise<void> {
-    const { queue, reads, send, ended, terminate } = this.#parts
+    const { queue, reads, send, ended, terminate } = this.#dependencies
     const closed = (mayCommit: boolean): AppendError =>
       new AppendError('CLOSED', 'the ledger was closed', mayCommit)
     queue.rejectNew(closed)
@@ -461,7 +461,7 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
   }
 
   #onBell(): void {
-    const { queue, reads } = this.#parts
+    const { queue, reads } = this.#dependencies
     if (!this.#broken) queue.drain()
     reads.onCommit()
     // The channel has no event for new subscribers, so the periodic recheck detects them.
@@ -477,7 +477,7 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
     const role = (note.role === 'preCandidate' ? 'candidate' : note.role) as LedgerRole
     const leaderId = note.leaderId === '' ? undefined : note.leaderId
     const event = { role, term: note.term, leaderId, reason: note.reason }
-    this.#parts.log('info', electionLine(this.#name.selfId, event))
+    this.#dependencies.log('info', electionLine(this.#name.selfId, event))
     if (roleChannel.hasSubscribers) roleChannel.publish({ ...this.#name, ...event })
     for (const { onRole } of this.#handlers) onRole?.(event)
     this.#wakeLeaderWaits()
@@ -485,7 +485,7 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
   }
 
   get #name(): LedgerTrace {
-    const { group, selfId } = this.#parts.settings
+    const { group, selfId } = this.#dependencies.settings
     return { group, selfId }
   }
 
@@ -498,9 +498,9 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
     if (this.#failure !== undefined) return
     this.#failure = this.#storageFailure ?? { file: '', error: reason }
     const message = `this replica has halted: ${reason}`
-    this.#parts.queue.end((mayCommit) => new AppendError('HALTED', message, mayCommit))
+    this.#dependencies.queue.end((mayCommit) => new AppendError('HALTED', message, mayCommit))
     this.#failCommands(new LedgerError('HALTED', message))
-    logEvent(this.#parts.log, `this replica has halted: ${reason}`, 'raft.halted', {
+    logEvent(this.#dependencies.log, `this replica has halted: ${reason}`, 'raft.halted', {
       replica: this.#name.selfId,
     })
     for (const { onHalted } of this.#handlers) onHalted?.(reason)
@@ -515,7 +515,7 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
 
   async #trimNow(throughIndex: number): Promise<{ firstIndex: number }> {
     this.#requireOpen()
-    const { reads, send } = this.#parts
+    const { reads, send } = this.#dependencies
     if (!(await reads.hasFileBefore(throughIndex + 1))) {
       return { firstIndex: this.status().first.index }
     }

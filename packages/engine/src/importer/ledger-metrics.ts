@@ -26,5 +26,5 @@ const METRICS: readonly (readonly [string, string, (status: LedgerStatus) => num
 ]
 
 export function metricsOf(status: () => LedgerStatus): LedgerMetric[] {
-  return METRICS.map(([name, help, figure]) => ({ name, help, read: () => figure(status()) }))
+  return METRICS.map(([name, help, metric]) => ({ name, help, read: () => metric(status()) }))
 }

@@ -20,8 +20,8 @@ export interface StatusDependencies {
   indexBefore(position: number): number
 }
 
-export function makeStatus(parts: StatusDependencies): LedgerStatus {
-  const { selfId, state, durablePosition, failure } = parts
+export function makeStatus(dependencies: StatusDependencies): LedgerStatus {
+  const { selfId, state, durablePosition, failure } = dependencies
   state.refresh()
   const get = (word: StateWord): number => state.get(word)
   const role = failure === undefined ? (ROLES[get(StateWord.role)] ?? 'halted') : 'halted'
@@ -30,7 +30,7 @@ export function makeStatus(parts: StatusDependencies): LedgerStatus {
     selfId,
     role,
     term: get(StateWord.term),
-    leaderId: parts.members.names[get(StateWord.leader)],
+    leaderId: dependencies.members.names[get(StateWord.leader)],
     serving: role === 'leader' && get(StateWord.serving) === 1,
     first: { index: get(StateWord.firstIndex), position: get(StateWord.firstPosition) },
     end: { index: get(StateWord.endIndex), position: get(StateWord.endPosition) },
@@ -39,12 +39,12 @@ export function makeStatus(parts: StatusDependencies): LedgerStatus {
       index: get(StateWord.committedIndex),
       position: get(StateWord.committedPosition),
     },
-    peers: role === 'leader' ? peers(parts) : [],
+    peers: role === 'leader' ? peers(dependencies) : [],
     disk: failed ? 'failed' : get(StateWord.diskFull) === 1 ? 'full' : 'ok',
     damagedEntries: get(StateWord.damagedEntries),
     healing: get(StateWord.healing) === 1,
-    groupId: parts.standing.groupId,
-    blocked: parts.standing.blocked,
+    groupId: dependencies.standing.groupId,
+    blocked: dependencies.standing.blocked,
     failure,
     closed: false,
   }

@@ -41,7 +41,7 @@ export interface MembershipAdminDependencies {
   readonly settings: LedgerSettings
   leaderId(): string | undefined
   send(command: LedgerCommand): void
-  handOver(): Promise<void>
+  transferLeadership(): Promise<void>
 }
 
 /** A later response counts as lost. The next step reveals the outcome. */
@@ -52,7 +52,7 @@ const NO_RESPONSE = 'the leader does not respond'
 
 export class MembershipAdmin {
   #known: KnownReplicas
-  readonly #parts: MembershipAdminDependencies
+  readonly #dependencies: MembershipAdminDependencies
   readonly #waiting = new Map<
     number,
     (response: Pick<ChangeResponse, 'refusal' | 'view'>) => void
@@ -62,15 +62,15 @@ export class MembershipAdmin {
   readonly #ended = new AbortController()
   #lastId = Date.now()
 
-  constructor(parts: MembershipAdminDependencies) {
-    this.#parts = parts
-    const { members, joins } = parts.settings
+  constructor(dependencies: MembershipAdminDependencies) {
+    this.#dependencies = dependencies
+    const { members, joins } = dependencies.settings
     const configured = members.map(({ id, host, port }) => {
       return { id, address: `${host}:${port}`, votes: true, connected: false, behindBytes: 0 }
     })
     const view = { leaderId: '', leads: false, changing: false }
     this.#known = {
-      names: memberIdsOf(parts.settings),
+      names: memberIdsOf(dependencies.settings),
       view: { ...view, members: joins === true ? [] : configured },
     }
   }
@@ -110,7 +110,8 @@ export class MembershipAdmin {
       view: async () => (await this.#request(undefined))?.view ?? this.#viewAfterLeaving(),
       change: async (change: MembershipChange) =>
         (await this.#request(change))?.refusal ?? NO_RESPONSE,
-      handOver: async () => (await this.#request({ kind: 'handOver' }))?.refusal ?? NO_RESPONSE,
+      transferLeadership: async () =>
+        (await this.#request({ kind: 'handOver' }))?.refusal ?? NO_RESPONSE,
       pause: () => pause(PAUSE_MS),
     }
     try {
@@ -130,7 +131,7 @@ export class MembershipAdmin {
   #viewAfterLeaving(): RaftGroupView | undefined {
     const { view } = this.#known
     const ids = view.members.map(({ id }) => id)
-    const hasLeft = ids.length > 0 && !ids.includes(this.#parts.settings.selfId)
+    const hasLeft = ids.length > 0 && !ids.includes(this.#dependencies.settings.selfId)
     return hasLeft ? { ...view, leads: true } : undefined
   }
 
@@ -157,21 +158,21 @@ export class MembershipAdmin {
   }
 
   async #respond(to: string, id: number, change: ChangeRequest['change']): Promise<void> {
-    const { selfId } = this.#parts.settings
-    const isLeader = this.#parts.leaderId() === selfId
+    const { selfId } = this.#dependencies.settings
+    const isLeader = this.#dependencies.leaderId() === selfId
     const isKnown = change === undefined || isChange(change)
     const here = isLeader && isKnown ? await this.#requestLocally(change) : undefined
     const refusal = isKnown ? `${selfId} is not the leader` : 'the membership request is malformed'
     const head = { type: 'memberChangeAnswer', from: selfId, to, term: 0, id } as const
     const message: ChangeResponse = { ...head, refusal, ...here }
-    this.#parts.send({ kind: 'tell', message, bytes: NOTHING })
+    this.#dependencies.send({ kind: 'tell', message, bytes: NOTHING })
   }
 
   /** Undefined if there is no leader or it does not respond. */
   async #request(
     change: ChangeRequest['change'],
   ): Promise<Pick<ChangeResponse, 'refusal' | 'view'> | undefined> {
-    const { settings, leaderId, send } = this.#parts
+    const { settings, leaderId, send } = this.#dependencies
     const leader = leaderId()
     if (leader === undefined) return undefined
     if (leader === settings.selfId) return await this.#requestLocally(change)
@@ -186,12 +187,12 @@ export class MembershipAdmin {
   async #requestLocally(
     change: ChangeRequest['change'],
   ): Promise<Pick<ChangeResponse, 'refusal' | 'view'> | undefined> {
-    const { send, handOver } = this.#parts
+    const { send, transferLeadership } = this.#dependencies
     if (change === undefined) return await this.#responseTo((id) => send({ kind: 'groupView', id }))
     if (change.kind !== 'handOver') {
       return await this.#responseTo((id) => send({ kind: 'changeMembers', id, change }))
     }
-    return await handOver().then(
+    return await transferLeadership().then(
       () => ({ refusal: '' }),
       (error: Error) => ({ refusal: error.message }),
     )

@@ -257,8 +257,10 @@ class Opening {
     const onCorruption = (position: number): void => {
       this.#core.postMessage({ kind: 'check', position } satisfies LedgerCommand)
     }
-    const parts = { arena, state, store, segmentBytes, trimsSettled, onCorruption }
-    const reads = new LogReads(new CommittedLog(parts), state, () => this.#handle?.wantCommits())
+    const dependencies = { arena, state, store, segmentBytes, trimsSettled, onCorruption }
+    const reads = new LogReads(new CommittedLog(dependencies), state, () =>
+      this.#handle?.wantCommits(),
+    )
     const queue = new RequestQueue({
       requests: new SpscRing(this.#rings.requests),
       responses: new SpscRing(this.#rings.responses),

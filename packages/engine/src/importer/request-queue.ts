@@ -58,7 +58,7 @@ interface Waiting {
 }
 
 export class RequestQueue {
-  readonly #parts: RequestQueueDependencies
+  readonly #dependencies: RequestQueueDependencies
   readonly #open: (Request | undefined)[] = []
   readonly #freeTokens: number[] = []
   #openBytes = 0
@@ -79,12 +79,12 @@ export class RequestQueue {
   memberIds: readonly string[]
   readonly #flush = (): void => {
     this.#flushScheduled = false
-    if (this.#parts.requests.publish()) this.#parts.coreBell.ring()
+    if (this.#dependencies.requests.publish()) this.#dependencies.coreBell.ring()
   }
 
-  constructor(parts: RequestQueueDependencies) {
-    this.#parts = parts
-    this.memberIds = parts.memberIds
+  constructor(dependencies: RequestQueueDependencies) {
+    this.#dependencies = dependencies
+    this.memberIds = dependencies.memberIds
   }
 
   append(
@@ -92,7 +92,8 @@ export class RequestQueue {
     signal: AbortSignal | undefined,
     expectedLastIndex?: number,
   ): Promise<Appended> {
-    if (body.length > this.#parts.maxBodyBytes) return Promise.reject(this.#tooLarge(body.length))
+    if (body.length > this.#dependencies.maxBodyBytes)
+      return Promise.reject(this.#tooLarge(body.length))
     if (expectedLastIndex !== undefined) {
       const { IF_LAST } = RequestFrame
       const done = this.#submit(IF_LAST, [body], body.length, signal, true, expectedLastIndex)
@@ -115,12 +116,12 @@ export class RequestQueue {
   #appendMany(bodies: readonly Uint8Array[], wantsLast: boolean): Promise<unknown> {
     let sizeBytes = 4 * bodies.length
     for (const body of bodies) {
-      if (body.length > this.#parts.maxBodyBytes) {
+      if (body.length > this.#dependencies.maxBodyBytes) {
         return Promise.reject(this.#tooLarge(body.length))
       }
       sizeBytes += body.length
     }
-    const limit = this.#parts.requests.maxPayloadBytes - REQUEST_HEAD_BYTES
+    const limit = this.#dependencies.requests.maxPayloadBytes - REQUEST_HEAD_BYTES
     if (sizeBytes > limit || bodies.length > MAX_BATCH_ENTRIES) {
       const message =
         `a batch of ${bodies.length} bodies, ${sizeBytes} bytes with their lengths, is too large: at most ` +
@@ -157,7 +158,7 @@ export class RequestQueue {
 
   /** Settles the requests that have a response, then sends queued ones. */
   drain(): void {
-    this.#parts.responses.drain(this.#onResponse)
+    this.#dependencies.responses.drain(this.#onResponse)
     this.#pump()
     if (this.#capacityWaits.length > 0 && !this.#lettingOn) void this.#resumeWaiters()
     if (this.#openAppends === 0 && this.#waitingCount === 0) this.#wakeSettled()
@@ -249,7 +250,7 @@ export class RequestQueue {
 
   /** False if there is no capacity now. */
   #put(request: Request): boolean {
-    const { requests } = this.#parts
+    const { requests } = this.#dependencies
     const { bodies, type } = request
     const cost = responseBytes(bodies.length)
     if (this.#openBytes + cost > OPEN_RESPONSE_BYTES) return false
@@ -329,7 +330,7 @@ export class RequestQueue {
   }
 
   #settle(type: number, offset: number): void {
-    const { view } = this.#parts.responses
+    const { view } = this.#dependencies.responses
     const token = view.getInt32(offset, true)
     const request = this.#open[token]
     assert(request !== undefined, 'a response belongs to a request in flight')
@@ -352,7 +353,7 @@ export class RequestQueue {
   }
 
   #appended(request: Request, offset: number): Appended | Appended[] {
-    const { view } = this.#parts.responses
+    const { view } = this.#dependencies.responses
     const count = view.getInt32(offset + 4, true)
     assert(count === request.count, 'the response covers every entry of an append')
     const term = view.getFloat64(offset + 8, true)
@@ -390,7 +391,7 @@ export class RequestQueue {
   }
 
   #tooLarge(sizeBytes: number): AppendError {
-    const message = `a body of ${sizeBytes} bytes is above the limit of ${this.#parts.maxBodyBytes}`
+    const message = `a body of ${sizeBytes} bytes is above the limit of ${this.#dependencies.maxBodyBytes}`
     return new AppendError('TOO_LARGE', message, false)
   }
 }

@@ -50,7 +50,7 @@ const GONE = 'the snapshot is no longer held, after a restart or a later fetch: 
 const NOTHING = new Uint8Array(0)
 
 export class SnapshotExchange {
-  readonly #parts: SnapshotExchangeDependencies
+  readonly #dependencies: SnapshotExchangeDependencies
   readonly #waiting = new Map<number, (arrived: Arrived) => void>()
   readonly #served = new Map<string, { readonly id: number; readonly bytes: Promise<Uint8Array> }>()
   /** Replicas with a fetch in progress. A second fetch would displace the snapshot of the first. */
@@ -58,8 +58,8 @@ export class SnapshotExchange {
   readonly #ended = new AbortController()
   #lastId = Date.now()
 
-  constructor(parts: SnapshotExchangeDependencies) {
-    this.#parts = parts
+  constructor(dependencies: SnapshotExchangeDependencies) {
+    this.#dependencies = dependencies
   }
 
   /**
@@ -69,8 +69,8 @@ export class SnapshotExchange {
   async fetch(from: string | undefined, signal: AbortSignal | undefined): Promise<Uint8Array> {
     const timeoutsMs = new Map<string, number>()
     for (;;) {
-      const member = from ?? this.#parts.leaderId()
-      if (member === this.#parts.selfId) {
+      const member = from ?? this.#dependencies.leaderId()
+      if (member === this.#dependencies.selfId) {
         throw new LedgerError(
           'BAD_REQUEST',
           'this replica is the leader: specify another one with `from`',
@@ -133,7 +133,7 @@ export class SnapshotExchange {
     timeoutMs: number,
     signal: AbortSignal | undefined,
   ): Promise<Arrived | undefined> {
-    const { selfId, tell } = this.#parts
+    const { selfId, tell } = this.#dependencies
     const signals = [this.#ended.signal, AbortSignal.timeout(timeoutMs)]
     const over = AbortSignal.any(signal === undefined ? signals : [...signals, signal])
     const arrived = new Promise<Arrived | undefined>((resolve) => {
@@ -150,7 +150,7 @@ export class SnapshotExchange {
   }
 
   async #respond({ from, id, offset }: PartRequest): Promise<void> {
-    const { selfId, snapshot, tell } = this.#parts
+    const { selfId, snapshot, tell } = this.#dependencies
     const head = {
       type: 'memberSnapshotPart',
       from: selfId,

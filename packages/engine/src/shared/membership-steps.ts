@@ -145,7 +145,7 @@ export interface MembershipControl {
   /** Resolves with the reason why not, or with '' when it is committed. */
   change(change: MembershipChange): Promise<string>
   /** Makes the leader transfer leadership. Resolves like `change`. */
-  handOver(): Promise<string>
+  transferLeadership(): Promise<string>
   /** A short delay, after which a rejection may no longer apply. */
   pause(): Promise<void>
 }
@@ -190,7 +190,7 @@ export async function reachGoal(
       // A removed replica gets no further updates, so the last step is recognized in advance.
       if (rejection === '' && isLast(goal, view, step.change)) return
     }
-    if (step.kind === 'handOver') rejection = await control.handOver()
+    if (step.kind === 'handOver') rejection = await control.transferLeadership()
     isFirst = false
     const nowMs = performance.now()
     rejectedMs = rejection === '' ? undefined : (rejectedMs ?? nowMs)

@@ -49,7 +49,7 @@ const RETRY_TICKS = 40
 const MAX_PEER_REQUESTS = 1_024
 
 export class FollowerReads {
-  readonly #parts: FollowerReadsDependencies
+  readonly #dependencies: FollowerReadsDependencies
   #gathered: number[] = []
   readonly #pending = new Map<number, PendingRead>()
   #confirmed: { readonly position: number; readonly tokens: readonly number[] }[] = []
@@ -59,8 +59,8 @@ export class FollowerReads {
   #lastId = randomInt(2 ** 47)
   #lastPeerToken = 0
 
-  constructor(parts: FollowerReadsDependencies) {
-    this.#parts = parts
+  constructor(dependencies: FollowerReadsDependencies) {
+    this.#dependencies = dependencies
   }
 
   add(token: number): void {
@@ -70,7 +70,7 @@ export class FollowerReads {
   /** Once a turn: all reads that have come in are one question. */
   start(): void {
     if (this.#gathered.length === 0) return
-    const { selfId, leaderId, canAsk, send, readHere } = this.#parts
+    const { selfId, leaderId, canAsk, send, readHere } = this.#dependencies
     const leader = leaderId()
     if (leader === '') return
     const tokens = this.#gathered
@@ -87,7 +87,7 @@ export class FollowerReads {
 
   /** Retries if no response arrives or the leader changes. */
   tick(): void {
-    const leader = this.#parts.leaderId()
+    const leader = this.#dependencies.leaderId()
     for (const [id, asked] of this.#pending) {
       asked.ticks += 1
       if (asked.leaderId === leader && asked.ticks < RETRY_TICKS) continue
@@ -101,7 +101,7 @@ export class FollowerReads {
     if (this.#confirmed.length === 0) return
     const done = this.#confirmed.filter(({ position }) => position <= visible)
     this.#confirmed = this.#confirmed.filter(({ position }) => position > visible)
-    for (const { tokens } of done) for (const token of tokens) this.#parts.confirm(token)
+    for (const { tokens } of done) for (const token of tokens) this.#dependencies.confirm(token)
   }
 
   onMessage(from: string, message: ForeignMessage): void {
@@ -132,14 +132,14 @@ export class FollowerReads {
   }
 
   #onRequest(from: string, id: number): void {
-    if (this.#parts.leaderId() !== this.#parts.selfId) {
+    if (this.#dependencies.leaderId() !== this.#dependencies.selfId) {
       this.#reply(from, id, -1)
       return
     }
     if (this.#peerRequests.size >= MAX_PEER_REQUESTS) return
     const token = -++this.#lastPeerToken
     this.#peerRequests.set(token, { from, id })
-    this.#parts.readHere(token)
+    this.#dependencies.readHere(token)
   }
 
   #onResponse(from: string, id: number, position: number): void {
@@ -154,7 +154,7 @@ export class FollowerReads {
   }
 
   #reply(to: string, id: number, position: number): void {
-    const { selfId, send } = this.#parts
+    const { selfId, send } = this.#dependencies
     const response = { type: 'memberReadAnswer', from: selfId, to, term: 0, id, position } as const
     send(to, response as ReadResponse)
   }

@@ -22,14 +22,14 @@ interface Confirmed {
 const MAX_ROUNDS = 64
 
 export class ReadRounds {
-  readonly #parts: ReadRoundsDependencies
+  readonly #dependencies: ReadRoundsDependencies
   #gathered: number[] = []
   readonly #pending = new Map<number, number[]>()
   readonly #confirmed: Confirmed[] = []
   #lastId = 0
 
-  constructor(parts: ReadRoundsDependencies) {
-    this.#parts = parts
+  constructor(dependencies: ReadRoundsDependencies) {
+    this.#dependencies = dependencies
   }
 
   add(token: number): void {
@@ -42,7 +42,7 @@ export class ReadRounds {
    */
   start(): void {
     if (this.#gathered.length === 0 || this.#pending.size >= MAX_ROUNDS) return
-    const { replica } = this.#parts
+    const { replica } = this.#dependencies
     if (!replica.raft.serving) return
     const id = ++this.#lastId
     this.#pending.set(id, this.#gathered)
@@ -55,7 +55,7 @@ export class ReadRounds {
     if (tokens === undefined) return
     this.#pending.delete(id)
     if (position >= 0) this.#confirmed.push({ position, tokens })
-    else for (const token of tokens) this.#parts.reject(token)
+    else for (const token of tokens) this.#dependencies.reject(token)
   }
 
   /** Completes confirmed reads, now that readers see the log up to `visible`. */
@@ -63,7 +63,7 @@ export class ReadRounds {
     let done = 0
     for (const { position, tokens } of this.#confirmed) {
       if (position > visible) break
-      for (const token of tokens) this.#parts.confirm(token)
+      for (const token of tokens) this.#dependencies.confirm(token)
       done += 1
     }
     if (done > 0) this.#confirmed.splice(0, done)
@@ -77,6 +77,6 @@ export class ReadRounds {
     const asked = [...this.#pending.values(), this.#gathered]
     this.#pending.clear()
     this.#gathered = []
-    for (const tokens of asked) for (const token of tokens) this.#parts.reject(token)
+    for (const tokens of asked) for (const token of tokens) this.#dependencies.reject(token)
   }
 }

@@ -46,7 +46,7 @@ const MAX_FRAMES_PER_TURN = 1_024
 
 export class RequestHandler {
   diskFull = false
-  readonly #parts: RequestHandlerDependencies
+  readonly #dependencies: RequestHandlerDependencies
   readonly #pending = new PendingAppends(MAX_TOKENS, OPEN_RESPONSE_BYTES / 8)
   readonly #reads: ReadRounds
   /** Reads that any replica accepts. Negative tokens are peers' requests. */
@@ -57,13 +57,13 @@ export class RequestHandler {
   #freedCapacity = false
   #stalled = false
 
-  constructor(parts: RequestHandlerDependencies) {
-    this.#parts = parts
+  constructor(dependencies: RequestHandlerDependencies) {
+    this.#dependencies = dependencies
     this.#reads = new ReadRounds({
-      replica: parts.replica,
+      replica: dependencies.replica,
       confirm: (token) => {
         if (token >= 0) this.#confirm(token)
-        else this.memberReads.onConfirmed(token, parts.committed.position)
+        else this.memberReads.onConfirmed(token, dependencies.committed.position)
       },
       reject: (token) => {
         if (token < 0) this.memberReads.onConfirmed(token, -1)
@@ -72,7 +72,7 @@ export class RequestHandler {
       },
     })
     this.memberReads = new FollowerReads({
-      ...parts.group,
+      ...dependencies.group,
       readHere: (token) => this.#reads.add(token),
       confirm: (token) => this.#confirm(token),
     })
@@ -80,7 +80,7 @@ export class RequestHandler {
 
   /** Handles the application's requests. True if more can be handled immediately. */
   drain(): boolean {
-    const { requests } = this.#parts
+    const { requests } = this.#dependencies
     this.#stalled = false
     const drained = requests.drain(this.#onRequest, MAX_FRAMES_PER_TURN)
     if (drained > 0 && requests.takeStarved()) this.#freedCapacity = true
@@ -91,7 +91,7 @@ export class RequestHandler {
 
   /** Responds to the completed requests; the last step before `flush`. */
   complete(): void {
-    const { replica, committed, syncBeforeAck } = this.#parts
+    const { replica, committed, syncBeforeAck } = this.#dependencies
     const done = syncBeforeAck ? committed.position : replica.committedPosition
     while (this.#pending.oldestWithin(done)) this.#appended()
     this.#reads.complete(committed.position)
@@ -102,10 +102,10 @@ export class RequestHandler {
    * Publishes the turn's responses, and wakes the application if there are any or `wake` is set.
    */
   flush(wake: boolean): void {
-    const responded = this.#parts.responses.publish()
+    const responded = this.#dependencies.responses.publish()
     if (!responded && !this.#freedCapacity && !wake) return
     this.#freedCapacity = false
-    this.#parts.bell.ring()
+    this.#dependencies.bell.ring()
   }
 
   /** See `ReplicaHooks.onReadIndex`. */
@@ -115,8 +115,8 @@ export class RequestHandler {
 
   /** The role or term changed: an entry that is not committed yet may or may not survive. */
   onRole(): void {
-    this.#failBeyond(this.#parts.replica.committedPosition, Rejection.LEADERSHIP_LOST)
-    if (!this.#parts.replica.leading) this.#reads.rejectAll()
+    this.#failBeyond(this.#dependencies.replica.committedPosition, Rejection.LEADERSHIP_LOST)
+    if (!this.#dependencies.replica.leading) this.#reads.rejectAll()
   }
 
   onHalted(): void {
@@ -127,7 +127,7 @@ export class RequestHandler {
   }
 
   readonly #onRequest = (type: number, offset: number, sizeBytes: number): boolean => {
-    const { view } = this.#parts.requests
+    const { view } = this.#dependencies.requests
     const token = view.getInt32(offset, true)
     if (type === RequestFrame.CATCH_UP && !this.#halted) {
       this.#anywhere.add(token)
@@ -145,7 +145,7 @@ export class RequestHandler {
     }
     if (type === RequestFrame.IF_LAST) {
       const expected = view.getFloat64(offset + REQUEST_HEAD_BYTES, true)
-      if (this.#parts.replica.end.lastIndex !== expected) {
+      if (this.#dependencies.replica.end.lastIndex !== expected) {
         this.#reject(token, Rejection.CONFLICT)
         return true
       }
@@ -156,7 +156,7 @@ export class RequestHandler {
   }
 
   #mayServe(token: number): boolean {
-    if (this.#parts.replica.leading && !this.#halted) return true
+    if (this.#dependencies.replica.leading && !this.#halted) return true
     this.#reject(token, this.#halted ? Rejection.HALTED : Rejection.NOT_LEADER)
     return false
   }
@@ -166,7 +166,7 @@ export class RequestHandler {
    * none, if there is no capacity for all of them.
    */
   #append(token: number, count: number, offset: number, sizeBytes: number): boolean {
-    const { requests, replica } = this.#parts
+    const { requests, replica } = this.#dependencies
     const single = count === 1
     const start = replica.end
     let lengthAt = offset
@@ -208,7 +208,7 @@ export class RequestHandler {
     const pending = this.#pending
     const { count } = pending
     const offset = this.#claim(ResponseFrame.APPENDED, APPENDED_HEAD_BYTES + 8 * count)
-    const { view } = this.#parts.responses
+    const { view } = this.#dependencies.responses
     view.setInt32(offset, pending.token, true)
     view.setInt32(offset + 4, count, true)
     view.setFloat64(offset + 8, pending.term, true)
@@ -216,12 +216,12 @@ export class RequestHandler {
     for (let at = 0; at < count; at++) {
       view.setFloat64(offset + APPENDED_HEAD_BYTES + 8 * at, pending.position(at), true)
     }
-    this.#parts.responses.commit()
+    this.#dependencies.responses.commit()
     pending.removeOldest()
   }
 
   #confirm(token: number): void {
-    const { responses, committed } = this.#parts
+    const { responses, committed } = this.#dependencies
     this.#anywhere.delete(token)
     const offset = this.#claim(ResponseFrame.CONFIRMED, CONFIRMED_BYTES)
     responses.view.setInt32(offset, token, true)
@@ -234,15 +234,15 @@ export class RequestHandler {
   #reject(token: number, rejection: Rejection): void {
     this.#anywhere.delete(token)
     const offset = this.#claim(ResponseFrame.REJECTED, REJECTED_BYTES)
-    const { view } = this.#parts.responses
+    const { view } = this.#dependencies.responses
     view.setInt32(offset, token, true)
     view.setInt32(offset + 4, rejection, true)
-    view.setInt32(offset + 8, this.#parts.leaderNumber(), true)
-    this.#parts.responses.commit()
+    view.setInt32(offset + 8, this.#dependencies.leaderNumber(), true)
+    this.#dependencies.responses.commit()
   }
 
   #claim(type: number, sizeBytes: number): number {
-    const offset = this.#parts.responses.claim(sizeBytes, type)
+    const offset = this.#dependencies.responses.claim(sizeBytes, type)
     assert(offset >= 0, 'the response ring has capacity for all requests in flight')
     return offset
   }

@@ -24,7 +24,7 @@ class LogFake {
   term = 1
   committedPosition = 0
   /** How many more entries it accepts before it is busy. */
-  room = Number.POSITIVE_INFINITY
+  capacity = Number.POSITIVE_INFINITY
   laid: Laid[] = []
   readonly asked: number[] = []
   #claimed = 0
@@ -41,13 +41,13 @@ class LogFake {
   }
 
   claim(bodyBytes: number): number {
-    if (this.room === 0) return ClaimRefusal.BUSY
+    if (this.capacity === 0) return ClaimRefusal.BUSY
     this.#claimed = bodyBytes
     return 0
   }
 
   seal(): void {
-    this.room -= 1
+    this.capacity -= 1
     const body = this.bytes.toString('latin1', 0, this.#claimed)
     const { laid, term, endPosition: position } = this
     laid.push({ index: laid.length, term, position, body })
@@ -118,7 +118,7 @@ const step = fc.oneof(
     }),
   },
   { weight: 3, arbitrary: fc.record({ kind: fc.constant('turn' as const) }) },
-  { weight: 2, arbitrary: fc.record({ kind: fc.constant('room' as const), room: fc.nat(5) }) },
+  { weight: 2, arbitrary: fc.record({ kind: fc.constant('room' as const), capacity: fc.nat(5) }) },
   { weight: 3, arbitrary: fc.record({ kind: fc.constant('commit' as const), part: fc.nat(100) }) },
 )
 
@@ -136,11 +136,11 @@ test('in any mix of requests each append gets one response with its own position
           const bodies = one.bodies.map((text) => Buffer.from(text, 'latin1'))
           asked.push({ bodies: one.bodies, done: queue.appendBatch(bodies) })
         } else if (one.kind === 'turn') await turn(port, queue)
-        else if (one.kind === 'room') log.room = one.room
+        else if (one.kind === 'room') log.capacity = one.capacity
         else commit(log, committed, log.laid[Math.floor((log.laid.length * one.part) / 101)])
         log.committedPosition = Math.max(log.committedPosition, committed.position)
       }
-      log.room = Number.POSITIVE_INFINITY
+      log.capacity = Number.POSITIVE_INFINITY
       await turn(port, queue)
       commit(log, committed, log.laid.at(-1))
       await turn(port, queue)

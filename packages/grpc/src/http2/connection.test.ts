@@ -43,7 +43,7 @@ test('a blocked response resumes when there is capacity', () => {
   const { sink, handler, send, flush } = byHand()
   sink.takeAll()
   const message = prefixed(Buffer.alloc(100_000, 'x'))
-  handler.answer = (call) => call.answer(message, 0, message.length)
+  handler.respond = (call) => call.respond(message, 0, message.length)
   send(FrameType.HEADERS, FrameFlag.END_HEADERS, 1, HEADERS)
   send(FrameType.DATA, FrameFlag.END_STREAM, 1, prefixed(Buffer.of(1)))
   flush()
@@ -174,7 +174,7 @@ test('a call whose data has another length than was said is reset, whatever the 
 
 test('a client that opens no window has its responses kept up to a limit', () => {
   const { handler, failures, send, flush } = byHand({ maxWaitingBytes: 200_000 })
-  handler.answer = (call) => call.write(prefixed(Buffer.alloc(100_000)))
+  handler.respond = (call) => call.write(prefixed(Buffer.alloc(100_000)))
   for (const id of [1, 3, 5, 7]) {
     send(FrameType.HEADERS, FrameFlag.END_HEADERS, id, HEADERS)
     send(FrameType.DATA, 0, id, prefixed(Buffer.of(1)))

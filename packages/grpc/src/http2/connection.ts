@@ -64,7 +64,7 @@ interface OpenHeaders {
 export class Http2Connection implements StreamOwner {
   readonly sink: ByteSink
   window: number = FIRST_WINDOW_BYTES
-  readonly #parts: Http2ConnectionDependencies
+  readonly #dependencies: Http2ConnectionDependencies
   readonly #headers = new HeaderReader()
   readonly #streams = new StreamTable<Stream>()
   /** So that no message has to wait for a window update, which would cost a round trip. */
@@ -81,10 +81,10 @@ export class Http2Connection implements StreamOwner {
   #resets = 0
   #waitingBytes = 0
 
-  constructor(parts: Http2ConnectionDependencies) {
-    this.#parts = parts
-    this.sink = parts.sink
-    this.#ownStreamWindow = parts.limits.maxMessageBytes + MAX_FRAME_BYTES
+  constructor(dependencies: Http2ConnectionDependencies) {
+    this.#dependencies = dependencies
+    this.sink = dependencies.sink
+    this.#ownStreamWindow = dependencies.limits.maxMessageBytes + MAX_FRAME_BYTES
     this.#ownWindow = 4 * this.#ownStreamWindow
     const settings = Buffer.alloc(18)
     const wanted = [
@@ -114,7 +114,7 @@ export class Http2Connection implements StreamOwner {
     } catch (error) {
       this.#fail(error)
     }
-    this.#parts.handler.onReadEnd()
+    this.#dependencies.handler.onReadEnd()
     return at
   }
 
@@ -136,7 +136,7 @@ export class Http2Connection implements StreamOwner {
 
   onWaiting(changeBytes: number): void {
     this.#waitingBytes += changeBytes
-    if (this.#waitingBytes <= this.#parts.limits.maxWaitingBytes || this.#isClosed) return
+    if (this.#waitingBytes <= this.#dependencies.limits.maxWaitingBytes || this.#isClosed) return
     this.#fail(
       new FrameError(Http2Error.ENHANCE_YOUR_CALM, 'the client does not read its responses'),
     )
@@ -157,7 +157,7 @@ export class Http2Connection implements StreamOwner {
     const code = error instanceof FrameError ? error.code : Http2Error.COMPRESSION_ERROR
     this.#goAway(code)
     this.close()
-    this.#parts.onFailure(`HTTP/2: ${error.message}`)
+    this.#dependencies.onFailure(`HTTP/2: ${error.message}`)
   }
 
   #goAway(code: Http2Error, lastStreamId: number = this.#lastStreamId): void {
@@ -337,7 +337,7 @@ export class Http2Connection implements StreamOwner {
   }
 
   #readMessages(stream: Stream, bytes: Buffer, start: number, end: number): void {
-    const { handler, limits } = this.#parts
+    const { handler, limits } = this.#dependencies
     if (stream.messages === undefined && isOneMessage(bytes, start, end, limits.maxMessageBytes)) {
       stream.hasMessage = true
       handler.onMessage(stream, bytes, start + MESSAGE_PREFIX_BYTES, end)
@@ -353,7 +353,7 @@ export class Http2Connection implements StreamOwner {
     const { status, reason, isTooLong } = problem
     const response = isTooLong ? handler.onTooLong?.(stream, reason) : undefined
     if (response === undefined) stream.end(status, reason)
-    else stream.answer(response, 0, response.length)
+    else stream.respond(response, 0, response.length)
   }
 
   #onClientDone(stream: Stream): void {
@@ -365,7 +365,7 @@ export class Http2Connection implements StreamOwner {
       this.#cancel(stream)
     } else if (stream.messages?.isInside)
       stream.end(GrpcStatus.INTERNAL, 'the message is incomplete')
-    else if (stream.hasMessage) this.#parts.handler.onLastMessage(stream)
+    else if (stream.hasMessage) this.#dependencies.handler.onLastMessage(stream)
     else stream.end(GrpcStatus.INTERNAL, 'the call has no message')
   }
 
@@ -387,11 +387,11 @@ export class Http2Connection implements StreamOwner {
     const wasOver = stream.isOver
     stream.drop()
     this.#remove(stream)
-    if (!wasOver) this.#parts.handler.onCancel(stream)
+    if (!wasOver) this.#dependencies.handler.onCancel(stream)
   }
 
   #remove(stream: Stream): void {
-    stream.messages?.forget(this.#parts.limits.budget)
+    stream.messages?.forget(this.#dependencies.limits.budget)
     this.#streams.delete(stream.id)
   }
 

@@ -53,13 +53,13 @@ export class EchoHandler implements CallHandler {
   readonly calls: Call[] = []
   readonly cancelled: number[] = []
   /** Responds to a message; without it, the message is the response. */
-  answer: ((call: Call, message: Buffer) => void) | undefined
+  respond: ((call: Call, message: Buffer) => void) | undefined
 
   onMessage(call: Call, bytes: Buffer, start: number, end: number): void {
     if (!this.calls.includes(call)) this.calls.push(call)
     const message = bytes.subarray(start, end)
-    if (this.answer === undefined) call.write(prefixed(message))
-    else this.answer(call, message)
+    if (this.respond === undefined) call.write(prefixed(message))
+    else this.respond(call, message)
   }
 
   onLastMessage(call: Call): void {

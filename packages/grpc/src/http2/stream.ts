@@ -79,10 +79,10 @@ export class Stream implements Call {
     return this.#saidLength === '' || Number(this.#saidLength) === this.receivedBytes
   }
 
-  answer(bytes: Buffer, start: number, end: number): void {
+  respond(bytes: Buffer, start: number, end: number): void {
     const sizeBytes = end - start
-    const room = Math.min(this.window, this.#owner.window, MAX_FRAME_BYTES)
-    if (this.isOver || this.#hasBegun || sizeBytes > room) {
+    const capacity = Math.min(this.window, this.#owner.window, MAX_FRAME_BYTES)
+    if (this.isOver || this.#hasBegun || sizeBytes > capacity) {
       this.write(bytes.subarray(start, end))
       this.end()
       return
@@ -167,9 +167,9 @@ export class Stream implements Call {
     const { sink } = this.#owner
     let sentBytes = 0
     while (sentBytes < data.length) {
-      const room = Math.min(this.window, this.#owner.window, MAX_FRAME_BYTES)
-      if (room <= 0) break
-      const sizeBytes = Math.min(room, data.length - sentBytes)
+      const capacity = Math.min(this.window, this.#owner.window, MAX_FRAME_BYTES)
+      if (capacity <= 0) break
+      const sizeBytes = Math.min(capacity, data.length - sentBytes)
       const at = sink.claim(FRAME_HEADER_BYTES + sizeBytes)
       writeFrameHeader(sink.bytes, at, FrameType.DATA, 0, this.id, sizeBytes)
       const part = data.subarray(sentBytes, sentBytes + sizeBytes)

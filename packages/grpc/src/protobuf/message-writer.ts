@@ -50,7 +50,7 @@ export class MessageWriter {
    */
   prefix(from: number): this {
     const sizeBytes = this.sizeBytes - from
-    this.#makeRoom(PREFIX_BYTES)
+    this.#ensureCapacity(PREFIX_BYTES)
     this.#at -= PREFIX_BYTES
     this.#bytes[this.#at] = 0
     this.#bytes.writeUInt32BE(sizeBytes, this.#at + 1)
@@ -58,7 +58,7 @@ export class MessageWriter {
   }
 
   int(number: number, value: number): this {
-    this.#makeRoom(MOST_NUMBER_BYTES)
+    this.#ensureCapacity(MOST_NUMBER_BYTES)
     if (value < 0) this.#negative(value)
     else this.#varint(value)
     this.#varint(number * 8 + VARINT)
@@ -70,7 +70,7 @@ export class MessageWriter {
   }
 
   float(number: number, value: number): this {
-    this.#makeRoom(MOST_NUMBER_BYTES)
+    this.#ensureCapacity(MOST_NUMBER_BYTES)
     this.#at -= 4
     this.#bytes.writeFloatLE(value, this.#at)
     this.#varint(number * 8 + FIXED32)
@@ -81,7 +81,7 @@ export class MessageWriter {
     const { length } = value
     if (length <= SHORT_TEXT && this.#ascii(value)) return this.#head(number, length)
     const sizeBytes = Buffer.byteLength(value)
-    this.#makeRoom(sizeBytes)
+    this.#ensureCapacity(sizeBytes)
     this.#at -= sizeBytes
     this.#bytes.write(value, this.#at, 'utf8')
     return this.#head(number, sizeBytes)
@@ -90,7 +90,7 @@ export class MessageWriter {
   /** A text, bytes or a message that lie in `source[start..end)`. */
   range(number: number, source: Buffer, start: number, end: number): this {
     const sizeBytes = end - start
-    this.#makeRoom(sizeBytes)
+    this.#ensureCapacity(sizeBytes)
     this.#at -= sizeBytes
     if (sizeBytes > SHORT_BYTES) source.copy(this.#bytes, this.#at, start, end)
     else {
@@ -107,7 +107,7 @@ export class MessageWriter {
   }
 
   raw(fields: Uint8Array): this {
-    this.#makeRoom(fields.length)
+    this.#ensureCapacity(fields.length)
     this.#at -= fields.length
     this.#bytes.set(fields, this.#at)
     return this
@@ -115,7 +115,7 @@ export class MessageWriter {
 
   /** The digits of a whole number from 0 on, as part of a text that {@link wrap} completes. */
   digits(value: number, radix: 10 | 16): this {
-    this.#makeRoom(MOST_NUMBER_BYTES)
+    this.#ensureCapacity(MOST_NUMBER_BYTES)
     const bytes = this.#bytes
     let at = this.#at
     let rest = value
@@ -139,7 +139,7 @@ export class MessageWriter {
   }
 
   #head(number: number, sizeBytes: number): this {
-    this.#makeRoom(MOST_NUMBER_BYTES)
+    this.#ensureCapacity(MOST_NUMBER_BYTES)
     this.#varint(sizeBytes)
     this.#varint(number * 8 + SIZED)
     return this
@@ -147,7 +147,7 @@ export class MessageWriter {
 
   /** False: the text has other characters, and nothing is written. */
   #ascii(value: string): boolean {
-    this.#makeRoom(value.length)
+    this.#ensureCapacity(value.length)
     let at = this.#at
     for (let index = value.length - 1; index >= 0; index--) {
       const code = value.charCodeAt(index)
@@ -202,7 +202,7 @@ export class MessageWriter {
     }
   }
 
-  #makeRoom(sizeBytes: number): void {
+  #ensureCapacity(sizeBytes: number): void {
     if (this.#at >= sizeBytes) return
     const written = this.finish()
     const larger = Buffer.allocUnsafeSlow((this.#bytes.length + sizeBytes) * 2)

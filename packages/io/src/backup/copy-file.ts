@@ -164,6 +164,6 @@ export async function withDiskErrors<Result>(
 
 /** Whether `path` is `directory` or inside it. */
 export function isWithin(path: string, directory: string): boolean {
-  const way = relative(directory, path)
-  return way !== '..' && !way.startsWith(`..${sep}`) && !isAbsolute(way)
+  const relativePath = relative(directory, path)
+  return relativePath !== '..' && !relativePath.startsWith(`..${sep}`) && !isAbsolute(relativePath)
 }

@@ -123,9 +123,9 @@ test('a flipped bit in the lock file is corrected by its holder', async (t) => {
   const lock = lockStore(path)
   const before = await readFile(path)
   for (const at of [0, 15, before.length - 2]) {
-    const rotten = Buffer.from(before)
-    rotten[at]! ^= 1
-    await writeFile(path, rotten)
+    const corrupted = Buffer.from(before)
+    corrupted[at]! ^= 1
+    await writeFile(path, corrupted)
     lock.refresh()
     assert.deepEqual(await readFile(path), before)
   }

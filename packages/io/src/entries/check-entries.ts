@@ -14,7 +14,7 @@ export interface CheckedPosition {
 
 export interface CheckedRun {
   /** The position of the first corrupt entry; -1 if there is none. */
-  readonly damagedAt: number
+  readonly corruptAt: number
   readonly reason: string
   /** `chainCrc` of the last entry. */
   readonly chainCrc: number
@@ -40,12 +40,12 @@ export function checkEntries(
     const paddingEnd = chain.nextPosition - from
     if (isGood && (chain.chainCrc === 0 || isZero(bytes, at + BLANK_HEADER_BYTES, paddingEnd)))
       continue
-    return { damagedAt: from + at, reason: step, chainCrc: 0 }
+    return { corruptAt: from + at, reason: step, chainCrc: 0 }
   }
   if (place.lastIndex !== undefined && chain.index !== place.lastIndex) {
-    return { damagedAt: chain.entryPosition, reason: 'index', chainCrc: 0 }
+    return { corruptAt: chain.entryPosition, reason: 'index', chainCrc: 0 }
   }
-  return { damagedAt: -1, reason: '', chainCrc: chain.chainCrc }
+  return { corruptAt: -1, reason: '', chainCrc: chain.chainCrc }
 }
 
 function isZero(bytes: Buffer, start: number, end: number): boolean {

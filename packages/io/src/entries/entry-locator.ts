@@ -53,27 +53,27 @@ export interface EntryLocatorDependencies {
   /**
    * Reports that the entry at `position` or its unit is corrupt. Called at most once per lookup.
    */
-  damaged(position: number): void
+  onCorruption(position: number): void
 }
 
 export class EntryLocator {
   /** The result of the last lookup. */
   readonly place: EntryLocation = { index: -1, position: 0, sizeBytes: 0 }
-  readonly #parts: EntryLocatorDependencies
+  readonly #dependencies: EntryLocatorDependencies
   readonly #header: HeaderReader
   #end: ChainEnd = { position: 0, index: -1, term: -1, chainCrc: UNKNOWN_CHAIN }
   #reported = false
 
-  constructor(parts: EntryLocatorDependencies) {
-    this.#parts = parts
-    this.#header = new HeaderReader(parts.data)
+  constructor(dependencies: EntryLocatorDependencies) {
+    this.#dependencies = dependencies
+    this.#header = new HeaderReader(dependencies.data)
   }
 
   /**
    * Whether the unit and the header of entry `index` match. If so, {@link place} is its location.
    */
   sound(index: number): boolean {
-    const { table } = this.#parts
+    const { table } = this.#dependencies
     if (!table.read(index)) return false
     const { position, sizeBytes, term } = table.unit
     const { view } = this.#header
@@ -94,7 +94,7 @@ export class EntryLocator {
   byIndex(index: number): boolean {
     if (this.sound(index)) return true
     this.#begin()
-    const first = this.#parts.first()
+    const first = this.#dependencies.first()
     if (first === undefined || index < first.index) return false
     const lowest = Math.max(first.index, index - MAX_UNITS_TRIED)
     let from = index - 1
@@ -110,7 +110,7 @@ export class EntryLocator {
    * corruption makes it unreachable.
    */
   byPosition(position: number): boolean {
-    const { table, first } = this.#parts
+    const { table, first } = this.#dependencies
     const start = first()
     if (start === undefined || position < start.position) return false
     const found = table.indexAt(position, start.index)
@@ -173,7 +173,7 @@ export class EntryLocator {
   }
 
   #begin(): void {
-    this.#parts.scan.forget()
+    this.#dependencies.scan.forget()
     this.#reported = false
   }
 
@@ -183,7 +183,7 @@ export class EntryLocator {
    * usable.
    */
   #step(): boolean {
-    const { scan, table, data } = this.#parts
+    const { scan, table, data } = this.#dependencies
     const index = this.#end.index + 1
     const { unit } = table
     const hasUnit = table.read(index)
@@ -217,7 +217,7 @@ export class EntryLocator {
   }
 
   #report(position: number): false {
-    if (!this.#reported) this.#parts.damaged(position)
+    if (!this.#reported) this.#dependencies.onCorruption(position)
     this.#reported = true
     return false
   }

@@ -200,7 +200,7 @@ export class LogFileReader {
       table: this.#table,
       scan: this.#scan,
       first: () => this.#lookUpFirst(),
-      damaged: onCorruption,
+      onCorruption,
     })
   }
 
@@ -273,7 +273,7 @@ export class LogFileReader {
       previousChainCrc: this.#chainCrcBefore(from, entries),
       lastIndex: to === this.#lastEnd ? this.#lastIndex : undefined,
     })
-    if (checked.damagedAt >= 0) throw this.damaged(checked.damagedAt, checked.reason)
+    if (checked.corruptAt >= 0) throw this.damaged(checked.corruptAt, checked.reason)
     this.#checkedEnd = to
     this.#checkedChainCrc = checked.chainCrc
   }

@@ -144,8 +144,8 @@ function encode(state: HardState): Buffer {
 function encodeLists(lists: Memberships | undefined): Buffer {
   if (lists === undefined) return Buffer.alloc(0)
   const text = Buffer.from(JSON.stringify(lists), 'utf8')
-  const blanks = Math.max(0, OLD_SLOT_PAYLOAD_BYTES + 1 - text.length)
-  return Buffer.concat([text, Buffer.alloc(blanks, ' ')])
+  const spaces = Math.max(0, OLD_SLOT_PAYLOAD_BYTES + 1 - text.length)
+  return Buffer.concat([text, Buffer.alloc(spaces, ' ')])
 }
 
 function decode(payload: Buffer): HardState {

@@ -215,7 +215,7 @@ export class SegmentFiles {
   }
 
   /** Writes the bytes of [from, to) again, and makes them durable. */
-  writeAnew(from: number, to: number): void {
+  rewrite(from: number, to: number): void {
     const bytes = Buffer.alloc(Math.min(to - from, COPY_BYTES))
     for (let position = from; position < to; ) {
       const sizeBytes = this.read(position, bytes, 0, Math.min(to - position, bytes.length))

@@ -13,11 +13,11 @@ class BlockFile implements DirectFile {
   readonly blockBytes = BLOCK_BYTES
   readonly content: Buffer = Buffer.alloc(LOG_BYTES)
   writes = 0
-  refuses = false
+  rejects = false
 
   write(parts: readonly Uint8Array[], position: number): boolean {
     this.writes++
-    if (this.refuses) return false
+    if (this.rejects) return false
     assert.equal(position % BLOCK_BYTES, 0)
     let at = position
     for (const part of parts) {
@@ -82,9 +82,9 @@ test('what others have written to the last block in the meantime stays', () => {
 test('after a rejected write the last block is read again', () => {
   const { file, tail, memory, reads } = worldOf()
   tail.append(file, 0, 0, memory, 0, 100)
-  file.refuses = true
+  file.rejects = true
   assert.equal(tail.append(file, 0, 100, memory, 100, 10), false)
-  file.refuses = false
+  file.rejects = false
   assert.ok(tail.append(file, 0, 100, memory, 100, 10))
   assert.deepEqual(reads, [0])
 })

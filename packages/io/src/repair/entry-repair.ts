@@ -18,35 +18,35 @@ import type { RepairDependencies } from './repair-dependencies.ts'
  * Returns why `bytes` are rejected, or '' if the entry is now durably repaired.
  * @throws DiskError
  */
-export function repairEntry(parts: RepairDependencies, hole: Hole, bytes: Buffer): string {
-  const rejection = rejectEntry(parts, hole, bytes)
+export function repairEntry(dependencies: RepairDependencies, hole: Hole, bytes: Buffer): string {
+  const rejection = rejectEntry(dependencies, hole, bytes)
   if (rejection !== '') return rejection
-  parts.data.repairAt(hole.position, bytes, bytes.length)
-  parts.data.sync()
-  if (hole.index > 0 && hole.index === parts.first().index) {
+  dependencies.data.repairAt(hole.position, bytes, bytes.length)
+  dependencies.data.sync()
+  if (hole.index > 0 && hole.index === dependencies.first().index) {
     // The corrupt part may have been the checksum that the anchor took from the deleted entry.
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
-    parts.saveAnchor(anchorOfEntry(bytes, view, 0))
+    dependencies.saveAnchor(anchorOfEntry(bytes, view, 0))
   }
-  parts.scan.forget()
-  const written = parts.scan.single(hole.position)
+  dependencies.scan.forget()
+  const written = dependencies.scan.single(hole.position)
   if (written?.position !== hole.endPosition) return 'it could not be read back'
-  parts.holes.remove(hole.position)
+  dependencies.holes.remove(hole.position)
   return ''
 }
 
-function rejectEntry(parts: RepairDependencies, hole: Hole, bytes: Buffer): string {
+function rejectEntry(dependencies: RepairDependencies, hole: Hole, bytes: Buffer): string {
   const { position, endPosition, index, term } = hole
-  if (endPosition > parts.end().position) return 'the log no longer has this entry'
+  if (endPosition > dependencies.end().position) return 'the log no longer has this entry'
   if (bytes.length !== endPosition - position) return 'its size is wrong'
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
-  parts.scan.forget()
-  const before = chainBefore(parts, hole)
+  dependencies.scan.forget()
+  const before = chainBefore(dependencies, hole)
   const place = { position, index }
   const check = checkEntry(bytes, view, 0, bytes.length, place)
   if (check !== 'ok' && check !== 'legacy') return `its ${check} is wrong`
   if (entryTerm(view, 0) !== term) return 'its term is wrong'
-  const next = judgeByNextEntry(parts, hole, entryChainCrc(view, 0))
+  const next = judgeByNextEntry(dependencies, hole, entryChainCrc(view, 0))
   if (next === 'refused') return 'the next entry does not follow it'
   const chained = checkEntry(bytes, view, 0, bytes.length, { ...place, previousChainCrc: before })
   // If the next entry confirms the copy, then `before`, the previous entry's checksum, is corrupt.
@@ -69,12 +69,12 @@ function chainBefore(
 
 /** Whether the entry after the hole continues one with this checksum. */
 function judgeByNextEntry(
-  parts: RepairDependencies,
+  dependencies: RepairDependencies,
   hole: Hole,
   chainCrc: number,
 ): 'proven' | 'refused' | 'unknown' {
-  const { scan, data } = parts
-  const last: ChainEnd = parts.end()
+  const { scan, data } = dependencies
+  const last: ChainEnd = dependencies.end()
   if (hole.index === last.index) {
     if (last.chainCrc === UNKNOWN_CHAIN) return 'unknown'
     return last.chainCrc === chainCrc ? 'proven' : 'refused'
@@ -83,7 +83,7 @@ function judgeByNextEntry(
     // The next entry is intact, but does not follow this one: it belongs to another history.
     if (scan.single(start)?.index !== hole.index + 1) continue
     if (scan.single(start, chainCrc) !== undefined) return 'proven'
-    return parts.holes.at(start) === undefined ? 'refused' : 'unknown'
+    return dependencies.holes.at(start) === undefined ? 'refused' : 'unknown'
   }
   return 'unknown'
 }

@@ -23,7 +23,7 @@ export interface RepairDependencies {
   readonly table: IndexTable
   readonly scan: EntryScan
   readonly places: EntryLocator
-  readonly blanks: PaddingRepair
+  readonly paddingRepair: PaddingRepair
   readonly holes: HoleList
   /** The end of the durable log. */
   end(): ChainEnd

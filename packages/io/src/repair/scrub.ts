@@ -29,7 +29,7 @@ const Phase = { ENTRIES: 0, DATA_TAIL: 1, INDEX_TAIL: 2, SLOTS: 3, DONE: 4 } as 
 type Phase = (typeof Phase)[keyof typeof Phase]
 
 export class Scrub {
-  readonly #parts: RepairDependencies
+  readonly #dependencies: RepairDependencies
   readonly #units: Buffer
   readonly #stored: Buffer
   readonly #view: DataView
@@ -41,10 +41,10 @@ export class Scrub {
   #firstUnit = 0
   #unitCount = 0
 
-  constructor(parts: RepairDependencies) {
-    this.#parts = parts
+  constructor(dependencies: RepairDependencies) {
+    this.#dependencies = dependencies
     // Tests with small segments open a store a million times, so allocate no more than necessary.
-    const partBytes = Math.min(ZERO_PART_BYTES, parts.data.segmentBytes)
+    const partBytes = Math.min(ZERO_PART_BYTES, dependencies.data.segmentBytes)
     const unitBytes = Math.min(MAX_UNITS * INDEX_UNIT_BYTES, partBytes)
     this.#units = Buffer.alloc(unitBytes)
     this.#stored = Buffer.alloc(unitBytes)
@@ -73,20 +73,21 @@ export class Scrub {
 
   /** Checks about `maxBytes` more. Returns how many bytes were checked. @throws DiskError */
   step(maxBytes: number): number {
-    const { parts, phase } = { parts: this.#parts, phase: this.#phase }
+    const dependencies = this.#dependencies
+    const phase = this.#phase
     if (phase === Phase.ENTRIES) return this.#entries(maxBytes)
     if (phase === Phase.DATA_TAIL) {
-      return this.#tail(parts.data, parts.end().position, maxBytes, Phase.INDEX_TAIL)
+      return this.#tail(dependencies.data, dependencies.end().position, maxBytes, Phase.INDEX_TAIL)
     }
     if (phase === Phase.INDEX_TAIL) {
-      const from = (parts.end().index + 1) * INDEX_UNIT_BYTES
-      return this.#tail(parts.index, from, maxBytes, Phase.SLOTS)
+      const from = (dependencies.end().index + 1) * INDEX_UNIT_BYTES
+      return this.#tail(dependencies.index, from, maxBytes, Phase.SLOTS)
     }
     if (phase === Phase.SLOTS) {
       this.#phase = Phase.DONE
-      for (const path of parts.repairSlots()) {
+      for (const path of dependencies.repairSlots()) {
         const reason = 'a corrupt copy was rewritten'
-        parts.found({ path, position: -1, index: -1, reason, repaired: true })
+        dependencies.found({ path, position: -1, index: -1, reason, repaired: true })
       }
     }
     return 0
@@ -97,25 +98,26 @@ export class Scrub {
    * there, so that only a full pass can find the corruption.
    */
   check(position: number): boolean {
-    const { parts, before } = { parts: this.#parts, before: this.#goodEntryBefore(position) }
+    const dependencies = this.#dependencies
+    const before = this.#goodEntryBefore(position)
     if (before === undefined) return false
     const kept = this.#at
     this.#at = before
-    const to = Math.min(position + 1, parts.end().position)
+    const to = Math.min(position + 1, dependencies.end().position)
     while (this.#at.position < to) this.#walk(to)
     // Only the entry after the last one can confirm that its header is right.
-    if (this.#at.position < parts.end().position) this.#walk(this.#at.position + 1)
+    if (this.#at.position < dependencies.end().position) this.#walk(this.#at.position + 1)
     this.#at = kept
     return true
   }
 
   #start(): ChainEnd {
-    const { position, index } = this.#parts.first()
+    const { position, index } = this.#dependencies.first()
     return endBeforeFirst(position, index)
   }
 
   #goodEntryBefore(position: number): ChainEnd | undefined {
-    const { table, scan, end, places } = this.#parts
+    const { table, scan, end, places } = this.#dependencies
     const first = this.#start()
     if (position < first.position || position >= end().position) return undefined
     if (!places.byPosition(position)) {
@@ -136,10 +138,10 @@ export class Scrub {
   }
 
   #entries(maxBytes: number): number {
-    const first = this.#parts.first()
+    const first = this.#dependencies.first()
     if (this.#at.position < first.position) this.#at = this.#start()
     const from = this.#at.position
-    const end = this.#parts.end()
+    const end = this.#dependencies.end()
     if (from >= end.position) {
       this.#makeDurable(first.position, end.position)
       this.#phase = Phase.DATA_TAIL
@@ -155,16 +157,16 @@ export class Scrub {
    * appear intact, but the corruption would return after a power loss.
    */
   #makeDurable(from: number, to: number): void {
-    const { data, index } = this.#parts
+    const { data, index } = this.#dependencies
     data.syncRange(from, to)
-    index.syncFrom(this.#parts.first().index * INDEX_UNIT_BYTES)
+    index.syncFrom(this.#dependencies.first().index * INDEX_UNIT_BYTES)
   }
 
   /**
    * Verifies the entries from the current position that start before `limit`. Stops at corruption.
    */
   #walk(limit: number): void {
-    const { scan, blanks, found } = this.#parts
+    const { scan, paddingRepair, found } = this.#dependencies
     scan.forget()
     this.#firstUnit = this.#at.index + 1
     this.#unitCount = 0
@@ -178,25 +180,25 @@ export class Scrub {
     }
     this.#compareUnits()
     const { end, stop, nextPosition } = scan
-    for (const at of paddingsAt) if (blanks.fill(at)) this.#reportPadding(at, found)
+    for (const at of paddingsAt) if (paddingRepair.fill(at)) this.#reportPadding(at, found)
     this.#at = end
     if (from < limit) this.#corrupt(end, stop, nextPosition)
   }
 
   #reportPadding(position: number, found: RepairDependencies['found']): void {
-    const path = this.#parts.data.pathOf(position)
+    const path = this.#dependencies.data.pathOf(position)
     const reason = 'corrupt padding was rewritten'
     found({ path, position, index: -1, reason, repaired: true })
   }
 
   #corrupt(end: ChainEnd, stop: ScanStop, stopPosition: number): void {
-    const { table, data, blanks, holes, found } = this.#parts
-    this.#parts.scan.forget()
-    if (blanks.repair(end)) {
+    const { table, data, paddingRepair, holes, found } = this.#dependencies
+    this.#dependencies.scan.forget()
+    if (paddingRepair.repair(end)) {
       this.#reportPadding(end.position, found)
       return
     }
-    const last = this.#parts.end()
+    const last = this.#dependencies.end()
     const search = { table, segmentBytes: data.segmentBytes, proven: [last] }
     const hole = findHole(search, end, stop)
     const position = hole?.position ?? stopPosition
@@ -206,7 +208,7 @@ export class Scrub {
     }
     // The first entry of a trimmed log has no predecessor that could confirm its checksum. If the
     // second one does not continue it, either may be corrupt.
-    if (stop === 'chainCrc' && end.index > 0 && end.index === this.#parts.first().index) {
+    if (stop === 'chainCrc' && end.index > 0 && end.index === this.#dependencies.first().index) {
       const first = findHole(search, this.#start(), stop)
       if (first !== undefined && holes.add(first)) {
         const { position: at, index } = first
@@ -220,8 +222,8 @@ export class Scrub {
    * After corruption of unknown extent: the position before the next entry that its unit locates.
    */
   #nextKnownEntry(end: ChainEnd): ChainEnd {
-    const { table, scan } = this.#parts
-    const last = this.#parts.end()
+    const { table, scan } = this.#dependencies
+    const last = this.#dependencies.end()
     const limit = Math.min(last.index, end.index + MAX_UNITS_TRIED)
     for (let index = end.index + 2; index <= limit; index++) {
       if (!table.read(index) || table.unit.position <= end.position) continue
@@ -241,7 +243,7 @@ export class Scrub {
   }
 
   #compareUnits(): void {
-    const { index, found } = this.#parts
+    const { index, found } = this.#dependencies
     const sizeBytes = this.#unitCount * INDEX_UNIT_BYTES
     const at = this.#firstUnit * INDEX_UNIT_BYTES
     const firstUnit = this.#firstUnit
@@ -273,7 +275,13 @@ export class Scrub {
     files.writeAt(at, this.#zeros, 0, sizeBytes)
     files.sync()
     const reason = 'bytes after the end of the log were not zero and were cleared'
-    this.#parts.found({ path: files.pathOf(at), position: at, index: -1, reason, repaired: true })
+    this.#dependencies.found({
+      path: files.pathOf(at),
+      position: at,
+      index: -1,
+      reason,
+      repaired: true,
+    })
     return sizeBytes
   }
 }

@@ -51,7 +51,7 @@ export class IndexingScan {
     writer.flush()
     const result = { end: scan.end, entries, stop: scan.stop, stopPosition: scan.nextPosition }
     if (isProven) return result
-    this.#data.writeAnew(proven.position, result.end.position)
+    this.#data.rewrite(proven.position, result.end.position)
     scan.follow(proven)
     while (scan.next()) addUnit(writer, scan)
     writer.flush()

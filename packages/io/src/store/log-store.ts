@@ -102,30 +102,34 @@ export class LogStore {
   /** A batch that found the disk full may have left bytes and units after the end. */
   #leftBehind = false
 
-  constructor(parts: StoreDependencies) {
-    this.layout = parts.layout
-    this.hardState = parts.hardState
-    this.#disk = parts.disk
-    this.#lock = parts.lock
-    this.#data = parts.data
-    this.#index = parts.index
-    this.#table = new IndexTable(parts.index)
-    this.#indexWriter = new IndexWriter(parts.index)
-    this.#mark = parts.mark
-    this.#firstIndex = parts.firstIndex
-    this.#firstPosition = parts.firstPosition
-    this.#end = parts.end
-    this.#walked = { ...parts.end }
-    this.#indexSyncedTo = parts.end
-    this.#markedEnd = parts.end
-    this.#committedPosition = parts.committedPosition
-    this.#committedIndex = parts.committedIndex
-    this.zeroAhead = new ZeroAhead(parts.data, parts.layout.zeroAheadBytes, parts.zeroedTo)
-    this.#lost = parts.lost
-    this.#identity = parts.identity
-    this.holes = new HoleList(parts.holes, parts.sound)
+  constructor(dependencies: StoreDependencies) {
+    this.layout = dependencies.layout
+    this.hardState = dependencies.hardState
+    this.#disk = dependencies.disk
+    this.#lock = dependencies.lock
+    this.#data = dependencies.data
+    this.#index = dependencies.index
+    this.#table = new IndexTable(dependencies.index)
+    this.#indexWriter = new IndexWriter(dependencies.index)
+    this.#mark = dependencies.mark
+    this.#firstIndex = dependencies.firstIndex
+    this.#firstPosition = dependencies.firstPosition
+    this.#end = dependencies.end
+    this.#walked = { ...dependencies.end }
+    this.#indexSyncedTo = dependencies.end
+    this.#markedEnd = dependencies.end
+    this.#committedPosition = dependencies.committedPosition
+    this.#committedIndex = dependencies.committedIndex
+    this.zeroAhead = new ZeroAhead(
+      dependencies.data,
+      dependencies.layout.zeroAheadBytes,
+      dependencies.zeroedTo,
+    )
+    this.#lost = dependencies.lost
+    this.#identity = dependencies.identity
+    this.holes = new HoleList(dependencies.holes, dependencies.sound)
     this.#repairDependencies = this.#makeRepairDependencies()
-    this.#repairDependencies.scan.anchor = parts.anchor
+    this.#repairDependencies.scan.anchor = dependencies.anchor
     this.scrub = new Scrub(this.#repairDependencies)
   }
 
@@ -425,8 +429,8 @@ export class LogStore {
       table,
       scan,
       // After a failed lookup, the callers check for corruption themselves.
-      places: new EntryLocator({ data, table, scan, first, damaged: () => {} }),
-      blanks: new PaddingRepair(data, table, scan),
+      places: new EntryLocator({ data, table, scan, first, onCorruption: () => {} }),
+      paddingRepair: new PaddingRepair(data, table, scan),
       holes: this.holes,
       end: () => this.#end,
       first,

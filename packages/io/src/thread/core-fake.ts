@@ -29,13 +29,13 @@ export class CoreFake {
   append(term: number, bodyBytes: number, fill: number): boolean {
     const { arena, end } = this
     const entryBytes = ENTRY_HEADER_BYTES + bodyBytes
-    const blank = blankNeeded(end.position % this.segmentBytes, entryBytes, this.segmentBytes)
-    if (blank > 0) {
-      const at = arena.claim(end.position, blank)
+    const padding = blankNeeded(end.position % this.segmentBytes, entryBytes, this.segmentBytes)
+    if (padding > 0) {
+      const at = arena.claim(end.position, padding)
       if (at < 0) return false
-      writeBlank(arena.bytes, arena.view, at, blank)
+      writeBlank(arena.bytes, arena.view, at, padding)
     }
-    const position = end.position + blank
+    const position = end.position + padding
     const offset = arena.claim(position, entryBytes)
     if (offset < 0) return false
     const index = end.index + 1

@@ -105,7 +105,7 @@ export class IoAgent {
     this.#markedMs = this.#textMs
     this.#lockMs = this.#textMs
     const events: MaintenanceEvents = {
-      hasRoom: () => this.#hasEventCapacity(),
+      hasCapacity: () => this.#hasEventCapacity(),
       report: (event, values) => this.#report(event, values),
     }
     this.#maintenance = new IoMaintenance(options.store, options.port, events, this.#textMs)

@@ -25,7 +25,7 @@ const MAX_WAITING_EVENTS = 256
 
 /** Access to the event ring. */
 export interface MaintenanceEvents {
-  hasRoom(): boolean
+  hasCapacity(): boolean
   report<Shape extends FrameShape>(event: Shape, values: FrameValues<Shape>): void
 }
 
@@ -121,10 +121,15 @@ export class IoMaintenance {
   #repair(position: number, sizeBytes: number): void {
     assert(sizeBytes <= this.#repairBytes.length, 'the copy from a peer fits')
     const bytes = Buffer.from(this.#repairBytes.subarray(0, sizeBytes))
-    const refusal = this.#store.repair(position, bytes)
+    const rejection = this.#store.repair(position, bytes)
     const { end, holes } = this.#store
     const { soundPosition } = holes
-    this.#queue(IoEvent.REPAIRED, { position, soundPosition, lastChainCrc: end.chainCrc, refusal })
+    this.#queue(IoEvent.REPAIRED, {
+      position,
+      soundPosition,
+      lastChainCrc: end.chainCrc,
+      refusal: rejection,
+    })
   }
 
   #found(finding: Finding): void {
@@ -143,6 +148,6 @@ export class IoMaintenance {
   }
 
   #sendWaiting(): void {
-    while (this.#waiting.length > 0 && this.#events.hasRoom()) this.#waiting.shift()!()
+    while (this.#waiting.length > 0 && this.#events.hasCapacity()) this.#waiting.shift()!()
   }
 }

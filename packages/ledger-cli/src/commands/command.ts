@@ -19,7 +19,7 @@ export const ExitCode = {
   /** A write may be in the log or not. */
   UNSURE: 2,
   /** `verify` found corruption. */
-  DAMAGED: 3,
+  CORRUPT: 3,
   /** The command line or an address in it is invalid. */
   USAGE: 64,
 } as const

@@ -38,7 +38,7 @@ export const addDump: AddCommand = (program, io, ended) => {
       try {
         const store = findStore(directory, options.dataDir)
         const isWhole = withStoreLock(store, () => dump(store, options, io))
-        if (!isWhole) ended(ExitCode.DAMAGED)
+        if (!isWhole) ended(ExitCode.CORRUPT)
       } catch (error) {
         ended(sayFailure(error, io.stderr, options.json === true))
       }

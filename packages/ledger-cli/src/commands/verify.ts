@@ -41,7 +41,7 @@ export const addVerify: AddCommand = (program, io, ended) => {
         progress.end()
         if (options.json === true) io.stdout.write(`${JSON.stringify(report)}\n`)
         else print(report, io)
-        if (report.damage.length > 0) ended(ExitCode.DAMAGED)
+        if (report.damage.length > 0) ended(ExitCode.CORRUPT)
       } catch (error) {
         ended(sayFailure(error, io.stderr, options.json === true))
       }

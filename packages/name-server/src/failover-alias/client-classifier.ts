@@ -102,7 +102,10 @@ export class ClientClassifier {
   }
 
   /** A late response also counts. */
-  onAnswer(connectionId: number, { opaque, code }: Pick<RemotingCommand, 'opaque' | 'code'>): void {
+  onResponse(
+    connectionId: number,
+    { opaque, code }: Pick<RemotingCommand, 'opaque' | 'code'>,
+  ): void {
     const client = this.#clients.get(connectionId)
     const question = client?.questions.get(opaque)
     if (client === undefined || question === undefined) return

@@ -48,7 +48,7 @@ export interface TlsAcceptorOptions {
 export interface HandshakeEvents {
   /** From now on, use `socket` instead of the one passed to `begin`. Closing it closes both. */
   onSecure(socket: TLSSocket): void
-  onRefused(reason: string): void
+  onRejected(reason: string): void
 }
 
 interface Handshake extends HandshakeEvents {
@@ -92,7 +92,7 @@ export class TlsAcceptor {
     })
     this.#server.on('secureConnection', (socket: TLSSocket) => this.#onSecure(socket))
     this.#server.on('tlsClientError', (error: Error, socket: TLSSocket) => {
-      this.#end(socket)?.onRefused(`the TLS handshake failed: ${error.message}`)
+      this.#end(socket)?.onRejected(`the TLS handshake failed: ${error.message}`)
     })
     // A certificate that is made takes some milliseconds, which a port without TLS clients saves.
     if (!selfSigned) this.#use(serverCertificate(settings))
@@ -158,7 +158,7 @@ export class TlsAcceptor {
     const handshake = this.#end(socket)
     const problem = this.#certificateProblem(socket)
     if (problem === undefined) handshake?.onSecure(socket)
-    else handshake?.onRefused(problem)
+    else handshake?.onRejected(problem)
   }
 
   #certificateProblem(socket: TLSSocket): string | undefined {
@@ -173,7 +173,7 @@ export class TlsAcceptor {
   }
 
   #reject(socket: Socket, reason: string): void {
-    this.#forget(socket)?.onRefused(reason)
+    this.#forget(socket)?.onRejected(reason)
   }
 
   #end(socket: TLSSocket): Handshake | undefined {

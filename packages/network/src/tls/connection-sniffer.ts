@@ -28,7 +28,7 @@ export interface SnifferOptions {
 export interface SnifferEvents {
   /** The client speaks TLS, and its handshake is done. */
   onSecure(socket: TLSSocket): void
-  onRefused(reason: string): void
+  onRejected(reason: string): void
   /** The connection comes from this client, through a load balancer or a follower. */
   onClient?(address: string, port: number): void
   /** A follower forwards the connection. If it is not accepted, the follower tries again. */
@@ -74,7 +74,7 @@ export class ConnectionSniffer {
       return undefined
     }
     if (this.#acceptor?.mode !== 'enforcing') return rest
-    this.#events.onRefused('it does not use TLS, which this port requires')
+    this.#events.onRejected('it does not use TLS, which this port requires')
     return undefined
   }
 
@@ -85,7 +85,7 @@ export class ConnectionSniffer {
       return undefined
     }
     if (preamble === 'forged') {
-      this.#events.onRefused('it sent a client address without the signature of a replica')
+      this.#events.onRejected('it sent a client address without the signature of a replica')
       return undefined
     }
     this.#forwarded = undefined
@@ -108,7 +108,7 @@ export class ConnectionSniffer {
       return undefined
     }
     if (header === 'broken') {
-      this.#events.onRefused('its PROXY protocol header is invalid')
+      this.#events.onRejected('its PROXY protocol header is invalid')
       return undefined
     }
     this.#mayHaveHeader = false

@@ -77,7 +77,7 @@ describe('a copy gets what it lacks', () => {
           question: 'read',
         } as const
         const ask = { type: 'oldLogAsk', from: 'n1', to: 'n0', term: 0, ...fields } as const
-        return corruption(await source.answer(ask), reads++)
+        return corruption(await source.respond(ask), reads++)
       },
       onProgress: () => {},
       log: (_level, line) => lines.push(line),

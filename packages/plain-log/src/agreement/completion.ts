@@ -147,9 +147,9 @@ async function fetchRemainder(
     onDisk(`end of ${path}`, () => ftruncateSync(descriptor, file.sizeBytes))
     // The old log's last file is padded during migration, on every replica.
     if (file.end !== 'unused' && file.sizeBytes - end >= PLAIN_LOG_BLANK_BYTES) {
-      const blank = Buffer.alloc(PLAIN_LOG_BLANK_BYTES)
-      writePlainLogBlank(blank, 0, file.sizeBytes - end)
-      writeFully(descriptor, blank, 0, PLAIN_LOG_BLANK_BYTES, end, `end of ${path}`)
+      const padding = Buffer.alloc(PLAIN_LOG_BLANK_BYTES)
+      writePlainLogBlank(padding, 0, file.sizeBytes - end)
+      writeFully(descriptor, padding, 0, PLAIN_LOG_BLANK_BYTES, end, `end of ${path}`)
     }
     onSync(`sync of ${path}`, () => fsyncSync(descriptor))
   } finally {

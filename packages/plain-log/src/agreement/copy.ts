@@ -63,7 +63,7 @@ export class OldLogCopy {
   }
 
   /** @throws LedgerError BAD_REQUEST, DISK_FAILED */
-  async answer(ask: CopyRequest): Promise<Buffer> {
+  async respond(ask: CopyRequest): Promise<Buffer> {
     switch (ask.question) {
       case CopyRequestKind.STATE:
         return Buffer.from(JSON.stringify(await this.state(ask.digestAt)))

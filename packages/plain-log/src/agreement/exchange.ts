@@ -110,7 +110,7 @@ export class OldLogExchange {
     }
     this.#inFlight.set(from, busy + 1)
     try {
-      this.#reply(from, ask.id, '', await this.#copy.answer(ask))
+      this.#reply(from, ask.id, '', await this.#copy.respond(ask))
     } catch (error) {
       this.#reply(from, ask.id, (error as Error).message, Buffer.alloc(0))
     } finally {

@@ -201,9 +201,9 @@ export class DLedgerStream {
       throw new LedgerError('CORRUPT', `the leader has no entries at position ${this.#position}`)
     }
     if (gapBytes > 0) {
-      const blank = Buffer.alloc(gapBytes)
-      writePlainLogBlank(blank, 0, gapBytes)
-      onBytes(this.#position, blank)
+      const padding = Buffer.alloc(gapBytes)
+      writePlainLogBlank(padding, 0, gapBytes)
+      onBytes(this.#position, padding)
       this.#position += gapBytes
     }
     const end = plainEndOf(entry.endPosition, fileBytes)

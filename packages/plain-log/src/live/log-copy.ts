@@ -146,10 +146,10 @@ export class LogCopy {
     }
     const at = endPosition - this.#fileStart(endPosition)
     if (at === 0) return
-    const blank = Buffer.alloc(PLAIN_LOG_BLANK_BYTES)
-    writePlainLogBlank(blank, 0, this.#layout.fileBytes - at)
+    const padding = Buffer.alloc(PLAIN_LOG_BLANK_BYTES)
+    writePlainLogBlank(padding, 0, this.#layout.fileBytes - at)
     const { descriptor } = this.#fileFor(endPosition)
-    writeFully(descriptor, blank, 0, blank.length, at, this.#pathOf(endPosition))
+    writeFully(descriptor, padding, 0, padding.length, at, this.#pathOf(endPosition))
   }
 
   /**

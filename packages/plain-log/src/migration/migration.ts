@@ -98,22 +98,22 @@ function closeFile(file: PlainLogFile, report: Report): void {
   const leftBytes = fileEnd(file) - end
   if (isClosed || leftBytes < PLAIN_LOG_BLANK_BYTES) return
   const at = end - file.position
-  const blank = Buffer.alloc(PLAIN_LOG_BLANK_BYTES)
+  const padding = Buffer.alloc(PLAIN_LOG_BLANK_BYTES)
   onDisk(`end of ${file.path}`, () => {
     const descriptor = openSync(file.path, 'r+')
     try {
       if (reason !== 'unused') {
-        readSync(descriptor, blank, 0, PLAIN_LOG_BLANK_BYTES, at)
+        readSync(descriptor, padding, 0, PLAIN_LOG_BLANK_BYTES, at)
         logEvent(
           report,
           `${file.path}: ignoring invalid bytes after the last message, at position ${end} ` +
-            `(${reason}; ${blank.toString('hex')}…): an incomplete write or stale file contents`,
+            `(${reason}; ${padding.toString('hex')}…): an incomplete write or stale file contents`,
           'store.tail_discarded',
           { path: file.path, position: end },
         )
       }
-      writePlainLogBlank(blank, 0, leftBytes)
-      writeFully(descriptor, blank, 0, PLAIN_LOG_BLANK_BYTES, at, 'old commit log')
+      writePlainLogBlank(padding, 0, leftBytes)
+      writeFully(descriptor, padding, 0, PLAIN_LOG_BLANK_BYTES, at, 'old commit log')
       onSync(`sync of ${file.path}`, () => fsyncSync(descriptor))
     } finally {
       closeSync(descriptor)

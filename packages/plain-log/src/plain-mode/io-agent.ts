@@ -45,7 +45,7 @@ export interface PlainIoDependencies {
 }
 
 export class PlainIoAgent {
-  readonly #parts: PlainIoDependencies
+  readonly #dependencies: PlainIoDependencies
   readonly #arena: LogArena
   readonly #words: PlainIoWords
   readonly #coreBell: Doorbell
@@ -58,9 +58,9 @@ export class PlainIoAgent {
   /** The last write found no space. */
   #stuck = false
 
-  constructor(parts: PlainIoDependencies) {
-    const { config, disk, arena, io, coreBell, endPosition } = parts
-    this.#parts = parts
+  constructor(dependencies: PlainIoDependencies) {
+    const { config, disk, arena, io, coreBell, endPosition } = dependencies
+    this.#dependencies = dependencies
     this.#arena = new LogArena(arena)
     this.#words = new PlainIoWords(io)
     this.#words.written = endPosition
@@ -69,7 +69,7 @@ export class PlainIoAgent {
     this.#writeTimes = new Histogram(io.writeTimes)
     this.#written = endPosition
     this.#durable = endPosition
-    this.#syncedMs = parts.nowMs()
+    this.#syncedMs = dependencies.nowMs()
   }
 
   /** Nothing more will arrive, and everything that there was space for is on the disk. */
@@ -89,13 +89,16 @@ export class PlainIoAgent {
   /** The maximum sleep while the thread is idle. */
   get waitMs(): number {
     if (this.#durable === this.#written) return MAX_WAIT_MS
-    return Math.max(0, Math.min(MAX_WAIT_MS, this.#syncedMs + ASYNC_SYNC_MS - this.#parts.nowMs()))
+    return Math.max(
+      0,
+      Math.min(MAX_WAIT_MS, this.#syncedMs + ASYNC_SYNC_MS - this.#dependencies.nowMs()),
+    )
   }
 
   /** Writes and syncs what there is; true if there was any. @throws DiskError DISK_FAILED */
   duty(): boolean {
     this.#watchSpace()
-    const startedMs = this.#parts.nowMs()
+    const startedMs = this.#dependencies.nowMs()
     const wrote = this.hasWork && this.#write(this.#arena.appended)
     return (this.#syncIsDue() && this.#sync(startedMs)) || wrote
   }
@@ -118,22 +121,22 @@ export class PlainIoAgent {
     }
     this.#written = to
     this.#words.written = to
-    if (!this.#parts.config.syncBeforeAck) this.#coreBell.ring()
+    if (!this.#dependencies.config.syncBeforeAck) this.#coreBell.ring()
     return true
   }
 
   #syncIsDue(): boolean {
     const unsynced = this.#written - this.#durable
     if (unsynced === 0) return false
-    if (this.#parts.config.syncBeforeAck || this.#words.closing) return true
+    if (this.#dependencies.config.syncBeforeAck || this.#words.closing) return true
     if (unsynced > this.#arena.sizeBytes * MAX_UNSYNCED_PART) return true
-    return this.#parts.nowMs() - this.#syncedMs >= ASYNC_SYNC_MS
+    return this.#dependencies.nowMs() - this.#syncedMs >= ASYNC_SYNC_MS
   }
 
   #sync(startedMs: number): true {
     this.#files.sync()
     this.#durable = this.#written
-    this.#syncedMs = this.#parts.nowMs()
+    this.#syncedMs = this.#dependencies.nowMs()
     this.#writeTimes.add(this.#syncedMs - startedMs)
     this.#arena.durable = this.#durable
     this.#coreBell.ring()
@@ -141,7 +144,7 @@ export class PlainIoAgent {
   }
 
   #watchSpace(): void {
-    const nowMs = this.#parts.nowMs()
+    const nowMs = this.#dependencies.nowMs()
     if (nowMs - this.#checkedMs < SPACE_CHECK_MS) return
     this.#checkedMs = nowMs
     // Writes that found no space are tried again, whatever the disk reports.
@@ -152,7 +155,7 @@ export class PlainIoAgent {
   }
 
   #isFull(): boolean {
-    const { disk, config } = this.#parts
+    const { disk, config } = this.#dependencies
     const { minimumFreeBytes, fullAboveRatio, fullUntilRatio } = config
     const limit = this.#words.full ? fullUntilRatio : fullAboveRatio
     return config.directories.split(',').some((directory) => {

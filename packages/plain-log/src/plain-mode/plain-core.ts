@@ -30,16 +30,16 @@ export interface PlainCoreDependencies {
 export class PlainCore {
   readonly arena: LogArena
   readonly replica: PlainOrder
-  readonly #parts: PlainCoreDependencies
+  readonly #dependencies: PlainCoreDependencies
   readonly #io: PlainIoWords
   readonly #ioBell: Doorbell
   #published: number
   #full = false
   #onStored: (() => void) | undefined
 
-  constructor(parts: PlainCoreDependencies) {
-    const { arena, io, fileBytes, endPosition } = parts
-    this.#parts = parts
+  constructor(dependencies: PlainCoreDependencies) {
+    const { arena, io, fileBytes, endPosition } = dependencies
+    this.#dependencies = dependencies
     this.arena = new LogArena(arena)
     this.arena.reset(endPosition)
     this.arena.committed = endPosition
@@ -50,13 +50,13 @@ export class PlainCore {
   }
 
   async start(): Promise<void> {
-    const { hooks, selfId, endPosition } = this.#parts
+    const { hooks, selfId, endPosition } = this.#dependencies
     hooks.touch()
     hooks.onRole(Role.leader, this.replica.term, selfId, endPosition, 'plain mode, no replication')
   }
 
   pollStorage(): void {
-    const { hooks, syncBeforeAck } = this.#parts
+    const { hooks, syncBeforeAck } = this.#dependencies
     const { arena, replica } = this
     const position = syncBeforeAck ? arena.durable : this.#io.written
     if (position > replica.committedPosition) {
@@ -77,7 +77,7 @@ export class PlainCore {
   }
 
   transfer(): void {
-    this.#parts.hooks.onTransferred(
+    this.#dependencies.hooks.onTransferred(
       false,
       'this broker has no other replicas to transfer leadership to',
     )
@@ -99,7 +99,7 @@ export class PlainCore {
   }
 
   #reportFull(): void {
-    const { hooks } = this.#parts
+    const { hooks } = this.#dependencies
     this.#full = this.#io.full
     hooks.onDiskFull(this.#full)
     if (this.#full)
@@ -107,7 +107,7 @@ export class PlainCore {
         hooks.log,
         'the disk is full: new writes are rejected until space is freed',
         'disk.full',
-        { replica: this.#parts.selfId },
+        { replica: this.#dependencies.selfId },
       )
     else hooks.log('info', 'the disk has space again: new writes are accepted')
   }

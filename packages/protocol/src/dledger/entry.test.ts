@@ -252,10 +252,10 @@ test('a segment always has room for padding after its last entry', () => {
     fc.property(fc.array(fc.integer({ min: 48, max: 500 }), { maxLength: 30 }), (sizes) => {
       let at = 0
       for (const size of sizes) {
-        const blank = blankNeeded(at, size, 512)
-        if (blank > 0) {
-          assert.ok(blank >= 8)
-          assert.equal(at + blank, 512)
+        const padding = blankNeeded(at, size, 512)
+        if (padding > 0) {
+          assert.ok(padding >= 8)
+          assert.equal(at + padding, 512)
           at = 0
         }
         at += size

@@ -154,8 +154,8 @@ export function unescapeJson(
 ): number {
   try {
     const text: string = JSON.parse(`"${bytes.toString('utf8', start, end)}"`)
-    const hasRoom = Buffer.byteLength(text) <= target.length - offset
-    return hasRoom && text.isWellFormed() ? target.write(text, offset) : REJECTED
+    const hasCapacity = Buffer.byteLength(text) <= target.length - offset
+    return hasCapacity && text.isWellFormed() ? target.write(text, offset) : REJECTED
   } catch {
     return REJECTED
   }

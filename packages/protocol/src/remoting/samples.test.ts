@@ -76,12 +76,12 @@ test('the bodies of pulls and pops are stored messages back to back', () => {
   let messages = 0
   for (const { code, response } of remotingSamples()) {
     if (!withMessages.includes(code) || response === undefined) continue
-    const answer = decodeCommand(response)
-    if (answer.code !== ResponseCode.SUCCESS) continue
-    for (let at = 0; at < answer.body.length; messages++) {
-      const rest = answer.body.length - at
-      assert.equal(checkMessage(answer.body, at, rest, { verifyBodyCrc: true }), 'ok')
-      const message = decodeMessage(answer.body, at)
+    const reply = decodeCommand(response)
+    if (reply.code !== ResponseCode.SUCCESS) continue
+    for (let at = 0; at < reply.body.length; messages++) {
+      const rest = reply.body.length - at
+      assert.equal(checkMessage(reply.body, at, rest, { verifyBodyCrc: true }), 'ok')
+      const message = decodeMessage(reply.body, at)
       assert.match(message.topic, /^[%\w-]+$/)
       assert.ok(message.properties.size > 0)
       assert.ok(message.storeTimestampMs >= message.bornTimestampMs - 60_000)

@@ -49,13 +49,13 @@ describe('a start that reads the log again', () => {
         const markAt = addTimers(world)
         const corruptAt = (needs === 'tables' ? 48 : markAt) + 28
         dispatchWithoutTables(directory, world)
-        world.log.damage(corruptAt)
+        world.log.corrupt(corruptAt)
         const waiting = openStore(directory, world).store
         assert.equal(waiting.duty(), false)
         assert.ok(waiting.stuck)
         waiting.close()
         const { store, seen } = openStore(directory, world)
-        world.log.damage(corruptAt)
+        world.log.corrupt(corruptAt)
         drain(store)
         assert.deepEqual(
           [store.state.topics.has('A'), store.timers.size, seen.replaced],

@@ -261,7 +261,7 @@ describe('the broker store', () => {
       const world = new World()
       for (let n = 0; n < 5; n++) world.send('A', 0, 100)
       const { physicalOffset } = world.messages[3]!
-      world.log.damage(physicalOffset + 28)
+      world.log.corrupt(physicalOffset + 28)
       world.log = world.log.restarted()
       const { store } = openStore(directory, world)
       const reported: number[] = []
@@ -277,7 +277,7 @@ describe('the broker store', () => {
       const sizeBytes = store.reader.sizeAt(physicalOffset)
       const read = () => store.reader.read(physicalOffset, sizeBytes, Buffer.alloc(sizeBytes), 0)
       assert.throws(read, { code: 'CORRUPT', message: /damage at/ })
-      world.log.damage(physicalOffset + 28)
+      world.log.corrupt(physicalOffset + 28)
       while (store.tick(1_000_000, true));
       while (store.duty());
       assert.equal(store.queues.maxOffset('A', 0), 5)

@@ -61,9 +61,9 @@ export function layOutMember(
     const size = messageSize(partsOf(entry, 0))
     const entryBytes = ENTRY_HEADER_BYTES + size
     let file = files.at(-1)!
-    const blank = blankNeeded(at, entryBytes, segmentBytes)
-    if (blank > 0) {
-      writeBlank(file.bytes, viewOf(file.bytes), at, blank)
+    const padding = blankNeeded(at, entryBytes, segmentBytes)
+    if (padding > 0) {
+      writeBlank(file.bytes, viewOf(file.bytes), at, padding)
       file = { offset: file.offset + segmentBytes, bytes: Buffer.alloc(segmentBytes) }
       files.push(file)
       at = 0

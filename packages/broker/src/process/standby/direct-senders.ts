@@ -19,7 +19,7 @@ const INTERNAL_TOPIC = new RegExp(`^(%RETRY%|%DLQ%|${SYSTEM_TOPIC_PREFIX}|RMQ_SY
 
 export class DirectSenders {
   /** Undefined while nothing is watched. */
-  #relayed: Set<number> | undefined
+  #forwarded: Set<number> | undefined
   /** The responses to messages in this range are all known. */
   #fromPosition = Number.POSITIVE_INFINITY
   #toPosition = Number.POSITIVE_INFINITY
@@ -28,12 +28,12 @@ export class DirectSenders {
 
   /** `masterEnd` resolves with the end of the master's log. */
   watch(masterEnd: () => Promise<number>): void {
-    if (this.#relayed !== undefined) return
-    const relayed = new Set<number>()
-    this.#relayed = relayed
+    if (this.#forwarded !== undefined) return
+    const forwarded = new Set<number>()
+    this.#forwarded = forwarded
     masterEnd().then(
       (position) => {
-        if (this.#relayed === relayed) this.#fromPosition = position
+        if (this.#forwarded === forwarded) this.#fromPosition = position
       },
       () => {},
     )
@@ -41,17 +41,17 @@ export class DirectSenders {
 
   /** `messageIds`: of a relayed response; a batch has several. */
   onRelayed(messageIds: string | undefined): void {
-    if (this.#relayed === undefined || messageIds === undefined) return
+    if (this.#forwarded === undefined || messageIds === undefined) return
     for (const id of messageIds.split(',')) {
       if (!/^([0-9A-F]{32}|[0-9A-F]{56})$/i.test(id)) continue
       const { physicalOffset } = parseOffsetMessageId(id)
-      if (this.#relayed.size < MAX_POSITIONS) this.#relayed.add(physicalOffset)
+      if (this.#forwarded.size < MAX_POSITIONS) this.#forwarded.add(physicalOffset)
       else this.#toPosition = Math.min(this.#toPosition, physicalOffset)
     }
   }
 
   onCopied(bytes: Buffer, offset: number): void {
-    if (this.#relayed === undefined || this.#firsts.size >= MAX_HOSTS) return
+    if (this.#forwarded === undefined || this.#firsts.size >= MAX_HOSTS) return
     const { physicalOffset, bornHost, storeHost, sysFlag, topic, propertiesText } = decodeMessage(
       bytes,
       offset,
@@ -66,9 +66,9 @@ export class DirectSenders {
   /** Ends the watch. Call it when no relayed send lacks its response. */
   findDirect(): string | undefined {
     const direct = [...this.#firsts].find(
-      ([, position]) => position < this.#toPosition && !this.#relayed?.has(position),
+      ([, position]) => position < this.#toPosition && !this.#forwarded?.has(position),
     )
-    this.#relayed = undefined
+    this.#forwarded = undefined
     this.#fromPosition = this.#toPosition = Number.POSITIVE_INFINITY
     this.#firsts.clear()
     return direct?.[0]

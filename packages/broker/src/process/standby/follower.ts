@@ -36,7 +36,7 @@ export class Follower {
   mustStartOver = false
   /** The master's end, as last seen. */
   sourcePosition = 0
-  readonly #parts: FollowerDependencies
+  readonly #dependencies: FollowerDependencies
   #stream: Stream | undefined
   #source: { readonly master: string; readonly bootedAt: string } | undefined
   /** The master's end before `sourcePosition`, which a busy master is always ahead of. */
@@ -45,19 +45,19 @@ export class Follower {
   #onBytes: () => void = () => {}
   #isClosed = false
 
-  constructor(parts: FollowerDependencies) {
-    this.#parts = parts
+  constructor(dependencies: FollowerDependencies) {
+    this.#dependencies = dependencies
   }
 
   get isCaughtUp(): boolean {
-    const { copy, dispatchedPosition } = this.#parts
+    const { copy, dispatchedPosition } = this.#dependencies
     const position = Math.min(dispatchedPosition(), copy.checkedPosition)
     return this.problem === '' && position >= this.#earlierPosition
   }
 
   /** Never rejects. */
   async work(): Promise<void> {
-    const { timers, copy } = this.#parts
+    const { timers, copy } = this.#dependencies
     void this.#syncAlways()
     while (!this.#isClosed && !this.mustStartOver) {
       this.#fail(await this.#follow().catch((error: Error) => error))
@@ -70,7 +70,7 @@ export class Follower {
 
   /** True once the log is dispatched up to `position`, an end that the master has just reported. */
   async catchUp(position: number, limitMs: number): Promise<boolean> {
-    const { dispatchedPosition, timers } = this.#parts
+    const { dispatchedPosition, timers } = this.#dependencies
     const endMs = timers.nowMs() + limitMs
     if (!(await this.#reach(position, endMs))) return false
     while (dispatchedPosition() < position) {
@@ -84,14 +84,14 @@ export class Follower {
   async confirm({ master, bootedAt, endPosition }: Confirmation): Promise<void> {
     const source = this.#source
     this.#stream?.advanceTo(endPosition)
-    if (!(await this.#reach(endPosition, this.#parts.timers.nowMs() + CONFIRM_LIMIT_MS))) {
+    if (!(await this.#reach(endPosition, this.#dependencies.timers.nowMs() + CONFIRM_LIMIT_MS))) {
       const cause = this.problem || 'too slow'
       throw new LedgerError('TIMEOUT', `its copy does not reach ${endPosition}: ${cause}`)
     }
     if (source !== this.#source || source?.master !== master || source.bootedAt !== bootedAt) {
       throw new LedgerError('BUSY', `it does not copy from the running process of ${master}`)
     }
-    const { copy } = this.#parts
+    const { copy } = this.#dependencies
     if (copy.limit !== endPosition || copy.syncedPosition !== endPosition) {
       throw new LedgerError('BUSY', `its copy ends at ${copy.endPosition}, not at ${endPosition}`)
     }
@@ -104,7 +104,7 @@ export class Follower {
 
   /** True once the copy is on disk up to `position`. */
   async #reach(position: number, endMs: number): Promise<boolean> {
-    const { copy, timers } = this.#parts
+    const { copy, timers } = this.#dependencies
     this.#noteEnd(position)
     while (copy.checkedPosition < position) {
       if (this.#source === undefined || timers.nowMs() > endMs) return false
@@ -124,13 +124,13 @@ export class Follower {
   #noteEnd(position: number): void {
     this.#earlierPosition = this.sourcePosition
     this.sourcePosition = position
-    this.#seenMs = this.#parts.timers.nowMs()
+    this.#seenMs = this.#dependencies.timers.nowMs()
     if (this.#stream instanceof DLedgerStream) this.#stream.advanceTo(position)
   }
 
   /** Returns why the stream has ended. */
   async #follow(): Promise<Error> {
-    const { copy, old, findMaster } = this.#parts
+    const { copy, old, findMaster } = this.#dependencies
     const master = await findMaster()
     const { minPosition, maxPosition, bootedAt } = await old.rangeOf(master.address)
     if (this.#isClosed) return new Error('closed')
@@ -153,7 +153,7 @@ export class Follower {
   }
 
   #open(master: Master, fromPosition: number): Stream {
-    const { copy, bytesPerSecond } = this.#parts
+    const { copy, bytesPerSecond } = this.#dependencies
     const common = {
       fromPosition,
       // While an end is to be confirmed, clients wait.
@@ -181,7 +181,7 @@ export class Follower {
 
   /** A master that has deleted the next file sends heartbeats for ever, and no error. */
   async #watch(stream: Stream, master: string): Promise<undefined> {
-    const { old, copy, timers } = this.#parts
+    const { old, copy, timers } = this.#dependencies
     for (;;) {
       const before = copy.checkedPosition
       await timers.after(POLL_MS)
@@ -200,12 +200,12 @@ export class Follower {
   async #syncAlways(): Promise<void> {
     while (!this.#isClosed && !this.mustStartOver) {
       await this.#sync().catch((error: Error) => this.#fail(error))
-      await this.#parts.timers.after(SYNC_MS)
+      await this.#dependencies.timers.after(SYNC_MS)
     }
   }
 
   async #sync(): Promise<void> {
-    const { copy, publish } = this.#parts
+    const { copy, publish } = this.#dependencies
     await copy.sync()
     if (!this.#isClosed) publish(copy.syncedPosition)
   }
@@ -219,8 +219,8 @@ export class Follower {
     if (problem === this.problem) return
     this.problem = problem
     const next = this.mustStartOver ? 'the migration must start over with empty stores' : 'retrying'
-    const { endPosition: position } = this.#parts.copy
-    this.#parts.log(
+    const { endPosition: position } = this.#dependencies.copy
+    this.#dependencies.log(
       `copying the old commit log failed: ${problem}; ${next}`,
       'migration.copy_failed',
       {

@@ -61,11 +61,11 @@ export interface InspectionDependencies {
   readonly copiedPosition: number | undefined
 }
 
-export async function inspect(parts: InspectionDependencies): Promise<Inspection> {
+export async function inspect(dependencies: InspectionDependencies): Promise<Inspection> {
   const problems: string[] = []
   const notes: string[] = []
   try {
-    return { source: await inspectSource(parts, problems, notes), problems, notes }
+    return { source: await inspectSource(dependencies, problems, notes), problems, notes }
   } catch (error) {
     return { source: undefined, problems: [...problems, messageOf(error)], notes }
   }

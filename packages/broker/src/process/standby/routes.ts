@@ -27,29 +27,31 @@ export interface RoutesDependencies {
 export type Members = Readonly<Record<string, string>>
 
 export class Routes {
-  readonly #parts: RoutesDependencies
+  readonly #dependencies: RoutesDependencies
   #counter = 0
   /** The newest topics of the master. */
   #last: { readonly topics: ReadonlyMap<string, string>; readonly haAddress: string } | undefined
 
-  constructor(parts: RoutesDependencies) {
-    this.#parts = parts
+  constructor(dependencies: RoutesDependencies) {
+    this.#dependencies = dependencies
   }
 
   /** Of every name server. @throws LedgerError if one does not respond */
   members(): Promise<Members[]> {
-    return Promise.all(this.#parts.nameServers.map((address) => this.#membersAt(address)))
+    return Promise.all(this.#dependencies.nameServers.map((address) => this.#membersAt(address)))
   }
 
   /** Of the name servers that respond. */
   async knownMembers(): Promise<Members[]> {
-    const all = await Promise.allSettled(this.#parts.nameServers.map((one) => this.#membersAt(one)))
+    const all = await Promise.allSettled(
+      this.#dependencies.nameServers.map((one) => this.#membersAt(one)),
+    )
     return all.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []))
   }
 
   /** The name servers of 4.9, which let the last registration win. Their brokers lack a field. */
   async oldNameServers(): Promise<string[]> {
-    const { nameServers } = this.#parts
+    const { nameServers } = this.#dependencies
     const brokers = await Promise.all(nameServers.map((address) => this.#brokerAt(address)))
     const isOld = (broker: Table = {}): boolean =>
       'brokerAddrs' in broker && !('enableActingMaster' in broker)
@@ -58,7 +60,7 @@ export class Routes {
 
   /** @throws LedgerError unless every name server names the relay */
   async expectRelay(): Promise<void> {
-    const { nameServers, address } = this.#parts
+    const { nameServers, address } = this.#dependencies
     for (const [at, { 0: master = 'no master' }] of (await this.members()).entries()) {
       if (master === address) continue
       const text = `the name server ${nameServers[at]} lists ${master} instead of the relay ${address}`
@@ -69,7 +71,7 @@ export class Routes {
   /** Reads the topics that `register` sends. */
   async readTopics({ address, haAddress, settings }: Master): Promise<void> {
     const request = { code: RequestCode.GET_ALL_TOPIC_CONFIG }
-    const body = await bodyOf(this.#parts.toBrokers, address, request)
+    const body = await bodyOf(this.#dependencies.toBrokers, address, request)
     const permission = Number(settings.brokerPermission ?? READ_WRITE)
     const mask = (permission & READ_WRITE) === READ_WRITE ? -1 : permission
     const topics = new Map<string, string>()
@@ -86,12 +88,13 @@ export class Routes {
    */
   async register(stateVersion: number): Promise<void> {
     if (this.#last === undefined) return
-    const { nameServers, toNameServers, brokerName, clusterName, address, zoneName } = this.#parts
+    const { nameServers, toNameServers, brokerName, clusterName, address, zoneName } =
+      this.#dependencies
     const { topics, haAddress } = this.#last
     const version = {
       stateVersion,
       counter: ++this.#counter,
-      timestampMs: this.#parts.timers.wallMs(),
+      timestampMs: this.#dependencies.timers.wallMs(),
     }
     const [body] = new RegistrationBodies(topics.size + 1).get({ brokerId: 0, ...version, topics })
     const ext = {
@@ -112,7 +115,7 @@ export class Routes {
   }
 
   async #brokerAt(nameServer: string): Promise<Table> {
-    const { toNameServers, brokerName } = this.#parts
+    const { toNameServers, brokerName } = this.#dependencies
     // Java programs get the group address in place of the leader's own.
     const request = { code: RequestCode.GET_BROKER_CLUSTER_INFO, language: 'OTHER' } as const
     const { brokerAddrTable } = tableIn(await bodyOf(toNameServers, nameServer, request))

@@ -21,7 +21,7 @@ import type { NodeSettings } from '../../settings/node-settings.ts'
 import { type StandbyNote, StandbyWords } from '../../shared/standby-port.ts'
 import type { TellProgress } from '../../shared/start-progress.ts'
 import { vipPortOf } from '../../shared/vip-port.ts'
-import type { SharedParts } from '../../shared/wiring.ts'
+import type { BrokerShared } from '../../shared/wiring.ts'
 import type { Confirmation, MigrationPhase, MigrationPlan, StandbyStatus } from './control.ts'
 import { DirectSenders } from './direct-senders.ts'
 import { Follower } from './follower.ts'
@@ -164,7 +164,7 @@ export class Standby {
   }
 
   /** Once the broker thread has opened the store. `fail` stops the broker. */
-  start(shared: SharedParts, broker: Worker, fail: (reason: string) => void): void {
+  start(shared: BrokerShared, broker: Worker, fail: (reason: string) => void): void {
     const [store, words, sealed] = [this.#store, this.#words, this.#file?.sealed]
     if (sealed?.seal !== undefined) this.#retire(sealed, sealed.seal)
     if (store === undefined || words === undefined) return
@@ -344,9 +344,9 @@ export class Standby {
     if (action === 'status') return this.#status()
     if (action === 'prepare') return this.#prepare(readPrepare(argument))
     if (action === 'inspect') {
-      const parts = { settings: this.#settings, old: this.#old, routes: this.#routes }
+      const dependencies = { settings: this.#settings, old: this.#old, routes: this.#routes }
       const copiedPosition = this.#store?.copy.endPosition
-      const found = await inspect({ ...parts, timers: systemTimers, copiedPosition })
+      const found = await inspect({ ...dependencies, timers: systemTimers, copiedPosition })
       return { ...found, problems: [...found.problems, ...(await this.#queueProblems())] }
     }
     const running = this.#running

@@ -128,7 +128,7 @@ export class Switchover {
   isRestored = false
   /** Set from the hold until a revert. */
   heldSinceMs: number | undefined
-  readonly #parts: SwitchoverDependencies
+  readonly #dependencies: SwitchoverDependencies
   #journalTerm = 0
   #attempt: Attempt | undefined
   #leaderTerm = -1
@@ -143,8 +143,8 @@ export class Switchover {
   #wake: () => void = () => {}
   #isWoken = false
 
-  constructor(parts: SwitchoverDependencies) {
-    this.#parts = parts
+  constructor(dependencies: SwitchoverDependencies) {
+    this.#dependencies = dependencies
   }
 
   get attempt(): Attempt | undefined {
@@ -163,7 +163,7 @@ export class Switchover {
 
   get remainingMs(): number {
     const reverted = this.isRestored ? this.#restoredSinceMs + (this.#attempt?.waitMs ?? 0) : 0
-    return Math.max(0, (this.#run?.waitEndsMs ?? reverted) - this.#parts.timers.nowMs())
+    return Math.max(0, (this.#run?.waitEndsMs ?? reverted) - this.#dependencies.timers.nowMs())
   }
 
   get #hasEnded(): boolean {
@@ -193,7 +193,7 @@ export class Switchover {
 
   /** Returns the number of the attempt. @throws LedgerError if none can begin now */
   async begin(options: SwitchOptions): Promise<number> {
-    const { old, routes, replicas, firstMaster } = this.#parts
+    const { old, routes, replicas, firstMaster } = this.#dependencies
     const members = await routes.members()
     const master = await old.findMaster(members.flatMap(({ 0: address }) => address ?? []))
     const { bootedAt } = await old.rangeOf(master.address)
@@ -231,7 +231,7 @@ export class Switchover {
 
   /** Resolves at the seal, or when this replica stops. Never rejects. */
   async work(): Promise<void> {
-    const { relay } = this.#parts
+    const { relay } = this.#dependencies
     while (!this.#hasEnded) {
       if (this.#run !== undefined) await this.#carryOut(this.#run)
       if (this.leads && this.#attempt !== undefined) await this.#keepReverted()
@@ -263,14 +263,14 @@ export class Switchover {
     if (!this.#isWoken) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve
-        void this.#parts.timers.after(delayMs).then(resolve)
+        void this.#dependencies.timers.after(delayMs).then(resolve)
       })
     }
     this.#isWoken = false
   }
 
   async #carryOut(run: Run): Promise<void> {
-    const { old, journal, queues, timers, senders } = this.#parts
+    const { old, journal, queues, timers, senders } = this.#dependencies
     try {
       await run.do(() => journal.write(run.term, run.attempt))
       const verify = (): Promise<VerifiedQueues> =>
@@ -287,7 +287,7 @@ export class Switchover {
   }
 
   async #moveClients(run: Run): Promise<void> {
-    const { old, routes, relay, senders, timers, log } = this.#parts
+    const { old, routes, relay, senders, timers, log } = this.#dependencies
     const { attempt, master, term } = run
     await this.#catchUp(run)
     await run.do(() => routes.readTopics(master))
@@ -322,7 +322,7 @@ export class Switchover {
 
   /** Also renews the registration. True if all replicas have caught up. */
   async #checkAll(run: Run): Promise<boolean> {
-    const { routes, relay } = this.#parts
+    const { routes, relay } = this.#dependencies
     await run.do(() => routes.expectRelay())
     await run.do(() => routes.readTopics(run.master))
     await run.doChange(() => routes.register(run.term))
@@ -334,13 +334,13 @@ export class Switchover {
   }
 
   async #catchUp(run: Run): Promise<boolean> {
-    const { old, replicas } = this.#parts
+    const { old, replicas } = this.#dependencies
     const { maxPosition } = await run.do(() => old.expectMaster(run.attempt, 'writable'))
     return await run.do(() => replicas.catchUp(maxPosition))
   }
 
   async #switch(run: Run, { expired, surplus }: VerifiedQueues): Promise<void> {
-    const { old, journal, relay, replicas, senders, timers, log } = this.#parts
+    const { old, journal, relay, replicas, senders, timers, log } = this.#dependencies
     const { attempt, master, term, options } = run
     // A rehearsal, so that the master runs no cold code while clients wait.
     await run.do(() => readOldTables(old.remote, master))
@@ -397,7 +397,7 @@ export class Switchover {
   }
 
   async #giveUp(run: Run, reason: string): Promise<void> {
-    const { relay, log } = this.#parts
+    const { relay, log } = this.#dependencies
     const reverting = { ...run.attempt, phase: 'reverting', reason } as const
     if (run.isSealProposed && (await this.#isSealed(run, reverting))) return
     const { number: attempt } = run.attempt
@@ -432,7 +432,7 @@ export class Switchover {
 
   async #write(entry: Attempt): Promise<boolean> {
     try {
-      await this.#parts.journal.write(this.#leaderTerm, entry)
+      await this.#dependencies.journal.write(this.#leaderTerm, entry)
       return true
     } catch {
       return false
@@ -443,7 +443,7 @@ export class Switchover {
   async #keepReverted(): Promise<void> {
     if (this.#attempt?.phase === 'moving') {
       const reason = 'the leader of the new broker group changed'
-      this.#parts.log(`live migration: reverting, because ${reason}`, 'migration.reverted', {
+      this.#dependencies.log(`live migration: reverting, because ${reason}`, 'migration.reverted', {
         attempt: this.#attempt.number,
       })
       await this.#write({ ...this.#attempt, phase: 'reverting', reason })
@@ -458,7 +458,7 @@ export class Switchover {
 
   /** Calls `onTried` as soon as the master accepts writes again, or cannot be made to. */
   async #restore(attempt: Attempt, term: number, onTried: () => void): Promise<void> {
-    const { old, timers } = this.#parts
+    const { old, timers } = this.#dependencies
     this.#isRestoring = true
     const others = old.restoreOthers(attempt)
     let problem = ''
@@ -478,7 +478,7 @@ export class Switchover {
 
   /** Returns what is still wrong, or ''. */
   async #restoreRoutes(attempt: Attempt, term: number): Promise<string> {
-    const { old, routes, replicas } = this.#parts
+    const { old, routes, replicas } = this.#dependencies
     const masters = (await routes.knownMembers()).map(({ 0: address }) => address)
     const hasRelay = masters.some((one) => one !== undefined && replicas.addresses.includes(one))
     if (masters.length === 0) return 'no name server responds'

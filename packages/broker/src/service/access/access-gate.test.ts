@@ -289,7 +289,7 @@ test('a request that was forwarded counts as coming from its client, if a node s
 test('rejections are counted, and logged once a minute for each client without secrets', () => {
   const world = new World()
   for (let times = 0; times < 5; times++) world.ask(310, 'normal', { secretKey: 'wrong-secret' })
-  assert.equal(world.gate.refusals, 5)
+  assert.equal(world.gate.rejections, 5)
   assert.equal(world.lines.length, 1)
   assert.match(
     world.lines[0] ?? '',

@@ -36,7 +36,7 @@ export interface AccessGateDependencies {
 /** The access check in front of the handlers of a broker with users. */
 export interface RequestGate extends Authorizer {
   /** Requests rejected since startup. */
-  readonly refusals: number
+  readonly rejections: number
   /** Differs between replicas whose ACL files have different rules. */
   readonly filesDigest?: string
   /** The user who signed the request; undefined if none is required. @throws RequestError */
@@ -51,20 +51,20 @@ export interface RequestGate extends Authorizer {
 export type ClientCommand = Pick<RemotingCommand, 'flag' | 'remark' | 'ext'>
 
 export class AccessGate implements RequestGate {
-  readonly #parts: AccessGateDependencies
+  readonly #dependencies: AccessGateDependencies
   readonly #rejections: Rejections
 
-  constructor(parts: AccessGateDependencies) {
-    this.#parts = parts
-    this.#rejections = new Rejections(parts)
+  constructor(dependencies: AccessGateDependencies) {
+    this.#dependencies = dependencies
+    this.#rejections = new Rejections(dependencies)
   }
 
-  get refusals(): number {
+  get rejections(): number {
     return this.#rejections.count
   }
 
   secretOf(username: string): string | undefined {
-    return this.#parts.users.get(username)?.password
+    return this.#dependencies.users.get(username)?.password
   }
 
   /** @throws RequestError NO_PERMISSION */
@@ -73,7 +73,8 @@ export class AccessGate implements RequestGate {
       const user = this.#authenticate(request)
       const caller = user && this.#callerOf(user, request, command)
       if (this.#needsPermissions(request.code)) this.#authorize(caller, request)
-      if (user !== undefined && !isForwarded(command)) this.#parts.grants.onAdmitted(user, request)
+      if (user !== undefined && !isForwarded(command))
+        this.#dependencies.grants.onAdmitted(user, request)
       return caller
     } catch (error) {
       const username = request.ext[ACCESS_KEY_FIELD] ?? ''
@@ -85,7 +86,7 @@ export class AccessGate implements RequestGate {
 
   demand(request: RequestOrigin, need: Need): void {
     const { caller, code } = request
-    const { authenticationEnabled, authenticationWhitelist } = this.#parts.settings
+    const { authenticationEnabled, authenticationWhitelist } = this.#dependencies.settings
     // A gRPC call is admitted under a different code than that of its operation.
     const lacksUser =
       caller === undefined && authenticationEnabled && !authenticationWhitelist.includes(code)
@@ -100,7 +101,7 @@ export class AccessGate implements RequestGate {
   }
 
   #authenticate(request: BrokerRequest): UserRow | undefined {
-    const { settings } = this.#parts
+    const { settings } = this.#dependencies
     const isAboutUsers = ABOUT_USERS.has(request.code)
     if (!settings.authenticationEnabled && !isAboutUsers) return undefined
     const signer = this.#signer(request)
@@ -113,15 +114,17 @@ export class AccessGate implements RequestGate {
   /** The host of a forwarded request costs a signature check, so it is resolved only if needed. */
   #callerOf(user: UserRow, { code, ticket }: BrokerRequest, command: ClientCommand): Caller {
     const isSuper = user.userType === 'Super'
-    const mayMatter = this.#parts.settings.authorizationEnabled || ABOUT_USERS.has(code)
+    const mayMatter = this.#dependencies.settings.authorizationEnabled || ABOUT_USERS.has(code)
     const host =
-      mayMatter && !isSuper ? clientHost(command, ticket.connectionId, this.#parts) : undefined
+      mayMatter && !isSuper
+        ? clientHost(command, ticket.connectionId, this.#dependencies)
+        : undefined
     return { username: user.username, isSuper, host }
   }
 
   #needsPermissions(code: number): boolean {
     const { authenticationEnabled, authorizationEnabled, authorizationWhitelist } =
-      this.#parts.settings
+      this.#dependencies.settings
     if (ABOUT_USERS.has(code)) return true
     return authenticationEnabled && authorizationEnabled && !authorizationWhitelist.includes(code)
   }
@@ -130,7 +133,7 @@ export class AccessGate implements RequestGate {
   #signer(request: BrokerRequest): UserRow | string {
     const username = request.ext[ACCESS_KEY_FIELD] ?? ''
     if (username === '') return 'username cannot be null.'
-    const user = this.#parts.users.get(username)
+    const user = this.#dependencies.users.get(username)
     if (user === undefined) return `User:${username} is not found.`
     if (user.userStatus === 'disable') return `User:${username} is disabled.`
     return isSignedWith(user.password, request) ? user : 'check signature failed.'
@@ -139,7 +142,7 @@ export class AccessGate implements RequestGate {
   #authorize(caller: Caller | undefined, request: BrokerRequest): void {
     if (caller === undefined) throw rejection(UNSIGNED)
     if (caller.isSuper) return
-    const needs = needsOf(request, this.#parts.world)
+    const needs = needsOf(request, this.#dependencies.world)
     if (needs === undefined) throw rejection(`request code ${request.code} requires a super user`)
     for (const need of needs) {
       const reason = this.#denial(caller, request.code, need)
@@ -151,7 +154,7 @@ export class AccessGate implements RequestGate {
   #denial(caller: Caller | undefined, code: number, need: Need): string | undefined {
     if (!this.#needsPermissions(code)) return undefined
     if (caller === undefined) return UNSIGNED
-    const { users } = this.#parts
+    const { users } = this.#dependencies
     const { username, host } = caller
     const user = users.get(username)
     if (user === undefined) return `User:${username} is not found.`

@@ -5,7 +5,7 @@ import { claimedAddress, hostIn, vouchedAddress } from '../../shared/forwarded-a
 import { FORWARDED_FLAG } from '../../shared/leader-requests.ts'
 import type { Connections } from '../port/connections.ts'
 
-interface Parts {
+interface Dependencies {
   readonly settings: Pick<AccessSettings, 'innerCredentials'>
   readonly connections: Pick<Connections, 'addressOf'>
 }
@@ -14,7 +14,7 @@ interface Parts {
 export function clientHost(
   command: Pick<RemotingCommand, 'flag' | 'remark' | 'ext'>,
   connectionId: number,
-  { settings, connections }: Parts,
+  { settings, connections }: Dependencies,
 ): string | undefined {
   const { remark, ext } = command
   if (isForwarded(command)) return vouchedAddress(remark, ext, settings.innerCredentials)

@@ -13,7 +13,7 @@ import { AclFileGate } from './files/acl-file-gate.ts'
 import { SendGrants } from './send-grants.ts'
 import { Users } from './users.ts'
 
-interface Parts {
+interface Dependencies {
   readonly settings: NodeSettings
   readonly store: StoreView
   readonly clock: Clock
@@ -22,8 +22,8 @@ interface Parts {
   readonly report: BrokerReport
 }
 
-export function createAccess(parts: Parts): Access | undefined {
-  const { settings, store, clock, connections, report, port } = parts
+export function createAccess(dependencies: Dependencies): Access | undefined {
+  const { settings, store, clock, connections, report, port } = dependencies
   const { access, aclFiles } = settings
   if (access === undefined) return undefined
   const tables = store.state.access

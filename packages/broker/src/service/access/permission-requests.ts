@@ -26,7 +26,7 @@ function subjectIn({ ext }: BrokerRequest, context: Needs<'settings' | 'store'>)
   throw rejected(`The subject of ${subjectOf(username)} is not exist.`)
 }
 
-const handleChange: Handler<'answer' | 'changes' | 'log' | 'settings' | 'store'> = (
+const handleChange: Handler<'respond' | 'changes' | 'log' | 'settings' | 'store'> = (
   request,
   context,
 ) => {
@@ -41,7 +41,7 @@ const handleChange: Handler<'answer' | 'changes' | 'log' | 'settings' | 'store'>
   return respondWhenApplied(request.ticket, context, [{ kind: 'rights', acls: [joined] }])
 }
 
-const handleDelete: Handler<'answer' | 'changes' | 'log' | 'settings' | 'store'> = (
+const handleDelete: Handler<'respond' | 'changes' | 'log' | 'settings' | 'store'> = (
   request,
   context,
 ) => {

@@ -5,7 +5,7 @@ import { requestName } from '@ringledger/protocol'
 import type { RequestOrigin } from '../context/authorize.ts'
 import type { Connections } from '../port/connections.ts'
 
-interface Parts {
+interface Dependencies {
   readonly clock: Clock
   readonly connections: Pick<Connections, 'addressOf'>
   log: EventLog
@@ -14,13 +14,13 @@ interface Parts {
 const MAX_SHOWN_CHARACTERS = 64
 
 export class Rejections {
-  readonly #parts: Parts
+  readonly #dependencies: Dependencies
   readonly #lines: LogRateLimiter
   #count = 0
 
-  constructor(parts: Parts) {
-    this.#parts = parts
-    this.#lines = new LogRateLimiter(parts.log, { clock: parts.clock })
+  constructor(dependencies: Dependencies) {
+    this.#dependencies = dependencies
+    this.#lines = new LogRateLimiter(dependencies.log, { clock: dependencies.clock })
   }
 
   /** Since the start. */
@@ -29,7 +29,7 @@ export class Rejections {
   }
 
   note({ code, ticket }: RequestOrigin, username: string, reason: string): void {
-    const { connections } = this.#parts
+    const { connections } = this.#dependencies
     this.#count += 1
     const user = username.slice(0, MAX_SHOWN_CHARACTERS)
     const client = connections.addressOf(ticket.connectionId)

@@ -25,18 +25,18 @@ export interface SendGrantsDependencies {
 export class SendGrants implements BrokerService {
   readonly runsOn = 'every node'
   readonly nextMs: number = Number.POSITIVE_INFINITY
-  readonly #parts: SendGrantsDependencies
+  readonly #dependencies: SendGrantsDependencies
   /** The grants that the other threads already have. */
   readonly #known = new Set<string>()
   /** An allowlist may exempt only some send codes, but a grant covers all of them. */
   readonly #isOff: boolean
   #version: DataVersion
 
-  constructor(parts: SendGrantsDependencies) {
-    this.#parts = parts
-    this.#version = parts.tables.version
+  constructor(dependencies: SendGrantsDependencies) {
+    this.#dependencies = dependencies
+    this.#version = dependencies.tables.version
     const { authenticationEnabled, authenticationWhitelist, authorizationWhitelist } =
-      parts.settings
+      dependencies.settings
     const areFreed = [...authenticationWhitelist, ...authorizationWhitelist].some(isSend)
     this.#isOff = !authenticationEnabled || areFreed
   }
@@ -48,7 +48,7 @@ export class SendGrants implements BrokerService {
   ): void {
     if (this.#isOff || !isSend(code)) return
     const topic = ext[code === RequestCode.SEND_MESSAGE ? 'topic' : 'b'] ?? ''
-    const { port, connections } = this.#parts
+    const { port, connections } = this.#dependencies
     const { username, password: secretKey } = user
     const host = hostDigits(connections.hostOf(ticket.connectionId))
     const key = grantKey({ host, username, topic })
@@ -75,7 +75,7 @@ export class SendGrants implements BrokerService {
   }
 
   #followTables(): void {
-    const { version } = this.#parts.tables
+    const { version } = this.#dependencies.tables
     if (version === this.#version) return
     this.#version = version
     this.withdraw()
@@ -84,6 +84,6 @@ export class SendGrants implements BrokerService {
   /** Revokes all grants. */
   withdraw(): void {
     this.#known.clear()
-    this.#parts.port.withdrawGrants()
+    this.#dependencies.port.withdrawGrants()
   }
 }

@@ -63,7 +63,7 @@ function checked(user: Record<string, unknown>): UserRow {
   return row
 }
 
-const handleCreate: Handler<'answer' | 'changes' | 'log' | 'settings' | 'store'> = (
+const handleCreate: Handler<'respond' | 'changes' | 'log' | 'settings' | 'store'> = (
   request,
   context,
 ) => {
@@ -80,7 +80,7 @@ const handleCreate: Handler<'answer' | 'changes' | 'log' | 'settings' | 'store'>
   throw rejected('The user is existed')
 }
 
-const handleUpdate: Handler<'answer' | 'changes' | 'log' | 'settings' | 'store'> = (
+const handleUpdate: Handler<'respond' | 'changes' | 'log' | 'settings' | 'store'> = (
   request,
   context,
 ) => {
@@ -97,7 +97,7 @@ const handleUpdate: Handler<'answer' | 'changes' | 'log' | 'settings' | 'store'>
   return respondWhenApplied(request.ticket, context, [{ kind: 'users', users: [user] }])
 }
 
-const handleDelete: Handler<'answer' | 'changes' | 'log' | 'settings' | 'store'> = (
+const handleDelete: Handler<'respond' | 'changes' | 'log' | 'settings' | 'store'> = (
   request,
   context,
 ) => {
@@ -118,7 +118,7 @@ const handleDelete: Handler<'answer' | 'changes' | 'log' | 'settings' | 'store'>
  */
 export function confirmUnchanged(
   { ticket }: BrokerRequest,
-  context: Needs<'answer' | 'changes' | 'log'>,
+  context: Needs<'respond' | 'changes' | 'log'>,
 ): Response | undefined {
   return respondWhenApplied(ticket, context, [{ kind: 'rights', acls: [] }])
 }

@@ -35,7 +35,7 @@ function onlineMember(group: string, clientId: string, context: Needs<'groups'>)
 
 function callClient(
   request: BrokerRequest,
-  context: Needs<'answer' | 'calls' | 'groups'>,
+  context: Needs<'respond' | 'calls' | 'groups'>,
   ext: Readonly<Record<string, string>>,
   body?: Buffer,
 ): Response | undefined {
@@ -45,7 +45,7 @@ function callClient(
   const { code, ticket } = request
   const call = { code, ext, timeoutMs: CALL_TIMEOUT_MS, ...(body === undefined ? {} : { body }) }
   const isSent = context.calls.call(connectionId, call, (response) => {
-    context.answer(
+    context.respond(
       ticket,
       response === undefined
         ? {
@@ -66,12 +66,12 @@ function callClient(
   throw new RequestError(ResponseCode.SYSTEM_BUSY, 'too many requests to clients are in flight')
 }
 
-export const handleRunningInfo: Handler<'answer' | 'calls' | 'groups'> = (request, context) =>
+export const handleRunningInfo: Handler<'respond' | 'calls' | 'groups'> = (request, context) =>
   callClient(request, context, request.ext)
 
 /** Sends the message with the system flags of topic and consumer group, which the client lacks. */
 export const handleConsumeDirectly: Handler<
-  'answer' | 'calls' | 'groups' | 'settings' | 'store' | 'subscriptionGroups' | 'topics'
+  'respond' | 'calls' | 'groups' | 'settings' | 'store' | 'subscriptionGroups' | 'topics'
 > = (request, context) => {
   const { ext } = request
   const msgId = requireExt(ext, 'msgId')

@@ -43,7 +43,7 @@ function groupChange(data: JsonObject, context: Needs<'subscriptionGroups'>): St
 }
 
 export const handleUpdateConsumerGroup: Handler<
-  'answer' | 'changes' | 'log' | 'role' | 'subscriptionGroups'
+  'respond' | 'changes' | 'log' | 'role' | 'subscriptionGroups'
 > = (request, context) => {
   requireServing(context)
   return respondWhenApplied(request.ticket, context, [groupChange(bodyObject(request), context)])
@@ -62,7 +62,7 @@ export const handleUpdateConsumerGroupList: SlicedHandler<
 
 /** Deleting an unknown consumer group succeeds. Version 4 tools name the flag `removeOffset`. */
 export const handleDeleteConsumerGroup: Handler<
-  'answer' | 'changes' | 'log' | 'role' | 'store' | 'subscriptionGroups'
+  'respond' | 'changes' | 'log' | 'role' | 'store' | 'subscriptionGroups'
 > = ({ ext, ticket }, context) => {
   requireServing(context)
   const group = requireExt(ext, 'groupName')

@@ -73,7 +73,7 @@ function reset(
   const body = jsonBody({ offsetTable: table })
   const response = { code: ResponseCode.SUCCESS, body, ...(remark !== undefined && { remark }) }
   const rejection = context.offsets.reset(topic, group, entries, (failure) => {
-    context.answer(
+    context.respond(
       ticket,
       failure === undefined ? response : failureResponse(context, changeError(failure)),
     )

@@ -160,7 +160,7 @@ export function topicInHeader(
 }
 
 export const handleUpdateTopic: Handler<
-  'answer' | 'changes' | 'delayLevelsMs' | 'lightQueues' | 'log' | 'role' | 'settings' | 'topics'
+  'respond' | 'changes' | 'delayLevelsMs' | 'lightQueues' | 'log' | 'role' | 'settings' | 'topics'
 > = ({ ext, ticket }, context) => {
   requireServing(context)
   const change = topicChange(topicInHeader(ext), ext.attributes ?? '', context)

@@ -21,14 +21,14 @@ interface Waiting {
 
 export class BrokerContainerRequests implements BrokerService {
   readonly runsOn = 'every node'
-  readonly #context: Needs<'answer' | 'clock'>
+  readonly #context: Needs<'respond' | 'clock'>
   readonly #ask: BrokerReport['changeGroups']
   /** The oldest first. */
   readonly #waiting = new Map<number, Waiting>()
   #lastId = 0
 
   constructor(
-    context: Needs<'answer' | 'clock'>,
+    context: Needs<'respond' | 'clock'>,
     { changeGroups }: Pick<BrokerReport, 'changeGroups'>,
   ) {
     this.#context = context
@@ -57,7 +57,7 @@ export class BrokerContainerRequests implements BrokerService {
   onGroupsChanged(id: number, response: BrokerGroupChanged): void {
     const waiting = this.#waiting.get(id)
     if (!this.#waiting.delete(id) || waiting === undefined) return
-    this.#context.answer(waiting.ticket, response)
+    this.#context.respond(waiting.ticket, response)
   }
 
   #add({ ext, ticket }: BrokerRequest): undefined {

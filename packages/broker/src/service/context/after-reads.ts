@@ -16,7 +16,7 @@ export const MAX_WAITING_PER_CONNECTION = 2_048
  * any read of the store, and to repeat. Like a handler, it returns the response or undefined.
  */
 export function afterReads<T>(
-  context: Needs<'answer' | 'log' | 'store'>,
+  context: Needs<'respond' | 'log' | 'store'>,
   ticket: Ticket,
   read: () => T,
   use: (value: T) => Response | undefined,
@@ -32,9 +32,9 @@ export function afterReads<T>(
     read,
     use: (value) => {
       response = use(value)
-      if (isLate && response !== undefined) context.answer(ticket, response)
+      if (isLate && response !== undefined) context.respond(ticket, response)
     },
-    fail: (error) => context.answer(ticket, failureResponse(context, error)),
+    fail: (error) => context.respond(ticket, failureResponse(context, error)),
     rejection: mayWait ? undefined : tooManyWaiting,
     connectionId,
   })

@@ -34,7 +34,7 @@ export function requireServing(context: Needs<'role'>): void {
  */
 export function respondWhenApplied(
   ticket: Ticket,
-  context: Needs<'answer' | 'changes' | 'log'>,
+  context: Needs<'respond' | 'changes' | 'log'>,
   records: readonly StateRecord[],
   response: Response = SUCCESS,
 ): Response | undefined {
@@ -44,7 +44,7 @@ export function respondWhenApplied(
     failed ??= outcome
     waiting -= 1
     if (waiting > 0) return
-    context.answer(
+    context.respond(
       ticket,
       failed === undefined ? response : failureResponse(context, changeError(failed)),
     )

@@ -46,7 +46,7 @@ import type { StateChanges } from './state-changes.ts'
 import type { StoreView } from './store-view.ts'
 
 /**
- * Handles requests of one code. Returns the response, or undefined if it calls `context.answer`
+ * Handles requests of one code. Returns the response, or undefined if it calls `context.respond`
  * later. A thrown error becomes the response: a RequestError with its code, a LedgerError
  * BAD_REQUEST with code 1, and any other with code 1 and a log line. Responses to one-way requests
  * are dropped, so handlers need not check for them.
@@ -126,7 +126,7 @@ export interface BrokerContext {
   diskFull(): boolean
   /** The number of corrupt entries in this replica's log that are not repaired yet. */
   damagedEntries(): number
-  answer(ticket: Ticket, response: Response): void
+  respond(ticket: Ticket, response: Response): void
   /** Rate limited. */
   log: EventLog
 }

@@ -26,14 +26,14 @@ export function failureResponse(context: Needs<'log'>, error: unknown): Response
 
 /** Runs the deferred part of a request. An error that it throws becomes the response. */
 export function respondLater(
-  context: Needs<'answer' | 'log'>,
+  context: Needs<'respond' | 'log'>,
   ticket: Ticket,
   run: () => void,
 ): void {
   try {
     run()
   } catch (error) {
-    context.answer(ticket, failureResponse(context, error))
+    context.respond(ticket, failureResponse(context, error))
   }
 }
 

@@ -94,7 +94,7 @@ export class SlicedRequests implements BrokerService {
       response = failureResponse(this.#context, error)
     }
     this.#context.deferred.release(task.bodyBytes)
-    if (response !== undefined) this.#context.answer(task.ticket, response)
+    if (response !== undefined) this.#context.respond(task.ticket, response)
   }
 
   #suspend(task: Task, suspension: Suspension): void {

@@ -40,19 +40,19 @@ export interface StateChangesDependencies {
 
 export class StateChanges implements BrokerService {
   readonly runsOn = 'every node'
-  readonly #parts: StateChangesDependencies
+  readonly #dependencies: StateChangesDependencies
   /** Written, but perhaps not applied here; in log order, as appends complete in that order. */
   #written: WrittenChange[] = []
   #inFlight = 0
   /** The changes and deletions of each topic that are in flight, in log order. */
   readonly #ofTopics = new Map<string, StateRecord[]>()
 
-  constructor(parts: StateChangesDependencies) {
-    this.#parts = parts
+  constructor(dependencies: StateChangesDependencies) {
+    this.#dependencies = dependencies
   }
 
   get nextMs(): number {
-    const isDue = this.#parts.applyHere !== undefined && this.#written.length > 0
+    const isDue = this.#dependencies.applyHere !== undefined && this.#written.length > 0
     return isDue ? 0 : Number.POSITIVE_INFINITY
   }
 
@@ -97,7 +97,7 @@ export class StateChanges implements BrokerService {
   }
 
   #propose(record: StateRecord, onDone: OnChange): ChangeFailure {
-    const { port, clock, storeHost, applyHere } = this.#parts
+    const { port, clock, storeHost, applyHere } = this.#dependencies
     const rejection = this.#rejection(record)
     if (rejection !== undefined) return rejection
     if (this.#inFlight >= MAX_IN_FLIGHT) return BUSY
@@ -117,7 +117,7 @@ export class StateChanges implements BrokerService {
   /** Calls back forevery record that has been applied here. */
   duty(): boolean {
     if (this.#written.length === 0) return false
-    const position = this.#parts.dispatchedPosition()
+    const position = this.#dependencies.dispatchedPosition()
     let count = 0
     for (const { endPosition } of this.#written) {
       if (endPosition > position) break
@@ -128,7 +128,7 @@ export class StateChanges implements BrokerService {
     this.#written = this.#written.slice(count)
     this.#inFlight -= count
     for (const { record, onDone } of applied) {
-      if (record !== undefined) this.#parts.applyHere?.(record)
+      if (record !== undefined) this.#dependencies.applyHere?.(record)
       onDone(undefined)
     }
     return true
@@ -150,7 +150,7 @@ export class StateChanges implements BrokerService {
 
   #rejection(record: StateRecord): ChangeFailure {
     try {
-      this.#parts.check(record)
+      this.#dependencies.check(record)
     } catch (error) {
       if (error instanceof LedgerError) return { code: error.code, message: error.message }
       throw error

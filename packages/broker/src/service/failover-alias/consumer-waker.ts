@@ -25,24 +25,24 @@ export class ConsumerWaker implements BrokerService {
   readonly runsOn = 'leader'
   /** Name servers give such routes. */
   isWanted = false
-  readonly #parts: ConsumerWakerDependencies
+  readonly #dependencies: ConsumerWakerDependencies
   /** Connections of consumers that may not know this leader, each with one consumer group. */
   readonly #asleep = new Map<number, string>()
   #startedMs = 0
   nextMs: number = Number.POSITIVE_INFINITY
 
-  constructor(parts: ConsumerWakerDependencies) {
-    this.#parts = parts
+  constructor(dependencies: ConsumerWakerDependencies) {
+    this.#dependencies = dependencies
   }
 
   start(): void {
-    for (const { name, members, messageModel } of this.#parts.groups.all()) {
+    for (const { name, members, messageModel } of this.#dependencies.groups.all()) {
       if (messageModel === BROADCASTING) continue
       for (const { connectionId, language } of members.values()) {
         if (language === 'JAVA') this.#asleep.set(connectionId, name)
       }
     }
-    const nowMs = this.#parts.clock.monotonicMs()
+    const nowMs = this.#dependencies.clock.monotonicMs()
     this.#startedMs = nowMs
     this.#plan(nowMs)
   }
@@ -64,7 +64,7 @@ export class ConsumerWaker implements BrokerService {
     if (nowMs < this.nextMs) return false
     for (const [connectionId, consumerGroup] of this.isWanted ? this.#asleep : []) {
       const code = RequestCode.NOTIFY_CONSUMER_IDS_CHANGED
-      this.#parts.calls.notify(connectionId, code, { consumerGroup })
+      this.#dependencies.calls.notify(connectionId, code, { consumerGroup })
     }
     const sinceMs = nowMs - this.#startedMs
     if (sinceMs >= LIMIT_MS) this.#asleep.clear()

@@ -29,19 +29,19 @@ export interface DuplicateQueryFilterDependencies {
 export class DuplicateQueryFilter {
   /** A name server lists the alias. */
   isWanted = false
-  readonly #parts: DuplicateQueryFilterDependencies
+  readonly #dependencies: DuplicateQueryFilterDependencies
   /** Queries that got a full response, oldest first. */
   readonly #given: CompletedQuery[] = []
 
-  constructor(parts: DuplicateQueryFilterDependencies) {
-    this.#parts = parts
+  constructor(dependencies: DuplicateQueryFilterDependencies) {
+    this.#dependencies = dependencies
   }
 
   /** Whether the response must be empty. Call it once per request. */
   isRepeated(request: BrokerRequest): boolean {
     const { code, language, ext, forwardedFrom, isForwarded = false, ticket } = request
     if (!this.isWanted || !LANGUAGES.has(language)) return false
-    const { clock, connections } = this.#parts
+    const { clock, connections } = this.#dependencies
     const given = this.#given
     const nowMs = clock.monotonicMs()
     const isOld = ({ givenMs }: CompletedQuery): boolean => nowMs - givenMs > KEPT_MS

@@ -364,7 +364,7 @@ test('a message that is corrupt, or from another position, is left to JavaScript
   const one = { n: '1' }
   const messages = stored([one, one, one, one], new FakeLog(SIZES))
   const old = messages.log.restarted()
-  old.damage(messages.physicalOffsets[1]! + messages.sizesBytes[1]! - 3)
+  old.corrupt(messages.physicalOffsets[1]! + messages.sizesBytes[1]! - 3)
   messages.queueOffsets[2]! += 1
   const expected = [true, undefined, undefined, true]
   assert.deepEqual(moduleResponses(old, messages, 'n = 1'), expected)
@@ -387,14 +387,14 @@ test('no corrupt byte of a message in a file makes the module decide differently
     }
     let decided = 0
     for (let at = start - 48; at < log.end; at++) {
-      old.damage(at)
+      old.corrupt(at)
       const responses = [
         moduleResponses(old, one, 'n = 1')[2],
         moduleResponses(old, one, 'n = 2')[2],
       ]
       if (responses[0] !== undefined) decided++
       assert.ok(responses[0] !== false && responses[1] !== true, `byte ${at - start}`)
-      old.damage(at)
+      old.corrupt(at)
     }
     assert.deepEqual(moduleResponses(old, one, 'n = 1')[2], true)
     // Nothing depends on a long body, and on parts of the entry's head.

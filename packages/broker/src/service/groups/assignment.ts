@@ -38,7 +38,7 @@ interface Queue {
 }
 
 export const handleQueryAssignment: Handler<
-  | 'answer'
+  | 'respond'
   | 'clusterRoutes'
   | 'groups'
   | 'lightQueues'
@@ -60,7 +60,7 @@ export const handleQueryAssignment: Handler<
     return assign(question, NO_OTHERS, context)
   }
   context.clusterRoutes.find(question.topic, (route) => {
-    context.answer(ticket, assign(question, route, context))
+    context.respond(ticket, assign(question, route, context))
   })
   return undefined
 }

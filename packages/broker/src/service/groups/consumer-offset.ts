@@ -93,7 +93,7 @@ export const handleUpdateOffset: Handler = ({ ext, ticket }, context) => {
   context.offsets.sync((failure) => {
     const response =
       failure === undefined ? SUCCESS : failureResponse(context, changeError(failure))
-    context.answer(ticket, response)
+    context.respond(ticket, response)
   }, nowMs)
   return undefined
 }

@@ -77,7 +77,7 @@ export function joinConsumerGroups(
   { member, fingerprint, producers, consumers }: ClientRegistration,
   request: RequestOrigin,
   context: Needs<
-    | 'answer'
+    | 'respond'
     | 'calls'
     | 'clock'
     | 'groups'
@@ -153,14 +153,14 @@ function respondAfter(
   topics: readonly TopicConfig[],
   request: RequestOrigin,
   response: Response,
-  context: Needs<'answer' | 'topics'>,
+  context: Needs<'respond' | 'topics'>,
 ): Response | undefined {
   let missing = 0
   const { ticket } = request
   for (const topic of topics) {
     const failure = context.topics.create(topic, () => {
       missing -= 1
-      if (missing === 0) context.answer(ticket, response)
+      if (missing === 0) context.respond(ticket, response)
     })
     if (failure === undefined) missing += 1
   }

@@ -12,14 +12,14 @@ const FAILED: ChangeFailure = { code: 'BUSY', message: 'no' }
 class RecordLog {
   readonly state = new ReplicatedState()
   readonly records: StateRecord[] = []
-  refuses = false
+  rejects = false
   readonly #waiting: { record: StateRecord; onDone: OnChange }[] = []
   offsets!: ConsumerOffsets
   #position = 0
 
   readonly changes = {
     propose: (record: StateRecord, onDone: OnChange): ChangeFailure => {
-      if (this.refuses) return FAILED
+      if (this.rejects) return FAILED
       this.#waiting.push({ record, onDone })
       return undefined
     },
@@ -108,9 +108,9 @@ test('a commit that wants a response gets it when its value is applied', () => {
 test('offsets that could not be written are written later', () => {
   const { log, offsets } = setUp()
   offsets.update('T', 'G', 0, 1, 0)
-  log.refuses = true
+  log.rejects = true
   assert.equal(offsets.duty(1_000), false)
-  log.refuses = false
+  log.rejects = false
   assert.ok(Number.isFinite(offsets.nextMs))
   offsets.duty(2_000)
   log.applyOne(FAILED)
@@ -170,11 +170,11 @@ test('after random updates and failures the last value is stored', () => {
       last.set(queueId, offset)
       for (const [id, value] of last) assert.equal(offsets.query('T', 'G', id), value)
       nowMs += randomBetween(random, 0, 150)
-      log.refuses = random() < 0.2
+      log.rejects = random() < 0.2
       offsets.duty(nowMs)
       if (random() < 0.5) log.applyOne(random() < 0.2 ? FAILED : undefined)
     }
-    log.refuses = false
+    log.rejects = false
     for (let round = 0; round < 10; round++) {
       nowMs += 1_000
       offsets.duty(nowMs)

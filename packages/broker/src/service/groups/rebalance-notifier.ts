@@ -23,15 +23,15 @@ export interface RebalanceNotifierDependencies {
 
 export class RebalanceNotifier implements BrokerService {
   readonly runsOn = 'every node'
-  readonly #parts: RebalanceNotifierDependencies
+  readonly #dependencies: RebalanceNotifierDependencies
   readonly #changed = new Set<string>()
   /** Infinity: rebalancing is not suspended. */
   #suspendedUntilMs = Number.POSITIVE_INFINITY
   /** Consumer groups whose membership changed during the suspension. */
   readonly #released = new Set<string>()
 
-  constructor(parts: RebalanceNotifierDependencies) {
-    this.#parts = parts
+  constructor(dependencies: RebalanceNotifierDependencies) {
+    this.#dependencies = dependencies
   }
 
   onMembersChanged(group: string): void {
@@ -61,7 +61,7 @@ export class RebalanceNotifier implements BrokerService {
   duty(nowMs: number): boolean {
     if (nowMs >= this.#suspendedUntilMs) {
       this.suspendRebalancing(Number.POSITIVE_INFINITY)
-      for (const { name } of this.#parts.groups.all()) this.#changed.add(name)
+      for (const { name } of this.#dependencies.groups.all()) this.#changed.add(name)
     }
     if (this.#changed.size === 0) return false
     for (const name of this.#changed.values().take(GROUPS_PER_DUTY)) {
@@ -72,7 +72,7 @@ export class RebalanceNotifier implements BrokerService {
   }
 
   #notify(name: string): void {
-    const { groups, subscriptionGroups, calls } = this.#parts
+    const { groups, subscriptionGroups, calls } = this.#dependencies
     const group = groups.get(name)
     const isWanted = subscriptionGroups.get(name)?.notifyConsumerIdsChangedEnable ?? true
     if (group === undefined || !isWanted || group.messageModel === BROADCASTING) return

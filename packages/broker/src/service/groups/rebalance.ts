@@ -39,7 +39,7 @@ export const handleConsumerList: Handler<'groups' | 'rebalanceNotifier'> = ({ ex
 
 /** Sets whether a consumer group pulls or pops the messages of a topic. */
 export const handleSetRequestMode: Handler<
-  'answer' | 'changes' | 'log' | 'role' | 'subscriptionGroups' | 'topics'
+  'respond' | 'changes' | 'log' | 'role' | 'subscriptionGroups' | 'topics'
 > = (request, context) => {
   requireServing(context)
   const body = bodyObject(request)

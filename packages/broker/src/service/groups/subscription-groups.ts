@@ -18,23 +18,23 @@ export interface SubscriptionGroupsDependencies {
 }
 
 export class SubscriptionGroups {
-  readonly #parts: SubscriptionGroupsDependencies
+  readonly #dependencies: SubscriptionGroupsDependencies
   readonly #creating = new Set<string>()
 
-  constructor(parts: SubscriptionGroupsDependencies) {
-    this.#parts = parts
+  constructor(dependencies: SubscriptionGroupsDependencies) {
+    this.#dependencies = dependencies
   }
 
   get(group: string): ConsumerGroupConfig | undefined {
-    return this.#parts.table.get(group) ?? this.#lightGroup(group)
+    return this.#dependencies.table.get(group) ?? this.#lightGroup(group)
   }
 
   all(): Iterable<ConsumerGroupConfig> {
-    return this.#parts.table.values()
+    return this.#dependencies.table.values()
   }
 
   get size(): number {
-    return this.#parts.table.size
+    return this.#dependencies.table.size
   }
 
   /**
@@ -54,7 +54,8 @@ export class SubscriptionGroups {
    * creation is off; the consumer groups of RocketMQ's tools are always created.
    */
   wouldBe(group: string): ConsumerGroupConfig | undefined {
-    const isCreated = this.#parts.settings.autoCreateSubscriptionGroup || isSystemGroup(group)
+    const isCreated =
+      this.#dependencies.settings.autoCreateSubscriptionGroup || isSystemGroup(group)
     return isCreated && groupNameProblem(group) === undefined
       ? defaultConsumerGroupConfig(group)
       : undefined
@@ -65,16 +66,16 @@ export class SubscriptionGroups {
    * would invalidate the record that has their offsets, and with it those of others.
    */
   #lightGroup(group: string): ConsumerGroupConfig | undefined {
-    const isLight = this.#parts.settings.enableLmq && group.startsWith(LIGHT_TOPIC_PREFIX)
+    const isLight = this.#dependencies.settings.enableLmq && group.startsWith(LIGHT_TOPIC_PREFIX)
     return isLight && !group.includes('@') ? defaultConsumerGroupConfig(group) : undefined
   }
 
   #create(config: ConsumerGroupConfig): void {
     const group = config.groupName
-    if (!this.#parts.role.serving) return
+    if (!this.#dependencies.role.serving) return
     if (this.#creating.has(group) || this.#creating.size >= MAX_CREATIONS) return
     // A failed creation is retried when the consumer group is next used.
-    const failure = this.#parts.changes.propose({ kind: 'group', config }, () =>
+    const failure = this.#dependencies.changes.propose({ kind: 'group', config }, () =>
       this.#creating.delete(group),
     )
     if (failure === undefined) this.#creating.add(group)

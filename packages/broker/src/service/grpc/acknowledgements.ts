@@ -292,6 +292,6 @@ export function forwardToDeadLetters(
       onDone(namedStatus(INVALID, `there is no message ${offset} in queue ${queueId}`))
       return undefined
     })
-    if (response !== undefined) context.answer(ticket, response)
+    if (response !== undefined) context.respond(ticket, response)
   })
 }

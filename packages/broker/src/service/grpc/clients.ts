@@ -181,7 +181,7 @@ export class GrpcClients {
       origin,
       context,
     )
-    if (response !== undefined) context.answer(origin.ticket, response)
+    if (response !== undefined) context.respond(origin.ticket, response)
   }
 }
 

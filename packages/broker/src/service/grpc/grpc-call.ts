@@ -133,7 +133,7 @@ export class GrpcCall {
       body,
       ...(all === undefined ? {} : { ext: all }),
     }
-    this.context.answer(this.request.ticket, response)
+    this.context.respond(this.request.ticket, response)
   }
 
   attempt(run: () => void): void {

@@ -3,16 +3,18 @@ import { test } from 'node:test'
 import { FakeClock } from '@ringledger/base'
 import { ForwardingTarget } from './forwarding-target.ts'
 
-type Relay = [address: string, relayed: string]
+type Target = [address: string, forwarded: string]
 
 function setUp(settings = { dLegerSelfId: 'n0', followersTakeSends: true }) {
-  const relays: Relay[] = []
-  const port = { forwardTo: (...relay: Relay) => void relays.push(relay) }
+  const forwardingTargets: Target[] = []
+  const port = { forwardTo: (...forwarding: Target) => void forwardingTargets.push(forwarding) }
   const state = { term: 0, leaderAddress: '' }
   const clock = new FakeClock()
   const asked = []
-  const parts = { port, clock, settings: { ...settings, brokerName: 'b' }, store: { state } }
-  const target = new ForwardingTarget(parts, { askCluster: ({ routes }) => asked.push(...routes) })
+  const dependencies = { port, clock, settings: { ...settings, brokerName: 'b' }, store: { state } }
+  const target = new ForwardingTarget(dependencies, {
+    askCluster: ({ routes }) => asked.push(...routes),
+  })
   const pass = (ms) => {
     clock.advance(ms)
     target.duty(clock.monotonicMs())
@@ -21,44 +23,47 @@ function setUp(settings = { dLegerSelfId: 'n0', followersTakeSends: true }) {
     Object.assign(state, { term, leaderAddress })
     target.onRecord({ kind: 'barrier', term, nodeId: 'n0', address: leaderAddress })
   }
-  return { target, relays, state, apply, asked, pass }
+  return { target, forwardingTargets, state, apply, asked, pass }
 }
 
 test('a follower forwards to the leader of its term, and a leader to nobody', () => {
-  const { target, relays, apply } = setUp()
+  const { target, forwardingTargets, apply } = setUp()
   target.onRole('follower', 1, 'n1')
-  assert.deepEqual(relays, [], 'the first entry of the term tells the address')
+  assert.deepEqual(forwardingTargets, [], 'the first entry of the term tells the address')
   apply(1, 'first:1')
   target.onRole('candidate', 2, '')
   target.onRole('leader', 2, 'n0')
   apply(2, 'own:2')
   target.onRole('follower', 3, 'n2')
   apply(3, 'third:3')
-  assert.deepEqual(relays.splice(0), [
+  assert.deepEqual(forwardingTargets.splice(0), [
     ['first:1', 'all'],
     ['', 'all'],
     ['third:3', 'all'],
   ])
   apply(4, 'late:4')
-  assert.deepEqual(relays, [['', 'all']], 'this node does not know that term yet')
+  assert.deepEqual(forwardingTargets, [['', 'all']], 'this node does not know that term yet')
 })
 
 test('a follower that starts again knows its leader from its tables', () => {
-  const { target, relays, state } = setUp()
+  const { target, forwardingTargets, state } = setUp()
   Object.assign(state, { term: 5, leaderAddress: 'same:5' })
   target.onRole('follower', 5, 'n1')
-  assert.deepEqual(relays, [['same:5', 'all']])
+  assert.deepEqual(forwardingTargets, [['same:5', 'all']])
 })
 
 test('followersTakeSends=false: other requests are still forwarded', () => {
-  const { target, relays, apply } = setUp({ dLegerSelfId: 'n0', followersTakeSends: false })
+  const { target, forwardingTargets, apply } = setUp({
+    dLegerSelfId: 'n0',
+    followersTakeSends: false,
+  })
   target.onRole('follower', 1, 'n1')
   apply(1, 'first:1')
-  assert.deepEqual(relays, [['first:1', 'all but sends']])
+  assert.deepEqual(forwardingTargets, [['first:1', 'all but sends']])
 })
 
 test('a node that has left the group forwards to the last leader it knew', () => {
-  const { target, relays, apply } = setUp()
+  const { target, forwardingTargets, apply } = setUp()
   const view = (...ids: string[]) => {
     const members = ids.map((id) => ({
       id,
@@ -74,7 +79,7 @@ test('a node that has left the group forwards to the last leader it knew', () =>
   target.onRole('follower', 1, '')
   target.onMembers(0, '', view('n1'))
   target.onMembers(0, '', view('n0', 'n1'))
-  assert.deepEqual(relays, [
+  assert.deepEqual(forwardingTargets, [
     ['first:1', 'all'],
     ['', 'all'],
     ['first:1', 'all'],
@@ -83,18 +88,18 @@ test('a node that has left the group forwards to the last leader it knew', () =>
 })
 
 test('a new group forwards to another one only while it leads and serves', () => {
-  const { target, relays, apply } = setUp()
+  const { target, forwardingTargets, apply } = setUp()
   target.setHelper('old:1', 'sends and members')
-  assert.deepEqual(relays, [])
+  assert.deepEqual(forwardingTargets, [])
   target.onRole('leader', 1, 'n0')
   apply(1, 'own:1')
-  assert.deepEqual(relays, [], 'it has not applied the whole log yet')
+  assert.deepEqual(forwardingTargets, [], 'it has not applied the whole log yet')
   target.start()
   target.setHelper('old:1', 'members')
   target.stop()
   target.onRole('follower', 2, 'n1')
   apply(2, 'next:2')
-  assert.deepEqual(relays, [
+  assert.deepEqual(forwardingTargets, [
     ['old:1', 'sends and members'],
     ['old:1', 'members'],
     ['', 'all'],
@@ -103,7 +108,7 @@ test('a new group forwards to another one only while it leads and serves', () =>
 })
 
 test('a node that has left asks the name servers who leads, while clients may know it', () => {
-  const { target, relays, apply, asked, pass } = setUp()
+  const { target, forwardingTargets, apply, asked, pass } = setUp()
   const response = (...members) => {
     target.onClusterResponses({ routes: new Map([['b', new Map([['b', { members }]])]]) })
   }
@@ -121,7 +126,7 @@ test('a node that has left asks the name servers who leads, while clients may kn
   response()
   pass(1_000)
   assert.deepEqual(asked, ['b', 'b'])
-  assert.deepEqual(relays, [
+  assert.deepEqual(forwardingTargets, [
     ['first:1', 'all'],
     ['second:2', 'all'],
   ])

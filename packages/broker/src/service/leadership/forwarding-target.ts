@@ -23,10 +23,10 @@ const ASK_FOR_MS = 120_000
 
 interface Target {
   readonly address: string
-  readonly relayed: ForwardedKinds
+  readonly forwarded: ForwardedKinds
 }
 
-const NOBODY: Target = { address: '', relayed: 'all' }
+const NOBODY: Target = { address: '', forwarded: 'all' }
 
 export interface ForwardingTargetDependencies {
   readonly port: Pick<CorePort, 'forwardTo'>
@@ -38,7 +38,7 @@ export interface ForwardingTargetDependencies {
 export class ForwardingTarget implements BrokerService {
   readonly runsOn = 'every node'
   nextMs: number = Number.POSITIVE_INFINITY
-  readonly #parts: ForwardingTargetDependencies
+  readonly #dependencies: ForwardingTargetDependencies
   readonly #ask: BrokerReport['askCluster']
   /** The term of the leader that this replica follows. */
   #followedTerm = NOT_FOLLOWING
@@ -53,10 +53,10 @@ export class ForwardingTarget implements BrokerService {
   #asksUntilMs = Number.NEGATIVE_INFINITY
 
   constructor(
-    parts: ForwardingTargetDependencies,
+    dependencies: ForwardingTargetDependencies,
     { askCluster }: Pick<BrokerReport, 'askCluster'>,
   ) {
-    this.#parts = parts
+    this.#dependencies = dependencies
     this.#ask = askCluster
   }
 
@@ -65,20 +65,20 @@ export class ForwardingTarget implements BrokerService {
     // The response schedules the next query, so that none pile up at a slow name server.
     this.nextMs = Number.POSITIVE_INFINITY
     // Every broker group has a topic with its own name.
-    this.#ask({ routes: [this.#parts.settings.brokerName], consumers: [] })
+    this.#ask({ routes: [this.#dependencies.settings.brokerName], consumers: [] })
     return false
   }
 
   onClusterResponses({ routes }: ClusterResponses): void {
     if (!this.#hasLeft) return
-    const { brokerName } = this.#parts.settings
+    const { brokerName } = this.#dependencies.settings
     this.#lastLeader = routes.get(brokerName)?.get(brokerName)?.members[0] ?? this.#lastLeader
     this.#scheduleQuery()
     this.#update()
   }
 
   #scheduleQuery(): void {
-    const atMs = this.#parts.clock.monotonicMs() + ASK_EVERY_MS
+    const atMs = this.#dependencies.clock.monotonicMs() + ASK_EVERY_MS
     if (atMs < this.#asksUntilMs) this.nextMs = Math.min(this.nextMs, atMs)
   }
 
@@ -93,8 +93,8 @@ export class ForwardingTarget implements BrokerService {
   }
 
   /** Applies while this replica is the leader. An empty address turns forwarding off. */
-  setHelper(address: string, relayed: ForwardedKinds): void {
-    this.#helper = { address, relayed }
+  setHelper(address: string, forwarded: ForwardedKinds): void {
+    this.#helper = { address, forwarded }
     this.#update()
   }
 
@@ -109,10 +109,10 @@ export class ForwardingTarget implements BrokerService {
 
   onMembers(question: number, _rejection: string, { members }: RaftGroupView): void {
     if (question !== MEMBERS_CHANGED) return
-    this.#hasLeft = !members.some(({ id }) => id === this.#parts.settings.dLegerSelfId)
+    this.#hasLeft = !members.some(({ id }) => id === this.#dependencies.settings.dLegerSelfId)
     // A replica that never had a leader is about to join.
     if (this.#hasLeft && this.#lastLeader !== '') {
-      this.#asksUntilMs = this.#parts.clock.monotonicMs() + ASK_FOR_MS
+      this.#asksUntilMs = this.#dependencies.clock.monotonicMs() + ASK_FOR_MS
       this.#scheduleQuery()
     }
     this.#update()
@@ -123,15 +123,15 @@ export class ForwardingTarget implements BrokerService {
   }
 
   #update(): void {
-    const { port, settings, store } = this.#parts
+    const { port, settings, store } = this.#dependencies
     const followed = this.#followedTerm === store.state.term ? store.state.leaderAddress : ''
     if (followed !== '') this.#lastLeader = followed
     const leader = followed === '' && this.#hasLeft ? this.#lastLeader : followed
-    const relayed = settings.followersTakeSends ? 'all' : 'all but sends'
-    const target = this.#isServing ? this.#helper : ({ address: leader, relayed } as const)
-    const isSame = target.address === '' || target.relayed === this.#target.relayed
+    const forwarded = settings.followersTakeSends ? 'all' : 'all but sends'
+    const target = this.#isServing ? this.#helper : ({ address: leader, forwarded } as const)
+    const isSame = target.address === '' || target.forwarded === this.#target.forwarded
     if (target.address === this.#target.address && isSame) return
     this.#target = target
-    port.forwardTo(target.address, target.relayed)
+    port.forwardTo(target.address, target.forwarded)
   }
 }

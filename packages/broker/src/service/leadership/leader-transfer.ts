@@ -23,7 +23,7 @@ interface Transfer {
   readonly deadlineMs: number
 }
 
-type Context = Needs<'answer' | 'clock' | 'port' | 'role' | 'settings'>
+type Context = Needs<'respond' | 'clock' | 'port' | 'role' | 'settings'>
 
 export class LeaderTransfer implements BrokerService {
   readonly runsOn = 'every node'
@@ -64,7 +64,7 @@ export class LeaderTransfer implements BrokerService {
       return
     }
     this.#transfer = undefined
-    this.#context.answer(transfer.ticket, electedResponse(leader, term))
+    this.#context.respond(transfer.ticket, electedResponse(leader, term))
   }
 
   #elect(request: BrokerRequest): Response | undefined {
@@ -118,7 +118,7 @@ export class LeaderTransfer implements BrokerService {
     if (transfer === undefined) return
     this.#transfer = undefined
     const { code, message } = transferFailed(reason)
-    this.#context.answer(transfer.ticket, { code, remark: message })
+    this.#context.respond(transfer.ticket, { code, remark: message })
   }
 }
 

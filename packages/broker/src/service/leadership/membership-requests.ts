@@ -15,7 +15,7 @@ import { type BrokerRequest, RequestError, type Ticket } from '../context/reques
 /** Far more than tools send concurrently. */
 const MAX_WAITING = 1_000
 
-type Context = Needs<'answer' | 'port' | 'settings' | 'store'>
+type Context = Needs<'respond' | 'port' | 'settings' | 'store'>
 
 export class MembershipRequests implements BrokerService {
   readonly runsOn = 'every node'
@@ -47,7 +47,11 @@ export class MembershipRequests implements BrokerService {
       JSON.stringify({ ...view, group: settings.dLegerGroup, leaderAddress }),
     )
     const code = rejection === '' ? ResponseCode.SUCCESS : ResponseCode.SYSTEM_ERROR
-    this.#context.answer(ticket, { code, ...(rejection === '' ? {} : { remark: rejection }), body })
+    this.#context.respond(ticket, {
+      code,
+      ...(rejection === '' ? {} : { remark: rejection }),
+      body,
+    })
   }
 
   #ask({ ticket }: BrokerRequest, change: MembershipChange | undefined): undefined {

@@ -65,7 +65,7 @@ test('a new group forwards sends for that time, and member queries twice as long
   assert.equal(settle(broker, { forMs: '31000', helper: HELPER }), 0)
   broker.advance(31_000)
   broker.advance(31_000)
-  assert.deepEqual(broker.port.relays, [
+  assert.deepEqual(broker.port.forwardingTargets, [
     [HELPER, 'sends and members'],
     [HELPER, 'members'],
     ['', 'members'],

@@ -65,7 +65,7 @@ export interface LiteClientsDependencies {
 
 export class LiteClients implements BrokerService {
   readonly runsOn = 'every node'
-  readonly #parts: LiteClientsDependencies
+  readonly #dependencies: LiteClientsDependencies
   readonly #clients = new Map<string, LiteClient>()
   readonly #queues = new Map<string, Subscribed>()
   readonly #pops = new Map<string, Set<LitePopLongPoll>>()
@@ -75,8 +75,8 @@ export class LiteClients implements BrokerService {
   #subscriptionCount = 0
   #checkAtMs = Number.POSITIVE_INFINITY
 
-  constructor(parts: LiteClientsDependencies) {
-    this.#parts = parts
+  constructor(dependencies: LiteClientsDependencies) {
+    this.#dependencies = dependencies
   }
 
   /** The number of suspended pops. */
@@ -121,7 +121,7 @@ export class LiteClients implements BrokerService {
     connectionId: number,
     isWholeGroup = false,
   ): LiteClient {
-    const nowMs = this.#parts.clock.monotonicMs()
+    const nowMs = this.#dependencies.clock.monotonicMs()
     let client = this.#clients.get(id)
     if (client?.group !== group || client.parent !== parent) {
       this.remove(id)
@@ -298,7 +298,7 @@ export class LiteClients implements BrokerService {
 
   #join(client: LiteClient, queueName: string): void {
     if (client.queues.has(queueName)) return
-    const { queues, state } = this.#parts.store
+    const { queues, state } = this.#dependencies.store
     let known = this.#queues.get(queueName)
     if (known === undefined) {
       const queue = queues.obtain(queueName, 0)
@@ -314,7 +314,7 @@ export class LiteClients implements BrokerService {
 
   /** A lite topic may have been deleted while a message to it was in flight. */
   #joinMissed(): void {
-    this.#parts.store.queues.forEachEnd((topic) => {
+    this.#dependencies.store.queues.forEachEnd((topic) => {
       const parent = namesIn(topic)?.parent
       if (parent !== undefined) this.onSend(parent, topic)
     })

@@ -143,7 +143,7 @@ export class LiteDelivery {
         if (waiting > 0) return
         deferred.release(sizeBytes)
         if (delivered.length > 0) this.#respond(pop, popTimeMs, delivered)
-        else this.#context.answer(ticket, failureResponse(this.#context, appendFailure(failure)))
+        else this.#context.respond(ticket, failureResponse(this.#context, appendFailure(failure)))
         this.#scan.release(found)
       }
       this.#ordered.take(asOrdered(pop, queue.topic, pop.maxMessages), queue, popTimeMs, onWritten)
@@ -160,8 +160,8 @@ export class LiteDelivery {
   }
 
   #reject(pop: LitePop, ticket: Ticket, remark: string): void {
-    const { answer, clock } = this.#context
-    answer(ticket, { code: ResponseCode.POLLING_FULL, remark, ext: headOf(pop, clock.wallMs()) })
+    const { respond: response, clock } = this.#context
+    response(ticket, { code: ResponseCode.POLLING_FULL, remark, ext: headOf(pop, clock.wallMs()) })
   }
 
   #wait(pop: LitePop, clientId: string, ticket: Ticket, delayMs: number): void {
@@ -180,7 +180,7 @@ export class LiteDelivery {
     }
     const code = isOver ? ResponseCode.POLLING_TIMEOUT : ResponseCode.POLLING_FULL
     const ext = headOf(pop, clock.wallMs())
-    this.#context.answer(ticket, { code, remark: 'NO_MESSAGE_IN_QUEUE', ext })
+    this.#context.respond(ticket, { code, remark: 'NO_MESSAGE_IN_QUEUE', ext })
   }
 
   #resume(pop: LitePop, ticket: Ticket): void {

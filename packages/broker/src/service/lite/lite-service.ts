@@ -95,7 +95,7 @@ export class LiteService implements BrokerService {
     const { ticket } = request
     const wanted = readLitePop(request, this.#context)
     this.pop(wanted, request, (popped) =>
-      this.#context.answer(ticket, litePopResponse(wanted, popped)),
+      this.#context.respond(ticket, litePopResponse(wanted, popped)),
     )
   }
 
@@ -120,7 +120,7 @@ export class LiteService implements BrokerService {
   }
 
   #apply(changes: readonly SubscriptionChange[], ticket: Ticket, log: LiteSubscriptionLog): void {
-    const { answer, liteClients, offsets } = this.#context
+    const { respond: response, liteClients, offsets } = this.#context
     const moves = changes.flatMap((change) =>
       applyChange(change, ticket.connectionId, this.#context),
     )
@@ -130,7 +130,7 @@ export class LiteService implements BrokerService {
       failure ??= failed
       waiting -= 1
       if (waiting > 0) return
-      answer(ticket, failure === undefined ? SUCCESS : failureResponse(this.#context, failure))
+      response(ticket, failure === undefined ? SUCCESS : failureResponse(this.#context, failure))
     }
     for (const { queueName, group, offset } of moves) {
       waiting += 1

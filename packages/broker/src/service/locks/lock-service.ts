@@ -82,7 +82,7 @@ export class LockService implements BrokerService {
     const context = this.#context
     const { locks, role, clock } = context
     const grant = (lockOKMQSet: readonly QueueName[]): void =>
-      context.answer(ticket, { code: ResponseCode.SUCCESS, body: jsonBody({ lockOKMQSet }) })
+      context.respond(ticket, { code: ResponseCode.SUCCESS, body: jsonBody({ lockOKMQSet }) })
     const known = wanted.filter(({ topic }) => topicToRead(context, topic) !== undefined)
     // After a failure the locks stay reserved for the client: their record may still commit.
     const nowMs = clock.monotonicMs()
@@ -99,19 +99,19 @@ export class LockService implements BrokerService {
   }
 
   #unlock({ ticket, group, clientId, queues: requested }: LockRequest): void {
-    const { role, locks, answer } = this.#context
+    const { role, locks, respond: response } = this.#context
     if (!role.serving) throw appendFailure('NOT_LEADER')
     const queues = locks.unlock(group, clientId, requested)
     this.#log.write({ group, clientId, isLocked: false, queues }, (failure) => {
       // The queues are free while this replica leads; the next leader would await the expiry.
       if (failure === undefined || failure === 'DISK_FULL' || failure === 'BUSY') {
-        answer(ticket, SUCCESS)
+        response(ticket, SUCCESS)
       } else this.#reject(ticket, failure)
     })
   }
 
   #reject(ticket: Ticket, failure: ErrorCode): void {
-    this.#context.answer(ticket, failureResponse(this.#context, appendFailure(failure)))
+    this.#context.respond(ticket, failureResponse(this.#context, appendFailure(failure)))
   }
 }
 

@@ -34,7 +34,7 @@ export interface DeduplicatorDependencies extends StoredKeysDependencies {
   /** `knowsEarlier` has changed. */
   onEarlierKnown(): void
   /** The error for too many claimed keys. */
-  refusal(): Error
+  rejection(): Error
 }
 
 interface Waiting {
@@ -44,7 +44,7 @@ interface Waiting {
 
 export class Deduplicator implements BrokerService {
   readonly runsOn = 'every node'
-  readonly #parts: DeduplicatorDependencies
+  readonly #dependencies: DeduplicatorDependencies
   /** Per claimed key, the callbacks to run when it is released. */
   readonly #claims = new Map<string, (() => void)[]>()
   /** Lookups that wait for dispatch to reach their position. */
@@ -55,9 +55,9 @@ export class Deduplicator implements BrokerService {
   /** Grows when leadership is lost. */
   #epoch = 0
 
-  constructor(parts: DeduplicatorDependencies) {
-    this.#parts = parts
-    this.#earlier = new StoredKeys(parts)
+  constructor(dependencies: DeduplicatorDependencies) {
+    this.#dependencies = dependencies
+    this.#earlier = new StoredKeys(dependencies)
   }
 
   /** Whether the keys stored before this replica's start have been loaded. */
@@ -82,7 +82,7 @@ export class Deduplicator implements BrokerService {
     const others = this.#claims.get(idOf(wanted))
     const isFull =
       others === undefined ? this.#claims.size >= MAX_CLAIMS : others.length >= MAX_SAME
-    if (isFull) throw this.#parts.refusal()
+    if (isFull) throw this.#dependencies.rejection()
     this.#claim(wanted, claimant)
   }
 
@@ -94,7 +94,7 @@ export class Deduplicator implements BrokerService {
       return
     }
     this.#claims.set(id, [])
-    const { seenKeys } = this.#parts.store
+    const { seenKeys } = this.#dependencies.store
     const isSeen = seenKeys.meet(keyIndexHash(keyIndexKey(wanted.topic, wanted.key)))
     const isNew = !isSeen && !wanted.isDelayed && this.#earlier === undefined
     const lookup = (): void => this.#proceed(wanted, claimant, isNew)
@@ -105,7 +105,7 @@ export class Deduplicator implements BrokerService {
 
   /** Runs the lookup once dispatch has reached the current end of the log. */
   #lookupAfterDispatch(lookup: () => void): void {
-    const { appendedPosition: position, dispatchedPosition } = this.#parts.store
+    const { appendedPosition: position, dispatchedPosition } = this.#dependencies.store
     if (position <= dispatchedPosition) lookup()
     else this.#waiting.push({ position, lookup })
   }
@@ -118,8 +118,8 @@ export class Deduplicator implements BrokerService {
     }
     const read = (): StoredMessage | undefined => {
       // Another leader may have stored the message while the lookup waited for the disk.
-      if (epoch !== this.#epoch) throw this.#parts.refusal()
-      return this.#parts.find(claimed)
+      if (epoch !== this.#epoch) throw this.#dependencies.rejection()
+      return this.#dependencies.find(claimed)
     }
     const use = (stored: StoredMessage | undefined): void => {
       if (stored === undefined) {
@@ -131,7 +131,7 @@ export class Deduplicator implements BrokerService {
     }
     try {
       if (isNew) claimant.write()
-      else this.#parts.store.reads.load({ read, use, fail })
+      else this.#dependencies.store.reads.load({ read, use, fail })
     } catch (error) {
       fail(error)
     }
@@ -148,9 +148,9 @@ export class Deduplicator implements BrokerService {
   duty(nowMs: number): boolean {
     if (this.#earlier !== undefined && !this.#earlier.readSome(nowMs)) {
       this.#earlier = undefined
-      this.#parts.onEarlierKnown()
+      this.#dependencies.onEarlierKnown()
     }
-    const { seenKeys, dispatchedPosition } = this.#parts.store
+    const { seenKeys, dispatchedPosition } = this.#dependencies.store
     if (this.#unsettled.length > 0 && seenKeys.isSettled) {
       for (const lookup of this.#unsettled.splice(0)) this.#lookupAfterDispatch(lookup)
     }
@@ -169,8 +169,8 @@ export class Deduplicator implements BrokerService {
 
   /** Reloads the keys after the tables or queues were replaced. */
   onReplaced(): void {
-    this.#earlier = new StoredKeys(this.#parts)
-    this.#parts.onEarlierKnown()
+    this.#earlier = new StoredKeys(this.#dependencies)
+    this.#dependencies.onEarlierKnown()
   }
 
   #runLookupsUpTo(position: number): boolean {

@@ -14,7 +14,7 @@ interface LaterRequest {
   readonly run: () => void
 }
 
-type DeferredRequestsContext = Needs<'answer' | 'log'>
+type DeferredRequestsContext = Needs<'respond' | 'log'>
 
 export class DeferredRequests {
   readonly #context: DeferredRequestsContext

@@ -57,19 +57,19 @@ export interface LightQueuesDependencies {
 export class LightQueues implements BrokerService {
   readonly runsOn = 'leader'
   readonly nextMs: number = Number.POSITIVE_INFINITY
-  readonly #parts: LightQueuesDependencies
+  readonly #dependencies: LightQueuesDependencies
   #counters = new Map<string, Counter>()
   /** Deleted queues that have a counter, with the end of the log at their deletion. */
   readonly #deleted = new Map<string, number>()
   /** All existing light queues; undefined until first needed. */
   #names: Set<string> | undefined
 
-  constructor(parts: LightQueuesDependencies) {
-    this.#parts = parts
+  constructor(dependencies: LightQueuesDependencies) {
+    this.#dependencies = dependencies
   }
 
   get isOn(): boolean {
-    return hasLightQueues(this.#parts.settings)
+    return hasLightQueues(this.#dependencies.settings)
   }
 
   /** How many light queues there are. */
@@ -94,7 +94,7 @@ export class LightQueues implements BrokerService {
   /** Frees the quota of deleted queues, unless a message followed the deletion in the log. */
   duty(): boolean {
     if (this.#deleted.size === 0) return false
-    const { dispatchedPosition, queues } = this.#parts.store
+    const { dispatchedPosition, queues } = this.#dependencies.store
     for (const [name, position] of this.#deleted) {
       if (position > dispatchedPosition) break
       this.#deleted.delete(name)
@@ -110,7 +110,7 @@ export class LightQueues implements BrokerService {
     this.#names = undefined
     this.#deleted.delete(record.topic)
     if (this.#counters.get(record.topic)?.inFlight === 0) {
-      this.#deleted.set(record.topic, this.#parts.store.appendedPosition)
+      this.#deleted.set(record.topic, this.#dependencies.store.appendedPosition)
     }
   }
 
@@ -123,10 +123,10 @@ export class LightQueues implements BrokerService {
    * created with such a name while light queues were disabled stays an ordinary topic.
    */
   admits(name: string): boolean {
-    if (!isLightName(name) || this.#parts.topics.get(name) !== undefined) return false
+    if (!isLightName(name) || this.#dependencies.topics.get(name) !== undefined) return false
     this.#names ??= this.#countNames()
     if (this.#names.has(name)) return true
-    if (this.#names.size >= this.#parts.settings.maxLmqConsumeQueueNum) return false
+    if (this.#names.size >= this.#dependencies.settings.maxLmqConsumeQueueNum) return false
     this.#names.add(name)
     return true
   }
@@ -135,14 +135,16 @@ export class LightQueues implements BrokerService {
   awaitsMessage(name: string): boolean {
     const counter = this.#counters.get(name)
     if (counter === undefined) return false
-    return counter.inFlight > 0 || counter.stored > this.#parts.store.queues.maxOffset(name, 0)
+    return (
+      counter.inFlight > 0 || counter.stored > this.#dependencies.store.queues.maxOffset(name, 0)
+    )
   }
 
   /** @throws RequestError when one of the message's light queues cannot be created. */
   check({ topic, properties }: Dispatched): void {
     for (const name of this.#wanted(topic, properties)) {
       if (!isLightName(name) || this.admits(name)) continue
-      const { settings, topics } = this.#parts
+      const { settings, topics } = this.#dependencies
       const reason =
         topics.get(name) === undefined
           ? `[LMQ_CONSUME_QUEUE_NUM_EXCEEDED] the limit of ${settings.maxLmqConsumeQueueNum} light queues (maxLmqConsumeQueueNum) is reached`
@@ -185,7 +187,7 @@ export class LightQueues implements BrokerService {
     this.#deleted.delete(name)
     let counter = this.#counters.get(name)
     if (counter === undefined) {
-      const next = this.#parts.store.queues.maxOffset(name, 0)
+      const next = this.#dependencies.store.queues.maxOffset(name, 0)
       counter = { next, stored: next, inFlight: 0 }
       this.#counters.set(name, counter)
     }
@@ -194,7 +196,7 @@ export class LightQueues implements BrokerService {
 
   #countNames(): Set<string> {
     const names = new Set(this.#counters.keys())
-    this.#parts.store.queues.forEachEnd((topic) => {
+    this.#dependencies.store.queues.forEachEnd((topic) => {
       if (topic.startsWith(LIGHT_TOPIC_PREFIX)) names.add(topic)
     })
     return names

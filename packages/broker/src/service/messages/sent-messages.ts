@@ -36,6 +36,6 @@ export function sentMessages(
       const bytes = orWhenCorrupt(undefined, () => readStoredMessage(context, physicalOffset))
       return bytes && decodeMessage(bytes, 0)
     },
-    refusal: () => appendFailure('BUSY'),
+    rejection: () => appendFailure('BUSY'),
   }
 }

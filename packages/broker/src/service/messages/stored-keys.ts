@@ -31,7 +31,7 @@ export interface StoredKeysDependencies {
 }
 
 export class StoredKeys {
-  readonly #parts: StoredKeysDependencies
+  readonly #dependencies: StoredKeysDependencies
   readonly #queues: Unread[] = []
   /** The queues had every message below this position when they were listed. */
   readonly #endPosition: number
@@ -41,10 +41,10 @@ export class StoredKeys {
   #giveUpAtMs: number | undefined
   #skipped = 0
 
-  constructor(parts: StoredKeysDependencies, maxKeys: number = SEEN_KEYS_LIMIT) {
-    this.#parts = parts
+  constructor(dependencies: StoredKeysDependencies, maxKeys: number = SEEN_KEYS_LIMIT) {
+    this.#dependencies = dependencies
     this.#left = maxKeys
-    const { store } = parts
+    const { store } = dependencies
     this.#wait = store.reads.newWait()
     this.#endPosition = store.dispatchedPosition
     store.seenKeys.forget()
@@ -63,7 +63,7 @@ export class StoredKeys {
    */
   get nextMs(): number {
     if (this.#wait.isWaiting) return Number.POSITIVE_INFINITY
-    const isReadable = this.#parts.store.committedPosition >= this.#endPosition
+    const isReadable = this.#dependencies.store.committedPosition >= this.#endPosition
     return isReadable || this.#queues.length === 0 ? this.#retryAtMs : Number.POSITIVE_INFINITY
   }
 
@@ -76,7 +76,7 @@ export class StoredKeys {
         this.#reportSkipped()
         return false
       }
-      const step = this.#parts.store.reads.attempt(this.#wait, () => {
+      const step = this.#dependencies.store.reads.attempt(this.#wait, () => {
         const before = { ...next }
         return { isRead: this.#read(before), hasMore: goBack(before), before }
       })
@@ -94,7 +94,7 @@ export class StoredKeys {
 
   /** Fetches the messages that come next, which are the earlier ones. */
   #readBack({ queue, offset }: Unread): void {
-    const { reads, reader } = this.#parts.store
+    const { reads, reader } = this.#dependencies.store
     const from = Math.max(0, offset - MESSAGES_PER_STEP)
     reads.prefetch(() =>
       queue.read(from, offset - from, (_offset, physicalOffset, sizeBytes) =>
@@ -114,7 +114,7 @@ export class StoredKeys {
   /** False: the log should have the message, but it cannot be read. */
   #read(unread: Unread): boolean {
     const { queue, offset, physicalOffset } = unread
-    const { store, messageAt } = this.#parts
+    const { store, messageAt } = this.#dependencies
     if (queue.deleted || physicalOffset < store.logFirstPosition) return true
     const message = messageAt(physicalOffset)
     const key = message?.properties.get(PropertyName.UNIQ_KEY)
@@ -136,7 +136,7 @@ export class StoredKeys {
 
   #reportSkipped(): void {
     if (this.#skipped === 0) return
-    this.#parts.log(
+    this.#dependencies.log(
       `store.once: ${this.#skipped} messages are corrupt and were not repaired within ${REPAIR_MS / 1000} s; if a producer resends one, it is stored again`,
       'broker.deduplication_incomplete',
       { count: this.#skipped },

@@ -477,7 +477,7 @@ interface AckBatch {
   readonly marks: OpenMarks
 }
 
-type FastAcksContext = Needs<'answer' | 'log' | 'port' | 'store' | 'topics'>
+type FastAcksContext = Needs<'respond' | 'log' | 'port' | 'store' | 'topics'>
 
 /**
  * Fast path for single acknowledgements, the most frequent request under POP. Scans the usual
@@ -557,7 +557,7 @@ export class FastAcks {
     const failure = failureResponse(this.#context, appendFailure(result.code))
     const code = RequestCode.ACK_MESSAGE
     for (const opaque of opaques) {
-      this.#context.answer({ connectionId, opaque, oneWay: false, code }, failure)
+      this.#context.respond({ connectionId, opaque, oneWay: false, code }, failure)
     }
   }
 }

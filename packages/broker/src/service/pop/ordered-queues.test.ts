@@ -14,16 +14,16 @@ import {
 } from './pop-client-fake.ts'
 
 interface Responded {
-  readonly answer: RemotingCommand
+  readonly response: RemotingCommand
   readonly messages: Popped[]
   readonly bodies: string
 }
 
 function popInOrder(broker: TestBroker, more: Readonly<Record<string, string>> = {}): Responded {
-  const answer = broker.request(popRequest({ order: 'true', ...more }))
-  assert.ok(answer)
-  const messages = poppedIn(answer)
-  return { answer, messages, bodies: messages.map(({ text }) => text).join('') }
+  const response = broker.request(popRequest({ order: 'true', ...more }))
+  assert.ok(response)
+  const messages = poppedIn(response)
+  return { response, messages, bodies: messages.map(({ text }) => text).join('') }
 }
 
 function inOrder(t: { after(callback: () => void): void }): TestBroker {
@@ -35,7 +35,7 @@ function inOrder(t: { after(callback: () => void): void }): TestBroker {
 test('a queue is closed until everything popped from it is acknowledged', (t) => {
   const broker = inOrder(t)
   const first = popInOrder(broker, { maxMsgNums: '2' })
-  const { reviveQid, orderCountInfo } = first.answer.ext
+  const { reviveQid, orderCountInfo } = first.response.ext
   assert.deepEqual([first.bodies, reviveQid, orderCountInfo], ['ab', '999', '0 0 0'])
   assert.equal(popInOrder(broker).bodies, '')
   const [a, b] = first.messages
@@ -74,7 +74,7 @@ test('a client that got no response asks again with the same attempt id', (t) =>
   const attempt = { attemptId: 'one', maxMsgNums: '2' }
   assert.equal(popInOrder(broker, attempt).bodies, 'ab')
   const again = popInOrder(broker, attempt)
-  assert.deepEqual([again.bodies, again.answer.ext.orderCountInfo], ['ab', '0 0 0'])
+  assert.deepEqual([again.bodies, again.response.ext.orderCountInfo], ['ab', '0 0 0'])
   assert.equal(popInOrder(broker, { attemptId: 'two' }).bodies, '')
 })
 
@@ -119,7 +119,7 @@ test('a consumer that needs longer keeps the queue closed, also at the next lead
   broker.advance(10_000)
   const again = popInOrder(broker)
   assert.deepEqual(
-    [again.bodies, again.answer.ext.orderCountInfo],
+    [again.bodies, again.response.ext.orderCountInfo],
     ['cd', '0 qo0%2 1;0 qo0%3 1;0 0 1'],
   )
 })

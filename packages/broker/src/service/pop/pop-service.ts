@@ -291,7 +291,7 @@ export class PopService implements BrokerService {
     const { ticket } = request
     const wanted = readPop(request, this.#context)
     this.pop(wanted, ticket, (popped) => {
-      this.#context.answer(ticket, this.#responses.make(wanted, popped))
+      this.#context.respond(ticket, this.#responses.make(wanted, popped))
     })
   }
 
@@ -310,7 +310,7 @@ export class PopService implements BrokerService {
       readTimeChange(request),
       ticket,
       (receipt, _wasOpen, isVoid) => {
-        this.#context.answer(ticket, isVoid ? VOID_RECEIPT : changedResponse(receipt))
+        this.#context.respond(ticket, isVoid ? VOID_RECEIPT : changedResponse(receipt))
       },
     )
   }
@@ -328,7 +328,7 @@ export class PopService implements BrokerService {
   }
 
   #responderFor(ticket: Ticket): (response: Response) => void {
-    return (response) => this.#context.answer(ticket, response)
+    return (response) => this.#context.respond(ticket, response)
   }
 
   /** Defers `run` until a new leader has replayed the records of earlier leaders. */
@@ -408,9 +408,9 @@ export class PopDelivery {
 
   /** Clients back off after this code. An empty response would claim that there is no message. */
   #reject(pop: PopRequest, ticket: Ticket, remark: string): void {
-    const { answer, clock } = this.#context
+    const { respond: response, clock } = this.#context
     const head = { popTimeMs: clock.wallMs(), reviveQueueId: reviveQueueOf(pop), restCount: 0 }
-    answer(ticket, { ...emptyResponse(pop, head, ResponseCode.POLLING_FULL), remark })
+    response(ticket, { ...emptyResponse(pop, head, ResponseCode.POLLING_FULL), remark })
   }
 
   #wait(pop: Pop, ticket: Ticket, { restCount, hasUnread, delayMs }: PopScanResult): void {
@@ -428,7 +428,7 @@ export class PopDelivery {
     }
     const code = isOver ? ResponseCode.POLLING_TIMEOUT : ResponseCode.POLLING_FULL
     const head = { popTimeMs: clock.wallMs(), reviveQueueId: reviveQueueOf(pop), restCount }
-    this.#context.answer(ticket, emptyResponse(pop, head, code))
+    this.#context.respond(ticket, emptyResponse(pop, head, code))
   }
 
   #hold(pop: Pop, ticket: Ticket, delayMs: number): boolean {
@@ -438,11 +438,11 @@ export class PopDelivery {
   }
 
   #resume(suspended: Pop, ticket: Ticket): void {
-    const { role, topics, answer } = this.#context
+    const { role, topics, respond: response } = this.#context
     const topic = topics.get(suspended.topic.topicName)
     if (!role.serving || topic === undefined) {
       const code = topic === undefined ? 'CLOSED' : 'NOT_LEADER'
-      answer(ticket, failureResponse(this.#context, appendFailure(code)))
+      response(ticket, failureResponse(this.#context, appendFailure(code)))
       return
     }
     respondLater(this.#context, ticket, () => this.pop({ ...suspended, topic }, ticket))
@@ -465,7 +465,7 @@ export class PopDelivery {
       if (waiting > 0) return
       deferred.release(sizeBytes)
       if (delivered.length === 0) {
-        this.#context.answer(ticket, failureResponse(this.#context, appendFailure(failure)))
+        this.#context.respond(ticket, failureResponse(this.#context, appendFailure(failure)))
       } else this.#respond(pop, popTimeMs, delivered, found.restCount)
       scan.release(found.queues)
       const hasRest = found.restCount > 0 || delivered.length < found.queues.length
@@ -574,7 +574,7 @@ export class PeekHandler {
 
   #respond(ticket: Ticket, read: () => Response): void {
     const response = afterReads(this.#context, ticket, read, (found) => found)
-    if (response !== undefined) this.#context.answer(ticket, response)
+    if (response !== undefined) this.#context.respond(ticket, response)
   }
 
   #peeked(group: string, { queues, restCount, delayMs }: PopScanResult): Response {
@@ -590,7 +590,7 @@ export class PeekHandler {
     const { name, group, queueId } = this.#queueOf(ext)
     const count = this.#context.popLongPolls.count(name, group, queueId)
     const response = { code: ResponseCode.SUCCESS, ext: { pollingNum: String(count) } }
-    this.#context.answer(ticket, response)
+    this.#context.respond(ticket, response)
   }
 
   #queueOf(ext: BrokerRequest['ext']): { name: string; group: string; queueId: number } {
@@ -603,15 +603,15 @@ export class PeekHandler {
   }
 
   #notify(wanted: Notification, ticket: Ticket): void {
-    const { clock, role, answer } = this.#context
+    const { clock, role, respond: response } = this.#context
     if (this.#hasMessage(wanted)) {
-      answer(ticket, noticeResponse(true, false))
+      response(ticket, noticeResponse(true, false))
       return
     }
     const mayWait = clock.monotonicMs() < wanted.deadlineMs && !role.isDraining && !ticket.oneWay
     const resume = (): void => this.#resume(wanted, ticket)
     if (mayWait && startLongPoll(this.#context, wanted, ticket, resume, true)) return
-    answer(ticket, noticeResponse(false, mayWait))
+    response(ticket, noticeResponse(false, mayWait))
   }
 
   #resume(suspended: Notification, ticket: Ticket): void {

@@ -57,7 +57,7 @@ export interface ClientCallsDependencies {
 
 export class ClientCalls implements BrokerService {
   readonly runsOn = 'every node'
-  readonly #parts: ClientCallsDependencies
+  readonly #dependencies: ClientCallsDependencies
   readonly #calls = new Map<number, PendingCall>()
   readonly #deadlines = new DeadlineHeap<PendingCall>()
   #lastOpaque = 0
@@ -65,8 +65,8 @@ export class ClientCalls implements BrokerService {
   forClient: ForClient = (_connectionId, request) => request
   speaksGrpc: (connectionId: number) => boolean = () => false
 
-  constructor(parts: ClientCallsDependencies) {
-    this.#parts = parts
+  constructor(dependencies: ClientCallsDependencies) {
+    this.#dependencies = dependencies
   }
 
   /**
@@ -74,7 +74,7 @@ export class ClientCalls implements BrokerService {
    * callback. False: nothing was sent.
    */
   call(connectionId: number, call: ClientCall, onResponse: OnClientResponse): boolean {
-    const { port, clock, connections } = this.#parts
+    const { port, clock, connections } = this.#dependencies
     if (!connections.has(connectionId) || this.#calls.size >= MAX_CALLS) return false
     const opaque = this.#nextOpaque()
     const deadlineMs = clock.monotonicMs() + call.timeoutMs
@@ -102,7 +102,7 @@ export class ClientCalls implements BrokerService {
     const request = this.forClient(connectionId, { code, opaque, ext, body })
     if (request === undefined) return
     const frame = requestFrame(request.code, opaque, true, request.ext, request.body)
-    this.#parts.port.send(connectionId, frame)
+    this.#dependencies.port.send(connectionId, frame)
   }
 
   /** Handles a client's response; an unexpected one is ignored. */

@@ -61,7 +61,7 @@ export class FakeCorePort implements CorePort {
   caughtUpTerm = -1
   servingTerm = -1
   /** The forwarding targets that were set, with the kinds of requests to forward. */
-  readonly relays: [address: string, relayed: ForwardedKinds][] = []
+  readonly forwardingTargets: [address: string, kinds: ForwardedKinds][] = []
   /** Broker ids of the wanted leaders. */
   readonly transfers: number[] = []
   readonly memberChanges: MembershipChange[] = []
@@ -83,7 +83,7 @@ export class FakeCorePort implements CorePort {
   /** False: appends wait for `commit()`. */
   autoCommit = true
   /** Every append is rejected immediately. */
-  refuses = false
+  rejects = false
   /** Only `appendForRetention` succeeds. */
   diskFull = false
   /** Called for each append; if it returns a code, the append fails later with that. */
@@ -193,7 +193,7 @@ export class FakeCorePort implements CorePort {
     onDone: (result: AppendResult) => void,
     rejection: ErrorCode | undefined,
   ): boolean {
-    if (this.refuses) return false
+    if (this.rejects) return false
     const failure = rejection ?? this.failWith()
     if (failure !== undefined) {
       this.#events.push(() => onDone({ ok: false, code: failure }))
@@ -209,7 +209,7 @@ export class FakeCorePort implements CorePort {
     messages: Buffer,
     onDone: (results: readonly AppendResult[]) => void,
   ): boolean {
-    if (this.refuses) return false
+    if (this.rejects) return false
     const ends: number[] = []
     for (let at = 0; at < messages.length; ) ends.push((at += messages.readInt32BE(at)))
     const results: AppendResult[] = []
@@ -270,7 +270,7 @@ export class FakeCorePort implements CorePort {
   }
 
   forwardTo(address: string, forwarded: ForwardedKinds): void {
-    this.relays.push([address, forwarded])
+    this.forwardingTargets.push([address, forwarded])
   }
 
   transfer(brokerId: number): void {

@@ -54,14 +54,14 @@ function connect(ringBytes = PORT_RING_BYTES, closed = (): boolean => false): Pa
 
 /** Records what the broker thread says to the thread at the other end. */
 class Recorder {
-  readonly answers: [number, string][] = []
+  readonly responses: [number, string][] = []
   readonly appends: [number, number, string][] = []
   readonly topics: PublishedTopic[] = []
   readonly log: string[] = []
   readonly receivers: BrokerPortReceivers = {
     clients: {
       onResponse: (connectionId, bytes, start, end) =>
-        this.answers.push([connectionId, bytes.toString('hex', start, end)]),
+        this.responses.push([connectionId, bytes.toString('hex', start, end)]),
       onReturnedSend: (connectionId) => this.log.push(`returned ${connectionId}`),
       onCloseRequest: (connectionId) => this.log.push(`close ${connectionId}`),
       onForwardingTarget: (address, forwarded) => this.log.push(`relay ${forwarded} to ${address}`),
@@ -124,7 +124,7 @@ test('requests, responses and appends of any size arrive whole and in order', ()
       brokerPort.drain(recorder.receivers)
       const expected = items.map(({ id }, at) => [id, (buffers[at] as Buffer).toString('hex')])
       assert.deepEqual(requests, expected)
-      assert.deepEqual(recorder.answers, expected)
+      assert.deepEqual(recorder.responses, expected)
       assert.deepEqual(
         recorder.appends,
         items.map((_, at) => [at + 1, at - 1, (buffers[at] as Buffer).toString('hex')]),
@@ -287,7 +287,7 @@ test("responses go through the network worker that has the client's connection",
     const recorder = new Recorder()
     const other = at === 0 ? { clients: undefined } : { log: undefined }
     brokerPort.drain({ ...recorder.receivers, ...other })
-    const responses = recorder.answers.map(([id, hex]) => `${id}: ${hex.length / 2}`)
+    const responses = recorder.responses.map(([id, hex]) => `${id}: ${hex.length / 2}`)
     return [...responses, ...recorder.log, ...recorder.appends.map(([, slot]) => `append ${slot}`)]
   })
   assert.deepEqual(heard, [

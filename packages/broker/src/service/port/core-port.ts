@@ -64,9 +64,9 @@ export class RingCorePort implements CorePort {
   #largeResponse: Buffer | undefined
   #largeResponseTo = 0
 
-  constructor(parts: CorePortDependencies) {
-    const { core, networkWorkers, ownBell, accessChanges, closed } = parts
-    this.takesDeliveries = parts.takesDeliveries
+  constructor(dependencies: CorePortDependencies) {
+    const { core, networkWorkers, ownBell, accessChanges, closed } = dependencies
+    this.takesDeliveries = dependencies.takesDeliveries
     this.#accessChanges = accessChanges
     const all = [core, ...networkWorkers]
     const beforeWait = (): void => {
@@ -213,10 +213,10 @@ export class RingCorePort implements CorePort {
     this.flush()
   }
 
-  forwardTo(address: string, relayed: ForwardedKinds): void {
+  forwardTo(address: string, forwarded: ForwardedKinds): void {
     // The core thread last, because it then resumes waiting sends.
     const writers = new Set([...this.#clientWriters, this.#core])
-    for (const writer of writers) writer.write(FromBroker.RELAY, { relayed, address })
+    for (const writer of writers) writer.write(FromBroker.FORWARDING_TARGET, { forwarded, address })
   }
 
   transfer(brokerId: number): void {

@@ -82,8 +82,8 @@ export class PortReader {
         return
       }
       case ToBroker.MEMBERS.type: {
-        const { question, refusal, json } = readFrame(ring, ToBroker.MEMBERS, offset)
-        events.onMembers(question, refusal, JSON.parse(json))
+        const { question, rejection, json } = readFrame(ring, ToBroker.MEMBERS, offset)
+        events.onMembers(question, rejection, JSON.parse(json))
         return
       }
       default:

@@ -25,7 +25,7 @@ export function takePull(
   } catch (error) {
     response = failureResponse(context, error)
   }
-  if (response !== undefined) context.answer(ticket, response)
+  if (response !== undefined) context.respond(ticket, response)
   context.requestTimes.handled()
   return true
 }

@@ -18,7 +18,7 @@ import { isLightTopic } from '../topics/light-topics.ts'
 /** A queue with entries that are corrupt, or have no checksum, would return each delivery. */
 const COPY_AFTER_DOUBT_MS = 5_000
 
-type Context = Needs<'answer' | 'clock' | 'log' | 'offsets' | 'port' | 'stats' | 'store'>
+type Context = Needs<'respond' | 'clock' | 'log' | 'offsets' | 'port' | 'stats' | 'store'>
 
 const pieces = new Pieces()
 

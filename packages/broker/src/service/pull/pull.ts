@@ -113,7 +113,7 @@ function askForSubscription(request: PullCall, context: BrokerContext): boolean 
   return context.groups.reported.request(ticket.connectionId, pull.group, ask, () =>
     respondLater(context, ticket, () => {
       const response = beginPull(request, context, false)
-      if (response !== undefined) context.answer(ticket, response)
+      if (response !== undefined) context.respond(ticket, response)
     }),
   )
 }
@@ -125,7 +125,7 @@ function askForSubscription(request: PullCall, context: BrokerContext): boolean 
  */
 function redirectWhenLeaderless(
   request: PullCall,
-  context: Needs<'answer' | 'clock' | 'groups' | 'held' | 'role' | 'settings' | 'store'>,
+  context: Needs<'respond' | 'clock' | 'groups' | 'held' | 'role' | 'settings' | 'store'>,
 ): boolean {
   const { ticket } = request
   const { topic, queueId, queueOffset, sysFlag } = request.pull
@@ -138,7 +138,7 @@ function redirectWhenLeaderless(
       maxOffset: String(queue.maxOffset),
     }
     const remark = 'this replica has no leader'
-    context.answer(ticket, { code: ResponseCode.PULL_RETRY_IMMEDIATELY, remark, ext })
+    context.respond(ticket, { code: ResponseCode.PULL_RETRY_IMMEDIATELY, remark, ext })
   }
   const deadlineMs = context.clock.monotonicMs() + LEADERLESS_SUSPEND_MS
   const subscription = tagSubscription(topic, undefined, 0) as Subscription
@@ -183,7 +183,7 @@ function serveByPriority(
       resume: () =>
         respondLater(context, ticket, () => {
           const response = serveByPriority(checked, ticket, context, waiting, deadlineMs)
-          if (response !== undefined) context.answer(ticket, response)
+          if (response !== undefined) context.respond(ticket, response)
         }),
     })
   return isSuspended ? undefined : servePull(checked, ticket, context, waiting)
@@ -287,7 +287,7 @@ function delayPull(
     resume: () =>
       respondLater(context, ticket, () => {
         const response = servePull(checked, ticket, context, waiting, 0, false)
-        if (response !== undefined) context.answer(ticket, response)
+        if (response !== undefined) context.respond(ticket, response)
       }),
   })
   return isSuspended ? undefined : { code: ResponseCode.SYSTEM_BUSY, remark }
@@ -311,7 +311,7 @@ function respondToScan(
     const { topic, group, queueId } = pull
     const header = headerOf(context, checked, scan.nextBeginOffset)
     const delivery = { connectionId, opaque, topic, group, queueId, header, messages: scan }
-    context.requestTimes.answered(ticket, scan.code)
+    context.requestTimes.responded(ticket, scan.code)
     sendFound(delivery, ticket, context, startMs)
     context.stats.readTook(context.clock.monotonicMs() - startMs)
     return
@@ -387,7 +387,7 @@ function resumePull(
   } catch (error) {
     response = failureResponse(context, error)
   }
-  if (response !== undefined) context.answer(ticket, response)
+  if (response !== undefined) context.respond(ticket, response)
 }
 
 /**

@@ -53,25 +53,25 @@ export interface LogFileSegmentsDependencies {
 }
 
 export class LogFileSegments implements LogSegments {
-  readonly #parts: LogFileSegmentsDependencies
+  readonly #dependencies: LogFileSegmentsDependencies
 
-  constructor(parts: LogFileSegmentsDependencies) {
-    this.#parts = parts
+  constructor(dependencies: LogFileSegmentsDependencies) {
+    this.#dependencies = dependencies
   }
 
   list(): LogSegment[] {
-    const { disk, plain } = this.#parts
+    const { disk, plain } = this.#dependencies
     return [...(plain === undefined ? [] : segmentsOf(disk, plain)), ...this.#dataSegments()]
   }
 
   removeBelow(position: number): void {
-    const { plain, port } = this.#parts
+    const { plain, port } = this.#dependencies
     plain?.removeBelow(position)
     if (plain === undefined || position > plain.raftFirstPosition) port.trim(position)
   }
 
   #dataSegments(): LogSegment[] {
-    const { disk, directory, segmentBytes } = this.#parts
+    const { disk, directory, segmentBytes } = this.#dependencies
     const segments: LogSegment[] = []
     for (const name of disk.list(directory)) {
       const firstPosition = offsetOfFileName(name)

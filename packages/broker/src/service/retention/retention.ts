@@ -46,7 +46,7 @@ export type Obstacle = '' | 'transactions' | 'timers' | 'snapshot' | 'unexpired'
 export class Retention implements BrokerService {
   readonly runsOn = 'every node'
   obstacle: Obstacle = ''
-  readonly #parts: RetentionDependencies
+  readonly #dependencies: RetentionDependencies
   readonly #cleaner: QueueCleaner
   #nextRoundMs: number
   #manualRounds = 0
@@ -58,11 +58,15 @@ export class Retention implements BrokerService {
   #blocked: BlockedSegments | undefined
   #abandonPosition = 0
 
-  constructor(parts: RetentionDependencies) {
-    this.#parts = parts
-    this.#cleaner = new QueueCleaner(parts.store, parts.segments, parts.settings)
-    const firstMs = INTERVALS_BEFORE_FIRST * parts.settings.cleanResourceInterval
-    this.#nextRoundMs = parts.clock.monotonicMs() + firstMs
+  constructor(dependencies: RetentionDependencies) {
+    this.#dependencies = dependencies
+    this.#cleaner = new QueueCleaner(
+      dependencies.store,
+      dependencies.segments,
+      dependencies.settings,
+    )
+    const firstMs = INTERVALS_BEFORE_FIRST * dependencies.settings.cleanResourceInterval
+    this.#nextRoundMs = dependencies.clock.monotonicMs() + firstMs
   }
 
   get nextMs(): number {
@@ -73,12 +77,12 @@ export class Retention implements BrokerService {
   /** Deletes expired segments from the next duty on, at any hour. */
   deleteExpiredNow(): void {
     this.#manualRounds = MANUAL_ROUNDS
-    this.#nextRoundMs = this.#parts.clock.monotonicMs()
+    this.#nextRoundMs = this.#dependencies.clock.monotonicMs()
   }
 
   /** Deletes the files of consume queues and key index that only point to deleted messages. */
   cleanQueuesNow(): void {
-    this.#cleaner.begin(this.#parts.clock.monotonicMs())
+    this.#cleaner.begin(this.#dependencies.clock.monotonicMs())
   }
 
   /** For the leader, which moves timer and delayed messages out of them. Once for each round. */
@@ -97,23 +101,23 @@ export class Retention implements BrokerService {
 
   duty(nowMs: number): boolean {
     if (nowMs < this.nextMs) return false
-    return this.#parts.store.reads.blocking('retention', () => this.#work(nowMs))
+    return this.#dependencies.store.reads.blocking('retention', () => this.#work(nowMs))
   }
 
   #work(nowMs: number): boolean {
     if (this.#ends.length > 0) return this.#deleteNext(nowMs)
     if (nowMs < this.#nextRoundMs) return this.#cleaner.duty(nowMs)
-    this.#nextRoundMs = nowMs + this.#parts.settings.cleanResourceInterval
+    this.#nextRoundMs = nowMs + this.#dependencies.settings.cleanResourceInterval
     this.#beginRound()
     return true
   }
 
   #beginRound(): void {
-    const { settings, clock } = this.#parts
+    const { settings, clock } = this.#dependencies
     this.#blocked = undefined
     this.#abandonPosition = 0
     this.obstacle = ''
-    const { log, rest } = this.#parts.usedRatios()
+    const { log, rest } = this.#dependencies.usedRatios()
     const usedRatio = Math.max(log, rest)
     const atOnce =
       settings.cleanFileForciblyEnable && usedRatio > settings.diskSpaceCleanForciblyRatio / 100
@@ -132,7 +136,7 @@ export class Retention implements BrokerService {
   }
 
   #findObstacle(): Obstacle {
-    const { store, segments } = this.#parts
+    const { store, segments } = this.#dependencies
     if (this.#abandonPosition > 0) return 'transactions'
     const blockedEnd = this.#blocked?.endPositions[0]
     if (blockedEnd === undefined) return segments.list().length > 1 ? 'unexpired' : 'lastSegment'
@@ -142,7 +146,7 @@ export class Retention implements BrokerService {
 
   /** Oldest first, up to the first segment that must stay. */
   #choose(atOnce: boolean): void {
-    const { settings, store, diskFull, openTransactionPosition } = this.#parts
+    const { settings, store, diskFull, openTransactionPosition } = this.#dependencies
     const expired = this.#expiredEnds(atOnce)
     const limit = store.deletableTo
     const batch = expired.filter((end) => end <= limit).slice(0, settings.deleteFileBatchMax)
@@ -159,7 +163,7 @@ export class Retention implements BrokerService {
 
   /** The end positions of the oldest segments that are due for deletion by age or disk usage. */
   #expiredEnds(atOnce: boolean): number[] {
-    const { settings, store, segments, clock } = this.#parts
+    const { settings, store, segments, clock } = this.#dependencies
     const wallMs = clock.wallMs()
     const expiredMs = wallMs - settings.fileReservedTime * HOUR_MS
     const ends: number[] = []
@@ -174,7 +178,7 @@ export class Retention implements BrokerService {
   }
 
   #deleteNext(nowMs: number): boolean {
-    const { settings, store, segments, log, openTransactionPosition } = this.#parts
+    const { settings, store, segments, log, openTransactionPosition } = this.#dependencies
     const position = this.#ends.shift()
     if (position === undefined || position > store.deletableTo) return false
     this.#nextEndMs = nowMs + settings.deleteCommitLogFilesInterval
@@ -196,7 +200,7 @@ export class Retention implements BrokerService {
   #logStuck(): void {
     if (this.#loggedStuck) return
     this.#loggedStuck = true
-    const { store, log } = this.#parts
+    const { store, log } = this.#dependencies
     let cause = ''
     if (this.obstacle === 'transactions')
       cause = ': the leader must abandon open transactions first'

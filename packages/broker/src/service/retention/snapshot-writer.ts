@@ -34,7 +34,7 @@ export class SnapshotWriter implements BrokerService {
   readonly runsOn = 'leader'
   /** No timer is needed: log growth makes a snapshot due, and also wakes the thread. */
   readonly nextMs: number = Number.POSITIVE_INFINITY
-  readonly #parts: SnapshotWriterDependencies
+  readonly #dependencies: SnapshotWriterDependencies
   #rows: Generator<SnapshotPart> | undefined
   /** A part whose proposal was rejected and will be retried. */
   #next: SnapshotPart | undefined
@@ -46,8 +46,8 @@ export class SnapshotWriter implements BrokerService {
   #sizeBytes = 0
   #notBeforeMs = 0
 
-  constructor(parts: SnapshotWriterDependencies) {
-    this.#parts = parts
+  constructor(dependencies: SnapshotWriterDependencies) {
+    this.#dependencies = dependencies
   }
 
   /** The next leader begins a snapshot of its own. */
@@ -69,7 +69,7 @@ export class SnapshotWriter implements BrokerService {
   }
 
   #isDue(): boolean {
-    const { store, segmentBytes } = this.#parts
+    const { store, segmentBytes } = this.#dependencies
     const { dispatchedPosition } = store
     const newest = Math.max(store.state.snapshotPosition, this.#position)
     if (store.lacksState && this.#position < store.logFirstPosition) return true
@@ -79,7 +79,7 @@ export class SnapshotWriter implements BrokerService {
   }
 
   #begin(): void {
-    const { store, role } = this.#parts
+    const { store, role } = this.#dependencies
     this.#position = store.dispatchedPosition
     this.#sizeBytes = 0
     this.#deleted.clear()
@@ -93,7 +93,9 @@ export class SnapshotWriter implements BrokerService {
       this.#next ??= this.#rows?.next().value
       const part = this.#next && this.#withoutDeleted(this.#next)
       if (part === undefined) break
-      if (this.#parts.changes.propose(part, (failure) => this.#onDone(failure)) !== undefined) {
+      if (
+        this.#dependencies.changes.propose(part, (failure) => this.#onDone(failure)) !== undefined
+      ) {
         return wrote
       }
       this.#inFlight += 1
@@ -110,7 +112,7 @@ export class SnapshotWriter implements BrokerService {
   /** Undefined: the part has to wait for the outcome of a deletion. */
   #withoutDeleted(part: SnapshotPart): SnapshotPart | undefined {
     if (part.queues === undefined) return part
-    const deleting = this.#parts.changes.topicsBeingDeleted()
+    const deleting = this.#dependencies.changes.topicsBeingDeleted()
     const queues = part.queues.filter(([topic]) => !this.#deleted.has(topic))
     return queues.some(([topic]) => deleting.has(topic)) ? undefined : { ...part, queues }
   }
@@ -122,7 +124,7 @@ export class SnapshotWriter implements BrokerService {
     this.#rows = undefined
     this.#next = undefined
     this.#position = -1
-    this.#notBeforeMs = this.#parts.clock.monotonicMs() + RETRY_MS
+    this.#notBeforeMs = this.#dependencies.clock.monotonicMs() + RETRY_MS
   }
 }
 

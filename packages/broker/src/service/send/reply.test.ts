@@ -58,16 +58,16 @@ test('a reply goes to the client that asked, is stored, and gets the recorded re
   assert.deepEqual(new Map([...ours].sort()), new Map([...recordedProperties].sort()))
 
   broker.respondToCall(2, command.opaque, Buffer.alloc(0))
-  const answer = broker.responseFor(opaqueOf(ASKED))
-  assert.ok(answer)
+  const reply = broker.responseFor(opaqueOf(ASKED))
+  assert.ok(reply)
   const response = recorded(ASKED).response
   assert.ok(response)
-  compareResponses(ASKED, answer, response, { anyValue: ['msgId', 'queueOffset'] })
+  compareResponses(ASKED, reply, response, { anyValue: ['msgId', 'queueOffset'] })
   const message = stored(broker)
   assert.equal(message.body.toString(), 'pong')
   assert.equal(message.properties.get('REPLY_TO_CLIENT'), ASKER)
-  assert.match(answer.ext.msgId ?? '', /^7F000001000051AF[0-9A-F]{16}$/)
-  assert.equal(answer.ext.queueOffset, '0')
+  assert.match(reply.ext.msgId ?? '', /^7F000001000051AF[0-9A-F]{16}$/)
+  assert.equal(reply.ext.queueOffset, '0')
 })
 
 test('a reply with long field names (324) is the same', (t) => {
@@ -142,7 +142,7 @@ test('a client that has the reply counts, whether or not it could be stored', (t
   }
   broker.port.failWith = () => 'LEADERSHIP_LOST'
   isDelivered()
-  broker.port.refuses = true
+  broker.port.rejects = true
   isDelivered()
   // The node that led before still has the connections of clients that have not moved yet.
   broker.follow(2)

@@ -83,7 +83,7 @@ function deliver(
   const done = (): void => {
     inFlight -= 1
     if (inFlight > 0) return
-    context.answer(ticket, sendResponse(context, responseOf(queueId, rejection, stored, context)))
+    context.respond(ticket, sendResponse(context, responseOf(queueId, rejection, stored, context)))
   }
   store(reply, context, (result) => {
     stored = result

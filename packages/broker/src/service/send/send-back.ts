@@ -208,7 +208,7 @@ function append(
   statKey: string,
   dead: boolean,
   context: Needs<
-    'answer' | 'delayLevelsMs' | 'log' | 'port' | 'settings' | 'stats' | 'storeHost' | 'topics'
+    'respond' | 'delayLevelsMs' | 'log' | 'port' | 'settings' | 'stats' | 'storeHost' | 'topics'
   >,
 ): Response | undefined {
   routeDelayed(message, context.delayLevelsMs.length)
@@ -217,7 +217,7 @@ function append(
     if (result.ok) context.stats.add(StatName.SNDBCK_PUT_NUMS, statKey, 1)
     if (result.ok && dead) context.stats.add(StatName.DLQ_PUT_NUMS, statKey, 1)
     const response = result.ok ? SUCCESS : failureResponse(context, appendFailure(result.code))
-    context.answer(ticket, response)
+    context.respond(ticket, response)
   })
   return undefined
 }

@@ -35,7 +35,7 @@ export function sendBatch(
   config: TopicConfig,
   queueId: number,
   pending: PendingSend,
-  context: Needs<'answer' | 'connections' | 'log' | 'port' | 'settings' | 'storeHost' | 'topics'>,
+  context: Needs<'respond' | 'connections' | 'log' | 'port' | 'settings' | 'storeHost' | 'topics'>,
 ): undefined {
   const { body, ticket, properties, onStored } = pending
   if (isRetryTopic(config.topicName)) throw illegal('batch request does not support retry group')
@@ -55,7 +55,7 @@ export function sendBatch(
     let queueOffset = Number.POSITIVE_INFINITY
     for (const result of results) {
       if (!result.ok) {
-        context.answer(
+        context.respond(
           ticket,
           sendResponse(context, failureResponse(context, appendFailure(result.code))),
         )

@@ -44,7 +44,7 @@ export function sendDeduplicated(
   }
   const { ticket, onStored } = pending
   const { deferred, deduplicator } = context
-  const respond = (given: Response): void => context.answer(ticket, given)
+  const respond = (given: Response): void => context.respond(ticket, given)
   const first: Ticket = {
     ...ticket,
     onResponse: (given) => {

@@ -29,7 +29,7 @@ export interface Continuation {
 export function withTopic(
   config: TopicConfig,
   bodyBytes: number,
-  context: Needs<'answer' | 'deferred' | 'topics'>,
+  context: Needs<'respond' | 'deferred' | 'topics'>,
   continuation: Continuation,
 ): void {
   const known = context.topics.get(config.topicName)
@@ -42,7 +42,7 @@ export function withTopic(
   const failure = context.topics.create(config, (outcome) => {
     context.deferred.release(bodyBytes)
     if (outcome === undefined) proceed(config, body, context, continuation)
-    else context.answer(continuation.ticket, continuation.onError(changeError(outcome)))
+    else context.respond(continuation.ticket, continuation.onError(changeError(outcome)))
   })
   if (failure === undefined) return
   context.deferred.release(bodyBytes)
@@ -52,7 +52,7 @@ export function withTopic(
 function proceed(
   config: TopicConfig,
   body: Buffer,
-  context: Needs<'answer' | 'topics'>,
+  context: Needs<'respond' | 'topics'>,
   continuation: Continuation,
 ): void {
   let response: Response | undefined
@@ -61,7 +61,7 @@ function proceed(
   } catch (error) {
     response = continuation.onError(error)
   }
-  if (response !== undefined) context.answer(continuation.ticket, response)
+  if (response !== undefined) context.respond(continuation.ticket, response)
 }
 
 /** The dead-letter topic, if the message may not go to its retry topic any more. */

@@ -111,12 +111,12 @@ test('a follower takes no sends', (t) => {
 test("when the core thread is busy, the response is that of RocketMQ's flow control", (t) => {
   const broker = leader(t)
   broker.request(sendRequest({ topic: 'New' }))
-  broker.port.refuses = true
+  broker.port.rejects = true
   const busy = broker.request(sendRequest({ topic: 'New' }))
   assert.equal(busy?.code, 2)
   assert.match(busy?.remark ?? '', /broker busy/)
   assert.equal(broker.request(sendRequest({ topic: 'Another' }))?.code, 2)
-  broker.port.refuses = false
+  broker.port.rejects = false
   broker.port.failWith = () => 'DISK_FULL'
   assert.equal(broker.request(sendRequest({ topic: 'New' }))?.code, 14)
 })

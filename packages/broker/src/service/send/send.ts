@@ -60,7 +60,7 @@ export const handleSend: Handler = (request, context) => {
     const send = readSendRequest(request)
     const properties = parseProperties(send.properties)
     const onStored = (stored: StoredSend): void => {
-      context.answer(ticket, storedResponse(context, stored))
+      context.respond(ticket, storedResponse(context, stored))
     }
     const pending = withoutInherited({ send, ticket, version, body, properties, onStored })
     sendMessage(pending, request, context)
@@ -330,7 +330,7 @@ function append(
       const { queueOffset, physicalOffset } = result
       onStored({ queueId, queueOffset, physicalOffsets: [physicalOffset], uniqueKey, recallHandle })
     } else
-      context.answer(
+      context.respond(
         ticket,
         sendResponse(context, failureResponse(context, appendFailure(result.code))),
       )

@@ -30,8 +30,8 @@ type Counted =
   | 'sendLatency'
   | 'dayTotals'
 
-export function createStats(parts: StatsDependencies): Pick<BrokerContext, Counted> {
-  const { clock, queues, role, fastSendTimes } = parts
+export function createStats(dependencies: StatsDependencies): Pick<BrokerContext, Counted> {
+  const { clock, queues, role, fastSendTimes } = dependencies
   const stats = new BrokerStats()
   const messageSizes = new TopicHistograms(MESSAGE_SIZE_BOUNDS)
   const sendTimes = new Histogram(Histogram.allocate(SEND_TIME_BOUNDS_MS))

@@ -101,7 +101,7 @@ export class MetricsCollector implements BrokerService {
     samples.add('rocketmq_storage_flush_behind_bytes', store.unsyncedBytes, ...STORAGE)
     samples.add('rocketmq_storage_dispatch_behind_bytes', store.undispatchedBytes, ...STORAGE)
     samples.add('ringledger_busy_answers_total', stats.total(StatName.BUSY_ANSWERS, WHOLE_BROKER))
-    samples.add('ringledger_denied_requests_total', this.#context.access?.gate.refusals ?? 0)
+    samples.add('ringledger_denied_requests_total', this.#context.access?.gate.rejections ?? 0)
     const { reader } = store
     const firstMs = yield* this.#storeTimes.load(() => {
       const first = reader.messageOffsetAt(store.queues.logMinPosition)

@@ -21,11 +21,11 @@ const TOPICS_PER_STEP = 4
 const MAX_STEPS = 25_000
 
 export class PutCounts {
-  readonly #parts: PutCountsDependencies
+  readonly #dependencies: PutCountsDependencies
   #isFirst = true
 
-  constructor(parts: PutCountsDependencies) {
-    this.#parts = parts
+  constructor(dependencies: PutCountsDependencies) {
+    this.#dependencies = dependencies
   }
 
   /** Brings the counters up to date. */
@@ -35,8 +35,8 @@ export class PutCounts {
 
   /** The same for up to `limit` topics; true while there are more. */
   refreshSome(limit: number): boolean {
-    const isCounted = this.#parts.role.serving && !this.#isFirst
-    const { queues, stats } = this.#parts
+    const isCounted = this.#dependencies.role.serving && !this.#isFirst
+    const { queues, stats } = this.#dependencies
     let messages = 0
     let bytes = 0
     const hasMore = queues.takeAdded(limit, (added) => {
@@ -54,7 +54,7 @@ export class PutCounts {
   }
 
   #count(added: AddedMessages): void {
-    const { stats, sizes } = this.#parts
+    const { stats, sizes } = this.#dependencies
     const { topic, messages, bytes } = added
     stats.add(StatName.TOPIC_PUT_NUMS, topic, messages, messages)
     stats.add(StatName.TOPIC_PUT_SIZE, topic, bytes, messages)

@@ -19,10 +19,10 @@ test('requests are distinguished by code, response code, and whether they have w
       receivedMs: clock.monotonicMs(),
     }
     times.handling(ticket)
-    if (waitMs === 0) times.answered(ticket, response)
+    if (waitMs === 0) times.responded(ticket, response)
     times.handled()
     clock.advance(waitMs)
-    if (waitMs > 0) times.answered(ticket, response)
+    if (waitMs > 0) times.responded(ticket, response)
   }
   ask(RequestCode.PULL_MESSAGE, ResponseCode.SUCCESS)
   ask(RequestCode.PULL_MESSAGE, ResponseCode.SUCCESS, 50)

@@ -90,7 +90,7 @@ export class RequestTimes {
     this.#handled = undefined
   }
 
-  answered(ticket: Ticket, responseCode: number): void {
+  responded(ticket: Ticket, responseCode: number): void {
     const { code, receivedMs, oneWay } = ticket
     if (receivedMs === undefined) return
     const timeMs = this.#clock.monotonicMs() - receivedMs

@@ -35,7 +35,7 @@ const handleRecall: Handler = ({ ext, ticket }, context) => {
     const wanted = { topic, handle, producerGroup: ext.producerGroup ?? '' }
     recall(wanted, ticket.connectionId, context, (failure, msgId) => {
       const done = { code: ResponseCode.SUCCESS, ext: { ...region, msgId } }
-      context.answer(ticket, failure === undefined ? done : fail(failure))
+      context.respond(ticket, failure === undefined ? done : fail(failure))
     })
     return undefined
   } catch (error) {

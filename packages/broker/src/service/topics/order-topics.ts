@@ -13,11 +13,11 @@ export interface OrderTopicsDependencies {
 
 export class OrderTopics implements BrokerService {
   readonly runsOn = 'leader'
-  readonly #parts: OrderTopicsDependencies
+  readonly #dependencies: OrderTopicsDependencies
   #listed: readonly string[] = []
 
-  constructor(parts: OrderTopicsDependencies) {
-    this.#parts = parts
+  constructor(dependencies: OrderTopicsDependencies) {
+    this.#dependencies = dependencies
   }
 
   /** A name server lists these topics; some may not exist here. */
@@ -30,7 +30,7 @@ export class OrderTopics implements BrokerService {
   }
 
   duty(): boolean {
-    const { topics, changes } = this.#parts
+    const { topics, changes } = this.#dependencies
     const listed = this.#listed
     this.#listed = []
     let hasChanged = false

@@ -46,28 +46,28 @@ export interface TopicsDependencies {
 
 export class Topics implements BrokerService {
   readonly runsOn = 'every node'
-  readonly #parts: TopicsDependencies
+  readonly #dependencies: TopicsDependencies
   readonly #slots = new QueueSlots()
   readonly #creations = new Map<string, OnChange[]>()
   /** Topics changed since the last report. The first report is sent even if it is empty. */
   #changed = new Set<string>()
   #isReported = false
 
-  constructor(parts: TopicsDependencies) {
-    this.#parts = parts
-    for (const config of parts.table.values()) this.#publish(config)
+  constructor(dependencies: TopicsDependencies) {
+    this.#dependencies = dependencies
+    for (const config of dependencies.table.values()) this.#publish(config)
   }
 
   get(topic: string): TopicConfig | undefined {
-    return this.#parts.table.get(topic)
+    return this.#dependencies.table.get(topic)
   }
 
   all(): Iterable<TopicConfig> {
-    return this.#parts.table.values()
+    return this.#dependencies.table.values()
   }
 
   get size(): number {
-    return this.#parts.table.size
+    return this.#dependencies.table.size
   }
 
   slotOf(topic: string, queueId: number): number {
@@ -76,7 +76,7 @@ export class Topics implements BrokerService {
 
   *nextOffsets(): Iterable<readonly [slot: number, nextQueueOffset: number]> {
     for (const [topic, queueId, slot] of this.#slots.all()) {
-      yield [slot, this.#parts.maxOffset(topic, queueId)]
+      yield [slot, this.#dependencies.maxOffset(topic, queueId)]
     }
   }
 
@@ -93,7 +93,7 @@ export class Topics implements BrokerService {
     }
     if (this.#creations.size >= MAX_CREATIONS) return BUSY
     const waiters = [onDone]
-    const failure = this.#parts.changes.propose({ kind: 'topic', config }, (outcome) => {
+    const failure = this.#dependencies.changes.propose({ kind: 'topic', config }, (outcome) => {
       this.#creations.delete(config.topicName)
       for (const waiter of waiters) waiter(outcome)
     })
@@ -110,7 +110,7 @@ export class Topics implements BrokerService {
     defaultTopic: string,
     wantedQueues: number,
   ): TopicConfig | undefined {
-    const { settings, table } = this.#parts
+    const { settings, table } = this.#dependencies
     if (isRetryTopic(topic)) return defaultTopicConfig(topic, 1, TopicPerm.READ_WRITE)
     const template = table.get(defaultTopic)
     if (template === undefined || (template.perm & TopicPerm.INHERIT) === 0) return undefined
@@ -136,7 +136,7 @@ export class Topics implements BrokerService {
     this.#isReported = true
     const changed = this.#changed
     this.#changed = new Set()
-    this.#parts.report.topicsChanged(changed)
+    this.#dependencies.report.topicsChanged(changed)
     return true
   }
 
@@ -149,7 +149,7 @@ export class Topics implements BrokerService {
 
   onRecord(record: StateRecord): void {
     if (record.kind === 'topic') {
-      const config = this.#parts.table.get(record.config.topicName)
+      const config = this.#dependencies.table.get(record.config.topicName)
       if (config === undefined) return
       this.#publish(config)
     } else if (record.kind === 'deleteTopic') {
@@ -169,7 +169,7 @@ export class Topics implements BrokerService {
 
   #remove(topic: string): void {
     this.#slots.release(topic)
-    this.#parts.port.removeTopic(topic)
+    this.#dependencies.port.removeTopic(topic)
     this.#noteChange(topic)
   }
 
@@ -181,9 +181,9 @@ export class Topics implements BrokerService {
     const range = this.#slots.rangeOf(topic)
     if (range === undefined) return
     const nextOffsets = hasMoved
-      ? Array.from({ length: range.count }, (_, id) => this.#parts.maxOffset(topic, id))
+      ? Array.from({ length: range.count }, (_, id) => this.#dependencies.maxOffset(topic, id))
       : undefined
-    this.#parts.port.publishTopic({
+    this.#dependencies.port.publishTopic({
       topic,
       queueSlotBase: range.base,
       queueCount,
@@ -202,14 +202,14 @@ export class Topics implements BrokerService {
    */
   #isFast(config: TopicConfig): boolean {
     return (
-      isWriteable(this.#parts.settings.brokerPermission) &&
+      isWriteable(this.#dependencies.settings.brokerPermission) &&
       config.writeQueueNums > 0 &&
       config.topicFilterType === 'SINGLE_TAG' &&
       !isRetryTopic(config.topicName) &&
       !isLiteParent(config) &&
       !isPaused(config) &&
       !isSharedStatic(config) &&
-      (!isDeduplicated(config) || this.#parts.knowsSentKeys()) &&
+      (!isDeduplicated(config) || this.#dependencies.knowsSentKeys()) &&
       !isForbiddenToSend(config.topicName)
     )
   }

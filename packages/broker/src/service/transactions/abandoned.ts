@@ -43,7 +43,7 @@ export function hasAbandonedTopic({ topics }: Needs<'topics'>): boolean {
 /** Copies a message back to the half topic, which restarts its check-backs. */
 export function resumeCheck(
   { ext, ticket }: BrokerRequest,
-  context: Needs<'answer' | 'log' | 'port' | 'role' | 'store' | 'storeHost' | 'topics'>,
+  context: Needs<'respond' | 'log' | 'port' | 'role' | 'store' | 'storeHost' | 'topics'>,
 ): Response | undefined {
   if (!context.role.serving) throw appendFailure('NOT_LEADER')
   const msgId = requireExt(ext, 'msgId')
@@ -59,7 +59,7 @@ export function resumeCheck(
   const half = encodeAgain(context, movedHalf(message, SystemTopic.TRANS_HALF, 0))
   appendMessage(context, SystemTopic.TRANS_HALF, 0, half, (result) => {
     const response = result.ok ? SUCCESS : failureResponse(context, appendFailure(result.code))
-    context.answer(ticket, response)
+    context.respond(ticket, response)
   })
   return undefined
 }

@@ -153,7 +153,7 @@ export class Transactions implements BrokerService {
     const { ticket } = end.origin
     const respond = (failure: unknown): void => {
       const context = this.#context
-      context.answer(ticket, failure === undefined ? SUCCESS : failureResponse(context, failure))
+      context.respond(ticket, failure === undefined ? SUCCESS : failureResponse(context, failure))
     }
     const read = (): StoredMessage | undefined => {
       if (this.#leading === undefined || this.#mustWait(end)) return undefined

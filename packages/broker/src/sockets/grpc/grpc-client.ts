@@ -362,7 +362,7 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
       return
     }
     const call = this.#http2.callOf(stored.opaque)
-    call?.answer(stored.bytes, 0, stored.end)
+    call?.respond(stored.bytes, 0, stored.end)
   }
 
   /** Handles a fast-path send response that `StoredResponse` did not recognize. */

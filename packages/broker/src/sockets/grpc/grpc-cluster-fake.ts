@@ -55,7 +55,7 @@ export class FakeCall implements Call {
     }
   }
 
-  answer(bytes: Buffer, start: number, end: number): void {
+  respond(bytes: Buffer, start: number, end: number): void {
     this.write(bytes.subarray(start, end))
     this.end()
   }
@@ -257,7 +257,7 @@ export class GrpcCluster {
   }
 
   /** As the main thread of `asker` reports it; each gets the broker groups in another order. */
-  routeOf(topic: string, asker: FakeGroup): TopicRoute {
+  routeOf(topic: string, requester: FakeGroup): TopicRoute {
     const entries = this.groups.flatMap(({ name, broker, permission: perm, address }) => {
       const config = broker.agent.context.topics.get(topic)
       if (config === undefined) return []
@@ -265,7 +265,7 @@ export class GrpcCluster {
       const route = { readQueueNums, writeQueueNums, perm, members: [address] }
       return [[name, { ...route, messageType: attributes['message.type'] }] as const]
     })
-    return new Map(asker === this.a ? entries : entries.reverse())
+    return new Map(requester === this.a ? entries : entries.reverse())
   }
 
   /** Until nothing happens any more without time passing. */

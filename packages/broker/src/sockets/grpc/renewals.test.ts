@@ -15,34 +15,34 @@ function setUp(t) {
   t.mock.timers.enable({ apis: ['setTimeout'] })
   let nowMs = 0
   const asked = []
-  const answers = []
+  const responses = []
   const renewals = new Renewals({
     nowMs: () => nowMs,
     changeTime: (message, onResponse) => {
       asked.push(readChange(message))
-      answers.push(onResponse)
+      responses.push(onResponse)
     },
   })
   const pass = (ms) => {
     nowMs += ms
     t.mock.timers.tick(ms)
   }
-  return { renewals, asked, answers, pass }
+  return { renewals, asked, responses, pass }
 }
 
 test('a message is renewed until the client is done with it or has gone', (t) => {
-  const { renewals, asked, answers, pass } = setUp(t)
+  const { renewals, asked, responses, pass } = setUp(t)
   renewals.add({ group: 'G', topic: 'T', handles: ['a', 'b'] }, FOR_EVER)
   pass(3_000)
   renewals.done('b')
   pass(1_000)
   assert.deepEqual(asked, ['60 a'])
-  answers[0]('renewed')
+  responses[0]('renewed')
   pass(40_000)
   assert.deepEqual(asked, ['60 a', '60 a'], 'the leader knows the message by its first handle')
   renewals.add({ group: 'G', topic: 'T', handles: ['c'] }, FOR_EVER)
   renewals.done('a')
-  answers[1]('renewed')
+  responses[1]('renewed')
   renewals.close()
   assert.deepEqual(asked.slice(2), ['1 c'])
   pass(90_000)
@@ -50,20 +50,20 @@ test('a message is renewed until the client is done with it or has gone', (t) =>
 })
 
 test('a renewal that fails is repeated', (t) => {
-  const { renewals, asked, answers, pass } = setUp(t)
+  const { renewals, asked, responses, pass } = setUp(t)
   renewals.add({ group: 'G', topic: 'T', handles: ['a'] }, FOR_EVER)
   pass(4_000)
-  answers[0]('failed')
+  responses[0]('failed')
   pass(500)
   assert.deepEqual(asked, ['60 a', '60 a'])
 })
 
 test('renewals end at their limit', (t) => {
-  const { renewals, asked, answers, pass } = setUp(t)
+  const { renewals, asked, responses, pass } = setUp(t)
   renewals.add({ group: 'G', topic: 'T', handles: ['a'] }, 30_000)
   for (const ms of [4_000, 40_000, 40_000]) {
     pass(ms)
-    answers.shift()?.('renewed')
+    responses.shift()?.('renewed')
   }
   assert.deepEqual([asked, renewals.size], [['60 a', '60 a'], 0])
 })

@@ -40,7 +40,7 @@ export interface RenewalsDependencies {
 }
 
 export class Renewals {
-  readonly #parts: RenewalsDependencies
+  readonly #dependencies: RenewalsDependencies
   /** By handle. */
   readonly #held = new Map<string, Held>()
   /** By how long they wait, so that in each the one that is due first is in front. */
@@ -50,8 +50,8 @@ export class Renewals {
   #timer: NodeJS.Timeout | undefined
   #timerMs: number = Number.POSITIVE_INFINITY
 
-  constructor(parts: RenewalsDependencies) {
-    this.#parts = parts
+  constructor(dependencies: RenewalsDependencies) {
+    this.#dependencies = dependencies
   }
 
   get size(): number {
@@ -60,7 +60,7 @@ export class Renewals {
 
   /** `limitMs`: for so long at most they are renewed. */
   add({ group, topic, handles, liteTopics }: ReceivedMessages, limitMs: number): void {
-    const untilMs = this.#parts.nowMs() + limitMs
+    const untilMs = this.#dependencies.nowMs() + limitMs
     for (const [place, handle] of handles.entries()) {
       if (this.#held.size >= MAX_MESSAGES) return
       const liteTopic = liteTopics?.[place]
@@ -81,12 +81,12 @@ export class Renewals {
     clearTimeout(this.#timer)
     for (const queue of this.#queues.values()) queue.clear()
     for (const held of this.#held.values())
-      this.#parts.changeTime(redeliveryRequest(held), () => {})
+      this.#dependencies.changeTime(redeliveryRequest(held), () => {})
     this.#held.clear()
   }
 
   #schedule(held: Held, delayMs: number): void {
-    held.dueMs = this.#parts.nowMs() + delayMs
+    held.dueMs = this.#dependencies.nowMs() + delayMs
     this.#queues.get(delayMs)?.add(held)
     if (held.dueMs >= this.#timerMs) return
     clearTimeout(this.#timer)
@@ -96,7 +96,7 @@ export class Renewals {
 
   #renewDue(): void {
     this.#timerMs = Number.POSITIVE_INFINITY
-    const nowMs = this.#parts.nowMs()
+    const nowMs = this.#dependencies.nowMs()
     let nextMs = Number.POSITIVE_INFINITY
     for (const queue of this.#queues.values()) {
       for (const held of queue) {
@@ -115,7 +115,7 @@ export class Renewals {
   }
 
   #renew(held: Held): void {
-    this.#parts.changeTime(changeRequest(held, RENEWED_MS), (outcome) => {
+    this.#dependencies.changeTime(changeRequest(held, RENEWED_MS), (outcome) => {
       if (this.#held.get(held.handle) !== held) return
       held.failures = outcome === 'renewed' ? 0 : held.failures + 1
       const isOver = held.failures >= MAX_FAILURES || held.dueMs >= held.untilMs

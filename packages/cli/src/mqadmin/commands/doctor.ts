@@ -109,19 +109,19 @@ export const doctor: AdminCommand<Options> = {
     if (options.wait !== undefined && progress !== undefined) {
       return await waitForServers(admin, options, progress)
     }
-    const { findings, answering } = await check(admin, options, CHECKS)
+    const { findings, summary } = await check(admin, options, CHECKS)
     // An unreachable name server would cost another timeout.
     if (!findings.some(({ kind }) => kind === 'nameServerDown')) {
       progress?.write(await aliasHint(admin))
     }
-    return viewOf(findings, `The cluster is healthy: ${answering}.`)
+    return viewOf(findings, `The cluster is healthy: ${summary}.`)
   },
 }
 
 interface CheckResult {
   readonly findings: readonly Finding[]
   /** `3 brokers respond` */
-  readonly answering: string
+  readonly summary: string
 }
 
 async function check(
@@ -134,11 +134,10 @@ async function check(
     const responding = facts.nodes.filter(({ runtime }) => runtime !== undefined).length
     return {
       findings: checks.flatMap((find) => find(facts)),
-      answering: responding === 1 ? '1 broker responds' : `${responding} brokers respond`,
+      summary: responding === 1 ? '1 broker responds' : `${responding} brokers respond`,
     }
   } catch (error) {
-    if (error instanceof NoNameServerError)
-      return { findings: [noNameServer(error)], answering: '' }
+    if (error instanceof NoNameServerError) return { findings: [noNameServer(error)], summary: '' }
     throw error
   }
 }
@@ -148,10 +147,10 @@ async function waitForServers(admin: Admin, options: Options, progress: TextSink
   const endMs = performance.now() + (options.wait ?? 0) * 1_000
   let said = { kinds: '', atMs: 0 }
   for (;;) {
-    const { findings, answering } = await check(admin, options, SERVER_CHECKS)
+    const { findings, summary } = await check(admin, options, SERVER_CHECKS)
     const nowMs = performance.now()
     if (findings.length === 0 || nowMs >= endMs) {
-      return viewOf(findings, `Every server is up and has caught up: ${answering}.`)
+      return viewOf(findings, `Every server is up and has caught up: ${summary}.`)
     }
     const kinds = findings.map(({ kind }) => kind).join()
     if (kinds !== said.kinds || nowMs >= said.atMs + REPEAT_MS) {

@@ -24,8 +24,8 @@ export const getNamesrvConfig: AdminCommand = {
   example: 'getNamesrvConfig',
   async run(admin) {
     const responses = await admin.invokeEachNameServer({ code: RequestCode.GET_NAMESRV_CONFIG })
-    const found = responses.map(({ address, answer }) => {
-      return { address, settings: answer === undefined ? undefined : settingsIn(answer.body) }
+    const found = responses.map(({ address, response }) => {
+      return { address, settings: response === undefined ? undefined : settingsIn(response.body) }
     })
     return {
       json: Object.fromEntries(found.map(({ address, settings }) => [address, settings ?? null])),
@@ -59,10 +59,10 @@ export const updateNamesrvConfig: AdminCommand<Pair> = {
       // Applied, but not written to the file; the response's remark explains it.
       accept: [ResponseCode.FLUSH_DISK_TIMEOUT],
     })
-    const lines = responses.map(({ address, answer }) => {
-      return `${address}: ${answer === undefined ? 'NO RESPONSE' : (answer.remark ?? 'changed')}`
+    const lines = responses.map(({ address, response }) => {
+      return `${address}: ${response === undefined ? 'NO RESPONSE' : (response.remark ?? 'changed')}`
     })
-    const exitCode = responses.every(({ answer }) => answer !== undefined) ? 0 : 1
+    const exitCode = responses.every(({ response }) => response !== undefined) ? 0 : 1
     return { ...textView(lines.join('\n'), { key, value, answers: lines }), exitCode }
   },
 }

@@ -59,7 +59,7 @@ export const topicSummary: AdminCommand<ListOptions & { readonly all?: boolean }
       allTopics(admin),
       summariesOf(admin, brokers, request),
     ])
-    const all = [...new Set([...registered, ...summaries.figures.keys()])]
+    const all = [...new Set([...registered, ...summaries.metrics.keys()])]
     const names = options.all === true ? all : usersTopics(brokers, all)
     return viewOf('Topic', TOPIC_METRICS, names, summaries, options)
   },
@@ -80,7 +80,7 @@ export const groupSummary: AdminCommand<ListOptions & { readonly topic?: string 
     const summaries = await summariesOf(admin, await clusterBrokers(admin), request)
     const needsNames = topic === undefined && summaries.unsupported.length > 0
     const others = needsNames ? await allConsumerGroups(admin) : []
-    const names = [...new Set([...summaries.figures.keys(), ...others])]
+    const names = [...new Set([...summaries.metrics.keys(), ...others])]
     return viewOf('Consumer group', GROUP_METRICS, names, summaries, options)
   },
 }
@@ -90,21 +90,21 @@ function viewOf(
   title: string,
   headings: Headings,
   names: readonly string[],
-  { figures, unreachable, unsupported, isLagComplete }: Summaries,
+  { metrics, unreachable, unsupported, isLagComplete }: Summaries,
   { search = '', sort = '', limit }: ListOptions,
 ): View {
-  const sizeOf = (name: string): number => figures.get(name)?.[sort] ?? -1
+  const sizeOf = (name: string): number => metrics.get(name)?.[sort] ?? -1
   const shown = names
     .filter((name) => name.toLowerCase().includes(search.toLowerCase()))
     .sort((left, right) => (sort && sizeOf(right) - sizeOf(left)) || compare(left, right))
     .slice(0, limit)
-  const rows = shown.map((name) => ({ name, ...figures.get(name) }))
+  const rows = shown.map((name) => ({ name, ...metrics.get(name) }))
   const keys = Object.keys(headings)
   const table: Section = {
     kind: 'table',
     columns: columns(title, ...Object.values(headings).map((heading) => `>${heading}`)),
     get rows() {
-      return shown.map((name) => [name, ...keys.map((key) => figures.get(name)?.[key])])
+      return shown.map((name) => [name, ...keys.map((key) => metrics.get(name)?.[key])])
     },
     empty: `no ${title.toLowerCase()} found`,
   }

@@ -16,7 +16,7 @@ export async function aliasHint(admin: Admin): Promise<string> {
       throw error
     })
   const addresses = responses
-    .filter(({ answer }) => answer && settingsIn(answer.body).standInEnable === 'true')
+    .filter(({ response }) => response && settingsIn(response.body).standInEnable === 'true')
     .map(({ address }) => address)
   if (addresses.length === 0) return ''
   return (

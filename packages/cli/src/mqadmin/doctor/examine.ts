@@ -103,11 +103,11 @@ async function queryNameServers(
 ): Promise<ClusterFacts['nameServers']> {
   const question = { code: RequestCode.GET_BROKER_CLUSTER_INFO }
   const responses = await admin.invokeEachNameServer(question)
-  return inParallel(responses, MAX_CONCURRENT_REQUESTS, async ({ address, answer }) => {
-    const brokers = answer && readBrokers(answer.body)
+  return inParallel(responses, MAX_CONCURRENT_REQUESTS, async ({ address, response }) => {
+    const brokers = response && readBrokers(response.body)
     return {
       address,
-      certificateEndsAtMs: answer && (await admin.certificateEndsAtMs(address)),
+      certificateEndsAtMs: response && (await admin.certificateEndsAtMs(address)),
       brokers: brokers?.filter((broker) => cluster === undefined || broker.cluster === cluster),
     }
   })

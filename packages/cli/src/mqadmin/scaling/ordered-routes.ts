@@ -34,7 +34,9 @@ export function namesIn(order: string): string[] {
 export async function putOrder(admin: Admin, target: Target): Promise<boolean> {
   const ext = { namespace: ORDER_NAMESPACE, key: target.name }
   const question = { code: RequestCode.GET_KV_CONFIG, ext, accept: [ResponseCode.QUERY_NOT_FOUND] }
-  const values = (await admin.invokeEachNameServer(question)).map(({ answer }) => answer?.ext.value)
+  const values = (await admin.invokeEachNameServer(question)).map(
+    ({ response }) => response?.ext.value,
+  )
   const known = values.find((value) => value !== undefined)
   if (known === undefined) return false
   const value = changedOrder(known, target)
@@ -61,9 +63,9 @@ export async function unpublished(admin: Admin, target: Target): Promise<string 
   const accept = [ResponseCode.TOPIC_NOT_EXIST]
   const question = { code: RequestCode.GET_ROUTEINFO_BY_TOPIC, ext, accept }
   let first: ReadonlyMap<string, boolean> | undefined
-  for (const { address, answer } of await admin.invokeEachNameServer(question)) {
-    if (answer === undefined) return `the name server ${address} to respond`
-    const listed = writabilityIn(answer.body)
+  for (const { address, response } of await admin.invokeEachNameServer(question)) {
+    if (response === undefined) return `the name server ${address} to respond`
+    const listed = writabilityIn(response.body)
     const hasOpen = [...listed.values()].includes(true)
     first ??= listed
     for (const [group, { perm }] of topics) {

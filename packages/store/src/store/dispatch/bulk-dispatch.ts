@@ -28,14 +28,14 @@ export class BulkDispatch {
   position = 0
   /** The store timestamp of the last dispatched message. */
   storeTimestampMs = 0
-  readonly #parts: BulkDispatchDependencies
+  readonly #dependencies: BulkDispatchDependencies
   /** Indexed by the topic number in the plans. */
   readonly #topics: TopicQueues[] = []
   readonly #known = new Set<TopicQueues>()
   #removals = 0
 
-  constructor(parts: BulkDispatchDependencies) {
-    this.#parts = parts
+  constructor(dependencies: BulkDispatchDependencies) {
+    this.#dependencies = dependencies
     this.#forgetTopics()
   }
 
@@ -44,7 +44,7 @@ export class BulkDispatch {
    * number, or 0 if the arena overwrote them meanwhile.
    */
   run(position: number, end: number, limit: number): number {
-    const { plans, arena, queues } = this.#parts
+    const { plans, arena, queues } = this.#dependencies
     if (queues.topicRemovals !== this.#removals) this.#forgetTopics()
     const offset = arena.offsetOf(position)
     const count = plans.plan(offset, position, end, arena.sizeBytes, limit)
@@ -58,13 +58,13 @@ export class BulkDispatch {
   learn(topic: TopicQueues): void {
     // The unit of a delayed message holds the delivery time instead of the tag hash.
     if (topic.topic === SCHEDULE_TOPIC || this.#known.has(topic)) return
-    this.#parts.plans.topics.set(topic.topic, [this.#topics.length, topic.keyPrefixHash])
+    this.#dependencies.plans.topics.set(topic.topic, [this.#topics.length, topic.keyPrefixHash])
     this.#topics.push(topic)
     this.#known.add(topic)
   }
 
   #execute(plan: number): void {
-    const { plans, queues, index, listener } = this.#parts
+    const { plans, queues, index, listener } = this.#dependencies
     const topic = this.#topics[plans.topic(plan)]!
     const queueId = plans.queueId(plan)
     const queue = topic.queues.get(queueId) ?? queues.obtain(topic.topic, queueId)
@@ -75,21 +75,21 @@ export class BulkDispatch {
     const storeTimestampMs = plans.storeTimestampMs(plan)
     queue.append(queueOffset, physicalOffset, messageBytes, tagsCode)
     queue.added.add(messageBytes, 1)
-    this.#parts.recentLog?.offer(queue, physicalOffset, messageBytes)
+    this.#dependencies.recentLog?.offer(queue, physicalOffset, messageBytes)
     this.storeTimestampMs = storeTimestampMs
     const keyCount = plans.keyCount(plan)
     for (let key = 0; key < keyCount; key++) {
       index.put(plans.keyHash(plan, key), physicalOffset, storeTimestampMs)
     }
-    if (topic.isStoredOnce && keyCount > 0) this.#parts.seenKeys.meet(plans.keyHash(plan, 0))
+    if (topic.isStoredOnce && keyCount > 0) this.#dependencies.seenKeys.meet(plans.keyHash(plan, 0))
     this.position = physicalOffset + messageBytes
     if (queue.waiters > 0) listener.onMessage(queue, queueOffset, tagsCode)
   }
 
   #forgetTopics(): void {
-    this.#removals = this.#parts.queues.topicRemovals
+    this.#removals = this.#dependencies.queues.topicRemovals
     this.#topics.length = 0
     this.#known.clear()
-    this.#parts.plans.topics.clear()
+    this.#dependencies.plans.topics.clear()
   }
 }

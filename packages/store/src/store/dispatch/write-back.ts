@@ -46,7 +46,7 @@ interface NewestTimes {
 }
 
 export class WriteBack {
-  readonly #parts: WriteBackDependencies
+  readonly #dependencies: WriteBackDependencies
   #handedOver: DispatchMark
   #synced: DispatchMark
   /** The mark to write when this flush is complete. */
@@ -57,10 +57,10 @@ export class WriteBack {
   #flushedAtMs = 0
   #syncedAtMs = 0
 
-  constructor(parts: WriteBackDependencies) {
-    this.#parts = parts
-    this.#handedOver = parts.handedOver
-    this.#synced = parts.synced
+  constructor(dependencies: WriteBackDependencies) {
+    this.#dependencies = dependencies
+    this.#handedOver = dependencies.handedOver
+    this.#synced = dependencies.synced
   }
 
   /** Where dispatch resumes after a host crash. */
@@ -73,7 +73,7 @@ export class WriteBack {
    * true to request another call immediately.
    */
   tick(nowMs: number, idle: boolean): boolean {
-    const { clock } = this.#parts
+    const { clock } = this.#dependencies
     const endMs = clock.monotonicMs() + (idle ? IDLE_BUDGET_MS : BUSY_BUDGET_MS)
     if (this.#flush(nowMs, endMs)) return true
     while (this.#syncStep(nowMs, idle)) if (clock.monotonicMs() >= endMs) return true
@@ -88,7 +88,7 @@ export class WriteBack {
 
   /** Flushes all dispatched data to the page cache, and writes the checkpoint. */
   flushAll(): void {
-    const { queues, index } = this.#parts
+    const { queues, index } = this.#dependencies
     const mark = this.#markOfNow()
     queues.flush()
     index.flush()
@@ -99,7 +99,7 @@ export class WriteBack {
 
   /** Syncs all dispatched data and the checkpoint to disk. */
   settle(): void {
-    const { queues, index } = this.#parts
+    const { queues, index } = this.#dependencies
     queues.sync()
     index.sync()
     this.#noteSynced(this.#markOfNow())
@@ -124,21 +124,21 @@ export class WriteBack {
   }
 
   #noteSynced(mark: DispatchMark): void {
-    this.#parts.queues.syncList()
+    this.#dependencies.queues.syncList()
     this.#flushing = undefined
     this.#syncing = undefined
     this.#handedOver = mark
     this.#synced = mark
     this.#write()
-    this.#parts.checkpoint.sync()
+    this.#dependencies.checkpoint.sync()
     this.#writeApacheMarks(this.#timesOfNow())
   }
 
   #flush(nowMs: number, endMs: number): boolean {
-    const { queues, index, dispatcher, arena, clock } = this.#parts
+    const { queues, index, dispatcher, arena, clock } = this.#dependencies
     if (this.#flushing === undefined) {
       // A clock that was set back must not stall write-back.
-      const isDue = Math.abs(nowMs - this.#flushedAtMs) >= this.#parts.intervals.flushMs
+      const isDue = Math.abs(nowMs - this.#flushedAtMs) >= this.#dependencies.intervals.flushMs
       if (!isDue || dispatcher.position === this.#handedOver.position) return false
       this.#flushing = this.#markOfNow()
       this.#flushingTimes = this.#timesOfNow()
@@ -158,7 +158,7 @@ export class WriteBack {
   }
 
   #syncStep(nowMs: number, idle: boolean): boolean {
-    const { queues, index, checkpoint, intervals } = this.#parts
+    const { queues, index, checkpoint, intervals } = this.#dependencies
     const waitedMs = Math.abs(nowMs - this.#syncedAtMs)
     if (this.#syncing === undefined) {
       const isNew = this.#synced.position !== this.#handedOver.position
@@ -179,7 +179,7 @@ export class WriteBack {
   }
 
   #markOfNow(): DispatchMark {
-    const { queues, index, dispatcher } = this.#parts
+    const { queues, index, dispatcher } = this.#dependencies
     const { units, queues: queueTotal } = queues.totals
     return {
       position: dispatcher.position,
@@ -192,12 +192,12 @@ export class WriteBack {
   }
 
   #timesOfNow(): NewestTimes {
-    const { dispatcher, index } = this.#parts
+    const { dispatcher, index } = this.#dependencies
     return { queuesMs: dispatcher.storeTimestampMs, indexMs: index.lastUpdateTimestampMs }
   }
 
-  #write(bootId: string = this.#parts.bootId): void {
-    this.#parts.checkpoint.write({
+  #write(bootId: string = this.#dependencies.bootId): void {
+    this.#dependencies.checkpoint.write({
       bootId,
       handedOver: this.#handedOver,
       synced: this.#synced,
@@ -206,6 +206,6 @@ export class WriteBack {
   }
 
   #writeApacheMarks({ queuesMs, indexMs }: NewestTimes): void {
-    this.#parts.marks.write(queuesMs, indexMs)
+    this.#dependencies.marks.write(queuesMs, indexMs)
   }
 }

@@ -179,10 +179,10 @@ class QueueSurvey {
   }
 
   #isClosedAt(position: number, fileEnd: number): boolean {
-    const blank = this.#chunk
+    const padding = this.#chunk
     if (fileEnd - position < PLAIN_LOG_BLANK_BYTES) return false
-    const count = this.#options.plain.read(position, blank, 0, PLAIN_LOG_BLANK_BYTES)
-    return count === PLAIN_LOG_BLANK_BYTES && isPlainLogBlank(blank, 0, fileEnd - position)
+    const count = this.#options.plain.read(position, padding, 0, PLAIN_LOG_BLANK_BYTES)
+    return count === PLAIN_LOG_BLANK_BYTES && isPlainLogBlank(padding, 0, fileEnd - position)
   }
 }
 

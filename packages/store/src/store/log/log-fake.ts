@@ -69,12 +69,12 @@ export class FakeLog implements LogFiles {
 
   appendBytes(message: Buffer, queueOffset: number, storeTimestampMs: number): number {
     const entryBytes = ENTRY_HEADER_BYTES + message.length
-    const blank = blankNeeded(this.#end % this.#segmentBytes, entryBytes, this.#segmentBytes)
-    this.#reserve(this.#end + blank + entryBytes)
-    if (blank > 0) {
-      writeBlank(this.#bytes, this.#view, this.#end, blank)
-      this.#toArena(this.#end, blank)
-      this.#end += blank
+    const padding = blankNeeded(this.#end % this.#segmentBytes, entryBytes, this.#segmentBytes)
+    this.#reserve(this.#end + padding + entryBytes)
+    if (padding > 0) {
+      writeBlank(this.#bytes, this.#view, this.#end, padding)
+      this.#toArena(this.#end, padding)
+      this.#end += padding
     }
     const position = this.#end
     const header = { index: this.#index++, term: 1, position, bodyBytes: message.length }
@@ -116,7 +116,7 @@ export class FakeLog implements LogFiles {
   }
 
   /** Corrupts one byte in the files, but not in the arena. */
-  damage(position: number): void {
+  corrupt(position: number): void {
     this.#bytes[position]! ^= 0xff
   }
 

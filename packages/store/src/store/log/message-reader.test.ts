@@ -119,11 +119,11 @@ test('few messages far apart are read one by one', () => {
 test('a corrupt message hides no neighbour, and is read again when it is repaired', () => {
   const { old, written, all, read } = oldLogOf(40)
   const corrupt = (written.offsets[20] as number) + 500
-  old.damage(corrupt)
+  old.corrupt(corrupt)
   const outcomes = read(all)
   assert.ok(outcomes.splice(20, 1)[0] instanceof CorruptLogError)
   assert.ok(outcomes.every(isTrue))
-  old.damage(corrupt)
+  old.corrupt(corrupt)
   assert.deepEqual(read([20]), [true])
 })
 
@@ -131,11 +131,11 @@ test('the cache has only committed bytes', () => {
   const { old, written, all, read } = oldLogOf(40)
   old.arena.committed = written.offsets[20] as number
   const late = (written.offsets[20] as number) + 100
-  old.damage(late)
+  old.corrupt(late)
   assert.ok(read(all.slice(0, 20)).every(isTrue))
   assert.deepEqual(read([20]), [false])
   // The bytes after the committed part are written only now.
-  old.damage(late)
+  old.corrupt(late)
   old.arena.committed = old.end
   assert.ok(read(all).every(isTrue))
 })

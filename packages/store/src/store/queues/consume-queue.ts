@@ -549,8 +549,8 @@ export class ConsumeQueue {
     const storage = this.#storage
     const fileStart = storage.fileStartOf(at)
     const leftInFile = storage.unitsPerFile - (at % storage.unitsPerFile)
-    const roomUnits = scratch.bytes.length / CQ_UNIT_BYTES
-    const count = Math.min(end - at, leftInFile, roomUnits)
+    const capacityUnits = scratch.bytes.length / CQ_UNIT_BYTES
+    const count = Math.min(end - at, leftInFile, capacityUnits)
     const file = this.#file(fileStart, false)
     const position = at * CQ_UNIT_BYTES - fileStart
     const sizeBytes = count * CQ_UNIT_BYTES

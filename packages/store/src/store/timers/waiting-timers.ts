@@ -74,7 +74,7 @@ type VisitWaiting = (
 export class WaitingTimers {
   /** From this queue offset on, no message is a delayed one that was carried forward. */
   carriedEnd = 0
-  readonly #parts: WaitingTimersDependencies
+  readonly #dependencies: WaitingTimersDependencies
   readonly #path: string
   readonly #wait: ReadWait
   readonly #unit: ConsumeQueueUnit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
@@ -88,10 +88,10 @@ export class WaitingTimers {
   #savedMs = 0
   #pauseMs = 0
 
-  constructor(parts: WaitingTimersDependencies) {
-    this.#parts = parts
-    this.#wait = parts.reads.newWait()
-    this.#path = join(parts.rootDirectory, 'config', TIMERS_NOTE)
+  constructor(dependencies: WaitingTimersDependencies) {
+    this.#dependencies = dependencies
+    this.#wait = dependencies.reads.newWait()
+    this.#path = join(dependencies.rootDirectory, 'config', TIMERS_NOTE)
     this.#load()
   }
 
@@ -115,7 +115,7 @@ export class WaitingTimers {
    * after a CorruptLogError.
    */
   catchUp(to: number): void {
-    const { files, queues, log, logEndPosition } = this.#parts
+    const { files, queues, log, logEndPosition } = this.#dependencies
     const plan = new EntryPlan(queues, [])
     const walk = new LogWalk(files, plan, log)
     /** Puts the message into `plan`. False: the log does not have it, or the unit is wrong. */
@@ -131,7 +131,7 @@ export class WaitingTimers {
       const queue = this.#timerQueue()
       const isLogged =
         queue && queueOffset >= queue.loggedMinOffset && queueOffset < queue.maxOffset
-      if (isLogged) this.#parts.repair.repairUnit(queue, queueOffset, to)
+      if (isLogged) this.#dependencies.repair.repairUnit(queue, queueOffset, to)
       return look(queueOffset)
     }
     if (this.#savedPosition === 0) {
@@ -195,7 +195,7 @@ export class WaitingTimers {
       const { physicalOffset, sizeBytes } = this.#unit
       if (dueMs >= 0) found.push([queueOffset, dueMs, physicalOffset, sizeBytes])
     }
-    this.#parts.reads.abortIfMissed()
+    this.#dependencies.reads.abortIfMissed()
     // Only after the last read, so that an aborted attempt has visited nothing.
     for (const timer of found) visit(...timer)
     return end
@@ -226,18 +226,19 @@ export class WaitingTimers {
 
   /** To be called in every turn. `position`: how far dispatch is. */
   tick(nowMs: number, position: number): void {
-    if (this.floor < this.maxOffset) this.#parts.reads.attempt(this.#wait, () => this.#settle())
+    if (this.floor < this.maxOffset)
+      this.#dependencies.reads.attempt(this.#wait, () => this.#settle())
     const isLate = position - this.#savedPosition > MAX_UNSAVED_BYTES
     const isNeeded = this.#isChanged || (isLate && this.floor < this.maxOffset)
     if (!isNeeded || Math.abs(nowMs - this.#savedMs) < this.#pauseMs) return
-    if (this.#parts.arena.durable < position) return
+    if (this.#dependencies.arena.durable < position) return
     this.#savedMs = nowMs
     this.save(position)
   }
 
   save(position: number): void {
     if (!this.#hasCaughtUp || (!this.#isChanged && this.floor >= this.maxOffset)) return
-    const { disk, clock } = this.#parts
+    const { disk, clock } = this.#dependencies
     const startedMs = clock.monotonicMs()
     replaceText(disk, this.#path, formatChecksummed({ position, ...this.#done.saved() }))
     this.#savedPosition = position
@@ -270,7 +271,7 @@ export class WaitingTimers {
 
   /** An unusable file loses nothing: the log has the marks of all its messages. */
   #load(): void {
-    const { disk, log, logEndPosition } = this.#parts
+    const { disk, log, logEndPosition } = this.#dependencies
     const parse = (text: string): unknown => {
       verifyChecksummed(text)
       return JSON.parse(text)
@@ -308,7 +309,7 @@ export class WaitingTimers {
   #waits(queue: ConsumeQueue, queueOffset: number): boolean {
     const unit = this.#unit
     if (!queue.unitAt(queueOffset, unit)) return false
-    if (unit.physicalOffset < this.#parts.queues.logMinPosition) return false
+    if (unit.physicalOffset < this.#dependencies.queues.logMinPosition) return false
     return Math.abs(unit.tagsCode) >= HASH_LIMIT || this.#lookUp(queue, queueOffset) >= 0
   }
 
@@ -335,7 +336,7 @@ export class WaitingTimers {
   }
 
   #read(physicalOffset: number, sizeBytes: number): StoredMessage | undefined {
-    const { reader } = this.#parts
+    const { reader } = this.#dependencies
     // A corrupt unit may have any size.
     if (reader.sizeAt(physicalOffset) !== sizeBytes) return undefined
     const bytes = Buffer.allocUnsafe(sizeBytes)
@@ -345,14 +346,14 @@ export class WaitingTimers {
 
   #timerQueue(): ConsumeQueue | undefined {
     if (this.#queue === undefined || this.#queue.deleted) {
-      this.#queue = this.#parts.queues.find(SystemTopic.TIMER, 0)
+      this.#queue = this.#dependencies.queues.find(SystemTopic.TIMER, 0)
     }
     return this.#queue
   }
 
   /** The entry position of a message. Messages of a plain log have no entry header. */
   #entryAt(physicalOffset: number): number {
-    const raftFirstPosition = this.#parts.files.plain?.raftFirstPosition ?? 0
+    const raftFirstPosition = this.#dependencies.files.plain?.raftFirstPosition ?? 0
     return physicalOffset < raftFirstPosition ? physicalOffset : physicalOffset - ENTRY_HEADER_BYTES
   }
 }

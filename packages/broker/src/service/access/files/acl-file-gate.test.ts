@@ -101,7 +101,7 @@ test("a signed request has its account's permissions, and others get the reason"
   assert.equal(world.send('salaries', secretOf('boss')), undefined)
   assert.equal(world.send('salaries', secretOf('new')), undefined)
   assert.match(world.send('salaries', { ...secretOf('new'), secretKey: 'x' }) ?? '', /^16 /)
-  assert.equal(world.gate.refusals, 5)
+  assert.equal(world.gate.rejections, 5)
   assert.deepEqual(world.granted, ['shop', 'boss', 'new'])
   assert.doesNotMatch(world.lines.join('\n'), /-key/)
 })

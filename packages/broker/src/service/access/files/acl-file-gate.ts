@@ -25,7 +25,7 @@ import { type AclRules, digestOf, readUsableAclFiles, stampOf } from './acl-file
 import type { FileAccount } from './acl-yaml.ts'
 import { AddressAllowlist } from './white-addresses.ts'
 
-interface Parts extends AccessGateDependencies {
+interface Dependencies extends AccessGateDependencies {
   readonly places: AclPaths
   readonly grants: Pick<SendGrants, 'onAdmitted' | 'withdraw'>
 }
@@ -39,7 +39,7 @@ const RELOAD_INTERVAL_MS = 5_000
 
 export class AclFileGate implements RequestGate, BrokerService {
   readonly runsOn = 'every node'
-  readonly #parts: Parts
+  readonly #dependencies: Dependencies
   readonly #others: AccessGate
   readonly #rejections: Rejections
   #accounts: ReadonlyMap<string, Account> = new Map()
@@ -49,17 +49,17 @@ export class AclFileGate implements RequestGate, BrokerService {
   #nextMs: number
 
   /** @throws LedgerError BAD_CONFIG if the files cannot be used */
-  constructor(parts: Parts) {
-    this.#parts = parts
-    this.#others = new AccessGate(parts)
-    this.#rejections = new Rejections(parts)
-    this.#stamp = stampOf(parts.places)
-    this.#use(readUsableAclFiles(parts.places))
-    this.#nextMs = parts.clock.monotonicMs() + RELOAD_INTERVAL_MS
+  constructor(dependencies: Dependencies) {
+    this.#dependencies = dependencies
+    this.#others = new AccessGate(dependencies)
+    this.#rejections = new Rejections(dependencies)
+    this.#stamp = stampOf(dependencies.places)
+    this.#use(readUsableAclFiles(dependencies.places))
+    this.#nextMs = dependencies.clock.monotonicMs() + RELOAD_INTERVAL_MS
   }
 
-  get refusals(): number {
-    return this.#rejections.count + this.#others.refusals
+  get rejections(): number {
+    return this.#rejections.count + this.#others.rejections
   }
 
   get filesDigest(): string {
@@ -73,7 +73,7 @@ export class AclFileGate implements RequestGate, BrokerService {
   duty(nowMs: number): boolean {
     if (nowMs < this.#nextMs) return false
     this.#nextMs = nowMs + RELOAD_INTERVAL_MS
-    const { places, log } = this.#parts
+    const { places, log } = this.#dependencies
     try {
       const stamp = stampOf(places)
       if (stamp === this.#stamp) return false
@@ -101,7 +101,7 @@ export class AclFileGate implements RequestGate, BrokerService {
       ]),
     )
     this.#digest = digestOf(rules)
-    this.#parts.grants.withdraw()
+    this.#dependencies.grants.withdraw()
   }
 
   secretOf(username: string): string | undefined {
@@ -113,15 +113,15 @@ export class AclFileGate implements RequestGate, BrokerService {
     const account = this.#accounts.get(name)
     // Requests about users always need a signature, even from an allowlisted address.
     const isAboutUsers = ABOUT_USERS.has(request.code)
-    const host = clientHost(command, request.ticket.connectionId, this.#parts)
+    const host = clientHost(command, request.ticket.connectionId, this.#dependencies)
     if (!isAboutUsers && (this.#white.has(host) || account?.white.has(host))) return undefined
-    if (account === undefined && this.#parts.users.get(name) !== undefined) {
+    if (account === undefined && this.#dependencies.users.get(name) !== undefined) {
       return this.#others.admit(request, command)
     }
     const reason = account === undefined ? unknownText(name) : this.#rejection(account, request)
     if (account !== undefined && reason === undefined) {
       const user = { username: name, password: account.secretKey }
-      if (!isForwarded(command)) this.#parts.grants.onAdmitted(user, request)
+      if (!isForwarded(command)) this.#dependencies.grants.onAdmitted(user, request)
       return { username: name, isSuper: account.isAdmin, host }
     }
     throw this.#rejected(request, name, reason ?? '')
@@ -141,7 +141,7 @@ export class AclFileGate implements RequestGate, BrokerService {
     if (caller === undefined) return true
     const account = this.#accounts.get(caller.username)
     if (account !== undefined) return rejectionOf(account, code, [need]) === undefined
-    const isUser = this.#parts.users.get(caller.username) !== undefined
+    const isUser = this.#dependencies.users.get(caller.username) !== undefined
     return isUser && this.#others.allows(caller, code, need)
   }
 
@@ -157,7 +157,7 @@ export class AclFileGate implements RequestGate, BrokerService {
     if (ABOUT_USERS.has(request.code) && !isAdmin) {
       return rejectionOf(account, request.code, undefined)
     }
-    return rejectionOf(account, request.code, needsOf(request, this.#parts.world))
+    return rejectionOf(account, request.code, needsOf(request, this.#dependencies.world))
   }
 }
 
