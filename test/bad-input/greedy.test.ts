@@ -4,9 +4,8 @@ import { type TestContext, test } from 'node:test'
 import { RemotingClient } from '@ringledger/network'
 import { STEADY_LEADER, useCluster } from '../harness/cluster.ts'
 import { pullRequest } from '../harness/pull-request.ts'
-import { flood } from '../load/flood.ts'
+import { flood, Load } from '../load/load.ts'
 import { NO_PROC, residentBytes } from '../load/process-memory.ts'
-import { Soak } from '../load/soak.ts'
 import { dial, frame, header } from './raw.ts'
 
 const LIMITS = { skip: NO_PROC }
@@ -28,13 +27,13 @@ async function watchLeader(context: TestContext, topic: string): Promise<Watched
   const { nameServer } = cluster()
   const leader = await cluster().leader()
   await flood({ nameServer, topic: 'WarmUp', messages: 20_000 })
-  const soak = new Soak({ nameServer, topic, patient: true })
-  await soak.record.more(SOME)
+  const load = new Load({ nameServer, topic, patient: true })
+  await load.more(SOME)
   const before = residentBytes(cluster().pidOf(leader))
   const end = async (growthLimitBytes: number): Promise<void> => {
-    await soak.record.more(SOME)
+    await load.more(SOME)
     const grown = residentBytes(cluster().pidOf(leader)) - before
-    const record = await soak.end()
+    const record = await load.end()
     context.diagnostic(`grown by ${Math.round(grown / MIB)} MiB; ${record.summary()}`)
     assert.deepEqual([...record.failures], [])
     assert.ok(grown < growthLimitBytes, `grown by ${grown} bytes`)

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { STEADY_LEADER, useCluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
-import { audit, NOTHING_WRONG } from '../load/audit.ts'
-import { Soak } from '../load/soak.ts'
+import { endAndAudit } from '../load/audit.ts'
+import { Load } from '../load/load.ts'
 import { NO_FRAMES, REJECTED_REQUESTS, UNKNOWN_CODE } from './frames.ts'
 import { exchange } from './raw.ts'
 
@@ -50,15 +50,13 @@ test("a request that cannot be served gets RocketMQ's response code", async () =
 test('other clients are not affected', async (context) => {
   const { nameServer } = cluster()
   const leader = await cluster().leader()
-  const soak = new Soak({ nameServer, topic: 'Unaffected', patient: true })
+  const load = new Load({ nameServer, topic: 'Unaffected', patient: true })
   const inputs = [...NO_FRAMES, ...REJECTED_REQUESTS]
-  await soak.record.more(100)
+  await load.more(100)
   for (const { bytes } of inputs) await exchange(cluster().addressOf(leader), bytes)
   for (const { bytes } of inputs) await exchange(nameServer, bytes)
-  await soak.record.more(100)
-  const record = await soak.end()
-  context.diagnostic(record.summary())
+  await load.more(100)
+  const record = await endAndAudit(load, context)
   assert.deepEqual([...record.failures], [])
-  assert.deepEqual(await audit(nameServer, record), NOTHING_WRONG)
   assert.equal(await cluster().leader(), leader)
 })

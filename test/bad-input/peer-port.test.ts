@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { PeerHub } from '@ringledger/network'
 import { BROKER_NAME, STEADY_LEADER, useCluster } from '../harness/cluster.ts'
-import { audit, NOTHING_WRONG } from '../load/audit.ts'
-import { Soak } from '../load/soak.ts'
+import { endAndAudit } from '../load/audit.ts'
+import { Load } from '../load/load.ts'
 import { NO_FRAMES } from './frames.ts'
 import { dial, exchange } from './raw.ts'
 
@@ -67,8 +67,8 @@ test('a node of another group, or one that the group does not know, is rejected'
 })
 
 test('a node finds its group while strangers keep connections to its ports', async (context) => {
-  const soak = new Soak({ nameServer: cluster().nameServer, topic: 'Strangers', patient: true })
-  await soak.record.more(SOME)
+  const load = new Load({ nameServer: cluster().nameServer, topic: 'Strangers', patient: true })
+  await load.more(SOME)
   const leader = await cluster().leader()
   const follower = cluster().ids.find((id) => id !== leader) ?? assert.fail('no follower')
   const ports = cluster().ids.map((id) => cluster().peerAddressOf(id))
@@ -77,10 +77,8 @@ test('a node finds its group while strangers keep connections to its ports', asy
   const dialled = others.flatMap((address) => Array.from({ length: 40 }, () => dial(address)))
   const sockets = await Promise.all(dialled)
   await cluster().restart(follower)
-  await soak.record.more(SOME)
+  await load.more(SOME)
   for (const socket of sockets) socket.destroy()
-  const record = await soak.end()
-  context.diagnostic(record.summary())
+  const record = await endAndAudit(load, context)
   assert.deepEqual([...record.failures], [])
-  assert.deepEqual(await audit(cluster().nameServer, record), NOTHING_WRONG)
 })

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { useCluster } from '../harness/cluster.ts'
-import { audit, NOTHING_WRONG } from '../load/audit.ts'
-import { Soak } from '../load/soak.ts'
+import { audit } from '../load/audit.ts'
+import { NOTHING_WRONG } from '../load/checker.ts'
+import { Load } from '../load/load.ts'
 import { Strangers } from '../load/strangers.ts'
 
 const COUNT = 200
@@ -11,15 +12,15 @@ const cluster = useCluster({ nodes: 1 })
 test('clients continue beside 200 that never finish TLS, and 200 that send garbage', async (t) => {
   const { nameServer } = cluster()
   const leader = await cluster().leader()
-  const soak = new Soak({ nameServer, topic: 'Unaffected', patient: true })
-  await soak.record.more(50)
+  const load = new Load({ nameServer, topic: 'Unaffected', patient: true })
+  await load.more(50)
   const strangers = await Strangers.come({ address: cluster().addressOf(leader), count: COUNT })
   t.after(() => strangers.leave())
-  await soak.record.more(100)
+  await load.more(100)
   await strangers.allClosed('garbage')
-  await soak.record.more(100)
+  await load.more(100)
   await strangers.allClosed('unfinished')
-  const record = await soak.end()
+  const record = await load.end()
   assert.deepEqual([...record.failures], [])
   assert.deepEqual(await audit(nameServer, record), NOTHING_WRONG)
   await cluster().kill(leader, 'SIGTERM')

@@ -2,9 +2,8 @@ import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { type TestContext, test } from 'node:test'
 import { STEADY_LEADER, useCluster } from '../harness/cluster.ts'
-import { audit, NOTHING_WRONG } from '../load/audit.ts'
-import { flood } from '../load/flood.ts'
-import { Soak } from '../load/soak.ts'
+import { endAndAudit } from '../load/audit.ts'
+import { flood, Load } from '../load/load.ts'
 import { missingTools } from '../support/external-tools.ts'
 
 const SOME = 200
@@ -29,49 +28,43 @@ function failWrites(id: string): void {
   execFileSync('prlimit', [`--pid=${cluster().pidOf(id)}`, `--fsize=${WRITABLE_BYTES}`])
 }
 
-async function loadedCluster(topic: string, context: TestContext): Promise<Soak> {
+async function loadedCluster(topic: string, context: TestContext): Promise<Load> {
   const { nameServer } = cluster()
   const bodyBytes = 4096
   const messages = (2 * WRITABLE_BYTES) / bodyBytes
   await flood({ nameServer, topic: `${topic}Before`, messages, bodyBytes })
-  const soak = new Soak({ nameServer, topic, patient: true })
-  context.after(() => soak.end())
-  await soak.record.more(SOME)
-  return soak
-}
-
-async function endAndAudit(soak: Soak, context: TestContext): Promise<void> {
-  const record = await soak.end()
-  context.diagnostic(record.summary())
-  assert.deepEqual(await audit(cluster().nameServer, record), NOTHING_WRONG)
+  const load = new Load({ nameServer, topic, patient: true })
+  context.after(() => load.end())
+  await load.more(SOME)
+  return load
 }
 
 /** The node exits, says which file failed and how, and is started on a good disk again. */
-async function failsStops(id: string, soak: Soak): Promise<void> {
+async function failsStops(id: string, load: Load): Promise<void> {
   failWrites(id)
   assert.equal(await cluster().ended(id), DISK_FAILED)
   const line =
     /the replica left its broker group: \S*dledger-n\d\/data\/\d{20}: .*EFBIG.*stopping the broker/
   assert.match(cluster().logOf(id), line)
-  await soak.record.more(SOME)
+  await load.more(SOME)
   await cluster().restart(id)
-  await soak.record.more(SOME)
+  await load.more(SOME)
 }
 
 test('a leader whose disk fails transfers leadership and exits, and its log names the cause', {
   skip,
 }, async (context) => {
-  const soak = await loadedCluster('LeaderDisk', context)
+  const load = await loadedCluster('LeaderDisk', context)
   // On a busy machine the votes for its heir may come too late; then the next leader fails, too.
   for (let isHandedOver = false; !isHandedOver; ) {
     const lostBefore = lostElections()
     const failed = await cluster().leader()
-    await failsStops(failed, soak)
+    await failsStops(failed, load)
     isHandedOver = hasHandedOver(failed)
     const isLost = lostElections() > lostBefore
     assert.ok(isHandedOver || isLost, 'it asked a follower to lead, nobody waited for a timeout')
   }
-  await endAndAudit(soak, context)
+  await endAndAudit(load, context)
 })
 
 function hasHandedOver(leader: string): boolean {
@@ -87,11 +80,11 @@ function lostElections(): number {
 test('a follower whose disk fails exits, its log names the cause, and the others continue', {
   skip,
 }, async (context) => {
-  const soak = await loadedCluster('FollowerDisk', context)
+  const load = await loadedCluster('FollowerDisk', context)
   const leader = await cluster().leader()
   const id = cluster().ids.find((one) => one !== leader) ?? assert.fail('no follower')
-  await failsStops(id, soak)
+  await failsStops(id, load)
   assert.equal(await cluster().leader(), leader)
-  assert.deepEqual([...soak.record.failures.keys()], [], 'no send met a failure')
-  await endAndAudit(soak, context)
+  assert.deepEqual([...load.record.failures.keys()], [], 'no send met a failure')
+  await endAndAudit(load, context)
 })

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { useCluster } from '../harness/cluster.ts'
-import { audit, NOTHING_WRONG } from '../load/audit.ts'
-import { Soak } from '../load/soak.ts'
+import { endAndAudit } from '../load/audit.ts'
+import { Load } from '../load/load.ts'
 import { runCommand } from '../support/run-command.ts'
 
 const MQADMIN = 'packages/cli/bin/mqadmin.mjs'
@@ -21,8 +21,8 @@ async function replaced(context: TestContext, dead: string, id: string): Promise
 }
 
 test('a dead server is replaced at once, also after the others have started again, or if it led', async (context) => {
-  const soak = new Soak({ nameServer: cluster().nameServer, topic: 'Replaced' })
-  await soak.record.more(SOME)
+  const load = new Load({ nameServer: cluster().nameServer, topic: 'Replaced' })
+  await load.more(SOME)
   const { ids } = cluster()
   const leader = await cluster().leader()
   const dead = ids.slice(0, 3).find((id) => id !== leader) as string
@@ -30,12 +30,10 @@ test('a dead server is replaced at once, also after the others have started agai
   const others = ids.slice(0, 3).filter((id) => id !== dead)
   await Promise.all(others.map((id) => cluster().boot(id)))
   await replaced(context, dead, 'n3')
-  await soak.record.more(SOME)
+  await load.more(SOME)
   const next = await cluster().leader()
   await cluster().kill(next, 'SIGKILL')
   await replaced(context, next, 'n4')
-  await soak.record.more(SOME)
-  const record = await soak.end()
-  context.diagnostic(record.summary())
-  assert.deepEqual(await audit(cluster().nameServer, record), NOTHING_WRONG)
+  await load.more(SOME)
+  await endAndAudit(load, context)
 })

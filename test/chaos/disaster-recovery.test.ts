@@ -11,8 +11,9 @@ import { makePlainStore } from '../../packages/plain-log/src/agreement/plain-sto
 import { CLUSTER_NAME, STEADY_LEADER, useCluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import { ask } from '../harness/name-server.ts'
-import { auditNode, NOTHING_WRONG } from '../load/audit.ts'
-import { flood } from '../load/flood.ts'
+import { auditNode } from '../load/audit.ts'
+import { NOTHING_WRONG } from '../load/checker.ts'
+import { flood } from '../load/load.ts'
 import { queueEnds, readTopic } from '../load/read-topic.ts'
 import { ROOT, runCommand } from '../support/run-command.ts'
 
@@ -57,7 +58,7 @@ const store = (command, id, ...more) => ['store', command, '-c', configOf(id), .
 const lose = (id) => rmSync(cluster().storeOf(id), { recursive: true })
 const killAll = (ids) => Promise.all(ids.map((id) => cluster().kill(id, 'SIGKILL')))
 const load = (topic, messages) =>
-  flood({ nameServer: cluster().nameServer, topic, messages, connections: 1, window: 4 })
+  flood({ nameServer: cluster().nameServer, topic, messages, connections: 1, senders: 4 })
 
 async function startAll(ids) {
   await Promise.all(ids.map((id) => cluster().boot(id)))

@@ -6,10 +6,10 @@ import { STEADY_LEADER, useCluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import { ask } from '../harness/name-server.ts'
 import { cannotMount, SmallDisks } from '../harness/small-disk.ts'
-import { audit, auditNode, NOTHING_WRONG } from '../load/audit.ts'
-import { flood } from '../load/flood.ts'
-import { queueEnds } from '../load/read-topic.ts'
-import { Soak } from '../load/soak.ts'
+import { audit, auditNode } from '../load/audit.ts'
+import { NOTHING_WRONG } from '../load/checker.ts'
+import { flood, Load } from '../load/load.ts'
+import { catchesUp } from '../load/read-topic.ts'
 
 const SOME = 200
 const MIB = 1024 * 1024
@@ -69,30 +69,19 @@ async function saysFull(id: string, full: boolean): Promise<void> {
   )
 }
 
-async function catchesUp(id: string, topic: string): Promise<void> {
-  await eventually(
-    async () => {
-      const ends = await queueEnds(cluster().addressOf(await cluster().leader()), topic)
-      const own = await queueEnds(cluster().addressOf(id), topic)
-      return own.every((end, queueId) => end === ends[queueId]) ? true : undefined
-    },
-    { what: `all of ${topic} at ${id}` },
-  )
-}
-
-async function startSoak(topic: string, context: TestContext): Promise<Soak> {
-  const soak = new Soak({ nameServer: cluster().nameServer, topic, patient: true })
-  context.after(() => soak.end())
-  await soak.record.more(SOME)
-  return soak
+async function startLoad(topic: string, context: TestContext): Promise<Load> {
+  const load = new Load({ nameServer: cluster().nameServer, topic, patient: true })
+  context.after(() => load.end())
+  await load.more(SOME)
+  return load
 }
 
 /** Checks every node, and that none was restarted since `pids` was read. */
-async function endAndAudit(soak: Soak, pids: number[], context: TestContext): Promise<void> {
-  const record = await soak.end()
+async function endAndAuditAll(load: Load, pids: number[], context: TestContext): Promise<void> {
+  const record = await load.end()
   context.diagnostic(record.summary())
   for (const id of cluster().ids) {
-    await catchesUp(id, record.topic)
+    await catchesUp(cluster(), id, record.topic)
     assert.deepEqual(await auditNode(cluster().addressOf(id), record), NOTHING_WRONG)
   }
   assert.deepEqual(pidsNow(), pids, 'nobody died')
@@ -107,15 +96,15 @@ test(
   OPTIONS,
   async (context) => {
     const pids = pidsNow()
-    const soak = await startSoak('FullLeader', context)
+    const load = await startLoad('FullLeader', context)
     const full = await cluster().leader()
     disks.fill(diskOf(full), MINIMUM_FREE_BYTES / 2)
     await saysFull(full, true)
     await eventually(async () => ((await cluster().leader()) === full ? undefined : true), {
       what: 'another leader',
     })
-    await soak.record.more(SOME)
-    for (const reason of soak.record.failures.keys()) {
+    await load.more(SOME)
+    for (const reason of load.record.failures.keys()) {
       // Connections that a sender gave up end with the requests of the others.
       assert.match(
         reason,
@@ -126,7 +115,7 @@ test(
     assert.equal((await runtimeInfo(full)).raftRole, 'follower')
     disks.free(diskOf(full))
     await saysFull(full, false)
-    await endAndAudit(soak, pids, context)
+    await endAndAuditAll(load, pids, context)
   },
 )
 
@@ -135,7 +124,7 @@ test(
   OPTIONS,
   async (context) => {
     const pids = pidsNow()
-    const soak = await startSoak('FullFollower', context)
+    const load = await startLoad('FullFollower', context)
     const leader = await cluster().leader()
     const id = cluster().ids.find((one) => one !== leader) ?? assert.fail('no follower')
     disks.fill(diskOf(id), 0)
@@ -143,14 +132,14 @@ test(
     const messages = (24 * MIB) / bodyBytes
     await flood({ nameServer: cluster().nameServer, topic: 'FullFlood', messages, bodyBytes })
     await saysFull(id, true)
-    await soak.record.more(SOME)
+    await load.more(SOME)
     assert.ok(disks.freeBytes(diskOf(id)) < MIB, 'nothing was left for it')
     assert.equal(await cluster().leader(), leader)
-    assert.deepEqual([...soak.record.failures.keys()], [], 'no send met a failure')
+    assert.deepEqual([...load.record.failures.keys()], [], 'no send met a failure')
     disks.free(diskOf(id))
     await saysFull(id, false)
-    await catchesUp(id, 'FullFlood')
-    await endAndAudit(soak, pids, context)
+    await catchesUp(cluster(), id, 'FullFlood')
+    await endAndAuditAll(load, pids, context)
   },
 )
 
@@ -159,12 +148,12 @@ test(
   OPTIONS,
   async (context) => {
     const pids = pidsNow()
-    const before = await startSoak('BeforeFull', context)
+    const before = await startLoad('BeforeFull', context)
     const written = await before.end()
-    const soak = await startSoak('AllFull', context)
+    const load = await startLoad('AllFull', context)
     for (const id of cluster().ids) disks.fill(diskOf(id), MINIMUM_FREE_BYTES / 2)
     for (const id of cluster().ids) await saysFull(id, true)
-    await eventually(async () => soak.record.failures.has(REJECTION) || undefined, {
+    await eventually(async () => load.record.failures.has(REJECTION) || undefined, {
       what: 'a refusal that names the cause',
     })
     assert.deepEqual(await audit(cluster().nameServer, written), NOTHING_WRONG, 'reads go on')
@@ -178,13 +167,13 @@ test(
     assert.deepEqual(await auditNode(cluster().addressOf(follower), written), NOTHING_WRONG)
     for (const id of cluster().ids) disks.free(diskOf(id))
     for (const id of cluster().ids) await saysFull(id, false)
-    await soak.record.more(SOME)
-    await endAndAudit(soak, pids, context)
+    await load.more(SOME)
+    await endAndAuditAll(load, pids, context)
   },
 )
 
 test('a node starts on a full disk, or reports what it needs', OPTIONS, async (context) => {
-  const soak = await startSoak('FullStart', context)
+  const load = await startLoad('FullStart', context)
   const leader = await cluster().leader()
   const id = cluster().ids.find((one) => one !== leader) ?? assert.fail('no follower')
   for (const signal of ['SIGTERM', 'SIGKILL'] as const) {
@@ -195,9 +184,9 @@ test('a node starts on a full disk, or reports what it needs', OPTIONS, async (c
     disks.fill(diskOf(id), MINIMUM_FREE_BYTES / 2)
     await cluster().restart(id)
     await saysFull(id, true)
-    await soak.record.more(SOME)
+    await load.more(SOME)
     disks.free(diskOf(id))
     await saysFull(id, false)
   }
-  await endAndAudit(soak, pidsNow(), context)
+  await endAndAuditAll(load, pidsNow(), context)
 })

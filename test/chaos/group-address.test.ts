@@ -17,7 +17,8 @@ import { eventually } from '../harness/eventually.ts'
 import { startLoadBalancer } from '../harness/load-balancer.ts'
 import { ask, routeOf } from '../harness/name-server.ts'
 import { lacksRelease, NO_IDENTITY_RELEASE, releasedCheckout } from '../harness/released.ts'
-import { KEYED_QUEUES, KeyedLoad, keyedSend } from '../load/keyed-load.ts'
+import { KEYED_QUEUES, KeyedLoad } from '../load/keyed-load.ts'
+import { loadBody, sendRequest } from '../load/load-message.ts'
 import { ROOT, runCommand } from '../support/run-command.ts'
 
 const SEED = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31))
@@ -145,23 +146,22 @@ test('no acknowledged message is lost or reordered, and clients keep their addre
   ]
   const run = async ({ cluster, user, stranger }, at: number): Promise<void> => {
     const random = seededRandom(SEED + 2 + at)
-    const address = cluster.groupAddress
+    const { nameServer, groupAddress: address } = cluster
     await cluster.createTopic(TOPIC, KEYED_QUEUES, ADMIN)
     await hasRoute(cluster, { 0: address, ...ownAddresses(cluster, cluster.ids) })
-    const load = new KeyedLoad({ address, topic: TOPIC, group: GROUP, credentials: user })
-    t.after(() => load.stop())
+    const load = new KeyedLoad({ nameServer, address, topic: TOPIC, credentials: user }, GROUP)
+    t.after(() => load.end())
     const names = Object.keys(FAULTS)
     const expiresAt = Math.floor(random() * (ROUNDS - 1))
     for (let round = 0; round < ROUNDS; round++) {
       await load.progress(SOME)
       if (round === expiresAt) await expire(cluster, load)
       const name = round % 2 === 1 ? names[0]! : names[Math.floor(random() * names.length)]!
-      t.diagnostic(`${cluster.name}: ${name} after ${load.acknowledgedCount} messages`)
+      t.diagnostic(`${cluster.name}: ${name} after ${load.record.count} messages`)
       await FAULTS[name]!(cluster, load)
     }
-    await load.finish()
-    load.verify()
-    assert.deepEqual([...load.denials], [])
+    await load.verify()
+    assert.doesNotMatch([...load.record.failures.keys()].join('\n'), /^code 16 /m)
     // A former leader forwards the sends that it still gets, and is then their born host.
     const forwarded = load.bornHosts.filter((host) => host !== user.host)
     assert.deepEqual(
@@ -169,7 +169,7 @@ test('no acknowledged message is lost or reordered, and clients keep their addre
       [],
     )
     assert.ok(forwarded.length < load.bornHosts.length / 2, `${forwarded.length} were forwarded`)
-    const foreign = signed(keyedSend(TOPIC, 0, -1), stranger)
+    const foreign = signed(sendRequest(TOPIC, 0, loadBody(0, 0, 0)), stranger)
     await assert.rejects(ask(address, foreign), /code 16 /)
   }
   await Promise.all(sides.map(run))
@@ -226,12 +226,12 @@ test('routes name the group address once the last replica of 3057885 is upgraded
   await cluster.leads('n0')
   await cluster.createTopic(TOPIC, KEYED_QUEUES)
   await hasRoute(cluster, { 0: cluster.addressOf('n0'), ...ownAddresses(cluster, ['n1', 'n2']) })
-  const load = new KeyedLoad({ address: cluster.groupAddress, topic: TOPIC, group: GROUP })
-  t.after(() => load.stop())
+  const { nameServer, groupAddress: address } = cluster
+  const load = new KeyedLoad({ nameServer, address, topic: TOPIC }, GROUP)
+  t.after(() => load.end())
   await load.progress(SOME)
   upgrade?.()
   await lose(cluster, load, 'n0', 'SIGTERM')
   await hasRoute(cluster, { 0: cluster.groupAddress, ...ownAddresses(cluster, cluster.ids) })
-  await load.finish()
-  load.verify()
+  await load.verify()
 })

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { STEADY_LEADER } from '../harness/cluster.ts'
-import { NOTHING_WRONG } from '../load/audit.ts'
+import { NOTHING_WRONG } from '../load/checker.ts'
 import { missingTools } from '../support/external-tools.ts'
 import { hangFollower } from './hanging-disk.ts'
 

@@ -12,7 +12,7 @@ import { Cluster, type ClusterOptions } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import { releasedCheckout } from '../harness/released.ts'
 import { audit } from '../load/audit.ts'
-import { Soak } from '../load/soak.ts'
+import { Load } from '../load/load.ts'
 import { ROOT } from '../support/run-command.ts'
 
 const SOME = 50
@@ -59,8 +59,8 @@ export async function hangFollower(
 async function hang(cluster: Cluster, topic: string, path: string): Promise<Noticed> {
   const { nameServer } = cluster
   await cluster.createTopic(topic)
-  const soak = new Soak({ nameServer, topic, senders: 1, patient: true })
-  const { record } = soak
+  const load = new Load({ nameServer, topic, senders: 1, patient: true })
+  const { record } = load
   await record.more(SOME)
   const electionsBefore = electionsOf(cluster)
   writeFileSync(path, '')
@@ -72,10 +72,10 @@ async function hang(cluster: Cluster, topic: string, path: string): Promise<Noti
   }
   await eventually(hasEnded, { what: 'a disk that hangs, and goes on' })
   await record.more(SOME)
-  await soak.end()
+  await load.end()
   return {
     acknowledgedMeanwhile: (counts.at(-1) ?? Number.NaN) - (counts[0] ?? 0),
-    longestGapMs: Math.round(record.longestGapMs),
+    longestGapMs: Math.round(record.takeLongestGapMs()),
     failures: [...record.failures.keys()],
     elections: electionsOf(cluster) - electionsBefore,
     audit: await audit(nameServer, record),

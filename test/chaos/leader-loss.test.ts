@@ -1,26 +1,20 @@
 import assert from 'node:assert/strict'
-import { type TestContext, test } from 'node:test'
+import { test } from 'node:test'
 import { RemotingClient } from '@ringledger/network'
 import { ResponseCode } from '@ringledger/protocol'
 import { useCluster } from '../harness/cluster.ts'
-import { audit, NOTHING_WRONG } from '../load/audit.ts'
+import { endAndAudit } from '../load/audit.ts'
+import { Load } from '../load/load.ts'
 import { loadBody, newRun, sendRequest, sequenceOf } from '../load/load-message.ts'
 import { readTopic } from '../load/read-topic.ts'
-import { Soak } from '../load/soak.ts'
 
 /** Acknowledgements that show that the group works. */
 const SOME = 200
 const RESPONSE_LIMIT_MS = 60_000
 const cluster = useCluster({ nodes: 3 })
 
-function startSoak(topic: string): Soak {
-  return new Soak({ nameServer: cluster().nameServer, topic })
-}
-
-async function endAndAudit(soak: Soak, context: TestContext): Promise<void> {
-  const record = await soak.end()
-  context.diagnostic(record.summary())
-  assert.deepEqual(await audit(cluster().nameServer, record), NOTHING_WRONG)
+function startLoad(topic: string): Load {
+  return new Load({ nameServer: cluster().nameServer, topic })
 }
 
 /** The response codes of sends on one connection, whoever leads. The index is the sequence. */
@@ -37,42 +31,45 @@ async function sendSome(
 }
 
 test('kill -9 of the leader, and of the next one, loses nothing', async (context) => {
-  const soak = startSoak('KillLeader')
+  const load = startLoad('KillLeader')
   for (let round = 0; round < 2; round++) {
-    await soak.record.more(SOME)
+    await load.more(SOME)
     const leader = await cluster().leader()
     await cluster().kill(leader, 'SIGKILL')
-    await soak.record.more(SOME)
+    await load.more(SOME)
     await cluster().restart(leader)
   }
-  await soak.record.more(SOME)
-  await endAndAudit(soak, context)
+  await load.more(SOME)
+  await endAndAudit(load, context)
 })
 
 test('a leader that was stopped acknowledges only what the next one has stored', async (context) => {
-  const soak = startSoak('StopLeader')
-  await soak.record.more(SOME)
+  const load = startLoad('StopLeader')
+  await load.more(SOME)
   const leader = await cluster().leader()
   const loyal = new RemotingClient()
   await loyal.connect(cluster().addressOf(leader))
   await cluster().kill(leader, 'SIGSTOP')
-  await soak.record.more(SOME)
+  await load.more(SOME)
   const run = newRun()
   const responses = sendSome(loyal, 'StopLeader', run)
   // Writes of the next term are acknowledged now. The stopped leader will find its own in its
   // socket.
-  await soak.record.more(SOME)
+  await load.more(SOME)
   await cluster().kill(leader, 'SIGCONT')
   const codes = await responses
   await cluster().whole()
   await loyal.close()
   const stored = new Set<number | undefined>()
   const next = cluster().addressOf(await cluster().leader())
-  await readTopic(next, 'StopLeader', ({ body }) => void stored.add(sequenceOf(run, body)))
+  await readTopic(next, 'StopLeader', ({ body }) => {
+    const sequence = sequenceOf(run, body)
+    if (sequence === undefined || body.equals(loadBody(run, sequence, 256))) stored.add(sequence)
+  })
   const lost = codes.flatMap((code, sequence) => {
     return code === ResponseCode.SUCCESS && !stored.has(sequence) ? [sequence] : []
   })
   assert.deepEqual(lost, [])
-  await soak.record.more(SOME)
-  await endAndAudit(soak, context)
+  await load.more(SOME)
+  await endAndAudit(load, context)
 })

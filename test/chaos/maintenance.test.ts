@@ -1,13 +1,12 @@
 import assert from 'node:assert/strict'
-import { type TestContext, test } from 'node:test'
+import { test } from 'node:test'
 import { RemotingClient } from '@ringledger/network'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import { STEADY_LEADER, useCluster } from '../harness/cluster.ts'
-import { eventually } from '../harness/eventually.ts'
-import { audit, auditNode, NOTHING_WRONG } from '../load/audit.ts'
-import { flood } from '../load/flood.ts'
-import { queueEnds } from '../load/read-topic.ts'
-import { Soak } from '../load/soak.ts'
+import { auditNode, endAndAudit } from '../load/audit.ts'
+import { NOTHING_WRONG } from '../load/checker.ts'
+import { flood, Load } from '../load/load.ts'
+import { catchesUp } from '../load/read-topic.ts'
 import { runCommand } from '../support/run-command.ts'
 
 const SOME = 200
@@ -18,14 +17,8 @@ const cluster = useCluster({
   settings: { ...STEADY_LEADER, logArenaSizeBytes: String(ARENA_BYTES) },
 })
 
-function startSoak(topic: string): Soak {
-  return new Soak({ nameServer: cluster().nameServer, topic, patient: true })
-}
-
-async function endAndAudit(soak: Soak, context: TestContext): Promise<void> {
-  const record = await soak.end()
-  context.diagnostic(record.summary())
-  assert.deepEqual(await audit(cluster().nameServer, record), NOTHING_WRONG)
+function startLoad(topic: string): Load {
+  return new Load({ nameServer: cluster().nameServer, topic, patient: true })
 }
 
 async function aFollower(): Promise<string> {
@@ -34,23 +27,23 @@ async function aFollower(): Promise<string> {
 }
 
 test('every node is restarted in turn while messages are written', async (context) => {
-  const soak = startSoak('Rolling')
-  await soak.record.more(SOME)
+  const load = startLoad('Rolling')
+  await load.more(SOME)
   const leader = await cluster().leader()
   const others = cluster().ids.filter((id) => id !== leader)
   for (const id of [...others, leader]) {
     await cluster().kill(id, 'SIGTERM')
-    await soak.record.more(SOME)
+    await load.more(SOME)
     await cluster().restart(id)
-    await soak.record.more(SOME)
+    await load.more(SOME)
   }
-  const reasons = [...soak.record.failures.keys()]
+  const reasons = [...load.record.failures.keys()]
   assert.deepEqual(
     reasons.filter((reason) => reason.startsWith('code 2 ')),
     [],
     'a planned change must not be answered as overload: client 4.9 would give up',
   )
-  await endAndAudit(soak, context)
+  await endAndAudit(load, context)
 })
 
 /** Kinds and sentences of what `mqadmin doctor` finds, by kind. */
@@ -104,8 +97,8 @@ test('a leader that stops responds to its long polls first', async () => {
 })
 
 test('a follower that was down gets what it missed from files', async (context) => {
-  const soak = startSoak('CatchUp')
-  await soak.record.more(SOME)
+  const load = startLoad('CatchUp')
+  await load.more(SOME)
   const { nameServer } = cluster()
   const id = await aFollower()
   await cluster().kill(id, 'SIGKILL')
@@ -113,36 +106,29 @@ test('a follower that was down gets what it missed from files', async (context) 
   const messages = (2 * ARENA_BYTES) / bodyBytes
   const missed = await flood({ nameServer, topic: 'Missed', messages, bodyBytes })
   await cluster().restart(id)
-  await soak.record.more(SOME)
-  const record = await soak.end()
+  await load.more(SOME)
+  const record = await load.end()
   context.diagnostic(record.summary())
 
   const leader = cluster().addressOf(await cluster().leader())
   const follower = cluster().addressOf(id)
-  for (const load of [missed, record]) {
-    const ends = await queueEnds(leader, load.topic)
-    await eventually(
-      async () => {
-        const own = await queueEnds(follower, load.topic)
-        return own.every((end, queueId) => end === ends[queueId]) ? true : undefined
-      },
-      { what: `all of ${load.topic} at ${id}` },
-    )
-    assert.deepEqual(await auditNode(follower, load), NOTHING_WRONG)
-    assert.deepEqual(await auditNode(leader, load), NOTHING_WRONG)
+  for (const sent of [missed, record]) {
+    await catchesUp(cluster(), id, sent.topic)
+    assert.deepEqual(await auditNode(follower, sent), NOTHING_WRONG)
+    assert.deepEqual(await auditNode(leader, sent), NOTHING_WRONG)
   }
 })
 
 test('writes continue while the name server is replaced', async (context) => {
-  const soak = startSoak('NameServer')
-  await soak.record.more(SOME)
-  const before = soak.record.failures.size
+  const load = startLoad('NameServer')
+  await load.more(SOME)
+  const before = load.record.failures.size
   await cluster().replaceNameServer()
-  await soak.record.more(SOME)
-  assert.equal(soak.record.failures.size, before)
+  await load.more(SOME)
+  assert.equal(load.record.failures.size, before)
   const leader = await cluster().leader()
   await cluster().kill(leader, 'SIGKILL')
-  await soak.record.more(SOME)
+  await load.more(SOME)
   await cluster().restart(leader)
-  await endAndAudit(soak, context)
+  await endAndAudit(load, context)
 })

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { useCluster } from '../harness/cluster.ts'
-import { audit, NOTHING_WRONG } from '../load/audit.ts'
-import { Soak } from '../load/soak.ts'
+import { endAndAudit } from '../load/audit.ts'
+import { Load } from '../load/load.ts'
 import { runCommand } from '../support/run-command.ts'
 
 const MQADMIN = 'packages/cli/bin/mqadmin.mjs'
@@ -29,20 +29,18 @@ async function added(context: TestContext, id: string, ...replace: string[]): Pr
 }
 
 test('a single broker grows to three, a dead server is replaced, the leader leaves: nothing is lost', async (context) => {
-  const soak = new Soak({ nameServer: cluster().nameServer, topic: 'Growing' })
-  await soak.record.more(SOME)
+  const load = new Load({ nameServer: cluster().nameServer, topic: 'Growing' })
+  await load.more(SOME)
   await added(context, 'n1')
   await added(context, 'n2')
-  await soak.record.more(SOME)
+  await load.more(SOME)
   await cluster().kill('n1', 'SIGKILL')
   const shown = await added(context, 'n3', '-o', 'n1')
   assert.deepEqual(shown.match(/^n\d/gm), ['n0', 'n2', 'n3'])
-  await soak.record.more(SOME)
+  await load.more(SOME)
   const leader = await cluster().leader()
   await mqadmin(context, 'removeMember', '-i', leader)
   await cluster().kill(leader, 'SIGTERM')
-  await soak.record.more(SOME)
-  const record = await soak.end()
-  context.diagnostic(record.summary())
-  assert.deepEqual(await audit(cluster().nameServer, record), NOTHING_WRONG)
+  await load.more(SOME)
+  await endAndAudit(load, context)
 })

@@ -16,8 +16,9 @@ import { eventually } from '../harness/eventually.ts'
 import { ask } from '../harness/name-server.ts'
 import { pullRequest } from '../harness/pull-request.ts'
 import { auditNode } from '../load/audit.ts'
-import { flood } from '../load/flood.ts'
-import { queueEnds } from '../load/read-topic.ts'
+import { NOTHING_WRONG } from '../load/checker.ts'
+import { flood } from '../load/load.ts'
+import { catchesUp, queueEnds } from '../load/read-topic.ts'
 import type { LoadRecord } from '../load/record.ts'
 import { ROOT, runCommand } from '../support/run-command.ts'
 
@@ -146,23 +147,11 @@ async function auditWhatIsLeft(id: string, record: LoadRecord): Promise<void> {
     ({ queueId, queueOffset }) => queueOffset < minima[queueId]!,
   )
   assert.ok(gone.length > 0, 'something was deleted')
-  const wrong = { moved: 0, repeated: 0, corrupt: 0, offsetGaps: 0 }
-  assert.deepEqual(found, { ...wrong, lost: gone.length }, id)
+  assert.deepEqual(found, { ...NOTHING_WRONG, lost: gone.length }, id)
 }
 
-async function catchesUp(id: string): Promise<void> {
-  await eventually(
-    async () => {
-      const leader = cluster().addressOf(await cluster().leader())
-      for (const topic of [BUSY, IDLE]) {
-        const ends = await queueEnds(leader, topic)
-        const own = await queueEnds(cluster().addressOf(id), topic)
-        if (!own.every((end, queueId) => end === ends[queueId])) return undefined
-      }
-      return true
-    },
-    { what: `${id} to have everything`, limitMs: LIMIT_MS },
-  )
+async function hasEverything(id: string): Promise<void> {
+  for (const topic of [BUSY, IDLE]) await catchesUp(cluster(), id, topic)
 }
 
 async function pullFrom(id: string, offset: number): Promise<[number, number]> {
@@ -190,7 +179,7 @@ test('old segments are deleted on request, and nothing else changes', async () =
   const leader = await cluster().leader()
   const ends = await queueEnds(cluster().addressOf(leader), IDLE)
   const record = await floodBusy(6)
-  for (const id of cluster().ids) await catchesUp(id)
+  for (const id of cluster().ids) await hasEverything(id)
   await deleteOld(cluster().ids)
   for (const id of cluster().ids) {
     await auditWhatIsLeft(id, record)
@@ -212,6 +201,6 @@ test('old segments are deleted on request, and nothing else changes', async () =
   const [first] = dataFiles(follower)
   await cluster().restart(follower)
   assert.equal(await firstPosition(follower), Number(basename(first!)))
-  await catchesUp(follower)
+  await hasEverything(follower)
   await auditWhatIsLeft(follower, record)
 })

@@ -1,17 +1,19 @@
 /**
  * Protects a group while users send: `node test/clients/protect-group.ts [rounds]`. It enables
  * authentication, authorization and TLS by rolling restarts, after one such restart without a
- * change for comparison. Prints the longest pause of sends in each step. Exit code 1: a message
- * was lost.
+ * change for comparison. Prints the longest pause of sends in each step. Exit code 1: the audit
+ * failed.
  */
 import { appendFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { makeSelfSigned } from '@ringledger/network'
 import { type Credentials, RequestCode, signed } from '@ringledger/protocol'
 import { Cluster } from '../harness/cluster.ts'
-import { eventually } from '../harness/eventually.ts'
+import { eventually, within } from '../harness/eventually.ts'
 import { ask } from '../harness/name-server.ts'
-import { SignedLoad } from './signed-load.ts'
+import { auditNode } from '../load/audit.ts'
+import type { AuditResult } from '../load/checker.ts'
+import { Load } from '../load/load.ts'
 
 const ADMIN: Credentials = { accessKey: 'admin', secretKey: 'admin-secret' }
 const NODE: Credentials = { accessKey: 'node', secretKey: 'node-secret' }
@@ -35,14 +37,14 @@ const BETWEEN = 200
 
 export interface StepResult {
   readonly step: string
-  /** For how long a send could not be done at most. */
+  /** The longest gap between acknowledgements. */
   readonly longestMs: number
 }
 
 export interface Protected {
   readonly steps: readonly StepResult[]
   readonly sent: number
-  readonly lost: readonly string[]
+  readonly audit: AuditResult
 }
 
 /**
@@ -55,48 +57,57 @@ export async function protectGroup(
   check: (address: string) => Promise<void> = async () => {},
 ): Promise<Protected> {
   const cluster = await Cluster.start({ nodes: 3, settings: inSteps ? {} : FIRST_USERS })
-  const options = { cluster, credentials: SHOP, topic: TOPIC, queues: QUEUES, group: GROUP }
+  const senders = { senders: QUEUES, connections: QUEUES, paceMs: 0, timeoutMs: 2_000 }
+  let load: Load | undefined
   try {
     await cluster.createTopic(TOPIC, QUEUES)
-    const load = new SignedLoad(options)
-    await load.more(BETWEEN)
-    load.takeLongestMs()
+    load = new Load({ nameServer: cluster.nameServer, topic: TOPIC, credentials: SHOP, ...senders })
+    await progress(load)
+    load.record.takeLongestGapMs()
     const steps: StepResult[] = []
     const restart = async (step: string, settings: Settings): Promise<void> => {
       await restartEach(cluster, load, settings)
-      steps.push({ step, longestMs: Math.round(load.takeLongestMs()) })
+      steps.push({ step, longestMs: Math.round(load.record.takeLongestGapMs()) })
     }
     if (inSteps) {
       await restart('no change', {})
       await restart('first users, certificate', { ...FIRST_USERS, ...certificate(cluster) })
     }
     await makeUser(cluster)
-    load.speakTls()
-    await load.more(BETWEEN)
+    await load.speakTls()
+    await progress(load)
     if (inSteps) {
       await restart('signatures and rights', PERMISSIONS)
       await restart('only TLS', ONLY_TLS)
     } else {
       await restart('everything', { ...PERMISSIONS, ...ONLY_TLS })
     }
-    await check(cluster.addressOf(await cluster.leader()))
-    return { steps, ...(await load.stop()) }
+    const leader = cluster.addressOf(await cluster.leader())
+    await check(leader)
+    const record = await load.end()
+    const access = { credentials: SHOP, isSecure: true, group: GROUP }
+    return { steps, sent: record.count, audit: await auditNode(leader, record, access) }
   } catch (error) {
     process.stderr.write(cluster.logs())
     throw error
   } finally {
+    await load?.end()
     await cluster.stop()
   }
 }
 
-async function restartEach(cluster: Cluster, load: SignedLoad, settings: Settings): Promise<void> {
+function progress(load: Load): Promise<void> {
+  return within(load.more(BETWEEN), { what: 'more acknowledgements', limitMs: 60_000 })
+}
+
+async function restartEach(cluster: Cluster, load: Load, settings: Settings): Promise<void> {
   const lines = Object.entries(settings).map(([key, value]) => `${key}=${value}`)
   for (const id of cluster.ids) {
     appendFileSync(join(cluster.directory, `${id}.conf`), `\n${lines.join('\n')}\n`)
     await cluster.kill(id, 'SIGTERM')
-    await load.more(BETWEEN)
+    await progress(load)
     await cluster.restart(id)
-    await load.more(BETWEEN)
+    await progress(load)
   }
 }
 
@@ -128,10 +139,10 @@ async function makeUser(cluster: Cluster): Promise<void> {
 
 async function main(rounds: number): Promise<void> {
   for (let round = 1; round <= rounds; round++) {
-    const { steps, sent, lost } = await protectGroup(true)
+    const { steps, sent, audit } = await protectGroup(true)
     const longest = Object.fromEntries(steps.map(({ step, longestMs }) => [step, longestMs]))
-    console.log(JSON.stringify({ round, sent, lost: lost.length, longestMs: longest }))
-    if (lost.length > 0) process.exitCode = 1
+    console.log(JSON.stringify({ round, sent, ...audit, longestMs: longest }))
+    if (Object.values(audit).some((count) => count > 0)) process.exitCode = 1
   }
 }
 

@@ -12,21 +12,21 @@ import { eventually } from '../harness/eventually.ts'
 import { ask } from '../harness/name-server.ts'
 import { audit } from '../load/audit.ts'
 import { leaderAddress } from '../load/leader-link.ts'
+import { Load, type LoadOptions } from '../load/load.ts'
 import { loadBody, newRun, sendRequest } from '../load/load-message.ts'
 import { readTopic } from '../load/read-topic.ts'
-import { Soak, type SoakOptions } from '../load/soak.ts'
 
 const SEND_TIMEOUT_MS = 60_000
 
-async function load(options: SoakOptions): Promise<void> {
+async function load(options: LoadOptions): Promise<void> {
   const { nameServer, topic } = options
-  const soak = new Soak(options)
+  const running = new Load(options)
   for await (const line of createInterface(process.stdin)) {
     if (line === 'end') break
-    await soak.record.more(Number(line.replace('more ', '')))
+    await running.more(Number(line.replace('more ', '')))
     say({ done: line })
   }
-  const record = await soak.end()
+  const record = await running.end()
   const bornHosts = new Set<string>()
   // A name server that was cut off may name the former leader for a moment longer.
   const result = await eventually(
@@ -41,7 +41,7 @@ async function load(options: SoakOptions): Promise<void> {
   say({ summary: record.summary(), audit: result, bornHosts: [...bornHosts] })
 }
 
-async function loadWithOneRoute(options: SoakOptions): Promise<void> {
+async function loadWithOneRoute(options: LoadOptions): Promise<void> {
   const [first = ''] = options.nameServer.split(';')
   const request = { code: RequestCode.GET_ROUTEINFO_BY_TOPIC, ext: { topic: options.topic } }
   const master = await eventually(

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { NOTHING_WRONG } from '../load/audit.ts'
+import { NOTHING_WRONG } from '../load/checker.ts'
 import { missingTools } from '../support/external-tools.ts'
 import { CLIENT, Deployment, GROUP_HOST, NAME_SERVERS } from './deployment.ts'
 import { noNamespaces } from './namespaces.ts'

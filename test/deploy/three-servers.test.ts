@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { NOTHING_WRONG } from '../load/audit.ts'
+import { NOTHING_WRONG } from '../load/checker.ts'
 import { Deployment, leaderOf } from './deployment.ts'
 import { noNamespaces } from './namespaces.ts'
 

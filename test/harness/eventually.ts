@@ -40,3 +40,17 @@ export function eventually<T>(
     void again()
   })
 }
+
+/** Waits for an event that must come. @throws Error when it takes longer than the limit */
+export async function within<T>(
+  event: Promise<T>,
+  { what, limitMs = LIMIT_MS }: Until,
+): Promise<T> {
+  const { promise, reject } = Promise.withResolvers<never>()
+  const limit = setTimeout(() => reject(new Error(`${what}: not after ${limitMs} ms`)), limitMs)
+  try {
+    return await Promise.race([event, promise])
+  } finally {
+    clearTimeout(limit)
+  }
+}

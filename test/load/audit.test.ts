@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { useCluster } from '../harness/cluster.ts'
-import { audit, NOTHING_WRONG } from './audit.ts'
-import { flood } from './flood.ts'
+import { audit } from './audit.ts'
+import { NOTHING_WRONG } from './checker.ts'
+import { flood } from './load.ts'
 
 const cluster = useCluster({ nodes: 1 })
 
@@ -15,6 +16,6 @@ test('an audit finds lost and moved messages', async () => {
   assert.ok(first && second)
   acknowledged[0] = { ...first, queueOffset: first.queueOffset + 1 }
   acknowledged[1] = { ...second, queueId: (second.queueId + 1) % 4 }
-  record.add(record.nextSequence(), 0, 1_000_000)
+  record.add({ ...record.attempt(), queueOffset: 1_000_000, position: 0 })
   assert.deepEqual(await audit(nameServer, record), { ...NOTHING_WRONG, moved: 2, lost: 1 })
 })

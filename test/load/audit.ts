@@ -1,74 +1,45 @@
-/**
- * Reads every queue of a topic from its start and compares it with what was acknowledged to a load.
- */
-import type { StoredMessage } from '@ringledger/protocol'
+/** Reads every queue of a load's topic from its start, and checks it against the record. */
+import assert from 'node:assert/strict'
+import type { TestContext } from 'node:test'
+import { type Access, withClient } from '../harness/queue-reads.ts'
+import { type AuditResult, DeliveryChecker, NOTHING_WRONG } from './checker.ts'
 import { leaderAddress } from './leader-link.ts'
-import { sequenceOf } from './load-message.ts'
-import { readTopic } from './read-topic.ts'
+import type { Load } from './load.ts'
+import { queueRange, readQueue } from './read-topic.ts'
 import type { LoadRecord } from './record.ts'
 
-export interface AuditResult {
-  /** Acknowledged, but not there. */
-  readonly lost: number
-  /** In another queue or at another offset than the acknowledgement said. */
-  readonly moved: number
-  readonly repeated: number
-  readonly corrupt: number
-  /** Offsets of a queue that no message has, or that two messages have. */
-  readonly offsetGaps: number
-}
-
-export const NOTHING_WRONG: AuditResult = {
-  lost: 0,
-  moved: 0,
-  repeated: 0,
-  corrupt: 0,
-  offsetGaps: 0,
-}
-
-/**
- * Reads from the leader.
- * @throws Error when a queue cannot be read
- */
+/** Reads from the leader. @throws Error when a queue cannot be read */
 export async function audit(nameServer: string, record: LoadRecord): Promise<AuditResult> {
   return await auditNode(await leaderAddress(nameServer), record)
 }
 
 /** Reads from the broker at `address`, which may be a follower. */
-export async function auditNode(address: string, record: LoadRecord): Promise<AuditResult> {
-  const check = new Check(record)
-  await readTopic(address, record.topic, (message, offset) => check.message(message, offset))
-  return check.result()
+export async function auditNode(
+  address: string,
+  record: LoadRecord,
+  { group = 'audit', ...access }: Access & { readonly group?: string } = {},
+): Promise<AuditResult> {
+  const checker = new DeliveryChecker(record, false)
+  const { topic } = record
+  await withClient(
+    address,
+    async (client) => {
+      for (const queueId of record.ends.keys()) {
+        const range = await queueRange(client, topic, queueId)
+        checker.next[queueId] = range.from
+        const queue = { group, topic, queueId, ...range }
+        await readQueue(client, queue, (message) => checker.add(queueId, message))
+      }
+    },
+    access,
+  )
+  return checker.result()
 }
 
-class Check {
-  readonly #record: LoadRecord
-  readonly #found = new Map<number, { queueId: number; queueOffset: number }>()
-  #repeated = 0
-  #corrupt = 0
-  #offsetGaps = 0
-
-  constructor(record: LoadRecord) {
-    this.#record = record
-  }
-
-  message({ body, queueId, queueOffset }: StoredMessage, expectedOffset: number): void {
-    if (queueOffset !== expectedOffset) this.#offsetGaps++
-    const sequence = sequenceOf(this.#record.run, body)
-    if (sequence === undefined) return
-    if (sequence < 0) this.#corrupt++
-    else if (this.#found.has(sequence)) this.#repeated++
-    else this.#found.set(sequence, { queueId, queueOffset })
-  }
-
-  result(): AuditResult {
-    let [lost, moved] = [0, 0]
-    for (const { sequence, queueId, queueOffset } of this.#record.acknowledged) {
-      const found = this.#found.get(sequence)
-      if (found === undefined) lost++
-      else if (found.queueId !== queueId || found.queueOffset !== queueOffset) moved++
-    }
-    const [repeated, corrupt, offsetGaps] = [this.#repeated, this.#corrupt, this.#offsetGaps]
-    return { lost, moved, repeated, corrupt, offsetGaps }
-  }
+/** Ends a load, and asserts that the leader has everything as it was acknowledged. */
+export async function endAndAudit(load: Load, context: TestContext): Promise<LoadRecord> {
+  const record = await load.end()
+  context.diagnostic(record.summary())
+  assert.deepEqual(await audit(load.options.nameServer, record), NOTHING_WRONG)
+  return record
 }

@@ -2,8 +2,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { useCluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
-import { audit, NOTHING_WRONG } from './audit.ts'
-import { flood } from './flood.ts'
+import { audit } from './audit.ts'
+import { NOTHING_WRONG } from './checker.ts'
+import { flood } from './load.ts'
 import { NO_PROC, residentBytes } from './process-memory.ts'
 
 const MESSAGES = 100_000

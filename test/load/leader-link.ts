@@ -4,50 +4,43 @@
  * never the same socket.
  */
 import { RemotingClient } from '@ringledger/network'
-import {
-  type ClusterInfo,
-  parseJsonBody,
-  type RemotingCommand,
-  RequestCode,
-} from '@ringledger/protocol'
+import { type ClusterInfo, parseJsonBody, RequestCode } from '@ringledger/protocol'
+import { type Access, newClient } from '../harness/queue-reads.ts'
 
 const CONNECT_TIMEOUT_MS = 500
 const ASK_TIMEOUT_MS = 1000
 /** Pause between two requests to the name server while nobody leads. */
 const RETRY_MS = 20
 
+export interface LinkOptions extends Access {
+  readonly nameServer: string
+  /** Connect only here, as a client that keeps its route does. */
+  readonly address?: string
+}
+
 export class LeaderLink {
+  #options: LinkOptions
   #nameServers: string
-  readonly #address: string | undefined
-  #client: Promise<RemotingClient> | undefined
+  #client: Promise<RemotingClient | undefined> | undefined
   /** Connections that were given up. Several senders may report the same one. */
   readonly #doubted: WeakSet<RemotingClient> = new WeakSet()
-  #closed = false
+  #searches = true
 
-  /** With `address`, every search ends there. */
-  constructor(nameServers: string, address?: string) {
-    this.#address = address
-    this.#nameServers = nameServers
+  constructor(options: LinkOptions) {
+    this.#options = options
+    this.#nameServers = options.nameServer
   }
 
-  /**
-   * Resolves once a leader accepts a connection.
-   * @throws Error after {@link close}
-   */
-  client(): Promise<RemotingClient> {
+  /** Resolves once a leader accepts a connection, or with undefined after `stopSearching`. */
+  client(): Promise<RemotingClient | undefined> {
     this.#client ??= this.#search()
     return this.#client
   }
 
-  /**
-   * Sends a request to the leader.
-   * @throws LedgerError TIMEOUT, CLOSED
-   */
-  async request(
-    command: Parameters<RemotingClient['request']>[0],
-    timeoutMs: number,
-  ): Promise<RemotingCommand> {
-    return await (await this.client()).request(command, timeoutMs)
+  async speakTls(): Promise<void> {
+    this.#options = { ...this.#options, isSecure: true }
+    const client = await this.#client
+    if (client !== undefined) await this.doubt(client)
   }
 
   /**
@@ -64,17 +57,22 @@ export class LeaderLink {
     await retryPause()
   }
 
-  async close(): Promise<void> {
-    this.#closed = true
-    const client = await this.#client?.catch(() => undefined)
-    await client?.close()
+  stopSearching(): void {
+    this.#searches = false
   }
 
-  async #search(): Promise<RemotingClient> {
-    while (!this.#closed) {
-      const client = new RemotingClient({ connectTimeoutMs: CONNECT_TIMEOUT_MS })
+  async close(): Promise<void> {
+    this.stopSearching()
+    await (await this.#client)?.close()
+  }
+
+  async #search(): Promise<RemotingClient | undefined> {
+    while (this.#searches) {
+      // A TLS handshake takes longer.
+      const timeoutMs = (this.#options.isSecure ? 4 : 1) * CONNECT_TIMEOUT_MS
+      const client = newClient(this.#options, timeoutMs)
       try {
-        await client.connect(this.#address ?? (await leaderAddress(this.#nameServers)))
+        await client.connect(this.#options.address ?? (await leaderAddress(this.#nameServers)))
         return client
       } catch {
         // A name server that was cut off together with a broker may continue naming that broker.
@@ -82,7 +80,7 @@ export class LeaderLink {
         await retryPause()
       }
     }
-    throw new Error('the load has ended')
+    return undefined
   }
 }
 

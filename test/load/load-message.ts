@@ -7,8 +7,7 @@ import type { RequestInit } from '@ringledger/network'
 import { RequestCode } from '@ringledger/protocol'
 
 const SEQUENCE_AT = 8
-const FILLER_AT = 16
-export const MIN_LOAD_BODY_BYTES: number = FILLER_AT
+const HEAD_BYTES = 16
 
 /** A number for one run, so that older messages of the topic can be told apart. */
 export function newRun(): number {
@@ -16,21 +15,17 @@ export function newRun(): number {
 }
 
 export function loadBody(run: number, sequence: number, sizeBytes: number): Buffer {
-  const body = Buffer.alloc(Math.max(sizeBytes, FILLER_AT), fillerOf(sequence))
-  body.writeBigUInt64BE(BigInt(run), 0)
-  body.writeBigUInt64BE(BigInt(sequence), SEQUENCE_AT)
-  return body
+  // One byte more than the head, so that the pattern does not repeat at the bounds of sectors.
+  const pattern = Buffer.alloc(HEAD_BYTES + 1, 0xa5)
+  pattern.writeBigUInt64BE(BigInt(run), 0)
+  pattern.writeBigUInt64BE(BigInt(sequence), SEQUENCE_AT)
+  return Buffer.alloc(Math.max(sizeBytes, HEAD_BYTES), pattern)
 }
 
-/** The sequence number; undefined if the message is from another run, -1 if it was changed. */
+/** Undefined if the message is from another run. */
 export function sequenceOf(run: number, body: Buffer): number | undefined {
-  if (body.length < FILLER_AT || body.readBigUInt64BE(0) !== BigInt(run)) return undefined
-  const sequence = Number(body.readBigUInt64BE(SEQUENCE_AT))
-  return body.equals(loadBody(run, sequence, body.length)) ? sequence : -1
-}
-
-function fillerOf(sequence: number): number {
-  return sequence % 251
+  if (body.length < HEAD_BYTES || body.readBigUInt64BE(0) !== BigInt(run)) return undefined
+  return Number(body.readBigUInt64BE(SEQUENCE_AT))
 }
 
 export function sendRequest(

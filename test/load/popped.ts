@@ -13,11 +13,11 @@ import {
   type RemotingCommand,
   RequestCode,
   ResponseCode,
+  type StoredMessage,
 } from '@ringledger/protocol'
 import { Cluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
-import { flood } from './flood.ts'
-import { sequenceOf } from './load-message.ts'
+import { flood } from './load.ts'
 import { peakResidentBytes } from './process-memory.ts'
 
 const TOPIC = 'Popped'
@@ -48,13 +48,13 @@ async function popAndLeave(
   { messages, invisibleMs }: PoppedOptions,
 ): Promise<PoppedResult> {
   const record = await flood({ nameServer: cluster.nameServer, topic: TOPIC, messages })
-  const { run, acknowledged } = record
+  const { acknowledged } = record
   /** By message: when it is to return. */
   const dueMs = new Map<number, number>()
   const lateMs = new Map<number, number>()
   const isAllPopped = (): boolean => dueMs.size >= acknowledged.length
-  await popUntil(cluster, invisibleMs, isAllPopped, (body, returnsMs) => {
-    const sequence = sequenceOf(run, body)
+  await popUntil(cluster, invisibleMs, isAllPopped, (message, returnsMs) => {
+    const sequence = record.sequenceOf(message)
     if (sequence !== undefined) dueMs.set(sequence, returnsMs)
   })
   const leader = await cluster.leader()
@@ -62,8 +62,8 @@ async function popAndLeave(
   await cluster.kill(leader, 'SIGKILL')
   await cluster.restart(leader)
   const isAllBack = (): boolean => lateMs.size >= dueMs.size
-  await popUntil(cluster, AGAIN_MS, isAllBack, (body) => {
-    const sequence = sequenceOf(run, body)
+  await popUntil(cluster, AGAIN_MS, isAllBack, (message) => {
+    const sequence = record.sequenceOf(message)
     if (sequence === undefined || lateMs.has(sequence)) return
     lateMs.set(sequence, Date.now() - (dueMs.get(sequence) ?? 0))
   })
@@ -72,7 +72,7 @@ async function popAndLeave(
   return { missing, lateMs: [...lateMs.values()].sort((a, b) => a - b), peakBytes }
 }
 
-type OnMessage = (body: Buffer, returnsMs: number) => void
+type OnMessage = (message: StoredMessage, returnsMs: number) => void
 
 /** On a slow machine leadership may move more often than it has to, so it looks for the leader. */
 function popUntil(
@@ -119,7 +119,7 @@ function take({ code, remark, ext, body }: RemotingCommand, onMessage: OnMessage
   if (code !== ResponseCode.SUCCESS) throw new Error(`a pop: code ${code} ${remark ?? ''}`)
   const returnsMs = Number(ext.popTime) + Number(ext.invisibleTime)
   for (let at = 0; at < body.length; at += msgTotalSize(body, at)) {
-    onMessage(decodeMessage(body, at).body, returnsMs)
+    onMessage(decodeMessage(body, at), returnsMs)
   }
 }
 

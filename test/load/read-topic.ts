@@ -1,5 +1,4 @@
-/** Reads a topic of the load tests from start to end, and checks the bytes of each message. */
-import type { RemotingClient } from '@ringledger/network'
+/** Reads the queues of a topic from start to end, and checks the bytes of each message. */
 import {
   checkMessage,
   decodeMessage,
@@ -7,13 +6,28 @@ import {
   RequestCode,
   type StoredMessage,
 } from '@ringledger/protocol'
-import { pullMessages, queueOffset, withClient } from '../harness/queue-reads.ts'
+import type { Cluster } from '../harness/cluster.ts'
+import { eventually } from '../harness/eventually.ts'
+import { pullMessages, queueOffset, type Requester, withClient } from '../harness/queue-reads.ts'
+import { QUEUES } from './record.ts'
 
-const QUEUES = 4
-const PULL_MESSAGES = 32
+const PULL_MESSAGES = 1000
 
-/** Gets each message, and the offset that it must have as the next one of its queue. */
-export type OnMessage = (message: StoredMessage, expectedOffset: number) => void
+interface Range {
+  readonly from: number
+  readonly end: number
+}
+
+/** The messages of a response. Corrupt bytes end the list with undefined. */
+export function messagesIn(bytes: Buffer): (StoredMessage | undefined)[] {
+  const messages: StoredMessage[] = []
+  for (let at = 0; at < bytes.length; at += msgTotalSize(bytes, at)) {
+    const state = checkMessage(bytes, at, bytes.length - at, { verifyBodyCrc: true })
+    if (state !== 'ok') return [...messages, undefined]
+    messages.push(decodeMessage(bytes, at))
+  }
+  return messages
+}
 
 /**
  * Reads from the broker at `address`, which may be a follower.
@@ -22,14 +36,42 @@ export type OnMessage = (message: StoredMessage, expectedOffset: number) => void
 export async function readTopic(
   address: string,
   topic: string,
-  onMessage: OnMessage,
+  onMessage: (message: StoredMessage) => void,
   queues: number = QUEUES,
 ): Promise<void> {
   await withClient(address, async (client) => {
     for (let queueId = 0; queueId < queues; queueId++) {
-      await readQueue(client, topic, queueId, onMessage)
+      const range = await queueRange(client, topic, queueId)
+      await readQueue(client, { group: 'audit', topic, queueId, ...range }, (message) => {
+        if (message === undefined) throw new Error(`${topic}/${queueId} has corrupt bytes`)
+        onMessage(message)
+      })
     }
   })
+}
+
+export async function queueRange(
+  client: Requester,
+  topic: string,
+  queueId: number,
+): Promise<Range> {
+  const end = await queueOffset(client, RequestCode.GET_MAX_OFFSET, topic, queueId)
+  return { from: await queueOffset(client, RequestCode.GET_MIN_OFFSET, topic, queueId), end }
+}
+
+export async function readQueue(
+  client: Requester,
+  { from, end, ...queue }: Range & { group: string; topic: string; queueId: number },
+  onMessage: (message: StoredMessage | undefined) => void,
+): Promise<void> {
+  for (let next = from; next < end; ) {
+    const place = { ...queue, queueOffset: next, maxMessages: PULL_MESSAGES }
+    for (const message of messagesIn(await pullMessages(client, place))) {
+      onMessage(message)
+      next = (message?.queueOffset ?? next) + 1
+    }
+    if (next <= place.queueOffset) throw new Error(`queue ${queue.queueId} stalls at ${next}`)
+  }
 }
 
 /** The end of each queue at the broker at `address`. */
@@ -43,26 +85,11 @@ export async function queueEnds(address: string, topic: string): Promise<number[
   })
 }
 
-async function readQueue(
-  client: RemotingClient,
-  topic: string,
-  queueId: number,
-  onMessage: OnMessage,
-): Promise<void> {
-  const end = await queueOffset(client, RequestCode.GET_MAX_OFFSET, topic, queueId)
-  let next = await queueOffset(client, RequestCode.GET_MIN_OFFSET, topic, queueId)
-  const place = { group: 'audit', topic, queueId, maxMessages: PULL_MESSAGES }
-  while (next < end) {
-    const bytes = await pullMessages(client, { ...place, queueOffset: next })
-    const before = next
-    for (let at = 0; at < bytes.length; at += msgTotalSize(bytes, at)) {
-      if (checkMessage(bytes, at, bytes.length - at, { verifyBodyCrc: true }) !== 'ok') {
-        throw new Error(`queue ${queueId} offset ${next}: damaged bytes`)
-      }
-      const message = decodeMessage(bytes, at)
-      onMessage(message, next)
-      next = message.queueOffset + 1
-    }
-    if (next <= before) throw new Error(`queue ${queueId} stands at ${next} of ${end}`)
+/** Resolves when a replica has as much of a topic without load as the leader. */
+export async function catchesUp(cluster: Cluster, id: string, topic: string): Promise<void> {
+  const hasAll = async (): Promise<true | undefined> => {
+    const ends = await queueEnds(cluster.addressOf(await cluster.leader()), topic)
+    return (await queueEnds(cluster.addressOf(id), topic)).join() === ends.join() || undefined
   }
+  await eventually(hasAll, { what: `all of ${topic} at ${id}` })
 }

@@ -1,59 +1,88 @@
-/** What was acknowledged to a load: place and sequence number of every message. */
-export interface Acknowledged {
-  readonly sequence: number
-  readonly queueId: number
-  readonly queueOffset: number
+/**
+ * What a load has sent and what was acknowledged. Every attempt has a sequence number of its own,
+ * so that a message whose response was lost is not mistaken for a duplicate.
+ */
+import type { StoredMessage } from '@ringledger/protocol'
+import { Acknowledgements } from './acknowledgements.ts'
+import { loadBody, newRun, sequenceOf } from './load-message.ts'
+
+export const QUEUES = 4
+/** Only some messages have a key, so that the key index does not outgrow the log. */
+const KEY_EVERY = 5
+const MIN_VARIED_BYTES = 32
+const MAX_VARIED_BYTES = 2400
+/** Some messages are larger, so that entries cover many sectors and segments fill. */
+const LARGE_EVERY = 31
+const MAX_LARGE_BYTES = 56_000
+
+export interface RecordOptions {
+  readonly topic: string
+  readonly queues?: number
+  /** `varied`: bodies of many sizes, and some messages have a key. */
+  readonly bodyBytes?: number | 'varied'
 }
 
-export class LoadRecord {
-  readonly run: number
+export interface Attempt {
+  readonly sequence: number
+  readonly queueId: number
+  /** Messages that were acknowledged before this one was sent end here, so it must not be below. */
+  readonly minOffset: number
+}
+
+export interface Acknowledged extends Attempt {
+  readonly queueOffset: number
+  /** In the log. */
+  readonly position: number
+}
+
+export class LoadRecord extends Acknowledgements {
+  /** Tells the messages of this load from others in the topic. */
+  readonly run: number = newRun()
   readonly topic: string
   readonly acknowledged: Acknowledged[] = []
-  /** Rejected and unanswered requests, counted by reason. */
-  readonly failures: Map<string, number> = new Map()
-  longestGapMs = 0
-  #nextSequence = 0
-  #lastMs = 0
-  readonly #waiting: { count: number; resolve: () => void }[] = []
+  /** For each queue, the offset after the highest acknowledged one. */
+  readonly ends: number[]
+  attempted = 0
+  readonly #bodyBytes: number | 'varied'
 
-  constructor(run: number, topic: string) {
-    this.run = run
+  constructor({ topic, queues = QUEUES, bodyBytes = 256 }: RecordOptions) {
+    super()
     this.topic = topic
+    this.ends = Array.from({ length: queues }, () => 0)
+    this.#bodyBytes = bodyBytes
   }
 
-  nextSequence(): number {
-    return this.#nextSequence++
+  attempt(): Attempt {
+    const sequence = this.attempted++
+    const queueId = sequence % this.ends.length
+    return { sequence, queueId, minOffset: this.ends[queueId] ?? 0 }
   }
 
-  get attempted(): number {
-    return this.#nextSequence
+  add(message: Acknowledged): void {
+    const { queueId, queueOffset } = message
+    this.acknowledged.push(message)
+    this.ends[queueId] = Math.max(this.ends[queueId] ?? 0, queueOffset + 1)
+    this.acknowledge(performance.now())
   }
 
-  add(sequence: number, queueId: number, queueOffset: number): void {
-    const nowMs = performance.now()
-    if (this.#lastMs > 0) this.longestGapMs = Math.max(this.longestGapMs, nowMs - this.#lastMs)
-    this.#lastMs = nowMs
-    this.acknowledged.push({ sequence, queueId, queueOffset })
-    while ((this.#waiting[0]?.count ?? Infinity) <= this.acknowledged.length) {
-      this.#waiting.shift()?.resolve()
-    }
+  bodyOf(sequence: number): Buffer {
+    if (this.#bodyBytes !== 'varied') return loadBody(this.run, sequence, this.#bodyBytes)
+    const maxBytes = sequence % LARGE_EVERY === 0 ? MAX_LARGE_BYTES : MAX_VARIED_BYTES
+    const scattered = Math.imul(sequence + 1, 0x9e3779b1) >>> 8
+    const sizeBytes = MIN_VARIED_BYTES + (scattered % (maxBytes - MIN_VARIED_BYTES))
+    return loadBody(this.run, sequence, sizeBytes)
   }
 
-  fail(reason: string): void {
-    this.failures.set(reason, (this.failures.get(reason) ?? 0) + 1)
+  keyOf(sequence: number): string | undefined {
+    const hasKey = this.#bodyBytes === 'varied' && sequence % KEY_EVERY === 0
+    return hasKey ? `key-${sequence}` : undefined
   }
 
-  /** Resolves when `count` more messages than now are acknowledged. */
-  more(count: number): Promise<void> {
-    return new Promise((resolve) => {
-      this.#waiting.push({ count: this.acknowledged.length + count, resolve })
-      this.#waiting.sort((a, b) => a.count - b.count)
-    })
-  }
-
-  summary(): string {
-    const failures = [...this.failures].map(([reason, count]) => `${count} × ${reason}`)
-    const gap = `longest gap ${Math.round(this.longestGapMs)} ms`
-    return `${this.acknowledged.length} of ${this.attempted} acknowledged, ${gap}; ${failures.join(', ') || 'no failures'}`
+  /** Undefined for a message of another load, and -1 for one that this load never sent like that. */
+  sequenceOf({ body, properties }: StoredMessage): number | undefined {
+    const sequence = sequenceOf(this.run, body)
+    if (sequence === undefined) return undefined
+    const wasSent = sequence < this.attempted && body.equals(this.bodyOf(sequence))
+    return wasSent && properties.get('KEYS') === this.keyOf(sequence) ? sequence : -1
   }
 }

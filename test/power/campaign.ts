@@ -9,13 +9,14 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { inspect } from 'node:util'
 import { type Random, randomBetween, seededRandom } from '@ringledger/base'
-import { eventually } from '../harness/eventually.ts'
+import { eventually, within } from '../harness/eventually.ts'
 import { layoutOfTurn } from '../harness/thread-layout.ts'
-import { keyOf, QUEUES } from './acked-messages.ts'
+import { DeliveryChecker } from '../load/checker.ts'
+import { queueEnds } from '../load/read-topic.ts'
 import { PowerCluster, SEGMENT_BYTES, sumOf } from './power-cluster.ts'
 import { PowerLoad, prepareGroup } from './power-load.ts'
 import { type Loss, NO_LOSS } from './power-off.ts'
-import { checkKeys, checkOffsets, Findings, QueueReader, queueEnds } from './read-check.ts'
+import { checkKeys, checkOffsets, checkQueues, Findings } from './read-check.ts'
 import { checkStores } from './store-check.ts'
 
 export interface CampaignOptions {
@@ -140,10 +141,10 @@ export class Campaign {
     let load: PowerLoad | undefined
     try {
       load = await this.#startLoad(group)
-      const reader = new QueueReader(load.book)
+      const checker = new DeliveryChecker(load.record, true)
       const { rounds, freshEvery } = this.#options
       for (let left = freshEvery; left > 0 && this.#roundMs.length < rounds; left--) {
-        await this.#round(group, load, reader)
+        await this.#round(group, load, checker)
       }
       await load.end()
       await this.#audit(group, load)
@@ -152,8 +153,8 @@ export class Campaign {
     } finally {
       await load?.end()
       this.#lost = sumOf(lostBefore, group.lost)
-      this.#acknowledged += load?.book.acknowledged ?? 0
-      for (const [reason, count] of load?.book.failures ?? []) {
+      this.#acknowledged += load?.record.count ?? 0
+      for (const [reason, count] of load?.record.failures ?? []) {
         this.#rejections.set(reason, (this.#rejections.get(reason) ?? 0) + count)
       }
     }
@@ -166,18 +167,16 @@ export class Campaign {
   async #startLoad(group: PowerCluster): Promise<PowerLoad> {
     const { cluster } = group
     await prepareGroup(cluster, TOPIC)
-    const { senders, paceMs, seed } = this.#options
-    const run = seed * 1000 + this.#roundMs.length
-    const { nameServer } = cluster
-    return new PowerLoad({ nameServer, topic: TOPIC, run, senders, paceMs })
+    const { senders, paceMs } = this.#options
+    return new PowerLoad({ nameServer: cluster.nameServer, topic: TOPIC, senders, paceMs })
   }
 
-  async #round(group: PowerCluster, load: PowerLoad, reader: QueueReader): Promise<void> {
+  async #round(group: PowerCluster, load: PowerLoad, checker: DeliveryChecker): Promise<void> {
     const startMs = performance.now()
     const random = this.#random
     const isLong = this.#roundMs.length % LONG_ROUND_EVERY === LONG_ROUND_EVERY - 1
     const count = isLong ? LONG_ROUND_MESSAGES : randomBetween(random, 1, 400)
-    await within(load.book.more(count), `${count} acknowledgements before a cut`)
+    await inTime(load.more(count), `${count} acknowledgements before a cut`)
     const floors = load.offsets.map((known) => ({ ...known }))
     const { ids } = group.cluster
     const victims = this.#options.allAtOnce ? ids : someOf(ids, random)
@@ -189,16 +188,16 @@ export class Campaign {
       !this.#options.lies && random() < 0.25 ? randomBetween(random, 1, 3) : 0,
     )
     const back = victims.map((id, at) => group.revive(id, again[at] as number))
-    await within(Promise.all(back), 'the return of the victims')
+    await inTime(Promise.all(back), 'the return of the victims')
     const backMs = performance.now() - cutMs
-    await within(load.book.more(randomBetween(random, 1, 40)), 'acknowledgements after a cut')
+    await inTime(load.more(randomBetween(random, 1, 40)), 'acknowledgements after a cut')
     const servingMs = performance.now() - cutMs
     const inRecovery = again.reduce((sum, count) => sum + count, 0)
     this.#cuts += victims.length + inRecovery
     this.#cutsInRecovery += inRecovery
     if (victims.length === ids.length) this.#allAtOnce++
-    if (load.book.gone === undefined) await this.#checkRound(group, load, reader, floors)
-    else this.#findings.note('lost', `with topic or group: ${load.book.gone}`)
+    if (load.fatalFailure === undefined) await this.#checkRound(group, load, checker, floors)
+    else this.#findings.note('lost', `with topic or group: ${load.fatalFailure}`)
     const roundMs = performance.now() - startMs
     this.#roundMs.push(roundMs)
     this.#options.onProgress?.({
@@ -207,7 +206,7 @@ export class Campaign {
       roundMs,
       backMs,
       servingMs,
-      acknowledged: this.#acknowledged + load.book.acknowledged,
+      acknowledged: this.#acknowledged + load.record.count,
       lost: group.lost,
     })
     if (this.#findings.wrong > 0) throw new Error(`broken: ${this.#findings.texts.join('; ')}`)
@@ -219,7 +218,7 @@ export class Campaign {
   async #checkRound(
     group: PowerCluster,
     load: PowerLoad,
-    reader: QueueReader,
+    checker: DeliveryChecker,
     floors: readonly { acknowledged: number }[],
   ): Promise<void> {
     const { cluster } = group
@@ -227,7 +226,7 @@ export class Campaign {
       async () => {
         const id = await cluster.leader()
         const node = { id, address: cluster.addressOf(id) }
-        const found = await reader.read(node)
+        const found = await checkQueues(node, load.record, checker)
         const offsets = floors.map(({ acknowledged }, queueId) => ({
           acknowledged,
           sent: () => load.offsets[queueId]?.sent ?? 0,
@@ -238,7 +237,6 @@ export class Campaign {
       { what: 'a look at the leader' },
     )
     this.#findings.add(findings)
-    for (const text of load.book.doubled) this.#findings.note('other', `two answers: ${text}`)
   }
 
   /**
@@ -247,7 +245,7 @@ export class Campaign {
    */
   async #audit(group: PowerCluster, load: PowerLoad): Promise<void> {
     const { cluster } = group
-    const { book, offsets } = load
+    const { record, offsets } = load
     const nodes = cluster.ids.map((id) => ({ id, address: cluster.addressOf(id) }))
     await eventually(
       async () => {
@@ -258,7 +256,7 @@ export class Campaign {
     )
     const keys = this.#someKeys(load)
     for (const node of nodes) {
-      this.#findings.add(await new QueueReader(book).read(node))
+      this.#findings.add(await checkQueues(node, record, new DeliveryChecker(record, true)))
       const known = offsets.map(({ acknowledged, sent }) => ({ acknowledged, sent: () => sent }))
       this.#findings.add(await checkOffsets(node, TOPIC, known))
       this.#findings.add(await checkKeys(node, TOPIC, keys))
@@ -266,17 +264,15 @@ export class Campaign {
     await group.crash(cluster.ids)
     this.#cuts += cluster.ids.length
     const stores = cluster.ids.map((id) => ({ id, rootDirectory: group.storeOf(id) }))
-    this.#findings.add(checkStores(stores, SEGMENT_BYTES, book))
+    this.#findings.add(checkStores(stores, SEGMENT_BYTES, record))
   }
 
-  #someKeys(load: PowerLoad): Map<string, number> {
+  #someKeys({ record }: PowerLoad): Map<string, number> {
     const keys = new Map<string, number>()
-    for (const queue of load.book.queues) {
-      const promised = [...queue.values()].filter(({ sequence }) => keyOf(sequence) !== undefined)
-      for (let left = CHECKED_KEYS / QUEUES; left > 0 && promised.length > 0; left--) {
-        const one = promised[randomBetween(this.#random, 0, promised.length)]
-        if (one !== undefined) keys.set(keyOf(one.sequence) ?? '', one.position)
-      }
+    const keyed = record.acknowledged.filter(({ sequence }) => record.keyOf(sequence) !== undefined)
+    for (let left = CHECKED_KEYS; left > 0 && keyed.length > 0; left--) {
+      const { sequence, position } = keyed[randomBetween(this.#random, 0, keyed.length)]!
+      keys.set(record.keyOf(sequence) ?? '', position)
     }
     return keys
   }
@@ -293,14 +289,6 @@ function someOf(ids: readonly string[], random: Random): string[] {
   })
 }
 
-/** Waits for an event that must come. The limit only ends a campaign that has failed. */
-async function within<Value>(event: Promise<Value>, what: string): Promise<Value> {
-  const { promise, reject } = Promise.withResolvers<never>()
-  const message = `${what}: not after ${BACK_LIMIT_MS} ms`
-  const limit = setTimeout(() => reject(new Error(message)), BACK_LIMIT_MS)
-  try {
-    return await Promise.race([event, promise])
-  } finally {
-    clearTimeout(limit)
-  }
+function inTime<Value>(event: Promise<Value>, what: string): Promise<Value> {
+  return within(event, { what, limitMs: BACK_LIMIT_MS })
 }

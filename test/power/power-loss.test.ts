@@ -66,75 +66,56 @@ test('disks that lie about fdatasync are detected', OPTIONS, async (context) => 
   assert.ok(findings.lost + findings.changed > 0, `no message was missed: ${failure}`)
 })
 
+/** One replica whose store has messages. */
+async function loadedReplica(context: TestContext, turn: number): Promise<PowerCluster> {
+  const layers = mkdtempSync(join(tmpdir(), 'power-layer-'))
+  let group: PowerCluster | undefined
+  context.after(async () => {
+    await group?.stop(false)
+    rmSync(layers, { recursive: true, force: true })
+  })
+  const options = { threads: layoutOfTurn(turn), random: seededRandom(SEED), syncMicros: 0 }
+  group = await PowerCluster.start(layers, { ...options, nodes: 1 })
+  await prepareGroup(group.cluster, 'Seen')
+  await load(group)
+  return group
+}
+
+/** Sends enough messages to begin new segments and queue files. */
+async function load({ cluster: { nameServer } }: PowerCluster): Promise<void> {
+  const running = new PowerLoad({ nameServer, topic: 'Seen', ...LOAD, paceMs: 1 })
+  await running.more(5000)
+  await running.end()
+}
+
 test(
   'taking everything back restores the old store, so the disk layer sees every change',
   OPTIONS,
-  async () => {
-    const layers = mkdtempSync(join(tmpdir(), 'power-layer-'))
-    const random = seededRandom(SEED)
-    const group = await PowerCluster.start(layers, {
-      threads: layoutOfTurn(1),
-      random,
-      nodes: 1,
-      syncMicros: 0,
-    })
-    try {
-      const { cluster } = group
-      const [id] = cluster.ids as [string]
-      const root = group.storeOf(id)
-      await prepareGroup(cluster, 'Seen')
-      await loaded(group, 1)
-      await group.crash([id], { kept: 1 })
-      const before = treeOf(root)
-      await cluster.restart(id)
-      await loaded(group, 2)
-      await cluster.kill(id, 'SIGKILL')
-      assert.notDeepEqual(treeOf(root), before)
-      await group.crash([id], { kept: 0, syncsCount: false })
-      assert.deepEqual(treeOf(root), before)
-    } finally {
-      await group.stop(false)
-      rmSync(layers, { recursive: true, force: true })
-    }
+  async (context) => {
+    const group = await loadedReplica(context, 1)
+    const root = group.storeOf('n0')
+    await group.crash(['n0'], { kept: 1 })
+    const before = treeOf(root)
+    await group.cluster.restart('n0')
+    await load(group)
+    await group.cluster.kill('n0', 'SIGKILL')
+    assert.notDeepEqual(treeOf(root), before)
+    await group.crash(['n0'], { kept: 0, syncsCount: false })
+    assert.deepEqual(treeOf(root), before)
   },
 )
 
 test(
   'a store that was closed in order loses nothing when power fails, and rebuilds nothing',
   OPTIONS,
-  async () => {
-    const layers = mkdtempSync(join(tmpdir(), 'power-layer-'))
-    const random = seededRandom(SEED)
-    const group = await PowerCluster.start(layers, {
-      threads: layoutOfTurn(0),
-      random,
-      nodes: 1,
-      syncMicros: 0,
-    })
-    try {
-      const { cluster } = group
-      const [id] = cluster.ids as [string]
-      await prepareGroup(cluster, 'Seen')
-      await loaded(group, 1)
-      await cluster.kill(id, 'SIGTERM')
-      await group.crash([id], { kept: 0 })
-      await cluster.restart(id)
-      const log = cluster.logOf(id)
-      assert.doesNotMatch(log, /built anew|verifying the whole log|rebuilding/)
-    } finally {
-      await group.stop(false)
-      rmSync(layers, { recursive: true, force: true })
-    }
+  async (context) => {
+    const group = await loadedReplica(context, 0)
+    await group.cluster.kill('n0', 'SIGTERM')
+    await group.crash(['n0'], { kept: 0 })
+    await group.cluster.restart('n0')
+    assert.doesNotMatch(group.cluster.logOf('n0'), /built anew|verifying the whole log|rebuilding/)
   },
 )
-
-/** Sends enough messages to begin new segments and queue files. */
-async function loaded({ cluster }: PowerCluster, run: number): Promise<void> {
-  const { nameServer } = cluster
-  const load = new PowerLoad({ nameServer, topic: 'Seen', run, ...LOAD, paceMs: 1 })
-  await load.book.more(5000)
-  await load.end()
-}
 
 /** The digest of each file by path. Names of directories end with a slash. */
 function treeOf(root: string): Map<string, string> {

@@ -3,22 +3,16 @@
  * message at its queue offset and position with its content, no gaps, nothing twice, committed
  * offsets of consumers, and keys.
  */
-import type { RemotingClient } from '@ringledger/network'
-import {
-  checkMessage,
-  decodeMessage,
-  msgTotalSize,
-  RequestCode,
-  ResponseCode,
-  type StoredMessage,
-} from '@ringledger/protocol'
+import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import { eventually } from '../harness/eventually.ts'
-import { pullMessages, queueOffset, withClient } from '../harness/queue-reads.ts'
-import { type AckedMessages, CONSUMER_GROUP, QUEUES, sequenceOf } from './acked-messages.ts'
+import { queueOffset, type Requester, withClient } from '../harness/queue-reads.ts'
+import type { DeliveryChecker } from '../load/checker.ts'
+import { messagesIn, readQueue } from '../load/read-topic.ts'
+import type { LoadRecord } from '../load/record.ts'
+import { CONSUMER_GROUP } from './power-load.ts'
 
 const TIMEOUT_MS = 10_000
 const VISIBLE_LIMIT_MS = 20_000
-const PULL_MESSAGES = 1000
 const SHOWN = 5
 
 /** What was found wrong; all zero or empty if every promise was kept. */
@@ -27,7 +21,7 @@ export class Findings {
   checked = 0
   /** Acknowledged messages that are not there. */
   lost = 0
-  /** Places of acknowledged messages with another message, other bytes or another position. */
+  /** Messages with other bytes, at another place, in the wrong order or twice. */
   changed = 0
   /** Anything else, such as offsets that went back. */
   other = 0
@@ -59,114 +53,32 @@ export interface NodeToCheck {
 }
 
 /**
- * Reads the queues of one broker from where the last check ended, and remembers the numbers that it
- * has seen.
+ * Reads from where the checker's last read ended, up to the highest offsets acknowledged now.
+ * @throws Error when the broker rejects a request
  */
-export class QueueReader {
-  readonly #book: AckedMessages
-  readonly #next: number[] = Array.from({ length: QUEUES }, () => 0)
-  readonly #seen = new Set<number>()
-
-  constructor(book: AckedMessages) {
-    this.#book = book
-  }
-
-  /**
-   * Reads up to the highest offset that is acknowledged now.
-   * @throws Error when the broker rejects the request
-   */
-  async read(node: NodeToCheck): Promise<Findings> {
-    const findings = new Findings()
-    await withClient(node.address, async (client) => {
-      const ends = [...this.#book.ends]
-      const visible = ends.map((end, queueId) => {
-        return visibleEnd(client, this.#book.topic, queueId, end)
-      })
-      for (const [queueId, max] of (await Promise.all(visible)).entries()) {
-        await this.#readQueue(client, node.id, { queueId, end: ends[queueId] ?? 0, max }, findings)
-      }
-    })
-    return findings
-  }
-
-  async #readQueue(
-    client: RemotingClient,
-    id: string,
-    { queueId, end, max }: { queueId: number; end: number; max: number },
-    findings: Findings,
-  ): Promise<void> {
-    const { topic } = this.#book
-    const min = await queueOffset(client, RequestCode.GET_MIN_OFFSET, topic, queueId)
-    if (min !== 0) findings.note('other', `${id} queue ${queueId} begins at ${min}`)
-    let next = this.#next[queueId] ?? 0
-    const place = { group: CONSUMER_GROUP, topic, queueId, maxMessages: PULL_MESSAGES }
-    while (next < Math.min(end, max)) {
-      const bytes = await pullMessages(client, { ...place, queueOffset: next })
-      for (let at = 0; at < bytes.length; at += msgTotalSize(bytes, at)) {
-        this.#check(bytes, at, `${id} queue ${queueId} offset ${next}`, queueId, next, findings)
-        next++
-        this.#next[queueId] = next
-      }
+export async function checkQueues(
+  node: NodeToCheck,
+  record: LoadRecord,
+  checker: DeliveryChecker,
+): Promise<Findings> {
+  const findings = new Findings()
+  const { topic } = record
+  const ends = [...record.ends]
+  findings.checked = record.count
+  await withClient(node.address, async (client) => {
+    const visible = ends.map((end, queueId) => visibleEnd(client, topic, queueId, end))
+    for (const [queueId, max] of (await Promise.all(visible)).entries()) {
+      const min = await queueOffset(client, RequestCode.GET_MIN_OFFSET, topic, queueId)
+      if (min !== 0) findings.note('other', `${node.id} queue ${queueId} begins at ${min}`)
+      const range = { from: checker.next[queueId]!, end: Math.min(ends[queueId]!, max) }
+      const queue = { group: CONSUMER_GROUP, topic, queueId, ...range }
+      await readQueue(client, queue, (message) => checker.add(queueId, message))
     }
-    for (; next < end; next++) {
-      if (!this.#book.queues[queueId]?.has(next)) continue
-      findings.note('lost', `${id} queue ${queueId} ends at ${max}, acknowledged is ${next}`)
-    }
-  }
-
-  #check(
-    bytes: Buffer,
-    at: number,
-    where: string,
-    queueId: number,
-    expected: number,
-    findings: Findings,
-  ): void {
-    const promised = this.#book.queues[queueId]?.get(expected)
-    if (promised !== undefined) findings.checked++
-    if (checkMessage(bytes, at, bytes.length - at, { verifyBodyCrc: true }) !== 'ok') {
-      findings.note('changed', `${where} is damaged`)
-      return
-    }
-    const message = decodeMessage(bytes, at)
-    if (message.queueOffset !== expected || message.queueId !== queueId) {
-      findings.note('changed', `${where} holds ${message.queueId}/${message.queueOffset}`)
-    }
-    const sequence = sequenceOf(this.#book.run, message)
-    if (sequence === undefined || sequence < 0) {
-      findings.note('changed', `${where} has other content`)
-      return
-    }
-    if (this.#seen.has(sequence)) findings.note('other', `${where}: ${sequence} is there twice`)
-    this.#seen.add(sequence)
-    if (promised !== undefined) checkPromised(message, sequence, promised, where, findings)
-  }
-}
-
-function checkPromised(
-  message: StoredMessage,
-  sequence: number,
-  promised: { sequence: number; position: number },
-  where: string,
-  findings: Findings,
-): void {
-  if (sequence !== promised.sequence) {
-    findings.note('changed', `${where} holds ${sequence}, acknowledged was ${promised.sequence}`)
-  } else if (message.physicalOffset !== promised.position) {
-    const { physicalOffset } = message
-    findings.note('changed', `${where} is at ${physicalOffset}, not at ${promised.position}`)
-  }
-}
-
-/** The ends of all queues at a broker. */
-export async function queueEnds(address: string, topic: string): Promise<number[]> {
-  return await withClient(address, async (client) => {
-    const ends: number[] = []
-    for (let queueId = 0; queueId < QUEUES; queueId++) {
-      ends.push(await queueOffset(client, RequestCode.GET_MAX_OFFSET, topic, queueId))
-    }
-    return ends
   })
+  for (const [kind, text] of checker.problems(ends)) {
+    findings.note(kind === 'lost' ? kind : 'changed', `${node.id}: ${kind}: ${text}`)
+  }
+  return findings
 }
 
 /** The range in which the committed offset of a queue must be. */
@@ -216,8 +128,8 @@ export async function checkKeys(
         { code: RequestCode.QUERY_MESSAGE, ext, language: 'OTHER' },
         TIMEOUT_MS,
       )
-      if (response.code === ResponseCode.SUCCESS && positionsIn(response.body).has(position))
-        continue
+      const found = response.code === ResponseCode.SUCCESS ? messagesIn(response.body) : []
+      if (found.some((message) => message?.physicalOffset === position)) continue
       findings.note('other', `${node.id}: key ${key} does not find the message at ${position}`)
     }
   })
@@ -226,21 +138,13 @@ export async function checkKeys(
 
 const FAR_FUTURE = String(Number.MAX_SAFE_INTEGER)
 
-function positionsIn(bytes: Buffer): Set<number> {
-  const positions = new Set<number>()
-  for (let at = 0; at < bytes.length; at += msgTotalSize(bytes, at)) {
-    positions.add(decodeMessage(bytes, at).physicalOffset)
-  }
-  return positions
-}
-
 /**
  * Waits until a queue has reached `end`, and resolves with its end. Queues follow the log, so a
  * message may be acknowledged a moment before it is in its queue. After a while the present end is
  * returned.
  */
 async function visibleEnd(
-  client: RemotingClient,
+  client: Requester,
   topic: string,
   queueId: number,
   end: number,

@@ -15,7 +15,7 @@ import {
   entryIndex,
   entrySize,
 } from '@ringledger/protocol'
-import { type AckedMessages, sequenceOf } from './acked-messages.ts'
+import type { LoadRecord } from '../load/record.ts'
 import { Findings } from './read-check.ts'
 
 export interface StoppedNode {
@@ -42,20 +42,18 @@ const MAJORITY = 2
 export function checkStores(
   nodes: readonly StoppedNode[],
   segmentBytes: number,
-  book: AckedMessages,
+  record: LoadRecord,
 ): Findings {
   const findings = new Findings()
-  const copies = new Map<number, number>()
-  const logs = nodes.map((node) => walk(node, segmentBytes, book, copies, findings))
+  const copies = new Map<string, number>()
+  const logs = nodes.map((node) => walk(node, segmentBytes, record, copies, findings))
   let lastPromised = 0
-  for (const queue of book.queues) {
-    for (const { sequence, position } of queue.values()) {
-      findings.checked++
-      lastPromised = Math.max(lastPromised, position)
-      const count = copies.get(position) ?? 0
-      if (count < MAJORITY) {
-        findings.note('lost', `${sequence} at ${position} is in ${count} of ${nodes.length} stores`)
-      }
+  for (const { sequence, queueId, queueOffset, position } of record.acknowledged) {
+    findings.checked++
+    lastPromised = Math.max(lastPromised, position)
+    const count = copies.get([sequence, queueId, queueOffset, position].join()) ?? 0
+    if (count < MAJORITY) {
+      findings.note('lost', `${sequence} at ${position} is in ${count} of ${nodes.length} stores`)
     }
   }
   const committed = Math.max(lastPromised, ...logs.map((log) => log.committedPosition))
@@ -66,8 +64,8 @@ export function checkStores(
 function walk(
   { id, rootDirectory }: StoppedNode,
   segmentBytes: number,
-  book: AckedMessages,
-  copies: Map<number, number>,
+  record: LoadRecord,
+  copies: Map<string, number>,
   findings: Findings,
 ): WalkedLog {
   const config = { rootDirectory, selfId: id, segmentBytes }
@@ -91,7 +89,7 @@ function walk(
       }
       const sizeBytes = entrySize(view, at)
       if (found === 'ok') {
-        noteMessage(bytes, at, position, book, copies)
+        noteMessage(bytes, at, position, record, copies)
         chainCrc = entryChainCrc(view, at)
         chainCrcs[entryIndex(view, at)] = chainCrc
         ends.push(position + sizeBytes)
@@ -108,21 +106,19 @@ function walk(
   return { id, endPosition, committedPosition: recovered.committedPosition, chainCrcs, ends }
 }
 
-/** Counts a whole copy of a message of this load. */
+/** Counts a copy of a message, by its sequence number and its place. */
 function noteMessage(
   bytes: Buffer,
   at: number,
   position: number,
-  book: AckedMessages,
-  copies: Map<number, number>,
+  record: LoadRecord,
+  copies: Map<string, number>,
 ): void {
   const message = decodeMessage(bytes, at + ENTRY_HEADER_BYTES)
-  if (message.topic !== book.topic) return
-  const sequence = sequenceOf(book.run, message)
-  const messageAt = position + ENTRY_HEADER_BYTES
-  const promised = book.queues[message.queueId]?.get(message.queueOffset)
-  if (promised?.sequence !== sequence || promised?.position !== messageAt) return
-  copies.set(messageAt, (copies.get(messageAt) ?? 0) + 1)
+  if (message.topic !== record.topic) return
+  const { queueId, queueOffset } = message
+  const place = [record.sequenceOf(message), queueId, queueOffset, position + ENTRY_HEADER_BYTES]
+  copies.set(place.join(), (copies.get(place.join()) ?? 0) + 1)
 }
 
 /**

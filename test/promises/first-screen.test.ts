@@ -10,8 +10,9 @@ import { after, before, test } from 'node:test'
 import { ClientDriver, type Program } from '../harness/client-driver.ts'
 import { byKey } from '../harness/messages.ts'
 import { javaClient } from '../harness/tools.ts'
-import { audit, NOTHING_WRONG } from '../load/audit.ts'
-import { Soak } from '../load/soak.ts'
+import { audit, endAndAudit } from '../load/audit.ts'
+import { NOTHING_WRONG } from '../load/checker.ts'
+import { Load } from '../load/load.ts'
 import { missingTools, NEEDS_EVERYTHING } from '../support/external-tools.ts'
 import { freeBasePort, QUICK_START_OFFSETS } from '../support/ports.ts'
 import { ROOT, runCommand } from '../support/run-command.ts'
@@ -87,20 +88,18 @@ test('a Java client sends messages and consumes each of them', {
 })
 
 test('the leader is killed under load: writes continue, and no message is lost', async (context) => {
-  const soak = new Soak({ nameServer, topic: TOPIC })
-  await soak.record.more(SOME)
+  const load = new Load({ nameServer, topic: TOPIC })
+  await load.more(SOME)
   const [, killed = ''] = /^(n\d) killed/m.exec(await fastTry('kill', 'leader')) ?? []
-  await soak.record.more(SOME)
-  const record = await soak.end()
-  context.diagnostic(record.summary())
-  assert.deepEqual(await audit(nameServer, record), NOTHING_WRONG)
+  await load.more(SOME)
+  await endAndAudit(load, context)
   await fastTry('restart', killed)
 })
 
 test('a cluster that is stopped and started again has its messages from its files', async () => {
-  const soak = new Soak({ nameServer, topic: TOPIC })
-  await soak.record.more(SOME)
-  const record = await soak.end()
+  const load = new Load({ nameServer, topic: TOPIC })
+  await load.more(SOME)
+  const record = await load.end()
   await fastTry('stop')
   await fastTry('start')
   assert.deepEqual(await audit(nameServer, record), NOTHING_WRONG)

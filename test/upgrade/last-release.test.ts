@@ -11,8 +11,8 @@ import {
   NO_IDENTITY_RELEASE,
   releasedCheckout,
 } from '../harness/released.ts'
-import { audit, NOTHING_WRONG } from '../load/audit.ts'
-import { Soak } from '../load/soak.ts'
+import { endAndAudit } from '../load/audit.ts'
+import { Load } from '../load/load.ts'
 import { ROOT } from '../support/run-command.ts'
 
 /** Acknowledgements that show that the group works. */
@@ -41,20 +41,20 @@ async function upgradeFrom(release: string, context: TestContext) {
     if (!context.passed) process.stderr.write(cluster.logs())
     await cluster.stop()
   })
-  const soak = new Soak({ nameServer: cluster.nameServer, topic: 'Upgraded' })
+  const load = new Load({ nameServer: cluster.nameServer, topic: 'Upgraded' })
   const upgrade = async (id: string): Promise<void> => {
     await cluster.kill(id, 'SIGTERM')
     // The other two are a majority, whichever release they run.
-    await soak.record.more(SOME)
+    await load.more(SOME)
     upgraded.add(id)
     await cluster.restart(id)
-    await soak.record.more(SOME)
+    await load.more(SOME)
   }
   const identityOf = (selfId: string) => {
     return readIdentity({ rootDirectory: cluster.storeOf(selfId), selfId })
   }
 
-  await soak.record.more(SOME)
+  await load.more(SOME)
   const last = await cluster.leader()
   const [first, second] = cluster.ids.filter((id) => id !== last) as [string, string]
   await upgrade(first)
@@ -87,9 +87,7 @@ async function upgradeFrom(release: string, context: TestContext) {
   assert.equal(new Set(identities.map(({ diskId }) => diskId)).size, 3)
 
   await cluster.kill(await cluster.leader(), 'SIGKILL')
-  await soak.record.more(SOME)
-  const record = await soak.end()
-  context.diagnostic(record.summary())
-  assert.deepEqual(await audit(cluster.nameServer, record), NOTHING_WRONG)
+  await load.more(SOME)
+  await endAndAudit(load, context)
   return { whileMixed, groupId }
 }

@@ -4,8 +4,8 @@ import { RequestCode } from '@ringledger/protocol'
 import { Cluster } from '../harness/cluster.ts'
 import { ask } from '../harness/name-server.ts'
 import { FIXED_MEMBERS_RELEASE, lacksRelease, releasedCheckout } from '../harness/released.ts'
-import { audit, NOTHING_WRONG } from '../load/audit.ts'
-import { Soak } from '../load/soak.ts'
+import { endAndAudit } from '../load/audit.ts'
+import { Load } from '../load/load.ts'
 import { ROOT, runCommand } from '../support/run-command.ts'
 
 const MQADMIN = 'packages/cli/bin/mqadmin.mjs'
@@ -36,26 +36,24 @@ test('a group is upgraded node by node under load, and changes its members after
     upgraded.add(id)
     await cluster.restart(id)
   }
-  const soak = new Soak({ nameServer: cluster.nameServer, topic: 'Upgraded' })
-  await soak.record.more(SOME)
+  const load = new Load({ nameServer: cluster.nameServer, topic: 'Upgraded' })
+  await load.more(SOME)
   const last = await cluster.leader()
   const [next, other] = cluster.runningIds.filter((id) => id !== last) as [string, string]
   assert.match(await addFourth(context, cluster), /upgrade every replica of the broker group first/)
   await upgrade(next)
   await upgrade(other)
-  await soak.record.more(SOME)
+  await load.more(SOME)
   const ext = { brokerId: String(cluster.ids.indexOf(next) + 1) }
   await ask(cluster.addressOf(last), { code: RequestCode.CONTROLLER_ELECT_MASTER, ext })
   await cluster.leads(next)
-  await soak.record.more(SOME)
+  await load.more(SOME)
   const reason = new RegExp(`did not complete: ${last} runs an older release`)
   assert.match(await addFourth(context, cluster), reason)
   await upgrade(last)
   const booted = cluster.boot('n3')
   assert.equal(await addFourth(context, cluster), 'added')
   await booted
-  await soak.record.more(SOME)
-  const record = await soak.end()
-  context.diagnostic(record.summary())
-  assert.deepEqual(await audit(cluster.nameServer, record), NOTHING_WRONG)
+  await load.more(SOME)
+  await endAndAudit(load, context)
 })
