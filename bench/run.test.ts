@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
-import { execFile } from 'node:child_process'
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
+import { runCommand } from '../test/support/run-command.ts'
 import type { Measurement } from './measure.ts'
 import { KINDS } from './suite/catalogue.ts'
 
@@ -12,19 +12,7 @@ const RUN = fileURLToPath(new URL('./run.ts', import.meta.url))
 const directory = mkdtempSync(join(tmpdir(), 'ringledger-bench-test-'))
 after(() => rmSync(directory, { recursive: true }))
 
-interface Result {
-  code: number
-  stdout: string
-  stderr: string
-}
-
-function run(...args: string[]): Promise<Result> {
-  return new Promise((resolve) => {
-    execFile(process.execPath, [RUN, ...args], (error, stdout, stderr) =>
-      resolve({ code: Number(error?.code ?? 0), stdout, stderr }),
-    )
-  })
-}
+const run = (...args: string[]) => runCommand(process.execPath, [RUN, ...args])
 
 test('--list shows every benchmark with what it measures', async () => {
   const { code, stdout } = await run('--list')
@@ -80,6 +68,14 @@ test('for an unknown name or option the error lists the valid ones', async () =>
   const option = await run('--fast')
   assert.equal(option.code, 2)
   assert.match(option.stderr, /--fast[\s\S]*--help/)
+})
+
+test('a scenario rejects unknown and invalid parameters before it measures', async () => {
+  for (const pair of ['size=1', 'check=yes', 'gigabytes=0']) {
+    const { code, stdout } = await run('operations', 'follower-catch-up', '--with', pair)
+    assert.equal(code, 1)
+    assert.match(stdout, new RegExp(`FAILED: Error: --with ${pair}: `))
+  }
 })
 
 test('--help shows the usage', async () => {

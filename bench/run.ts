@@ -26,7 +26,7 @@ import { tourHeadline, tourPicture } from './suite/tour-picture.ts'
 
 async function list(): Promise<void> {
   for (const entry of catalogue()) {
-    process.stdout.write(`${entry.name.padEnd(22)} ${await titleOf(entry)}\n`)
+    process.stdout.write(`${entry.name.padEnd(28)} ${await titleOf(entry)}\n`)
   }
 }
 

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
-import { execFile } from 'node:child_process'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
+import { runCommand } from '../test/support/run-command.ts'
 import { machine } from './report.ts'
 import type { Run } from './suite/page.ts'
 
@@ -12,20 +12,8 @@ const RUN = fileURLToPath(new URL('./run.ts', import.meta.url))
 const directory = mkdtempSync(join(tmpdir(), 'ringledger-bench-test-'))
 after(() => rmSync(directory, { recursive: true }))
 
-interface Result {
-  code: number
-  stdout: string
-  stderr: string
-}
-
-function run(...args: string[]): Promise<Result> {
-  const env = { ...process.env, TMPDIR: directory }
-  return new Promise((resolve) => {
-    execFile(process.execPath, [RUN, ...args], { env }, (error, stdout, stderr) =>
-      resolve({ code: Number(error?.code ?? 0), stdout, stderr }),
-    )
-  })
-}
+const env = { ...process.env, TMPDIR: directory }
+const run = (...args: string[]) => runCommand(process.execPath, [RUN, ...args], { env })
 
 const RATIO = 'rate with 5 that each read all / without consumers'
 

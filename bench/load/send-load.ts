@@ -14,12 +14,13 @@ export interface SendLoadOptions {
   readonly connections: number
   /** Messages per second in an open loop; undefined for a closed loop. */
   readonly rate?: number
-  /** Messages in flight per connection in a closed loop. */
+  /** Messages in flight per connection: always in a closed loop, at most in an open one. */
   readonly window?: number
   readonly warmupSeconds: number
   readonly seconds: number
   /** How long to wait for responses after the last message. Default: 5 s. */
   readonly drainMs?: number
+  readonly onResponse?: (code: number, remark: string, nowMs: number) => void
 }
 
 export interface SendResult {
@@ -59,7 +60,12 @@ export async function sendLoad(options: SendLoadOptions): Promise<SendResult> {
   return await load.run()
 }
 
-class SendLoad {
+/** Replaces numbers in the remark, so that failures of one kind are counted together. */
+export function failureText(code: number, remark: string): string {
+  return `code ${code} ${remark.replace(/\d+/g, '#')}`.trim()
+}
+
+export class SendLoad {
   readonly #options: SendLoadOptions
   readonly #drainMs: number
   readonly #lanes: Lanes
@@ -77,7 +83,8 @@ class SendLoad {
   #ending = false
   #over = false
   #drainTimer: NodeJS.Timeout | undefined
-  #onOver: (error?: Error) => void = () => {}
+  /** Resolves with the error, if one ended the load. */
+  readonly #ended = Promise.withResolvers<Error | undefined>()
 
   constructor(options: SendLoadOptions) {
     this.#options = options
@@ -89,12 +96,9 @@ class SendLoad {
     const before = process.cpuUsage()
     try {
       await this.#open()
-      await new Promise<void>((resolve, reject) => {
-        this.#onOver = (error) => (error === undefined ? resolve() : reject(error))
-        const startMs = performance.now()
-        if (this.#options.rate === undefined) this.#startClosed()
-        else this.#startOpen(this.#options.rate, startMs)
-      })
+      if (!this.#over) this.#start()
+      const error = await this.#ended.promise
+      if (error !== undefined) throw error
       const { user, system } = process.cpuUsage(before)
       return this.#result((user + system) / Math.max(1, this.#acknowledged))
     } finally {
@@ -102,6 +106,16 @@ class SendLoad {
       clearTimeout(this.#drainTimer)
       for (const connection of this.#connections) connection.close()
     }
+  }
+
+  /** Ends the load now; messages in flight count as unanswered. */
+  abort(): void {
+    this.#end()
+  }
+
+  #start(): void {
+    if (this.#options.rate === undefined) this.#startClosed()
+    else this.#startOpen(this.#options.rate, performance.now())
   }
 
   async #open(): Promise<void> {
@@ -164,9 +178,10 @@ class SendLoad {
     const schedule = new Schedule(rate, warmupSeconds + seconds, startMs)
     const timer = setInterval(() => {
       const nowMs = performance.now()
-      if (!this.#over) this.#sendDue(schedule, nowMs)
+      if (this.#over) return clearInterval(timer)
+      this.#sendDue(schedule, nowMs)
       const late = nowMs > this.#measuredToMs + this.#drainMs
-      if (this.#sent < schedule.total && !late && !this.#over) return
+      if (this.#sent < schedule.total && !late) return
       clearInterval(timer)
       this.#countUnsent(schedule, nowMs)
       this.#drain()
@@ -212,15 +227,15 @@ class SendLoad {
       this.#connections[connection]?.send(this.#lanes.take(nowMs))
     }
     if (this.#ending && this.#lanes.taken === 0) this.#end()
+    this.#options.onResponse?.(code, remark, nowMs)
   }
 
   #isMeasured(atMs: number): boolean {
     return atMs >= this.#measuredFromMs && atMs < this.#measuredToMs
   }
 
-  /** Replaces numbers in the reason, so that failures of one kind are counted together. */
   #countFailure(code: number, remark: string): void {
-    const reason = `code ${code} ${remark.replace(/\d+/g, '#')}`.trim()
+    const reason = failureText(code, remark)
     this.#failures.set(reason, (this.#failures.get(reason) ?? 0) + 1)
   }
 
@@ -230,15 +245,13 @@ class SendLoad {
     else this.#drainTimer = setTimeout(() => this.#end(), this.#drainMs)
   }
 
-  #end(): void {
+  #end(error?: Error): void {
     this.#over = true
-    this.#onOver()
+    this.#ended.resolve(error)
   }
 
   #fail(reason: string): void {
-    if (this.#over) return
-    this.#over = true
-    this.#onOver(new Error(reason))
+    if (!this.#over) this.#end(new Error(reason))
   }
 
   #result(processorPerMessageUs: number): SendResult {
@@ -264,8 +277,8 @@ class SendLoad {
  * The most messages in flight. In an open loop it is bounded, so that a server that does not
  * respond cannot use up the memory of this process.
  */
-function laneCount({ rate, window = 1, connections, templates }: SendLoadOptions): number {
-  if (rate === undefined) return window * connections
+function laneCount({ rate, window, connections, templates }: SendLoadOptions): number {
+  if (rate === undefined || window !== undefined) return (window ?? 1) * connections
   const frameBytes = Math.max(...templates.map(({ frame }) => frame.length))
   return Math.max(1, Math.min(MAX_LANES, Math.floor(MAX_PENDING_BYTES / frameBytes)))
 }

@@ -4,8 +4,6 @@
  */
 import type { Credentials } from '@ringledger/protocol'
 import { Cluster, type ClusterOptions } from '../../test/harness/cluster.ts'
-import { eventually } from '../../test/harness/eventually.ts'
-import { queueEnds } from '../../test/load/read-topic.ts'
 
 export const TOPIC = 'Resilience'
 const START_ATTEMPTS = 5
@@ -20,13 +18,6 @@ export interface GroupOptions
   readonly queues: number
   /** The brokers demand signatures, and this is their super user. */
   readonly credentials?: Credentials
-}
-
-export function withBrokerGroup<T>(
-  settings: Readonly<Record<string, string>>,
-  run: (cluster: Cluster) => Promise<T>,
-): Promise<T> {
-  return withBrokers({ nodes: 3, settings, queues: 4 }, run)
 }
 
 /**
@@ -76,44 +67,4 @@ export function pause(durationMs: number): Promise<void> {
   return new Promise((resolve) => {
     setTimeout(resolve, durationMs)
   })
-}
-
-/** @throws Error when it takes longer */
-export async function within<T>(limitMs: number, what: string, coming: Promise<T>): Promise<T> {
-  let timer: NodeJS.Timeout | undefined
-  const limit = new Promise<never>((_resolve, reject) => {
-    timer = setTimeout(() => reject(new Error(`${what}: it took more than ${limitMs} ms`)), limitMs)
-  })
-  try {
-    return await Promise.race([coming, limit])
-  } finally {
-    clearTimeout(timer)
-  }
-}
-
-export function addresses(cluster: Cluster): string[] {
-  return cluster.ids.map((id) => cluster.addressOf(id))
-}
-
-export function idOf(cluster: Cluster, address: string): string {
-  const id = cluster.ids.find((candidate) => cluster.addressOf(candidate) === address)
-  if (id === undefined) throw new Error(`${address} is not a broker of the group`)
-  return id
-}
-
-/** Resolves when `id` has everything that the replica at `leaderAddress` has now. */
-export async function caughtUp(
-  cluster: Cluster,
-  id: string,
-  leaderAddress: string,
-  limitMs: number,
-): Promise<void> {
-  const wanted = await queueEnds(leaderAddress, TOPIC)
-  await eventually(
-    async () => {
-      const own = await queueEnds(cluster.addressOf(id), TOPIC)
-      return wanted.every((end, queueId) => (own[queueId] ?? 0) >= end) ? true : undefined
-    },
-    { what: `${id} has caught up`, limitMs },
-  )
 }

@@ -3,9 +3,13 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { appendLoad, openGroup, readAll } from '../load/append-load.ts'
-import type { Context, MetricsSnapshot, Scenario } from '../suite/scenario.ts'
+import {
+  type Context,
+  type MetricsSnapshot,
+  numberParameter,
+  type Scenario,
+} from '../suite/scenario.ts'
 
-const BODY_BYTES = 1024
 const IN_FLIGHT: readonly number[] = [1, 16, 256, 1024]
 
 export const scenario: Scenario = {
@@ -26,6 +30,7 @@ export const scenario: Scenario = {
       logY: true,
     },
   ],
+  parameters: { body: '1024', durability: 'sync' },
   run: async (context) => {
     const one = await measureGroup(1, context)
     const three = await measureGroup(3, context)
@@ -40,8 +45,9 @@ async function measureGroup(members: number, context: Context): Promise<number> 
   process.once('exit', remove)
   const group = members === 1 ? 'one replica' : 'three replicas'
   try {
-    const { leader, close } = await openGroup(directory, members, 'sync')
-    const body = Buffer.alloc(BODY_BYTES, 7)
+    const durability = context.parameters.durability === 'memory' ? 'memory' : 'sync'
+    const { leader, close } = await openGroup(directory, members, durability)
+    const body = Buffer.alloc(numberParameter(context, 'body'), 7)
     let last = Number.NaN
     await appendLoad(leader, body, 256, context.quick ? 0.2 : 1)
     for (const inFlight of context.quick ? [1, 256] : IN_FLIGHT) {

@@ -3,9 +3,9 @@ import { HEADLINE_PER_SECOND } from '../flow/cases.ts'
 import { measureFlow } from '../flow/flow.ts'
 import { fill } from '../load/fill.ts'
 import { threadCosts } from '../load/thread-times.ts'
-import { measureFailover } from '../resilience/failover.ts'
-import type { Quantiles } from '../resilience/gaps.ts'
+import { FAILOVER, measureGaps } from '../resilience/gaps.ts'
 import { TOPIC, withBrokers } from '../resilience/group.ts'
+import { median } from '../suite/median.ts'
 import type { Scenario } from '../suite/scenario.ts'
 import { measureClosed, QUEUES, target } from './measure-send.ts'
 
@@ -52,11 +52,8 @@ export const scenario: Scenario = {
         figures: { endToEndP50Ms, endToEndP99Ms },
       })
     })
-    const times = context.quick ? 1 : FAILOVERS
-    const load = { bodyBytes: 1024, connections: 4, window: 16, rate: 2000 }
-    const rest = { brokerSettings: {}, missedBytes: 0, baseSeconds: 0 }
-    const { figures } = await measureFailover({ times, ...load, ...rest }, context.show)
-    const { gapMs } = figures as Record<'gapMs', Quantiles>
-    context.point({ group, at: 2, label: 'leader killed', figures: { withoutAnswerMs: gapMs.p50 } })
+    const { atEvents } = await measureGaps(FAILOVER, context.quick ? 1 : FAILOVERS, context)
+    const figures = { withoutAnswerMs: median(atEvents) }
+    context.point({ group, at: 2, label: 'leader killed', figures })
   },
 }

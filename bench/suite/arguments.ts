@@ -15,7 +15,7 @@ import {
 
 export const HELP = `Measures RingLedger on this machine.
 
-usage: npm run bench -- [micro|scenario|peers|growth] [<name> ...] [options]
+usage: npm run bench -- [micro|scenario|peers|growth|operations] [<name> ...] [options]
        npm run bench       throughput, latency and failover in two minutes, with a chart
 
   micro      single operations: p50 and p99 of their duration (per batch if they are very
@@ -25,6 +25,7 @@ usage: npm run bench -- [micro|scenario|peers|growth] [<name> ...] [options]
              (needs go) or another checkout, in turn within one run, compared as ratios
   growth     the cost of a longer log and of more queues, consumer groups, connections and
              replicas
+  operations failovers as real clients see them, maintenance and administration
 
 With options and without a name it runs micro and scenario. 'scenario rates sizes'
 or 'scenario/rates' select single benchmarks.
@@ -36,6 +37,7 @@ or 'scenario/rates' select single benchmarks.
   --messages <n>          growth: number of messages in the longest log (1000000)
   --threads <layout>      brokers run with threads=folded or separate; 'both' measures one
                           after the other (the brokers' default for this machine)
+  --with <name=value>     a parameter of a scenario; can be repeated. --list shows them
   --json <file>           also writes the results and the machine to a file
   --html <file>           writes a report with charts, in a single file
   --charts <directory>    writes each chart as an SVG file
@@ -46,7 +48,7 @@ or 'scenario/rates' select single benchmarks.
   --quick                 a smoke test, whose results mean nothing
   --help                  shows this text
 
-For end-to-end, catch-up, headline, thread-cost and checkout:
+For some benchmarks only:
 
   --set <key=value>       a setting for RingLedger's brokers; can be repeated
   --checkout <directory>  scenario: runs the brokers of another installed checkout
@@ -92,6 +94,7 @@ const OPTIONS = {
   html: { type: 'string' },
   charts: { type: 'string' },
   set: { type: 'string', multiple: true },
+  with: { type: 'string', multiple: true },
   checkout: { type: 'string' },
   consumer: { type: 'string' },
   systems: { type: 'string' },
@@ -109,11 +112,13 @@ const OPTIONS = {
 const OWN = ['scenario/catch-up', 'scenario/end-to-end']
 const COMPARED = ['peers/catch-up', 'peers/end-to-end', 'peers/headline']
 const CATCH_UP = ['scenario/catch-up', 'peers/catch-up', 'peers/headline']
+const OPERATIONS = ['transfer', 'follower-catch-up', 'client-pauses']
+const RECOVERY = ['scenario/failover', ...OPERATIONS.map((name) => `operations/${name}`)]
 const THREAD_COST = 'scenario/thread-cost'
 
 /** Other benchmarks reject these options, because ignoring one would give misleading results. */
 const TAKEN_BY = {
-  set: [...OWN, ...COMPARED, THREAD_COST, 'peers/checkout'],
+  set: [...OWN, ...COMPARED, ...RECOVERY, THREAD_COST, 'peers/checkout'],
   checkout: [...OWN, THREAD_COST, 'peers/checkout'],
   consumer: OWN,
   systems: COMPARED,
@@ -123,7 +128,7 @@ const TAKEN_BY = {
   'read-delay-us': ['scenario/catch-up'],
 }
 
-type Values = { readonly set?: string[] } & {
+type Values = { readonly set?: string[]; readonly with?: string[] } & {
   readonly [name in Exclude<keyof typeof TAKEN_BY, 'set'>]?: string
 }
 
@@ -176,7 +181,8 @@ function optionsOf(values: Values, entries: readonly Entry[]): Options {
     consumer: oneOf('consumer', values.consumer ?? 'pull', CONSUMER_KINDS),
     backlogs: someOf('backlog', values.backlog, BACKLOG_KINDS),
     systems: someOf('systems', values.systems, SYSTEM_NAMES),
-    settings: Object.fromEntries((values.set ?? []).map(settingOf)),
+    settings: pairsOf('set', values.set),
+    parameters: pairsOf('with', values.with),
     readDelayUs: Math.round(number('read-delay-us', values['read-delay-us'] ?? '0', 0)),
     logMib: number('log-mib', values['log-mib'] ?? '512', 1),
     readers,
@@ -199,10 +205,13 @@ function someOf<T extends string>(
   return [...new Set(text.split(','))].map((one) => oneOf(name, one, known))
 }
 
-function settingOf(text: string): [key: string, value: string] {
-  const [, key, value] = /^([\w.]+)=(.*)$/.exec(text) ?? []
-  if (key !== undefined && value !== undefined) return [key, value]
-  throw new Error(`--set ${text}: it must be key=value`)
+function pairsOf(option: string, texts: readonly string[] = []): Record<string, string> {
+  const pairs = texts.map((text) => {
+    const [, key, value] = /^([\w.-]+)=(.*)$/.exec(text) ?? []
+    if (key !== undefined && value !== undefined) return [key, value]
+    throw new Error(`--${option} ${text}: it must be key=value`)
+  })
+  return Object.fromEntries(pairs)
 }
 
 function checkoutOf(text: string): string {

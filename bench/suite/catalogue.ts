@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs'
 import type { MicroBench } from '../micro-bench.ts'
 import type { Scenario } from './scenario.ts'
 
-export const KINDS = ['micro', 'scenario', 'peers', 'growth'] as const
+export const KINDS = ['micro', 'scenario', 'peers', 'growth', 'operations'] as const
 export type Kind = (typeof KINDS)[number]
 
 export interface Entry {
@@ -13,7 +13,7 @@ export interface Entry {
   readonly url: string
 }
 
-/** `peers` needs other programs, and `growth` takes long, so they run only when named. */
+/** The others need further programs or take long, so they run only when named. */
 const BY_DEFAULT: readonly Kind[] = ['micro', 'scenario']
 
 export function catalogue(): Entry[] {
@@ -63,7 +63,9 @@ function find(entries: readonly Entry[], name: string, kind: string | undefined)
 export async function titleOf({ kind, url }: Entry): Promise<string> {
   const read = await import(url)
   if (kind === 'micro') return (read as { bench: MicroBench }).bench.title
-  return (read as { scenario: Scenario }).scenario.title
+  const { title, parameters = {} } = (read as { scenario: Scenario }).scenario
+  const pairs = Object.entries(parameters).map((pair) => pair.join('='))
+  return pairs.length === 0 ? title : `${title} (--with ${pairs.join(' ')})`
 }
 
 function isKind(name: string): name is Kind {

@@ -12,13 +12,27 @@ function report(message: ScenarioMessage): void {
 async function run(url: string, effort: Effort): Promise<void> {
   const { scenario } = (await import(url)) as { scenario: Scenario }
   report({ kind: 'scenario', title: scenario.title, plots: scenario.plots })
+  const missed: string[] = []
   const context: Context = {
     ...effort,
+    parameters: parametersOf(scenario, effort.parameters),
+    missed: (goals) => missed.push(...goals),
     show: (line) => report({ kind: 'progress', line }),
     point: (point) => report({ kind: 'point', point }),
     ratio: (name, value) => report({ kind: 'ratio', name, value }),
   }
   await scenario.run(context)
+  if (missed.length > 0) report({ kind: 'failed', reason: `missed: ${missed.join('; ')}` })
+}
+
+/** @throws Error for a parameter that would be ignored, which would give misleading results */
+function parametersOf({ parameters = {} }: Scenario, given: Effort['parameters']) {
+  const isFlag = (text = ''): boolean => text === 'true' || text === 'false'
+  for (const [name, value] of Object.entries(given)) {
+    if (Object.hasOwn(parameters, name) && (isFlag(value) || !isFlag(parameters[name]))) continue
+    throw new Error(`--with ${name}=${value}: the parameters are ${JSON.stringify(parameters)}`)
+  }
+  return { ...parameters, ...given }
 }
 
 const onOrphaned = (): never => process.exit(1)

@@ -56,6 +56,8 @@ export interface Options {
   readonly backlogs: readonly BacklogKind[]
   readonly systems: readonly SystemName[]
   readonly settings: Readonly<Record<string, string>>
+  /** Those of `--with`. A context also has the scenario's defaults. */
+  readonly parameters: Readonly<Record<string, string>>
   readonly readDelayUs: number
   readonly logMib: number
   readonly readers: number
@@ -82,6 +84,15 @@ export interface Context extends Effort {
   point(point: Point): void
   /** Reports a ratio, of which higher is better. */
   ratio(name: string, value: number): void
+  /** Reports goals that were missed. The scenario continues, and fails at its end. */
+  missed(goals: readonly string[]): void
+}
+
+/** @throws Error unless the parameter is a number above zero */
+export function numberParameter({ parameters }: Context, name: string): number {
+  const value = Number(parameters[name])
+  if (value > 0 && Number.isFinite(value)) return value
+  throw new Error(`--with ${name}=${parameters[name]}: it must be a number above zero`)
 }
 
 /** A file `<kind>/<name>.scenario.ts` exports one of these as `scenario`. */
@@ -89,6 +100,8 @@ export interface Scenario {
   /** One line for `--list`. */
   readonly title: string
   readonly plots: readonly Plot[]
+  /** What `--with` can set, with the defaults. One that is true or false stays so. */
+  readonly parameters?: Readonly<Record<string, string>>
   run(context: Context): Promise<void>
 }
 

@@ -1,25 +1,22 @@
 /**
  * A second group of brokers takes its share of a cluster by `mqadmin spread`, and the first one is
  * drained and switched off, while applications with default settings send and consume. Prints what
- * they saw. Exits with 1 when a producer gave the second group its share later than after
+ * they saw. Fails when a producer gave the second group its share later than after
  * `SHARE_LIMIT_MS`, when a message was lost or a send failed, or when a message came twice although
  * no group had come or gone lately.
- *
- * `node bench/second-group.ts [--clients java,go] [--java 5.5.0] [--nodes 3]`. The first client has
- * to be java.
  */
 import { spawn } from 'node:child_process'
 import { join } from 'node:path'
 import { setTimeout as wait } from 'node:timers/promises'
-import { parseArgs } from 'node:util'
 import { parseOffsetMessageId } from '@ringledger/protocol'
-import type { ClientDriver, Program } from '../test/harness/client-driver.ts'
-import { newDriver, type Owner } from '../test/harness/client-test.ts'
-import { BROKER_NAME, Cluster } from '../test/harness/cluster.ts'
-import { LiveProducer } from '../test/harness/live-producer.ts'
-import type { Delivery } from '../test/harness/messages.ts'
-import { defaultJavaClient, goClient, type JavaVersion } from '../test/harness/tools.ts'
-import { ROOT } from '../test/support/run-command.ts'
+import type { ClientDriver, Program } from '../../test/harness/client-driver.ts'
+import { newDriver, type Owner } from '../../test/harness/client-test.ts'
+import { BROKER_NAME, Cluster } from '../../test/harness/cluster.ts'
+import { LiveProducer } from '../../test/harness/live-producer.ts'
+import type { Delivery } from '../../test/harness/messages.ts'
+import { defaultJavaClient, goClient, type JavaVersion } from '../../test/harness/tools.ts'
+import { ROOT } from '../../test/support/run-command.ts'
+import type { Scenario } from '../suite/scenario.ts'
 
 const TOPIC = 'Shared'
 const SECOND = 'SecondGroup'
@@ -310,19 +307,17 @@ async function compare(scene: Scene): Promise<string[]> {
   return missed
 }
 
-const { values } = parseArgs({
-  options: {
-    clients: { type: 'string', default: 'java,go' },
-    java: { type: 'string', default: '5.5.0' },
-    nodes: { type: 'string', default: '3' },
+export const scenario: Scenario = {
+  title: 'scaling out and in under Java and Go applications; needs java, mvn and go',
+  plots: [],
+  parameters: { go: 'true', java: '5.5.0', nodes: '3' },
+  run: async ({ parameters: { go, java, nodes }, missed }) => {
+    const scene = new Scene()
+    const clients = go === 'true' ? ['java', 'go'] : ['java']
+    try {
+      missed(await play(scene, nodes === '1' ? 1 : 3, clients, java as JavaVersion))
+    } finally {
+      for (const end of scene.ends.reverse()) await end()
+    }
   },
-})
-const scene = new Scene()
-try {
-  const nodes = values.nodes === '1' ? 1 : 3
-  const missed = await play(scene, nodes, values.clients.split(','), values.java as JavaVersion)
-  for (const line of missed) say(`MISSED: ${line}`)
-  if (missed.length > 0) process.exitCode = 1
-} finally {
-  for (const end of scene.ends.reverse()) await end()
 }

@@ -1,28 +1,33 @@
 /**
  * How long one duty of the broker thread lasts, for each administrative request and for the
- * periodic work, with 10,000 topics and consumer groups: `node bench/admin-duties.ts [name …]`.
- * The agent and its store are real, on the real disk and clock; the core thread is a fake.
+ * periodic work, with 10,000 topics and consumer groups. The agent and its store are real, on the
+ * real disk and clock; the core thread is a fake. A duty includes fsync, but not garbage collection
+ * or waits for a core.
  */
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { PerformanceObserver } from 'node:perf_hooks'
 import { setImmediate } from 'node:timers/promises'
 import { RequestCode as Code } from '@ringledger/protocol'
-import { ADMIN_HANDLERS } from '../packages/broker/src/service/admin/handlers.ts'
-import { TestBroker, type TestRequest } from '../packages/broker/src/service/broker-agent-fake.ts'
-import * as client from '../packages/broker/src/service/timeline/timeline-client-fake.ts'
+import { ADMIN_HANDLERS } from '../../packages/broker/src/service/admin/handlers.ts'
+import {
+  TestBroker,
+  type TestRequest,
+} from '../../packages/broker/src/service/broker-agent-fake.ts'
+import * as client from '../../packages/broker/src/service/timeline/timeline-client-fake.ts'
 import {
   defaultConsumerGroupConfig,
   defaultTopicConfig,
-} from '../packages/store/src/state/configs.ts'
+} from '../../packages/store/src/state/configs.ts'
+import type { Context } from '../suite/scenario.ts'
 
 const COUNT = 10_000
 const QUEUES = 4
 /** Each has a file that the broker must create and sync. */
 const TOPICS_WITH_MESSAGES = 500
 const SEGMENT_BYTES = 64 * 1024 * 1024
-const BAR_MS = 10
 
+let context: Context
 const pauses: PerformanceEntry[] = []
 const observer = new PerformanceObserver((list) => pauses.push(...list.getEntries()))
 observer.observe({ entryTypes: ['gc'] })
@@ -108,8 +113,7 @@ function runDuties(duties: Duty[]): void {
 
 /** `start` returns the opaque of its request, if it sends one. */
 async function measure(name: string, start: () => number | undefined): Promise<void> {
-  const wanted = process.argv.slice(2)
-  if (wanted.length > 0 && !wanted.some((part) => name.includes(part))) return
+  if (!context.parameters.only?.split(',').some((part) => name.includes(part))) return
   const duties: Duty[] = []
   const opaque = start()
   runDuties(duties)
@@ -118,7 +122,7 @@ async function measure(name: string, start: () => number | undefined): Promise<v
     broker.clock.advance(250)
     runDuties(duties)
   }
-  const code = opaque === undefined ? '' : (broker.responseFor(opaque)?.code ?? 'none')
+  const code = (opaque === undefined ? undefined : broker.responseFor(opaque)?.code) ?? Number.NaN
   await setImmediate()
   await setImmediate()
   const collections = [...pauses.splice(0), ...observer.takeRecords()]
@@ -134,14 +138,8 @@ async function measure(name: string, start: () => number | undefined): Promise<v
     longest.syncMs = Math.max(longest.syncMs, duty.syncMs)
     longest.pauseMs = Math.max(longest.pauseMs, pauseMs)
   }
-  const times = Object.values(longest).map((timeMs) => timeMs.toFixed(1))
-  printRow(name, [code, duties.length, ...times, longest.dutyMs > BAR_MS ? 'over' : ''])
-}
-
-function printRow(name: string, cells: readonly unknown[]): void {
-  console.log(
-    `${name.padEnd(48)}${cells.map((cell) => String(cell).padStart(8)).join('')}`.trimEnd(),
-  )
+  const figures = { code, duties: duties.length, ...longest }
+  context.point({ group: 'maxima', at: 0, label: name, figures })
 }
 
 function measureRequest(request: TestRequest, note = ''): Promise<void> {
@@ -182,10 +180,6 @@ async function measureAll(): Promise<void> {
   broker.frames()
   sendToMany()
   startClock()
-  console.log(
-    'Maxima in ms. A duty includes fsync, but not garbage collection or waits for a core.',
-  )
-  printRow('', ['code', 'duties', 'duty', 'fsync', 'GC', 'no core'])
   await measure('periodic: tables, queues, statistics', () => void broker.clock.advance(61_000))
   await measure('periodic: metrics', () => void broker.agent.metrics.request(100_000))
   await measureRequest({ code: Code.QUERY_MESSAGE_TIMELINE, ext: client.timelineFields(message) })
@@ -215,9 +209,12 @@ async function measureAll(): Promise<void> {
   await measureRequest({ code: Code.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST, body: groups })
 }
 
-try {
-  fillTables()
-  await measureAll()
-} finally {
-  broker.close()
+export async function measureDuties(given: Context): Promise<void> {
+  context = given
+  try {
+    fillTables()
+    await measureAll()
+  } finally {
+    broker.close()
+  }
 }

@@ -1,20 +1,19 @@
 /**
  * How long each page of the console takes in Chromium, from the navigation in a new tab until it
  * shows its figures. Each of three broker groups has 10,000 topics and 10,000 consumer groups.
- * `node bench/console-pages.ts [--screenshots DIRECTORY]`
  */
 import { join } from 'node:path'
-import { parseArgs } from 'node:util'
 import { RequestCode } from '@ringledger/protocol'
-import { Admin } from '../packages/cli/src/mqadmin/admin.ts'
-import { allTopics } from '../packages/cli/src/mqadmin/commands/topic-list.ts'
-import { inParallel } from '../packages/cli/src/mqadmin/parallel.ts'
-import { sendTo } from '../packages/cli/src/mqadmin/send.ts'
-import { type RunningConsole, startConsole } from '../test/console/browser.ts'
-import { addDeadLetters, type Leader } from '../test/console/dead-letter-scene.ts'
-import { Cluster } from '../test/harness/cluster.ts'
-import { eventually } from '../test/harness/eventually.ts'
-import { median } from './suite/median.ts'
+import { Admin } from '../../packages/cli/src/mqadmin/admin.ts'
+import { allTopics } from '../../packages/cli/src/mqadmin/commands/topic-list.ts'
+import { inParallel } from '../../packages/cli/src/mqadmin/parallel.ts'
+import { sendTo } from '../../packages/cli/src/mqadmin/send.ts'
+import type { RunningConsole } from '../../test/console/browser.ts'
+import { addDeadLetters, type Leader } from '../../test/console/dead-letter-scene.ts'
+import { Cluster } from '../../test/harness/cluster.ts'
+import { eventually } from '../../test/harness/eventually.ts'
+import { median } from '../suite/median.ts'
+import type { Context, Scenario } from '../suite/scenario.ts'
 
 /** In the functions that the browser runs. */
 declare const document: { querySelector(selector: string): unknown }
@@ -23,7 +22,13 @@ const COUNT = 10_000
 const QUEUES = 4
 const TOPICS_WITH_MESSAGES = 1_000
 const LOADS = 5
-const { screenshots } = parseArgs({ options: { screenshots: { type: 'string' } } }).values
+
+export const scenario: Scenario = {
+  title: "load times of the console's pages, with 10,000 topics; needs Chromium",
+  plots: [],
+  parameters: { screenshots: '' },
+  run,
+}
 
 /** The selector matches once the page has its figures. */
 const PAGES: readonly (readonly [name: string, path: string, selector: string])[] = [
@@ -87,10 +92,10 @@ async function fill(admin: Admin, leader: Leader): Promise<void> {
   await addDeadLetters(admin, leader, 'readers-1', letters)
 }
 
-async function measure({ url, browser }: RunningConsole): Promise<void> {
+async function measure({ url, browser }: RunningConsole, context: Context): Promise<void> {
+  const { screenshots } = context.parameters
   const viewport = { width: 1280, height: 800 }
   const english = await browser.newContext({ viewport, locale: 'en' })
-  console.log(`${'milliseconds'.padEnd(16)}   first  median slowest, of ${LOADS} loads`)
   for (const [name, path, selector] of PAGES) {
     const timesMs: number[] = []
     for (let load = 0; load < (name === 'findings' ? 1 : LOADS); load++) {
@@ -101,14 +106,15 @@ async function measure({ url, browser }: RunningConsole): Promise<void> {
       timesMs.push(Number(await (await page.waitForFunction(shownMs, selector)).jsonValue()))
       await page.close()
     }
-    const cells = [timesMs[0] as number, median(timesMs), Math.max(...timesMs)]
-    console.log(name.padEnd(16) + cells.map((timeMs) => timeMs.toFixed(0).padStart(8)).join(''))
+    const [firstMs = 0] = timesMs
+    const figures = { firstMs, p50Ms: median(timesMs), maxMs: Math.max(...timesMs) }
+    context.point({ group: 'page', at: 0, label: name, figures })
   }
-  if (screenshots === undefined) return
+  if (!screenshots) return
   for (const locale of ['en', 'zh-CN']) {
-    const context = await browser.newContext({ viewport, locale })
+    const localized = await browser.newContext({ viewport, locale })
     for (const [name, path, selector] of PAGES.slice(0, -1)) {
-      const page = await context.newPage()
+      const page = await localized.newPage()
       await page.goto(`${url}#/${path}`)
       await page.waitForSelector(selector)
       await page.screenshot({
@@ -120,25 +126,29 @@ async function measure({ url, browser }: RunningConsole): Promise<void> {
   }
 }
 
-const first = await Cluster.start({ nodes: 1 })
-const clusters = [first]
-const admin = new Admin({ addresses: [first.nameServer], source: 'option' })
-let running: RunningConsole | undefined
-try {
-  for (const name of ['TestGroupB', 'TestGroupC']) {
-    clusters.push(await Cluster.start({ nodes: 1, beside: { cluster: first, name } }))
+async function run(context: Context): Promise<void> {
+  // Imported late, because listing the benchmarks must not need Playwright.
+  const { startConsole } = await import('../../test/console/browser.ts')
+  const first = await Cluster.start({ nodes: 1 })
+  const clusters = [first]
+  const admin = new Admin({ addresses: [first.nameServer], source: 'option' })
+  let running: RunningConsole | undefined
+  try {
+    for (const name of ['TestGroupB', 'TestGroupC']) {
+      clusters.push(await Cluster.start({ nodes: 1, beside: { cluster: first, name } }))
+    }
+    const filled = clusters.map(async (one) => {
+      await fill(admin, { broker: one.name, address: one.addressOf(await one.leader()) })
+    })
+    await Promise.all(filled)
+    const areRegistered = async (): Promise<true | undefined> =>
+      (await allTopics(admin)).length > 2 * COUNT || undefined
+    await eventually(areRegistered, { what: 'the topics at the name server', limitMs: 120_000 })
+    running = await startConsole(first.nameServer)
+    await measure(running, context)
+  } finally {
+    await running?.close()
+    await admin.close()
+    for (const cluster of clusters.reverse()) await cluster.stop()
   }
-  const filled = clusters.map(async (one) => {
-    await fill(admin, { broker: one.name, address: one.addressOf(await one.leader()) })
-  })
-  await Promise.all(filled)
-  const areRegistered = async (): Promise<true | undefined> =>
-    (await allTopics(admin)).length > 2 * COUNT || undefined
-  await eventually(areRegistered, { what: 'the topics at the name server', limitMs: 120_000 })
-  running = await startConsole(first.nameServer)
-  await measure(running)
-} finally {
-  await running?.close()
-  await admin.close()
-  for (const cluster of clusters.reverse()) await cluster.stop()
 }
