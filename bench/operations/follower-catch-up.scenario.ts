@@ -4,10 +4,9 @@
  * whether the leader stays.
  */
 import { setTimeout } from 'node:timers/promises'
-import { parseJsonBody, RequestCode } from '@ringledger/protocol'
 import type { Cluster } from '../../test/harness/cluster.ts'
 import { eventually } from '../../test/harness/eventually.ts'
-import { ask } from '../../test/harness/name-server.ts'
+import { runtimeInfo } from '../../test/harness/name-server.ts'
 import { peakResidentBytes } from '../../test/load/process-memory.ts'
 import { withBrokers } from '../resilience/group.ts'
 import { FollowingLoad } from '../resilience/load.ts'
@@ -44,8 +43,7 @@ async function measure(
   const leader = await cluster.leader()
   const follower = cluster.ids.find((id) => id !== leader) as string
   const runtime = async (id: string, name = 'commitLogMaxOffset'): Promise<number> => {
-    const { body } = await ask(cluster.addressOf(id), { code: RequestCode.GET_BROKER_RUNTIME_INFO })
-    return Number((parseJsonBody(body) as { table: Record<string, string> }).table[name])
+    return Number((await runtimeInfo(cluster.addressOf(id)))[name])
   }
   const report = (label: string, acknowledgedPerSecond: number): number => {
     context.point({ group: 'throughput', at: 0, label, figures: { acknowledgedPerSecond } })

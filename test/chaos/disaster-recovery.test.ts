@@ -6,16 +6,16 @@ import assert from 'node:assert/strict'
 import { appendFileSync, existsSync, readdirSync, rmSync, utimesSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { parseJsonBody, RequestCode } from '@ringledger/protocol'
+import { RequestCode } from '@ringledger/protocol'
 import { makePlainStore } from '../../packages/plain-log/src/agreement/plain-store-fake.ts'
 import { CLUSTER_NAME, STEADY_LEADER, useCluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
-import { ask } from '../harness/name-server.ts'
+import { runMqadmin, signedBy } from '../harness/mqadmin.ts'
+import { ask, runtimeInfo } from '../harness/name-server.ts'
 import { auditNode } from '../load/audit.ts'
 import { NOTHING_WRONG } from '../load/checker.ts'
 import { flood } from '../load/load.ts'
 import { queueEnds, readTopic } from '../load/read-topic.ts'
-import { ROOT, runCommand } from '../support/run-command.ts'
 
 const SEGMENT_BYTES = 1024 * 1024
 const OLD_MESSAGES = 30
@@ -40,11 +40,8 @@ const cluster = useCluster({
 })
 
 function run(...argv) {
-  const keys = { ROCKETMQ_ACCESS_KEY: 'admin', ROCKETMQ_SECRET_KEY: 'secret' }
-  const env = { ...process.env, ...keys, NAMESRV_ADDR: cluster().nameServer }
-  return runCommand(process.execPath, [join(ROOT, 'packages/cli/bin/mqadmin.mjs'), ...argv], {
-    env,
-  })
+  const keys = signedBy({ accessKey: 'admin', secretKey: 'secret' })
+  return runMqadmin(argv, { ...keys, NAMESRV_ADDR: cluster().nameServer })
 }
 
 async function mqadmin(...argv) {
@@ -65,10 +62,7 @@ async function startAll(ids) {
   await cluster().whole()
 }
 
-async function runtimeOf(id) {
-  const { body } = await ask(cluster().addressOf(id), { code: RequestCode.GET_BROKER_RUNTIME_INFO })
-  return parseJsonBody(body).table
-}
+const runtimeOf = (id) => runtimeInfo(cluster().addressOf(id))
 
 /** A replica rebuilds its queues after a restore, so it has everything only after a while. */
 function assertHas(id, record) {

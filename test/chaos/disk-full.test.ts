@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { after, type TestContext, test } from 'node:test'
-import { parseJsonBody, RequestCode } from '@ringledger/protocol'
 import { STEADY_LEADER, useCluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
-import { ask } from '../harness/name-server.ts'
+import { runtimeInfo } from '../harness/name-server.ts'
 import { cannotMount, SmallDisks } from '../harness/small-disk.ts'
 import { audit, auditNode } from '../load/audit.ts'
 import { NOTHING_WRONG } from '../load/checker.ts'
@@ -56,15 +55,11 @@ function diskOf(id: string): string {
   return join(cluster().directory, id)
 }
 
-async function runtimeInfo(id: string): Promise<Record<string, string>> {
-  const response = await ask(cluster().addressOf(id), { code: RequestCode.GET_BROKER_RUNTIME_INFO })
-  return (parseJsonBody(response.body) as { table: Record<string, string> }).table
-}
-
 /** Resolves when the node itself reports it. */
 async function saysFull(id: string, full: boolean): Promise<void> {
   await eventually(
-    async () => ((await runtimeInfo(id)).diskFull === String(full) ? true : undefined),
+    async () =>
+      (await runtimeInfo(cluster().addressOf(id))).diskFull === String(full) ? true : undefined,
     { what: `${id} says that its disk is ${full ? 'full' : 'not full'}` },
   )
 }
@@ -112,7 +107,7 @@ test(
         'a change of leader and the true cause',
       )
     }
-    assert.equal((await runtimeInfo(full)).raftRole, 'follower')
+    assert.equal((await runtimeInfo(cluster().addressOf(full))).raftRole, 'follower')
     disks.free(diskOf(full))
     await saysFull(full, false)
     await endAndAuditAll(load, pids, context)

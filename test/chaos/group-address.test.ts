@@ -11,15 +11,16 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
 import { seededRandom } from '@ringledger/base'
-import { encodeCommand, parseJsonBody, RequestCode, signed } from '@ringledger/protocol'
+import { encodeCommand, RequestCode, signed } from '@ringledger/protocol'
 import { CLUSTER_NAME, Cluster, type ClusterOptions } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import { startLoadBalancer } from '../harness/load-balancer.ts'
-import { ask, routeOf } from '../harness/name-server.ts'
+import { mqadminAt } from '../harness/mqadmin.ts'
+import { ask, routeOf, runtimeInfo } from '../harness/name-server.ts'
 import { lacksRelease, NO_IDENTITY_RELEASE, releasedCheckout } from '../harness/released.ts'
 import { KEYED_QUEUES, KeyedLoad } from '../load/keyed-load.ts'
 import { loadBody, sendRequest } from '../load/load-message.ts'
-import { ROOT, runCommand } from '../support/run-command.ts'
+import { ROOT } from '../support/run-command.ts'
 
 const SEED = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31))
 const ROUNDS = Number(process.env.ROUNDS ?? 4)
@@ -52,15 +53,9 @@ async function start(t: TestContext, options: Omit<ClusterOptions, 'nodes'>): Pr
   return cluster
 }
 
-async function createUsers({ nameServer }: Cluster): Promise<void> {
-  const keys = { ROCKETMQ_ACCESS_KEY: ADMIN.accessKey, ROCKETMQ_SECRET_KEY: ADMIN.secretKey }
-  const mqadmin = async (words: string): Promise<void> => {
-    const argv = [...words.split(' '), '-c', CLUSTER_NAME, '-n', nameServer]
-    const program = join(ROOT, 'packages/cli/bin/mqadmin.mjs')
-    const env = { ...process.env, ...keys }
-    const { code, stderr } = await runCommand(process.execPath, [program, ...argv], { env })
-    assert.equal(code, 0, stderr)
-  }
+async function createUsers(cluster: Cluster): Promise<void> {
+  const mqadmin = (words: string) =>
+    mqadminAt(cluster, [...words.split(' '), '-c', CLUSTER_NAME], ADMIN)
   for (const { accessKey, secretKey, host } of [LOCAL, REMOTE]) {
     await mqadmin(`createUser -u ${accessKey} -p ${secretKey}`)
     const resources = `Topic:${TOPIC},Group:${GROUP}`
@@ -86,11 +81,6 @@ async function expire(cluster: Cluster, load: KeyedLoad): Promise<void> {
       .sort()
       .map((name) => join(directory, name))
   }
-  const firstPosition = async (id: string): Promise<number> => {
-    const request = signed({ code: RequestCode.GET_BROKER_RUNTIME_INFO }, ADMIN)
-    const { table } = parseJsonBody((await ask(cluster.addressOf(id), request)).body)
-    return Number(table.commitLogMinOffset)
-  }
   while (cluster.ids.some((id) => filesOf(id).length < 4)) await load.progress(SOME)
   const old = cluster.ids.map((id) => filesOf(id).slice(0, -2))
   await load.progress(SOME)
@@ -99,7 +89,9 @@ async function expire(cluster: Cluster, load: KeyedLoad): Promise<void> {
   const deletion = signed({ code: RequestCode.DELETE_EXPIRED_COMMITLOG }, ADMIN)
   const hasDeleted = async (id: string): Promise<true | undefined> => {
     await ask(cluster.addressOf(id), deletion)
-    return (await firstPosition(id)) > 0 || undefined
+    return (
+      Number((await runtimeInfo(cluster.addressOf(id), ADMIN)).commitLogMinOffset) > 0 || undefined
+    )
   }
   for (const id of cluster.ids) await eventually(() => hasDeleted(id), { what: `${id} deletes` })
 }

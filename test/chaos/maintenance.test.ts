@@ -3,11 +3,11 @@ import { test } from 'node:test'
 import { RemotingClient } from '@ringledger/network'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import { STEADY_LEADER, useCluster } from '../harness/cluster.ts'
+import { runMqadmin } from '../harness/mqadmin.ts'
 import { auditNode, endAndAudit } from '../load/audit.ts'
 import { NOTHING_WRONG } from '../load/checker.ts'
 import { flood, Load } from '../load/load.ts'
 import { catchesUp } from '../load/read-topic.ts'
-import { runCommand } from '../support/run-command.ts'
 
 const SOME = 200
 /** The smallest possible: what a follower misses here is no longer in memory. */
@@ -48,8 +48,8 @@ test('every node is restarted in turn while messages are written', async (contex
 
 /** Kinds and sentences of what `mqadmin doctor` finds, by kind. */
 async function doctor(): Promise<Map<string, string>> {
-  const argv = ['packages/cli/bin/mqadmin.mjs', 'doctor', '-n', cluster().nameServer, '--json']
-  const { code, stdout, stderr } = await runCommand(process.execPath, argv)
+  const argv = ['doctor', '-n', cluster().nameServer, '--json']
+  const { code, stdout, stderr } = await runMqadmin(argv)
   const findings = JSON.parse(stdout) as { kind: string; problem: string }[]
   assert.equal(code, findings.length === 0 ? 0 : 1, stderr)
   return new Map(findings.map(({ kind, problem }) => [kind, problem]))

@@ -13,11 +13,10 @@ import { BROKER_NAME, Cluster } from '../harness/cluster.ts'
 import { ConsumerGroup } from '../harness/group.ts'
 import { LiveProducer } from '../harness/live-producer.ts'
 import { assertNoneLost, assertOrdered } from '../harness/messages.ts'
+import { runMqadmin } from '../harness/mqadmin.ts'
 import { ask } from '../harness/name-server.ts'
 import { defaultJavaClient, goClient } from '../harness/tools.ts'
-import { runCommand } from '../support/run-command.ts'
 
-const MQADMIN = 'packages/cli/bin/mqadmin.mjs'
 const isFaultFree = process.argv.includes('--calm')
 const messages = Number(process.argv.slice(2).find((word) => word !== '--calm') ?? 500)
 const CLIENTS: Readonly<Record<string, (home: string) => Program>> = {
@@ -39,14 +38,14 @@ function say(text: string): void {
 
 /** Runs one command, and `injectFault` when it has taken its first step. */
 async function change(words: readonly string[], injectFault?: () => Promise<void>): Promise<void> {
-  const running = runCommand(process.execPath, [MQADMIN, ...words, '-n', cluster.nameServer])
+  const argv = [...words, '-n', cluster.nameServer]
+  const running = runMqadmin(argv)
   if (injectFault !== undefined) await injectFault()
   let { code, stderr } = await running
   // As an operator would: the same command continues.
   for (let again = 0; code !== 0 && again < 3; again++) {
     say(`${words.join(' ')} again, after: ${stderr.trim().split('\n').at(-1)}`)
-    const argv = [MQADMIN, ...words, '-n', cluster.nameServer]
-    ;({ code, stderr } = await runCommand(process.execPath, argv))
+    ;({ code, stderr } = await runMqadmin(argv))
   }
   if (code !== 0) throw new Error(`${words.join(' ')}: ${stderr}`)
   say(`${words.join(' ')}: done`)

@@ -2,17 +2,14 @@
 import { test } from 'node:test'
 import { Cluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
-import { runCommand } from '../support/run-command.ts'
-
-const MQADMIN = 'packages/cli/bin/mqadmin.mjs'
+import { runMqadmin } from '../harness/mqadmin.ts'
 
 /** Resolves when `mqadmin doctor` says this; it ends with 1 then. */
 function says(cluster, words) {
   const what = `doctor to say ${words}`
   return eventually(
     async () => {
-      const argv = [MQADMIN, 'doctor', '-n', cluster.nameServer]
-      const { code, stdout } = await runCommand(process.execPath, argv)
+      const { code, stdout } = await runMqadmin(['doctor', '-n', cluster.nameServer])
       return code === 1 && words.test(stdout) ? true : undefined
     },
     { what },

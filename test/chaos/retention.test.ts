@@ -4,23 +4,18 @@ import { readdirSync, utimesSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { test } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
-import { RemotingClient } from '@ringledger/network'
-import {
-  parseJsonBody,
-  type RemotingCommand,
-  RequestCode,
-  ResponseCode,
-} from '@ringledger/protocol'
+import { type RemotingCommand, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { CLUSTER_NAME, useCluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
-import { ask } from '../harness/name-server.ts'
+import { mqadminAt } from '../harness/mqadmin.ts'
+import { ask, runtimeInfo } from '../harness/name-server.ts'
 import { pullRequest } from '../harness/pull-request.ts'
+import { type Requester, withClient } from '../harness/queue-reads.ts'
 import { auditNode } from '../load/audit.ts'
 import { NOTHING_WRONG } from '../load/checker.ts'
 import { flood } from '../load/load.ts'
 import { catchesUp, queueEnds } from '../load/read-topic.ts'
 import type { LoadRecord } from '../load/record.ts'
-import { ROOT, runCommand } from '../support/run-command.ts'
 
 const MIB = 1024 * 1024
 const BODY_BYTES = 2048
@@ -54,13 +49,11 @@ function asked(id: string, request: Parameters<typeof ask>[1]): Promise<Remoting
   })
 }
 
-async function runtimeInfo(id: string): Promise<Record<string, string>> {
-  const response = await asked(id, { code: RequestCode.GET_BROKER_RUNTIME_INFO })
-  return (parseJsonBody(response.body) as { table: Record<string, string> }).table
-}
-
 async function firstPosition(id: string): Promise<number> {
-  return Number((await runtimeInfo(id)).commitLogMinOffset)
+  const until = { what: `the state of ${id}`, limitMs: LIMIT_MS }
+  return Number(
+    (await eventually(() => runtimeInfo(cluster().addressOf(id)), until)).commitLogMinOffset,
+  )
 }
 
 function dataFiles(id: string): string[] {
@@ -70,12 +63,7 @@ function dataFiles(id: string): string[] {
     .map((name) => join(directory, name))
 }
 
-async function mqadmin(...argv: string[]): Promise<string> {
-  const command = [join(ROOT, 'packages/cli/bin/mqadmin.mjs'), ...argv]
-  const ended = await runCommand(process.execPath, [...command, '-n', cluster().nameServer])
-  assert.equal(ended.code, 0, ended.stderr)
-  return ended.stdout
-}
+const mqadmin = (...words: string[]) => mqadminAt(cluster(), words)
 
 /** Makes the files look as if nothing had been written for two hours, except for the newest two. */
 function age(id: string): void {
@@ -156,14 +144,9 @@ async function hasEverything(id: string): Promise<void> {
 
 async function pullFrom(id: string, offset: number): Promise<[number, number]> {
   const place = { group: GROUP, topic: BUSY, queueId: 0, queueOffset: offset, maxMessages: 1 }
-  const client = new RemotingClient()
-  await client.connect(cluster().addressOf(id))
-  try {
-    const { code, ext } = await client.request(pullRequest(place), 10_000)
-    return [code, Number(ext.nextBeginOffset)]
-  } finally {
-    await client.close()
-  }
+  const pull = (client: Requester) => client.request(pullRequest(place), 10_000)
+  const { code, ext } = await withClient(cluster().addressOf(id), pull)
+  return [code, Number(ext.nextBeginOffset)]
 }
 
 /** Some MiB more of the log. */

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict'
-import { join } from 'node:path'
 import { test } from 'node:test'
 import { RequestCode } from '@ringledger/protocol'
 import type { ClientDriver } from '../harness/client-driver.ts'
@@ -8,10 +7,10 @@ import { CLUSTER_NAME, STEADY_LEADER, useCluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import { ConsumerGroup } from '../harness/group.ts'
 import { assertExactlyOnce, byKey, type Delivery } from '../harness/messages.ts'
+import { runMqadmin } from '../harness/mqadmin.ts'
 import { ask } from '../harness/name-server.ts'
 import { javaAdmin, javaClient } from '../harness/tools.ts'
 import { missingTools } from '../support/external-tools.ts'
-import { ROOT, runCommand } from '../support/run-command.ts'
 
 const skip = missingTools('java', 'mvn')
 const settings = {
@@ -170,8 +169,7 @@ test('queryMsgTraceById of both mqadmins finds who sent and who consumed a messa
   )
   assert.match(String(trace), new RegExp(`^Pub +${producers} .* success`, 'm'))
   assert.match(String(trace), new RegExp(`^Sub +${group} .* success`, 'm'))
-  const command = join(ROOT, 'packages/cli/bin/mqadmin.mjs')
-  const own = await runCommand(process.execPath, [command, ...words, '--json'])
+  const own = await runMqadmin([...words, '--json'])
   const found = JSON.parse(own.stdout) as { type: string; group: string; success?: boolean }[]
   assert.deepEqual(found.map(({ type, group, success }) => [type, group, success]).sort(), [
     ['Pub', producers, true],

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict'
-import { join } from 'node:path'
 import { after, test } from 'node:test'
 import type { ClientDriver } from '../harness/client-driver.ts'
 import { newDriver, produce } from '../harness/client-test.ts'
@@ -7,9 +6,9 @@ import { BROKER_NAME, CLUSTER_NAME, STEADY_LEADER, useCluster } from '../harness
 import { eventually } from '../harness/eventually.ts'
 import { ConsumerGroup } from '../harness/group.ts'
 import type { Sent } from '../harness/messages.ts'
+import { mqadminAt } from '../harness/mqadmin.ts'
 import { javaAdmin, javaClient } from '../harness/tools.ts'
 import { missingTools } from '../support/external-tools.ts'
-import { ROOT, runCommand } from '../support/run-command.ts'
 
 const skip = missingTools('java', 'mvn')
 const TOPIC = 'AdminTopic'
@@ -56,15 +55,7 @@ messages 1
 
 /** Runs a command of our own mqadmin and returns its JSON. */
 async function own<T>(...words: string[]): Promise<T> {
-  const { code, stdout, stderr } = await runCommand(process.execPath, [
-    join(ROOT, 'packages/cli/bin/mqadmin.mjs'),
-    ...words,
-    '--json',
-    '-n',
-    cluster().nameServer,
-  ])
-  assert.equal(code, 0, `${words.join(' ')}: ${stderr}`)
-  return JSON.parse(stdout) as T
+  return JSON.parse(await mqadminAt(cluster(), [...words, '--json'])) as T
 }
 
 function rows(output: string, pattern: RegExp): string[][] {

@@ -9,10 +9,10 @@ import { after, test } from 'node:test'
 import { type Credentials, RequestCode, signed } from '@ringledger/protocol'
 import { useDriver } from '../harness/client-test.ts'
 import { CLUSTER_NAME, useCluster } from '../harness/cluster.ts'
+import { mqadminAt } from '../harness/mqadmin.ts'
 import { ask } from '../harness/name-server.ts'
 import { javaAcl, signingClient } from '../harness/tools.ts'
 import { missingTools } from '../support/external-tools.ts'
-import { ROOT, runCommand } from '../support/run-command.ts'
 
 const skip = missingTools('java', 'mvn')
 const rocketmqHome = mkdtempSync(join(tmpdir(), 'rocketmq-home-'))
@@ -125,17 +125,8 @@ async function rejection(question: Question, credentials?: Credentials): Promise
   }
 }
 
-async function own(...words: string[]): Promise<string> {
-  const command = [join(ROOT, 'packages/cli/bin/mqadmin.mjs'), ...words]
-  const env = {
-    ...process.env,
-    ROCKETMQ_ACCESS_KEY: BOSS.accessKey,
-    ROCKETMQ_SECRET_KEY: BOSS.secretKey,
-  }
-  const args = [...command, '-n', cluster().nameServer]
-  const result = await runCommand(process.execPath, args, { env })
-  assert.equal(result.code, 0, result.stderr)
-  return result.stdout
+function own(...words: string[]): Promise<string> {
+  return mqadminAt(cluster(), words, BOSS)
 }
 
 async function stored(topic: string): Promise<number> {

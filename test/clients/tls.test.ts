@@ -12,10 +12,10 @@ import { BROKER_NAME, useCluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import { LiveProducer } from '../harness/live-producer.ts'
 import { assertNoneLost, type Sent } from '../harness/messages.ts'
+import { runMqadmin } from '../harness/mqadmin.ts'
 import { ask } from '../harness/name-server.ts'
 import { javaClient } from '../harness/tools.ts'
 import { missingTools } from '../support/external-tools.ts'
-import { ROOT, runCommand } from '../support/run-command.ts'
 
 const skip = missingTools('java', 'mvn')
 const directory = mkdtempSync(join(tmpdir(), 'certificates-'))
@@ -108,12 +108,11 @@ test('brokers demand certificates one by one, and one is killed, while a client 
   assert.match(cluster().logOf(next), /peer n\d connected \(.*, TLS\)/)
   const question = { code: RequestCode.GET_BROKER_RUNTIME_INFO }
   await assert.rejects(ask(cluster().addressOf(next), question), /the connection with .* ended/)
-  const program = join(ROOT, 'packages/cli/bin/mqadmin.mjs')
   const status = ['brokerStatus', '-b', cluster().addressOf(next)]
-  const env = { ...process.env, JAVA_OPT: `-Dtls.enable=true ${ownConnections.join(' ')}` }
-  const responded = await runCommand(process.execPath, [program, ...status], { env })
+  const env = { JAVA_OPT: `-Dtls.enable=true ${ownConnections.join(' ')}` }
+  const responded = await runMqadmin(status, env)
   assert.equal(responded.code, 0, responded.stderr)
-  const rejected = await runCommand(process.execPath, [program, ...status])
+  const rejected = await runMqadmin(status)
   assert.match(rejected.stderr, /it may require TLS/)
   const stranger = newDriver(context, cluster(), (home) => secureClient(home, 'stranger'))
   const trying = produce(stranger, { topic, mode: 'sync', count: 1 }).catch(() => 'ended')

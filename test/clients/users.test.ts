@@ -6,10 +6,10 @@ import { type RemotingCommand, RequestCode, signed } from '@ringledger/protocol'
 import { useDriver } from '../harness/client-test.ts'
 import { BROKER_NAME, CLUSTER_NAME, STEADY_LEADER, useCluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
+import { mqadminAt } from '../harness/mqadmin.ts'
 import { ask } from '../harness/name-server.ts'
 import { aliOnsClient, goClient, javaAdmin, signingClient } from '../harness/tools.ts'
 import { missingTools } from '../support/external-tools.ts'
-import { ROOT, runCommand } from '../support/run-command.ts'
 
 const skip = missingTools('java', 'mvn', 'go')
 const ADMIN = { accessKey: 'admin', secretKey: 'admin-secret' }
@@ -44,17 +44,8 @@ const realAdmin = useDriver(cluster, (home) => {
 })
 
 /** Our own mqadmin, signed. */
-async function own(...words: string[]): Promise<string> {
-  const command = [join(ROOT, 'packages/cli/bin/mqadmin.mjs'), ...words]
-  const env = {
-    ...process.env,
-    ROCKETMQ_ACCESS_KEY: ADMIN.accessKey,
-    ROCKETMQ_SECRET_KEY: ADMIN.secretKey,
-  }
-  const addresses = ['-n', cluster().nameServer]
-  const result = await runCommand(process.execPath, [...command, ...addresses], { env })
-  assert.equal(result.code, 0, result.stderr)
-  return result.stdout
+function own(...words: string[]): Promise<string> {
+  return mqadminAt(cluster(), words, ADMIN)
 }
 
 async function real(...words: string[]): Promise<string> {

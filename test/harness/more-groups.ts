@@ -1,24 +1,10 @@
-/** Adds broker groups to a test cluster, and runs RingLedger's mqadmin against it. */
-import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { freeBasePort } from '../support/ports.ts'
-import { ROOT, runCommand } from '../support/run-command.ts'
 import { CLUSTER_NAME, type Cluster } from './cluster.ts'
 import { eventually } from './eventually.ts'
+import { mqadminAt } from './mqadmin.ts'
 import { brokerIds } from './name-server.ts'
-
-/** Resolves with its output. */
-export async function mqadminAt(
-  { nameServer }: Cluster,
-  words: readonly string[],
-): Promise<string> {
-  const program = join(ROOT, 'packages/cli/bin/mqadmin.mjs')
-  const env = { ...process.env, NAMESRV_ADDR: nameServer }
-  const { code, stdout, stderr } = await runCommand(process.execPath, [program, ...words], { env })
-  assert.equal(code, 0, `mqadmin ${words.join(' ')}\n${stderr}`)
-  return stdout
-}
 
 /** Starts one replica in the process of `n0`, unless it runs, and resolves with its address. */
 export async function addBrokerGroup(cluster: Cluster, name: string): Promise<string> {

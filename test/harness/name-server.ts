@@ -1,5 +1,5 @@
 /** Requests to name servers and brokers, as clients send them. */
-import { RemotingClient } from '@ringledger/network'
+import { RemotingClient, type RequestInit } from '@ringledger/network'
 import {
   type ClusterInfo,
   type Credentials,
@@ -20,10 +20,7 @@ const TIMEOUT_MS = 20_000
  * Sends one request on a connection of its own.
  * @throws Error with code and remark when it is rejected
  */
-export async function ask(
-  address: string,
-  request: Parameters<RemotingClient['request']>[0],
-): Promise<RemotingCommand> {
+export async function ask(address: string, request: RequestInit): Promise<RemotingCommand> {
   const client = new RemotingClient({ connectTimeoutMs: CONNECT_TIMEOUT_MS })
   await client.connect(address)
   try {
@@ -33,6 +30,33 @@ export async function ask(
   } finally {
     client.close()
   }
+}
+
+/** What `mqadmin brokerStatus` shows. */
+export async function runtimeInfo(
+  address: string,
+  credentials?: Credentials,
+): Promise<Record<string, string>> {
+  const { body } = await ask(
+    address,
+    signed({ code: RequestCode.GET_BROKER_RUNTIME_INFO }, credentials),
+  )
+  return (parseJsonBody(body) as { table: Record<string, string> }).table
+}
+
+export function topicRequest(topic: string, queues: number, attributes: string): RequestInit {
+  const ext = {
+    topic,
+    defaultTopic: 'TBW102',
+    readQueueNums: String(queues),
+    writeQueueNums: String(queues),
+    perm: '6',
+    topicFilterType: 'SINGLE_TAG',
+    topicSysFlag: '0',
+    order: 'false',
+    ...(attributes === '' ? {} : { attributes }),
+  }
+  return { code: RequestCode.UPDATE_AND_CREATE_TOPIC, ext }
 }
 
 /**
@@ -47,19 +71,8 @@ export async function createTopic(
   attributes = '',
   credentials?: Credentials,
 ): Promise<void> {
-  const ext = {
-    topic,
-    defaultTopic: 'TBW102',
-    readQueueNums: String(queues),
-    writeQueueNums: String(queues),
-    perm: '6',
-    topicFilterType: 'SINGLE_TAG',
-    topicSysFlag: '0',
-    order: 'false',
-    ...(attributes === '' ? {} : { attributes }),
-  }
   // Safe to repeat: creating it twice gives the same topic.
-  const request = signed({ code: RequestCode.UPDATE_AND_CREATE_TOPIC, ext }, credentials)
+  const request = signed(topicRequest(topic, queues, attributes), credentials)
   await eventually(() => ask(address, request), { what: `topic ${topic}` })
   await eventually(async () => await leaderOf(nameServer, topic), { what: `a route of ${topic}` })
 }

@@ -35,6 +35,12 @@ function program(body: string): string {
       }
       return descriptor
     }
+    const syncedFile = () => {
+      const descriptor = pieces(root + '/file', 'a')
+      fsyncSync(descriptor)
+      syncDirectory(root)
+      return descriptor
+    }
     const end = () => process.kill(process.pid, 'SIGKILL')
     ;(async () => { ${body} })()
   `
@@ -90,9 +96,7 @@ describe('a disk that loses power', { skip: missingTools('gcc') }, () => {
     const disk = newDisk()
     await run(
       disk,
-      `const descriptor = pieces(root + '/file', 'a')
-       fsyncSync(descriptor)
-       syncDirectory(root)
+      `const descriptor = syncedFile()
        const { O_RDWR, O_DIRECT, O_DSYNC } = require('node:fs').constants
        const direct = openSync(root + '/file', O_RDWR | O_DIRECT | O_DSYNC)
        const piece = (letter) => Buffer.alloc(${PIECE_BYTES}, letter)
@@ -115,9 +119,7 @@ describe('a disk that loses power', { skip: missingTools('gcc') }, () => {
       // and two syncs.
       await run(
         disk,
-        `const descriptor = pieces(root + '/file', 'a')
-         fsyncSync(descriptor)
-         syncDirectory(root)
+        `const descriptor = syncedFile()
          const { O_RDWR, O_DSYNC } = require('node:fs').constants
          const direct = openSync(root + '/file', O_RDWR | O_DSYNC)
          writeSync(direct, Buffer.alloc(${PIECE_BYTES}, 'b'), 0, ${PIECE_BYTES}, 0)
@@ -136,9 +138,7 @@ describe('a disk that loses power', { skip: missingTools('gcc') }, () => {
       const disk = newDisk()
       await run(
         disk,
-        `const descriptor = pieces(root + '/file', 'a')
-         fsyncSync(descriptor)
-         syncDirectory(root)
+        `const descriptor = syncedFile()
          pieces(root + '/file', 'b')
          end()`,
       )
@@ -226,9 +226,7 @@ describe('a disk that loses power', { skip: missingTools('gcc') }, () => {
     const disk = newDisk(true)
     await run(
       disk,
-      `const descriptor = pieces(root + '/file', 'a')
-       fsyncSync(descriptor)
-       syncDirectory(root)
+      `const descriptor = syncedFile()
        writeSync(descriptor, Buffer.from('changed'), 0, 7, 0)
        fdatasyncSync(descriptor)
        end()`,

@@ -1,11 +1,11 @@
 /** migrate.md and then rollback.md, under the same applications. Apache's broker has no gRPC. */
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { mqadmin } from '../harness/mqadmin.ts'
 import { brokerIds } from '../harness/name-server.ts'
 import { missingTools } from '../support/external-tools.ts'
 import { ApacheBroker } from '../upgrade/apache-broker.ts'
 import { Scene } from '../upgrade/live/scene.ts'
-import { mqadmin } from '../upgrade/mqadmin.ts'
 import { Applications } from './applications.ts'
 
 const MEBIBYTE = 1024 * 1024

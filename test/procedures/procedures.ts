@@ -9,8 +9,8 @@ import { RequestCode } from '@ringledger/protocol'
 import { Cluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import type { Sent } from '../harness/messages.ts'
+import { mqadmin } from '../harness/mqadmin.ts'
 import { ask, brokerIds } from '../harness/name-server.ts'
-import { mqadmin } from '../upgrade/mqadmin.ts'
 import { type Applications, QUEUES, TOPIC } from './applications.ts'
 
 export const REPLICAS: readonly string[] = ['n0', 'n1', 'n2']

@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'
-import { type TestContext, test } from 'node:test'
+import { test } from 'node:test'
 import { useCluster } from '../harness/cluster.ts'
-import { runCommand } from '../support/run-command.ts'
+import { mqadminAt } from '../harness/mqadmin.ts'
 import { BrokerReader } from './broker-reader.ts'
 import { sampleStore, unpackStore } from './sample-stores.ts'
 
-const MQADMIN = 'packages/cli/bin/mqadmin.mjs'
 const sample = sampleStore('plain-4.9.4')
 const cluster = useCluster({
   nodes: 1,
@@ -18,20 +17,15 @@ const cluster = useCluster({
   },
 })
 
-async function mqadmin(context: TestContext, ...words: string[]): Promise<void> {
-  const argv = [MQADMIN, ...words, '-n', cluster().nameServer]
-  const { code, stderr } = await runCommand(process.execPath, argv)
-  context.diagnostic(stderr.trimEnd().replaceAll('\n', '; '))
-  assert.equal(code, 0, stderr)
-}
+const mqadmin = (...words: string[]) => mqadminAt(cluster(), words)
 
 test('new servers get the old commit log too, and serve it when the first one is gone', async (context) => {
   for (const id of ['n1', 'n2']) {
     const booted = cluster().boot(id)
-    await mqadmin(context, 'addMember', '-i', id, '-m', cluster().peerAddressOf(id))
+    await mqadmin('addMember', '-i', id, '-m', cluster().peerAddressOf(id))
     await booted
   }
-  await mqadmin(context, 'removeMember', '-i', 'n0')
+  await mqadmin('removeMember', '-i', 'n0')
   await cluster().kill('n0', 'SIGTERM')
   const reader = await BrokerReader.connect(cluster().addressOf(await cluster().leader()))
   context.after(() => reader.close())

@@ -9,13 +9,13 @@ import { test } from 'node:test'
 import { randomBetween, seededRandom } from '@ringledger/base'
 import { encodeHost, RequestCode } from '@ringledger/protocol'
 import { eventually } from '../harness/eventually.ts'
+import { mqadmin } from '../harness/mqadmin.ts'
 import { ask } from '../harness/name-server.ts'
 import { BrokerReader } from './broker-reader.ts'
 import { bodiesAt } from './live/aftermath.ts'
 import type { FakeGroup } from './live/fake-group.ts'
 import { EXPIRED } from './live/provision.ts'
 import { PHASES, Scene, VICTIMS } from './live/scene.ts'
-import { mqadmin } from './mqadmin.ts'
 
 const MEBIBYTE = 1024 * 1024
 const OPTIONS = {

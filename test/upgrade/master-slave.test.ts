@@ -13,6 +13,7 @@ import { newDriver, newName } from '../harness/client-test.ts'
 import { BROKER_NAME, Cluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import { LiveProducer } from '../harness/live-producer.ts'
+import { mqadmin } from '../harness/mqadmin.ts'
 import { javaClient } from '../harness/tools.ts'
 import { missingTools } from '../support/external-tools.ts'
 import {
@@ -30,7 +31,6 @@ import {
 } from './broker-content.ts'
 import { HalfwayGroup } from './halfway-group.ts'
 import { assertInOrder, longestPauseMs } from './live-messages.ts'
-import { mqadmin } from './mqadmin.ts'
 import { plainSettingsOf, SMALL_FILES, withoutGroup } from './node-settings.ts'
 import { DELAYS, QUEUES, type Written, writeBacklog } from './workload.ts'
 

@@ -2,20 +2,19 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { RequestCode } from '@ringledger/protocol'
 import { Cluster } from '../harness/cluster.ts'
+import { runMqadmin } from '../harness/mqadmin.ts'
 import { ask } from '../harness/name-server.ts'
 import { FIXED_MEMBERS_RELEASE, lacksRelease, releasedCheckout } from '../harness/released.ts'
 import { endAndAudit } from '../load/audit.ts'
 import { Load } from '../load/load.ts'
-import { ROOT, runCommand } from '../support/run-command.ts'
+import { ROOT } from '../support/run-command.ts'
 
-const MQADMIN = 'packages/cli/bin/mqadmin.mjs'
 /** Acknowledgements that show that the group works. */
 const SOME = 200
 
 async function addFourth(context: TestContext, cluster: Cluster): Promise<string> {
   const place = ['-i', 'n3', '-m', cluster.peerAddressOf('n3')]
-  const argv = [MQADMIN, 'addMember', ...place, '-n', cluster.nameServer]
-  const { code, stderr } = await runCommand(process.execPath, argv)
+  const { code, stderr } = await runMqadmin(['addMember', ...place, '-n', cluster.nameServer])
   context.diagnostic(stderr.trimEnd().replaceAll('\n', '; '))
   return code === 0 ? 'added' : stderr
 }

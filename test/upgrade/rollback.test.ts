@@ -21,8 +21,8 @@ import { test } from 'node:test'
 import { parseLenientJson, RequestCode, SystemTopic } from '@ringledger/protocol'
 import { Cluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
+import { mqadmin } from '../harness/mqadmin.ts'
 import { ask } from '../harness/name-server.ts'
-import { ROOT, runCommand } from '../support/run-command.ts'
 import { BrokerReader, type Stored } from './broker-reader.ts'
 import { sampleStore, unpackStore } from './sample-stores.ts'
 
@@ -98,16 +98,6 @@ async function assertServes(address: string, { sent, committed }: Group): Promis
   }
 }
 
-async function mqadmin(...args: string[]): Promise<string> {
-  const { code, stdout, stderr } = await runCommand(process.execPath, [
-    join(ROOT, 'packages/cli/bin/mqadmin.mjs'),
-    'upgrade',
-    ...args,
-  ])
-  assert.equal(code, 0, stderr)
-  return stdout
-}
-
 function levelsOf(store: string): Record<string, number> {
   const text = readFileSync(join(store, 'config', 'delayOffset.json'), 'utf8')
   const { offsetTable } = parseLenientJson(text) as { offsetTable: Record<string, number> }
@@ -163,7 +153,7 @@ test('an upgraded store that was rolled back is served as a plain one, to the la
   const store = await stopped(group)
   const before = namesAndTimes(store)
   const report = JSON.parse(
-    await mqadmin('rollback', store, '--to', plain, '--config', config, '--json'),
+    await mqadmin(['upgrade', 'rollback', store, '--to', plain, '--config', config, '--json']),
   )
   assert.equal(report.unmovedMessages, messages.length)
   // What was delayed in the old store is due by now: the group delivered it.
@@ -171,7 +161,7 @@ test('an upgraded store that was rolled back is served as a plain one, to the la
   assert.equal(report.messages, messages.length + added)
   assert.deepEqual(report.built.shortQueues, [])
   assert.deepEqual(namesAndTimes(store), before)
-  const checked = JSON.parse(await mqadmin('check', plain, '--json'))
+  const checked = JSON.parse(await mqadmin(['upgrade', 'check', plain, '--json']))
   assert.equal(checked.messages, report.messages)
   assert.deepEqual(checked.problems, [])
   assert.ok(!readdirSync(join(plain, 'consumequeue')).includes(SystemTopic.STATE))
