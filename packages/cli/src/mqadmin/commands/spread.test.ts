@@ -212,6 +212,19 @@ test('--ordered changes nothing while a broker group is down', async (context) =
   assert.deepEqual(written(old, 'Old'), [])
 })
 
+test('spread does not report success for the topics of a broker group that is down', async (context) => {
+  const cluster = await start(context)
+  await cluster.addBroker('a', 0, [], handlers({}, []))
+  await cluster.addBroker('b', 0, [], handlers({}, []))
+  await cluster.unregister('c', (await cluster.addBroker('c', 0, [])).address)
+  const ordered = await cluster.run('spread', '-b', 'b', '--ordered')
+  assert.equal(ordered.code, 1)
+  assert.match(ordered.err, /the broker group c is down/)
+  const { code, out } = await cluster.run('spread', '-b', 'b')
+  assert.equal(code, 0)
+  assert.match(out, /all other topics\n.*skipped: what only c has, because it is down/s)
+})
+
 test('a group without users gets nothing of a cluster that has some', async (context) => {
   const cluster = await start(context)
   await cluster.addBroker('a', 0, [], handlers({ Orders: PLAIN }, [], 1))

@@ -13,7 +13,13 @@ import { type AdminCommand, separated } from '../command.ts'
 import { type Broker, findRoute, leaderOf } from '../queries.ts'
 import { copyAccess, copyConsumerGroups, servedTopics } from '../scaling/copy-settings.ts'
 import { keyMoves, type Topics, topicsOf } from '../scaling/keyed-topics.ts'
-import { switchInOrder, toSwitch, unpausedText } from '../scaling/ordered-switch.ts'
+import {
+  downBrokerGroups,
+  rejectIfDown,
+  switchInOrder,
+  toSwitch,
+  unpausedText,
+} from '../scaling/ordered-switch.ts'
 import { listed } from '../scaling/progress.ts'
 import { settleRoutes } from '../scaling/settle.ts'
 import {
@@ -64,13 +70,16 @@ export const spread: AdminCommand<Options> = {
   async run(admin, options, progress) {
     const { brokerName, ordered = false, now = false, skip = [] } = options
     const { group, others } = await brokerGroupAndOthers(admin, brokerName)
+    // Their topics are unknown, so an empty plan does not mean that nothing is left to do.
+    const down = await downBrokerGroups(admin, group, others)
+    if (ordered) rejectIfDown(down)
     const all = await topicsOf(admin, [group, ...others])
     const plan = planTopics(all, group)
     const keyed = toSwitch(all, group, true)
     const [moved, leftOut] = ordered ? [keyed, []] : [[], keyed]
     const unordered = plan.topics.map(nameOf)
     const topics = [...unordered, ...moved]
-    const skipped = { leftOut, staticTopics: plan.staticTopics }
+    const skipped = { leftOut, staticTopics: plan.staticTopics, ...(down.length > 0 && { down }) }
     const moves = keyMoves(unordered, moved)
     if (options.dryRun) {
       const text = ['nothing was changed', ...moves, ...skippedLines(skipped)].join('\n')
@@ -215,6 +224,8 @@ interface Skipped {
   /** Ordered topics. */
   readonly leftOut: readonly string[]
   readonly staticTopics: readonly string[]
+  /** Broker groups whose topics and consumer groups could not be read. */
+  readonly down?: readonly string[]
 }
 
 interface Result extends Skipped, Record<string, unknown> {
@@ -240,7 +251,7 @@ function viewOf(result: Result, isShared: boolean): View {
   return { json: result, sections: [{ kind: 'text', text: [...lines, ...skipped].join('\n') }] }
 }
 
-function skippedLines({ leftOut, staticTopics }: Skipped): string[] {
+function skippedLines({ leftOut, staticTopics, down }: Skipped): string[] {
   const lines: string[] = []
   if (leftOut.length > 0) {
     lines.push(
@@ -249,6 +260,9 @@ function skippedLines({ leftOut, staticTopics }: Skipped): string[] {
   }
   if (staticTopics.length > 0) {
     lines.push(`skipped: ${listed(staticTopics, 'static topic')}, whose queues cannot move`)
+  }
+  for (const name of down ?? []) {
+    lines.push(`skipped: what only ${name} has, because it is down. Run this again when it is back`)
   }
   return lines
 }

@@ -97,17 +97,30 @@ export function unpausedText(names: readonly string[]): string {
   return `${names.join(', ')} cannot pause sends, which needs RingLedger 0.3.0 on every replica: the order holds only if the producers of the ordered topics are stopped`
 }
 
+/** The broker groups of the cluster that the name servers know, but no longer list. */
+export async function downBrokerGroups(
+  admin: Admin,
+  group: Broker,
+  others: readonly Broker[],
+): Promise<string[]> {
+  const known = [...(await knownBrokers(admin, group.cluster)).keys()]
+  return known.filter((name) => ![group, ...others].some((broker) => broker.name === name))
+}
+
+/** @throws AdminError */
+export function rejectIfDown([name]: readonly string[]): void {
+  if (name === undefined) return
+  throw new AdminError(
+    `the broker group ${name} is down, and may have a backlog of ordered topics`,
+    `start it or, if it was removed permanently, run: mqadmin forgetBroker -b ${shellWord(name)}`,
+  )
+}
+
 /** The changing broker group comes first. @throws AdminError while one is down */
 async function hostsOf(admin: Admin, { brokerName, topics }: Switch): Promise<Host[]> {
   const { group, others } = await brokerGroupAndOthers(admin, brokerName)
   const all = [group, ...others]
-  for (const name of (await knownBrokers(admin, group.cluster)).keys()) {
-    if (all.some((broker) => broker.name === name)) continue
-    throw new AdminError(
-      `the broker group ${name} is down, and may have a backlog of ordered topics`,
-      `start it or, if it was removed permanently, run: mqadmin forgetBroker -b ${shellWord(name)}`,
-    )
-  }
+  rejectIfDown(await downBrokerGroups(admin, group, others))
   // A topic can have queues in other clusters too.
   for (const topic of topics) {
     for (const broker of (await findRoute(admin, topic))?.brokers ?? []) {
