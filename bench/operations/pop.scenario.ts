@@ -1,6 +1,6 @@
 /** Pops and acknowledges all messages of a new topic, at any broker with RocketMQ's protocol. */
 import { fill } from '../load/fill.ts'
-import { popResults, popLoad } from '../load/pop-load.ts'
+import { popLoad, popResults } from '../load/pop-load.ts'
 import { readable } from '../load/pull-load.ts'
 import { createTopics } from '../load/topics.ts'
 import { sendTemplates } from '../resilience/send-connection.ts'
