@@ -23,9 +23,15 @@ export class Clocks {
 
   /** The greatest difference between any clocks, the correct one included, since `sinceMs`. */
   spreadMs(sinceMs: number): number {
-    const offsets = this.#errors
-      .filter(({ untilMs }) => untilMs >= sinceMs)
-      .map(({ offsetMs }) => offsetMs)
-    return Math.max(0, ...offsets) - Math.min(0, ...offsets)
+    return this.aheadMs(sinceMs) - Math.min(0, ...this.#offsetsMs(sinceMs))
+  }
+
+  /** The most that any clock has been ahead since `sinceMs`. */
+  aheadMs(sinceMs: number): number {
+    return Math.max(0, ...this.#offsetsMs(sinceMs))
+  }
+
+  #offsetsMs(sinceMs: number): number[] {
+    return this.#errors.filter(({ untilMs }) => untilMs >= sinceMs).map(({ offsetMs }) => offsetMs)
   }
 }

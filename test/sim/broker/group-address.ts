@@ -39,12 +39,14 @@ export async function restartOneByOne(
   if (scenario.groupAddress === '' || scenario.members < 3 || nodes.length > scenario.members)
     return
   nemesis.healAll()
+  for (const { process } of nodes) process?.cancelStallInDuty()
   // A new leader that recovers its state from a slow disk lets requests time out.
   for (const node of nodes) node.maxReadMs = 0
   await awaitHealth()
   await loop.pass(SETTLE_MS)
   await awaitHealth()
   const first = history.exchanges.length
+  history.isRestarting = true
   for (const node of nodes) {
     const { process } = node
     group.say('operator', `restarts ${node.name}`)
@@ -52,6 +54,7 @@ export async function restartOneByOne(
     await awaitNoProblem(loop, () => (node.process === process ? `${node.name} stays` : undefined))
     await awaitHealth()
   }
+  history.isRestarting = false
   const exchanges = history.exchanges.slice(first).filter(({ target, endedMs }) => {
     return target === scenario.groupAddress && endedMs > 0
   })

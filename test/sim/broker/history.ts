@@ -93,12 +93,16 @@ export function nameOf({ body }: { readonly body: Buffer }): string {
 export class History {
   readonly sent: Map<string, Sent> = new Map()
   readonly exchanges: Exchange[] = []
+  /** The names of routed messages whose transactions the broker has abandoned. */
+  readonly abandoned: Set<string> = new Set()
   /** Retention has deleted the log below this position on some replica. */
   deletedBelow = 0
   /** Some replica has applied the log up to here. */
   appliedPosition = 0
   /** On a full disk, retention drops open transactions, and locks are granted without a record. */
   hasFilledDisk = false
+  /** During a rolling restart no send may time out. */
+  isRestarting = false
   readonly #queues = new Map<string, Unit[]>()
   readonly #loop: EventLoop
   readonly #clocks: Clocks
@@ -281,6 +285,8 @@ export class QueueReader {
       }
       const message = decodeMessage(bytes, 0)
       if (!nameOf(message).startsWith(ROUTED)) sent = this.#history.sentAs(message)
+      else if (topic === SystemTopic.TRANS_CHECK_MAX_TIME)
+        this.#history.abandoned.add(nameOf(message))
     }
     const unit = { ...found, sent }
     units[unit.queueOffset] = unit

@@ -143,6 +143,11 @@ export class SimProcess {
     }
   }
 
+  /** A follower appends nothing, so its stall would wait until it becomes the leader. */
+  cancelStallInDuty(): void {
+    if (this.broker !== undefined) Reflect.deleteProperty(this.broker.port, 'append')
+  }
+
   async #leaveGroupAddress(): Promise<void> {
     const { loop } = this.#node.world
     const core = this.core as CoreThread

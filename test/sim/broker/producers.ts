@@ -24,6 +24,7 @@ import { DELAY_LEVELS_MS, pick } from './settings.ts'
 export const LITE_TOPICS: readonly string[] = ['a', 'b', 'c']
 /** The delay of timer messages that outlive the retention period. */
 export const FAR_MS: number = 29 * 24 * 3_600_000
+const JAVA_SEND_TIMEOUT_MS = 3_000
 const PRODUCERS = 3
 const MAX_IN_FLIGHT = 6
 const COMMIT = 8
@@ -287,7 +288,10 @@ export class Producers implements Model {
     const [first] = messages as [Sent]
     this.#unsettled.set(first, (this.#unsettled.get(first) ?? 0) + 1)
     for (const sent of messages) sent.settledMs = Number.POSITIVE_INFINITY
-    const response = await client.ask(request, first.name)
+    // With a shrunken index and no cache, a new leader needs many reads to find a duplicate.
+    const isPatient = first.kind === 'once' && this.#world.history.isRestarting
+    const asked = isPatient ? { ...request, timeoutMs: JAVA_SEND_TIMEOUT_MS } : request
+    const response = await client.ask(asked, first.name)
     if (response === undefined || mayBeStored(response)) return response
     const left = (this.#unsettled.get(first) as number) - 1
     this.#unsettled.set(first, left)

@@ -35,6 +35,7 @@ const READERS_OF: Readonly<Record<string, readonly string[]>> = {
   [STATIC_TOPIC]: [Readers.LOCKING, Readers.GRPC],
 }
 const UNORDERED_READERS: readonly string[] = [Readers.POP, Readers.GRPC]
+const FAR_AHEAD_MS = 60_000
 
 export interface Message {
   /** Also its body. */
@@ -57,6 +58,8 @@ export interface Message {
   hadBadRoute: boolean
   /** `tried`: it may or may not be delivered. */
   recall?: 'tried' | 'done'
+  /** A broker whose clock was far ahead may have scheduled it for after the end of the run. */
+  isPostponed?: boolean
 }
 
 export class Deliveries implements Model {
@@ -97,6 +100,11 @@ export class Deliveries implements Model {
     const message = this.#messages.get(name)
     ensure(message !== undefined, `nobody has sent ${name}`)
     return message
+  }
+
+  /** A relative delay counts from the broker's clock. Call when the send is acknowledged. */
+  onDelayStored(message: Message, sentMs: number): void {
+    message.isPostponed = this.#groups.some(({ clocks }) => clocks.aheadMs(sentMs) > FAR_AHEAD_MS)
   }
 
   onDelivered(reader: string, name: string, brokerName: string, queueId = 0): void {
@@ -143,11 +151,16 @@ export class Deliveries implements Model {
     ensure(mayMove || previous.queue === queue, `${name} moves from ${previous.queue} to ${queue}`)
   }
 
-  #isOwed({ isAcknowledged, kind, reached, floors, recall }: Message, reader: string): boolean {
-    if (!isAcknowledged || kind === 'rollback' || recall || reached.has(reader)) return false
+  #isOwed(message: Message, reader: string): boolean {
+    const { name, isAcknowledged, kind, reached, floors, recall, isPostponed } = message
+    if (!isAcknowledged || kind === 'rollback' || recall || isPostponed) return false
+    if (reached.has(reader)) return false
     return this.#groups.every(({ history, scenario }, at) => {
+      const { retention, lagBehindRetention, fullDisk } = scenario.faults
+      // Retention abandons first, and a failover can prevent the deletion that follows.
+      const isExpired = retention + lagBehindRetention + fullDisk > 0 && history.abandoned.has(name)
       const mayBeAbandoned = kind === 'commit' && scenario.broker.transactionCheckMax === 3
-      return !mayBeAbandoned && history.deletedBelow <= (floors[at] as number)
+      return !mayBeAbandoned && !isExpired && history.deletedBelow <= (floors[at] as number)
     })
   }
 }

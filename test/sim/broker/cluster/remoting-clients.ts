@@ -85,7 +85,9 @@ function startPlain(world: Outside): void {
       ...(isHalf && { TRAN_MSG: 'true', PGROUP: 'Shop' }),
       ...(message.kind === 'timer' && { TIMER_DELAY_MS: pick(world.random, ['300', '7000']) }),
     }
+    const sentMs = world.loop.nowMs
     const response = await send(client, message, route, queue, isSound, properties)
+    if (response && message.kind === 'timer') world.deliveries.onDelayStored(message, sentMs)
     if (response === undefined || !isHalf || client.misbehaves(0.3)) return
     const commitLogOffset = parseOffsetMessageId(response.ext.msgId as string).physicalOffset
     const tranStateTableOffset = response.ext.queueOffset as string
