@@ -8,7 +8,7 @@
  * and the event is in one of them. With `together` three groups share three processes, each leads
  * one, and each group has a topic and clients of its own; the event hits the process that leads the
  * first. `return`: that process was lost, and comes back. `follower`: one is killed soon after a
- * change of leader.
+ * leader change.
  */
 import { mkdtempSync } from 'node:fs'
 import { join } from 'node:path'
