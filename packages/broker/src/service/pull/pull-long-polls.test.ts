@@ -115,3 +115,18 @@ test('a topic that changes wakes only its own pulls', () => {
   assert.deepEqual(resumed, [1])
   assert.deepEqual([mine.waiters, other.waiters], [0, 1])
 })
+
+test('a delayed pull counts against the limit, and ends with its time, connection or a drain', () => {
+  const held = new PullLongPolls(3)
+  const resumed: number[] = []
+  const suspend = (connectionId: number, deadlineMs: number): boolean =>
+    held.delay({ connectionId }, deadlineMs, () => resumed.push(connectionId))
+  const accepted = [suspend(1, 10), suspend(2, 100), suspend(3, 100), suspend(4, 100)]
+  assert.deepEqual(accepted, [true, true, true, false])
+  assert.equal(held.duty(9), false)
+  held.duty(10)
+  assert.deepEqual(held.takeLongPolls(2), [{ connectionId: 2 }])
+  held.wakeAll()
+  held.duty(10)
+  assert.deepEqual([resumed, held.size, held.duty(100)], [[1, 3], 0, false])
+})

@@ -1,7 +1,7 @@
 /**
- * Long polling for pulls. Invariants: a suspended pull is in exactly one queue's set, the deadline
- * heap and its connection's set, or in none of them; a queue's `waiters` is the size of its set;
- * the number of suspended pulls is bounded.
+ * Long polls and delays of pulls. Invariants: a suspended pull is in the deadline heap, its
+ * connection's set, and one queue's set or that of the delayed pulls, or in none of them; a queue's
+ * `waiters` is the size of its set; the number of suspended pulls is bounded.
  */
 import type { StateRecord } from '@ringledger/store/records'
 import type { BrokerService } from '../context/broker-service.ts'
@@ -16,8 +16,12 @@ export interface WatchedQueue {
   waiters: number
 }
 
-export interface PullLongPoll extends LongPoll {
+interface SuspendedPull extends LongPoll {
   readonly ticket: Ticket
+  readonly queue?: WatchedQueue
+}
+
+export interface PullLongPoll extends SuspendedPull {
   readonly queue: WatchedQueue
   /** The first offset that the consumer has not seen. */
   readonly queueOffset: number
@@ -28,8 +32,9 @@ export class PullLongPolls implements BrokerService {
   readonly runsOn = 'every node'
   readonly #maxSuspended: number
   readonly #byQueue = new Map<WatchedQueue, Set<PullLongPoll>>()
-  readonly #byConnection = new Map<number, Set<PullLongPoll>>()
-  readonly #polls = new LongPolls<PullLongPoll>((pull) => this.#forget(pull))
+  readonly #delayed = new Set<SuspendedPull>()
+  readonly #byConnection = new Map<number, Set<SuspendedPull>>()
+  readonly #polls = new LongPolls<SuspendedPull>((pull) => this.#forget(pull))
 
   constructor(maxSuspended: number) {
     this.#maxSuspended = maxSuspended
@@ -50,6 +55,16 @@ export class PullLongPolls implements BrokerService {
     addTo(this.#byQueue, pull.queue, pull)
     addTo(this.#byConnection, pull.ticket.connectionId, pull)
     pull.queue.waiters += 1
+    return true
+  }
+
+  /** Like `hold`, but no message ends the wait. */
+  delay(ticket: Ticket, deadlineMs: number, resume: () => void): boolean {
+    if (this.#polls.size >= this.#maxSuspended) return false
+    const pull = { ticket, deadlineMs, heapIndex: -1, resume }
+    this.#polls.add(pull)
+    this.#delayed.add(pull)
+    addTo(this.#byConnection, ticket.connectionId, pull)
     return true
   }
 
@@ -103,23 +118,24 @@ export class PullLongPolls implements BrokerService {
 
   wakeAll(): void {
     for (const pulls of this.#byQueue.values()) for (const pull of pulls) this.#polls.wake(pull)
+    for (const pull of this.#delayed) this.#polls.wake(pull)
   }
 
-  #forget(pull: PullLongPoll): void {
-    if (!removeFrom(this.#byQueue, pull.queue, pull)) return
+  #forget(pull: SuspendedPull): void {
     // Its set stays until the connection closes, because the next pull follows soon.
     this.#byConnection.get(pull.ticket.connectionId)?.delete(pull)
-    pull.queue.waiters -= 1
+    if (pull.queue === undefined) this.#delayed.delete(pull)
+    else if (removeFrom(this.#byQueue, pull.queue, pull)) pull.queue.waiters -= 1
   }
 }
 
-function addTo<K>(map: Map<K, Set<PullLongPoll>>, key: K, pull: PullLongPoll): void {
+function addTo<K, Pull>(map: Map<K, Set<Pull>>, key: K, pull: Pull): void {
   const pulls = map.get(key)
   if (pulls === undefined) map.set(key, new Set([pull]))
   else pulls.add(pull)
 }
 
-function removeFrom<K>(map: Map<K, Set<PullLongPoll>>, key: K, pull: PullLongPoll): boolean {
+function removeFrom<K>(map: Map<K, Set<SuspendedPull>>, key: K, pull: SuspendedPull): boolean {
   const pulls = map.get(key)
   if (!pulls?.delete(pull)) return false
   if (pulls.size === 0) map.delete(key)

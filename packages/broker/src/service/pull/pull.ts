@@ -14,7 +14,6 @@ import { RequestError, type Response, type Ticket } from '../context/request.ts'
 import type { QueueView } from '../context/store-view.ts'
 import type { OnReport } from '../groups/reported-subscriptions.ts'
 import { askForReport } from '../groups/running-info.ts'
-import { type Subscription, tagSubscription } from '../groups/subscription.ts'
 import { findMessages } from '../scan/find-messages.ts'
 import { type PullLimits, PullScan } from '../scan/pull-scan.ts'
 import { StatName, WHOLE_BROKER } from '../stats/stats.ts'
@@ -111,41 +110,49 @@ function askForSubscription(request: PullCall, context: BrokerContext): boolean 
   const ask = (onReport: OnReport): boolean =>
     askForReport(context.calls, ticket.connectionId, pull.group, onReport)
   return context.groups.reported.request(ticket.connectionId, pull.group, ask, () =>
-    respondLater(context, ticket, () => {
-      const response = beginPull(request, context, false)
-      if (response !== undefined) context.respond(ticket, response)
-    }),
+    proceed(context, ticket, () => beginPull(request, context, false)),
   )
 }
 
+/** Continues a suspended pull. Like a handler, `next` returns the response or undefined. */
+function proceed(context: BrokerContext, ticket: Ticket, next: () => Response | undefined): void {
+  respondLater(context, ticket, () => {
+    const response = next()
+    if (response !== undefined) context.respond(ticket, response)
+  })
+}
+
+/** Continues with `next` after at most `delayMs`. False: the caller must respond now. */
+function delay(
+  context: BrokerContext,
+  ticket: Ticket,
+  delayMs: number,
+  next: () => Response | undefined,
+): boolean {
+  const { clock, held, role } = context
+  const resume = (): void => proceed(context, ticket, next)
+  return !role.isDraining && held.delay(ticket, clock.monotonicMs() + delayMs, resume)
+}
+
 /**
- * Redirects a consumer after a short long poll. A leaderless replica has reset its connections and
+ * Redirects a consumer after a short delay. A leaderless replica has reset its connections and
  * lost their subscriptions; an error would keep the consumer here until its next heartbeat. Returns
  * false if the pull cannot be suspended.
  */
-function redirectWhenLeaderless(
-  request: PullCall,
-  context: Needs<'respond' | 'clock' | 'groups' | 'held' | 'role' | 'settings' | 'store'>,
-): boolean {
-  const { ticket } = request
-  const { topic, queueId, queueOffset, sysFlag } = request.pull
-  const queue = context.store.queues.obtain(topic, queueId)
-  const resume = (): void => {
-    const ext = {
+function redirectWhenLeaderless({ ticket, pull }: PullCall, context: BrokerContext): boolean {
+  const { topic, queueId, queueOffset, sysFlag } = pull
+  const { queues } = context.store
+  const redirect = (): Response => ({
+    code: ResponseCode.PULL_RETRY_IMMEDIATELY,
+    remark: 'this replica has no leader',
+    ext: {
       suggestWhichBrokerId: String(brokerIdWhenLeaderless(sysFlag, context)),
       nextBeginOffset: String(queueOffset),
-      minOffset: String(queue.minOffset),
-      maxOffset: String(queue.maxOffset),
-    }
-    const remark = 'this replica has no leader'
-    context.respond(ticket, { code: ResponseCode.PULL_RETRY_IMMEDIATELY, remark, ext })
-  }
-  const deadlineMs = context.clock.monotonicMs() + LEADERLESS_SUSPEND_MS
-  const subscription = tagSubscription(topic, undefined, 0) as Subscription
-  // No message ends this wait.
-  const never = { queueOffset: Number.POSITIVE_INFINITY, subscription }
-  const pull = { ticket, queue, ...never, deadlineMs, heapIndex: -1, resume }
-  return !ticket.oneWay && !context.role.isDraining && context.held.hold(pull)
+      minOffset: String(queues.minOffset(topic, queueId)),
+      maxOffset: String(queues.maxOffset(topic, queueId)),
+    },
+  })
+  return !ticket.oneWay && delay(context, ticket, LEADERLESS_SUSPEND_MS, redirect)
 }
 
 function readerOf({ topic, pull }: CheckedPull): { topic: TopicConfig; group: string } {
@@ -163,29 +170,13 @@ function serveByPriority(
   waiting: Waiting,
   deadlineMs: number,
 ): Response | undefined {
-  const { pull } = checked
-  const { held, role, priorityOrder, clock, store } = context
-  const nowMs = clock.monotonicMs()
-  const mustWait =
-    nowMs < deadlineMs &&
-    !role.isDraining &&
-    priorityOrder.isBefore(readerOf(checked), pull.queueId, nowMs, context)
+  const nowMs = context.clock.monotonicMs()
   const isSuspended =
-    mustWait &&
-    held.hold({
-      ticket,
-      queue: store.queues.obtain(pull.topic, pull.queueId),
-      // No message of its own queue ends this wait.
-      queueOffset: Number.POSITIVE_INFINITY,
-      subscription: checked.subscription,
-      deadlineMs: Math.min(deadlineMs, nowMs + PRIORITY_RECHECK_MS),
-      heapIndex: -1,
-      resume: () =>
-        respondLater(context, ticket, () => {
-          const response = serveByPriority(checked, ticket, context, waiting, deadlineMs)
-          if (response !== undefined) context.respond(ticket, response)
-        }),
-    })
+    nowMs < deadlineMs &&
+    context.priorityOrder.isBefore(readerOf(checked), checked.pull.queueId, nowMs, context) &&
+    delay(context, ticket, Math.min(deadlineMs - nowMs, PRIORITY_RECHECK_MS), () =>
+      serveByPriority(checked, ticket, context, waiting, deadlineMs),
+    )
   return isSuspended ? undefined : servePull(checked, ticket, context, waiting)
 }
 
@@ -268,28 +259,15 @@ function delayPull(
   waiting: Waiting,
   delayMs: number,
 ): Response | undefined {
-  const { pull, subscription } = checked
-  const { held, role, clock, store } = context
-  if (role.isDraining) return redirectWhenDraining(checked, context)
+  if (context.role.isDraining) return redirectWhenDraining(checked, context)
   const remark = 'COLD_READ_FLOW_CONTROL'
   if (delayMs === 0) {
     const code = ResponseCode.PULL_RETRY_IMMEDIATELY
-    return responseTo(context, checked, code, remark, pull.queueOffset)
+    return responseTo(context, checked, code, remark, checked.pull.queueOffset)
   }
-  const isSuspended = held.hold({
-    ticket,
-    queue: store.queues.obtain(pull.topic, pull.queueId),
-    // No message ends this wait.
-    queueOffset: Number.POSITIVE_INFINITY,
-    subscription,
-    deadlineMs: clock.monotonicMs() + Math.min(delayMs, MAX_FLOW_CONTROL_MS),
-    heapIndex: -1,
-    resume: () =>
-      respondLater(context, ticket, () => {
-        const response = servePull(checked, ticket, context, waiting, 0, false)
-        if (response !== undefined) context.respond(ticket, response)
-      }),
-  })
+  const isSuspended = delay(context, ticket, Math.min(delayMs, MAX_FLOW_CONTROL_MS), () =>
+    servePull(checked, ticket, context, waiting, 0, false),
+  )
   return isSuspended ? undefined : { code: ResponseCode.SYSTEM_BUSY, remark }
 }
 
