@@ -143,7 +143,7 @@ const ROOMS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
       'service/context',
     ],
     'service/messages': ['service/topics', 'service/context'],
-    'service/stats': ['service/topics', 'service/context'],
+    'service/stats': ['service/messages', 'service/topics', 'service/context'],
     'service/topics': ['service/context'],
     'service/leadership': ['service/context'],
     'service/retention': ['service/context'],

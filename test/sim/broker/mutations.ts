@@ -108,14 +108,21 @@ export const FORMER_DEFECTS: readonly BrokerMutation[] = [
     'true',
     ALONE,
   ),
-  bug(
-    'once-reads-before-commit',
-    'store.once reads its keys before the commit position is known, and forgets them',
-    'service/messages/stored-keys.ts',
-    'nowMs < this.nextMs',
-    '(this.#giveUpAtMs = 0) > 0',
-    RESTARTS,
-  ),
+  {
+    ...bug(
+      'once-reads-before-commit',
+      'store.once reads its keys before the commit position is known, and forgets them',
+      'service/messages/stored-keys.ts',
+      'nowMs < this.nextMs',
+      'false',
+      RESTARTS,
+    ),
+    second: {
+      file: 'packages/broker/src/service/messages/read-or-repair.ts',
+      find: 'nowMs - first.atMs < limitMs',
+      replace: "scope === 'per offset' && nowMs - first.atMs < limitMs",
+    },
+  },
   bug(
     'open-pops-rewritten-for-ever',
     'an idle leader with many open pops never stops writing',

@@ -166,11 +166,13 @@ function debugLogOf({ report, settings, clock }: AgentDependencies): DebugLog {
 
 /** Each of the two asks the other. */
 function createTopics(
-  { store, port, settings, report }: AgentDependencies,
+  { clock, store, port, settings, report }: AgentDependencies,
   changes: StateChanges,
 ): Pick<BrokerContext, 'topics' | 'deduplicator'> {
   const log = eventLogOf(report.log)
-  const deduplicator = new Deduplicator(sentMessages(store, () => topics.onSentKeys(), log))
+  const deduplicator = new Deduplicator(
+    sentMessages({ clock, log, store }, () => topics.onSentKeys()),
+  )
   const topics: Topics = new Topics({
     table: store.state.topics,
     changes,

@@ -6,6 +6,7 @@ import type { CorePort } from '../../shared/core-port-api.ts'
 import type { Access } from '../context/context.ts'
 import type { BrokerReport } from '../context/report.ts'
 import type { StoreView } from '../context/store-view.ts'
+import { unitOf } from '../context/store-view.ts'
 import { readStoredMessage } from '../messages/read-message.ts'
 import type { Connections } from '../port/connections.ts'
 import { AccessGate, type RequestGate } from './access-gate.ts'
@@ -56,8 +57,7 @@ function topicAt(store: StoreView, physicalOffset: number): string | undefined {
   const bytes = readStoredMessage({ store }, physicalOffset)
   if (bytes === undefined) return undefined
   const { topic, queueId, queueOffset, properties } = decodeMessage(bytes, 0)
-  const unit = { physicalOffset: -1, sizeBytes: 0, tagsCode: 0 }
-  store.queues.find(topic, queueId)?.unitAt(queueOffset, unit)
-  if (unit.physicalOffset !== physicalOffset) return undefined
+  const unit = unitOf(store.queues.find(topic, queueId), queueOffset)
+  if (unit?.physicalOffset !== physicalOffset) return undefined
   return (isSystemTopic(topic) && properties.get(PropertyName.REAL_TOPIC)) || topic
 }

@@ -37,8 +37,9 @@ import {
 } from '../context/sliced-requests.ts'
 import type { ChangeFailure } from '../context/state-changes.ts'
 import type { QueueView } from '../context/store-view.ts'
+import { unitOf } from '../context/store-view.ts'
 import { appendFailure } from '../messages/put-message.ts'
-import { isOfQueue, readStoredMessage } from '../messages/read-message.ts'
+import { ALWAYS_WAIT, readOrRepair } from '../messages/read-or-repair.ts'
 import { remainingIn } from '../topics/removed-messages.ts'
 import { type ResentCopy, resentCopy } from './dead-letter-copy.ts'
 import { afterRemoval, remove } from './message-removal.ts'
@@ -51,7 +52,7 @@ const BATCH_BYTES = 1024 * 1024
 const resending = new WeakSet<QueueView>()
 
 /** Without `queueId`: how many dead letters are pending in each queue, and between which offsets. */
-const handleGetDeadLetters: SlicedHandler<'role' | 'store' | 'topics'> = function* (
+const handleGetDeadLetters: SlicedHandler<'log' | 'role' | 'store' | 'topics'> = function* (
   { ext },
   context,
 ) {
@@ -90,7 +91,7 @@ interface Batch {
 function* readBatch(
   queue: QueueView | undefined,
   ranges: readonly OffsetRange[],
-  context: Needs<'store' | 'topics'>,
+  context: Needs<'log' | 'store' | 'topics'>,
 ): Steps<Batch> {
   const letters: { offset: number; bytes: Buffer }[] = []
   if (queue === undefined) return { letters, next: undefined }
@@ -119,13 +120,15 @@ function existing(ranges: readonly OffsetRange[], queue: QueueView): OffsetRange
 }
 
 /** Undefined if there is none, for example because retention has just deleted it. */
-function letterAt(queue: QueueView, offset: number, context: Needs<'store'>): Buffer | undefined {
-  const unit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
-  if (offset < queue.minOffset || !queue.unitAt(offset, unit)) return undefined
-  const bytes = readStoredMessage(context, unit.physicalOffset)
-  if (bytes !== undefined && isOfQueue(bytes, 0, queue, offset)) return bytes
-  context.store.reads.abortIfMissed()
-  context.store.repairUnit(queue.topic, queue.queueId, offset)
+function letterAt(
+  queue: QueueView,
+  offset: number,
+  context: Needs<'log' | 'store'>,
+): Buffer | undefined {
+  if (offset < queue.minOffset || unitOf(queue, offset) === undefined) return undefined
+  const { topic, queueId } = queue
+  const bytes = readOrRepair(context, { topic, queueId, queueOffset: offset }, ALWAYS_WAIT)
+  if (typeof bytes !== 'string') return bytes
   const reason = `the dead letter at offset ${offset} of ${queue.topic} cannot be read now`
   throw new RequestError(ResponseCode.SYSTEM_ERROR, reason)
 }

@@ -1,10 +1,12 @@
 /** The part of the store that the services of the broker thread use; `BrokerStore` has it. */
 
+import type { ConsumeQueueUnit } from '@ringledger/protocol'
 import type { AddedMessages } from '@ringledger/store/added-messages'
 import type { ColdReads } from '@ringledger/store/cold-reads'
 import type { ConsumeQueue } from '@ringledger/store/consume-queue'
 import type { DelayProgress } from '@ringledger/store/delay-progress'
 import type { KeyIndex } from '@ringledger/store/key-index'
+import { orWhenCorrupt } from '@ringledger/store/log-files'
 import type { IndexedMessage, MessageReader } from '@ringledger/store/message-reader'
 import type { ReadAhead } from '@ringledger/store/read-ahead'
 import type { Reads } from '@ringledger/store/reads'
@@ -97,4 +99,16 @@ export interface StoreView {
   /** Writes back a bounded number of changes; true when there are more. */
   tick(nowMs: number, idle: boolean): boolean
   close(): void
+}
+
+/** Undefined if the queue has no unit at this offset. Allocates, unlike `unitAt`. */
+export function unitOf(queue: QueueView | undefined, offset: number): ConsumeQueueUnit | undefined {
+  const unit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
+  return queue?.unitAt(offset, unit) ? unit : undefined
+}
+
+/** When the message of the entry at `position` was stored; -1 if it cannot be read. */
+export function entryStoreTime({ reader }: StoreView, position: number): number {
+  const first = reader.messageOffsetAt(position)
+  return orWhenCorrupt(-1, () => reader.storeTimestampAt(first, reader.sizeAt(first)))
 }

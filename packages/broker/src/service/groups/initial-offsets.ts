@@ -17,6 +17,7 @@ import type { ClusterResponses } from '../../shared/cluster-questions.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'
 import type { BrokerReport } from '../context/report.ts'
+import { unitOf } from '../context/store-view.ts'
 import { boundTopicOf, isLiteQueue } from '../topics/lite-names.ts'
 import { BROADCASTING } from './consumer-groups.ts'
 
@@ -59,10 +60,8 @@ function firstPositionOf(
   { store }: Needs<'store'>,
 ): number | undefined {
   const queue = store.queues.find(topic, queueId)
-  const first = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
   if (queue === undefined || (queue.minOffset > 0 && !isLiteQueue(topic))) return undefined
-  const isThere = store.reads.mayBlock('first offset', () => queue.unitAt(queue.minOffset, first))
-  return isThere ? first.physicalOffset : undefined
+  return store.reads.mayBlock('first offset', () => unitOf(queue, queue.minOffset))?.physicalOffset
 }
 
 /** Queues that were added to a topic. */

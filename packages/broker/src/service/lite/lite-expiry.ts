@@ -3,11 +3,11 @@
  * `lite.topic.expiration` (minutes). Checks a few per duty, because each check may read the disk.
  */
 
-import { orWhenCorrupt } from '@ringledger/store/log-files'
 import { PENDING, type ReadWait } from '@ringledger/store/reads'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'
+import { entryStoreTime } from '../context/store-view.ts'
 import { storeTimeAt } from '../stats/store-time.ts'
 import { isLiteParent, namesIn } from '../topics/lite-names.ts'
 
@@ -101,14 +101,9 @@ export class LiteExpiry implements BrokerService {
   #idleSinceMs(queue: QueueView): number {
     const storedAtMs = storeTimeAt(this.#context, queue, queue.maxOffset - 1)
     if (storedAtMs >= 0) return storedAtMs
-    const logBeginsMs = queue.loggedMinOffset < queue.maxOffset ? -1 : this.#logBeginsMs()
+    const { store } = this.#context
+    const isLogged = queue.loggedMinOffset < queue.maxOffset
+    const logBeginsMs = isLogged ? -1 : entryStoreTime(store, store.logFirstPosition)
     return logBeginsMs < 0 ? queue.writtenAtMs : Math.min(queue.writtenAtMs, logBeginsMs)
-  }
-
-  /** -1 when the log's first message cannot be read. */
-  #logBeginsMs(): number {
-    const { reader, logFirstPosition } = this.#context.store
-    const first = reader.messageOffsetAt(logFirstPosition)
-    return orWhenCorrupt(-1, () => reader.storeTimestampAt(first, reader.sizeAt(first)))
   }
 }

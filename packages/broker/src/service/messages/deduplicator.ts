@@ -5,7 +5,8 @@
  */
 import { keyIndexHash, keyIndexKey, type StoredMessage } from '@ringledger/protocol'
 import type { BrokerService } from '../context/broker-service.ts'
-import { StoredKeys, type StoredKeysDependencies } from './stored-keys.ts'
+import type { ReplayContext } from './replay.ts'
+import { StoredKeys } from './stored-keys.ts'
 
 const MAX_CLAIMS = 100_000
 const MAX_SAME = 100
@@ -28,7 +29,7 @@ export interface Claimant {
   onFailure(error: unknown): void
 }
 
-export interface DeduplicatorDependencies extends StoredKeysDependencies {
+export interface DeduplicatorDependencies extends ReplayContext {
   /** Searches the log as far as this replica has dispatched it. */
   find(wanted: MessageKey): StoredMessage | undefined
   /** `knowsEarlier` has changed. */

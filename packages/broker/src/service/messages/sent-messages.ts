@@ -1,25 +1,20 @@
 /** The store lookups with which `Deduplicator` finds previously sent messages. */
-import { decodeMessage, PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
-import { orWhenCorrupt } from '@ringledger/store/log-files'
+import { PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
 import { messagesWithKey } from '@ringledger/store/messages-with-key'
-import type { StoreView } from '../context/store-view.ts'
 import type { DeduplicatorDependencies, MessageKey } from './deduplicator.ts'
 import { appendFailure } from './put-message.ts'
-import { readStoredMessage } from './read-message.ts'
+import type { ReplayContext } from './replay.ts'
 
 /** System topics in which delayed messages wait until they are due. */
 const WAITING_TOPICS: readonly string[] = [SystemTopic.SCHEDULE, SystemTopic.TIMER]
 
 export function sentMessages(
-  store: StoreView,
+  context: ReplayContext,
   onEarlierKnown: DeduplicatorDependencies['onEarlierKnown'],
-  log: DeduplicatorDependencies['log'],
 ): DeduplicatorDependencies {
-  const context = { store }
   return {
-    store,
+    ...context,
     onEarlierKnown,
-    log,
     find: ({ topic, key, isDelayed, repeats }: MessageKey): StoredMessage | undefined => {
       for (const storedTopic of isDelayed ? [...WAITING_TOPICS, topic] : [topic]) {
         // The oldest, so that every response names the same offset when batches overlap.
@@ -31,10 +26,6 @@ export function sentMessages(
         if (oldest !== undefined) return oldest
       }
       return undefined
-    },
-    messageAt: (physicalOffset) => {
-      const bytes = orWhenCorrupt(undefined, () => readStoredMessage(context, physicalOffset))
-      return bytes && decodeMessage(bytes, 0)
     },
     rejection: () => appendFailure('BUSY'),
   }

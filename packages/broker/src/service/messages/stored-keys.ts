@@ -3,18 +3,68 @@
  * replica knows them when it leads. Dispatch adds the keys of later messages. Invariant: no key is
  * skipped silently.
  */
-import type { EventLog } from '@ringledger/base'
 import { SEEN_KEYS_LIMIT } from '@ringledger/hot-path'
-import { keyIndexHash, keyIndexKey, PropertyName, type StoredMessage } from '@ringledger/protocol'
+import { decodeMessage, keyIndexHash, keyIndexKey, PropertyName } from '@ringledger/protocol'
 import { isDeduplicated } from '@ringledger/store/configs'
-import { PENDING, type ReadWait } from '@ringledger/store/reads'
-import type { QueueView, StoreView } from '../context/store-view.ts'
+import { type QueueView, type StoreView, unitOf } from '../context/store-view.ts'
+import { type QueuePosition, waitAtMost } from './read-or-repair.ts'
+import { Replay, type ReplayContext, type ReplayCursor } from './replay.ts'
 
 const MESSAGES_PER_STEP = 128
-/** A corrupt message is read again after this time: the broker group repairs it. */
-const RETRY_MS = 100
 /** The total wait for repairs. A single replica has nobody to repair from. */
 const REPAIR_MS = 30_000
+
+export class StoredKeys {
+  readonly #context: ReplayContext
+  readonly #cursor: NewestFirst
+  readonly #replay: Replay
+  /** The queues had every message below this position when they were listed. */
+  readonly #endPosition: number
+  #skipped = 0
+
+  constructor(context: ReplayContext, maxKeys: number = SEEN_KEYS_LIMIT) {
+    const { clock, store } = context
+    this.#context = context
+    this.#endPosition = store.dispatchedPosition
+    store.seenKeys.forget()
+    this.#cursor = new NewestFirst(store, maxKeys)
+    const policy = waitAtMost(REPAIR_MS, 'in total', clock, () => this.#skipped++)
+    this.#replay = new Replay(context, this.#cursor, policy)
+  }
+
+  /**
+   * Monotonic time when `readSome` can continue. A restarted replica cannot read its own log until
+   * a leader has told it the commit position.
+   */
+  get nextMs(): number {
+    const isReadable = this.#context.store.committedPosition >= this.#endPosition
+    return isReadable || this.#replay.isRead ? this.#replay.nextReadMs : Number.POSITIVE_INFINITY
+  }
+
+  /** False: everything is read. */
+  readSome(nowMs: number): boolean {
+    if (nowMs < this.nextMs) return true
+    this.#replay.readMore(MESSAGES_PER_STEP, (_offset, bytes) => this.#add(bytes))
+    if (this.#replay.isWaiting) this.#cursor.prefetch()
+    if (!this.#replay.isRead) return true
+    if (this.#skipped > 0) {
+      this.#context.log(
+        `store.once: ${this.#skipped} messages are corrupt and were not repaired within ${REPAIR_MS / 1000} s; if a producer resends one, it is stored again`,
+        'broker.deduplication_incomplete',
+        { count: this.#skipped },
+      )
+    }
+    return false
+  }
+
+  #add(bytes: Buffer): void {
+    const { topic, properties } = decodeMessage(bytes, 0)
+    const key = properties.get(PropertyName.UNIQ_KEY)
+    if (key === undefined) return
+    const isAdded = this.#context.store.seenKeys.addEarlier(keyIndexHash(keyIndexKey(topic, key)))
+    if (!isAdded) this.#cursor.left = 0
+  }
+}
 
 interface Unread {
   readonly queue: QueueView
@@ -23,78 +73,55 @@ interface Unread {
   physicalOffset: number
 }
 
-export interface StoredKeysDependencies {
-  readonly store: StoreView
-  /** Undefined when it is corrupt, deleted or not known to be committed. */
-  messageAt(physicalOffset: number): StoredMessage | undefined
-  log: EventLog
-}
+/** The messages of all topics with `store.once`, backwards through the log. */
+class NewestFirst implements ReplayCursor {
+  readonly isBackward = true
+  /** How many more messages are wanted. */
+  left: number
+  readonly #store: StoreView
+  readonly #queues = new Set<Unread>()
+  #newest: Unread | undefined
+  #isNewestRead = false
 
-export class StoredKeys {
-  readonly #dependencies: StoredKeysDependencies
-  readonly #queues: Unread[] = []
-  /** The queues had every message below this position when they were listed. */
-  readonly #endPosition: number
-  readonly #wait: ReadWait
-  #left: number
-  #retryAtMs = 0
-  #giveUpAtMs: number | undefined
-  #skipped = 0
-
-  constructor(dependencies: StoredKeysDependencies, maxKeys: number = SEEN_KEYS_LIMIT) {
-    this.#dependencies = dependencies
-    this.#left = maxKeys
-    const { store } = dependencies
-    this.#wait = store.reads.newWait()
-    this.#endPosition = store.dispatchedPosition
-    store.seenKeys.forget()
+  constructor(store: StoreView, maxMessages: number) {
+    this.#store = store
+    this.left = maxMessages
     for (const [topic, config] of store.state.topics) {
       if (!isDeduplicated(config)) continue
       store.queues.forEachQueueOf(topic, (queue) => {
         const unread = { queue, offset: queue.maxOffset, physicalOffset: 0 }
-        if (goBack(unread)) this.#queues.push(unread)
+        if (this.#goBack(unread)) this.#queues.add(unread)
       })
     }
   }
 
-  /**
-   * Monotonic time when `readSome` can continue. A restarted replica cannot read its own log until
-   * a leader has told it the commit position.
-   */
-  get nextMs(): number {
-    if (this.#wait.isWaiting) return Number.POSITIVE_INFINITY
-    const isReadable = this.#dependencies.store.committedPosition >= this.#endPosition
-    return isReadable || this.#queues.length === 0 ? this.#retryAtMs : Number.POSITIVE_INFINITY
+  isAtEnd(): boolean {
+    return this.left <= 0 || this.#queues.size === 0
   }
 
-  /** False: everything is read. */
-  readSome(nowMs: number): boolean {
-    if (nowMs < this.nextMs) return true
-    for (let count = 0; count < MESSAGES_PER_STEP; count++) {
-      const next = this.#newest()
-      if (next === undefined || this.#left <= 0) {
-        this.#reportSkipped()
-        return false
-      }
-      const step = this.#dependencies.store.reads.attempt(this.#wait, () => {
-        const before = { ...next }
-        return { isRead: this.#read(before), hasMore: goBack(before), before }
-      })
-      if (step === PENDING) {
-        this.#readBack(next)
-        return true
-      }
-      if (!step.isRead && this.#awaitsRepair(nowMs)) return true
-      this.#left -= 1
-      Object.assign(next, step.before)
-      if (!step.hasMore) this.#queues.splice(this.#queues.indexOf(next), 1)
+  current(): QueuePosition | undefined {
+    const last = this.#newest
+    if (last && this.#isNewestRead && !this.#goBack(last)) this.#queues.delete(last)
+    this.#isNewestRead = false
+    let newest: Unread | undefined
+    for (const unread of this.#queues) {
+      if (newest === undefined || unread.physicalOffset > newest.physicalOffset) newest = unread
     }
-    return true
+    this.#newest = newest
+    if (newest === undefined) return undefined
+    return { topic: newest.queue.topic, queueId: newest.queue.queueId, queueOffset: newest.offset }
+  }
+
+  advance(): void {
+    this.left -= 1
+    this.#isNewestRead = true
   }
 
   /** Fetches the messages that come next, which are the earlier ones. */
-  #readBack({ queue, offset }: Unread): void {
-    const { reads, reader } = this.#dependencies.store
+  prefetch(): void {
+    if (this.#newest === undefined) return
+    const { queue, offset } = this.#newest
+    const { reads, reader } = this.#store
     const from = Math.max(0, offset - MESSAGES_PER_STEP)
     reads.prefetch(() =>
       queue.read(from, offset - from, (_offset, physicalOffset, sizeBytes) =>
@@ -103,56 +130,18 @@ export class StoredKeys {
     )
   }
 
-  #newest(): Unread | undefined {
-    let newest: Unread | undefined
-    for (const unread of this.#queues) {
-      if (newest === undefined || unread.physicalOffset > newest.physicalOffset) newest = unread
+  /** Steps to the previous message; false if there is none. An aborted step changes nothing. */
+  #goBack(unread: Unread): boolean {
+    const { queue } = unread
+    let found: number | undefined
+    let { offset } = unread
+    while (found === undefined && !queue.deleted && offset > queue.loggedMinOffset) {
+      found = unitOf(queue, --offset)?.physicalOffset
     }
-    return newest
-  }
-
-  /** False: the log should have the message, but it cannot be read. */
-  #read(unread: Unread): boolean {
-    const { queue, offset, physicalOffset } = unread
-    const { store, messageAt } = this.#dependencies
-    if (queue.deleted || physicalOffset < store.logFirstPosition) return true
-    const message = messageAt(physicalOffset)
-    const key = message?.properties.get(PropertyName.UNIQ_KEY)
-    const keyHash = key === undefined ? undefined : keyIndexHash(keyIndexKey(queue.topic, key))
-    if (keyHash !== undefined && !store.seenKeys.addEarlier(keyHash)) this.#left = 0
-    if (message !== undefined) return true
-    if (!store.repairUnit(queue.topic, queue.queueId, offset)) return false
-    unread.offset += 1
-    return goBack(unread) && this.#read(unread)
-  }
-
-  #awaitsRepair(nowMs: number): boolean {
-    this.#giveUpAtMs ??= nowMs + REPAIR_MS
-    const isAwaited = nowMs < this.#giveUpAtMs
-    if (isAwaited) this.#retryAtMs = nowMs + RETRY_MS
-    else this.#skipped += 1
-    return isAwaited
-  }
-
-  #reportSkipped(): void {
-    if (this.#skipped === 0) return
-    this.#dependencies.log(
-      `store.once: ${this.#skipped} messages are corrupt and were not repaired within ${REPAIR_MS / 1000} s; if a producer resends one, it is stored again`,
-      'broker.deduplication_incomplete',
-      { count: this.#skipped },
-    )
-  }
-}
-
-/** Steps to the previous message; returns false if there is none. */
-function goBack(unread: Unread): boolean {
-  const { queue } = unread
-  const unit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
-  while (!queue.deleted && unread.offset > queue.loggedMinOffset) {
-    unread.offset -= 1
-    if (!queue.unitAt(unread.offset, unit)) continue
-    unread.physicalOffset = unit.physicalOffset
+    this.#store.reads.abortIfMissed()
+    if (found === undefined) return false
+    unread.offset = offset
+    unread.physicalOffset = found
     return true
   }
-  return false
 }

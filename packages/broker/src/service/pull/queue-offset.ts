@@ -6,6 +6,7 @@ import { extInt, extLong, RequestCode, ResponseCode, requireExt } from '@ringled
 import type { Handler, Needs } from '../context/context.ts'
 import type { BrokerRequest, Response } from '../context/request.ts'
 import type { QueueView } from '../context/store-view.ts'
+import { unitOf } from '../context/store-view.ts'
 
 function queueOf({ ext }: BrokerRequest, context: Needs<'store'>): QueueView | undefined {
   const topic = requireExt(ext, 'topic')
@@ -48,11 +49,9 @@ export const handleSearchOffset: Handler<'offsets' | 'store'> = (request, contex
 
 export const handleEarliestStoreTime: Handler<'store'> = (request, context) => {
   const queue = queueOf(request, context)
-  const first = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
-  const found = queue?.unitAt(queue.minOffset, first) ?? false
-  const timestampMs = found
-    ? context.store.reader.storeTimestampAt(first.physicalOffset, first.sizeBytes)
-    : -1
+  const first = unitOf(queue, queue?.minOffset ?? 0)
+  const { reader } = context.store
+  const timestampMs = first ? reader.storeTimestampAt(first.physicalOffset, first.sizeBytes) : -1
   return { code: ResponseCode.SUCCESS, ext: { timestamp: String(timestampMs) } }
 }
 

@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { randomBetween, seededRandom } from '@ringledger/base'
-import { encodeBatch } from '@ringledger/protocol'
+import { decodeMessage, encodeBatch } from '@ringledger/protocol'
 import { BrokerStore } from '@ringledger/store/broker-store'
 import { TestBroker } from '../broker-agent-fake.ts'
-import { sentMessages } from '../messages/sent-messages.ts'
 import { StoredKeys } from '../messages/stored-keys.ts'
 
 const TOPIC = 'Once'
@@ -348,15 +347,12 @@ test('a resend fails while the header of its original is corrupt, and is not sto
 test('a start reads the newest keys first, up to the size of the window', (t) => {
   const broker = leader(t)
   for (let at = 0; at < 10; at++) broker.request(sendOf(`old${at}`, at % 4))
-  const parts = sentMessages(broker.store, assert.fail, assert.fail)
-  const read: string[] = []
-  const messageAt = (physicalOffset: number) => {
-    const message = parts.messageAt(physicalOffset)
-    read.push(message.properties.get('UNIQ_KEY'))
-    return message
-  }
-  const earlier = new StoredKeys({ ...parts, messageAt }, 3)
+  const earlier = new StoredKeys({ ...broker.agent.context, log: assert.fail }, 3)
   for (let at = 0; at < 5; at++) broker.request(sendOf(`new${at}`, at % 4))
+  const reads = t.mock.method(broker.store.reader, 'read')
   assert.equal(earlier.readSome(0), false)
+  const read = reads.mock.calls.map(({ arguments: [, , bytes] }) =>
+    decodeMessage(bytes, 0).properties.get('UNIQ_KEY'),
+  )
   assert.deepEqual(read, ['old9', 'old8', 'old7'])
 })

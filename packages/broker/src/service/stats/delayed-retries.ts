@@ -7,10 +7,10 @@
  */
 import { decodeMessage, isRetryTopic, PropertyName, SystemTopic } from '@ringledger/protocol'
 import { carriedMarkOf } from '@ringledger/store/carried-delays'
-import { orWhenCorrupt } from '@ringledger/store/log-files'
 import type { ReadWait } from '@ringledger/store/reads'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'
+import { readQueued } from '../messages/read-or-repair.ts'
 
 const STEP_MS = 1
 const READS_PER_STEP = 256
@@ -19,7 +19,6 @@ const DROPS_PER_STEP = 16_384
 const MAX_TRACKED = 1_000_000
 /** By how much the clock of the leader that carried a message forward may have been ahead. */
 const CLOCK_SKEW_MS = 600_000
-const MAX_MESSAGE_BYTES = 256 * 1024 * 1024
 
 interface Counter {
   readonly key: string
@@ -115,9 +114,7 @@ export class DelayedRetries implements BrokerService {
       level.next = Math.max(level.next, pendingFrom)
       for (; level.next < level.end && this.#tracked < MAX_TRACKED; level.next++) {
         if (reads++ >= READS_PER_STEP || clock.monotonicMs() >= untilMs) return
-        const key = orWhenCorrupt(undefined, () =>
-          this.#retryQueueAt(SystemTopic.SCHEDULE, queueId, level.next),
-        )
+        const key = this.#retryQueueAt(SystemTopic.SCHEDULE, queueId, level.next)
         if (key !== undefined) this.#add(level, key)
       }
     }
@@ -155,27 +152,17 @@ export class DelayedRetries implements BrokerService {
         if (this.#timersAt <= from) return true
         continue
       }
-      const key = orWhenCorrupt(undefined, () =>
-        this.#retryQueueAt(SystemTopic.TIMER, 0, queueOffset),
-      )
+      const key = this.#retryQueueAt(SystemTopic.TIMER, 0, queueOffset)
       this.#unread.pop()
       if (key !== undefined) this.#carried.set(queueOffset, this.#acquire(key))
     }
     return this.#unread.length === 0 && Math.max(this.#timersAt, timers.floor) >= timers.carriedEnd
   }
 
+  /** Undefined also if it is unreadable: its delivery has it repaired. */
   #retryQueueAt(waitsIn: string, queueId: number, queueOffset: number): string | undefined {
-    const { queues, reader, readAhead } = this.#context.store
-    const queue = queues.find(waitsIn, queueId)
-    const unit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
-    if (!queue?.unitAt(queueOffset, unit)) return undefined
-    // A corrupt unit may name any size.
-    if (unit.sizeBytes <= 0 || unit.sizeBytes > MAX_MESSAGE_BYTES) return undefined
-    const bytes = Buffer.allocUnsafe(unit.sizeBytes)
-    if (!reader.read(unit.physicalOffset, bytes.length, bytes, 0)) return undefined
-    if (reader.isCold(unit.physicalOffset, unit.sizeBytes)) {
-      readAhead.advance(queue, 'lag report', queueOffset, queueOffset + 1)
-    }
+    const bytes = readQueued(this.#context, { topic: waitsIn, queueId, queueOffset }, 'lag report')
+    if (typeof bytes === 'string') return undefined
     const { properties } = decodeMessage(bytes, 0)
     if (waitsIn === SystemTopic.TIMER && carriedMarkOf(properties) === 0) return undefined
     const topic = properties.get(PropertyName.REAL_TOPIC) ?? ''

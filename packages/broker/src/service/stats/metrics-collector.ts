@@ -3,11 +3,11 @@
  * about 1 ms, so that a scrape never blocks clients.
  */
 import { isDlqTopic, isRetryTopic, isSystemGroup, isSystemTopic } from '@ringledger/protocol'
-import { orWhenCorrupt } from '@ringledger/store/log-files'
 import { MetricSamples, type SamplePiece } from '../../metrics/samples.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { oncePerClient } from '../context/once-per-client.ts'
+import { entryStoreTime } from '../context/store-view.ts'
 import { lagSamples, StoreTimes } from './lag-samples.ts'
 import { addReadSamples } from './read-samples.ts'
 import { STEP_ITEMS, versionText } from './sample-labels.ts'
@@ -102,11 +102,9 @@ export class MetricsCollector implements BrokerService {
     samples.add('rocketmq_storage_dispatch_behind_bytes', store.undispatchedBytes, ...STORAGE)
     samples.add('ringledger_busy_answers_total', stats.total(StatName.BUSY_ANSWERS, WHOLE_BROKER))
     samples.add('ringledger_denied_requests_total', this.#context.access?.gate.rejections ?? 0)
-    const { reader } = store
-    const firstMs = yield* this.#storeTimes.load(() => {
-      const first = reader.messageOffsetAt(store.queues.logMinPosition)
-      return orWhenCorrupt(-1, () => reader.storeTimestampAt(first, reader.sizeAt(first)))
-    })
+    const firstMs = yield* this.#storeTimes.load(() =>
+      entryStoreTime(store, store.queues.logMinPosition),
+    )
     if (firstMs <= 0) return
     const ageMs = Math.max(0, clock.wallMs() - firstMs)
     samples.add('rocketmq_storage_message_reserve_time_milliseconds', ageMs, ...STORAGE)

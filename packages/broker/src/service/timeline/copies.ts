@@ -19,6 +19,7 @@ import type { IndexedMessage } from '@ringledger/store/message-reader'
 import type { Needs } from '../context/context.ts'
 import { loaded, type Steps } from '../context/sliced-requests.ts'
 import type { QueueView } from '../context/store-view.ts'
+import { unitOf } from '../context/store-view.ts'
 import { readStoredMessage } from '../messages/read-message.ts'
 import type { UnknownReason } from './timeline-types.ts'
 
@@ -236,15 +237,14 @@ function copyAt(
   const { topic, queueId, queueOffset, properties, sysFlag, bodyCrc, reconsumeTimes } =
     found.message
   const { storeTimestampMs, bornTimestampMs, preparedTransactionOffset } = found.message
-  const unit = { physicalOffset: -1, sizeBytes: 0, tagsCode: 0 }
-  context.store.queues.find(topic, queueId)?.unitAt(queueOffset, unit)
+  const unit = unitOf(context.store.queues.find(topic, queueId), queueOffset)
   return {
     ...{ topic, queueId, queueOffset, physicalOffset, properties, sysFlag, bodyCrc },
     ...{ reconsumeTimes, storeTimestampMs, bornTimestampMs, preparedTransactionOffset },
     bornHost: hostText(found.message.bornHost),
     offsetMessageId: offsetMessageIdOfHost(found.message.storeHost, physicalOffset),
-    isQueued: unit.physicalOffset === physicalOffset,
-    tagsCode: unit.tagsCode,
+    isQueued: unit?.physicalOffset === physicalOffset,
+    tagsCode: unit?.tagsCode ?? 0,
   }
 }
 

@@ -23,8 +23,8 @@ import { RequestError } from '../context/request.ts'
 import type { QueueView } from '../context/store-view.ts'
 import { MessageAges } from '../messages/message-ages.ts'
 import { encodeAgain, encodeStored } from '../messages/put-message.ts'
+import { ALWAYS_WAIT, readOrRepair, readWaiting } from '../messages/read-or-repair.ts'
 import { type RealQueue, realQueueOf } from '../messages/real-queue.ts'
-import { readQueued, readWaiting } from '../messages/waiting-message.ts'
 import { carriedCopy } from './timer-copy.ts'
 
 /** A message that is due sooner is not carried forward, unless the disk is full. */
@@ -235,7 +235,7 @@ export class DelaySchedule implements BrokerService {
   /** A corrupt due time would deliver the message early, or hold up its level. */
   #verifyUnit({ next, delayMs }: LevelState, queue: QueueView): void {
     const { topic, queueId } = queue
-    const bytes = readQueued(this.#context, topic, queueId, next)
+    const bytes = readOrRepair(this.#context, { topic, queueId, queueOffset: next }, ALWAYS_WAIT)
     if (typeof bytes === 'string') return
     if (msgStoreTimestamp(bytes, 0) + delayMs !== this.#unit.tagsCode) {
       this.#context.store.repairUnit(topic, queueId, next)

@@ -14,8 +14,8 @@ import type { Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
 import type { LightOffsets } from '../messages/light-queues.ts'
 import { encodeAgain, encodeStored } from '../messages/put-message.ts'
+import { type Missing, readWaiting } from '../messages/read-or-repair.ts'
 import { realQueueOf } from '../messages/real-queue.ts'
-import { type Missing, readWaiting } from '../messages/waiting-message.ts'
 import { dropTimerProperties } from './timer-message.ts'
 
 /** Flags that the delivered copy does not have; it is one message with one queue offset. */

@@ -11,7 +11,7 @@ import type { MetricSamples } from '../../metrics/samples.ts'
 import { isAlone } from '../../settings/node-settings.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext } from '../context/context.ts'
-import { type Missing, prefetchQueued } from '../messages/waiting-message.ts'
+import { type Missing, prefetchQueued } from '../messages/read-or-repair.ts'
 import { StatName } from '../stats/stats.ts'
 import { READY_AHEAD_MS, type ReadyTimer, ReadyTimers } from './ready-timers.ts'
 import {

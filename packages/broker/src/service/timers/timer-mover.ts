@@ -10,7 +10,7 @@ import { timerMark } from '@ringledger/store/timer-marks'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext, Needs } from '../context/context.ts'
 import { encodeAgain } from '../messages/put-message.ts'
-import { type Missing, prefetchQueued } from '../messages/waiting-message.ts'
+import { type Missing, prefetchQueued } from '../messages/read-or-repair.ts'
 import type { DelaySchedule } from './schedule.ts'
 import { readTimer } from './timer-copy.ts'
 

@@ -10,7 +10,7 @@ import type { BrokerContext } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
 import type { QueueView } from '../context/store-view.ts'
 import { MessageAges } from '../messages/message-ages.ts'
-import { type Missing, readWaiting } from '../messages/waiting-message.ts'
+import { type Missing, readWaiting } from '../messages/read-or-repair.ts'
 import { abandoned, hasAbandonedTopic } from './abandoned.ts'
 import {
   CHECK_BYTES_PER_MS,

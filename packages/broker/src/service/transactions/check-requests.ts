@@ -9,7 +9,7 @@ import {
 import { topicNeed } from '../context/authorize.ts'
 import type { Needs } from '../context/context.ts'
 import { encodeAgain } from '../messages/put-message.ts'
-import { readWaiting } from '../messages/waiting-message.ts'
+import { readWaiting } from '../messages/read-or-repair.ts'
 
 /** A producer that gets more than it can read loses its connection. */
 export const CHECK_BYTES_PER_MS: number = 10 * 1024

@@ -12,6 +12,7 @@ import {
 } from '@ringledger/protocol'
 import { messagesWithKey } from '@ringledger/store/messages-with-key'
 import type { Needs } from '../context/context.ts'
+import { unitOf } from '../context/store-view.ts'
 import type { OutgoingMessage } from '../messages/put-message.ts'
 import { readStoredMessage } from '../messages/read-message.ts'
 import { dropTimerProperties } from '../timers/timer-message.ts'
@@ -77,9 +78,8 @@ export function readHalf(
   const half = decodeMessage(bytes, 0)
   if (half.topic !== SystemTopic.TRANS_HALF) return undefined
   // If the topic was deleted, its offsets belong to other messages now.
-  const unit = { physicalOffset: -1, sizeBytes: 0, tagsCode: 0 }
-  context.store.queues.find(SystemTopic.TRANS_HALF, 0)?.unitAt(half.queueOffset, unit)
-  return unit.physicalOffset === physicalOffset ? half : undefined
+  const unit = unitOf(context.store.queues.find(SystemTopic.TRANS_HALF, 0), half.queueOffset)
+  return unit?.physicalOffset === physicalOffset ? half : undefined
 }
 
 /** Whether the message was in the half topic before, at another offset. */

@@ -3,12 +3,12 @@
  * saved as consumer offsets, as in RocketMQ. Invariant: a transaction has ended once its op message
  * has committed.
  */
-import { type StoredMessage, SystemTopic } from '@ringledger/protocol'
-import { PENDING, type ReadWait } from '@ringledger/store/reads'
+import { decodeMessage, SystemTopic } from '@ringledger/protocol'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import type { Needs } from '../context/context.ts'
-import type { StoreView } from '../context/store-view.ts'
-import { readWaiting } from '../messages/waiting-message.ts'
+import { type StoreView, unitOf } from '../context/store-view.ts'
+import { waitUnlessAlone } from '../messages/read-or-repair.ts'
+import { forward, Replay } from '../messages/replay.ts'
 import { encodeChecked, encodeEnded, OpProgress, readOp } from './op-messages.ts'
 import { OutcomeTable } from './outcome-table.ts'
 
@@ -16,7 +16,6 @@ const GROUP = 'CID_RMQ_SYS_TRANS'
 const READ_PER_DUTY = 512
 /** Progress is saved after this time. */
 const SAVE_MS = 1_000
-const RETRY_MS = 100
 
 /**
  * The physical offset of the oldest half message that is open according to the saved progress,
@@ -27,60 +26,47 @@ export function openTransactionPosition({ queues, state }: StoreView): number {
   if (halves === undefined) return Number.POSITIVE_INFINITY
   const floor = Math.max(state.offset(SystemTopic.TRANS_HALF, GROUP, 0), halves.minOffset)
   if (floor >= halves.maxOffset) return Number.POSITIVE_INFINITY
-  const unit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
-  return halves.unitAt(floor, unit) ? unit.physicalOffset : 0
+  return unitOf(halves, floor)?.physicalOffset ?? 0
+}
+
+function savedOffset({ queues, state }: StoreView, topic: string): number {
+  const saved = state.offset(topic, GROUP, 0)
+  return Math.min(Math.max(saved, queues.minOffset(topic, 0)), queues.maxOffset(topic, 0))
 }
 
 type OutcomeLogContext = Needs<
   'clock' | 'log' | 'offsets' | 'port' | 'settings' | 'store' | 'storeHost' | 'topics'
 >
 
-export class OutcomeLog {
+/** As a `Replay`, it reads the op messages of earlier leaders. */
+export class OutcomeLog extends Replay {
   readonly table: OutcomeTable
   /** Half messages below came from earlier leaders. */
   readonly ownFrom: number
   readonly #context: OutcomeLogContext
   readonly #progress: OpProgress
-  readonly #wait: ReadWait
-  #readTo: number
-  readonly #readEnd: number
   #saveAtMs = Number.POSITIVE_INFINITY
-  /** When the replay resumes after an op message that the broker group must repair first. */
-  #readAtMs = 0
 
   constructor(context: OutcomeLogContext) {
+    const { store } = context
+    const from = savedOffset(store, SystemTopic.TRANS_OP_HALF)
+    const end = store.queues.maxOffset(SystemTopic.TRANS_OP_HALF, 0)
+    // Without an op message, an ended transaction would seem open.
+    super(context, forward(SystemTopic.TRANS_OP_HALF, 0, from, end), waitUnlessAlone(context))
     this.#context = context
-    this.#wait = context.store.reads.newWait()
-    this.ownFrom = context.store.queues.maxOffset(SystemTopic.TRANS_HALF, 0)
-    this.table = new OutcomeTable(this.#savedOffset(SystemTopic.TRANS_HALF))
-    this.#readTo = this.#savedOffset(SystemTopic.TRANS_OP_HALF)
-    this.#readEnd = context.store.queues.maxOffset(SystemTopic.TRANS_OP_HALF, 0)
-    this.#progress = new OpProgress(this.#readTo)
-  }
-
-  /** The op messages of earlier leaders have been replayed. */
-  get isRead(): boolean {
-    return this.#readTo >= this.#readEnd
-  }
-
-  /** The replay waits for the disk. */
-  get isWaiting(): boolean {
-    return this.#wait.isWaiting
+    this.ownFrom = store.queues.maxOffset(SystemTopic.TRANS_HALF, 0)
+    this.table = new OutcomeTable(savedOffset(store, SystemTopic.TRANS_HALF))
+    this.#progress = new OpProgress(from)
   }
 
   /** Monotonic time at which there is something to read, or progress to be saved. */
   get nextMs(): number {
-    if (this.isWaiting) return Number.POSITIVE_INFINITY
-    return this.isRead ? this.#saveAtMs : this.#readAtMs
+    return this.isRead ? this.#saveAtMs : this.nextReadMs
   }
 
   /** Continues the replay; afterwards saves progress periodically. */
   duty(nowMs: number): boolean {
-    if (!this.isRead) {
-      if (nowMs < this.nextMs) return false
-      if (!this.#readMore()) this.#readAtMs = nowMs + RETRY_MS
-      return true
-    }
+    if (!this.isRead) return this.readMore(READ_PER_DUTY, (at, bytes) => this.#take(at, bytes))
     if (nowMs < this.#saveAtMs) return false
     this.#save(nowMs)
     return true
@@ -138,27 +124,8 @@ export class OutcomeLog {
     })
   }
 
-  #savedOffset(topic: string): number {
-    const { queues, state } = this.#context.store
-    const saved = state.offset(topic, GROUP, 0)
-    return Math.min(Math.max(saved, queues.minOffset(topic, 0)), queues.maxOffset(topic, 0))
-  }
-
-  /** False: one of them cannot be read now. Without it an ended transaction would seem open. */
-  #readMore(): boolean {
-    const end = Math.min(this.#readTo + READ_PER_DUTY, this.#readEnd)
-    for (; this.#readTo < end; this.#readTo++) {
-      const message = this.#context.store.reads.attempt(this.#wait, () =>
-        readWaiting(this.#context, SystemTopic.TRANS_OP_HALF, 0, this.#readTo),
-      )
-      if (message === PENDING) break
-      if (message === 'unreadable') return false
-      if (message !== 'gone') this.#take(this.#readTo, message)
-    }
-    return true
-  }
-
-  #take(opOffset: number, { body, propertiesText }: StoredMessage): void {
+  #take(opOffset: number, bytes: Buffer): void {
+    const { body, propertiesText } = decodeMessage(bytes, 0)
     const { ended, checked } = readOp(body, propertiesText)
     // An offset without a half message is invalid, and would use memory.
     const known = ended.filter((offset) => offset < this.ownFrom)
