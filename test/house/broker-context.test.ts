@@ -9,12 +9,11 @@ import { ROOT } from './sources.ts'
 import { scan } from './syntax.ts'
 
 const MEMBERS = `
-  settings liveSettings access clock random port role storeHost store changes topics orderTopics
-  clusterRoutes subscriptionGroups groups popConsumers producers lightQueues deduplicator
-  recalls offsets locks held priorityOrder popLongPolls liteClients connections calls
-  rebalanceNotifier consumerWaker duplicateQueries stats putCounts messageSizes transactionTimes
-  openWork requestTimes respond sendLatency dayTotals retention deferred uniqueIds delayLevelsMs
-  startedAtMs diskFull damagedEntries log
+  settings liveSettings access clock random port role storeHost store changes topics clusterRoutes
+  subscriptionGroups groups popConsumers producers lightQueues deduplicator recalls offsets locks
+  held priorityOrder popLongPolls liteClients connections calls rebalanceNotifier stats putCounts
+  openWork requestTimes retention deferred uniqueIds delayLevelsMs startedAtMs diskFull
+  damagedEntries respond log
 `
   .trim()
   .split(/\s+/)

@@ -63,7 +63,7 @@ const ROOMS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
       'service/stats',
       'service/context',
     ],
-    'service/failover-alias': ['service/groups', 'service/port', 'service/context'],
+    'service/failover-alias': ['service/pull', 'service/groups', 'service/context'],
     'service/grpc': [
       'service/access',
       'service/send',

@@ -10,7 +10,7 @@ import { isPlain } from '../settings/node-settings.ts'
 import type { BrokerGroupChanged } from '../shared/broker-group-changes.ts'
 import type { ClusterResponses } from '../shared/cluster-questions.ts'
 import { type CoreEvents, MEMBERS_CHANGED, type RoleName } from '../shared/core-port-api.ts'
-import { brokerServices } from './broker-services.ts'
+import { type BrokerServices, brokerServices } from './broker-services.ts'
 import type { BrokerService } from './context/broker-service.ts'
 import type { BrokerContext, Handler } from './context/context.ts'
 import { RoleState } from './context/role.ts'
@@ -36,6 +36,7 @@ const MAX_DRAIN_MS = 500
 
 export class BrokerAgent {
   readonly context: BrokerContext
+  readonly services: BrokerServices
   /** By request code. */
   readonly handlers: ReadonlyMap<number, Handler>
   readonly metrics: MetricsCollector
@@ -61,7 +62,7 @@ export class BrokerAgent {
   #drainedByMs = 0
 
   constructor(dependencies: AgentDependencies) {
-    this.context = createContext(dependencies, this.#role)
+    this.context = createContext(dependencies, this.#role, () => this.services)
     this.#migration = new MigrationRecords({
       migrated: dependencies.migrated,
       isPlain: isPlain(dependencies.settings),
@@ -71,6 +72,7 @@ export class BrokerAgent {
       store: dependencies.store,
     })
     const services = brokerServices(this.context, dependencies.report)
+    this.services = services
     this.metrics = new MetricsCollector(this.context, services.all, (...piece) =>
       dependencies.report.metrics(...piece),
     )
@@ -84,10 +86,12 @@ export class BrokerAgent {
 
   #coreEvents(): CoreEvents {
     const { connections, access } = this.context
+    const { failoverAlias } = this.services
     const takers =
       access === undefined ? this.#services.filter(({ takeFrame }) => takeFrame !== undefined) : []
     return {
       onRequest: (connectionId, frame, start, end) => {
+        if (failoverAlias.isEnabled) failoverAlias.onFrame(connectionId, frame, start, end)
         if (access === undefined && takePull(this.context, connectionId, frame, start, end)) {
           this.#pullCount += 1
           return

@@ -11,8 +11,10 @@ import { BrokerContainerRequests } from './admin/broker-container-requests.ts'
 import { ClientExpiry } from './client-expiry.ts'
 import type { BrokerService } from './context/broker-service.ts'
 import type { BrokerContext, Needs } from './context/context.ts'
+import type { OpenWork } from './context/open-work.ts'
 import type { BrokerReport } from './context/report.ts'
-import { SlicedRequests } from './context/sliced-requests.ts'
+import { type AnyHandler, SlicedRequests } from './context/sliced-requests.ts'
+import { FailoverAlias } from './failover-alias/failover-alias.ts'
 import { InitialOffsets } from './groups/initial-offsets.ts'
 import { RetryTopics } from './groups/retry-topics.ts'
 import { GrpcService } from './grpc/grpc-service.ts'
@@ -25,7 +27,6 @@ import { LiteService } from './lite/lite-service.ts'
 import { LockService } from './locks/lock-service.ts'
 import { PopMigration } from './pop/pop-migration.ts'
 import { PopService } from './pop/pop-service.ts'
-import type { RespondingServices } from './registry.ts'
 import { SnapshotWriter } from './retention/snapshot-writer.ts'
 import { TopicRetention } from './retention/topic-retention.ts'
 import { DelayedRetries } from './stats/delayed-retries.ts'
@@ -35,33 +36,37 @@ import { DelaySchedule } from './timers/schedule.ts'
 import { TimerDelivery } from './timers/timer-delivery.ts'
 import { TimerMigration } from './timers/timer-migration.ts'
 import { TimerMover } from './timers/timer-mover.ts'
+import { OrderTopics } from './topics/order-topics.ts'
 import { RemovedMessages } from './topics/removed-messages.ts'
 import { SystemTopicWriter } from './topics/system-topic-writer.ts'
 import { FollowerCheckBack } from './transactions/follower-check-back.ts'
 import { Transactions } from './transactions/transactions.ts'
 
-export interface BrokerServices extends RespondingServices {
-  readonly all: readonly BrokerService[]
+/** A service may bring handlers that use its own state. */
+type ListedService = BrokerService & { readonly handlers?: ReadonlyMap<number, AnyHandler> }
+
+export interface BrokerServices extends OpenWork {
+  readonly all: readonly ListedService[]
+  readonly sliced: SlicedRequests
+  readonly orderTopics: OrderTopics
+  readonly failoverAlias: FailoverAlias
 }
 
 export function brokerServices(context: BrokerContext, report: BrokerReport): BrokerServices {
   const pop = new PopService(context)
   const lite = new LiteService(context, pop)
-  const locks = new LockService(context)
   const transactions = new Transactions(context)
-  const leaderTransfer = new LeaderTransfer(context)
-  const groupRequests = new BrokerContainerRequests(context, report)
-  const groupMembers = new MembershipRequests(context)
   const forwardingTarget = new ForwardingTarget(context, report)
-  const routeChange = new RouteChange(context, forwardingTarget)
   const grpc = new GrpcService(context, { pop, lite, transactions })
   const sliced = new SlicedRequests(context)
-  const timeline = new TimelineService(context)
   const schedule = new DelaySchedule(context)
+  const delayedRetries = new DelayedRetries(context)
+  const orderTopics = new OrderTopics(context)
+  const failoverAlias = new FailoverAlias(context)
   const all = [
     ...(context.access === undefined ? [] : [context.access.grants]),
     context.changes,
-    timeline,
+    new TimelineService(context),
     sliced,
     new FirstUsers(context),
     ...(context.access?.gate instanceof AclFileGate ? [context.access.gate] : []),
@@ -70,13 +75,13 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     context.popLongPolls,
     context.liteClients,
     context.calls,
-    leaderTransfer,
-    groupRequests,
-    groupMembers,
+    new LeaderTransfer(context),
+    new BrokerContainerRequests(context, report),
+    new MembershipRequests(context),
     grpc,
     forwardingTarget,
-    routeChange,
-    context.consumerWaker,
+    new RouteChange(context, forwardingTarget),
+    failoverAlias,
     new InitialOffsets(context, report),
     context.offsets,
     context.offsets.stale,
@@ -102,17 +107,16 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     new TopicRetention(context),
     new RemovedMessages(context),
     context.locks,
-    locks,
+    new LockService(context),
     new StatsSampler(context),
-    new DelayedRetries(context),
+    delayedRetries,
     new ClientExpiry(context),
     context.rebalanceNotifier,
-    context.orderTopics,
+    orderTopics,
     context.clusterRoutes,
     context.topics,
   ]
-  const responding = { pop, lite, transactions, leaderTransfer, groupRequests, groupMembers, grpc }
-  return { all, ...responding, routeChange, locks, sliced, timeline }
+  return { all, pop, transactions, delayedRetries, sliced, orderTopics, failoverAlias }
 }
 
 /** A plain log has no state records, so no snapshots of them either. */

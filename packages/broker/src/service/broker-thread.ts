@@ -132,11 +132,9 @@ export class BrokerThread {
     const agent = this.#listener
     if (command !== undefined) agent?.wakeServices()
     this.#isClosing ||= command?.kind === 'close'
-    if (command?.kind === 'orderTopics') agent?.context.orderTopics.onListed(command.topics)
-    if (command?.kind === 'standIns' && agent !== undefined) {
-      agent.context.consumerWaker.isWanted = command.areGiven
-      agent.context.duplicateQueries.isWanted = command.areGiven
-    }
+    if (command?.kind === 'orderTopics') agent?.services.orderTopics.onListed(command.topics)
+    if (command?.kind === 'standIns' && agent)
+      agent.services.failoverAlias.isEnabled = command.areGiven
     if (command?.kind === 'leaderless') agent?.setLeaderless(command.isLeaderless)
     if (command?.kind === 'cluster') agent?.onClusterResponses(command.responses)
     if (command?.kind === 'groupsChanged') agent?.onGroupsChanged(command.id, command.result)

@@ -21,13 +21,11 @@ import { ownHost } from '../shared/own-host.ts'
 import { type Response, type Ticket, writeResponse } from '../shared/response-frames.ts'
 import { createAccess } from './access/create-access.ts'
 import { type BrokerContext, ByteBudget } from './context/context.ts'
-import { OpenWork } from './context/open-work.ts'
+import type { OpenWork } from './context/open-work.ts'
 import type { BrokerReport } from './context/report.ts'
 import type { RoleView } from './context/role.ts'
 import { StateChanges } from './context/state-changes.ts'
 import type { StoreView } from './context/store-view.ts'
-import { ConsumerWaker } from './failover-alias/consumer-waker.ts'
-import { DuplicateQueryFilter } from './failover-alias/duplicate-query-filter.ts'
 import { ConsumerRegistry } from './groups/declared-subscriptions.ts'
 import { QueueLocks } from './groups/locks.ts'
 import { ConsumerOffsets } from './groups/offsets.ts'
@@ -47,11 +45,11 @@ import { PriorityOrder } from './pull/priority-order.ts'
 import { PullLongPolls } from './pull/pull-long-polls.ts'
 import type { LogSegments } from './retention/log-segments.ts'
 import { Retention } from './retention/retention.ts'
-import { createStats } from './stats/create-stats.ts'
-import { StatName, WHOLE_BROKER } from './stats/stats.ts'
+import { PutCounts } from './stats/put-counts.ts'
+import { RequestTimes } from './stats/request-times.ts'
+import { BrokerStats, StatName, WHOLE_BROKER } from './stats/stats.ts'
 import { TimerRecalls } from './timers/timer-recalls.ts'
 import { ClusterRoutes } from './topics/cluster-routes.ts'
-import { OrderTopics } from './topics/order-topics.ts'
 import { Topics } from './topics/topics.ts'
 import { openTransactionPosition } from './transactions/outcome-log.ts'
 
@@ -89,25 +87,22 @@ export interface AgentDependencies {
   readonly fastSendTimes: Histogram
 }
 
-export function createContext(dependencies: AgentDependencies, role: RoleView): BrokerContext {
+export function createContext(
+  dependencies: AgentDependencies,
+  role: RoleView,
+  openWork: () => OpenWork,
+): BrokerContext {
   const { settings, clock, random, port, store, report } = dependencies
   const storeHost = ownHost(settings)
-  const changes = new StateChanges({
-    port,
-    clock,
-    storeHost,
-    check: (record) => checkChange(record, dependencies),
-    applyHere: isPlain(settings) ? (record) => store.applyHere(record) : undefined,
-    dispatchedPosition: () => store.dispatchedPosition,
-  })
+  const changes = createChanges(dependencies, storeHost)
   const { topics, deduplicator } = createTopics(dependencies, changes)
   const table = store.state.groups
   const subscriptionGroups = new SubscriptionGroups({ table, changes, settings, role })
   const groups = new ConsumerRegistry(clock, store.state)
   const connections = new Connections()
   const calls = new ClientCalls({ port, clock, connections })
-  const counted = createStats({ ...dependencies, queues: store.queues, role })
-  const { stats, requestTimes } = counted
+  const stats = new BrokerStats()
+  const requestTimes = new RequestTimes(clock, dependencies.fastSendTimes)
   const { log } = new LogRateLimiter(eventLogOf(report.log), { clock })
   requestTimes.logTo(debugLogOf(dependencies), connections)
   return {
@@ -122,7 +117,6 @@ export function createContext(dependencies: AgentDependencies, role: RoleView): 
     store,
     changes,
     topics,
-    orderTopics: new OrderTopics({ topics, changes }),
     clusterRoutes: new ClusterRoutes({ clock, ask: (questions) => report.askCluster(questions) }),
     subscriptionGroups,
     groups,
@@ -132,7 +126,7 @@ export function createContext(dependencies: AgentDependencies, role: RoleView): 
     deduplicator,
     recalls: new TimerRecalls(store),
     offsets: new ConsumerOffsets(store.state, changes, { clock, groups, role, store }),
-    openWork: new OpenWork(),
+    openWork,
     locks: new QueueLocks(),
     held: new PullLongPolls(MAX_PULL_LONG_POLLS),
     priorityOrder: new PriorityOrder(),
@@ -141,9 +135,9 @@ export function createContext(dependencies: AgentDependencies, role: RoleView): 
     connections,
     calls,
     rebalanceNotifier: new RebalanceNotifier({ groups, subscriptionGroups, calls }),
-    consumerWaker: new ConsumerWaker({ groups, calls, clock }),
-    duplicateQueries: new DuplicateQueryFilter({ clock, connections }),
-    ...counted,
+    stats,
+    putCounts: new PutCounts({ queues: store.queues, stats, sizes: stats.messageSizes, role }),
+    requestTimes,
     retention: new Retention({
       ...dependencies,
       openTransactionPosition: () => openTransactionPosition(store),
@@ -158,6 +152,18 @@ export function createContext(dependencies: AgentDependencies, role: RoleView): 
     respond: createResponder({ port, connections, stats, requestTimes, log }),
     log,
   }
+}
+
+function createChanges(dependencies: AgentDependencies, storeHost: Buffer): StateChanges {
+  const { clock, port, settings, store } = dependencies
+  return new StateChanges({
+    port,
+    clock,
+    storeHost,
+    check: (record) => checkChange(record, dependencies),
+    applyHere: isPlain(settings) ? (record) => store.applyHere(record) : undefined,
+    dispatchedPosition: () => store.dispatchedPosition,
+  })
 }
 
 function debugLogOf({ report, settings, clock }: AgentDependencies): DebugLog {

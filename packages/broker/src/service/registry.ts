@@ -5,39 +5,15 @@
 import { assert } from '@ringledger/base'
 import { RequestCode } from '@ringledger/protocol'
 import { ACCESS_HANDLERS } from './access/handlers.ts'
-import type { BrokerContainerRequests } from './admin/broker-container-requests.ts'
 import { ADMIN_HANDLERS } from './admin/handlers.ts'
+import type { BrokerServices } from './broker-services.ts'
 import { readOnly } from './context/after-reads.ts'
 import type { Handler } from './context/context.ts'
-import type { AnyHandler, SlicedRequests } from './context/sliced-requests.ts'
+import type { AnyHandler } from './context/sliced-requests.ts'
 import { CONSUMER_GROUP_HANDLERS } from './groups/handlers.ts'
-import type { GrpcService } from './grpc/grpc-service.ts'
-import type { LeaderTransfer } from './leadership/leader-transfer.ts'
-import type { MembershipRequests } from './leadership/membership-requests.ts'
-import type { RouteChange } from './leadership/route-change.ts'
-import type { LiteService } from './lite/lite-service.ts'
-import type { LockService } from './locks/lock-service.ts'
-import type { PopService } from './pop/pop-service.ts'
 import { PULL_HANDLERS } from './pull/handlers.ts'
 import { SEND_HANDLERS } from './send/handlers.ts'
-import type { TimelineService } from './timeline/timeline-service.ts'
 import { RECALL_HANDLERS } from './timers/recall.ts'
-import type { Transactions } from './transactions/transactions.ts'
-
-/** Services whose handlers use the service's own state. */
-export interface RespondingServices {
-  readonly pop: PopService
-  readonly lite: LiteService
-  readonly locks: LockService
-  readonly transactions: Transactions
-  readonly leaderTransfer: LeaderTransfer
-  readonly groupRequests: BrokerContainerRequests
-  readonly groupMembers: MembershipRequests
-  readonly routeChange: RouteChange
-  readonly grpc: GrpcService
-  readonly timeline: TimelineService
-  readonly sliced: SlicedRequests
-}
 
 /** Their handlers read the store and change nothing, so they are repeated after a miss. */
 const READ_ONLY: readonly number[] = [
@@ -56,23 +32,13 @@ const BLOCKING: readonly number[] = [
   RequestCode.RESUME_CHECK_HALF_MESSAGE,
 ]
 
-export function requestHandlers(services: RespondingServices): ReadonlyMap<number, Handler> {
-  const { pop, lite, transactions, leaderTransfer, groupRequests, groupMembers, grpc } = services
+export function requestHandlers(services: BrokerServices): ReadonlyMap<number, Handler> {
   const subjects: ReadonlyMap<number, AnyHandler>[] = [
+    ...services.all.flatMap(({ handlers }) => handlers ?? []),
     SEND_HANDLERS,
     PULL_HANDLERS,
-    pop.handlers,
-    lite.handlers,
     CONSUMER_GROUP_HANDLERS,
-    services.locks.handlers,
-    transactions.handlers,
     RECALL_HANDLERS,
-    leaderTransfer.handlers,
-    groupRequests.handlers,
-    groupMembers.handlers,
-    services.routeChange.handlers,
-    grpc.handlers,
-    services.timeline.handlers,
     ACCESS_HANDLERS,
     ADMIN_HANDLERS,
   ]
@@ -87,5 +53,6 @@ export function requestHandlers(services: RespondingServices): ReadonlyMap<numbe
       context.store.reads.blocking('administration', () => handler(request, context)),
     )
   }
+  services.failoverAlias.filterQueries(all)
   return all
 }

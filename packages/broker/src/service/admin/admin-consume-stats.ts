@@ -140,7 +140,7 @@ export const handleBrokerConsumeStats: SlicedHandler = function* ({ ext }, conte
 }
 
 export const handleConsumeTimeSpan: Handler<
-  'clock' | 'duplicateQueries' | 'lightQueues' | 'offsets' | 'settings' | 'store' | 'topics'
+  'clock' | 'lightQueues' | 'offsets' | 'settings' | 'store' | 'topics'
 > = (request, context) => {
   const { ext } = request
   const topic = requireExt(ext, 'topic')
@@ -149,8 +149,7 @@ export const handleConsumeTimeSpan: Handler<
   if (config === undefined) {
     throw new RequestError(ResponseCode.TOPIC_NOT_EXIST, `topic[${topic}] not exist`)
   }
-  const length = context.duplicateQueries.isRepeated(request) ? 0 : config.writeQueueNums
-  const consumeTimeSpanSet = Array.from({ length }, (_, queueId) =>
+  const consumeTimeSpanSet = Array.from({ length: config.writeQueueNums }, (_, queueId) =>
     timeSpan(topic, group, queueId, context),
   )
   return { code: ResponseCode.SUCCESS, body: jsonBody({ consumeTimeSpanSet }) }

@@ -86,9 +86,9 @@ function* keyedTopics(
 function unfinished({ store, openWork }: Needs<'openWork' | 'store'>): Table {
   return {
     waitingTimers: String(store.timers.size),
-    openTransactions: String(openWork.transactions()),
-    unacknowledgedPops: String(openWork.pops()),
-    popLimitedGroups: openWork.popLimitedGroups().join(','),
+    openTransactions: String(openWork().transactions.openCount ?? 0),
+    unacknowledgedPops: String(openWork().pop.openPops),
+    popLimitedGroups: openWork().pop.limitedGroups.join(','),
   }
 }
 
@@ -134,7 +134,7 @@ const PUT_TIME_SPANS: readonly (readonly [span: string, boundMs: number])[] = [
 ]
 
 /** Send latency during the last minute. */
-function sendTimes({ sendLatency }: Needs<'sendLatency'>): Table {
+function sendTimes({ requestTimes: { sendLatency } }: Needs<'requestTimes'>): Table {
   const bounds = PUT_TIME_SPANS.slice(0, -1).map(([, boundMs]) => boundMs)
   const counts = regrouped(sendLatency.recentCounts(), SEND_TIME_BOUNDS_MS, bounds)
   return {
@@ -248,9 +248,9 @@ function durationText(seconds: number): string {
   return `[ ${days} days, ${hours} hours, ${minutes} minutes, ${seconds % 60} seconds ]`
 }
 
-function messageTotals({ clock, stats, dayTotals }: Needs<'clock' | 'dayTotals' | 'stats'>): Table {
+function messageTotals({ clock, stats }: Needs<'clock' | 'stats'>): Table {
   const nowMs = clock.monotonicMs()
-  const { todayMorning, yesterdayMorning } = dayTotals
+  const { todayMorning, yesterdayMorning } = stats.dayTotals
   const ratesOf = (name: StatName, of: 'value' | 'times' = 'value'): number[] =>
     RATE_SPANS_MS.map((spanMs) => stats.rate(name, WHOLE_BROKER, spanMs, nowMs, of))
   const transferred = ratesOf(StatName.BROKER_GET_NUMS).join(' ')

@@ -11,8 +11,6 @@ import type { NodeSettings } from '../../settings/node-settings.ts'
 import type { CorePort } from '../../shared/core-port-api.ts'
 import type { RequestGate } from '../access/access-gate.ts'
 import type { SendGrants } from '../access/send-grants.ts'
-import type { ConsumerWaker } from '../failover-alias/consumer-waker.ts'
-import type { DuplicateQueryFilter } from '../failover-alias/duplicate-query-filter.ts'
 import type { ConsumerRegistry } from '../groups/declared-subscriptions.ts'
 import type { QueueLocks } from '../groups/locks.ts'
 import type { ConsumerOffsets } from '../groups/offsets.ts'
@@ -29,15 +27,11 @@ import type { Connections } from '../port/connections.ts'
 import type { PriorityOrder } from '../pull/priority-order.ts'
 import type { PullLongPolls } from '../pull/pull-long-polls.ts'
 import type { Retention } from '../retention/retention.ts'
-import type { DayTotals } from '../stats/day-totals.ts'
 import type { PutCounts } from '../stats/put-counts.ts'
 import type { RequestTimes } from '../stats/request-times.ts'
-import type { SendLatency } from '../stats/send-latency.ts'
 import type { BrokerStats } from '../stats/stats.ts'
-import type { TopicHistograms } from '../stats/topic-histograms.ts'
 import type { TimerRecalls } from '../timers/timer-recalls.ts'
 import type { ClusterRoutes } from '../topics/cluster-routes.ts'
-import type { OrderTopics } from '../topics/order-topics.ts'
 import type { Topics } from '../topics/topics.ts'
 import type { OpenWork } from './open-work.ts'
 import type { BrokerRequest, Response, Ticket } from './request.ts'
@@ -81,7 +75,6 @@ export interface BrokerContext {
   readonly store: StoreView
   readonly changes: StateChanges
   readonly topics: Topics
-  readonly orderTopics: OrderTopics
   readonly clusterRoutes: ClusterRoutes
   readonly subscriptionGroups: SubscriptionGroups
   readonly groups: ConsumerRegistry
@@ -100,19 +93,12 @@ export interface BrokerContext {
   /** Requests of the broker to its clients. */
   readonly calls: ClientCalls
   readonly rebalanceNotifier: RebalanceNotifier
-  readonly consumerWaker: ConsumerWaker
-  readonly duplicateQueries: DuplicateQueryFilter
   readonly stats: BrokerStats
   /** To be refreshed before `stats` are shown. */
   readonly putCounts: PutCounts
-  /** Of stored messages; `putCounts` counts them. */
-  readonly messageSizes: TopicHistograms
-  /** Seconds from a half message's born time to its commit. */
-  readonly transactionTimes: TopicHistograms
-  readonly openWork: OpenWork
+  /** Not available in the constructor of a service. */
+  openWork(): OpenWork
   readonly requestTimes: RequestTimes
-  readonly sendLatency: SendLatency
-  readonly dayTotals: DayTotals
   readonly retention: Retention
   /** Bytes that requests keep in memory while they wait for a state change. */
   readonly deferred: ByteBudget

@@ -22,18 +22,26 @@ export interface OpenCheckpoints {
   ): void
 }
 
-export class OpenWork {
-  transactions: () => number = () => 0
-  /** By the half message's queue offset. Undefined until a new leader has replayed the outcomes. */
-  isTransactionOpen: (halfOffset: number) => boolean | undefined = () => undefined
-  /** Pops with messages that are not acknowledged yet. */
-  pops: () => number = () => 0
-  /** Consumer groups that have reached their quota of such pops, and get no further messages. */
-  popLimitedGroups: () => string[] = () => []
-  /** Undefined on a follower, and until a new leader has replayed them. */
-  checkpoints: () => OpenCheckpoints | undefined = () => undefined
-  /** Updates `delayedRetries` by one bounded step. False: counting continues in the background. */
-  countDelayedRetries: () => boolean = () => true
-  /** Messages that were sent back and are not yet due in this queue of a retry topic. */
-  delayedRetries: (topic: string, queueId: number) => number = () => 0
+/** The services that count it. */
+export interface OpenWork {
+  readonly transactions: {
+    /** Undefined on a follower. */
+    readonly openCount: number | undefined
+    /** By the half message's queue offset. Undefined until a new leader has replayed the outcomes. */
+    isOpen(halfOffset: number): boolean | undefined
+  }
+  readonly pop: {
+    /** Pops with messages that are not acknowledged yet. */
+    readonly openPops: number
+    /** Consumer groups that have reached their quota of such pops, and get no further messages. */
+    readonly limitedGroups: string[]
+    /** Undefined on a follower, and until a new leader has replayed them. */
+    readonly checkpoints: OpenCheckpoints | undefined
+  }
+  readonly delayedRetries: {
+    /** Updates the counts by one bounded step. False: counting continues in the background. */
+    refresh(): boolean
+    /** Messages that were sent back and are not yet due in this queue of a retry topic. */
+    countOf(topic: string, queueId: number): number
+  }
 }

@@ -20,7 +20,7 @@ function newLeader(t: { after(callback: () => void): void }): TestBroker {
     assert.equal(broker.request({ code: 34, body, connectionId: id, language })?.code, 0)
   }
   broker.frames()
-  broker.agent.context.consumerWaker.isWanted = true
+  broker.agent.services.failoverAlias.isEnabled = true
   return broker.lead(2)
 }
 

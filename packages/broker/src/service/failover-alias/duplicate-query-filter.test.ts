@@ -24,7 +24,7 @@ test('a client that asks the leader and a follower for a key gets each message o
   const here = '127.0.0.1'
   const { SUCCESS, QUERY_NOT_FOUND } = ResponseCode
   assert.deepEqual([find(), find(here)], [SUCCESS, SUCCESS], 'without the alias')
-  broker.agent.context.duplicateQueries.isWanted = true
+  broker.agent.services.failoverAlias.isEnabled = true
   assert.deepEqual([find(), find(here)], [SUCCESS, QUERY_NOT_FOUND])
   assert.deepEqual([find(here), find()], [SUCCESS, QUERY_NOT_FOUND], 'in any order')
   assert.deepEqual([find(here), find(here)], [SUCCESS, SUCCESS], 'it asks a follower alone')

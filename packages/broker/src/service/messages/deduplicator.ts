@@ -5,8 +5,7 @@
  */
 import { keyIndexHash, keyIndexKey, type StoredMessage } from '@ringledger/protocol'
 import type { BrokerService } from '../context/broker-service.ts'
-import type { ReplayContext } from './replay.ts'
-import { StoredKeys } from './stored-keys.ts'
+import type { StoreView } from '../context/store-view.ts'
 
 const MAX_CLAIMS = 100_000
 const MAX_SAME = 100
@@ -29,7 +28,16 @@ export interface Claimant {
   onFailure(error: unknown): void
 }
 
-export interface DeduplicatorDependencies extends ReplayContext {
+/** See `StoredKeys`. */
+interface EarlierKeys {
+  readonly nextMs: number
+  readSome(nowMs: number): boolean
+}
+
+export interface DeduplicatorDependencies {
+  readonly store: StoreView
+  /** Forgets all keys, and begins to read those of the stored messages. */
+  readEarlier(): EarlierKeys
   /** Searches the log as far as this replica has dispatched it. */
   find(wanted: MessageKey): StoredMessage | undefined
   /** `knowsEarlier` has changed. */
@@ -52,13 +60,13 @@ export class Deduplicator implements BrokerService {
   #waiting: Waiting[] = []
   /** Lookups whose keys the core thread may still be adding. */
   #unsettled: (() => void)[] = []
-  #earlier: StoredKeys | undefined
+  #earlier: EarlierKeys | undefined
   /** Grows when leadership is lost. */
   #epoch = 0
 
   constructor(dependencies: DeduplicatorDependencies) {
     this.#dependencies = dependencies
-    this.#earlier = new StoredKeys(dependencies)
+    this.#earlier = dependencies.readEarlier()
   }
 
   /** Whether the keys stored before this replica's start have been loaded. */
@@ -170,7 +178,7 @@ export class Deduplicator implements BrokerService {
 
   /** Reloads the keys after the tables or queues were replaced. */
   onReplaced(): void {
-    this.#earlier = new StoredKeys(this.#dependencies)
+    this.#earlier = this.#dependencies.readEarlier()
     this.#dependencies.onEarlierKnown()
   }
 

@@ -4,6 +4,7 @@ import { messagesWithKey } from '@ringledger/store/messages-with-key'
 import type { DeduplicatorDependencies, MessageKey } from './deduplicator.ts'
 import { appendFailure } from './put-message.ts'
 import type { ReplayContext } from './replay.ts'
+import { StoredKeys } from './stored-keys.ts'
 
 /** System topics in which delayed messages wait until they are due. */
 const WAITING_TOPICS: readonly string[] = [SystemTopic.SCHEDULE, SystemTopic.TIMER]
@@ -13,7 +14,8 @@ export function sentMessages(
   onEarlierKnown: DeduplicatorDependencies['onEarlierKnown'],
 ): DeduplicatorDependencies {
   return {
-    ...context,
+    store: context.store,
+    readEarlier: () => new StoredKeys(context),
     onEarlierKnown,
     find: ({ topic, key, isDelayed, repeats }: MessageKey): StoredMessage | undefined => {
       for (const storedTopic of isDelayed ? [...WAITING_TOPICS, topic] : [topic]) {

@@ -139,5 +139,5 @@ test('an idle leader with more than 20,000 open pops stops writing', (t) => {
   for (let second = 0; second < 3; second++) broker.advance(1_000)
   const again = broker.store.queues.maxOffset(topic, 0) - openCount - usedUpCount
   assert.ok(again > 0 && again <= openCount, `${again} were written again`)
-  assert.equal(context.openWork.pops(), openCount)
+  assert.equal(context.openWork().pop.openPops, openCount)
 })

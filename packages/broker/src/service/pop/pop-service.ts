@@ -96,9 +96,6 @@ export class PopService implements BrokerService {
   constructor(context: BrokerContext) {
     this.#context = context
     this.#responses = new PopResponses(context.settings.brokerName)
-    context.openWork.pops = () => this.#openPops
-    context.openWork.popLimitedGroups = () => this.#limitedGroups
-    context.openWork.checkpoints = () => this.#checkpoints
   }
 
   start(): void {
@@ -156,14 +153,14 @@ export class PopService implements BrokerService {
     return waiting.size > 0 ? 0 : Math.min(log.nextMs, ordered.nextMs, revive.nextMs)
   }
 
-  get #openPops(): number {
+  get openPops(): number {
     const leading = this.#leading
     if (leading === undefined) return 0
     // Until the replay completes, assume that there are open pops.
     return leading.log.isRead ? leading.log.table.size + leading.revive.inFlight : 1
   }
 
-  get #checkpoints(): OpenCheckpoints | undefined {
+  get checkpoints(): OpenCheckpoints | undefined {
     const leading = this.#leading
     if (!leading?.log.isRead) return undefined
     return {
@@ -175,7 +172,7 @@ export class PopService implements BrokerService {
     }
   }
 
-  get #limitedGroups(): string[] {
+  get limitedGroups(): string[] {
     const quota = this.#leading?.log.quota
     return quota === undefined ? [] : [...quota.groups()].filter((group) => quota.isFull(group))
   }

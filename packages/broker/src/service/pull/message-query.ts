@@ -40,7 +40,6 @@ export const handleViewMessage: Handler<'store' | 'clock'> = (request, context) 
 }
 
 export const handleQueryMessage: Handler = (request, context) => {
-  if (context.duplicateQueries.isRepeated(request)) return NOT_FOUND
   const read = (): Response => query(request.ext, context)
   return afterReads(context, request.ticket, read, (response) => response)
 }
@@ -67,11 +66,11 @@ function query(ext: BrokerRequest['ext'], context: Needs<'store' | 'topics' | 'c
     indexLastUpdateTimestamp: String(index.lastUpdateTimestampMs),
     indexLastUpdatePhyoffset: String(index.lastUpdatePhysicalOffset),
   }
-  if (found.length === 0) return { ...NOT_FOUND, ext: times }
+  if (found.length === 0) return { ...QUERY_NOT_FOUND, ext: times }
   return { code: ResponseCode.SUCCESS, ext: times, body: Buffer.concat(found) }
 }
 
-const NOT_FOUND: Response = {
+export const QUERY_NOT_FOUND: Response = {
   code: ResponseCode.QUERY_NOT_FOUND,
   remark: 'can not find message, maybe time range not correct',
 }

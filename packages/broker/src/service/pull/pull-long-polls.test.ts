@@ -120,7 +120,7 @@ test('a delayed pull counts against the limit, and ends with its time, connectio
   const held = new PullLongPolls(3)
   const resumed: number[] = []
   const suspend = (connectionId: number, deadlineMs: number): boolean =>
-    held.delay({ connectionId }, deadlineMs, () => resumed.push(connectionId))
+    held.holdUntil({ connectionId }, deadlineMs, () => resumed.push(connectionId))
   const accepted = [suspend(1, 10), suspend(2, 100), suspend(3, 100), suspend(4, 100)]
   assert.deepEqual(accepted, [true, true, true, false])
   assert.equal(held.duty(9), false)

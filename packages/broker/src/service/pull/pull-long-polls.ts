@@ -59,7 +59,7 @@ export class PullLongPolls implements BrokerService {
   }
 
   /** Like `hold`, but no message ends the wait. */
-  delay(ticket: Ticket, deadlineMs: number, resume: () => void): boolean {
+  holdUntil(ticket: Ticket, deadlineMs: number, resume: () => void): boolean {
     if (this.#polls.size >= this.#maxSuspended) return false
     const pull = { ticket, deadlineMs, heapIndex: -1, resume }
     this.#polls.add(pull)

@@ -131,7 +131,7 @@ function delay(
 ): boolean {
   const { clock, held, role } = context
   const resume = (): void => proceed(context, ticket, next)
-  return !role.isDraining && held.delay(ticket, clock.monotonicMs() + delayMs, resume)
+  return !role.isDraining && held.holdUntil(ticket, clock.monotonicMs() + delayMs, resume)
 }
 
 /**
@@ -189,11 +189,10 @@ function waitingOf(pull: PullRequest, { ticket }: PullCall): Waiting {
 function commitOffset(
   { pull }: CheckedPull,
   { connectionId }: Ticket,
-  context: Needs<'clock' | 'offsets' | 'role' | 'consumerWaker'>,
+  context: Needs<'clock' | 'offsets' | 'role'>,
 ): void {
   if ((pull.sysFlag & PullSysFlag.COMMIT_OFFSET) === 0 || pull.commitOffset < 0) return
   if (!context.role.serving) return
-  context.consumerWaker.onCommit(connectionId)
   if (context.offsets.stale.correctionOf(pull, pull.commitOffset, connectionId) >= 0) return
   const nowMs = context.clock.monotonicMs()
   context.offsets.update(pull.topic, pull.group, pull.queueId, pull.commitOffset, nowMs)

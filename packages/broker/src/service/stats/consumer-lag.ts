@@ -31,7 +31,7 @@ export type LagContext = QueueLagContext & SubscriptionContext & Needs<'groups'>
  * because this replica is not the leader, or is still replaying pops or counting delayed retries.
  */
 export function refreshLag({ openWork }: Needs<'openWork'>): boolean {
-  return openWork.countDelayedRetries() && openWork.checkpoints() !== undefined
+  return openWork().delayedRetries.refresh() && openWork().pop.checkpoints !== undefined
 }
 
 /**
@@ -65,7 +65,7 @@ export function queueLag(
   group: string,
   queueId: number,
 ): ConsumerLag {
-  const delayed = openWork.delayedRetries(topic, queueId)
+  const delayed = openWork().delayedRetries.countOf(topic, queueId)
   const queue = store.queues.find(topic, queueId)
   if (queue === undefined) return { ...noLag(), messages: delayed, retrying: delayed }
   const { maxOffset } = queue
@@ -74,7 +74,7 @@ export function queueLag(
   const pulled = Math.min(offsets.pullOffset(topic, group, queueId), maxOffset)
   let poppedBelow = 0
   let poppedAbove = 0
-  openWork.checkpoints()?.forEach({ topic, group, queueId }, (checkpoint) => {
+  openWork().pop.checkpoints?.forEach({ topic, group, queueId }, (checkpoint) => {
     const below = openMaskBelow(checkpoint, next)
     poppedBelow += bitCount(below)
     poppedAbove += bitCount(checkpoint.openMask & ~below)

@@ -36,7 +36,7 @@ interface Level {
   first: number
 }
 
-type DelayedRetriesContext = Needs<'clock' | 'delayLevelsMs' | 'openWork' | 'store'>
+type DelayedRetriesContext = Needs<'clock' | 'delayLevelsMs' | 'store'>
 
 export class DelayedRetries implements BrokerService {
   readonly runsOn = 'every node'
@@ -58,9 +58,10 @@ export class DelayedRetries implements BrokerService {
     this.#context = context
     this.#wait = context.store.reads.newWait()
     this.onReplaced()
-    context.openWork.countDelayedRetries = () => this.#refresh()
-    context.openWork.delayedRetries = (topic, queueId) =>
-      this.#counters.size === 0 ? 0 : (this.#counters.get(`${topic}@${queueId}`)?.count ?? 0)
+  }
+
+  countOf(topic: string, queueId: number): number {
+    return this.#counters.size === 0 ? 0 : (this.#counters.get(`${topic}@${queueId}`)?.count ?? 0)
   }
 
   get nextMs(): number {
@@ -84,7 +85,7 @@ export class DelayedRetries implements BrokerService {
   }
 
   /** True if the counts are current. Otherwise `duty` continues. */
-  #refresh(): boolean {
+  refresh(): boolean {
     const { queues } = this.#context.store
     for (const [queueId, level] of this.#levels.entries()) {
       level.end = queues.maxOffset(SystemTopic.SCHEDULE, queueId)

@@ -114,7 +114,7 @@ export function* lagSamples(
 ): Generator<void> {
   times.begin()
   for (let step = 0; step < MAX_COUNT_STEPS; step++) {
-    if (context.openWork.countDelayedRetries()) break
+    if (context.openWork().delayedRetries.refresh()) break
     yield
   }
   const liteLags = new LiteLags()
@@ -161,7 +161,8 @@ function* consumedQueues(
     for (const name of withRetryTopics(context, group, [retryTopicOf(group), topic])) {
       const key = `${name}@${group}`
       if (name === topic || store.state.offset(name, group, 0) >= 0 || added.has(key)) continue
-      if (store.queues.maxOffset(name, 0) + openWork.delayedRetries(name, 0) === 0) continue
+      if (store.queues.maxOffset(name, 0) + openWork().delayedRetries.countOf(name, 0) === 0)
+        continue
       added.add(key)
       yield { topic: name, group, queueIds: [0] }
     }
@@ -250,7 +251,7 @@ function lagOf(
     const { messages, inflight } = queueLag(context, topic, group, queueId)
     lag.messages += messages
     lag.inflight += inflight
-    lag.ready += messages - inflight - openWork.delayedRetries(topic, queueId)
+    lag.ready += messages - inflight - openWork().delayedRetries.countOf(topic, queueId)
     const queue = store.queues.find(topic, queueId)
     if (queue === undefined) continue
     const next = Math.max(offsets.query(topic, group, queueId), queue.minOffset)

@@ -157,7 +157,8 @@ export class MetricsCollector implements BrokerService {
   }
 
   *#topicHistograms(samples: MetricSamples): Generator<void> {
-    const { messageSizes, store, transactionTimes } = this.#context
+    const { stats, store } = this.#context
+    const { messageSizes, transactionTimes } = stats
     let items = 0
     for (const [topic, { counts, sum }] of messageSizes.all()) {
       items += 1

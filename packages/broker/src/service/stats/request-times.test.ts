@@ -3,13 +3,13 @@ import { test } from 'node:test'
 import { FakeClock } from '@ringledger/base'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import { Histogram } from 'sharedarraybuffer-ringbuffer'
+import { regrouped, SEND_TIME_BOUNDS_MS } from '../../metrics/bounds.ts'
 import { RequestTimes } from './request-times.ts'
 import { SendLatency } from './send-latency.ts'
 
 test('requests are distinguished by code, response code, and whether they have waited', () => {
   const clock = new FakeClock(0)
-  const sends = new Histogram(Histogram.allocate([1, 10]))
-  const times = new RequestTimes(clock, sends)
+  const times = new RequestTimes(clock, new Histogram(Histogram.allocate(SEND_TIME_BOUNDS_MS)))
   const ask = (code: number, response: number, waitMs = 0): void => {
     const ticket = {
       connectionId: 1,
@@ -39,7 +39,8 @@ test('requests are distinguished by code, response code, and whether they have w
     'send_message system_busy false 1 0 0 0 0 0 0 0 0 0',
     'other other false 100 0 0 0 0 0 0 0 0 0',
   ])
-  assert.deepEqual(sends.counts(), [0, 1, 0], 'messages that were stored')
+  const sends = regrouped(times.sendLatency.counts(), SEND_TIME_BOUNDS_MS, [1, 10])
+  assert.deepEqual(sends, [0, 1, 0], 'messages that were stored')
 })
 
 test('the latency of sends is that of the last minute, from both threads', () => {

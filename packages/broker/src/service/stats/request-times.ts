@@ -6,9 +6,14 @@
 import type { Clock, DebugLog } from '@ringledger/base'
 import { RequestCode, ResponseCode, requestName } from '@ringledger/protocol'
 import { bucketOf } from '@ringledger/store/constants'
-import type { Histogram } from 'sharedarraybuffer-ringbuffer'
-import { CREATION_TIME_BOUNDS_MS, REQUEST_TIME_BOUNDS_MS } from '../../metrics/bounds.ts'
+import { Histogram } from 'sharedarraybuffer-ringbuffer'
+import {
+  CREATION_TIME_BOUNDS_MS,
+  REQUEST_TIME_BOUNDS_MS,
+  SEND_TIME_BOUNDS_MS,
+} from '../../metrics/bounds.ts'
 import type { Ticket } from '../context/request.ts'
+import { SendLatency } from './send-latency.ts'
 
 /** RocketMQ writes the names like this in its labels. */
 const REQUEST_NAMES = namesOf(RequestCode)
@@ -58,17 +63,19 @@ export class RequestTimes {
   /** By whether it succeeded. */
   readonly topicCreations: ReadonlyMap<boolean, Times> = creations()
   readonly groupCreations: ReadonlyMap<boolean, Times> = creations()
+  /** Of the messages that were stored. */
+  readonly sendLatency: SendLatency
   readonly #clock: Clock
-  readonly #sends: Histogram
+  readonly #sends = new Histogram(Histogram.allocate(SEND_TIME_BOUNDS_MS))
   readonly #kinds = new Map<number, RequestKind>()
   #handled: Ticket | undefined
   #debug: DebugLog | undefined
   #connections: ClientAddresses | undefined
 
-  /** Messages that were stored are counted in `sends`. */
-  constructor(clock: Clock, sends: Histogram) {
+  /** `fastSends`: the latency of fast-path sends, which bypass this thread. */
+  constructor(clock: Clock, fastSends: Histogram) {
     this.#clock = clock
-    this.#sends = sends
+    this.sendLatency = new SendLatency([fastSends, this.#sends])
   }
 
   /** Also logs each request while debug output is on. */

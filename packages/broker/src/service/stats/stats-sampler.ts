@@ -4,7 +4,7 @@ import type { Needs } from '../context/context.ts'
 import { STEP_ITEMS } from './sample-labels.ts'
 import { SAMPLE_MS, StatName, WHOLE_BROKER } from './stats.ts'
 
-type Context = Needs<'clock' | 'dayTotals' | 'putCounts' | 'sendLatency' | 'stats'>
+type Context = Needs<'clock' | 'putCounts' | 'requestTimes' | 'stats'>
 
 export class StatsSampler implements BrokerService {
   readonly runsOn = 'every node'
@@ -17,14 +17,14 @@ export class StatsSampler implements BrokerService {
 
   duty(nowMs: number): boolean {
     if (nowMs < this.nextMs) return this.#context.stats.sampleSome()
-    const { clock, stats, putCounts, sendLatency, dayTotals } = this.#context
+    const { clock, stats, putCounts, requestTimes } = this.#context
     if (putCounts.refreshSome(STEP_ITEMS)) return true
     this.nextMs = nowMs + SAMPLE_MS
     stats.sample(nowMs)
-    sendLatency.sample()
+    requestTimes.sendLatency.sample()
     const put = stats.total(StatName.BROKER_PUT_NUMS, WHOLE_BROKER)
     const get = stats.total(StatName.BROKER_GET_NUMS, WHOLE_BROKER)
-    dayTotals.observe(clock.wallMs(), { put, get })
+    stats.dayTotals.observe(clock.wallMs(), { put, get })
     return stats.sampleSome()
   }
 }

@@ -3,7 +3,12 @@
  * hour and day. Invariants: the number of counters is bounded (further topics and consumer groups
  * count only in the broker's totals), and a counter that is unchanged for a day is dropped.
  */
+
+import { MESSAGE_SIZE_BOUNDS } from '@ringledger/store/constants'
+import { TRANSACTION_TIME_BOUNDS } from '../../metrics/bounds.ts'
+import { DayTotals } from './day-totals.ts'
 import { LimitHits } from './limit-hits.ts'
+import { TopicHistograms } from './topic-histograms.ts'
 
 /** The name of a statistic in VIEW_BROKER_STATS_DATA. */
 export const StatName = {
@@ -116,6 +121,11 @@ type PullCounters = readonly [messages: Counter | undefined, bytes: Counter | un
 
 export class BrokerStats {
   readonly limitHits: LimitHits = new LimitHits()
+  readonly dayTotals: DayTotals = new DayTotals()
+  /** Of stored messages; `PutCounts` counts them. */
+  readonly messageSizes: TopicHistograms = new TopicHistograms(MESSAGE_SIZE_BOUNDS)
+  /** Seconds from a half message's store time to its commit. */
+  readonly transactionTimes: TopicHistograms = new TopicHistograms(TRANSACTION_TIME_BOUNDS)
   readonly #counters = new Map<string, Counter>()
   readonly #windows: readonly [minute: Window, hour: Window, day: Window] = [
     new Window(6, 1),

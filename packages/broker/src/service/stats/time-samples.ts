@@ -10,10 +10,8 @@ const GROUPS = 'rocketmq_consumer_group_create_execution_time_milliseconds'
 /** The fast path does not distinguish the request codes of sends. */
 const SEND_LABELS = ['send_message_v2', 'success', 'false', 'success']
 
-export function addTimes(
-  { requestTimes, sendLatency }: Needs<'requestTimes' | 'sendLatency'>,
-  samples: MetricSamples,
-): void {
+export function addTimes({ requestTimes }: Needs<'requestTimes'>, samples: MetricSamples): void {
+  const { sendLatency } = requestTimes
   const { sumMs: sendsMs } = sendLatency
   const sends = sendLatency.counts()
   samples.addHistogram('ringledger_send_seconds', sends, sendsMs / 1000)

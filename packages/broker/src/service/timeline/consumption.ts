@@ -86,7 +86,7 @@ function stageOf(
   firstRecord: number,
 ): Pick<Progress, 'stage' | 'dueMs'> {
   const { topic, group, queueId, offset } = delivery
-  const checkpoints = openWork.checkpoints()
+  const checkpoints = openWork().pop.checkpoints
   if (checkpoints === undefined) return { stage: 'replaying' }
   let deadlineMs = Number.NEGATIVE_INFINITY
   let isMarked = false

@@ -27,7 +27,7 @@ export function isPending(
     case SystemTopic.SCHEDULE:
       return queueOffset >= store.state.delayOffset(queueId + 1)
     case SystemTopic.TRANS_HALF:
-      return openWork.isTransactionOpen(queueOffset)
+      return openWork().transactions.isOpen(queueOffset)
     default:
       return false
   }

@@ -77,11 +77,11 @@ test('a retry that was carried forward counts as lag until it is delivered', (t)
   })
   assert.ok(broker.store.logFirstPosition > 0)
   const count = () => {
-    const { openWork } = broker.agent.context
-    openWork.countDelayedRetries()
+    const { delayedRetries } = broker.agent.services
+    delayedRetries.refresh()
     broker.run()
-    assert.ok(openWork.countDelayedRetries())
-    return openWork.delayedRetries('%RETRY%G', 0)
+    assert.ok(delayedRetries.refresh())
+    return delayedRetries.countOf('%RETRY%G', 0)
   }
   assert.equal(count(), 1)
   broker.restart(false)

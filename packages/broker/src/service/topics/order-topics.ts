@@ -3,21 +3,15 @@
  * list in the response to every registration.
  */
 import type { BrokerService } from '../context/broker-service.ts'
-import type { StateChanges } from '../context/state-changes.ts'
-import type { Topics } from './topics.ts'
-
-export interface OrderTopicsDependencies {
-  readonly topics: Pick<Topics, 'get'>
-  readonly changes: Pick<StateChanges, 'propose'>
-}
+import type { Needs } from '../context/context.ts'
 
 export class OrderTopics implements BrokerService {
   readonly runsOn = 'leader'
-  readonly #dependencies: OrderTopicsDependencies
+  readonly #context: Needs<'changes' | 'topics'>
   #listed: readonly string[] = []
 
-  constructor(dependencies: OrderTopicsDependencies) {
-    this.#dependencies = dependencies
+  constructor(context: Needs<'changes' | 'topics'>) {
+    this.#context = context
   }
 
   /** A name server lists these topics; some may not exist here. */
@@ -30,7 +24,7 @@ export class OrderTopics implements BrokerService {
   }
 
   duty(): boolean {
-    const { topics, changes } = this.#dependencies
+    const { topics, changes } = this.#context
     const listed = this.#listed
     this.#listed = []
     let hasChanged = false

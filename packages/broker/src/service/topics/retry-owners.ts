@@ -207,9 +207,11 @@ export function hasOpenRetries(
   group: string,
 ): boolean | undefined {
   let isPopped = false
-  context.openWork.checkpoints()?.forEach({ topic: name, group, queueId: 0 }, ({ openMask }) => {
-    isPopped ||= openMask !== 0
-  })
+  context
+    .openWork()
+    .pop.checkpoints?.forEach({ topic: name, group, queueId: 0 }, ({ openMask }) => {
+      isPopped ||= openMask !== 0
+    })
   return isPopped || hasOwnRetries(context, name, group, context.store.state.offset(name, group, 0))
 }
 

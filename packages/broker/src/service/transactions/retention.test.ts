@@ -59,7 +59,7 @@ test('an open transaction is abandoned before its segment is deleted, and can be
     open,
   )
   assert.match(broker.logLines.join('\n'), /abandoned .* open-0 because retention/)
-  assert.equal(broker.agent.context.openWork.transactions(), 1)
+  assert.equal(broker.agent.services.transactions.openCount, 1)
 
   const msgId = offsetMessageIdOfHost(broker.storeHost, copies[0].physicalOffset)
   assert.equal(broker.request({ code: 323, ext: { msgId } })?.code, 0)
@@ -109,5 +109,5 @@ test('a full disk is freed although a transaction is open, and the log says so',
   const log = broker.logLines.join('\n')
   assert.match(log, /the disk is full: rolling back open transactions below position 65536/)
   assert.match(log, /rolled back 1 open transactions/)
-  assert.equal(broker.agent.context.openWork.transactions(), 0)
+  assert.equal(broker.agent.services.transactions.openCount, 0)
 })

@@ -64,11 +64,6 @@ export class Transactions implements BrokerService {
 
   constructor(context: BrokerContext) {
     this.#context = context
-    context.openWork.transactions = () => this.#openCount ?? 0
-    context.openWork.isTransactionOpen = (halfOffset) => {
-      const outcomes = this.#leading?.outcomes
-      return outcomes?.isRead ? !outcomes.table.hasEnded(halfOffset) : undefined
-    }
     this.handlers = new Map<number, Handler>([
       [RequestCode.END_TRANSACTION, (request) => this.#onEnd(request)],
       [RequestCode.RESUME_CHECK_HALF_MESSAGE, (request) => resumeCheck(request, context)],
@@ -111,15 +106,20 @@ export class Transactions implements BrokerService {
   }
 
   measure(samples: MetricSamples): void {
-    const openCount = this.#openCount
+    const openCount = this.openCount
     if (openCount !== undefined) {
       samples.add('rocketmq_half_messages', openCount, SystemTopic.TRANS_HALF)
     }
   }
 
-  get #openCount(): number | undefined {
+  get openCount(): number | undefined {
     const end = this.#context.store.queues.maxOffset(SystemTopic.TRANS_HALF, 0)
     return this.#leading?.outcomes.table.countOpen(end)
+  }
+
+  isOpen(halfOffset: number): boolean | undefined {
+    const outcomes = this.#leading?.outcomes
+    return outcomes?.isRead ? !outcomes.table.hasEnded(halfOffset) : undefined
   }
 
   /** Restarts if an administrator deletes the half topic or the op topic. */
@@ -215,10 +215,10 @@ export class Transactions implements BrokerService {
   }
 
   #count(name: StatName, topic: string, storedMs: number): void {
-    const { clock, stats, transactionTimes } = this.#context
+    const { clock, stats } = this.#context
     stats.add(name, topic, 1)
     if (name !== StatName.COMMITTED_NUMS) return
-    transactionTimes.add(topic, Math.max(0, clock.wallMs() - storedMs) / 1000)
+    stats.transactionTimes.add(topic, Math.max(0, clock.wallMs() - storedMs) / 1000)
   }
 
   #checkHalf(end: EndRequest, half: StoredMessage | undefined): StoredMessage {
