@@ -7,7 +7,11 @@ import { FIRST_CLUSTER_SEED, sourcePath } from './limits.ts'
 import { loadWorld } from './loader.ts'
 
 const SERVICES = ['send', 'pull', 'pop', 'lite', 'timers', 'transactions', 'locks', 'messages']
-const FOLDERS = ['store', 'state', ...[...SERVICES, 'retention'].map((name) => `service/${name}`)]
+const FOLDERS = [
+  'store',
+  'state',
+  ...[...SERVICES, 'retention', 'scan'].map((name) => `service/${name}`),
+]
 const CLUSTER_FOLDERS = ['service/grpc']
 /** They unpack sample stores for unit tests, and no shipped code imports them. */
 const FIXTURES = ['store/sample-store.ts', 'store/legacy/plain-sample.ts'].map(sourcePath)
