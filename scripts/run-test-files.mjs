@@ -1,7 +1,8 @@
 /**
  * Runs test files in the given order, which `node --test` does not keep. The first argument has the
- * options of `run` of node:test as JSON, and `filesPerProcess`: so many neighbours share a process,
- * which loads what they have in common once.
+ * options of `run` of node:test as JSON, and two more. `filesPerProcess` neighbours share a
+ * process, which loads what they have in common once. `isUnit` forbids sockets, threads and
+ * processes.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -9,8 +10,15 @@ import { join, resolve } from 'node:path'
 import { run } from 'node:test'
 import { report } from './test-reporter.mjs'
 
+/** Each fake broker has large buffers. By default V8 would collect the whole heap every 64 MB. */
+const UNIT_HEAP = [
+  '--external-memory-accounted-in-global-limit',
+  '--initial-old-space-size=256',
+  '--min-semi-space-size=32',
+]
+
 const [json, ...names] = process.argv.slice(2)
-const { filesPerProcess = 1, ...options } = JSON.parse(json)
+const { filesPerProcess = 1, isUnit = false, ...options } = JSON.parse(json)
 const files = names.map((name) => resolve(name))
 const scratch = mkdtempSync(join(tmpdir(), 'ringledger-groups-'))
 /** The files of each process, by the file that it begins with. */
@@ -39,9 +47,13 @@ function makeGroups() {
 }
 
 makeGroups()
-const lane = new URL('test-lane.mjs', import.meta.url).href
-// What a failed test left open would keep its file, and with it the whole run, from ending.
-const execArgv = ['--test-force-exit', '--import', lane]
+const preload = (name) => ['--import', new URL(name, import.meta.url).href]
+const execArgv = [
+  // What a failed test left open would keep its file, and with it the whole run, from ending.
+  '--test-force-exit',
+  ...preload('test-output.mjs'),
+  ...(isUnit ? [...UNIT_HEAP, ...preload('test-unit-guard.mjs')] : preload('test-lane.mjs')),
+]
 const results = run({ ...options, files: [...groups.keys()], execArgv })
 for await (const text of report(results, groups)) process.stdout.write(text)
 rmSync(scratch, { recursive: true, force: true })

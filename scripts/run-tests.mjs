@@ -1,11 +1,19 @@
 /**
- * `npm test`: checks RingLedger in 5 to 15 minutes. `--all` (`npm run test:all`) adds the slower
+ * `npm test`: checks RingLedger in a few minutes. `--all` (`npm run test:all`) adds the slower
  * suites, and `--unit` runs only the unit tests. Other arguments select packages, folders or files,
  * which `--watch` runs again on every change. The run continues after failures, and ends with their
  * names and `N passed, N failed, N skipped`. Each stage has a time limit, so the total is bounded.
  */
 import { spawn, spawnSync } from 'node:child_process'
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
+import {
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statfsSync,
+  statSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, dirname, join, relative, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -34,6 +42,8 @@ const LONGEST = [
   'test/quick-start/quick-start.test.ts',
   'test/chaos/maintenance.test.ts',
 ]
+/** The kinds of tests beside the code, by the end of their names. */
+const SUFFIXES = { slow: '.slow.test.ts', integration: '.integration.test.ts', unit: '.test.ts' }
 const ARGUMENTS = process.argv.slice(2)
 const RUNS_ALL = ARGUMENTS.includes('--all')
 const RUNS_UNIT = ARGUMENTS.includes('--unit')
@@ -41,10 +51,24 @@ const PATHS = ARGUMENTS.filter((word) => !['--all', '--unit', '--watch'].include
 const SELECTED = [...new Set(PATHS.flatMap(selectedFiles))]
 if (ARGUMENTS.includes('--watch')) watch(SELECTED)
 const SCRATCH = mkdtempSync(join(tmpdir(), 'ringledger-tests-'))
+const UNIT_SCRATCH = memoryDirectory() ?? SCRATCH
 const total = { passed: 0, failed: 0, skipped: 0 }
 const failures = []
 /** Asked to stop: what has not begun does not begin. */
 let interrupted = false
+
+/**
+ * On a disk, unit tests spend half of their time in syncs. macOS has no /dev/shm, and that of a
+ * container is too small. It may be mounted noexec, because unit tests start no process.
+ */
+function memoryDirectory() {
+  try {
+    const { bavail, bsize } = statfsSync('/dev/shm')
+    return bavail * bsize < 2 ** 31 ? undefined : mkdtempSync('/dev/shm/ringledger-tests-')
+  } catch {
+    return undefined
+  }
+}
 
 function environment() {
   const env = { ...process.env, NODE_COMPILE_CACHE: COMPILE_CACHE }
@@ -109,7 +133,7 @@ function check(name, seconds, command, args, limitMinutes = 10) {
  * A stage of test files. `testMinutes` limits a test, a `describe` with all that is in it, and the
  * process of a file. Only what hangs may reach it, on slow machines, too.
  */
-function tests(name, seconds, files, { limitMinutes, testMinutes, filesPerProcess, ready }) {
+function tests(name, seconds, files, { limitMinutes, testMinutes, ready, ...grouping }) {
   const begin = async () => {
     await ready
     const countsPath = join(SCRATCH, `${name.replaceAll(' ', '-')}.json`)
@@ -117,10 +141,12 @@ function tests(name, seconds, files, { limitMinutes, testMinutes, filesPerProces
     const options = JSON.stringify({
       concurrency: 2,
       timeout: testMinutes * MINUTE,
-      filesPerProcess,
+      ...grouping,
     })
     const args = [join(ROOT, 'scripts', 'run-test-files.mjs'), options, ...files]
-    const ok = await run(NODE, args, limitMinutes * MINUTE, { RINGLEDGER_TEST_COUNTS: countsPath })
+    const env = { RINGLEDGER_TEST_COUNTS: countsPath }
+    if (grouping.isUnit) env.TMPDIR = UNIT_SCRATCH
+    const ok = await run(NODE, args, limitMinutes * MINUTE, env)
     let result = { counts: { passed: 0, failed: 0, skipped: 0 }, failures: [] }
     try {
       result = JSON.parse(readFileSync(countsPath, 'utf8'))
@@ -154,15 +180,16 @@ function exitWithUsage(problem) {
   process.exit(2)
 }
 
-/** The tests of a folder, a package or a file. A source file selects the test beside it. */
+/** The tests of a folder, a package or a file. A source file selects the tests beside it. */
 function selectedFiles(word) {
   const given = resolve(process.env.INIT_CWD ?? '.', word)
   for (const path of [given, join(ROOT, 'packages', word)]) {
     const name = relative(ROOT, path) || '.'
     const isFolder = statSync(path, { throwIfNoEntry: false })?.isDirectory()
-    const files = isFolder ? testFiles(name) : [name.replace(/(\.test)?\.ts$/, '.test.ts')]
+    const beside = Object.values(SUFFIXES).map((end) => name.replace(/(\.test)?\.ts$/, end))
     const isTest = (file) => file.endsWith('.test.ts') && existsSync(join(ROOT, file))
-    if (files.some(isTest)) return files
+    const files = isFolder ? testFiles(name) : beside.filter(isTest)
+    if (files.length > 0) return files
   }
   exitWithUsage(`no test file matches ${word}`)
 }
@@ -190,9 +217,29 @@ const LIMITS = { limitMinutes: 25, testMinutes: 15 }
 const PROCESS_LIMITS = { limitMinutes: 70, testMinutes: 20 }
 /** Loading the sources takes longer than most of these files. */
 const SMALL_FILES = { ...LIMITS, filesPerProcess: 10 }
+const KINDS = {
+  unit: {
+    name: 'unit tests',
+    seconds: 60,
+    limits: { ...LIMITS, filesPerProcess: 30, isUnit: true },
+  },
+  slow: { name: 'slow unit tests', seconds: 50, limits: { ...LIMITS, isUnit: true } },
+  integration: { name: 'integration tests', seconds: 200, limits: SMALL_FILES },
+  house: { name: 'house rules', seconds: 10, limits: SMALL_FILES },
+  system: { name: 'whole processes', seconds: 2000, limits: PROCESS_LIMITS },
+}
+const ALL_FILES = ['packages', 'bench', 'test'].flatMap(testFiles)
 
-function unitTests() {
-  return tests('unit tests', 300, [...testFiles('packages'), ...testFiles('bench')], SMALL_FILES)
+function kindOf(path) {
+  if (path.startsWith('test/')) return path.startsWith('test/house/') ? 'house' : 'system'
+  return Object.keys(SUFFIXES).find((kind) => path.endsWith(SUFFIXES[kind]))
+}
+
+/** The stage that runs those of `files` that are of this kind. */
+function testsOfKind(kind, files = ALL_FILES, ready = undefined) {
+  const { name, seconds, limits } = KINDS[kind]
+  const [all, own] = [ALL_FILES, files].map((some) => some.filter((path) => kindOf(path) === kind))
+  return tests(name, (seconds * own.length) / all.length, longestFirst(own), { ...limits, ready })
 }
 
 /** `toolsAreThere` resolves when real clients have been fetched. */
@@ -202,8 +249,9 @@ function quickStages(toolsAreThere) {
     check('format and lint', 5, join(BIN, 'biome'), ['check', '.']),
     check('types', 5, compiler, ['-p', 'tsconfig.json', '--noEmit']),
     check('types of the console', 1, compiler, ['-p', 'packages/cli/page']),
-    tests('house rules', 5, testFiles('test/house'), SMALL_FILES),
-    unitTests(),
+    testsOfKind('house'),
+    testsOfKind('unit'),
+    testsOfKind('slow'),
     simulation('a share of the simulation', 20, { from: 1, seeds: 60, minutes: 1 }),
     simulation(
       'whole brokers in the simulation',
@@ -221,9 +269,9 @@ function quickStages(toolsAreThere) {
 /** What `npm test` leaves out. */
 function longStages(toolsAreThere) {
   const mutations = ['--mutate', 'all', '--jobs', '2']
-  const isQuick = (path) => /^test\/(house|promises)\//.test(path)
-  const files = longestFirst(testFiles('test').filter((path) => !isQuick(path)))
+  const files = ALL_FILES.filter((path) => !path.startsWith('test/promises/'))
   return [
+    testsOfKind('integration'),
     check('WebAssembly module', 5, NODE, ['scripts/build-wasm.mjs', '--check']),
     simulation('the rest of the simulation', 100, { from: 61, seeds: 540, minutes: 5 }),
     check('the simulation finds bugs', 100, NODE, ['test/sim/run.ts', ...mutations], 20),
@@ -247,7 +295,7 @@ function longStages(toolsAreThere) {
     ),
     check('the simulation finds bugs in brokers', 50, NODE, [BROKER_SIM, ...mutations], 20),
     check('exhaustive search', 70, NODE, ['test/search/run.ts', '--quick'], 15),
-    tests('whole processes', 2000, files, { ...PROCESS_LIMITS, ready: toolsAreThere }),
+    testsOfKind('system', files, toolsAreThere),
   ]
 }
 
@@ -261,12 +309,10 @@ function forecast(stages, done, elapsedMs) {
 
 function allStages() {
   if (SELECTED.length > 0) {
-    // Suites that start brokers need a process for each file, and more time.
-    const isSmall = SELECTED.every((path) => /^(packages|bench|test\/house)\//.test(path))
-    const limits = isSmall ? SMALL_FILES : PROCESS_LIMITS
-    return [tests('selected tests', SELECTED.length * (isSmall ? 1 : 20), SELECTED, limits)]
+    const kinds = Object.keys(KINDS).filter((kind) => SELECTED.map(kindOf).includes(kind))
+    return kinds.map((kind) => testsOfKind(kind, SELECTED))
   }
-  if (RUNS_UNIT) return [unitTests()]
+  if (RUNS_UNIT) return [testsOfKind('unit')]
   // Downloads take their time beside the first stages, which need none of it.
   const fetched = RUNS_ALL ? [] : ['--few']
   const toolsAreThere = run(NODE, ['test/fetch-tools.ts', ...fetched], 10 * MINUTE)
@@ -289,7 +335,7 @@ async function main() {
 try {
   await main()
 } finally {
-  rmSync(SCRATCH, { recursive: true, force: true })
+  for (const path of [SCRATCH, UNIT_SCRATCH]) rmSync(path, { recursive: true, force: true })
 }
 if (total.passed === 0 || interrupted) total.failed++
 process.exitCode = total.failed > 0 ? 1 : 0

@@ -1,7 +1,6 @@
 /**
  * Preloaded into each test file that `run` of node:test starts. Assigns a NODE_TEST_WORKER_ID that
- * is unique among the running files, as `node --test` does, so that they use different ports. Also
- * ensures that no result is lost at exit.
+ * is unique among the running files, as `node --test` does, so that they use different ports.
  */
 import { createServer } from 'node:net'
 import { isMainThread } from 'node:worker_threads'
@@ -29,8 +28,5 @@ async function takeLane() {
   }
 }
 
-// With --test-force-exit the process ends at once. Results that a full pipe had not taken by then
-// would be gone.
-if (isMainThread) process.stdout._handle?.setBlocking?.(true)
 // Threads and processes of a test file load this, too. They have its lane.
 if (isMainThread && process.env.RINGLEDGER_TEST_LANE === undefined) await takeLane()

@@ -155,13 +155,13 @@ const DONE = [
 const ELSEWHERE: Readonly<Record<string, string>> = {
   addBroker: 'test/clients/second-group.test.ts',
   removeBroker: 'test/clients/second-group.test.ts',
-  electMaster: 'packages/cli/src/mqadmin/commands/elect-master.test.ts',
-  queryMsgTraceById: 'packages/cli/src/mqadmin/commands/message-trace.test.ts',
-  clusterRT: 'packages/cli/src/mqadmin/commands/runbook.test.ts',
+  electMaster: 'packages/cli/src/mqadmin/commands/elect-master.integration.test.ts',
+  queryMsgTraceById: 'packages/cli/src/mqadmin/commands/message-trace.integration.test.ts',
+  clusterRT: 'packages/cli/src/mqadmin/commands/runbook.integration.test.ts',
   copyUser: 'test/clients/users.test.ts',
   copyAcl: 'test/clients/users.test.ts',
   listAcl: 'test/clients/users.test.ts',
-  getLiteClientInfo: 'packages/cli/src/mqadmin/commands/runbook.test.ts',
+  getLiteClientInfo: 'packages/cli/src/mqadmin/commands/runbook.integration.test.ts',
 }
 
 /** Runs a command of our mqadmin in this process. */

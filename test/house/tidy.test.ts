@@ -86,7 +86,7 @@ function usesOf(file: SourceFile): string[] {
   const home = posix.dirname(file.path)
   const tested = /(sample|fake)[^/]*\.test\.ts$/.test(file.path)
     ? ''
-    : file.path.replace(/\.test\.ts$/, '.ts')
+    : file.path.replace(/(\.slow|\.integration)?\.test\.ts$/, '.ts')
   const imported = file.imports
     .filter(({ specifier }) => specifier.startsWith('.'))
     .map(({ specifier }) => posix.join(home, specifier))

@@ -1,6 +1,6 @@
 /**
- * The process that `kill.test.ts` kills. It appends entries indefinitely to the store named by its
- * arguments, and prints each position after it has become durable.
+ * The process that `kill.integration.test.ts` kills. It appends entries indefinitely to the store
+ * named by its arguments, and prints each position after it has become durable.
  */
 import { writeSync } from 'node:fs'
 import { NodeDisk } from '../disk/disk-node.ts'
