@@ -13,6 +13,7 @@ import {
   rmSync,
   statfsSync,
   statSync,
+  writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, dirname, join, relative, resolve } from 'node:path'
@@ -23,6 +24,7 @@ const ROOT = dirname(dirname(fileURLToPath(import.meta.url)))
 const BIN = join(ROOT, 'node_modules', '.bin')
 const MINUTE = 60_000
 const KILL_GRACE_MS = 10_000
+const LOWEST_PRIORITY = '19'
 /**
  * Every process here loads the same sources: what Node made of them is kept, which saves half of
  * it.
@@ -77,10 +79,28 @@ function environment() {
   return env
 }
 
+/** Starts a program at the lowest priority. Its output is printed in one piece when it exits. */
+function spawnInBackground(command, args, options) {
+  const child = spawn('nice', ['-n', LOWEST_PRIORITY, command, ...args], options)
+  // Linux shares the CPUs equally between sessions first, unless a session has its own priority.
+  const sessionPriority = `/proc/${child.pid}/autogroup`
+  try {
+    writeFileSync(sessionPriority, LOWEST_PRIORITY)
+  } catch (error) {
+    if (error.code !== 'ENOENT') process.stdout.write(`  ${sessionPriority}: ${error.message}\n`)
+  }
+  const output = []
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (part) => output.push(part))
+  child.on('close', () => process.stdout.write(Buffer.concat(output)))
+  return child
+}
+
 /** Runs one program in a process group of its own; ends the whole group at the limit. */
-function run(command, args, limitMs, extraEnv = {}) {
-  const env = { ...environment(), ...extraEnv }
-  const child = spawn(command, args, { cwd: ROOT, env, stdio: 'inherit', detached: true })
+function run(command, args, limitMs, { extraEnv = {}, isBackground = false } = {}) {
+  const options = { cwd: ROOT, env: { ...environment(), ...extraEnv }, detached: true }
+  const child = isBackground
+    ? spawnInBackground(command, args, options)
+    : spawn(command, args, { ...options, stdio: 'inherit' })
   const signal = (name) => {
     try {
       process.kill(-child.pid, name)
@@ -117,10 +137,10 @@ function run(command, args, limitMs, extraEnv = {}) {
 }
 
 /** A stage that is one program. Its exit code is the result, and counts as one test. */
-function check(name, seconds, command, args, limitMinutes = 10) {
+function check(name, seconds, command, args, { limitMinutes = 10, isBackground = false } = {}) {
   const begin = async () => {
     const startMs = Date.now()
-    const ok = await run(command, args, limitMinutes * MINUTE)
+    const ok = await run(command, args, limitMinutes * MINUTE, { isBackground })
     total[ok ? 'passed' : 'failed']++
     if (!ok) failures.push(name)
     const taken = ((Date.now() - startMs) / 1000).toFixed(1)
@@ -144,9 +164,9 @@ function tests(name, seconds, files, { limitMinutes, testMinutes, ready, ...grou
       ...grouping,
     })
     const args = [join(ROOT, 'scripts', 'run-test-files.mjs'), options, ...files]
-    const env = { RINGLEDGER_TEST_COUNTS: countsPath }
-    if (grouping.isUnit) env.TMPDIR = UNIT_SCRATCH
-    const ok = await run(NODE, args, limitMinutes * MINUTE, env)
+    const extraEnv = { RINGLEDGER_TEST_COUNTS: countsPath }
+    if (grouping.isUnit) extraEnv.TMPDIR = UNIT_SCRATCH
+    const ok = await run(NODE, args, limitMinutes * MINUTE, { extraEnv })
     let result = { counts: { passed: 0, failed: 0, skipped: 0 }, failures: [] }
     try {
       result = JSON.parse(readFileSync(countsPath, 'utf8'))
@@ -205,13 +225,11 @@ function longestFirst(files) {
   return [...first, ...files.filter((path) => !first.includes(path))]
 }
 
-/** The simulation of these seeds, or of as many as a slow machine begins within `minutes`. */
-function simulation(name, seconds, { from, seeds, minutes }, runner = 'test/sim/run.ts') {
-  const range = ['--from', String(from), '--seeds', String(seeds), '--minutes', String(minutes)]
-  const args = [runner, ...range, '--jobs', '2']
-  return check(name, seconds, NODE, args, minutes + 10)
+function seedArguments(runner, from, seeds) {
+  return [runner, '--from', String(from), '--seeds', String(seeds), '--jobs', '2']
 }
 
+const LOG_SIM = 'test/sim/run.ts'
 const BROKER_SIM = 'test/sim/broker/run.ts'
 const LIMITS = { limitMinutes: 25, testMinutes: 15 }
 const PROCESS_LIMITS = { limitMinutes: 70, testMinutes: 20 }
@@ -242,8 +260,7 @@ function testsOfKind(kind, files = ALL_FILES, ready = undefined) {
   return tests(name, (seconds * own.length) / all.length, longestFirst(own), { ...limits, ready })
 }
 
-/** `toolsAreThere` resolves when real clients have been fetched. */
-function quickStages(toolsAreThere) {
+function firstStages() {
   const compiler = join(BIN, 'tsc')
   return [
     check('format and lint', 5, join(BIN, 'biome'), ['check', '.']),
@@ -252,50 +269,56 @@ function quickStages(toolsAreThere) {
     testsOfKind('house'),
     testsOfKind('unit'),
     testsOfKind('slow'),
-    simulation('a share of the simulation', 20, { from: 1, seeds: 60, minutes: 1 }),
-    simulation(
-      'whole brokers in the simulation',
-      15,
-      { from: 1, seeds: 12, minutes: 1 },
-      BROKER_SIM,
-    ),
-    tests('promises of the README', 30, testFiles('test/promises'), {
-      ...LIMITS,
-      ready: toolsAreThere,
-    }),
   ]
 }
 
-/** What `npm test` leaves out. */
-function longStages(toolsAreThere) {
+/** `ready` resolves when the real clients have been fetched. */
+function promises(ready) {
+  return tests('promises of the README', 30, testFiles('test/promises'), { ...LIMITS, ready })
+}
+
+/** The rest of `npm test`. A slow machine runs only the seeds that it begins within a minute. */
+function quickStages(ready) {
+  const share = (runner, seeds) => [...seedArguments(runner, 1, seeds), '--minutes', '1']
+  return [
+    check('a share of the simulation', 20, NODE, share(LOG_SIM, 60)),
+    check('whole brokers in the simulation', 15, NODE, share(BROKER_SIM, 12)),
+    promises(ready),
+  ]
+}
+
+/** These need only CPU time: no port and no real clock, so they can wait for any length of time. */
+function simulations() {
   const mutations = ['--mutate', 'all', '--jobs', '2']
+  const options = { limitMinutes: PROCESS_LIMITS.limitMinutes, isBackground: true }
+  return Object.entries({
+    'the simulation of the log': seedArguments(LOG_SIM, 1, 600),
+    'the simulation finds bugs': [LOG_SIM, ...mutations],
+    'whole brokers in the simulation': seedArguments(BROKER_SIM, 1, 40),
+    'several broker groups in the simulation': seedArguments(BROKER_SIM, 1_000_000, 2),
+    'the group address in the simulation': seedArguments(BROKER_SIM, 500_000, 8),
+    'the simulation finds bugs in brokers': [BROKER_SIM, ...mutations],
+    'exhaustive search': ['test/search/run.ts', '--quick'],
+  }).map(([name, args]) => check(name, 0, NODE, args, options))
+}
+
+/** Tests of whole processes often wait. The simulations use the CPU time that they leave. */
+function withSimulations({ name, seconds, begin }) {
+  const simulate = async () => {
+    for (const stage of simulations()) if (!interrupted) await stage.begin()
+  }
+  const both = () => Promise.all([begin(), simulate()])
+  return { name: `${name}, and the simulations`, seconds, begin: both }
+}
+
+/** The rest of `npm run test:all`. Stages that need real clients are last, to hide the downloads. */
+function longStages(ready) {
   const files = ALL_FILES.filter((path) => !path.startsWith('test/promises/'))
   return [
     testsOfKind('integration'),
     check('WebAssembly module', 5, NODE, ['scripts/build-wasm.mjs', '--check']),
-    simulation('the rest of the simulation', 100, { from: 61, seeds: 540, minutes: 5 }),
-    check('the simulation finds bugs', 100, NODE, ['test/sim/run.ts', ...mutations], 20),
-    simulation(
-      'more brokers in the simulation',
-      25,
-      { from: 13, seeds: 28, minutes: 2 },
-      BROKER_SIM,
-    ),
-    simulation(
-      'several broker groups in the simulation',
-      30,
-      { from: 1_000_000, seeds: 2, minutes: 1 },
-      BROKER_SIM,
-    ),
-    simulation(
-      'the group address in the simulation',
-      20,
-      { from: 500_000, seeds: 8, minutes: 1 },
-      BROKER_SIM,
-    ),
-    check('the simulation finds bugs in brokers', 50, NODE, [BROKER_SIM, ...mutations], 20),
-    check('exhaustive search', 70, NODE, ['test/search/run.ts', '--quick'], 15),
-    testsOfKind('system', files, toolsAreThere),
+    promises(ready),
+    withSimulations(testsOfKind('system', files, ready)),
   ]
 }
 
@@ -316,7 +339,7 @@ function allStages() {
   // Downloads take their time beside the first stages, which need none of it.
   const fetched = RUNS_ALL ? [] : ['--few']
   const toolsAreThere = run(NODE, ['test/fetch-tools.ts', ...fetched], 10 * MINUTE)
-  return [...quickStages(toolsAreThere), ...(RUNS_ALL ? longStages(toolsAreThere) : [])]
+  return [...firstStages(), ...(RUNS_ALL ? longStages : quickStages)(toolsAreThere)]
 }
 
 async function main() {
