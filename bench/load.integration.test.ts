@@ -67,7 +67,7 @@ test('no percentile is above the largest value', () => {
   )
 })
 
-test('without values the summary has no figures, and a clock that goes back causes no error', () => {
+test('without values the summary has no results, and a clock that goes back causes no error', () => {
   const recorder = new LatencyRecorder()
   assert.ok(Number.isNaN(recorder.summary().p99Ms))
   assert.ok(Number.isNaN(recorder.summary().maxMs))
@@ -155,7 +155,7 @@ test('a pause of the server counts for all messages that were due during it', as
   assert.ok(result.latency.p50Ms >= 45, String(result.latency.p50Ms))
 })
 
-test('refusals are counted by kind and are not acknowledgements', async () => {
+test('rejections are counted by kind and are not acknowledgements', async () => {
   let requests = 0
   const address = await broker((response) => response(++requests % 4 === 0 ? 2 : 0))
   const result = await sendLoad({ ...LOAD, address, rate: 2000, seconds: 0.2 })

@@ -89,7 +89,7 @@ test('each kind of machine has its baseline, which keeps the ratios of other run
   assert.equal(startedAt, 'now')
 })
 
-test('an invalid baseline, or one of another kind of machine, is refused with its path', () => {
+test('an invalid baseline, or one of another kind of machine, is rejected with its path', () => {
   const path = join(directory, 'bad.json')
   const good = { machine: MACHINE, startedAt: '', ratios: { x: { a: 1 } } }
   for (const content of [
@@ -120,7 +120,7 @@ test('benchmarks are chosen by kind, by full name or by name after their kind; a
   assert.throws(() => chosen('scenario', 'speed'), /scenario\/speed; there are micro\/rings, /)
 })
 
-test('options with invalid numbers are refused', () => {
+test('options with invalid numbers are rejected', () => {
   assert.throws(() => readArguments(['--seconds', '0']), UsageError)
   assert.throws(() => readArguments(['--rounds', 'many']), {
     message: '--rounds many: it must be a number of at least 1',

@@ -6,11 +6,11 @@ import { handProblems, withTables } from '../../scripts/remoting-tables.ts'
 
 const PATH = new URL('../../docs/reference/requests.md', import.meta.url)
 
-test('every request of RocketMQ is answered, or the documentation says why not', () => {
+test('every request of RocketMQ is supported, or the documentation says why not', () => {
   assert.deepEqual(handProblems(), [])
 })
 
-test('a request that is answered now, or no longer, has to be moved in the documentation', () => {
+test('a request that is supported now, or no longer, has to be moved in the documentation', () => {
   const { HEART_BEAT, POP_ROLLBACK } = RequestCode
   const problems = handProblems((code) => code === POP_ROLLBACK)
   assert.match(
@@ -23,12 +23,12 @@ test('a request that is answered now, or no longer, has to be moved in the docum
   )
 })
 
-test('docs/reference/requests.md lists the requests that are answered', () => {
+test('docs/reference/requests.md lists the requests that are supported', () => {
   const text = readFileSync(PATH, 'utf8')
   assert.equal(withTables(text), text, 'npm run docs brings it up to date')
 })
 
-test('a table that is out of date is noticed, and one without a place is refused', () => {
+test('a table that is out of date is noticed, and one without a place is rejected', () => {
   const text = readFileSync(PATH, 'utf8')
   const stale = text.replace(/^\| 34 .*\n/m, '')
   assert.notEqual(stale, text)

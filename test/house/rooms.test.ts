@@ -10,7 +10,7 @@ function sample(path: string, text: string): SourceFile {
   return { path, text, ...scan(text) }
 }
 
-test('imports run down from room to room', () => {
+test('a folder imports only folders further down its table', () => {
   assert.deepEqual(files.flatMap(roomProblems), [])
 })
 

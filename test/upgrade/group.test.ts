@@ -129,7 +129,7 @@ describe('one copy of three differs', () => {
     },
   })
 
-  test('it refuses to join and reports the first message that differs; the others continue', async () => {
+  test('it does not join, and reports the first message that differs; the others continue', async () => {
     const { topic, queueId, queueOffset } = corrupt
     const words = `starting with this message: topic ${topic}, queue ${queueId}, offset ${queueOffset},`
     assert.ok(cluster().logOf('n2').includes(words), cluster().logOf('n2'))

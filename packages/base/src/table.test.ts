@@ -54,7 +54,7 @@ test('text from a server cannot control the terminal', () => {
   )
 })
 
-test('long text is cut visibly', () => {
+test('long text is truncated visibly', () => {
   assert.equal(shorten('abcdef', 6), 'abcdef')
   assert.equal(shorten('abcdefg', 6), 'abcde…')
 })

@@ -357,7 +357,7 @@ describe('a name server', () => {
     assert.equal((await client.request({ code: 319 })).body.toString(), before)
   })
 
-  it('refuses to start with an invalid KV file', async (t) => {
+  it('an invalid KV file prevents the start', async (t) => {
     const kvConfigPath = join(temporaryDirectory(t), 'kvConfig.json')
     writeFileSync(kvConfigPath, '{"configTable":{"N":{"k":1}}}')
     await assert.rejects(runNameServer({ ...LOCAL, kvConfigPath }), {

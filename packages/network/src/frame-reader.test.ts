@@ -65,7 +65,7 @@ function* cycle(sizes: readonly number[]): Generator<number, never> {
   for (;;) yield* sizes
 }
 
-test('frames are complete when the stream is cut at any byte', () => {
+test('frames are complete when the stream is split at any byte', () => {
   const texts = ['', 'a', 'hello', 'x'.repeat(3000), 'last']
   const stream = Buffer.concat(texts.map(frame))
   for (let cut = 1; cut < stream.length; cut++) {

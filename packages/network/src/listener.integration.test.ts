@@ -14,7 +14,7 @@ const echo: ConnectionHandlers = {
   },
 }
 
-test('pipelined frames get responses in order, however they are cut', async (t) => {
+test('pipelined frames get responses in order, however they are split', async (t) => {
   const listener = await listening(t, echo)
   const socket = await dial(t, listener.port)
   const received = receiving(socket)

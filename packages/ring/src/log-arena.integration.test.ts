@@ -113,7 +113,7 @@ test('after a truncation below the oldest position the arena is empty there', ()
   assertRange(reader, reader.oldest, reader.appended)
 })
 
-test('a cut-off suffix is not overwritten while a socket still holds bytes of it', () => {
+test('a truncated suffix is not overwritten while a socket still holds bytes of it', () => {
   const { writer } = arenaAt(0)
   for (let count = 0; count < 3; count++) assert.ok(append(writer, 1000))
   writer.pinned = 2000

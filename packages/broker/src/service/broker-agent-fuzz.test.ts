@@ -106,7 +106,7 @@ test('the response names a required field that is missing or not a number', (t) 
   assert.match(wrong?.remark ?? '', /queueId/)
 })
 
-test('random, cut and corrupt frames end in a response or a closed connection', (t) => {
+test('random, truncated and corrupt frames end in a response or a closed connection', (t) => {
   const broker = new TestBroker().lead()
   t.after(() => broker.close())
   const corrupt = fc

@@ -62,7 +62,7 @@ test('strings and codecs of the program are encodings, too; others are rejected'
   await assert.rejects(rejected, { code: 'BAD_CONFIG', message: /'json', 'msgpack' or/ })
 })
 
-test('metrics read the present figures', async () => {
+test('metrics read the current values', async () => {
   await using ledger = await openLedger({ directory: ':memory:' })
   const read = (name: string) =>
     ledger

@@ -13,7 +13,7 @@ const HANDLERS = {
   onDiskOk: () => {},
 }
 
-test('while the disk hangs, checkpoints do not accumulate, and CLOSE is sent when there is room', () => {
+test('while the disk hangs, checkpoints do not accumulate, and CLOSE is sent when the ring has space', () => {
   const port = allocateIoPort()
   const client = new IoClient(
     port,

@@ -11,7 +11,7 @@ import {
 } from '../peers.ts'
 import { type ClientTlsOptions, clientTlsOf, withClientTls } from './tls-options.ts'
 
-/** Exit codes; docs/ledger-cli.md lists them. */
+/** Exit codes; `ledger --help` lists them. */
 export const ExitCode = {
   DONE: 0,
   /** The command failed, and nothing was written. */

@@ -92,7 +92,7 @@ describe('what a member does with its copy', () => {
     })
   })
 
-  test('a copy that differs from the others refuses to start, and no member fetches from it', () => {
+  test('a copy that differs from the others does not start, and no member fetches from it', () => {
     assert.deepEqual(decide({ n0: 'whole', n1: 'short', n2: 'other' }), {
       n0: 'start',
       n1: 'complete n0',

@@ -48,7 +48,7 @@ function stream(copy: LogCopy, bytes: Buffer, pieceBytes: () => number = () => 7
   }
 }
 
-test('a copy that is cut and reopened anywhere ends up equal, and its seal leaves no gap', async (context) => {
+test('a copy that is interrupted and reopened anywhere ends up equal, and its seal leaves no gap', async (context) => {
   for (let seed = 1; seed <= 8; seed++) {
     const random = seededRandom(seed)
     const { bytes, ends } = logOf(seed, 40)

@@ -192,7 +192,7 @@ test('every changed bit of a sealed entry is detected', () => {
   )
 })
 
-test('an entry that is cut anywhere is reported as short', () => {
+test('an entry that is truncated anywhere is reported as short', () => {
   const entry = { index: 5, term: 2, position: 100, body: Buffer.from('hello') }
   const bytes = encoded(entry, 0, 7)
   for (let available = 0; available < bytes.length; available++) {
@@ -242,7 +242,7 @@ test('padding is recognised, and filled with zeros', () => {
   assert.equal(checkEntry(bytes, view, 4, 30, { position: 1 }), 'size')
 })
 
-test('a segment always has room for padding after its last entry', () => {
+test('a segment always has space for padding after its last entry', () => {
   assert.equal(blankNeeded(0, 92, 100), 0)
   assert.equal(blankNeeded(8, 84, 100), 0)
   assert.equal(blankNeeded(9, 84, 100), 91)

@@ -55,7 +55,7 @@ test('the recorded batches are read', () => {
   assert.ok(batches >= 3 && named >= 6)
 })
 
-test('a cut or changed batch is counted as malformed, and visiting it is a bad request', () => {
+test('a truncated or changed batch is counted as malformed, and visiting it is a bad request', () => {
   fc.assert(
     fc.property(elements, fc.nat(), fc.nat({ max: 255 }), fc.boolean(), (given, at, byte, cut) => {
       const whole = encodeBatch([

@@ -236,7 +236,7 @@ test('checkMessage names each kind of corruption', () => {
   )
 })
 
-test('whatever is changed or cut, checkMessage does not throw and decodeMessage throws only CORRUPT', () => {
+test('whatever is changed or truncated, checkMessage does not throw and decodeMessage throws only CORRUPT', () => {
   fc.assert(
     fc.property(anyMessage, fc.nat(), fc.nat({ max: 255 }), fc.nat(), (init, at, byte, cut) => {
       const message = encoded(init)

@@ -153,7 +153,7 @@ test('lengths that do not fit the frame are corrupt', () => {
   assert.throws(() => decodeCommand(unknownType), CORRUPT)
 })
 
-test('recorded frames with flipped or cut bytes are decoded or rejected as CORRUPT, nothing else', () => {
+test('recorded frames with flipped bytes or truncated ends are decoded or rejected as CORRUPT, nothing else', () => {
   const frames = sampleFrames().map(({ frame }) => frame)
   let rejected = 0
   fc.assert(
@@ -181,7 +181,7 @@ test('recorded frames with flipped or cut bytes are decoded or rejected as CORRU
   assert.ok(rejected > 0)
 })
 
-test('encodeInto rejects a target without room and leaves it alone', () => {
+test('encodeInto rejects a target that is too small and leaves it unchanged', () => {
   const target = Buffer.alloc(40, 7)
   const command = { code: 1, opaque: 2, body: Buffer.alloc(20) }
   assert.throws(() => encodeInto(target, 0, command), { code: 'TOO_LARGE' })

@@ -60,7 +60,7 @@ test('a static topic is created, shown with its mapping, and grows', (t) => {
   )
 })
 
-test('a queue that is or was elsewhere is refused, with the reason', (t) => {
+test('a queue that is or was elsewhere is rejected, with the reason', (t) => {
   const broker = leader(t)
   const rejections: [RemotingCommand | undefined, RegExp][] = [
     [create(broker, 2, 1000, { 1: { bname: 'broker-b' } }), /cannot move between broker groups/],

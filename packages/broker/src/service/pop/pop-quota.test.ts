@@ -92,7 +92,7 @@ test('a full group gets the rest of its lite topics once it acknowledges', (t) =
   assert.deepEqual(acknowledged.sort(), names.sort())
 })
 
-test('stuck groups in any order leave room for a further one, and memory stays bounded', () => {
+test('stuck groups in any order leave capacity for a further one, and memory stays bounded', () => {
   const maxOpenPops = 40_000
   const context = { clock: new FakeClock(), log: () => {}, settings: testSettings({ maxOpenPops }) }
   for (let seed = 1; seed <= 5; seed++) {

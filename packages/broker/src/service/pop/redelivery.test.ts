@@ -31,7 +31,7 @@ test('messages of every length return, each once, in the order of their queue', 
   assert.equal(returned.length, bodies.length)
 })
 
-test('a message whose properties leave no room returns without further ones', (t) => {
+test('a message whose properties leave no space is redelivered without further ones', (t) => {
   const broker = popLeader(t)
   let property = 'v'.repeat(MAX_PROPERTIES_BYTES)
   while (!send(broker, 'full', property)) property = property.slice(1)
@@ -48,7 +48,7 @@ test('a message whose properties leave no room returns without further ones', (t
   assert.deepEqual(pop(broker), [])
 })
 
-test('long messages return a few at a time, so that there is room in the log for others', (t) => {
+test('long messages are redelivered a few at a time, so that the log has capacity for others', (t) => {
   const broker = popLeader(t)
   const bodyBytes = 1_000_000
   const count = 8

@@ -69,7 +69,7 @@ test('with any values, order and omissions, the scanner agrees with the decoder 
   assert.ok(scanned > 100, `${scanned} were scanned`)
 })
 
-test('with any byte changed or the end cut off, the scanner agrees or declines', () => {
+test('with any byte changed or the end truncated, the scanner agrees or declines', () => {
   const header = Buffer.from(JSON.stringify({ ...HEADER, extFields: EXT }))
   for (let at = 0; at < header.length; at++) {
     assert.equal(agrees(frameOf(header.subarray(0, at))), false)

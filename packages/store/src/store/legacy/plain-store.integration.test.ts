@@ -225,7 +225,7 @@ describe('an old log that is not whole', () => {
     assert.throws(() => open(sample), { code: 'BAD_CONFIG', message: /without DLedger wrote/ })
   })
 
-  test('a torn last message is cut off, as Apache does', () => {
+  test('a torn last message is truncated, as Apache does', () => {
     const sample = copy()
     const last = sample.messages.at(-1)!
     const descriptor = openSync(fileOf(sample, last.physicalOffset), 'r+')
