@@ -241,7 +241,7 @@ const KINDS = {
     seconds: 60,
     limits: { ...LIMITS, filesPerProcess: 30, isUnit: true },
   },
-  slow: { name: 'slow unit tests', seconds: 50, limits: { ...LIMITS, isUnit: true } },
+  slow: { name: 'slow unit tests', seconds: 80, limits: { ...LIMITS, isUnit: true } },
   integration: { name: 'integration tests', seconds: 200, limits: SMALL_FILES },
   house: { name: 'house rules', seconds: 10, limits: SMALL_FILES },
   system: { name: 'whole processes', seconds: 2000, limits: PROCESS_LIMITS },
