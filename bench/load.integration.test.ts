@@ -101,7 +101,7 @@ after(() => {
   for (const server of servers) server.close()
 })
 
-/** A broker that passes every request to `onSend`, which can answer it at any time. */
+/** A broker that passes every request to `onSend`, which can respond to it at any time. */
 async function broker(onSend: (response: (code: number) => void) => void): Promise<string> {
   const server = createServer((socket) => {
     let unread: Buffer = Buffer.alloc(0)
@@ -148,7 +148,7 @@ test('a pause of the server counts for all messages that were due during it', as
   })
   const result = await sendLoad({ ...LOAD, address, rate: 1000, seconds: 0.2, drainMs: 20 })
   assert.equal(result.latency.count, result.due)
-  // The broker answers each hundred messages together, so the first waits until the hundredth is
+  // The broker responds to a hundred messages together, so the first waits until the hundredth is
   // due.
   assert.ok(result.latency.maxMs >= 98, String(result.latency.maxMs))
   // So half of the messages wait for at least half of that time.

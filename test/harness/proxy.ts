@@ -55,7 +55,7 @@ export class RocketMqProxy {
         localServeAddr: HOST,
         grpcServerPort,
         remotingListenPort,
-        // How long it goes on asking a leader that is gone.
+        // How long it keeps asking a leader that is gone.
         topicRouteServiceCacheRefreshSeconds: 1,
         minInvisibleTimeMillsForRecv: 1_000,
         ...settings,

@@ -91,7 +91,7 @@ function checkRelative(
   home: string | undefined,
   specifier: string,
 ): string | undefined {
-  // AssemblyScript's compiler puts the ending there by itself.
+  // AssemblyScript's compiler puts the ending there automatically.
   const isCompiled = /^packages\/[^/]+\/assembly\//.test(path)
   if (!isCompiled && !/\.(ts|mjs|json)$/.test(specifier)) {
     return `"${specifier}": write the file ending; Node runs the sources as they are`

@@ -87,7 +87,7 @@ function endOfFunction(lines: readonly string[], start: number): number | undefi
   let at: number | undefined = start
   if (lines[start]!.endsWith('(')) {
     at = level(start)
-    // A call over several lines ends here; a signature goes on to its body.
+    // A call over several lines ends here; a signature continues to its body.
     if (at === undefined || !/^\s*\).*\{$/.test(lines[at]!)) return undefined
   } else if (!lines[start]!.endsWith('{')) {
     return undefined

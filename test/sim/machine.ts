@@ -98,7 +98,7 @@ export class Machine implements Witness, Host {
   tickSlots: number = TICK_SLOTS
   /** Additional time that disk work takes. */
   slowDiskSlots = 0
-  /** The node refused to start because of corruption that the simulation injected. */
+  /** The replica did not start because of corruption that the simulation injected. */
   wasStartRejected = false
   /** When it was last up. */
   #memberList: Membership | undefined
@@ -556,7 +556,7 @@ export class Machine implements Witness, Host {
     if (process === undefined) return
     const payloadStart = payloadStartOf(frame)
     const message = decodeFrame(frame, payloadStart, this.names) as PeerMessage
-    // Repair requests are answered asynchronously, even from memory.
+    // Repair responses are asynchronous, even from memory.
     if (message.type.startsWith('repair')) world.settleSoon()
     world.trace.mix(4, frame.from * 16 + frame.to, frame.sizeBytes, message.term)
     world.onArrival(message)

@@ -44,7 +44,7 @@ interface Subject {
   readonly steps: number
   /** Restores the state before the first run. */
   begin(): void
-  /** True if the command is complete and would refuse to run again. */
+  /** True if the command is complete and would reject a second run. */
   isDone(): boolean
   /** Checked after a run that was killed. */
   assertNothingHalf(): void

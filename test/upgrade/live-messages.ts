@@ -8,7 +8,7 @@ import { allOf, type BrokerContent, type Content } from './broker-content.ts'
 
 /**
  * Every acknowledged message is at its acknowledged place, and no message of a queue comes before
- * an earlier one. A message whose answer was lost may be there twice.
+ * an earlier one. A message whose response was lost may be there twice.
  */
 export function assertInOrder(content: BrokerContent, sent: readonly Sent[]): void {
   const all = new Map(allOf(content).map((message) => [placeOf(message), message]))

@@ -134,7 +134,7 @@ function pager(page: number, pages: number, go: (page: number) => void): Compone
 /** Says what the metrics leave out. */
 export function gaps({ unreachable, unsupported, isLagComplete }: Summary): ComponentChild {
   const names = unsupported.join(', ')
-  const others = t('{names} does not report figures for whole lists.', { names })
+  const others = t('{names} does not report metrics for whole lists.', { names })
   return html`${downNote(unreachable)}
     ${names !== '' && html`<p class="quiet">${others}</p>`}
     ${!isLagComplete && html`<p class="quiet">${t('Lag is still being counted, and may be higher.')}</p>`}`

@@ -295,7 +295,7 @@ export const CHINESE = {
   '{count} of {total}': '{count} / {total}',
   '{group} never receives them. This cannot be undone.':
     '{group} 将不再收到这些消息。此操作无法撤销。',
-  '{names} does not report figures for whole lists.': '{names} 不提供整个列表的统计数据。',
+  '{names} does not report metrics for whole lists.': '{names} 不提供整个列表的统计数据。',
   '{time} at {host}': '{time}，位于 {host}',
   '{time} from {host}': '{time}，来自 {host}',
 } as const

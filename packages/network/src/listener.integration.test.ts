@@ -316,7 +316,7 @@ test('an idle connection is closed, one with traffic is not', async (t) => {
   assert.equal(listener.connections.size, 1)
 })
 
-/** A connection whose first frame was answered. */
+/** A connection whose first frame got a response. */
 async function spoken(t, port) {
   const socket = await dial(t, port)
   const received = receiving(socket)

@@ -143,7 +143,7 @@ void take(Values& given) {
   for (int left = std::stoi(given["count"]); left > 0;) {
     std::error_code error;
     std::vector<MessageConstSharedPtr> messages;
-    // An answer without messages is an error here.
+    // A response without messages is an error here.
     consumer.receive(32, kInvisible, error, messages);
     for (const auto& message : messages) {
       consumer.ack(*message, error);

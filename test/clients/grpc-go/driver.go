@@ -144,7 +144,7 @@ func take(given values) error {
 	}
 	left, _ := strconv.Atoi(given["count"])
 	for left > 0 {
-		// An answer without messages is an error here.
+		// A response without messages is an error here.
 		messages, _ := consumer.Receive(context.Background(), 32, invisible)
 		for _, message := range messages {
 			if err := consumer.Ack(context.Background(), message); err != nil {

@@ -29,7 +29,7 @@ import org.apache.rocketmq.client.java.message.MessageViewImpl;
 
 /**
  * The Java client that speaks gRPC with RocketMQ's proxy. Reads commands from stdin, `id command
- * name=value …`, and answers each once with a line of JSON that has its id. Messages that were sent
+ * name=value …`, and responds to each once with a line of JSON that has its id. Messages that were sent
  * or received are lines without an id.
  */
 public final class GrpcDriver {

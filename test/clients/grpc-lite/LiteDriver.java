@@ -15,7 +15,7 @@ import org.apache.rocketmq.client.apis.message.MessageView;
 import org.apache.rocketmq.client.apis.producer.Producer;
 
 /**
- * Lite topics with the Java client that speaks gRPC. Commands and answers are those of GrpcDriver.
+ * Lite topics with the Java client that speaks gRPC. Commands and responses are those of GrpcDriver.
  */
 public final class LiteDriver {
   private static final ClientServiceProvider PROVIDER = ClientServiceProvider.loadService();

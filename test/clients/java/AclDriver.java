@@ -12,7 +12,7 @@ import org.apache.rocketmq.remoting.protocol.RemotingCommand;
 
 /**
  * The real access control of RocketMQ 4.9, on the files below {@code rocketmq.home.dir}. Reads lines
- * `id check code=… user=… secret=… field=value …` and answers with the reason of a refusal.
+ * `id check code=… user=… secret=… field=value …` and responds with the reason of a rejection.
  */
 public final class AclDriver {
   private AclDriver() {}

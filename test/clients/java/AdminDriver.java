@@ -10,7 +10,7 @@ import org.apache.rocketmq.tools.admin.DefaultMQAdminExt;
 import org.apache.rocketmq.tools.command.MQAdminStartup;
 
 /**
- * The real mqadmin, for many commands in one process. Reads lines `id admin word …` and answers
+ * The real mqadmin, for many commands in one process. Reads lines `id admin word …` and responds
  * each with what the command printed, as one line of JSON. `id dashboard topic group key -n
  * address` prints what the pages of RocketMQ's dashboard show, which asks for years through the
  * same connection and with the routes that it got first.

@@ -10,7 +10,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 
 /**
- * The real Java client. Reads commands from stdin, `id command name=value …`, and answers each once
+ * The real Java client. Reads commands from stdin, `id command name=value …`, and responds to each once
  * with a line of JSON that has its id, in the order in which they end. Messages that consumers get
  * are lines without an id. Uses only what the clients 4.9.4 and 5.4.0 have in common.
  */

@@ -89,7 +89,7 @@ final class Consuming {
     try {
       consumer.start();
     } catch (MQClientException | IllegalStateException error) {
-      // It would go on in the background.
+      // It would continue in the background.
       consumer.shutdown();
       throw error;
     }

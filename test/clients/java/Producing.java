@@ -236,7 +236,7 @@ final class Producing {
     }
   }
 
-  /** Each thread sends the next message when the last one is answered. Returns how many messages were acknowledged in that time. */
+  /** Each thread sends the next message when the last one has a response. Returns how many messages were acknowledged in that time. */
   private static long saturated(Job job, int seconds) throws Exception {
     LongAdder sent = new LongAdder();
     long endNanos = System.nanoTime() + seconds * 1_000_000_000L;

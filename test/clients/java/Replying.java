@@ -124,7 +124,7 @@ final class Replying {
     try {
       producer.send(MessageUtil.createReplyMessage(request, bytes("late")));
     } catch (MQClientException error) {
-      // The broker's answer is in the cause.
+      // The broker's response is in the cause.
       throw new IllegalStateException(error.getCause());
     } finally {
       producer.shutdown();

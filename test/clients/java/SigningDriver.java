@@ -20,7 +20,7 @@ import org.apache.rocketmq.common.message.MessageQueue;
 import org.apache.rocketmq.remoting.RPCHook;
 
 /**
- * The real Java client of a user. Reads lines `id command name=value …` and answers each with a
+ * The real Java client of a user. Reads lines `id command name=value …` and responds to each with a
  * line of JSON. Every command has a client of its own.
  */
 public final class SigningDriver {

@@ -24,13 +24,13 @@ import org.apache.rocketmq.common.message.MessageExt;
 
 /**
  * An application with the client's default settings, but for those given: it sends one message every 20 ms in each of
- * six threads, three of which wait for the answers, one sends asynchronously, one by key and one one-way, and
+ * six threads, three of which wait for the responses, one sends asynchronously, one by key and one one-way, and
  * a consumer group gets all of them. Notes when each was acknowledged or consumed.
  */
 final class Steady {
   private static final int SYNC_THREADS = 3;
   private static final int PAUSE_MS = 20;
-  /** What is under way when the threads stop still counts. */
+  /** What is in flight when the threads stop still counts. */
   private static final int LAST_MS = 5_000;
 
   /** One way of sending or consuming. */

@@ -12,7 +12,7 @@ import org.apache.rocketmq.common.message.MessageExt;
 
 /**
  * A producer of transactions. In turn, one is committed, one rolled back, and one left open. With
- * `settles` it goes on running, and says how each has ended when it is asked: every other open one
+ * `settles` it keeps running, and says how each has ended when it is asked: every other open one
  * is committed then.
  */
 final class Transacting implements TransactionListener {

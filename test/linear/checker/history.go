@@ -13,7 +13,7 @@ type record struct {
 	Client int    `json:"client"`
 	Node   string `json:"node"`
 	Call   int64  `json:"call"`
-	// The time of the answer, or the time when the client gave up waiting for it.
+	// The time of the response, or the time when the client gave up waiting for it.
 	Return int64  `json:"return"`
 	Op     string `json:"op"`
 	// "ok". "failed": the operation must never have an effect. "unknown": it may have one at any time

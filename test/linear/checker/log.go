@@ -34,7 +34,7 @@ func logOf(values []int64) appendLog {
 }
 
 // An append for the model. An unanswered one has a place if somebody saw its value. Else it may be at
-// one of the `gaps`, places that no answer accounts for, or anywhere from `position` on.
+// one of the `gaps`, places that no response accounts for, or anywhere from `position` on.
 type placed struct {
 	*record
 	position int64
@@ -83,7 +83,7 @@ func logOperations(records []*record) []porcupine.Operation {
 	placeOf := map[int64]int64{}
 	filled := map[int64]bool{}
 	var longest int64
-	// The earliest answer that shows that the log has at least this length.
+	// The earliest response that shows that the log has at least this length.
 	reached := map[int64]int64{}
 	reach := func(length, at int64) {
 		longest = max(longest, length)

@@ -1,4 +1,4 @@
-// Checks histories of a replicated log for linearizability with Porcupine and, where answers tell
+// Checks histories of a replicated log for linearizability with Porcupine and, where responses tell
 // the order, against the rules in places.go. Reads records (history.go) line by line and checks an
 // object as soon as it is closed, so that a history can be checked while it grows. Writes one line
 // of JSON for each finding. Exit codes: 0 (nothing wrong), 1 (violations), 2 (no valid history), 3

@@ -5,15 +5,15 @@ import (
 	"sort"
 )
 
-// The checks of a long log whose answers contain places: the log of the group ("ledger") and the
+// The checks of a long log whose responses contain places: the log of the group ("ledger") and the
 // queues of a broker. The order is known, so nothing has to be searched. Rules:
 //
-//	place    a place has one value for ever, and a value one place, in every answer of every node
+//	place    a place has one value for ever, and a value one place, in every response of every node
 //	order    an operation called after another was known has a higher place, and no lower term
 //	failed   the value of a failed operation is nowhere
 //	phantom  no value is seen before it was written
 //	behind   a linearizable read finds everything that was known when it was called
-//	back     a node goes on showing what it has shown, until its process is replaced
+//	back     a node keeps showing what it has shown, until its process is replaced
 //	leader   a node that acknowledged something shows what others had acknowledged before
 //	lost     whoever reads everything finds everything that was acknowledged
 type places struct {
@@ -31,7 +31,7 @@ type places struct {
 type place struct {
 	value int64
 	term  int64
-	// Time of the first answer that showed the place.
+	// Time of the first response that showed the place.
 	knownAt int64
 	acked   *record
 }
@@ -47,7 +47,7 @@ type nodeView struct {
 
 type floor struct{ since, position int64 }
 
-// The highest place that answers had shown at a given time. Times do not decrease.
+// The highest place that responses had shown at a given time. Times do not decrease.
 type frontier struct {
 	times   []int64
 	highest []int64
@@ -62,7 +62,7 @@ func (f *frontier) add(at, position int64) {
 	f.highest = append(f.highest, position)
 }
 
-// Returns the highest place in answers before `call`; -1 if there are none.
+// Returns the highest place in responses before `call`; -1 if there are none.
 func (f *frontier) before(call int64) int64 {
 	count := sort.Search(len(f.times), func(i int) bool { return f.times[i] >= call })
 	if count == 0 {

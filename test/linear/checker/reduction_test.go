@@ -44,7 +44,7 @@ var plainLog = porcupine.Model{
 	},
 }
 
-// Runs operations at random moments within their intervals. Some answers are lost, some are wrong.
+// Runs operations at random moments within their intervals. Some responses are lost, some are wrong.
 func randomHistory(random *rand.Rand, choose func(r *record), perform func(r *record, lie bool)) []*record {
 	count := 3 + random.Intn(6)
 	var records []*record

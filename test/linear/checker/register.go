@@ -50,8 +50,8 @@ func doubt(r *record) string {
 }
 
 // The operations among which the checker searches. Values are unique, so an unanswered write
-// matters only if some answer depends on its value. Then it took effect before the first such
-// answer; else it can be left out, because it may come after everything else. Without this, each
+// matters only if some response depends on its value. Then it took effect before the first such
+// response; else it can be left out, because it may come after everything else. Without this, each
 // unanswered write would double the search.
 func registerOperations(records []*record) []porcupine.Operation {
 	seenBy := map[int64]int64{}

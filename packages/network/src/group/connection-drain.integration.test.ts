@@ -19,7 +19,7 @@ import { ConnectionDrain } from './connection-drain.ts'
 const NEVER_MS = 600_000
 const SEND = { code: RequestCode.SEND_MESSAGE_V2, version: RocketMqVersion.V5_3_1 }
 
-/** A draining connection whose requests are answered by the test. */
+/** A draining connection whose requests the test responds to. */
 async function draining(t: TestContext, times = {}, isEncrypted = false) {
   const handled: number[] = []
   let onEvent = () => {}

@@ -293,10 +293,10 @@ test('rejections are counted, and logged once a minute for each client without s
   assert.equal(world.lines.length, 1)
   assert.match(
     world.lines[0] ?? '',
-    /10\.1\.2\.3:5000: SEND_MESSAGE_V2 \(310\) of user "normal" was refused/,
+    /10\.1\.2\.3:5000: SEND_MESSAGE_V2 \(310\) of user "normal" was rejected/,
   )
   world.ask(310, 'a\nb')
-  assert.match(world.lines[1] ?? '', /user "a\\nb" was refused: [^;]*$/)
+  assert.match(world.lines[1] ?? '', /user "a\\nb" was rejected: [^;]*$/)
   world.clock.advance(60_000)
   world.ask(310, 'normal', { secretKey: 'wrong-secret' })
   assert.match(world.lines[2] ?? '', /"normal" .*; repeated 4 times/)

@@ -37,7 +37,7 @@ export class Rejections {
     const shown = JSON.stringify(reason.slice(0, 4 * MAX_SHOWN_CHARACTERS))
     const request = requestName(code)
     const key = `${client.replace(/:\d+$/, '')} ${user} ${shown}`
-    const line = `${client}: ${request} of user ${JSON.stringify(user)} was refused: ${shown}`
+    const line = `${client}: ${request} of user ${JSON.stringify(user)} was rejected: ${shown}`
     this.#lines.logOncePerMinute(key, line, 'access.denied', { client, user, request })
   }
 }

@@ -108,7 +108,7 @@ function viewOf(
     },
     empty: `no ${title.toLowerCase()} found`,
   }
-  const text = `not included, because it does not report these figures: ${unsupported.join(', ')}`
+  const text = `not included, because it does not report these metrics: ${unsupported.join(', ')}`
   const notes: Section[] = unsupported.length === 0 ? [] : [{ kind: 'text', text }]
   if (!isLagComplete)
     notes.push({ kind: 'text', text: 'lag is still being counted: a lower bound' })
