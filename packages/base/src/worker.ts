@@ -26,7 +26,10 @@ export function startWorker(entry: URL, name: string, data: unknown): Worker {
     )
   }
   const resourceLimits = { maxYoungGenerationSizeMb: YOUNG_GENERATION_MB }
-  return new Worker(entry, { name, workerData: data, resourceLimits })
+  const options = { name, workerData: data, resourceLimits }
+  if (!import.meta.url.endsWith('.ts')) return new Worker(entry, options)
+  const sourceThread = new URL('./source-thread.ts', import.meta.url)
+  return new Worker(sourceThread, { ...options, argv: [entry.href] })
 }
 
 /**

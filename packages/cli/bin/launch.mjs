@@ -38,6 +38,7 @@ export async function launch(binUrl, file, main) {
     if (error.code !== 'EPIPE') throw error
     process.exit(0)
   })
+  if (isCheckout) await import('@ringledger/base/source-resolver')
   const command = await import(isCheckout ? source.href : source.href.replace(/\.ts$/, '.js'))
   const code = await command[main](process.argv.slice(2))
   if (code !== undefined) process.exitCode = code

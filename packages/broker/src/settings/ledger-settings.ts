@@ -1,5 +1,5 @@
 /** Derives the Raft log's settings from the broker's. */
-import { addressesOf, type LedgerSettings } from '@ringledger/engine/internal'
+import { addressesOf, type LedgerSettings } from '@ringledger/engine/settings'
 import type { NodeSettings } from '../settings/node-settings.ts'
 import { isLoopback } from './value-checks.ts'
 

@@ -5,7 +5,7 @@
 import { join, resolve } from 'node:path'
 import { BadValue, type ConfigRemarks } from '@ringledger/base'
 import type { NodeSettings } from '@ringledger/broker'
-import { readAclFiles } from '@ringledger/broker/internal'
+import { readAclFiles } from '@ringledger/broker/acl-files'
 import type { BrokerKeys } from '@ringledger/broker/settings'
 import type { ConfigEnvironment } from '../environment.ts'
 import { expandPath } from '../paths.ts'
