@@ -19,7 +19,5 @@ export {
 } from './process/disaster-recovery.ts'
 export type * from './process/standby/control.ts'
 export { readStandbyFile } from './process/standby/records.ts'
-export { type AclRules, readAclFiles } from './service/access/files/acl-files.ts'
 export type { FileAccount, Permission } from './service/access/files/acl-yaml.ts'
-export { hasDefaultSettings } from './service/admin/requested-configs.ts'
 export type * from './service/timeline/timeline-types.ts'

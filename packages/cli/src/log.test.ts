@@ -3,13 +3,19 @@ import { test } from 'node:test'
 import { formatLine } from './log.ts'
 
 test('a log line has the time, level, message and fields', () => {
-  const line = JSON.stringify({ level: 30, time: 0, port: 9876, id: 'n0', msg: 'listens' })
-  assert.equal(formatLine(line), '1970-01-01 00:00:00.000 INFO  listens port=9876 id=n0\n')
+  const line = formatLine(0, 'INFO', 'listens', { port: 9876, id: 'n0', absent: undefined })
+  assert.equal(line, '1970-01-01 00:00:00.000 INFO  listens port=9876 id=n0\n')
 })
 
 test('an error is logged with its stack', () => {
-  const line = JSON.stringify({ level: 50, time: 1, msg: 'failed', err: { stack: 'E: x\n  at y' } })
-  assert.equal(formatLine(line), '1970-01-01 00:00:00.001 ERROR failed\nE: x\n  at y\n')
+  const line = formatLine(1, 'ERROR', 'failed', { err: { stack: 'E: x\n  at y' } })
+  assert.equal(line, '1970-01-01 00:00:00.001 ERROR failed\nE: x\n  at y\n')
+})
+
+test('the causes of an error are logged once each', () => {
+  const err = { stack: 'E: x', cause: { stack: 'F: z\n  at y', cause: {} } }
+  err.cause.cause = err
+  assert.match(formatLine(1, 'ERROR', 'failed', { err }), /\nE: x\ncaused by: F: z\n {2}at y\n$/)
 })
 
 test('line breaks and escape codes of clients stay text, in message, fields and error', () => {
@@ -17,7 +23,7 @@ test('line breaks and escape codes of clients stay text, in message, fields and 
   const shown = 'x\\u001b[31m\\r\\n2026 ERROR forged'
   const err = { stack: `E: ${name}\n  at y` }
   assert.equal(
-    formatLine(JSON.stringify({ level: 40, time: 0, msg: name, topic: name, err })),
+    formatLine(0, 'WARN', name, { topic: name, err }),
     `1970-01-01 00:00:00.000 WARN  ${shown} topic=${shown}\nE: ${shown}\n  at y\n`,
   )
 })

@@ -3,25 +3,32 @@
  * pino's JSON with RINGLEDGER_LOG=json.
  */
 import { writeSync } from 'node:fs'
-import { releaseText, visible } from '@ringledger/base'
-import { type Logger, pino } from 'pino'
+import { type FieldLogger, releaseText, visible } from '@ringledger/base'
 
-export type { Logger } from 'pino'
-
-const LEVEL_NAMES: Readonly<Record<number, string>> = {
-  20: 'DEBUG',
-  30: 'INFO ',
-  40: 'WARN ',
-  50: 'ERROR',
-  60: 'FATAL',
+export interface Logger extends FieldLogger {
+  /** A log that adds `fields` to every line. */
+  child(fields: object): Logger
 }
+
 const STDOUT = 1
 
 /** Opens a log that writes to stdout. It passes every level: the servers apply `logLevel`. */
-export function openLog(): Logger {
-  if (process.env.RINGLEDGER_LOG === 'json')
-    return pino({ level: 'debug' }, pino.destination({ dest: 1, sync: true }))
-  return pino({ base: null, level: 'debug' }, { write: (line) => writeFully(formatLine(line)) })
+export async function openLog(): Promise<Logger> {
+  if (process.env.RINGLEDGER_LOG !== 'json') return textLog({})
+  const { pino } = await import('pino')
+  return pino({ level: 'debug' }, pino.destination({ dest: STDOUT, sync: true })) as Logger
+}
+
+function textLog(common: object): Logger {
+  const at = (level: string) => (fields: object, message: string) =>
+    writeFully(formatLine(Date.now(), level, message, { ...common, ...fields }))
+  return {
+    debug: at('DEBUG'),
+    info: at('INFO'),
+    warn: at('WARN'),
+    error: at('ERROR'),
+    child: (fields) => textLog({ ...common, ...fields }),
+  }
 }
 
 /** The first line of a server's log. */
@@ -30,20 +37,32 @@ export function sayRelease(log: Logger): void {
 }
 
 /**
- * Turns one of pino's JSON lines into `2026-11-23 06:18:00.123 INFO message key=value`. Any part
- * may quote a client, so control characters are escaped here, where all lines pass.
+ * Formats an event as `2026-11-23 06:18:00.123 INFO message key=value`. Any part may quote a
+ * client, so control characters are escaped here, where all lines pass.
  */
-export function formatLine(line: string): string {
-  const { level, time, msg, err, ...fields } = JSON.parse(line) as Record<string, unknown>
-  const stamp = new Date(Number(time)).toISOString().replace('T', ' ').replace('Z', '')
-  const text = [stamp, LEVEL_NAMES[Number(level)] ?? String(level), String(msg ?? '')]
+export function formatLine(timeMs: number, level: string, message: string, all: object): string {
+  const { err, ...fields } = all as Record<string, unknown>
+  const stamp = new Date(timeMs).toISOString().replace('T', ' ').replace('Z', '')
+  const text = [stamp, level.padEnd(5), message]
   for (const [key, value] of Object.entries(fields)) {
-    text.push(`${key}=${typeof value === 'string' ? value : JSON.stringify(value)}`)
+    if (value === undefined) continue
+    text.push(`${key}=${typeof value === 'object' ? JSON.stringify(value) : value}`)
   }
-  const stack = (err as { stack?: string } | undefined)?.stack
   // Only the indented frames of a stack get their own lines; they cannot pass for an event.
-  const lines = [text.join(' '), ...(stack?.split(/\n(?= +at )/) ?? [])]
+  const lines = [text.join(' '), ...stacksOf(err).flatMap((stack) => stack.split(/\n(?= +at )/))]
   return `${lines.map(visible).join('\n')}\n`
+}
+
+/** The stack of an error, and those of its causes. */
+function stacksOf(error: unknown): string[] {
+  const stacks: string[] = []
+  const seen = new Set<Error>()
+  let one = error as Error | undefined
+  for (; typeof one?.stack === 'string' && !seen.has(one); one = one.cause as Error | undefined) {
+    stacks.push(one === error ? one.stack : `caused by: ${one.stack}`)
+    seen.add(one)
+  }
+  return stacks
 }
 
 /** Ignores a closed pipe, so that a broker continues when the reader of its log has ended. */

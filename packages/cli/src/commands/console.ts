@@ -1,15 +1,13 @@
 /** `console`: serves the web console for monitoring and managing a cluster. */
 import type { AddressInfo } from 'node:net'
-import { serve } from '@hono/node-server'
+import type { serve as Serve } from '@hono/node-server'
 import { LedgerError } from '@ringledger/base'
 import { limitHttpConnections } from '@ringledger/network/internal'
 import { type Command, InvalidArgumentError } from 'commander'
-import { consoleApp } from '../console/console-app.ts'
 import { prepareFiles } from '../console/page-files.ts'
 import { DEFAULT_NAME_SERVER, nameServersFrom } from '../mqadmin/admin.ts'
-import { credentialsFrom } from '../mqadmin/credentials.ts'
+import { credentialsFrom, tlsFrom } from '../mqadmin/credentials.ts'
 import { UsageError } from '../mqadmin/errors.ts'
-import { tlsFrom } from '../mqadmin/main.ts'
 import { announce, sayFailure } from './lifecycle.ts'
 
 export const DEFAULT_CONSOLE_PORT = 9877
@@ -51,6 +49,8 @@ export function consoleCommand(command: Command): Command {
 export async function runConsole(options: ConsoleOptions): Promise<number> {
   try {
     const nameServers = nameServersFrom(options.namesrvAddr, process.env)
+    // Loaded only now: the quick start's other commands need only the options.
+    const { consoleApp } = await import('../console/console-app.ts')
     const app = consoleApp({
       nameServers,
       names: options.name ?? [],
@@ -66,12 +66,13 @@ export async function runConsole(options: ConsoleOptions): Promise<number> {
   }
 }
 
-function listen(
-  fetch: Parameters<typeof serve>[0]['fetch'],
+async function listen(
+  fetch: Parameters<typeof Serve>[0]['fetch'],
   { port, host }: ConsoleOptions,
   cluster: string,
 ): Promise<number> {
-  return new Promise((resolve, reject) => {
+  const { serve } = await import('@hono/node-server')
+  return await new Promise((resolve, reject) => {
     const server = serve({ fetch, port, hostname: host }, (address: AddressInfo) => {
       const shown = host === '0.0.0.0' || host === '::' ? 'localhost' : host
       const url = `http://${shown.includes(':') ? `[${shown}]` : shown}:${address.port}`

@@ -40,7 +40,7 @@ export async function mqbrokerMain(argv: readonly string[]): Promise<number | un
 async function start(configs: readonly BrokerConfig[], warnings: readonly string[]): Promise<void> {
   allowRelease()
   steadyHeapGrowth()
-  const log = openLog()
+  const log = await openLog()
   sayRelease(log)
   if (!('zstd' in process.versions)) {
     log.info({}, 'gRPC consumers get zstd bodies decompressed only with Node.js 22.15 or newer')

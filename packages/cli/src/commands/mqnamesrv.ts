@@ -29,7 +29,7 @@ export async function mqnamesrvMain(argv: readonly string[]): Promise<number | u
 }
 
 async function start(config: ReturnType<typeof loadNameServerConfig>): Promise<void> {
-  const log = openLog()
+  const log = await openLog()
   sayRelease(log)
   for (const line of config.warnings) logEvent(sinkOf(log), line, 'config.warning')
   makeConfigDirectory(dirname(config.options.kvConfigPath))

@@ -6,8 +6,11 @@
 
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import type { ConfigRemarks } from '@ringledger/base'
 import { configLines } from '@ringledger/base/internal'
+import type { TlsClientSettings } from '@ringledger/network'
 import type { Credentials } from '@ringledger/protocol'
+import { readClientTls } from '../config/tls/tls-config.ts'
 import { UsageError } from './errors.ts'
 
 type Environment = Readonly<Record<string, string | undefined>>
@@ -45,4 +48,16 @@ function readToolsFile(path: string): Credentials {
   const secretKey = keys.get('secretKey')
   if (accessKey && secretKey) return { accessKey, secretKey }
   throw new UsageError(`${path} needs two lines, "accessKey: …" and "secretKey: …"`)
+}
+
+/** The TLS settings of a client: from `--tls` and `JAVA_OPT`. */
+export function tlsFrom(
+  isAsked: boolean,
+  environment: NodeJS.ProcessEnv,
+): TlsClientSettings | undefined {
+  const remarks: ConfigRemarks = { problems: [], warnings: [] }
+  const tls = readClientTls(environment, isAsked, remarks)
+  const [problem] = remarks.problems
+  if (problem !== undefined) throw new UsageError(problem.message)
+  return tls
 }

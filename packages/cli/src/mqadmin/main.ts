@@ -2,16 +2,14 @@
  * `mqadmin`, with the commands and option letters of Apache's. Prints tables for people, and with
  * `--json` JSON for programs.
  */
-import { type ConfigRemarks, LedgerError, releaseText } from '@ringledger/base'
-import type { TlsClientSettings } from '@ringledger/network'
+import { LedgerError, releaseText } from '@ringledger/base'
 import { Command, CommanderError } from 'commander'
-import { readClientTls } from '../config/tls/tls-config.ts'
 import { Admin, DEFAULT_NAME_SERVER, nameServersFrom } from './admin.ts'
 import { type AdminCommand, type OptionSpec, trueOrFalse } from './command.ts'
 import { commands } from './commands/index.ts'
 import { replaced } from './commands/replaced.ts'
 import { addContexts, type Connection, connectionFor } from './contexts.ts'
-import { credentialsFrom } from './credentials.ts'
+import { credentialsFrom, tlsFrom } from './credentials.ts'
 import { AdminError, ExitCode, UsageError } from './errors.ts'
 import { addCompletion } from './shell-completion.ts'
 import { addStore } from './store/commands.ts'
@@ -133,14 +131,6 @@ function addReplaced(program: Command): void {
       throw new AdminError(`${name} is not supported: ${instead}`)
     })
   }
-}
-
-export function tlsFrom(isAsked: boolean, environment: Environment): TlsClientSettings | undefined {
-  const remarks: ConfigRemarks = { problems: [], warnings: [] }
-  const tls = readClientTls(environment, isAsked, remarks)
-  const [problem] = remarks.problems
-  if (problem !== undefined) throw new UsageError(problem.message)
-  return tls
 }
 
 function addOption(command: Command, { flags, description, required, parse }: OptionSpec): void {

@@ -3,7 +3,8 @@
  * permissions of RocketMQ 5.
  */
 import { statSync } from 'node:fs'
-import { type FileAccount, type Permission, readAclFiles } from '@ringledger/broker/internal'
+import { readAclFiles } from '@ringledger/broker/acl-files'
+import type { FileAccount, Permission } from '@ringledger/broker/internal'
 import { UsageError } from './errors.ts'
 
 export interface OldAccount {

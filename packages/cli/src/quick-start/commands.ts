@@ -19,7 +19,7 @@ import type { Output } from './output.ts'
 import { logTail, runningPid } from './processes.ts'
 import { printProxyInfo, startProxy } from './proxy.ts'
 import { findProxyRelease } from './proxy-release.ts'
-import { startCluster, startConsole, startOne } from './start.ts'
+import { startCluster, startOne } from './start.ts'
 import { killProcess, removeData, stopCluster, stopProcess } from './stop.ts'
 import { credentialsPath, hasUsers } from './users.ts'
 
@@ -41,8 +41,7 @@ export async function start(
   const named = typeof proxy === 'string' ? proxy : undefined
   const release = proxy === false ? undefined : findProxyRelease(named, output.step)
   const startMs = performance.now()
-  await startCluster(layout, output, secure)
-  const page = await startConsole(layout)
+  const page = await startCluster(layout, output, secure)
   if (release !== undefined) {
     output.step(`RocketMQ's proxy on port ${layout.proxy.port}`)
     await startProxy(layout, release)

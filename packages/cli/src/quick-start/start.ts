@@ -19,20 +19,22 @@ import {
 import type { Output } from './output.ts'
 import { checkClusterOptions, checkPorts, checkWritable } from './preflight.ts'
 import { logTail, runningPid, type StartedProcess, startProcess } from './processes.ts'
+import { stopProcess } from './stop.ts'
 import { makeUsers } from './users.ts'
 
 const READY_LIMIT_MS = 30_000
 const LOG_LINES = 15
 
 /**
- * Starts all processes. Those that were started before an error keep running.
+ * Starts all processes, and returns the console's URL if it has started. Servers that were started
+ * before an error keep running.
  * @throws LedgerError with the cause and the remedy
  */
 export async function startCluster(
   layout: ClusterLayout,
   output: Output,
   secure: boolean,
-): Promise<void> {
+): Promise<string | undefined> {
   const there = readClusterOptions(layout.directory)
   checkClusterOptions(layout, there)
   const makesSecure = secure && !isSecure(layout)
@@ -40,7 +42,7 @@ export async function startCluster(
   const running = clusterProcesses(layout).filter((member) => runningPid(member) !== undefined)
   if (running.length === clusterProcesses(layout).length) {
     output.line('The cluster is already running.')
-    return
+    return await startConsole(layout)
   }
   if (running.length > 0) throw partiallyRunning(layout, running, output)
   checkWritable(layout.directory)
@@ -50,6 +52,19 @@ export async function startCluster(
     makeUsers(layout)
   }
   writeConfigFiles(layout, output.command)
+  // It needs no cluster to start, and loads on a core that the name server leaves idle.
+  const page = startConsole(layout)
+  try {
+    await Promise.all([startServers(layout, output), page])
+  } catch (error) {
+    await page
+    await stopProcess(layout.console)
+    throw error
+  }
+  return await page
+}
+
+async function startServers(layout: ClusterLayout, output: Output): Promise<void> {
   output.step(`name server on ${HOST}:${layout.nameServer.port}`)
   await startListening(layout.nameServer)
   const count = layout.brokers.length
@@ -201,7 +216,7 @@ function leaderOf(known: Registrations): string {
  * Starts the web console and returns its URL; undefined if it fails, which does not affect the
  * cluster.
  */
-export async function startConsole(layout: ClusterLayout): Promise<string | undefined> {
+async function startConsole(layout: ClusterLayout): Promise<string | undefined> {
   const { console: page } = layout
   const url = `http://${HOST}:${page.port}`
   if (runningPid(page) !== undefined) return url

@@ -8,7 +8,7 @@ import {
   type MembershipStep,
   type RaftGroupView,
   reachGoal,
-} from '@ringledger/engine/internal'
+} from '@ringledger/engine/membership-steps'
 import type { Admin } from '../admin.ts'
 import { BrokerGroupControl } from '../broker-group-control.ts'
 import type { AdminCommand, OptionSpec } from '../command.ts'

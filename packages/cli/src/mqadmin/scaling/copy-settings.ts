@@ -1,5 +1,5 @@
 /** Gives a broker group what applications need before it gets their topics. */
-import { hasDefaultSettings } from '@ringledger/broker/internal'
+import { hasDefaultSettings } from '@ringledger/broker/requested-configs'
 import { isWriteable } from '@ringledger/protocol'
 import type { Admin } from '../admin.ts'
 import { copyAcl } from '../commands/acl.ts'
