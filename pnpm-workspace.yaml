@@ -39,8 +39,10 @@ catalog:
 allowBuilds:
   esbuild: false
   node: true
-  msgpackr-extract: false
   protobufjs: false
+# A native addon that every thread would load; the tarball omits it too.
+ignoredOptionalDependencies:
+  - msgpackr-extract
 linkWorkspacePackages: true
 publicHoistPattern:
   - "@biomejs/biome"

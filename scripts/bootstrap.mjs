@@ -1,9 +1,9 @@
 /**
  * Installs everything that this checkout needs, given Node 20 or newer and npm: pnpm, the pinned
  * Node version, and the dependencies in the lockfile. A stamp in node_modules makes repeated calls
- * return immediately. With `--start`, as the commands in bin/ call it, only a fresh checkout is
- * installed, because a restarting server must not download anything. Plain JavaScript without
- * dependencies.
+ * return immediately. With `--runtime` the development tools are left out, unless they are already
+ * there. `--start`, for the commands in bin/, also installs only a fresh checkout, because a
+ * restarting server must not download anything. Plain JavaScript without dependencies.
  */
 import { spawn } from 'node:child_process'
 import { createHash } from 'node:crypto'
@@ -15,6 +15,8 @@ const MIN_NODE_MAJOR = 20
 const INSTALL_LIMIT_MS = 15 * 60_000
 const ROOT = dirname(dirname(fileURLToPath(import.meta.url)))
 const STAMP = join(ROOT, 'node_modules', '.ringledger-stamp')
+/** Ends the stamp of an install without development tools. */
+const RUNTIME_ONLY = ' runtime'
 /** The installed Node, which runs everything in RingLedger. */
 export const NODE = join(ROOT, 'node_modules', '.bin', 'node')
 
@@ -88,12 +90,12 @@ function explain(output) {
  */
 function progressPrinter() {
   const terminal = process.stderr.isTTY
-  let lastMs = 0
-  return (text, isLast = false) => {
+  let lastMs = Date.now()
+  return (text) => {
     const nowMs = Date.now()
-    if (!isLast && nowMs - lastMs < (terminal ? 100 : 5_000)) return
+    if (nowMs - lastMs < (terminal ? 100 : 5_000)) return
     lastMs = nowMs
-    process.stderr.write(terminal ? `\r\x1b[K  ${text}${isLast ? '\n' : ''}` : `  ${text}\n`)
+    process.stderr.write(terminal ? `  ${text}\x1b[K\r` : `  ${text}\n`)
   }
 }
 
@@ -138,8 +140,9 @@ function refuse({ why, output }) {
  * Cached packages are used without contacting the registry. Otherwise one short request checks that
  * it is reachable, because npm and pnpm would retry for minutes.
  */
-async function install(pnpm) {
+async function install(pnpm, hasTools) {
   const args = ['install', '--frozen-lockfile', '--reporter=append-only']
+  if (!hasTools) args.push('--prod')
   const show = progressPrinter()
   const onOutput = (text) => {
     const progress = /Progress: ([^\n]*)$/m.exec(text.trimEnd())
@@ -156,10 +159,11 @@ async function install(pnpm) {
 }
 
 /** Installs everything, unless it is already installed for the present state of the checkout. */
-export async function bootstrap({ isStart = false } = {}) {
+export async function bootstrap({ isStart = false, needsTools = !isStart } = {}) {
   const wanted = wantedStamp()
   const installed = installedStamp()
-  if (installed === wanted) return
+  const hasRuntime = installed === wanted + RUNTIME_ONLY
+  if (installed === wanted || (hasRuntime && !needsTools)) return
   if (isStart && installed !== undefined) {
     const way = 'run this once, which may fetch packages:\n    node scripts/bootstrap.mjs'
     throw new Rejection(`${ROOT} needs other packages since it was updated; ${way}`)
@@ -167,20 +171,23 @@ export async function bootstrap({ isStart = false } = {}) {
   checkMachine()
   const manifest = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
   const startMs = Date.now()
-  process.stderr.write(
-    `RingLedger: installing dependencies (once, with ${manifest.packageManager})\n`,
-  )
-  rmSync(STAMP, { force: true })
-  await install(manifest.packageManager)
+  const hasTools = needsTools || existsSync(join(ROOT, 'node_modules', '.bin', 'tsc'))
+  const what = hasRuntime ? 'development tools' : 'dependencies'
+  process.stderr.write(`RingLedger: installing ${what} (once, with ${manifest.packageManager})\n`)
+  // The servers must still start if only the tools cannot be fetched.
+  if (!hasRuntime) rmSync(STAMP, { force: true })
+  await install(manifest.packageManager, hasTools)
   if (!existsSync(NODE)) {
     throw new Rejection(`${NODE} is missing after the install: remove node_modules and try again`)
   }
-  writeFileSync(STAMP, wanted)
-  process.stderr.write(`  installed in ${((Date.now() - startMs) / 1000).toFixed(0)} s\n`)
+  writeFileSync(STAMP, hasTools ? wanted : wanted + RUNTIME_ONLY)
+  const seconds = ((Date.now() - startMs) / 1000).toFixed(0)
+  process.stderr.write(`  installed in ${seconds} s${process.stderr.isTTY ? '\x1b[K' : ''}\n`)
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  bootstrap({ isStart: process.argv[2] === '--start' }).catch((error) => {
+  const isStart = process.argv[2] === '--start'
+  bootstrap({ isStart, needsTools: !isStart && process.argv[2] !== '--runtime' }).catch((error) => {
     const text = error instanceof Rejection ? error.message : error.stack
     process.stderr.write(`RingLedger: cannot install: ${text}\n`)
     process.exitCode = 1

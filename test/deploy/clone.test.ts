@@ -64,6 +64,18 @@ test('an installed clone that was moved starts without the registry', async (con
   assert.deepEqual(registry.requests, [])
 })
 
+test('development tools are fetched only on request, and the servers start without them', async (context) => {
+  const { clone, registry, run } = await cloneWithoutRegistry(context)
+  const bootstrap = (...args) => run('node_modules/.bin/node', join(clone, FILES[1]), ...args)
+  install(clone)
+  assert.equal((await bootstrap('--runtime')).stderr, '', 'a complete install is kept')
+  appendFileSync(join(clone, 'node_modules/.ringledger-stamp'), ' runtime')
+  assert.equal((await bootstrap('--runtime')).stderr, '')
+  assert.deepEqual(registry.requests, [])
+  assert.match((await bootstrap()).stderr, /installing development tools.*\n.*cannot reach/)
+  assert.equal((await run('bin/mqbroker', '-p')).code, 0)
+})
+
 test('a clone that was updated fetches nothing at a start, and names the command that does', async (context) => {
   const { clone, registry, run } = await cloneWithoutRegistry(context)
   install(clone)
