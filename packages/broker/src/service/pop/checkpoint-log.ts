@@ -18,6 +18,7 @@ import {
   type PoppedQueue,
   PopQuota,
 } from './checkpoint.ts'
+import { GroupCommit } from './group-commit.ts'
 import {
   type CheckpointRecord,
   type DoneMark,
@@ -64,14 +65,13 @@ export class CheckpointLog {
   isClosed = false
   readonly #context: CheckpointLogContext
   readonly #queue: ReviveQueue
+  readonly #batches: GroupCommit
   readonly #order = new RecordOrder()
   #marks = new Map<Checkpoint, OpenMarks>()
   /** The marks of the records in flight. */
   #marksWritten = new Map<Checkpoint, OpenMarks>()
   /** Checkpoints whose first record is in flight, with the callbacks that wait for it. */
   readonly #replacing = new Map<Checkpoint, OnWritten[]>()
-  /** Records with marks in flight. Acknowledgements that arrive meanwhile share the next record. */
-  #marksInFlight = 0
   #writtenAgain = 0
   /** Callers of `confirmLeadership`, which wait for the next record with marks. */
   readonly #unconfirmed: OnWritten[] = []
@@ -88,6 +88,7 @@ export class CheckpointLog {
     this.quota = new PopQuota(context)
     this.table = new CheckpointTable(this.quota)
     this.#queue = new ReviveQueue(context, QUEUE_ID)
+    this.#batches = new GroupCommit(this.#queue)
     this.recovery = new PopOffsetRecovery(context)
   }
 
@@ -97,26 +98,30 @@ export class CheckpointLog {
   }
 
   get nextMs(): number {
+    if (this.#batches.hasRecords && this.#batches.isIdle) return 0
     if (!this.isRead) return this.#queue.nextReadMs
     return this.#hasMarksToWrite ? 0 : this.#saveAtMs
   }
 
+  /** Acknowledgements that arrive while a batch is in flight share one record of the next. */
   get #hasMarksToWrite(): boolean {
-    return this.#marks.size + this.#unconfirmed.length > 0 && this.#marksInFlight === 0
+    return this.#marks.size + this.#unconfirmed.length > 0 && this.#batches.isIdle
   }
 
-  /** Continues the replay; afterwards writes pending acknowledgements and saves progress. */
+  /** Continues the replay; afterwards writes the next batch and saves progress. */
   duty(nowMs: number): boolean {
     if (!this.isRead) {
       const hasRead = this.#queue.readMore(READ_PER_DUTY, (recordOffset, bytes) =>
         this.#readOne(recordOffset, bytes),
       )
       if (this.isRead) this.#finishReading()
+      this.#batches.flush()
       return hasRead
     }
     const hasMarks = this.#hasMarksToWrite
     if (hasMarks) this.#writeMarks()
     if (this.#writtenAgain === 0) this.#writeOldAgain()
+    this.#batches.flush()
     if (nowMs >= this.#saveAtMs) this.#save(nowMs)
     return hasMarks
   }
@@ -244,6 +249,7 @@ export class CheckpointLog {
   /** Fails all pending callbacks. */
   close(): void {
     this.isClosed = true
+    this.#batches.close()
     const marks = this.#marks
     this.#marks = new Map()
     for (const { waiting } of [...marks.values(), { waiting: this.#unconfirmed.splice(0) }]) {
@@ -253,7 +259,7 @@ export class CheckpointLog {
 
   #append(message: Buffer, onDone: OnWritten): boolean {
     const { clock } = this.#context
-    return this.#queue.append(message, (result) => {
+    return this.#batches.add(message, (result) => {
       if (result.ok) this.#saveAtMs = Math.min(this.#saveAtMs, clock.monotonicMs() + SAVE_MS)
       onDone(result)
     })
@@ -270,9 +276,7 @@ export class CheckpointLog {
         open.isWritten = true
         return { id, mask: open.mask, timedOutMask: open.timedOutMask }
       })
-      this.#marksInFlight += 1
       const onDone: OnWritten = (result) => {
-        this.#marksInFlight -= 1
         for (const [checkpoint, { mask, waiting }] of part) {
           this.#marksWritten.delete(checkpoint)
           this.#onMarked(checkpoint, mask, result)

@@ -1,0 +1,60 @@
+/**
+ * Group commit for POP's records: those that arrive while a batch is in flight form the next batch.
+ * A Raft round costs all replicas more CPU time than the rest of a pop, so busy consumers share
+ * rounds, and an idle one waits for nobody. Invariant: records reach the log in call order.
+ */
+import type { OnWritten, ReviveQueue } from '../messages/revive-queue.ts'
+
+/** Half of the appends that the broker thread may have in flight. */
+const MAX_BATCH_RECORDS = 8_192
+
+export class GroupCommit {
+  readonly #queue: Pick<ReviveQueue, 'append'>
+  #next: [record: Buffer, onDone: OnWritten][] = []
+  #inFlightCount = 0
+  #isClosed = false
+
+  constructor(queue: Pick<ReviveQueue, 'append'>) {
+    this.#queue = queue
+  }
+
+  /** No batch is in flight, so `flush` writes at once. */
+  get isIdle(): boolean {
+    return this.#inFlightCount === 0
+  }
+
+  get hasRecords(): boolean {
+    return this.#next.length > 0
+  }
+
+  /** False: nothing will be written, and `onDone` will not be called. */
+  add(record: Buffer, onDone: OnWritten): boolean {
+    if (this.#isClosed) return this.#queue.append(record, onDone)
+    if (this.#next.length >= MAX_BATCH_RECORDS) return false
+    this.#next.push([record, onDone])
+    return true
+  }
+
+  flush(): void {
+    if (this.isIdle && this.hasRecords) this.#writeNext()
+  }
+
+  /** Nobody flushes from now on. The core thread decides what a former leader may still write. */
+  close(): void {
+    this.#isClosed = true
+    this.#writeNext()
+  }
+
+  #writeNext(): void {
+    const batch = this.#next
+    this.#next = []
+    this.#inFlightCount += batch.length
+    for (const [record, onWritten] of batch) {
+      const onDone: OnWritten = (result) => {
+        this.#inFlightCount -= 1
+        onWritten(result)
+      }
+      if (!this.#queue.append(record, onDone)) onDone({ ok: false, code: 'BUSY' })
+    }
+  }
+}
