@@ -28,6 +28,7 @@ import { isBatchOf, isOfQueue, readInto } from '../messages/read-message.ts'
 import { readsByPriority } from '../pull/priority-order.ts'
 import { findMessages } from '../scan/find-messages.ts'
 import { type PullLimits, PullScan } from '../scan/pull-scan.ts'
+import { isLightTopic } from '../topics/light-topics.ts'
 import type { PoppedQueue } from './checkpoint.ts'
 import type { PopOffsetRecovery, ReadPosition } from './checkpoint-log.ts'
 import type { PopParameters, PopRequest } from './pop-request.ts'
@@ -78,7 +79,15 @@ export interface ScanPositions extends Pick<PopPositions, 'next' | 'skipTo'> {
 }
 
 type PopScanContext = Needs<
-  'clock' | 'log' | 'random' | 'settings' | 'offsets' | 'store' | 'subscriptionGroups' | 'topics'
+  | 'clock'
+  | 'log'
+  | 'port'
+  | 'random'
+  | 'settings'
+  | 'offsets'
+  | 'store'
+  | 'subscriptionGroups'
+  | 'topics'
 >
 
 export class PopScan {
@@ -265,6 +274,12 @@ export class PopScan {
     let capacityBytes = 0
     for (let at = 0; at < scan.count; at++) capacityBytes += scan.sizesBytes[at] as number
     const buffer = this.#buffers.take(capacityBytes)
+    const { port, store } = this.#context
+    let isCopied =
+      port.takesDeliveries &&
+      scan.unitCount === scan.count &&
+      !isLightTopic(topic) &&
+      store.reader.readAll(scan, topic, queueId, buffer)
     let sizeBytes = 0
     let nextOffset = scan.nextBeginOffset
     for (let at = 0; at < scan.count && (scan.queueOffsets[at] as number) < nextOffset; at++) {
@@ -272,8 +287,9 @@ export class PopScan {
       const queueOffset = scan.queueOffsets[at] as number
       const messageBytes = scan.sizesBytes[at] as number
       const isThere =
-        readInto(physicalOffset, messageBytes, buffer, sizeBytes, this.#context) &&
-        isOfQueue(buffer, sizeBytes, queue, queueOffset)
+        isCopied ||
+        (readInto(physicalOffset, messageBytes, buffer, sizeBytes, this.#context) &&
+          isOfQueue(buffer, sizeBytes, queue, queueOffset))
       if (!isThere) {
         nextOffset = this.#offsetAfterMissing(queue, queueOffset, physicalOffset)
         break
@@ -282,7 +298,11 @@ export class PopScan {
       const units = scan.units[at] as number
       if (units > 1 && !isBatchOf(buffer, sizeBytes, queueOffset, units))
         nextOffset = queueOffset + 1
-      if (tags.length > 0 && !hasTag(buffer, sizeBytes, tags)) continue
+      if (tags.length > 0 && !hasTag(buffer, sizeBytes, tags)) {
+        // The following messages must close the gap.
+        isCopied = false
+        continue
+      }
       offsets.push(queueOffset)
       sizeBytes += messageBytes
     }

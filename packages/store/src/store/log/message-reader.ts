@@ -5,6 +5,7 @@
  */
 import { systemClock } from '@ringledger/base'
 import type { MessageFilterWork } from '@ringledger/hot-path'
+import { MessagePacker } from '@ringledger/hot-path/internal'
 import { DiskError } from '@ringledger/io/readers'
 import {
   checkMessage,
@@ -25,7 +26,7 @@ import {
   msgTotalSize,
 } from '@ringledger/protocol'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
-import { type FoundMessages, type Pieces, Source } from '../cache/pieces.ts'
+import { type FoundMessages, Pieces, Source } from '../cache/pieces.ts'
 import { Reads } from '../cache/reads.ts'
 import { CachedLog } from './cached-log.ts'
 import { CorruptLogError, type LocateLog, type LogFiles } from './log-files.ts'
@@ -34,6 +35,10 @@ import { RecentLog } from './recent-log.ts'
 const CHECK = { verifyBodyCrc: true }
 /** An entry header and the beginning of a message, up to its store timestamp behind IPv6 hosts. */
 const HEAD_BYTES = ENTRY_HEADER_BYTES + MIN_MESSAGE_BYTES
+
+const runPieces = new Pieces()
+/** One for each thread, allocated at its first use. */
+let packer: MessagePacker | undefined
 
 export type MessageRanges = Omit<FoundMessages, 'queueOffsets'>
 
@@ -212,6 +217,29 @@ export class MessageReader {
     this.readCounts.arena += inArena
     this.readCounts.recent += inRecent
     this.readCounts.files += count - inArena - inRecent
+    return true
+  }
+
+  /**
+   * Copies messages of one queue one behind the other, and verifies them in one WebAssembly call.
+   * False: one of them needs `read`.
+   */
+  readAll(found: FoundMessages, topic: string, queueId: number, target: Buffer): boolean {
+    if (!this.locate(found, runPieces)) return false
+    packer ??= new MessagePacker()
+    packer.begin()
+    const { physicalOffsets, queueOffsets, sizesBytes } = found
+    for (let at = 0; at < found.count; at++) {
+      packer.expect(physicalOffsets[at]!, queueOffsets[at]!, sizesBytes[at]!)
+    }
+    const sources = [this.#arena.bytes, this.#recent.memory, this.#reads.memory]
+    const { values } = runPieces
+    for (let at = 0; at < 3 * runPieces.count; at += 3) {
+      packer.add(sources[values[at]!] as Buffer, values[at + 1]!, values[at + 2]!)
+    }
+    const name = Buffer.from(topic)
+    if (!packer.pack(queueId, name, 0, name.length)) return false
+    packer.copyTo(target, 0)
     return true
   }
 
