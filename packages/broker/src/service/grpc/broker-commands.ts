@@ -4,12 +4,12 @@
  */
 import { MessageWriter } from '@ringledger/grpc'
 import { decodeMessage, jsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
+import { MessageView } from '../../shared/grpc/message-view.ts'
 import { framed, type Proto, type ProtoDraft } from '../../shared/grpc/schema.ts'
 import { GrpcCode } from '../../shared/grpc/status.ts'
+import { decompressed, writeMessage } from '../../shared/grpc/stored-messages.ts'
 import type { ClientRequest, ClientResponse } from '../port/client-calls.ts'
-import { MessageView } from './message-view.ts'
 import { transactionIdOf } from './sends.ts'
-import { decompressed, writeMessage } from './stored-messages.ts'
 
 const CONSUME_RESULTS: ReadonlyMap<number, string> = new Map<number, string>([
   [GrpcCode.OK, 'CR_SUCCESS'],

@@ -2,17 +2,23 @@
  * ReceiveMessage: pops messages and converts them to gRPC messages. A message that has exhausted
  * its consumer group's retries goes to the dead-letter queue instead.
  */
-import { MessageWriter } from '@ringledger/grpc'
 import {
   isReadable,
-  msgPhysicalOffset,
+  MessageSysFlag,
   msgReconsumeTimes,
+  msgSysFlag,
   msgTotalSize,
   RequestCode,
   ResponseCode,
 } from '@ringledger/protocol'
 import type { ReceivedMessages } from '../../shared/grpc/call-header.ts'
-import { FilterType, type Proto, proto } from '../../shared/grpc/schema.ts'
+import {
+  encodeReceive,
+  handleOf,
+  type MessageToEncode,
+  storedReceive,
+} from '../../shared/grpc/receive-response.ts'
+import { FilterType, type Proto } from '../../shared/grpc/schema.ts'
 import {
   GrpcCode,
   missesNotFound,
@@ -20,13 +26,14 @@ import {
   OK,
   type Status,
   statusOf,
-  writeStatus,
 } from '../../shared/grpc/status.ts'
+import { decompressed } from '../../shared/grpc/stored-messages.ts'
 import type { PoppedMessage } from '../pop/acknowledgements.ts'
 import { MAX_MESSAGES_PER_POP } from '../pop/checkpoint.ts'
 import { checkId } from '../pop/pop-request.ts'
 import type { DeliveredQueue, Popped } from '../pop/pop-scan.ts'
-import { type Receipt, topicMark } from '../pop/receipt.ts'
+import { topicMark } from '../pop/receipt.ts'
+import { isLightTopic } from '../topics/light-topics.ts'
 import { boundTopicOf, namesIn } from '../topics/lite-names.ts'
 import {
   checkInvisibleDuration,
@@ -35,10 +42,7 @@ import {
 } from './acknowledgements.ts'
 import { withBrokerGroups } from './broker-groups.ts'
 import type { GrpcCall } from './grpc-call.ts'
-import { MessageView } from './message-view.ts'
-import { decompressed, writeMessage } from './stored-messages.ts'
 
-const RESPONSE = proto.numbers('ReceiveMessageResponse')
 const ANY_QUEUE = -1
 const MAX_POLL_MS = 20_000
 /**
@@ -62,23 +66,9 @@ const MAX_DECOMPRESSED_BYTES = 4 * 1_024 * 1_024
 const NOTHING = namedStatus(GrpcCode.MESSAGE_NOT_FOUND, 'there is no new message')
 const ENDED_EARLY = namedStatus(GrpcCode.INTERNAL_SERVER_ERROR, 'the long poll ended early')
 
-/** Reused: each response is encoded and copied out before the next one. */
-const writer = new MessageWriter()
-const view = new MessageView()
-
 type ReceiveRequest = Proto<'ReceiveMessageRequest'>
 
-/** A message of a pop. */
-interface ReceivedMessage extends PoppedMessage {
-  readonly bytes: Buffer
-  readonly start: number
-  /** The common prefix of its queue's receipt handles. */
-  readonly handleStart: Buffer
-  /** 1 for the first time. */
-  readonly attempt: number
-  /** The decompressed body, which replaces the stored one. */
-  readonly body: Buffer | undefined
-}
+interface ReceivedMessage extends PoppedMessage, MessageToEncode {}
 
 export function receiveMessage(call: GrpcCall): void {
   const wanted = call.decode('ReceiveMessageRequest')
@@ -118,7 +108,7 @@ function pop(call: GrpcCall, wanted: ReceiveRequest, code: number): void {
     call.reply(isEmpty ? emptyStatus(call, wanted) : statusOf(response))
   })
   const onPopped = (popped: Popped): void => {
-    call.attempt(() => deliver(call, wanted, receivedMessagesOf(call, group, popped, invisibleMs)))
+    call.attempt(() => deliver(call, wanted, popped, invisibleMs))
   }
   call.poll = origin.ticket
   if (code === RequestCode.POP_LITE_MESSAGE) {
@@ -163,12 +153,13 @@ function receivedMessagesOf(
   invisibleMs: number,
 ): ReceivedMessage[] {
   const { popTimeMs, reviveQueueId } = popped
+  const { brokerName } = call.context.settings
   const found: ReceivedMessage[] = []
   let decompressedBytes = 0
   for (const queue of popped.queues) {
     const { topic, queueId, offsets, counts, bytes } = queue
     const receipt = { startOffset: offsets[0] as number, popTimeMs, invisibleMs, reviveQueueId }
-    const handleStart = handleStartOf(queue, receipt, call.context.settings.brokerName)
+    const handleStart = Buffer.from(handleStartOf(queue, popped, invisibleMs, brokerName))
     for (let at = 0, start = 0; at < offsets.length; at++, start += msgTotalSize(bytes, start)) {
       const offset = offsets[at] as number
       const isFull = decompressedBytes >= MAX_DECOMPRESSED_BYTES
@@ -198,45 +189,61 @@ function receivedMessagesOf(
 }
 
 function handleStartOf(
-  { topic, queueId }: DeliveredQueue,
-  receipt: Receipt,
+  { topic, queueId, offsets }: DeliveredQueue,
+  { popTimeMs, reviveQueueId }: Popped,
+  invisibleMs: number,
   broker: string,
-): Buffer {
-  const { startOffset, popTimeMs, invisibleMs, reviveQueueId } = receipt
+): string {
   const times = `${popTimeMs} ${invisibleMs} ${reviveQueueId}`
-  return Buffer.from(`${startOffset} ${times} ${topicMark(topic)} ${broker} ${queueId} `)
+  return `${offsets[0]} ${times} ${topicMark(topic)} ${broker} ${queueId} `
 }
 
-function deliver(call: GrpcCall, wanted: ReceiveRequest, found: readonly ReceivedMessage[]): void {
-  const { clock, subscriptionGroups } = call.context
+function deliver(
+  call: GrpcCall,
+  wanted: ReceiveRequest,
+  popped: Popped,
+  invisibleMs: number,
+): void {
+  const { clock, settings, subscriptionGroups } = call.context
   const [group, topic] = [wanted.group.name, wanted.messageQueue.topic.name]
   const retries = subscriptionGroups.get(group)?.retryMaxTimes ?? -1
-  const isDead = ({ attempt }: ReceivedMessage): boolean => retries >= 0 && attempt > retries + 1
-  const alive = found.filter((one) => !isDead(one)).reverse()
-  const { language } = call.request.ext
-  writer.begin().time(RESPONSE.deliveryTimestamp, clock.wallMs()).prefix(0)
-  for (const { bytes, start, handleStart, offset, receipt, attempt, body } of alive) {
-    const { invisibleMs } = receipt
-    const from = writer.sizeBytes
-    const delivery = { topic, handleStart, offset, invisibleMs, attempt, language }
-    writeMessage(writer, view.read(bytes, start), body, delivery)
-    writer.wrap(RESPONSE.message, from).prefix(from)
+  const maxAttempts = retries >= 0 ? retries + 1 : Number.POSITIVE_INFINITY
+  const head = { topic, invisibleMs, deliveredAtMs: clock.wallMs() }
+  const { language, takesStored } = call.request.ext
+  const mayPassOn = takesStored !== undefined && !call.isCancelled && popped.queues.length > 0
+  if (mayPassOn && popped.queues.every((queue) => isOrdinary(queue, maxAttempts))) {
+    const queues = popped.queues.map((queue) => {
+      const handleStart = handleStartOf(queue, popped, invisibleMs, settings.brokerName)
+      return { handleStart, count: queue.offsets.length, bytes: queue.bytes }
+    })
+    const { body, ext } = storedReceive(head, queues, wanted.autoRenew ? group : undefined)
+    call.respond(body, ext)
+    return
   }
+  const found = receivedMessagesOf(call, group, popped, invisibleMs)
+  const alive = found.filter(({ attempt }) => attempt <= maxAttempts)
   if (alive.length === 0) call.reply(emptyStatus(call, wanted))
   else {
-    const from = writer.sizeBytes
-    const response = writeStatus(writer, OK).prefix(from).finish()
-    const renewed = wanted.autoRenew ? renewedText(group, topic, alive) : undefined
-    call.respond(response, renewed === undefined ? undefined : { renewed })
+    const ext = wanted.autoRenew ? { renewed: renewedText(group, topic, alive) } : undefined
+    call.respond(encodeReceive(head, alive, language), ext)
   }
-  for (const one of found) if (isDead(one)) forwardToDeadLetters(call, one, () => {})
+  for (const one of found) if (one.attempt > maxAttempts) forwardToDeadLetters(call, one, () => {})
+}
+
+/** Whether the messages need no further decision, and their own fields are what the client gets. */
+function isOrdinary({ topic, counts, bytes }: DeliveredQueue, maxAttempts: number): boolean {
+  if (counts !== undefined || isLightTopic(topic)) return false
+  for (let start = 0; start < bytes.length; start += msgTotalSize(bytes, start)) {
+    const isCompressed = (msgSysFlag(bytes, start) & MessageSysFlag.COMPRESSED) !== 0
+    if (isCompressed || msgReconsumeTimes(bytes, start) >= maxAttempts) return false
+  }
+  return true
 }
 
 /** The handles to renew, for the replica that has the client's connection. */
-function renewedText(group: string, topic: string, found: readonly ReceivedMessage[]): string {
-  const handles = found.map(({ handleStart, offset, bytes, start }) => {
-    return `${handleStart.toString()}${offset} ${msgPhysicalOffset(bytes, start)}`
-  })
+function renewedText(group: string, topic: string, alive: readonly ReceivedMessage[]): string {
+  const found = alive.toReversed()
+  const handles = found.map(handleOf)
   const isLite = namesIn(found[0]?.topic ?? '')?.parent === topic
   const liteTopics = isLite ? found.map((one) => namesIn(one.topic)?.liteTopic ?? '') : undefined
   return JSON.stringify({ group, topic, handles, liteTopics } satisfies ReceivedMessages)

@@ -40,7 +40,7 @@ import type { ClientSession, ClientSessions, SessionConnection } from './client-
 import type { PlainSends, PlainTopic } from './plain-sends.ts'
 import { type OnRenewed, redeliveryRequest } from './renewals.ts'
 import { ResponseOutbox } from './response-outbox.ts'
-import { bodyOf, merged, statusIn } from './responses.ts'
+import { bodyOf, forClient, merged, statusIn } from './responses.ts'
 import { StoredResponse, sendResponse } from './stored-response.ts'
 
 /** The consumer of all clients' frames. */
@@ -222,7 +222,10 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
       return
     }
     const header = headerOf(call, method)
-    if (method === RECEIVE) header.callName = `${NODE_NAME} ${this.id} ${call.id}`
+    if (method === RECEIVE) {
+      header.callName = `${NODE_NAME} ${this.id} ${call.id}`
+      header.takesStored = 'true'
+    }
     const request = bytes.subarray(start, end)
     const session = this.#limits.sessions.find(header)
     // The signature is not checked yet, but a receipt or the connection shows who calls.
@@ -413,8 +416,9 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
       .catch((error) => this.close(`another broker group's response is unreadable: ${error}`))
   }
 
-  #finish(pending: Pending, response: CallResponse): void {
+  #finish(pending: Pending, reply: CallResponse): void {
     const { opaque, method, header, call } = pending
+    const { response, renewed } = forClient(reply, header.language)
     const isAdmitted = response.code === ResponseCode.SUCCESS
     this.#pending.delete(opaque)
     pending.onResponse?.(response)
@@ -425,13 +429,17 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
       }
       return
     }
-    if (isAdmitted) this.#onAdmitted(pending, call, response.ext.renewed)
+    if (isAdmitted) this.#onAdmitted(pending, call, renewed)
     call.write(bodyOf(response, header.language))
     if (method !== TELEMETRY) call.end()
   }
 
   /** The signature of the call is right, so it may change the state of its client. */
-  #onAdmitted({ method, header }: Pending, call: Call, renewed: string | undefined): void {
+  #onAdmitted(
+    { method, header }: Pending,
+    call: Call,
+    renewed: ReceivedMessages | undefined,
+  ): void {
     const { sessions } = this.#limits
     if (method === TELEMETRY) {
       if (!call.isOver) sessions.obtain(header)?.onTelemetry(this, call)
@@ -439,7 +447,7 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
       sessions.find(header)?.release()
       this.#endReceives(header)
     } else if (renewed !== undefined) {
-      sessions.obtain(header)?.onReceived(this, header, JSON.parse(renewed) as ReceivedMessages)
+      sessions.obtain(header)?.onReceived(this, header, renewed)
     } else sessions.find(header)?.onCall(false)
   }
 }

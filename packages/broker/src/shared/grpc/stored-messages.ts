@@ -10,10 +10,10 @@ import {
   msgSysFlag,
   PropertyName,
 } from '@ringledger/protocol'
-import { writeResource } from '../../shared/grpc/fields.ts'
-import { MessageType } from '../../shared/grpc/message-types.ts'
-import { Encoding, proto } from '../../shared/grpc/schema.ts'
+import { writeResource } from './fields.ts'
+import { MessageType } from './message-types.ts'
 import { type MessageView, systemProperty } from './message-view.ts'
+import { Encoding, proto } from './schema.ts'
 
 const MESSAGE = proto.numbers('Message')
 const PROPERTY = proto.numbers('Property')
