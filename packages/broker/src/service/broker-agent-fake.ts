@@ -26,6 +26,7 @@ import { testSettings } from '../settings/settings-fake.ts'
 import type { BrokerGroupChange } from '../shared/broker-group-changes.ts'
 import type { ClusterQuestions } from '../shared/cluster-questions.ts'
 import { FORWARDED_FLAG } from '../shared/leader-requests.ts'
+import { scannedPull } from '../shared/pull-header-fake.ts'
 import { BrokerAgent } from './broker-agent.ts'
 import { FakeCorePort, type SentFrame } from './port/core-port-fake.ts'
 import type { LogSegment } from './retention/log-segments.ts'
@@ -256,7 +257,8 @@ export class TestBroker {
   deliver(frame: Buffer, connectionId = 1): void {
     const padded = Buffer.concat([Buffer.alloc(4, 0xaa), frame, Buffer.alloc(4, 0xbb)])
     this.port.deliver((events) => {
-      events.onRequest(connectionId, padded, 4, 4 + frame.length)
+      const end = 4 + frame.length
+      events.onRequest(connectionId, padded, 4, end, scannedPull(padded, 4, end))
       // The ring is reused as soon as the call is over.
       padded.fill(0xcc)
     })

@@ -90,9 +90,10 @@ export class BrokerAgent {
     const takers =
       access === undefined ? this.#services.filter(({ takeFrame }) => takeFrame !== undefined) : []
     return {
-      onRequest: (connectionId, frame, start, end) => {
+      onRequest: (connectionId, frame, start, end, pull) => {
         if (failoverAlias.isEnabled) failoverAlias.onFrame(connectionId, frame, start, end)
-        if (access === undefined && takePull(this.context, connectionId, frame, start, end)) {
+        if (access === undefined && pull !== undefined) {
+          takePull(this.context, connectionId, pull)
           this.#pullCount += 1
           return
         }

@@ -15,9 +15,10 @@ import {
   writeFrame,
 } from 'sharedarraybuffer-ringbuffer'
 import type { CountedGrant, PublishedTopic, RoleName } from './core-port-api.ts'
-import { type AppendError, FromBroker, ToBroker } from './core-port-frames.ts'
+import { type AppendError, FromBroker, PULL_SCAN_AT, ToBroker } from './core-port-frames.ts'
 import { type FrameWriter, itemCapacityBytes, PartJoiner, writeItem } from './frame-parts.ts'
 import type { ForwardedKinds } from './leader-requests.ts'
+import { PULL_SCAN_BYTES, scanPull, writePullScan } from './pull-header.ts'
 
 /** Commands from the broker thread to a thread that owns client sockets. */
 export interface ClientCommands {
@@ -121,12 +122,23 @@ export class BrokerPort {
 
   /** False: the ring is full; offer the same frame again once `canRetry` is true. */
   request(connectionId: number, frame: Buffer, start: number, end: number): boolean {
-    const neededBytes = itemCapacityBytes(end - start) + RESERVED_BYTES + CONNECTIONS_BYTES
+    const pullHeadBytes = scanPull(frame, start, end) ? PULL_SCAN_AT + PULL_SCAN_BYTES : 0
+    const sizeBytes = pullHeadBytes + end - start
+    const neededBytes = itemCapacityBytes(sizeBytes) + RESERVED_BYTES + CONNECTIONS_BYTES
     if (this.#out.freeBytes < neededBytes) {
       this.#wantedBytes = Math.min(this.#wantedBytes, neededBytes)
       return false
     }
-    writeItem(this.#writer, ToBroker.REQUEST, connectionId, 0, frame, start, end)
+    if (pullHeadBytes === 0) {
+      writeItem(this.#writer, ToBroker.REQUEST, connectionId, 0, frame, start, end)
+      return true
+    }
+    const offset = this.#writer.claim(ToBroker.PULL, sizeBytes)
+    const { view, bytes } = this.#out
+    view.setFloat64(offset, connectionId, true)
+    writePullScan(view, offset + PULL_SCAN_AT)
+    frame.copy(bytes, offset + pullHeadBytes, start, end)
+    this.#out.commit()
     return true
   }
 

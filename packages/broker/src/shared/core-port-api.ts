@@ -9,6 +9,7 @@ import type { RaftGroupView } from '@ringledger/engine/internal'
 import type { Pieces } from '@ringledger/store/pieces'
 import type { Delivery } from './delivery.ts'
 import type { ForwardedKinds } from './leader-requests.ts'
+import type { ScannedPull } from './pull-header.ts'
 
 export type RoleName = 'leader' | 'follower' | 'candidate'
 
@@ -31,7 +32,13 @@ export const STANDING_CHANGED = -1
 
 export interface CoreEvents {
   /** `frame` has a length field at `start`. Its bytes are valid during the call only. */
-  onRequest(connectionId: number, frame: Buffer, start: number, end: number): void
+  onRequest(
+    connectionId: number,
+    frame: Buffer,
+    start: number,
+    end: number,
+    pull?: ScannedPull,
+  ): void
   /** The client has received nothing for it. */
   onDeliveryReturned(delivery: Delivery): void
   /** `remoteHost`: 4 or 16 bytes of address, then the port as int32. */

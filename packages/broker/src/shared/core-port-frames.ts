@@ -23,7 +23,11 @@ export const ToBroker = {
   RETURNED: 9,
   /** The connection is about to be reset. */
   END_LONG_POLLS: { type: 10, connectionId: 'i32' },
+  /** float64 connection id, the scan of `pull-header.ts`, then the client's frame. */
+  PULL: 11,
 } as const
+
+export const PULL_SCAN_AT = 8
 
 /** Written by the broker thread. */
 export const FromBroker = {

@@ -15,6 +15,8 @@ import {
   requestLimitBytes,
   requestRingBytes,
 } from '../../shared/core-port-frames.ts'
+import { scannedPull } from '../../shared/pull-header-fake.ts'
+import { recorded } from '../recorded-frames-fake.ts'
 import { RingCorePort } from './core-port.ts'
 
 const MIB = 1024 * 1024
@@ -349,4 +351,28 @@ test('no thread waits for capacity in a ring that nobody reads', () => {
     { code: 'CLOSED' },
   )
   assert.equal(looks, 3)
+})
+
+test('a pull arrives with its own scan and its frame, in order with other requests', () => {
+  const { brokerPort, port } = connect()
+  const names = ['br-11-pull-found', 'br-11-pull-binary-4.9.4', 'br-361-lite-pull']
+  const frames = names.map((name) => recorded(name).request)
+  for (const [id, frame] of frames.entries()) {
+    const padded = Buffer.concat([Buffer.alloc(3), frame, Buffer.alloc(3)])
+    assert.ok(brokerPort.request(id, padded, 3, 3 + frame.length))
+  }
+  brokerPort.flush(false)
+  const seen = []
+  port.poll({
+    onRequest: (id, bytes, start, end, pull) =>
+      seen.push([id, Buffer.from(bytes.subarray(start, end)), pull]),
+  })
+  assert.deepEqual(
+    seen,
+    frames.map((frame, id) => [id, frame, scannedPull(frame, 0, frame.length)]),
+  )
+  assert.deepEqual(
+    seen.map(([, , pull]) => pull?.code),
+    [11, undefined, 361],
+  )
 })

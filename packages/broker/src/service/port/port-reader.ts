@@ -5,9 +5,10 @@
 import { assert } from '@ringledger/base'
 import { readFrame, type SpscRing } from 'sharedarraybuffer-ringbuffer'
 import type { AppendResult, CoreEvents, RoleName } from '../../shared/core-port-api.ts'
-import { type AppendError, ToBroker } from '../../shared/core-port-frames.ts'
+import { type AppendError, PULL_SCAN_AT, ToBroker } from '../../shared/core-port-frames.ts'
 import { readDelivery } from '../../shared/delivery.ts'
 import { PartJoiner } from '../../shared/frame-parts.ts'
+import { PULL_SCAN_BYTES, readPullScan } from '../../shared/pull-header.ts'
 
 /** Bounded, so that many requests never keep the broker thread from its other work. */
 const MAX_FRAMES_PER_POLL = 512
@@ -43,6 +44,20 @@ export class PortReader {
       case ToBroker.REQUEST:
         this.#onRequestPart(offset, sizeBytes, events)
         return
+      case ToBroker.PULL: {
+        const { view, bytes } = ring
+        const scanAt = offset + PULL_SCAN_AT
+        const end = offset + sizeBytes
+        const pull = readPullScan(view, scanAt, bytes, end)
+        events.onRequest(
+          view.getFloat64(offset, true) | 0,
+          bytes,
+          scanAt + PULL_SCAN_BYTES,
+          end,
+          pull,
+        )
+        return
+      }
       case ToBroker.RETURNED:
         events.onDeliveryReturned(readDelivery(ring.bytes.subarray(offset, offset + sizeBytes)))
         return

@@ -1,21 +1,16 @@
 /** Takes pulls with an ordinary JSON header past the general decoder and the router. */
+import type { ScannedPull } from '../../shared/pull-header.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { failureResponse } from '../context/failures.ts'
 import type { Response } from '../context/request.ts'
 import { beginPull } from './pull.ts'
-import { scanPull } from './pull-header.ts'
 
-/** Only without authentication. False: the frame is for the router. */
+/** Only without authentication. */
 export function takePull(
   context: BrokerContext,
   connectionId: number,
-  frame: Buffer,
-  start: number,
-  end: number,
-): boolean {
-  const scanned = scanPull(frame, start, end)
-  if (scanned === undefined) return false
-  const { code, opaque, language, pull } = scanned
+  { code, opaque, language, pull }: ScannedPull,
+): void {
   const receivedMs = context.clock.monotonicMs()
   const ticket = { connectionId, opaque, oneWay: false, code, ignoresFailure: false, receivedMs }
   context.requestTimes.handling(ticket)
@@ -27,5 +22,4 @@ export function takePull(
   }
   if (response !== undefined) context.respond(ticket, response)
   context.requestTimes.handled()
-  return true
 }

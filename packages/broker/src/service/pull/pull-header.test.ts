@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeCommand } from '@ringledger/protocol'
 import fc from 'fast-check'
+import { scannedPull } from '../../shared/pull-header-fake.ts'
 import { recorded } from '../recorded-frames-fake.ts'
-import { scanPull } from './pull-header.ts'
 import { readPullRequest } from './pull-request.ts'
 
 const EXT = {
@@ -23,7 +23,7 @@ function frameOf(header: Buffer): Buffer {
 /** Returns whether the scanner took the frame. */
 function agrees(frame: Buffer): boolean {
   const padded = Buffer.concat([Buffer.from('{"'), frame, Buffer.from('"}}')])
-  const scanned = scanPull(padded, 2, 2 + frame.length)
+  const scanned = scannedPull(padded, 2, 2 + frame.length)
   if (scanned === undefined) return false
   const command = decodeCommand(frame)
   const { code, opaque, language, flag } = command

@@ -9,6 +9,7 @@ import {
   requireExt,
 } from '@ringledger/protocol'
 import type { ConsumerGroupConfig, TopicConfig } from '@ringledger/store/configs'
+import { INT_MAX, type PullRequest } from '../../shared/pull-header.ts'
 import type { BrokerContext, Needs } from '../context/context.ts'
 import { filtersDisabled } from '../context/failures.ts'
 import { type BrokerRequest, RequestError } from '../context/request.ts'
@@ -20,23 +21,6 @@ import {
   tagSubscription,
 } from '../groups/subscription.ts'
 import { topicToRead } from '../topics/light-topics.ts'
-
-export const INT_MAX = 2_147_483_647
-
-export interface PullRequest {
-  readonly group: string
-  readonly topic: string
-  readonly queueId: number
-  readonly queueOffset: number
-  readonly maxMessages: number
-  readonly maxBytes: number
-  readonly sysFlag: number
-  readonly commitOffset: number
-  readonly suspendTimeoutMs: number
-  readonly subVersion: number
-  readonly subscriptionText: string | undefined
-  readonly expressionType: string | undefined
-}
 
 /** A decoded pull. */
 export interface PullCall extends Pick<BrokerRequest, 'ticket' | 'language'> {

@@ -7,6 +7,7 @@ import { PullSysFlag, ResponseCode } from '@ringledger/protocol'
 import type { TopicConfig } from '@ringledger/store/configs'
 import { isAlone } from '../../settings/node-settings.ts'
 import type { PullHeader } from '../../shared/delivery.ts'
+import type { PullRequest } from '../../shared/pull-header.ts'
 import { afterReads } from '../context/after-reads.ts'
 import type { BrokerContext, Handler, Needs } from '../context/context.ts'
 import { failureResponse, respondLater } from '../context/failures.ts'
@@ -25,7 +26,6 @@ import {
   currentSubscription,
   type PullCall,
   PullForbidden,
-  type PullRequest,
   readPullRequest,
   topicMissing,
 } from './pull-request.ts'

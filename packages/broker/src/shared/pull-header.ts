@@ -1,10 +1,27 @@
 /**
- * Reads the JSON header of a pull directly from its bytes. Names that were seen before cost no
- * string. Invariant: either the result agrees with `decodeCommand` and `readPullRequest`, or there
- * is none and the caller uses those.
+ * Reads the JSON header of a pull directly from its bytes. The thread that owns the socket scans it,
+ * and the broker thread only looks up its few texts; those that were seen before cost no string.
+ * Invariant: either the result agrees with `decodeCommand` and `readPullRequest`, or there is none
+ * and the broker thread uses those.
  */
 import { FRAME_HEADER_AT, LANGUAGES, RequestCode } from '@ringledger/protocol'
-import { INT_MAX, type PullRequest } from './pull-request.ts'
+
+export const INT_MAX = 2_147_483_647
+
+export interface PullRequest {
+  readonly group: string
+  readonly topic: string
+  readonly queueId: number
+  readonly queueOffset: number
+  readonly maxMessages: number
+  readonly maxBytes: number
+  readonly sysFlag: number
+  readonly commitOffset: number
+  readonly suspendTimeoutMs: number
+  readonly subVersion: number
+  readonly subscriptionText: string | undefined
+  readonly expressionType: string | undefined
+}
 
 export interface ScannedPull {
   readonly code: number
@@ -24,6 +41,7 @@ const [QUEUE_ID, MAX_MESSAGES, SYS_FLAG, MAX_BYTES] = [0, 1, 2, 3]
 const [QUEUE_OFFSET, COMMIT_OFFSET, SUSPEND_MS, SUB_VERSION] = [4, 5, 6, 7]
 const [GROUP, TOPIC, SUBSCRIPTION, EXPRESSION_TYPE] = [8, 9, 10, 11]
 const [CODE, FLAG, OPAQUE, VERSION, LANGUAGE, EXT] = [12, 13, 14, 15, 16, 17]
+const TEXT_NAMES = [GROUP, TOPIC, SUBSCRIPTION, EXPRESSION_TYPE, LANGUAGE]
 const OPTIONAL = (1 << MAX_BYTES) | (1 << SUBSCRIPTION) | (1 << EXPRESSION_TYPE) | (1 << VERSION)
 const ALL: number = (1 << NAMES.length) - 1
 
@@ -35,6 +53,7 @@ const FAILED = -1
 const MAX_EXACT_DIGITS = 15
 const MAX_LONG_DIGITS = 19
 const MAX_TEXT_BYTES = 512
+const MAX_FRAME_BYTES = 4_096
 
 /** Recent strings by their hash, each with its place in `NAMES` or -1. */
 const SLOTS = 8_192
@@ -56,36 +75,69 @@ let lastName = 0
 let view: DataView = new DataView(new ArrayBuffer(0))
 let viewed: Buffer | undefined
 
+/** A text's number is its distance from the end of the frame. */
 const numbers = new Float64Array(NAMES.length)
-const texts: string[] = new Array(NAMES.length).fill('')
+const texts: (string | undefined)[] = new Array(NAMES.length).fill('')
 /** A bit for each of `NAMES`. */
 let found = 0
 
-/** The frame is `bytes[start..end)`, from its length field on. */
-export function scanPull(bytes: Buffer, start: number, end: number): ScannedPull | undefined {
+/** A float64 for each of `NAMES`. The place of `extFields` has `found`. */
+export const PULL_SCAN_BYTES: number = 8 * NAMES.length
+
+/**
+ * For the thread that owns the socket. The frame is `bytes[start..end)`, from its length field on.
+ * If this returns true, `writePullScan` may follow.
+ */
+export function scanPull(bytes: Buffer, start: number, end: number): boolean {
   const headerAt = start + FRAME_HEADER_AT
-  if (end - headerAt <= HEAD.length || bytes.readInt32BE(start + 4) !== end - headerAt) return
-  for (let at = 0; at < HEAD.length; at++) if (bytes[headerAt + at] !== HEAD[at]) return
-  if (scanNumber(bytes, headerAt + HEAD.length, end, CODE) === FAILED || !isPull()) return
+  if (end - headerAt <= HEAD.length || end - start > MAX_FRAME_BYTES) return false
+  if (bytes.readInt32BE(start + 4) !== end - headerAt) return false
+  for (let at = 0; at < HEAD.length; at++) if (bytes[headerAt + at] !== HEAD[at]) return false
+  if (scanNumber(bytes, headerAt + HEAD.length, end, CODE) === FAILED || !isPull()) return false
   if (bytes !== viewed) view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   viewed = bytes
   found = 0
-  if (scanObject(bytes, headerAt, end, false) !== end || (found | OPTIONAL) !== ALL) return
+  if (scanObject(bytes, headerAt, end, false) !== end || (found | OPTIONAL) !== ALL) return false
+  numbers[EXT] = found
+  return isPull() && numbers[FLAG] === 0
+}
+
+export function writePullScan(target: DataView, at: number): void {
+  for (let name = 0; name < NAMES.length; name++) {
+    target.setFloat64(at + 8 * name, numbers[name] as number, true)
+  }
+}
+
+/** For the broker thread. The scan is at `at` of `scan`, and its frame ends at `end` of `bytes`. */
+export function readPullScan(
+  scan: DataView,
+  at: number,
+  bytes: Buffer,
+  end: number,
+): ScannedPull | undefined {
+  for (let name = 0; name < NAMES.length; name++)
+    numbers[name] = scan.getFloat64(at + 8 * name, true)
+  const present = numbers[EXT]! | 0
+  for (const name of TEXT_NAMES) {
+    const isPresent = (present & (1 << name)) !== 0
+    if (isPresent && scanText(bytes, end - (numbers[name]! | 0), end) === FAILED) return undefined
+    texts[name] = isPresent ? known[slot] : undefined
+  }
   const language = texts[LANGUAGE] as (typeof LANGUAGES)[number]
-  if (!isPull() || numbers[FLAG] !== 0 || !LANGUAGES.includes(language)) return
+  if (!LANGUAGES.includes(language)) return undefined
   const pull = {
     group: texts[GROUP] as string,
     topic: texts[TOPIC] as string,
     queueId: numbers[QUEUE_ID]! | 0,
     queueOffset: numbers[QUEUE_OFFSET] as number,
     maxMessages: numbers[MAX_MESSAGES]! | 0,
-    maxBytes: found & (1 << MAX_BYTES) ? numbers[MAX_BYTES]! | 0 : INT_MAX,
+    maxBytes: present & (1 << MAX_BYTES) ? numbers[MAX_BYTES]! | 0 : INT_MAX,
     sysFlag: numbers[SYS_FLAG]! | 0,
     commitOffset: numbers[COMMIT_OFFSET] as number,
     suspendTimeoutMs: numbers[SUSPEND_MS] as number,
     subVersion: numbers[SUB_VERSION] as number,
-    subscriptionText: found & (1 << SUBSCRIPTION) ? texts[SUBSCRIPTION] : undefined,
-    expressionType: found & (1 << EXPRESSION_TYPE) ? texts[EXPRESSION_TYPE] : undefined,
+    subscriptionText: texts[SUBSCRIPTION],
+    expressionType: texts[EXPRESSION_TYPE],
   }
   return { code: numbers[CODE]! | 0, opaque: numbers[OPAQUE]! | 0, language, pull }
 }
@@ -138,9 +190,8 @@ function scanValue(bytes: Buffer, start: number, end: number, name: number): num
     const at = bytes[start] === QUOTE ? scanNumber(bytes, start + 1, end, name) : FAILED
     return at !== FAILED && bytes[at] === QUOTE ? at + 1 : FAILED
   }
-  const at = scanText(bytes, start, end)
-  texts[name] = known[slot] as string
-  return at
+  numbers[name] = end - start
+  return skipText(bytes, start, end)
 }
 
 /** An integer without leading zeros, within the range of its field. */
