@@ -262,7 +262,6 @@ export class SimProcess {
         disk,
         bootId: `boot ${this.#node.boots}`,
         bell,
-        isCpuContended: () => this.#settings.threads === 'folded',
         receive: () => this.#commands.shift(),
         note: (note) => this.#onNote(note),
       },

@@ -63,7 +63,6 @@ export class TestBroker {
   readonly clusterQuestions: ClusterQuestions[] = []
   readonly groupChanges: { id: number; change: BrokerGroupChange }[] = []
   diskFull = false
-  isCpuContended = false
   everyMemberReadsUsers = true
   segments: LogSegment[] = []
   usedRatios: { log: number; rest: number } = { log: 0.5, rest: 0.5 }
@@ -111,7 +110,6 @@ export class TestBroker {
         arena,
         files: { read: (...args) => this.#readLog(...args) },
         rangeReader: this.disk,
-        isCpuContended: () => this.isCpuContended,
         locate: () => LOG_FILE,
         logFirstPosition: 0,
         logEndPosition: arena.committed,

@@ -172,14 +172,14 @@ export class BrokerAgent {
 
   /** How long the thread may sleep when nothing arrives. */
   waitMs(): number {
-    const { clock, store, held } = this.context
+    const { clock, held } = this.context
     const nowMs = clock.monotonicMs()
     if (!this.#wasForPulls) {
       let nextMs = nowMs + MAX_WAIT_MS
       for (const service of this.#running) nextMs = Math.min(nextMs, service.nextMs)
       this.#servicesDueMs = nextMs
     }
-    return Math.max(0, Math.min(this.#servicesDueMs, held.nextMs, store.reads.nextMs) - nowMs)
+    return Math.max(0, Math.min(this.#servicesDueMs, held.nextMs) - nowMs)
   }
 
   /** Something outside of `duty` may have given a service work. */
@@ -232,8 +232,7 @@ export class BrokerAgent {
 
   /** From the store's dispatch. */
   onMessage(queue: QueueView, queueOffset: number, tagsCode: number): void {
-    const { held, popLongPolls, liteClients, store } = this.context
-    if (queue.waiters > 0) store.reads.noteTail()
+    const { held, popLongPolls, liteClients } = this.context
     held.onMessage(queue, queueOffset, tagsCode)
     if (popLongPolls.size > 0) popLongPolls.onMessage(queue, tagsCode)
     if (liteClients.watchesQueues) liteClients.onMessage(queue)

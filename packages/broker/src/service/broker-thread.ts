@@ -56,8 +56,6 @@ export interface BrokerEnvironment {
   readonly bootId?: string
   /** The thread sleeps on it, also while a ring is full. */
   readonly bell: Doorbell
-  /** Whether this thread has waited for a CPU since the previous call. */
-  readonly isCpuContended: () => boolean
   /** The next command of the main thread, if there is one. */
   receive(): BrokerCommand | undefined
   note(note: BrokerNote): void
@@ -203,7 +201,7 @@ export class BrokerThread {
 
   #openStore({ files, locate, firstPosition }: BrokerLogFiles): BrokerStore {
     const { settings, shared, logEndPosition } = this.#data
-    const { note, disk, clock, random, bootId, isCpuContended } = this.#environment
+    const { note, disk, clock, random, bootId } = this.#environment
     // The core thread, which starts later, writes here when the log begins at another position.
     const logStartWord = new BigInt64Array(shared.coreState, LOG_START_WORD_AT, 1)
     Atomics.store(logStartWord, 0, BigInt(firstPosition))
@@ -216,7 +214,6 @@ export class BrokerThread {
         work: shared.workMemory && openWorkModule(shared.workMemory),
         files,
         locate,
-        isCpuContended,
         rangeReader: new ReaderClient(shared.reader, () => note({ kind: 'startReader' })),
         recentLog: shared.reader.recent,
         disk,

@@ -7,7 +7,6 @@ import { parentPort, receiveMessageOnPort, workerData } from 'node:worker_thread
 import { assert, LedgerError, releaseStartMemory, systemClock } from '@ringledger/base'
 import { NodeDisk } from '@ringledger/io/readers'
 import { Doorbell } from 'sharedarraybuffer-ringbuffer'
-import { contentionProbe } from '../shared/cpu-contention.ts'
 import type { BrokerCommand, BrokerWorkerData } from '../shared/wiring.ts'
 import { BrokerThread } from './broker-thread.ts'
 
@@ -24,7 +23,6 @@ const thread = new BrokerThread(data, {
   processId: process.pid,
   disk: new NodeDisk(),
   bell: new Doorbell(data.shared.brokerBell),
-  isCpuContended: contentionProbe(),
   receive: () => receiveMessageOnPort(mainPort)?.message as BrokerCommand | undefined,
   note: (note) => mainPort.postMessage(note),
 })

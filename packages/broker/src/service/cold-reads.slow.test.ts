@@ -125,27 +125,6 @@ test('a connection with too many waiting requests is rejected, and no other', (t
   assert.equal(broker.store.reads.waitingCountOf(1), 0)
 })
 
-test('while the tail lacks CPU time, a backlog pauses unless its queue outgrows it', (t) => {
-  const broker = withBacklog(t, 200)
-  broker.isCpuContended = true
-  const { reader } = broker.store
-  const locate = reader.locate.bind(reader)
-  reader.locate = (messages, pieces) => {
-    broker.clock.advance(messages.count / 32)
-    return locate(messages, pieces)
-  }
-  broker.request(pullRequest(0, { queueId: '1' }))
-  send(broker, '7', 'A', 1)
-  assert.equal(numbersIn(broker.request(pullRequest(0))).length, 32)
-  const paused = broker.post(pullRequest(32))
-  broker.run()
-  assert.equal(broker.responseFor(paused), undefined)
-  for (let at = 0; at < 40; at++) send(broker, '0')
-  broker.advance(10)
-  assert.equal(numbersIn(broker.responseFor(paused)).length, 32)
-  assert.equal(numbersIn(broker.request(pullRequest(64))).length, 32)
-})
-
 test('a filter scans a cold backlog without skipping anything', (t) => {
   const broker = withBacklog(t, 300)
   const filter = { expressionType: 'SQL92', subscription: "even = 'true'" }

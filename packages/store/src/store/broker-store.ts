@@ -91,7 +91,7 @@ export class BrokerStore {
    */
   static open(options: BrokerStoreOptions, listener: StoreListener): BrokerStore {
     const { disk = new NodeDisk(), clock = systemClock } = options
-    const reads = new Reads(clock, options.rangeReader, options.isCpuContended)
+    const reads = new Reads(clock, options.rangeReader)
     const files = watchedFiles(options.files, options.arena, () => reads.countBlocking())
     const resolved = { ...options, files, disk, clock, reads }
     return reads.blocking('start', () => new BrokerStore(resolved, listener))

@@ -36,8 +36,6 @@ export interface BrokerStoreOptions {
   /** Reads for the store without blocking. Without it, or without `locate`, reads block. */
   rangeReader?: RangeReader
   locate?: LocateLog
-  /** Whether this thread has waited for a CPU since the previous call. Default: never. */
-  isCpuContended?: () => boolean
   /** Memory for the recent log; default: none. */
   recentLog?: SharedArrayBuffer
   /** The log after recovery: where it begins, including a plain part, and its durable end. */

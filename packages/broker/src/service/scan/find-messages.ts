@@ -52,7 +52,7 @@ export function findMessages(
     scan.clear(queue)
     return delayMs + context.random() * MAX_JITTER_MS
   }
-  if (queue && isBacklog && mayWait) reads.awaitTurn(readAhead.isGaining(queue, pull.group))
+  if (isBacklog && mayWait) reads.awaitTurn()
   let coldBytes: number
   if (subscription.filter?.condition === undefined) {
     scan.run(queue, pull.queueOffset, subscription, limits)

@@ -14,8 +14,6 @@ const MAX_WINDOW_BYTES: number = 4 * 1024 * 1024
 const MAX_WINDOW_UNITS = 4_096
 /** A reader that has not come back after one to two of these periods loses its window. */
 const PERIOD_MS = 2_000
-/** A reader is gaining on its queue if it reads this many times as fast as that grows. */
-const CATCH_UP_FACTOR = 2
 const MAX_READERS = 16_384
 const MAX_EXTENT_WASTE = 2
 /** Each window has a partly used extent at both ends. */
@@ -30,7 +28,7 @@ const wanted = {
 }
 
 type IsWanted = ((tagsCode: number) => boolean) | undefined
-type Queue = Pick<ConsumeQueue, 'topic' | 'queueId' | 'maxOffset' | 'read'>
+type Queue = Pick<ConsumeQueue, 'topic' | 'queueId' | 'read'>
 
 interface Window {
   /** Where the reader continues, and the end of what was fetched for it. */
@@ -39,9 +37,6 @@ interface Window {
   units: number
   /** What one unit takes of the cache, with the unwanted bytes that are read along with it. */
   unitBytes: number
-  /** The end of the queue when the reader last came, and what it must read to gain on it. */
-  maxOffset: number
-  owedUnits: number
 }
 
 export class ReadAhead {
@@ -63,17 +58,9 @@ export class ReadAhead {
     return this.#find(queue, group) !== undefined
   }
 
-  isGaining(queue: Queue, group: string): boolean {
-    return (this.#find(queue, group)?.owedUnits ?? 0) === 0
-  }
-
   /** `group` has read the units [from, to). `isWanted` tells by its tag what it will skip. */
   advance(queue: Queue, group: string, from: number, to: number, isWanted?: IsWanted): void {
     const window = this.#windowOf(keyOf(queue, group))
-    const addedUnits = Math.max(0, queue.maxOffset - window.maxOffset)
-    const owedUnits = window.owedUnits + CATCH_UP_FACTOR * addedUnits - (to - from)
-    window.owedUnits = Math.max(0, Math.min(MAX_WINDOW_UNITS, owedUnits))
-    window.maxOffset = queue.maxOffset
     const readers = this.#windows.size + this.#earlier.size
     const maxBytes = Math.min(MAX_WINDOW_BYTES, this.#reads.aheadBytes / readers)
     if (from < window.nextOffset || from > window.endOffset) {
@@ -165,6 +152,5 @@ function keyOf(queue: Queue, group: string): string {
 }
 
 function newWindow(): Window {
-  const maxOffset = Number.POSITIVE_INFINITY
-  return { nextOffset: -1, endOffset: -1, units: 0, unitBytes: 1, maxOffset, owedUnits: 0 }
+  return { nextOffset: -1, endOffset: -1, units: 0, unitBytes: 1 }
 }

@@ -42,11 +42,6 @@ const URGENT_SHARE = 1 / 2
 const MAX_STEPS = 512
 /** Requests with a backlog per round of the broker thread. Between rounds the tail is served. */
 const TURNS_PER_ROUND = 4
-/** While the tail lacks CPU time, backlog readers pause for this multiple of their run time. */
-const PAUSE_FACTOR = 20
-const MAX_PAUSE_MS = 1.5
-const CONTENTION_PERIOD_MS = 100
-const TAIL_ACTIVE_MS = 300
 
 /** For a `catch` that handles all errors: the abort of an attempt is none. */
 export function rethrowIfPending(error: unknown): void {
@@ -75,8 +70,6 @@ export class ReadWait {
   /** The most pages that one of its attempts has touched, and how often that number has grown. */
   neededPages = 0
   steps = 0
-  /** It is resumed only between the pauses of backlog readers. */
-  isPaced = false
   readonly isUrgent: boolean
   readonly resume: (() => void) | undefined
   readonly #onLoaded: (wait: ReadWait) => void
@@ -139,8 +132,6 @@ export class Reads {
   readonly extents: ExtentCache | undefined
   readonly #reader: RangeReader | undefined
   readonly #flights: ReadsInFlight | undefined
-  readonly #clock: Clock
-  readonly #isCpuContended: () => boolean
   #reason: BlockingReason | undefined
   /** What an oversized attempt has read is not in memory, and its caller may read it again. */
   #wasOversized = false
@@ -154,29 +145,21 @@ export class Reads {
   #mark = 0
   #turnsLeft = TURNS_PER_ROUND
   #isResuming = false
-  /** What the running attempt has asked of `awaitTurn`. */
-  #wantsPace = false
+  /** `awaitTurn` has aborted the running attempt. */
   #onlyLacksTurn = false
-  #hasTail = false
-  #judgeAtMs = 0
-  #tailUntilMs = Number.NEGATIVE_INFINITY
-  #pausedUntilMs = 0
   /** Those whose last attempt has missed, the oldest first. */
   readonly #waits = new Set<ReadWait>()
   readonly #waitingByConnection = new Map<number, number>()
   readonly #queued = new Set<ReadWait>()
   /** Ready, with a `resume` and without. */
   readonly #resumable = new Set<ReadWait>()
-  readonly #paced = new Set<ReadWait>()
   #readyDuties: ReadWait[] = []
   /** They have their turn in this round. */
   #running: ReadWait[] = []
   #discards: [path: string, position: number, sizeBytes: number][] = []
 
-  constructor(clock: Clock, reader?: RangeReader, isCpuContended: () => boolean = () => false) {
-    this.#isCpuContended = isCpuContended
+  constructor(clock: Clock, reader?: RangeReader) {
     this.#reader = reader
-    this.#clock = clock
     if (reader === undefined) return
     this.#flights = new ReadsInFlight(reader, clock, (sizeBytes, tookMs) =>
       this.stats.add(sizeBytes, tookMs),
@@ -201,11 +184,6 @@ export class Reads {
 
   waitingCountOf(connectionId: number): number {
     return this.#waitingByConnection.get(connectionId) ?? 0
-  }
-
-  /** Monotonic time at which `endRound` has work, even if no read completes. */
-  get nextMs(): number {
-    return this.#paced.size > 0 ? this.#pausedUntilMs : Number.POSITIVE_INFINITY
   }
 
   get hasCompleted(): boolean {
@@ -240,20 +218,10 @@ export class Reads {
     this.#reader?.prepare()
   }
 
-  /** A waiting consumer gets a message. */
-  noteTail(): void {
-    this.#hasTail = true
-  }
-
-  /**
-   * For the attempt of a consumer with a backlog. Unless it is its turn, the attempt is aborted as
-   * at a miss. With `mayPause`, it also leaves CPU time to consumers at the tail.
-   */
-  awaitTurn(mayPause: boolean): void {
-    if (!this.#isAttempting) return
-    this.#wantsPace = mayPause && this.#clock.monotonicMs() < this.#tailUntilMs
-    if (this.#isResuming) return
-    if (!this.#wantsPace && this.#resumable.size === 0 && this.#turnsLeft-- > 0) return
+  /** For the attempt of a consumer with a backlog. Unless it is its turn, it is aborted as at a miss. */
+  awaitTurn(): void {
+    if (!this.#isAttempting || this.#isResuming) return
+    if (this.#resumable.size === 0 && this.#turnsLeft-- > 0) return
     this.#hasMissed = this.#onlyLacksTurn = true
     throw ABORT
   }
@@ -276,9 +244,8 @@ export class Reads {
     const outer = this.#awaited
     try {
       this.#awaited = undefined
-      this.#wantsPace = this.#onlyLacksTurn = false
+      this.#onlyLacksTurn = false
       const value = this.#run(read)
-      wait.isPaced = this.#wantsPace
       if (value !== PENDING) this.#onSuccess(wait)
       if (value !== PENDING || this.#admit(wait, start)) return value
     } finally {
@@ -428,10 +395,8 @@ export class Reads {
   endRound(): boolean {
     const { cache } = this
     if (cache === undefined) return false
-    if (this.#hasTail) this.#judgeContention()
-    let hasResumed = this.#resumable.size > 0
-    if (hasResumed) this.#resume(this.#resumable, TURNS_PER_ROUND)
-    if (this.#paced.size > 0 && this.#resumePaced()) hasResumed = true
+    const hasResumed = this.#resumable.size > 0
+    if (hasResumed) this.#resume()
     if (this.#running.length > 0) {
       for (const wait of this.#running.splice(0)) this.#finish(wait, cache)
     }
@@ -443,14 +408,6 @@ export class Reads {
     this.extents?.startReads()
     this.#flights?.flush()
     return hasResumed || this.#resumable.size + this.#readyDuties.length > 0
-  }
-
-  #judgeContention(): void {
-    this.#hasTail = false
-    const nowMs = this.#clock.monotonicMs()
-    if (nowMs < this.#judgeAtMs) return
-    this.#judgeAtMs = nowMs + CONTENTION_PERIOD_MS
-    if (this.#isCpuContended()) this.#tailUntilMs = nowMs + TAIL_ACTIVE_MS
   }
 
   #run<T>(read: () => T): T | typeof PENDING {
@@ -570,25 +527,14 @@ export class Reads {
   readonly #onLoaded = (wait: ReadWait): void => {
     wait.state = 'ready'
     if (wait.resume === undefined) this.#readyDuties.push(wait)
-    else (wait.isPaced ? this.#paced : this.#resumable).add(wait)
+    else this.#resumable.add(wait)
   }
 
-  #resumePaced(): boolean {
-    const startMs = this.#clock.monotonicMs()
-    if (startMs < this.#pausedUntilMs) return false
-    this.#resume(this.#paced, TURNS_PER_ROUND / 2)
-    // Elapsed time grows when other threads compete for the core, and the pause with it.
-    const nowMs = this.#clock.monotonicMs()
-    const pauseMs = Math.min(MAX_PAUSE_MS, (nowMs - startMs) * PAUSE_FACTOR)
-    this.#pausedUntilMs = nowMs < this.#tailUntilMs ? nowMs + pauseMs : 0
-    return true
-  }
-
-  #resume(waits: Set<ReadWait>, maxCount: number): void {
-    let left = maxCount
+  #resume(): void {
+    let left = TURNS_PER_ROUND
     this.#isResuming = true
-    for (const wait of waits) {
-      waits.delete(wait)
+    for (const wait of this.#resumable) {
+      this.#resumable.delete(wait)
       this.#running.push(wait)
       wait.resume?.()
       if (--left <= 0) break
@@ -598,8 +544,7 @@ export class Reads {
 
   /** It has had its turn. Unless it waits again, it is done. */
   #finish(wait: ReadWait, cache: PageCache): void {
-    const isDueAgain =
-      this.#resumable.has(wait) || this.#paced.has(wait) || this.#readyDuties.includes(wait)
+    const isDueAgain = this.#resumable.has(wait) || this.#readyDuties.includes(wait)
     if (wait.state !== 'ready' || isDueAgain) return
     this.#unpin(wait, cache)
     this.#onSuccess(wait)
@@ -627,8 +572,6 @@ export class Reads {
       if (pinned + wait.neededPages > this.#limitOf(wait, wait.isUrgent, cache)) return false
       pinned += wait.neededPages
       this.#queued.delete(wait)
-      // It claims the space in the next round, and waits for its turn after its read.
-      wait.isPaced = false
       this.#onLoaded(wait)
       return true
     }
