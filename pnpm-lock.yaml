@@ -410,6 +410,9 @@ importers:
       commander:
         specifier: 'catalog:'
         version: 15.1.0
+      piscina:
+        specifier: 'catalog:'
+        version: 5.3.2
 
   packages/name-server:
     dependencies:

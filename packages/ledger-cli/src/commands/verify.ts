@@ -1,12 +1,14 @@
 /** `ledger verify`: checks every byte of a stopped store. */
 import { columns, formatTable } from '@ringledger/base'
-import { findStore, withStoreLock } from '../store/store-directory.ts'
-import { type StoreReport, verifyStore } from '../store/verify-store.ts'
-import { type AddCommand, type CommandIo, ExitCode, sayFailure } from './command.ts'
+import { findStore, lockStore } from '../store/store-directory.ts'
+import { verifyInParallel } from '../store/verify-parallel.ts'
+import type { StoreReport } from '../store/verify-store.ts'
+import { type AddCommand, type CommandIo, count, ExitCode, sayFailure } from './command.ts'
 import { Progress } from './progress.ts'
 
 interface Options {
   readonly dataDir?: string
+  readonly jobs?: number
   readonly json?: boolean
   readonly quiet?: boolean
 }
@@ -28,16 +30,19 @@ export const addVerify: AddCommand = (program, io, ended) => {
     .description('Verify every checksum of a stopped store, and list any corruption.')
     .argument('<dir>', "the store directory, or the replica's directory in it (dledger-n0)")
     .option('--data-dir <path>', 'where the data files are, if not in data/')
+    .option('--jobs <n>', 'threads that verify segments (default: up to 4)', count(1))
     .option('--json', 'print one JSON document')
     .option('-q, --quiet', 'do not show progress')
     .addHelpText('after', EXAMPLES)
-    .action((directory: string, options: Options) => {
+    .action(async (directory: string, options: Options) => {
       try {
         const store = findStore(directory, options.dataDir)
         const progress = new Progress(io, options.quiet !== true)
-        const report = withStoreLock(store, () =>
-          verifyStore(store, { onProgress: (done, total) => progress.show(done, total) }),
-        )
+        const release = lockStore(store)
+        const report = await verifyInParallel(store, {
+          jobs: options.jobs,
+          onProgress: (done, total) => progress.show(done, total),
+        }).finally(release)
         progress.end()
         if (options.json === true) io.stdout.write(`${JSON.stringify(report)}\n`)
         else print(report, io)

@@ -10,6 +10,7 @@ import { ReadWindow } from '@ringledger/base'
 import {
   BLANK_HEADER_BYTES,
   CHANNEL_BARRIER,
+  type ChainEnd,
   ENTRY_HEADER_BYTES,
   EntryScan,
   entryBodyCrc,
@@ -48,6 +49,8 @@ export interface WalkedBreak {
 export interface WalkVisitor {
   /** Return false to end the walk. */
   entry(entry: WalkedEntry): boolean
+  /** If the entries that follow `entry` need no visit: the end of the last of them. */
+  skip?(entry: WalkedEntry): ChainEnd | undefined
   broken(found: WalkedBreak): void
   /** Called from time to time with the position reached. */
   progress?(position: number): void
@@ -77,6 +80,25 @@ const REASONS: Readonly<Record<string, string>> = {
   unsealed: 'it has no checksums, but earlier entries have them',
   dirtyBlank: 'the unused end of the segment is not empty',
   gap: 'the segment is missing',
+}
+
+/** The entry that `scan` has just passed. */
+export function entryOf(scan: EntryScan): WalkedEntry {
+  const { entryPosition, position, index, term, chainCrc, offset } = scan
+  const { bytes, view } = scan.window
+  const sizeBytes = position - entryPosition
+  const bodyCrc = entryBodyCrc(view, offset)
+  return {
+    index,
+    term,
+    position: entryPosition,
+    sizeBytes,
+    bodyCrc,
+    chainCrc,
+    isBarrier: entryChannel(view, offset) === CHANNEL_BARRIER,
+    isUnsealed: chainCrc === 0 && bodyCrc === 0,
+    body: bytes.subarray(offset + ENTRY_HEADER_BYTES, offset + sizeBytes),
+  }
 }
 
 export class EntryWalk {
@@ -115,26 +137,13 @@ export class EntryWalk {
       if (scan.next()) {
         if (scan.entryPosition > paddingAt) this.#checkPadding(paddingAt)
         end = { position: scan.position, index: scan.index }
-        if (!this.#visitor.entry(this.#entry())) return end
+        const entry = entryOf(scan)
+        if (!this.#visitor.entry(entry)) return end
+        const skipped = this.#visitor.skip?.(entry)
+        if (skipped === undefined) continue
+        scan.follow(skipped)
+        end = skipped
       } else if (!this.#passCorruption()) return end
-    }
-  }
-
-  #entry(): WalkedEntry {
-    const { entryPosition, position, index, term, chainCrc, offset } = this.#scan
-    const { bytes, view } = this.#scan.window
-    const sizeBytes = position - entryPosition
-    const bodyCrc = entryBodyCrc(view, offset)
-    return {
-      index,
-      term,
-      position: entryPosition,
-      sizeBytes,
-      bodyCrc,
-      chainCrc,
-      isBarrier: entryChannel(view, offset) === CHANNEL_BARRIER,
-      isUnsealed: chainCrc === 0 && bodyCrc === 0,
-      body: bytes.subarray(offset + ENTRY_HEADER_BYTES, offset + sizeBytes),
     }
   }
 

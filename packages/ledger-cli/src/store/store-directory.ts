@@ -56,7 +56,7 @@ function nodeDirectory(path: string, dataDirectory: string | undefined): string 
  * @throws LedgerError IN_USE when a process has it open
  */
 export function withStoreLock<Result>(store: StoreDirectory, work: () => Result): Result {
-  const release = lock(join(store.directory, 'ringledger-lock'))
+  const release = lockStore(store)
   try {
     return work()
   } finally {
@@ -64,9 +64,10 @@ export function withStoreLock<Result>(store: StoreDirectory, work: () => Result)
   }
 }
 
-function lock(path: string): () => void {
+/** The same lock for asynchronous work. Returns the function that releases it. */
+export function lockStore(store: StoreDirectory): () => void {
   try {
-    const held = new NodeDisk().lock(path)
+    const held = new NodeDisk().lock(join(store.directory, 'ringledger-lock'))
     return () => held.release()
   } catch (error) {
     const { code } = ((error as Error).cause ?? error) as NodeJS.ErrnoException

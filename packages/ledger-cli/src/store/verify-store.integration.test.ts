@@ -15,8 +15,10 @@ import { crc32 } from 'node:zlib'
 import { seededRandom } from '@ringledger/base'
 import { openLedger } from '@ringledger/engine'
 import { NodeDisk } from '@ringledger/io'
+import { findIntactRun } from './intact-run.ts'
 import { findStore, withStoreLock } from './store-directory.ts'
-import { type StoreReport, verifyStore } from './verify-store.ts'
+import { verifyInParallel } from './verify-parallel.ts'
+import { type StoreReport, verifyAround, verifyStore } from './verify-store.ts'
 
 const SEGMENT_BYTES = 8192
 const ENTRIES = 120
@@ -55,7 +57,14 @@ describe('verifyStore', () => {
     const copy = join(root, `copy-${copies++}`)
     cpSync(join(root, 'whole'), copy, { recursive: true })
     change(join(copy, 'dledger-n0'))
-    const report = verifyStore(findStore(copy))
+    const store = findStore(copy)
+    const report = verifyStore(store)
+    const runs = readdirSync(store.dataDirectory)
+      .filter((name) => /^\d{20}$/.test(name))
+      .flatMap(
+        (name) => findIntactRun({ store, segmentBytes: SEGMENT_BYTES, position: +name }) ?? [],
+      )
+    assert.deepEqual(verifyAround(runs, store, {}), report, 'segments that are verified separately')
     rmSync(copy, { recursive: true })
     return report
   }
@@ -74,6 +83,15 @@ describe('verifyStore', () => {
     assert.deepEqual([report.firstIndex, report.lastIndex, report.barriers], [0, ENTRIES, 1])
     assert.deepEqual([report.term, report.votedFor, report.closedInOrder], [1, 'n0', true])
     assert.ok(report.segments > 3)
+  })
+
+  it('gives the same report with several threads, which verify most of the log', async () => {
+    const store = findStore(join(root, 'whole'))
+    const done = []
+    const report = await verifyInParallel(store, { jobs: 2, onProgress: (at) => done.push(at) })
+    assert.deepEqual(report, verifyStore(store))
+    const fullSegments = Math.floor(report.endPosition / SEGMENT_BYTES)
+    assert.ok(done[fullSegments - 1] > report.endPosition / 2)
   })
 
   it('finds any flipped bit of the log and its place', () => {

@@ -4,9 +4,9 @@
  * durable. Anything after the last such entry was never acknowledged, and the next start truncates
  * it.
  */
-import { ReadWindow, UNKNOWN_LOSS } from '@ringledger/base'
-import { INDEX_UNIT_BYTES, type IndexUnit, MAGIC_NORMAL, readIndexUnit } from '@ringledger/protocol'
+import { UNKNOWN_LOSS } from '@ringledger/base'
 import { EntryWalk, type WalkedBreak, type WalkedEntry } from './entry-walk.ts'
+import type { IntactRun } from './intact-run.ts'
 import { SegmentReader } from './segment-reader.ts'
 import {
   type HardStateRecord,
@@ -17,6 +17,7 @@ import {
   readMark,
 } from './slot-reader.ts'
 import type { StoreDirectory } from './store-directory.ts'
+import { UnitReader } from './unit-reader.ts'
 
 /** One corrupt part of the store. */
 export interface StoreDamage {
@@ -70,13 +71,19 @@ export interface VerifyOptions {
 }
 
 const DEFAULT_MAX_CORRUPTION = 1_000
-const UNITS_A_READ = 4_096
-
-type UnitState = 'ok' | 'absent' | 'wrong'
 
 /** Checks a store that no process has open. @throws an error of the file system */
 export function verifyStore(store: StoreDirectory, options: VerifyOptions = {}): StoreReport {
-  return new Verification(store, options).run()
+  return verifyAround([], store, options)
+}
+
+/** The same report, without reading `runs` again. */
+export function verifyAround(
+  runs: readonly IntactRun[],
+  store: StoreDirectory,
+  options: VerifyOptions,
+): StoreReport {
+  return new Verification(store, options).run(runs)
 }
 
 class Verification {
@@ -111,11 +118,11 @@ class Verification {
     this.#units = new UnitReader(new SegmentReader(store.indexDirectory))
   }
 
-  run(): StoreReport {
+  run(runs: readonly IntactRun[]): StoreReport {
     try {
       this.#checkSlots()
       this.#checkFiles()
-      const end = this.#walk()
+      const end = this.#walk(runs)
       this.#judgeBreaks()
       this.#checkEnd(end)
       return this.#report(end)
@@ -125,16 +132,25 @@ class Verification {
     }
   }
 
-  #walk(): { position: number; index: number } {
+  #walk(runs: readonly IntactRun[]): { position: number; index: number } {
     const { onProgress } = this.#options
     const { firstPosition, endPosition } = this.#data
+    const byStart = new Map(runs.map((run) => [run.afterPosition, run]))
+    let aheadBytes = runs.reduce((sum, run) => sum + run.sizeBytes, 0)
     const walk = new EntryWalk(this.#data, {
       entry: (entry) => {
         this.#onEntry(entry)
         return true
       },
+      skip: ({ position }) => {
+        const run = byStart.get(position)
+        if (run === undefined) return undefined
+        aheadBytes -= run.sizeBytes
+        this.#onRun(run)
+        return run.end
+      },
       broken: (found) => this.#breaks.push(found),
-      progress: (at) => onProgress?.(at - firstPosition, endPosition - firstPosition),
+      progress: (at) => onProgress?.(at - firstPosition + aheadBytes, endPosition - firstPosition),
     })
     const end = walk.run()
     this.#endWrongUnits()
@@ -156,6 +172,15 @@ class Verification {
     }
     if (this.#wrongUnits === undefined) this.#wrongUnits = [entry.index, entry.index]
     else this.#wrongUnits[1] = entry.index
+  }
+
+  #onRun(run: IntactRun): void {
+    this.#entries += run.entries
+    this.#bodyBytes += run.bodyBytes
+    this.#barriers += run.barriers
+    this.#unsealed += run.unsealed
+    this.#lastTerm = run.end.term
+    this.#endWrongUnits()
   }
 
   #endWrongUnits(): void {
@@ -297,68 +322,5 @@ class Verification {
       damage: this.#corruption,
       notes: this.#notes,
     }
-  }
-}
-
-/** Reads index units. */
-class UnitReader {
-  readonly #index: SegmentReader
-  readonly #window: ReadWindow
-  #lastIndex: number | undefined
-
-  constructor(index: SegmentReader) {
-    this.#index = index
-    this.#window = new ReadWindow(index, UNITS_A_READ * INDEX_UNIT_BYTES)
-  }
-
-  /**
-   * The highest index that has a unit; -1 when there is none. Its entry was on disk: units are
-   * written after the sync.
-   */
-  get lastIndex(): number {
-    this.#lastIndex ??= this.#findLast()
-    return this.#lastIndex
-  }
-
-  nameAt(index: number): string {
-    return this.#index.segmentBytes === 0 ? 'index' : this.#index.nameAt(index * INDEX_UNIT_BYTES)
-  }
-
-  stateOf({ index, position, sizeBytes, term }: WalkedEntry): UnitState {
-    const unit = this.#read(index)
-    if (unit === undefined || (unit.magic === 0 && unit.sizeBytes === 0)) return 'absent'
-    const fits =
-      unit.magic === MAGIC_NORMAL &&
-      unit.index === index &&
-      unit.position === position &&
-      unit.sizeBytes === sizeBytes &&
-      unit.term === term
-    return fits ? 'ok' : 'wrong'
-  }
-
-  close(): void {
-    this.#index.close()
-  }
-
-  #read(index: number): IndexUnit | undefined {
-    const at = index * INDEX_UNIT_BYTES
-    if (this.#window.load(at, INDEX_UNIT_BYTES) < INDEX_UNIT_BYTES) return undefined
-    return readIndexUnit(this.#window.view, this.#window.offsetOf(at))
-  }
-
-  /** Searches from the last file backwards, because only zeros follow the last unit. */
-  #findLast(): number {
-    const lowest = Math.floor(this.#index.firstPosition / INDEX_UNIT_BYTES)
-    let above = Math.floor(this.#index.endPosition / INDEX_UNIT_BYTES)
-    while (above > lowest) {
-      const from = Math.max(lowest, above - UNITS_A_READ)
-      this.#window.load(from * INDEX_UNIT_BYTES, (above - from) * INDEX_UNIT_BYTES)
-      for (let index = above - 1; index >= from; index--) {
-        const unit = this.#read(index)
-        if (unit?.magic === MAGIC_NORMAL && unit.index === index) return index
-      }
-      above = from
-    }
-    return -1
   }
 }
