@@ -85,7 +85,7 @@ function explain(output) {
 }
 
 /**
- * Prints progress: on a terminal in one line that is overwritten, in a log as a line every few
+ * Prints progress: on a terminal in one line that is overwritten, in a log as a line every 30
  * seconds.
  */
 function progressPrinter() {
@@ -93,7 +93,7 @@ function progressPrinter() {
   let lastMs = Date.now()
   return (text) => {
     const nowMs = Date.now()
-    if (nowMs - lastMs < (terminal ? 100 : 5_000)) return
+    if (nowMs - lastMs < (terminal ? 100 : 30_000)) return
     lastMs = nowMs
     process.stderr.write(terminal ? `  ${text}\x1b[K\r` : `  ${text}\n`)
   }
