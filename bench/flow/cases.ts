@@ -93,7 +93,10 @@ export async function measureCatchUps(peers: readonly FlowPeer[], context: Conte
   reportRatios(results, ['soloPerSecond', 'backlogPerSecond', 'besideP99Ms'], context)
 }
 
-/** Latency comes first, because the disk stays busy for a while after the sends at full speed. */
+/**
+ * Each system starts once, because a JVM may need minutes to warm up. Latency comes first, because
+ * the disk stays busy for a while after the sends at full speed.
+ */
 export async function measureHeadline(peers: readonly FlowPeer[], context: Context): Promise<void> {
   const { seconds } = context
   const times = { warmupSeconds: context.quick ? 0.2 : 1, seconds }
@@ -107,7 +110,7 @@ export async function measureHeadline(peers: readonly FlowPeer[], context: Conte
       measure: (running: RunningFlowPeer) => running.send(shape, seconds),
     })),
   ]
-  const results = await measureCases(peers, [cases, ...backlogRuns(context)], context)
+  const results = await measureCases(peers, [cases.concat(...backlogRuns(context))], context)
   const throughputs = ['acknowledgedPerSecond', 'soloPerSecond', 'backlogPerSecond']
   reportRatios(results, [...throughputs, 'p50Ms', 'p99Ms', 'besideP99Ms'], context)
 }

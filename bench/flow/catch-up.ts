@@ -34,7 +34,7 @@ const QUICK_MESSAGES = 4000
 /** Up to this many readers have a POP or gRPC consumer per queue; further ones have one. */
 const FEW_READERS = 8
 /** Compiles the read path of broker and readers, with messages that are still in memory. */
-const WARM_UP = { topic: 'WarmUp', logMessages: 10_000, oneIn: 1, readers: 4, limitMs: 1000 }
+const WARM_UP = { logMessages: 10_000, oneIn: 1, readers: 4, limitMs: 1000 }
 
 export function catchUpLoad(backlog: BacklogKind, context: Context): CatchUpLoad {
   const { quick, seconds, logMib, consumer: kind, readers } = context
@@ -62,8 +62,10 @@ export async function measureCatchUp(
     return ((await once(worker, 'message')) as [BacklogResult])[0]
   }
   try {
-    await read(await prepare(broker, { ...WARM_UP, kind }))
-    const job = await prepare(broker, { ...load, topic: 'Backlog', limitMs: phaseMs })
+    // One broker may be measured with several densities.
+    const topic = (name: string): string => `${name}${load.oneIn}`
+    await read(await prepare(broker, { ...WARM_UP, topic: topic('WarmUp'), kind }))
+    const job = await prepare(broker, { ...load, topic: topic('Backlog'), limitMs: phaseMs })
     const flow = await Flow.start(broker, { ...live, kind, seconds: 2 * live.seconds })
     const beside = async (): Promise<BacklogResult & { fromMs: number; beforeBytes: number }> => {
       await pause(flow.measuredFromMs + phaseMs - performance.now())
@@ -76,7 +78,9 @@ export async function measureCatchUp(
     const during = flow.latency(fromMs, fromMs + Math.max(1, seconds * 1000))
     const checks = flow.checks()
     const peakBytes = NO_PROC ? Number.NaN : peakResidentBytes(pid)
-    const solo = await read(await prepare(broker, { ...load, topic: 'Solo', limitMs: phaseMs }))
+    const solo = await read(
+      await prepare(broker, { ...load, topic: topic('Solo'), limitMs: phaseMs }),
+    )
     return {
       aloneP50Ms: alone.p50Ms,
       aloneP99Ms: alone.p99Ms,

@@ -16,7 +16,6 @@ import (
 const (
 	flowDrainLimit = 30 * time.Second
 	fillWindow     = 512
-	backlogSubject = stream + ".backlog"
 )
 
 type flowOptions struct {
@@ -195,6 +194,11 @@ func publish(options flowOptions, count, window int, next func(number int) strin
 	return nil
 }
 
+// backlogSubject differs by density, so that one stream can have several backlogs.
+func backlogSubject(options flowOptions) string {
+	return stream + ".backlog" + strconv.Itoa(options.oneIn)
+}
+
 func backlogMessages(options flowOptions) int64 {
 	return int64((options.logMessages + options.oneIn - 1) / options.oneIn)
 }
@@ -202,7 +206,7 @@ func backlogMessages(options flowOptions) int64 {
 func writeBacklog(options flowOptions) error {
 	return publish(options, options.logMessages, fillWindow, func(number int) string {
 		if number%options.oneIn == 0 {
-			return backlogSubject
+			return backlogSubject(options)
 		}
 		return stream + ".filler"
 	})
@@ -227,7 +231,7 @@ func readBacklog(options flowOptions, at time.Time) backlogRead {
 	}
 	time.Sleep(time.Until(at))
 	from := time.Now()
-	subscription, err := context.Subscribe(backlogSubject, onMessage, nats.OrderedConsumer())
+	subscription, err := context.Subscribe(backlogSubject(options), onMessage, nats.OrderedConsumer())
 	if err != nil {
 		return backlogRead{err: err}
 	}
