@@ -1,8 +1,8 @@
 /**
- * Reads the JSON header of a pull directly from its bytes. The thread that owns the socket scans it,
- * and the broker thread only looks up its few texts; those that were seen before cost no string.
- * Invariant: either the result agrees with `decodeCommand` and `readPullRequest`, or there is none
- * and the broker thread uses those.
+ * Reads the JSON header of a pull directly from its bytes. The thread that owns the socket scans
+ * it, and the broker thread only looks up its few texts; those that were seen before cost no
+ * string. Invariant: either the result agrees with `decodeCommand` and `readPullRequest`, or there
+ * is none and the broker thread uses those.
  */
 import { FRAME_HEADER_AT, LANGUAGES, RequestCode } from '@ringledger/protocol'
 

@@ -1,7 +1,7 @@
 /**
  * Encodes the response to a ReceiveMessage. For ordinary messages the broker thread only passes on
- * their stored bytes, and the thread that owns the client's socket encodes them, possibly on another
- * replica. Invariant: the client gets the same bytes from either thread.
+ * their stored bytes, and the thread that owns the client's socket encodes them, possibly on
+ * another replica. Invariant: the client gets the same bytes from either thread.
  */
 import { LedgerError } from '@ringledger/base'
 import { MessageWriter } from '@ringledger/grpc'

@@ -218,7 +218,10 @@ export class Reads {
     this.#reader?.prepare()
   }
 
-  /** For the attempt of a consumer with a backlog. Unless it is its turn, it is aborted as at a miss. */
+  /**
+   * For the attempt of a consumer with a backlog. Unless it is its turn, it is aborted as at a
+   * miss.
+   */
   awaitTurn(): void {
     if (!this.#isAttempting || this.#isResuming) return
     if (this.#resumable.size === 0 && this.#turnsLeft-- > 0) return
