@@ -150,7 +150,8 @@ async function install(pnpm, hasTools) {
   }
   const fromCache = await call('npx', ['--yes', '--offline', pnpm, ...args, '--offline'], onOutput)
   if (fromCache.why === undefined) return
-  if (fromCache.why !== FAILED) refuse(fromCache)
+  // pnpm reports a package that its cache lacks like an unreachable registry.
+  if (fromCache.why !== FAILED && fromCache.why !== NO_REGISTRY) refuse(fromCache)
   const question = ['view', pnpm, 'version', '--prefer-online', ...ONE_SHORT_TRY]
   const asked = await call('npm', question)
   if (asked.why === NO_REGISTRY) refuse(asked)
