@@ -113,6 +113,19 @@ backup:
   # How many backups of each broker group to keep.
   keep: 7
 
+# The continuous backup (docs/operate/continuous-backup.md). Empty bucket: none.
+objectStore:
+  bucket: ""
+  prefix: ""
+  # Empty: Amazon S3.
+  endpoint: ""
+  region: ""
+  pathStyle: false
+  # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+  existingSecret: ""
+  # Instead of the Secret: your ServiceAccount with a role that may use the bucket.
+  serviceAccountName: ""
+
 # The name of a broker pod. Its broker group is STOPPED, and the pod RELEASE-maintenance gets that
 # replica's volume, for `mqadmin store`.
 maintenance: ""

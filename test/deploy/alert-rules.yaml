@@ -166,3 +166,33 @@ tests:
           - exp_labels: { severity: warning, cluster: C, consumer_group: g, topic: T }
             exp_annotations:
               summary: g is 15m 0s behind on T
+
+  - name: the backup of a is current, that of b fails, and the leader of c reports none
+    interval: 1m
+    input_series:
+      - { series: 'ringledger_backup_uploaded_bytes_total{cluster="C", node_id="a"}', values: 0x10 }
+      - { series: 'ringledger_backup_age_seconds{cluster="C", node_id="a"}', values: 0x10 }
+      - { series: 'ringledger_backup_failing{cluster="C", node_id="a"}', values: 0x10 }
+      - { series: 'ringledger_backup_uploaded_bytes_total{cluster="C", node_id="b"}', values: 0x10 }
+      - { series: 'ringledger_backup_age_seconds{cluster="C", node_id="b"}', values: 0+60x10 }
+      - { series: 'ringledger_backup_failing{cluster="C", node_id="b"}', values: 1x10 }
+      - { series: 'ringledger_backup_uploaded_bytes_total{cluster="C", node_id="c"}', values: 0x10 }
+    alert_rule_test:
+      - alertname: BrokerBackupBehind
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: { severity: critical, cluster: C, node_id: b }
+            exp_annotations:
+              summary: The continuous backup of b is outdated or cannot be restored
+              description: '"mqadmin doctor" says why.'
+          - exp_labels: { severity: critical, cluster: C, node_id: c }
+            exp_annotations:
+              summary: The continuous backup of c is outdated or cannot be restored
+              description: '"mqadmin doctor" says why.'
+      - alertname: BrokerBackupFailing
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: C, node_id: b }
+            exp_annotations:
+              summary: The continuous backup of b reports an error
+              description: '"mqadmin doctor" says why.'

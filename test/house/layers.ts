@@ -17,7 +17,9 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   engine: ['base', 'ring', 'protocol', 'consensus', 'io', 'network', 'hot-path'],
   'plain-log': ['base', 'ring', 'protocol', 'consensus', 'io', 'network', 'engine', 'upgrade'],
   store: ['base', 'ring', 'protocol', 'io', 'hot-path', 'plain-log'],
+  tier: ['base', 'protocol', 'io'],
   broker: [
+    'tier',
     'base',
     'ring',
     'protocol',

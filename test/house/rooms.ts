@@ -47,11 +47,16 @@ const ROOMS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
     'store/cache': [],
     state: [],
   },
+  tier: {
+    backup: ['objects'],
+    objects: [],
+  },
   broker: {
-    process: ['core', 'network', 'reader', 'service', 'shared', 'settings', 'metrics'],
+    process: ['core', 'network', 'reader', 'tier', 'service', 'shared', 'settings', 'metrics'],
     core: ['sockets', 'shared', 'settings', 'metrics'],
     network: ['sockets', 'shared', 'settings'],
     reader: ['shared'],
+    tier: ['shared', 'settings'],
     sockets: ['shared', 'settings', 'metrics'],
     service: ['shared', 'settings', 'metrics'],
     'service/access': ['service/pop', 'service/messages', 'service/port', 'service/context'],

@@ -98,6 +98,22 @@ describe('the chart', { skip: missingTools('helm') }, () => {
     assert.equal(spec.ports.find(({ name }) => name === endpoints[0].port).port, 5557)
   })
 
+  test('gives the bucket to brokers and to the maintenance pod', () => {
+    const objectStore = {
+      bucket: 'b',
+      pathStyle: true,
+      existingSecret: 's3',
+      serviceAccountName: 'a',
+    }
+    const find = render({ objectStore, maintenance: 'mq-0' })
+    const config = atob(find('Secret', 'mq').data['broker.conf'])
+    assert.match(config, /^objectStoreBucket=b$.*^objectStorePathStyle=true$/ms)
+    for (const pod of [find('StatefulSet', 'mq').spec.template, find('Pod', 'mq-maintenance')]) {
+      assert.equal(pod.spec.serviceAccountName, 'a')
+      assert.deepEqual(pod.spec.containers[0].envFrom, [{ secretRef: { name: 's3' } }])
+    }
+  })
+
   test('rejects unknown and contradictory values', () => {
     for (const [values, reason] of [
       [{ replica: 3 }, /replica/],

@@ -61,6 +61,23 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Disk of {{ $labels.node_id }} {{ $labels.member }}: {{ $value | humanizePercentage }} in use"
+      # Every replica with a bucket counts uploads, but only a leader with a usable backup has an age.
+      - alert: BrokerBackupBehind
+        expr: >-
+          group by (cluster, node_id) (ringledger_backup_uploaded_bytes_total)
+          unless min by (cluster, node_id) (ringledger_backup_age_seconds) < 120
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "The continuous backup of {{ $labels.node_id }} is outdated or cannot be restored"
+          description: '"mqadmin doctor" says why.'
+      - alert: BrokerBackupFailing
+        expr: max by (cluster, node_id) (ringledger_backup_failing) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The continuous backup of {{ $labels.node_id }} reports an error"
+          description: '"mqadmin doctor" says why.'
       - alert: BrokerDamage
         expr: ringledger_damaged_entries > 0
         for: 10m

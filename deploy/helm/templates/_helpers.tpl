@@ -1,6 +1,16 @@
 {{/* The broker groups as a JSON list, with their defaults and Kubernetes names. */}}
 {{- define "ringledger.groups" -}}
 {{- $groups := list }}
+{{- $common := deepCopy .Values.broker.settings }}
+{{- $store := .Values.objectStore | default dict }}
+{{- if $store.bucket }}
+{{- $_ := merge $common (dict
+  "objectStoreBucket" $store.bucket
+  "objectStorePrefix" $store.prefix
+  "objectStoreEndpoint" $store.endpoint
+  "objectStoreRegion" $store.region
+  "objectStorePathStyle" (toString $store.pathStyle)) }}
+{{- end }}
 {{- range $name, $own := .Values.brokerGroups }}
 {{- if not (kindIs "invalid" $own) }}
 {{- $isFirst := eq $name "broker-a" }}
@@ -10,7 +20,7 @@
   "set" $set
   "file" (ternary "broker.conf" (printf "%s.conf" $name) $isFirst)
   "replicas" ($own.replicas | default 3)
-  "settings" (mergeOverwrite (deepCopy $.Values.broker.settings) ($own.settings | default dict))
+  "settings" (mergeOverwrite (deepCopy $common) ($own.settings | default dict))
   "externalHost" ($own.externalHost | default "")
   "backupClaim" ($own.backupClaim | default $.Values.backup.claim)
   "inMaintenance" (regexMatch (printf "^%s-[0-9]$" $set) $.Values.maintenance)) }}
@@ -148,6 +158,9 @@ resources:
 {{ include "ringledger.pod" (list .root .root.Values.broker) }}
 # mqadmin finds the replica in dLegerPeers by this name.
 hostname: {{ .pod }}
+{{- with (.root.Values.objectStore).serviceAccountName }}
+serviceAccountName: {{ quote . }}
+{{- end }}
 restartPolicy: Never
 containers:
   - name: store
@@ -157,6 +170,9 @@ containers:
       - -ec
       - |
         {{- .script | trim | nindent 8 }}
+    {{- with (.root.Values.objectStore).existingSecret }}
+    envFrom: [{ secretRef: { name: {{ quote . }} } }]
+    {{- end }}
     volumeMounts:
       - { name: data, mountPath: /data, readOnly: {{ .isReadOnly }} }
       - { name: backup, mountPath: /backup }

@@ -51,6 +51,9 @@ spec:
         {{- mergeOverwrite $annotations $values.podAnnotations | toYaml | nindent 8 }}
     spec:
       {{- include "ringledger.pod" (list $ $values) | nindent 6 }}
+      {{- with ($.Values.objectStore).serviceAccountName }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       # The preStop hook, 15 s, and stopGraceMs.
       terminationGracePeriodSeconds: {{ add 60 (div (.settings.stopGraceMs | default 0 | int) 1000) }}
       affinity:
@@ -83,6 +86,9 @@ spec:
             - groupAddress={{ .externalHost | default (printf "%s-group.$(POD_NAMESPACE).svc" .set) }}:10901
           env:
             {{- include "ringledger.env" $role | nindent 12 }}
+          {{- with ($.Values.objectStore).existingSecret }}
+          envFrom: [{ secretRef: { name: {{ quote . }} } }]
+          {{- end }}
           ports:
             - { name: clients, containerPort: 10911 }
             - { name: group, containerPort: 10901 }

@@ -11,6 +11,7 @@ export {
   type PlainStoreBuilderOptions,
 } from '@ringledger/store/plain-store-builder'
 export { StoppedQueues } from '@ringledger/store/stopped-queues'
+export { restoreBrokerFromBucket } from './process/bucket-restore.ts'
 export {
   backupBroker,
   confirmBrokerMoved,

@@ -51,7 +51,25 @@ function group(name: string, members: readonly BrokerNode[], isReadOnly: boolean
       members.map((member) => row(member, leader, isReadOnly)),
       '',
     )}
+    ${backup(leader?.runtime ?? {})}
   </section>`
+}
+
+function backup(runtime: Readonly<Record<string, string>>): ComponentChild {
+  const { backupState: state, backupAgeMs: ageMs } = runtime
+  if (state === undefined) return undefined
+  const age =
+    ageMs === undefined
+      ? t('Backup: no restore is known to work.')
+      : t('Backup: a restore would lack up to {seconds} s.', {
+          seconds: whole(Math.ceil(Number(ageMs) / 1_000)),
+        })
+  const requests = t('To upload: {size}. Failed requests: {count}.', {
+    size: size(Number(runtime.backupLagBytes ?? 0)),
+    count: whole(Number(runtime.backupFailedRequests)),
+  })
+  const isWell = state === 'continuous' && runtime.backupProblem === ''
+  return html`<p class=${isWell ? 'quiet' : 'bad'}>${age} ${state !== 'unknown' && requests}</p>`
 }
 
 function row(

@@ -29,6 +29,7 @@ interface Props {
 /** `doctor` words its findings in English, so each gets a heading in the page's language. */
 const HEADINGS: Readonly<Record<string, Text>> = {
   aclFilesDiffer: 'ACL files differ',
+  backup: 'Backup',
   certificateEnds: 'Certificate expires',
   clocksApart: 'Clocks differ',
   damage: 'Data corruption',

@@ -51,6 +51,10 @@ export const CHINESE = {
   'Consumption resumes at the first message stored at that time, replaying or skipping messages.':
     '从该时间点存储的第一条消息开始消费，消息会被重放或跳过。',
   Create: '创建',
+  Backup: '备份',
+  'Backup: no restore is known to work.': '备份：尚无已确认可恢复的备份。',
+  'Backup: a restore would lack up to {seconds} s.': '备份：恢复时最多缺少 {seconds} 秒的数据。',
+  'To upload: {size}. Failed requests: {count}.': '待上传：{size}。失败的请求：{count}。',
   'Data corruption': '数据损坏',
   'Dead letters': '死信消息',
   'Dead letters of {group}': '{group} 的死信消息',

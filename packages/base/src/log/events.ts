@@ -221,6 +221,16 @@ export const LOG_EVENTS = {
     meaning:
       'Disk usage is high, but no segment can be deleted. Add space, or shorten the retention period.',
   },
+  'backup.failed': {
+    level: 'warn',
+    meaning:
+      'The continuous backup cannot advance or cannot delete garbage, and keeps trying. Clients are not affected. Correct the cause that the line names.',
+  },
+  'backup.gap': {
+    level: 'error',
+    meaning:
+      'Retention deleted entries before their upload. A restore ends before them until the leader has uploaded its remaining log.',
+  },
   'migration.peer_failed': {
     level: 'warn',
     meaning:

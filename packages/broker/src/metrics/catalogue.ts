@@ -278,6 +278,20 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
   ringledger_damaged_entries: gauge('Corrupt log entries that are not yet repaired.'),
   ringledger_damage_found_total: counter('Occurrences of corruption found on this disk.'),
   ringledger_damage_repaired_total: counter('Occurrences of corruption that were repaired.'),
+  ringledger_backup_age_seconds: gauge(
+    'On the leader: a restore from the bucket lacks at most the commits of this time. Absent while no restore is known to work.',
+  ),
+  ringledger_backup_lag_bytes: gauge('On the leader: committed log that is still to be uploaded.'),
+  ringledger_backup_failing: gauge(
+    'On the leader: 1 while the continuous backup reports an error. `mqadmin doctor` names the cause.',
+  ),
+  ringledger_backup_uploaded_bytes_total: counter(
+    'Bytes uploaded to the bucket. Every replica with objectStoreBucket has this metric.',
+  ),
+  ringledger_object_store_failed_requests_total: counter(
+    'Failed requests to the bucket, including those that a retry made up for, by reason.',
+    'reason',
+  ),
   ringledger_refused_sends_total: counter('Sends that the log rejected, by reason.', 'reason'),
   ringledger_busy_answers_total: counter(
     'Requests rejected with SYSTEM_BUSY (backpressure), including sends.',

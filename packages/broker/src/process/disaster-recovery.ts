@@ -55,7 +55,15 @@ export async function restoreBroker(
   settings: NodeSettings,
   request: Omit<RestoreRequest, 'broker'>,
 ): Promise<BackupInfo> {
-  const store = storeOf(settings)
+  const { config, broker } = restoreTargetOf(settings)
+  return await restoreStore(config, { ...request, broker })
+}
+
+export function restoreTargetOf(settings: NodeSettings): {
+  config: StoreConfig
+  broker: NonNullable<RestoreRequest['broker']>
+} {
+  const config = storeOf(settings)
   rejectOtherStore(settings)
   const root = settings.storePathRootDir
   const broker = {
@@ -64,7 +72,7 @@ export async function restoreBroker(
     oldLogDirectories: settings.storePathCommitLog.split(','),
     derivedPaths: DERIVED.map((name) => join(root, name)),
   }
-  return await restoreStore(store, { ...request, broker })
+  return { config, broker }
 }
 
 /** Without `voters`, this replica is the only one. */

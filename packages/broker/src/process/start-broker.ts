@@ -51,6 +51,7 @@ import { type RegisteredAddresses, Registrar } from './registrar.ts'
 import type { Registration } from './registration.ts'
 import { SharedPortClaim } from './shared-port-claim.ts'
 import type { Standby } from './standby/standby.ts'
+import { startTier } from './start-tier.ts'
 
 export type BrokerLog = LogSink
 
@@ -155,6 +156,7 @@ class BrokerProcess implements RunningBroker {
   #core: Worker | undefined
   #broker: Worker | undefined
   #io: Worker | undefined
+  #tier: Worker | undefined
   #reader: Promise<Worker | undefined> | undefined
   #onServing: () => void = () => {}
   #onFailed: (error: Error) => void = () => {}
@@ -400,6 +402,10 @@ class BrokerProcess implements RunningBroker {
       logEndPosition: endPosition,
       standby: this.#standby?.shared,
     }
+    this.#tier = await startTier(this.#threads, brokerData, (report) => {
+      this.#post(this.#broker, report)
+      this.#brokerBell?.ring()
+    })
     this.#broker = await this.#threads.start<BrokerNote>({
       name: 'broker',
       entry: workerUrl('../service/broker.worker.ts', import.meta.url),
@@ -550,6 +556,9 @@ class BrokerProcess implements RunningBroker {
         break
       case 'drained':
         this.#onDrained()
+        break
+      case 'backup':
+        this.#tier?.postMessage(note)
         break
       case 'startReader':
         this.#reader = this.#startReader(shared)
@@ -741,6 +750,7 @@ class BrokerProcess implements RunningBroker {
     this.#stopRouting()
     await this.#closeThread(this.#broker)
     await (await this.#reader)?.terminate()
+    await this.#tier?.terminate()
     await this.#networkWorkers.end()
     await ioEnded
   }

@@ -27,6 +27,7 @@ import { LiteService } from './lite/lite-service.ts'
 import { LockService } from './locks/lock-service.ts'
 import { PopMigration } from './pop/pop-migration.ts'
 import { PopService } from './pop/pop-service.ts'
+import { ContinuousBackup } from './retention/continuous-backup.ts'
 import { SnapshotWriter } from './retention/snapshot-writer.ts'
 import { TopicRetention } from './retention/topic-retention.ts'
 import { DelayedRetries } from './stats/delayed-retries.ts'
@@ -50,6 +51,7 @@ export interface BrokerServices extends OpenWork {
   readonly sliced: SlicedRequests
   readonly orderTopics: OrderTopics
   readonly failoverAlias: FailoverAlias
+  readonly backup: ContinuousBackup
 }
 
 export function brokerServices(context: BrokerContext, report: BrokerReport): BrokerServices {
@@ -63,6 +65,7 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
   const delayedRetries = new DelayedRetries(context)
   const orderTopics = new OrderTopics(context)
   const failoverAlias = new FailoverAlias(context)
+  const backup = new ContinuousBackup(context, report)
   const all = [
     ...(context.access === undefined ? [] : [context.access.grants]),
     context.changes,
@@ -104,6 +107,7 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     new TimerMover(context, schedule),
     ...snapshotWriter(context),
     context.retention,
+    backup,
     new TopicRetention(context),
     new RemovedMessages(context),
     context.locks,
@@ -116,7 +120,7 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     context.clusterRoutes,
     context.topics,
   ]
-  return { all, pop, transactions, delayedRetries, sliced, orderTopics, failoverAlias }
+  return { all, pop, transactions, delayedRetries, sliced, orderTopics, failoverAlias, backup }
 }
 
 /** A plain log has no state records, so no snapshots of them either. */

@@ -136,6 +136,7 @@ export class BrokerThread {
     if (command?.kind === 'leaderless') agent?.setLeaderless(command.isLeaderless)
     if (command?.kind === 'cluster') agent?.onClusterResponses(command.responses)
     if (command?.kind === 'groupsChanged') agent?.onGroupsChanged(command.id, command.result)
+    if (command?.kind === 'backupStatus') agent?.services.backup.onStatus(command.status)
     if (command?.kind === 'metrics') agent?.metrics.request(command.maxSeries)
     if (command?.kind === 'standby') this.#standby?.onCommand(command)
     if (command?.kind === 'drain') {
@@ -283,6 +284,7 @@ export class BrokerThread {
         serving: (term) => note({ kind: 'serving', term, leader: true }),
         askCluster: (questions) => note({ kind: 'askCluster', questions }),
         changeGroups: (id, change) => note({ kind: 'changeGroups', id, change }),
+        backup: (progress) => note({ kind: 'backup', progress }),
         metrics: (piece, isLast, workMs) => note({ kind: 'metrics', piece, isLast, workMs }),
         log: (level, line, event) => this.#log(level, line, event),
         debugLog: (level, line, event) => this.#log(level, line, event),

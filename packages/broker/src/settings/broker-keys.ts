@@ -26,6 +26,7 @@ import { AccessSchema } from './access-keys.ts'
 import { DeliverySchema } from './delivery-keys.ts'
 import { checkGroupAddress } from './group-address.ts'
 import { MetricsSchema } from './metrics-keys.ts'
+import { ObjectStoreSchema } from './object-store-keys.ts'
 import { checkPeers } from './peers.ts'
 import { RetentionSchema } from './retention-keys.ts'
 import { checkDelayLevels, checkName, checkNodeId } from './value-checks.ts'
@@ -429,6 +430,7 @@ interface BrokerSchema
     GroupSchema,
     StoreSchema,
     RetentionSchema,
+    ObjectStoreSchema,
     MessageSchema,
     DeliverySchema,
     AccessSchema,
@@ -439,6 +441,7 @@ export const brokerSchema: BrokerSchema = {
   ...new GroupSchema(),
   ...new StoreSchema(),
   ...new RetentionSchema(),
+  ...new ObjectStoreSchema(),
   ...new MessageSchema(),
   ...new DeliverySchema(),
   ...new AccessSchema(),

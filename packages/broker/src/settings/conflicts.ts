@@ -36,6 +36,18 @@ export function findConflicts(
   checkSizes(settings, report)
   checkRisks(keys, settings, report, lineOf)
   checkMetrics(keys, report)
+  checkObjectStore(keys, report)
+}
+
+function checkObjectStore(keys: BrokerKeys, report: Report): void {
+  if (keys.objectStoreBucket === '') return
+  if (!keys.enableDLegerCommitLog) {
+    const message = 'objectStoreBucket is ignored: plain mode has no continuous backup'
+    report('warnings', 'objectStoreBucket', message)
+  } else if ((keys.objectStoreAccessKey === '') !== (keys.objectStoreSecretKey === '')) {
+    const key = keys.objectStoreAccessKey === '' ? 'objectStoreSecretKey' : 'objectStoreAccessKey'
+    report('problems', key, 'set both objectStoreAccessKey and objectStoreSecretKey, or neither')
+  }
 }
 
 function checkMetrics(keys: BrokerKeys, report: Report): void {

@@ -7,6 +7,7 @@ import type { LedgerShared, ReplicaView } from '@ringledger/engine/internal'
 import type { Recovered } from '@ringledger/io'
 import type { GroupRouting } from '@ringledger/network'
 import type { OldLog, PlainIoShared, PlainRecovered } from '@ringledger/plain-log'
+import type { BackupStatus, LogProgress } from '@ringledger/tier'
 import type { CountersShared, HistogramShared } from 'sharedarraybuffer-ringbuffer'
 import type { SamplePiece } from '../metrics/samples.ts'
 import type { NodeSettings } from '../settings/node-settings.ts'
@@ -76,6 +77,17 @@ export interface NetworkWorkerData {
   /** The VIP channel port; 0: none. */
   readonly vipPort: number
 }
+
+export interface TierWorkerData {
+  readonly settings: NodeSettings
+  readonly shared: BrokerShared
+  readonly raftFirstPosition: number
+}
+
+/** Broker thread to tier thread, through the main thread. No progress: it no longer leads. */
+export type BackupRequest = { kind: 'backup'; progress: LogProgress | undefined }
+/** Tier thread to broker thread, through the main thread. */
+export type BackupReport = { kind: 'backupStatus'; status: BackupStatus }
 
 /** Sends that wait for their commit. */
 export const MAX_PENDING_SENDS = 32_768
@@ -161,6 +173,7 @@ export type BrokerNote =
   /** All pending requests have received a response. */
   | { kind: 'drained' }
   | StandbyNote
+  | BackupRequest
   | { kind: 'closed' }
   | LogNote
 
@@ -179,6 +192,7 @@ export type BrokerCommand =
   | { kind: 'cluster'; responses: ClusterResponses }
   | { kind: 'groupsChanged'; id: number; result: BrokerGroupChanged }
   | StandbyCommand
+  | BackupReport
 
 /** Network worker to main thread. */
 export type NetworkNote =

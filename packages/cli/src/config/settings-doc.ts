@@ -43,6 +43,7 @@ const SECTIONS: Readonly<Record<string, string>> = {
   threads: 'Threads and memory',
   storePathRootDir: 'Storage and durability',
   fileReservedTime: 'Retention and disk usage',
+  objectStoreBucket: 'Continuous backup',
   maxMessageSize: 'Topics, producers and consumers',
   rejectTransactionMessage: 'Transactions, timers, light queues and POP',
   authenticationEnabled: 'Authentication and authorization',

@@ -93,18 +93,29 @@ export async function checkTargets(
     if (part === Part.STATE)
       device.neededBytes += (info.lastIndex - info.firstIndex + 1) * INDEX_UNIT_BYTES
   }
-  for (const [dev, { directory, neededBytes }] of devices) {
-    const freeBytes = existing.reduce(
-      (sum, path) => sum + usedBytesOf(path, dev),
-      disk.freeBytes(directory),
-    )
-    if (freeBytes >= neededBytes) continue
-    throw new LedgerError(
-      'DISK_FULL',
-      `the restore needs ${Math.ceil(neededBytes / MIB)} MiB in ${directory}, but would have ` +
-        `${Math.floor(freeBytes / MIB)} MiB. Add disk space; nothing was changed`,
-    )
+  for (const { directory, neededBytes } of devices.values()) {
+    checkSpace(directory, neededBytes, existing, disk)
   }
+}
+
+/** `directory` must have this space once `existing` is deleted. */
+export function checkSpace(
+  directory: string,
+  neededBytes: number,
+  existing: readonly string[],
+  disk: Pick<Disk, 'freeBytes'>,
+): void {
+  const { dev } = statSync(directory)
+  const freeBytes = existing.reduce(
+    (sum, path) => sum + usedBytesOf(path, dev),
+    disk.freeBytes(directory),
+  )
+  if (freeBytes >= neededBytes) return
+  throw new LedgerError(
+    'DISK_FULL',
+    `the restore needs ${Math.ceil(neededBytes / MIB)} MiB in ${directory}, but would have ` +
+      `${Math.floor(freeBytes / MIB)} MiB. Add disk space; nothing was changed`,
+  )
 }
 
 /** A backup of 0.2.0 includes the padding of the old commit log, which is restored as holes. */

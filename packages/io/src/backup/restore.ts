@@ -4,9 +4,7 @@
  * and no replica starts on a store that is
  * partly restored.
  */
-import { existsSync } from 'node:fs'
-import { rm } from 'node:fs/promises'
-import { basename, dirname, join } from 'node:path'
+import { join } from 'node:path'
 import { LedgerError } from '@ringledger/base'
 import type { Disk } from '../disk/disk.ts'
 import { type StoreConfig, type StoreLayout, storeLayout } from '../files/config.ts'
@@ -15,7 +13,7 @@ import { MarkFile, MarkState } from '../files/resume-mark.ts'
 import { SegmentFiles } from '../files/segment-files.ts'
 import { forceNewGroup } from '../store/new-group.ts'
 import { checkLog } from './check-log.ts'
-import { isWithin, Meter, type TransferOptions, withDiskErrors, writeNewFile } from './copy-file.ts'
+import { Meter, type TransferOptions, withDiskErrors } from './copy-file.ts'
 import {
   type BackupInfo,
   checkFile,
@@ -24,10 +22,9 @@ import {
   readManifest,
   sumOfSizes,
 } from './manifest.ts'
-import { RESTORE_MARKER, withStoppedStore } from './offline.ts'
-import { namesIn } from './open-segments.ts'
 import { markAsNewDisk } from './replica-state.ts'
 import { checkApart, checkComplete, checkGroup, checkTargets } from './restore-checks.ts'
+import { type RestoreTarget, type TargetRequest, withRestoreTarget } from './restore-target.ts'
 
 /**
  * - `replica`: a replica of the original Raft group, which is still running.
@@ -35,21 +32,9 @@ import { checkApart, checkComplete, checkGroup, checkTargets } from './restore-c
  */
 export type RestoreMode = 'replica' | 'new-group'
 
-/** The locations of a broker's data outside its Raft log. */
-export interface BrokerTarget {
-  readonly brokerName: string
-  readonly tablesDirectory: string
-  readonly oldLogDirectories: readonly string[]
-  /** Files and directories that the broker rebuilds from the log. */
-  readonly derivedPaths: readonly string[]
-}
-
-export interface RestoreRequest extends TransferOptions {
+export interface RestoreRequest extends TransferOptions, TargetRequest {
   readonly from: string
   readonly as: RestoreMode
-  /** Delete the store that is there. */
-  readonly replace?: boolean | undefined
-  readonly broker?: BrokerTarget
 }
 
 /**
@@ -61,12 +46,8 @@ export function restoreStore(config: StoreConfig, request: RestoreRequest): Prom
     const manifest = readManifest(request.from)
     checkFit(manifest.info, config, request)
     const sized = { ...config, segmentBytes: manifest.info.segmentBytes }
-    const layout = storeLayout(sized)
-    const { broker } = request
-    const directories = [layout.dataDirectory]
-    if (broker !== undefined) directories.push(broker.tablesDirectory, ...broker.oldLogDirectories)
-    await withStoppedStore(layout, directories, (disk) => {
-      return new Restore(sized, manifest, request, directories, disk).run()
+    await withRestoreTarget(storeLayout(sized), request, (target) => {
+      return new Restore(sized, manifest, request, target.disk).run(target)
     })
     return manifest.info
   })
@@ -100,39 +81,19 @@ class Restore {
   readonly #layout: StoreLayout
   readonly #manifest: Manifest
   readonly #request: RestoreRequest
-  readonly #directories: readonly string[]
   readonly #disk: Disk
 
-  constructor(
-    config: StoreConfig,
-    manifest: Manifest,
-    request: RestoreRequest,
-    directories: readonly string[],
-    disk: Disk,
-  ) {
+  constructor(config: StoreConfig, manifest: Manifest, request: RestoreRequest, disk: Disk) {
     this.#config = config
     this.#layout = storeLayout(config)
     this.#manifest = manifest
     this.#request = request
-    this.#directories = directories
     this.#disk = disk
   }
 
-  async run(): Promise<void> {
-    const { directory } = this.#layout
+  async run({ existing, deletesStore, clear }: RestoreTarget): Promise<void> {
     const { files } = this.#manifest
-    const { from, as, replace } = this.#request
-    const marker = join(directory, RESTORE_MARKER)
-    const existing = this.#existingPaths()
-    const isResumed = existsSync(marker)
-    const deletesStore = existing.length > 0 && !isResumed
-    if (deletesStore && replace !== true) {
-      throw new LedgerError(
-        'BAD_REQUEST',
-        `the store is not empty: ${existing[0]} exists. Move the store away, or use the option ` +
-          '"replace" to delete it; nothing was changed',
-      )
-    }
+    const { from, as } = this.#request
     checkApart(from, existing)
     if (deletesStore && as === 'replica')
       checkGroup(from, this.#manifest.info, this.#layout, this.#disk)
@@ -141,29 +102,11 @@ class Restore {
     const logBytes = sumOfSizes(files.filter(({ part }) => part === Part.LOG))
     const meter = new Meter(this.#request, sumOfSizes(files) * (deletesStore ? 2 : 1) + logBytes)
     if (deletesStore) for (const file of files) await checkFile(from, file, meter)
-    if (!isResumed) await writeNewFile(marker, Buffer.from(`${from}\n`))
-    this.#disk.syncDirectory(directory)
-    for (const path of existing) await rm(path, { recursive: true, force: true })
-    for (const parent of new Set(existing.map(dirname))) this.#disk.syncDirectory(parent)
+    await clear(from)
     await this.#copyFiles(meter)
     await this.#buildIndex(meter)
     markAsNewDisk(this.#layout, this.#disk)
     if (as === 'new-group') forceNewGroup(this.#config, undefined, this.#disk)
-    this.#disk.remove(marker)
-    this.#disk.syncDirectory(directory)
-  }
-
-  /** The content of the store. Its directories are kept, because they may be mount points. */
-  #existingPaths(): string[] {
-    const { directory, indexDirectory, lockPath } = this.#layout
-    const kept = [directory, indexDirectory, ...this.#directories]
-    const isKept = (path: string): boolean =>
-      kept.some((one) => isWithin(one, path)) ||
-      path.startsWith(lockPath) ||
-      [RESTORE_MARKER, 'lost+found'].includes(basename(path))
-    const inside = kept.flatMap((one) => namesIn(one).map((name) => join(one, name)))
-    const paths = [...inside, ...(this.#request.broker?.derivedPaths ?? [])]
-    return paths.filter((path) => existsSync(path) && !isKept(path))
   }
 
   #places(): Record<Part, string | undefined> {

@@ -54,6 +54,7 @@ export const handleRuntimeInfo: SlicedHandler = function* ({ ext }, context) {
     limitedGroups: context.stats.limitHits.recent(context.clock.monotonicMs()).join(','),
     ...delayProgress(context),
     ...unfinished(context),
+    ...backupState(context),
     ...(ext.withLastDue === 'true' ? { lastDueMs: String(lastDueMs(context)) } : {}),
     ...sendTimes(context),
     getMessageEntireTimeMax: String(Math.ceil(context.stats.longestReadMs)),
@@ -79,6 +80,18 @@ function* keyedTopics(
   return {
     orderlyTopics: [...orderly].filter((topic) => context.topics.get(topic)).join(','),
     staticTopics: fixed.map(({ topicName }) => topicName).join(','),
+  }
+}
+
+function backupState({ openWork }: Needs<'openWork'>): Table {
+  const { view } = openWork().backup
+  if (view === undefined) return {}
+  return {
+    backupState: view.state,
+    ...(view.ageMs !== undefined && { backupAgeMs: String(Math.ceil(view.ageMs)) }),
+    ...(view.lagBytes !== undefined && { backupLagBytes: String(view.lagBytes) }),
+    backupProblem: view.problem,
+    backupFailedRequests: String(view.failedRequests),
   }
 }
 

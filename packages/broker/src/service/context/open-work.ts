@@ -2,6 +2,7 @@
  * Unfinished work, besides the backlog, that prevents removing a broker group. The leader's
  * services count it; followers report none.
  */
+import type { BackupStatus } from '@ringledger/tier'
 
 /** The read-only part of a POP `Checkpoint`. */
 export interface OpenCheckpoint {
@@ -22,6 +23,18 @@ export interface OpenCheckpoints {
   ): void
 }
 
+/** How far the leader's continuous backup is behind. */
+export interface BackupView {
+  readonly state: BackupStatus['state']
+  /** A restore lacks at most the commits of this time. Undefined: no restore is known to work. */
+  readonly ageMs: number | undefined
+  /** Committed, and still to be uploaded. */
+  readonly lagBytes: number | undefined
+  readonly problem: string
+  /** Since the process started. */
+  readonly failedRequests: number
+}
+
 /** The services that count it. */
 export interface OpenWork {
   readonly transactions: {
@@ -38,6 +51,7 @@ export interface OpenWork {
     /** Undefined on a follower, and until a new leader has replayed them. */
     readonly checkpoints: OpenCheckpoints | undefined
   }
+  readonly backup: { readonly view: BackupView | undefined }
   readonly delayedRetries: {
     /** Updates the counts by one bounded step. False: counting continues in the background. */
     refresh(): boolean

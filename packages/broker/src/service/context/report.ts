@@ -1,4 +1,5 @@
 import type { DebugSink, LogSink } from '@ringledger/base'
+import type { LogProgress } from '@ringledger/tier'
 import type { SamplePiece } from '../../metrics/samples.ts'
 import type { BrokerGroupChange } from '../../shared/broker-group-changes.ts'
 import type { ClusterQuestions } from '../../shared/cluster-questions.ts'
@@ -21,6 +22,8 @@ export interface BrokerReport {
   askCluster(questions: ClusterQuestions): void
   /** The response comes to `BrokerService.onGroupsChanged`, with this id. */
   changeGroups(id: number, change: BrokerGroupChange): void
+  /** For the tier thread, if there is one. Undefined: this replica no longer leads. */
+  backup?(progress: LogProgress | undefined): void
   log: LogSink
   /** Absent: no debug output. */
   debugLog?: DebugSink

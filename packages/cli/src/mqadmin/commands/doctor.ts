@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, count, separated } from '../command.ts'
 import { aliasHint } from '../doctor/alias-hint.ts'
+import { findBackupProblems } from '../doctor/backup-findings.ts'
 import {
   findClocksApart,
   findDifferentAclFiles,
@@ -45,6 +46,7 @@ const CHECKS: readonly Check[] = [
   findMissingReplicas,
   findFullDisks,
   findCorruption,
+  findBackupProblems,
   findLaggingReplicas,
   findJoiningReplicas,
   findExpiringCertificates,

@@ -8,6 +8,7 @@ import {
   confirmBrokerMoved,
   forceBroker,
   restoreBroker,
+  restoreBrokerFromBucket,
   type SurvivorReport,
 } from '@ringledger/broker/internal'
 import { parsePeers } from '@ringledger/broker/settings'
@@ -15,6 +16,7 @@ import { type Command, Option } from 'commander'
 import { readOverrides } from '../../commands/server-arguments.ts'
 import { loadBrokerGroupConfigs } from '../../config/broker-group-configs.ts'
 import { AdminError, UsageError } from '../errors.ts'
+import { formatTime, parseTime } from '../time.ts'
 import { asAdminError } from '../upgrade/failures.ts'
 import { Progress } from '../upgrade/progress.ts'
 import { type AdminIo, type Section, show, type View } from '../view.ts'
@@ -33,6 +35,7 @@ interface RestoreArguments extends StoreArguments {
   readonly from: string
   readonly as: 'replica' | 'new-group'
   readonly replace?: boolean
+  readonly until?: string
 }
 
 interface ForceArguments extends StoreArguments {
@@ -53,9 +56,12 @@ The broker must be stopped. Its id and addresses are those of the configuration 
   --as new-group   it starts a new broker group with the replicas in dLegerPeers, each of which must
                    be restored likewise or be empty. It never contacts the original.
 After an interruption the broker does not start until the command has been repeated.
+A continuous backup is restored as a new broker group, with the endpoint and the credentials of the
+configuration file.
 
-Example:
-  mqadmin store restore -c /etc/ringledger/broker.conf --from /backup/monday --as new-group`
+Examples:
+  mqadmin store restore -c /etc/ringledger/broker.conf --from /backup/monday --as new-group
+  mqadmin store restore -c /etc/ringledger/broker.conf --from s3://backups/mq --as new-group`
 
 const FORCE_HELP = `
 Only for a broker group whose majority is lost permanently: acknowledged messages that this replica
@@ -102,11 +108,15 @@ export function addStore(program: Command, io: AdminIo): void {
     .requiredOption('--to <directory>', 'a directory that is empty or does not exist')
   add('restore', RESTORE_HELP, restore)
     .description('Restore a backup, as a replica of its broker group or as a new broker group.')
-    .requiredOption('--from <directory>', 'backup directory')
+    .requiredOption('--from <backup>', 'backup directory, or s3://BUCKET[/PREFIX]')
     .addOption(
       new Option('--as <mode>', 'role of the restored store')
         .choices(['replica', 'new-group'])
         .makeOptionMandatory(),
+    )
+    .option(
+      '--until <time>',
+      'from a bucket: omit what was stored later (ms or yyyy-MM-dd#HH:mm:ss:SSS)',
     )
     .option('--replace', 'delete the existing store, after the backup has been verified')
   add('force-new-group', FORCE_HELP, force)
@@ -136,11 +146,11 @@ function requireStore({ storePathRootDir }: NodeSettings): void {
   )
 }
 
-async function withProgress(
+async function withProgress<Result>(
   what: string,
   io: AdminIo,
-  work: (onProgress: (doneBytes: number, totalBytes: number) => void) => Promise<BackupInfo>,
-): Promise<BackupInfo> {
+  work: (onProgress: (doneBytes: number, totalBytes: number) => void) => Promise<Result>,
+): Promise<Result> {
   const progress = new Progress(what, io.stderr)
   try {
     return await work((doneBytes, totalBytes) => progress.report(doneBytes, totalBytes))
@@ -165,19 +175,58 @@ async function backup(settings: NodeSettings, { to }: BackupArguments, io: Admin
 
 async function restore(
   settings: NodeSettings,
-  { from, as, replace }: RestoreArguments,
+  options: RestoreArguments,
   io: AdminIo,
 ): Promise<View> {
+  const { from, as, replace, until } = options
+  if (from.startsWith('s3:')) return await restoreFromBucket(settings, options, io)
+  if (until !== undefined) throw new UsageError('--until needs --from s3://BUCKET[/PREFIX]')
   const info = await withProgress(from, io, (onProgress) => {
     return restoreBroker(settings, { from, as, replace, onProgress })
   })
+  return { json: info, sections: [fieldsOf(info), nextStepOf(settings, as)] }
+}
+
+async function restoreFromBucket(
+  settings: NodeSettings,
+  { from, as, replace, until }: RestoreArguments,
+  io: AdminIo,
+): Promise<View> {
+  if (as !== 'new-group') {
+    throw new UsageError(
+      'a bucket is restored --as new-group; to replace one replica, start it with an empty store',
+    )
+  }
+  const untilMs = until === undefined ? undefined : parseTime(until)
+  const info = await withProgress(from, io, (onProgress) => {
+    return restoreBrokerFromBucket(settings, { from, untilMs, replace, onProgress })
+  })
+  if (info.unusableToMs > 0) {
+    io.stderr.write(
+      `mqadmin: warning: the backup has a gap. Its entries after the gap, stored until ` +
+        `${formatTime(info.unusableToMs)}, were not restored\n`,
+    )
+  }
+  const fields: Section = {
+    kind: 'fields',
+    fields: [
+      ['Taken from', `${info.brokerName}, ${info.from}`],
+      ['Last entry stored at', formatTime(info.lastStoredMs)],
+      ['Entries', `${info.firstIndex} to ${info.lastIndex}`],
+      ['Bytes', info.sizeBytes],
+    ],
+  }
+  return { json: info, sections: [fields, nextStepOf(settings, as)] }
+}
+
+function nextStepOf(settings: NodeSettings, as: RestoreArguments['as']): Section {
   const ids = settings.peers.map(({ id }) => id).join(', ')
   const next =
     as === 'replica'
       ? 'It votes once the leader has admitted it.'
       : `The new broker group elects a leader once these replicas are running, restored or empty: ${ids}.`
   const text = `Restored to ${settings.storePathRootDir} as ${settings.dLegerSelfId}. Start the broker. ${next}`
-  return { json: info, sections: [fieldsOf(info), { kind: 'text', text }] }
+  return { kind: 'text', text }
 }
 
 function fieldsOf(info: BackupInfo): Section {

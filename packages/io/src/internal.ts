@@ -1,0 +1,2 @@
+/** For RingLedger's own packages. This entry point is not published. */
+export { restoreFromLog } from './backup/restore-log.ts'

@@ -1,0 +1,125 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { seededRandom } from '@ringledger/base'
+import { FakeDisk, LogFileReader } from '@ringledger/io'
+import { sealEntry, writeEntryHeader } from '@ringledger/protocol'
+import { writeNewGroup } from '../../../io/src/backup/restore-log.ts'
+import { FakeObjectStore } from '../objects/object-store-fake.ts'
+import { findBackup, planRestore, readBackup } from './backup-reader.ts'
+import { BackupWriter } from './backup-writer.ts'
+
+const ENTRY_BYTES = 1_024
+const SEGMENT_BYTES = 4 * ENTRY_BYTES
+const CONFIG = {
+  rootDirectory: '/store',
+  selfId: 'n0',
+  segmentBytes: SEGMENT_BYTES,
+  indexSegmentBytes: 4_096,
+}
+const SOURCE = { clusterName: 'C', brokerName: 'a', segmentBytes: SEGMENT_BYTES }
+const GROUP_ID = '0123456789abcdef'
+const DIRECTORY = `${GROUP_ID}/`
+
+function entries(fill: number, areSealed = true): Buffer {
+  const bytes = Buffer.alloc(20 * ENTRY_BYTES)
+  const view = new DataView(bytes.buffer)
+  for (let index = 0, chainCrc = 0; index < 20; index++) {
+    const position = index * ENTRY_BYTES
+    bytes.fill(fill, position + 200, position + ENTRY_BYTES)
+    writeEntryHeader(view, position, { index, term: 1, position, bodyBytes: ENTRY_BYTES - 48 })
+    if (areSealed) chainCrc = sealEntry(bytes, view, position, chainCrc)
+  }
+  return bytes
+}
+
+/** Returns the function that reports a log from one entry to another, and gives the status. */
+async function leader(store, { bytes = entries(1), raftFirstPosition = 0 } = {}) {
+  const disk = new FakeDisk(seededRandom(1))
+  await writeNewGroup(CONFIG, [{ position: 0, bytes }], disk)
+  const files = new LogFileReader(CONFIG, disk)
+  const log = { files, raftFirstPosition, durablePosition: () => bytes.length }
+  let status = {}
+  const onStatus = (reported) => {
+    status = reported
+  }
+  const writer = new BackupWriter({ store, log, source: SOURCE, rewindMs: 0, onStatus })
+  return async (first, end, timeMs = end) => {
+    const positions = { firstPosition: first * ENTRY_BYTES, committedPosition: end * ENTRY_BYTES }
+    const times = { wallMs: timeMs, monotonicMs: timeMs }
+    writer.onProgress({ groupId: GROUP_ID, term: 1, hasSnapshot: true, ...positions, ...times })
+    await new Promise(setImmediate)
+    return status
+  }
+}
+
+async function restored(store, untilMs?) {
+  const plan = await planRestore(store, await findBackup(store, SOURCE), untilMs)
+  const pieces = await Array.fromAsync(readBackup(store, plan))
+  return Buffer.concat(pieces.map(({ bytes }) => bytes))
+}
+
+const part = (first, end) => entries(1).subarray(first * ENTRY_BYTES, end * ENTRY_BYTES)
+
+test('after retention has overtaken the upload, the status and a restore stay before the gap', async () => {
+  const store = new FakeObjectStore()
+  await (await leader(store))(0, 2)
+  const { put } = store
+  store.put = (key, bytes) =>
+    key.includes('start') ? new Promise(() => {}) : put.call(store, key, bytes)
+  const { state, restorable } = await (await leader(store))(8, 12)
+  assert.deepEqual([state, restorable.position], ['gap', 2 * ENTRY_BYTES])
+  assert.deepEqual(await restored(store), part(0, 2))
+
+  // A leader that has kept more of the log closes the gap.
+  assert.equal((await (await leader(store))(0, 13)).restorable.position, 13 * ENTRY_BYTES)
+  assert.deepEqual(await restored(store), part(0, 13))
+})
+
+test('a deleted object is found by the next listing, and uploaded again', async () => {
+  const store = new FakeObjectStore()
+  const report = await leader(store)
+  for (const end of [2, 4, 6]) await report(0, end)
+  store.objects.delete([...store.objects.keys()].find((key) => /-0+2048-0+4096-/.test(key)))
+  assert.deepEqual(await restored(store), part(0, 2))
+  await report(0, 6, 3_700_000)
+  assert.deepEqual(await restored(store), part(0, 6))
+})
+
+test('garbage goes, and unknown keys and other broker groups stay', async () => {
+  const kept = [`${DIRECTORY}log/notes`, `${DIRECTORY}start/notes`, 'fedcba9876543210/log/x']
+  const store = new FakeObjectStore({ objects: new Map(kept.map((key) => [key, Buffer.alloc(1)])) })
+  const report = await leader(store)
+  await report(0, 4)
+  await report(4, 8)
+  assert.deepEqual(await restored(store, 5), part(0, 8))
+  await report(4, 8, 3_700_000)
+  assert.equal(store.objects.size, kept.length + 2)
+  assert.ok(kept.every((key) => store.objects.has(key)))
+  assert.deepEqual(await restored(store), part(4, 8))
+  await assert.rejects(restored(store, 5), /cannot be restored to a time before 1970/)
+})
+
+test('a broker group whose disks were rolled back adds nothing to the backup of its other past', async () => {
+  const store = new FakeObjectStore()
+  await (await leader(store))(0, 6)
+  const report = await leader(store, { bytes: entries(2) })
+  for (const end of [4, 10]) {
+    const { restorable, problem } = await report(0, end)
+    assert.equal(restorable, undefined)
+    assert.match(problem, /has entries that this log does not have/)
+  }
+  assert.deepEqual(await restored(store), part(0, 6))
+})
+
+test('a migrated store has no backup until retention has deleted what Apache wrote', async () => {
+  for (const options of [{ raftFirstPosition: SEGMENT_BYTES }, { bytes: entries(1, false) }]) {
+    const store = new FakeObjectStore()
+    const report = await leader(store, options)
+    const { state, problem } = await report(0, 6)
+    assert.equal(state, 'incomplete')
+    assert.match(problem, /until retention has deleted/)
+    await assert.rejects(restored(store), /has no complete backup of a of C/)
+    const later = await report(4, 7)
+    assert.deepEqual([later.state, later.problem], ['continuous', ''])
+  }
+})

@@ -1,0 +1,70 @@
+/**
+ * What a bucket holds of one broker group's log, as derived from keys alone. The leader and the
+ * restore share it, so the leader reports exactly what a restore would find. Invariant: a start
+ * counts only if the log is there without a gap until the start is complete.
+ */
+import { type LogObject, logKey, type Start, startKey } from './keys.ts'
+
+/** A part of the log without a gap. */
+export type Run = Omit<LogObject, 'crc'>
+
+export class Catalog {
+  readonly starts: Start[] = []
+  /** No two of them touch. */
+  #runs: Run[] = []
+
+  /** The lowest position in any object; 0 without objects. */
+  get firstPosition(): number {
+    return this.#runs.length === 0 ? 0 : Math.min(...this.#runs.map(({ from }) => from))
+  }
+
+  add(objects: readonly LogObject[]): void {
+    for (const object of objects) {
+      let joined: Run = object
+      const apart: Run[] = []
+      for (const run of this.#runs) {
+        if (run.to < object.from || run.from > object.to) apart.push(run)
+        else {
+          const { to, storedMs } = run.to > joined.to ? run : joined
+          joined = { from: Math.min(run.from, joined.from), to, storedMs }
+        }
+      }
+      this.#runs = [...apart, joined]
+    }
+  }
+
+  runAt(position: number): Run | undefined {
+    return this.#runs.find(({ from, to }) => from <= position && position < to)
+  }
+
+  /** The first position from `position` on that no object has. */
+  endFrom(position: number): number {
+    return this.runAt(position)?.to ?? position
+  }
+
+  /** The usable start with the highest position among those from before `untilMs`. */
+  newestStart(untilMs: number = Number.POSITIVE_INFINITY): Start | undefined {
+    let newest: Start | undefined
+    for (const start of this.starts) {
+      const isUsable = this.endFrom(start.position) >= start.completeAt && start.atMs <= untilMs
+      if (isUsable && start.position > (newest?.position ?? -1)) newest = start
+    }
+    return newest
+  }
+}
+
+/**
+ * The keys that no restore to `keptFromMs` or any later time needs. Garbage stays garbage, because
+ * a usable start is deleted only for a higher one. So a deposed leader may delete it too.
+ */
+export function garbageOf(
+  catalog: Catalog,
+  objects: readonly LogObject[],
+  keptFromMs: number,
+): string[] {
+  const keptFrom = catalog.newestStart(keptFromMs)?.position ?? 0
+  return [
+    ...catalog.starts.filter(({ position }) => position < keptFrom).map(startKey),
+    ...objects.filter(({ to }) => to <= keptFrom).map(logKey),
+  ]
+}

@@ -1,0 +1,49 @@
+/**
+ * Reads this replica's log files for the backup. Invariant: only durable, verified entries become
+ * an object. A corrupt one is reported for repair, and is never skipped.
+ */
+import { LedgerError } from '@ringledger/base'
+import type { LogFileReader } from '@ringledger/io/readers'
+import { ENTRY_HEADER_BYTES, entryChainCrc, entrySize } from '@ringledger/protocol'
+import { storedMsOf } from './entry-time.ts'
+import { crcOf, type LogObject } from './keys.ts'
+
+const OBJECT_BYTES: number = 32 * 1024 ** 2
+
+export interface LocalLog {
+  readonly files: LogFileReader
+  /** Below it lies a commit log from before a migration; 0 without one. */
+  readonly raftFirstPosition: number
+  durablePosition(): number
+}
+
+export interface Upload {
+  readonly object: LogObject
+  readonly bytes: Buffer
+}
+
+/** The next object from `from` on, which ends at `limit` or earlier. */
+export async function readUpload(log: LocalLog, from: number, limit: number): Promise<Upload> {
+  const to = log.files.range(from, limit, OBJECT_BYTES).endPosition
+  const bytes = Buffer.allocUnsafeSlow(to - from)
+  await log.files.readEntriesAsync(from, to, bytes)
+  const view = new DataView(bytes.buffer)
+  let last = 0
+  for (let at = 0; at < bytes.length; at += entrySize(view, at)) last = at
+  return { object: { from, to, storedMs: storedMsOf(view, last), crc: crcOf(bytes) }, bytes }
+}
+
+/** Why the Raft log from `position` on is not a whole store; empty if it is. */
+export function migrationObstacle(log: LocalLog, position: number): string {
+  const until = 'nothing can be restored from the bucket until retention has deleted'
+  const remedy = 'use mqadmin store backup until then'
+  if (position < log.raftFirstPosition) return `${until} the migrated commit log; ${remedy}`
+  if (position > 0) return ''
+  // A store that begins at 0 replays its tables, but Apache's broker kept them outside the log.
+  const header = Buffer.alloc(ENTRY_HEADER_BYTES)
+  if (log.files.read(0, header, 0, header.length) < header.length) {
+    throw new LedgerError('TRIMMED', 'retention has just deleted the first segment')
+  }
+  const isOurs = entryChainCrc(new DataView(header.buffer, header.byteOffset), 0) !== 0
+  return isOurs ? '' : `${until} the first segment, which Apache's broker wrote; ${remedy}`
+}

@@ -1,0 +1,7 @@
+/** Object storage, and the continuous backup of a broker's log in it (docs/design/backup.md). */
+
+export { findBackup, planRestore, readBackup } from './backup/backup-reader.ts'
+export type { BackupStatus, LogProgress } from './backup/backup-status.ts'
+export { BackupWriter } from './backup/backup-writer.ts'
+export type { ObjectStore, ObjectStoreSettings } from './objects/object-store.ts'
+export { openObjectStore } from './objects/open-store.ts'

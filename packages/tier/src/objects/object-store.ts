@@ -1,0 +1,78 @@
+/**
+ * The part of object storage that all S3-compatible services share: no multipart upload,
+ * conditional write or batch deletion. Invariants: an object appears whole or not at all; a `put`
+ * that failed may still take effect, even later; a failure is never reported as an absence.
+ */
+
+/** Where the objects are. Empty text means "not set". */
+export interface ObjectStoreSettings {
+  /** `file:///path`: the bucket is a directory below that path. */
+  readonly endpoint: string
+  readonly bucket: string
+  /** Of every key, without a slash at either end. */
+  readonly prefix: string
+  readonly region: string
+  readonly accessKey: string
+  readonly secretKey: string
+  readonly isPathStyle: boolean
+}
+
+export interface ByteRange {
+  readonly offset: number
+  readonly sizeBytes: number
+}
+
+export interface ListPage {
+  /** Without the directory. Those of subdirectories end with a slash. Objects are in byte order. */
+  readonly names: readonly string[]
+  /** Requests the next page; undefined on the last one. */
+  readonly next: string | undefined
+}
+
+/** Keys are relative to the prefix. Every call is one attempt, and rejects with ObjectStoreError. */
+export interface ObjectStore {
+  /** The bucket and the prefix as a URL without a final slash, for messages. */
+  readonly location: string
+  put(key: string, bytes: Buffer): Promise<void>
+  /** Exactly the bytes of `range`, or the whole object. */
+  get(key: string, range?: ByteRange): Promise<Buffer>
+  /** `directory` is empty or ends with a slash. */
+  list(directory: string, next?: string): Promise<ListPage>
+  /** Succeeds also if the object does not exist. */
+  delete(key: string): Promise<void>
+}
+
+/** An immediate retry does not help with these. */
+const PERMANENT = ['bucket', 'credentials', 'denied', 'region', 'missing'] as const
+
+export type FailureReason =
+  | 'bucket'
+  | 'credentials'
+  | 'denied'
+  | 'region'
+  | 'missing'
+  | 'clock'
+  | 'throttled'
+  | 'timeout'
+  | 'unreachable'
+  | 'corrupt'
+  | 'other'
+
+export class ObjectStoreError extends Error {
+  override readonly name: string = 'ObjectStoreError'
+  readonly code: FailureReason
+
+  /** `request`: the operation and the URL of its object. */
+  constructor(code: FailureReason, request: string, cause: string) {
+    super(`${request} failed: ${cause}`)
+    this.code = code
+  }
+
+  get isPermanent(): boolean {
+    return PERMANENT.some((reason) => reason === this.code)
+  }
+}
+
+export function locationOf({ bucket, prefix }: ObjectStoreSettings): string {
+  return prefix === '' ? `s3://${bucket}` : `s3://${bucket}/${prefix}`
+}

@@ -1,0 +1,144 @@
+/**
+ * `ObjectStore` on S3 and compatible services, with the AWS SDK. Invariant: every request ends
+ * within its time limit, including the search for credentials and a stalled response body.
+ */
+import { createHash } from 'node:crypto'
+import type * as Sdk from '@aws-sdk/client-s3'
+import {
+  type ByteRange,
+  type ListPage,
+  locationOf,
+  type ObjectStore,
+  ObjectStoreError,
+  type ObjectStoreSettings,
+} from './object-store.ts'
+import { explainS3Failure } from './s3-failures.ts'
+
+/** A request may take this long, plus the time for its bytes at the lowest throughput. */
+const BASE_TIMEOUT_MS = 10_000
+const MIN_BYTES_PER_MS = 256
+
+type Options = { readonly abortSignal: AbortSignal }
+
+export class S3Store implements ObjectStore {
+  readonly location: string
+  readonly #sdk: typeof Sdk
+  readonly #client: Sdk.S3Client
+  readonly #settings: ObjectStoreSettings
+  readonly #baseTimeoutMs: number
+
+  constructor(
+    sdk: typeof Sdk,
+    settings: ObjectStoreSettings,
+    baseTimeoutMs: number = BASE_TIMEOUT_MS,
+  ) {
+    const { endpoint, accessKey: accessKeyId, secretKey: secretAccessKey } = settings
+    const { AWS_REGION, AWS_DEFAULT_REGION } = process.env
+    const region = settings.region || AWS_REGION || AWS_DEFAULT_REGION || 'us-east-1'
+    this.location = locationOf(settings)
+    this.#sdk = sdk
+    this.#settings = { ...settings, region }
+    this.#baseTimeoutMs = baseTimeoutMs
+    this.#client = new sdk.S3Client({
+      region,
+      ...(endpoint !== '' && { endpoint }),
+      ...(accessKeyId !== '' && { credentials: { accessKeyId, secretAccessKey } }),
+      forcePathStyle: settings.isPathStyle,
+      maxAttempts: 1,
+      // Several compatible services reject the SDK's default checksums.
+      requestChecksumCalculation: 'WHEN_REQUIRED',
+      responseChecksumValidation: 'WHEN_REQUIRED',
+    })
+  }
+
+  put(key: string, bytes: Buffer): Promise<void> {
+    const ContentMD5 = createHash('md5').update(bytes).digest('base64')
+    const command = new this.#sdk.PutObjectCommand({ ...this.#place(key), Body: bytes, ContentMD5 })
+    // The signature covers Content-MD5, so a second hash of the body would add only CPU time.
+    command.middlewareStack.add(
+      (next) => (input) => {
+        const { headers } = input.request as { headers: Record<string, string> }
+        headers['x-amz-content-sha256'] = 'UNSIGNED-PAYLOAD'
+        return next(input)
+      },
+      { step: 'build' },
+    )
+    return this.#request('PUT', key, bytes.length, async (options) => {
+      await this.#client.send(command, options)
+    })
+  }
+
+  get(key: string, range?: ByteRange): Promise<Buffer> {
+    const span = range && `${range.offset}-${range.offset + range.sizeBytes - 1}`
+    const Range = span && `bytes=${span}`
+    const command = new this.#sdk.GetObjectCommand({ ...this.#place(key), Range })
+    return this.#request('GET', key, range?.sizeBytes ?? 0, async (options) => {
+      const { Body, ContentRange = '' } = await this.#client.send(command, options)
+      const bytes = (await Body?.transformToByteArray()) ?? new Uint8Array()
+      // Some services send the whole object for a range that they cannot satisfy.
+      const isRange = ContentRange.startsWith(`bytes ${span}/`) && bytes.length === range?.sizeBytes
+      if (range === undefined || isRange) {
+        return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+      }
+      const cause = `the response has ${bytes.length} bytes that are not the range ${span}`
+      throw new ObjectStoreError('corrupt', `GET ${this.location}/${key}`, cause)
+    })
+  }
+
+  list(directory: string, next?: string): Promise<ListPage> {
+    const { Bucket, Key: Prefix } = this.#place(directory)
+    const input = { Bucket, Prefix, Delimiter: '/', ContinuationToken: next }
+    return this.#request('LIST', directory, 0, async (options) => {
+      const page = await this.#client.send(new this.#sdk.ListObjectsV2Command(input), options)
+      const { Contents = [], CommonPrefixes = [], IsTruncated, NextContinuationToken } = page
+      // Otherwise any web page would pass for an empty bucket, and a part for the whole.
+      if (IsTruncated === undefined || (IsTruncated && !NextContinuationToken)) {
+        throw new Error('the response is not a listing of S3; check objectStoreEndpoint')
+      }
+      const keys = [...Contents.map(({ Key }) => Key), ...CommonPrefixes.map((one) => one.Prefix)]
+      const names = keys.map((key = '') => key.slice(Prefix.length))
+      return { names, next: IsTruncated ? NextContinuationToken : undefined }
+    })
+  }
+
+  delete(key: string): Promise<void> {
+    return this.#request('DELETE', key, 0, async (options) => {
+      try {
+        await this.#client.send(new this.#sdk.DeleteObjectCommand(this.#place(key)), options)
+      } catch (error) {
+        if ((error as Error).name !== 'NoSuchKey') throw error
+      }
+    })
+  }
+
+  #place(key: string): { Bucket: string; Key: string } {
+    const { bucket, prefix } = this.#settings
+    return { Bucket: bucket, Key: prefix === '' ? key : `${prefix}/${key}` }
+  }
+
+  async #request<Result>(
+    operation: string,
+    key: string,
+    sizeBytes: number,
+    send: (options: Options) => Promise<Result>,
+  ): Promise<Result> {
+    const request = `${operation} ${this.location}/${key}`
+    const limitMs = this.#baseTimeoutMs + Math.ceil(sizeBytes / MIN_BYTES_PER_MS)
+    const controller = new AbortController()
+    const timeout = Promise.withResolvers<never>()
+    const timer = setTimeout(() => {
+      const cause = `no complete response within ${Math.round(limitMs / 1_000)} s`
+      timeout.reject(new ObjectStoreError('timeout', request, cause))
+      controller.abort()
+    }, limitMs)
+    try {
+      return await Promise.race([timeout.promise, send({ abortSignal: controller.signal })])
+    } catch (error) {
+      if (error instanceof ObjectStoreError) throw error
+      const [reason, cause] = explainS3Failure(error as Error, this.#settings)
+      throw new ObjectStoreError(reason, request, cause)
+    } finally {
+      clearTimeout(timer)
+    }
+  }
+}

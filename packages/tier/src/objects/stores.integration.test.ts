@@ -1,0 +1,84 @@
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
+import { createServer } from 'node:http'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import * as sdk from '@aws-sdk/client-s3'
+import { openObjectStore } from './open-store.ts'
+import { listAll } from './retries.ts'
+import { S3Store } from './s3-store.ts'
+
+process.env.AWS_EC2_METADATA_DISABLED = 'true'
+const SETTINGS = {
+  bucket: 'b',
+  prefix: 'p/q',
+  region: 'us-east-1',
+  accessKey: 'access',
+  secretKey: 'secret',
+  isPathStyle: true,
+}
+
+async function s3(t, respond, baseTimeoutMs = 600_000) {
+  const server = createServer(respond).listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  t.after(() => server.close().closeAllConnections())
+  const endpoint = `http://127.0.0.1:${server.address().port}`
+  return new S3Store(sdk, { ...SETTINGS, endpoint }, baseTimeoutMs)
+}
+
+test('a directory stores private objects, but only in a bucket that exists', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'objects-'))
+  t.after(() => rmSync(directory, { recursive: true }))
+  const store = await openObjectStore({ ...SETTINGS, endpoint: `file://${directory}` })
+  await assert.rejects(store.put('d/1', Buffer.from('one')), { code: 'bucket' })
+  await assert.rejects(store.list(''), { code: 'bucket' })
+  assert.deepEqual(readdirSync(directory), [])
+  mkdirSync(join(directory, 'b'))
+  assert.deepEqual(await listAll(store, 'd/'), [])
+  for (const key of ['d/2', 'd/1', 'd/sub/3']) await store.put(key, Buffer.from(`object ${key}`))
+  assert.equal(statSync(join(directory, 'b/p/q/d/1')).mode & 0o777, 0o600)
+  assert.deepEqual(await listAll(store, 'd/'), ['1', '2', 'sub/'])
+  assert.equal(String(await store.get('d/2', { offset: 3, sizeBytes: 3 })), 'ect')
+  await assert.rejects(store.get('d/2', { offset: 3, sizeBytes: 30 }), /ends before/)
+  await store.delete('d/1')
+  await store.delete('d/1')
+  await assert.rejects(store.get('d/1'), { code: 'missing' })
+})
+
+test("the errors of Amazon's API name their cause", async (t) => {
+  for (const [status, name, code, message] of [
+    [301, 'PermanentRedirect', 'region', /set objectStoreRegion=eu-west-1/],
+    [400, 'AuthorizationHeaderMalformed', 'region', /not in the region us-east-1/],
+    [403, 'RequestTimeTooSkewed', 'clock', /the clock of this host/],
+    [403, 'AccessDenied', 'denied', /access is denied/],
+    [503, 'SlowDown', 'throttled', /overloaded/],
+    [500, 'InternalError', 'other', /InternalError, HTTP 500/],
+  ]) {
+    const store = await s3(t, (_request, response) => {
+      response.writeHead(status, { 'x-amz-bucket-region': 'eu-west-1' })
+      response.end(`<Error><Code>${name}</Code><Message>text</Message></Error>`)
+    })
+    await assert.rejects(store.list(''), { code, message })
+  }
+})
+
+test('a listing follows its pages, and another response is no empty bucket', async (t) => {
+  const store = await s3(t, ({ url }, response) => {
+    const more = '<IsTruncated>true</IsTruncated><NextContinuationToken>t</NextContinuationToken>'
+    const [key, end] = url.includes('token=t') ? [2, '<IsTruncated>false</IsTruncated>'] : [1, more]
+    response.end(
+      `<ListBucketResult><Contents><Key>p/q/d/${key}</Key></Contents>${end}</ListBucketResult>`,
+    )
+  })
+  assert.deepEqual(await listAll(store, 'd/'), ['1', '2'])
+  const page = await s3(t, (_request, response) => response.end('<html>a proxy</html>'))
+  await assert.rejects(page.list(''), /not a listing of S3/)
+  await assert.rejects(page.get('d/1', { offset: 0, sizeBytes: 20 }), { code: 'corrupt' })
+})
+
+test('a response whose body stalls ends at the time limit', async (t) => {
+  const stall = (_request, response) => response.writeHead(200, { 'content-length': 9 }).write('a')
+  await assert.rejects((await s3(t, stall, 200)).get('d/1'), { code: 'timeout' })
+})
