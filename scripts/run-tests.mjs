@@ -297,6 +297,7 @@ function simulations() {
     'whole brokers in the simulation': seedArguments(BROKER_SIM, 1, 40),
     'several broker groups in the simulation': seedArguments(BROKER_SIM, 1_000_000, 2),
     'the group address in the simulation': seedArguments(BROKER_SIM, 500_000, 8),
+    'the continuous backup in the simulation': seedArguments(BROKER_SIM, 50_000, 6),
     'the simulation finds bugs in brokers': [BROKER_SIM, ...mutations],
     'exhaustive search': ['test/search/run.ts', '--quick'],
   }).map(([name, args]) => check(name, 0, NODE, args, options))

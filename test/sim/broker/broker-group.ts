@@ -7,12 +7,14 @@ import type { Random } from '@ringledger/base'
 import { liteQueueOf } from '../../../packages/broker/src/service/topics/lite-names.ts'
 import { snapshotParts } from '../../../packages/store/src/state/snapshot.ts'
 import type { BrokerStore } from '../../../packages/store/src/store/broker-store.ts'
+import { Ending } from '../ending.ts'
 import { ensure } from '../failure.ts'
 import type { SimNetwork } from '../network.ts'
+import { Bucket } from './backup/bucket.ts'
 import { Clocks } from './clocks.ts'
 import { awaitNoProblem, type Model, type Phase, type Shared } from './environment.ts'
 import type { EventLoop } from './event-loop.ts'
-import { checkIndex, checkSameState, unrepairedIn } from './final-checks.ts'
+import { checkIndex, checkRestoredState, checkSameState, unrepairedIn } from './final-checks.ts'
 import { balanceGroupAddress, restartOneByOne } from './group-address.ts'
 import { History, QueueReader, Topic } from './history.ts'
 import { WINDOW } from './limits.ts'
@@ -53,6 +55,7 @@ export class BrokerGroup implements Cluster {
   readonly wires: Wires
   readonly nameServers: NameServers
   readonly clocks: Clocks
+  readonly bucket: Bucket | undefined
   readonly history: History
   readonly nodes: readonly SimNode[]
   readonly nemesis: Nemesis
@@ -71,6 +74,7 @@ export class BrokerGroup implements Cluster {
     this.wires = shared.wires
     this.nameServers = shared.nameServers
     this.clocks = new Clocks(this.loop)
+    this.bucket = scenario.backup && new Bucket(this, scenario.backup)
     this.history = new History(this.loop, this.clocks, scenario.limits[WINDOW] as number)
     this.network = peers.connect(scenario, (at) => this.nodes[at]!)
     this.nodes = Array.from({ length: scenario.nodes }, (_, at) => new SimNode(this, at))
@@ -135,8 +139,9 @@ export class BrokerGroup implements Cluster {
   }
 
   async #endure(models: readonly Model[]): Promise<void> {
-    const { nemesis } = this
+    const { nemesis, bucket } = this
     this.network.troubled = true
+    if (bucket !== undefined) this.loop.spawn(this.loop.director, () => bucket.keepRestoring())
     for (const endMs = this.loop.nowMs + this.scenario.faultPhaseMs; this.loop.nowMs < endMs; ) {
       await this.loop.pass(1 + this.random() * 2 * this.scenario.faultMs)
       nemesis.strike()
@@ -170,7 +175,7 @@ export class BrokerGroup implements Cluster {
 
   /** On the store that the run has left, with its users, open pops and timer messages. */
   async #followManual(operator: Operator): Promise<void> {
-    const procedures = new Procedures(this, this.nemesis)
+    const procedures = new Procedures(this, this.nemesis, this.bucket)
     await procedures.run(() => this.#await(() => this.#lagging() ?? this.#behind()))
     await this.#await(() => this.#lagging() ?? procedures.missing())
     procedures.stop()
@@ -224,7 +229,7 @@ export class BrokerGroup implements Cluster {
         changes.set(node, node.diskChanges)
       }
       if (nowMs - last.atMs < SILENCE_MS) return `${last.name} keeps writing although it is idle`
-      return this.#lagging() ?? this.#behind()
+      return this.#lagging() ?? this.#behind() ?? this.bucket?.missing()
     })
   }
 
@@ -258,6 +263,27 @@ export class BrokerGroup implements Cluster {
     }
   }
 
+  /** The bucket has lost the start of the log too, and must still have tables and timers. */
+  async #loseAllDisks(bucket: Bucket): Promise<void> {
+    if (this.scenario.nodes !== this.scenario.members) return
+    await this.#awaitSilence()
+    const before = this.leader?.store as BrokerStore
+    const first = this.nodes[0] as SimNode
+    const { disk, committedPosition } = await bucket.restore(first)
+    // A broker group that has continued meanwhile would lose that.
+    if (committedPosition !== this.leader?.store?.committedPosition) return
+    const check = checkRestoredState(before)
+    for (const node of this.nodes) {
+      node.stop(Ending.kill)
+      node.disk = node === first ? disk : node.newDisk()
+      this.network.diskReplaced(node.number)
+    }
+    first.hasBadDerivedFiles = true
+    this.count('lostGroups')
+    await this.#await(() => this.#lagging() ?? this.#behind())
+    check(this.leader?.store as BrokerStore)
+  }
+
   /** Days pass. The log and lite topics go; timer messages stay, and are delivered weeks later. */
   async #expire(): Promise<void> {
     const timers = [...this.history.sent.values()].filter(({ kind }) => kind === 'far')
@@ -281,6 +307,7 @@ export class BrokerGroup implements Cluster {
       }
       return undefined
     })
+    if (this.bucket !== undefined) await this.#loseAllDisks(this.bucket)
     this.say('world', 'the last timers are due')
     for (const { host } of this.nodes) this.clocks.set(host, FAR_MS + 60_000)
     await this.#await(() => {

@@ -2,6 +2,7 @@
 import type { Random } from '@ringledger/base'
 import { ensure } from '../failure.ts'
 import type { SimNetwork } from '../network.ts'
+import type { BucketAccess } from './backup/access.ts'
 import type { Clocks } from './clocks.ts'
 import type { EventLoop } from './event-loop.ts'
 import type { History } from './history.ts'
@@ -34,6 +35,8 @@ export interface Environment extends ClientEnvironment {
   readonly names: readonly string[]
   readonly network: SimNetwork
   readonly clocks: Clocks
+  /** Undefined without a continuous backup. */
+  readonly bucket: BucketAccess | undefined
 }
 
 /** A part of the workload, with its own promises. */

@@ -24,6 +24,16 @@ export function checkSameState(stores: ReadonlyMap<string, BrokerStore>): void {
   }
 }
 
+/** Returns the check that a restored store has all that `original` has now. */
+export function checkRestoredState(original: BrokerStore): (restored: BrokerStore) => void {
+  // The broker's own topics and consumer groups continue, and lite topics expire.
+  const lines = linesOf(original).filter((line) => !/RMQ_SYS|rmq_sys|%LMQ%/.test(line))
+  return (restored) => {
+    const [line] = new Set(lines).difference(new Set(linesOf(restored)))
+    ensure(line === undefined, `the store from the bucket lacks ${line}`)
+  }
+}
+
 /** Names a corrupt unit that the replica has not repaired yet. */
 export function unrepairedIn(
   store: BrokerStore,

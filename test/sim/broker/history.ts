@@ -28,6 +28,8 @@ export const PASSING = 'Passing'
 export const ROUTED = 'routed-'
 /** Clocks are read in whole milliseconds, and at different moments of a slot. */
 export const TOLERANCE_MS = 10
+/** No timer message of a producer is due this late, apart from those of several weeks. */
+const POSTPONED_MS = 60_000
 const SENT_TO: ReadonlySet<string> = new Set(Object.values(Topic))
 const ENDS_IN = /^(%RETRY%Pull|%DLQ%Pull|%LMQ%)/
 
@@ -142,6 +144,18 @@ export class History {
 
   isDeleted({ position }: { readonly position: number }): boolean {
     return position < this.deletedBelow
+  }
+
+  /**
+   * Retention has moved a delayed message after this one to the timer topic while a clock was far
+   * ahead. Such a message is due by that clock (docs/guarantees.md), which is after the run.
+   */
+  mayBePostponed({ position }: { readonly position: number }, sentMs: number): boolean {
+    const aheadMs = this.#clocks.aheadMs(sentMs)
+    return this.unitsOf(SystemTopic.TIMER, 0).some((timer) => {
+      const leftMs = timer.tagsCode - this.#loop.wallMs()
+      return timer.position > position && leftMs > POSTPONED_MS && leftMs <= aheadMs
+    })
   }
 
   /** What a consumer got must be what was sent. */

@@ -28,8 +28,9 @@ export async function hunt(
     if (failure === '') continue
     // The seed that shows a former defect is its regression test: the shipped code must pass it.
     deactivateBugs()
-    // A seed with several broker groups is not in the gate, so nothing else shows that it passes.
-    const mustPass = FORMER_DEFECTS.includes(mutation) || seed >= FIRST_CLUSTER_SEED
+    // These seeds are not in the gate, so nothing else shows that they pass.
+    const isRare = seed >= FIRST_CLUSTER_SEED || scenarioOf(seed).backup !== undefined
+    const mustPass = FORMER_DEFECTS.includes(mutation) || isRare
     const own = mustPass && !passed.has(seed) ? (await new World(seed).run()).failure : ''
     if (own !== '') return { isFound: false, line: `FAILED seed ${seed} without a bug: ${own}` }
     if (mustPass) passed.add(seed)

@@ -90,11 +90,13 @@ export const LIMITS: readonly Limit[] = [
   limit('store/entries/log-walk.ts', 'WINDOW_BYTES', 2 * KIB, 64 * KIB),
 ]
 
-/** Periods of routing, scaling and gRPC, which every seed shortens alike. */
+/** Periods of routing, scaling and gRPC, and the backup's limits, which every seed shortens alike. */
 export const ROUTE_INTERVAL_MS = 3_500
 const PERIODS: readonly Limit[] = [
   limit('../../cli/src/mqadmin/scaling/tables.ts', 'ROUTE_INTERVAL_MS', ROUTE_INTERVAL_MS),
   limit('../../cli/src/mqadmin/scaling/progress.ts', 'SAMPLE_INTERVAL_MS', 300),
+  limit('../../tier/src/backup/backup-writer.ts', 'SURVEY_INTERVAL_MS', 3_000),
+  limit('../../tier/src/backup/local-log.ts', 'OBJECT_BYTES', 6 * KIB),
   limit('service/topics/cluster-routes.ts', 'REFRESH_MS', 1_500),
   limit('sockets/grpc/plain-sends.ts', 'KNOWN_MS', 1_500),
   limit('service/topics/cluster-routes.ts', 'FORGET_MS', 4_000),

@@ -8,7 +8,12 @@ import { mutationNamed } from '../mutate.ts'
 import type { Mutation } from '../mutations.ts'
 import { CLUSTER_MUTATIONS } from './cluster/mutations.ts'
 import { SHIPPED_WINDOW, sourcePath, WINDOW } from './limits.ts'
-import { type Fault, FIRST_GROUP_ADDRESS_SEED, type Scenario } from './settings.ts'
+import {
+  type Fault,
+  FIRST_BACKUP_SEED,
+  FIRST_GROUP_ADDRESS_SEED,
+  type Scenario,
+} from './settings.ts'
 
 /** Whether a seed has what a bug needs. The others are skipped, which saves most of the runs. */
 type Suits = (scenario: Scenario) => boolean
@@ -511,12 +516,106 @@ const IN_ROLLING_RESTARTS: readonly BrokerMutation[] = [
   ),
 ].map((one) => ({ ...one, from: FIRST_GROUP_ADDRESS_SEED }))
 
+const WRITER = '../../tier/src/backup/backup-writer.ts'
+const CATALOG = '../../tier/src/backup/catalog.ts'
+const BACKED_UP: Suits = ({ backup, nodes }) => backup?.hasOutage === false && nodes === 3
+const ALONE_BACKED_UP: Suits = ({ backup, nodes }) => backup?.hasOutage === false && nodes === 1
+const REWINDS: Suits = (seed) => ALONE_BACKED_UP(seed) && seed.backup?.rewindHours === 24
+const NO_REWIND: Suits = (seed) => ALONE_BACKED_UP(seed) && seed.backup?.rewindHours === 0
+const OUTAGE: Suits = ({ backup, nodes }) => backup?.hasOutage === true && nodes === 1
+const GAPS: Suits = (seed) =>
+  OUTAGE(seed) && seed.faults.retention > 150 && seed.broker.mappedFileSizeCommitLog === 16_384
+
+const IN_BACKUP: readonly BrokerMutation[] = [
+  bug(
+    'backup-of-uncommitted',
+    'the bucket gets entries that a failover may replace',
+    WRITER,
+    'Math.min(this.#progress.committedPosition, this.#dependencies.log.durablePosition())',
+    'this.#dependencies.log.durablePosition()',
+    BACKED_UP,
+  ),
+  bug(
+    'backup-not-awaited',
+    'an upload that fails leaves a gap in a backup that is reported as current',
+    WRITER,
+    'this.#put(logKey(object), bytes)',
+    'void this.#put(logKey(object), bytes).catch(() => {})',
+    ALONE_BACKED_UP,
+  ),
+  bug(
+    'backup-gap-ignored',
+    'objects on both sides of a gap count as one log',
+    CATALOG,
+    'run.to < object.from',
+    'false',
+    GAPS,
+  ),
+  bug(
+    'backup-age-too-young',
+    'the age of the backup stays low during an outage',
+    '../../tier/src/backup/commit-times.ts',
+    'committedPosition <= to',
+    'true',
+    OUTAGE,
+  ),
+  bug(
+    'backup-deletes-needed',
+    'garbage collection deletes the object in which a start lies',
+    CATALOG,
+    'to <= keptFrom',
+    'keptFrom > 0 && to <= keptFrom + 8_192',
+    NO_REWIND,
+  ),
+  bug(
+    'backup-forgets-rewind',
+    'a restore to a time before the last deletion of a segment is impossible',
+    WRITER,
+    'this.#progress.wallMs - rewindMs',
+    'this.#progress.wallMs',
+    REWINDS,
+  ),
+  bug(
+    'backup-orphans',
+    'superseded starts stay in the bucket forever',
+    CATALOG,
+    'position < keptFrom',
+    'false',
+    NO_REWIND,
+  ),
+  bug(
+    'backup-shared-directory',
+    'a restored broker group writes into the backup of its original',
+    WRITER,
+    'first.groupId',
+    "'0'.repeat(16)",
+    ALONE_BACKED_UP,
+  ),
+  bug(
+    'restore-ends-at-failure',
+    'a restore takes an object that it cannot read for the end of the log',
+    '../../tier/src/backup/backup-reader.ts',
+    'yield [object, await (reads.shift() as Promise<Buffer>)]',
+    '(await reads[0].then(() => true, () => false)) ? yield [object, await reads.shift()] : (objects.length = 0)',
+    (seed) => ALONE_BACKED_UP(seed) && seed.backup?.faultRate === 0.5,
+  ),
+  bug(
+    'restore-passes-until',
+    'a restore repeats the accident before which it should stop',
+    '../../tier/src/backup/backup-reader.ts',
+    'entryMs > untilMs',
+    'false',
+    ALONE_BACKED_UP,
+  ),
+].map((one) => ({ ...one, from: FIRST_BACKUP_SEED }))
+
 export const BROKER_MUTATIONS: readonly BrokerMutation[] = [
   ...FORMER_DEFECTS,
   ...IN_DELIVERY,
   ...IN_STORE_AND_LEADERSHIP,
   ...IN_READS,
   ...IN_ROLLING_RESTARTS,
+  ...IN_BACKUP,
 ]
 
 const ALL_MUTATIONS: readonly BrokerMutation[] = [...BROKER_MUTATIONS, ...CLUSTER_MUTATIONS]
@@ -524,6 +623,7 @@ const ALL_MUTATIONS: readonly BrokerMutation[] = [...BROKER_MUTATIONS, ...CLUSTE
 /** What `--mutate` can hunt for as a whole. */
 export const HUNTS: Readonly<Record<string, readonly BrokerMutation[]>> = {
   all: BROKER_MUTATIONS,
+  backup: IN_BACKUP,
   cluster: CLUSTER_MUTATIONS,
 }
 

@@ -8,6 +8,7 @@ import { DERIVED } from '../../../packages/broker/src/process/disaster-recovery.
 import { ledgerSettingsOf } from '../../../packages/broker/src/settings/ledger-settings.ts'
 import { Ending } from '../ending.ts'
 import { Applications, ORDERS, Reader } from './applications.ts'
+import type { Bucket } from './backup/bucket.ts'
 import { type Request, SimClient } from './client.ts'
 import type { Model } from './environment.ts'
 import type { Cluster, Nemesis } from './nemesis.ts'
@@ -30,11 +31,13 @@ interface Copy {
 export class Procedures implements Model {
   readonly #world: Cluster
   readonly #nemesis: Nemesis
+  readonly #bucket: Bucket | undefined
   readonly #client: SimClient
   #applications!: Applications
   #working = 0
 
-  constructor(world: Cluster, nemesis: Nemesis) {
+  constructor(world: Cluster, nemesis: Nemesis, bucket: Bucket | undefined) {
+    this.#bucket = bucket
     this.#world = world
     this.#nemesis = nemesis
     this.#client = new SimClient(world, 'administrator')
@@ -49,6 +52,7 @@ export class Procedures implements Model {
   /** `settle` waits until the broker group is healthy and idle. Returns when the faults end. */
   async run(settle: () => Promise<void>): Promise<void> {
     const { random } = this.#world
+    const bucket = this.#bucket
     const groups = Object.values(Reader).filter((group) => group !== Reader.LATE)
     for (const request of [createTopic(ORDERS), ...groups.map((group) => createGroup(group))]) {
       await this.#client.insist(request)
@@ -57,9 +61,10 @@ export class Procedures implements Model {
     this.#applications = new Applications(this.#world)
     this.#client.run(() => this.#administer())
     this.#client.run(() => this.#resendDeadLetters())
+    if (bucket !== undefined) bucket.isTroubled = true
     await this.#underFaults(1_500)
     const restores = random() < 0.5
-    const backup = await this.#copy()
+    const backup = await (restores && bucket ? this.#download(bucket) : this.#copy())
     this.#applications.startPulling(Reader.LATE, Reader.LATE)
     if (restores) {
       await this.#underFaults(2_000)
@@ -67,6 +72,7 @@ export class Procedures implements Model {
     } else this.#recover(await this.#lagThenCopy(), 'forcedGroups')
     await this.#underFaults(5_000)
     this.#applications.isProducing = false
+    if (bucket !== undefined) bucket.isTroubled = false
     this.#nemesis.healAll()
   }
 
@@ -93,6 +99,11 @@ export class Procedures implements Model {
       node.disk.copyTo(disk)
       return { node, disk, committedPosition: store.dispatchedPosition }
     }
+  }
+
+  async #download(bucket: Bucket): Promise<Copy> {
+    const node = pick(this.#world.random, this.#world.nodes)
+    return { node, ...(await bucket.restore(node)) }
   }
 
   /** The survivor of a lost majority lacks what the others have committed without it. */

@@ -17,6 +17,7 @@ import { BrokerThread } from '../../../packages/broker/src/service/broker-thread
 import { ledgerSettingsOf } from '../../../packages/broker/src/settings/ledger-settings.ts'
 import type { NodeSettings } from '../../../packages/broker/src/settings/node-settings.ts'
 import type {
+  BackupRequest,
   BrokerCommand,
   BrokerNote,
   BrokerShared,
@@ -27,6 +28,7 @@ import { SEEN_COUNT } from '../../../packages/hot-path/src/layout.ts'
 import { NO_OLD_LOG } from '../../../packages/plain-log/src/index.ts'
 import { ensure } from '../failure.ts'
 import { SLOT_MS } from '../scheduler.ts'
+import { startTier } from './backup/tier.ts'
 import { SimBell } from './bell.ts'
 import type { Environment } from './environment.ts'
 import { type Host, Thread } from './event-loop.ts'
@@ -83,6 +85,7 @@ export class SimProcess {
   /** The rest of a duty that a stall has interrupted. */
   #restOfDuty: (() => void) | undefined
   #isBrokerClosed = false
+  #tellTier: ((request: BackupRequest) => void) | undefined
 
   constructor(node: ProcessHost) {
     this.#node = node
@@ -207,6 +210,7 @@ export class SimProcess {
     await this.#startStep(io, () => {
       recovered = this.#startIo()
     })
+    this.#startTier()
     await this.#startStep(broker, () => void this.#startBroker(recovered))
     await this.#startStep(core, () => {
       this.core = new CoreThread({ ...data, recovered }, (note) => this.#onNote(note), {
@@ -304,6 +308,16 @@ export class SimProcess {
     ensure(undeclared === undefined, `the broker thread of ${name} waits for ${undeclared}`)
   }
 
+  #startTier(): void {
+    const { bucket, loop } = this.#node.world
+    if (bucket === undefined) return
+    const data = { settings: this.#settings, shared: this.#shared, raftFirstPosition: 0 }
+    this.#tellTier = startTier(this.#node, bucket, this.#newThread(), data, {
+      groupId: () => this.broker?.agent.context.role.standing?.groupId ?? '',
+      report: (report) => void loop.plan(this.threads.main, 0, () => this.#tell(report)),
+    })
+  }
+
   #startReader(): void {
     const thread = this.#newThread()
     const disk = readerDisk(this.#node, thread)
@@ -336,6 +350,7 @@ export class SimProcess {
     if (note.kind === 'role')
       node.onLog('info', `${note.role} in term ${note.term}: ${note.reason}`)
     if (note.kind === 'startReader') this.#startReader()
+    if (note.kind === 'backup') this.#tellTier?.(note)
     if (note.kind === 'serving') node.world.count('leaders')
     node.world.loop.plan(this.threads.main, 0, () => {
       if (note.kind === 'halted') node.onHalted(note.reason)

@@ -1,6 +1,6 @@
 /**
- * The disk as the reader thread sees it: reads take up to 100 ms, overtake each other, and fail on
- * request. Each takes its bytes at a random moment of that time, so it may miss a later write.
+ * The disk as the reader and tier threads see it: reads take up to 100 ms, overtake each other, and
+ * fail on request. Each takes its bytes at a random moment of that time, so it may miss a write.
  */
 import { type Disk, DiskError, type DiskFile } from '@ringledger/io'
 import type { Environment } from './environment.ts'
@@ -34,7 +34,8 @@ export function readerDisk(node: ReaderHost, thread: Thread): Disk {
       bytes.copy(target, offset, 0, count)
       return count
     }
-    return { readAtAsync, close: () => file.close() } as DiskFile
+    const readAt = file.readAt.bind(file)
+    return { readAt, readAtAsync, close: () => file.close() } as DiskFile
   }
-  return { open } as Disk
+  return { open, exists: disk.exists.bind(disk), list: disk.list.bind(disk) } as Disk
 }

@@ -16,13 +16,15 @@ const HELP = `npm run sim:broker -- [options]: whole brokers and their clients, 
 
   --seeds N      seeds to run (100)
   --from S       the first of them (1); from 1000000 on they have several broker groups;
-                 the second half of each million has a group address
+                 the second half of each million has a group address, and the second half of
+                 each 100000 a continuous backup
   --minutes M    begins no more of them after this time (60000)
   --seed S       one seed, with a trace of requests, faults and log lines
   --jobs J       threads (as many as there are cores)
   --json         with --seed: only the result, as JSON
   --mutate NAME  with this deliberate bug; "all": that each one is found within its seeds;
-                 "cluster": the same for the bugs that need several broker groups
+                 "cluster": the same for the bugs that need several broker groups;
+                 "backup": for those of "all" that are in the continuous backup
   --coverage     the lines of store, state and delivery services that these seeds reach;
                  with several broker groups, those of the gRPC service
   --help

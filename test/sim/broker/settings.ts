@@ -7,6 +7,8 @@ import { drawLimits, FIRST_CLUSTER_SEED, type LimitValues, SCRUB_REST } from './
 
 /** Within each million, seeds from here on have a group address behind a load balancer. */
 export const FIRST_GROUP_ADDRESS_SEED = 500_000
+/** Within each 100,000, seeds from here on have a continuous backup. */
+export const FIRST_BACKUP_SEED = 50_000
 const GROUP_PORT = 10_921
 const NAME_SERVERS: readonly string[] = ['10.0.1.1:9876', '10.0.1.2:9876']
 export const ADMIN: Credentials = { accessKey: 'admin', secretKey: 'admin-password' }
@@ -51,6 +53,17 @@ const FAVOURITE_KINDS = ['', '', '', 'once', 'once', 'lite', 'commit', 'delayed'
 /** The topics of the clients that follow routes, by what is special about each. */
 const WORKLOADS = ['plain', 'marked', 'listed', 'fifo', 'lite', 'static'] as const
 export type Workload = (typeof WORKLOADS)[number]
+
+export interface BackupScenario {
+  readonly intervalMs: number
+  readonly rewindHours: number
+  readonly pageSize: number
+  readonly maxDelayMs: number
+  /** The share of requests that meet a fault. */
+  readonly faultRate: number
+  /** All requests fail while the faults last, so that retention can overtake the upload. */
+  readonly hasOutage: boolean
+}
 
 export interface Scenario {
   readonly seed: number
@@ -101,6 +114,7 @@ export interface Scenario {
   readonly coldThresholdBytes: number
   readonly flushMs: number
   readonly syncMs: number
+  readonly backup: BackupScenario | undefined
   readonly broker: Partial<NodeSettings>
   readonly limits: LimitValues
 }
@@ -197,6 +211,18 @@ function drawScenario(seed: number, group: number): Omit<Scenario, 'hasOwnClient
     strayRate: pick(random, [0.04, 0.04, 0.4]),
     maxReadMs: pick(random, [0, 20, 100]),
     coldThresholdBytes: pick(random, [0, 0, 0, 64 * KIB]),
+    backup: seed % (2 * FIRST_BACKUP_SEED) < FIRST_BACKUP_SEED ? undefined : backupOf(random),
+  }
+}
+
+function backupOf(random: Random): BackupScenario {
+  return {
+    intervalMs: pick(random, [200, 500, 1_000]),
+    rewindHours: pick(random, [0, 0, 24]),
+    pageSize: pick(random, [8, 1_000]),
+    maxDelayMs: pick(random, [0, 30, 200]),
+    faultRate: pick(random, [0.05, 0.2, 0.5]),
+    hasOutage: random() < 0.25,
   }
 }
 
@@ -238,7 +264,7 @@ function brokerSettingsOf(random: Random): Partial<NodeSettings> {
 
 export function nodeSettingsOf(scenario: Scenario, node: number): NodeSettings {
   const id = `n${node}`
-  const { groupAddress } = scenario
+  const { groupAddress, backup } = scenario
   const joinsGroup = node >= scenario.members
   const known = joinsGroup ? [node] : Array.from({ length: scenario.members }, (_, at) => at)
   const access = {
@@ -278,6 +304,11 @@ export function nodeSettingsOf(scenario: Scenario, node: number): NodeSettings {
     enableMultiDispatch: true,
     ...(scenario.hasUsers ? { access } : {}),
     ...(groupAddress && { groupAddress, groupListenPort: GROUP_PORT, forwardingKey: `key-${id}` }),
+    ...(backup && {
+      objectStoreBucket: 'fake',
+      backupIntervalMs: backup.intervalMs,
+      backupRewindHours: backup.rewindHours,
+    }),
     ...scenario.broker,
   })
 }

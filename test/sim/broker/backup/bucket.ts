@@ -1,0 +1,214 @@
+/**
+ * A broker group's bucket, with faults from a random stream of its own, and an operator who keeps
+ * restoring from it. Checks every request of a leader, every status that it reports, and that each
+ * restore is an unbroken part of the committed log that reaches as far as was reported.
+ */
+import { LedgerError, type Random, seededRandom } from '@ringledger/base'
+import type { FakeDisk } from '@ringledger/io'
+import { ledgerSettingsOf } from '../../../../packages/broker/src/settings/ledger-settings.ts'
+import { writeNewGroup } from '../../../../packages/io/src/backup/restore-log.ts'
+import { checkEntries } from '../../../../packages/io/src/entries/check-entries.ts'
+import { type BackupStatus, planRestore, readBackup } from '../../../../packages/tier/src/index.ts'
+import { ObjectStoreError } from '../../../../packages/tier/src/objects/object-store.ts'
+import {
+  FakeObjectStore,
+  type Operation,
+  type StoreFault,
+} from '../../../../packages/tier/src/objects/object-store-fake.ts'
+import { ensure } from '../../failure.ts'
+import type { Thread } from '../event-loop.ts'
+import type { Cluster } from '../nemesis.ts'
+import type { SimNode } from '../node.ts'
+import { type BackupScenario, pick } from '../settings.ts'
+import type { BucketAccess, Sender } from './access.ts'
+import { BucketModel, fieldsOf } from './bucket-model.ts'
+
+const FAULTS: readonly StoreFault[] = [
+  'throttle',
+  'hang',
+  'loseResponse',
+  'late',
+  'flip',
+  'truncate',
+]
+const TIMEOUT_MS = 1_500
+const MAX_LATE_MS = 4_000
+const HOUR_MS = 3_600_000
+
+export class Bucket implements BucketAccess {
+  /** Faults also occur outside of the fault phase. */
+  isTroubled = false
+  readonly #world: Cluster
+  readonly #scenario: BackupScenario
+  readonly #random: Random
+  readonly #model = new BucketModel()
+  /** Of the group id that was seen last. */
+  #groupId = ''
+
+  constructor(world: Cluster, scenario: BackupScenario) {
+    this.#world = world
+    this.#scenario = scenario
+    this.#random = seededRandom(Math.imul(world.scenario.seed, 0x2545f491) ^ world.scenario.group)
+  }
+
+  connect(thread: Thread, sender?: Sender): FakeObjectStore {
+    const { loop } = this.#world
+    const random = this.#random
+    return new FakeObjectStore({
+      objects: this.#model.objects,
+      random,
+      pageSize: this.#scenario.pageSize,
+      faultOf: (operation, key) => {
+        if (sender !== undefined) this.#guard(() => this.#checkRequest(sender, operation, key))
+        return this.#drawFault()
+      },
+      wait: (isTimeout) => {
+        const delayMs = isTimeout ? TIMEOUT_MS : random() ** 3 * this.#scenario.maxDelayMs
+        return new Promise((resolve) => loop.plan(thread, Math.floor(delayMs), resolve))
+      },
+      later: (effect) => void loop.plan(loop.director, random() * MAX_LATE_MS, effect),
+      onChange: (key, bytes) => this.#guard(() => this.#onChange(key, bytes)),
+    })
+  }
+
+  checkStatus(sender: Sender, status: BackupStatus): void {
+    this.#guard(() => this.#checkStatus(sender, status))
+  }
+
+  /** The shipped code calls the checks from promises, whose failure would not end the run. */
+  #guard(check: () => void): void {
+    try {
+      check()
+    } catch (error) {
+      this.#world.loop.fail(error)
+    }
+  }
+
+  #checkStatus(sender: Sender, { state, restorable }: BackupStatus): void {
+    if (state === 'gap') this.#world.count('gapReports')
+    if (restorable === undefined) return
+    const { position, monotonicMs } = restorable
+    const end = this.#model.restorableEnd(sender.groupId())
+    ensure(position <= end, `the backup is reported to reach ${position}, but ends at ${end}`)
+    const committed = sender.committedAt(monotonicMs)
+    ensure(committed <= end, `the backup ends at ${end}, but its age includes ${committed}`)
+  }
+
+  /** Until the faults end. */
+  async keepRestoring(): Promise<void> {
+    const { loop } = this.#world
+    while (this.#world.phase === 'trouble') {
+      await loop.pass(this.#random() * 3_000)
+      const untilMs = this.#random() < 0.3 ? loop.wallMs() - this.#random() * 4_000 : undefined
+      await this.#tryRestore(this.#world.nodes[0]!, untilMs)
+    }
+  }
+
+  /** A new disk for `node`, with all that the bucket has. */
+  async restore(node: SimNode): Promise<{ disk: FakeDisk; committedPosition: number }> {
+    for (let attempt = 0; attempt < 100; attempt++) {
+      const restored = await this.#tryRestore(node)
+      if (restored !== undefined) return restored
+      await this.#world.loop.pass(200)
+    }
+    throw new Error('no restore succeeds')
+  }
+
+  /** What an idle broker group still owes its bucket. */
+  missing(): string | undefined {
+    const leader = this.#world.nodes.find(({ isServing }) => isServing)
+    const broker = leader?.process?.broker
+    if (leader === undefined || broker === undefined) return 'no leader makes a backup'
+    const { view } = broker.agent.services.backup
+    const { committedPosition, logFirstPosition } = broker.store
+    const groupId = broker.agent.context.role.standing?.groupId ?? ''
+    const end = this.#model.restorableEnd(groupId)
+    if (view?.state !== 'continuous' || view.problem !== '' || end !== committedPosition) {
+      return `the backup ends at ${end} of ${committedPosition}: ${JSON.stringify(view)}`
+    }
+    const first = this.#model.starts(groupId).at(-1)?.position ?? 0
+    if (first < logFirstPosition) return `the backup starts at ${first}, before ${logFirstPosition}`
+    const [orphan] = this.#model.unneeded(
+      groupId,
+      this.#world.loop.wallMs(leader.host) - this.#rewindMs,
+    )
+    return orphan && `${orphan} is orphaned`
+  }
+
+  get #rewindMs(): number {
+    return this.#scenario.rewindHours * HOUR_MS
+  }
+
+  #drawFault(): StoreFault | undefined {
+    const { phase } = this.#world
+    if (phase === 'trouble' && this.#scenario.hasOutage)
+      return pick(this.#random, ['throttle', 'hang'])
+    const isFaulty = phase === 'trouble' || this.isTroubled
+    if (!isFaulty || this.#random() >= this.#scenario.faultRate) return undefined
+    this.#world.count('bucketFaults')
+    return pick(this.#random, FAULTS)
+  }
+
+  #checkRequest(sender: Sender, operation: Operation, key: string): void {
+    const { groupId, kind, numbers } = fieldsOf(key)
+    ensure(groupId === sender.groupId(), `${operation} ${key} by the group ${sender.groupId()}`)
+    this.#groupId = groupId
+    if (operation === 'put' && kind === 'log') {
+      ensure(numbers[2]! <= sender.safePosition(), `${key} is not committed and durable yet`)
+    }
+    if (operation !== 'delete' || !this.#model.objects.has(key)) return
+    const { loop, clocks } = this.#world
+    const fromMs = loop.wallMs() + clocks.aheadMs(0) - this.#rewindMs
+    ensure(this.#model.unneeded(groupId, fromMs).includes(key), `${key} is deleted, but needed`)
+  }
+
+  #onChange(key: string, bytes: Buffer | undefined): void {
+    const world = this.#world
+    const { kind, numbers } = fieldsOf(key)
+    world.say('bucket', `${bytes === undefined ? 'loses' : 'gets'} ${key}`)
+    world.count(bytes === undefined ? 'deletedObjects' : `${kind}Objects`)
+    if (bytes !== undefined && kind === 'log') {
+      const segmentBytes = world.nodes[0]!.settings.mappedFileSizeCommitLog
+      const place = { segmentBytes, previousChainCrc: -1, lastIndex: undefined }
+      const { corruptAt } = checkEntries(bytes, numbers[1]!, numbers[2]!, place)
+      ensure(corruptAt < 0, `${key} is corrupt at ${corruptAt}`)
+    }
+    this.#model.change(key, bytes)
+  }
+
+  /** Undefined: it failed, and was right to. */
+  async #tryRestore(node: SimNode, untilMs?: number) {
+    const world = this.#world
+    const model = this.#model
+    const groupId = this.#groupId
+    const { deletions } = model
+    const promisedEnd = untilMs === undefined ? model.restorableEnd(groupId) : -1
+    const store = this.connect(world.loop.current)
+    const disk = node.newDisk()
+    const { beforeChange } = disk
+    // The faults of the node's process do not apply to it.
+    disk.beforeChange = () => {}
+    try {
+      const plan = await planRestore(store, `${groupId}/`, untilMs)
+      const checked = async function* () {
+        for await (const piece of readBackup(store, plan)) {
+          model.checkBytes(groupId, piece.position, piece.bytes, 'a restore')
+          const isLate = piece.position + piece.bytes.length > plan.start.completeAt
+          ensure(!isLate || piece.storedMs <= plan.untilMs, 'a restore passes its time')
+          yield piece
+        }
+      }
+      const { end } = await writeNewGroup(ledgerSettingsOf(node.settings).store, checked(), disk)
+      const neededEnd = Math.max(promisedEnd, plan.start.completeAt)
+      ensure(end.position >= neededEnd, `a restore ends at ${end.position}, before ${neededEnd}`)
+      world.count('bucketRestores')
+      disk.beforeChange = beforeChange
+      return { disk, committedPosition: end.position }
+    } catch (error) {
+      if (error instanceof ObjectStoreError) return undefined
+      const hasNoStart = error instanceof LedgerError && error.code === 'BAD_REQUEST'
+      if (hasNoStart && (promisedEnd < 0 || model.deletions > deletions)) return undefined
+      throw error
+    }
+  }
+}
