@@ -26,6 +26,7 @@ export type ExternalTool =
   | 'kube-apiserver'
   | 'kube-proxy'
   | 'etcd'
+  | 'weed'
 
 /** Set by scripts/run-tests.mjs: whatever a test needs must be there. */
 export const NEEDS_EVERYTHING: boolean = process.env.RINGLEDGER_TESTS_NEED === 'everything'
@@ -51,6 +52,7 @@ const HOW: Readonly<Record<ExternalTool, { args: string[]; install: string }>> =
   'kube-apiserver': { args: ['--version'], install: "conda-forge's kubernetes-server" },
   'kube-proxy': { args: ['--version'], install: "conda-forge's kubernetes-node" },
   etcd: { args: ['--version'], install: 'etcd' },
+  weed: { args: ['version'], install: "conda-forge's seaweedfs" },
 }
 
 /** `.ci/run` installs these only where micromamba exists, and says so in this variable. */
