@@ -245,6 +245,9 @@ importers:
       '@ringledger/io':
         specifier: workspace:*
         version: link:../io
+      '@ringledger/migration':
+        specifier: workspace:*
+        version: link:../migration
       '@ringledger/network':
         specifier: workspace:*
         version: link:../network
@@ -281,6 +284,9 @@ importers:
       '@ringledger/engine':
         specifier: workspace:*
         version: link:../engine
+      '@ringledger/migration':
+        specifier: workspace:*
+        version: link:../migration
       '@ringledger/name-server':
         specifier: workspace:*
         version: link:../name-server
@@ -290,9 +296,6 @@ importers:
       '@ringledger/protocol':
         specifier: workspace:*
         version: link:../protocol
-      '@ringledger/upgrade':
-        specifier: workspace:*
-        version: link:../upgrade
       commander:
         specifier: 'catalog:'
         version: 15.1.0
@@ -423,6 +426,39 @@ importers:
         specifier: 'catalog:'
         version: 5.3.2
 
+  packages/migration:
+    dependencies:
+      '@ringledger/base':
+        specifier: workspace:*
+        version: link:../base
+      '@ringledger/engine':
+        specifier: workspace:*
+        version: link:../engine
+      '@ringledger/io':
+        specifier: workspace:*
+        version: link:../io
+      '@ringledger/network':
+        specifier: workspace:*
+        version: link:../network
+      '@ringledger/plain-log':
+        specifier: workspace:*
+        version: link:../plain-log
+      '@ringledger/protocol':
+        specifier: workspace:*
+        version: link:../protocol
+      '@ringledger/store':
+        specifier: workspace:*
+        version: link:../store
+      piscina:
+        specifier: 'catalog:'
+        version: 5.3.2
+      sharedarraybuffer-ringbuffer:
+        specifier: workspace:*
+        version: link:../ring
+      xxhash-wasm:
+        specifier: 'catalog:'
+        version: 1.1.0
+
   packages/name-server:
     dependencies:
       '@ringledger/base':
@@ -467,15 +503,9 @@ importers:
       '@ringledger/io':
         specifier: workspace:*
         version: link:../io
-      '@ringledger/network':
-        specifier: workspace:*
-        version: link:../network
       '@ringledger/protocol':
         specifier: workspace:*
         version: link:../protocol
-      '@ringledger/upgrade':
-        specifier: workspace:*
-        version: link:../upgrade
       sharedarraybuffer-ringbuffer:
         specifier: workspace:*
         version: link:../ring
@@ -533,21 +563,6 @@ importers:
       '@ringledger/protocol':
         specifier: workspace:*
         version: link:../protocol
-
-  packages/upgrade:
-    dependencies:
-      '@ringledger/base':
-        specifier: workspace:*
-        version: link:../base
-      '@ringledger/protocol':
-        specifier: workspace:*
-        version: link:../protocol
-      piscina:
-        specifier: 'catalog:'
-        version: 5.3.2
-      xxhash-wasm:
-        specifier: 'catalog:'
-        version: 1.1.0
 
   scripts:
     dependencies:

@@ -7,7 +7,7 @@ import { appendFileSync, existsSync, readdirSync, rmSync, utimesSync } from 'nod
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { RequestCode } from '@ringledger/protocol'
-import { makePlainStore } from '../../packages/plain-log/src/agreement/plain-store-fake.ts'
+import { makePlainStore } from '../../packages/migration/src/agreement/plain-store-fake.ts'
 import { CLUSTER_NAME, STEADY_LEADER, useCluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import { runMqadmin, signedBy } from '../harness/mqadmin.ts'

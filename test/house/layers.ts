@@ -15,9 +15,10 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'hot-path': ['base'],
   grpc: ['base'],
   engine: ['base', 'ring', 'protocol', 'consensus', 'io', 'network', 'hot-path'],
-  'plain-log': ['base', 'ring', 'protocol', 'consensus', 'io', 'network', 'engine', 'upgrade'],
+  'plain-log': ['base', 'ring', 'protocol', 'consensus', 'io', 'engine'],
   store: ['base', 'ring', 'protocol', 'io', 'hot-path', 'plain-log'],
   tier: ['base', 'protocol', 'io'],
+  migration: ['base', 'ring', 'protocol', 'io', 'network', 'engine', 'plain-log', 'store'],
   broker: [
     'tier',
     'base',
@@ -31,11 +32,11 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'engine',
     'plain-log',
     'store',
+    'migration',
   ],
   'name-server': ['base', 'protocol', 'network'],
   'ledger-cli': ['base', 'protocol', 'network', 'io', 'engine'],
-  upgrade: ['base', 'protocol'],
-  cli: ['base', 'ring', 'protocol', 'network', 'engine', 'broker', 'name-server', 'upgrade'],
+  cli: ['base', 'ring', 'protocol', 'network', 'engine', 'broker', 'name-server', 'migration'],
 }
 /**
  * Only files that start a thread bring these together, so that each can be tested and simulated

@@ -27,11 +27,17 @@ const ROOMS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
     shared: [],
   },
   'plain-log': {
-    migration: ['agreement', 'plain-mode', 'files'],
-    agreement: ['files'],
-    live: ['files'],
-    'plain-mode': ['files'],
+    'plain-mode': ['state', 'files'],
+    state: [],
     files: [],
+  },
+  migration: {
+    live: ['copy'],
+    copy: [],
+    agreement: ['check'],
+    adopt: ['check'],
+    rollback: ['check'],
+    check: [],
   },
   store: {
     store: ['state'],
@@ -68,6 +74,7 @@ const ROOMS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
       'service/stats',
       'service/context',
     ],
+    'service/migration': ['service/topics', 'service/context'],
     'service/failover-alias': ['service/pull', 'service/groups', 'service/context'],
     'service/grpc': [
       'service/access',

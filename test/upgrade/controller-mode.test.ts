@@ -5,7 +5,7 @@
  */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { surveyStore } from '../../packages/upgrade/src/index.ts'
+import { surveyStore } from '../../packages/migration/src/index.ts'
 import { useCluster } from '../harness/cluster.ts'
 import { readTopic } from '../load/read-topic.ts'
 import { unpackStore } from './sample-stores.ts'

@@ -20,12 +20,16 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { randomBetween, seededRandom } from '@ringledger/base'
 import {
+  layOut,
+  someMessages,
+  writeStore,
+} from '../../packages/migration/src/check/store-maker-fake.ts'
+import {
   closedPlain,
   type FakeEntry,
   layOutMember,
   writeMember,
-} from '../../packages/upgrade/src/rollback/raft-store-fake.ts'
-import { layOut, someMessages, writeStore } from '../../packages/upgrade/src/store-maker-fake.ts'
+} from '../../packages/migration/src/rollback/raft-store-fake.ts'
 import { ROOT } from '../support/run-command.ts'
 import { KilledRuns } from './killed-process.ts'
 import { sampleStore, unpackStore } from './sample-stores.ts'

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { randomBetween, seededRandom } from '@ringledger/base'
 import { missingTools } from '../support/external-tools.ts'
-import { assertOutlivesOldLog, assertRollsBack } from './live/aftermath.ts'
+import { assertOutlivesLegacyLog, assertRollsBack } from './live/aftermath.ts'
 import { PHASES, Scene, VICTIMS } from './live/scene.ts'
 
 const MEBIBYTE = 1024 * 1024
@@ -53,6 +53,6 @@ test(`a kill loses nothing among users, a second broker group, retention and fai
       if (kind !== 'oneway') assert.deepEqual({ lost, reordered }, { lost: 0, reordered: 0 }, kind)
     }
     assert.equal(scene.tally.delivered('rollback'), 0)
-    await assertOutlivesOldLog(scene)
+    await assertOutlivesLegacyLog(scene)
   })
 })

@@ -7,10 +7,10 @@ import {
   PlainStoreBuilder,
   type PlainStoreBuilderOptions,
 } from '../../packages/broker/src/internal.ts'
-import { JoinedLog, migrateOldLog, PlainLogReader } from '../../packages/plain-log/src/index.ts'
+import { adoptLog, rollbackStore } from '../../packages/migration/src/index.ts'
+import { JoinedLog, migrateLegacyLog, PlainLogReader } from '../../packages/plain-log/src/index.ts'
 import { BrokerStore } from '../../packages/store/src/store/broker-store.ts'
 import { emptyArena, SAMPLE_SIZES } from '../../packages/store/src/store/sample-store.ts'
-import { adoptLog, rollbackStore } from '../../packages/upgrade/src/index.ts'
 
 const SIZES = { consumeQueueFileBytes: 2000, indexSlots: 100, indexEntries: 400 }
 const SAVE_EVERY_BYTES = 64 * 1024
@@ -27,7 +27,7 @@ const [what, from = '', to = ''] = process.argv.slice(2)
  */
 function recover(root: string, segmentBytes: number): void {
   const config = { rootDirectory: root, selfId: 'n0', segmentBytes }
-  const old = migrateOldLog(join(root, 'commitlog'), config, () => {})
+  const old = migrateLegacyLog(join(root, 'commitlog'), config, () => {})
   const plain = new PlainLogReader(old.files, old.raftFirstPosition)
   const store = BrokerStore.open(
     {

@@ -18,7 +18,5 @@ export {
   forceBroker,
   restoreBroker,
 } from './process/disaster-recovery.ts'
-export type * from './process/standby/control.ts'
-export { readStandbyFile } from './process/standby/records.ts'
 export type { FileAccount, Permission } from './service/access/files/acl-yaml.ts'
 export type * from './service/timeline/timeline-types.ts'

@@ -25,7 +25,7 @@ import type {
   CoreNote,
 } from '../../../packages/broker/src/shared/wiring.ts'
 import { SEEN_COUNT } from '../../../packages/hot-path/src/layout.ts'
-import { NO_OLD_LOG } from '../../../packages/plain-log/src/index.ts'
+import { NO_LEGACY_LOG } from '../../../packages/plain-log/src/index.ts'
 import { ensure } from '../failure.ts'
 import { SLOT_MS } from '../scheduler.ts'
 import { startTier } from './backup/tier.ts'
@@ -256,7 +256,7 @@ export class SimProcess {
   #startBroker({ tail }: Recovered): void {
     const { world, name, disk } = this.#node
     const bell = new SimBell(this.#shared.brokerBell, world.loop, this.threads.broker)
-    const data = { settings: this.#settings, shared: this.#shared, oldLog: NO_OLD_LOG }
+    const data = { settings: this.#settings, shared: this.#shared, legacyLog: NO_LEGACY_LOG }
     const broker = new BrokerThread(
       { ...data, logFirstPosition: tail.firstPosition, logEndPosition: tail.endPosition },
       {

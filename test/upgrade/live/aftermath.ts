@@ -24,7 +24,7 @@ export async function bodiesAt(address: string): Promise<string[]> {
 }
 
 /** Retention deletes the whole migrated log, and the leader fails. Offsets and permissions stay. */
-export async function assertOutlivesOldLog(scene: Scene): Promise<void> {
+export async function assertOutlivesLegacyLog(scene: Scene): Promise<void> {
   const { cluster } = scene
   const { hasUsers, hasExpired } = scene.options
   const askLeader = async (code: number, ext: Record<string, string>, as: Credentials = ADMIN) => {
@@ -45,7 +45,7 @@ export async function assertOutlivesOldLog(scene: Scene): Promise<void> {
   }
   const before = await offsets()
   if (hasExpired) assert.deepEqual(before.slice(-2), [EXPIRED.messages, EXPIRED.consumed])
-  await Promise.all(cluster.ids.map((id) => expireOldLog(scene, id)))
+  await Promise.all(cluster.ids.map((id) => expireLegacyLog(scene, id)))
   await scene.failOver()
   assert.deepEqual(await eventually(offsets, { what: 'the offsets' }), before)
   if (!hasUsers) return
@@ -53,7 +53,7 @@ export async function assertOutlivesOldLog(scene: Scene): Promise<void> {
   await assert.rejects(askLeader(RequestCode.AUTH_LIST_USER, {}, APPLICATION), /code 16/)
 }
 
-async function expireOldLog({ cluster, options }: Scene, id: string): Promise<void> {
+async function expireLegacyLog({ cluster, options }: Scene, id: string): Promise<void> {
   const directory = join(cluster.storeOf(id), 'commitlog')
   const request = { code: RequestCode.DELETE_EXPIRED_COMMITLOG }
   const isDeleted = async (): Promise<true | undefined> => {

@@ -13,7 +13,7 @@ import {
   RESPONSE_FLAG,
   RequestCode,
 } from '@ringledger/protocol'
-import { ApacheFake } from '../../../packages/broker/src/process/standby/apache-fake.ts'
+import { ApacheFake } from '../../../packages/migration/src/live/apache-fake.ts'
 import { BROKER_NAME, CLUSTER_NAME } from '../../harness/cluster.ts'
 import { eventually } from '../../harness/eventually.ts'
 import { routeOf } from '../../harness/name-server.ts'

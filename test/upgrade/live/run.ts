@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { assertOutlivesOldLog, assertRollsBack } from './aftermath.ts'
+import { assertOutlivesLegacyLog, assertRollsBack } from './aftermath.ts'
 import { type Kill, PHASES, Scene, type SceneOptions, VICTIMS } from './scene.ts'
 import type { KindResult } from './tally.ts'
 
@@ -115,7 +115,7 @@ async function runOnce(kill: Kill | undefined): Promise<Record<string, unknown>>
     console.table(kinds.map(({ error, ...counts }) => counts))
     for (const { kind, error } of kinds) if (error !== '') console.log(`${kind}: ${error}`)
     for (const line of scene.tally.losses()) console.log(line)
-    if (afterwards === 'failover') await assertOutlivesOldLog(scene)
+    if (afterwards === 'failover') await assertOutlivesLegacyLog(scene)
     if (afterwards === 'rollback') await assertRollsBack(scene)
     const sum = (name: keyof KindResult): number =>
       kinds.reduce((total, one) => total + Number(one[name]), 0)

@@ -20,8 +20,9 @@ import {
   type LedgerSurroundings,
 } from '@ringledger/engine/internal'
 import { openWorkModule, waitingSendArrays } from '@ringledger/hot-path'
+import { type LegacyLogExchange, openLegacyLogExchange } from '@ringledger/migration/responder'
 import { Turn } from '@ringledger/network'
-import { type OldLogExchange, openOldLogExchange, PlainCore } from '@ringledger/plain-log'
+import { PlainCore } from '@ringledger/plain-log'
 import { ENTRY_HEADER_BYTES, patchMessage, sendExtConstants } from '@ringledger/protocol'
 import { LOG_RESETTING } from '@ringledger/store/constants'
 import { encodeStateMessage } from '@ringledger/store/records'
@@ -126,8 +127,8 @@ export class CoreThread {
   readonly #readiness = new FollowerReadiness()
   #ticks = 0
   #standing = { groupId: '', blocked: '', isRecovering: false }
-  /** Serves the old log to replicas at their first start. Created on the first request. */
-  #oldLogs: Promise<OldLogExchange> | undefined
+  /** Serves the legacy log to replicas at their first start. Created on the first request. */
+  #legacyLogs: Promise<LegacyLogExchange> | undefined
   #diskFailed = false
 
   constructor(
@@ -335,13 +336,15 @@ export class CoreThread {
     }
     // The bytes are only valid during this call.
     const kept = Buffer.from(bytes)
-    this.#oldLogs ??= this.#serveOldLogs()
-    void this.#oldLogs.then((exchange) => exchange.onMessage(from, message, kept, 0, kept.length))
+    this.#legacyLogs ??= this.#serveLegacyLogs()
+    void this.#legacyLogs.then((exchange) =>
+      exchange.onMessage(from, message, kept, 0, kept.length),
+    )
   }
 
-  #serveOldLogs(): Promise<OldLogExchange> {
+  #serveLegacyLogs(): Promise<LegacyLogExchange> {
     const settings = this.#settings
-    return openOldLogExchange(
+    return openLegacyLogExchange(
       settings.dLegerSelfId,
       logPathsOf(settings),
       (...message) => this.#group?.sendForeign(...message) ?? false,

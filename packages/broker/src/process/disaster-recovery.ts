@@ -17,12 +17,12 @@ import {
   restoreStore,
   type StoreConfig,
 } from '@ringledger/io'
+import { rejectHalfAdopted } from '@ringledger/migration/start'
 import { DISPATCH_NOTE, QUEUE_LIST } from '@ringledger/store/constants'
 import { readTableSnapshot } from '@ringledger/store/table-snapshot'
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
 import { isPlain, type NodeSettings } from '../settings/node-settings.ts'
 import type { PeerAddress } from '../settings/peers.ts'
-import { rejectHalfAdopted } from './adopt-guard.ts'
 
 const PLAIN_LOCK = 'ringledger-lock'
 /** Below storePathRootDir. They describe the log that a restore replaces. */

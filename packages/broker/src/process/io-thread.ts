@@ -1,6 +1,6 @@
 /**
- * Opens this replica's log before any other thread starts: the Raft log with the old log below it,
- * or a plain log in plain mode. The IO thread that is started here holds the store's lock.
+ * Opens this replica's log before any other thread starts: the Raft log with the legacy log below
+ * it, or a plain log in plain mode. The IO thread that is started here holds the store's lock.
  */
 
 import { join } from 'node:path'
@@ -8,22 +8,21 @@ import type { Worker } from 'node:worker_threads'
 import { type LogSink, logEvent, writeNote } from '@ringledger/base'
 import { startIoWorker } from '@ringledger/engine/internal'
 import { type Recovered, rejectPartialRestore, storeLayout, waitForHolder } from '@ringledger/io'
+import { type Migrated, type MigrationBroker, migrateStore } from '@ringledger/migration/start'
 import {
-  NO_OLD_LOG,
-  type OldLog,
+  type LegacyLog,
   PLAIN_IO_ENTRY,
   type PlainIoNote,
   type PlainIoWorkerData,
   type PlainRecovered,
-  prepareOldLog,
   rejectRaftLog,
 } from '@ringledger/plain-log'
-import { recordsOf } from '@ringledger/store/joined-tables'
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
 import type { NodeSettings } from '../settings/node-settings.ts'
 import { isPlain } from '../settings/node-settings.ts'
-import { logPathsOf, oldLogSettingsOf, plainIoConfigOf } from '../settings/plain-log-settings.ts'
+import { logPathsOf, plainIoConfigOf } from '../settings/plain-log-settings.ts'
 import { StartProgress, type TellProgress } from '../shared/start-progress.ts'
+import { vipPortOf } from '../shared/vip-port.ts'
 import type { BrokerShared } from '../shared/wiring.ts'
 import type { BrokerThreads } from './broker-threads.ts'
 import { WaitingPort } from './waiting-port.ts'
@@ -48,30 +47,35 @@ export async function waitForStore(
 }
 
 /**
- * A first start may wait here for the other replicas, and fetch what the local copy lacks.
- * `onWaits` is called whenever the missing replicas are known.
+ * A start may wait here for `mqadmin migrate`, or for the other replicas and what the local copy
+ * lacks. `onWaits` is called when it begins to, and whenever the missing replicas are known.
  */
-export async function findOldLog(
+export async function runMigration(
   settings: NodeSettings,
   log: LogSink,
   tellProgress: TellProgress,
-  onWaits: () => void,
-): Promise<OldLog> {
-  if (isPlain(settings)) return NO_OLD_LOG
+  onWaits: (awaited: 'command' | 'replicas') => void,
+): Promise<Migrated> {
   const port = new WaitingPort(settings, log)
-  try {
-    return await prepareOldLog(oldLogSettingsOf(settings), {
-      log,
-      work: new StartProgress(tellProgress, (line) => log('info', line)),
-      waitsFor: (ids) => {
-        port.waitFor(ids)
-        onWaits()
-      },
-      joinTables: (members) => JSON.stringify(recordsOf(members)),
-    })
-  } finally {
-    await port.close()
+  const derived = {
+    paths: logPathsOf(settings),
+    ledger: ledgerSettingsOf(settings),
+    withoutIds: settings.oldCommitLogWithoutIds,
+    migrationVipPort: vipPortOf({ listenPort: settings.migrationPort }),
   }
+  const broker: MigrationBroker = {
+    log,
+    work: new StartProgress(tellProgress, (line) => log('info', line)),
+    waitsFor: (ids) => {
+      port.waitFor(ids)
+      onWaits('replicas')
+    },
+    standsBy: () => {
+      tellProgress('standing by for mqadmin migrate')
+      onWaits('command')
+    },
+  }
+  return await migrateStore({ ...settings, ...derived }, broker).finally(() => port.close())
 }
 
 export interface OpenedLog {
@@ -82,25 +86,25 @@ export interface OpenedLog {
 export function startIoThread(
   settings: NodeSettings,
   shared: BrokerShared,
-  oldLog: OldLog,
+  legacyLog: LegacyLog,
   threads: BrokerThreads,
   log: LogSink,
 ): Promise<OpenedLog> {
   return isPlain(settings)
     ? startPlainIo(settings, shared, threads, log)
-    : startRaftIo(settings, shared, oldLog, threads, log)
+    : startRaftIo(settings, shared, legacyLog, threads, log)
 }
 
 async function startRaftIo(
   settings: NodeSettings,
   shared: BrokerShared,
-  oldLog: OldLog,
+  legacyLog: LegacyLog,
   threads: BrokerThreads,
   log: LogSink,
 ): Promise<OpenedLog> {
   const { store } = ledgerSettingsOf(settings)
   const data = {
-    config: { ...store, beginsAt: oldLog.raftFirstPosition },
+    config: { ...store, beginsAt: legacyLog.raftFirstPosition },
     arena: shared.arena,
     port: shared.ioPort,
     coreDoorbell: shared.coreBell,

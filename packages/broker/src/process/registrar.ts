@@ -7,7 +7,7 @@
 import { type LogSink, logEvent } from '@ringledger/base'
 import { RemotingClient, type RequestInit, type TlsClientSettings } from '@ringledger/network'
 import { type Credentials, parseLenientJson, RequestCode, signed } from '@ringledger/protocol'
-import { mappingIn, type Registration, RegistrationBodies, topicCommand } from './registration.ts'
+import { mappingIn, type Registration, RegistrationBodies } from '@ringledger/store/registration'
 
 export interface RegisteredAddresses {
   /** For clients. */
@@ -415,4 +415,14 @@ function registerCommand(brokerId: number, body: Buffer, options: RegistrarOptio
     },
     body,
   }
+}
+
+/** The request that registers a single topic of the registration. */
+function topicCommand(topic: string, { topics }: Registration, brokerName: string): RequestInit {
+  const config = JSON.parse(topics.get(topic) ?? '{}')
+  const { perm, readQueueNums, writeQueueNums, topicSysFlag } = config
+  const queues = { brokerName, perm, readQueueNums, writeQueueNums, topicSysFlag }
+  const body = { brokerDatas: [], filterServerTable: {}, queueDatas: [queues] }
+  const code = RequestCode.REGISTER_TOPIC_IN_NAMESRV
+  return { code, ext: { topic }, body: Buffer.from(JSON.stringify(body)) }
 }

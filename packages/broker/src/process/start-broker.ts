@@ -18,7 +18,9 @@ import {
   writeNote,
 } from '@ringledger/base'
 import type { ReplicaView } from '@ringledger/engine/internal'
+import type { Standby } from '@ringledger/migration/start'
 import { ResponseCode } from '@ringledger/protocol'
+import type { Registration } from '@ringledger/store/registration'
 import { Doorbell } from 'sharedarraybuffer-ringbuffer'
 import { ownThreadMs } from '../metrics/thread-times.ts'
 import { groupListenPortOf } from '../settings/group-address.ts'
@@ -37,20 +39,16 @@ import type {
   CoreNote,
   CoreWorkerData,
 } from '../shared/wiring.ts'
-import { rejectHalfAdopted } from './adopt-guard.ts'
 import { allocateShared } from './allocate-shared.ts'
 import { BrokerMetrics } from './broker-metrics.ts'
 import { BrokerThreads } from './broker-threads.ts'
 import { ClientRouting } from './client-routing.ts'
 import { ClusterView } from './cluster-view.ts'
-import { findOldLog, startIoThread, waitForStore } from './io-thread.ts'
+import { runMigration, startIoThread, waitForStore } from './io-thread.ts'
 import { NetworkWorkers } from './network-workers.ts'
 import type { NodeState } from './node-state.ts'
-import { openStandby } from './open-standby.ts'
 import { type RegisteredAddresses, Registrar } from './registrar.ts'
-import type { Registration } from './registration.ts'
 import { SharedPortClaim } from './shared-port-claim.ts'
-import type { Standby } from './standby/standby.ts'
 import { startTier } from './start-tier.ts'
 
 export type BrokerLog = LogSink
@@ -377,27 +375,30 @@ class BrokerProcess implements RunningBroker {
 
   async #startThreads(onWaits: () => void): Promise<void> {
     const settings = this.#settings
-    rejectHalfAdopted(settings.storePathRootDir)
-    await waitForStore(settings, this.#log, this.#program.tellProgress)
-    this.#standby = await openStandby(settings, this.#log)
-    const oldLog =
-      (await this.#standby?.awaitPlan(this.#program.tellProgress, onWaits)) ??
-      (await findOldLog(settings, this.#log, this.#program.tellProgress, () => {
-        if (!settings.joinsGroup) this.#announce()
+    const { tellProgress } = this.#program
+    await waitForStore(settings, this.#log, tellProgress)
+    const { legacyLog, standby } = await runMigration(
+      settings,
+      this.#log,
+      tellProgress,
+      (awaited) => {
+        if (awaited === 'replicas' && !settings.joinsGroup) this.#announce()
         onWaits()
-      }))
-    this.#program.tellProgress('starting threads')
+      },
+    )
+    this.#standby = standby
+    tellProgress('starting threads')
     const shared = allocateShared(settings)
     this.#brokerBell = new Doorbell(shared.brokerBell)
     this.#metrics?.start(shared)
-    const opened = await startIoThread(settings, shared, oldLog, this.#threads, this.#log)
+    const opened = await startIoThread(settings, shared, legacyLog, this.#threads, this.#log)
     const { recovered } = opened
     this.#io = opened.io
     const { firstPosition, endPosition } = 'tail' in recovered ? recovered.tail : recovered
     const brokerData: BrokerWorkerData = {
       settings,
       shared,
-      oldLog,
+      legacyLog,
       logFirstPosition: firstPosition,
       logEndPosition: endPosition,
       standby: this.#standby?.shared,

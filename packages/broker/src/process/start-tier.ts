@@ -8,11 +8,11 @@ import type { BrokerThreads } from './broker-threads.ts'
 /** Followers start it too, so that a failover does not wait for the AWS SDK to load. */
 export async function startTier(
   threads: BrokerThreads,
-  { settings, shared, oldLog }: BrokerWorkerData,
+  { settings, shared, legacyLog }: BrokerWorkerData,
   onReport: (report: BackupReport) => void,
 ): Promise<Worker | undefined> {
   if (!hasBackup(settings)) return undefined
-  const data: TierWorkerData = { settings, shared, raftFirstPosition: oldLog.raftFirstPosition }
+  const data: TierWorkerData = { settings, shared, raftFirstPosition: legacyLog.raftFirstPosition }
   return await threads.start<BackupReport | { kind: 'ready' }>({
     name: 'tier',
     entry: workerUrl('../tier/tier.worker.ts', import.meta.url),

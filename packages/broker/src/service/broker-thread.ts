@@ -31,11 +31,11 @@ import {
   USERS_READ_WORD_AT,
 } from '../shared/wiring.ts'
 import { BrokerAgent } from './broker-agent.ts'
-import { readMigratedState } from './migration-records.ts'
+import { readMigratedState } from './migration/migration-records.ts'
+import { StandbyJournal } from './migration/standby-journal.ts'
 import { RingCorePort } from './port/core-port.ts'
 import { ReaderClient } from './port/reader-client.ts'
 import { type BrokerLogFiles, openBrokerLog } from './retention/broker-log.ts'
-import { StandbyJournal } from './standby-journal.ts'
 import { topicsNote } from './topics/topics-note.ts'
 
 /** Longest time for which committed entries wait to be applied, while nobody waits for them. */

@@ -9,11 +9,13 @@ const ITS_ROOMS = /^(?:service|settings)\//
 /** What the log gets when it is opened. */
 const OF_THE_LOG = /^settings\/(?:plain-log|ledger)-settings/
 /** They read the settings of Apache's master, and compare them with those of the start. */
-const OF_THE_OLD_MASTER = /^process\/standby\/(?:inspection|old-tables)\.ts$/
+const OF_THE_OLD_MASTER = /migration\/src\/(?:live\/inspection|live\/old-tables|settings)\.ts$/
 
 test('only the broker thread reads settings that may change while it runs', () => {
   const root = join(import.meta.dirname, '..')
-  const others = readdirSync(root, { recursive: true }).filter((path) => {
+  const list = (folder) =>
+    readdirSync(join(root, folder), { recursive: true }).map((path) => join(folder, path))
+  const others = [...list('.'), ...list('../../migration/src')].filter((path) => {
     const isSource = path.endsWith('.ts') && !/(?:\.test|-fake)\.ts$/.test(path)
     if (OF_THE_OLD_MASTER.test(path)) return false
     return isSource && (OF_THE_LOG.test(path) || !ITS_ROOMS.test(path))

@@ -1,11 +1,7 @@
 /** Derives the settings of `@ringledger/plain-log` from the broker's. */
-import type { LogPaths, OldLogSettings, PlainIoConfig } from '@ringledger/plain-log'
+import type { LogPaths, PlainIoConfig } from '@ringledger/plain-log'
 import { DISPATCH_NOTE, TABLES_NOTE, TIMERS_NOTE } from '@ringledger/store/constants'
-import { ledgerSettingsOf } from './ledger-settings.ts'
 import type { NodeSettings } from './node-settings.ts'
-
-/** Below `config/`: the plan and the progress of a live migration. */
-export const STANDBY_NOTE = 'ringledger-standby.json'
 
 export function logPathsOf(settings: NodeSettings): LogPaths {
   const tables = [TABLES_NOTE, TIMERS_NOTE].flatMap((name) => [
@@ -17,14 +13,6 @@ export function logPathsOf(settings: NodeSettings): LogPaths {
     commitLog: settings.storePathCommitLog,
     raftLog: settings.storePathDLedgerCommitLog,
     notes: [DISPATCH_NOTE, ...tables],
-  }
-}
-
-export function oldLogSettingsOf(settings: NodeSettings): OldLogSettings {
-  return {
-    paths: logPathsOf(settings),
-    ledger: ledgerSettingsOf(settings),
-    withoutIds: settings.oldCommitLogWithoutIds,
   }
 }
 

@@ -5,8 +5,9 @@
 import type { LogNote } from '@ringledger/base'
 import type { LedgerShared, ReplicaView } from '@ringledger/engine/internal'
 import type { Recovered } from '@ringledger/io'
+import type { StandbyCommand, StandbyNote } from '@ringledger/migration/standby-port'
 import type { GroupRouting } from '@ringledger/network'
-import type { OldLog, PlainIoShared, PlainRecovered } from '@ringledger/plain-log'
+import type { LegacyLog, PlainIoShared, PlainRecovered } from '@ringledger/plain-log'
 import type { BackupStatus, LogProgress } from '@ringledger/tier'
 import type { CountersShared, HistogramShared } from 'sharedarraybuffer-ringbuffer'
 import type { SamplePiece } from '../metrics/samples.ts'
@@ -14,7 +15,6 @@ import type { NodeSettings } from '../settings/node-settings.ts'
 import type { BrokerGroupChange, BrokerGroupChanged } from './broker-group-changes.ts'
 import type { ClusterQuestions, ClusterResponses } from './cluster-questions.ts'
 import type { ReaderShared } from './reader-port.ts'
-import type { StandbyCommand, StandbyNote } from './standby-port.ts'
 
 /** Memory between one network worker and the core and broker threads. */
 export interface NetworkWorkerShared {
@@ -59,7 +59,7 @@ export interface CoreWorkerData {
 export interface BrokerWorkerData {
   readonly settings: NodeSettings
   readonly shared: BrokerShared
-  readonly oldLog: OldLog
+  readonly legacyLog: LegacyLog
   /** Of the Raft log, or of the plain log in plain mode. */
   readonly logFirstPosition: number
   readonly logEndPosition: number

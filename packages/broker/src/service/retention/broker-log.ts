@@ -5,6 +5,7 @@
 
 import { join } from 'node:path'
 import { type Disk, damageReporter, LogFileReader, NodeDisk } from '@ringledger/io/readers'
+import { StandbyWords } from '@ringledger/migration/standby-port'
 import { JoinedLog, PlainLogReader } from '@ringledger/plain-log/readers'
 import { fileNameOfOffset } from '@ringledger/protocol'
 import type { LocateLog, LogFiles } from '@ringledger/store/log-files'
@@ -12,7 +13,6 @@ import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { ledgerSettingsOf } from '../../settings/ledger-settings.ts'
 import { isPlain } from '../../settings/node-settings.ts'
 import type { CorePort } from '../../shared/core-port-api.ts'
-import { StandbyWords } from '../../shared/standby-port.ts'
 import type { BrokerWorkerData } from '../../shared/wiring.ts'
 import { LogFileSegments, type LogSegments, PlainLogSegments } from './log-segments.ts'
 
@@ -31,7 +31,7 @@ export function openBrokerLog(
   port: Pick<CorePort, 'trim'>,
   disk: Disk = new NodeDisk(),
 ): BrokerLogFiles {
-  const { settings, shared, oldLog, logFirstPosition } = data
+  const { settings, shared, legacyLog, logFirstPosition } = data
   if (isPlain(settings)) return openPlainLog(data, arena, disk)
   const raftFiles = new LogFileReader(
     ledgerSettingsOf(settings).store,
@@ -45,9 +45,9 @@ export function openBrokerLog(
     sealedPosition: () => words.sealedPosition,
   }
   const plain =
-    oldLog.files.length === 0 && copy === undefined
+    legacyLog.files.length === 0 && copy === undefined
       ? undefined
-      : new PlainLogReader(oldLog.files, oldLog.raftFirstPosition, copy)
+      : new PlainLogReader(legacyLog.files, legacyLog.raftFirstPosition, copy)
   const directory = settings.storePathDLedgerCommitLog
   const segmentBytes = settings.mappedFileSizeCommitLog
   return {

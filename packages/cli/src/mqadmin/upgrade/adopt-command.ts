@@ -1,5 +1,5 @@
 /** `mqadmin upgrade adopt`: replaces the old commit log of a store with another replica's. */
-import { AdoptRejected, type AdoptReport, adoptLog, cancelAdoption } from '@ringledger/upgrade'
+import { AdoptRejected, type AdoptReport, adoptLog, cancelAdoption } from '@ringledger/migration'
 import type { Command } from 'commander'
 import { UsageError } from '../errors.ts'
 import { type AdminIo, columns, show, type View } from '../view.ts'

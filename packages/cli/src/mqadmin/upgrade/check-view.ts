@@ -1,5 +1,5 @@
 /** Formats the report of `upgrade check`: a store's end offset, features in use, and problems. */
-import type { Features, StoreReport } from '@ringledger/upgrade'
+import type { Features, StoreReport } from '@ringledger/migration'
 import { formatTime } from '../time.ts'
 import { columns, type Section, type View } from '../view.ts'
 

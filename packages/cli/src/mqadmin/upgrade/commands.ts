@@ -9,7 +9,7 @@ import {
   reportsOfGroup,
   type StoreReport,
   surveyStore,
-} from '@ringledger/upgrade'
+} from '@ringledger/migration'
 import type { Command } from 'commander'
 import { count } from '../command.ts'
 import { UsageError } from '../errors.ts'

@@ -6,7 +6,7 @@ import {
   type Difference,
   findDifference,
   type StoreReport,
-} from '@ringledger/upgrade'
+} from '@ringledger/migration'
 import type { Section, View } from '../view.ts'
 import { messageText, problemLines } from './check-view.ts'
 

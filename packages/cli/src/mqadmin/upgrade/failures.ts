@@ -1,6 +1,6 @@
 /** Reports failures and rejections of the upgrade commands, as text or JSON, without a stack. */
 import { LedgerError } from '@ringledger/base'
-import type { UpgradeRejected } from '@ringledger/upgrade'
+import type { MigrationRejected } from '@ringledger/migration'
 import { AdminError } from '../errors.ts'
 import { type AdminIo, show } from '../view.ts'
 
@@ -16,7 +16,7 @@ export function asAdminError(error: unknown): unknown {
 
 /** Reports that a store was rejected and not changed. */
 export function reportRejection(
-  { message, advice }: UpgradeRejected,
+  { message, advice }: MigrationRejected,
   asJson: boolean,
   io: AdminIo,
 ): void {

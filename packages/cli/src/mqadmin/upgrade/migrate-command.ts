@@ -3,7 +3,7 @@
  * the work and take every decision. The command keeps no state, so repeating it resumes.
  */
 import { setTimeout as wait } from 'node:timers/promises'
-import type { MigrationPlan, StandbyStatus } from '@ringledger/broker/internal'
+import type { MigrationPlan, StandbyStatus } from '@ringledger/migration'
 import { type AdminCommand, count, separated } from '../command.ts'
 import { AdminError, ExitCode } from '../errors.ts'
 import { show, type TextSink, type View } from '../view.ts'

@@ -1,5 +1,5 @@
 /** Joins the replicas' inspections of the old broker group into the plan of `mqadmin migrate`. */
-import type { MigrationPlan, SourceFacts, StandbyStatus } from '@ringledger/broker/internal'
+import type { MigrationPlan, SourceFacts, StandbyStatus } from '@ringledger/migration'
 import { ExitCode } from '../errors.ts'
 import type { Section, View } from '../view.ts'
 import type { StandbyGroup } from './migrate-replicas.ts'

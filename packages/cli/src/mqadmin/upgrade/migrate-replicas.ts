@@ -1,5 +1,5 @@
 /** The requests of `mqadmin migrate` to the replicas that stand by. */
-import type { MigrationPlan, MigrationRequests, StandbyStatus } from '@ringledger/broker/internal'
+import type { MigrationPlan, MigrationRequests, StandbyStatus } from '@ringledger/migration'
 import { jsonBody, parseJsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { Admin } from '../admin.ts'
 import { AdminError, RejectedError, UsageError } from '../errors.ts'

@@ -7,12 +7,14 @@ import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from '
 import { join } from 'node:path'
 import { LedgerError } from '@ringledger/base'
 import { parseProperties } from '@ringledger/base/internal'
+import { type BuilderMark, PlainStoreBuilder, StoppedQueues } from '@ringledger/broker/internal'
 import {
-  type BuilderMark,
-  PlainStoreBuilder,
+  type BuilderRequest,
+  RollbackRejected,
   readStandbyFile,
-  StoppedQueues,
-} from '@ringledger/broker/internal'
+  rollbackStore,
+  type StoreBuilder,
+} from '@ringledger/migration'
 import {
   CQ_UNIT_BYTES,
   KEY_INDEX_DEFAULT_ENTRIES,
@@ -20,12 +22,6 @@ import {
   keyIndexFileBytes,
   SystemTopic,
 } from '@ringledger/protocol'
-import {
-  type BuilderRequest,
-  RollbackRejected,
-  rollbackStore,
-  type StoreBuilder,
-} from '@ringledger/upgrade'
 import type { Command } from 'commander'
 import { AdminError } from '../errors.ts'
 import { type AdminIo, show, type TextSink } from '../view.ts'

@@ -1,5 +1,5 @@
 /** Formats the result of `upgrade rollback`, including its effects on clients. */
-import type { RollbackReport } from '@ringledger/upgrade'
+import type { RollbackReport } from '@ringledger/migration'
 import type { Section, View } from '../view.ts'
 import type { RollbackConfig } from './rollback-config.ts'
 

@@ -7,7 +7,7 @@ import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { mkdtempSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { JoinedLog, migrateOldLog, PlainLogReader } from '@ringledger/plain-log'
+import { JoinedLog, migrateLegacyLog, PlainLogReader } from '@ringledger/plain-log'
 import { decodeMessage, parseOffsetMessageId } from '@ringledger/protocol'
 import { BrokerStore } from '../broker-store.ts'
 import { emptyArena, SAMPLE_SIZES } from '../sample-store.ts'
@@ -61,7 +61,7 @@ export function openPlain(
 ): OpenedPlain {
   const lines: string[] = []
   const config = { rootDirectory: root, selfId: 'n0', segmentBytes }
-  const old = migrateOldLog(join(root, 'commitlog'), config, (_level, line) => lines.push(line))
+  const old = migrateLegacyLog(join(root, 'commitlog'), config, (_level, line) => lines.push(line))
   const plain = new PlainLogReader(old.files, old.raftFirstPosition)
   const store = BrokerStore.open(
     {

@@ -18,7 +18,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, describe, test } from 'node:test'
-import { migrateOldLog, PlainLogReader } from '@ringledger/plain-log'
+import { migrateLegacyLog, PlainLogReader } from '@ringledger/plain-log'
 import { queueUnitsOf } from '../sample-store.ts'
 import { assertReadable, openPlain as open, type PlainSample, unpackPlain } from './plain-sample.ts'
 
@@ -181,7 +181,7 @@ describe('an old log that is not whole', () => {
     const sample = copy()
     const { store } = open(sample)
     const plain = new PlainLogReader(
-      migrateOldLog(
+      migrateLegacyLog(
         join(sample.root, 'commitlog'),
         { rootDirectory: sample.root, selfId: 'n0', segmentBytes: sample.segmentBytes },
         () => {},

@@ -73,7 +73,7 @@ function open(log: FakeLog, written: Written) {
   return { disk, read }
 }
 
-function oldLogOf(messages: number) {
+function legacyLogOf(messages: number) {
   const { log, written } = logOf(Array.from({ length: messages }, () => 1000))
   const old = log.restarted()
   return { old, written, all: written.offsets.map((_, number) => number), ...open(old, written) }
@@ -101,7 +101,7 @@ test('messages of any size are read whole from the files and from the arena', ()
 })
 
 test('neighbouring messages are read in large pieces, once for all readers', () => {
-  const { old, all, disk, read } = oldLogOf(400)
+  const { old, all, disk, read } = legacyLogOf(400)
   for (let queue = 0; queue < 8; queue++) {
     assert.ok(read(all.filter((number) => number % 8 === queue)).every(isTrue))
   }
@@ -110,14 +110,14 @@ test('neighbouring messages are read in large pieces, once for all readers', () 
 })
 
 test('few messages far apart are read one by one', () => {
-  const { disk, read } = oldLogOf(400)
+  const { disk, read } = legacyLogOf(400)
   assert.ok(read([0, 100, 200, 300]).every(isTrue))
   assert.equal(disk.started.length, 4)
   assert.ok(disk.started.every(({ sizeBytes }) => sizeBytes <= 2 * PAGE_BYTES))
 })
 
 test('a corrupt message hides no neighbour, and is read again when it is repaired', () => {
-  const { old, written, all, read } = oldLogOf(40)
+  const { old, written, all, read } = legacyLogOf(40)
   const corrupt = (written.offsets[20] as number) + 500
   old.corrupt(corrupt)
   const outcomes = read(all)
@@ -128,7 +128,7 @@ test('a corrupt message hides no neighbour, and is read again when it is repaire
 })
 
 test('the cache has only committed bytes', () => {
-  const { old, written, all, read } = oldLogOf(40)
+  const { old, written, all, read } = legacyLogOf(40)
   old.arena.committed = written.offsets[20] as number
   const late = (written.offsets[20] as number) + 100
   old.corrupt(late)
