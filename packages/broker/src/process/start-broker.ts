@@ -20,12 +20,11 @@ import {
 import type { ReplicaView } from '@ringledger/engine/internal'
 import type { Standby } from '@ringledger/migration/start'
 import { ResponseCode } from '@ringledger/protocol'
-import type { Registration } from '@ringledger/store/registration'
 import { Doorbell } from 'sharedarraybuffer-ringbuffer'
 import { ownThreadMs } from '../metrics/thread-times.ts'
 import { groupListenPortOf } from '../settings/group-address.ts'
 import { currentLevel, withSharedLevel } from '../settings/log-level.ts'
-import { followerBrokerId, isAlone, isPlain, type NodeSettings } from '../settings/node-settings.ts'
+import { isAlone, type NodeSettings } from '../settings/node-settings.ts'
 import type { BrokerGroupChange, ChangeBrokerGroups } from '../shared/broker-group-changes.ts'
 import { updateOwnHost, withSharedHost } from '../shared/own-host.ts'
 import type { TellProgress } from '../shared/start-progress.ts'
@@ -41,23 +40,18 @@ import type {
 } from '../shared/wiring.ts'
 import { allocateShared } from './allocate-shared.ts'
 import { BrokerMetrics } from './broker-metrics.ts'
+import { BrokerRegistration } from './broker-registration.ts'
 import { BrokerThreads } from './broker-threads.ts'
 import { ClientRouting } from './client-routing.ts'
 import { ClusterView } from './cluster-view.ts'
 import { runMigration, startIoThread, waitForStore } from './io-thread.ts'
 import { NetworkWorkers } from './network-workers.ts'
 import type { NodeState } from './node-state.ts'
-import { type RegisteredAddresses, Registrar } from './registrar.ts'
 import { SharedPortClaim } from './shared-port-claim.ts'
 import { startTier } from './start-tier.ts'
 
 export type BrokerLog = LogSink
 
-/**
- * How long a deposed leader waits before it registers as a follower. A new leader needs far less to
- * register.
- */
-const SUCCESSOR_FIRST_MS = 300
 /** Repeated, because a held connection may reach the leader after the first announcement. */
 const ANNOUNCE_STOP_MS = 100
 
@@ -134,7 +128,7 @@ class BrokerProcess implements RunningBroker {
   readonly #settings: NodeSettings
   readonly #log: BrokerLog
   readonly #program: Program
-  readonly #registrar: Registrar
+  readonly #registration: BrokerRegistration
   readonly #clusterView: ClusterView
   readonly #metrics: BrokerMetrics | undefined
   readonly #place = ++brokersStarted
@@ -178,13 +172,7 @@ class BrokerProcess implements RunningBroker {
   #deposedMs = Number.NEGATIVE_INFINITY
   readonly #leftGroupAddress = Promise.withResolvers<void>()
   #servingTerm = -1
-  #registeredAsLeader = false
-  /** Set on a deposed leader: registers it as a follower when it fires. */
-  #succession: NodeJS.Timeout | undefined
   #ports = { listen: 0, peer: 0 }
-  #topicsVersion: { counter: number; timestampMs: number } | undefined
-  /** The TopicConfig of each name, as JSON. */
-  readonly #topics = new Map<string, string>()
   #lastStatus = { atMs: performance.now(), busyMs: ownThreadMs() }
 
   constructor(settings: NodeSettings, log: BrokerLog, program: Program) {
@@ -215,7 +203,14 @@ class BrokerProcess implements RunningBroker {
       credentials: access?.innerCredentials,
       tls: tls?.client,
     })
-    this.#registrar = this.#makeRegistrar()
+    this.#registration = new BrokerRegistration({
+      settings: this.#settings,
+      log: this.#log,
+      state: () => this.#state(),
+      mayRegister: () => !this.#closing && this.#isMember && !this.#standby?.isWaiting,
+      tellBroker: (command) => this.#tellBroker(command),
+      onOtherLeader: (address) => this.#onOtherLeader(address),
+    })
     this.#portClaim = this.#makePortClaim()
     this.#clientRouting = new ClientRouting({
       electionTimeoutMs: settings.electionTimeoutMs,
@@ -224,40 +219,6 @@ class BrokerProcess implements RunningBroker {
         this.#standby?.onRouting(routing)
       },
       onLeaderless: (isLeaderless) => this.#onLeaderless(isLeaderless),
-    })
-  }
-
-  #makeRegistrar(): Registrar {
-    const settings = this.#settings
-    const withAlias = new Set<string>()
-    return new Registrar({
-      nameServers: settings.nameServers,
-      clusterName: settings.brokerClusterName,
-      brokerName: settings.brokerName,
-      selfId: isPlain(settings) ? undefined : settings.dLegerSelfId,
-      ...addressesAt(settings, settings.brokerIP1),
-      groupAddress: settings.groupAddress,
-      followerId: this.#followerId,
-      onOtherLeader: (address) => this.#onOtherLeader(address),
-      zoneName: settings.zoneName,
-      takesSends: !isAlone(settings) && settings.followersTakeSends,
-      credentials: settings.access?.innerCredentials,
-      tls: settings.tls?.client,
-      periodMs: settings.registerNameServerPeriod,
-      ...(settings.enableSplitRegistration
-        ? { maxTopicsPerRequest: settings.splitRegistrationSize }
-        : {}),
-      onOrderTopics: (topics) => {
-        this.#post(this.#broker, { kind: 'orderTopics', topics })
-        this.#brokerBell?.ring()
-      },
-      onStandIns: (nameServer, areGiven) => {
-        if (areGiven) withAlias.add(nameServer)
-        else withAlias.delete(nameServer)
-        this.#post(this.#broker, { kind: 'standIns', areGiven: withAlias.size > 0 })
-        this.#brokerBell?.ring()
-      },
-      log: this.#log,
     })
   }
 
@@ -275,7 +236,7 @@ class BrokerProcess implements RunningBroker {
           { address: groupAddress },
         )
       }
-      this.#registrar.useGroupAddress(isBlocked ? '' : groupAddress)
+      this.#registration.registrar.useGroupAddress(isBlocked ? '' : groupAddress)
     })
   }
 
@@ -295,9 +256,8 @@ class BrokerProcess implements RunningBroker {
   #onLeaderless(isLeaderless: boolean): void {
     this.#hasResetClients = false
     if (isLeaderless) this.#log('info', 'no leader is known: redirecting clients to other replicas')
-    this.#post(this.#broker, { kind: 'leaderless', isLeaderless })
-    this.#brokerBell?.ring()
-    if (!this.#closing) this.#registrar.setLeaderless(isLeaderless)
+    this.#tellBroker({ kind: 'leaderless', isLeaderless })
+    if (!this.#closing) this.#registration.registrar.setLeaderless(isLeaderless)
   }
 
   /**
@@ -330,10 +290,7 @@ class BrokerProcess implements RunningBroker {
         isStopping: this.#closing,
         sinceLeadingMs: performance.now() - this.#deposedMs,
       }),
-      ask: (maxSeries) => {
-        this.#post(this.#broker, { kind: 'metrics', maxSeries })
-        this.#brokerBell?.ring()
-      },
+      ask: (maxSeries) => this.#tellBroker({ kind: 'metrics', maxSeries }),
       log: this.#log,
     })
   }
@@ -357,10 +314,9 @@ class BrokerProcess implements RunningBroker {
 
   async #abandon(): Promise<void> {
     this.#stopRouting()
-    clearTimeout(this.#succession)
     await this.#standby?.close()
     await this.#metrics?.close()
-    await Promise.all([this.#registrar.close(this.#followerId), this.#clusterView.close()])
+    await Promise.all([this.#registration.close('follower'), this.#clusterView.close()])
     await this.#threads.terminate()
   }
 
@@ -382,7 +338,7 @@ class BrokerProcess implements RunningBroker {
       this.#log,
       tellProgress,
       (awaited) => {
-        if (awaited === 'replicas' && !settings.joinsGroup) this.#announce()
+        if (awaited === 'replicas' && !settings.joinsGroup) this.#registration.announce()
         onWaits()
       },
     )
@@ -429,15 +385,6 @@ class BrokerProcess implements RunningBroker {
     this.#hasClientPorts = true
     this.#routeClients()
     flushCompileCache()
-  }
-
-  /**
-   * A replica that waits for the others of its new broker group has no topics yet. It registers
-   * anyway, so that an operator can find it and query which replicas are missing.
-   */
-  #announce(): void {
-    const version = { stateVersion: 0, counter: 0, timestampMs: Date.now() }
-    this.#registrar.register({ brokerId: this.#followerId, ...version, topics: new Map() })
   }
 
   #onThreadFailed(reason: string, code: 'CLOSED' | 'DISK_FAILED'): void {
@@ -524,26 +471,20 @@ class BrokerProcess implements RunningBroker {
         this.#routeClients()
         this.#log('info', `accepting writes as the leader of term ${note.term}`)
         this.#onServing()
-        this.#register()
+        this.#registration.update()
         break
       case 'work':
         this.#work = note.text
         break
       case 'topics':
-        this.#topicsVersion = note
-        for (const [topic, config] of note.changed) {
-          if (config === '') this.#topics.delete(topic)
-          else this.#topics.set(topic, config)
-        }
-        this.#registerTopics([...note.changed.keys()])
+        this.#registration.onTopics(note)
         break
       case 'metrics':
         this.#metrics?.onPiece(note.piece, note.isLast, note.workMs)
         break
       case 'askCluster':
         void this.#clusterView.ask(note.questions).then((responses) => {
-          this.#post(this.#broker, { kind: 'cluster', responses })
-          this.#brokerBell?.ring()
+          this.#tellBroker({ kind: 'cluster', responses })
         })
         break
       case 'changeGroups':
@@ -553,7 +494,7 @@ class BrokerProcess implements RunningBroker {
         this.#standby?.onNote(note)
         if (note.event !== 'applied') break
         this.#serveIfFollowing()
-        this.#register()
+        this.#registration.update()
         break
       case 'drained':
         this.#onDrained()
@@ -587,22 +528,21 @@ class BrokerProcess implements RunningBroker {
 
   async #changeGroups(id: number, change: BrokerGroupChange): Promise<void> {
     const result = await this.#program.changeGroups(change)
-    this.#post(this.#broker, { kind: 'groupsChanged', id, result })
-    this.#brokerBell?.ring()
+    this.#tellBroker({ kind: 'groupsChanged', id, result })
   }
 
   #onMembers(members: readonly ReplicaView[]): void {
     const settings = this.#settings
     const { dLegerSelfId: selfId, dLegerGroup: group } = settings
     this.#members = members
-    this.#registrar.takeSends(!isAlone(settings) && settings.followersTakeSends)
+    this.#registration.registrar.takeSends(!isAlone(settings) && settings.followersTakeSends)
     const isMember = members.some(({ id }) => id === selfId)
     if (isMember === this.#isMember) return
     this.#isMember = isMember
     this.#routeClients()
     if (isMember) {
       this.#log('info', `${selfId} joined the broker group ${group}`)
-      this.#register()
+      this.#registration.update()
     } else {
       logEvent(
         this.#log,
@@ -610,7 +550,7 @@ class BrokerProcess implements RunningBroker {
         'raft.replica_removed',
         { replica: selfId },
       )
-      this.#registrar.withdraw(this.#followerId)
+      this.#registration.withdraw()
     }
   }
 
@@ -634,65 +574,8 @@ class BrokerProcess implements RunningBroker {
       const leader = leaderId === '' ? 'no leader known' : `leader ${leaderId}`
       this.#log('info', `${role} in term ${term}, ${leader} (${reason})`)
     }
-    const follows = role === 'follower' && leaderId !== ''
     this.#serveIfFollowing()
-    // The broker thread may report that it serves before the core thread reports the leader role.
-    if (follows || role === 'leader' || this.#registeredAsLeader) this.#register()
-  }
-
-  /**
-   * A leader registers when it serves, and a follower when it knows its leader, as with Apache. A
-   * deposed leader registers even if it knows none: a name server in the same partition would keep
-   * routing clients here. It waits briefly first, so that the next leader takes broker id 0 from it
-   * and no client sees a route without a leader.
-   */
-  #register(): void {
-    if (this.#role === 'leader') {
-      if (this.#servingTerm === this.#term) this.#registerAs(0)
-    } else if (this.#registeredAsLeader) {
-      this.#succession ??= setTimeout(() => {
-        this.#succession = undefined
-        if (this.#role !== 'leader') this.#registerAs(this.#followerId)
-      }, SUCCESSOR_FIRST_MS)
-    } else if (this.#leaderId !== '') this.#registerAs(this.#followerId)
-  }
-
-  /** Only these topics are new, or deleted. */
-  #registerTopics(topics: readonly string[]): void {
-    const registration = this.#registrationAs(this.#registeredAsLeader ? 0 : this.#followerId)
-    const isSameRole = this.#registeredAsLeader === (this.#role === 'leader')
-    const hasAll = topics.every((topic) => this.#topics.has(topic))
-    const isReady =
-      this.#leaderId !== '' && (this.#role !== 'leader' || this.#servingTerm === this.#term)
-    if (registration === undefined || !isSameRole || !hasAll || !isReady) this.#register()
-    else this.#registrar.registerTopics(registration, topics)
-  }
-
-  #registerAs(brokerId: number): void {
-    const registration = this.#registrationAs(brokerId)
-    if (registration === undefined) return
-    clearTimeout(this.#succession)
-    this.#succession = undefined
-    this.#registeredAsLeader = brokerId === 0
-    this.#registrar.register(registration)
-  }
-
-  /** Undefined: there is nothing to register yet, or nothing more. */
-  #registrationAs(brokerId: number): Registration | undefined {
-    const version = this.#topicsVersion
-    if (version === undefined || this.#closing || !this.#isMember) return undefined
-    if (this.#standby?.isWaiting) return undefined
-    return {
-      brokerId,
-      stateVersion: this.#term,
-      counter: version.counter,
-      timestampMs: version.timestampMs,
-      topics: this.#topics,
-    }
-  }
-
-  get #followerId(): number {
-    return followerBrokerId(this.#settings.dLegerSelfId)
+    this.#registration.onRole()
   }
 
   status(): BrokerStatus {
@@ -722,7 +605,7 @@ class BrokerProcess implements RunningBroker {
 
   moveTo(address: string): void {
     updateOwnHost(this.#settings, address)
-    this.#registrar.moveTo(addressesAt(this.#settings, address))
+    this.#registration.moveTo(address)
   }
 
   preferLeader(id: string): void {
@@ -736,8 +619,7 @@ class BrokerProcess implements RunningBroker {
     await this.#transferLeadership()
     this.#closing = true
     this.#threads.expectExits()
-    clearTimeout(this.#succession)
-    await this.#registrar.close(this.#role === 'leader' ? 0 : this.#followerId)
+    await this.#registration.close(this.#role === 'leader' ? 'leader' : 'follower')
     await this.#outlastOldRoutes()
     await this.#leaveGroupAddress()
     await this.#metrics?.close()
@@ -810,13 +692,17 @@ class BrokerProcess implements RunningBroker {
     const drained = new Promise<void>((resolve) => {
       this.#onDrained = resolve
     })
-    this.#post(broker, { kind: 'drain' })
-    this.#brokerBell?.ring()
+    this.#tellBroker({ kind: 'drain' })
     await Promise.race([drained, whenEnded(broker)])
   }
 
   #post(worker: Worker | undefined, command: CoreCommand | BrokerCommand): void {
     worker?.postMessage(command)
+  }
+
+  #tellBroker(command: BrokerCommand): void {
+    this.#post(this.#broker, command)
+    this.#brokerBell?.ring()
   }
 
   #closeThread(worker: Worker | undefined): Promise<void> {
@@ -826,13 +712,5 @@ class BrokerProcess implements RunningBroker {
     // The broker thread sleeps without an event loop, so it must be woken.
     this.#brokerBell?.ring()
     return ended
-  }
-}
-
-/** Where clients and, in RocketMQ, Slaves connect. */
-function addressesAt({ listenPort }: NodeSettings, address: string): RegisteredAddresses {
-  return {
-    brokerAddress: `${address}:${listenPort}`,
-    haServerAddress: `${address}:${listenPort + 1}`,
   }
 }
