@@ -37,6 +37,16 @@ export async function knownBrokers(admin: Admin, cluster?: string): Promise<Know
   return known
 }
 
+/** The broker groups of the cluster that the name servers know, but no longer list. */
+export async function downBrokerGroups(
+  admin: Admin,
+  group: { readonly name: string; readonly cluster: string },
+  others: readonly { readonly name: string }[],
+): Promise<string[]> {
+  const known = [...(await knownBrokers(admin, group.cluster)).keys()]
+  return known.filter((name) => ![group, ...others].some((broker) => broker.name === name))
+}
+
 function joined(first: KnownBroker | undefined, second: KnownBroker): KnownBroker {
   if (first === undefined) return second
   const members = { ...first.members, ...second.members }

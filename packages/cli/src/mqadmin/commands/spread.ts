@@ -10,16 +10,11 @@ import { setTimeout as wait } from 'node:timers/promises'
 import { isWriteable, RequestCode, SystemTopic, TopicPerm } from '@ringledger/protocol'
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, separated } from '../command.ts'
+import { downBrokerGroups } from '../known-brokers.ts'
 import { type Broker, findRoute, leaderOf } from '../queries.ts'
 import { copyAccess, copyConsumerGroups, servedTopics } from '../scaling/copy-settings.ts'
 import { keyMoves, type Topics, topicsOf } from '../scaling/keyed-topics.ts'
-import {
-  downBrokerGroups,
-  rejectIfDown,
-  switchInOrder,
-  toSwitch,
-  unpausedText,
-} from '../scaling/ordered-switch.ts'
+import { rejectIfDown, switchInOrder, toSwitch, unpausedText } from '../scaling/ordered-switch.ts'
 import { listed } from '../scaling/progress.ts'
 import { settleRoutes } from '../scaling/settle.ts'
 import {

@@ -9,7 +9,7 @@ import { isWriteable, TopicPerm } from '@ringledger/protocol'
 import { SENDS_PAUSED } from '@ringledger/protocol/internal'
 import type { Admin } from '../admin.ts'
 import { AdminError, RejectedError } from '../errors.ts'
-import { knownBrokers } from '../known-brokers.ts'
+import { downBrokerGroups } from '../known-brokers.ts'
 import { type Broker, findRoute, leaderOf } from '../queries.ts'
 import type { TextSink } from '../view.ts'
 import { attributeOf, keyedTopicsAt, type Topics } from './keyed-topics.ts'
@@ -95,16 +95,6 @@ export async function switchInOrder(
 
 export function unpausedText(names: readonly string[]): string {
   return `${names.join(', ')} cannot pause sends, which needs RingLedger 0.3.0 on every replica: the order holds only if the producers of the ordered topics are stopped`
-}
-
-/** The broker groups of the cluster that the name servers know, but no longer list. */
-export async function downBrokerGroups(
-  admin: Admin,
-  group: Broker,
-  others: readonly Broker[],
-): Promise<string[]> {
-  const known = [...(await knownBrokers(admin, group.cluster)).keys()]
-  return known.filter((name) => ![group, ...others].some((broker) => broker.name === name))
 }
 
 /** @throws AdminError */
