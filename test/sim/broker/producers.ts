@@ -19,7 +19,7 @@ import { type Request, SimClient } from './client.ts'
 import type { Environment, Model } from './environment.ts'
 import { EPOCH_MS } from './event-loop.ts'
 import { nameOf, QUEUE_IDS, type Sent, Topic } from './history.ts'
-import { DELAY_LEVELS_MS, pick } from './settings.ts'
+import { DELAY_LEVELS_MS, mayAbandon, pick } from './settings.ts'
 
 export const LITE_TOPICS: readonly string[] = ['a', 'b', 'c']
 /** The delay of timer messages that outlive the retention period. */
@@ -113,11 +113,8 @@ export class Producers implements Model {
     if (kind === 'delayed' && history.mayBePostponed(receipts[0]!, sent.sentMs)) return undefined
     const isDeleted = receipts.some((receipt) => history.isDeleted(receipt))
     if (isTransaction(sent) && !this.#committed.has(sent)) {
-      const { faults, broker } = scenario
-      const mayBeGivenUp =
-        broker.transactionCheckMax === 3 ||
-        faults.retention + faults.lagBehindRetention + faults.fullDisk > 0
-      if (mayBeGivenUp && sent.alsoIn.includes(SystemTopic.TRANS_CHECK_MAX_TIME)) return undefined
+      const isAbandoned = sent.alsoIn.includes(SystemTopic.TRANS_CHECK_MAX_TIME)
+      if (isAbandoned && mayAbandon(scenario)) return undefined
       if (isDeleted && history.hasFilledDisk) return undefined
     }
     return kind === 'rollback' ? 'is never checked back' : 'never reaches its queue'

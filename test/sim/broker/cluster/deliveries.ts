@@ -7,6 +7,7 @@ import { ensure } from '../../failure.ts'
 import type { BrokerGroup } from '../broker-group.ts'
 import type { Model, Shared } from '../environment.ts'
 import { ROUTED } from '../history.ts'
+import { mayAbandon } from '../settings.ts'
 
 /** Each is ordered in another way, except the first. */
 export const Routed = {
@@ -156,11 +157,8 @@ export class Deliveries implements Model {
     if (!isAcknowledged || kind === 'rollback' || recall || isPostponed) return false
     if (reached.has(reader)) return false
     return this.#groups.every(({ history, scenario }, at) => {
-      const { retention, lagBehindRetention, fullDisk } = scenario.faults
-      // Retention abandons first, and a failover can prevent the deletion that follows.
-      const isExpired = retention + lagBehindRetention + fullDisk > 0 && history.abandoned.has(name)
-      const mayBeAbandoned = kind === 'commit' && scenario.broker.transactionCheckMax === 3
-      return !mayBeAbandoned && !isExpired && history.deletedBelow <= (floors[at] as number)
+      if (history.abandoned.has(name) && mayAbandon(scenario)) return false
+      return history.deletedBelow <= (floors[at] as number)
     })
   }
 }
