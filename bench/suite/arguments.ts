@@ -53,7 +53,7 @@ For some benchmarks only:
   --set <key=value>       a setting for RingLedger's brokers; can be repeated
   --checkout <directory>  scenario: runs the brokers of another installed checkout
                           peers checkout: the checkout to compare with (the last release)
-  --consumer <kind>       scenario: pull, pop or grpc (pull)
+  --consumer <kind>       scenario, peers checkout: pull, pop or grpc (pull)
   --systems <list>        peers: some of apache,nats-synced,nats (all)
   --backlog <list>        catch-up: some of sparse,dense (all)
   --log-mib <n>           MiB of message bodies in the backlog's log (512)
@@ -120,7 +120,7 @@ const THREAD_COST = 'scenario/thread-cost'
 const TAKEN_BY = {
   set: [...OWN, ...COMPARED, ...RECOVERY, THREAD_COST, 'peers/checkout'],
   checkout: [...OWN, THREAD_COST, 'peers/checkout'],
-  consumer: OWN,
+  consumer: [...OWN, 'peers/checkout'],
   systems: COMPARED,
   backlog: CATCH_UP,
   'log-mib': [...CATCH_UP, THREAD_COST],
