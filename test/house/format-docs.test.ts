@@ -20,6 +20,7 @@ import {
   writeEntryHeader,
 } from '../../packages/protocol/src/index.ts'
 import { ACCESS_KINDS } from '../../packages/store/src/state/access-tables.ts'
+import { HISTORY_KINDS } from '../../packages/store/src/state/history-rows.ts'
 import { readRecord } from '../../packages/store/src/state/records.ts'
 import { ROOT } from './sources.ts'
 
@@ -239,7 +240,7 @@ test('files.md names every kind of state record', () => {
     source.indexOf('export const MAX_OFFSETS'),
   )
   const ofMessages = [...type.matchAll(/kind: '(\w+)'/g)].map((match) => match[1]!)
-  const known = [...ofMessages, ...ACCESS_KINDS]
+  const known = [...ofMessages, ...ACCESS_KINDS, ...HISTORY_KINDS]
   assert.deepEqual(documented.filter((kind) => kind !== 'kind').sort(), known.sort())
   for (const kind of known) assert.doesNotMatch(String(readRecord({ kind })), /unknown kind/)
 })

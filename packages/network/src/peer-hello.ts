@@ -25,6 +25,8 @@ export interface Hello {
    * Whether the replica can read the broker's user and ACL records. Older releases omit this field.
    */
   readonly users?: boolean
+  /** Whether the replica supports the history of topics. Releases up to 0.2.0 omit this field. */
+  readonly tiered?: boolean
   /** Whether the replica, as leader, confirms follower reads. Older releases omit this field. */
   readonly reads?: boolean
   /** Whether the replica supports membership changes. Older releases omit this field. */
@@ -73,7 +75,7 @@ export function asHello(value: unknown): Hello | undefined {
   ) {
     return undefined
   }
-  const { identity, greeting } = value as Partial<Hello>
+  const { identity, greeting, tiered } = value as Partial<Hello>
   if (identity !== undefined && !isReplicaIdentity(identity)) return undefined
   const known = { version, group, selfId, targetId, segmentBytes, maxEntryBytes }
   const hello = {
@@ -81,6 +83,7 @@ export function asHello(value: unknown): Hello | undefined {
     ...(repairs === true ? { repairs } : {}),
     ...(oldLogs === true ? { oldLogs } : {}),
     ...(users === true ? { users } : {}),
+    ...(tiered === true ? { tiered } : {}),
     ...(reads === true ? { reads } : {}),
     ...(members === true ? { members } : {}),
     ...(listed === true ? { listed } : {}),

@@ -43,6 +43,8 @@ export interface PeerHubHandlers<Message extends PeerMessage> {
   greeting?(): string | undefined
   /** Called before `onConnected`; undefined: the peer has sent none. */
   onGreeting?(id: string, greeting: string | undefined): void
+  /** True: peers that do not support the history of topics are rejected. */
+  needsHistory?(): boolean
   /** The store identity to send to peers. Absent if the replica has none yet. */
   identity?(): ReplicaIdentity
   /** Why a peer with this identity must be rejected; undefined if it may connect. */
@@ -118,6 +120,7 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
   readonly #loggedReasons = new Set<string>()
   readonly #rejected = new WeakSet<PeerLink>()
   readonly #readersOfUsers = new Set<string>()
+  readonly #keepersOfHistory = new Set<string>()
   readonly #tls: PeerTls | undefined
   readonly #run: string = randomUUID()
   /**
@@ -254,6 +257,11 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
     return [...this.#peers.keys()].every((id) => this.#readersOfUsers.has(id))
   }
 
+  /** Whether every peer announced this capability in its last handshake. */
+  everyPeerKeepsHistory(): boolean {
+    return [...this.#peers.keys()].every((id) => this.#keepersOfHistory.has(id))
+  }
+
   isConnected(id: string): boolean {
     return this.#links.get(id)?.up ?? false
   }
@@ -307,6 +315,8 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
     link.run = hello.run
     if (hello.users === true) this.#readersOfUsers.add(hello.selfId)
     else this.#readersOfUsers.delete(hello.selfId)
+    if (hello.tiered === true) this.#keepersOfHistory.add(hello.selfId)
+    else this.#keepersOfHistory.delete(hello.selfId)
     this.#greeting.delete(link)
     this.#replace(link)
     this.#dialers.get(link.peerId)?.succeeded()
@@ -352,6 +362,9 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
     if (mismatch) return mismatch
     if (!this.#peers.has(hello.selfId) && !this.#admits(hello)) {
       return `${hello.selfId} is not among this replica's peers: check dLegerPeers`
+    }
+    if (hello.tiered !== true && this.#handlers.needsHistory?.()) {
+      return `the broker group keeps history (tiered.retention.time), which the release of ${hello.selfId} does not support: upgrade it`
     }
     if (link.peerId === '' && hello.selfId < this.selfId && hello.members !== true) {
       return `${hello.selfId} has connected to ${this.selfId}, but the replica with the greater id must connect: check dLegerSelfId`
@@ -406,6 +419,7 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
       repairs: true,
       oldLogs: true,
       users: true,
+      tiered: true,
       reads: true,
       members: true,
       ...(this.#isListed ? { listed: true } : {}),

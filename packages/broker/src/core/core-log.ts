@@ -52,6 +52,7 @@ export interface RaftLog extends CoreLog {
   readonly damagedEntries: number
   /** Every replica has announced this capability on its latest connection. */
   readonly everyMemberReadsUsers: boolean
+  readonly everyMemberKeepsHistory: boolean
   readonly groupView: RaftGroupView
   readonly groupId: string
   readonly blocked: string

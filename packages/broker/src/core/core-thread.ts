@@ -51,6 +51,8 @@ import {
   type CoreNote,
   type CoreWorkerData,
   DISK_FULL_WORD_AT,
+  HISTORY_ENABLED_WORD_AT,
+  HISTORY_KEPT_WORD_AT,
   LOG_START_WORD_AT,
   MAX_PENDING_SENDS,
   USERS_READ_WORD_AT,
@@ -122,6 +124,8 @@ export class CoreThread {
   readonly #diskFullWord: Int32Array
   readonly #corruptWord: Int32Array
   readonly #usersReadWord: Int32Array
+  readonly #historyKeptWord: Int32Array
+  readonly #historyEnabledWord: Int32Array
   readonly #logStartWord: BigInt64Array
   readonly #counters: CoreCounters
   readonly #readiness = new FollowerReadiness()
@@ -141,6 +145,8 @@ export class CoreThread {
     this.#diskFullWord = new Int32Array(shared.coreState, DISK_FULL_WORD_AT, 1)
     this.#corruptWord = new Int32Array(shared.coreState, CORRUPT_WORD_AT, 1)
     this.#usersReadWord = new Int32Array(shared.coreState, USERS_READ_WORD_AT, 1)
+    this.#historyKeptWord = new Int32Array(shared.coreState, HISTORY_KEPT_WORD_AT, 1)
+    this.#historyEnabledWord = new Int32Array(shared.coreState, HISTORY_ENABLED_WORD_AT, 1)
     this.#logStartWord = new BigInt64Array(shared.coreState, LOG_START_WORD_AT, 1)
     this.#counters = new CoreCounters(shared.coreCounters)
     this.#note = note
@@ -309,6 +315,7 @@ export class CoreThread {
         Atomics.store(this.#diskFullWord, 0, full ? 1 : 0)
         this.#note({ kind: 'diskFull', full })
       },
+      needsHistory: () => Atomics.load(this.#historyEnabledWord, 0) !== 0,
       onTick: () => this.#onTick(),
       onFirstRest: releaseStartMemory,
       onFound: ({ repaired }) => this.#counters.countCorruption(true, repaired),
@@ -363,6 +370,7 @@ export class CoreThread {
     this.#reportReadiness()
     const areRead = this.#group?.everyMemberReadsUsers ?? true
     Atomics.store(this.#usersReadWord, 0, areRead ? 1 : 0)
+    Atomics.store(this.#historyKeptWord, 0, this.#group?.everyMemberKeepsHistory ? 1 : 0)
     this.#ticks += 1
     const isShown = this.#group?.replica.leading && this.#ticks % MEMBERS_EVERY_TICKS === 0
     if (isShown) this.#showMembers()

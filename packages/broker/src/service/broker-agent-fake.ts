@@ -64,6 +64,7 @@ export class TestBroker {
   readonly groupChanges: { id: number; change: BrokerGroupChange }[] = []
   diskFull = false
   everyMemberReadsUsers = true
+  everyMemberKeepsHistory = true
   segments: LogSegment[] = []
   usedRatios: { log: number; rest: number } = { log: 0.5, rest: 0.5 }
   readonly #directory: string
@@ -139,6 +140,7 @@ export class TestBroker {
       },
       usedRatios: () => this.usedRatios,
       everyMemberReadsUsers: () => this.everyMemberReadsUsers,
+      everyMemberKeepsHistory: () => this.everyMemberKeepsHistory,
       diskFull: () => this.diskFull,
       damagedEntries: () => 0,
       fastSendTimes: new Histogram(Histogram.allocate(SEND_TIME_BOUNDS_MS)),

@@ -27,6 +27,8 @@ import {
   type BrokerWorkerData,
   CORRUPT_WORD_AT,
   DISK_FULL_WORD_AT,
+  HISTORY_ENABLED_WORD_AT,
+  HISTORY_KEPT_WORD_AT,
   LOG_START_WORD_AT,
   USERS_READ_WORD_AT,
 } from '../shared/wiring.ts'
@@ -74,6 +76,7 @@ export class BrokerThread {
   #standby: StandbyJournal | undefined
   readonly #events: EventLog = eventLogOf((level, line, event) => this.#log(level, line, event))
   #dispatchedBefore = -1
+  #isHistoryPublished = false
   #isClosing = false
   #isDraining = false
 
@@ -84,6 +87,7 @@ export class BrokerThread {
     this.port = this.#makePort()
     const log = openBrokerLog(data, this.#arena, this.port, environment.disk)
     this.store = this.#openStore(log)
+    this.#publishHistory()
     // The core thread starts after this. Until then nobody empties the rings, so little may be
     // written.
     environment.note({ kind: 'ready' })
@@ -110,7 +114,9 @@ export class BrokerThread {
     try {
       if (this.#standby !== undefined) agent.wakeServices()
       if (this.#standby?.duty() === 'done') this.#standby = undefined
-      if (agent.duty()) return true
+      const isDue = agent.duty()
+      this.#publishHistory()
+      if (isDue) return true
     } catch (error) {
       this.store.noteFailure(error)
       throw error
@@ -161,6 +167,13 @@ export class BrokerThread {
       )
     }
     this.#environment.note({ kind: 'closed' })
+  }
+
+  /** From now on the core thread rejects peers that do not support history. */
+  #publishHistory(): void {
+    if (this.#isHistoryPublished || !this.store.state.history.isEnabled) return
+    this.#isHistoryPublished = true
+    Atomics.store(new Int32Array(this.#data.shared.coreState, HISTORY_ENABLED_WORD_AT, 1), 0, 1)
   }
 
   /** While commits stream in, the thread wakes once per nap, not once per commit. */
@@ -257,6 +270,7 @@ export class BrokerThread {
     const { port, store } = this
     const corruptWord = new Int32Array(shared.coreState, CORRUPT_WORD_AT, 1)
     const usersReadWord = new Int32Array(shared.coreState, USERS_READ_WORD_AT, 1)
+    const historyKeptWord = new Int32Array(shared.coreState, HISTORY_KEPT_WORD_AT, 1)
     const diskFullWord = new Int32Array(shared.coreState, DISK_FULL_WORD_AT, 1)
 
     return new BrokerAgent({
@@ -277,6 +291,7 @@ export class BrokerThread {
         rest: usedRatioOf(disk, settings.storePathRootDir),
       }),
       everyMemberReadsUsers: () => isPlain(settings) || Atomics.load(usersReadWord, 0) !== 0,
+      everyMemberKeepsHistory: () => isPlain(settings) || Atomics.load(historyKeptWord, 0) !== 0,
       fastSendTimes: new Histogram(shared.sendTimes),
       diskFull: () => Atomics.load(diskFullWord, 0) !== 0,
       report: {

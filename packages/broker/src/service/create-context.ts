@@ -9,6 +9,7 @@ import {
 } from '@ringledger/base'
 import { decodeCommand, encodeCommand, requestName, UniqueIds } from '@ringledger/protocol'
 import { isAccessRecord } from '@ringledger/store/access-tables'
+import { HISTORY_RETENTION, historyRetentionMs } from '@ringledger/store/configs'
 import { parseDelayLevels } from '@ringledger/store/delay-levels'
 import type { StateRecord } from '@ringledger/store/records'
 import type { Histogram } from 'sharedarraybuffer-ringbuffer'
@@ -79,6 +80,8 @@ export interface AgentDependencies {
   usedRatios(): { readonly log: number; readonly rest: number }
   /** Whether every replica of the broker group can read user and ACL records. */
   everyMemberReadsUsers(): boolean
+  /** The same for the history of topics. */
+  everyMemberKeepsHistory(): boolean
   /** This replica's disk has no space for more of the log. */
   diskFull(): boolean
   /** Corrupt entries of this replica's log that are not repaired yet. */
@@ -217,19 +220,20 @@ function createResponder(
   }
 }
 
-/** An older replica would halt at a user record, and could not skip it once it is in the log. */
-function checkChange(
-  record: StateRecord,
-  { store, everyMemberReadsUsers }: AgentDependencies,
-): void {
-  const { accessVersion } = store.state
-  if (!isAccessRecord(record) || accessVersion.counter > 0 || everyMemberReadsUsers()) {
-    store.state.check(record)
-    return
+/** An older replica would halt at the new records, and could not skip them in the log. */
+function checkChange(record: StateRecord, dependencies: AgentDependencies): void {
+  const { store, everyMemberReadsUsers, everyMemberKeepsHistory } = dependencies
+  const { accessVersion, history } = store.state
+  const condition = 'only when every replica of the broker group is connected and runs a version'
+  if (isAccessRecord(record) && accessVersion.counter === 0 && !everyMemberReadsUsers()) {
+    throw new LedgerError('BAD_REQUEST', `users can be created ${condition} that supports them`)
   }
-  const reason =
-    'users can be created only when every replica of the broker group is connected and runs a version that supports them'
-  throw new LedgerError('BAD_REQUEST', reason)
+  const hasHistory = record.kind === 'topic' && historyRetentionMs(record.config) !== undefined
+  if (hasHistory && !history.isEnabled && !everyMemberKeepsHistory()) {
+    const reason = `${HISTORY_RETENTION} can be set ${condition} that supports it`
+    throw new LedgerError('BAD_REQUEST', reason)
+  }
+  store.state.check(record)
 }
 
 function logDroppedResponse(

@@ -106,6 +106,10 @@ export const LOG_START_WORD_AT = 72
 export const USERS_READ_WORD_AT = 80
 /** Byte offset in `coreState` of the number of user and ACL changes. */
 export const ACCESS_CHANGES_WORD_AT = 84
+/** Byte offset in `coreState` of a word that is 1 while every replica supports history. */
+export const HISTORY_KEPT_WORD_AT = 88
+/** Byte offset in `coreState` of a word that the broker thread sets once history is enabled. */
+export const HISTORY_ENABLED_WORD_AT = 92
 /** Core thread to main thread. */
 export type CoreNote =
   /** `port` of the clients, where this thread has them. */

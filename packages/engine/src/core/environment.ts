@@ -17,6 +17,7 @@ export type LedgerHub = Pick<
   confirmsReads?(id: string): boolean
   /** Absent: every peer runs this release. */
   everyPeerReadsUsers?(): boolean
+  everyPeerKeepsHistory?(): boolean
   /** Whether the peer supports membership changes. If absent, every peer does. */
   readsMembers?(id: string): boolean
   /** Applies a new membership configuration. If absent, every replica can reach every other. */

@@ -113,6 +113,7 @@ export interface LedgerCoreHooks
   /** See `PeerHubHandlers`. */
   greeting?(): string | undefined
   onGreeting?(id: string, greeting: string | undefined): void
+  needsHistory?(): boolean
   /** The result of `scrub`. */
   onScrubbed?(): void
   log: NetworkLog
@@ -472,6 +473,10 @@ export class LedgerCore {
     return this.#hub.everyPeerReadsUsers?.() ?? true
   }
 
+  get everyMemberKeepsHistory(): boolean {
+    return this.#hub.everyPeerKeepsHistory?.() ?? true
+  }
+
   /** The number of corrupt entries that are not repaired yet. */
   get damagedEntries(): number {
     return this.#repairer.count
@@ -572,6 +577,7 @@ export class LedgerCore {
       },
       greeting: () => this.#hooks.greeting?.(),
       onGreeting: (id, greeting) => this.#hooks.onGreeting?.(id, greeting),
+      needsHistory: () => this.#hooks.needsHistory?.() ?? false,
       identity: () => this.replica.raft.identity,
       checkIdentity: (id, identity) => {
         const conflict = identityConflict(this.replica.raft.identity, identity)

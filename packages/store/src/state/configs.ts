@@ -68,6 +68,16 @@ export function retentionMs(
   return text === undefined ? undefined : parseRetention(text)
 }
 
+/** Keeps a topic's messages in object storage after they have left the local log. */
+export const HISTORY_RETENTION = 'tiered.retention.time'
+
+/** Undefined if the topic has no history. */
+export function historyRetentionMs({
+  attributes,
+}: Pick<TopicConfig, 'attributes'>): number | undefined {
+  return parseRetention(attributes[HISTORY_RETENTION] ?? '')
+}
+
 export function defaultConsumerGroupConfig(groupName: string): ConsumerGroupConfig {
   return {
     groupName,

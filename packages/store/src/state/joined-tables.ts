@@ -4,7 +4,7 @@
  */
 import type { TableTexts } from '@ringledger/plain-log'
 import { parseLenientJson } from '@ringledger/protocol'
-import { isObject } from './configs.ts'
+import { HISTORY_RETENTION, isObject, type TopicConfig } from './configs.ts'
 import { MAX_OFFSETS_PER_RECORD, type StateRecord } from './records.ts'
 import { readTables, type TableContent } from './state-files.ts'
 
@@ -22,7 +22,7 @@ export function recordsOf(members: readonly TableTexts[]): StateRecord[] {
   }
   const topics = new Map(
     newestLast(contents, 'topicsVersion').flatMap(({ topics: all }) =>
-      all.map((config) => [config.topicName, config] as const),
+      all.map((config) => [config.topicName, withoutHistory(config)] as const),
     ),
   )
   const groups = new Map(
@@ -38,6 +38,12 @@ export function recordsOf(members: readonly TableTexts[]): StateRecord[] {
     { kind: 'delay', entries: [...delayOffsets] },
     { kind: 'takeOver', step: 'end' },
   ]
+}
+
+/** A rollback to RocketMQ keeps the attribute, but leaves the history behind. */
+function withoutHistory(config: TopicConfig): TopicConfig {
+  const { [HISTORY_RETENTION]: _, ...attributes } = config.attributes
+  return { ...config, attributes }
 }
 
 function readMember(texts: TableTexts): TableContent {

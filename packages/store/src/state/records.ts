@@ -21,6 +21,7 @@ import {
   readTopicConfig,
   type TopicConfig,
 } from './configs.ts'
+import { checkHistoryRecord, type HistoryRecord, isHistoryRecord } from './history-rows.ts'
 import type { RestoredGroup } from './restore-point.ts'
 import { readSnapshotPart, type SnapshotPart } from './snapshot.ts'
 
@@ -51,6 +52,8 @@ export type StateRecord =
   | { kind: 'takeOver'; step: 'begin' | 'end' }
   /** 0.1.0+f644394 halts at these, so none is written until every replica supports them. */
   | AccessRecord
+  /** The same holds for 0.2.0 and these. */
+  | HistoryRecord
 
 export const MAX_OFFSETS_PER_RECORD = 4096
 const MAX_DELAY_LEVEL = 256
@@ -94,6 +97,7 @@ export function readRecord(value: unknown): StateRecord | string {
   if (!isObject(value)) return 'not an object'
   const accessKind = ACCESS_KINDS.find((kind) => kind === value.kind)
   if (accessKind !== undefined) return readAccessRecord(accessKind, value)
+  if (isHistoryRecord(value)) return checkHistoryRecord(value)
   switch (value.kind) {
     case 'barrier':
       return readBarrier(value)

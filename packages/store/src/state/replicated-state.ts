@@ -1,13 +1,15 @@
 /**
  * The tables that every replica derives from the log's state records: topics, consumer groups,
- * consumer offsets, delay progress, users and ACLs. Invariants: the tables reflect exactly the
- * records below `appliedPosition`; reapplying one of those has no effect; no table exceeds its
+ * consumer offsets, delay progress, users, ACLs and history. Invariants: the tables reflect exactly
+ * the records below `appliedPosition`; reapplying one of those has no effect; no table exceeds its
  * limit (`check` rejects such records).
  */
 import { LedgerError } from '@ringledger/base'
 import { groupNameProblem, isRetryTopic, topicNameProblem } from '@ringledger/protocol'
 import { AccessTables, isAccessRecord } from './access-tables.ts'
 import type { ConsumerGroupConfig, DataVersion, TopicConfig } from './configs.ts'
+import { historyRows, isHistoryRecord } from './history-rows.ts'
+import { HistoryTable } from './history-table.ts'
 import type { OffsetGap } from './offset-gaps.ts'
 import { type FrozenOffsets, OffsetTable, type PairOffsets } from './offset-table.ts'
 import { readRecord, type StateRecord } from './records.ts'
@@ -32,6 +34,7 @@ type TableName = 'topics' | 'groups' | 'offsets' | 'delayOffsets'
 
 export class ReplicatedState {
   readonly access: AccessTables = new AccessTables()
+  readonly history: HistoryTable = new HistoryTable()
   readonly #topics = new Map<string, TopicConfig>()
   readonly #groups = new Map<string, ConsumerGroupConfig>()
   readonly #offsets = new OffsetTable()
@@ -85,6 +88,10 @@ export class ReplicatedState {
 
   get accessVersion(): DataVersion {
     return this.access.version
+  }
+
+  get historyVersion(): DataVersion {
+    return this.history.version
   }
 
   /** Term of the newest barrier. */
@@ -189,6 +196,9 @@ export class ReplicatedState {
   apply(record: StateRecord, position: number, endPosition: number): boolean {
     if (position < this.#appliedPosition) return false
     this.#change(record)
+    if (record.kind === 'topic' || record.kind === 'deleteTopic' || isHistoryRecord(record)) {
+      this.history.apply(record, position, endPosition)
+    }
     const restored = record.kind === 'barrier' ? record.restored : undefined
     if (restored !== undefined && noteRestored(this.#offsets, restored, position)) {
       this.#offsetsVersion = this.#next(this.#offsetsVersion)
@@ -209,11 +219,13 @@ export class ReplicatedState {
     this.#offsets.clear()
     this.#delayOffsets.clear()
     this.access.clear()
+    this.history.clear()
     this.#appliedPosition = position
   }
 
   /** Adds the rows of a snapshot part, after `resetTo` and before replaying later records. */
-  takeRows({ topics, groups, offsets, delay, users, acls, versions }: SnapshotPart): void {
+  takeRows({ topics, groups, offsets, delay, users, acls, history, versions }: SnapshotPart): void {
+    this.history.takeRows(history ?? [])
     this.#takeRows({ topics, groups, offsets, delayOffsets: delay })
     if (users !== undefined || acls !== undefined) this.access.add(users ?? [], acls ?? [])
     this.#topicsVersion = versions.topics
@@ -241,6 +253,8 @@ export class ReplicatedState {
       accessVersion: this.access.version,
       users: this.access.users.values(),
       acls: this.access.acls.values(),
+      historyVersion: this.history.version,
+      history: this.history.isEnabled ? historyRows(this.history.content()) : [],
       takenOver: this.#takenOver,
     }
   }
@@ -259,6 +273,7 @@ export class ReplicatedState {
     this.#takeRows(content)
     const { accessVersion = this.access.version, users = [], acls = [] } = content
     this.access.load({ accessVersion, users, acls })
+    this.history.takeRows(content.history ?? [])
   }
 
   #takeRows(content: { [K in TableName]?: StateContent[K] | undefined }): void {
@@ -352,7 +367,7 @@ export class ReplicatedState {
         const { topicName } = known.config
         const isNew = !this.#topics.has(topicName)
         if (isNew && this.#topics.size >= topics) return `the limit of ${topics} topics is reached`
-        return isNew ? newTopicProblem(topicName) : undefined
+        return isNew ? newTopicProblem(topicName) : this.history.problemOf(known.config)
       }
       case 'group': {
         const { groupName } = known.config

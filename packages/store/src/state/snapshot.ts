@@ -14,6 +14,7 @@ import {
   readDataVersion,
   readTopicConfig,
 } from './configs.ts'
+import { type HistoryRow, readHistoryRow } from './history-rows.ts'
 import type { OpenSnapshot, StateContent } from './state-content.ts'
 
 export type OffsetRow = [topic: string, group: string, queueId: number, offset: number]
@@ -30,6 +31,8 @@ export interface SnapshotRows {
   /** `users` and `acls` are present only if there are users; older releases do not support them. */
   readonly users: UserRow[]
   readonly acls: AclRow[]
+  /** As of the snapshot's position. Present only once a topic has had a history. */
+  readonly history: HistoryRow[]
 }
 
 export interface SnapshotVersions {
@@ -98,6 +101,7 @@ function* allRows(
   for (const row of queues) yield ['queues', row]
   for (const row of content.users) yield ['users', row]
   for (const row of content.acls) yield ['acls', row]
+  for (const row of content.history) yield ['history', row]
 }
 
 /** Follows the parts of snapshots in log order. */
@@ -152,6 +156,7 @@ const READERS: Readonly<Record<keyof SnapshotRows, (row: unknown) => unknown>> =
   queues: (row) => rowOf(row, ['name', 'count', 'count']),
   users: readUser,
   acls: readAcl,
+  history: readHistoryRow,
 }
 
 function readRows(rows: unknown, read: (row: unknown) => unknown): unknown[] | string {

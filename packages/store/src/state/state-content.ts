@@ -1,6 +1,7 @@
 /** The content of the replicated tables, as written to files and snapshots. */
 import type { AccessContent } from './access-tables.ts'
 import type { ConsumerGroupConfig, DataVersion, TopicConfig } from './configs.ts'
+import type { HistoryRow } from './history-rows.ts'
 
 export type OpenSnapshot = readonly [position: number, term: number, nextPart: number]
 
@@ -18,6 +19,9 @@ export interface StateContent extends AccessContent {
   groupsVersion: DataVersion
   offsetsVersion: DataVersion
   delayVersion: DataVersion
+  historyVersion: DataVersion
+  /** Unlike the other rows, these do not follow later changes. */
+  history: Iterable<HistoryRow>
   topics: Iterable<TopicConfig>
   groups: Iterable<ConsumerGroupConfig>
   offsets: Iterable<[topic: string, group: string, queueId: number, offset: number]>

@@ -20,6 +20,7 @@ import {
   readTopicConfig,
   type TopicConfig,
 } from './configs.ts'
+import { type HistoryRow, readHistoryRow } from './history-rows.ts'
 import type { FrozenOffsets } from './offset-table.ts'
 import type { ReplicatedState } from './replicated-state.ts'
 import type { OpenSnapshot, StateContent } from './state-content.ts'
@@ -32,6 +33,7 @@ const LMQ_OFFSETS = 'lmqConsumerOffset.json'
 const DELAY = 'delayOffset.json'
 /** Users with their secrets. RocketMQ has them in a database. */
 const USERS = 'ringledger-users.json'
+const HISTORY = 'ringledger-history.json'
 const OWNER_ONLY = 0o600
 const ROWS_PER_STEP = 100
 
@@ -41,6 +43,7 @@ export const VERSION_NAMES = [
   'offsetsVersion',
   'delayVersion',
   'accessVersion',
+  'historyVersion',
 ] as const
 type VersionName = (typeof VERSION_NAMES)[number]
 type Versions = Record<VersionName, DataVersion>
@@ -59,6 +62,7 @@ export class StateFiles {
   #savedPosition = 0
   /** The loaded versions, until `ringledger-state.json` records them. */
   #unnoted: Versions | undefined
+  #loadedHistory = false
 
   /** `directory`: `<storePathRootDir>/config` */
   constructor(directory: string, log: EventLog = () => {}, disk: Disk = new NodeDisk()) {
@@ -82,6 +86,7 @@ export class StateFiles {
     // A killed process may have replaced files without syncing their names.
     if (this.#disk.exists(this.#directory)) this.#disk.syncDirectory(this.#directory)
     const found = readTables((name) => this.#read(name))
+    this.#loadedHistory = found.history.length > 0
     const ours = this.#read(TABLES_NOTE)
     const recorded = ours === undefined ? undefined : versionsOf(ours)
     const isWhole = recorded !== undefined && isAtLeast(found, recorded)
@@ -102,6 +107,7 @@ export class StateFiles {
       // Versions continue from the recorded ones, so that records which are applied again lead to
       // the same versions again.
       ...(isWhole ? recorded : {}),
+      historyVersion: found.historyVersion,
     }
   }
 
@@ -140,6 +146,9 @@ export class StateFiles {
       if (differs('accessVersion') && content.accessVersion.counter > 0) {
         files.push([USERS, usersFile(content, [...content.users], [...content.acls]), OWNER_ONLY])
       }
+      if (differs('historyVersion') && this.#hasHistory(content)) {
+        files.push([HISTORY, historyFile(content)])
+      }
       yield* this.#noteLoaded()
       for (const file of files) {
         yield* this.#write(...file)
@@ -156,6 +165,11 @@ export class StateFiles {
     yield* this.#write(TABLES_NOTE, [opened(note)])
     this.#saved = versions
     this.#savedPosition = appliedPosition
+  }
+
+  /** No file for a broker that never had a history, unless it replaces one from a lost log. */
+  #hasHistory({ historyVersion }: Versions): boolean {
+    return historyVersion.counter > 0 || this.#loadedHistory
   }
 
   /**
@@ -195,6 +209,7 @@ export interface TableContent extends Versions, Omit<AccessContent, 'accessVersi
   readonly groups: ConsumerGroupConfig[]
   readonly offsets: [topic: string, group: string, queueId: number, offset: number][]
   readonly delayOffsets: [level: number, offset: number][]
+  readonly history: HistoryRow[]
 }
 
 /** `read` returns a parsed file, or undefined if it is missing. @throws LedgerError CORRUPT */
@@ -203,6 +218,7 @@ export function readTables(read: (name: string) => Fields | undefined): TableCon
   const groups = read(GROUPS)
   const offsets = read(OFFSETS) ?? read(LMQ_OFFSETS)
   const delay = read(DELAY)
+  const history = read(HISTORY)
   return {
     topicsVersion: readDataVersion(topics?.dataVersion),
     groupsVersion: readDataVersion(groups?.dataVersion),
@@ -212,6 +228,8 @@ export function readTables(read: (name: string) => Fields | undefined): TableCon
     groups: readTable(GROUPS, groups?.subscriptionGroupTable, readConsumerGroupConfig),
     offsets: readOffsets(offsets?.offsetTable),
     delayOffsets: readDelayOffsets(delay?.offsetTable),
+    historyVersion: readDataVersion(history?.dataVersion),
+    history: readTable(HISTORY, { ...(history?.rows as object) }, readHistoryRow),
     ...readAccessFile(read(USERS) ?? {}),
   }
 }
@@ -276,14 +294,13 @@ function* usersFile({ accessVersion }: Versions, users: object[], acls: object[]
   yield* table('acls', '[]', acls, JSON.stringify)
 }
 
-function versionsIn({
-  topicsVersion,
-  groupsVersion,
-  offsetsVersion,
-  delayVersion,
-  accessVersion,
-}: Versions): Versions {
-  return { topicsVersion, groupsVersion, offsetsVersion, delayVersion, accessVersion }
+function* historyFile({ historyVersion, history }: StateContent): Texts {
+  yield opened({ dataVersion: historyVersion })
+  yield* table('rows', '[]', history, JSON.stringify)
+}
+
+function versionsIn(content: Versions): Versions {
+  return Object.fromEntries(VERSION_NAMES.map((name) => [name, content[name]])) as Versions
 }
 
 function versionsOf(ours: Fields): Versions {
@@ -293,6 +310,7 @@ function versionsOf(ours: Fields): Versions {
     offsetsVersion: readDataVersion(ours.offsetsVersion),
     delayVersion: readDataVersion(ours.delayVersion),
     accessVersion: readDataVersion(ours.accessVersion),
+    historyVersion: readDataVersion(ours.historyVersion),
   }
 }
 

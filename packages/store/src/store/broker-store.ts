@@ -362,13 +362,14 @@ export class BrokerStore {
 
   /**
    * Retention may delete the log below this position: recovery does not need that part, it holds no
-   * pending timer or delayed message, and a later snapshot of the tables serves replicas that start
-   * without it.
+   * pending timer or delayed message, its history is in packs, and a later snapshot of the tables
+   * serves replicas that start without it.
    */
   get deletableTo(): number {
     const kept = Math.min(this.neededFromPosition, this.timers.oldestPosition)
     const needed = Math.min(kept, this.oldestDelayedPosition)
-    return this.#isPlain ? needed : Math.min(needed, this.state.snapshotPosition)
+    const { snapshotPosition, history } = this.state
+    return this.#isPlain ? needed : Math.min(needed, snapshotPosition, history.packedTo)
   }
 
   /** The position of the oldest pending message with a delay level; Infinity if there is none. */

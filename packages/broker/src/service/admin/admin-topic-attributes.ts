@@ -4,7 +4,7 @@
  */
 import { ResponseCode, topicNameProblem } from '@ringledger/protocol'
 import { SENDS_PAUSED } from '@ringledger/protocol/internal'
-import { COLD_READ_THRESHOLD, parseRetention } from '@ringledger/store/configs'
+import { COLD_READ_THRESHOLD, HISTORY_RETENTION, parseRetention } from '@ringledger/store/configs'
 import { RequestError } from '../context/request.ts'
 import { BATCH_QUEUE } from './shown-attributes.ts'
 
@@ -27,6 +27,7 @@ const TOPIC_RULES: ReadonlyMap<string, AttributeRule> = new Map([
   ['lite.topic.expiration', { changeable: true, problem: expirationProblem }],
   // These are RingLedger extensions.
   ['retention.time', { changeable: true, problem: retentionProblem }],
+  [HISTORY_RETENTION, { changeable: true, problem: retentionProblem }],
   ['store.once', { changeable: true, problem: oneOf('true', 'false') }],
   [SENDS_PAUSED, { changeable: true, problem: oneOf('starting', 'true') }],
 ])
@@ -93,7 +94,7 @@ function retentionProblem(value: string): string | undefined {
 }
 
 function reserveTimeProblem(value: string): string | undefined {
-  return /^(-1|\d{1,15})$/.test(value) ? undefined : 'expected a number of milliseconds, or -1'
+  return /^(-1|\d{1,15})$/.test(value) ? undefined : 'expected a number of hours, or -1'
 }
 
 /**

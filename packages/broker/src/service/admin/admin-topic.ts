@@ -48,6 +48,7 @@ import { systemTopics } from '../topics/system-topics.ts'
 import { pageOf } from './admin-page.ts'
 import { attributeChangeOf, changedAttributes } from './admin-topic-attributes.ts'
 import { listInBody } from './body-list.ts'
+import { checkHistory } from './history-attribute.ts'
 import { requestedTopicConfig } from './requested-configs.ts'
 import { shownAttributes, shownTopic, storedAttributes } from './shown-attributes.ts'
 import { mappingOf } from './static-mapping.ts'
@@ -101,6 +102,7 @@ export function topicChange(
   const attributes = { ...storedAttributes(shown, known?.attributes), ...removed, ...own }
   const changed: TopicConfig = { ...config, attributes }
   if (known !== undefined && sameTopic(known, changed)) return undefined
+  checkHistory(changed, known, context.settings)
   return { kind: 'topic', config: changed }
 }
 

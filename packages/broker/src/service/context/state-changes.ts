@@ -6,6 +6,7 @@
 
 import { type Clock, type ErrorCode, LedgerError } from '@ringledger/base'
 import type { TopicConfig } from '@ringledger/store/configs'
+import { isHistoryRecord } from '@ringledger/store/history-rows'
 import { encodeStateMessage, type StateRecord } from '@ringledger/store/records'
 import type { AppendResult, CorePort } from '../../shared/core-port-api.ts'
 import type { BrokerService } from './broker-service.ts'
@@ -107,8 +108,9 @@ export class StateChanges implements BrokerService {
       return undefined
     }
     const message = encodeStateMessage(record, storeHost, clock.wallMs())
-    // A delay level carries nothing forward until its progress is in the log.
-    const append = record.kind === 'delay' ? 'appendForRetention' : 'append'
+    // A full disk stays full until the progress of delay levels and of packing is in the log.
+    const isForRetention = record.kind === 'delay' || isHistoryRecord(record)
+    const append = isForRetention ? 'appendForRetention' : 'append'
     if (!port[append](-1, message, (result) => this.#onAppended(result, onDone))) return BUSY
     this.#inFlight += 1
     return undefined

@@ -2,9 +2,9 @@
  * Deletes the oldest log segments by RocketMQ's rules: at the hour `deleteWhen`, when the disk
  * fills up, or on an administrator's request. It then deletes the corresponding consume queue and
  * key index files. Each replica decides by its own clock and disk. Invariants: nothing is deleted
- * that recovery or a replica with a reset log needs; an open transaction is deleted only if the
- * disk is full; the active segment is never deleted; a segment is hidden from readers before it is
- * deleted.
+ * that recovery, a topic's history or a replica with a reset log needs; an open transaction is
+ * deleted only if the disk is full; the active segment is never deleted; a segment is hidden from
+ * readers before it is deleted.
  */
 import type { Clock, EventLog } from '@ringledger/base'
 import type { NodeSettings } from '../../settings/node-settings.ts'
@@ -41,11 +41,20 @@ export interface BlockedSegments {
 }
 
 /** Why the last round deleted nothing although the disk is filling up; empty if that is not so. */
-export type Obstacle = '' | 'transactions' | 'timers' | 'snapshot' | 'unexpired' | 'lastSegment'
+export type Obstacle =
+  | ''
+  | 'transactions'
+  | 'timers'
+  | 'history'
+  | 'snapshot'
+  | 'unexpired'
+  | 'lastSegment'
 
 export class Retention implements BrokerService {
   readonly runsOn = 'every node'
   obstacle: Obstacle = ''
+  /** The last round wanted to delete the log below this position, but it was not packed yet. */
+  awaitedPackPosition = 0
   readonly #dependencies: RetentionDependencies
   readonly #cleaner: QueueCleaner
   #nextRoundMs: number
@@ -117,6 +126,7 @@ export class Retention implements BrokerService {
     this.#blocked = undefined
     this.#abandonPosition = 0
     this.obstacle = ''
+    this.awaitedPackPosition = 0
     const { log, rest } = this.#dependencies.usedRatios()
     const usedRatio = Math.max(log, rest)
     const atOnce =
@@ -139,6 +149,7 @@ export class Retention implements BrokerService {
     const { store, segments } = this.#dependencies
     if (this.#abandonPosition > 0) return 'transactions'
     const blockedEnd = this.#blocked?.endPositions[0]
+    if (blockedEnd === undefined && this.awaitedPackPosition > 0) return 'history'
     if (blockedEnd === undefined) return segments.list().length > 1 ? 'unexpired' : 'lastSegment'
     const oldestPosition = Math.min(store.timers.oldestPosition, store.oldestDelayedPosition)
     return oldestPosition < blockedEnd ? 'timers' : 'snapshot'
@@ -147,7 +158,10 @@ export class Retention implements BrokerService {
   /** Oldest first, up to the first segment that must stay. */
   #choose(atOnce: boolean): void {
     const { settings, store, diskFull, openTransactionPosition } = this.#dependencies
-    const expired = this.#expiredEnds(atOnce)
+    const due = this.#expiredEnds(atOnce)
+    // Moving timer messages out of the other segments would only fill the disk.
+    const expired = due.filter((end) => end <= store.state.history.packedTo)
+    if (expired.length < due.length) this.awaitedPackPosition = due.at(-1) as number
     const limit = store.deletableTo
     const batch = expired.filter((end) => end <= limit).slice(0, settings.deleteFileBatchMax)
     if (batch.length < Math.min(expired.length, settings.deleteFileBatchMax)) {
@@ -206,6 +220,8 @@ export class Retention implements BrokerService {
       cause = ': the leader must abandon open transactions first'
     else if (this.obstacle === 'timers') {
       cause = ': the oldest one contains pending timer messages or delayed messages'
+    } else if (this.obstacle === 'history') {
+      cause = ': the oldest one contains history that is not in the bucket yet'
     }
     log(`retention: ${this.#why}, but no segment can be deleted yet${cause}`, 'retention.blocked', {
       position: store.logFirstPosition,

@@ -330,7 +330,13 @@ test('a filling disk is reported with what prevents deletion', () => {
     of({ deletionBlockedBy: 'timers', waitingTimers: '1200', diskFull: 'true' }),
     /rejected\. Nothing can be deleted: the oldest segment has pending timer messages \(1,200 /,
   )
-  for (const deletionBlockedBy of ['transactions', 'snapshot', 'unexpired', 'lastSegment']) {
+  for (const deletionBlockedBy of [
+    'transactions',
+    'history',
+    'snapshot',
+    'unexpired',
+    'lastSegment',
+  ]) {
     assert.match(of({ deletionBlockedBy }), /Nothing can be deleted: \w/, deletionBlockedBy)
   }
 })

@@ -56,6 +56,11 @@ function obstacleOf(runtime: Values, config: Values): [reason?: string, remedy?:
         'the oldest segment has an open transaction',
         'the leader abandons it; if this persists, check that the broker group has a leader',
       ]
+    case 'history':
+      return [
+        'the oldest segment has history that is not in the bucket yet',
+        'the leader uploads it: if this persists, restore its access to the bucket',
+      ]
     case 'snapshot':
       return [
         'recovery still needs the oldest segment, until the queues and a snapshot are written',

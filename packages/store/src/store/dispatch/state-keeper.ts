@@ -217,6 +217,10 @@ export class StateKeeper {
       )
       content.appliedPosition = isPlain ? logEndPosition : logFirstPosition
     }
+    // That table would ignore the records below its position, so the log must rebuild it.
+    if (!isPlain && content.historyVersion.counter > logEndPosition) {
+      Object.assign(content, { history: [], appliedPosition: 0 })
+    }
     return new ReplicatedState(content, limits, () => clock.wallMs())
   }
 

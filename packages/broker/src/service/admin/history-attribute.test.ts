@@ -1,0 +1,54 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { RequestCode, ResponseCode } from '@ringledger/protocol'
+import { TestBroker } from '../broker-agent-fake.ts'
+
+const HISTORY = '+tiered.retention.time=90d'
+
+function leader(t, settings = { objectStoreBucket: 'bucket' }) {
+  const broker = new TestBroker(settings).lead()
+  t.after(() => broker.close())
+  const update = (topic, attributes) => {
+    const ext = { topic, readQueueNums: '2', writeQueueNums: '2', perm: '6', attributes }
+    return broker.request({ code: RequestCode.UPDATE_AND_CREATE_TOPIC, ext })
+  }
+  const assertRejected = (topic, attributes, reason) => {
+    const { code, remark } = update(topic, attributes)
+    assert.equal(code, ResponseCode.INVALID_PARAMETER)
+    assert.match(remark, reason)
+  }
+  return { broker, update, assertRejected, history: broker.store.state.history }
+}
+
+test('the attribute gives a topic its row, and its removal discards the row', (t) => {
+  const { update, history } = leader(t)
+  for (const topic of ['T', '%DLQ%G']) {
+    assert.equal(update(topic, HISTORY).code, ResponseCode.SUCCESS)
+    assert.equal(history.topics.get(topic).retentionMs, 90 * 86_400_000)
+  }
+  update('T', '-tiered.retention.time')
+  assert.deepEqual([...history.topics.keys()], ['%DLQ%G'])
+})
+
+test('the attribute is rejected where it would not work', (t) => {
+  const { update, assertRejected, history } = leader(t)
+  assertRejected('T', '+tiered.retention.time=90', /expected a duration/)
+  assertRejected('T', `${HISTORY},+retention.time=1h`, /cannot have both/)
+  assertRejected('T', `${HISTORY},+message.type=LITE`, /lite topics/)
+  assertRejected('%RETRY%G', HISTORY, /retry topic/)
+  assertRejected('SCHEDULE_TOPIC_XXXX', HISTORY, /system topic/)
+  assert.equal(history.isEnabled, false)
+  update('T', HISTORY)
+  assertRejected('T', '+retention.time=1h', /^the change is rejected: .* both/)
+  leader(t, {}).assertRejected('T', HISTORY, /Set objectStoreBucket/)
+})
+
+test('only the first history waits for every replica', (t) => {
+  const { broker, update, assertRejected } = leader(t)
+  broker.everyMemberKeepsHistory = false
+  assertRejected('T', HISTORY, /only when every replica .* supports it/)
+  broker.everyMemberKeepsHistory = true
+  assert.equal(update('T', HISTORY).code, ResponseCode.SUCCESS)
+  broker.everyMemberKeepsHistory = false
+  assert.equal(update('U', HISTORY).code, ResponseCode.SUCCESS)
+})
