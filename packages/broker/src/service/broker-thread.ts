@@ -33,7 +33,7 @@ import {
   USERS_READ_WORD_AT,
 } from '../shared/wiring.ts'
 import { BrokerAgent } from './broker-agent.ts'
-import { readMigratedState } from './migration/migration-records.ts'
+import { isDLedgerStart, readMigratedState } from './migration/migration-records.ts'
 import { StandbyJournal } from './migration/standby-journal.ts'
 import { RingCorePort } from './port/core-port.ts'
 import { ReaderClient } from './port/reader-client.ts'
@@ -264,7 +264,7 @@ export class BrokerThread {
     )
   }
 
-  #makeAgent({ segments, directory }: BrokerLogFiles): BrokerAgent {
+  #makeAgent({ files, segments, directory }: BrokerLogFiles): BrokerAgent {
     const { settings, shared } = this.#data
     const { clock, random, processId, disk, note } = this.#environment
     const { port, store } = this
@@ -272,6 +272,8 @@ export class BrokerThread {
     const usersReadWord = new Int32Array(shared.coreState, USERS_READ_WORD_AT, 1)
     const historyKeptWord = new Int32Array(shared.coreState, HISTORY_KEPT_WORD_AT, 1)
     const diskFullWord = new Int32Array(shared.coreState, DISK_FULL_WORD_AT, 1)
+    const hasFirstEntry =
+      files.plain === undefined && store.logFirstPosition === 0 && this.#data.logEndPosition > 0
 
     return new BrokerAgent({
       settings: { ...settings, storePathDLedgerCommitLog: directory },
@@ -282,6 +284,7 @@ export class BrokerThread {
       migrated: {
         ...readMigratedState(settings.storePathRootDir, isPlain(settings), this.#events, disk),
         isLive: this.#data.standby !== undefined,
+        startsInDLedger: hasFirstEntry && isDLedgerStart(files),
       },
       processId,
       damagedEntries: () => Atomics.load(corruptWord, 0),

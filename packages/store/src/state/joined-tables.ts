@@ -6,6 +6,7 @@ import type { TableTexts } from '@ringledger/plain-log'
 import { parseLenientJson } from '@ringledger/protocol'
 import { HISTORY_RETENTION, isObject, type TopicConfig } from './configs.ts'
 import { MAX_OFFSETS_PER_RECORD, type StateRecord } from './records.ts'
+import type { StateContent } from './state-content.ts'
 import { readTables, type TableContent } from './state-files.ts'
 
 /**
@@ -30,11 +31,19 @@ export function recordsOf(members: readonly TableTexts[]): StateRecord[] {
       all.map((config) => [config.groupName, config] as const),
     ),
   )
+  const tables = { topics: topics.values(), groups: groups.values(), offsets, delayOffsets }
+  return [{ kind: 'takeOver', step: 'begin' }, ...tableRecords(tables)]
+}
+
+/** Records that set every row, and then mark the migrated tables as complete. */
+export function tableRecords(
+  tables: Pick<StateContent, 'topics' | 'groups' | 'offsets' | 'delayOffsets'>,
+): StateRecord[] {
+  const { topics, groups, offsets, delayOffsets } = tables
   return [
-    { kind: 'takeOver', step: 'begin' },
-    ...[...topics.values()].map((config) => ({ kind: 'topic', config }) as const),
-    ...[...groups.values()].map((config) => ({ kind: 'group', config }) as const),
-    ...chunks(offsets).map((entries) => ({ kind: 'offsets', entries }) as const),
+    ...[...topics].map((config) => ({ kind: 'topic', config }) as const),
+    ...[...groups].map((config) => ({ kind: 'group', config }) as const),
+    ...chunks([...offsets]).map((entries) => ({ kind: 'offsets', entries }) as const),
     { kind: 'delay', entries: [...delayOffsets] },
     { kind: 'takeOver', step: 'end' },
   ]

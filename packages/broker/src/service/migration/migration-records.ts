@@ -16,7 +16,9 @@ import {
   type QueueListing,
   TAKEN_OVER_FILE,
 } from '@ringledger/plain-log/readers'
-import { SystemTopic } from '@ringledger/protocol'
+import { ENTRY_HEADER_BYTES, entryChainCrc, SystemTopic } from '@ringledger/protocol'
+import { tableRecords } from '@ringledger/store/joined-tables'
+import type { LogFiles } from '@ringledger/store/log-files'
 import { encodeStateMessage, readRecord, type StateRecord } from '@ringledger/store/records'
 import { type QueueRow, snapshotParts } from '@ringledger/store/snapshot'
 import type { CorePort } from '../../shared/core-port-api.ts'
@@ -37,6 +39,8 @@ export interface MigratedState {
   readonly listings?: readonly QueueListing[]
   /** A live migration writes the records instead (`standby-journal.ts`). */
   readonly isLive?: boolean
+  /** The Raft log starts at position 0 with an entry that Apache's broker wrote. */
+  readonly startsInDLedger?: boolean
 }
 
 export interface MigrationDependencies {
@@ -94,7 +98,9 @@ export class MigrationRecords {
 
   #completeTables(term: number): boolean {
     const { migrated, isPlain, store } = this.#dependencies
-    if (migrated === undefined || store.state.takenOver) return true
+    if (migrated === undefined) return true
+    if (migrated.startsInDLedger) return this.#completeDLedgerTables(term)
+    if (store.state.takenOver) return true
     if (migrated.isLive) return false
     // A plain log has no records, so every start restores the ends.
     if (isPlain) {
@@ -104,6 +110,20 @@ export class MigrationRecords {
     if (this.#attempt?.term !== term) {
       const ends = this.queueRecords(migrated, term)
       const records = migrated.records.toSpliced(-1, 0, ...ends)
+      this.#attempt = { term, records, next: 0, endPosition: Number.POSITIVE_INFINITY }
+    }
+    return this.#propose(this.#attempt)
+  }
+
+  /**
+   * Apache's broker kept its tables outside the log. An empty replica that gets the log from
+   * position 0 uses no snapshot, so it needs them as records, even if a snapshot exists.
+   */
+  #completeDLedgerTables(term: number): boolean {
+    const tables = this.#dependencies.store.state.content()
+    if (tables.takenOver) return true
+    if (this.#attempt?.term !== term) {
+      const records = tableRecords(tables)
       this.#attempt = { term, records, next: 0, endPosition: Number.POSITIVE_INFINITY }
     }
     return this.#propose(this.#attempt)
@@ -201,6 +221,16 @@ export function readMigratedState(
     parseListings(text, 'the file'),
   )
   return { records: records ?? [], queueEnds, listings: listings ?? [] }
+}
+
+/** For a Raft log with an entry at position 0. Apache's broker writes no chain checksum. */
+export function isDLedgerStart(files: LogFiles): boolean {
+  const header = Buffer.alloc(ENTRY_HEADER_BYTES)
+  const readBytes = files.read(0, header, 0, header.length)
+  // The entry may be uncommitted, and its segment may then be replaced.
+  files.forget?.(0)
+  if (readBytes < header.length) return false
+  return entryChainCrc(new DataView(header.buffer, header.byteOffset), 0) === 0
 }
 
 function parseRecords(text: string): StateRecord[] {
