@@ -56,7 +56,8 @@ export class Registration {
       haServerAddress: `${brokerIP1}:${listenPort + 1}`,
       takesSends: settings.followersTakeSends,
       periodMs: settings.registerNameServerPeriod,
-      onStandIns: (areGiven) => tell({ kind: 'standIns', areGiven }),
+      // All name servers of a run have the same settings.
+      onStandIns: (_nameServer, areGiven) => tell({ kind: 'standIns', areGiven }),
       log: () => {},
       ...(groupAddress && { groupAddress, followerId: followerBrokerId(this.#selfId) }),
     })
