@@ -228,8 +228,10 @@ export class BrokerGroup implements Cluster {
         if (changes.get(node) !== node.diskChanges) last = { name: node.name, atMs: nowMs }
         changes.set(node, node.diskChanges)
       }
-      if (nowMs - last.atMs < SILENCE_MS) return `${last.name} keeps writing although it is idle`
-      return this.#lagging() ?? this.#behind() ?? this.bucket?.missing()
+      const writing = nowMs - last.atMs < SILENCE_MS && `${last.name} writes although it is idle`
+      // An expiring record is a write too, and must not hide what the bucket lacks at that moment.
+      const problems = [writing, this.#lagging() ?? this.#behind() ?? this.bucket?.missing()]
+      return problems.filter(Boolean).join('; ') || undefined
     })
   }
 

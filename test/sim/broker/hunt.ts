@@ -25,7 +25,7 @@ export async function hunt(
     if (!suits(scenarioOf(seed))) continue
     const { failure } = await new World(seed).run()
     runs++
-    if (failure === '') continue
+    if (failure === '' || mutation.failure?.test(failure) === false) continue
     // The seed that shows a former defect is its regression test: the shipped code must pass it.
     deactivateBugs()
     // These seeds are not in the gate, so nothing else shows that they pass.

@@ -22,6 +22,8 @@ export interface BrokerMutation extends Mutation {
   readonly suits: Suits
   /** The first seed to try. Default: 1. */
   readonly from?: number
+  /** The check that must find it. Default: any. */
+  readonly failure?: RegExp
   /** The second change of a bug that needs two. */
   readonly second?: SourceEdit
 }
@@ -575,14 +577,17 @@ const IN_BACKUP: readonly BrokerMutation[] = [
     'this.#progress.wallMs',
     REWINDS,
   ),
-  bug(
-    'backup-orphans',
-    'superseded starts stay in the bucket forever',
-    CATALOG,
-    'position < keptFrom',
-    'false',
-    NO_REWIND,
-  ),
+  {
+    ...bug(
+      'backup-orphans',
+      'superseded starts stay in the bucket forever',
+      CATALOG,
+      'position < keptFrom',
+      'false',
+      NO_REWIND,
+    ),
+    failure: /is orphaned/,
+  },
   bug(
     'backup-shared-directory',
     'a restored broker group writes into the backup of its original',
