@@ -7,17 +7,20 @@ import { DiskError } from '@ringledger/io'
 import {
   decodeMessage,
   LIGHT_TOPIC_PREFIX,
+  PropertyName,
   type RemotingCommand,
   type StoredMessage,
   SystemTopic,
 } from '@ringledger/protocol'
 import { tagSubscription } from '../../../packages/broker/src/service/groups/subscription.ts'
 import { PullScan } from '../../../packages/broker/src/service/scan/pull-scan.ts'
+import { CARRIED_DELAY } from '../../../packages/store/src/state/carried-delays.ts'
 import type { BrokerStore } from '../../../packages/store/src/store/broker-store.ts'
 import type { ConsumeQueue } from '../../../packages/store/src/store/queues/consume-queue.ts'
 import { ensure } from '../failure.ts'
 import type { Clocks } from './clocks.ts'
 import type { EventLoop } from './event-loop.ts'
+import { DELAY_LEVELS_MS } from './settings.ts'
 
 /** The topics that producers send to. */
 export const Topic = { MIXED: 'T', ONCE: 'Once', ORDERED: 'Fifo', LITE: 'Lite' } as const
@@ -29,7 +32,9 @@ export const ROUTED = 'routed-'
 /** Clocks are read in whole milliseconds, and at different moments of a slot. */
 export const TOLERANCE_MS = 10
 /** No timer message of a producer is due this late, apart from those of several weeks. */
-const POSTPONED_MS = 60_000
+const POSTPONED_MS = 30_000
+const DAY_MS = 24 * 3_600_000
+const MAX_DELAY_MS = Math.max(...DELAY_LEVELS_MS) + TOLERANCE_MS
 const SENT_TO: ReadonlySet<string> = new Set(Object.values(Topic))
 const ENDS_IN = /^(%RETRY%Pull|%DLQ%Pull|%LMQ%)/
 
@@ -106,6 +111,8 @@ export class History {
   /** During a rolling restart no send may time out. */
   isRestarting = false
   readonly #queues = new Map<string, Unit[]>()
+  /** Due times, by the name of the message and the topic that it is for. */
+  readonly #postponed = new Map<string, number>()
   readonly #loop: EventLoop
   readonly #clocks: Clocks
   readonly #windowKeys: number
@@ -147,15 +154,25 @@ export class History {
   }
 
   /**
-   * Retention has moved a delayed message after this one to the timer topic while a clock was far
-   * ahead. Such a message is due by that clock (docs/guarantees.md), which is after the run.
+   * Retention has moved this delayed message for `topic` to the timer topic while a clock was far
+   * ahead. It is due by that clock (docs/guarantees.md), which is after the run.
    */
-  mayBePostponed({ position }: { readonly position: number }, sentMs: number): boolean {
-    const aheadMs = this.#clocks.aheadMs(sentMs)
-    return this.unitsOf(SystemTopic.TIMER, 0).some((timer) => {
-      const leftMs = timer.tagsCode - this.#loop.wallMs()
-      return timer.position > position && leftMs > POSTPONED_MS && leftMs <= aheadMs
-    })
+  isPostponed({ name }: Sent, topic: string): boolean {
+    return (this.#postponed.get(`${name} ${topic}`) ?? 0) > this.#loop.wallMs()
+  }
+
+  /** True for a timer message that is due after the run, but not weeks later. */
+  isDueLate(dueWallMs: number): boolean {
+    const leftMs = dueWallMs - this.#loop.wallMs()
+    return leftMs > POSTPONED_MS && leftMs < DAY_MS
+  }
+
+  onLateTimer(message: StoredMessage, dueWallMs: number): void {
+    if (!message.properties.has(CARRIED_DELAY) || !this.sent.has(nameOf(message))) return
+    const { name, sentMs } = this.sentAs(message)
+    const latestMs = this.#loop.wallMs() + this.#clocks.aheadMs(sentMs) + MAX_DELAY_MS
+    ensure(dueWallMs <= latestMs, `${name} is postponed by more than any clock was ahead`)
+    this.#postponed.set(`${name} ${message.properties.get(PropertyName.REAL_TOPIC)}`, dueWallMs)
   }
 
   /** What a consumer got must be what was sent. */
@@ -290,7 +307,8 @@ export class QueueReader {
     const isOfClients =
       SENT_TO.has(topic) || ENDS_IN.test(topic) || topic === SystemTopic.TRANS_CHECK_MAX_TIME
     let sent: Sent | undefined
-    if (isOfClients) {
+    const isLateTimer = topic === SystemTopic.TIMER && this.#history.isDueLate(found.tagsCode)
+    if (isOfClients || isLateTimer) {
       const bytes = Buffer.allocUnsafe(found.sizeBytes)
       try {
         if (!this.#store.reader.read(found.position, bytes.length, bytes, 0)) return undefined
@@ -298,7 +316,8 @@ export class QueueReader {
         return undefined
       }
       const message = decodeMessage(bytes, 0)
-      if (!nameOf(message).startsWith(ROUTED)) sent = this.#history.sentAs(message)
+      if (isLateTimer) this.#history.onLateTimer(message, found.tagsCode)
+      else if (!nameOf(message).startsWith(ROUTED)) sent = this.#history.sentAs(message)
       else if (topic === SystemTopic.TRANS_CHECK_MAX_TIME)
         this.#history.abandoned.add(nameOf(message))
     }

@@ -110,7 +110,7 @@ export class Producers implements Model {
     if (copies.length > 0 || kind === 'far') return undefined
     if (kind === 'rollback' && this.#ended.has(sent)) return undefined
     if (this.#recalled.has(sent)) return undefined
-    if (kind === 'delayed' && history.mayBePostponed(receipts[0]!, sent.sentMs)) return undefined
+    if (kind === 'delayed' && history.isPostponed(sent, sent.topic)) return undefined
     const isDeleted = receipts.some((receipt) => history.isDeleted(receipt))
     if (isTransaction(sent) && !this.#committed.has(sent)) {
       const isAbandoned = sent.alsoIn.includes(SystemTopic.TRANS_CHECK_MAX_TIME)

@@ -75,7 +75,7 @@ export class PullConsumer implements Model {
       return `${this.#client.name} stays at offset ${this.#offset} of ${this.#units.length}`
     }
     const lost = this.#sentBack.find((unit) => {
-      if (history.mayBePostponed(unit, 0)) return false
+      if (history.isPostponed(unit.sent as Sent, '%RETRY%Pull')) return false
       return !history.isDeleted(unit) && !unit.sent?.alsoIn.some((topic) => topic.endsWith('%Pull'))
     })
     return lost && `${lost.sent?.name} was sent back, but never reaches the retry topic`

@@ -157,12 +157,7 @@ export class Timelines {
         return receipts.every(({ position }) => kind !== 'far' && position < firstPosition)
       case 'TIMER_PENDING':
       case 'DELAY_PENDING':
-        if (
-          kind === 'delayed' &&
-          receipts.some((one) => history.mayBePostponed(one, sent.sentMs))
-        ) {
-          return copies.length === 0
-        }
+        if (history.isPostponed(sent, sent.topic)) return copies.length === 0
         return copies.length === 0 && (kind === 'far' || receipts.length === 0) && sent.dueMs > 0
       case 'RECALLED':
         return copies.length === 0 && this.#all(name, 'recall').length > 0
