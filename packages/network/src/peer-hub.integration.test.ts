@@ -503,22 +503,24 @@ test('records of users wait until every peer has said that it reads them', async
 
 test('history waits for every peer, also with a stored membership, and then requires it', async (t) => {
   const { n0 } = await startPair(t)
-  assert.equal(n0.hub.everyPeerKeepsHistory(), true)
+  assert.equal(n0.hub.everyPeerKeepsHistory(), false, 'this release does not announce it')
   let needsHistory = false
   const peers = [{ id: 'n5', host: '127.0.0.1', port: 1 }]
   const { hub, events } = await startNode(t, 'n0', { peers }, { needsHistory: () => needsHistory })
   hub.setPeers(peers)
-  const connectOlderRelease = async (): Promise<void> => {
+  const connectPeer = async (tiered: boolean): Promise<void> => {
     const socket = await dial(t, hub.port)
-    socket.resume().write(helloOf({ selfId: 'n5', targetId: 'n0' }))
+    socket.resume().write(helloOf({ selfId: 'n5', targetId: 'n0', tiered }))
   }
-  await Promise.all([once(events, 'connected'), connectOlderRelease()])
-  assert.equal(hub.everyPeerKeepsHistory(), false)
+  for (const tiered of [true, false]) {
+    await Promise.all([once(events, 'connected'), connectPeer(tiered)])
+    assert.equal(hub.everyPeerKeepsHistory(), tiered)
+  }
   needsHistory = true
   const rejected = new Promise<void>((resolve) =>
     events.on('line', (line) => /keeps history .* upgrade it/.test(line) && resolve()),
   )
-  await Promise.all([rejected, connectOlderRelease()])
+  await Promise.all([rejected, connectPeer(false)])
 })
 
 test('a hub knows which peers understand changes of members', async (t) => {

@@ -16,6 +16,7 @@ import type { Histogram } from 'sharedarraybuffer-ringbuffer'
 import { LiveSettings } from '../settings/live-settings.ts'
 import { debugSwitch } from '../settings/log-level.ts'
 import { isPlain, type NodeSettings } from '../settings/node-settings.ts'
+import { hasBackup } from '../settings/object-store-keys.ts'
 import type { CorePort } from '../shared/core-port-api.ts'
 import { RETURNED_FLAG } from '../shared/leader-requests.ts'
 import { ownHost } from '../shared/own-host.ts'
@@ -82,6 +83,8 @@ export interface AgentDependencies {
   everyMemberReadsUsers(): boolean
   /** The same for the history of topics. */
   everyMemberKeepsHistory(): boolean
+  /** Something uploads the history of topics. Otherwise retention would wait for it forever. */
+  readonly packsHistory: boolean
   /** This replica's disk has no space for more of the log. */
   diskFull(): boolean
   /** Corrupt entries of this replica's log that are not repaired yet. */
@@ -229,11 +232,21 @@ function checkChange(record: StateRecord, dependencies: AgentDependencies): void
     throw new LedgerError('BAD_REQUEST', `users can be created ${condition} that supports them`)
   }
   const hasHistory = record.kind === 'topic' && historyRetentionMs(record.config) !== undefined
+  // A leader that lacks the bucket must still be able to change a topic that has a history.
+  if (hasHistory && !history.topics.has(record.config.topicName)) checkCanPack(dependencies)
   if (hasHistory && !history.isEnabled && !everyMemberKeepsHistory()) {
     const reason = `${HISTORY_RETENTION} can be set ${condition} that supports it`
     throw new LedgerError('BAD_REQUEST', reason)
   }
   store.state.check(record)
+}
+
+function checkCanPack({ packsHistory, settings }: AgentDependencies): void {
+  if (packsHistory && hasBackup(settings)) return
+  const reason = packsHistory
+    ? 'history requires a Raft log and object storage. Set objectStoreBucket on every replica'
+    : 'this release keeps no history in object storage. To keep all topics longer, raise fileReservedTime'
+  throw new LedgerError('BAD_REQUEST', `the attribute ${HISTORY_RETENTION} is rejected: ${reason}`)
 }
 
 function logDroppedResponse(

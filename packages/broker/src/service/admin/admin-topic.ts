@@ -102,7 +102,7 @@ export function topicChange(
   const attributes = { ...storedAttributes(shown, known?.attributes), ...removed, ...own }
   const changed: TopicConfig = { ...config, attributes }
   if (known !== undefined && sameTopic(known, changed)) return undefined
-  checkHistory(changed, known, context.settings)
+  checkHistory(changed, known)
   return { kind: 'topic', config: changed }
 }
 

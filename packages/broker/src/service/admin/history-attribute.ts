@@ -1,23 +1,16 @@
 /** Decides which topics can have a history (docs/design/history.md). */
 import { isRetryTopic, ResponseCode } from '@ringledger/protocol'
 import { HISTORY_RETENTION, isBatchTopic, type TopicConfig } from '@ringledger/store/configs'
-import { isPlain, type NodeSettings } from '../../settings/node-settings.ts'
-import { hasBackup } from '../../settings/object-store-keys.ts'
 import { RequestError } from '../context/request.ts'
 import { isLightTopic } from '../topics/light-topics.ts'
 import { isLiteParent } from '../topics/lite-names.ts'
 
 /** `known`: the topic before the change. @throws RequestError INVALID_PARAMETER */
-export function checkHistory(
-  config: TopicConfig,
-  known: TopicConfig | undefined,
-  settings: NodeSettings,
-): void {
+export function checkHistory(config: TopicConfig, known: TopicConfig | undefined): void {
   const value = config.attributes[HISTORY_RETENTION]
   if (value === undefined) return
-  // A leader that lacks the bucket must still be able to change the topic.
   const isNew = known?.attributes[HISTORY_RETENTION] === undefined
-  const problem = topicProblem(config) ?? (isNew ? brokerProblem(settings) : undefined)
+  const problem = topicProblem(config)
   if (problem === undefined) return
   const subject = isNew ? `the attribute ${HISTORY_RETENTION}=${value}` : 'the change'
   throw new RequestError(ResponseCode.INVALID_PARAMETER, `${subject} is rejected: ${problem}`)
@@ -34,10 +27,4 @@ function topicProblem(config: TopicConfig): string | undefined {
   return isBatchTopic(config)
     ? 'a topic with migrated batch queues cannot have a history'
     : undefined
-}
-
-function brokerProblem(settings: NodeSettings): string | undefined {
-  if (isPlain(settings)) return 'history requires a Raft log (enableDLegerCommitLog=true)'
-  if (hasBackup(settings)) return undefined
-  return 'history requires object storage. Set objectStoreBucket on every replica of the broker group'
 }
