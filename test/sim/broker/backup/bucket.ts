@@ -94,10 +94,21 @@ export class Bucket implements BucketAccess {
     ensure(committed <= end, `the backup ends at ${end}, but its age includes ${committed}`)
   }
 
+  /** Faults and restores, for a run in which the broker group has no fault phase of its own. */
+  beginTrouble(): void {
+    const { loop } = this.#world
+    this.isTroubled = true
+    loop.spawn(loop.director, () => this.keepRestoring())
+  }
+
+  endTrouble(): void {
+    this.isTroubled = false
+  }
+
   /** Until the faults end. */
   async keepRestoring(): Promise<void> {
     const { loop } = this.#world
-    while (this.#world.phase === 'trouble') {
+    while (this.#world.phase === 'trouble' || this.isTroubled) {
       await loop.pass(this.#random() * 3_000)
       const untilMs = this.#random() < 0.3 ? loop.wallMs() - this.#random() * 4_000 : undefined
       await this.#tryRestore(this.#world.nodes[0]!, untilMs)

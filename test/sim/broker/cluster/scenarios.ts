@@ -70,6 +70,7 @@ export async function runScaling(shared: Shared, groups: readonly BrokerGroup[])
   const fixed = await StaticTopic.create(world, [first])
   await startClients(world, [first])
   fixed?.startClients()
+  for (const { bucket } of groups) bucket?.beginTrouble()
   await loop.pass(1_500)
   for (let steps = groups.length + (random() < 0.3 ? 1 : 0); steps > 0; steps--) {
     const spare = groups.find((group) => !serving.has(group))
@@ -96,6 +97,7 @@ export async function runScaling(shared: Shared, groups: readonly BrokerGroup[])
       await loop.pass(1_000 + random() * 2_000)
     })
   }
+  for (const { bucket } of groups) bucket?.endTrouble()
   for (const { name, nodes } of groups.filter((group) => !serving.has(group))) {
     world.say('operator', `switches ${name} off`)
     for (const node of nodes) node.stop(Ending.kill, FOREVER_MS)
