@@ -3,6 +3,7 @@
  * reaches them.
  */
 import { spawnSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { ProgramCache } from '../support/program-cache.ts'
 import { ROOT } from '../support/run-command.ts'
@@ -32,6 +33,10 @@ export function releasedCheckout(commit: string = LAST_RELEASE): string {
     CACHE.run('git', ['archive', `--output=${archive}`, commit], ROOT)
     CACHE.run('tar', ['xf', archive], made)
     CACHE.run('rm', [archive], made)
+    // The release's own script takes a package that the cache lacks for an unreachable registry.
+    const { packageManager } = JSON.parse(readFileSync(join(made, 'package.json'), 'utf8'))
+    const install = ['install', '--frozen-lockfile', '--prefer-offline']
+    CACHE.run('npx', ['--yes', packageManager, ...install], made)
     CACHE.run(process.execPath, ['scripts/bootstrap.mjs'], made)
   })
 }
