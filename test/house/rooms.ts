@@ -55,6 +55,7 @@ const ROOMS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
   },
   tier: {
     backup: ['objects'],
+    history: ['objects'],
     objects: [],
   },
   broker: {

@@ -1,0 +1,168 @@
+/**
+ * What the uploader and the broker thread know of packs (docs/reference/files.md). Invariants:
+ * requests and results can be cloned between threads; a request carries all that it needs of the
+ * replicated rows; a lookup that could not read something fails, and never reports an absence.
+ */
+import type { FailureReason } from '../objects/object-store.ts'
+
+/** The packs from `firstPack` up to the next writer's are below this group id, with this term. */
+export interface PackWriter {
+  readonly firstPack: number
+  readonly groupId: string
+  readonly term: number
+}
+
+/** The recorded packs [firstPack, endPack) of one class, all of which are in the bucket. */
+export interface PackRun {
+  readonly classId: number
+  readonly firstPack: number
+  readonly endPack: number
+  readonly writers: readonly PackWriter[]
+}
+
+/** A topic's span. Its id is its `fromPosition`, under which packs file its messages. */
+export interface SpanRun extends PackRun {
+  readonly spanId: number
+}
+
+interface QueueRequest {
+  /** The oldest first. */
+  readonly spans: readonly SpanRun[]
+  readonly queueId: number
+}
+
+export interface LookupRequests {
+  /** Consecutive messages from `offset` on: at least one, and about `maxBytes` at most. */
+  messages: QueueRequest & { readonly offset: number; readonly maxBytes: number }
+  /** The first message from `minOffset` on that was stored at `timeMs` or later. */
+  time: QueueRequest & { readonly timeMs: number; readonly minOffset: number }
+  /** The message with this physical offset, of any topic, even a deleted one. */
+  position: { readonly runs: readonly PackRun[]; readonly position: number }
+  /** Messages that have `key` as their unique key or among their keys. Times are inclusive. */
+  key: {
+    readonly spans: readonly SpanRun[]
+    readonly topic: string
+    readonly key: string
+    readonly beginMs: number
+    readonly endMs: number
+    /** Messages from this physical offset on are left out: the local log has them. */
+    readonly belowPosition: number
+    readonly maxCount: number
+    readonly maxBytes: number
+  }
+}
+
+/** `bytes` are stored messages, one after another, in a buffer that may be transferred. */
+export interface LookupResults {
+  /**
+   * `firstOffset` is above the requested offset if no pack has the offsets in between. With a
+   * `count` of 0, no pack has the requested offset or a later one.
+   */
+  messages: { readonly firstOffset: number; readonly count: number; readonly bytes: Uint8Array }
+  /** An `offset` of -1: no pack has such a message. */
+  time: { readonly offset: number; readonly storedMs: number }
+  /** Empty if no pack has it. The caller checks the topic's id and the queue's first offset. */
+  position: { readonly bytes: Uint8Array }
+  /** The newest first. The caller checks the queues' first offsets. */
+  key: { readonly count: number; readonly bytes: Uint8Array }
+}
+
+export type LookupKind = keyof LookupRequests
+export type LookupRequest<Kind extends LookupKind = LookupKind> = {
+  [One in Kind]: { readonly kind: One } & LookupRequests[One]
+}[Kind]
+
+export interface LookupFailure {
+  readonly kind: 'failed'
+  /** `busy`: too many lookups are in progress. `tooWide`: only a narrower time range helps. */
+  readonly reason: FailureReason | 'busy' | 'tooWide'
+  readonly message: string
+}
+
+export type LookupResult<Kind extends LookupKind = LookupKind> =
+  | { [One in Kind]: { readonly kind: One } & LookupResults[One] }[Kind]
+  | LookupFailure
+
+/** The messages of one class that are in no pack yet. */
+export interface OpenPack {
+  readonly sizeBytes: number
+  readonly messageCount: number
+  /** It has reached the limit of bytes or of keys. It still accepts the rest of an entry. */
+  readonly isFull: boolean
+  /** Copies the verified stored message at `at`. Messages come in log order, one offset each. */
+  add(spanId: number, bytes: Buffer, at: number): void
+}
+
+/** What a `tierTopic` record needs to give up the packs that have only older messages. */
+export interface Expiry {
+  /** By queue id: the end of its messages in those packs. Record these before `firstPacks`. */
+  readonly firstOffsets: [number, number][]
+  /** By span id; only those that rise. */
+  readonly firstPacks: [number, number][]
+}
+
+/** The tier thread's access to packs. Except in `lookup`, a failure is an `ObjectStoreError`. */
+export interface Packs {
+  open(): OpenPack
+  /**
+   * The bytes of the pack number `earlier.endPack`. `earlier` begins at the lowest `firstPack` of
+   * the class's unfinished spans, and `spanIds` are those spans. Every 64th pack contains an index
+   * of the earlier ones, which are read for it. `open` is used up unless the call fails.
+   */
+  seal(open: OpenPack, earlier: PackRun, spanIds: readonly number[]): Promise<Buffer>
+  /** The newest store time in the first pack of `spans`; undefined if they have no pack. */
+  firstPackStoredMs(spans: readonly SpanRun[]): Promise<number | undefined>
+  /** Covers a bounded number of packs, so a later call may get further. */
+  expiry(spans: readonly SpanRun[], beforeMs: number): Promise<Expiry>
+  /** Settles within a deadline, and rejects only because of a bug. */
+  lookup<Kind extends LookupKind>(request: LookupRequest<Kind>): Promise<LookupResult<Kind>>
+}
+
+/** The part of the replicated rows from which requests are made. */
+interface SpanRow {
+  readonly fromPosition: number
+  readonly classId: number
+  readonly firstPack: number
+  readonly endPack?: number
+}
+type TopicRow = { readonly spans: readonly SpanRow[] }
+type ClassRows = ReadonlyMap<number, { nextPack: number; writers: readonly PackWriter[] }>
+
+export function spanRunsOf({ spans }: TopicRow, classes: ClassRows): SpanRun[] {
+  return spans.map(({ fromPosition, classId, firstPack, endPack }) => {
+    const { nextPack = 0, writers = [] } = classes.get(classId) ?? {}
+    return { spanId: fromPosition, classId, firstPack, endPack: endPack ?? nextPack, writers }
+  })
+}
+
+/** The packs that any topic needs, in as few runs as possible. It visits every topic. */
+export function packRunsOf(topics: Iterable<TopicRow>, classes: ClassRows): PackRun[] {
+  const spans = [...topics].flatMap((topic) => spanRunsOf(topic, classes))
+  spans.sort((a, b) => a.classId - b.classId || a.firstPack - b.firstPack)
+  const runs: PackRun[] = []
+  for (const { spanId: _, ...run } of spans) {
+    const last = runs.at(-1)
+    if (last?.classId !== run.classId || last.endPack < run.firstPack) runs.push(run)
+    else if (last.endPack < run.endPack) runs[runs.length - 1] = { ...last, endPack: run.endPack }
+  }
+  return runs
+}
+
+const DIGITS = 16
+const PACK_NAME = /^(\d{16})-(\d{16})\.pack$/
+
+/** Below `<group id>/`. */
+export function classDirectory(classId: number): string {
+  return `class-${String(classId).padStart(2, '0')}/`
+}
+
+export function packKey(groupId: string, classId: number, pack: number, term: number): string {
+  const name = [pack, term].map((value) => String(value).padStart(DIGITS, '0')).join('-')
+  return `${groupId}/${classDirectory(classId)}${name}.pack`
+}
+
+/** For a name in a class's directory. Undefined for an unknown one. */
+export function packOfName(name: string): { pack: number; term: number } | undefined {
+  const [, pack, term] = PACK_NAME.exec(name) ?? []
+  return term === undefined ? undefined : { pack: Number(pack), term: Number(term) }
+}
