@@ -500,6 +500,7 @@ class BrokerProcess implements RunningBroker {
         this.#onDrained()
         break
       case 'backup':
+      case 'lookup':
         this.#tier?.postMessage(note)
         break
       case 'startReader':

@@ -6,6 +6,7 @@
 import type { ReplicaView } from '@ringledger/engine/internal'
 import { ResponseCode } from '@ringledger/protocol'
 import type { StateRecord } from '@ringledger/store/records'
+import type { LookupResult } from '@ringledger/tier/history'
 import { isPlain } from '../settings/node-settings.ts'
 import type { BrokerGroupChanged } from '../shared/broker-group-changes.ts'
 import type { ClusterResponses } from '../shared/cluster-questions.ts'
@@ -247,6 +248,10 @@ export class BrokerAgent {
   /** From the main thread. */
   onGroupsChanged(id: number, response: BrokerGroupChanged): void {
     for (const service of this.#services) service.onGroupsChanged?.(id, response)
+  }
+
+  onLookedUp(id: number, result: LookupResult): void {
+    for (const service of this.#services) service.onLookedUp?.(id, result)
   }
 
   onClusterResponses(responses: ClusterResponses): void {

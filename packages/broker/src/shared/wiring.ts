@@ -9,6 +9,7 @@ import type { StandbyCommand, StandbyNote } from '@ringledger/migration/standby-
 import type { GroupRouting } from '@ringledger/network'
 import type { LegacyLog, PlainIoShared, PlainRecovered } from '@ringledger/plain-log'
 import type { BackupStatus, LogProgress } from '@ringledger/tier'
+import type { LookupRequest, LookupResult } from '@ringledger/tier/history'
 import type { CountersShared, HistogramShared } from 'sharedarraybuffer-ringbuffer'
 import type { SamplePiece } from '../metrics/samples.ts'
 import type { NodeSettings } from '../settings/node-settings.ts'
@@ -88,6 +89,9 @@ export interface TierWorkerData {
 export type BackupRequest = { kind: 'backup'; progress: LogProgress | undefined }
 /** Tier thread to broker thread, through the main thread. */
 export type BackupReport = { kind: 'backupStatus'; status: BackupStatus }
+/** The same two for the history of topics. */
+export type HistoryRequest = { kind: 'lookup'; id: number; request: LookupRequest }
+export type HistoryReport = { kind: 'lookedUp'; id: number; result: LookupResult }
 
 /** Sends that wait for their commit. */
 export const MAX_PENDING_SENDS = 32_768
@@ -178,6 +182,7 @@ export type BrokerNote =
   | { kind: 'drained' }
   | StandbyNote
   | BackupRequest
+  | HistoryRequest
   | { kind: 'closed' }
   | LogNote
 
@@ -197,6 +202,7 @@ export type BrokerCommand =
   | { kind: 'groupsChanged'; id: number; result: BrokerGroupChanged }
   | StandbyCommand
   | BackupReport
+  | HistoryReport
 
 /** Network worker to main thread. */
 export type NetworkNote =
