@@ -48,7 +48,7 @@ import { runMigration, startIoThread, waitForStore } from './io-thread.ts'
 import { NetworkWorkers } from './network-workers.ts'
 import type { NodeState } from './node-state.ts'
 import { SharedPortClaim } from './shared-port-claim.ts'
-import { startTier } from './start-tier.ts'
+import { finishBackup, startTier } from './start-tier.ts'
 
 export type BrokerLog = LogSink
 
@@ -616,6 +616,7 @@ class BrokerProcess implements RunningBroker {
   async close(): Promise<void> {
     if (this.#failure !== '') return await this.#abandon()
     if (this.#closing) return
+    const startMs = performance.now()
     await this.#standby?.close()
     await this.#transferLeadership()
     this.#closing = true
@@ -634,9 +635,11 @@ class BrokerProcess implements RunningBroker {
     this.#stopRouting()
     await this.#closeThread(this.#broker)
     await (await this.#reader)?.terminate()
-    await this.#tier?.terminate()
     await this.#networkWorkers.end()
     await ioEnded
+    const hasLed = this.#role === 'leader' || this.#deposedMs >= startMs
+    if (hasLed && this.#tier !== undefined) await finishBackup(this.#tier, this.#log)
+    await this.#tier?.terminate()
   }
 
   /**

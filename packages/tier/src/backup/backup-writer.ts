@@ -48,6 +48,8 @@ export class BackupWriter {
   readonly #dependencies: BackupDependencies
   readonly #totals: Totals = { uploadedBytes: 0, failedRequests: {} }
   #term: TermBackup | undefined
+  /** Outlives its term, for {@link finish}. */
+  #lastTerm: TermBackup | undefined
 
   constructor(dependencies: BackupDependencies) {
     this.#dependencies = dependencies
@@ -58,8 +60,17 @@ export class BackupWriter {
     if (progress?.term !== this.#term?.term) {
       this.#term?.end()
       this.#term = progress && new TermBackup(this.#dependencies, this.#totals, progress)
+      this.#lastTerm = this.#term ?? this.#lastTerm
     }
     if (progress !== undefined) this.#term?.onProgress(progress)
+  }
+
+  /**
+   * The last upload of a replica that stops, also after it has transferred leadership: its
+   * successor may be stopping too. Resolves with the cause if a part is missing, otherwise with ''.
+   */
+  async finish(committedPosition: number): Promise<string> {
+    return (await this.#lastTerm?.finish(committedPosition)) ?? ''
   }
 }
 
@@ -72,7 +83,7 @@ class TermBackup {
   readonly #totals: Totals
   readonly #directory: string
   readonly #times: CommitTimes
-  readonly #running = new Set<Task>()
+  readonly #running = new Map<Task, Promise<void>>()
   readonly #problems: Record<Task, string> = { upload: '', survey: '' }
   #progress: LogProgress
   /** Undefined until the bucket is known to hold this log. */
@@ -85,6 +96,8 @@ class TermBackup {
   /** To be written once the log is uploaded up to `completeAt`. */
   #nextStart: Start | undefined
   #hasEnded = false
+  /** The commit position at shutdown. */
+  #finalPosition = 0
 
   constructor(dependencies: BackupDependencies, totals: Totals, first: LogProgress) {
     this.term = first.term
@@ -108,10 +121,24 @@ class TermBackup {
     this.#report()
   }
 
+  async finish(committedPosition: number): Promise<string> {
+    this.#hasEnded = false
+    this.#finalPosition = committedPosition
+    if (this.#catalog === undefined) await this.#run('survey')
+    await this.#running.get('upload')
+    await this.#run('upload')
+    const isDone = this.#catalog !== undefined && this.#uploadPosition >= this.#limit
+    return isDone ? '' : this.#problems.upload || this.#problems.survey
+  }
+
+  /** Starts a task unless it is running. */
+  #run(task: Task): Promise<void> | undefined {
+    if (!this.#running.has(task) && !this.#hasEnded) this.#running.set(task, this.#work(task))
+    return this.#running.get(task)
+  }
+
   /** A task that fails is repeated at the next progress. Other errors are bugs, and are fatal. */
-  async #run(task: Task): Promise<void> {
-    if (this.#running.has(task) || this.#hasEnded) return
-    this.#running.add(task)
+  async #work(task: Task): Promise<void> {
     try {
       await (task === 'upload' ? this.#upload() : this.#survey())
       this.#problems[task] = ''
@@ -132,7 +159,8 @@ class TermBackup {
   }
 
   get #limit(): number {
-    return Math.min(this.#progress.committedPosition, this.#dependencies.log.durablePosition())
+    const committed = Math.max(this.#progress.committedPosition, this.#finalPosition)
+    return Math.min(committed, this.#dependencies.log.durablePosition())
   }
 
   /** The first byte that the bucket lacks and this replica has, or will have. */

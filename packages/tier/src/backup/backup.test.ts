@@ -4,6 +4,7 @@ import { seededRandom } from '@ringledger/base'
 import { FakeDisk, LogFileReader } from '@ringledger/io'
 import { sealEntry, writeEntryHeader } from '@ringledger/protocol'
 import { writeNewGroup } from '../../../io/src/backup/restore-log.ts'
+import { ObjectStoreError } from '../objects/object-store.ts'
 import { FakeObjectStore } from '../objects/object-store-fake.ts'
 import { findBackup, planRestore, readBackup } from './backup-reader.ts'
 import { BackupWriter } from './backup-writer.ts'
@@ -43,13 +44,14 @@ async function leader(store, { bytes = entries(1), raftFirstPosition = 0 } = {})
     status = reported
   }
   const writer = new BackupWriter({ store, log, source: SOURCE, rewindMs: 0, onStatus })
-  return async (first, end, timeMs = end) => {
+  const report = async (first, end, timeMs = end) => {
     const positions = { firstPosition: first * ENTRY_BYTES, committedPosition: end * ENTRY_BYTES }
     const times = { wallMs: timeMs, monotonicMs: timeMs }
     writer.onProgress({ groupId: GROUP_ID, term: 1, hasSnapshot: true, ...positions, ...times })
     await new Promise(setImmediate)
     return status
   }
+  return Object.assign(report, { writer })
 }
 
 async function restored(store, untilMs?) {
@@ -122,4 +124,16 @@ test('a migrated store has no backup until retention has deleted what Apache wro
     const later = await report(4, 7)
     assert.deepEqual([later.state, later.problem], ['continuous', ''])
   }
+})
+
+test('a leader that stops uploads its last commits, also after it has transferred leadership', async () => {
+  const store = new FakeObjectStore()
+  const report = await leader(store)
+  await report(0, 2)
+  report.writer.onProgress(undefined)
+  assert.equal(await report.writer.finish(11 * ENTRY_BYTES), '')
+  assert.deepEqual(await restored(store), part(0, 11))
+
+  store.put = () => Promise.reject(new ObjectStoreError('denied', 'PUT', 'access denied'))
+  assert.equal(await report.writer.finish(12 * ENTRY_BYTES), 'PUT failed: access denied')
 })
