@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { LedgerError } from '@ringledger/base'
 import { shellWord } from '@ringledger/base/internal'
+import { bucketPath, hasBucket } from './bucket.ts'
 import { clientOptions } from './certificates.ts'
 import { isComplete, registrations, SAMPLE_TOPIC } from './cluster-view.ts'
 import { groupAddressesOf } from './config-files.ts'
@@ -29,6 +30,7 @@ const LOG_LINES = 200
 
 export interface StartOptions {
   readonly secure?: boolean
+  readonly tiered?: boolean
   /** True, or the folder of a release of RocketMQ. */
   readonly proxy?: boolean | string
 }
@@ -36,12 +38,12 @@ export interface StartOptions {
 export async function start(
   layout: ClusterLayout,
   output: Output,
-  { secure = false, proxy = false }: StartOptions,
+  { secure = false, tiered = false, proxy = false }: StartOptions,
 ): Promise<number> {
   const named = typeof proxy === 'string' ? proxy : undefined
   const release = proxy === false ? undefined : findProxyRelease(named, output.step)
   const startMs = performance.now()
-  const page = await startCluster(layout, output, secure)
+  const page = await startCluster(layout, output, { secure, tiered })
   if (release !== undefined) {
     output.step(`RocketMQ's proxy on port ${layout.proxy.port}`)
     await startProxy(layout, release)
@@ -60,6 +62,7 @@ function printAddresses(layout: ClusterLayout, output: Output, page: string | un
   output.line(`  name server    ${nameServerAddress(layout)}`)
   if (tls === undefined) output.line(`  gRPC endpoint  ${groupAddressesOf(layout)[0] ?? own}`)
   output.line(`  web console    ${page ?? `did not start; see ${layout.console.logPath}`}`)
+  if (hasBucket(layout)) output.line(`  bucket         ${bucketPath(layout)}`)
   if (tls === undefined) return
   output.line('All ports require TLS and a client certificate. For mqadmin and Java clients:')
   output.line(`  export JAVA_OPT=${shellWord(tls)}`)

@@ -6,6 +6,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { formatProperties, shellWord } from '@ringledger/base/internal'
+import { bucketSettings } from './bucket.ts'
 import { securitySettings } from './certificates.ts'
 import {
   type BrokerGroupReplica,
@@ -128,6 +129,7 @@ function brokerConfig(
     ['flushDiskType', 'SYNC_FLUSH'],
     ...securitySettings(layout),
     ...brokerUsers(layout),
+    ...bucketSettings(layout),
   ])
   const size = formatProperties([['mappedFileSizeCommitLog', String(SEGMENT_BYTES)]])
   return `${head}${settings}# Small, for a quick start; RocketMQ's default is 1073741824.\n${size}`

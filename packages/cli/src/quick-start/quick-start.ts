@@ -42,6 +42,7 @@ interface Options {
   readonly basePort?: number
   readonly follow?: boolean
   readonly secure?: boolean
+  readonly tiered?: boolean
   readonly proxy?: boolean | string
 }
 
@@ -112,6 +113,7 @@ function addClusterCommands(add: (usage: string, doc: string, action: Action) =>
       parsePort,
     )
     .option('--secure', 'create certificates, and require them on every port')
+    .option('--tiered', 'use a local directory as the bucket for object storage')
     .option(
       '--proxy [release]',
       "also start RocketMQ's proxy, for gRPC clients. Needs Java, and the folder of RocketMQ's release (here or in ROCKETMQ_HOME) or Maven",

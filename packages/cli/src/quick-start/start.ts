@@ -1,6 +1,7 @@
 /** Starts a cluster or one of its processes, and waits until it is ready. */
 import { LedgerError } from '@ringledger/base'
 import { shellWord } from '@ringledger/base/internal'
+import { hasBucket, makeBucket } from './bucket.ts'
 import { clientOptions, isSecure, makeCertificates } from './certificates.ts'
 import {
   createSampleTopic,
@@ -33,12 +34,14 @@ const LOG_LINES = 15
 export async function startCluster(
   layout: ClusterLayout,
   output: Output,
-  secure: boolean,
+  { secure, tiered }: { secure: boolean; tiered: boolean },
 ): Promise<string | undefined> {
   const there = readClusterOptions(layout.directory)
   checkClusterOptions(layout, there)
   const makesSecure = secure && !isSecure(layout)
-  if (makesSecure && there !== undefined) throw notSecure(layout, output)
+  if (makesSecure && there !== undefined) throw createdWithout('certificates', layout, output)
+  const makesBucket = tiered && !hasBucket(layout)
+  if (makesBucket && there !== undefined) throw createdWithout('a bucket', layout, output)
   const running = clusterProcesses(layout).filter((member) => runningPid(member) !== undefined)
   if (running.length === clusterProcesses(layout).length) {
     output.line('The cluster is already running.')
@@ -51,6 +54,7 @@ export async function startCluster(
     makeCertificates(layout)
     makeUsers(layout)
   }
+  if (makesBucket) makeBucket(layout)
   writeConfigFiles(layout, output.command)
   // It needs no cluster to start, and loads on a core that the name server leaves idle.
   const page = startConsole(layout)
@@ -107,12 +111,9 @@ export async function startOne(layout: ClusterLayout, member: ClusterProcess): P
   return true
 }
 
-function notSecure({ directory }: ClusterLayout, output: Output): LedgerError {
+function createdWithout(what: string, { directory }: ClusterLayout, output: Output): LedgerError {
   const remedy = `remove it with ${output.command('clean')}, or specify another --dir`
-  return new LedgerError(
-    'BAD_CONFIG',
-    `${directory} contains a cluster without certificates: ${remedy}`,
-  )
+  return new LedgerError('BAD_CONFIG', `${directory} contains a cluster without ${what}: ${remedy}`)
 }
 
 function partiallyRunning(

@@ -2,6 +2,7 @@
 import { existsSync, readdirSync, rmdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { LedgerError } from '@ringledger/base'
+import { BUCKET } from './bucket.ts'
 import { CERTIFICATES } from './certificates.ts'
 import {
   type ClusterLayout,
@@ -43,7 +44,7 @@ export async function killProcess(member: ClusterProcess): Promise<boolean> {
 
 /** Deletes what the quick start created, but no other files in the directory. */
 export function removeData(layout: ClusterLayout): void {
-  const own = ['store', 'logs', 'run', 'namesrv', PROXY_ID, CERTIFICATES].map((name) =>
+  const own = ['store', 'logs', 'run', 'namesrv', PROXY_ID, CERTIFICATES, BUCKET].map((name) =>
     join(layout.directory, name),
   )
   const files = clusterProcesses(layout).flatMap(({ configPath, nodes }) => {
