@@ -55,7 +55,7 @@ const ROOMS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
   },
   tier: {
     backup: ['objects'],
-    history: ['objects'],
+    history: ['backup', 'objects'],
     objects: [],
   },
   broker: {
@@ -159,6 +159,7 @@ const ROOMS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
     'service/stats': ['service/messages', 'service/topics', 'service/context'],
     'service/topics': ['service/context'],
     'service/leadership': ['service/context'],
+    'service/tier': ['service/context'],
     'service/retention': ['service/context'],
     'service/port': ['service/context'],
     'service/filters': [],

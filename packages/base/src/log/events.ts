@@ -226,6 +226,11 @@ export const LOG_EVENTS = {
     meaning:
       'The continuous backup cannot advance or cannot delete garbage, and keeps trying. Clients are not affected. Correct the cause that the line names.',
   },
+  'history.failed': {
+    level: 'warn',
+    meaning:
+      'The leader cannot upload, expire or delete packs, and keeps trying. Retention keeps what is not uploaded, so the disk fills up. Correct the cause that the line names.',
+  },
   'backup.gap': {
     level: 'error',
     meaning:

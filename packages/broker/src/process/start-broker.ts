@@ -500,6 +500,7 @@ class BrokerProcess implements RunningBroker {
         this.#onDrained()
         break
       case 'backup':
+      case 'history':
       case 'lookup':
         this.#tier?.postMessage(note)
         break

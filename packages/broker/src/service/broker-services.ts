@@ -32,6 +32,7 @@ import { SnapshotWriter } from './retention/snapshot-writer.ts'
 import { TopicRetention } from './retention/topic-retention.ts'
 import { DelayedRetries } from './stats/delayed-retries.ts'
 import { StatsSampler } from './stats/stats-sampler.ts'
+import { HistoryKeeper } from './tier/history-keeper.ts'
 import { TimelineService } from './timeline/timeline-service.ts'
 import { DelaySchedule } from './timers/schedule.ts'
 import { TimerDelivery } from './timers/timer-delivery.ts'
@@ -52,6 +53,7 @@ export interface BrokerServices extends OpenWork {
   readonly orderTopics: OrderTopics
   readonly failoverAlias: FailoverAlias
   readonly backup: ContinuousBackup
+  readonly history: HistoryKeeper
 }
 
 export function brokerServices(context: BrokerContext, report: BrokerReport): BrokerServices {
@@ -66,6 +68,7 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
   const orderTopics = new OrderTopics(context)
   const failoverAlias = new FailoverAlias(context)
   const backup = new ContinuousBackup(context, report)
+  const history = new HistoryKeeper(context, report, backup)
   const all = [
     ...(context.access === undefined ? [] : [context.access.grants]),
     context.changes,
@@ -98,16 +101,13 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     transactions,
     new FollowerCheckBack(context, grpc.producers),
     context.recalls,
-    new TimerMigration(
-      context,
-      () => new PopMigration(context, pop.checkpointLog, pop.earlyReceipts),
-      () => pop.earlyReceipts.end(),
-    ),
+    timerMigration(context, pop),
     new TimerDelivery(context),
     new TimerMover(context, schedule),
     ...snapshotWriter(context),
     context.retention,
     backup,
+    history,
     new TopicRetention(context),
     new RemovedMessages(context),
     context.locks,
@@ -120,7 +120,16 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     context.clusterRoutes,
     context.topics,
   ]
-  return { all, pop, transactions, delayedRetries, sliced, orderTopics, failoverAlias, backup }
+  const openWork = { pop, transactions, delayedRetries, backup, history }
+  return { ...openWork, all, sliced, orderTopics, failoverAlias }
+}
+
+function timerMigration(context: BrokerContext, pop: PopService): TimerMigration {
+  return new TimerMigration(
+    context,
+    () => new PopMigration(context, pop.checkpointLog, pop.earlyReceipts),
+    () => pop.earlyReceipts.end(),
+  )
 }
 
 /** A plain log has no state records, so no snapshots of them either. */

@@ -143,6 +143,9 @@ export class BrokerThread {
     if (command?.kind === 'cluster') agent?.onClusterResponses(command.responses)
     if (command?.kind === 'groupsChanged') agent?.onGroupsChanged(command.id, command.result)
     if (command?.kind === 'backupStatus') agent?.services.backup.onStatus(command.status)
+    if (command?.kind === 'historyStatus') agent?.services.history.onStatus(command.status)
+    if (command?.kind === 'historyChange')
+      agent?.services.history.onChange(command.term, command.id, command.change)
     if (command?.kind === 'lookedUp') agent?.onLookedUp(command.id, command.result)
     if (command?.kind === 'metrics') agent?.metrics.request(command.maxSeries)
     if (command?.kind === 'standby') this.#standby?.onCommand(command)
@@ -305,6 +308,7 @@ export class BrokerThread {
         askCluster: (questions) => note({ kind: 'askCluster', questions }),
         changeGroups: (id, change) => note({ kind: 'changeGroups', id, change }),
         backup: (progress) => note({ kind: 'backup', progress }),
+        history: (progress) => note({ kind: 'history', progress }),
         lookUp: (id, request) => note({ kind: 'lookup', id, request }),
         metrics: (piece, isLast, workMs) => note({ kind: 'metrics', piece, isLast, workMs }),
         log: (level, line, event) => this.#log(level, line, event),

@@ -8,7 +8,13 @@ import type { Recovered } from '@ringledger/io'
 import type { StandbyCommand, StandbyNote } from '@ringledger/migration/standby-port'
 import type { GroupRouting } from '@ringledger/network'
 import type { LegacyLog, PlainIoShared, PlainRecovered } from '@ringledger/plain-log'
-import type { BackupStatus, LogProgress } from '@ringledger/tier'
+import type {
+  BackupStatus,
+  HistoryProgress,
+  HistoryStatus,
+  LogProgress,
+  UploaderChange,
+} from '@ringledger/tier'
 import type { LookupRequest, LookupResult } from '@ringledger/tier/history'
 import type { CountersShared, HistogramShared } from 'sharedarraybuffer-ringbuffer'
 import type { SamplePiece } from '../metrics/samples.ts'
@@ -90,8 +96,13 @@ export type BackupRequest = { kind: 'backup'; progress: LogProgress | undefined 
 /** Tier thread to broker thread, through the main thread. */
 export type BackupReport = { kind: 'backupStatus'; status: BackupStatus }
 /** The same two for the history of topics. */
-export type HistoryRequest = { kind: 'lookup'; id: number; request: LookupRequest }
-export type HistoryReport = { kind: 'lookedUp'; id: number; result: LookupResult }
+export type HistoryRequest =
+  | { kind: 'history'; progress: HistoryProgress | undefined }
+  | { kind: 'lookup'; id: number; request: LookupRequest }
+export type HistoryReport =
+  | { kind: 'historyStatus'; status: HistoryStatus }
+  | { kind: 'historyChange'; term: number; id: number; change: UploaderChange }
+  | { kind: 'lookedUp'; id: number; result: LookupResult }
 
 /** Sends that wait for their commit. */
 export const MAX_PENDING_SENDS = 32_768

@@ -46,6 +46,9 @@ export interface HistoryTopic {
   readonly firstOffsets: ReadonlyMap<number, number>
   /** `mqadmin tier skip` has left messages out. */
   readonly hasGap: boolean
+  /** Of its messages in packs, uncompressed. Expired ones are deducted with the mean size. */
+  readonly messageCount: number
+  readonly sizeBytes: number
 }
 
 export interface PackRange {
@@ -94,6 +97,8 @@ export type HistoryRecord =
       firstPacks: Pairs
       trimmedRetentionMs?: number
     }
+  /** A pack has added this number of messages and bytes to each span, by its `fromPosition`. */
+  | { kind: 'tierSize'; sizes: readonly (readonly [number, number, number])[] }
   /** Messages below `position` that are in no pack yet may never get into one. */
   | { kind: 'tierSkip'; position: number }
   | { kind: 'tierAdopt'; adopterId: string; adoptedIds: readonly string[] }
@@ -127,7 +132,9 @@ const objectOf =
   (shape: Shape): Check =>
   (value) =>
     wrongField(shape, value) === undefined
-const pairs = listOf((pair) => Array.isArray(pair) && pair.length === 2 && pair.every(count))
+const tuples = (length: number): Check =>
+  listOf((tuple) => Array.isArray(tuple) && tuple.length === length && tuple.every(count))
+const pairs = tuples(2)
 const writer = objectOf({ firstPack: count, groupId, term: count })
 const ranges = listOf(objectOf({ classId: count, firstPack: count, endPack: count }))
 const span = objectOf({
@@ -148,6 +155,7 @@ const RECORDS: Readonly<Record<HistoryRecord['kind'], Shape>> = {
     firstPacks: pairs,
     trimmedRetentionMs: optional(count),
   },
+  tierSize: { sizes: tuples(3) },
   tierSkip: { position: count },
   tierAdopt: { adopterId: groupId, adoptedIds: listOf(groupId) },
   tierRelease: { atMs: count },
@@ -169,6 +177,8 @@ const ROWS: Readonly<Record<HistoryRow['row'], Shape>> = {
     trimmedRetentionMs: count,
     spans: listOf(span),
     hasGap: (value) => typeof value === 'boolean',
+    messageCount: count,
+    sizeBytes: count,
   },
   offsets: { name: text, firstOffsets: pairs },
 }
@@ -211,9 +221,9 @@ export function* historyRows({ classes, topics, ...root }: HistoryContent): Gene
   }
 }
 
-/** Splits first offsets into lists that fit into a record. */
-export function* piecesOf(firstOffsets: Pairs): Generator<Pairs> {
-  for (let at = 0; at < firstOffsets.length; at += MAX_FIRST_OFFSETS_PER_RECORD) {
-    yield firstOffsets.slice(at, at + MAX_FIRST_OFFSETS_PER_RECORD)
+/** Splits first offsets or sizes into lists that fit into a record. */
+export function* piecesOf<Item>(items: readonly Item[]): Generator<Item[]> {
+  for (let at = 0; at < items.length; at += MAX_FIRST_OFFSETS_PER_RECORD) {
+    yield items.slice(at, at + MAX_FIRST_OFFSETS_PER_RECORD)
   }
 }

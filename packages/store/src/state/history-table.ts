@@ -142,6 +142,8 @@ export class HistoryTable {
         return this.#advance(record)
       case 'tierTopic':
         return this.#raise(record)
+      case 'tierSize':
+        return this.#count(record)
       case 'tierSkip':
         return this.#skip(record.position)
       case 'tierAdopt':
@@ -163,6 +165,8 @@ export class HistoryTable {
       trimmedRetentionMs: 0,
       firstOffsets: new Map(),
       hasGap: false,
+      messageCount: 0,
+      sizeBytes: 0,
     }
     const known = this.#topics.get(name)
     if (known?.retentionMs === retentionMs) return false
@@ -206,6 +210,19 @@ export class HistoryTable {
     return true
   }
 
+  #count({ sizes }: RecordOf<'tierSize'>): boolean {
+    const bySpan = new Map(sizes.map((size) => [size[0], size]))
+    for (const topic of this.#topics.values()) {
+      let { messageCount, sizeBytes } = topic
+      for (const { fromPosition } of topic.spans) {
+        messageCount += bySpan.get(fromPosition)?.[1] ?? 0
+        sizeBytes += bySpan.get(fromPosition)?.[2] ?? 0
+      }
+      if (messageCount > topic.messageCount) this.#put({ ...topic, messageCount, sizeBytes })
+    }
+    return true
+  }
+
   #skip(position: number): boolean {
     if (this.packedTo >= position) return false
     for (const topic of this.#topics.values()) {
@@ -243,7 +260,12 @@ export class HistoryTable {
       return firstPack > span.firstPack ? { ...span, firstPack } : span
     })
     this.#raiseOffsets(
-      { ...topic, trimmedRetentionMs, spans: spans.filter(isNeeded) },
+      {
+        ...topic,
+        ...sizeAfter(topic, firstOffsets),
+        trimmedRetentionMs,
+        spans: spans.filter(isNeeded),
+      },
       firstOffsets,
     )
     return true
@@ -307,6 +329,18 @@ export class HistoryTable {
     this.#root = root
     this.#version = { stateVersion: 0, counter: root.position, timestamp: 0 }
   }
+}
+
+function sizeAfter(
+  { messageCount, sizeBytes, firstOffsets }: HistoryTopic,
+  raised: RecordOf<'tierTopic'>['firstOffsets'],
+): Pick<HistoryTopic, 'messageCount' | 'sizeBytes'> {
+  let rest = messageCount
+  for (const [queueId, offset] of raised) {
+    rest -= Math.max(0, offset - (firstOffsets.get(queueId) ?? 0))
+  }
+  if (rest <= 0) return { messageCount: 0, sizeBytes: 0 }
+  return { messageCount: rest, sizeBytes: Math.round(sizeBytes * (rest / messageCount)) }
 }
 
 function isNeeded({ firstPack, endPack }: HistorySpan): boolean {

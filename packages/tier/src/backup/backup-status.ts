@@ -12,6 +12,8 @@ export interface LogProgress {
   readonly committedPosition: number
   /** The log between the two positions has a complete snapshot of the tables. */
   readonly hasSnapshot: boolean
+  /** Packs wait for their deletion until no restore can end below it; 0 if none do. */
+  readonly sealedPosition: number
   readonly wallMs: number
   readonly monotonicMs: number
 }
@@ -29,6 +31,8 @@ export interface BackupStatus {
   readonly state: 'unknown' | 'incomplete' | 'gap' | 'continuous'
   /** A restore gets the log below `position`, and so all that was committed at `monotonicMs`. */
   readonly restorable: { readonly position: number; readonly monotonicMs: number } | undefined
+  /** No restore ends below it, whatever its time. */
+  readonly earliestPosition: number
   /** Where the next upload begins. */
   readonly uploadPosition: number
   /** Why the backup does not advance, or garbage stays; empty if nothing is wrong. */

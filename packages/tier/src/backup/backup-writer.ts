@@ -8,7 +8,7 @@ import { LedgerError } from '@ringledger/base'
 import { type FailureReason, type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import { listAll, type OnFailure, retried } from '../objects/retries.ts'
 import type { BackupStatus, LogProgress } from './backup-status.ts'
-import { Catalog, garbageOf } from './catalog.ts'
+import { Catalog, garbageOf, isBelow } from './catalog.ts'
 import { CommitTimes } from './commit-times.ts'
 import {
   type BackupSource,
@@ -116,7 +116,7 @@ class TermBackup {
   onProgress(progress: LogProgress): void {
     this.#progress = progress
     this.#times.add(progress)
-    if (progress.monotonicMs >= this.#surveyAtMs) void this.#run('survey')
+    if (progress.monotonicMs >= this.#surveyAtMs || this.#holdsPacks) void this.#run('survey')
     void this.#run('upload')
     this.#report()
   }
@@ -129,6 +129,15 @@ class TermBackup {
     await this.#run('upload')
     const isDone = this.#catalog !== undefined && this.#uploadPosition >= this.#limit
     return isDone ? '' : this.#problems.upload || this.#problems.survey
+  }
+
+  /** Starts that are garbage by now are all that keeps sealed packs from their deletion. */
+  get #holdsPacks(): boolean {
+    const { sealedPosition, wallMs } = this.#progress
+    const kept = this.#catalog?.newestStart(wallMs - this.#dependencies.rewindMs)
+    if (kept === undefined || kept.completeAt < sealedPosition) return false
+    const starts = this.#catalog?.starts ?? []
+    return starts.some((start) => start.completeAt < sealedPosition && isBelow(start, kept))
   }
 
   /** Starts a task unless it is running. */
@@ -237,7 +246,13 @@ class TermBackup {
     if (this.#nextStart && catalog.endFrom(this.#nextStart.position) < position) {
       this.#nextStart = undefined
     }
-    if (position <= (catalog.newestStart()?.position ?? -1)) return ''
+    const newest = catalog.newestStart()
+    if (newest !== undefined && position <= newest.position) {
+      // A start with a later end replaces it, so that restores no longer reach the sealed packs.
+      if (newest.completeAt >= this.#progress.sealedPosition) return ''
+      this.#nextStart ??= { ...newest, completeAt: committedPosition, atMs: wallMs }
+      return ''
+    }
     if (!hasSnapshot || this.#limit <= position) return ''
     const obstacle = migrationObstacle(log, position)
     if (obstacle !== '') return obstacle
@@ -272,6 +287,8 @@ class TermBackup {
     for (const key of garbageOf(found, objects, this.#progress.wallMs - rewindMs)) {
       if (this.#hasEnded) return
       await retried(() => store.delete(this.#directory + key), this.#onFailure)
+      if (!key.startsWith(START_DIRECTORY)) continue
+      found.starts = found.starts.filter((start) => startKey(start) !== key)
     }
   }
 
@@ -319,6 +336,12 @@ class TermBackup {
     return own.equals(await retried(get, this.#onFailure))
   }
 
+  /** Without a start, nothing can be restored before the next one, which is complete later. */
+  #earliestIn({ starts }: Catalog): number {
+    const nextPosition = this.#nextStart?.completeAt ?? this.#progress.committedPosition
+    return starts.reduce((low, { completeAt }) => Math.min(low, completeAt), nextPosition)
+  }
+
   #report(): void {
     if (this.#hasEnded) return
     const catalog = this.#isListed ? this.#catalog : undefined
@@ -330,6 +353,7 @@ class TermBackup {
       term: this.term,
       state,
       restorable: run && { position: run.to, monotonicMs: this.#times.timeOf(run) },
+      earliestPosition: catalog === undefined ? 0 : this.#earliestIn(catalog),
       uploadPosition: this.#uploadPosition,
       problem: this.#problems.upload || this.#problems.survey,
       uploadedBytes: this.#totals.uploadedBytes,

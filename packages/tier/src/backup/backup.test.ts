@@ -44,10 +44,17 @@ async function leader(store, { bytes = entries(1), raftFirstPosition = 0 } = {})
     status = reported
   }
   const writer = new BackupWriter({ store, log, source: SOURCE, rewindMs: 0, onStatus })
-  const report = async (first, end, timeMs = end) => {
+  const report = async (first, end, timeMs = end, sealedPosition = 0) => {
     const positions = { firstPosition: first * ENTRY_BYTES, committedPosition: end * ENTRY_BYTES }
     const times = { wallMs: timeMs, monotonicMs: timeMs }
-    writer.onProgress({ groupId: GROUP_ID, term: 1, hasSnapshot: true, ...positions, ...times })
+    writer.onProgress({
+      groupId: GROUP_ID,
+      term: 1,
+      hasSnapshot: true,
+      sealedPosition,
+      ...positions,
+      ...times,
+    })
     await new Promise(setImmediate)
     return status
   }
@@ -136,4 +143,16 @@ test('a leader that stops uploads its last commits, also after it has transferre
 
   store.put = () => Promise.reject(new ObjectStoreError('denied', 'PUT', 'access denied'))
   assert.equal(await report.writer.finish(12 * ENTRY_BYTES), 'PUT failed: access denied')
+})
+
+test('sealed packs get a further start, and restores stop reaching them with the older one', async () => {
+  const store = new FakeObjectStore()
+  const report = await leader(store)
+  await report(0, 2)
+  assert.equal((await report(0, 6)).earliestPosition, 2 * ENTRY_BYTES)
+  await assert.doesNotReject(restored(store, 3))
+  assert.equal((await report(0, 8, 8, 7 * ENTRY_BYTES)).earliestPosition, 2 * ENTRY_BYTES)
+  assert.equal((await report(0, 9, 9, 7 * ENTRY_BYTES)).earliestPosition, 8 * ENTRY_BYTES)
+  await assert.rejects(restored(store, 3), /cannot be restored to a time before/)
+  assert.deepEqual(await restored(store), part(0, 9))
 })

@@ -9,7 +9,7 @@ import { type LogObject, logKey, type Start, startKey } from './keys.ts'
 export type Run = Omit<LogObject, 'crc'>
 
 export class Catalog {
-  readonly starts: Start[] = []
+  starts: Start[] = []
   /** No two of them touch. */
   #runs: Run[] = []
 
@@ -42,15 +42,19 @@ export class Catalog {
     return this.runAt(position)?.to ?? position
   }
 
-  /** The usable start with the highest position among those from before `untilMs`. */
+  /** The highest usable start among those from before `untilMs`. */
   newestStart(untilMs: number = Number.POSITIVE_INFINITY): Start | undefined {
     let newest: Start | undefined
     for (const start of this.starts) {
       const isUsable = this.endFrom(start.position) >= start.completeAt && start.atMs <= untilMs
-      if (isUsable && start.position > (newest?.position ?? -1)) newest = start
+      if (isUsable && (newest === undefined || isBelow(newest, start))) newest = start
     }
     return newest
   }
+}
+
+export function isBelow(start: Start, other: Start): boolean {
+  return (start.position - other.position || start.completeAt - other.completeAt) < 0
 }
 
 /**
@@ -62,9 +66,10 @@ export function garbageOf(
   objects: readonly LogObject[],
   keptFromMs: number,
 ): string[] {
-  const keptFrom = catalog.newestStart(keptFromMs)?.position ?? 0
+  const kept = catalog.newestStart(keptFromMs)
+  if (kept === undefined) return []
   return [
-    ...catalog.starts.filter(({ position }) => position < keptFrom).map(startKey),
-    ...objects.filter(({ to }) => to <= keptFrom).map(logKey),
+    ...catalog.starts.filter((start) => isBelow(start, kept)).map(startKey),
+    ...objects.filter(({ to }) => to <= kept.position).map(logKey),
   ]
 }

@@ -16,6 +16,10 @@ export function fieldsOf(key: string): { groupId: string; kind: string; numbers:
   return { groupId, kind, numbers: name.split('-').map(Number) }
 }
 
+function compareStarts(one: StartKey, other: StartKey): number {
+  return one.position - other.position || one.completeAt - other.completeAt
+}
+
 interface LogKey {
   readonly key: string
   readonly from: number
@@ -59,11 +63,12 @@ export class BucketModel {
 
   /** The keys that no restore to `fromMs` or a later time reads. */
   unneeded(groupId: string, fromMs: number): string[] {
-    const kept = this.starts(groupId).findLast(({ atMs }) => atMs <= fromMs)?.position ?? 0
+    const kept = this.starts(groupId).findLast(({ atMs }) => atMs <= fromMs)
+    if (kept === undefined) return []
     const { starts, log } = this.#keysOf(groupId)
     const below = [
-      ...starts.filter((one) => one.position < kept),
-      ...log.filter(({ to }) => to <= kept),
+      ...starts.filter((one) => compareStarts(one, kept) < 0),
+      ...log.filter(({ to }) => to <= kept.position),
     ]
     return below.map(({ key }) => key).filter((key) => this.objects.has(key))
   }
@@ -107,6 +112,6 @@ export class BucketModel {
     if (kind === 'log') log.push({ key, from: second, to: third })
     else starts.push({ key, position: first, completeAt: second, atMs: third })
     log.sort((one, other) => one.from - other.from)
-    starts.sort((one, other) => one.position - other.position)
+    starts.sort(compareStarts)
   }
 }

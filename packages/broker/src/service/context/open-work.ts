@@ -2,7 +2,7 @@
  * Unfinished work, besides the backlog, that prevents removing a broker group. The leader's
  * services count it; followers report none.
  */
-import type { BackupStatus } from '@ringledger/tier'
+import type { BackupStatus, HistoryStatus } from '@ringledger/tier'
 
 /** The read-only part of a POP `Checkpoint`. */
 export interface OpenCheckpoint {
@@ -35,6 +35,17 @@ export interface BackupView {
   readonly failedRequests: number
 }
 
+/** How far the leader's packs are behind. */
+export interface HistoryView {
+  /** Of the log after the lowest cursor. Up to 16 segments wait for their pack to fill. */
+  readonly lagBytes: number
+  /** Retention would delete segments if they were packed. */
+  readonly isAwaited: boolean
+  readonly problem: string
+  /** Since the process started. */
+  readonly failedRequests: number
+}
+
 /** The services that count it. */
 export interface OpenWork {
   readonly transactions: {
@@ -52,6 +63,10 @@ export interface OpenWork {
     readonly checkpoints: OpenCheckpoints | undefined
   }
   readonly backup: { readonly view: BackupView | undefined }
+  readonly history: {
+    readonly view: HistoryView | undefined
+    readonly totals: Pick<HistoryStatus, 'uploadedBytes' | 'failedRequests'>
+  }
   readonly delayedRetries: {
     /** Updates the counts by one bounded step. False: counting continues in the background. */
     refresh(): boolean

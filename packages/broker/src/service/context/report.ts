@@ -1,5 +1,5 @@
 import type { DebugSink, LogSink } from '@ringledger/base'
-import type { LogProgress } from '@ringledger/tier'
+import type { HistoryProgress, LogProgress } from '@ringledger/tier'
 import type { LookupRequest } from '@ringledger/tier/history'
 import type { SamplePiece } from '../../metrics/samples.ts'
 import type { BrokerGroupChange } from '../../shared/broker-group-changes.ts'
@@ -25,6 +25,7 @@ export interface BrokerReport {
   changeGroups(id: number, change: BrokerGroupChange): void
   /** For the tier thread, if there is one. Undefined: this replica no longer leads. */
   backup?(progress: LogProgress | undefined): void
+  history?(progress: HistoryProgress | undefined): void
   /** The result comes to `BrokerService.onLookedUp`, unless the broker has no bucket. */
   lookUp?(id: number, request: LookupRequest): void
   log: LogSink

@@ -44,12 +44,14 @@ export class ContinuousBackup implements BrokerService {
     const groupId = role.standing?.groupId ?? ''
     this.nextMs = nowMs + (groupId === '' ? AWAIT_ID_MS : settings.backupIntervalMs)
     if (groupId === '') return false
+    const { sealed } = store.state.history.root
     this.#report.backup?.({
       groupId,
       term: role.term,
       firstPosition: store.logFirstPosition,
       committedPosition: store.committedPosition,
       hasSnapshot: !store.lacksState && store.state.snapshotPosition >= store.logFirstPosition,
+      sealedPosition: sealed.ranges.length > 0 ? sealed.position : 0,
       wallMs: clock.wallMs(),
       monotonicMs: nowMs,
     })
@@ -75,11 +77,16 @@ export class ContinuousBackup implements BrokerService {
     }
   }
 
+  /** Undefined until the tier thread has reported on this term. */
+  get status(): BackupStatus | undefined {
+    return this.#status?.term === this.#context.role.term ? this.#status : undefined
+  }
+
   /** Undefined without a bucket, and on a replica that does not serve. */
   get view(): BackupView | undefined {
     const { clock, role, store } = this.#context
     if (!this.#isEnabled || !role.serving) return undefined
-    const status = this.#status?.term === role.term ? this.#status : undefined
+    const { status } = this
     const { state = 'unknown', restorable, problem = '' } = status ?? {}
     return {
       state,

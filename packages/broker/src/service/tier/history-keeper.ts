@@ -1,0 +1,186 @@
+/**
+ * The broker thread's side of the uploader (docs/design/history.md): tells the tier thread the rows
+ * and how far the leader's log reaches, and records what it has done. Invariants: the scan never
+ * passes a record that the uploader's rows lack, nor a topic whose first offsets are not recorded;
+ * packs are released only when no restore can end at a state that needs them.
+ */
+import type { DataVersion } from '@ringledger/store/configs'
+import type { ReadWait } from '@ringledger/store/reads'
+import type { StateRecord } from '@ringledger/store/records'
+import type { BackupStatus, HistoryRows, HistoryStatus, UploaderChange } from '@ringledger/tier'
+import { hasBackup } from '../../settings/object-store-keys.ts'
+import type { BrokerService } from '../context/broker-service.ts'
+import type { Needs } from '../context/context.ts'
+import type { HistoryView } from '../context/open-work.ts'
+import type { BrokerReport } from '../context/report.ts'
+import { HistoryRecords } from './history-records.ts'
+import { HistoryStarts, lacksStart } from './history-starts.ts'
+
+const NO_BUCKET = 'this replica has no bucket. Set objectStoreBucket on every replica'
+
+type Context = Needs<
+  'changes' | 'clock' | 'log' | 'retention' | 'role' | 'settings' | 'store' | 'topics'
+>
+
+/** The backup's status in this term. */
+type Backup = { readonly status: BackupStatus | undefined }
+
+/** What ends with a leader's term. */
+interface Term {
+  readonly records: HistoryRecords
+  readonly starts: HistoryStarts
+  progressAtMs: number
+  appliedIds: number[]
+  sentVersion: DataVersion | undefined
+  scanLimit: number
+  isReleasing: boolean
+}
+
+export class HistoryKeeper implements BrokerService {
+  readonly runsOn = 'leader'
+  readonly #context: Context
+  readonly #report: Pick<BrokerReport, 'history'>
+  readonly #backup: Backup
+  readonly #wait: ReadWait
+  #term: Term | undefined
+  #status: HistoryStatus = { term: 0, problem: '', uploadedBytes: 0, failedRequests: {} }
+
+  constructor(context: Context, report: Pick<BrokerReport, 'history'>, backup: Backup) {
+    this.#context = context
+    this.#report = report
+    this.#backup = backup
+    this.#wait = context.store.reads.newWait()
+  }
+
+  get nextMs(): number {
+    const term = this.#term
+    if (term === undefined || !this.#context.store.state.history.isEnabled) {
+      return Number.POSITIVE_INFINITY
+    }
+    return Math.min(term.progressAtMs, term.records.nextMs)
+  }
+
+  start(): void {
+    const records = new HistoryRecords(this.#context)
+    this.#term = {
+      records,
+      starts: new HistoryStarts(this.#context.store, records, this.#wait),
+      progressAtMs: 0,
+      appliedIds: [],
+      sentVersion: undefined,
+      scanLimit: 0,
+      isReleasing: false,
+    }
+  }
+
+  stop(): void {
+    if (this.#term?.sentVersion !== undefined) this.#report.history?.(undefined)
+    this.#term = undefined
+  }
+
+  duty(nowMs: number): boolean {
+    const { store, settings } = this.#context
+    const term = this.#term
+    if (term === undefined || !store.state.history.isEnabled) return false
+    term.records.duty(nowMs)
+    if (nowMs >= term.progressAtMs) {
+      term.progressAtMs = nowMs + settings.backupIntervalMs
+      term.starts.refill()
+      this.#release(term)
+      this.#tellProgress(term, nowMs)
+    }
+    return term.starts.duty()
+  }
+
+  onRecord(record: StateRecord): void {
+    const { topics } = this.#context.store.state.history
+    const topic = record.kind === 'topic' ? topics.get(record.config.topicName) : undefined
+    if (topic !== undefined && lacksStart(topic)) this.#term?.starts.add(topic)
+  }
+
+  onChange(ofTerm: number, id: number, change: UploaderChange): void {
+    const term = this.#term
+    if (term === undefined || ofTerm !== this.#context.role.term) return
+    term.records.addChange(change, () => {
+      term.appliedIds.push(id)
+      term.progressAtMs = 0
+    })
+  }
+
+  onStatus(status: HistoryStatus): void {
+    const before = this.#status
+    this.#status = status
+    if (status.problem !== '' && before.problem === '') {
+      this.#context.log(`history: ${status.problem}`, 'history.failed')
+    }
+  }
+
+  /** Undefined on a replica that does not serve, and while no topic has a history. */
+  get view(): HistoryView | undefined {
+    const { retention, role, settings, store } = this.#context
+    const { history } = store.state
+    if (!role.serving || history.topics.size === 0) return undefined
+    const { term, failedRequests } = this.#status
+    const backup = this.#backup.status
+    let problem = term === role.term ? this.#status.problem : ''
+    // Nothing is uploaded before the backup has recognised the bucket.
+    if (backup?.state === 'unknown') problem ||= backup.problem
+    return {
+      lagBytes: Math.max(0, store.committedPosition - history.packedTo),
+      isAwaited: retention.awaitedPackPosition > history.packedTo,
+      problem: hasBackup(settings) ? problem : NO_BUCKET,
+      failedRequests: Object.values(failedRequests).reduce((sum, one) => sum + one, 0),
+    }
+  }
+
+  get totals(): Pick<HistoryStatus, 'uploadedBytes' | 'failedRequests'> {
+    return this.#status
+  }
+
+  #release(term: Term): void {
+    const { clock, store } = this.#context
+    const { dropped, sealed } = store.state.history.root
+    if (term.isReleasing || dropped.length + sealed.ranges.length === 0) return
+    const earliestPosition = this.#backup.status?.earliestPosition ?? 0
+    if (sealed.ranges.length > 0 && earliestPosition < sealed.position) return
+    term.isReleasing = true
+    term.records.add([{ kind: 'tierRelease', atMs: Math.floor(clock.wallMs()) }], () => {
+      term.isReleasing = false
+    })
+  }
+
+  #tellProgress(term: Term, nowMs: number): void {
+    const { clock, retention, role, settings, store } = this.#context
+    const { history } = store.state
+    const groupId = role.standing?.groupId ?? ''
+    if (groupId === '' || !hasBackup(settings)) return
+    const position = store.dispatchedPosition
+    // Dispatch can pause after the padding of a segment, where no entry ends.
+    const isEntryEnd = position % settings.mappedFileSizeCommitLog !== 0
+    if (isEntryEnd && !history.topics.values().some(lacksStart)) term.scanLimit = position
+    this.#report.history?.({
+      groupId,
+      term: role.term,
+      rows: term.sentVersion === history.version ? undefined : this.#rows(groupId),
+      scanLimit: term.scanLimit,
+      awaitedPosition: retention.awaitedPackPosition,
+      backupState: this.#backup.status?.state ?? 'unknown',
+      appliedIds: term.appliedIds,
+      wallMs: clock.wallMs(),
+      monotonicMs: nowMs,
+    })
+    term.sentVersion = history.version
+    term.appliedIds = []
+  }
+
+  #rows(groupId: string): HistoryRows {
+    const { classes, topics, held, root } = this.#context.store.state.history
+    return {
+      classes: new Map(classes),
+      topics: Array.from(topics.values(), ({ firstOffsets: _, ...row }) => row),
+      held,
+      releasePosition: root.sealed.position,
+      adoptedIds: root.adopterId === groupId ? root.adoptedIds : [],
+    }
+  }
+}
