@@ -563,6 +563,12 @@ importers:
       '@ringledger/protocol':
         specifier: workspace:*
         version: link:../protocol
+      piscina:
+        specifier: 'catalog:'
+        version: 5.3.2
+      xxhash-wasm:
+        specifier: 'catalog:'
+        version: 1.1.0
 
   scripts:
     dependencies:

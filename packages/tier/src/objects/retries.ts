@@ -10,6 +10,7 @@ export type OnFailure = (error: ObjectStoreError) => void
 export async function retried<Result>(
   request: () => Promise<Result>,
   onFailure?: OnFailure,
+  pausesMs: readonly number[] = PAUSES_MS,
 ): Promise<Result> {
   for (let attempt = 0; ; attempt++) {
     try {
@@ -17,9 +18,9 @@ export async function retried<Result>(
     } catch (error) {
       if (!(error instanceof ObjectStoreError)) throw error
       onFailure?.(error)
-      const pauseMs = PAUSES_MS[attempt]
+      const pauseMs = pausesMs[attempt]
       if (error.isPermanent || pauseMs === undefined) throw error
-      await pause(pauseMs)
+      if (pauseMs > 0) await pause(pauseMs)
     }
   }
 }

@@ -1,0 +1,12 @@
+/** The task of the packing thread. */
+import { move, transferableSymbol, valueSymbol } from 'piscina'
+import { loadHashKey } from './pack-messages.ts'
+import { buildPack, type PackTask } from './pack-writer.ts'
+
+const hashKey = await loadHashKey()
+
+export function pack(task: PackTask): unknown {
+  const bytes = buildPack(task, hashKey)
+  const result = { [transferableSymbol]: [bytes.buffer], [valueSymbol]: bytes }
+  return move(result)
+}
