@@ -46,6 +46,8 @@ const NOTES: ReadonlyMap<number, string> = new Map<number, string>([
   [RequestCode.RESEND_DEAD_LETTERS, 'RingLedger only: resends a batch of dead letters'],
   [RequestCode.DISCARD_DEAD_LETTERS, 'RingLedger only: discards dead letters'],
   [RequestCode.PURGE_TOPIC, 'RingLedger only: removes all messages of a topic'],
+  [RequestCode.SKIP_HISTORY, 'RingLedger only: accepts a gap in the history of topics'],
+  [RequestCode.ADOPT_HISTORY, "RingLedger only: takes over a predecessor's packs"],
   [RequestCode.GET_TOPIC_SUMMARIES, 'RingLedger only: size, throughput and lag of all topics'],
   [RequestCode.GET_CONSUMER_GROUP_SUMMARIES, 'RingLedger only: the lag of all consumer groups'],
 ])

@@ -13,6 +13,7 @@ import type { AnyHandler } from './context/sliced-requests.ts'
 import { CONSUMER_GROUP_HANDLERS } from './groups/handlers.ts'
 import { PULL_HANDLERS } from './pull/handlers.ts'
 import { SEND_HANDLERS } from './send/handlers.ts'
+import { HISTORY_HANDLERS } from './tier/history-requests.ts'
 import { RECALL_HANDLERS } from './timers/recall.ts'
 
 /** Their handlers read the store and change nothing, so they are repeated after a miss. */
@@ -39,6 +40,7 @@ export function requestHandlers(services: BrokerServices): ReadonlyMap<number, H
     PULL_HANDLERS,
     CONSUMER_GROUP_HANDLERS,
     RECALL_HANDLERS,
+    HISTORY_HANDLERS,
     ACCESS_HANDLERS,
     ADMIN_HANDLERS,
   ]

@@ -8,6 +8,7 @@ import { Admin, DEFAULT_NAME_SERVER, nameServersFrom } from './admin.ts'
 import { type AdminCommand, type OptionSpec, trueOrFalse } from './command.ts'
 import { commands } from './commands/index.ts'
 import { replaced } from './commands/replaced.ts'
+import { tierCommands } from './commands/tier.ts'
 import { addContexts, type Connection, connectionFor } from './contexts.ts'
 import { credentialsFrom, tlsFrom } from './credentials.ts'
 import { AdminError, ExitCode, UsageError } from './errors.ts'
@@ -57,6 +58,8 @@ export function mqadminProgram(
 ): Command {
   const program = newProgram(io)
   for (const command of commands) addCommand(program, command, { ...io, exitWith }, environment)
+  const tier = program.command('tier').description('Manage the history of topics in the bucket.')
+  for (const command of tierCommands) addCommand(tier, command, { ...io, exitWith }, environment)
   addReplaced(program)
   addUpgrade(program, io, exitWith)
   addStore(program, io)

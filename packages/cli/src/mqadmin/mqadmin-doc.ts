@@ -1,6 +1,5 @@
 /** Generates docs/reference/mqadmin.md from the commands' own help, so that the two always agree. */
 import type { Command, Option } from 'commander'
-import { commands } from './commands/index.ts'
 import { replaced } from './commands/replaced.ts'
 import { mqadminProgram } from './main.ts'
 
@@ -39,7 +38,7 @@ export function mqadminDoc(): string {
     return written.slice(command.helpInformation().length).trim()
   }
   const all = withSubcommands(program).filter((command) => !(command.name() in replaced))
-  const remote = all.filter(({ parent }) => parent === program).filter(connectsToCluster)
+  const remote = all.filter(connectsToCluster)
   const isCommon = ({ flags }: Option): boolean =>
     remote.every(({ options }) => options.some((option) => option.flags === flags))
   const sections = all.map((command) => {
@@ -66,8 +65,8 @@ export function mqadminDoc(): string {
   ].join('')
 }
 
-function connectsToCluster(command: Command): boolean {
-  return commands.some(({ name }) => name === command.name())
+function connectsToCluster({ options }: Command): boolean {
+  return options.some(({ long }) => long === '--context')
 }
 
 function withSubcommands(parent: Command): Command[] {

@@ -191,6 +191,9 @@ export const RequestCode = {
   QUERY_HELD_MESSAGES: 900_021,
   /** RingLedger extension: controls a live migration, on `migrationPort` only. */
   LIVE_MIGRATION: 900_030,
+  /** RingLedger extensions: accept a gap in a history, and take over a predecessor's packs. */
+  SKIP_HISTORY: 900_040,
+  ADOPT_HISTORY: 900_041,
   BATCH_ACK_MESSAGE: 200_151,
 } as const
 
