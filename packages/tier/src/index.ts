@@ -1,4 +1,4 @@
-/** Object storage, and the continuous backup of a broker's log in it (docs/design/backup.md). */
+/** Object storage: the continuous backup of a log, and the history of topics (docs/design). */
 
 export { findBackup, planRestore, readBackup } from './backup/backup-reader.ts'
 export type { BackupStatus, LogProgress } from './backup/backup-status.ts'

@@ -17,12 +17,12 @@ import { BrokerThread } from '../../../packages/broker/src/service/broker-thread
 import { ledgerSettingsOf } from '../../../packages/broker/src/settings/ledger-settings.ts'
 import type { NodeSettings } from '../../../packages/broker/src/settings/node-settings.ts'
 import type {
-  BackupRequest,
   BrokerCommand,
   BrokerNote,
   BrokerShared,
   ClientPortCommand,
   CoreNote,
+  TierRequest,
 } from '../../../packages/broker/src/shared/wiring.ts'
 import { SEEN_COUNT } from '../../../packages/hot-path/src/layout.ts'
 import { NO_LEGACY_LOG } from '../../../packages/plain-log/src/index.ts'
@@ -85,7 +85,7 @@ export class SimProcess {
   /** The rest of a duty that a stall has interrupted. */
   #restOfDuty: (() => void) | undefined
   #isBrokerClosed = false
-  #tellTier: ((request: BackupRequest) => void) | undefined
+  #tellTier: ((request: TierRequest) => void) | undefined
 
   constructor(node: ProcessHost) {
     this.#node = node
@@ -350,7 +350,8 @@ export class SimProcess {
     if (note.kind === 'role')
       node.onLog('info', `${note.role} in term ${note.term}: ${note.reason}`)
     if (note.kind === 'startReader') this.#startReader()
-    if (note.kind === 'backup') this.#tellTier?.(note)
+    if (note.kind === 'backup' || note.kind === 'history' || note.kind === 'lookup')
+      this.#tellTier?.(note)
     if (note.kind === 'serving') node.world.count('leaders')
     node.world.loop.plan(this.threads.main, 0, () => {
       if (note.kind === 'halted') node.onHalted(note.reason)

@@ -28,15 +28,16 @@ import { isAlone, type NodeSettings } from '../settings/node-settings.ts'
 import type { BrokerGroupChange, ChangeBrokerGroups } from '../shared/broker-group-changes.ts'
 import { updateOwnHost, withSharedHost } from '../shared/own-host.ts'
 import type { TellProgress } from '../shared/start-progress.ts'
-import type {
-  BrokerCommand,
-  BrokerNote,
-  BrokerShared,
-  BrokerWorkerData,
-  ClientPortCommand,
-  CoreCommand,
-  CoreNote,
-  CoreWorkerData,
+import {
+  type BrokerCommand,
+  type BrokerNote,
+  type BrokerShared,
+  type BrokerWorkerData,
+  type ClientPortCommand,
+  type CoreCommand,
+  type CoreNote,
+  type CoreWorkerData,
+  transferListOf,
 } from '../shared/wiring.ts'
 import { allocateShared } from './allocate-shared.ts'
 import { BrokerMetrics } from './broker-metrics.ts'
@@ -360,7 +361,7 @@ class BrokerProcess implements RunningBroker {
       standby: this.#standby?.shared,
     }
     this.#tier = await startTier(this.#threads, brokerData, (report) => {
-      this.#post(this.#broker, report)
+      this.#broker?.postMessage(report, transferListOf(report))
       this.#brokerBell?.ring()
     })
     this.#broker = await this.#threads.start<BrokerNote>({

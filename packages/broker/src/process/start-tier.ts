@@ -2,7 +2,7 @@
 import type { Worker } from 'node:worker_threads'
 import { type LogSink, logEvent, whenEnded, workerUrl } from '@ringledger/base'
 import { hasBackup } from '../settings/object-store-keys.ts'
-import type { BackupReport, BrokerWorkerData, TierWorkerData } from '../shared/wiring.ts'
+import type { BrokerWorkerData, TierReport, TierWorkerData } from '../shared/wiring.ts'
 import type { BrokerThreads } from './broker-threads.ts'
 
 /** A bucket that hangs delays a shutdown by this time. */
@@ -12,17 +12,17 @@ const LAST_UPLOAD_LIMIT_MS = 5_000
 export async function startTier(
   threads: BrokerThreads,
   { settings, shared, legacyLog }: BrokerWorkerData,
-  onReport: (report: BackupReport) => void,
+  onReport: (report: TierReport) => void,
 ): Promise<Worker | undefined> {
   if (!hasBackup(settings)) return undefined
   const data: TierWorkerData = { settings, shared, raftFirstPosition: legacyLog.raftFirstPosition }
-  return await threads.start<BackupReport | { kind: 'ready' }>({
+  return await threads.start<TierReport | { kind: 'ready' } | { kind: 'closed' }>({
     name: 'tier',
     entry: workerUrl('../tier/tier.worker.ts', import.meta.url),
     data,
     until: 'ready',
     onNote: (note) => {
-      if (note.kind === 'backupStatus') onReport(note)
+      if (note.kind !== 'ready' && note.kind !== 'closed') onReport(note)
     },
   })
 }

@@ -92,17 +92,23 @@ export interface TierWorkerData {
 }
 
 /** Broker thread to tier thread, through the main thread. No progress: it no longer leads. */
-export type BackupRequest = { kind: 'backup'; progress: LogProgress | undefined }
-/** Tier thread to broker thread, through the main thread. */
-export type BackupReport = { kind: 'backupStatus'; status: BackupStatus }
-/** The same two for the history of topics. */
-export type HistoryRequest =
+export type TierRequest =
+  | { kind: 'backup'; progress: LogProgress | undefined }
   | { kind: 'history'; progress: HistoryProgress | undefined }
   | { kind: 'lookup'; id: number; request: LookupRequest }
-export type HistoryReport =
+
+/** Tier thread to broker thread, through the main thread. */
+export type TierReport =
+  | { kind: 'backupStatus'; status: BackupStatus }
   | { kind: 'historyStatus'; status: HistoryStatus }
   | { kind: 'historyChange'; term: number; id: number; change: UploaderChange }
   | { kind: 'lookedUp'; id: number; result: LookupResult }
+
+/** The messages that a lookup has found pass two threads without a copy. */
+export function transferListOf(report: TierReport): ArrayBuffer[] {
+  if (report.kind !== 'lookedUp' || !('bytes' in report.result)) return []
+  return [report.result.bytes.buffer as ArrayBuffer]
+}
 
 /** Sends that wait for their commit. */
 export const MAX_PENDING_SENDS = 32_768
@@ -192,8 +198,7 @@ export type BrokerNote =
   /** All pending requests have received a response. */
   | { kind: 'drained' }
   | StandbyNote
-  | BackupRequest
-  | HistoryRequest
+  | TierRequest
   | { kind: 'closed' }
   | LogNote
 
@@ -212,8 +217,7 @@ export type BrokerCommand =
   | { kind: 'cluster'; responses: ClusterResponses }
   | { kind: 'groupsChanged'; id: number; result: BrokerGroupChanged }
   | StandbyCommand
-  | BackupReport
-  | HistoryReport
+  | TierReport
 
 /** Network worker to main thread. */
 export type NetworkNote =

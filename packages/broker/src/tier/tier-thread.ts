@@ -1,30 +1,90 @@
 /** Wires up the tier thread, which alone talks to object storage. A simulation runs it too. */
 import { type Disk, damageReporter, LogFileReader } from '@ringledger/io/readers'
-import { BackupWriter, type ObjectStore } from '@ringledger/tier'
+import {
+  BackupWriter,
+  BucketPacks,
+  HistoryUploader,
+  type ObjectStore,
+  type PackLimits,
+  type PackWorkers,
+} from '@ringledger/tier'
 import { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
-import type { BackupReport, TierWorkerData } from '../shared/wiring.ts'
+import type { TierReport, TierRequest, TierWorkerData } from '../shared/wiring.ts'
 
 const HOUR_MS = 3_600_000
 
-export function startBackup(
-  { settings, shared, raftFirstPosition }: TierWorkerData,
-  store: ObjectStore,
-  disk: Disk,
-  note: (report: BackupReport) => void,
-): BackupWriter {
-  const arena = new LogArena(shared.arena)
-  const { store: config } = ledgerSettingsOf(settings)
-  const files = new LogFileReader(config, disk, damageReporter(shared.ioPort))
-  return new BackupWriter({
-    store,
-    log: { files, raftFirstPosition, durablePosition: () => arena.durable },
-    source: {
-      clusterName: settings.brokerClusterName,
-      brokerName: settings.brokerName,
-      segmentBytes: settings.mappedFileSizeCommitLog,
-    },
-    rewindMs: settings.backupRewindHours * HOUR_MS,
-    onStatus: (status) => note({ kind: 'backupStatus', status }),
-  })
+/** What the thread gets from its process, or from a simulation. */
+export interface TierEnvironment {
+  readonly store: ObjectStore
+  readonly disk: Disk
+  readonly workers: PackWorkers
+  readonly limits?: Partial<PackLimits>
+  note(report: TierReport): void
+}
+
+export class TierThread {
+  readonly #note: TierEnvironment['note']
+  readonly #arena: LogArena
+  readonly #backup: BackupWriter
+  readonly #packs: BucketPacks
+  readonly #uploader: HistoryUploader
+
+  constructor(
+    { settings, shared, raftFirstPosition }: TierWorkerData,
+    { store, disk, workers, limits = {}, note }: TierEnvironment,
+  ) {
+    const arena = new LogArena(shared.arena)
+    const { store: config } = ledgerSettingsOf(settings)
+    const segmentBytes = settings.mappedFileSizeCommitLog
+    // A reader each, because it remembers where its last range ended.
+    const openLog = () => ({
+      files: new LogFileReader(config, disk, damageReporter(shared.ioPort)),
+      raftFirstPosition,
+      durablePosition: () => arena.durable,
+    })
+    this.#note = note
+    this.#arena = arena
+    this.#backup = new BackupWriter({
+      store,
+      log: openLog(),
+      source: {
+        clusterName: settings.brokerClusterName,
+        brokerName: settings.brokerName,
+        segmentBytes,
+      },
+      rewindMs: settings.backupRewindHours * HOUR_MS,
+      onStatus: (status) => note({ kind: 'backupStatus', status }),
+    })
+    this.#packs = new BucketPacks({
+      store,
+      workers,
+      limits,
+      onFailure: (error) => this.#uploader.onFailure(error),
+    })
+    this.#uploader = new HistoryUploader({
+      store,
+      packs: this.#packs,
+      log: openLog(),
+      segmentBytes,
+      onChange: (term, id, change) => note({ kind: 'historyChange', term, id, change }),
+      onStatus: (status) => note({ kind: 'historyStatus', status }),
+    })
+  }
+
+  onRequest(message: TierRequest): void {
+    if (message.kind === 'backup') this.#backup.onProgress(message.progress)
+    else if (message.kind === 'history') this.#uploader.onProgress(message.progress)
+    else {
+      const { id, request } = message
+      void this.#packs
+        .lookup(request)
+        .then((result) => this.#note({ kind: 'lookedUp', id, result }))
+    }
+  }
+
+  /** See `BackupWriter.finish`. Packs need no last upload: the log keeps their messages. */
+  finishBackup(): Promise<string> {
+    return this.#backup.finish(this.#arena.committed)
+  }
 }

@@ -1,14 +1,17 @@
 /** The shipped tier thread of one process, and what the bucket's oracle must know about it. */
 import { LogArena } from 'sharedarraybuffer-ringbuffer'
 import type {
-  BackupReport,
-  BackupRequest,
+  TierReport,
+  TierRequest,
   TierWorkerData,
 } from '../../../../packages/broker/src/shared/wiring.ts'
-import { startBackup } from '../../../../packages/broker/src/tier/tier-thread.ts'
+import { TierThread } from '../../../../packages/broker/src/tier/tier-thread.ts'
+import { inlineWorkers } from '../../../../packages/tier/src/index.ts'
 import type { Thread } from '../event-loop.ts'
 import { type ReaderHost, readerDisk } from '../reader-disk.ts'
 import type { BucketAccess, Sender } from './access.ts'
+
+const workers = await inlineWorkers()
 
 /** Returns the function with which the broker thread posts to it. */
 export function startTier(
@@ -16,8 +19,8 @@ export function startTier(
   bucket: BucketAccess,
   thread: Thread,
   data: TierWorkerData,
-  process: { groupId(): string; report(report: BackupReport): void },
-): (request: BackupRequest) => void {
+  process: { groupId(): string; report(report: TierReport): void },
+): (request: TierRequest) => void {
   const { loop } = node.world
   const arena = new LogArena(data.shared.arena)
   const commits: { atMs: number; position: number }[] = []
@@ -31,12 +34,15 @@ export function startTier(
     committedAt: (timeMs) => commits.findLast(({ atMs }) => atMs <= timeMs)?.position ?? 0,
   }
   const store = bucket.connect(thread, sender)
-  const backup = startBackup(data, store, readerDisk(node, thread), (report) => {
-    bucket.checkStatus(sender, report.status)
-    process.report(report)
-  })
-  return ({ progress }) => {
-    if (progress) commits.push({ atMs: loop.nowMs, position: arena.committed })
-    loop.plan(thread, 0, () => backup.onProgress(progress))
+  const note = (report: TierReport): void => {
+    if (report.kind === 'backupStatus') bucket.checkStatus(sender, report.status)
+    process.report(structuredClone(report))
+  }
+  const tier = new TierThread(data, { store, disk: readerDisk(node, thread), workers, note })
+  return (request) => {
+    const isProgress = request.kind === 'backup' && request.progress !== undefined
+    if (isProgress) commits.push({ atMs: loop.nowMs, position: arena.committed })
+    const copy = structuredClone(request)
+    loop.plan(thread, 0, () => tier.onRequest(copy))
   }
 }
