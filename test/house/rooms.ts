@@ -117,7 +117,9 @@ const ROOMS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
       'service/stats',
       'service/context',
     ],
+    'service/history': ['service/context'],
     'service/scan': [
+      'service/history',
       'service/groups',
       'service/filters',
       'service/messages',

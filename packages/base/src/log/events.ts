@@ -216,6 +216,11 @@ export const LOG_EVENTS = {
     level: 'warn',
     meaning: 'A message cannot be read. With other replicas it is repaired; check the disk.',
   },
+  'history.read_failed': {
+    level: 'warn',
+    meaning:
+      "A topic's history cannot be read from the bucket. Its readers get an error and retry.",
+  },
   'retention.blocked': {
     level: 'warn',
     meaning:

@@ -18,6 +18,7 @@ import { parseDelayLevels } from '@ringledger/store/delay-levels'
 import type { RangeRead } from '@ringledger/store/range-reader'
 import { FakeRangeReader } from '@ringledger/store/range-reader-fake'
 import { encodeStateMessage, type StateRecord } from '@ringledger/store/records'
+import type { LookupRequest } from '@ringledger/tier/history'
 import { Histogram } from 'sharedarraybuffer-ringbuffer'
 import { SEND_TIME_BOUNDS_MS } from '../metrics/bounds.ts'
 import type { SamplePiece } from '../metrics/samples.ts'
@@ -62,6 +63,7 @@ export class TestBroker {
   metricsDone = 0
   readonly clusterQuestions: ClusterQuestions[] = []
   readonly groupChanges: { id: number; change: BrokerGroupChange }[] = []
+  readonly lookups: { id: number; request: LookupRequest }[] = []
   diskFull = false
   everyMemberReadsUsers = true
   everyMemberKeepsHistory = true
@@ -154,6 +156,7 @@ export class TestBroker {
         serving: () => {},
         askCluster: (questions) => this.clusterQuestions.push(questions),
         changeGroups: (id, change) => this.groupChanges.push({ id, change }),
+        lookUp: (id, request) => this.lookups.push({ id, request }),
         metrics: (piece, isLast) => {
           this.metricPieces.push(piece)
           if (isLast) this.metricsDone += 1

@@ -5,6 +5,7 @@
  */
 
 import { isPlain } from '../settings/node-settings.ts'
+import { hasBackup } from '../settings/object-store-keys.ts'
 import { AclFileGate } from './access/files/acl-file-gate.ts'
 import { FirstUsers } from './access/first-users.ts'
 import { BrokerContainerRequests } from './admin/broker-container-requests.ts'
@@ -18,6 +19,7 @@ import { FailoverAlias } from './failover-alias/failover-alias.ts'
 import { InitialOffsets } from './groups/initial-offsets.ts'
 import { RetryTopics } from './groups/retry-topics.ts'
 import { GrpcService } from './grpc/grpc-service.ts'
+import { HistoryReader } from './history/history-reader.ts'
 import { ForwardingTarget } from './leadership/forwarding-target.ts'
 import { LeaderTransfer } from './leadership/leader-transfer.ts'
 import { MembershipRequests } from './leadership/membership-requests.ts'
@@ -69,9 +71,12 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
   const failoverAlias = new FailoverAlias(context)
   const backup = new ContinuousBackup(context, report)
   const history = new HistoryKeeper(context, report, backup)
+  const historyReader = historyReaderOf(context, report)
   const all = [
     ...(context.access === undefined ? [] : [context.access.grants]),
     context.changes,
+    historyReader.lookups,
+    historyReader,
     new TimelineService(context),
     sliced,
     new FirstUsers(context),
@@ -120,7 +125,7 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     context.clusterRoutes,
     context.topics,
   ]
-  const openWork = { pop, transactions, delayedRetries, backup, history }
+  const openWork = { pop, transactions, delayedRetries, backup, history, historyReader }
   return { ...openWork, all, sliced, orderTopics, failoverAlias }
 }
 
@@ -130,6 +135,14 @@ function timerMigration(context: BrokerContext, pop: PopService): TimerMigration
     () => new PopMigration(context, pop.checkpointLog, pop.earlyReceipts),
     () => pop.earlyReceipts.end(),
   )
+}
+
+function historyReaderOf(
+  { clock, log, role, settings, store }: BrokerContext,
+  report: BrokerReport,
+): HistoryReader {
+  const lookUp = hasBackup(settings) ? report.lookUp?.bind(report) : undefined
+  return new HistoryReader({ clock, log, role, store, lookUp })
 }
 
 /** A plain log has no state records, so no snapshots of them either. */

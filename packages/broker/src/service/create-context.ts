@@ -114,7 +114,7 @@ export function createContext(
   return {
     settings,
     liveSettings: new LiveSettings(settings, clock),
-    access: createAccess({ settings, store, clock, connections, report, port }),
+    access: createAccess({ settings, store, openWork, clock, connections, report, port }),
     clock,
     random,
     port,

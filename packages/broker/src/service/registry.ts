@@ -27,11 +27,8 @@ const READ_ONLY: readonly number[] = [
   RequestCode.GET_LITE_GROUP_INFO,
 ]
 
-/** Rare requests of administrators that read one message, and then act on it. */
-const BLOCKING: readonly number[] = [
-  RequestCode.CONSUME_MESSAGE_DIRECTLY,
-  RequestCode.RESUME_CHECK_HALF_MESSAGE,
-]
+/** Rare requests of administrators that read a few local messages, and then act on them. */
+const BLOCKING: readonly number[] = [RequestCode.RESUME_CHECK_HALF_MESSAGE]
 
 export function requestHandlers(services: BrokerServices): ReadonlyMap<number, Handler> {
   const subjects: ReadonlyMap<number, AnyHandler>[] = [

@@ -26,6 +26,7 @@ import { withSignature } from './grpc/call-signature.ts'
 const READS_TO_ADMIT: ReadonlySet<number> = new Set([
   RequestCode.CONSUMER_SEND_MSG_BACK,
   RequestCode.VIEW_MESSAGE_BY_ID,
+  RequestCode.CONSUME_MESSAGE_DIRECTLY,
 ])
 
 export class RequestRouter {

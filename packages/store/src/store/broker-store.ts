@@ -469,6 +469,12 @@ export class BrokerStore {
     const { queues, state } = this
     queues.isBatchTopic = (topic) => isBatchTopic(state.topics.get(topic))
     queues.isDeduplicatedTopic = (topic) => isDeduplicated(state.topics.get(topic))
+    queues.historyFirstOffset = (topic, queueId) => {
+      const row = state.history.topics.get(topic)
+      // Until the first offsets are recorded, the log has all of the history.
+      if (row === undefined || row.trimmedRetentionMs === 0) return Number.POSITIVE_INFINITY
+      return row.firstOffsets.get(queueId) ?? 0
+    }
   }
 
   #makeLegacyScan(log: EventLog): LegacyLogScan | undefined {

@@ -3,11 +3,11 @@ import { type Clock, eventLogOf } from '@ringledger/base'
 import { decodeMessage, isSystemTopic, PropertyName } from '@ringledger/protocol'
 import type { NodeSettings } from '../../settings/node-settings.ts'
 import type { CorePort } from '../../shared/core-port-api.ts'
-import type { Access } from '../context/context.ts'
+import type { Access, BrokerContext } from '../context/context.ts'
 import type { BrokerReport } from '../context/report.ts'
 import type { StoreView } from '../context/store-view.ts'
 import { unitOf } from '../context/store-view.ts'
-import { readStoredMessage } from '../messages/read-message.ts'
+import { readKeptMessage } from '../messages/read-message.ts'
 import type { Connections } from '../port/connections.ts'
 import { AccessGate, type RequestGate } from './access-gate.ts'
 import { AclFileGate } from './files/acl-file-gate.ts'
@@ -17,6 +17,7 @@ import { Users } from './users.ts'
 interface Dependencies {
   readonly settings: NodeSettings
   readonly store: StoreView
+  readonly openWork: BrokerContext['openWork']
   readonly clock: Clock
   readonly connections: Connections
   readonly port: CorePort
@@ -35,7 +36,7 @@ export function createAccess(dependencies: Dependencies): Access | undefined {
     users: new Users(access, tables),
     world: {
       clusterName: settings.brokerClusterName,
-      topicAt: (physicalOffset: number) => topicAt(store, physicalOffset),
+      topicAt: (physicalOffset: number) => topicAt(dependencies, physicalOffset),
     },
     clock,
     connections,
@@ -53,10 +54,12 @@ export function createAccess(dependencies: Dependencies): Access | undefined {
  * consume queue proves that a message starts at the offset: a producer can forge one inside a body,
  * with a length that covers other users' messages.
  */
-function topicAt(store: StoreView, physicalOffset: number): string | undefined {
-  const bytes = readStoredMessage({ store }, physicalOffset)
+function topicAt({ store, openWork }: Dependencies, physicalOffset: number): string | undefined {
+  const bytes = readKeptMessage({ store, openWork }, physicalOffset)
   if (bytes === undefined) return undefined
   const { topic, queueId, queueOffset, properties } = decodeMessage(bytes, 0)
+  // A pack lists where its messages start, and has none of a system topic.
+  if (physicalOffset < store.logFirstPosition) return topic
   const unit = unitOf(store.queues.find(topic, queueId), queueOffset)
   if (unit?.physicalOffset !== physicalOffset) return undefined
   return (isSystemTopic(topic) && properties.get(PropertyName.REAL_TOPIC)) || topic

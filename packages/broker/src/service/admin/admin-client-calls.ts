@@ -10,10 +10,11 @@ import {
   RocketMqVersion,
   requireExt,
 } from '@ringledger/protocol'
+import { afterReads } from '../context/after-reads.ts'
 import type { Handler, Needs } from '../context/context.ts'
 import { type BrokerRequest, RequestError, type Response } from '../context/request.ts'
 import type { Member } from '../groups/consumer-groups.ts'
-import { readStoredMessage } from '../messages/read-message.ts'
+import { readKeptMessage } from '../messages/read-message.ts'
 
 const CALL_TIMEOUT_MS = 10_000
 const OLDEST_VERSION: number = RocketMqVersion.V3_1_8_SNAPSHOT
@@ -69,13 +70,20 @@ function callClient(
 export const handleRunningInfo: Handler<'respond' | 'calls' | 'groups'> = (request, context) =>
   callClient(request, context, request.ext)
 
+export const handleConsumeDirectly: Handler = (request, context) => {
+  const read = (): Buffer => storedMessage(requireExt(request.ext, 'msgId'), context)
+  return afterReads(context, request.ticket, read, (message) =>
+    sendToConsumer(request, message, context),
+  )
+}
+
 /** Sends the message with the system flags of topic and consumer group, which the client lacks. */
-export const handleConsumeDirectly: Handler<
-  'respond' | 'calls' | 'groups' | 'settings' | 'store' | 'subscriptionGroups' | 'topics'
-> = (request, context) => {
+function sendToConsumer(
+  request: BrokerRequest,
+  message: Buffer,
+  context: Needs<'respond' | 'calls' | 'groups' | 'settings' | 'subscriptionGroups' | 'topics'>,
+): Response | undefined {
   const { ext } = request
-  const msgId = requireExt(ext, 'msgId')
-  const message = storedMessage(msgId, context)
   const topic = ext.topic ?? decodeMessage(message, 0).topic
   const group = context.subscriptionGroups.get(requireExt(ext, 'consumerGroup'))
   return callClient(
@@ -91,8 +99,8 @@ export const handleConsumeDirectly: Handler<
   )
 }
 
-function storedMessage(msgId: string, context: Needs<'store'>): Buffer {
-  const message = readStoredMessage(context, parseOffsetMessageId(msgId).physicalOffset)
+function storedMessage(msgId: string, context: Needs<'openWork' | 'store'>): Buffer {
+  const message = readKeptMessage(context, parseOffsetMessageId(msgId).physicalOffset)
   if (message !== undefined) return message
   throw new RequestError(ResponseCode.SYSTEM_ERROR, `there is no message with the id ${msgId}`)
 }

@@ -31,7 +31,7 @@ import {
   withRetryTopics,
 } from '../stats/consumer-lag.ts'
 import { StatName } from '../stats/stats.ts'
-import { storeTimeAt } from '../stats/store-time.ts'
+import { keptStoreTimeAt } from '../stats/store-time.ts'
 import { topicToRead } from '../topics/light-topics.ts'
 
 type QueueProgress = readonly [queue: MessageQueue, progress: OffsetWrapper & { lag?: ConsumerLag }]
@@ -47,7 +47,7 @@ function progressOf(
   return Array.from({ length: config.readQueueNums }, (_, queueId) => {
     const queue = context.store.queues.find(topic, queueId)
     const consumerOffset = Math.max(context.offsets.query(topic, group, queueId), 0)
-    const lastMs = consumerOffset > 0 ? storeTimeAt(context, queue, consumerOffset - 1) : 0
+    const lastMs = consumerOffset > 0 ? keptStoreTimeAt(context, queue, consumerOffset - 1) : 0
     const progress = {
       brokerOffset: queue?.maxOffset ?? 0,
       consumerOffset,
@@ -140,7 +140,7 @@ export const handleBrokerConsumeStats: SlicedHandler = function* ({ ext }, conte
 }
 
 export const handleConsumeTimeSpan: Handler<
-  'clock' | 'lightQueues' | 'offsets' | 'settings' | 'store' | 'topics'
+  'clock' | 'openWork' | 'lightQueues' | 'offsets' | 'settings' | 'store' | 'topics'
 > = (request, context) => {
   const { ext } = request
   const topic = requireExt(ext, 'topic')
@@ -159,15 +159,15 @@ function timeSpan(
   topic: string,
   group: string,
   queueId: number,
-  context: Needs<'clock' | 'offsets' | 'settings' | 'store'>,
+  context: Needs<'clock' | 'openWork' | 'offsets' | 'settings' | 'store'>,
 ): object {
   const queue = context.store.queues.find(topic, queueId)
   const maxOffset = queue?.maxOffset ?? 0
-  const minTimeStamp = storeTimeAt(context, queue, queue?.minOffset ?? 0)
-  const maxTimeStamp = storeTimeAt(context, queue, maxOffset - 1)
+  const minTimeStamp = keptStoreTimeAt(context, queue, queue?.minOffset ?? 0)
+  const maxTimeStamp = keptStoreTimeAt(context, queue, maxOffset - 1)
   const offset = context.offsets.query(topic, group, queueId)
-  const consumeTimeStamp = offset > 0 ? storeTimeAt(context, queue, offset - 1) : minTimeStamp
-  const nextMs = offset < maxOffset ? storeTimeAt(context, queue, Math.max(offset, 0)) : -1
+  const consumeTimeStamp = offset > 0 ? keptStoreTimeAt(context, queue, offset - 1) : minTimeStamp
+  const nextMs = offset < maxOffset ? keptStoreTimeAt(context, queue, Math.max(offset, 0)) : -1
   return {
     consumeTimeStamp,
     consumeTimeStampStr: timeText(consumeTimeStamp),

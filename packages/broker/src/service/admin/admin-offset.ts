@@ -86,7 +86,7 @@ function resetEntries(
   ext: Readonly<Record<string, string>>,
   topic: string,
   queueCount: number,
-  context: Needs<'store'>,
+  context: Needs<'openWork' | 'store'>,
 ): Entries {
   const queueId = extInt(ext, 'queueId', NOT_GIVEN)
   const offset = extLong(ext, 'offset', NOT_GIVEN)
@@ -117,14 +117,12 @@ function offsetAt(
   topic: string,
   queueId: number,
   timestampMs: number,
-  context: Needs<'store'>,
+  context: Needs<'openWork' | 'store'>,
 ): number {
   const queue = context.store.queues.find(topic, queueId)
   if (queue === undefined) return 0
   if (timestampMs < 0) return queue.maxOffset
-  return queue.offsetByTime(timestampMs, 'lower', (physicalOffset, sizeBytes) =>
-    context.store.reader.storeTimestampAt(physicalOffset, sizeBytes),
-  )
+  return context.openWork().historyReader.offsetByTime(queue, timestampMs, 'lower')
 }
 
 /** Without a topic, offsets of all topics are copied. */

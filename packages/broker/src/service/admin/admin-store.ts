@@ -39,7 +39,8 @@ export const handleQueryConsumeQueue: SlicedHandler<'groups' | 'store'> = functi
   const subscription = context.groups.get(group)?.subscriptions.get(topic)
   const queueData: object[] = []
   const minQueueIndex = yield* loaded(context, () => queue.minOffset)
-  const first = Math.max(index, minQueueIndex)
+  // A topic's history has no units.
+  const first = Math.max(index, yield* loaded(context, () => queue.localMinOffset))
   const end = Math.min(first + count, queue.maxOffset)
   for (let from = first; from < end; from += UNITS_PER_STEP) {
     const read = (): object[] => {

@@ -33,7 +33,7 @@ import type { AnyHandler, SlicedHandler } from '../context/sliced-requests.ts'
 import { loaded } from '../context/sliced-requests.ts'
 import { queuesBelow } from '../lite/lite-admin.ts'
 import { StatName } from '../stats/stats.ts'
-import { storeTimeAt } from '../stats/store-time.ts'
+import { keptStoreTimeAt } from '../stats/store-time.ts'
 import { isLightTopic, topicToRead } from '../topics/light-topics.ts'
 import { isLiteParent } from '../topics/lite-names.ts'
 import { popRetryTopicsOf } from '../topics/pop-retry-topics.ts'
@@ -259,7 +259,7 @@ function requireTopic(
 }
 
 export const handleTopicStats: SlicedHandler<
-  'clock' | 'lightQueues' | 'putCounts' | 'settings' | 'stats' | 'store' | 'topics'
+  'clock' | 'openWork' | 'lightQueues' | 'putCounts' | 'settings' | 'stats' | 'store' | 'topics'
 > = function* ({ ext }, context) {
   const topic = requireExt(ext, 'topic')
   const config = requireTopic(topic, context, NOT_THERE)
@@ -267,7 +267,7 @@ export const handleTopicStats: SlicedHandler<
     const queue = context.store.queues.find(topic, queueId)
     const maxOffset = queue?.maxOffset ?? 0
     const minOffset = queue?.minOffset ?? 0
-    const lastMs = maxOffset > 0 ? storeTimeAt(context, queue, maxOffset - 1) : 0
+    const lastMs = maxOffset > 0 ? keptStoreTimeAt(context, queue, maxOffset - 1) : 0
     const stats = { lastUpdateTimestamp: Math.max(lastMs, 0), maxOffset, minOffset }
     return [messageQueue(context, topic, queueId), stats]
   }

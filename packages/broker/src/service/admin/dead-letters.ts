@@ -52,20 +52,18 @@ const BATCH_BYTES = 1024 * 1024
 const resending = new WeakSet<QueueView>()
 
 /** Without `queueId`: how many dead letters are pending in each queue, and between which offsets. */
-const handleGetDeadLetters: SlicedHandler<'log' | 'role' | 'store' | 'topics'> = function* (
-  { ext },
-  context,
-) {
-  requireServing(context)
-  const topic = dlqTopicOf(requireExt(ext, 'group'))
-  if (ext.queueId === undefined) return yield* pendingQueues(topic, context)
-  const queue = context.store.queues.find(topic, extInt(ext, 'queueId'))
-  const to = extLong(ext, 'toOffset')
-  const range: OffsetRange = [extLong(ext, 'fromOffset'), to]
-  const { letters, next } = yield* readBatch(queue, [range], context)
-  const body = Buffer.concat(letters.map(({ bytes }) => bytes))
-  return { code: ResponseCode.SUCCESS, ext: { nextOffset: String(next ?? to) }, body }
-}
+const handleGetDeadLetters: SlicedHandler<'openWork' | 'log' | 'role' | 'store' | 'topics'> =
+  function* ({ ext }, context) {
+    requireServing(context)
+    const topic = dlqTopicOf(requireExt(ext, 'group'))
+    if (ext.queueId === undefined) return yield* pendingQueues(topic, context)
+    const queue = context.store.queues.find(topic, extInt(ext, 'queueId'))
+    const to = extLong(ext, 'toOffset')
+    const range: OffsetRange = [extLong(ext, 'fromOffset'), to]
+    const { letters, next } = yield* readBatch(queue, [range], context)
+    const body = Buffer.concat(letters.map(({ bytes }) => bytes))
+    return { code: ResponseCode.SUCCESS, ext: { nextOffset: String(next ?? to) }, body }
+  }
 
 function* pendingQueues(topic: string, context: Needs<'store' | 'topics'>): Steps<Response> {
   const config = context.topics.get(topic)
@@ -91,7 +89,7 @@ interface Batch {
 function* readBatch(
   queue: QueueView | undefined,
   ranges: readonly OffsetRange[],
-  context: Needs<'log' | 'store' | 'topics'>,
+  context: Needs<'openWork' | 'log' | 'store' | 'topics'>,
 ): Steps<Batch> {
   const letters: { offset: number; bytes: Buffer }[] = []
   if (queue === undefined) return { letters, next: undefined }
@@ -123,9 +121,15 @@ function existing(ranges: readonly OffsetRange[], queue: QueueView): OffsetRange
 function letterAt(
   queue: QueueView,
   offset: number,
-  context: Needs<'log' | 'store'>,
+  context: Needs<'openWork' | 'log' | 'store'>,
 ): Buffer | undefined {
-  if (offset < queue.minOffset || unitOf(queue, offset) === undefined) return undefined
+  if (offset < queue.minOffset) return undefined
+  // A copy, because a batch would otherwise keep whole runs in memory.
+  const older = queue.isInHistory(offset)
+    ? context.openWork().historyReader.messageAt(queue, offset)
+    : null
+  if (older !== null) return older && Buffer.from(older)
+  if (unitOf(queue, offset) === undefined) return undefined
   const { topic, queueId } = queue
   const bytes = readOrRepair(context, { topic, queueId, queueOffset: offset }, ALWAYS_WAIT)
   if (typeof bytes !== 'string') return bytes

@@ -46,11 +46,11 @@ export function afterRemoval(
   let count = 0
   for (const [queue, ranges] of removal) {
     const before = removed.get(queue.queueId) ?? []
-    const { minOffset, loggedMinOffset } = queue
+    const { minOffset, keptMinOffset } = queue
     for (const [from, to] of ranges) {
       count += lengthOf(remainderOf([Math.max(from, minOffset), to], before))
     }
-    removed.set(queue.queueId, unionOf([[0, loggedMinOffset], ...before, ...ranges]))
+    removed.set(queue.queueId, unionOf([[0, keptMinOffset], ...before, ...ranges]))
   }
   const attributes = withRemovedRanges(known.attributes, removed)
   if (attributes !== undefined) return { config: { ...known, attributes }, count }
@@ -80,8 +80,8 @@ const handlePurgeTopic: SlicedHandler<
   context.store.queues.forEachQueueOf(topic, (queue) => queues.push(queue))
   const removal = new Map<QueueView, OffsetRange[]>()
   for (const queue of queues) {
-    // The first use of `loggedMinOffset` reads from disk, so each queue takes a step.
-    if (queue.maxOffset > queue.loggedMinOffset) removal.set(queue, [[0, queue.maxOffset]])
+    // The first use of `keptMinOffset` reads from disk, so each queue takes a step.
+    if (queue.maxOffset > queue.keptMinOffset) removal.set(queue, [[0, queue.maxOffset]])
     yield
   }
   const count = yield* remove(topic, removal, context)

@@ -3,6 +3,7 @@
  * services count it; followers report none.
  */
 import type { BackupStatus, HistoryStatus } from '@ringledger/tier'
+import type { HistoryReader } from '../history/history-reader.ts'
 
 /** The read-only part of a POP `Checkpoint`. */
 export interface OpenCheckpoint {
@@ -67,6 +68,8 @@ export interface OpenWork {
     readonly view: HistoryView | undefined
     readonly totals: Pick<HistoryStatus, 'uploadedBytes' | 'failedRequests'>
   }
+  /** On every replica: reads the messages that have left the log. */
+  readonly historyReader: HistoryReader
   readonly delayedRetries: {
     /** Updates the counts by one bounded step. False: counting continues in the background. */
     refresh(): boolean

@@ -37,7 +37,7 @@ export interface QueuesView {
   obtain(topic: string, queueId: number): QueueView
   maxOffset(topic: string, queueId: number): number
   minOffset(topic: string, queueId: number): number
-  loggedMinOffset(topic: string, queueId: number): number
+  keptMinOffset(topic: string, queueId: number): number
   /** Where the log begins; units of older messages do not count. */
   readonly logMinPosition: number
   readonly unitsPerFile: number

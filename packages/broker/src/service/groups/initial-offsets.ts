@@ -50,9 +50,9 @@ function addConsumers(topic: string, found: Set<string>, context: Needs<'groups'
 }
 
 /**
- * Of the queue's first message; undefined when that is gone, or there was none. For a lite topic
- * the oldest kept message counts: its consumer group may have popped the earlier ones, and lost
- * both its first offset in a failover and its checkpoint to retention.
+ * Of the queue's first message; undefined when that has left the log, or there was none. For a lite
+ * topic the oldest kept message counts: its consumer group may have popped the earlier ones, and
+ * lost both its first offset in a failover and its checkpoint to retention.
  */
 function firstPositionOf(
   topic: string,
@@ -60,8 +60,9 @@ function firstPositionOf(
   { store }: Needs<'store'>,
 ): number | undefined {
   const queue = store.queues.find(topic, queueId)
-  if (queue === undefined || (queue.minOffset > 0 && !isLiteQueue(topic))) return undefined
-  return store.reads.mayBlock('first offset', () => unitOf(queue, queue.minOffset))?.physicalOffset
+  if (queue === undefined || (queue.localMinOffset > 0 && !isLiteQueue(topic))) return undefined
+  return store.reads.mayBlock('first offset', () => unitOf(queue, queue.localMinOffset))
+    ?.physicalOffset
 }
 
 /** Queues that were added to a topic. */

@@ -3,7 +3,7 @@
  * gets an error if its message has become visible to other consumers again.
  */
 import { Fields, MessageWriter } from '@ringledger/grpc'
-import { RequestCode, ResponseCode } from '@ringledger/protocol'
+import { msgPhysicalOffset, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { Hop, RENEWED_MS } from '../../shared/grpc/call-header.ts'
 import { nameIn } from '../../shared/grpc/fields.ts'
 import { framed, proto } from '../../shared/grpc/schema.ts'
@@ -19,6 +19,7 @@ import {
 } from '../../shared/grpc/status.ts'
 import { afterReads } from '../context/after-reads.ts'
 import { respondLater } from '../context/failures.ts'
+import { unitOf } from '../context/store-view.ts'
 import {
   checkPopped,
   inLiteTopic,
@@ -277,18 +278,16 @@ export function forwardToDeadLetters(
     else operations.pop.acknowledge([message], call.origin(ticket.code, () => onDone(OK)).ticket)
   })
   // The queue is authorized, so take the message's position from it and not from the handle.
-  const unit = { physicalOffset: -1, sizeBytes: 0, tagsCode: 0 }
-  const read = (): boolean =>
-    context.store.queues.find(topic, queueId)?.unitAt(offset, unit) ?? false
+  const read = (): number | undefined => {
+    const queue = context.store.queues.find(topic, queueId)
+    if (!queue?.isInHistory(offset)) return unitOf(queue, offset)?.physicalOffset
+    const bytes = context.openWork().historyReader.messageAt(queue, offset)
+    return bytes && msgPhysicalOffset(bytes, 0)
+  }
   respondLater(context, ticket, () => {
-    const response = afterReads(context, ticket, read, (isThere) => {
-      const back = {
-        offset: unit.physicalOffset,
-        group,
-        delayLevel: TO_DEAD_LETTERS,
-        maxRetries: 0,
-      }
-      if (isThere) return sendBack(back, ticket, context)
+    const response = afterReads(context, ticket, read, (position) => {
+      const back = { group, delayLevel: TO_DEAD_LETTERS, maxRetries: 0 }
+      if (position !== undefined) return sendBack({ ...back, offset: position }, ticket, context)
       onDone(namedStatus(INVALID, `there is no message ${offset} in queue ${queueId}`))
       return undefined
     })

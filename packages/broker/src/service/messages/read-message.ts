@@ -11,6 +11,7 @@ import {
 } from '@ringledger/protocol'
 import { rethrowIfPending } from '@ringledger/store/reads'
 import type { Needs } from '../context/context.ts'
+import type { QueueView } from '../context/store-view.ts'
 import { isLightTopic } from '../topics/light-topics.ts'
 
 const STATE_TOPIC = Buffer.from(SystemTopic.STATE)
@@ -31,6 +32,37 @@ export function readStoredMessage(
   if (!reader.read(physicalOffset, sizeBytes, bytes, 0)) return undefined
   const topic = msgTopicRange(bytes, 0, topicRange)
   return STATE_TOPIC.compare(bytes, topic.start, topic.end) === 0 ? undefined : bytes
+}
+
+/** Like `readStoredMessage`, but an attempt also reads the history. @throws RequestError */
+export function readKeptMessage(
+  context: Needs<'openWork' | 'store'>,
+  physicalOffset: number,
+): Buffer | undefined {
+  const { logFirstPosition, reads } = context.store
+  const isBelowLog = Number.isSafeInteger(physicalOffset) && physicalOffset < logFirstPosition
+  const isAttempt = reads.isAttempting || reads.blockingReason === 'oversized'
+  if (isBelowLog && isAttempt)
+    return context.openWork().historyReader.messageAtPosition(physicalOffset)
+  return readStoredMessage(context, physicalOffset)
+}
+
+/**
+ * Where a consumer continues if retention has deleted a message while it was read: at the message
+ * if the history has it, or else behind it. -1: it is unreadable for another reason.
+ */
+export function offsetAfterDeleted(
+  { store }: Needs<'store'>,
+  queue: QueueView | undefined,
+  queueOffset: number,
+  physicalOffset: number,
+): number {
+  if (physicalOffset >= store.queues.logMinPosition) return -1
+  if (queue === undefined) return queueOffset + 1
+  if (queue.isInHistory(queueOffset) || store.lacksState) return queueOffset
+  // The log has the message, so its unit is corrupt.
+  const isLogged = store.state.history.topics.has(queue.topic) && queueOffset >= queue.minOffset
+  return isLogged ? -1 : queueOffset + 1
 }
 
 /** Copies a message; returns false if it is missing. A disk error is logged and returns false. */

@@ -134,7 +134,7 @@ export function checkPopped(
   }
   const { queues } = context.store
   // A message that expired after it was popped can still be acknowledged.
-  const [min, max] = [queues.loggedMinOffset(topic, queueId), queues.maxOffset(topic, queueId)]
+  const [min, max] = [queues.keptMinOffset(topic, queueId), queues.maxOffset(topic, queueId)]
   if (offset < min || offset > max) {
     throw new RequestError(
       ResponseCode.NO_MESSAGE,
@@ -540,7 +540,7 @@ export class FastAcks {
     const bit = checkpoint?.openBit(offset) ?? 0
     if (checkpoint === undefined || bit === 0) return false
     if (queueId >= (topics.get(topic)?.readQueueNums ?? 0)) return false
-    if (startOffset < store.queues.loggedMinOffset(topic, queueId)) return false
+    if (startOffset < store.queues.keptMinOffset(topic, queueId)) return false
     const opaques = [opaque]
     const marks = this.#log.done(checkpoint, bit, (result) => {
       this.#respond(connectionId, opaques, result)

@@ -24,7 +24,7 @@ import type { QueueView } from '../context/store-view.ts'
 import { beginsAtFirst } from '../groups/initial-offsets.ts'
 import { type Subscription, tagSubscription } from '../groups/subscription.ts'
 import { ReadBuffers } from '../messages/read-buffers.ts'
-import { isBatchOf, isOfQueue, readInto } from '../messages/read-message.ts'
+import { isBatchOf, isOfQueue, offsetAfterDeleted, readInto } from '../messages/read-message.ts'
 import { readsByPriority } from '../pull/priority-order.ts'
 import { findMessages } from '../scan/find-messages.ts'
 import { type PullLimits, PullScan } from '../scan/pull-scan.ts'
@@ -35,6 +35,8 @@ import type { PopParameters, PopRequest } from './pop-request.ts'
 import { popRetryTopicsOf, type Receipt, receiptText, topicMark } from './receipt.ts'
 
 const MAX_STARTS = 2
+/** The queues of one pop whose history is fetched together. */
+const MAX_FETCHED_QUEUES = 8
 const TAGS = Buffer.from(PropertyName.TAGS)
 const range = new ByteRange()
 
@@ -80,6 +82,7 @@ export interface ScanPositions extends Pick<PopPositions, 'next' | 'skipTo'> {
 
 type PopScanContext = Needs<
   | 'clock'
+  | 'openWork'
   | 'log'
   | 'port'
   | 'random'
@@ -105,6 +108,9 @@ export class PopScan {
   /** A pop that has messages does not wait for the disk to get more. */
   #mayWait = true
   #isCut = false
+  /** Queues that the pop has passed, because their next messages are only in the bucket. */
+  #unfetched: { readonly queue: QueueView; readonly offset: number }[] = []
+  #byPriority = false
 
   constructor(context: PopScanContext, positions: ScanPositions) {
     this.#context = context
@@ -133,6 +139,8 @@ export class PopScan {
     this.#hasUnread = false
     const { topics, settings } = this.#context
     const byPriority = !pop.isOrdered && readsByPriority(pop, this.#context)
+    this.#byPriority = byPriority
+    if (this.#unfetched.length > 0) this.#unfetched = []
     const retryFirst = byPriority
       ? settings.popFromRetryProbabilityForPriority
       : settings.popFromRetryProbability
@@ -145,12 +153,22 @@ export class PopScan {
     else if (byPriority) this.#takeByPriority(pop)
     else this.#takeAny(pop, queueDice)
     if (!isRetryFirst) for (const topic of retryTopics) this.#take(pop, topic, 0)
+    if (this.#unfetched.length > 0) this.#fetchHistory()
     return {
       queues: this.#found,
       restCount: this.#restCount,
       hasUnread: this.#hasUnread,
       delayMs: this.#delayMs,
     }
+  }
+
+  /** Only a pop without messages waits for the bucket, so an outage stops no other queue. */
+  #fetchHistory(): void {
+    const history = this.#context.openWork().historyReader
+    const wanted = this.#unfetched.slice(0, MAX_FETCHED_QUEUES)
+    for (const { queue, offset } of wanted) history.prefetch(queue, offset)
+    const [first] = wanted
+    if (first && this.#isWaiting && !this.#hasUnread) history.runAt(first.queue, first.offset)
   }
 
   #takeAny(pop: PopRequest, dice: number): void {
@@ -226,6 +244,7 @@ export class PopScan {
 
   /** Returns the consumer group's next offset. */
   #read(pop: PopRequest, queue: QueueView, from: number, limits: PullLimits): number {
+    if (this.#mustFetch(pop, queue, from)) return from
     const scan = this.#scan
     const { topic, queueId } = queue
     const isRetry = topic !== pop.topic.topicName
@@ -262,6 +281,21 @@ export class PopScan {
     return scan.nextBeginOffset
   }
 
+  #mustFetch({ group }: PopRequest, queue: QueueView, from: number): boolean {
+    const { openWork, store } = this.#context
+    const offset = Math.max(from, queue.minOffset)
+    if (!queue.isInHistory(offset) || openWork().historyReader.hasRunAt(queue, offset)) return false
+    const delayMs = store.coldReads.delayMs(group)
+    if (delayMs > 0) {
+      this.#delayMs = delayMs
+      return true
+    }
+    this.#unfetched.push({ queue, offset })
+    // Later queues have a lower priority.
+    this.#isCut ||= this.#byPriority
+    return true
+  }
+
   #readFound(
     { group }: PopRequest,
     queue: QueueView,
@@ -277,6 +311,7 @@ export class PopScan {
     const { port, store } = this.#context
     let isCopied =
       port.takesDeliveries &&
+      scan.history === undefined &&
       scan.unitCount === scan.count &&
       !isLightTopic(topic) &&
       store.reader.readAll(scan, topic, queueId, buffer)
@@ -288,6 +323,7 @@ export class PopScan {
       const messageBytes = scan.sizesBytes[at] as number
       const isThere =
         isCopied ||
+        scan.history?.copy(queueOffset, buffer, sizeBytes) ||
         (readInto(physicalOffset, messageBytes, buffer, sizeBytes, this.#context) &&
           isOfQueue(buffer, sizeBytes, queue, queueOffset))
       if (!isThere) {
@@ -322,10 +358,11 @@ export class PopScan {
     return nextOffset
   }
 
-  /** Skips a deleted message. For a corrupt one, the consumer group waits for the repair. */
+  /** Skips a message that is gone. For a corrupt one, the consumer group waits for the repair. */
   #offsetAfterMissing(queue: QueueView, queueOffset: number, physicalOffset: number): number {
     const { store, log } = this.#context
-    if (physicalOffset < store.queues.logMinPosition) return queueOffset + 1
+    const next = offsetAfterDeleted(this.#context, queue, queueOffset, physicalOffset)
+    if (next >= 0) return next
     const { topic, queueId } = queue
     if (!store.repairUnit(topic, queueId, queueOffset)) {
       log(

@@ -15,6 +15,7 @@ import {
   MessageRewriter,
   MessageSysFlag,
   messageSize,
+  msgPhysicalOffset,
   offsetMessageIdOfHost,
   PropertyName,
   parseProperties,
@@ -23,6 +24,7 @@ import {
 import { defaultTopicConfig } from '@ringledger/store/configs'
 import { CorruptLogError } from '@ringledger/store/log-files'
 import type { Needs } from '../context/context.ts'
+import { RequestError } from '../context/request.ts'
 import type { OnChange } from '../context/state-changes.ts'
 import { StatName } from '../stats/stats.ts'
 import { hasOtherUser, pairsNamed, popRetryTarget } from '../topics/retry-owners.ts'
@@ -36,6 +38,9 @@ const MAX_IN_FLIGHT_BYTES = 4 * 1024 * 1024
 const MAX_PER_DUTY = 256
 /** Checkpoints that wait for the disk. */
 const MAX_LOADING = 32
+/** Those that wait for the bucket, which may hang, are counted apart. */
+const MAX_FETCHING = 16
+const FETCH_RETRY_MS = 2_000
 /** Pause after a message that could not be read or written. */
 const RETRY_MS = 500
 
@@ -48,8 +53,11 @@ const STRUCTURE_ONLY = { verifyBodyCrc: false }
 const NOTHING = Buffer.alloc(0)
 
 type RedeliveryContext = Needs<
-  'log' | 'port' | 'settings' | 'stats' | 'store' | 'storeHost' | 'topics'
+  'clock' | 'openWork' | 'log' | 'port' | 'settings' | 'stats' | 'store' | 'storeHost' | 'topics'
 >
+
+/** `in history`: it needs the bucket, but may not use it. `unavailable`: the bucket has failed. */
+type Outcome = 'found' | 'in history' | 'unavailable'
 
 export class Redelivery {
   readonly #context: RedeliveryContext
@@ -58,6 +66,9 @@ export class Redelivery {
   #inFlight = 0
   #inFlightBytes = 0
   #loading = 0
+  #fetching = 0
+  /** Due checkpoints with messages in the bucket, which wait for their turn. */
+  readonly #unfetched = new Set<Checkpoint>()
 
   constructor(context: RedeliveryContext, log: CheckpointLog) {
     this.#context = context
@@ -67,7 +78,7 @@ export class Redelivery {
 
   /** The number of messages being written to retry topics. */
   get inFlight(): number {
-    return this.#inFlight + this.#loading
+    return this.#inFlight + this.#loading + this.#fetching + this.#unfetched.size
   }
 
   duty(nowMs: number): boolean {
@@ -78,11 +89,18 @@ export class Redelivery {
       left -= Math.max(1, bitCount(checkpoint.openMask))
       this.#revive(checkpoint, nowMs)
     }
+    for (const checkpoint of this.#unfetched) {
+      if (left <= 0 || !this.#mayFetch) break
+      this.#unfetched.delete(checkpoint)
+      left -= Math.max(1, bitCount(checkpoint.openMask))
+      if (!checkpoint.isDone) this.#revive(checkpoint, nowMs, true)
+    }
     return left < MAX_PER_DUTY
   }
 
   /** Monotonic time of the next redelivery. */
   get nextMs(): number {
+    if (this.#unfetched.size > 0 && this.#mayFetch) return 0
     return this.#hasCapacity ? this.#log.table.nextMs : Number.POSITIVE_INFINITY
   }
 
@@ -91,7 +109,11 @@ export class Redelivery {
     return this.#inFlight < MAX_IN_FLIGHT && this.#inFlightBytes < MAX_IN_FLIGHT_BYTES
   }
 
-  #revive(checkpoint: Checkpoint, nowMs: number): void {
+  get #mayFetch(): boolean {
+    return this.#fetching < MAX_FETCHING && this.#hasCapacity
+  }
+
+  #revive(checkpoint: Checkpoint, nowMs: number, mayFetch = false): void {
     // If a message cannot be redelivered now, all that are still open are retried at this time.
     checkpoint.deadlineMs = nowMs + RETRY_MS
     const { topic, group } = checkpoint.queue
@@ -104,15 +126,24 @@ export class Redelivery {
       return
     }
     const log = this.#log
-    this.#loading += 1
-    this.#context.store.reads.load({
-      read: () => this.#copies.begin(checkpoint, retryTopic, log.firstRecordPosition(checkpoint)),
-      use: () => {
-        this.#loading -= 1
-        if (!log.isClosed) this.#writeCopies(checkpoint, retryTopic)
-      },
-      isUrgent: true,
-    })
+    const count = (change: 1 | -1): void => {
+      if (mayFetch) this.#fetching += change
+      else this.#loading += change
+    }
+    const read = (): Outcome =>
+      this.#copies.begin(checkpoint, retryTopic, log.firstRecordPosition(checkpoint), mayFetch)
+    const use = (outcome: Outcome): void => {
+      count(-1)
+      if (log.isClosed) return
+      if (outcome === 'found') this.#writeCopies(checkpoint, retryTopic)
+      else if (outcome === 'in history') this.#unfetched.add(checkpoint)
+      else if (!checkpoint.isDone) {
+        checkpoint.deadlineMs = this.#context.clock.monotonicMs() + FETCH_RETRY_MS
+        log.table.add(checkpoint)
+      }
+    }
+    count(1)
+    this.#context.store.reads.load({ read, use, isUrgent: true })
   }
 
   #writeCopies(checkpoint: Checkpoint, retryTopic: string): void {
@@ -206,11 +237,11 @@ function bitCount(mask: number): number {
  * encodes the copies back to back into reused buffers, because thousands can expire at once.
  */
 export class RedeliveryCopies {
-  /** Messages that are no longer in the log, as bits of the checkpoint. */
+  /** Messages that neither the log nor the history has, as bits of the checkpoint. */
   goneMask = 0
   /** The bits of the copies that `next` returned last. */
   copiedMask = 0
-  readonly #context: Needs<'log' | 'store' | 'storeHost'>
+  readonly #context: Needs<'openWork' | 'log' | 'store' | 'storeHost'>
   readonly #rewriter = new MessageRewriter()
   #kept: { readonly read: Buffer; readonly written: Buffer } | undefined
   #topic: Buffer = NOTHING
@@ -224,11 +255,13 @@ export class RedeliveryCopies {
   readonly #sizesBytes = new Int32Array(MAX_MESSAGES_PER_POP)
   readonly #bits = new Uint32Array(MAX_MESSAGES_PER_POP)
   readonly #queueOffsets = new Float64Array(MAX_MESSAGES_PER_POP)
+  /** The first of them, which come from the history. */
+  #fetched: Buffer[] = []
   #queue: Checkpoint['queue'] | undefined
   #count = 0
   #at = 0
 
-  constructor(context: Needs<'log' | 'store' | 'storeHost'>) {
+  constructor(context: Needs<'openWork' | 'log' | 'store' | 'storeHost'>) {
     this.#context = context
   }
 
@@ -236,7 +269,12 @@ export class RedeliveryCopies {
    * Finds the open messages of a checkpoint; `next` returns their copies. Messages after
    * `recordPosition` were not popped: they belong to a topic that was deleted and recreated.
    */
-  begin(checkpoint: Checkpoint, retryTopic: string, recordPosition: number): void {
+  begin(
+    checkpoint: Checkpoint,
+    retryTopic: string,
+    recordPosition: number,
+    mayFetch: boolean,
+  ): Outcome {
     const { popTimeMs, isSuspended } = checkpoint
     this.#attempts = isSuspended ? 0 : 1
     this.#topic = Buffer.from(retryTopic)
@@ -245,10 +283,38 @@ export class RedeliveryCopies {
     const { group } = checkpoint.queue
     const isAmbiguous = pairsNamed(retryTopic).some((pair) => pair.group !== group)
     this.#originGroup = isAmbiguous ? group : undefined
-    const repaired = this.#find(checkpoint, recordPosition).filter((at) => this.#repairUnit(at))
-    if (repaired.length > 0) this.#find(checkpoint, recordPosition)
+    const older = this.#fetch(checkpoint, recordPosition, mayFetch)
+    if (typeof older === 'string') return older
+    const find = (): number[] => this.#find(checkpoint, recordPosition, older)
+    if (find().filter((at) => this.#repairUnit(at)).length > 0) find()
     const ranges = { physicalOffsets: this.#physicalOffsets, sizesBytes: this.#sizesBytes }
     this.#context.store.reader.require({ ...ranges, count: this.#count })
+    return 'found'
+  }
+
+  /** The open messages that only the history has, by their index in the checkpoint. */
+  #fetch(
+    { queue: { topic, queueId }, offsets, openMask }: Checkpoint,
+    recordPosition: number,
+    mayFetch: boolean,
+  ): [number, Buffer][] | Exclude<Outcome, 'found'> {
+    const { openWork, store } = this.#context
+    const older: [number, Buffer][] = []
+    const queue = store.queues.find(topic, queueId)
+    if (queue === undefined || !store.state.history.topics.has(topic)) return older
+    const history = openWork().historyReader
+    try {
+      for (const [index, offset] of offsets.entries()) {
+        if ((openMask & bitAt(index)) === 0 || !queue.isInHistory(offset)) continue
+        if (!mayFetch && !history.hasRunAt(queue, offset)) return 'in history'
+        const bytes = history.messageAt(queue, offset)
+        if (bytes && msgPhysicalOffset(bytes, 0) < recordPosition) older.push([index, bytes])
+      }
+    } catch (error) {
+      if (error instanceof RequestError) return 'unavailable'
+      throw error
+    }
+    return older
   }
 
   /**
@@ -284,6 +350,7 @@ export class RedeliveryCopies {
   #find(
     { queue: { topic, queueId }, offsets, openMask }: Checkpoint,
     recordPosition: number,
+    older: readonly [index: number, bytes: Buffer][],
   ): number[] {
     const { store } = this.#context
     const queue = store.queues.find(topic, queueId)
@@ -291,6 +358,10 @@ export class RedeliveryCopies {
     this.goneMask = openMask
     this.#count = 0
     this.#at = 0
+    this.#fetched = older.map(([, bytes]) => bytes)
+    for (const [index, bytes] of older) {
+      this.#add(bitAt(index), offsets[index] as number, msgPhysicalOffset(bytes, 0), bytes.length)
+    }
     for (let start = 0, end = 1; start < offsets.length; start = end++) {
       const first = offsets[start] as number
       while (end < offsets.length && offsets[end] === first + end - start) end++
@@ -299,7 +370,7 @@ export class RedeliveryCopies {
         if (index >= end) return false
         const bit = bitAt(index)
         const isThere = physicalOffset >= store.logFirstPosition && physicalOffset < recordPosition
-        if ((openMask & bit) === 0) return true
+        if ((this.goneMask & bit) === 0) return true
         if (isThere) this.#add(bit, offset, physicalOffset, sizeBytes)
         else doubted.push(offset)
         return true
@@ -323,6 +394,8 @@ export class RedeliveryCopies {
   }
 
   #copyOf(at: number): MessageParts | undefined {
+    const fetched = this.#fetched[at]
+    if (fetched !== undefined) return this.#changed(this.#rewriter.read(fetched, 0))
     const sizeBytes = this.#sizesBytes[at] as number
     const kept = (this.#kept as { read: Buffer }).read
     const isLong = sizeBytes > KEPT_BYTES && sizeBytes <= MAX_FRAME_BYTES

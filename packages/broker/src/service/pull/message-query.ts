@@ -17,7 +17,7 @@ import { orWhenPending } from '@ringledger/store/reads'
 import { afterReads } from '../context/after-reads.ts'
 import type { Handler, Needs } from '../context/context.ts'
 import { type BrokerRequest, RequestError, type Response } from '../context/request.ts'
-import { readStoredMessage } from '../messages/read-message.ts'
+import { readKeptMessage, readStoredMessage } from '../messages/read-message.ts'
 import { findByTag } from './tag-query.ts'
 
 const MAX_UNIQUE_KEY_RESULTS = 32
@@ -27,9 +27,9 @@ const BY_TAG = 'T'
 /** Size limit of a response with more than one message. */
 const MAX_RESULT_BYTES = 4 * 1024 * 1024
 
-export const handleViewMessage: Handler<'store' | 'clock'> = (request, context) => {
+export const handleViewMessage: Handler<'clock' | 'openWork' | 'store'> = (request, context) => {
   const offset = extLong(request.ext, 'offset')
-  const body = readStoredMessage(context, offset)
+  const body = readKeptMessage(context, offset)
   if (body === undefined || isExpired(decodeMessage(body, 0), context)) {
     throw new RequestError(
       ResponseCode.SYSTEM_ERROR,
@@ -44,7 +44,10 @@ export const handleQueryMessage: Handler = (request, context) => {
   return afterReads(context, request.ticket, read, (response) => response)
 }
 
-function query(ext: BrokerRequest['ext'], context: Needs<'store' | 'topics' | 'clock'>): Response {
+function query(
+  ext: BrokerRequest['ext'],
+  context: Needs<'clock' | 'openWork' | 'store' | 'topics'>,
+): Response {
   const topic = requireExt(ext, 'topic')
   const key = requireExt(ext, 'key')
   const byUniqueKey = extBool(ext, '_UNIQUE_KEY_QUERY', false)
@@ -59,9 +62,19 @@ function query(ext: BrokerRequest['ext'], context: Needs<'store' | 'topics' | 'c
         read: () => readStoredMessage(context, physicalOffset),
       }))
     : context.store.findByKey(topic, key, maxNum, beginMs, endMs)
-  const found = readMatching(context, candidates, (message) =>
-    isTag ? message.properties.get(PropertyName.TAGS) === key : hasKey(message, topic, key),
-  )
+  const matches = (message: StoredMessage): boolean =>
+    isTag ? message.properties.get(PropertyName.TAGS) === key : hasKey(message, topic, key)
+  let found = readMatching(context, candidates, matches)
+  // A unique key names one message, so the bucket is not needed once that is found.
+  if (!isTag && found.length < (byUniqueKey ? 1 : maxNum)) {
+    context.store.reads.abortIfMissed()
+    const limits = { maxCount: maxNum - found.length, maxBytes: MAX_RESULT_BYTES }
+    const older = context
+      .openWork()
+      .historyReader.messagesWithKey({ topic, key, beginMs, endMs, ...limits })
+    const all = [...found, ...older].map((bytes) => ({ read: () => bytes }))
+    if (older.length > 0) found = readMatching(context, all, matches)
+  }
   const times = {
     indexLastUpdateTimestamp: String(index.lastUpdateTimestampMs),
     indexLastUpdatePhyoffset: String(index.lastUpdatePhysicalOffset),

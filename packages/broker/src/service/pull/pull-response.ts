@@ -11,7 +11,7 @@ import { afterReads } from '../context/after-reads.ts'
 import type { Needs } from '../context/context.ts'
 import { respondLater } from '../context/failures.ts'
 import type { Response, Ticket } from '../context/request.ts'
-import { isBatchOf, isOfQueue, readInto } from '../messages/read-message.ts'
+import { isBatchOf, isOfQueue, offsetAfterDeleted, readInto } from '../messages/read-message.ts'
 import type { PullScan } from '../scan/pull-scan.ts'
 import { isLightTopic } from '../topics/light-topics.ts'
 
@@ -48,6 +48,7 @@ export function sendFound(
   const { port, store, stats, offsets } = context
   const mayDeliver =
     port.takesDeliveries &&
+    messages.history === undefined &&
     messages.unitCount === messages.count &&
     nowMs >= (messages.queue?.copiesUntilMs ?? 0) &&
     !isLightTopic(topic)
@@ -57,7 +58,7 @@ export function sendFound(
     stats.pulled(topic, group, messages.count, messages.totalBytes)
     return
   }
-  const { count, sizeBytes } = copyMessages(delivery, ticket, context, messages.units)
+  const { count, sizeBytes } = copyMessages(delivery, ticket, context, messages)
   stats.pulled(topic, group, count === messages.count ? messages.unitCount : count, sizeBytes)
 }
 
@@ -72,12 +73,12 @@ export function onDeliveryReturned(delivery: Delivery, context: Context): void {
   respondLater(context, ticket, () => afterReads(context, ticket, read, copy))
 }
 
-/** Returns how much it has sent. `units`: of each message; absent if each has one. */
+/** Returns how much it has sent. Without `scan`, each message is local and has one unit. */
 function copyMessages(
   delivery: Delivery,
   ticket: Ticket,
   context: Context,
-  units?: Int32Array,
+  scan?: PullScan,
 ): { count: number; sizeBytes: number } {
   const { topic, group, queueId, header, messages } = delivery
   const found = (nextBeginOffset: number): Response => {
@@ -95,8 +96,9 @@ function copyMessages(
     const physicalOffset = messages.physicalOffsets[at] as number
     const target = response.bodyOffset + sizeBytes
     const isThere =
-      readInto(physicalOffset, messageBytes, response.bytes, target, context) &&
-      isOfQueue(response.bytes, target, delivery, queueOffset)
+      scan?.history?.copy(queueOffset, response.bytes, target) ??
+      (readInto(physicalOffset, messageBytes, response.bytes, target, context) &&
+        isOfQueue(response.bytes, target, delivery, queueOffset))
     if (!isThere) {
       const shortened = found(queueOffset)
       response.commitShortened(
@@ -106,7 +108,7 @@ function copyMessages(
       return { count: at, sizeBytes }
     }
     sizeBytes += messageBytes
-    const unitCount = units?.[at] ?? 1
+    const unitCount = scan?.units[at] ?? 1
     if (unitCount > 1 && !isBatchOf(response.bytes, target, queueOffset, unitCount)) {
       response.commitShortened(found(queueOffset + 1), sizeBytes)
       return { count: at + 1, sizeBytes }
@@ -118,11 +120,12 @@ function copyMessages(
 
 /** The first message cannot be read. */
 function unreadableResponse(delivery: Delivery, context: Needs<'store'>): Response {
-  const { header, messages } = delivery
+  const { topic, queueId, header, messages } = delivery
   const missing = messages.queueOffsets[0] as number
-  // Retention deleted it while it was read.
-  if ((messages.physicalOffsets[0] as number) < context.store.queues.logMinPosition) {
-    const after = { ...header, nextBeginOffset: missing + 1 }
+  const queue = context.store.queues.find(topic, queueId)
+  const next = offsetAfterDeleted(context, queue, missing, messages.physicalOffsets[0] as number)
+  if (next >= 0) {
+    const after = { ...header, nextBeginOffset: next }
     return pullResponse(ResponseCode.PULL_RETRY_IMMEDIATELY, 'MESSAGE_WAS_REMOVING', after)
   }
   return corruptResponse(delivery, { ...header, nextBeginOffset: missing }, context)

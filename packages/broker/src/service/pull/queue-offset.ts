@@ -32,27 +32,40 @@ function lookupResponse(
 export const handleMaxOffset: Handler<'offsets' | 'store'> = (request, context) =>
   lookupResponse(queueOf(request, context)?.maxOffset ?? 0, request, context)
 
-export const handleMinOffset: Handler<'store'> = (request, context) =>
-  offsetResponse(queueOf(request, context)?.minOffset ?? 0)
+export const handleMinOffset: Handler<'openWork' | 'store'> = (request, context) => {
+  context.openWork().historyReader.requireTables()
+  return offsetResponse(queueOf(request, context)?.minOffset ?? 0)
+}
 
-export const handleSearchOffset: Handler<'offsets' | 'store'> = (request, context) => {
+export const handleSearchOffset: Handler<'openWork' | 'offsets' | 'store'> = (request, context) => {
   const queue = queueOf(request, context)
   const timestampMs = extLong(request.ext, 'timestamp')
   if (queue === undefined) return offsetResponse(0)
   const boundary = request.ext.boundaryType?.toLowerCase() === 'upper' ? 'upper' : 'lower'
-  const { reader } = context.store
-  const offset = queue.offsetByTime(timestampMs, boundary, (physicalOffset, sizeBytes) =>
-    reader.storeTimestampAt(physicalOffset, sizeBytes),
+  return lookupResponse(
+    context.openWork().historyReader.offsetByTime(queue, timestampMs, boundary),
+    request,
+    context,
   )
-  return lookupResponse(offset, request, context)
 }
 
-export const handleEarliestStoreTime: Handler<'store'> = (request, context) => {
+export const handleEarliestStoreTime: Handler<'openWork' | 'store'> = (request, context) => {
+  context.openWork().historyReader.requireTables()
   const queue = queueOf(request, context)
-  const first = unitOf(queue, queue?.minOffset ?? 0)
-  const { reader } = context.store
-  const timestampMs = first ? reader.storeTimestampAt(first.physicalOffset, first.sizeBytes) : -1
+  const timestampMs = queue === undefined ? -1 : earliestStoreTime(queue, context)
   return { code: ResponseCode.SUCCESS, ext: { timestamp: String(timestampMs) } }
+}
+
+function earliestStoreTime(
+  queue: QueueView,
+  { openWork, store }: Needs<'openWork' | 'store'>,
+): number {
+  const { minOffset } = queue
+  const history = openWork().historyReader
+  const storedMs = queue.isInHistory(minOffset) ? history.storeTimeFrom(queue, minOffset) : -1
+  if (storedMs >= 0) return storedMs
+  const first = unitOf(queue, queue.localMinOffset)
+  return first ? store.reader.storeTimestampAt(first.physicalOffset, first.sizeBytes) : -1
 }
 
 export const QUEUE_OFFSET_HANDLERS: ReadonlyMap<number, Handler> = new Map<number, Handler>([

@@ -1,7 +1,7 @@
 /**
  * Finds a topic's newest messages with a tag. RocketMQ keeps tags in its key index; this search
  * uses the tag hash in the consume queue units, so a frequent tag costs no storage. Invariant: a
- * search reads a bounded number of units.
+ * search reads a bounded number of units. A topic's history has none, and is not searched.
  */
 import { tagsCode } from '@ringledger/protocol'
 import type { Needs } from '../context/context.ts'
@@ -33,7 +33,7 @@ export function findByTag(
   for (let queueId = 0; queueId < count; queueId++) {
     const queue = store.queues.find(topic, queueId)
     if (queue === undefined) continue
-    const first = Math.max(queue.minOffset, queue.offsetByTime(beginMs, 'lower', timeOf))
+    const first = Math.max(queue.localMinOffset, queue.offsetByTime(beginMs, 'lower', timeOf))
     const end = queue.offsetByTime(endMs + 1, 'lower', timeOf)
     const lowest = Math.max(first, end - Math.ceil(MAX_UNITS / count))
     found.push(...newestWith(code, queue, lowest, end, maxNum))

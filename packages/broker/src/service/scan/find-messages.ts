@@ -9,6 +9,7 @@ import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'
 import { passesTags, type Subscription } from '../groups/subscription.ts'
 import { isForeignAt, mayBeShared } from '../topics/retry-owners.ts'
+import { scanHistory } from './history-scan.ts'
 import { type ReadQueue, runFiltered } from './pull-filter.ts'
 import type { PullLimits, PullScan } from './pull-scan.ts'
 import { verifySkipped } from './skipped-units.ts'
@@ -37,10 +38,13 @@ export function findMessages(
   queue: QueueView | undefined,
   wanted: WantedMessages,
   limits: PullLimits,
-  context: Needs<'clock' | 'log' | 'random' | 'store'>,
+  context: Needs<'clock' | 'openWork' | 'log' | 'random' | 'store'>,
   mayWait = true,
 ): number {
   const { pull, subscription } = wanted
+  if (queue?.isInHistory(pull.queueOffset) && pull.queueOffset >= queue.minOffset) {
+    return findInHistory(scan, queue, wanted, limits, context, mayWait)
+  }
   const { coldReads, readAhead, reader, reads } = context.store
   reader.noteConsumer()
   const isBacklog =
@@ -71,6 +75,29 @@ export function findMessages(
     const isWanted = (tagsCode: number): boolean => passesTags(subscription, tagsCode)
     readAhead.advance(queue, pull.group, pull.queueOffset, next, isWanted)
   }
+  return 0
+}
+
+function findInHistory(
+  scan: PullScan,
+  queue: QueueView,
+  { pull: { group, queueOffset: offset }, subscription }: WantedMessages,
+  limits: PullLimits,
+  { openWork, random, store: { coldReads, reads } }: Needs<'openWork' | 'random' | 'store'>,
+  mayWait: boolean,
+): number {
+  const delayMs = coldReads.delayMs(group)
+  if (delayMs > 0) {
+    scan.clear(queue)
+    return delayMs + random() * MAX_JITTER_MS
+  }
+  const history = openWork().historyReader
+  const run = history.runAt(queue, offset)
+  if (mayWait) reads.awaitTurn()
+  coldReads.add(group, scanHistory(scan, queue, { run, offset }, subscription, limits))
+  // Not for a reader that only looks at a few messages.
+  const isWellInto = 8 * (scan.nextBeginOffset - run.fromOffset) >= run.endOffset - run.fromOffset
+  if (isWellInto) history.prefetch(queue, run.endOffset, run)
   return 0
 }
 

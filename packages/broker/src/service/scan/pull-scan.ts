@@ -13,6 +13,7 @@ import {
 } from '@ringledger/protocol'
 import type { QueueView } from '../context/store-view.ts'
 import { passesTags, type Subscription } from '../groups/subscription.ts'
+import type { HistoryRun } from '../history/history-run.ts'
 
 /** Units scanned per pull, unless it requests more messages than that. */
 const MIN_SCANNED_UNITS = 800
@@ -38,6 +39,8 @@ export class PullScan {
   /** How many units of the queue the message has. */
   readonly units: Int32Array = new Int32Array(MAX_MESSAGES)
   queue: QueueView | undefined
+  /** Present: it has the messages, and the local log does not. */
+  history: HistoryRun | undefined
   count = 0
   /** Units of the found messages in all. */
   unitCount = 0
@@ -89,6 +92,7 @@ export class PullScan {
   /** Resets the result for a scan of this queue. */
   clear(queue: QueueView | undefined): void {
     this.queue = queue
+    this.history = undefined
     this.count = 0
     this.unitCount = 0
     this.totalBytes = 0

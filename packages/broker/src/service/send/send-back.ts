@@ -30,7 +30,7 @@ import {
   type OutgoingMessage,
   routeDelayed,
 } from '../messages/put-message.ts'
-import { readStoredMessage } from '../messages/read-message.ts'
+import { readKeptMessage } from '../messages/read-message.ts'
 import { StatName } from '../stats/stats.ts'
 import { deadLetterTopic, withTopic } from './send-retry.ts'
 
@@ -72,7 +72,7 @@ export function sendBack(
   context: BrokerContext,
 ): Response | undefined {
   const read = (): Buffer | undefined =>
-    context.role.serving ? readStoredMessage(context, back.offset) : undefined
+    context.role.serving ? readKeptMessage(context, back.offset) : undefined
   return afterReads(context, ticket, read, (bytes) => sendBackRead(back, bytes, ticket, context))
 }
 

@@ -6,7 +6,7 @@
  * Owns the guarantee of progress: other readers pin at most half of the cache, and the oldest may
  * use the other half. An attempt that needs more than that runs with blocking reads.
  */
-import type { Clock } from '@ringledger/base'
+import { assert, type Clock } from '@ringledger/base'
 import { bucketOf, READ_TIME_BOUNDS_MS } from '../../constants.ts'
 import { type Extent, ExtentCache } from './extent-cache.ts'
 import { MISSING, PAGE_BYTES, type Page, PageCache, Priority } from './page-cache.ts'
@@ -40,6 +40,8 @@ const DEMAND_SHARE = 3 / 8
 const URGENT_SHARE = 1 / 2
 /** Every step of a search repeats all earlier ones, so a long search is cheaper in one go. */
 const MAX_STEPS = 512
+/** Beyond this, the results of its earlier steps are evicted before a reader has them all. */
+const MAX_REMOTE_STEPS = 64
 /** Requests with a backlog per round of the broker thread. Between rounds the tail is served. */
 const TURNS_PER_ROUND = 4
 
@@ -70,6 +72,9 @@ export class ReadWait {
   /** The most pages that one of its attempts has touched, and how often that number has grown. */
   neededPages = 0
   steps = 0
+  /** How often it has waited for the bucket, and why one of those reads has failed. */
+  remoteSteps = 0
+  remoteFailure: Error | undefined
   readonly isUrgent: boolean
   readonly resume: (() => void) | undefined
   readonly #onLoaded: (wait: ReadWait) => void
@@ -142,6 +147,10 @@ export class Reads {
   readonly #ranges: number[] = []
   /** The running attempt needs it, and it is being read. */
   #awaited: Extent | undefined
+  /** The waiters of the reads from the bucket that the running attempts have missed. */
+  readonly #remotes: ReadWait[][] = []
+  #attempted: ReadWait | undefined
+  #remoteWaitingCount = 0
   #mark = 0
   #turnsLeft = TURNS_PER_ROUND
   #isResuming = false
@@ -235,6 +244,40 @@ export class Reads {
     this.#awaited = extent
   }
 
+  /**
+   * Aborts the attempt until `endRemote` is called with these waiters. The bucket may hang, so this
+   * wait pins no page and never counts as the oldest. The caller owns its deadline.
+   */
+  awaitRemote(waiters: ReadWait[]): never {
+    assert(this.#isAttempting, 'only an attempt reads from the bucket')
+    this.#hasMissed = true
+    if (this.#attempted !== undefined) this.#remotes.push(waiters)
+    throw ABORT
+  }
+
+  /** The next attempts of these readers see `failure` as `remoteFailure`. Empties the list. */
+  endRemote(waiters: ReadWait[], failure: Error | undefined): void {
+    for (const wait of waiters.splice(0)) {
+      wait.remoteFailure ??= failure
+      if (wait.missingPages === 1) this.#remoteWaitingCount -= 1
+      wait.onPage()
+    }
+  }
+
+  /** A read from the bucket has failed while the running attempt waited for it. */
+  get remoteFailure(): Error | undefined {
+    return this.#attempted?.remoteFailure
+  }
+
+  get mayAwaitRemote(): boolean {
+    return (this.#attempted?.remoteSteps ?? 0) < MAX_REMOTE_STEPS
+  }
+
+  /** Readers that wait for the bucket. `waitingCount` leaves them out. */
+  get remoteWaitingCount(): number {
+    return this.#remoteWaitingCount
+  }
+
   /** For a service, which repeats its attempt in a later duty. It need not do so. */
   newWait(): ReadWait {
     return new ReadWait(this.#onLoaded, true)
@@ -245,13 +288,18 @@ export class Reads {
     if (wait.isWaiting) return PENDING
     const start = this.#paths.length
     const outer = this.#awaited
+    const outerWait = this.#attempted
+    const remoteStart = this.#remotes.length
     try {
+      this.#attempted = wait
       this.#awaited = undefined
       this.#onlyLacksTurn = false
       const value = this.#run(read)
       if (value !== PENDING) this.#onSuccess(wait)
+      else if (this.#remotes.length > remoteStart) return this.#admitRemote(wait, remoteStart)
       if (value !== PENDING || this.#admit(wait, start)) return value
     } finally {
+      this.#attempted = outerWait
       this.#dropRanges(start)
       this.#awaited = outer
     }
@@ -287,7 +335,9 @@ export class Reads {
   prefetch<T>(read: () => T): T | typeof PENDING {
     const start = this.#paths.length
     const outer = this.#awaited
+    const outerWait = this.#attempted
     try {
+      this.#attempted = undefined
       const value = this.#run(read)
       for (let at = start; value === PENDING && at < this.#paths.length; at++) {
         const [position = 0, sizeBytes = 0, stableBytes = 0] = this.#rangeAt(at)
@@ -295,6 +345,7 @@ export class Reads {
       }
       return value
     } finally {
+      this.#attempted = outerWait
       this.#dropRanges(start)
       this.#awaited = outer
     }
@@ -492,6 +543,20 @@ export class Reads {
     return true
   }
 
+  /** Pages that the attempt has missed as well are fetched after its next run. */
+  #admitRemote(wait: ReadWait, start: number): typeof PENDING {
+    const remotes = this.#remotes.splice(start)
+    this.#unpin(wait, this.cache as PageCache)
+    this.#waits.delete(wait)
+    this.#remoteWaitingCount += 1
+    wait.state = 'loading'
+    wait.neededPages = 0
+    wait.remoteSteps += 1
+    wait.missingPages = remotes.length
+    for (const waiters of remotes) waiters.push(wait)
+    return PENDING
+  }
+
   #pinTouched(
     cache: PageCache,
     start: number,
@@ -560,6 +625,8 @@ export class Reads {
     this.#waits.delete(wait)
     wait.neededPages = 0
     wait.steps = 0
+    wait.remoteSteps = 0
+    wait.remoteFailure = undefined
   }
 
   #unpin(wait: ReadWait, cache: PageCache): void {

@@ -96,10 +96,29 @@ export class ConsumeQueue {
 
   /** Where readers begin; maxOffset when there is nothing to read. */
   get minOffset(): number {
-    return Math.min(
-      this.#max,
-      Math.max(this.loggedMinOffset, this.expiredOffset, this.removedOffset),
-    )
+    return this.#visibleFrom(this.keptMinOffset)
+  }
+
+  /** The same without the history in the bucket, for which this queue has no units. */
+  get localMinOffset(): number {
+    return this.#visibleFrom(this.loggedMinOffset)
+  }
+
+  /** The first message that the log or the history still has, even if it is hidden. */
+  get keptMinOffset(): number {
+    const logged = this.loggedMinOffset
+    if (logged === 0) return 0
+    return Math.min(logged, this.#storage.historyFirstOffset(this.topic, this.queueId))
+  }
+
+  /** Whether only the bucket has the message at this offset. */
+  isInHistory(queueOffset: number): boolean {
+    const first = this.#storage.historyFirstOffset(this.topic, this.queueId)
+    return queueOffset >= first && queueOffset < this.loggedMinOffset
+  }
+
+  #visibleFrom(offset: number): number {
+    return Math.min(this.#max, Math.max(offset, this.expiredOffset, this.removedOffset))
   }
 
   /** The first unit whose message the log still has; maxOffset when there is none. */
@@ -284,7 +303,7 @@ export class ConsumeQueue {
   /**
    * `lower`: the smallest offset whose message was stored at or after `timestampMs`. `upper`: the
    * largest one stored at or before it. After the newest message both are maxOffset.
-   * `storeTimestampOf` returns -1 for an unreadable message.
+   * `storeTimestampOf` returns -1 for an unreadable message. Ignores the history.
    */
   offsetByTime(
     timestampMs: number,

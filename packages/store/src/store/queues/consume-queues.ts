@@ -74,6 +74,10 @@ export class ConsumeQueues {
     this.#storage.logMinPosition = position
   }
 
+  set historyFirstOffset(firstOffset: QueueStorage['historyFirstOffset']) {
+    this.#storage.historyFirstOffset = firstOffset
+  }
+
   /**
    * Recovers the units of messages below `limitPosition` from the files; must be called first.
    * `pagesTrusted`: the host has not crashed since they were written. `ends`: the end offsets, by
@@ -238,9 +242,9 @@ export class ConsumeQueues {
     return this.find(topic, queueId)?.minOffset ?? 0
   }
 
-  /** Ignores the topic's own retention period. */
-  loggedMinOffset(topic: string, queueId: number): number {
-    return this.find(topic, queueId)?.loggedMinOffset ?? 0
+  /** Ignores the topic's own retention period, and includes its history. */
+  keptMinOffset(topic: string, queueId: number): number {
+    return this.find(topic, queueId)?.keptMinOffset ?? 0
   }
 
   read(

@@ -9,7 +9,7 @@ export type TimeBoundary = 'lower' | 'upper'
 /** The queue operations that a search needs. */
 export interface SearchableQueue {
   readonly firstStoredOffset: number
-  readonly minOffset: number
+  readonly localMinOffset: number
   readonly maxOffset: number
   unitAt(queueOffset: number, out: ConsumeQueueUnit): boolean
   read(
@@ -83,7 +83,7 @@ export function findOffsetByTime(
   boundary: TimeBoundary,
   storeTimestampOf: (physicalOffset: number, sizeBytes: number) => number,
 ): number {
-  const { minOffset, maxOffset } = queue
+  const { localMinOffset: minOffset, maxOffset } = queue
   const storedFrom = (limitMs: number): number =>
     firstWhere(
       queue,

@@ -90,6 +90,8 @@ export class QueueStorage {
   queueTotal = 0
   /** The log's first position. The messages of units below it are gone. */
   logMinPosition = 0
+  /** Where a queue's history in the bucket begins; Infinity if it has none. */
+  historyFirstOffset: (topic: string, queueId: number) => number = () => Number.POSITIVE_INFINITY
   /** Queues with units that are not in their files yet. */
   unwritten: WritableQueue[] = []
   /** Topics with messages that statistics have not counted yet. */
