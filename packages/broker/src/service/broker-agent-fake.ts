@@ -18,6 +18,7 @@ import { parseDelayLevels } from '@ringledger/store/delay-levels'
 import type { RangeRead } from '@ringledger/store/range-reader'
 import { FakeRangeReader } from '@ringledger/store/range-reader-fake'
 import { encodeStateMessage, type StateRecord } from '@ringledger/store/records'
+import type { HistoryProgress } from '@ringledger/tier'
 import type { LookupRequest } from '@ringledger/tier/history'
 import { Histogram } from 'sharedarraybuffer-ringbuffer'
 import { SEND_TIME_BOUNDS_MS } from '../metrics/bounds.ts'
@@ -59,6 +60,7 @@ export class TestBroker {
   disk!: FakeRangeReader
   readonly storeHost: Buffer
   topicReports = 0
+  readonly historyProgress: (HistoryProgress | undefined)[] = []
   readonly metricPieces: SamplePiece[] = []
   metricsDone = 0
   readonly clusterQuestions: ClusterQuestions[] = []
@@ -161,6 +163,7 @@ export class TestBroker {
           this.metricPieces.push(piece)
           if (isLast) this.metricsDone += 1
         },
+        history: (progress) => this.historyProgress.push(progress),
         log: (_level, line) => this.logLines.push(line),
       },
     })

@@ -116,6 +116,8 @@ class TermUploader {
   readonly #scan: LogScan
   readonly #schedule: ExpirySchedule
   readonly #running = new Set<Task>()
+  /** A task runs again if it got more work while it was ending. */
+  readonly #wanted = new Set<Task>()
   readonly #problems: Record<Task, string> = { scan: '', upload: '', expire: '', collect: '' }
   /** By id. */
   readonly #changes = new Map<number, () => void>()
@@ -168,10 +170,11 @@ class TermUploader {
 
   /** A task that fails is repeated at the next progress. Other errors are bugs, and are fatal. */
   async #run(task: Task, work: () => Promise<void>): Promise<void> {
-    if (this.#running.has(task) || this.#hasEnded) return
+    this.#wanted.add(task)
+    if (this.#running.has(task)) return
     this.#running.add(task)
     try {
-      await work()
+      while (this.#wanted.delete(task) && !this.#hasEnded) await work()
       this.#setProblem(task, '')
     } catch (error) {
       if (!(error instanceof ObjectStoreError || error instanceof LedgerError)) throw error
