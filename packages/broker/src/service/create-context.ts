@@ -40,6 +40,7 @@ import { Deduplicator } from './messages/deduplicator.ts'
 import { LightQueues } from './messages/light-queues.ts'
 import { sentMessages } from './messages/sent-messages.ts'
 import type { MigratedState } from './migration/migration-records.ts'
+import { openPopPosition } from './pop/checkpoint-log.ts'
 import { PopLongPolls } from './pop/long-polling.ts'
 import { ClientCalls } from './port/client-calls.ts'
 import { Connections } from './port/connections.ts'
@@ -147,6 +148,7 @@ export function createContext(
     retention: new Retention({
       ...dependencies,
       openTransactionPosition: () => openTransactionPosition(store),
+      openPopPosition: () => openPopPosition(dependencies),
       log: eventLogOf(report.log),
     }),
     deferred: new ByteBudget(MAX_DEFERRED_BYTES),

@@ -157,8 +157,10 @@ async function queueTails(admin: Admin, topic: string, span: Span): Promise<Queu
     for (const [{ queueId }, value] of queueEntries(response.body, 'offsetTable')) {
       const { minOffset, maxOffset, lastUpdateTimestamp } = asJsonObject(value, 'a queue')
       const offsets = { minOffset: Number(minOffset), maxOffset: Number(maxOffset) }
-      const stats = { ...offsets, lastMs: Number(lastUpdateTimestamp) }
-      if (stats.lastMs > 0) found.push({ place: { topic, address, queueId }, stats })
+      // The broker does not know the time of a message in a bucket that fails.
+      const stats = { ...offsets, lastMs: Number(lastUpdateTimestamp) || Number.MAX_SAFE_INTEGER }
+      if (stats.maxOffset > stats.minOffset)
+        found.push({ place: { topic, address, queueId }, stats })
     }
   }
   return await inParallel(found, MAX_CONCURRENT_REQUESTS, async ({ place, stats }) => {

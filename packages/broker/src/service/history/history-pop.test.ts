@@ -104,6 +104,34 @@ test('a popped message that leaves the log is redelivered from the history', (t)
   assert.deepEqual(numbers(pop(broker)), range(0, 4))
 })
 
+test('retention keeps the record of an open pop, which is rewritten so that the log moves on', (t) => {
+  const segmentBytes = 8_192
+  const settings = { mappedFileSizeCommitLog: segmentBytes, deleteCommitLogFilesInterval: 0 }
+  const { broker, history, fetch } = archived(t, 1, settings)
+  assert.deepEqual(numbers(fetch({ invisibleTime: '3600000' })), [0])
+  const poppedAt = broker.port.endPosition
+  const deleteAll = () => {
+    const end = history.pack()
+    // Only the open pop holds the log back.
+    Object.defineProperty(broker.store, 'deletableTo', { value: end, configurable: true })
+    broker.segments = [poppedAt, end, end + segmentBytes].map((endPosition) => {
+      return { endPosition, modifiedMs: 0 }
+    })
+    broker.agent.context.retention.deleteExpiredNow()
+    for (const _ of range(0, 3)) broker.advance(10_000)
+  }
+  deleteAll()
+  assert.ok(broker.store.logFirstPosition < poppedAt)
+  sendNumbers(broker, 100, 160, 1)
+  deleteAll()
+  assert.equal(broker.store.logFirstPosition, poppedAt)
+  broker.follow(2)
+  broker.lead(3)
+  broker.advance(3_600_000)
+  history.respond()
+  assert.deepEqual(numbers(fetch({ queueId: '0' })), [0])
+})
+
 test('a gRPC consumer receives the history, and forwards it to the dead letters', (t) => {
   const { broker, history } = archived(t, 0)
   const ask = (method, write) => {

@@ -135,7 +135,7 @@ test('a hanging bucket delays only readers of history, and those until a deadlin
   assert.equal(reads.cache.pinnedCount, 0)
   assert.equal(broker.lookups.length, 20)
   assert.deepEqual(numbersIn(broker.request(pullRequest(20))), range(20, 25))
-  broker.advance(7_999)
+  broker.advance(3_999)
   assert.deepEqual(broker.frames(), [])
   broker.advance(1)
   for (const opaque of opaques) assert.equal(broker.responseFor(opaque).code, SERVICE_NOT_AVAILABLE)

@@ -26,8 +26,8 @@ const MIN_RUN_BYTES = 16 * 1024
 const FIRST_RUN_BYTES = 128 * 1024
 /** The runs that the cache should have space for in each queue. */
 const RUNS_PER_QUEUE = 4
-/** Below the 10 s after which the Java client gives up a lite pull or a pop. */
-const WAIT_MS = 8_000
+/** Tools give up after 5 s, and would then not show the cause. */
+const WAIT_MS = 4_000
 /** Java's admin client waits 18 s for a query by key. */
 const KEY_WAIT_MS = 15_000
 /** Statistics go without a store time after this wait. */

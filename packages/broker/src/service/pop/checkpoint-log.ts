@@ -9,8 +9,9 @@
 import { decodeMessage } from '@ringledger/protocol'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import type { Needs } from '../context/context.ts'
-import { isApacheRecord } from '../messages/migrated-pops.ts'
-import { type OnWritten, ReviveQueue } from '../messages/revive-queue.ts'
+import { unitOf } from '../context/store-view.ts'
+import { isApacheRecord, REVIVE_GROUP } from '../messages/migrated-pops.ts'
+import { type OnWritten, ReviveQueue, reviveTopicOf } from '../messages/revive-queue.ts'
 import {
   Checkpoint,
   CheckpointTable,
@@ -40,6 +41,8 @@ const MIN_RECORDS_BEHIND = 20_000
  * so it terminates, and costs at most one record for each that clients cause.
  */
 const RECORDS_BEHIND_PER_OPEN = 2
+/** The same in bytes of the log, on top of half a segment, while a topic has a history. */
+const BYTES_BEHIND_PER_OPEN = 2_048
 const WRITTEN_AGAIN_AT_ONCE = 64
 const MAX_MARKS_PER_RECORD = 2_000
 
@@ -58,6 +61,19 @@ type CheckpointLogContext = Needs<
   'clock' | 'log' | 'offsets' | 'port' | 'settings' | 'store' | 'storeHost' | 'topics'
 >
 
+/**
+ * The position of the first record that a new leader would replay; Infinity if there is none.
+ * Retention must keep it while a topic has a history, because its messages outlive the log.
+ */
+export function openPopPosition(context: Needs<'settings' | 'store'>): number {
+  const { queues, state } = context.store
+  const topic = reviveTopicOf(context)
+  const queue = state.history.topics.size > 0 ? queues.find(topic, QUEUE_ID) : undefined
+  if (queue === undefined) return Number.POSITIVE_INFINITY
+  const next = Math.max(state.offset(topic, REVIVE_GROUP, QUEUE_ID) + 1, queue.minOffset)
+  return unitOf(queue, next)?.physicalOffset ?? Number.POSITIVE_INFINITY
+}
+
 export class CheckpointLog {
   readonly quota: PopQuota
   readonly table: CheckpointTable
@@ -73,6 +89,8 @@ export class CheckpointLog {
   /** Checkpoints whose first record is in flight, with the callbacks that wait for it. */
   readonly #replacing = new Map<Checkpoint, OnWritten[]>()
   #writtenAgain = 0
+  /** The records below `end` precede `position`; those below `agedEnd` precede it by far. */
+  #ageMark = { position: 0, end: 0, agedEnd: 0 }
   /** Callers of `confirmLeadership`, which wait for the next record with marks. */
   readonly #unconfirmed: OnWritten[] = []
   /** Used only during replay. */
@@ -90,6 +108,7 @@ export class CheckpointLog {
     this.#queue = new ReviveQueue(context, QUEUE_ID)
     this.#batches = new GroupCommit(this.#queue)
     this.recovery = new PopOffsetRecovery(context)
+    this.#ageMark.end = this.#queue.end
   }
 
   /** The records of earlier leaders have been replayed. */
@@ -306,8 +325,8 @@ export class CheckpointLog {
     const { end } = this.#queue
     const oldest = this.#order.oldest() ?? end
     const maxBehind = MIN_RECORDS_BEHIND + RECORDS_BEHIND_PER_OPEN * this.quota.size
-    if (end - oldest < maxBehind) return
-    const below = end - maxBehind + 1
+    const below = Math.max(end - maxBehind + 1, this.#agedEnd())
+    if (oldest >= below) return
     for (const checkpoint of this.#order.openBelow(below, WRITTEN_AGAIN_AT_ONCE)) {
       const { messages, id, doneMask, order, isSuspended } = checkpoint
       const record = { messages, id, doneMask, order, isSuspended }
@@ -317,6 +336,18 @@ export class CheckpointLog {
       if (!isWritten) return
       this.#writtenAgain += 1
     }
+  }
+
+  /** The records below this offset would soon hold back retention; see `openPopPosition`. */
+  #agedEnd(): number {
+    const { settings, store } = this.#context
+    if (store.state.history.topics.size === 0) return 0
+    const position = store.dispatchedPosition
+    const stepBytes = settings.mappedFileSizeCommitLog / 2 + BYTES_BEHIND_PER_OPEN * this.quota.size
+    if (position - this.#ageMark.position >= stepBytes) {
+      this.#ageMark = { position, end: this.#queue.end, agedEnd: this.#ageMark.end }
+    }
+    return this.#ageMark.agedEnd
   }
 
   #save(nowMs: number): void {

@@ -29,6 +29,8 @@ export interface RetentionDependencies {
   diskFull(): boolean
   /** The position of the oldest possibly open transaction; Infinity if there is none. */
   openTransactionPosition(): number
+  /** The same for the record of a pop whose messages may be in a history. */
+  openPopPosition(): number
   log: EventLog
 }
 
@@ -171,8 +173,12 @@ export class Retention implements BrokerService {
     }
     // A half message cannot be copied on a full disk, so waiting for the copy would never end.
     const openPosition = diskFull() ? Number.POSITIVE_INFINITY : openTransactionPosition()
-    this.#ends = batch.filter((end) => end <= openPosition)
-    if (this.#ends.length < batch.length) this.#abandonPosition = batch.at(-1) as number
+    const ends = batch.filter((end) => end <= openPosition)
+    if (ends.length < batch.length) this.#abandonPosition = batch.at(-1) as number
+    const popPosition = ends.length === 0 ? 0 : this.#dependencies.openPopPosition()
+    this.#ends = ends.filter((end) => end <= popPosition)
+    // Nor can the record of a pop be rewritten.
+    if (this.#ends.length === 0 && diskFull()) this.#ends = ends.slice(0, 1)
   }
 
   /** The end positions of the oldest segments that are due for deletion by age or disk usage. */

@@ -10,6 +10,8 @@ import { respondingAddresses, routeOf } from '../queries.ts'
 export const NO_END = 9_223_372_036_854_775_807n
 
 export const UNIQUE_KEY_LIMIT = 32
+/** A broker searches a topic's history for up to 15 s. */
+const QUERY_TIMEOUT_MS = 18_000
 
 export type Hold = 'TIMER' | 'DELAY' | 'TRANSACTION'
 /** With `heldAs`, the message is not in its topic: it is pending, or was recalled or rolled back. */
@@ -39,6 +41,7 @@ export async function query(
       code: RequestCode.QUERY_MESSAGE,
       ext: { topic, ...fields },
       accept: [ResponseCode.QUERY_NOT_FOUND],
+      timeoutMs: QUERY_TIMEOUT_MS,
     })
     if (response.code === ResponseCode.SUCCESS) messages.push(...readMessages(response.body))
   }
