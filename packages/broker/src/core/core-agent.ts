@@ -16,6 +16,7 @@ import type {
 } from '../shared/broker-port.ts'
 import type { CountedGrant, PublishedTopic, RoleName } from '../shared/core-port-api.ts'
 import type { AppendError } from '../shared/core-port-frames.ts'
+import type { DispatchBackpressure } from '../shared/dispatch-backpressure.ts'
 import type { SendHold } from '../sockets/send-hold.ts'
 import type { CoreReplica } from './core-log.ts'
 import type { GrantedSends } from './granted-sends.ts'
@@ -47,6 +48,7 @@ export interface CoreAgentDependencies {
   sockets: ClientCommands | undefined
   turn: Turn
   hold: SendHold
+  backpressure: DispatchBackpressure
   /** The log rejected a message for a queue. */
   onRejected(reason: AppendError): void
   /**
@@ -61,7 +63,7 @@ export interface CoreAgentDependencies {
   endLedgerTurn(): void
   /** Passes the IO thread's completions to the replica. */
   pollStorage(): void
-  /** The broker thread is blocked on a full ring. */
+  /** The broker thread is blocked on a full ring, or sends wait for the end of its nap. */
   wakeBroker(): void
 }
 
@@ -214,8 +216,10 @@ export class CoreAgent implements LogCommands {
   }
 
   #updateHolding(): void {
-    const { appender, replica, hold } = this.#dependencies
-    appender.holding = hold.holds || replica.handingOver
+    const { appender, replica, hold, backpressure, wakeBroker } = this.#dependencies
+    const awaitsDispatch = backpressure.update() && appender.serving
+    if (awaitsDispatch) wakeBroker()
+    appender.holding = hold.holds || replica.handingOver || awaitsDispatch
   }
 
   #rejectionOf(queueSlot: number, isForRetention: boolean): AppendError | undefined {

@@ -41,6 +41,7 @@ import { logPathsOf } from '../settings/plain-log-settings.ts'
 import { BrokerPort } from '../shared/broker-port.ts'
 import { MEMBERS_CHANGED, STANDING_CHANGED } from '../shared/core-port-api.ts'
 import { type AppendError, requestLimitBytes } from '../shared/core-port-frames.ts'
+import { DispatchBackpressure } from '../shared/dispatch-backpressure.ts'
 import { ownAddress, ownHost } from '../shared/own-host.ts'
 import { deliverySources } from '../shared/reader-port.ts'
 import { vipPortOf } from '../shared/vip-port.ts'
@@ -455,6 +456,7 @@ export class CoreThread {
       sockets: this.#gate,
       turn: this.#turn,
       hold: new SendHold(this.#clock),
+      backpressure: new DispatchBackpressure(arena, this.#clock),
       onRejected,
       transfer: (brokerId) => this.#transferTo(brokerId),
       askMembers: (question, change) => this.#askMembers(question, change),

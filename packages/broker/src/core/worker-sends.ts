@@ -36,7 +36,7 @@ export class WorkerSends implements CoreClients {
 
   drain(): void {
     this.#moreWaits = false
-    // Sends stay in the rings until it is known who leads.
+    // Meanwhile sends stay in the rings.
     if (this.#dependencies.appender.holding) return
     for (const port of this.#dependencies.ports) {
       if (port.drain((read) => this.#take(port, read))) this.#moreWaits = true

@@ -19,6 +19,7 @@ import { Doorbell, Histogram, LogArena, SpscRing } from 'sharedarraybuffer-ringb
 import { hasLightQueues, isPlain } from '../settings/node-settings.ts'
 import { START_OVER_BYTES } from '../shared/core-port-frames.ts'
 import { usedRatioOf } from '../shared/disk-state.ts'
+import { delaysSends } from '../shared/dispatch-backpressure.ts'
 import { StartProgress } from '../shared/start-progress.ts'
 import {
   ACCESS_CHANGES_WORD_AT,
@@ -70,6 +71,7 @@ export class BrokerThread {
   readonly #data: BrokerWorkerData
   readonly #environment: BrokerEnvironment
   readonly #arena: LogArena
+  readonly #coreBell: Doorbell
   /** The same agent. The store reports records while it is opened, before there is one. */
   readonly #listener: BrokerAgent | undefined
   /** Until a live migration is sealed and applied. */
@@ -84,6 +86,7 @@ export class BrokerThread {
     this.#data = data
     this.#environment = environment
     this.#arena = new LogArena(data.shared.arena)
+    this.#coreBell = new Doorbell(data.shared.coreBell)
     this.port = this.#makePort()
     const log = openBrokerLog(data, this.#arena, this.port, environment.disk)
     this.store = this.#openStore(log)
@@ -114,7 +117,10 @@ export class BrokerThread {
     try {
       if (this.#standby !== undefined) agent.wakeServices()
       if (this.#standby?.duty() === 'done') this.#standby = undefined
+      const arena = this.#arena
+      const { dispatched } = arena
       const isDue = agent.duty()
+      if (arena.dispatched > dispatched && delaysSends(arena, dispatched)) this.#coreBell.ring()
       this.#publishHistory()
       if (isDue) return true
     } catch (error) {
@@ -203,7 +209,7 @@ export class BrokerThread {
       core: {
         toBroker: new SpscRing(shared.coreToBroker),
         fromBroker: new SpscRing(shared.brokerToCore, { startOverBytes: START_OVER_BYTES }),
-        bell: new Doorbell(shared.coreBell),
+        bell: this.#coreBell,
       },
       networkWorkers: shared.networkWorkers.map((worker) => ({
         toBroker: new SpscRing(worker.toBroker),
