@@ -25,7 +25,7 @@ export interface Hello {
    * Whether the replica can read the broker's user and ACL records. Older releases omit this field.
    */
   readonly users?: boolean
-  /** Whether the replica supports the history of topics. No release sends this field. */
+  /** Whether the replica supports the history of topics. Releases up to 0.2.0 omit this field. */
   readonly tiered?: boolean
   /** Whether the replica, as leader, confirms follower reads. Older releases omit this field. */
   readonly reads?: boolean

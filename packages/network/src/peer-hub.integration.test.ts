@@ -503,24 +503,22 @@ test('records of users wait until every peer has said that it reads them', async
 
 test('history waits for every peer, also with a stored membership, and then requires it', async (t) => {
   const { n0 } = await startPair(t)
-  assert.equal(n0.hub.everyPeerKeepsHistory(), false, 'this release does not announce it')
+  assert.equal(n0.hub.everyPeerKeepsHistory(), true)
   let needsHistory = false
   const peers = [{ id: 'n5', host: '127.0.0.1', port: 1 }]
   const { hub, events } = await startNode(t, 'n0', { peers }, { needsHistory: () => needsHistory })
   hub.setPeers(peers)
-  const connectPeer = async (tiered: boolean): Promise<void> => {
+  const connectOlderRelease = async (): Promise<void> => {
     const socket = await dial(t, hub.port)
-    socket.resume().write(helloOf({ selfId: 'n5', targetId: 'n0', tiered }))
+    socket.resume().write(helloOf({ selfId: 'n5', targetId: 'n0' }))
   }
-  for (const tiered of [true, false]) {
-    await Promise.all([once(events, 'connected'), connectPeer(tiered)])
-    assert.equal(hub.everyPeerKeepsHistory(), tiered)
-  }
+  await Promise.all([once(events, 'connected'), connectOlderRelease()])
+  assert.equal(hub.everyPeerKeepsHistory(), false)
   needsHistory = true
   const rejected = new Promise<void>((resolve) =>
     events.on('line', (line) => /keeps history .* upgrade it/.test(line) && resolve()),
   )
-  await Promise.all([rejected, connectPeer(false)])
+  await Promise.all([rejected, connectOlderRelease()])
 })
 
 test('a hub knows which peers understand changes of members', async (t) => {

@@ -419,6 +419,7 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
       repairs: true,
       oldLogs: true,
       users: true,
+      tiered: true,
       reads: true,
       members: true,
       ...(this.#isListed ? { listed: true } : {}),

@@ -69,8 +69,6 @@ export class TestBroker {
   diskFull = false
   everyMemberReadsUsers = true
   everyMemberKeepsHistory = true
-  /** Takes effect at the next `restart`. */
-  packsHistory = true
   segments: LogSegment[] = []
   usedRatios: { log: number; rest: number } = { log: 0.5, rest: 0.5 }
   readonly #directory: string
@@ -147,7 +145,6 @@ export class TestBroker {
       usedRatios: () => this.usedRatios,
       everyMemberReadsUsers: () => this.everyMemberReadsUsers,
       everyMemberKeepsHistory: () => this.everyMemberKeepsHistory,
-      packsHistory: this.packsHistory,
       diskFull: () => this.diskFull,
       damagedEntries: () => 0,
       fastSendTimes: new Histogram(Histogram.allocate(SEND_TIME_BOUNDS_MS)),

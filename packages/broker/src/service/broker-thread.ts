@@ -305,7 +305,6 @@ export class BrokerThread {
       }),
       everyMemberReadsUsers: () => isPlain(settings) || Atomics.load(usersReadWord, 0) !== 0,
       everyMemberKeepsHistory: () => isPlain(settings) || Atomics.load(historyKeptWord, 0) !== 0,
-      packsHistory: false,
       fastSendTimes: new Histogram(shared.sendTimes),
       diskFull: () => Atomics.load(diskFullWord, 0) !== 0,
       report: {

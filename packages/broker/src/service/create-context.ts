@@ -84,8 +84,6 @@ export interface AgentDependencies {
   everyMemberReadsUsers(): boolean
   /** The same for the history of topics. */
   everyMemberKeepsHistory(): boolean
-  /** Something uploads the history of topics. Otherwise retention would wait for it forever. */
-  readonly packsHistory: boolean
   /** This replica's disk has no space for more of the log. */
   diskFull(): boolean
   /** Corrupt entries of this replica's log that are not repaired yet. */
@@ -243,11 +241,11 @@ function checkChange(record: StateRecord, dependencies: AgentDependencies): void
   store.state.check(record)
 }
 
-function checkCanPack({ packsHistory, settings }: AgentDependencies): void {
-  if (packsHistory && hasBackup(settings)) return
-  const reason = packsHistory
-    ? 'history requires a Raft log and object storage. Set objectStoreBucket on every replica'
-    : 'this release keeps no history in object storage. To keep all topics longer, raise fileReservedTime'
+function checkCanPack({ settings }: AgentDependencies): void {
+  if (hasBackup(settings)) return
+  const reason = isPlain(settings)
+    ? 'history requires a Raft log (enableDLegerCommitLog=true)'
+    : 'history requires object storage. Set objectStoreBucket on every replica of the broker group'
   throw new LedgerError('BAD_REQUEST', `the attribute ${HISTORY_RETENTION} is rejected: ${reason}`)
 }
 

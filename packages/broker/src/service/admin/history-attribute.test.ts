@@ -43,17 +43,6 @@ test('the attribute is rejected where it would not work', (t) => {
   leader(t, {}).assertRejected('T', HISTORY, /Set objectStoreBucket/)
 })
 
-test('a broker that uploads no history rejects the attribute, also without a bucket', (t) => {
-  for (const objectStoreBucket of ['bucket', '']) {
-    const { broker, assertRejected } = leader(t, { objectStoreBucket })
-    broker.packsHistory = false
-    broker.restart(true)
-    broker.lead(2)
-    assertRejected('T', HISTORY, /this release keeps no history/)
-    assert.equal(broker.store.state.history.isEnabled, false)
-  }
-})
-
 test('only the first history waits for every replica', (t) => {
   const { broker, update, assertRejected } = leader(t)
   broker.everyMemberKeepsHistory = false
