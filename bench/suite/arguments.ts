@@ -118,9 +118,9 @@ const THREAD_COST = 'scenario/thread-cost'
 
 /** Other benchmarks reject these options, because ignoring one would give misleading results. */
 const TAKEN_BY = {
-  set: [...OWN, ...COMPARED, ...RECOVERY, THREAD_COST, 'peers/checkout'],
+  set: [...OWN, ...COMPARED, ...RECOVERY, THREAD_COST, 'scenario/history', 'peers/checkout'],
   checkout: [...OWN, THREAD_COST, 'peers/checkout'],
-  consumer: [...OWN, 'peers/checkout'],
+  consumer: [...OWN, 'scenario/history', 'peers/checkout'],
   systems: COMPARED,
   backlog: CATCH_UP,
   'log-mib': [...CATCH_UP, THREAD_COST],

@@ -1,0 +1,85 @@
+/** What a history costs its leader and the bucket, by the number of queues that share the packs. */
+import type { Cluster } from '../../test/harness/cluster.ts'
+import { runtimeInfo } from '../../test/harness/name-server.ts'
+import { peakResidentBytes, processorSeconds } from '../../test/load/process-memory.ts'
+import { Bucket } from '../load/bucket.ts'
+import { fill } from '../load/fill.ts'
+import { HISTORY_ATTRIBUTE, historyTemplates, untilIdle } from '../load/history-load.ts'
+import { createTopics } from '../load/topics.ts'
+import { withBrokers } from '../resilience/group.ts'
+import { BODY_BYTES } from '../scenario/measure-send.ts'
+import {
+  type Context,
+  type MetricsSnapshot,
+  numberParameter,
+  type Scenario,
+} from '../suite/scenario.ts'
+
+const QUEUES_PER_TOPIC = 10
+const BACKUP_INTERVAL_MS = 4_000
+const MAX_PUTS_PER_GIB = 45
+const GIB = 2 ** 30
+
+export const scenario: Scenario = {
+  title: 'PUTs, CPU time and memory with a backup alone and with a history, by queues, one replica',
+  parameters: { queues: '10,1000,100000', mib: '2048', compare: 'true' },
+  plots: [
+    { title: 'PUTs per GiB', x: 'queues', figures: ['putsPerGib'], logX: true },
+    { title: 'CPU time', x: 'queues', figures: ['processorUs'], logX: true },
+  ],
+  run: async (context) => {
+    const { queues = '', compare } = context.parameters
+    for (const count of context.quick ? [10] : queues.split(',').map(Number)) {
+      for (const group of compare === 'true' ? ['backup', 'history'] : ['history']) {
+        const bucket = new Bucket(0)
+        const attributes = group === 'history' ? HISTORY_ATTRIBUTE : ''
+        await bucket.serve((options) =>
+          withBrokers(options, async (cluster) => {
+            const figures = await measure(cluster, bucket, count, attributes, context)
+            const label = `${count.toLocaleString('en-US')} queues`
+            context.point({ group, at: count, label, figures })
+            if (context.quick || (figures.putsPerGib as number) <= MAX_PUTS_PER_GIB) return
+            context.missed([`${group}, ${label}: at most ${MAX_PUTS_PER_GIB} PUTs per GiB`])
+          }),
+        )
+      }
+    }
+  },
+}
+
+async function measure(
+  cluster: Cluster,
+  { counts }: Bucket,
+  queues: number,
+  attributes: string,
+  context: Context,
+): Promise<MetricsSnapshot> {
+  const id = await cluster.leader()
+  const [address, pid] = [cluster.addressOf(id), cluster.pidOf(id)]
+  const logEnd = async (): Promise<number> =>
+    Number((await runtimeInfo(address)).commitLogMaxOffset)
+  const topics = Array.from({ length: queues / QUEUES_PER_TOPIC }, (_, at) => `Topic${at}`)
+  context.show(`creating ${topics.length} topics`)
+  await createTopics(address, topics, QUEUES_PER_TOPIC, attributes)
+  const templates = historyTemplates(topics, QUEUES_PER_TOPIC)
+  await untilIdle(pid, BACKUP_INTERVAL_MS)
+  const before = { ...counts, position: await logEnd(), seconds: processorSeconds(pid) }
+  const wanted = context.quick ? 1 : (numberParameter(context, 'mib') * 2 ** 20) / BODY_BYTES
+  const startMs = performance.now()
+  const messages = await fill(address, templates, wanted, (sent) =>
+    context.show(`${queues} queues, ${sent} messages`),
+  )
+  const seconds = (performance.now() - startMs) / 1000
+  await untilIdle(pid, BACKUP_INTERVAL_MS)
+  const logBytes = (await logEnd()) - before.position
+  // The open pack is not uploaded yet.
+  const packs = attributes === '' ? 0 : counts.packPuts + 1
+  return {
+    acknowledgedPerSecond: messages / seconds,
+    putsPerGib: (counts.backupPuts - before.backupPuts + packs) / (logBytes / GIB),
+    packs,
+    meanPackBytes: counts.packBytes / counts.packPuts,
+    processorUs: ((processorSeconds(pid) - before.seconds) * 1e6) / messages,
+    peakResidentBytes: peakResidentBytes(pid),
+  }
+}
