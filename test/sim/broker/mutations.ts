@@ -533,7 +533,7 @@ const IN_BACKUP: readonly BrokerMutation[] = [
     'backup-of-uncommitted',
     'the bucket gets entries that a failover may replace',
     WRITER,
-    'Math.min(this.#progress.committedPosition, this.#dependencies.log.durablePosition())',
+    'Math.min(committed, this.#dependencies.log.durablePosition())',
     'this.#dependencies.log.durablePosition()',
     BACKED_UP,
   ),
