@@ -46,9 +46,7 @@ export interface RunningPeer {
 
 export interface Peer {
   readonly name: string
-  /**
-   * Which part of `--warm` the system needs: 1 for a Java virtual machine, 0 for compiled programs.
-   */
+  /** Which part of `--warm` its JIT compiler needs: 1 for a JVM, 0 for compiled programs. */
   readonly warmShare: number
   start(): Promise<RunningPeer>
 }

@@ -13,7 +13,7 @@ type BrokerOptions = Pick<Options, 'settings' | 'readDelayUs' | 'checkout'>
 export function ringLedger({ settings, readDelayUs, checkout }: BrokerOptions): FlowPeer {
   return {
     name: 'RingLedger',
-    warmShare: 0,
+    warmShare: 0.2,
     start: async () => {
       const cluster = await startGroup({
         nodes: 3,

@@ -3,6 +3,7 @@
  * sleeping on its doorbell, and polls for the main thread's commands when the bell rings.
  */
 import { flushCompileCache } from 'node:module'
+import { setImmediate } from 'node:timers/promises'
 import { parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads'
 import { assert, LedgerError, releaseStartMemory, systemClock } from '@ringledger/base'
 import { NodeDisk } from '@ringledger/io/readers'
@@ -29,6 +30,9 @@ const thread = new BrokerThread(data, {
 
 // Written now, because a process that is killed later would not write it.
 flushCompileCache()
+// The loop never returns to Node.js. Inside the module loader's call, each garbage collection would
+// visit all handles that the loader has made.
+await setImmediate()
 releaseStartMemory()
 try {
   while (!thread.takeCommand()) {

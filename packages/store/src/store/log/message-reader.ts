@@ -123,11 +123,16 @@ export class MessageReader {
 
   /** Whether the message must come from a file, or from the cache of the files. */
   isCold(physicalOffset: number, sizeBytes: number): boolean {
+    return this.#isCold(physicalOffset, sizeBytes, this.#arena.oldest)
+  }
+
+  /** `oldest` is the arena's. Loading it costs more than the rest, so loops load it once. */
+  #isCold(physicalOffset: number, sizeBytes: number, oldest: number): boolean {
     if (sizeBytes < MIN_MESSAGE_BYTES) return false
     const position = this.#entryPositionOf(physicalOffset)
     const isInMemory = this.#isInPlainLog(physicalOffset)
       ? this.#log.isPlainTail(position)
-      : this.#arena.holds(position) || this.#recent.copy(physicalOffset, sizeBytes)
+      : position >= oldest || this.#recent.copy(physicalOffset, sizeBytes)
     return !isInMemory && this.#isCommitted(physicalOffset, sizeBytes)
   }
 
@@ -137,11 +142,12 @@ export class MessageReader {
    */
   require({ physicalOffsets, sizesBytes, count }: MessageRanges): number {
     if (count === 0 || this.isAtTail(physicalOffsets[0] as number)) return 0
+    const { oldest } = this.#arena
     let coldBytes = 0
     for (let at = 0; at < count; at++) {
       const physicalOffset = physicalOffsets[at] as number
       const sizeBytes = sizesBytes[at] as number
-      if (!this.isCold(physicalOffset, sizeBytes)) continue
+      if (!this.#isCold(physicalOffset, sizeBytes, oldest)) continue
       const position = this.#entryPositionOf(physicalOffset)
       this.#log.require(position, physicalOffset + sizeBytes - position)
       coldBytes += sizeBytes
