@@ -4,7 +4,7 @@ import { RequestCode as Code, parseJsonBody, ResponseCode, signed } from '@ringl
 import { exposition } from '../../metrics/exposition.ts'
 import { joinPieces } from '../../metrics/samples.ts'
 import { popLeader } from '../pop/pop-client-fake.ts'
-import { commit, subscribe, timelineOf } from '../timeline/timeline-client-fake.ts'
+import { commit, statusOf, subscribe, timelineOf } from '../timeline/timeline-client-fake.ts'
 import {
   BUCKET,
   FakeHistory,
@@ -173,6 +173,24 @@ test('the timeline does not call a message consumed whose evidence has left the 
   assert.deepEqual(statuses(), ['DEAD_LETTERED'])
   history.archive()
   assert.deepEqual(statuses(), [])
+})
+
+test('the timeline does not call it consumed if retention overtakes the search', (t) => {
+  const { broker, history, ask } = archived(t)
+  const cursor = history.pack()
+  const { message } = history.packed[11]
+  subscribe(broker, 'G', '*')
+  commit(broker, 'G', 0)
+  ask(Code.CONSUMER_SEND_MSG_BACK, { group: 'G', offset: message.physicalOffset, delayLevel: -1 })
+  commit(broker, 'G', 13)
+  const { store } = broker
+  const findByKey = store.findByKey.bind(store)
+  t.mock.method(store, 'findByKey', (topic, ...rest) => {
+    if (topic !== '%DLQ%G') return findByKey(topic, ...rest)
+    store.logFirstPosition = cursor
+    return []
+  })
+  assert.equal(statusOf(broker, message, 'G'), 'REMOVED')
 })
 
 test('a consumer group without an offset chooses its start, without a lookup', (t) => {

@@ -32,6 +32,8 @@ export interface Progress {
   /** Retention or a purge hides it from consumers. */
   readonly isRemoved: boolean
   readonly isPurged: boolean
+  /** Retention has deleted it during the search. A history keeps it, but not its later copies. */
+  readonly isBelowLog: boolean
   /** The consumer offset may have passed it without a consumer. */
   readonly gap: UnknownReason | undefined
   /** The consumer group is known to pop from the queue, so only a pop record proves a delivery. */
@@ -73,6 +75,7 @@ export function progressOf(
   return {
     ...stageOf(context, delivery, firstRecord),
     isRemoved: offset < store.queues.minOffset(topic, queueId),
+    isBelowLog: delivery.physicalOffset < store.logFirstPosition,
     isPurged: isRemovedAt(context, topic, queueId, offset),
     gap: gap && (gap === 'reset' ? 'OFFSET_RESET' : 'BEFORE_KNOWN_OFFSETS'),
     isPopping: isLiteQueue(topic) || popping?.subscriptions.has(topic) === true,
@@ -240,7 +243,7 @@ function ofPassed({ history, progress }: Observed): Outcome<DeliveryStatus> {
   const pop = history.pops.at(-1)
   // The record of its acknowledgement is not in the log yet.
   if (history.isComplete && pop?.isOrdered === false) return unknown('CHANGING')
-  if (isRemoved) return unknown(isPurged ? 'TOPIC_PURGED' : 'REMOVED')
+  if (isRemoved || progress.isBelowLog) return unknown(isPurged ? 'TOPIC_PURGED' : 'REMOVED')
   if (history.isUnreadable) return unknown('UNREADABLE')
   if (history.wasSkipped && history.isComplete && pop === undefined) return { status: 'FILTERED' }
   if (gap !== undefined) return unknown(gap)
