@@ -74,6 +74,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'campaign(state, false, timeoutReason(state))',
     breaks: 'a node that was away raises terms and deposes a healthy leader',
     seeds: 20,
+    from: 5,
   },
   {
     name: 'no-check-quorum',
@@ -161,6 +162,7 @@ export const MUTATIONS: readonly Mutation[] = [
     if (found !== 'ok' || expected.previousChainCrc !== undefined) return found`,
     breaks: 'a torn entry in the tail is taken for whole',
     seeds: 300,
+    from: 3,
   },
   {
     name: 'chain-not-continued',
@@ -211,6 +213,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '    if (inBlock > 0 && this.#end === position) {\n',
     breaks: 'a direct write puts zeros or older bytes in the place of durable entries',
     seeds: 20,
+    from: 4,
   },
   {
     name: 'start-does-not-write-anew',
@@ -277,6 +280,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '  return log.termAt(firstPosition + 1) >= 0\n',
     breaks: 'a list counts because some other entry is in the place of its own',
     seeds: 50,
+    from: 2,
   },
   {
     name: 'list-not-saved',
@@ -320,6 +324,7 @@ export const MUTATIONS: readonly Mutation[] = [
       "  if (kind === 'remove' && id === selfId) return ''\n  if (progress === undefined) return",
     breaks: 'a leader that is no member any more is a part of its majorities',
     seeds: 50,
+    from: 3,
   },
   {
     name: 'learner-campaigns',
@@ -352,6 +357,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '2 * electionTicksMin',
     breaks: 'an idle leader sends heartbeats so rarely that it loses its office',
     seeds: 20,
+    from: 4,
   },
   {
     name: 'install-forgets-members',
@@ -361,6 +367,7 @@ export const MUTATIONS: readonly Mutation[] = [
     breaks:
       'a follower whose log is reset drops a committed configuration, and later leads without it',
     seeds: 200,
+    from: 2,
   },
   {
     name: 'majority-founds-at-once',
@@ -378,6 +385,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'if (isRestoring(state) && isFounding(state)) return state.voteCount',
     breaks: 'the empty replicas of a forced group elect a leader before they have the log',
     seeds: 200,
+    from: 4,
   },
   {
     name: 'first-node-founds-again',
@@ -440,6 +448,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'ackedRound',
     breaks: 'a deposed leader has its reads confirmed by a replica that was emptied meanwhile',
     seeds: 200,
+    from: 5,
   },
   {
     name: 'learners-confirm-reads',
@@ -449,6 +458,7 @@ export const MUTATIONS: readonly Mutation[] = [
       'state.reads.confirm(majorityReached(Float64Array.of(state.round, ...state.peers.map((peer) => (counts(state, peer.id) ? peer.ackedRound : -1)))), state',
     breaks: 'a deposed leader has its reads confirmed by learners',
     seeds: 200,
+    from: 5,
   },
   {
     name: 'install-forgets-old-end',
@@ -457,6 +467,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'lost.untilPosition, firstPosition',
     breaks: 'a follower whose log was reset votes before it has everything back',
     seeds: 200,
+    from: 4,
   },
   {
     name: 'recovery-not-saved',
