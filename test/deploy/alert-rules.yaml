@@ -196,3 +196,47 @@ tests:
             exp_annotations:
               summary: The continuous backup of b reports an error
               description: '"mqadmin doctor" says why.'
+
+  - name: a has short waits and one failed read of history, and the bucket of b is down
+    interval: 1m
+    input_series:
+      - { series: 'ringledger_history_failing{cluster="C", node_id="a"}', values: 0x9 1 0x4 }
+      - {
+          series: 'ringledger_history_retention_wait_seconds{cluster="C", node_id="a"}',
+          values: 8x15,
+        }
+      - {
+          series: 'ringledger_history_failed_reads_total{cluster="C", node_id="a", member="n0"}',
+          values: 0x6 1x8,
+        }
+      - { series: 'ringledger_history_failing{cluster="C", node_id="b"}', values: 1x15 }
+      - {
+          series: 'ringledger_history_retention_wait_seconds{cluster="C", node_id="b"}',
+          values: 0+60x15,
+        }
+      - {
+          series: 'ringledger_history_failed_reads_total{cluster="C", node_id="b", member="n0"}',
+          values: 0+9x15,
+        }
+    alert_rule_test:
+      - alertname: BrokerHistoryFailing
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: C, node_id: b }
+            exp_annotations:
+              summary: b cannot upload, expire or delete history
+              description: '"mqadmin doctor" says why.'
+      - alertname: BrokerHistoryBlocksRetention
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { severity: critical, cluster: C, node_id: b }
+            exp_annotations:
+              summary: Retention on b has waited 12m 0s for an upload of history
+              description: 'Sends are rejected once the disks are full. "mqadmin doctor" says why.'
+      - alertname: BrokerHistoryUnreadable
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: C, node_id: b, member: n0 }
+            exp_annotations:
+              summary: b n0 cannot read history
+              description: '"mqadmin doctor" says why.'

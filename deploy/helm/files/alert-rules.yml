@@ -78,6 +78,26 @@ groups:
         annotations:
           summary: "The continuous backup of {{ $labels.node_id }} reports an error"
           description: '"mqadmin doctor" says why.'
+      - alert: BrokerHistoryFailing
+        expr: max by (cluster, node_id) (ringledger_history_failing) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.node_id }} cannot upload, expire or delete history"
+          description: '"mqadmin doctor" says why.'
+      - alert: BrokerHistoryBlocksRetention
+        expr: max by (cluster, node_id) (ringledger_history_retention_wait_seconds) > 600
+        labels: { severity: critical }
+        annotations:
+          summary: "Retention on {{ $labels.node_id }} has waited {{ $value | humanizeDuration }} for an upload of history"
+          description: 'Sends are rejected once the disks are full. "mqadmin doctor" says why.'
+      - alert: BrokerHistoryUnreadable
+        expr: increase(ringledger_history_failed_reads_total[3m]) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.node_id }} {{ $labels.member }} cannot read history"
+          description: '"mqadmin doctor" says why.'
       - alert: BrokerDamage
         expr: ringledger_damaged_entries > 0
         for: 10m

@@ -52,6 +52,7 @@ function group(name: string, members: readonly BrokerNode[], isReadOnly: boolean
       '',
     )}
     ${backup(leader?.runtime ?? {})}
+    ${topicHistory(leader?.runtime ?? {})}
   </section>`
 }
 
@@ -70,6 +71,20 @@ function backup(runtime: Readonly<Record<string, string>>): ComponentChild {
   })
   const isWell = state === 'continuous' && runtime.backupProblem === ''
   return html`<p class=${isWell ? 'quiet' : 'bad'}>${age} ${state !== 'unknown' && requests}</p>`
+}
+
+function topicHistory(runtime: Readonly<Record<string, string>>): ComponentChild {
+  if (runtime.historyProblem === undefined) return undefined
+  const stored = t('History: {size} in the bucket. Topics: {count}.', {
+    size: size(Number(runtime.historyBytes)),
+    count: whole(Number(runtime.historyTopics)),
+  })
+  const requests = t('Log kept for its upload: {size}. Failed requests: {count}.', {
+    size: size(Number(runtime.historyLagBytes)),
+    count: whole(Number(runtime.historyFailedRequests)),
+  })
+  const isWell = runtime.historyProblem === '' && runtime.historyReadProblem === ''
+  return html`<p class=${isWell ? 'quiet' : 'bad'}>${stored} ${requests}</p>`
 }
 
 function row(

@@ -38,6 +38,8 @@ const HEADINGS: Readonly<Record<string, Text>> = {
   diskUse: 'Disk filling up',
   groupAddressDown: 'Group address down',
   groupBehind: 'Consumer lag',
+  history: 'History',
+  historyReads: 'History',
   memberBehind: 'Replica lagging',
   memberDown: 'Replica down',
   memberJoining: 'Replica joining',

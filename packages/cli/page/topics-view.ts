@@ -9,7 +9,7 @@ import { html } from './html.ts'
 import { t } from './language.ts'
 import { type Column, keyMetrics, renderResponse, table } from './parts.ts'
 import { gaps, type Metric, type Summary, SummaryList, totals } from './summary-list.ts'
-import { tenths, time, whole } from './texts.ts'
+import { size, tenths, time, whole } from './texts.ts'
 import { useCluster } from './throughput.ts'
 import { useResponse } from './use-response.ts'
 
@@ -21,6 +21,10 @@ const METRICS: readonly Metric[] = [
   { key: 'outTps', heading: 'Out/s', draw: tenths },
   { key: 'lag', heading: 'Lag' },
 ]
+const WITH_HISTORY: readonly Metric[] = [
+  ...METRICS,
+  { key: 'historyBytes', heading: 'History', draw: size },
+]
 
 export function TopicsView({ isReadOnly }: { isReadOnly: boolean }): ComponentChild {
   const [withSystem, setWithSystem] = useState(false)
@@ -31,6 +35,7 @@ export function TopicsView({ isReadOnly }: { isReadOnly: boolean }): ComponentCh
   const { value: summary, error } = response
   const { nodes = [] } = useCluster()
   const clusters = [...new Set(nodes.map(({ cluster }) => cluster))]
+  const metrics = summary?.rows.some((row) => 'historyBytes' in row) ? WITH_HISTORY : METRICS
   const onSystem = (event: Event): void => setWithSystem((event.target as HTMLInputElement).checked)
   return html`
     <div class="row">
@@ -42,7 +47,7 @@ export function TopicsView({ isReadOnly }: { isReadOnly: boolean }): ComponentCh
       { value: summary?.rows ?? unmeasured, error },
       (rows) =>
         html`${totals(rows, METRICS)}<section class="card">${summary && gaps(summary)}
-          <${SummaryList} rows=${rows} metrics=${METRICS} view="topics"
+          <${SummaryList} rows=${rows} metrics=${metrics} view="topics"
             prompt=${t('Find a topic')} /></section>`,
     )}`
 }
@@ -100,12 +105,15 @@ export interface TopicStatus {
     readonly broker: string
     readonly queueId: number
     readonly minOffset: number
+    readonly localMinOffset?: number
     readonly maxOffset: number
     readonly lastUpdateTimestamp: number
   }[]
   readonly groups: readonly string[]
   /** Absent in responses of older servers. */
   readonly attributes?: Attributes
+  /** For each broker group on which the topic has one. */
+  readonly history?: readonly { readonly sizeBytes: number; readonly hasGap: boolean }[]
 }
 
 type Attributes = Readonly<Record<string, string>>
@@ -128,6 +136,7 @@ const QUEUE_COLUMNS: Column[] = [
   '>Max offset',
   'Last message',
 ]
+const HISTORY_COLUMNS = QUEUE_COLUMNS.toSpliced(4, 0, '>Local min offset')
 
 export function TopicView({
   topic,
@@ -177,24 +186,32 @@ export function attributeChange(before: Attributes, text: string): string {
   ].join(',')
 }
 
-function topicStatus({ topic, queues, groups }: TopicStatus): ComponentChild {
+function topicStatus({ topic, queues, groups, history = [] }: TopicStatus): ComponentChild {
   const total = queues.reduce((sum, { minOffset, maxOffset }) => sum + maxOffset - minOffset, 0)
-  const rows = queues.map(({ broker, queueId, minOffset, maxOffset, lastUpdateTimestamp }) => [
-    broker,
-    queueId,
-    whole(maxOffset - minOffset),
-    minOffset,
-    maxOffset,
-    time(lastUpdateTimestamp),
+  const hasHistory = history.length > 0
+  const columns = hasHistory ? HISTORY_COLUMNS : QUEUE_COLUMNS
+  const rows = queues.map((queue) => [
+    queue.broker,
+    queue.queueId,
+    whole(queue.maxOffset - queue.minOffset),
+    queue.minOffset,
+    ...(hasHistory ? [queue.localMinOffset ?? queue.minOffset] : []),
+    queue.maxOffset,
+    time(queue.lastUpdateTimestamp),
   ])
+  const historyBytes = history.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
+  const gap =
+    history.some(({ hasGap }) => hasGap) &&
+    html`<p class="bad">${t('The history has a gap, which an operator has accepted.')}</p>`
   const metrics = keyMetrics([
     ['Messages', whole(total)],
     ['Queues', whole(queues.length)],
     ['Consumer groups', whole(groups.length)],
+    ...(hasHistory ? [['History', size(historyBytes)] as const] : []),
   ])
-  return html`${metrics}<${Readers} topic=${topic} names=${groups} />
+  return html`${metrics}${gap}<${Readers} topic=${topic} names=${groups} />
     <section class="card"><h2>${t('Queue details')}</h2>
-      ${table(QUEUE_COLUMNS, rows, t('This topic has no queues.'))}</section>`
+      ${table(columns, rows, t('This topic has no queues.'))}</section>`
 }
 
 function topicButtons(
@@ -205,10 +222,20 @@ function topicButtons(
 ): ComponentChild {
   const clusterName = route.brokerDatas[0]?.cluster
   const fields = queueFields(route.queueDatas[0], attributes)
-  const resize = { title: t('Change {name}', { name: topic }), fields, action: t('Change'), done }
+  const hasHistory = 'tiered.retention.time' in attributes
+  const warning = t('Removing or shortening tiered.retention.time discards history permanently.')
+  const resize = {
+    title: t('Change {name}', { name: topic }),
+    ...(hasHistory && { text: warning }),
+    fields,
+    action: t('Change'),
+    done,
+  }
   const drop = {
     title: t('Delete {name}?', { name: topic }),
-    text: t('Its messages become unreadable.'),
+    text: hasHistory
+      ? t('Its messages become unreadable, and its history is discarded.')
+      : t('Its messages become unreadable.'),
     action: t('Delete'),
     isDanger: true,
     done: () => {

@@ -51,6 +51,18 @@ export const CHINESE = {
   'Consumption resumes at the first message stored at that time, replaying or skipping messages.':
     '从该时间点存储的第一条消息开始消费，消息会被重放或跳过。',
   Create: '创建',
+  History: '历史消息',
+  'History: {size} in the bucket. Topics: {count}.':
+    '历史消息：存储桶中有 {size}。主题数：{count}。',
+  'Log kept for its upload: {size}. Failed requests: {count}.':
+    '为上传而保留的日志：{size}。失败的请求：{count}。',
+  'The history has a gap, which an operator has accepted.':
+    '历史消息中有一段缺口，已由运维人员确认接受。',
+  'Local min offset': '本地最小位点',
+  'Removing or shortening tiered.retention.time discards history permanently.':
+    '删除或缩短 tiered.retention.time 会永久丢弃历史消息。',
+  'Its messages become unreadable, and its history is discarded.':
+    '其消息将无法读取，历史消息也会被丢弃。',
   Backup: '备份',
   'Backup: no restore is known to work.': '备份：尚无已确认可恢复的备份。',
   'Backup: a restore would lack up to {seconds} s.': '备份：恢复时最多缺少 {seconds} 秒的数据。',

@@ -1,2 +1,3 @@
 /** For RingLedger's own packages. This entry point is not published. */
+export * from './remoting/history-attribute.ts'
 export * from './remoting/key-order.ts'

@@ -286,12 +286,33 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
     'On the leader: 1 while the continuous backup reports an error. `mqadmin doctor` names the cause.',
   ),
   ringledger_backup_uploaded_bytes_total: counter(
-    'Bytes uploaded to the bucket. Every replica with objectStoreBucket has this metric.',
+    'Bytes of the continuous backup uploaded. Every replica with objectStoreBucket has this metric.',
   ),
   ringledger_object_store_failed_requests_total: counter(
-    'Failed requests to the bucket, including those that a retry made up for, by reason.',
+    'Failed requests of the continuous backup, including those that a retry made up for, by reason.',
     'reason',
   ),
+  ringledger_history_bytes: gauge(
+    "On the leader: uncompressed size of the topic's messages in the bucket; an estimate once some have expired.",
+    'topic',
+  ),
+  ringledger_history_messages: gauge("On the leader: the topic's messages in the bucket.", 'topic'),
+  ringledger_history_lag_bytes: gauge(
+    'On the leader: log that retention must keep until its history is uploaded. Up to 16 segments or an hour are normal.',
+  ),
+  ringledger_history_retention_wait_seconds: gauge(
+    'On the leader: how long retention has been waiting for an upload of history.',
+  ),
+  ringledger_history_failing: gauge(
+    'On the leader: 1 while the upload, expiry or deletion of history fails. `mqadmin doctor` names the cause.',
+  ),
+  ringledger_history_uploaded_bytes_total: counter('Compressed bytes of history uploaded.'),
+  ringledger_history_failed_requests_total: counter(
+    'Failed requests that write or read history, including those that a retry made up for, by reason.',
+    'reason',
+  ),
+  ringledger_history_failed_reads_total: counter('Reads of history that failed despite retries.'),
+  ringledger_history_waiting_readers: gauge('Requests that wait for a read from the bucket.'),
   ringledger_refused_sends_total: counter('Sends that the log rejected, by reason.', 'reason'),
   ringledger_busy_answers_total: counter(
     'Requests rejected with SYSTEM_BUSY (backpressure), including sends.',

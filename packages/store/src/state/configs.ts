@@ -8,11 +8,12 @@ import type {
   SubscriptionGroupConfig,
   TopicConfig,
 } from '@ringledger/protocol'
-import { SENDS_PAUSED } from '@ringledger/protocol/internal'
+import { HISTORY_RETENTION, SENDS_PAUSED } from '@ringledger/protocol/internal'
 
 import { UNIT_MS } from './delay-levels.ts'
 
 export type { DataVersion, TopicConfig } from '@ringledger/protocol'
+export { HISTORY_RETENTION }
 export type ConsumerGroupConfig = SubscriptionGroupConfig
 
 /** Every replica keeps state for each queue, so their number is limited. */
@@ -67,9 +68,6 @@ export function retentionMs(
   const text = config?.attributes['retention.time']
   return text === undefined ? undefined : parseRetention(text)
 }
-
-/** Keeps a topic's messages in object storage after they have left the local log. */
-export const HISTORY_RETENTION = 'tiered.retention.time'
 
 /** Undefined if the topic has no history. */
 export function historyRetentionMs({

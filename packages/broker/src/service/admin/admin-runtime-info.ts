@@ -55,6 +55,7 @@ export const handleRuntimeInfo: SlicedHandler = function* ({ ext }, context) {
     ...delayProgress(context),
     ...unfinished(context),
     ...backupState(context),
+    ...historyState(context),
     ...(ext.withLastDue === 'true' ? { lastDueMs: String(lastDueMs(context)) } : {}),
     ...sendTimes(context),
     getMessageEntireTimeMax: String(Math.ceil(context.stats.longestReadMs)),
@@ -92,6 +93,24 @@ function backupState({ openWork }: Needs<'openWork'>): Table {
     ...(view.lagBytes !== undefined && { backupLagBytes: String(view.lagBytes) }),
     backupProblem: view.problem,
     backupFailedRequests: String(view.failedRequests),
+  }
+}
+
+function historyState({ openWork, store }: Needs<'openWork' | 'store'>): Table {
+  const { history, historyReader } = openWork()
+  const { topics } = store.state.history
+  if (topics.size === 0) return {}
+  const { view } = history
+  return {
+    historyTopics: String(topics.size),
+    historyBytes: String(topics.values().reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)),
+    historyReadProblem: historyReader.lookups.recentFailure,
+    ...(view && {
+      historyLagBytes: String(view.lagBytes),
+      historyAwaitedMs: String(Math.floor(view.awaitedMs)),
+      historyProblem: view.problem,
+      historyFailedRequests: String(view.failedRequests),
+    }),
   }
 }
 

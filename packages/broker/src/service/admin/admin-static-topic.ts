@@ -28,7 +28,15 @@ import { topicChange, topicInHeader } from './admin-topic.ts'
 const MAX_HISTORY = 1_000
 
 export const handleStaticTopic: Handler<
-  'respond' | 'changes' | 'delayLevelsMs' | 'lightQueues' | 'log' | 'role' | 'settings' | 'topics'
+  | 'respond'
+  | 'changes'
+  | 'delayLevelsMs'
+  | 'lightQueues'
+  | 'log'
+  | 'openWork'
+  | 'role'
+  | 'settings'
+  | 'topics'
 > = (request, context) => {
   requireServing(context)
   const header = topicInHeader(request.ext)

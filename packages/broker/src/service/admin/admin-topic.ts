@@ -84,7 +84,7 @@ export function checkTopicName(topic: string, context: Needs<'delayLevelsMs' | '
 export function topicChange(
   config: Omit<TopicConfig, 'attributes'>,
   attributeChange: string,
-  context: Needs<'changes' | 'delayLevelsMs' | 'lightQueues' | 'settings' | 'topics'>,
+  context: Needs<'changes' | 'delayLevelsMs' | 'lightQueues' | 'openWork' | 'settings' | 'topics'>,
   own: Readonly<Record<string, string>> = {},
 ): StateRecord | undefined {
   checkTopicName(config.topicName, context)
@@ -102,7 +102,7 @@ export function topicChange(
   const attributes = { ...storedAttributes(shown, known?.attributes), ...removed, ...own }
   const changed: TopicConfig = { ...config, attributes }
   if (known !== undefined && sameTopic(known, changed)) return undefined
-  checkHistory(changed, known)
+  checkHistory(changed, known, context)
   return { kind: 'topic', config: changed }
 }
 
@@ -131,7 +131,8 @@ function checkRetention(
     `the attribute retention.time=${attributes['retention.time']} is rejected: the log's ` +
       `retention period is ${fileReservedTime} hours. To extend it for all topics, set ` +
       `fileReservedTime=${hours} on every replica of the broker group (mqadmin ` +
-      `updateBrokerConfig -k fileReservedTime -v ${shellWord(hours)}).`,
+      `updateBrokerConfig -k fileReservedTime -v ${shellWord(hours)}). To keep only this topic ` +
+      'longer, in object storage, use tiered.retention.time.',
   )
 }
 
@@ -162,7 +163,15 @@ export function topicInHeader(
 }
 
 export const handleUpdateTopic: Handler<
-  'respond' | 'changes' | 'delayLevelsMs' | 'lightQueues' | 'log' | 'role' | 'settings' | 'topics'
+  | 'respond'
+  | 'changes'
+  | 'delayLevelsMs'
+  | 'lightQueues'
+  | 'log'
+  | 'openWork'
+  | 'role'
+  | 'settings'
+  | 'topics'
 > = ({ ext, ticket }, context) => {
   requireServing(context)
   const change = topicChange(topicInHeader(ext), ext.attributes ?? '', context)
@@ -170,7 +179,7 @@ export const handleUpdateTopic: Handler<
 }
 
 export const handleUpdateTopicList: SlicedHandler<
-  'changes' | 'delayLevelsMs' | 'lightQueues' | 'role' | 'settings' | 'topics'
+  'changes' | 'delayLevelsMs' | 'lightQueues' | 'openWork' | 'role' | 'settings' | 'topics'
 > = function* (request, context) {
   requireServing(context)
   const listed = yield* listInBody(request, 'topicConfigList', MAX_TOPICS_PER_REQUEST)
@@ -263,12 +272,19 @@ export const handleTopicStats: SlicedHandler<
 > = function* ({ ext }, context) {
   const topic = requireExt(ext, 'topic')
   const config = requireTopic(topic, context, NOT_THERE)
+  const row = context.store.state.history.topics.get(topic)
+  const history = row && {
+    sizeBytes: row.sizeBytes,
+    messageCount: row.messageCount,
+    hasGap: row.hasGap,
+  }
   const entryOf = (queueId: number): [object, object] => {
     const queue = context.store.queues.find(topic, queueId)
     const maxOffset = queue?.maxOffset ?? 0
     const minOffset = queue?.minOffset ?? 0
     const lastMs = maxOffset > 0 ? keptStoreTimeAt(context, queue, maxOffset - 1) : 0
-    const stats = { lastUpdateTimestamp: Math.max(lastMs, 0), maxOffset, minOffset }
+    const local = history && { localMinOffset: queue?.localMinOffset ?? 0 }
+    const stats = { lastUpdateTimestamp: Math.max(lastMs, 0), maxOffset, minOffset, ...local }
     return [messageQueue(context, topic, queueId), stats]
   }
   const queueCount = Math.max(config.readQueueNums, config.writeQueueNums)
@@ -283,7 +299,7 @@ export const handleTopicStats: SlicedHandler<
   yield* context.putCounts.refresh()
   const nowMs = context.clock.monotonicMs()
   const topicPutTps = context.stats.view(StatName.TOPIC_PUT_NUMS, topic, nowMs)?.minute.tps ?? 0
-  return yield* jsonResponse({ offsetTable, topicPutTps })
+  return yield* jsonResponse({ offsetTable, topicPutTps, ...(history && { history }) })
 }
 
 export const handleAllTopics: SlicedHandler<'startedAtMs' | 'store' | 'topics'> = function* (

@@ -43,6 +43,20 @@ test('the attribute is rejected where it would not work', (t) => {
   leader(t, {}).assertRejected('T', HISTORY, /Set objectStoreBucket/)
 })
 
+test('a new history is rejected while the leader has never reached the bucket', (t) => {
+  const { broker, update, assertRejected } = leader(t)
+  update('T', HISTORY)
+  const report = (state) => {
+    const status = { term: 1, state, problem: 'the secret key is wrong', failedRequests: {} }
+    broker.agent.services.backup.onStatus(status)
+  }
+  report('unknown')
+  assertRejected('U', HISTORY, /cannot use the bucket: the secret key is wrong$/)
+  assert.equal(update('T', '+tiered.retention.time=7d').code, ResponseCode.SUCCESS)
+  report('continuous')
+  assert.equal(update('U', HISTORY).code, ResponseCode.SUCCESS)
+})
+
 test('only the first history waits for every replica', (t) => {
   const { broker, update, assertRejected } = leader(t)
   broker.everyMemberKeepsHistory = false

@@ -1,19 +1,31 @@
 /** Decides which topics can have a history (docs/design/history.md). */
 import { isRetryTopic, ResponseCode } from '@ringledger/protocol'
 import { HISTORY_RETENTION, isBatchTopic, type TopicConfig } from '@ringledger/store/configs'
+import type { Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
 import { isLightTopic } from '../topics/light-topics.ts'
 import { isLiteParent } from '../topics/lite-names.ts'
 
 /** `known`: the topic before the change. @throws RequestError INVALID_PARAMETER */
-export function checkHistory(config: TopicConfig, known: TopicConfig | undefined): void {
+export function checkHistory(
+  config: TopicConfig,
+  known: TopicConfig | undefined,
+  context: Needs<'openWork'>,
+): void {
   const value = config.attributes[HISTORY_RETENTION]
   if (value === undefined) return
   const isNew = known?.attributes[HISTORY_RETENTION] === undefined
-  const problem = topicProblem(config)
+  const problem = topicProblem(config) ?? (isNew ? bucketProblem(context) : undefined)
   if (problem === undefined) return
   const subject = isNew ? `the attribute ${HISTORY_RETENTION}=${value}` : 'the change'
   throw new RequestError(ResponseCode.INVALID_PARAMETER, `${subject} is rejected: ${problem}`)
+}
+
+/** A history that cannot be uploaded would hold back retention until the disks are full. */
+function bucketProblem({ openWork }: Needs<'openWork'>): string | undefined {
+  const { state, problem = '' } = openWork().backup.view ?? {}
+  if (state !== 'unknown' || problem === '') return undefined
+  return `the leader cannot use the bucket: ${problem}`
 }
 
 function topicProblem(config: TopicConfig): string | undefined {

@@ -39,6 +39,8 @@ const handleTopicSummaries: SlicedHandler = function* (request, context) {
   yield* context.putCounts.refresh()
   const isLagComplete = refreshLag(context)
   const withAll = extBool(request.ext, 'all', false)
+  const histories = context.store.state.history.topics
+  const hasHistory = histories.size > 0
   const topics = []
   for (const config of [...context.topics.all()]) {
     const topic = config.topicName
@@ -58,9 +60,11 @@ const handleTopicSummaries: SlicedHandler = function* (request, context) {
     }
     const inTps = tpsOf(StatName.TOPIC_PUT_NUMS, topic, context)
     const messages = yield* messagesIn(config, context)
-    topics.push([topic, config.readQueueNums, messages, inTps, outTps, lag])
+    const historyBytes = hasHistory ? [histories.get(topic)?.sizeBytes ?? 0] : []
+    topics.push([topic, config.readQueueNums, messages, inTps, outTps, lag, ...historyBytes])
   }
   const columns = ['topic', 'queues', 'messages', 'inTps', 'outTps', 'lag']
+  if (hasHistory) columns.push('historyBytes')
   return yield* jsonResponse({ isLagComplete, columns, rows: Lazy.array(topics) })
 }
 

@@ -2,7 +2,7 @@
  * Unfinished work, besides the backlog, that prevents removing a broker group. The leader's
  * services count it; followers report none.
  */
-import type { BackupStatus, HistoryStatus } from '@ringledger/tier'
+import type { BackupStatus } from '@ringledger/tier'
 import type { HistoryReader } from '../history/history-reader.ts'
 
 /** The read-only part of a POP `Checkpoint`. */
@@ -40,8 +40,8 @@ export interface BackupView {
 export interface HistoryView {
   /** Of the log after the lowest cursor. Up to 16 segments wait for their pack to fill. */
   readonly lagBytes: number
-  /** Retention would delete segments if they were packed. */
-  readonly isAwaited: boolean
+  /** How long retention has been waiting to delete a segment that is not packed. */
+  readonly awaitedMs: number
   readonly problem: string
   /** Since the process started. */
   readonly failedRequests: number
@@ -64,10 +64,7 @@ export interface OpenWork {
     readonly checkpoints: OpenCheckpoints | undefined
   }
   readonly backup: { readonly view: BackupView | undefined }
-  readonly history: {
-    readonly view: HistoryView | undefined
-    readonly totals: Pick<HistoryStatus, 'uploadedBytes' | 'failedRequests'>
-  }
+  readonly history: { readonly view: HistoryView | undefined }
   /** On every replica: reads the messages that have left the log. */
   readonly historyReader: HistoryReader
   readonly delayedRetries: {

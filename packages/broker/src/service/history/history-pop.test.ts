@@ -120,8 +120,10 @@ test('retention keeps the record of an open pop, which is rewritten so that the 
     broker.agent.context.retention.deleteExpiredNow()
     for (const _ of range(0, 3)) broker.advance(10_000)
   }
+  broker.usedRatios = { log: 0.8, rest: 0.5 }
   deleteAll()
   assert.ok(broker.store.logFirstPosition < poppedAt)
+  assert.equal(broker.agent.context.retention.obstacle, 'pops')
   sendNumbers(broker, 100, 160, 1)
   deleteAll()
   assert.equal(broker.store.logFirstPosition, poppedAt)

@@ -7,6 +7,7 @@ import type { Clock, EventLog } from '@ringledger/base'
 import { decodeMessage, ResponseCode, type StoredMessage } from '@ringledger/protocol'
 import type { HistoryTopic } from '@ringledger/store/history-rows'
 import { packRunsOf, type SpanRun, spanRunsOf } from '@ringledger/tier/history'
+import type { MetricSamples } from '../../metrics/samples.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerReport } from '../context/report.ts'
 import { RequestError } from '../context/request.ts'
@@ -89,6 +90,12 @@ export class HistoryReader implements BrokerService {
   duty(nowMs: number): boolean {
     if (nowMs >= this.nextMs) this.#messages.clear()
     return false
+  }
+
+  measure(samples: MetricSamples): void {
+    if (this.#dependencies.lookUp === undefined && !this.#store.state.history.isEnabled) return
+    samples.add('ringledger_history_failed_reads_total', this.lookups.failedCount)
+    samples.add('ringledger_history_waiting_readers', this.#store.reads.remoteWaitingCount)
   }
 
   /** @throws RequestError if this replica cannot know which topics have a history */
@@ -298,7 +305,7 @@ export class HistoryReader implements BrokerService {
     const offsets = `offsets ${fromOffset} to ${toOffset - 1}`
     const reason = `no pack has the ${offsets} of ${topic}, queue ${queueId}`
     // They may have expired while the lookup waited for its start.
-    if (fromOffset >= (row?.firstOffsets.get(queueId) ?? 0)) this.#logFailure(reason, 'missing')
+    if (fromOffset >= (row?.firstOffsets.get(queueId) ?? 0)) this.lookups.report(reason, 'missing')
     throw historyUnavailable(reason)
   }
 
@@ -334,12 +341,8 @@ export class HistoryReader implements BrokerService {
 
   #malformed(): Error {
     const reason = 'a lookup has returned other messages than those requested'
-    this.#logFailure(reason, 'corrupt')
+    this.lookups.report(reason, 'corrupt')
     return historyUnavailable(reason)
-  }
-
-  #logFailure(text: string, reason: string): void {
-    this.#dependencies.log(`reading history failed: ${text}`, 'history.read_failed', { reason })
   }
 }
 

@@ -26,6 +26,10 @@ const MAX_WAITING = 10_000
 const ABANDON_MS = 60_000
 /** Until then, readers get the error of a failed lookup without another one. */
 const FAILURE_MS = 1_000
+/** `mqadmin doctor` reports a failure for this time. */
+const RECENT_MS = 120_000
+const ABANDONED = 'a lookup has not ended'
+const NO_BUCKET = 'this replica has no objectStoreBucket'
 
 export type Found<Kind extends LookupKind> = Exclude<LookupResult<Kind>, LookupFailure>
 
@@ -75,9 +79,30 @@ export class Lookups implements BrokerService {
   readonly #failures = new Map<string, { readonly error: Error; readonly untilMs: number }>()
   readonly #results: [id: number, result: LookupResult][] = []
   #lastId = 0
+  #failedCount = 0
+  #lastFailure = { cause: '', atMs: Number.NEGATIVE_INFINITY }
 
   constructor(dependencies: LookupDependencies) {
     this.#dependencies = dependencies
+  }
+
+  /** Lookups that failed, since the process started. */
+  get failedCount(): number {
+    return this.#failedCount
+  }
+
+  /** For operators: why the last one failed; empty if that is long ago. */
+  get recentFailure(): string {
+    const { cause, atMs } = this.#lastFailure
+    return this.#dependencies.clock.monotonicMs() - atMs < RECENT_MS ? cause : ''
+  }
+
+  /** Counts and logs a failure that an operator has to look into. */
+  report(cause: string, reason: string): void {
+    const { clock, log } = this.#dependencies
+    this.#failedCount += 1
+    this.#lastFailure = { cause, atMs: clock.monotonicMs() }
+    log(`reading history failed: ${cause}`, 'history.read_failed', { reason })
   }
 
   /** Aborts the running attempt until the lookup has ended. @throws RequestError */
@@ -121,7 +146,8 @@ export class Lookups implements BrokerService {
     for (const [id, flight] of this.#started) {
       if (nowMs < flight.abandonMs) continue
       this.#started.delete(id)
-      this.#end(flight, historyUnavailable('a lookup has not ended'))
+      this.report(ABANDONED, 'timeout')
+      this.#end(flight, historyUnavailable(ABANDONED))
     }
     this.nextMs = Number.POSITIVE_INFINITY
     for (const flight of this.#flights.values()) {
@@ -150,7 +176,10 @@ export class Lookups implements BrokerService {
       if (this.#started.size >= MAX_IN_FLIGHT) return
       this.#queued.delete(flight)
       this.#try(flight, () => {
-        if (lookUp === undefined) throw historyUnavailable('this replica has no objectStoreBucket')
+        if (lookUp === undefined) {
+          this.report(NO_BUCKET, 'bucket')
+          throw historyUnavailable(NO_BUCKET)
+        }
         lookUp(this.#lastId + 1, flight.lookup.request())
         flight.abandonMs = clock.monotonicMs() + ABANDON_MS
         this.#started.set(++this.#lastId, flight)
@@ -172,7 +201,7 @@ export class Lookups implements BrokerService {
   /** The message names the bucket and its keys, which are not for clients. */
   #errorOf({ reason, message }: LookupFailure): RequestError {
     if (reason === 'tooWide') return new RequestError(ResponseCode.SYSTEM_ERROR, message)
-    this.#dependencies.log(`reading history failed: ${message}`, 'history.read_failed', { reason })
+    this.report(message, reason)
     return historyUnavailable(`a request has failed (${reason}); see the broker's log`)
   }
 

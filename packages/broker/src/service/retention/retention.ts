@@ -46,6 +46,7 @@ export interface BlockedSegments {
 export type Obstacle =
   | ''
   | 'transactions'
+  | 'pops'
   | 'timers'
   | 'history'
   | 'snapshot'
@@ -68,6 +69,7 @@ export class Retention implements BrokerService {
   #loggedStuck = false
   #blocked: BlockedSegments | undefined
   #abandonPosition = 0
+  #isHeldByPop = false
 
   constructor(dependencies: RetentionDependencies) {
     this.#dependencies = dependencies
@@ -127,6 +129,7 @@ export class Retention implements BrokerService {
     const { settings, clock } = this.#dependencies
     this.#blocked = undefined
     this.#abandonPosition = 0
+    this.#isHeldByPop = false
     this.obstacle = ''
     this.awaitedPackPosition = 0
     const { log, rest } = this.#dependencies.usedRatios()
@@ -149,6 +152,7 @@ export class Retention implements BrokerService {
 
   #findObstacle(): Obstacle {
     const { store, segments } = this.#dependencies
+    if (this.#isHeldByPop) return 'pops'
     if (this.#abandonPosition > 0) return 'transactions'
     const blockedEnd = this.#blocked?.endPositions[0]
     if (blockedEnd === undefined && this.awaitedPackPosition > 0) return 'history'
@@ -177,6 +181,7 @@ export class Retention implements BrokerService {
     if (ends.length < batch.length) this.#abandonPosition = batch.at(-1) as number
     const popPosition = ends.length === 0 ? 0 : this.#dependencies.openPopPosition()
     this.#ends = ends.filter((end) => end <= popPosition)
+    this.#isHeldByPop = this.#ends.length < ends.length
     // Nor can the record of a pop be rewritten.
     if (this.#ends.length === 0 && diskFull()) this.#ends = ends.slice(0, 1)
   }
@@ -226,6 +231,8 @@ export class Retention implements BrokerService {
       cause = ': the leader must abandon open transactions first'
     else if (this.obstacle === 'timers') {
       cause = ': the oldest one contains pending timer messages or delayed messages'
+    } else if (this.obstacle === 'pops') {
+      cause = ': the oldest one contains the record of an unacknowledged pop'
     } else if (this.obstacle === 'history') {
       cause = ': the oldest one contains history that is not in the bucket yet'
     }

@@ -8,6 +8,7 @@ import type { DataVersion } from '@ringledger/store/configs'
 import type { ReadWait } from '@ringledger/store/reads'
 import type { StateRecord } from '@ringledger/store/records'
 import type { BackupStatus, HistoryRows, HistoryStatus, UploaderChange } from '@ringledger/tier'
+import type { MetricSamples } from '../../metrics/samples.ts'
 import { hasBackup } from '../../settings/object-store-keys.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'
@@ -17,6 +18,7 @@ import { HistoryRecords } from './history-records.ts'
 import { HistoryStarts, lacksStart } from './history-starts.ts'
 
 const NO_BUCKET = 'this replica has no bucket. Set objectStoreBucket on every replica'
+const TOPICS_PER_STEP = 1_000
 
 type Context = Needs<
   'changes' | 'clock' | 'log' | 'retention' | 'role' | 'settings' | 'store' | 'topics'
@@ -34,6 +36,8 @@ interface Term {
   sentVersion: DataVersion | undefined
   scanLimit: number
   isReleasing: boolean
+  /** The oldest wish of retention that the packs have not reached yet. */
+  awaited: { readonly position: number; readonly sinceMs: number } | undefined
 }
 
 export class HistoryKeeper implements BrokerService {
@@ -70,6 +74,7 @@ export class HistoryKeeper implements BrokerService {
       sentVersion: undefined,
       scanLimit: 0,
       isReleasing: false,
+      awaited: undefined,
     }
   }
 
@@ -87,6 +92,7 @@ export class HistoryKeeper implements BrokerService {
       term.progressAtMs = nowMs + settings.backupIntervalMs
       term.starts.refill()
       this.#release(term)
+      this.#timeRetention(term, nowMs)
       this.#tellProgress(term, nowMs)
     }
     return term.starts.duty()
@@ -117,7 +123,7 @@ export class HistoryKeeper implements BrokerService {
 
   /** Undefined on a replica that does not serve, and while no topic has a history. */
   get view(): HistoryView | undefined {
-    const { retention, role, settings, store } = this.#context
+    const { clock, role, settings, store } = this.#context
     const { history } = store.state
     if (!role.serving || history.topics.size === 0) return undefined
     const { term, failedRequests } = this.#status
@@ -125,16 +131,45 @@ export class HistoryKeeper implements BrokerService {
     let problem = term === role.term ? this.#status.problem : ''
     // Nothing is uploaded before the backup has recognised the bucket.
     if (backup?.state === 'unknown') problem ||= backup.problem
+    const nowMs = clock.monotonicMs()
     return {
       lagBytes: Math.max(0, store.committedPosition - history.packedTo),
-      isAwaited: retention.awaitedPackPosition > history.packedTo,
+      awaitedMs: nowMs - (this.#term?.awaited?.sinceMs ?? nowMs),
       problem: hasBackup(settings) ? problem : NO_BUCKET,
       failedRequests: Object.values(failedRequests).reduce((sum, one) => sum + one, 0),
     }
   }
 
-  get totals(): Pick<HistoryStatus, 'uploadedBytes' | 'failedRequests'> {
-    return this.#status
+  measure(samples: MetricSamples): void {
+    if (!hasBackup(this.#context.settings) && this.view === undefined) return
+    samples.add('ringledger_history_uploaded_bytes_total', this.#status.uploadedBytes)
+    for (const [reason, count] of Object.entries(this.#status.failedRequests)) {
+      samples.add('ringledger_history_failed_requests_total', count, reason)
+    }
+    const { view } = this
+    if (view === undefined) return
+    samples.add('ringledger_history_failing', Number(view.problem !== ''))
+    samples.add('ringledger_history_lag_bytes', view.lagBytes)
+    samples.add('ringledger_history_retention_wait_seconds', view.awaitedMs / 1_000)
+  }
+
+  /** Only the leader reports sizes, so that a sum over the replicas is right. */
+  *measureInSteps(samples: MetricSamples): Generator<void> {
+    const { role, store } = this.#context
+    if (!role.serving) return
+    let count = 0
+    for (const { name, sizeBytes, messageCount } of store.state.history.topics.values()) {
+      samples.add('ringledger_history_bytes', sizeBytes, name)
+      samples.add('ringledger_history_messages', messageCount, name)
+      if (++count % TOPICS_PER_STEP === 0) yield
+    }
+  }
+
+  #timeRetention(term: Term, nowMs: number): void {
+    const { awaitedPackPosition: position } = this.#context.retention
+    const { packedTo } = this.#context.store.state.history
+    if (position <= packedTo) term.awaited = undefined
+    else if ((term.awaited?.position ?? 0) <= packedTo) term.awaited = { position, sinceMs: nowMs }
   }
 
   #release(term: Term): void {

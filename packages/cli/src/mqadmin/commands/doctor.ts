@@ -26,6 +26,7 @@ import { findDeadBrokerGroups, findMissingLeaders, findNoBroker } from '../docto
 import { examine } from '../doctor/examine.ts'
 import type { ClusterFacts, Finding } from '../doctor/facts.ts'
 import { findDeadGroupAddresses } from '../doctor/group-addresses.ts'
+import { findHistoryProblems } from '../doctor/history-findings.ts'
 import {
   findOldAddresses,
   findSilentNameServers,
@@ -46,6 +47,7 @@ const CHECKS: readonly Check[] = [
   findMissingReplicas,
   findFullDisks,
   findCorruption,
+  findHistoryProblems,
   findBackupProblems,
   findLaggingReplicas,
   findJoiningReplicas,

@@ -24,6 +24,7 @@ const TOPIC_METRICS: Headings = {
   outTps: 'Out/s',
   lag: 'Lag',
 }
+const WITH_HISTORY: Headings = { ...TOPIC_METRICS, historyBytes: 'History bytes' }
 const GROUP_METRICS: Headings = {
   consumers: 'Consumers',
   outTps: 'Out/s',
@@ -48,7 +49,7 @@ export const topicSummary: AdminCommand<ListOptions & { readonly all?: boolean }
   name: 'topicSummary',
   summary: 'List the topics with their message count, throughput and consumer lag.',
   options: [
-    ...listOptions(TOPIC_METRICS),
+    ...listOptions(WITH_HISTORY),
     { flags: '-a, --all', description: 'include system, retry and dead-letter topics' },
   ],
   example: 'topicSummary --sort lag --limit 20',
@@ -61,7 +62,8 @@ export const topicSummary: AdminCommand<ListOptions & { readonly all?: boolean }
     ])
     const all = [...new Set([...registered, ...summaries.metrics.keys()])]
     const names = options.all === true ? all : usersTopics(brokers, all)
-    return viewOf('Topic', TOPIC_METRICS, names, summaries, options)
+    const hasHistory = summaries.metrics.values().some((row) => 'historyBytes' in row)
+    return viewOf('Topic', hasHistory ? WITH_HISTORY : TOPIC_METRICS, names, summaries, options)
   },
 }
 

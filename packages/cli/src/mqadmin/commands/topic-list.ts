@@ -14,14 +14,16 @@ import {
   RequestCode,
   topicsOfNames,
 } from '@ringledger/protocol'
+import { HISTORY_RETENTION } from '@ringledger/protocol/internal'
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, OPTION } from '../command.ts'
+import { amount, sizeText } from '../doctor/facts.ts'
 import { RejectedError } from '../errors.ts'
 import { type Broker, clusterBrokers, compare, respondingAddress, routeOf } from '../queries.ts'
-import { queueEntries } from '../queue-keys.ts'
 import { formatTime } from '../time.ts'
 import { consumerGroupsOfTopic, consumerGroupsOfTopics } from '../topic-consumer-groups.ts'
-import { columns } from '../view.ts'
+import { type HistorySize, type QueueStatus, topicStatsAt } from '../topic-stats.ts'
+import { columns, type Section } from '../view.ts'
 
 export const topicList: AdminCommand<{ clusterModel?: boolean; user?: boolean }> = {
   name: 'topicList',
@@ -115,7 +117,7 @@ function permissionText(perm: number): string {
 
 export const topicStatus: AdminCommand<{ topic: string; cluster?: string }> = {
   name: 'topicStatus',
-  summary: 'Show the minimum and maximum offset of each queue of a topic.',
+  summary: 'Show the minimum and maximum offset of each queue of a topic, and its history.',
   options: [
     OPTION.topic,
     { flags: '-c, --cluster <cluster>', description: 'query the brokers of this cluster' },
@@ -126,46 +128,65 @@ export const topicStatus: AdminCommand<{ topic: string; cluster?: string }> = {
       cluster === undefined
         ? (await routeOf(admin, topic)).brokers
         : await clusterBrokers(admin, cluster)
-    const queues = []
+    const queues: QueueStatus[] = []
+    const history: HistoryStatus[] = []
     const groups = new Set<string>()
     let attributes: JsonObject = {}
     for (const broker of brokers) {
       const address = respondingAddress(broker)
       if (address === undefined) continue
-      const question = { code: RequestCode.GET_TOPIC_STATS_INFO, ext: { topic } }
-      const response = await admin.invokeBroker(address, question)
-      for (const [queue, value] of queueEntries(response.body, 'offsetTable')) {
-        const offsets = asJsonObject(value, 'a queue')
-        const { minOffset, maxOffset, lastUpdateTimestamp } = offsets
-        queues.push({
-          broker: queue.brokerName,
-          queueId: queue.queueId,
-          minOffset: Number(minOffset),
-          maxOffset: Number(maxOffset),
-          lastUpdateTimestamp: Number(lastUpdateTimestamp),
-        })
+      const stats = await topicStatsAt(admin, address, topic)
+      const own = await attributesOf(admin, address, topic)
+      queues.push(...stats.queues)
+      if (stats.history !== undefined) {
+        const period = String(own[HISTORY_RETENTION])
+        history.push({ broker: broker.name, period, ...stats.history })
       }
       for (const group of await consumerGroupsOfTopic(admin, address, topic)) groups.add(group)
-      attributes = { ...attributes, ...(await attributesOf(admin, address, topic)) }
+      attributes = { ...attributes, ...own }
     }
+    const json = { topic, queues, groups: [...groups].sort(compare), attributes }
+    if (history.length === 0) return { json, sections: [queueTable(queues, false)] }
+    const without = brokersOf(queues).difference(brokersOf(history))
+    const lines = without.values().map((name) => `no history on ${name}: it lacks the attribute`)
+    const text = [...history.map(historyText), ...lines].join('\n')
     return {
-      json: { topic, queues, groups: [...groups].sort(compare), attributes },
-      sections: [
-        {
-          kind: 'table',
-          columns: columns('Broker', '>Queue', '>Min offset', '>Max offset', 'Last update'),
-          rows: queues.map((queue) => [
-            queue.broker,
-            queue.queueId,
-            queue.minOffset,
-            queue.maxOffset,
-            formatTime(queue.lastUpdateTimestamp),
-          ]),
-          empty: 'the topic has no queue',
-        },
-      ],
+      json: { ...json, history },
+      sections: [queueTable(queues, true), { kind: 'text', text }],
     }
   },
+}
+
+interface HistoryStatus extends HistorySize {
+  readonly broker: string
+  readonly period: string
+}
+
+function brokersOf(rows: readonly { readonly broker: string }[]): Set<string> {
+  return new Set(rows.map(({ broker }) => broker))
+}
+
+function queueTable(queues: readonly QueueStatus[], hasHistory: boolean): Section {
+  const local = hasHistory ? ['>Local min offset'] : []
+  return {
+    kind: 'table',
+    columns: columns('Broker', '>Queue', '>Min offset', ...local, '>Max offset', 'Last update'),
+    rows: queues.map((queue) => [
+      queue.broker,
+      queue.queueId,
+      queue.minOffset,
+      ...(hasHistory ? [queue.localMinOffset ?? queue.minOffset] : []),
+      queue.maxOffset,
+      formatTime(queue.lastUpdateTimestamp),
+    ]),
+    empty: 'the topic has no queue',
+  }
+}
+
+function historyText({ broker, period, messageCount, sizeBytes, hasGap }: HistoryStatus): string {
+  const size = `${amount(messageCount, 'message', 'messages')}, ${sizeText(sizeBytes)}`
+  const gap = hasGap ? '; mqadmin tier skip has left a gap' : ''
+  return `history of ${period} on ${broker}: ${size} in the bucket${gap}`
 }
 
 /** Brokers of RocketMQ 4 have no attributes, and reject the request. */

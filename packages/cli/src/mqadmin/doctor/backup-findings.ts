@@ -13,13 +13,14 @@ export function findBackupProblems({ nodes }: ClusterFacts): Finding[] {
     const isOld = Number(values.backupAgeMs) > MAX_AGE_MS + Number(config?.backupIntervalMs ?? 0)
     if (state === 'continuous' && !isOld && cause === '') return []
     const lagMib = numberText(Number(values.backupLagBytes ?? 0) / MIB)
+    const harmless = values.historyTopics === undefined ? 'clients are not affected, and ' : ''
     return {
       kind: 'backup',
       problem: `${broker}: ${describe(values)}${cause === '' ? '' : `. ${cause}`}`,
       advice:
         cause === ''
           ? `the leader has ${lagMib} MiB to upload; if that does not shrink, check the bandwidth to the bucket`
-          : 'clients are not affected, and the leader keeps trying: see docs/operate/continuous-backup.md',
+          : `${harmless}the leader keeps trying: see docs/operate/continuous-backup.md`,
     }
   })
 }

@@ -102,6 +102,14 @@ export function numberText(value: number): string {
   return Math.round(value).toLocaleString('en-US')
 }
 
+const SIZE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB']
+
+export function sizeText(sizeBytes: number): string {
+  const wanted = Math.floor(Math.log2(Math.max(1, sizeBytes)) / 10)
+  const power = Math.min(wanted, SIZE_UNITS.length - 1)
+  return `${(sizeBytes / 1024 ** power).toFixed(power === 0 ? 0 : 1)} ${SIZE_UNITS[power]}`
+}
+
 export function amount(count: number, one: string, many: string): string {
   return count === 1 ? `1 ${one}` : `${numberText(count)} ${many}`
 }

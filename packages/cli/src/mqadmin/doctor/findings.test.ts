@@ -334,6 +334,7 @@ test('a filling disk is reported with what prevents deletion', () => {
     'transactions',
     'history',
     'snapshot',
+    'pops',
     'unexpired',
     'lastSegment',
   ]) {

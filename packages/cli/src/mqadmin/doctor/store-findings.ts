@@ -59,7 +59,12 @@ function obstacleOf(runtime: Values, config: Values): [reason?: string, remedy?:
     case 'history':
       return [
         'the oldest segment has history that is not in the bucket yet',
-        'the leader uploads it: if this persists, restore its access to the bucket',
+        'the leader uploads it: if this persists, restore its access to the bucket, or accept a gap with: mqadmin tier skip',
+      ]
+    case 'pops':
+      return [
+        'the oldest segment has the record of an unacknowledged pop, whose message may be in a history',
+        'the leader rewrites it when the log has grown by a segment: if this persists, add disk space',
       ]
     case 'snapshot':
       return [
