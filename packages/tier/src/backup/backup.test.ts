@@ -8,6 +8,7 @@ import { ObjectStoreError } from '../objects/object-store.ts'
 import { FakeObjectStore } from '../objects/object-store-fake.ts'
 import { findBackup, planRestore, readBackup } from './backup-reader.ts'
 import { BackupWriter } from './backup-writer.ts'
+import { CommitTimes } from './commit-times.ts'
 
 const ENTRY_BYTES = 1_024
 const SEGMENT_BYTES = 4 * ENTRY_BYTES
@@ -82,6 +83,14 @@ test('after retention has overtaken the upload, the status and a restore stay be
   // A leader that has kept more of the log closes the gap.
   assert.equal((await (await leader(store))(0, 13)).restorable.position, 13 * ENTRY_BYTES)
   assert.deepEqual(await restored(store), part(0, 13))
+})
+
+test("a predecessor's clock that was ahead does not make a lagging backup look new", () => {
+  const first = { committedPosition: 9, wallMs: 1_000, monotonicMs: 500 }
+  const times = new CommitTimes(first)
+  times.add(first)
+  assert.equal(times.timeOf({ from: 0, to: 5, storedMs: 900 }), 400)
+  assert.ok(times.timeOf({ from: 0, to: 5, storedMs: 1_300 }) < first.monotonicMs)
 })
 
 test('a deleted object is found by the next listing, and uploaded again', async () => {

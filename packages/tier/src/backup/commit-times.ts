@@ -26,8 +26,9 @@ export class CommitTimes {
   /** A monotonic time at which nothing after `run` was committed yet. */
   timeOf({ to, storedMs }: Run): number {
     const sample = this.#samples.findLast(({ committedPosition }) => committedPosition <= to)
-    // Of the time before this term, only the clock of an earlier leader tells.
+    // Of the time before this term, only the clock of an earlier leader tells. A store time in the
+    // future shows that one of the clocks is wrong, not that the backup is up to date.
     const { monotonicMs, wallMs } = this.#first
-    return sample?.monotonicMs ?? monotonicMs - Math.max(0, wallMs - storedMs)
+    return sample?.monotonicMs ?? monotonicMs - Math.abs(wallMs - storedMs)
   }
 }
