@@ -298,6 +298,7 @@ function simulations() {
     'several broker groups in the simulation': seedArguments(BROKER_SIM, 1_000_000, 2),
     'the group address in the simulation': seedArguments(BROKER_SIM, 500_000, 8),
     'the continuous backup in the simulation': seedArguments(BROKER_SIM, 50_000, 6),
+    'the history in the simulation': seedArguments(BROKER_SIM, 75_000, 4),
     'the simulation finds bugs in brokers': [BROKER_SIM, ...mutations],
     'exhaustive search': ['test/search/run.ts', '--quick'],
   }).map(([name, args]) => check(name, 0, NODE, args, options))

@@ -30,6 +30,8 @@ import { FAR_MS, LITE_TOPICS, Producers } from './producers.ts'
 import { type PullConsumer, startPullConsumers } from './pull-consumers.ts'
 import { brokerNameOf, type Scenario } from './settings.ts'
 import type { Wires } from './sockets.ts'
+import { CommittedLog } from './tiered/committed-log.ts'
+import { Tiering } from './tiered/tiering.ts'
 import { Timelines } from './timelines.ts'
 
 /** Longer than every period at which a broker saves something in the simulation. */
@@ -56,6 +58,8 @@ export class BrokerGroup implements Cluster {
   readonly nameServers: NameServers
   readonly clocks: Clocks
   readonly bucket: Bucket | undefined
+  readonly committedLog: CommittedLog | undefined
+  readonly tiering: Tiering | undefined
   readonly history: History
   readonly nodes: readonly SimNode[]
   readonly nemesis: Nemesis
@@ -74,12 +78,16 @@ export class BrokerGroup implements Cluster {
     this.wires = shared.wires
     this.nameServers = shared.nameServers
     this.clocks = new Clocks(this.loop)
-    this.bucket = scenario.backup && new Bucket(this, scenario.backup)
+    const isUploaded = (key: string): boolean => this.bucket?.has(key) === true
+    const log = scenario.tiering && new CommittedLog(this, isUploaded)
+    this.committedLog = log
+    this.bucket = scenario.backup && new Bucket(this, scenario.backup, log)
     this.history = new History(this.loop, this.clocks, scenario.limits[WINDOW] as number)
     this.network = peers.connect(scenario, (at) => this.nodes[at]!)
     this.nodes = Array.from({ length: scenario.nodes }, (_, at) => new SimNode(this, at))
     this.names = this.nodes.map(({ name }) => name)
     this.nemesis = new Nemesis(this)
+    this.tiering = log && new Tiering(this, log, this.bucket as Bucket, () => this.#settle())
     balanceGroupAddress(this)
   }
 
@@ -134,12 +142,17 @@ export class BrokerGroup implements Cluster {
     await this.#endure([])
     this.#checkReplicas(undefined, [])
     await othersHaveLeft
+    if (this.tiering !== undefined) {
+      await this.tiering.drill()
+      if (this.scenario.hasProcedures) await this.#followManual(undefined)
+    }
     await this.#expire()
     this.#checkReplicas(undefined, [])
   }
 
-  async #endure(models: readonly Model[]): Promise<void> {
-    const { nemesis, bucket } = this
+  async #endure(own: readonly Model[]): Promise<void> {
+    const { nemesis, bucket, tiering } = this
+    const models = tiering === undefined ? own : [...own, tiering]
     this.network.troubled = true
     if (bucket !== undefined) this.loop.spawn(this.loop.director, () => bucket.keepRestoring())
     for (const endMs = this.loop.nowMs + this.scenario.faultPhaseMs; this.loop.nowMs < endMs; ) {
@@ -161,6 +174,7 @@ export class BrokerGroup implements Cluster {
 
   /** The manual's procedures, then the end of the retention period. */
   async age(operator: Operator, timelines: Timelines): Promise<void> {
+    if (this.tiering !== undefined) await this.tiering.drill()
     if (this.scenario.hasProcedures) await this.#followManual(operator)
     await this.#expire()
     this.#checkReplicas(operator, [])
@@ -174,11 +188,16 @@ export class BrokerGroup implements Cluster {
   }
 
   /** On the store that the run has left, with its users, open pops and timer messages. */
-  async #followManual(operator: Operator): Promise<void> {
+  async #followManual(operator: Operator | undefined): Promise<void> {
     const procedures = new Procedures(this, this.nemesis, this.bucket)
-    await procedures.run(() => this.#await(() => this.#lagging() ?? this.#behind()))
-    await this.#await(() => this.#lagging() ?? procedures.missing())
+    if (operator === undefined) await new Operator(this).admitApplications()
+    await procedures.run(
+      () => this.#settle(),
+      (continues) => this.tiering?.work(continues),
+    )
+    await this.#await(() => this.#lagging() ?? procedures.missing() ?? this.tiering?.missing())
     procedures.stop()
+    if (this.tiering !== undefined) await this.tiering.adopt()
     await this.#awaitSilence()
     this.#checkReplicas(operator, [])
   }
@@ -186,6 +205,11 @@ export class BrokerGroup implements Cluster {
   #enter(phase: Phase): void {
     this.phase = phase
     this.say('world', `${phase} after ${this.loop.events} events`)
+    this.tiering?.onPhase(phase)
+  }
+
+  #settle(): Promise<void> {
+    return this.#await(() => this.#lagging() ?? this.#behind())
   }
 
   #await(problem: () => string | undefined): Promise<void> {
@@ -196,7 +220,7 @@ export class BrokerGroup implements Cluster {
   }
 
   /** The replicas that the leader counts as members. */
-  get #members(): SimNode[] {
+  get members(): SimNode[] {
     const leader = this.nodes.find(({ isServing }) => isServing)
     const listed = leader?.process?.broker?.agent.context.role.members ?? []
     if (listed.length === 0) return this.nodes.slice(0, this.scenario.members)
@@ -206,7 +230,7 @@ export class BrokerGroup implements Cluster {
   #lagging(): string | undefined {
     const leaders = this.nodes.filter(({ isServing }) => isServing)
     if (leaders.length !== 1) return `${leaders.length} replicas lead`
-    const late = this.#members.find(({ process }) => {
+    const late = this.members.find(({ process }) => {
       return !process?.isStarted || process.isClosing || !process.registration?.isAdmitted
     })
     return late && `${late.name} is not admitted`
@@ -224,7 +248,7 @@ export class BrokerGroup implements Cluster {
     let last = { name: '', atMs: this.loop.nowMs }
     await this.#await(() => {
       const { nowMs } = this.loop
-      for (const node of this.#members) {
+      for (const node of this.members) {
         if (changes.get(node) !== node.diskChanges) last = { name: node.name, atMs: nowMs }
         changes.set(node, node.diskChanges)
       }
@@ -236,7 +260,7 @@ export class BrokerGroup implements Cluster {
   }
 
   #unrepaired(): string | undefined {
-    for (const { name, store, corruptUnits } of this.#members) {
+    for (const { name, store, corruptUnits } of this.members) {
       if (corruptUnits.size === 0) continue
       const problem = store ? unrepairedIn(store, this.history, corruptUnits) : 'no process runs'
       if (problem !== undefined) return `${problem} on ${name}`
@@ -245,12 +269,12 @@ export class BrokerGroup implements Cluster {
   }
 
   #behind(): string | undefined {
-    const positions = this.#members.map(({ store }) => store?.dispatchedPosition)
+    const positions = this.members.map(({ store }) => store?.dispatchedPosition)
     return new Set(positions).size > 1 ? `replicas have applied ${positions.join(', ')}` : undefined
   }
 
   #checkReplicas(operator: Operator | undefined, pulls: readonly PullConsumer[]): void {
-    const stores = new Map(this.#members.map(({ name, store }) => [name, store as BrokerStore]))
+    const stores = new Map(this.members.map(({ name, store }) => [name, store as BrokerStore]))
     checkSameState(stores)
     for (const [name, store] of stores) {
       operator?.checkTables(name, store)
@@ -282,7 +306,7 @@ export class BrokerGroup implements Cluster {
     }
     first.hasBadDerivedFiles = true
     this.count('lostGroups')
-    await this.#await(() => this.#lagging() ?? this.#behind())
+    await this.#settle()
     check(this.leader?.store as BrokerStore)
   }
 
@@ -296,7 +320,7 @@ export class BrokerGroup implements Cluster {
       disk.shownUsedRatio = UsedRatio.EXPIRED
     }
     await this.#await(() => {
-      for (const { name, disk, settings, store } of this.#members) {
+      for (const { name, disk, settings, store } of this.members) {
         const segments = disk.list(settings.storePathDLedgerCommitLog).length
         const snapshotsBytes = Math.max(
           SNAPSHOTS_BYTES,
@@ -310,6 +334,7 @@ export class BrokerGroup implements Cluster {
       return undefined
     })
     if (this.bucket !== undefined) await this.#loseAllDisks(this.bucket)
+    if (this.tiering !== undefined) await this.tiering.audit()
     this.say('world', 'the last timers are due')
     for (const { host } of this.nodes) this.clocks.set(host, FAR_MS + 60_000)
     await this.#await(() => {
@@ -317,10 +342,11 @@ export class BrokerGroup implements Cluster {
       return lost && `${lost.name} is never delivered`
     })
     await this.#await(() => {
-      const queues = this.#members[0]?.store?.queues
+      const queues = this.members[0]?.store?.queues
       const kept = LITE_TOPICS.find((name) => queues?.maxOffset(liteQueueOf(Topic.LITE, name), 0))
       return kept && `the lite topic ${kept} never expires`
     })
+    if (this.tiering !== undefined) await this.tiering.finish()
     await this.#awaitSilence()
   }
 }

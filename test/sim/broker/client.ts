@@ -23,6 +23,8 @@ const VERSION = 493
 /** Besides the time for which a request asks to be held. */
 const TIMEOUT_MS = 700
 const PAUSE_MS = 100
+/** Of the long polls of clients that follow routes. */
+export const POLL_MS = 2_000
 /** Responses of a broker that works, after which a client stays with it. */
 const USUAL: ReadonlySet<number> = new Set([
   ResponseCode.SUCCESS,

@@ -1,5 +1,8 @@
 /** What nodes and clients see of the simulated world. */
 import type { Random } from '@ringledger/base'
+import type { FakeDisk } from '@ringledger/io'
+import type { LogArena } from 'sharedarraybuffer-ringbuffer'
+import type { NodeSettings } from '../../../packages/broker/src/settings/node-settings.ts'
 import { ensure } from '../failure.ts'
 import type { SimNetwork } from '../network.ts'
 import type { BucketAccess } from './backup/access.ts'
@@ -30,6 +33,19 @@ export interface ClientEnvironment extends Shared {
   readonly phase: Phase
 }
 
+/** Reads each entry from the first replica that has applied it. */
+export interface LogFollower {
+  follow(replica: Replica, arena: LogArena, applied: number, firstPosition: number): void
+  /** A restore has lost the log from here on. */
+  forgetFrom(position: number): void
+}
+
+export interface Replica {
+  readonly name: string
+  readonly settings: NodeSettings
+  readonly disk: FakeDisk
+}
+
 /** The world as one broker group and its own clients see it. */
 export interface Environment extends ClientEnvironment {
   readonly names: readonly string[]
@@ -37,6 +53,8 @@ export interface Environment extends ClientEnvironment {
   readonly clocks: Clocks
   /** Undefined without a continuous backup. */
   readonly bucket: BucketAccess | undefined
+  /** Undefined if no topic has a history. */
+  readonly committedLog: LogFollower | undefined
 }
 
 /** A part of the workload, with its own promises. */

@@ -269,7 +269,7 @@ export class QueueReader {
   #readQueue(queue: ConsumeQueue, readOffset: number): void {
     const { topic, queueId, maxOffset } = queue
     const units = this.#history.unitsOf(topic, queueId)
-    let next = Math.max(readOffset, queue.minOffset)
+    let next = Math.max(readOffset, queue.localMinOffset)
     const found: Omit<Unit, 'sent'>[] = []
     queue.read(next, maxOffset - next, (queueOffset, position, sizeBytes, tagsCode) => {
       return found.push({ queueId, queueOffset, position, sizeBytes, tagsCode }) > 0

@@ -90,6 +90,23 @@ export const LIMITS: readonly Limit[] = [
   limit('store/entries/log-walk.ts', 'WINDOW_BYTES', 2 * KIB, 64 * KIB),
 ]
 
+/** Only seeds with a history draw these. The others have the shipped values. */
+export const HISTORY_LIMITS: readonly Limit[] = [
+  limit('service/pop/redelivery.ts', 'MAX_LOADING', 2),
+  limit('service/pop/redelivery.ts', 'MAX_FETCHING', 1, 16),
+  limit('service/history/history-reader.ts', 'MESSAGE_CACHE_BYTES', 32 * KIB, 64 * MIB),
+  limit('service/history/history-reader.ts', 'IDLE_MS', 300, 60_000),
+  limit('service/history/history-reader.ts', 'MIN_RUN_BYTES', KIB),
+  limit('service/history/history-reader.ts', 'FIRST_RUN_BYTES', KIB, 4 * KIB, 128 * KIB),
+  limit('service/history/lookups.ts', 'MAX_IN_FLIGHT', 4, 64),
+  limit('../../tier/src/history/expiry.ts', 'MAX_PACE_MS', 700, 1_500),
+  limit('../../tier/src/history/message-lookups.ts', 'GROUPS_AT_ONCE', 2, 32),
+  limit('../../tier/src/history/queue-lookups.ts', 'PACKS_PER_LOOKUP', 2, 32),
+  limit('../../tier/src/history/uploader.ts', 'MAX_PACKED_BYTES', 12 * KIB, 256 * MIB),
+  limit('../../tier/src/history/uploader.ts', 'GARBAGE_INTERVAL_MS', 8_000),
+  limit('../../tier/src/history/uploader-scan.ts', 'CHUNK_BYTES', 2 * KIB, 64 * KIB),
+]
+
 /** Periods of routing, scaling and gRPC, and the backup's limits, which every seed shortens alike. */
 export const ROUTE_INTERVAL_MS = 3_500
 const PERIODS: readonly Limit[] = [
@@ -108,22 +125,25 @@ const PERIODS: readonly Limit[] = [
   limit('sockets/grpc/client-sessions.ts', 'BALANCED_RENEWAL_LIMIT_MS', 3_000),
 ]
 
-const setters = new Map<string, (value: number) => void>()
+const setters = new Map<string, (value?: number) => void>()
 
 /** Called by the shipped files as the loader has changed them. */
-export function offerLimit(file: string, name: string, set: (value: number) => void): void {
-  setters.set(`${file} ${name}`, set)
+export function offerLimit(key: string, shipped: number, set: (value: number) => void): void {
+  setters.set(key, (value = shipped) => set(value))
 }
 
 /** The source with its limits as variables. Offsets stay, which the coverage report relies on. */
 export function withLimits(path: string, source: string): string {
-  const own = [...LIMITS, ...PERIODS].filter((one) => sourcePath(one.file) === path)
+  const own = [...LIMITS, ...HISTORY_LIMITS, ...PERIODS].filter(
+    (one) => sourcePath(one.file) === path,
+  )
   if (own.length === 0) return source
   let changed = `${source}\nimport { offerLimit } from '${import.meta.url}'\n`
   for (const { file, name } of own) {
     const parts = changed.split(new RegExp(`\\bconst(?= ${name}\\b)`))
     if (parts.length !== 2) throw new Error(`${file} does not define ${name} once`)
-    changed = `${parts.join('let  ')}offerLimit('${file}', '${name}', (v) => { ${name} = v })\n`
+    const offer = `offerLimit('${file} ${name}', ${name}, (v) => { ${name} = v })`
+    changed = `${parts.join('let  ')}${offer}\n`
   }
   return changed
 }
@@ -131,8 +151,8 @@ export function withLimits(path: string, source: string): string {
 /** By file and name, with a space between them. */
 export type LimitValues = Readonly<Record<string, number>>
 
-export function drawLimits(random: Random): LimitValues {
-  const entries = LIMITS.map(({ file, name, values }) => {
+export function drawLimits(random: Random, limits: readonly Limit[] = LIMITS): LimitValues {
+  const entries = limits.map(({ file, name, values }) => {
     return [`${file} ${name}`, values[randomBetween(random, 0, values.length)]]
   })
   return Object.fromEntries(entries)
@@ -140,7 +160,8 @@ export function drawLimits(random: Random): LimitValues {
 
 export function setLimits(values: LimitValues): void {
   const periods = PERIODS.map(({ file, name, values }) => [`${file} ${name}`, values[0]!] as const)
-  for (const [limit, value] of [...Object.entries(values), ...periods]) {
+  const shipped = HISTORY_LIMITS.map(({ file, name }) => [`${file} ${name}`, undefined] as const)
+  for (const [limit, value] of [...shipped, ...Object.entries(values), ...periods]) {
     const set = setters.get(limit)
     if (set === undefined) throw new Error(`${limit} was loaded before the simulation's loader`)
     set(value)

@@ -63,10 +63,14 @@ export class Operator implements Model {
     await client.insist({ code: RequestCode.UPDATE_COLD_DATA_FLOW_CTR_CONFIG, ext: {}, body })
   }
 
-  async admitApplications(): Promise<void> {
+  admitApplications(): Promise<void> {
+    return this.admit(APPLICATION.accessKey, ['Topic:*', 'Group:*'])
+  }
+
+  async admit(username: string, resources: readonly string[]): Promise<void> {
     if (!this.#world.scenario.hasUsers) return
-    await this.#createUser(APPLICATION.accessKey)
-    await this.#client.insist(grant(APPLICATION.accessKey, ['Topic:*', 'Group:*']))
+    await this.#createUser(username)
+    await this.#client.insist(grant(username, resources))
   }
 
   start(): void {

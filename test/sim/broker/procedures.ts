@@ -49,8 +49,14 @@ export class Procedures implements Model {
     return this.#applications.missing()
   }
 
-  /** `settle` waits until the broker group is healthy and idle. Returns when the faults end. */
-  async run(settle: () => Promise<void>): Promise<void> {
+  /**
+   * `settle` waits until the broker group is healthy and idle, and `onStart` can add clients.
+   * Returns when the faults end.
+   */
+  async run(
+    settle: () => Promise<void>,
+    onStart: (continues: () => boolean) => void,
+  ): Promise<void> {
     const { random } = this.#world
     const bucket = this.#bucket
     const groups = Object.values(Reader).filter((group) => group !== Reader.LATE)
@@ -61,10 +67,12 @@ export class Procedures implements Model {
     this.#applications = new Applications(this.#world)
     this.#client.run(() => this.#administer())
     this.#client.run(() => this.#resendDeadLetters())
-    if (bucket !== undefined) bucket.isTroubled = true
+    if (bucket !== undefined) bucket.isTroubled = bucket.keepsPacks = true
+    onStart(() => this.#applications.isProducing)
+    const startMs = this.#world.loop.wallMs()
     await this.#underFaults(1_500)
     const restores = random() < 0.5
-    const backup = await (restores && bucket ? this.#download(bucket) : this.#copy())
+    const backup = await (restores && bucket ? this.#download(bucket, startMs) : this.#copy())
     this.#applications.startPulling(Reader.LATE, Reader.LATE)
     if (restores) {
       await this.#underFaults(2_000)
@@ -101,9 +109,12 @@ export class Procedures implements Model {
     }
   }
 
-  async #download(bucket: Bucket): Promise<Copy> {
-    const node = pick(this.#world.random, this.#world.nodes)
-    return { node, ...(await bucket.restore(node)) }
+  async #download(bucket: Bucket, startMs: number): Promise<Copy> {
+    const { loop, nodes, random, scenario } = this.#world
+    const node = pick(random, nodes)
+    const rewinds = scenario.tiering !== undefined && random() < 0.5
+    const untilMs = rewinds ? startMs + random() * (loop.wallMs() - startMs) : undefined
+    return { node, ...(await bucket.restore(node, untilMs)) }
   }
 
   /** The survivor of a lost majority lacks what the others have committed without it. */
@@ -133,6 +144,8 @@ export class Procedures implements Model {
     const keptTo = Math.min(committedPosition, tail.endPosition)
     const { nowMs } = this.#world.loop
     history.forgetFrom(keptTo)
+    this.#world.committedLog?.forgetFrom(keptTo)
+    if (this.#bucket !== undefined) this.#bucket.keepsPacks = false
     this.#applications.onRestored()
     // A response that is on its way may still acknowledge such a message.
     this.#excuseLater(500, ({ askedMs, position }) => askedMs <= nowMs && position >= keptTo)

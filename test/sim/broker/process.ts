@@ -272,6 +272,7 @@ export class SimProcess {
     )
     const reader = new QueueReader(name, broker.store, world.history, this.#node.corruptUnits)
     const narrowWindow = this.#windowNarrower()
+    const arena = new LogArena(this.#shared.arena)
     if (world.scenario.limits[EAGER_QUEUES] !== 1_000) reader.skipKnown()
     this.broker = broker
     overwriteDeliveries(broker.port, world)
@@ -286,6 +287,8 @@ export class SimProcess {
       }
       narrowWindow()
       this.#stepWithoutBlocking(broker)
+      const { dispatchedPosition, logFirstPosition } = broker.store
+      world.committedLog?.follow(this.#node, arena, dispatchedPosition, logFirstPosition)
       reader.readNew()
     })
   }

@@ -3,12 +3,21 @@ import { type Random, randomBetween, seededRandom } from '@ringledger/base'
 import type { Credentials } from '@ringledger/protocol'
 import type { NodeSettings } from '../../../packages/broker/src/settings/node-settings.ts'
 import { testSettings } from '../../../packages/broker/src/settings/settings-fake.ts'
-import { drawLimits, FIRST_CLUSTER_SEED, type LimitValues, SCRUB_REST } from './limits.ts'
+import type { PackLimits } from '../../../packages/tier/src/index.ts'
+import {
+  drawLimits,
+  FIRST_CLUSTER_SEED,
+  HISTORY_LIMITS,
+  type LimitValues,
+  SCRUB_REST,
+} from './limits.ts'
 
 /** Within each million, seeds from here on have a group address behind a load balancer. */
 export const FIRST_GROUP_ADDRESS_SEED = 500_000
 /** Within each 100,000, seeds from here on have a continuous backup. */
 export const FIRST_BACKUP_SEED = 50_000
+/** Within each 100,000, seeds from here on also have topics with a history. */
+export const FIRST_HISTORY_SEED = 75_000
 const GROUP_PORT = 10_921
 const NAME_SERVERS: readonly string[] = ['10.0.1.1:9876', '10.0.1.2:9876']
 export const ADMIN: Credentials = { accessKey: 'admin', secretKey: 'admin-password' }
@@ -54,6 +63,8 @@ const FAVOURITE_KINDS = ['', '', '', 'once', 'once', 'lite', 'commit', 'delayed'
 const WORKLOADS = ['plain', 'marked', 'listed', 'fifo', 'lite', 'static'] as const
 export type Workload = (typeof WORKLOADS)[number]
 
+const DRILLS = ['none', 'none', 'outage', 'fullDisk', 'skip', 'wrongBucket'] as const
+
 export interface BackupScenario {
   readonly intervalMs: number
   readonly rewindHours: number
@@ -63,6 +74,20 @@ export interface BackupScenario {
   readonly faultRate: number
   /** All requests fail while the faults last, so that retention can overtake the upload. */
   readonly hasOutage: boolean
+}
+
+export interface TieringScenario {
+  /** Retention deletes all that it can while the faults last. */
+  readonly hasPressure: boolean
+  readonly pops: 'never' | 'ordered' | 'unordered'
+  /** A gRPC consumer lags too. */
+  readonly receives: boolean
+  readonly drill: (typeof DRILLS)[number]
+  /** The operator lets a restored broker group delete the packs of its predecessors. */
+  readonly adopts: boolean
+  /** The operator accepts gaps while the faults last. */
+  readonly skips: boolean
+  readonly packLimits: Partial<PackLimits>
 }
 
 export interface Scenario {
@@ -115,6 +140,8 @@ export interface Scenario {
   readonly flushMs: number
   readonly syncMs: number
   readonly backup: BackupScenario | undefined
+  /** Undefined: no topic has a history. */
+  readonly tiering: TieringScenario | undefined
   readonly broker: Partial<NodeSettings>
   readonly limits: LimitValues
 }
@@ -155,12 +182,56 @@ export function groupScenariosOf(seed: number): Scenario[] {
   // One thread runs all broker groups, and they share their users.
   const { usesWebAssembly, flushMs, syncMs, hasUsers } = first
   const rots = all.some(({ faults }) => faults.unitRot > 0)
-  const limits = { ...first.limits, ...(rots && { [SCRUB_REST]: 3_000 }) }
+  const hasHistory = seed % (2 * FIRST_BACKUP_SEED) >= FIRST_HISTORY_SEED
+  const random = seededRandom(Math.imul(seed, 0x165667b1) ^ 0x71e2ed)
+  const limits = {
+    ...first.limits,
+    ...(rots && { [SCRUB_REST]: 3_000 }),
+    ...(hasHistory && drawLimits(random, HISTORY_LIMITS)),
+  }
   const { workloads, busyGroups } = drawClients(seed, first.groups)
   const common = { usesWebAssembly, flushMs, syncMs, hasUsers, limits, workloads }
   return all.map((own) => {
-    return { ...own, ...common, hasOwnClients: !own.scales && busyGroups.includes(own.group) }
+    const hasOwnClients = !own.scales && busyGroups.includes(own.group)
+    const scenario = { ...own, ...common, hasOwnClients, tiering: undefined }
+    return hasHistory ? withHistory(scenario, random) : scenario
   })
+}
+
+/** The clients of the history are a workload of their own, so most such runs have no other. */
+function withHistory(scenario: Scenario, random: Random): Scenario {
+  const { faults, broker, scales, groups } = scenario
+  const hasPressure = faults.rot + faults.unitRot === 0 || scales || random() < 0.6
+  const segmentBytes = random() < 0.8 ? 16 * KIB : broker.mappedFileSizeCommitLog
+  const hasOwnClients = scenario.hasOwnClients && random() < (groups > 1 ? 0.5 : 0.2)
+  return {
+    ...scenario,
+    hasOwnClients,
+    hasProcedures: scenario.hasProcedures && (hasOwnClients || random() < 0.5),
+    faults: hasPressure
+      ? { ...faults, rot: 0, unitRot: 0, retention: faults.retention + 1 }
+      : faults,
+    broker: { ...broker, mappedFileSizeCommitLog: segmentBytes as number },
+    tiering: {
+      hasPressure,
+      pops: pick(random, ['never', 'ordered', 'unordered', 'unordered'] as const),
+      receives: random() < 0.4,
+      drill: hasPressure ? pick(random, DRILLS) : 'none',
+      adopts: random() < 0.7,
+      skips: groups === 1 && random() < 0.1,
+      packLimits: {
+        packBytes: pick(random, [6, 16, 256]) * KIB,
+        packKeys: pick(random, [12, 1_000]),
+        packsPerIndex: pick(random, [1, 2, 3, 4, 64]),
+        blockBytes: pick(random, [200, 2 * KIB, 64 * KIB]),
+        pageBytes: pick(random, [40, 200, 32 * KIB]),
+        cacheBytes: pick(random, [16 * KIB, 1_024 * KIB]),
+        readAheadBytes: pick(random, [4, 64]) * KIB,
+        maxRequests: pick(random, [4, 32]),
+        maxRunningLookups: pick(random, [4, 32]),
+      },
+    },
+  }
 }
 
 /** Requests are what a run costs, so only one in 16 has all clients, and the others a sample. */
@@ -173,7 +244,10 @@ function drawClients(seed: number, groups: number) {
   return { workloads, busyGroups }
 }
 
-function drawScenario(seed: number, group: number): Omit<Scenario, 'hasOwnClients' | 'workloads'> {
+function drawScenario(
+  seed: number,
+  group: number,
+): Omit<Scenario, 'hasOwnClients' | 'workloads' | 'tiering'> {
   const random = seededRandom(Math.imul(seed, 0x85ebca6b) ^ 0x5ce7a ^ (group << 24))
   const groups = seed < FIRST_CLUSTER_SEED ? 1 : seed % 8 < 6 ? 2 : 3
   const hasGroupAddress = seed % FIRST_CLUSTER_SEED >= FIRST_GROUP_ADDRESS_SEED

@@ -94,9 +94,13 @@ export class World implements Shared {
   async #runPhases(): Promise<void> {
     this.nameServers.start()
     await Promise.all(this.groups.map((group) => group.start()))
+    if (this.scenario.tiering && !this.scenario.scales) {
+      await Promise.all(this.groups.map(({ tiering }) => tiering?.setUp()))
+    }
     if (this.scenario.scales) return await runScaling(this, this.groups)
     if (this.groups.length > 1) return await runSideBySide(this, this.groups)
     const group = this.groups[0] as BrokerGroup
+    if (!this.scenario.hasOwnClients) return await group.workForOthers(Promise.resolve())
     const operator = await group.setUp()
     await group.age(operator, await group.work(operator))
   }

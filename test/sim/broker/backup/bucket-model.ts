@@ -38,6 +38,7 @@ export class BucketModel {
   /** Also the deleted objects. */
   readonly #contents = new Map<string, Buffer>()
   readonly #groups = new Map<string, GroupKeys>()
+  readonly #retiredIds = new Set<string>()
 
   /** The end of the log in the bucket that follows `position` without a gap. */
   endFrom(groupId: string, position: number): number {
@@ -73,6 +74,13 @@ export class BucketModel {
     return below.map(({ key }) => key).filter((key) => this.objects.has(key))
   }
 
+  /** The backup of `groupId` is deleted by the broker group that has adopted it. */
+  retire(groupId: string, successorId: string): void {
+    const isReplaced = this.restorableEnd(successorId) >= 0
+    ensure(isReplaced, `the backup of ${groupId} is deleted, but its successor has none`)
+    this.#retiredIds.add(groupId)
+  }
+
   change(key: string, bytes: Buffer | undefined): void {
     const { groupId, kind, numbers } = fieldsOf(key)
     const before = this.restorableEnd(groupId)
@@ -86,6 +94,7 @@ export class BucketModel {
       this.#contents.set(key, bytes)
       this.objects.set(key, bytes)
     }
+    if (this.#retiredIds.has(groupId)) return
     const after = this.restorableEnd(groupId)
     ensure(after >= before, `a change of ${key} moves the backup's end from ${before} to ${after}`)
   }
@@ -110,7 +119,8 @@ export class BucketModel {
     const [first = 0, second = 0, third = 0] = numbers
     const { starts, log } = this.#keysOf(groupId)
     if (kind === 'log') log.push({ key, from: second, to: third })
-    else starts.push({ key, position: first, completeAt: second, atMs: third })
+    else if (kind === 'start')
+      starts.push({ key, position: first, completeAt: second, atMs: third })
     log.sort((one, other) => one.from - other.from)
     starts.sort(compareStarts)
   }

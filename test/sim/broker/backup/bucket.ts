@@ -4,7 +4,6 @@
  * restore is an unbroken part of the committed log that reaches as far as was reported.
  */
 import { LedgerError, type Random, seededRandom } from '@ringledger/base'
-import type { FakeDisk } from '@ringledger/io'
 import { ledgerSettingsOf } from '../../../../packages/broker/src/settings/ledger-settings.ts'
 import { writeNewGroup } from '../../../../packages/io/src/backup/restore-log.ts'
 import { checkEntries } from '../../../../packages/io/src/entries/check-entries.ts'
@@ -20,6 +19,8 @@ import type { Thread } from '../event-loop.ts'
 import type { Cluster } from '../nemesis.ts'
 import type { SimNode } from '../node.ts'
 import { type BackupScenario, pick } from '../settings.ts'
+import type { CommittedLog } from '../tiered/committed-log.ts'
+import { isAboutPacks, PackRules } from '../tiered/pack-rules.ts'
 import type { BucketAccess, Sender } from './access.ts'
 import { BucketModel, fieldsOf } from './bucket-model.ts'
 
@@ -32,12 +33,20 @@ const FAULTS: readonly StoreFault[] = [
   'truncate',
 ]
 const TIMEOUT_MS = 1_500
+/** Longer than local readers may be held up. */
+const OUTAGE_TIMEOUT_MS = 4_000
 const MAX_LATE_MS = 4_000
 const HOUR_MS = 3_600_000
 
 export class Bucket implements BucketAccess {
   /** Faults also occur outside of the fault phase. */
   isTroubled = false
+  /** `wrongBucket`: processes that start meanwhile have the settings of another, empty one. */
+  trouble: 'outage' | 'wrongBucket' | undefined
+  /** No pack is deleted, because an older copy of the broker group is about to continue. */
+  keepsPacks = false
+  readonly #packs: PackRules | undefined
+  readonly #misdirected = new WeakSet<Sender>()
   readonly #world: Cluster
   readonly #scenario: BackupScenario
   readonly #random: Random
@@ -45,34 +54,52 @@ export class Bucket implements BucketAccess {
   /** Of the group id that was seen last. */
   #groupId = ''
 
-  constructor(world: Cluster, scenario: BackupScenario) {
+  constructor(world: Cluster, scenario: BackupScenario, log: CommittedLog | undefined) {
     this.#world = world
     this.#scenario = scenario
     this.#random = seededRandom(Math.imul(world.scenario.seed, 0x2545f491) ^ world.scenario.group)
+    this.#packs = log && new PackRules(world, log, this.#model, this.#rewindMs)
+  }
+
+  has(key: string): boolean {
+    return this.#model.objects.has(key)
+  }
+
+  /** A pack, or an object of an adopted predecessor. */
+  orphan(): string | undefined {
+    return this.#packs?.orphanOf(this.#groupId)
   }
 
   connect(thread: Thread, sender?: Sender): FakeObjectStore {
     const { loop } = this.#world
     const random = this.#random
+    const wait = (isTimeout: boolean): Promise<void> => {
+      const timeoutMs = this.trouble === 'outage' ? OUTAGE_TIMEOUT_MS : TIMEOUT_MS
+      const delayMs = isTimeout ? timeoutMs : random() ** 3 * this.#scenario.maxDelayMs
+      return new Promise((resolve) => loop.plan(thread, Math.floor(delayMs), resolve))
+    }
+    if (sender !== undefined && this.trouble === 'wrongBucket') {
+      const check = (key: string) => ensure(!isAboutPacks(key), `${key} goes to another bucket`)
+      this.#misdirected.add(sender)
+      return new FakeObjectStore({ wait, onChange: (key) => this.#guard(() => check(key)) })
+    }
     return new FakeObjectStore({
       objects: this.#model.objects,
       random,
       pageSize: this.#scenario.pageSize,
       faultOf: (operation, key) => {
         if (sender !== undefined) this.#guard(() => this.#checkRequest(sender, operation, key))
-        return this.#drawFault()
+        const isHeld = this.keepsPacks && operation === 'delete' && isAboutPacks(key)
+        return isHeld ? 'throttle' : this.#drawFault()
       },
-      wait: (isTimeout) => {
-        const delayMs = isTimeout ? TIMEOUT_MS : random() ** 3 * this.#scenario.maxDelayMs
-        return new Promise((resolve) => loop.plan(thread, Math.floor(delayMs), resolve))
-      },
+      wait,
       later: (effect) => void loop.plan(loop.director, random() * MAX_LATE_MS, effect),
       onChange: (key, bytes) => this.#guard(() => this.#onChange(key, bytes)),
     })
   }
 
   checkStatus(sender: Sender, status: BackupStatus): void {
-    this.#guard(() => this.#checkStatus(sender, status))
+    if (!this.#misdirected.has(sender)) this.#guard(() => this.#checkStatus(sender, status))
   }
 
   /** The shipped code calls the checks from promises, whose failure would not end the run. */
@@ -115,10 +142,11 @@ export class Bucket implements BucketAccess {
     }
   }
 
-  /** A new disk for `node`, with all that the bucket has. */
-  async restore(node: SimNode): Promise<{ disk: FakeDisk; committedPosition: number }> {
+  /** A new disk for `node`, with all that the bucket has, or if possible up to `untilMs`. */
+  async restore(node: SimNode, untilMs?: number) {
     for (let attempt = 0; attempt < 100; attempt++) {
-      const restored = await this.#tryRestore(node)
+      const restored = await this.#tryRestore(node, attempt < 3 ? untilMs : undefined)
+      if (restored && untilMs !== undefined && attempt < 3) this.#world.count('rewinds')
       if (restored !== undefined) return restored
       await this.#world.loop.pass(200)
     }
@@ -152,6 +180,7 @@ export class Bucket implements BucketAccess {
 
   #drawFault(): StoreFault | undefined {
     const { phase } = this.#world
+    if (this.trouble === 'outage') return 'hang'
     if (phase === 'trouble' && this.#scenario.hasOutage)
       return pick(this.#random, ['throttle', 'hang'])
     const isFaulty = phase === 'trouble' || this.isTroubled
@@ -161,7 +190,15 @@ export class Bucket implements BucketAccess {
   }
 
   #checkRequest(sender: Sender, operation: Operation, key: string): void {
+    if (this.#packs !== undefined && isAboutPacks(key)) {
+      this.#packs.checkRequest(sender.groupId(), operation, key)
+      return
+    }
     const { groupId, kind, numbers } = fieldsOf(key)
+    if (operation !== 'put' && this.#packs?.hasAdopted(sender.groupId(), groupId)) {
+      if (operation === 'delete') this.#model.retire(groupId, sender.groupId())
+      return
+    }
     ensure(groupId === sender.groupId(), `${operation} ${key} by the group ${sender.groupId()}`)
     this.#groupId = groupId
     if (operation === 'put' && kind === 'log') {
@@ -177,7 +214,10 @@ export class Bucket implements BucketAccess {
     const world = this.#world
     const { kind, numbers } = fieldsOf(key)
     world.say('bucket', `${bytes === undefined ? 'loses' : 'gets'} ${key}`)
-    world.count(bytes === undefined ? 'deletedObjects' : `${kind}Objects`)
+    if (isAboutPacks(key)) {
+      if (bytes === undefined) this.#packs?.checkDeletion(key)
+      world.count(bytes === undefined ? 'deletedPacks' : 'packs')
+    } else world.count(bytes === undefined ? 'deletedObjects' : `${kind}Objects`)
     if (bytes !== undefined && kind === 'log') {
       const segmentBytes = world.nodes[0]!.settings.mappedFileSizeCommitLog
       const place = { segmentBytes, previousChainCrc: -1, lastIndex: undefined }

@@ -38,7 +38,9 @@ export function startTier(
     if (report.kind === 'backupStatus') bucket.checkStatus(sender, report.status)
     process.report(structuredClone(report))
   }
-  const tier = new TierThread(data, { store, disk: readerDisk(node, thread), workers, note })
+  const disk = readerDisk(node, thread)
+  const limits = node.world.scenario.tiering?.packLimits ?? {}
+  const tier = new TierThread(data, { store, disk, workers, limits, note })
   return (request) => {
     const isProgress = request.kind === 'backup' && request.progress !== undefined
     if (isProgress) commits.push({ atMs: loop.nowMs, position: arena.committed })

@@ -17,6 +17,10 @@ export const Routed = {
   FIFO: 'Sequenced',
   LITE: 'Chats',
 } as const
+/** In the seeds that have a history. */
+export const WITH_HISTORY: readonly string[] = Object.values(Routed).filter(
+  (one) => one !== Routed.LITE,
+)
 /** Has its own clients and deliveries, because scaling must never move its keys. */
 export const STATIC_TOPIC = 'Fixed'
 export const Readers = {
@@ -158,6 +162,9 @@ export class Deliveries implements Model {
     if (reached.has(reader)) return false
     return this.#groups.every(({ history, scenario }, at) => {
       if (history.abandoned.has(name) && mayAbandon(scenario)) return false
+      // Retry topics and half messages have no history.
+      const needsLog = UNORDERED_READERS.includes(reader) || kind === 'commit'
+      if (scenario.tiering && WITH_HISTORY.includes(message.topic) && !needsLog) return true
       return history.deletedBelow <= (floors[at] as number)
     })
   }

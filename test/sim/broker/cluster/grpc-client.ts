@@ -12,11 +12,11 @@ import {
 } from '../../../../packages/broker/src/shared/grpc/schema.ts'
 import { GrpcCode } from '../../../../packages/broker/src/shared/grpc/status.ts'
 import { ensure } from '../../failure.ts'
-import { SimClient } from '../client.ts'
+import { POLL_MS, SimClient } from '../client.ts'
+import type { ClientEnvironment } from '../environment.ts'
 import type { Task } from '../event-loop.ts'
-import { addressOf, pick } from '../settings.ts'
+import { addressOf, pick, type Scenario } from '../settings.ts'
 import { GrpcChannel } from './grpc-channel.ts'
-import { type Outside, POLL_MS } from './outside.ts'
 
 const TIMEOUT_MS = 1_500
 /** The texts of JavaScript's own errors, which a broker returns like any other. */
@@ -31,18 +31,23 @@ export interface Consumer {
   readonly clientType: number
 }
 
+interface GrpcWorld extends ClientEnvironment {
+  /** The broker groups whose replicas it calls. */
+  readonly groups: readonly { readonly scenario: Scenario }[]
+}
+
 export class SimGrpcClient {
   /** Has the thread and the name. */
   readonly process: SimClient
   queues: readonly Proto<'MessageQueue'>[] = []
   onCommand: (command: Proto<'TelemetryCommand'>) => void = () => {}
-  readonly #world: Outside
+  readonly #world: GrpcWorld
   readonly #channels = new Map<string, GrpcChannel>()
   /** The addresses that it was configured with. */
   readonly #endpoints: readonly string[]
 
   /** `consumer`: absent for a producer. */
-  constructor(world: Outside, name: string, topicName: string, consumer?: Consumer) {
+  constructor(world: GrpcWorld, name: string, topicName: string, consumer?: Consumer) {
     const topic = { name: topicName }
     const { group, clientType = ClientType.PRODUCER } = consumer ?? {}
     const settings =

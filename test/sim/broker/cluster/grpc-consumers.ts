@@ -3,9 +3,10 @@ import { isDeepStrictEqual } from 'node:util'
 import { framed, type Proto } from '../../../../packages/broker/src/shared/grpc/schema.ts'
 import { GrpcCode } from '../../../../packages/broker/src/shared/grpc/status.ts'
 import { ensure } from '../../failure.ts'
+import { POLL_MS } from '../client.ts'
 import { Readers } from './deliveries.ts'
 import { ClientType, SimGrpcClient } from './grpc-client.ts'
-import { type Outside, POLL_MS } from './outside.ts'
+import type { Outside } from './outside.ts'
 import { CHATS } from './remoting-clients.ts'
 
 const INVISIBLE_MS = 2_500

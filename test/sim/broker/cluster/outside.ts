@@ -18,8 +18,6 @@ import type { Wires } from '../sockets.ts'
 import { Deliveries, type Message } from './deliveries.ts'
 
 export const KEYS = 3
-/** Of long polls. */
-export const POLL_MS = 2_000
 
 export class Outside implements ClientEnvironment, Model {
   readonly scenario: Scenario

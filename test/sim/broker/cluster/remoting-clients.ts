@@ -11,12 +11,12 @@ import * as lite from '../../../../packages/broker/src/service/lite/lite-client-
 import * as pop from '../../../../packages/broker/src/service/pop/pop-client-fake.ts'
 import { ensure } from '../../failure.ts'
 import type { BrokerGroup } from '../broker-group.ts'
-import { type Request, SimClient } from '../client.ts'
+import { POLL_MS, type Request, SimClient } from '../client.ts'
 import { nameOf } from '../history.ts'
 import { mayBeStored } from '../producers.ts'
 import { pick } from '../settings.ts'
 import { type Message, Readers, Routed } from './deliveries.ts'
-import { type Outside, POLL_MS } from './outside.ts'
+import type { Outside } from './outside.ts'
 import { CachedRoute, type Queue } from './routes.ts'
 
 export const CHATS: readonly string[] = ['chat0', 'chat1', 'chat2']

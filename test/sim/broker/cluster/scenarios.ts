@@ -14,7 +14,9 @@ import type { Shared } from '../environment.ts'
 import { ROUTE_INTERVAL_MS } from '../limits.ts'
 import { createGroup, createTopic, Operator } from '../operator.ts'
 import { ADMIN, type Fault, pick } from '../settings.ts'
-import { Readers, Routed, STATIC_TOPIC } from './deliveries.ts'
+import { keptFor } from '../tiered/curator.ts'
+import { keepDisksTight } from '../tiered/tiering.ts'
+import { Readers, Routed, STATIC_TOPIC, WITH_HISTORY } from './deliveries.ts'
 import { startGrpcClients } from './grpc-clients.ts'
 import { type Invocation, runMqadmin } from './mqadmin.ts'
 import { Outside } from './outside.ts'
@@ -71,6 +73,9 @@ export async function runScaling(shared: Shared, groups: readonly BrokerGroup[])
   await startClients(world, [first])
   fixed?.startClients()
   for (const { bucket } of groups) bucket?.beginTrouble()
+  for (const group of groups.filter(({ tiering }) => tiering !== undefined)) {
+    keepDisksTight(group, () => world.phase === 'trouble')
+  }
   await loop.pass(1_500)
   for (let steps = groups.length + (random() < 0.3 ? 1 : 0); steps > 0; steps--) {
     const spare = groups.find((group) => !serving.has(group))
@@ -107,6 +112,8 @@ export async function runScaling(shared: Shared, groups: readonly BrokerGroup[])
   // In so long a run the records of locks begin to expire, and the brokers note their progress.
   if (fixed !== undefined && loop.nowMs > LOCK_EXPIRY_MS - 15_000) await loop.pass(LOCK_EXPIRY_MS)
   await Promise.all([...serving].map((group) => group.checkAtRest()))
+  for (const { tiering } of serving)
+    if (tiering !== undefined) await tiering.auditOnly(WITH_HISTORY)
 }
 
 /** Repeats the command until it succeeds: first under faults, and killed now and then. */
@@ -187,12 +194,13 @@ async function withFaults<Result>(world: Outside, work: () => Promise<Result>): 
 
 /** Creates what the clients need on `hosts`, and starts them once both name servers know it. */
 async function startClients(world: Outside, hosts: readonly BrokerGroup[]): Promise<void> {
-  const marked = createTopic(Routed.MARKED)
+  const history = world.scenario.tiering ? [keptFor('90d')] : []
+  const marked = createTopic(Routed.MARKED, ...history)
   const requests: Request[] = [
-    createTopic(Routed.PLAIN),
-    createTopic(Routed.LISTED),
+    createTopic(Routed.PLAIN, ...history),
+    createTopic(Routed.LISTED, ...history),
     { ...marked, ext: { ...marked.ext, order: true } },
-    createTopic(Routed.FIFO, '+message.type=FIFO'),
+    createTopic(Routed.FIFO, ['+message.type=FIFO', ...history].join()),
     createTopic(Routed.LITE, '+message.type=LITE'),
     ...[Readers.PULL, Readers.POP, Readers.GRPC, Readers.LOCKING].map((name) => createGroup(name)),
     createGroup(Readers.LITE, { '+lite.bind.topic': Routed.LITE }),

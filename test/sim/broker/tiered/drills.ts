@@ -1,0 +1,163 @@
+/**
+ * Scripted troubles of the bucket in a broker group without other faults. Owns the promises that an
+ * outage disturbs only readers of history, that a disk which fills up meanwhile is freed
+ * afterwards, and that no pack goes to a wrong bucket.
+ */
+import { RequestCode, ResponseCode } from '@ringledger/protocol'
+import * as pop from '../../../../packages/broker/src/service/pop/pop-client-fake.ts'
+import { Ending } from '../../ending.ts'
+import { ensure } from '../../failure.ts'
+import type { Bucket } from '../backup/bucket.ts'
+import { awaitNoProblem } from '../environment.ts'
+import { nameOf } from '../history.ts'
+import { UsedRatio } from '../nemesis.ts'
+import type { SimNode } from '../node.ts'
+import { createGroup } from '../operator.ts'
+import { ADMIN } from '../settings.ts'
+import { ackOf } from './consumers.ts'
+import type { Curator } from './curator.ts'
+import type { Investigator } from './investigator.ts'
+import { Group } from './names.ts'
+import { HistoryReader, TIMEOUT_MS } from './reader.ts'
+import type { TieredWorld } from './world.ts'
+
+/** More than the reads in flight that a broker allows for its disk. */
+const HANGING_PULLS = 40
+/** More than the redeliveries that may wait for the disk in these seeds. */
+const HANGING_POPS = 4
+const OLD_INVISIBLE_MS = 2_500
+/** Shorter than a broker waits for its bucket. */
+const UNDISTURBED_MS = 3_000
+
+export interface DrillParts {
+  readonly world: TieredWorld
+  readonly bucket: Bucket
+  readonly curator: Curator
+  readonly investigator: Investigator
+  /** Waits until the broker group is healthy. */
+  settle(): Promise<void>
+}
+
+export const DRILLS = {
+  outage,
+  fullDisk: (parts: DrillParts) => fullDisk(parts, false),
+  skip: (parts: DrillParts) => fullDisk(parts, true),
+  wrongBucket,
+  none: async () => {},
+} as const
+
+async function outage(parts: DrillParts): Promise<void> {
+  const { world, bucket, curator } = parts
+  const { kept, local } = world.topics
+  const reader = new HistoryReader(world, world.newClient('waiter'))
+  const popOne = async (topic: string, invisibleMs: number) => {
+    const fields = { consumerGroup: Group.DRILL, topic, maxMsgNums: '1' }
+    const request = pop.popRequest({ ...fields, invisibleTime: `${invisibleMs}` })
+    const response = await reader.client.ask({ ...request, timeoutMs: TIMEOUT_MS })
+    return response?.code === ResponseCode.SUCCESS ? pop.poppedIn(response, topic) : []
+  }
+  const pops = Array.from({ length: HANGING_POPS }, () => popOne(kept, OLD_INVISIBLE_MS))
+  const open = new Set((await Promise.all(pops)).flat().map(({ message }) => nameOf(message)))
+  bucket.trouble = 'outage'
+  // The caches must not have them.
+  await restartAll(parts)
+  await world.loop.pass(OLD_INVISIBLE_MS)
+  const leader = world.group.leader as SimNode
+  const pulls = Array.from({ length: HANGING_PULLS }, (_, at) => {
+    return reader.pull(leader, kept, at % 2, at >> 1)
+  })
+  const startMs = world.loop.nowMs
+  const demand = async (what: string, succeeds: () => Promise<boolean>): Promise<void> => {
+    do {
+      await world.loop.pass(50)
+      const isLate = world.loop.nowMs - startMs > UNDISTURBED_MS && world.group.leader === leader
+      ensure(!isLate, `an outage of the bucket holds up ${what}`)
+    } while (!(await succeeds()))
+  }
+  await demand('a send', async () => (await curator.sendSome(1, local)) > 0)
+  await demand('a local pull', async () => {
+    const last = world.log.lifeOf(local).queues.flat().at(-1)
+    if (last === undefined) return false
+    const { queueId, queueOffset } = last.message
+    return ((await reader.pull(leader, local, queueId, queueOffset)) ?? 0) > queueOffset
+  })
+  await demand('a local redelivery', async () => {
+    return (await popOne(local, 100)).some(({ message }) => message.reconsumeTimes > 0)
+  })
+  await Promise.all(pulls)
+  bucket.trouble = undefined
+  for (const endMs = world.loop.nowMs + 30_000; open.size > 0; await world.loop.pass(100)) {
+    ensure(world.loop.nowMs < endMs, `${[...open]} was popped before an outage, and never returns`)
+    const request = pop.popRequest({ consumerGroup: Group.DRILL, topic: kept })
+    const response = await reader.client.ask({ ...request, timeoutMs: TIMEOUT_MS })
+    const all = response?.code === ResponseCode.SUCCESS ? pop.poppedIn(response, kept) : []
+    for (const { message } of all) open.delete(nameOf(message))
+    await Promise.all(all.map((popped) => reader.client.ask(ackOf(popped, Group.DRILL))))
+  }
+  // Its open pops would be redelivered at any later time.
+  const admin = world.newClient('waiter', ADMIN)
+  const ext = { groupName: Group.DRILL, cleanOffset: true }
+  await admin.insist({ code: RequestCode.DELETE_SUBSCRIPTIONGROUP, ext })
+  await admin.insist(createGroup(Group.DRILL))
+}
+
+/**
+ * Each disk stays full until its replica has deleted a segment that waited for a pack. With
+ * `skips`, the operator accepts a gap, and the outage lasts until sends succeed again.
+ */
+async function fullDisk({ world, bucket, curator }: DrillParts, skips: boolean): Promise<void> {
+  const { loop, members, log, topics } = world
+  const segmentBytes = members[0]!.settings.mappedFileSizeCommitLog
+  bucket.trouble = 'outage'
+  await loop.pass(500)
+  const appliedAt = (): number => world.group.history.appliedPosition
+  const endMs = loop.nowMs + 30_000
+  for (const from = appliedAt(); appliedAt() < from + 3 * segmentBytes; ) {
+    ensure(loop.nowMs < endMs, 'an outage of the bucket holds up sends')
+    await curator.sendSome(8, topics.kept)
+  }
+  const { packedTo } = log.table
+  world.group.history.hasFilledDisk = true
+  for (const { disk } of members) disk.shownUsedRatio = UsedRatio.FULL
+  await awaitNoProblem(loop, () => {
+    const isFull = world.group.leader?.process?.broker?.agent.context.diskFull()
+    return isFull ? undefined : 'the leader does not notice its full disk'
+  })
+  ensure((await curator.sendSome(2, topics.kept)) === 0, 'a full disk accepts a send')
+  await loop.pass(500)
+  if (skips) await curator.skip()
+  else bucket.trouble = undefined
+  await awaitNoProblem(loop, () => {
+    const full = members.filter(({ store }) => (store?.logFirstPosition ?? 0) <= packedTo)
+    for (const node of members) if (!full.includes(node)) node.disk.shownUsedRatio = 0
+    return full[0] && `the disk of ${full[0].name} stays full after an outage of the bucket`
+  })
+  for (const untilMs = loop.nowMs + 30_000; (await curator.sendSome(1, topics.kept)) === 0; ) {
+    ensure(loop.nowMs < untilMs, 'sends stay rejected after an outage of the bucket')
+  }
+  bucket.trouble = undefined
+}
+
+/** All replicas are restarted with the settings of another, empty bucket, and then corrected. */
+async function wrongBucket(parts: DrillParts): Promise<void> {
+  const { world, bucket, curator, investigator } = parts
+  if (world.log.needed.size === 0) return
+  bucket.trouble = 'wrongBucket'
+  await restartAll(parts)
+  let continues = true
+  investigator.start(() => continues, 4)
+  for (const { disk } of world.members) disk.shownUsedRatio = UsedRatio.FORCED
+  for (let round = 0; round < 6; round++) {
+    await curator.sendSome(6, world.topics.kept)
+    await world.loop.pass(400)
+  }
+  continues = false
+  for (const { disk } of world.members) disk.shownUsedRatio = 0
+  bucket.trouble = undefined
+  await restartAll(parts)
+}
+
+async function restartAll({ world, settle }: DrillParts): Promise<void> {
+  for (const node of world.nodes) node.stop(Ending.kill, 50)
+  await settle()
+}

@@ -1,0 +1,72 @@
+/** Checks who uploads and deletes packs, and that in the end the bucket has only needed ones. */
+import { ensure } from '../../failure.ts'
+import { type BucketModel, fieldsOf } from '../backup/bucket-model.ts'
+import type { Environment } from '../environment.ts'
+import type { CommittedLog } from './committed-log.ts'
+
+export function isAboutPacks(key: string): boolean {
+  return key.includes('/class-')
+}
+
+export class PackRules {
+  readonly #world: Environment
+  readonly #log: CommittedLog
+  readonly #model: BucketModel
+  readonly #rewindMs: number
+
+  constructor(world: Environment, log: CommittedLog, model: BucketModel, rewindMs: number) {
+    this.#world = world
+    this.#log = log
+    this.#model = model
+    this.#rewindMs = rewindMs
+  }
+
+  checkRequest(groupId: string, operation: string, key: string): void {
+    if (operation === 'get') this.#world.count('packReads')
+    const isAllowed = operation === 'put' ? key.startsWith(groupId) : this.#owns(groupId, key)
+    ensure(isAllowed || operation === 'get', `${operation} ${key} by the group ${groupId}`)
+    if (operation !== 'delete' || !this.#model.objects.has(key)) return
+    this.checkDeletion(key)
+    const { groupId: writerId } = fieldsOf(key)
+    if (writerId !== groupId) {
+      const isRestorable = this.#model.restorableEnd(writerId) >= 0
+      ensure(!isRestorable, `${key} is deleted, but the backup of its writer may need it`)
+      this.#world.count('adoptedPackDeletions')
+    }
+    const dropped = this.#log.dropped.get(key)
+    if (dropped === undefined) {
+      this.#world.count('unrecordedPackDeletions')
+      return
+    }
+    const { loop, clocks } = this.#world
+    const end = this.#model.restorableEnd(groupId)
+    ensure(dropped.end <= end, `${key} is deleted, but the backup, which ends at ${end}, needs it`)
+    const early = this.#model.starts(groupId).find(({ completeAt }) => completeAt < dropped.end)
+    ensure(!early, `${key} is deleted, but a restore from ${early?.key} needs it`)
+    const ageMs = loop.nowMs + clocks.spreadMs(0) - dropped.seenMs
+    ensure(ageMs >= this.#rewindMs, `${key} is deleted, but a restore to an earlier time needs it`)
+  }
+
+  /** A late request takes effect in a later state. */
+  checkDeletion(key: string): void {
+    ensure(!this.#log.needed.has(key), `${key} is deleted, but a history needs it`)
+  }
+
+  /** An object that this broker group should have deleted, apart from its own backup. */
+  orphanOf(groupId: string): string | undefined {
+    return this.#model.objects.keys().find((key) => {
+      if (!isAboutPacks(key)) return this.hasAdopted(groupId, fieldsOf(key).groupId)
+      return this.#owns(groupId, key) && !this.#log.needed.has(key)
+    })
+  }
+
+  hasAdopted(groupId: string, predecessorId: string): boolean {
+    const { adopterId, adoptedIds } = this.#log.table.root
+    return adopterId === groupId && adoptedIds.includes(predecessorId)
+  }
+
+  #owns(groupId: string, key: string): boolean {
+    const { groupId: writerId } = fieldsOf(key)
+    return writerId === groupId || this.hasAdopted(groupId, writerId)
+  }
+}
