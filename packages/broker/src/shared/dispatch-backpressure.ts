@@ -1,5 +1,5 @@
 /**
- * Makes sends wait in their sockets while dispatch lags, so that consumers see what is acknowledged.
+ * Makes sends wait in their sockets while dispatch lags, so consumers see what is acknowledged.
  * Entries that leave the arena first cost dispatch several times as much, and under sustained load
  * it would never catch up. Invariant: a stalled dispatch delays sends once, by `MAX_DELAY_MS`.
  */
