@@ -17,6 +17,7 @@ export {
   confirmBrokerMoved,
   forceBroker,
   restoreBroker,
+  topicsWithHistory,
 } from './process/disaster-recovery.ts'
 export type { FileAccount, Permission } from './service/access/files/acl-yaml.ts'
 export type * from './service/timeline/timeline-types.ts'

@@ -19,7 +19,7 @@ import {
 } from '@ringledger/io'
 import { rejectHalfAdopted } from '@ringledger/migration/start'
 import { DISPATCH_NOTE, QUEUE_LIST } from '@ringledger/store/constants'
-import { readTableSnapshot } from '@ringledger/store/table-snapshot'
+import { readTableSnapshot, topicsWithHistoryIn } from '@ringledger/store/table-snapshot'
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
 import { isPlain, type NodeSettings } from '../settings/node-settings.ts'
 import type { PeerAddress } from '../settings/peers.ts'
@@ -73,6 +73,11 @@ export function restoreTargetOf(settings: NodeSettings): {
     derivedPaths: DERIVED.map((name) => join(root, name)),
   }
   return { config, broker }
+}
+
+/** Of a stopped store. @throws LedgerError CORRUPT */
+export function topicsWithHistory(storePathRootDir: string): string[] {
+  return topicsWithHistoryIn(join(storePathRootDir, 'config'))
 }
 
 /** Without `voters`, this replica is the only one. */

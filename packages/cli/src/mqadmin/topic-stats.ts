@@ -18,6 +18,7 @@ export interface HistorySize {
   readonly messageCount: number
   readonly sizeBytes: number
   readonly hasGap: boolean
+  readonly retentionMs: number
 }
 
 export async function topicStatsAt(
@@ -41,7 +42,7 @@ export async function topicStatsAt(
   })
   const { history } = asJsonObject(parseJsonBody(body), 'the response')
   if (history === undefined) return { queues }
-  const { messageCount, sizeBytes, hasGap } = asJsonObject(history, 'the history')
+  const { messageCount, sizeBytes, hasGap, retentionMs } = asJsonObject(history, 'the history')
   const size = { messageCount: Number(messageCount), sizeBytes: Number(sizeBytes) }
-  return { queues, history: { ...size, hasGap: hasGap === true } }
+  return { queues, history: { ...size, hasGap: hasGap === true, retentionMs: Number(retentionMs) } }
 }

@@ -11,8 +11,8 @@ import { type Disk, NodeDisk, readFile } from '@ringledger/io/readers'
 import { parseLenientJson } from '@ringledger/protocol'
 import { TABLES_NOTE, TIMERS_NOTE } from '../constants.ts'
 import { verifyChecksummed } from './checksummed-json.ts'
-import { isCount, isObject, readDataVersion } from './configs.ts'
-import { readTables, VERSION_NAMES } from './state-files.ts'
+import { HISTORY_RETENTION, isCount, isObject, readDataVersion } from './configs.ts'
+import { readTables, StateFiles, VERSION_NAMES } from './state-files.ts'
 
 /** @throws LedgerError BUSY while the tables are being saved, CORRUPT */
 export function readTableSnapshot(directory: string, disk: Disk = new NodeDisk()): TableSnapshot {
@@ -41,6 +41,14 @@ export function readTableSnapshot(directory: string, disk: Disk = new NodeDisk()
     appliedPosition,
     neededPosition: hasSnapshot ? snapshotPosition : appliedPosition,
   }
+}
+
+/** A copy of the store lacks their older messages. @throws LedgerError CORRUPT */
+export function topicsWithHistoryIn(directory: string): string[] {
+  const topics = [...new StateFiles(directory).load().topics]
+  return topics
+    .filter(({ attributes }) => HISTORY_RETENTION in attributes)
+    .map(({ topicName }) => topicName)
 }
 
 /**

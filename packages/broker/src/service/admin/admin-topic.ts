@@ -277,6 +277,7 @@ export const handleTopicStats: SlicedHandler<
     sizeBytes: row.sizeBytes,
     messageCount: row.messageCount,
     hasGap: row.hasGap,
+    retentionMs: row.retentionMs,
   }
   const entryOf = (queueId: number): [object, object] => {
     const queue = context.store.queues.find(topic, queueId)

@@ -36,7 +36,12 @@ test('the size of a history is in the statistics, and only in the metrics of the
   const { offsetTable, history } = ask(RequestCode.GET_TOPIC_STATS_INFO, { topic: 'T' })
   const [{ minOffset, localMinOffset, maxOffset }] = Object.values(offsetTable)
   assert.deepEqual([minOffset, localMinOffset, maxOffset], [0, 3, 5])
-  assert.deepEqual(history, { sizeBytes: 600, messageCount: 3, hasGap: false })
+  assert.deepEqual(history, {
+    sizeBytes: 600,
+    messageCount: 3,
+    hasGap: false,
+    retentionMs: 90 * 86_400_000,
+  })
   const { columns, rows } = ask(RequestCode.GET_TOPIC_SUMMARIES)
   assert.equal(rows.find(([name]) => name === 'T')[columns.indexOf('historyBytes')], 600)
   assert.equal(runtime().historyBytes, '600')

@@ -1,7 +1,8 @@
 /**
  * drain: empties a broker group, so that it can be removed. Invariant: no message is lost, because
  * a broker group is reported as empty only when no producer writes to it and its backlog is
- * consumed. The command keeps no state, so repeating it resumes an interrupted run.
+ * consumed, and is stopped with a history only on request. The command keeps no state, so repeating
+ * it resumes an interrupted run.
  */
 
 import { setTimeout as wait } from 'node:timers/promises'
@@ -13,6 +14,7 @@ import { AdminError } from '../errors.ts'
 import { knownBrokers } from '../known-brokers.ts'
 import { type Broker, leaderOf, listedBrokers } from '../queries.ts'
 import { copyAccess, copyConsumerGroups, servedTopics } from '../scaling/copy-settings.ts'
+import { historiesAt, requireBucket } from '../scaling/histories.ts'
 import { keyMoves, type Topics, topicsOf } from '../scaling/keyed-topics.ts'
 import { switchInOrder, toSwitch, unpausedText } from '../scaling/ordered-switch.ts'
 import { backlogParts, listed, reporter, SAMPLE_INTERVAL_MS } from '../scaling/progress.ts'
@@ -31,6 +33,7 @@ import { forgetBroker } from './forget-broker.ts'
 interface Options {
   readonly brokerName: string
   readonly stop?: boolean
+  readonly dropHistory?: boolean
   readonly ordered?: boolean
   readonly skip?: readonly string[]
   readonly dryRun?: boolean
@@ -48,6 +51,10 @@ export const drain: AdminCommand<Options> = {
     { flags: '-b, --brokerName <name>', description: 'name of the broker group', required: true },
     { flags: '--stop', description: 'then stop all of its replicas' },
     {
+      flags: '--drop-history',
+      description: 'with --stop: also if that makes the history of topics unreadable',
+    },
+    {
       flags: '-o, --ordered',
       description:
         'include ordered topics; their sends fail until the backlog is consumed, plus 31 s',
@@ -61,8 +68,9 @@ export const drain: AdminCommand<Options> = {
   ],
   example: 'drain -b broker-a --stop',
   async run(admin, options, progress) {
-    const { brokerName, stop = false, skip = [] } = options
+    const { brokerName, skip = [] } = options
     const planned = await planOf(admin, options)
+    await checkHistories(admin, planned, options)
     const moves = keyMoves(
       planned.open.map(({ topicName }) => topicName),
       planned.ordered,
@@ -97,19 +105,45 @@ export const drain: AdminCommand<Options> = {
     const last = await untilReportedDone(brokerName, look, () => closedMs, say)
     say('')
     requireEmpty(brokerName, last)
-    if (!stop) {
-      const next = `stop it with: mqadmin drain -b ${shellWord(brokerName)} --stop`
-      return done(`${brokerName} is empty: ${next}`)
-    }
-    const { group, others } = await brokerGroupAndOthers(admin, brokerName)
-    await settleRoutes(admin, others)
-    await stopBrokerGroup(admin, group)
-    // The clients' route refresh period starts when the last replica has stopped.
-    await settleRoutes(admin, others)
-    const files =
-      'Remove its configuration file from the start command on each host, or it starts again at the next restart'
-    return done(`${brokerName} is stopped. ${files}.`)
+    return done(await finish(admin, options))
   },
+}
+
+/** For a broker group without a backlog. Returns what the operator has to do next. */
+async function finish(admin: Admin, options: Options): Promise<string> {
+  const { brokerName, stop = false } = options
+  const { group, others } = await brokerGroupAndOthers(admin, brokerName)
+  // Again, because a topic may have got its first messages meanwhile.
+  const kept = await keptHistory(admin, group, options)
+  if (!stop) {
+    const next = `stop it with: mqadmin drain -b ${shellWord(brokerName)} --stop`
+    if (kept === undefined) return `${brokerName} is empty: ${next}`
+    return `${brokerName} has no backlog, but only it serves ${kept}. Once that has expired, ${next}`
+  }
+  await settleRoutes(admin, others)
+  await stopBrokerGroup(admin, group)
+  // The clients' route refresh period starts when the last replica has stopped.
+  await settleRoutes(admin, others)
+  const files =
+    'Remove its configuration file from the start command on each host, or it starts again at the next restart'
+  const left = kept === undefined ? '' : ` Nothing serves or deletes ${kept} in the bucket now.`
+  return `${brokerName} is stopped. ${files}.${left}`
+}
+
+/** Undefined if it has none. @throws AdminError if a stop would lose it without consent */
+async function keptHistory(
+  admin: Admin,
+  group: Broker,
+  { stop, dropHistory }: Options,
+): Promise<string | undefined> {
+  const topics = await historiesAt(admin, group)
+  if (topics.length === 0) return undefined
+  const kept = `its history of ${listed(topics, 'topic')}`
+  if (!stop || dropHistory) return kept
+  throw new AdminError(
+    `stopping ${group.name} would make ${kept} unreadable, because a history cannot move`,
+    'drain it without --stop, and let it run until the history has expired; or add --drop-history',
+  )
 }
 
 /** @throws AdminError when the broker group may have work that it does not report */
@@ -184,6 +218,19 @@ async function planOf(admin: Admin, options: Options): Promise<Plan> {
   return { group, others, all, open, ordered }
 }
 
+/** Before the first change. @throws AdminError */
+async function checkHistories(admin: Admin, plan: Plan, options: Options): Promise<void> {
+  const { group, others, all } = plan
+  if (options.stop) await keptHistory(admin, group, options)
+  for (const other of others.filter(hasLeader))
+    await requireBucket(admin, other, orphansOf(plan), all)
+}
+
+function orphansOf({ others, all, open, ordered }: Plan): string[] {
+  const moving = [...open.map(({ topicName }) => topicName), ...ordered]
+  return moving.filter((name) => isOrphan(name, others, all))
+}
+
 function hasLeader({ addresses }: Broker): boolean {
   return addresses.has(0)
 }
@@ -217,9 +264,8 @@ function isOrphan(topicName: string, others: readonly Broker[], all: Topics): bo
 
 /** Those that get an orphan may never have been part of a `spread`. */
 async function prepareOthers(admin: Admin, plan: Plan): Promise<void> {
-  const { group, others, all, open, ordered } = plan
-  const moving = [...open.map(({ topicName }) => topicName), ...ordered]
-  if (!moving.some((name) => isOrphan(name, others, all))) return
+  const { group, others, all } = plan
+  if (orphansOf(plan).length === 0) return
   for (const other of others) {
     if (servedTopics(all, other) === 0) await copyAccess(admin, leaderOf(group), leaderOf(other))
     await copyConsumerGroups(admin, [group], leaderOf(other))

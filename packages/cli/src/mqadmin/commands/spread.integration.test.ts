@@ -281,6 +281,58 @@ test('drain copies users and consumer groups before it moves a topic to a new br
   assert.deepEqual(writesAt(serving), writes.slice(1))
 })
 
+const KEPT = { ...PLAIN, attributes: { 'tiered.retention.time': '1d' } }
+
+test('topics with a history move only to a broker group that can use a bucket', async (context) => {
+  const cluster = await start(context)
+  const runtime = {}
+  const old = await cluster.addBroker('a', 0, [], handlers({ Plain: PLAIN, Kept: KEPT }, []))
+  const topics = {}
+  const added = await cluster.addBroker('b', 0, [], handlers(topics, [], 0, runtime))
+  const assertRejected = async (reason) => {
+    assert.match((await cluster.run('spread', '-b', 'b', '--now')).err, reason)
+    assert.match((await cluster.run('drain', '-b', 'a')).err, reason)
+    assert.deepEqual([topics, written(old, 'Plain')], [{}, []])
+  }
+  await assertRejected(/1 topic \(Kept\) .* on b, which has no bucket/)
+  Object.assign(runtime, { backupState: 'unknown', backupProblem: 'the secret key is wrong' })
+  await assertRejected(/cannot use its bucket.*the secret key is wrong/s)
+  Object.assign(runtime, { backupState: 'continuous', backupProblem: '' })
+  assert.equal((await cluster.run('spread', '-b', 'b', '--now')).code, 0)
+  const [{ body }] = added.requests.filter(
+    ({ code }) => code === RequestCode.UPDATE_AND_CREATE_TOPIC_LIST,
+  )
+  assert.deepEqual(JSON.parse(body.toString()).topicConfigList[1].attributes, KEPT.attributes)
+})
+
+test('a broker group is stopped with a history only on request', async (context) => {
+  const cluster = await start(context)
+  const stats = {
+    Packed: { messageCount: 5, lastMs: 1 },
+    Recent: { messageCount: 0, lastMs: Date.now() },
+    Expired: { messageCount: 0, lastMs: 1 },
+    '%DLQ%G': { messageCount: 1, lastMs: 1 },
+  }
+  const onStats = ({ ext: { topic } }) => {
+    const { messageCount, lastMs } = stats[topic]
+    const queue = JSON.stringify({ brokerName: 'a', queueId: 0, topic })
+    const offsetTable = { [queue]: { minOffset: 0, maxOffset: 5, lastUpdateTimestamp: lastMs } }
+    const history = { messageCount, retentionMs: 86_400_000 }
+    return { code: SUCCESS, body: jsonBody({ offsetTable, history }) }
+  }
+  const topics = Object.fromEntries(Object.keys(stats).map((name) => [name, KEPT]))
+  const own = [...handlers({ ...topics }, ['G']), [RequestCode.GET_TOPIC_STATS_INFO, onStats]]
+  const old = await cluster.addBroker('a', 0, [], own)
+  await cluster.addBroker('b', 0, [], handlers({ ...topics }, []))
+  const { code, err } = await cluster.run('drain', '-b', 'a', '--stop')
+  assert.equal(code, 1)
+  assert.match(err, /history of 3 topics \(%DLQ%G, Packed, Recent\) unreadable.*--drop-history/s)
+  assert.deepEqual(written(old, 'Packed'), [])
+  // It ends at the backlog, which these brokers do not report.
+  await cluster.run('drain', '-b', 'a', '--stop', '--drop-history')
+  assert.deepEqual(written(old, 'Packed'), [4])
+})
+
 test('a group that is alone has nobody to share with', async (context) => {
   const cluster = await start(context)
   await cluster.addBroker('a', 0, [], handlers({}, []))

@@ -13,6 +13,7 @@ import { type AdminCommand, separated } from '../command.ts'
 import { downBrokerGroups } from '../known-brokers.ts'
 import { type Broker, findRoute, leaderOf } from '../queries.ts'
 import { copyAccess, copyConsumerGroups, servedTopics } from '../scaling/copy-settings.ts'
+import { requireBucket } from '../scaling/histories.ts'
 import { keyMoves, type Topics, topicsOf } from '../scaling/keyed-topics.ts'
 import { rejectIfDown, switchInOrder, toSwitch, unpausedText } from '../scaling/ordered-switch.ts'
 import { listed } from '../scaling/progress.ts'
@@ -76,6 +77,7 @@ export const spread: AdminCommand<Options> = {
     const topics = [...unordered, ...moved]
     const skipped = { leftOut, staticTopics: plan.staticTopics, ...(down.length > 0 && { down }) }
     const moves = keyMoves(unordered, moved)
+    await requireBucket(admin, group, topics, all)
     if (options.dryRun) {
       const text = ['nothing was changed', ...moves, ...skippedLines(skipped)].join('\n')
       return { json: { brokerName, topics, ...skipped }, sections: [{ kind: 'text', text }] }

@@ -137,7 +137,7 @@ async function putOrderList(
 
 export const deleteTopic: AdminCommand<{ topic: string; clusterName: string }> = {
   name: 'deleteTopic',
-  summary: 'Delete a topic from a cluster. Its messages become unreadable.',
+  summary: 'Delete a topic from a cluster. Its messages become unreadable, including its history.',
   options: [
     OPTION.topic,
     { flags: '-c, --clusterName <cluster>', description: 'from this cluster', required: true },

@@ -73,6 +73,18 @@ export async function topicsAt(
   return new Map(topics)
 }
 
+/** The topics with this attribute, including dead-letter topics. */
+export async function topicsWith(
+  admin: Admin,
+  address: string,
+  attribute: string,
+): Promise<string[]> {
+  const table = await tableAt(admin, address, RequestCode.GET_ALL_TOPIC_CONFIG, 'topicConfigTable')
+  return table
+    .filter(([, { attributes }]) => attribute in asJsonObject(attributes ?? {}, 'attributes'))
+    .map(([name]) => name)
+}
+
 /** The static topics of one of Apache's brokers. */
 export async function mappedTopicsAt(admin: Admin, address: string): Promise<string[]> {
   const code = RequestCode.GET_ALL_TOPIC_CONFIG

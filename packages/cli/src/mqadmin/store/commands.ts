@@ -10,12 +10,14 @@ import {
   restoreBroker,
   restoreBrokerFromBucket,
   type SurvivorReport,
+  topicsWithHistory,
 } from '@ringledger/broker/internal'
 import { parsePeers } from '@ringledger/broker/settings'
 import { type Command, Option } from 'commander'
 import { readOverrides } from '../../commands/server-arguments.ts'
 import { loadBrokerGroupConfigs } from '../../config/broker-group-configs.ts'
 import { AdminError, UsageError } from '../errors.ts'
+import { listed } from '../scaling/progress.ts'
 import { formatTime, parseTime } from '../time.ts'
 import { asAdminError } from '../upgrade/failures.ts'
 import { Progress } from '../upgrade/progress.ts'
@@ -45,7 +47,8 @@ interface ForceArguments extends StoreArguments {
 
 const BACKUP_HELP = `
 The broker may be running. The backup has the committed log, an old commit log, topics, consumer
-groups, offsets and users. It is complete once it has a manifest.json.
+groups, offsets and users. It is complete once it has a manifest.json. The history of topics
+is not copied: it stays in the bucket.
 
 Example:
   mqadmin store backup -c /etc/ringledger/broker.conf --to /backup/monday`
@@ -184,6 +187,13 @@ async function restore(
   const info = await withProgress(from, io, (onProgress) => {
     return restoreBroker(settings, { from, as, replace, onProgress })
   })
+  const topics = topicsWithHistory(settings.storePathRootDir)
+  if (topics.length > 0) {
+    io.stderr.write(
+      `mqadmin: warning: the history of ${listed(topics, 'topic')} is not in the backup. The broker ` +
+        "needs the original's objectStoreBucket and objectStorePrefix: see docs/operate/history.md\n",
+    )
+  }
   return { json: info, sections: [fieldsOf(info), nextStepOf(settings, as)] }
 }
 

@@ -91,3 +91,15 @@ test('a rollback of a store that is not a group member exits with 3 and the reas
     /If the\ncommand was killed, run it again to continue\./,
   )
 })
+
+test('a rollback leaves a history behind only on request', async () => {
+  const store = emptyStore('with-history')
+  const T = { topicName: 'T', attributes: { 'tiered.retention.time': '90d' } }
+  mkdirSync(join(store, 'config'))
+  writeFileSync(join(store, 'config', 'topics.json'), JSON.stringify({ topicConfigTable: { T } }))
+  const words = ['rollback', store, '--to', join(directory, 'without-history')]
+  const { code, err } = await run(...words)
+  assert.equal(code, 3)
+  assert.match(err, /cannot read the history of 1 topic \(T\).*--drop-history/s)
+  assert.match((await run(...words, '--drop-history')).err, /there is no dledger/)
+})

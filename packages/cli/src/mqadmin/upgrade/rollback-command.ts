@@ -7,7 +7,12 @@ import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from '
 import { join } from 'node:path'
 import { LedgerError } from '@ringledger/base'
 import { parseProperties } from '@ringledger/base/internal'
-import { type BuilderMark, PlainStoreBuilder, StoppedQueues } from '@ringledger/broker/internal'
+import {
+  type BuilderMark,
+  PlainStoreBuilder,
+  StoppedQueues,
+  topicsWithHistory,
+} from '@ringledger/broker/internal'
 import {
   type BuilderRequest,
   RollbackRejected,
@@ -24,6 +29,7 @@ import {
 } from '@ringledger/protocol'
 import type { Command } from 'commander'
 import { AdminError } from '../errors.ts'
+import { listed } from '../scaling/progress.ts'
 import { type AdminIo, show, type TextSink } from '../view.ts'
 import { UpgradeExit } from './compare-view.ts'
 import { asAdminError, reportRejection } from './failures.ts'
@@ -37,6 +43,7 @@ interface RollbackArguments {
   readonly dledgerCommitlog?: string
   readonly config?: string
   readonly dropTimers?: boolean
+  readonly dropHistory?: boolean
   readonly json?: boolean
 }
 
@@ -68,6 +75,7 @@ export function addRollback(upgrade: Command, io: AdminIo, exit: (code: number) 
       '--drop-timers',
       'continue although there are timer messages, which are then never delivered',
     )
+    .option('--drop-history', 'continue although topics have a history, which stays in the bucket')
     .option('--json', 'print one JSON document')
     .description("Convert a replica's store into a plain store for brokers without DLedger.")
     .addHelpText('after', HELP)
@@ -100,6 +108,7 @@ async function run(
   try {
     const sizes = fileSizes(store, options.config)
     rejectTimers(store, options)
+    rejectHistory(store, options)
     const { entries } = parseProperties(options.config ? readFileSync(options.config) : Buffer.of())
     const old = Object.fromEntries(entries.map(({ key, value }) => [key, value]))
     const saved = readStandbyFile(store)?.sealed?.saved ?? {}
@@ -209,4 +218,13 @@ function rejectTimers(store: string, { dropTimers }: RollbackArguments): void {
       'wait until they are delivered, then add --drop-timers: they stay in the log but are never delivered again',
     )
   }
+}
+
+function rejectHistory(store: string, { dropHistory }: RollbackArguments): void {
+  const topics = dropHistory === true ? [] : topicsWithHistory(store)
+  if (topics.length === 0) return
+  throw new RollbackRejected(
+    `Apache's broker cannot read the history of ${listed(topics, 'topic')} in object storage`,
+    'let consumers catch up with the local log, then add --drop-history: older messages are left behind',
+  )
 }

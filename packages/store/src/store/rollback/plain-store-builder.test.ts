@@ -336,3 +336,14 @@ test('a queue file has the time of its last message, because 4.9.4 searches by i
   const times = readdirSync(queue).map((name) => statSync(join(queue, name)).mtimeMs)
   assert.deepEqual(times, [5_009_000, 5_012_000])
 })
+
+test('a topic loses its history, and keeps its other attributes', () => {
+  const world = new World().open()
+  const attributes = { 'tiered.retention.time': '90d', 'message.type': 'FIFO' }
+  world.record({ kind: 'topic', config: { ...defaultTopicConfig('T'), attributes } })
+  world.builder.finish(0)
+  world.builder.close()
+  const { topicConfigTable } = world.table('topics.json')
+  assert.deepEqual({ ...topicConfigTable.T.attributes }, { 'message.type': 'FIFO' })
+  assert.equal(existsSync(join(world.root, 'config', 'ringledger-history.json')), false)
+})

@@ -18,7 +18,7 @@ import {
   withFile,
 } from '@ringledger/io/readers'
 import { CQ_FILLER_SIZE, MessageSysFlag, SystemTopic, setInt64 } from '@ringledger/protocol'
-import { isBatchTopic } from '../../state/configs.ts'
+import { HISTORY_RETENTION, isBatchTopic } from '../../state/configs.ts'
 import {
   DEFAULT_DELAY_LEVELS_MS,
   levelOfMark,
@@ -206,6 +206,7 @@ export class PlainStoreBuilder {
     const target = join(this.#options.rootDirectory, BATCH_QUEUES)
     copyAll(batches, target)
     this.save()
+    this.#dropHistories()
     this.#removeOurs()
     syncFiles(join(this.#options.rootDirectory, 'config'))
     syncFiles(target)
@@ -311,6 +312,17 @@ export class PlainStoreBuilder {
       pending--
     }
     return pending
+  }
+
+  /** Otherwise a later migration would start histories, on replicas that may have no bucket. */
+  #dropHistories(): void {
+    const topics = [...this.#state.topics.values()]
+    const kept = topics.filter(({ attributes }) => HISTORY_RETENTION in attributes)
+    for (const config of kept) {
+      const { [HISTORY_RETENTION]: _, ...attributes } = config.attributes
+      this.#state.change({ kind: 'topic', config: { ...config, attributes } })
+    }
+    if (kept.length > 0) this.#stateFiles.save(this.#state)
   }
 
   #removeOurs(): void {
