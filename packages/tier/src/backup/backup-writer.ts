@@ -85,6 +85,8 @@ class TermBackup {
   readonly #times: CommitTimes
   readonly #running = new Map<Task, Promise<void>>()
   readonly #problems: Record<Task, string> = { upload: '', survey: '' }
+  /** At most `PARALLEL_UPLOADS`. */
+  readonly #freeBuffers: Buffer[] = []
   #progress: LogProgress
   /** Undefined until the bucket is known to hold this log. */
   #catalog: Catalog | undefined
@@ -111,6 +113,7 @@ class TermBackup {
   /** Requests in flight still complete, which is harmless. */
   end(): void {
     this.#hasEnded = true
+    this.#freeBuffers.length = 0
   }
 
   onProgress(progress: LogProgress): void {
@@ -206,7 +209,7 @@ class TermBackup {
     }
     try {
       for (let from = this.#uploadPosition; from < limit && puts.length < count; ) {
-        const upload = await readUpload(log, from, limit)
+        const upload = await readUpload(log, from, limit, this.#freeBuffers)
         puts.push(this.#putLog(upload).catch(noteFailure))
         from = this.#catalog?.endFrom(upload.object.to) ?? limit
       }
@@ -219,13 +222,19 @@ class TermBackup {
     return puts.length > 0
   }
 
-  async #putLog({ object, bytes }: Upload): Promise<void> {
-    await this.#put(logKey(object), bytes)
+  async #putLog({ object, bytes, reusable }: Upload): Promise<void> {
+    try {
+      await this.#put(logKey(object), bytes, object.crc)
+    } finally {
+      // If a failed request still sends from it, the service rejects that by its checksum.
+      if (reusable !== undefined && !this.#hasEnded) this.#freeBuffers.push(reusable)
+    }
     for (const catalog of this.#catalogs) catalog.add([object])
   }
 
-  async #put(key: string, bytes: Buffer): Promise<void> {
-    await retried(() => this.#dependencies.store.put(this.#directory + key, bytes), this.#onFailure)
+  async #put(key: string, bytes: Buffer, crc?: number): Promise<void> {
+    const { store } = this.#dependencies
+    await retried(() => store.put(this.#directory + key, bytes, crc), this.#onFailure)
     this.#totals.uploadedBytes += bytes.length
   }
 

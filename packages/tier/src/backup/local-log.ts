@@ -3,12 +3,15 @@
  * an object. A corrupt one is reported for repair, and is never skipped.
  */
 import { LedgerError } from '@ringledger/base'
-import type { LogFileReader } from '@ringledger/io/readers'
+import { BLOCKS_AROUND_BYTES, type LogFileReader } from '@ringledger/io/readers'
 import { ENTRY_HEADER_BYTES, entryChainCrc, entrySize } from '@ringledger/protocol'
 import { storedMsOf } from './entry-time.ts'
 import { crcOf, type LogObject } from './keys.ts'
 
 const OBJECT_BYTES: number = 32 * 1024 ** 2
+/** Smaller objects are read through the page cache, into memory of their own. */
+const LARGE_BYTES: number = 1024 ** 2
+const BUFFER_BYTES: number = OBJECT_BYTES + BLOCKS_AROUND_BYTES
 
 export interface LocalLog {
   readonly files: LogFileReader
@@ -20,17 +23,39 @@ export interface LocalLog {
 export interface Upload {
   readonly object: LogObject
   readonly bytes: Buffer
+  /** The memory of `bytes`, if it can be used for another object after this one's upload. */
+  readonly reusable: Buffer | undefined
 }
 
-/** The next object from `from` on, which ends at `limit` or earlier. */
-export async function readUpload(log: LocalLog, from: number, limit: number): Promise<Upload> {
+/**
+ * The next object from `from` on, which ends at `limit` or earlier. A large one takes a buffer from
+ * `free`: the page faults of new memory would cost more than reading and verifying it.
+ */
+export async function readUpload(
+  log: LocalLog,
+  from: number,
+  limit: number,
+  free: Buffer[] = [],
+): Promise<Upload> {
   const to = log.files.range(from, limit, OBJECT_BYTES).endPosition
-  const bytes = Buffer.allocUnsafeSlow(to - from)
-  await log.files.readEntriesAsync(from, to, bytes)
-  const view = new DataView(bytes.buffer)
+  const isLarge = to - from >= LARGE_BYTES && to - from <= OBJECT_BYTES
+  const reusable = isLarge ? (free.pop() ?? alignedBuffer()) : undefined
+  const target = reusable ?? Buffer.allocUnsafeSlow(to - from)
+  let offset = 0
+  if (isLarge) offset = await log.files.readEntriesPastCache(from, to, target)
+  else await log.files.readEntriesAsync(from, to, target)
+  const bytes = target.subarray(offset, offset + to - from)
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   let last = 0
   for (let at = 0; at < bytes.length; at += entrySize(view, at)) last = at
-  return { object: { from, to, storedMs: storedMsOf(view, last), crc: crcOf(bytes) }, bytes }
+  const object = { from, to, storedMs: storedMsOf(view, last), crc: crcOf(bytes) }
+  return { object, bytes, reusable }
+}
+
+/** Direct reads need a page boundary, at which V8 places only resizable buffers. */
+function alignedBuffer(): Buffer {
+  const memory = new ArrayBuffer(BUFFER_BYTES, { maxByteLength: BUFFER_BYTES })
+  return Buffer.from(memory, 0, BUFFER_BYTES)
 }
 
 /** Why the Raft log from `position` on is not a whole store; empty if it is. */

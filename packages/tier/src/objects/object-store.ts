@@ -33,7 +33,8 @@ export interface ListPage {
 export interface ObjectStore {
   /** The bucket and the prefix as a URL without a final slash, for messages. */
   readonly location: string
-  put(key: string, bytes: Buffer): Promise<void>
+  /** `crc`: the CRC-32 of `bytes`, if it is known. They may change once the call has ended. */
+  put(key: string, bytes: Buffer, crc?: number): Promise<void>
   /** Exactly the bytes of `range`, or the whole object. */
   get(key: string, range?: ByteRange): Promise<Buffer>
   /** `directory` is empty or ends with a slash. */

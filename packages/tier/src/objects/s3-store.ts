@@ -3,6 +3,7 @@
  * within its time limit, including the search for credentials and a stalled response body.
  */
 import { createHash } from 'node:crypto'
+import { crc32 } from 'node:zlib'
 import type * as Sdk from '@aws-sdk/client-s3'
 import {
   type ByteRange,
@@ -18,6 +19,7 @@ import { explainS3Failure } from './s3-failures.ts'
 const BASE_TIMEOUT_MS = 10_000
 const MIN_BYTES_PER_MS = 256
 
+type Checksums = Pick<Sdk.PutObjectCommandInput, 'ContentMD5' | 'ChecksumCRC32'>
 type Options = { readonly abortSignal: AbortSignal }
 
 export class S3Store implements ObjectStore {
@@ -26,6 +28,8 @@ export class S3Store implements ObjectStore {
   readonly #client: Sdk.S3Client
   readonly #settings: ObjectStoreSettings
   readonly #baseTimeoutMs: number
+  /** Undefined until the first upload has shown it. */
+  #verifiesCrc: boolean | undefined
 
   constructor(
     sdk: typeof Sdk,
@@ -51,10 +55,35 @@ export class S3Store implements ObjectStore {
     })
   }
 
-  put(key: string, bytes: Buffer): Promise<void> {
-    const ContentMD5 = createHash('md5').update(bytes).digest('base64')
-    const command = new this.#sdk.PutObjectCommand({ ...this.#place(key), Body: bytes, ContentMD5 })
-    // The signature covers Content-MD5, so a second hash of the body would add only CPU time.
+  /**
+   * The service verifies every upload. MD5 is portable, but costs more CPU time than all other work
+   * on an object. So the first upload has a CRC-32 too, which is enough while responses have it.
+   */
+  put(key: string, bytes: Buffer, crc?: number): Promise<void> {
+    return this.#request('PUT', key, bytes.length, async (options) => {
+      const send = (checksums: Checksums) => this.#put(key, bytes, checksums, options)
+      if (this.#verifiesCrc === false) return void (await send({ ContentMD5: md5Of(bytes) }))
+      const ChecksumCRC32 = base64Of(crc ?? crc32(bytes))
+      if (this.#verifiesCrc && (await send({ ChecksumCRC32 })).ChecksumCRC32 === ChecksumCRC32)
+        return
+      this.#verifiesCrc = undefined
+      const md5 = { ContentMD5: md5Of(bytes) }
+      const response = await send({ ...md5, ChecksumCRC32 }).catch((error) => {
+        if (!mayBeUnknownHeader(error) || options.abortSignal.aborted) throw error
+        return send(md5)
+      })
+      this.#verifiesCrc = response.ChecksumCRC32 === ChecksumCRC32
+    })
+  }
+
+  #put(
+    key: string,
+    Body: Buffer,
+    checksums: Checksums,
+    options: Options,
+  ): Promise<Sdk.PutObjectCommandOutput> {
+    const command = new this.#sdk.PutObjectCommand({ ...this.#place(key), Body, ...checksums })
+    // The signature covers the checksum, so a second hash of the body would add only CPU time.
     command.middlewareStack.add(
       (next) => (input) => {
         const { headers } = input.request as { headers: Record<string, string> }
@@ -63,9 +92,7 @@ export class S3Store implements ObjectStore {
       },
       { step: 'build' },
     )
-    return this.#request('PUT', key, bytes.length, async (options) => {
-      await this.#client.send(command, options)
-    })
+    return this.#client.send(command, options)
   }
 
   get(key: string, range?: ByteRange): Promise<Buffer> {
@@ -141,4 +168,20 @@ export class S3Store implements ObjectStore {
       clearTimeout(timer)
     }
   }
+}
+
+/** Without a status, the service may have rejected the headers and closed the connection. */
+function mayBeUnknownHeader({ $metadata }: Partial<Sdk.S3ServiceException>): boolean {
+  const status = $metadata?.httpStatusCode
+  return status === undefined || status === 501 || (status < 500 && status !== 429)
+}
+
+function md5Of(bytes: Buffer): string {
+  return createHash('md5').update(bytes).digest('base64')
+}
+
+function base64Of(crc: number): string {
+  const bytes = Buffer.alloc(4)
+  bytes.writeUInt32BE(crc)
+  return bytes.toString('base64')
 }

@@ -82,3 +82,26 @@ test('a response whose body stalls ends at the time limit', async (t) => {
   const stall = (_request, response) => response.writeHead(200, { 'content-length': 9 }).write('a')
   await assert.rejects((await s3(t, stall, 200)).get('d/1'), { code: 'timeout' })
 })
+
+test('uploads omit MD5 only for a service that has confirmed a CRC-32', async (t) => {
+  const CRC = 'x-amz-checksum-crc32'
+  for (const [service, wanted] of Object.entries({
+    confirms: ['md5 crc', 'crc'],
+    ignores: ['md5 crc', 'md5'],
+    rejects: ['md5 crc', 'md5', 'md5'],
+    closes: ['md5 crc', 'md5', 'md5'],
+    forgets: ['md5 crc', 'crc', 'md5 crc'],
+  })) {
+    const sent = []
+    const store = await s3(t, ({ headers }, response) => {
+      const md5 = headers['content-md5'] === 'JfnnlDI7RTiF9RgfG2JNCw==' ? ['md5'] : []
+      sent.push([...md5, ...(headers[CRC] === 'y/Q5Jg==' ? ['crc'] : [])].join(' '))
+      if (service === 'closes' && headers[CRC]) return response.destroy()
+      const confirms = service === 'confirms' || (service === 'forgets' && sent.length === 1)
+      if (confirms) response.setHeader(CRC, headers[CRC])
+      response.writeHead(service === 'rejects' && headers[CRC] ? 501 : 200).end()
+    })
+    for (const key of ['1', '2']) await store.put(key, Buffer.from('123456789'))
+    assert.deepEqual(sent, wanted, service)
+  }
+})
