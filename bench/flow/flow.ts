@@ -21,6 +21,8 @@ export interface FlowLoad {
 
 export interface FlowOptions extends FlowLoad {
   readonly kind?: ConsumerKind
+  /** Of the topic. */
+  readonly attributes?: string
   /** How long to wait for responses and deliveries after the last message was due. */
   readonly drainMs?: number
 }
@@ -88,7 +90,7 @@ export class Flow {
     const all = Array.from({ length: consumerGroups }, (_, at) => {
       return { address, brokerName, kind, topic, group: `live-${at}`, starts, consumers: QUEUES }
     })
-    await createTopics(address, [topic], QUEUES)
+    await createTopics(address, [topic], QUEUES, options.attributes)
     await createConsumerGroups(all)
     const templates = sendTemplates(topic, BODY_BYTES, QUEUES).map((template) => {
       return { ...template, laneAt: template.frame.length - BODY_BYTES }

@@ -1,10 +1,9 @@
 /** What a history costs its leader and the bucket, by the number of queues that share the packs. */
 import type { Cluster } from '../../test/harness/cluster.ts'
-import { runtimeInfo } from '../../test/harness/name-server.ts'
 import { peakResidentBytes, processorSeconds } from '../../test/load/process-memory.ts'
-import { Bucket } from '../load/bucket.ts'
+import { type Bucket, withBucket } from '../load/bucket.ts'
 import { fill } from '../load/fill.ts'
-import { HISTORY_ATTRIBUTE, historyTemplates, untilIdle } from '../load/history-load.ts'
+import { HISTORY_ATTRIBUTE, historyTemplates, logEnd, untilIdle } from '../load/history-load.ts'
 import { createTopics } from '../load/topics.ts'
 import { withBrokers } from '../resilience/group.ts'
 import { BODY_BYTES } from '../scenario/measure-send.ts'
@@ -31,10 +30,9 @@ export const scenario: Scenario = {
     const { queues = '', compare } = context.parameters
     for (const count of context.quick ? [10] : queues.split(',').map(Number)) {
       for (const group of compare === 'true' ? ['backup', 'history'] : ['history']) {
-        const bucket = new Bucket(0)
         const attributes = group === 'history' ? HISTORY_ATTRIBUTE : ''
-        await bucket.serve((options) =>
-          withBrokers(options, async (cluster) => {
+        await withBucket({}, (bucket) =>
+          withBrokers({ nodes: 1, queues: 1, ...bucket.access }, async (cluster) => {
             const figures = await measure(cluster, bucket, count, attributes, context)
             const label = `${count.toLocaleString('en-US')} queues`
             context.point({ group, at: count, label, figures })
@@ -49,21 +47,23 @@ export const scenario: Scenario = {
 
 async function measure(
   cluster: Cluster,
-  { counts }: Bucket,
+  bucket: Bucket,
   queues: number,
   attributes: string,
   context: Context,
 ): Promise<MetricsSnapshot> {
   const id = await cluster.leader()
   const [address, pid] = [cluster.addressOf(id), cluster.pidOf(id)]
-  const logEnd = async (): Promise<number> =>
-    Number((await runtimeInfo(address)).commitLogMaxOffset)
   const topics = Array.from({ length: queues / QUEUES_PER_TOPIC }, (_, at) => `Topic${at}`)
   context.show(`creating ${topics.length} topics`)
   await createTopics(address, topics, QUEUES_PER_TOPIC, attributes)
   const templates = historyTemplates(topics, QUEUES_PER_TOPIC)
   await untilIdle(pid, BACKUP_INTERVAL_MS)
-  const before = { ...counts, position: await logEnd(), seconds: processorSeconds(pid) }
+  const before = {
+    ...(await bucket.counts()),
+    position: await logEnd(address),
+    seconds: processorSeconds(pid),
+  }
   const wanted = context.quick ? 1 : (numberParameter(context, 'mib') * 2 ** 20) / BODY_BYTES
   const startMs = performance.now()
   const messages = await fill(address, templates, wanted, (sent) =>
@@ -71,12 +71,16 @@ async function measure(
   )
   const seconds = (performance.now() - startMs) / 1000
   await untilIdle(pid, BACKUP_INTERVAL_MS)
-  const logBytes = (await logEnd()) - before.position
+  const logBytes = (await logEnd(address)) - before.position
+  const counts = await bucket.counts()
+  const backupPuts = counts.backupPuts - before.backupPuts
   // The open pack is not uploaded yet.
   const packs = attributes === '' ? 0 : counts.packPuts + 1
   return {
     acknowledgedPerSecond: messages / seconds,
-    putsPerGib: (counts.backupPuts - before.backupPuts + packs) / (logBytes / GIB),
+    logBytes,
+    backupPuts,
+    putsPerGib: (backupPuts + packs) / (logBytes / GIB),
     packs,
     meanPackBytes: counts.packBytes / counts.packPuts,
     processorUs: ((processorSeconds(pid) - before.seconds) * 1e6) / messages,

@@ -1,69 +1,58 @@
 /**
- * A bucket on loopback for benchmarks of the history. It keeps packs in memory, discards the
- * backup, lists nothing, and delays every response. It checks no signature.
+ * A bucket on loopback for benchmarks, on a thread of its own. It keeps packs in a temporary file,
+ * discards the backup and lists nothing. It checks neither signatures nor checksums.
  */
 import { once } from 'node:events'
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
-import type { AddressInfo } from 'node:net'
-import { type GroupOptions, pause } from '../resilience/group.ts'
+import { Worker } from 'node:worker_threads'
+import type { GroupOptions } from '../resilience/group.ts'
 
-const EMPTY_LISTING = '<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>'
-const NO_SUCH_KEY = '<Error><Code>NoSuchKey</Code></Error>'
+export interface BucketOptions {
+  /** Before each response. */
+  readonly delayMs?: number
+  /** Like a service without CRC-32 checksums, for which the broker has to compute MD5. */
+  readonly needsMd5?: boolean
+}
 
-export class Bucket {
-  readonly counts = { backupPuts: 0, packPuts: 0, packBytes: 0, gets: 0, readBytes: 0 }
-  readonly #packs = new Map<string, Buffer>()
-  readonly #server = createServer((request, response) => void this.#handle(request, response))
-  readonly #delayMs: number
+export interface BucketCounts {
+  backupPuts: number
+  packPuts: number
+  packBytes: number
+  gets: number
+  readBytes: number
+  /** The requests that will never get a response. */
+  hanging: number
+  processorUs: number
+}
 
-  constructor(delayMs: number) {
-    this.#delayMs = delayMs
+export interface Bucket {
+  /** What a broker group needs to use this bucket. */
+  readonly access: Pick<GroupOptions, 'settings' | 'environment'>
+  counts(): Promise<BucketCounts>
+  /** From now on, it accepts connections and requests but never responds. */
+  hang(): Promise<unknown>
+}
+
+export async function withBucket<Result>(
+  options: BucketOptions,
+  run: (bucket: Bucket) => Promise<Result>,
+): Promise<Result> {
+  const worker = new Worker(new URL('./bucket.worker.ts', import.meta.url), { workerData: options })
+  const ask = async (command: 'count' | 'hang'): Promise<BucketCounts> => {
+    worker.postMessage(command)
+    return (await once(worker, 'message'))[0]
   }
-
-  /** Calls `run` with the options of one replica that uses this bucket. */
-  async serve(run: (group: GroupOptions) => Promise<void>): Promise<void> {
-    await once(this.#server.listen(0, '127.0.0.1'), 'listening')
+  try {
+    const [port] = await once(worker, 'message')
     const settings = {
-      objectStoreEndpoint: `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}`,
+      objectStoreEndpoint: `http://127.0.0.1:${port}`,
       objectStoreBucket: 'bench',
       objectStorePathStyle: 'true',
       objectStoreAccessKey: 'bench',
       objectStoreSecretKey: 'bench',
     }
-    const environment = { AWS_EC2_METADATA_DISABLED: 'true' }
-    await run({ nodes: 1, queues: 1, settings, environment }).finally(() => this.#server.close())
-  }
-
-  async #handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { pathname: key, searchParams } = new URL(request.url ?? '', 'http://bucket')
-    const isPack = key.endsWith('.pack')
-    const body = Buffer.allocUnsafe(isPack ? Number(request.headers['content-length'] ?? 0) : 0)
-    let at = 0
-    request.on('data', (chunk: Buffer) => {
-      at += chunk.copy(body, at)
-    })
-    await new Promise((resolve) => request.on('end', resolve))
-    await pause(this.#delayMs)
-    if (request.method === 'PUT') {
-      this.counts[isPack ? 'packPuts' : 'backupPuts']++
-      this.counts.packBytes += body.length
-      if (isPack) this.#packs.set(key, body)
-    }
-    if (request.method !== 'GET') response.end()
-    else if (searchParams.has('list-type')) response.end(EMPTY_LISTING)
-    else this.#sendRange(this.#packs.get(key), request.headers.range ?? '', response)
-  }
-
-  #sendRange(pack: Buffer | undefined, range: string, response: ServerResponse): void {
-    if (pack === undefined) {
-      response.writeHead(404).end(NO_SUCH_KEY)
-      return
-    }
-    const [first = 0, last = 0] = range.slice('bytes='.length).split('-').map(Number)
-    const bytes = pack.subarray(first, last + 1)
-    this.counts.gets++
-    this.counts.readBytes += bytes.length
-    const place = `bytes ${first}-${last}/${pack.length}`
-    response.writeHead(206, { 'content-range': place, 'content-length': bytes.length }).end(bytes)
+    const access = { settings, environment: { AWS_EC2_METADATA_DISABLED: 'true' } }
+    return await run({ access, counts: () => ask('count'), hang: () => ask('hang') })
+  } finally {
+    await worker.terminate()
   }
 }

@@ -1,15 +1,40 @@
-/** Messages for benchmarks of the history: their bodies compress to about half, like JSON's. */
+/** Writes and reads a history for benchmarks. Its bodies compress to about half, like JSON's. */
 import { randomBytes } from 'node:crypto'
+import { RequestCode } from '@ringledger/protocol'
+import { eventually } from '../../test/harness/eventually.ts'
+import { ask, runtimeInfo } from '../../test/harness/name-server.ts'
+import { accepted } from '../../test/load/load.ts'
 import { processorSeconds } from '../../test/load/process-memory.ts'
+import { writeBacklog } from '../flow/backlog.ts'
 import { pause } from '../resilience/group.ts'
 import { CHANGING_KEY, type SendTemplate, sendTemplate } from '../resilience/send-connection.ts'
-import { BODY_BYTES } from '../scenario/measure-send.ts'
+import { BODY_BYTES, QUEUES } from '../scenario/measure-send.ts'
+import { fill } from './fill.ts'
+import { endsOf, readable } from './pull-load.ts'
+import { createTopics } from './topics.ts'
 
 export const HISTORY_ATTRIBUTE = '+tiered.retention.time=90d'
 /** No block of a pack has the same body twice, unless there are very many queues. */
 const MIN_TEMPLATES = 8_192
 const IDLE_MS = 1_000
 const IDLE_SHARE = 0.15
+const SEGMENT_BYTES = 32 * 2 ** 20
+/** Retention keeps the newest segments. */
+const FILLER_MESSAGES = (3 * SEGMENT_BYTES) / BODY_BYTES
+
+/** For {@link deleteLogBelow}. */
+export const RETENTION_SETTINGS: Readonly<Record<string, string>> = {
+  mappedFileSizeCommitLog: String(SEGMENT_BYTES),
+  deleteWhen: Array.from({ length: 24 }, (_, hour) => hour).join(';'),
+  cleanResourceInterval: '250',
+}
+
+export interface WrittenHistory {
+  /** Of each queue. */
+  readonly ends: readonly number[]
+  /** Where its last message ends in the log. */
+  readonly position: number
+}
 
 /** Each message has two keys. All queues get a turn. */
 export function historyTemplates(topics: readonly string[], queues: number): SendTemplate[] {
@@ -36,4 +61,47 @@ export async function untilIdle(pid: number, intervalMs: number): Promise<void> 
     if (seconds - before < (IDLE_SHARE * IDLE_MS) / 1000) return
     before = seconds
   }
+}
+
+/** Appends at least `mib` of bodies to `topic`, and then enough to let retention delete them. */
+export async function writeHistory(
+  address: string,
+  topic: string,
+  mib: number,
+  onProgress: (messages: number) => void,
+): Promise<WrittenHistory> {
+  const source = { address, topic, queues: QUEUES, connections: 1 }
+  await createTopics(address, [topic], QUEUES, HISTORY_ATTRIBUTE)
+  const earlier = (await endsOf(source)).reduce((sum, end) => sum + end, 0)
+  const templates = historyTemplates([topic], QUEUES)
+  const sent = await fill(address, templates, (mib * 2 ** 20) / BODY_BYTES, onProgress)
+  await readable(source, earlier + sent)
+  const written = { ends: await endsOf(source), position: await logEnd(address) }
+  await writeBacklog(address, 'Later', FILLER_MESSAGES, 1)
+  return written
+}
+
+export async function logEnd(address: string): Promise<number> {
+  return Number((await runtimeInfo(address)).commitLogMaxOffset)
+}
+
+export async function deleteLogBelow(address: string, position: number): Promise<void> {
+  const retain = async (hours: number): Promise<void> => {
+    const body = Buffer.from(`fileReservedTime=${hours}`)
+    accepted(await ask(address, { code: RequestCode.UPDATE_BROKER_CONFIG, body }))
+  }
+  const isDeleted = async (): Promise<true | undefined> =>
+    Number((await runtimeInfo(address)).commitLogMinOffset) >= position || undefined
+  await retain(0)
+  await eventually(isDeleted, { what: 'the deletion of the backlog', limitMs: 600_000 })
+  await retain(1)
+}
+
+export async function backupLagBytes(address: string): Promise<number> {
+  return Number((await runtimeInfo(address)).backupLagBytes ?? 0)
+}
+
+export async function untilBackedUp(address: string): Promise<void> {
+  const isUploaded = async () => (await backupLagBytes(address)) === 0 || undefined
+  await eventually(isUploaded, { what: 'the end of the upload' })
 }

@@ -1,64 +1,76 @@
 /**
- * The cost of the continuous backup: broker groups without and with it, in turn. The bucket is a
- * server on loopback that discards what it gets, so the leader does all of its work.
+ * The cost of the continuous backup: broker groups without and with it, in turn. The bucket is on
+ * loopback, so the leader does all of its work but TLS.
  */
-import { once } from 'node:events'
-import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import type { Cluster } from '../../test/harness/cluster.ts'
-import { eventually } from '../../test/harness/eventually.ts'
-import { runtimeInfo } from '../../test/harness/name-server.ts'
-import { TOPIC, withBrokers } from '../resilience/group.ts'
+import { type Bucket, withBucket } from '../load/bucket.ts'
+import {
+  backupLagBytes,
+  HISTORY_ATTRIBUTE,
+  historyTemplates,
+  untilBackedUp,
+  untilIdle,
+} from '../load/history-load.ts'
+import { processorUs } from '../load/processor-time.ts'
+import { createTopics } from '../load/topics.ts'
+import { withBrokers } from '../resilience/group.ts'
 import type { Context, Scenario } from '../suite/scenario.ts'
-import { BODY_BYTES, QUEUES, target } from './measure-send.ts'
-import { comparePairs, measureRound } from './pairs.ts'
+import { CONNECTIONS, closedResults, measureClosed, QUEUES } from './measure-send.ts'
+import { comparePairs, WINDOW } from './pairs.ts'
 
 const GROUP = { nodes: 3, settings: {}, queues: QUEUES } as const
-const EMPTY_LISTING = '<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>'
+const TOPIC = 'Orders'
+/** With the default, most of a short round would be uploaded after its end. */
+const INTERVAL_MS = 250
 
 export const scenario: Scenario = {
   title: 'the throughput at 4 x 64 without and with a continuous backup, in pairs (--rounds)',
+  parameters: { history: 'false', md5: 'false' },
   plots: [{ title: 'Throughput', x: 'pair', figures: ['acknowledgedPerSecond'] }],
-  run: async (context) => {
-    const bucket = createServer((request, response) => {
-      request.resume().on('end', () => response.end(request.method === 'GET' ? EMPTY_LISTING : ''))
-    })
-    await once(bucket.listen(0, '127.0.0.1'), 'listening')
-    const settings = {
-      objectStoreEndpoint: `http://127.0.0.1:${(bucket.address() as AddressInfo).port}`,
-      objectStoreBucket: 'bench',
-      objectStorePathStyle: 'true',
-      objectStoreAccessKey: 'bench',
-      objectStoreSecretKey: 'bench',
-      // With the default, most of a short round would be uploaded after its end.
-      backupIntervalMs: '250',
-    }
-    const environment = { AWS_EC2_METADATA_DISABLED: 'true' }
-    await withBrokers(GROUP, (without) =>
-      withBrokers({ ...GROUP, settings, environment }, (backedUp) =>
-        comparePairs(context, {
-          'no backup': (pair) => measure(without, 'no backup', pair, context),
-          backup: (pair) => measure(backedUp, 'backup', pair, context),
+  run: (context) =>
+    withBucket({ needsMd5: context.parameters.md5 === 'true' }, (bucket) => {
+      const settings = { ...bucket.access.settings, backupIntervalMs: String(INTERVAL_MS) }
+      return withBrokers(GROUP, (without) =>
+        withBrokers({ ...GROUP, ...bucket.access, settings }, async (backedUp) => {
+          const hasHistory = context.parameters.history === 'true'
+          const name = hasHistory ? 'backup and history' : 'backup'
+          await comparePairs(context, {
+            'no backup': await measurer(without, bucket, 'no backup', false, context),
+            [name]: await measurer(backedUp, bucket, name, hasHistory, context),
+          })
         }),
-      ),
-    ).finally(() => bucket.close())
-  },
+      )
+    }),
 }
 
-async function measure(
+async function measurer(
   cluster: Cluster,
+  bucket: Bucket,
   group: string,
-  pair: number,
+  hasHistory: boolean,
   context: Context,
-): Promise<number> {
-  const address = cluster.addressOf(await cluster.leader())
-  const to = target(address, TOPIC, BODY_BYTES)
-  const throughput = await measureRound(cluster, to, group, pair, context)
-  // The rest of the upload must not slow down the other broker group.
-  const isUploaded = async (): Promise<true | undefined> => {
-    const { backupLagBytes = '0' } = await runtimeInfo(address)
-    return backupLagBytes === '0' || undefined
+): Promise<(pair: number) => Promise<number>> {
+  const id = await cluster.leader()
+  const address = cluster.addressOf(id)
+  await createTopics(address, [TOPIC], QUEUES, hasHistory ? HISTORY_ATTRIBUTE : '')
+  const to = { address, templates: historyTemplates([TOPIC], QUEUES), connections: CONNECTIONS }
+  const nodesUs = () => cluster.ids.reduce((sum, one) => sum + processorUs(cluster.pidOf(one)), 0)
+  const bucketUs = async () => (await bucket.counts()).processorUs
+  return async (pair) => {
+    const before = { nodesUs: nodesUs(), bucketUs: await bucketUs() }
+    const result = await measureClosed(to, WINDOW, context)
+    // An upload that fell behind would flatter the throughput.
+    const lagBytes = await backupLagBytes(address)
+    // The rest of the upload must not slow down the other broker group.
+    await untilBackedUp(address)
+    if (hasHistory) await untilIdle(cluster.pidOf(id), 0)
+    const figures = {
+      ...closedResults(result),
+      nodesProcessorUs: (nodesUs() - before.nodesUs) / result.acknowledged,
+      bucketProcessorUs: ((await bucketUs()) - before.bucketUs) / result.acknowledged,
+      lagBytes,
+    }
+    if (pair > 0) context.point({ group, at: pair, label: `${pair}`, figures })
+    return result.acknowledgedPerSecond
   }
-  await eventually(isUploaded, { what: 'the end of the upload' })
-  return throughput
 }

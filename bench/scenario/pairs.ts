@@ -5,7 +5,7 @@ import { median } from '../suite/median.ts'
 import type { Context, MetricsSnapshot } from '../suite/scenario.ts'
 import { closedResults, measureClosed, type Target } from './measure-send.ts'
 
-const WINDOW = 64
+export const WINDOW = 64
 
 /** A throughput, or several results by name, of which higher is better. */
 type Measure = (pair: number) => Promise<number | MetricsSnapshot>
