@@ -5,24 +5,7 @@
 import { once } from 'node:events'
 import { Worker } from 'node:worker_threads'
 import type { GroupOptions } from '../resilience/group.ts'
-
-export interface BucketOptions {
-  /** Before each response. */
-  readonly delayMs?: number
-  /** Like a service without CRC-32 checksums, for which the broker has to compute MD5. */
-  readonly needsMd5?: boolean
-}
-
-export interface BucketCounts {
-  backupPuts: number
-  packPuts: number
-  packBytes: number
-  gets: number
-  readBytes: number
-  /** The requests that will never get a response. */
-  hanging: number
-  processorUs: number
-}
+import type { BucketCounts, BucketOptions } from './bucket.worker.ts'
 
 export interface Bucket {
   /** What a broker group needs to use this bucket. */

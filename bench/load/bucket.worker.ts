@@ -7,7 +7,6 @@ import { type AddressInfo, createServer, Socket, type SocketConstructorOpts } fr
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parentPort, workerData } from 'node:worker_threads'
-import type { BucketCounts, BucketOptions } from './bucket.ts'
 
 const EMPTY_LISTING = '<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>'
 const NO_SUCH_KEY = '<Error><Code>NoSuchKey</Code></Error>'
@@ -15,6 +14,24 @@ const CRC_HEADER = 'x-amz-checksum-crc32'
 const END_OF_HEAD = '\r\n\r\n'
 const MAX_HEAD_BYTES = 8_192
 const READ_BUFFER = Buffer.allocUnsafeSlow(512 * 1024)
+
+export interface BucketOptions {
+  /** Before each response. */
+  readonly delayMs?: number
+  /** Like a service without CRC-32 checksums, for which the broker has to compute MD5. */
+  readonly needsMd5?: boolean
+}
+
+export interface BucketCounts {
+  backupPuts: number
+  packPuts: number
+  packBytes: number
+  gets: number
+  readBytes: number
+  /** The requests that will never get a response. */
+  hanging: number
+  processorUs: number
+}
 
 interface Request {
   readonly head: string

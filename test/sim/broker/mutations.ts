@@ -541,8 +541,8 @@ const IN_BACKUP: readonly BrokerMutation[] = [
     'backup-not-awaited',
     'an upload that fails leaves a gap in a backup that is reported as current',
     WRITER,
-    'this.#put(logKey(object), bytes)',
-    'void this.#put(logKey(object), bytes).catch(() => {})',
+    'this.#put(logKey(object), bytes, object.crc)',
+    'void this.#put(logKey(object), bytes, object.crc).catch(() => {})',
     ALONE_BACKED_UP,
   ),
   bug(
