@@ -79,6 +79,8 @@ export interface HistoryStatus {
   readonly term: number
   /** Why packs are not uploaded, expired or deleted; empty if nothing is wrong. */
   readonly problem: string
+  /** In this term, the bucket has shown that it has the history. */
+  readonly isBucketFound: boolean
   /** Since the process started, lookups included. */
   readonly uploadedBytes: number
   readonly failedRequests: Readonly<Partial<Record<FailureReason, number>>>

@@ -80,6 +80,7 @@ export class HistoryUploader {
     this.#dependencies.onStatus({
       term: this.#term?.term ?? 0,
       problem: this.#term?.problem ?? '',
+      isBucketFound: this.#term?.isBucketFound ?? false,
       uploadedBytes: this.#uploadedBytes,
       failedRequests: { ...this.#failedRequests },
     })
@@ -144,6 +145,10 @@ class TermUploader {
 
   get problem(): string {
     return Object.values(this.#problems).find((problem) => problem !== '') ?? ''
+  }
+
+  get isBucketFound(): boolean {
+    return this.#isBucketFound
   }
 
   /** Requests in flight still complete. What they leave is garbage. */
@@ -327,6 +332,7 @@ class TermUploader {
       }
     }
     this.#isBucketFound = true
+    this.#dependencies.report()
     return true
   }
 

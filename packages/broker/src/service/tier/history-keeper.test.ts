@@ -244,6 +244,17 @@ test('expired packs are deleted only when no restore can need them', async (t) =
   assert.deepEqual(world.keys, [])
 })
 
+test('the backup in a wrong bucket releases no packs', async (t) => {
+  const world = await withPacks(t, 6, '4h')
+  const { held } = world.history
+  world.store = new FakeObjectStore()
+  world.backup.earliestPosition = Number.POSITIVE_INFINITY
+  world.failOver()
+  for (let round = 0; round < 3; round++) await world.pass()
+  assert.notDeepEqual(held, [])
+  assert.deepEqual(world.history.held, held)
+})
+
 test('a wrong clock expires little, but a shortened period applies at once', async (t) => {
   const world = await withPacks(t, 10, '1d')
   const { clock } = world.broker

@@ -47,7 +47,13 @@ export class HistoryKeeper implements BrokerService {
   readonly #backup: Backup
   readonly #wait: ReadWait
   #term: Term | undefined
-  #status: HistoryStatus = { term: 0, problem: '', uploadedBytes: 0, failedRequests: {} }
+  #status: HistoryStatus = {
+    term: 0,
+    problem: '',
+    isBucketFound: false,
+    uploadedBytes: 0,
+    failedRequests: {},
+  }
 
   constructor(context: Context, report: Pick<BrokerReport, 'history'>, backup: Backup) {
     this.#context = context
@@ -173,9 +179,11 @@ export class HistoryKeeper implements BrokerService {
   }
 
   #release(term: Term): void {
-    const { clock, store } = this.#context
+    const { clock, role, store } = this.#context
     const { dropped, sealed } = store.state.history.root
     if (term.isReleasing || dropped.length + sealed.ranges.length === 0) return
+    // The backup in another bucket says nothing about the restores that need these packs.
+    if (this.#status.term !== role.term || !this.#status.isBucketFound) return
     const earliestPosition = this.#backup.status?.earliestPosition ?? 0
     if (sealed.ranges.length > 0 && earliestPosition < sealed.position) return
     term.isReleasing = true
