@@ -73,6 +73,7 @@ export class Procedures implements Model {
     await this.#underFaults(1_500)
     const restores = random() < 0.5
     const backup = await (restores && bucket ? this.#download(bucket, startMs) : this.#copy())
+    if (bucket !== undefined) bucket.isTroubled = true
     this.#applications.startPulling(Reader.LATE, Reader.LATE)
     if (restores) {
       await this.#underFaults(2_000)
@@ -110,9 +111,10 @@ export class Procedures implements Model {
   }
 
   async #download(bucket: Bucket, startMs: number): Promise<Copy> {
-    const { loop, nodes, random, scenario } = this.#world
+    const { clocks, loop, nodes, random, scenario } = this.#world
     const node = pick(random, nodes)
-    const rewinds = scenario.tiering !== undefined && random() < 0.5
+    // Such a restore would end at an earlier entry whose clock was ahead.
+    const rewinds = scenario.tiering !== undefined && clocks.aheadMs(0) === 0 && random() < 0.7
     const untilMs = rewinds ? startMs + random() * (loop.wallMs() - startMs) : undefined
     return { node, ...(await bucket.restore(node, untilMs)) }
   }

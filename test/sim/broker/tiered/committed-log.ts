@@ -56,7 +56,9 @@ export interface Stored {
 export interface Life {
   /** The end of the record that deleted its predecessor. */
   readonly from: number
-  /** By queue id, then by offset. */
+  /** Messages that were on their way when its predecessor was deleted do not create it. */
+  isCreated?: true
+  /** By queue id, then by offset. After such messages, the first offsets are empty. */
   readonly queues: Stored[][]
   periodMs: number
 }
@@ -194,6 +196,7 @@ export class CommittedLog implements LogFollower {
 
   #configure(config: TopicConfig, end: number): void {
     const life = this.lifeOf(config.topicName)
+    life.isCreated = true
     life.periodMs = historyRetentionMs(config) ?? 0
     for (const stored of life.queues.flat()) {
       stored.periodMs = Math.min(stored.periodMs, life.periodMs)

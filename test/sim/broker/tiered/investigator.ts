@@ -93,6 +93,7 @@ export class Investigator {
 
   async #readQueue(topic: string, queueId: number): Promise<void> {
     const world = this.#world
+    if (!world.log.lifeOf(topic).isCreated) return
     const { length } = world.log.queueOf(topic, queueId)
     for (let offset = 0; offset < length; ) {
       await this.#insist(`a pull of ${topic}/${queueId} at ${offset}`, async () => {

@@ -78,7 +78,7 @@ export class HistoryReader {
     const reply = await this.#ask(node, request, topic)
     if (reply?.code !== ResponseCode.SUCCESS) return false
     const below = this.#queueOf(reply, topic, queueId)?.slice(0, Number(reply.ext.offset))
-    const hidden = below?.find((stored) => this.#log.isOwed(stored))
+    const [hidden] = below?.filter((stored) => this.#log.isOwed(stored)) ?? []
     ensure(!hidden, `the minimum offset ${reply.ext.offset} hides ${hidden?.name}`)
     return true
   }
@@ -123,7 +123,8 @@ export class HistoryReader {
       beginTimestamp: storeTimestampMs - marginMs,
       endTimestamp: storeTimestampMs + marginMs,
     }
-    const request = { code: RequestCode.QUERY_MESSAGE, ext: { topic, key, maxNum: 64, ...times } }
+    const maxNum = 64
+    const request = { code: RequestCode.QUERY_MESSAGE, ext: { topic, key, maxNum, ...times } }
     const reply = await this.#ask(node, request, key)
     if (reply === undefined) return false
     if (reply.code !== ResponseCode.SUCCESS) return this.#isAbsent(reply, wanted, 'a query by key')
@@ -133,7 +134,8 @@ export class HistoryReader {
       ensure(hasKey && message.topic === topic, `a query for ${key} finds ${name}`)
     }
     ensure(new Set(found).size === found.length, `a query for ${key} finds a message twice`)
-    if (!found.includes(wanted)) this.#checkAbsence(reply, wanted, 'a query by key')
+    const isLeftOut = found.length < maxNum && !found.includes(wanted)
+    if (isLeftOut) this.#checkAbsence(reply, wanted, 'a query by key')
     return true
   }
 
@@ -256,7 +258,7 @@ export class HistoryReader {
     // A clock step has disordered them, so there is no right result.
     if (timesMs.some((timeMs, at) => timeMs < (timesMs[at - 1] ?? 0))) return
     if (!this.#log.isInTimeOrder(wanted)) return
-    const wrong = queue.find((stored, at) => {
+    const [wrong] = queue.filter((stored, at) => {
       const isLater = stored.message.storeTimestampMs >= storeTimestampMs
       const isMisplaced = at < offset ? isLater : !isLater && stored.position < reply.applied
       return isMisplaced && this.#log.isOwed(stored)

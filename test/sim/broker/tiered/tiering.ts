@@ -116,10 +116,10 @@ export class Tiering implements Model {
     await this.adopt()
     await this.#await(() => {
       const nowMs = loop.wallMs(nodes[0]!.host)
-      const late = log.byPosition.values().find(({ message, life, goneAt }) => {
-        return (
-          goneAt === Number.POSITIVE_INFINITY && message.storeTimestampMs + life.periodMs < nowMs
-        )
+      const late = log.byPosition.values().find(({ message, life, goneAt, isSkipped }) => {
+        // A message in a gap is in no pack that could expire.
+        const isKept = goneAt === Number.POSITIVE_INFINITY && !isSkipped
+        return isKept && message.storeTimestampMs + life.periodMs < nowMs
       })
       return late && `${late.name} never leaves the history of ${late.message.topic}`
     })
