@@ -4,7 +4,8 @@ import { test } from 'node:test'
 import { promisify } from 'node:util'
 import { mutationNamed, occurrences } from '../mutate.ts'
 import { loadWorld } from './loader.ts'
-import { BROKER_MUTATIONS, type BrokerMutation, CHANGES } from './mutations.ts'
+import type { BrokerMutation } from './mutation-types.ts'
+import { BROKER_MUTATIONS, CHANGES } from './mutations.ts'
 
 const RUN = new URL('./run.ts', import.meta.url).pathname
 const run = promisify(execFile)

@@ -1,6 +1,7 @@
 /** Checks that the simulation finds a deliberate bug within the seeds that suit it. */
 import { CLUSTER_MUTATIONS } from './cluster/mutations.ts'
-import { activateBug, type BrokerMutation, deactivateBugs, FORMER_DEFECTS } from './mutations.ts'
+import type { BrokerMutation } from './mutation-types.ts'
+import { activateBug, deactivateBugs, FORMER_DEFECTS } from './mutations.ts'
 
 export interface HuntResult {
   readonly isFound: boolean

@@ -3,30 +3,18 @@
  * them into the shipped code behind a switch, so that one warm thread can try one after another.
  * The first ones were real defects of a release. The simulation must find each one.
  */
-import { edited, type SourceEdit } from '../../support/planted-bugs.ts'
+import { edited } from '../../support/planted-bugs.ts'
 import { mutationNamed } from '../mutate.ts'
-import type { Mutation } from '../mutations.ts'
 import { CLUSTER_MUTATIONS } from './cluster/mutations.ts'
 import { SHIPPED_WINDOW, sourcePath, WINDOW } from './limits.ts'
+import type { BrokerMutation, Suits } from './mutation-types.ts'
+import { HISTORY_MUTATIONS } from './mutations-history.ts'
 import {
   type Fault,
   FIRST_BACKUP_SEED,
   FIRST_GROUP_ADDRESS_SEED,
   type Scenario,
 } from './settings.ts'
-
-/** Whether a seed has what a bug needs. The others are skipped, which saves most of the runs. */
-type Suits = (scenario: Scenario) => boolean
-
-export interface BrokerMutation extends Mutation {
-  readonly suits: Suits
-  /** The first seed to try. Default: 1. */
-  readonly from?: number
-  /** The check that must find it. Default: any. */
-  readonly failure?: RegExp
-  /** The second change of a bug that needs two. */
-  readonly second?: SourceEdit
-}
 
 /** Each is found within so many seeds that suit it. */
 const SEEDS = 40
@@ -101,11 +89,13 @@ export const FORMER_DEFECTS: readonly BrokerMutation[] = [
       '(dueWallMs > Date.now() + delayMs ? 0 : dueWallMs - Date.now())',
       CLOCK_STEPS,
     ),
-    second: {
-      file: 'packages/broker/src/core/log-appender.ts',
-      find: 'this.#nowMs - wallMs > MAX_HELD_MS',
-      replace: 'false',
-    },
+    others: [
+      {
+        file: 'packages/broker/src/core/log-appender.ts',
+        find: 'this.#nowMs - wallMs > MAX_HELD_MS',
+        replace: 'false',
+      },
+    ],
   },
   bug(
     'once-by-id-alone',
@@ -124,11 +114,13 @@ export const FORMER_DEFECTS: readonly BrokerMutation[] = [
       'false',
       RESTARTS,
     ),
-    second: {
-      file: 'packages/broker/src/service/messages/read-or-repair.ts',
-      find: 'nowMs - first.atMs < limitMs',
-      replace: "scope === 'per offset' && nowMs - first.atMs < limitMs",
-    },
+    others: [
+      {
+        file: 'packages/broker/src/service/messages/read-or-repair.ts',
+        find: 'nowMs - first.atMs < limitMs',
+        replace: "scope === 'per offset' && nowMs - first.atMs < limitMs",
+      },
+    ],
   },
   bug(
     'open-pops-rewritten-for-ever',
@@ -621,6 +613,7 @@ export const BROKER_MUTATIONS: readonly BrokerMutation[] = [
   ...IN_READS,
   ...IN_ROLLING_RESTARTS,
   ...IN_BACKUP,
+  ...HISTORY_MUTATIONS,
 ]
 
 const ALL_MUTATIONS: readonly BrokerMutation[] = [...BROKER_MUTATIONS, ...CLUSTER_MUTATIONS]
@@ -629,12 +622,13 @@ const ALL_MUTATIONS: readonly BrokerMutation[] = [...BROKER_MUTATIONS, ...CLUSTE
 export const HUNTS: Readonly<Record<string, readonly BrokerMutation[]>> = {
   all: BROKER_MUTATIONS,
   backup: IN_BACKUP,
+  history: HISTORY_MUTATIONS,
   cluster: CLUSTER_MUTATIONS,
 }
 
 /** Every change, under the name of its bug. */
 export const CHANGES: readonly BrokerMutation[] = ALL_MUTATIONS.flatMap((one) => {
-  return one.second === undefined ? [one] : [one, { ...one, ...one.second }]
+  return [one, ...(one.others ?? []).map((edit) => ({ ...one, ...edit }))]
 })
 
 let activeBug = ''

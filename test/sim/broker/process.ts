@@ -75,6 +75,8 @@ export class SimProcess {
   handlers: PeerHubHandlers<PeerMessage> | undefined
   isStarted = false
   isClosing = false
+  /** Of the history, which the broker thread has asked of the tier thread. */
+  lookupCount = 0
   readonly #node: ProcessHost
   readonly #settings: NodeSettings
   readonly #shared: BrokerShared
@@ -144,6 +146,15 @@ export class SimProcess {
       }
       return append.apply(port, values)
     }
+  }
+
+  /** Empty if the core thread owns the sockets. */
+  get networkThreads(): Thread[] {
+    return this.#networks.map(({ thread }) => thread)
+  }
+
+  scrape(): void {
+    this.#tell({ kind: 'metrics', maxSeries: 1_000 })
   }
 
   /** A follower appends nothing, so its stall would wait until it becomes the leader. */
@@ -355,6 +366,7 @@ export class SimProcess {
     if (note.kind === 'startReader') this.#startReader()
     if (note.kind === 'backup' || note.kind === 'history' || note.kind === 'lookup')
       this.#tellTier?.(note)
+    if (note.kind === 'lookup') this.lookupCount++
     if (note.kind === 'serving') node.world.count('leaders')
     node.world.loop.plan(this.threads.main, 0, () => {
       if (note.kind === 'halted') node.onHalted(note.reason)

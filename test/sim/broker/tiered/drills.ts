@@ -5,21 +5,18 @@
  */
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import * as pop from '../../../../packages/broker/src/service/pop/pop-client-fake.ts'
-import { Ending } from '../../ending.ts'
 import { ensure } from '../../failure.ts'
-import type { Bucket } from '../backup/bucket.ts'
 import { awaitNoProblem } from '../environment.ts'
 import { nameOf } from '../history.ts'
 import { UsedRatio } from '../nemesis.ts'
 import type { SimNode } from '../node.ts'
 import { createGroup } from '../operator.ts'
 import { ADMIN } from '../settings.ts'
+import { archive, newestOf, overtake } from './archive-drill.ts'
 import { ackOf } from './consumers.ts'
-import type { Curator } from './curator.ts'
-import type { Investigator } from './investigator.ts'
+import { type DrillParts, restartAll } from './drill-parts.ts'
 import { Group } from './names.ts'
 import { HistoryReader, TIMEOUT_MS } from './reader.ts'
-import type { TieredWorld } from './world.ts'
 
 /** More than the reads in flight that a broker allows for its disk. */
 const HANGING_PULLS = 40
@@ -29,20 +26,12 @@ const OLD_INVISIBLE_MS = 2_500
 /** Shorter than a broker waits for its bucket. */
 const UNDISTURBED_MS = 3_000
 
-export interface DrillParts {
-  readonly world: TieredWorld
-  readonly bucket: Bucket
-  readonly curator: Curator
-  readonly investigator: Investigator
-  /** Waits until the broker group is healthy. */
-  settle(): Promise<void>
-}
-
 export const DRILLS = {
   outage,
   fullDisk: (parts: DrillParts) => fullDisk(parts, false),
   skip: (parts: DrillParts) => fullDisk(parts, true),
   wrongBucket,
+  overtake,
   none: async () => {},
 } as const
 
@@ -56,6 +45,7 @@ async function outage(parts: DrillParts): Promise<void> {
     const response = await reader.client.ask({ ...request, timeoutMs: TIMEOUT_MS })
     return response?.code === ResponseCode.SUCCESS ? pop.poppedIn(response, topic) : []
   }
+  await archive(parts)
   const pops = Array.from({ length: HANGING_POPS }, () => popOne(kept, OLD_INVISIBLE_MS))
   const open = new Set((await Promise.all(pops)).flat().map(({ message }) => nameOf(message)))
   bucket.trouble = 'outage'
@@ -67,6 +57,7 @@ async function outage(parts: DrillParts): Promise<void> {
     return reader.pull(leader, kept, at % 2, at >> 1)
   })
   const startMs = world.loop.nowMs
+  const startPosition = world.group.history.appliedPosition
   const demand = async (what: string, succeeds: () => Promise<boolean>): Promise<void> => {
     do {
       await world.loop.pass(50)
@@ -84,6 +75,17 @@ async function outage(parts: DrillParts): Promise<void> {
   await demand('a local redelivery', async () => {
     return (await popOne(local, 100)).some(({ message }) => message.reconsumeTimes > 0)
   })
+  // After a clock step, the times of the log do not tell what the bucket has.
+  if (world.scenario.faults.clockStep === 0) {
+    await demand('a query for a new message', async () => {
+      await curator.sendSome(1, kept)
+      const { name: key, message, position } = newestOf(world, kept)
+      const times = { beginTimestamp: message.storeTimestampMs, endTimestamp: 2 ** 48 }
+      const ext = { topic: kept, key, maxNum: 64, ...times }
+      const isNew = position >= startPosition
+      return isNew && (await reader.ask(leader, { code: RequestCode.QUERY_MESSAGE, ext }, key))
+    })
+  }
   await Promise.all(pulls)
   bucket.trouble = undefined
   for (const endMs = world.loop.nowMs + 30_000; open.size > 0; await world.loop.pass(100)) {
@@ -141,6 +143,7 @@ async function fullDisk({ world, bucket, curator }: DrillParts, skips: boolean):
 /** All replicas are restarted with the settings of another, empty bucket, and then corrected. */
 async function wrongBucket(parts: DrillParts): Promise<void> {
   const { world, bucket, curator, investigator } = parts
+  await archive(parts)
   if (world.log.needed.size === 0) return
   bucket.trouble = 'wrongBucket'
   await restartAll(parts)
@@ -155,9 +158,4 @@ async function wrongBucket(parts: DrillParts): Promise<void> {
   for (const { disk } of world.members) disk.shownUsedRatio = 0
   bucket.trouble = undefined
   await restartAll(parts)
-}
-
-async function restartAll({ world, settle }: DrillParts): Promise<void> {
-  for (const node of world.nodes) node.stop(Ending.kill, 50)
-  await settle()
 }

@@ -1,0 +1,324 @@
+/**
+ * Deliberate bugs in the history of topics: at least one for each invariant of
+ * docs/design/history.md, and for each place where code that knows only the local log would go
+ * wrong. Each names the check that must find it. The history table has none, because the oracle
+ * applies the records with it too.
+ */
+import type { SourceEdit } from '../../support/planted-bugs.ts'
+import { sourcePath } from './limits.ts'
+import type { BrokerMutation, Suits } from './mutation-types.ts'
+import { FIRST_HISTORY_SEED, type Scenario, type TieringScenario } from './settings.ts'
+
+type Edit = readonly [path: string, find: string, replace: string]
+
+const SEEDS = 40
+const UPLOADER = '../../tier/src/history/uploader.ts'
+const GARBAGE = '../../tier/src/history/garbage.ts'
+const READER = 'service/history/history-reader.ts'
+const REDELIVERY = 'service/pop/redelivery.ts'
+const COPIES = 'service/timeline/copies.ts'
+const PUT = 'store.put(packKey(groupId, classId, nextPack, term), bytes)'
+const RETRIED_PUT = `retried(() => ${PUT}, onFailure)`
+
+function bug(
+  name: string,
+  breaks: string,
+  failure: RegExp,
+  suits: Suits,
+  ...edits: [Edit, ...Edit[]]
+): BrokerMutation {
+  const [first, ...others] = edits.map(([path, find, replace]): SourceEdit => {
+    return { file: sourcePath(path), find, replace }
+  })
+  return { name, breaks, ...first!, others, failure, suits, seeds: SEEDS, from: FIRST_HISTORY_SEED }
+}
+
+/** The cheapest runs: one replica, and only the clients of the history. */
+const CHEAP: Suits = ({ tiering, nodes, hasOwnClients, hasProcedures, broker }) =>
+  tiering?.hasPressure === true &&
+  nodes === 1 &&
+  !hasOwnClients &&
+  !hasProcedures &&
+  !tiering.skips &&
+  broker.mappedFileSizeCommitLog === 16_384
+const ALONE: Suits = (seed) => CHEAP(seed) && seed.backup?.hasOutage === false
+
+function alone(suits: (seed: Scenario) => boolean): Suits {
+  return (seed) => ALONE(seed) && suits(seed)
+}
+
+function inDrill(drill: TieringScenario['drill']): Suits {
+  return alone(({ tiering }) => tiering?.drill === drill)
+}
+
+const OVERTAKEN = inDrill('overtake')
+const LONG_OUTAGE: Suits = (seed) =>
+  CHEAP(seed) && seed.backup?.hasOutage === true && seed.faultPhaseMs > 6_000 && seed.faultMs > 600
+const SLOW_BUCKET = alone(({ backup }) => backup?.maxDelayMs === 200)
+
+const AGAINST_INVARIANTS: readonly BrokerMutation[] = [
+  bug(
+    'pack-recorded-before-upload',
+    'upload, then record: a pack is recorded although its upload has failed',
+    /is recorded, but is not in the bucket/,
+    LONG_OUTAGE,
+    [UPLOADER, RETRIED_PUT, `${PUT}.catch(onFailure)`],
+  ),
+  bug(
+    'unpacked-log-deleted',
+    'record, then delete: retention does not wait for the packs',
+    /deletes its log below/,
+    ALONE,
+    ['store/broker-store.ts', 'history.packedTo', 'Infinity'],
+    ['service/retention/retention.ts', 'end <= store.state.history.packedTo', 'true'],
+  ),
+  bug(
+    'pack-number-used-twice',
+    'a key has one content: an upload begins before the previous one is recorded',
+    /\.pack gets another content/,
+    ALONE,
+    [
+      UPLOADER,
+      "this.#record({ kind: 'packed', classId, cursor, pack, sizes })",
+      "void this.#record({ kind: 'packed', classId, cursor, pack, sizes })",
+    ],
+  ),
+  bug(
+    'own-upload-collected',
+    'garbage stays garbage: a leader deletes a pack that it is about to record',
+    /is deleted, but a history needs it|is recorded, but is not in the bucket/,
+    SLOW_BUCKET,
+    [GARBAGE, 'term < leader.term', 'term <= leader.term'],
+  ),
+  bug(
+    'expired-packs-kept',
+    'garbage is deleted: packs below the first one of a span stay in the bucket forever',
+    /the pack .* is orphaned/,
+    ALONE,
+    [GARBAGE, 'run.firstPack <= pack', 'true'],
+  ),
+  bug(
+    'packs-released-before-backup',
+    'deletion follows the backup: a restore refers to a deleted pack',
+    /is deleted, but (the backup|a restore)/,
+    alone(({ backup }) => backup?.rewindHours === 24),
+    ['service/tier/history-keeper.ts', 'earliestPosition < sealed.position', 'false'],
+  ),
+  bug(
+    'predecessor-swept-unasked',
+    'deletion only below its own id: a restored broker group deletes what its original needs',
+    /^(list|delete) .* by the group/,
+    alone(({ tiering }) => tiering?.adopts === false),
+    [
+      'service/tier/history-keeper.ts',
+      'root.adopterId === groupId ? root.adoptedIds : []',
+      '[...classes.values()].flatMap(({ writers }) => writers.map((one) => one.groupId))',
+    ],
+  ),
+  bug(
+    'failed-lookup-is-absence',
+    'a failure is never an absence: a message whose pack cannot be read is reported as missing',
+    /(a query by (id|key)|a send-back) does not find/,
+    inDrill('wrongBucket'),
+    [
+      READER,
+      'cached ?? this.lookups.await({ key, waitMs, request, keep })',
+      `cached ?? (() => {
+        try { this.lookups.await({ key, waitMs, request, keep }) }
+        catch (error) { if (error instanceof RequestError) return []; throw error }
+      })()`,
+    ],
+  ),
+  bug(
+    'recent-query-needs-bucket',
+    'an outage disturbs only readers of the bucket: a query for a new message fails',
+    /an outage of the bucket holds up a query/,
+    (seed) => inDrill('outage')(seed) && seed.faults.clockStep === 0,
+    [READER, 'firstMs > 0 && timeMs > firstMs', 'false'],
+  ),
+  bug(
+    'pack-dropped-in-outage',
+    'an outage loses nothing: a pack whose upload fails is given up',
+    /laggard stays at|in the history fails without a fault|does not find|gives offset/,
+    inDrill('fullDisk'),
+    [UPLOADER, RETRIED_PUT, PUT],
+    [UPLOADER, 'this.#upload(closed)', 'this.#upload(closed).catch(() => {})'],
+  ),
+  bug(
+    'bucket-not-recognized',
+    'one bucket: a leader with a wrong bucket in its settings splits the history',
+    /goes to another bucket/,
+    inDrill('wrongBucket'),
+    [UPLOADER, 'run.firstPack < run.endPack', 'false'],
+  ),
+]
+
+const IN_LOCAL_CODE: readonly BrokerMutation[] = [
+  bug(
+    'full-disk-rejects-cursors',
+    'a full disk rejects the records of packs, so it stays full after an outage',
+    /stays full after an outage/,
+    inDrill('fullDisk'),
+    ['service/context/state-changes.ts', 'isHistoryRecord(record)', 'false'],
+  ),
+  bug(
+    'just-deleted-message-skipped',
+    'a consumer skips a message that retention deletes while it is read',
+    /a pull of .* skips/,
+    (seed) => OVERTAKEN(seed) && seed.broker.threads === 'separate' && seed.usesWebAssembly,
+    [
+      'service/pull/pull-response.ts',
+      'offsetAfterDeleted(context, queue, missing, messages.physicalOffsets[0] as number)',
+      'messages.physicalOffsets[0] < context.store.queues.logMinPosition ? missing + 1 : -1',
+    ],
+  ),
+  bug(
+    'pop-passes-history',
+    'a pop passes the messages that it has not fetched yet',
+    /is in the history, but never reaches/,
+    OVERTAKEN,
+    [
+      'service/pop/pop-scan.ts',
+      'this.#unfetched.push({ queue, offset })',
+      'this.#positions.skipTo(queue.topic, group, queue.queueId, queue.localMinOffset)',
+    ],
+  ),
+  bug(
+    'popped-history-is-gone',
+    'a popped message below the log is never redelivered',
+    /is in the history, but never reaches/,
+    OVERTAKEN,
+    [REDELIVERY, '!store.state.history.topics.has(topic)', 'true'],
+  ),
+  bug(
+    'hanging-fetches-stop-redelivery',
+    'redeliveries that wait for the bucket stop those from the local log',
+    /holds up a local redelivery/,
+    inDrill('outage'),
+    [REDELIVERY, 'this.#fetching += change', 'this.#loading += change'],
+  ),
+  bug(
+    'failed-fetch-ends-thread',
+    'a redelivery that cannot read the bucket ends the broker thread',
+    /the history in object storage cannot be read now/,
+    inDrill('outage'),
+    [REDELIVERY, 'error instanceof RequestError', 'false'],
+  ),
+  bug(
+    'open-pop-record-deleted',
+    'retention deletes the record of an open pop, so a restart forgets its redelivery',
+    /is in the history, but never reaches/,
+    OVERTAKEN,
+    ['service/pop/checkpoint-log.ts', 'state.history.topics.size > 0', 'false'],
+    ['service/pop/checkpoint-log.ts', 'store.state.history.topics.size === 0', 'true'],
+  ),
+  bug(
+    'history-not-acknowledged',
+    'the acknowledgement of a message below the log is rejected',
+    /cannot be acknowledged/,
+    OVERTAKEN,
+    [
+      'service/pop/acknowledgements.ts',
+      '[queues.keptMinOffset(topic, queueId), queues.maxOffset(topic, queueId)]',
+      '[queues.find(topic, queueId)?.loggedMinOffset ?? 0, queues.maxOffset(topic, queueId)]',
+    ],
+    [
+      'service/pop/acknowledgements.ts',
+      'store.queues.keptMinOffset(topic, queueId)',
+      'store.queues.find(topic, queueId)?.loggedMinOffset ?? 0',
+    ],
+  ),
+  bug(
+    'removal-purges-history',
+    'discarding one dead letter removes all that are below the log',
+    /a pull of %DLQ%.* skips|the minimum offset \d+ hides/,
+    OVERTAKEN,
+    ['service/admin/message-removal.ts', '[0, keptMinOffset]', '[0, queue.loggedMinOffset]'],
+  ),
+  bug(
+    'timeline-trusts-history',
+    'a timeline judges a message in the history by the consumer offset, and misses its dead letter',
+    /is shown as consumed/,
+    OVERTAKEN,
+    [
+      COPIES,
+      'this.#context.store.findByKey(topic, uniqueKey, MAX_COPIES)',
+      `this.#context.store.findByKey(topic, uniqueKey, MAX_COPIES).concat(
+        this.#context.openWork().historyReader
+          .messagesWithKey({ topic, key: uniqueKey, beginMs: 0, endMs: 2 ** 48,
+            maxCount: 1, maxBytes: 1 })
+          .map((bytes) => {
+            return { ...decodeMessage(bytes, 0), read: Object.assign(() => bytes, { bytes }) }
+          }))`,
+    ],
+    [
+      COPIES,
+      'physicalOffset < context.store.logFirstPosition',
+      'physicalOffset < context.store.logFirstPosition && !read.bytes',
+    ],
+    [
+      'service/timeline/consumption.ts',
+      'ofDelivery(one, facts)',
+      "!one.isQueued && one.progress.stage === 'passed' ? { status: 'CONSUMED' } : ofDelivery(one, facts)",
+    ],
+  ),
+  bug(
+    'newcomer-starts-in-history',
+    'the first local message is taken for the first one, so a new consumer group reads months',
+    /a new consumer group starts/,
+    OVERTAKEN,
+    ['service/groups/initial-offsets.ts', 'queue.localMinOffset > 0', 'queue.minOffset > 0'],
+  ),
+  bug(
+    'query-by-id-blocks',
+    'a query by id reads without an attempt, which cannot wait for the bucket',
+    /a query by id does not find/,
+    ALONE,
+    [
+      'service/registry.ts',
+      'readOnly(all.get(code) as Handler)',
+      `((handler) => code !== RequestCode.VIEW_MESSAGE_BY_ID
+        ? readOnly(handler)
+        : (request, context) =>
+          context.store.reads.blocking('administration', () => handler(request, context))
+      )(all.get(code))`,
+    ],
+  ),
+  bug(
+    'access-check-reads-log',
+    'the access check of a physical offset reads only the local log',
+    /(a query by id|a send-back) does not find/,
+    alone(({ hasUsers }) => hasUsers),
+    [
+      'service/access/create-access.ts',
+      'bytes === undefined',
+      'bytes === undefined || physicalOffset < store.logFirstPosition',
+    ],
+  ),
+  bug(
+    'deleted-topic-in-packs',
+    'a lookup by position serves a message of a deleted topic from a shared pack',
+    /is served (from a deleted topic|after it has left the history)/,
+    OVERTAKEN,
+    [READER, 'physicalOffset < row.id', 'false'],
+  ),
+  bug(
+    'purged-message-in-packs',
+    'a lookup by position serves a message below the minimum offset of its queue',
+    /is served (from a purged topic|after it has left the history)/,
+    OVERTAKEN,
+    [READER, 'queueOffset >= queues.minOffset(topic, queueId)', 'true'],
+  ),
+  bug(
+    'scrape-reads-bucket',
+    'every scrape looks up the store time of each lagging queue',
+    /a repeated scrape/,
+    OVERTAKEN,
+    [READER, 'known !== undefined', 'false'],
+  ),
+]
+
+export const HISTORY_MUTATIONS: readonly BrokerMutation[] = [
+  ...AGAINST_INVARIANTS,
+  ...IN_LOCAL_CODE,
+]

@@ -1,0 +1,215 @@
+/**
+ * Lets retention overtake work that is in progress, which random runs rarely do. Owns the promises
+ * that open pops, deliveries, dead letters, timelines, first offsets and scrapes stay right when
+ * their messages leave the local log, and that a purged or deleted topic stays away.
+ */
+import { RequestCode, ResponseCode } from '@ringledger/protocol'
+import * as pop from '../../../../packages/broker/src/service/pop/pop-client-fake.ts'
+import { popRetryTopicsOf } from '../../../../packages/broker/src/service/topics/pop-retry-topics.ts'
+import { ensure } from '../../failure.ts'
+import type { SimClient } from '../client.ts'
+import { nameOf, QUEUE_IDS } from '../history.ts'
+import { UsedRatio } from '../nemesis.ts'
+import type { SimNode } from '../node.ts'
+import { createGroup, createTopic } from '../operator.ts'
+import { ADMIN } from '../settings.ts'
+import type { Stored } from './committed-log.ts'
+import { ackOf } from './consumers.ts'
+import { keptFor } from './curator.ts'
+import { type DrillParts, restartAll } from './drill-parts.ts'
+import { Group } from './names.ts'
+import { HistoryReader, TIMEOUT_MS } from './reader.ts'
+import type { TieredWorld } from './world.ts'
+
+const PATIENCE_MS = 45_000
+/** Usually longer than `archive` and a restart take. */
+const OPEN_INVISIBLE_MS = 8_000
+/** Enough for a pack, a snapshot and a round of retention. */
+const STALL_MS = 3_000
+const SCRAPE_INTERVAL_MS = 400
+const QUIET_SCRAPES = 5
+
+/** Returns when all that the log has now is below the log of every replica. */
+export async function archive({ world, curator }: DrillParts): Promise<void> {
+  const end = world.group.history.appliedPosition
+  await underPressure(world, () =>
+    insist(world, 'retention does not pass the packed log', async () => {
+      await curator.sendSome(6, world.topics.local)
+      return world.members.every(({ store }) => (store?.logFirstPosition ?? 0) >= end)
+    }),
+  )
+}
+
+export async function overtake(parts: DrillParts): Promise<void> {
+  const { world, curator } = parts
+  const { kept, fickle } = world.topics
+  const reader = new HistoryReader(world, world.newClient('archivist', ADMIN))
+  const { client } = reader
+  const owed = messagesOf(world, kept).filter((stored) => world.log.isOwed(stored))
+  const letters = owed.slice(0, 3)
+  await client.insist(createTopic(fickle, keptFor('90d')))
+  await curator.sendSome(4, fickle)
+  for (const letter of letters) {
+    await reader.sendBack(world.anyNode(), letter, Group.DEAD)
+    await reader.sendBack(world.anyNode(), letter, Group.PULL)
+  }
+  await deleteDuringDelivery(parts, reader)
+  await popSome(world, client, { maxMsgNums: '2', invisibleTime: `${OPEN_INVISIBLE_MS}` })
+  await archive(parts)
+  for (const letter of letters) await reader.timeline(world.anyNode(), letter)
+  // Open pops must come from their records, and no cache may hide a lookup.
+  await restartAll(parts)
+  await scrapeRepeatedly(world, client)
+  await curator.sendSome(6, kept)
+  await askForFirstOffsets(world, client)
+  await discardOne(parts, client)
+  await purgeAndDelete(world, reader)
+  await popAll(world, client, owed)
+}
+
+/** The thread that owns the socket stalls, and then finds the delivery's memory reused. */
+async function deleteDuringDelivery(parts: DrillParts, reader: HistoryReader): Promise<void> {
+  const { world, curator } = parts
+  const { loop, group, topics } = world
+  const leader = group.leader
+  const process = leader?.process
+  if (!leader || !process?.broker?.port.takesDeliveries || !process.networkThreads.length) return
+  await curator.sendSome(2, topics.kept)
+  const { message, position } = newestOf(world, topics.kept)
+  await insist(world, 'the log does not grow', async () => {
+    await curator.sendSome(6, topics.local)
+    return group.history.appliedPosition > position + leader.settings.mappedFileSizeCommitLog
+  })
+  const { port } = process.broker
+  const send = port.sendDelivery
+  port.sendDelivery = (delivery, pieces) => {
+    for (const thread of process.networkThreads) thread.stalledUntilMs = loop.nowMs + STALL_MS
+    for (const { disk } of world.members) disk.shownUsedRatio = UsedRatio.FORCED
+    pieces.values[1]! += 1
+    world.count('stalledDeliveries')
+    send(delivery, pieces)
+  }
+  await reader.pull(leader, topics.kept, message.queueId, message.queueOffset, { maxMsgNums: 1 })
+  port.sendDelivery = send
+  for (const { disk } of world.members) disk.shownUsedRatio = 0
+}
+
+/** A consumer group that stays behind costs one lookup, however often its lag is scraped. */
+async function scrapeRepeatedly(world: TieredWorld, client: SimClient): Promise<void> {
+  for (const queueId of QUEUE_IDS) {
+    const ext = { consumerGroup: Group.RESET, topic: world.topics.kept, queueId, commitOffset: 0 }
+    await client.insist({ code: RequestCode.UPDATE_CONSUMER_OFFSET, ext })
+  }
+  const process = world.group.leader?.process
+  let quietScrapes = 0
+  await insist(world, 'a repeated scrape reads the bucket', async () => {
+    const before = process?.lookupCount
+    process?.scrape()
+    await world.loop.pass(SCRAPE_INTERVAL_MS)
+    quietScrapes = process?.lookupCount === before ? quietScrapes + 1 : 0
+    return quietScrapes === QUIET_SCRAPES
+  })
+}
+
+/** "Not found" lets the client choose, as for any queue that has lost its first message. */
+async function askForFirstOffsets(world: TieredWorld, client: SimClient): Promise<void> {
+  const { kept: topic } = world.topics
+  for (const queueId of QUEUE_IDS) {
+    const [first] = world.log.queueOf(topic, queueId)
+    if (first === undefined || !isBelowEveryLog(world, first)) continue
+    const ext = { consumerGroup: 'Newcomer', topic, queueId }
+    const response = await client.ask({ code: RequestCode.QUERY_CONSUMER_OFFSET, ext }, topic)
+    ensure(response?.code !== ResponseCode.SUCCESS, 'a new consumer group starts in the history')
+  }
+}
+
+async function discardOne({ world, investigator }: DrillParts, client: SimClient): Promise<void> {
+  const { log, topics } = world
+  const offset = log.queueOf(topics.dead, 0).length - 1
+  log.discarded.add(`${topics.dead} ${offset}`)
+  const [ext, body] = [{ group: Group.DEAD, queueId: 0 }, { ranges: [[offset, offset + 1]] }]
+  await client.ask({ code: RequestCode.DISCARD_DEAD_LETTERS, ext, body }, `${offset}`)
+  await investigator.readAll([topics.dead])
+}
+
+/** The packs keep these messages, because other topics of their class need them. */
+async function purgeAndDelete(world: TieredWorld, { client }: HistoryReader): Promise<void> {
+  const { fickle: topic } = world.topics
+  const old = messagesOf(world, topic).filter((stored) => isBelowEveryLog(world, stored))
+  const search = async (what: string): Promise<void> => {
+    for (const { position, name } of old.slice(-3)) {
+      const ext = { offset: position, group: Group.RESET, delayLevel: -1 }
+      const response = await client.ask({ code: RequestCode.CONSUMER_SEND_MSG_BACK, ext }, name)
+      ensure(response?.code !== ResponseCode.SUCCESS, `${name} is served from a ${what} topic`)
+    }
+  }
+  await client.insist({ code: RequestCode.PURGE_TOPIC, ext: { topic } })
+  await search('purged')
+  await client.insist({ code: RequestCode.DELETE_TOPIC_IN_BROKER, ext: { topic } })
+  await client.insist(createTopic(topic, keptFor('90d')))
+  await search('deleted')
+}
+
+/** Includes the messages of the pop that has been open since before the restart. */
+async function popAll(world: TieredWorld, client: SimClient, owed: Stored[]): Promise<void> {
+  const { kept } = world.topics
+  const lostRetries = popRetryTopicsOf(kept, Group.DRILL)
+    .flatMap((topic) => messagesOf(world, topic))
+    .filter((stored) => world.isBelowLog(stored))
+  const namesOf = (all: Stored[]) => new Set(all.map(({ name }) => name))
+  const missing = namesOf(owed).difference(namesOf(lostRetries))
+  const problem = () => `${[...missing][0]} is in the history, but never reaches ${Group.DRILL}`
+  await insist(world, problem, async () => {
+    const acks = (await popSome(world, client)).map(async (popped) => {
+      const name = nameOf(popped.message)
+      missing.delete(name)
+      const response = await client.ask(ackOf(popped, Group.DRILL), name)
+      const isRejected = response?.code === ResponseCode.NO_MESSAGE && popped.topic === kept
+      ensure(!isRejected, `${name} cannot be acknowledged`)
+    })
+    await Promise.all(acks)
+    return missing.size === 0
+  })
+  // An open pop would be redelivered at any later time.
+  const ext = { groupName: Group.DRILL, cleanOffset: true }
+  await client.insist({ code: RequestCode.DELETE_SUBSCRIPTIONGROUP, ext })
+  await client.insist(createGroup(Group.DRILL))
+}
+
+async function popSome(world: TieredWorld, client: SimClient, more = {}): Promise<pop.Popped[]> {
+  const { kept: topic } = world.topics
+  const request = pop.popRequest({ consumerGroup: Group.DRILL, topic, ...more })
+  const response = await client.ask({ ...request, timeoutMs: TIMEOUT_MS })
+  return response?.code === ResponseCode.SUCCESS ? pop.poppedIn(response, topic) : []
+}
+
+async function underPressure({ members }: TieredWorld, work: () => Promise<void>): Promise<void> {
+  for (const { disk } of members) disk.shownUsedRatio = UsedRatio.FORCED
+  await work()
+  for (const { disk } of members) disk.shownUsedRatio = 0
+}
+
+async function insist(
+  { loop }: TieredWorld,
+  problem: string | (() => string),
+  succeeds: () => Promise<boolean>,
+): Promise<void> {
+  for (const endMs = loop.nowMs + PATIENCE_MS; !(await succeeds()); await loop.pass(200)) {
+    ensure(loop.nowMs < endMs, typeof problem === 'string' ? problem : problem())
+  }
+}
+
+function messagesOf({ log }: TieredWorld, topic: string): Stored[] {
+  return log
+    .lifeOf(topic)
+    .queues.flat()
+    .sort((one, other) => one.position - other.position)
+}
+
+export function newestOf(world: TieredWorld, topic: string): Stored {
+  return messagesOf(world, topic).at(-1)!
+}
+
+function isBelowEveryLog({ members }: TieredWorld, { position }: Stored): boolean {
+  return members.every(({ store }: SimNode) => position < (store?.logFirstPosition ?? 0))
+}
