@@ -218,6 +218,7 @@ export class Bucket implements BucketAccess {
     world.say('bucket', `${bytes === undefined ? 'loses' : 'gets'} ${key}`)
     if (isAboutPacks(key)) {
       if (bytes === undefined) this.#packs?.checkDeletion(key)
+      else this.#packs?.onUploaded(key)
       world.count(bytes === undefined ? 'deletedPacks' : 'packs')
     } else world.count(bytes === undefined ? 'deletedObjects' : `${kind}Objects`)
     if (bytes !== undefined && kind === 'log') {

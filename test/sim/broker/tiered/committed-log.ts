@@ -14,6 +14,7 @@ import {
   entrySize,
   fileNameOfOffset,
   isDlqTopic,
+  isRetryTopic,
   MAGIC_BLANK,
   type StoredMessage,
   SystemTopic,
@@ -33,6 +34,7 @@ import { packKey } from '../../../../packages/tier/src/history/contract.ts'
 import { ensure } from '../../failure.ts'
 import type { Environment, LogFollower, Replica } from '../environment.ts'
 import { nameOf } from '../history.ts'
+import { topicsOf } from './names.ts'
 
 const NEVER = Number.POSITIVE_INFINITY
 
@@ -167,6 +169,15 @@ export class CommittedLog implements LogFollower {
     life.queues[message.queueId] ??= []
     life.queues[message.queueId]![message.queueOffset] = stored
     this.byPosition.set(stored.position, stored)
+    if (isNew && isRetryTopic(message.topic)) this.#countRedelivery(stored)
+  }
+
+  #countRedelivery({ name, message }: Stored): void {
+    const original = this.lifeOf(topicsOf(this.#world.scenario).kept)
+      .queues.flat()
+      .find((stored) => stored.name === name)
+    const isOld = original !== undefined && this.#world.history.isDeleted(original)
+    if (isOld && message.reconsumeTimes <= 1) this.#world.count('redeliveredFromHistory')
   }
 
   #onRecord(record: StateRecord, entry: Entry, isNew: boolean): void {

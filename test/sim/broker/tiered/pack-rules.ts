@@ -47,6 +47,12 @@ export class PackRules {
     ensure(ageMs >= this.#rewindMs, `${key} is deleted, but a restore to an earlier time needs it`)
   }
 
+  onUploaded(key: string): void {
+    const { packsPerIndex = 0 } = this.#world.scenario.tiering!.packLimits
+    const [pack = 0] = fieldsOf(key).numbers
+    if ((pack + 1) % packsPerIndex === 0) this.#world.count('indexPacks')
+  }
+
   /** A late request takes effect in a later state. */
   checkDeletion(key: string): void {
     ensure(!this.#log.needed.has(key), `${key} is deleted, but a history needs it`)

@@ -101,7 +101,7 @@ export class Tiering implements Model {
     await this.#investigator.audit()
     await this.#await(() => this.missing())
     ensure(!hasOld || world.counts.pulledFromHistory !== undefined, 'no pull has read a pack')
-    if (hasOld) world.count('auditsOfHistory')
+    if (hasOld) world.count(world.scenario.hasUsers ? 'auditsWithUsers' : 'auditsOfHistory')
   }
 
   /** For a run whose only topics with a history are those of other clients. */
