@@ -184,12 +184,12 @@ function replaceLinkToClone(prefix) {
 
 /**
  * pnpm calls this in the checkout, which runs its sources. npm calls it once too often for a global
- * install of a git URL: in the clone, before the package is packed.
+ * install of a git URL: in the clone, before the package is packed. `--always` is for the tests.
  */
 async function prepare() {
   const { npm_config_user_agent: agent = '', npm_config_prefix: prefix = '' } = process.env
   const isNeedless = agent.startsWith('pnpm') || process.env._PACOTE_NO_PREPARE_ !== undefined
-  if (isNeedless && !IS_COPY) return
+  if (isNeedless && !IS_COPY && process.argv[2] !== '--always') return
   if (IS_CLONE_OF_NPM && prefix !== '') replaceLinkToClone(prefix)
   if (IS_CLONE_OF_NPM) copyReleasedPaths(ROOT)
   if (!existsSync(join(ROOT, 'node_modules', '.bin', 'tsc'))) await installCompiler()

@@ -153,7 +153,7 @@ function check(name, seconds, command, args, { limitMinutes = 10, isBackground =
  * A stage of test files. `testMinutes` limits a test, a `describe` with all that is in it, and the
  * process of a file. Only what hangs may reach it, on slow machines, too.
  */
-function tests(name, seconds, files, { limitMinutes, testMinutes, ready, ...grouping }) {
+function tests(name, seconds, files, { limitMinutes, testMinutes, ready, env, ...grouping }) {
   const begin = async () => {
     await ready
     const countsPath = join(SCRATCH, `${name.replaceAll(' ', '-')}.json`)
@@ -164,7 +164,7 @@ function tests(name, seconds, files, { limitMinutes, testMinutes, ready, ...grou
       ...grouping,
     })
     const args = [join(ROOT, 'scripts', 'run-test-files.mjs'), options, ...files]
-    const extraEnv = { RINGLEDGER_TEST_COUNTS: countsPath }
+    const extraEnv = { ...env, RINGLEDGER_TEST_COUNTS: countsPath }
     if (grouping.isUnit) extraEnv.TMPDIR = UNIT_SCRATCH
     const ok = await run(NODE, args, limitMinutes * MINUTE, { extraEnv })
     let result = { counts: { passed: 0, failed: 0, skipped: 0 }, failures: [] }
@@ -254,10 +254,11 @@ function kindOf(path) {
 }
 
 /** The stage that runs those of `files` that are of this kind. */
-function testsOfKind(kind, files = ALL_FILES, ready = undefined) {
+function testsOfKind(kind, files = ALL_FILES, options = {}) {
   const { name, seconds, limits } = KINDS[kind]
   const [all, own] = [ALL_FILES, files].map((some) => some.filter((path) => kindOf(path) === kind))
-  return tests(name, (seconds * own.length) / all.length, longestFirst(own), { ...limits, ready })
+  const ownSeconds = (seconds * own.length) / all.length
+  return tests(name, ownSeconds, longestFirst(own), { ...limits, ...options })
 }
 
 function firstStages() {
@@ -316,11 +317,14 @@ function withSimulations({ name, seconds, begin }) {
 /** The rest of `npm run test:all`. Stages that need real clients are last, to hide the downloads. */
 function longStages(ready) {
   const files = ALL_FILES.filter((path) => !path.startsWith('test/promises/'))
+  // Users run the built package, whose brokers also start with a quarter less CPU time.
+  const env = { RINGLEDGER_PROGRAMS: 'dist/cli/bin' }
   return [
     testsOfKind('integration'),
     check('WebAssembly module', 5, NODE, ['scripts/build-wasm.mjs', '--check']),
     promises(ready),
-    withSimulations(testsOfKind('system', files, ready)),
+    check('the built package', 10, NODE, ['scripts/build-ringledger.mjs', '--always']),
+    withSimulations(testsOfKind('system', files, { ready, env })),
   ]
 }
 

@@ -2,7 +2,7 @@
  * A name server and a group of brokers, each a process started through the shipped commands on free
  * ports. Their data is deleted with them. Only these processes are ever signalled.
  */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { after, afterEach, before } from 'node:test'
@@ -17,8 +17,9 @@ import { layoutOfFile } from './thread-layout.ts'
 export const CLUSTER_NAME = 'TestCluster'
 export const BROKER_NAME = 'TestGroup'
 const HOST = '127.0.0.1'
+const SOURCE_PROGRAMS = 'packages/cli/bin'
 /** Another directory, such as `dist/cli/bin`, has the programs as they are installed. */
-const PROGRAMS = process.env.RINGLEDGER_PROGRAMS ?? 'packages/cli/bin'
+const PROGRAMS = process.env.RINGLEDGER_PROGRAMS ?? SOURCE_PROGRAMS
 /** A broker also listens on listenPort - 2, so ports are ten apart. */
 const BROKER_PORT_STEP = 10
 /** Of a broker's port for the other members from that for clients. */
@@ -349,7 +350,7 @@ export class Cluster {
 
   async #startNameServer(): Promise<void> {
     const configPath = join(this.directory, 'namesrv.conf')
-    const command = join(ROOT, commandPath('mqnamesrv'))
+    const command = commandPath(ROOT, 'mqnamesrv')
     this.#nameServerProcess = await this.#run(command, 'namesrv', [configPath])
   }
 
@@ -359,7 +360,7 @@ export class Cluster {
     const onStarted = (started: OwnProcess): void => {
       node.process = started
     }
-    const command = join(this.#checkout(node.id), commandPath('mqbroker'))
+    const command = commandPath(this.#checkout(node.id), 'mqbroker')
     node.process = await this.#run(command, node.id, node.configPaths, onStarted, environment)
   }
 
@@ -458,8 +459,10 @@ function portOffsets(nodes: number): number[] {
   return [0, ...withVipPorts, ...ofBrokers.map((port) => port + PEER_PORT_OFFSET)]
 }
 
-function commandPath(name: string): string {
-  return `${PROGRAMS}/${name}.mjs`
+/** The checkout of an earlier release is usually not built. */
+function commandPath(checkout: string, name: string): string {
+  const hasPrograms = checkout === ROOT || existsSync(join(checkout, PROGRAMS))
+  return join(checkout, hasPrograms ? PROGRAMS : SOURCE_PROGRAMS, `${name}.mjs`)
 }
 
 function writeConfig(path: string, settings: Readonly<Record<string, string>>): void {
