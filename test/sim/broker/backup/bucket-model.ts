@@ -56,6 +56,11 @@ export class BucketModel {
     })
   }
 
+  /** No restore of this broker group has ever ended before it. */
+  earliestEnd(groupId: string): number {
+    return Math.min(...this.#keysOf(groupId).starts.map(({ completeAt }) => completeAt))
+  }
+
   /** -1 if nothing can be restored. */
   restorableEnd(groupId: string): number {
     const start = this.starts(groupId).at(-1)

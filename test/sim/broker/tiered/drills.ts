@@ -121,11 +121,19 @@ async function fullDisk({ world, bucket, curator }: DrillParts, skips: boolean):
   const { packedTo } = log.table
   world.group.history.hasFilledDisk = true
   for (const { disk } of members) disk.shownUsedRatio = UsedRatio.FULL
-  await awaitNoProblem(loop, () => {
-    const isFull = world.group.leader?.process?.broker?.agent.context.diskFull()
-    return isFull ? undefined : 'the leader does not notice its full disk'
-  })
-  ensure((await curator.sendSome(2, topics.kept)) === 0, 'a full disk accepts a send')
+  const awaitFull = (nodes: () => readonly (SimNode | undefined)[]) =>
+    awaitNoProblem(loop, () => {
+      const isFull = nodes().every((node) => node?.process?.broker?.agent.context.diskFull())
+      return isFull ? undefined : 'a replica does not notice its full disk'
+    })
+  await awaitFull(() => [world.group.leader])
+  const { leader } = world.group
+  if ((await curator.sendSome(2, topics.kept)) > 0) {
+    // The leader makes way for a replica that has not noticed its own disk yet.
+    ensure(world.group.leader !== leader, 'a full disk accepts a send')
+    await awaitFull(() => members)
+    ensure((await curator.sendSome(2, topics.kept)) === 0, 'a full disk accepts a send')
+  }
   await loop.pass(500)
   if (skips) await curator.skip()
   else bucket.trouble = undefined
