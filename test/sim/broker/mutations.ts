@@ -262,15 +262,21 @@ const IN_DELIVERY: readonly BrokerMutation[] = [
       !seed.usesWebAssembly &&
       seed.limits[WINDOW] !== SHIPPED_WINDOW,
   ),
-  bug(
-    'commit-not-looked-up',
-    'a transaction that is committed across a failover is delivered twice',
-    'service/transactions/completions.ts',
-    'mayBeDone && wasCommitted(this.#context, half)',
-    'false',
-    (seed) =>
-      FAILOVERS(seed) && seed.maxDelaySlots === 2 && seed.sendMs < 200 && seed.faultPhaseMs > 6_000,
-  ),
+  {
+    ...bug(
+      'commit-not-looked-up',
+      'a transaction that is committed across a failover is delivered twice',
+      'service/transactions/completions.ts',
+      'mayBeDone && wasCommitted(this.#context, half)',
+      'false',
+      (seed) =>
+        FAILOVERS(seed) &&
+        seed.maxDelaySlots === 2 &&
+        seed.sendMs < 200 &&
+        seed.faultPhaseMs > 6_000,
+    ),
+    from: 30_968,
+  },
   bug(
     'open-transactions-forgotten',
     'the saved offset passes open transactions, so the next leader never checks them back',
@@ -375,14 +381,17 @@ const IN_STORE_AND_LEADERSHIP: readonly BrokerMutation[] = [
     'undefined',
     mostly('unitRot'),
   ),
-  bug(
-    'tag-codes-trusted',
-    'a tag filter skips a message whose unit has a corrupt tag code',
-    'service/scan/pull-scan.ts',
-    "state === 'intact'",
-    'true',
-    mostly('unitRot'),
-  ),
+  {
+    ...bug(
+      'tag-codes-trusted',
+      'a tag filter skips a message whose unit has a corrupt tag code',
+      'service/scan/pull-scan.ts',
+      "state === 'intact'",
+      'true',
+      mostly('unitRot'),
+    ),
+    from: 4_584,
+  },
   bug(
     'waiting-timers-deleted',
     'retention deletes timer messages that wait',
