@@ -50,6 +50,16 @@ export function steadyHeapGrowth(): void {
 }
 
 /**
+ * For the program that owns the process, if it caches many buffers. By default V8 counts new
+ * buffers against the limit of the small heap, and so makes a full collection for every 10 MB.
+ * With this, the limit grows with the live buffers. Other versions of V8 may reject the flag.
+ */
+export function growHeapWithBuffers(): void {
+  if (!process.versions.v8.startsWith('14.')) return
+  setFlagsFromString('--external-memory-accounted-in-global-limit')
+}
+
+/**
  * Loading modules leaves garbage, a third of a thread's memory. An idle thread would keep it,
  * because V8 collects only on allocation and returns pages only as a last resort.
  */

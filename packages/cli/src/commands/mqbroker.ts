@@ -1,5 +1,6 @@
 /** `mqbroker`: runs one replica per configuration file, until a signal stops the process. */
 import { allowRelease, logEvent, sinkOf, steadyHeapGrowth } from '@ringledger/base'
+import { growHeapWithBuffers } from '@ringledger/base/internal'
 import { Option } from 'commander'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { loadBrokerGroupConfigs } from '../config/broker-group-configs.ts'
@@ -40,6 +41,7 @@ export async function mqbrokerMain(argv: readonly string[]): Promise<number | un
 async function start(configs: readonly BrokerConfig[], warnings: readonly string[]): Promise<void> {
   allowRelease()
   steadyHeapGrowth()
+  if (configs.some(({ settings }) => settings.objectStoreBucket !== '')) growHeapWithBuffers()
   const log = await openLog()
   sayRelease(log)
   if (!('zstd' in process.versions)) {

@@ -12,6 +12,9 @@ const OBJECT_BYTES: number = 32 * 1024 ** 2
 /** Smaller objects are read through the page cache, into memory of their own. */
 const LARGE_BYTES: number = 1024 ** 2
 const BUFFER_BYTES: number = OBJECT_BYTES + BLOCKS_AROUND_BYTES
+const WASM_PAGE_BYTES = 65_536
+
+type WasmMemory = new (pages: { initial: number; maximum: number }) => { buffer: ArrayBuffer }
 
 export interface LocalLog {
   readonly files: LogFileReader
@@ -52,10 +55,15 @@ export async function readUpload(
   return { object, bytes, reusable }
 }
 
-/** Direct reads need a page boundary, at which V8 places only resizable buffers. */
+/**
+ * Direct reads need a page boundary. A resizable ArrayBuffer has one too, but V8 gives each Buffer
+ * on it a hidden class of its own, which makes the verification several times slower.
+ */
 function alignedBuffer(): Buffer {
-  const memory = new ArrayBuffer(BUFFER_BYTES, { maxByteLength: BUFFER_BYTES })
-  return Buffer.from(memory, 0, BUFFER_BYTES)
+  // Node's types lack WebAssembly.
+  const { Memory } = (globalThis as unknown as { WebAssembly: { Memory: WasmMemory } }).WebAssembly
+  const pages = Math.ceil(BUFFER_BYTES / WASM_PAGE_BYTES)
+  return Buffer.from(new Memory({ initial: pages, maximum: pages }).buffer)
 }
 
 /** Why the Raft log from `position` on is not a whole store; empty if it is. */

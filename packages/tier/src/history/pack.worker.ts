@@ -7,6 +7,8 @@ const hashKey = await loadHashKey()
 
 export function pack(task: PackTask): unknown {
   const bytes = buildPack(task, hashKey)
+  // Frees them now. Otherwise they would stay until a collection during the next task.
+  for (const { buffer } of task.chunks) (buffer as ArrayBuffer).transfer(0)
   const result = { [transferableSymbol]: [bytes.buffer], [valueSymbol]: bytes }
   return move(result)
 }

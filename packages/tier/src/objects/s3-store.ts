@@ -101,13 +101,21 @@ export class S3Store implements ObjectStore {
     const command = new this.#sdk.GetObjectCommand({ ...this.#place(key), Range })
     return this.#request('GET', key, range?.sizeBytes ?? 0, async (options) => {
       const { Body, ContentRange = '' } = await this.#client.send(command, options)
-      const bytes = (await Body?.transformToByteArray()) ?? new Uint8Array()
-      // Some services send the whole object for a range that they cannot satisfy.
-      const isRange = ContentRange.startsWith(`bytes ${span}/`) && bytes.length === range?.sizeBytes
-      if (range === undefined || isRange) {
+      if (range === undefined) {
+        const bytes = (await Body?.transformToByteArray()) ?? new Uint8Array()
         return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
       }
-      const cause = `the response has ${bytes.length} bytes that are not the range ${span}`
+      // The SDK would copy the body twice.
+      const bytes = Buffer.allocUnsafeSlow(range.sizeBytes)
+      let sizeBytes = 0
+      for await (const chunk of Body as AsyncIterable<Buffer>) {
+        chunk.copy(bytes, sizeBytes)
+        sizeBytes += chunk.length
+        // Some services send the whole object for a range that they cannot satisfy.
+        if (sizeBytes > bytes.length) break
+      }
+      if (ContentRange.startsWith(`bytes ${span}/`) && sizeBytes === bytes.length) return bytes
+      const cause = `the response is not the range ${span}`
       throw new ObjectStoreError('corrupt', `GET ${this.location}/${key}`, cause)
     })
   }

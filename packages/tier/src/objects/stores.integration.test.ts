@@ -78,6 +78,18 @@ test('a listing follows its pages, and another response is no empty bucket', asy
   await assert.rejects(page.get('d/1', { offset: 0, sizeBytes: 20 }), { code: 'corrupt' })
 })
 
+test('a range is returned only if the response has exactly its bytes', async (t) => {
+  const get = async (body) => {
+    const store = await s3(t, (_request, response) => {
+      response.writeHead(206, { 'content-range': 'bytes 2-5/9' }).write(body.slice(0, 2))
+      response.end(body.slice(2))
+    })
+    return String(await store.get('d/1', { offset: 2, sizeBytes: 4 }))
+  }
+  assert.equal(await get('2345'), '2345')
+  for (const body of ['', '234', '23456']) await assert.rejects(get(body), { code: 'corrupt' })
+})
+
 test('a response whose body stalls ends at the time limit', async (t) => {
   const stall = (_request, response) => response.writeHead(200, { 'content-length': 9 }).write('a')
   await assert.rejects((await s3(t, stall, 200)).get('d/1'), { code: 'timeout' })
