@@ -95,6 +95,7 @@ export class Tiering implements Model {
     const hasOld = world.log
       .lifeOf(world.topics.kept)
       .queues.flat()
+      .filter(({ isSkipped }) => !isSkipped)
       .some((stored) => {
         return world.members.every(({ store }) => stored.position < (store?.logFirstPosition ?? 0))
       })
