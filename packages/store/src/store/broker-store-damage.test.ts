@@ -144,4 +144,20 @@ describe('a corrupt broker store', () => {
       store.close()
     })
   })
+
+  test('the scrub does not revive deleted messages before one that was in flight', () => {
+    inDirectory((directory) => {
+      const world = new World()
+      for (let count = 0; count < 3; count++) world.send('A', 0, 40)
+      world.record({ kind: 'deleteTopic', topic: 'A' })
+      world.log.append({ topic: 'A', queueOffset: 3 })
+      const { store } = openStore(directory, world)
+      drain(store)
+      store.scrubQueues()
+      const found: number[] = []
+      store.queues.find('A', 0)?.read(0, 4, (queueOffset) => found.push(queueOffset) > 0)
+      assert.deepEqual(found, [3])
+      store.close()
+    })
+  })
 })

@@ -93,9 +93,17 @@ export class QueueRepair {
       // A topic that was deleted and recreated reuses its queue offsets. The unit then correctly
       // points to the later message.
       if (this.#isSame(queue, at, expected) || this.#matchesItsMessage(queue, at)) continue
-      this.repairUnit(queue, at, end)
+      if (!this.#isBeforeFirst(queue, at)) this.repairUnit(queue, at, end)
     }
     return next
+  }
+
+  /**
+   * A message that is in flight when its topic is deleted keeps its offset, so the new queue begins
+   * with fillers. The log may still have the deleted messages of those offsets.
+   */
+  #isBeforeFirst(queue: ConsumeQueue, queueOffset: number): boolean {
+    return !queue.unitAt(queueOffset, this.#unit) && queueOffset < queue.loggedMinOffset
   }
 
   #checkLightQueues(): void {
@@ -107,7 +115,7 @@ export class QueueRepair {
       if (queue === undefined || queueOffset < queue.firstStoredOffset) continue
       if (queueOffset >= queue.maxOffset || this.#isSame(queue, queueOffset, expected)) continue
       // A light queue that was deleted may have used its offsets again.
-      if (this.#isShownIn(queue, queueOffset)) continue
+      if (this.#isShownIn(queue, queueOffset) || this.#isBeforeFirst(queue, queueOffset)) continue
       queue.rewriteUnit(queueOffset, physicalOffset, sizeBytes, tagsCode)
       this.#noteRepair(queue, queueOffset)
     }
