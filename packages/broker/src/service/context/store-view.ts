@@ -1,6 +1,6 @@
 /** The part of the store that the services of the broker thread use; `BrokerStore` has it. */
 
-import type { ConsumeQueueUnit } from '@ringledger/protocol'
+import { type ConsumeQueueUnit, ResponseCode } from '@ringledger/protocol'
 import type { AddedMessages } from '@ringledger/store/added-messages'
 import type { ColdReads } from '@ringledger/store/cold-reads'
 import type { ConsumeQueue } from '@ringledger/store/consume-queue'
@@ -15,6 +15,7 @@ import type { StateRecord } from '@ringledger/store/records'
 import type { ReplicatedState } from '@ringledger/store/replicated-state'
 import type { SeenKeys } from '@ringledger/store/seen-keys'
 import type { WaitingTimers } from '@ringledger/store/waiting-timers'
+import { RequestError } from './request.ts'
 
 /** The public members of a class, so that a fake needs no private ones. */
 type PublicSide<T> = { [K in keyof T]: T[K] }
@@ -111,4 +112,14 @@ export function unitOf(queue: QueueView | undefined, offset: number): ConsumeQue
 export function entryStoreTime({ reader }: StoreView, position: number): number {
   const first = reader.messageOffsetAt(position)
   return orWhenCorrupt(-1, () => reader.storeTimestampAt(first, reader.sizeAt(first)))
+}
+
+/**
+ * After a start, queues and index have messages that cannot be read until a leader has confirmed
+ * their commit. They must not count as missing. @throws RequestError
+ */
+export function requireKnownCommit(store: StoreView, physicalOffset: number): void {
+  if (physicalOffset < store.committedPosition || physicalOffset >= store.dispatchedPosition) return
+  const remark = 'this replica has just started, and cannot read its log until it has a leader'
+  throw new RequestError(ResponseCode.SERVICE_NOT_AVAILABLE, remark)
 }

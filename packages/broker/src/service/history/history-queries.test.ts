@@ -1,6 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { RequestCode as Code, parseJsonBody, ResponseCode, signed } from '@ringledger/protocol'
+import {
+  RequestCode as Code,
+  decodeMessage,
+  parseJsonBody,
+  ResponseCode,
+  signed,
+} from '@ringledger/protocol'
 import { exposition } from '../../metrics/exposition.ts'
 import { joinPieces } from '../../metrics/samples.ts'
 import { popLeader } from '../pop/pop-client-fake.ts'
@@ -60,6 +66,17 @@ test('a search by time on a replica that cannot read its log yet is an error', (
   Object.defineProperty(broker.store, 'committedPosition', { value: 0 })
   const { code } = ask(Code.SEARCH_OFFSET_BY_TIMESTAMP, { ...QUEUE, timestamp: timeOf(11) })
   assert.equal(code, SERVICE_NOT_AVAILABLE)
+})
+
+test('so are queries by key and by id for a message in that log', (t) => {
+  const { broker, ask, timeOf } = archived(t)
+  const byKey = { topic: 'T', key: 'id11', maxNum: 1, beginTimestamp: 0, endTimestamp: timeOf(20) }
+  const offset = decodeMessage(ask(Code.QUERY_MESSAGE, byKey).body, 0).physicalOffset
+  t.mock.method(broker.store.reader, 'sizeAt', () => -1)
+  t.mock.method(broker.store.reader, 'indexed', (physicalOffset) => ({ physicalOffset, read() {} }))
+  Object.defineProperty(broker.store, 'committedPosition', { value: 0 })
+  assert.equal(ask(Code.QUERY_MESSAGE, byKey).code, SERVICE_NOT_AVAILABLE)
+  assert.equal(ask(Code.VIEW_MESSAGE_BY_ID, { offset }).code, SERVICE_NOT_AVAILABLE)
 })
 
 test('a reset by time moves into the history, or changes nothing', (t) => {

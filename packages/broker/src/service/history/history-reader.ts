@@ -4,15 +4,19 @@
  * lookup has succeeded with rows that cover the start of the log; all else throws a RequestError.
  */
 import type { Clock, EventLog } from '@ringledger/base'
-import { decodeMessage, ResponseCode, type StoredMessage } from '@ringledger/protocol'
+import { decodeMessage, type StoredMessage } from '@ringledger/protocol'
 import type { HistoryTopic } from '@ringledger/store/history-rows'
 import { packRunsOf, type SpanRun, spanRunsOf } from '@ringledger/tier/history'
 import type { MetricSamples } from '../../metrics/samples.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerReport } from '../context/report.ts'
-import { RequestError } from '../context/request.ts'
 import type { RoleView } from '../context/role.ts'
-import { entryStoreTime, type QueueView, type StoreView } from '../context/store-view.ts'
+import {
+  entryStoreTime,
+  type QueueView,
+  requireKnownCommit,
+  type StoreView,
+} from '../context/store-view.ts'
 import { HistoryRun, startsOf } from './history-run.ts'
 import { type Found, historyUnavailable, type Lookup, Lookups } from './lookups.ts'
 import { ResultCache } from './result-cache.ts'
@@ -208,12 +212,9 @@ export class HistoryReader implements BrokerService {
 
   /** A message without a time counts as old, so a search would end behind it. */
   readonly #localStoreTime = (physicalOffset: number, sizeBytes: number): number => {
-    const { reader, committedPosition, dispatchedPosition } = this.#store
-    const storedMs = reader.storeTimestampAt(physicalOffset, sizeBytes)
-    const end = physicalOffset + sizeBytes
-    if (storedMs >= 0 || end <= committedPosition || end > dispatchedPosition) return storedMs
-    const remark = 'this replica has just started, and cannot read its log until it has a leader'
-    throw new RequestError(ResponseCode.SERVICE_NOT_AVAILABLE, remark)
+    const storedMs = this.#store.reader.storeTimestampAt(physicalOffset, sizeBytes)
+    if (storedMs < 0) requireKnownCommit(this.#store, physicalOffset)
+    return storedMs
   }
 
   /** Whether the local log has every message from this time on, so the bucket is not needed. */

@@ -11,7 +11,7 @@ import {
 } from '@ringledger/protocol'
 import { rethrowIfPending } from '@ringledger/store/reads'
 import type { Needs } from '../context/context.ts'
-import type { QueueView } from '../context/store-view.ts'
+import { type QueueView, requireKnownCommit } from '../context/store-view.ts'
 import { isLightTopic } from '../topics/light-topics.ts'
 
 const STATE_TOPIC = Buffer.from(SystemTopic.STATE)
@@ -44,7 +44,9 @@ export function readKeptMessage(
   const isAttempt = reads.isAttempting || reads.blockingReason === 'oversized'
   if (isBelowLog && isAttempt)
     return context.openWork().historyReader.messageAtPosition(physicalOffset)
-  return readStoredMessage(context, physicalOffset)
+  const bytes = readStoredMessage(context, physicalOffset)
+  if (bytes === undefined) requireKnownCommit(context.store, physicalOffset)
+  return bytes
 }
 
 /**

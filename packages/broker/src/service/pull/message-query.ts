@@ -17,6 +17,7 @@ import { orWhenPending } from '@ringledger/store/reads'
 import { afterReads } from '../context/after-reads.ts'
 import type { Handler, Needs } from '../context/context.ts'
 import { type BrokerRequest, RequestError, type Response } from '../context/request.ts'
+import { requireKnownCommit } from '../context/store-view.ts'
 import { readKeptMessage, readStoredMessage } from '../messages/read-message.ts'
 import { findByTag } from './tag-query.ts'
 
@@ -59,12 +60,16 @@ function query(
   const isTag = ext.indexType === BY_TAG
   const candidates = isTag
     ? findByTag({ topic, tag: key, maxNum, beginMs, endMs }, context).map((physicalOffset) => ({
+        physicalOffset,
         read: () => readStoredMessage(context, physicalOffset),
       }))
     : context.store.findByKey(topic, key, maxNum, beginMs, endMs)
   const matches = (message: StoredMessage): boolean =>
     isTag ? message.properties.get(PropertyName.TAGS) === key : hasKey(message, topic, key)
   let found = readMatching(context, candidates, matches)
+  if (found.length < candidates.length) {
+    for (const { physicalOffset } of candidates) requireKnownCommit(context.store, physicalOffset)
+  }
   // A unique key names one message, so the bucket is not needed once that is found.
   if (!isTag && found.length < (byUniqueKey ? 1 : maxNum)) {
     context.store.reads.abortIfMissed()
