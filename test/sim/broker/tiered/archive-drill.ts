@@ -157,7 +157,10 @@ async function popAll(world: TieredWorld, client: SimClient, owed: Stored[]): Pr
     .flatMap((topic) => messagesOf(world, topic))
     .filter((stored) => world.isBelowLog(stored))
   const namesOf = (all: Stored[]) => new Set(all.map(({ name }) => name))
-  const missing = namesOf(owed).difference(namesOf(lostRetries))
+  // Retention has meanwhile deleted those in a gap.
+  const missing = namesOf(owed.filter((stored) => world.log.isOwed(stored))).difference(
+    namesOf(lostRetries),
+  )
   const problem = () => `${[...missing][0]} is in the history, but never reaches ${Group.DRILL}`
   await insist(world, problem, async () => {
     const acks = (await popSome(world, client)).map(async (popped) => {

@@ -38,13 +38,13 @@ export class PackRules {
       this.#world.count('unrecordedPackDeletions')
       return
     }
+    // A restored broker group's own backup begins late, and adoption ends its predecessor's.
+    if (dropped.end <= this.#model.earliestEnd(groupId)) return
     const { loop, clocks } = this.#world
     const end = this.#model.restorableEnd(groupId)
     ensure(dropped.end <= end, `${key} is deleted, but the backup, which ends at ${end}, needs it`)
     const early = this.#model.starts(groupId).find(({ completeAt }) => completeAt < dropped.end)
     ensure(!early, `${key} is deleted, but a restore from ${early?.key} needs it`)
-    // Adoption ends the restores to a predecessor's times.
-    if (writerId !== groupId && dropped.end <= this.#model.earliestEnd(groupId)) return
     const ageMs = loop.nowMs + clocks.spreadMs(0) - dropped.seenMs
     ensure(ageMs >= this.#rewindMs, `${key} is deleted, but a restore to an earlier time needs it`)
   }
