@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -9,6 +9,7 @@ import { decodeStateRecord } from './records.ts'
 import { ReplicatedState } from './replicated-state.ts'
 import { snapshotParts } from './snapshot.ts'
 import { StateFiles } from './state-files.ts'
+import { readTableSnapshot } from './table-snapshot.ts'
 
 const RECORD_BYTES = 100
 
@@ -159,4 +160,20 @@ test('a snapshot or an interrupted save, with the later records, gives the same 
     replay(restarted, log.records)
     assertSame(restarted)
   }
+})
+
+test('the first history hides the applied position from 0.2.0, and only from it', (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'history-table-'))
+  t.after(() => rmSync(directory, { recursive: true, force: true }))
+  const files = new StateFiles(directory)
+  const state = new ReplicatedState(files.load())
+  const records = [topic('A'), topic('A', '90d'), topic('A')]
+  const seenByOlder = records.map((_, at) => {
+    replay(state, records.slice(0, at + 1), at)
+    files.save(state)
+    assert.equal(new StateFiles(directory).load().appliedPosition, state.appliedPosition)
+    assert.equal(readTableSnapshot(directory).appliedPosition, state.appliedPosition)
+    return JSON.parse(readFileSync(join(directory, 'ringledger-state.json'))).appliedPosition
+  })
+  assert.deepEqual(seenByOlder, [RECORD_BYTES, undefined, undefined])
 })

@@ -34,6 +34,12 @@ const DELAY = 'delayOffset.json'
 /** Users with their secrets. RocketMQ has them in a database. */
 const USERS = 'ringledger-users.json'
 const HISTORY = 'ringledger-history.json'
+const APPLIED = 'appliedPosition'
+/**
+ * 0.2.0 would delete segments that are in no pack yet. It does not know this name, so it applies
+ * the records of its log again, and halts at the first one about history.
+ */
+const APPLIED_WITH_HISTORY = 'appliedPositionWithHistory'
 const OWNER_ONLY = 0o600
 const ROWS_PER_STEP = 100
 
@@ -90,7 +96,7 @@ export class StateFiles {
     const ours = this.#read(TABLES_NOTE)
     const recorded = ours === undefined ? undefined : versionsOf(ours)
     const isWhole = recorded !== undefined && isAtLeast(found, recorded)
-    const appliedPosition = isWhole ? countOf(ours?.appliedPosition) : 0
+    const appliedPosition = isWhole ? countOf(appliedPositionOf(ours)) : 0
     this.#savedPosition = appliedPosition
     if (filesAreAuthoritative) {
       return { ...found, ...NO_RECORDS, appliedPosition: isWhole ? appliedPosition : -1 }
@@ -159,7 +165,10 @@ export class StateFiles {
     }
     const { appliedPosition, term, leaderAddress, snapshotPosition, takenOver } = content
     const versions = versionsIn(content)
-    const progress = { appliedPosition, term, leaderAddress, snapshotPosition, takenOver }
+    const applied = {
+      [this.#hasHistory(content) ? APPLIED_WITH_HISTORY : APPLIED]: appliedPosition,
+    }
+    const progress = { ...applied, term, leaderAddress, snapshotPosition, takenOver }
     const { openSnapshot } = content
     const note = { ...progress, ...(openSnapshot && { openSnapshot }), ...versions }
     yield* this.#write(TABLES_NOTE, [opened(note)])
@@ -201,6 +210,11 @@ export class StateFiles {
       return value
     })
   }
+}
+
+/** Of a parsed `ringledger-state.json`; not validated. */
+export function appliedPositionOf(note: Fields | undefined): unknown {
+  return note?.[APPLIED] ?? note?.[APPLIED_WITH_HISTORY]
 }
 
 /** The content of the table files. */

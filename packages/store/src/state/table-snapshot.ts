@@ -12,7 +12,7 @@ import { parseLenientJson } from '@ringledger/protocol'
 import { TABLES_NOTE, TIMERS_NOTE } from '../constants.ts'
 import { verifyChecksummed } from './checksummed-json.ts'
 import { HISTORY_RETENTION, isCount, isObject, readDataVersion } from './configs.ts'
-import { readTables, StateFiles, VERSION_NAMES } from './state-files.ts'
+import { appliedPositionOf, readTables, StateFiles, VERSION_NAMES } from './state-files.ts'
 
 /** @throws LedgerError BUSY while the tables are being saved, CORRUPT */
 export function readTableSnapshot(directory: string, disk: Disk = new NodeDisk()): TableSnapshot {
@@ -28,12 +28,13 @@ export function readTableSnapshot(directory: string, disk: Disk = new NodeDisk()
     return bytes === undefined ? undefined : parse(join(directory, name), bytes.toString())
   }
   const note = read(TABLES_NOTE)
-  if (note === undefined || !isCount(note.appliedPosition)) throw busy
+  const appliedPosition = appliedPositionOf(note)
+  if (note === undefined || !isCount(appliedPosition)) throw busy
   const tables = readTables(read)
   for (const name of VERSION_NAMES) {
     if (tables[name].counter !== readDataVersion(note[name]).counter) throw busy
   }
-  const { appliedPosition, snapshotPosition } = note
+  const { snapshotPosition } = note
   // Queues are rebuilt from the log. Only a snapshot has the next offset of one that is empty now.
   const hasSnapshot = isCount(snapshotPosition) && snapshotPosition > 0
   return {
