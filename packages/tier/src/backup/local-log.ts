@@ -8,7 +8,8 @@ import { ENTRY_HEADER_BYTES, entryChainCrc, entrySize } from '@ringledger/protoc
 import { storedMsOf } from './entry-time.ts'
 import { crcOf, type LogObject } from './keys.ts'
 
-const OBJECT_BYTES: number = 32 * 1024 ** 2
+/** Each interval ends with a smaller one, so that a busy log needs up to 32 PUTs per GiB. */
+const OBJECT_BYTES: number = 64 * 1024 ** 2
 /** Smaller objects are read through the page cache, into memory of their own. */
 const LARGE_BYTES: number = 1024 ** 2
 const BUFFER_BYTES: number = OBJECT_BYTES + BLOCKS_AROUND_BYTES
