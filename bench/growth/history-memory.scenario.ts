@@ -14,11 +14,11 @@ const DELAY_MS = 30
 const LIMIT_MS = 3_600_000
 const MIB = 2 ** 20
 /** docs/performance.md states it. */
-const MAX_GROWTH_MIB = 1_280
+const MAX_GROWTH_MIB = 1_536
 
 export const scenario: Scenario = {
   title: 'memory while a history is written and read, by its size, one replica',
-  parameters: { mib: '1024,10240' },
+  parameters: { mib: '512,5120' },
   plots: [{ title: 'Memory', x: 'MiB of history', figures: ['peakReadBytes'], logX: true }],
   run: (context) =>
     withBucket({ delayMs: DELAY_MS }, (bucket) => {

@@ -2,8 +2,13 @@
 import type { Cluster } from '../../test/harness/cluster.ts'
 import { peakResidentBytes, processorSeconds } from '../../test/load/process-memory.ts'
 import { type Bucket, withBucket } from '../load/bucket.ts'
-import { fill } from '../load/fill.ts'
-import { HISTORY_ATTRIBUTE, historyTemplates, logEnd, untilIdle } from '../load/history-load.ts'
+import {
+  fillInTurn,
+  HISTORY_ATTRIBUTE,
+  historyTemplates,
+  logEnd,
+  untilIdle,
+} from '../load/history-load.ts'
 import { createTopics } from '../load/topics.ts'
 import { withBrokers } from '../resilience/group.ts'
 import { BODY_BYTES } from '../scenario/measure-send.ts'
@@ -20,8 +25,9 @@ const MAX_PUTS_PER_GIB = 45
 const GIB = 2 ** 30
 
 export const scenario: Scenario = {
-  title: 'PUTs, CPU time and memory with a backup alone and with a history, by queues, one replica',
-  parameters: { queues: '10,1000,100000', mib: '2048', compare: 'true' },
+  title:
+    'PUTs, CPU time and memory of a history by queues, one replica; compare: a backup alone too',
+  parameters: { queues: '10,1000,100000', mib: '1024', compare: 'false' },
   plots: [
     { title: 'PUTs per GiB', x: 'queues', figures: ['putsPerGib'], logX: true },
     { title: 'CPU time', x: 'queues', figures: ['processorUs'], logX: true },
@@ -66,7 +72,7 @@ async function measure(
   }
   const wanted = context.quick ? 1 : (numberParameter(context, 'mib') * 2 ** 20) / BODY_BYTES
   const startMs = performance.now()
-  const messages = await fill(address, templates, wanted, (sent) =>
+  const messages = await fillInTurn(address, templates, wanted, (sent) =>
     context.show(`${queues} queues, ${sent} messages`),
   )
   const seconds = (performance.now() - startMs) / 1000

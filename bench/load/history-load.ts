@@ -9,13 +9,15 @@ import { writeBacklog } from '../flow/backlog.ts'
 import { pause } from '../resilience/group.ts'
 import { CHANGING_KEY, type SendTemplate, sendTemplate } from '../resilience/send-connection.ts'
 import { BODY_BYTES, QUEUES } from '../scenario/measure-send.ts'
-import { fill } from './fill.ts'
 import { endsOf, readable } from './pull-load.ts'
+import { sendLoad } from './send-load.ts'
 import { createTopics } from './topics.ts'
 
 export const HISTORY_ATTRIBUTE = '+tiered.retention.time=90d'
 /** No block of a pack has the same body twice, unless there are very many queues. */
-const MIN_TEMPLATES = 8_192
+const TEMPLATES_PER_QUEUE = 128
+const ENOUGH_TEMPLATES = 65_536
+const FILL_LOAD = { connections: 1, window: 1_024, warmupSeconds: 0, seconds: 1, drainMs: 60_000 }
 const IDLE_MS = 1_000
 const IDLE_SHARE = 0.15
 const SEGMENT_BYTES = 32 * 2 ** 20
@@ -39,7 +41,8 @@ export interface WrittenHistory {
 /** Each message has two keys. All queues get a turn. */
 export function historyTemplates(topics: readonly string[], queues: number): SendTemplate[] {
   const all = topics.length * queues
-  return Array.from({ length: Math.ceil(MIN_TEMPLATES / all) * all }, (_, at) => {
+  const perQueue = Math.min(TEMPLATES_PER_QUEUE, Math.ceil(ENOUGH_TEMPLATES / all))
+  return Array.from({ length: perQueue * all }, (_, at) => {
     const template = sendTemplate({
       topic: topics[Math.floor(at / queues) % topics.length] as string,
       queues,
@@ -51,6 +54,25 @@ export function historyTemplates(topics: readonly string[], queues: number): Sen
     frame.write(randomBytes(BODY_BYTES / 2).toString('hex'), frame.length - BODY_BYTES, 'latin1')
     return template
   })
+}
+
+/** Like `fill`, which would begin with the first template in each second and on each connection. */
+export async function fillInTurn(
+  address: string,
+  templates: readonly SendTemplate[],
+  count: number,
+  onProgress: (acknowledged: number) => void,
+): Promise<number> {
+  let acknowledged = 0
+  while (acknowledged < count) {
+    const next = acknowledged % templates.length
+    const turned = [...templates.slice(next), ...templates.slice(0, next)]
+    const step = await sendLoad({ ...FILL_LOAD, address, templates: turned })
+    if (step.acknowledged === 0) throw new Error('the broker no longer acknowledges messages')
+    acknowledged += step.acknowledged
+    onProgress(acknowledged)
+  }
+  return acknowledged
 }
 
 /** Waits for the end of the uploads, which begin at most `intervalMs` after the last message. */
@@ -74,7 +96,7 @@ export async function writeHistory(
   await createTopics(address, [topic], QUEUES, HISTORY_ATTRIBUTE)
   const earlier = (await endsOf(source)).reduce((sum, end) => sum + end, 0)
   const templates = historyTemplates([topic], QUEUES)
-  const sent = await fill(address, templates, (mib * 2 ** 20) / BODY_BYTES, onProgress)
+  const sent = await fillInTurn(address, templates, (mib * 2 ** 20) / BODY_BYTES, onProgress)
   await readable(source, earlier + sent)
   const written = { ends: await endsOf(source), position: await logEnd(address) }
   await writeBacklog(address, 'Later', FILLER_MESSAGES, 1)
