@@ -113,7 +113,8 @@ backup:
   # How many backups of each broker group to keep.
   keep: 7
 
-# The continuous backup (docs/operate/continuous-backup.md). Empty bucket: none.
+# The continuous backup (docs/operate/continuous-backup.md), and the history of topics
+# (docs/operate/history.md). Empty bucket: neither.
 objectStore:
   bucket: ""
   prefix: ""

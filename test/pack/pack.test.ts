@@ -115,7 +115,7 @@ describe('tarballs in an empty project on Node 24', () => {
     if (offline !== false) return context.skip(offline)
     const version = await project.type('npx', ['ringledger', '--version'])
     assert.match(version.stdout, /^\d+\.\d+\.\d+\+[0-9a-f]{7,}\n$/)
-    await useCluster(project, (name) => ['npx', name])
+    await useCluster(project, (name) => ['npx', name], { tiered: true })
   })
 
   it('fetch the pinned Node.js once, and only on one that is too old', async (context) => {
@@ -217,7 +217,7 @@ describe('tarballs in an empty project on Node 24', () => {
     if (offline !== false) return context.skip(offline)
     const folder = newFolder('no-scripts', 'node-22')
     await folder.install('--ignore-scripts', `git+file://${packed.checkout}`)
-    await useCluster(folder, (name) => [folder.command(name)])
+    await useCluster(folder, (name) => [folder.command(name)], { tiered: true })
   })
 
   it('the same from the folder of a clone', async (context) => {

@@ -75,7 +75,7 @@ function backup(runtime: Readonly<Record<string, string>>): ComponentChild {
 
 function topicHistory(runtime: Readonly<Record<string, string>>): ComponentChild {
   if (runtime.historyProblem === undefined) return undefined
-  const stored = t('History: {size} in the bucket. Topics: {count}.', {
+  const stored = t('History: {size} before compression. Topics: {count}.', {
     size: size(Number(runtime.historyBytes)),
     count: whole(Number(runtime.historyTopics)),
   })

@@ -52,8 +52,8 @@ export const CHINESE = {
     '从该时间点存储的第一条消息开始消费，消息会被重放或跳过。',
   Create: '创建',
   History: '历史消息',
-  'History: {size} in the bucket. Topics: {count}.':
-    '历史消息：存储桶中有 {size}。主题数：{count}。',
+  'History: {size} before compression. Topics: {count}.':
+    '历史消息：压缩前 {size}。主题数：{count}。',
   'Log kept for its upload: {size}. Failed requests: {count}.':
     '为上传而保留的日志：{size}。失败的请求：{count}。',
   'The history has a gap, which an operator has accepted.':

@@ -113,7 +113,7 @@ function addClusterCommands(add: (usage: string, doc: string, action: Action) =>
       parsePort,
     )
     .option('--secure', 'create certificates, and require them on every port')
-    .option('--tiered', 'use a local directory as the bucket for object storage')
+    .option('--tiered', 'use a local directory as the bucket (docs/operate/history.md)')
     .option(
       '--proxy [release]',
       "also start RocketMQ's proxy, for gRPC clients. Needs Java, and the folder of RocketMQ's release (here or in ROCKETMQ_HOME) or Maven",

@@ -184,9 +184,10 @@ function queueTable(queues: readonly QueueStatus[], hasHistory: boolean): Sectio
 }
 
 function historyText({ broker, period, messageCount, sizeBytes, hasGap }: HistoryStatus): string {
-  const size = `${amount(messageCount, 'message', 'messages')}, ${sizeText(sizeBytes)}`
+  const count = amount(messageCount, 'message', 'messages')
+  const size = `${sizeText(sizeBytes)} before compression`
   const gap = hasGap ? '; mqadmin tier skip has left a gap' : ''
-  return `history of ${period} on ${broker}: ${size} in the bucket${gap}`
+  return `history of ${period} on ${broker}: ${count} in the bucket, ${size}${gap}`
 }
 
 /** Brokers of RocketMQ 4 have no attributes, and reject the request. */
