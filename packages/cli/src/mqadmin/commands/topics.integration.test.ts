@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { jsonBody, RequestCode } from '@ringledger/protocol'
 import { captured, FakeCluster } from '../cluster-fake.ts'
 
 async function started(t: TestContext): Promise<FakeCluster> {
@@ -108,6 +109,35 @@ test('topicStatus shows the offsets of each queue', async (t) => {
   assert.deepEqual(broker.asked(202), [{ topic: 'Cap54Normal' }])
   const { out } = await cluster.run('topicStatus', '-t', 'Cap54Normal', '-c', 'RaftCluster')
   assert.match(out, /\nbroker-a +2 +0 +4 +\d{4}-\d{2}-\d{2} /)
+})
+
+test('topicStatus shows a history, its gap, and the broker groups that lack it', async (t) => {
+  const cluster = await started(t)
+  const add = (brokerName, local, more, attributes) => {
+    const queue = JSON.stringify({ brokerName, queueId: 0, topic: 'T' })
+    const offsetTable = {
+      [queue]: { minOffset: 2, maxOffset: 9, lastUpdateTimestamp: 0, ...local },
+    }
+    const bodies = {
+      [RequestCode.GET_TOPIC_STATS_INFO]: { offsetTable, ...more },
+      [RequestCode.GET_TOPIC_CONFIG]: { attributes },
+      [RequestCode.QUERY_TOPIC_CONSUME_BY_WHO]: { groupList: [] },
+    }
+    const handlers = Object.entries(bodies).map(([code, body]) => [
+      Number(code),
+      () => ({ code: 0, body: jsonBody(body) }),
+    ])
+    return cluster.addBroker(brokerName, 0, ['T'], handlers)
+  }
+  const history = { messageCount: 5, sizeBytes: 2048, hasGap: true, retentionMs: 3_600_000 }
+  await add('a', { localMinOffset: 7 }, { history }, { 'tiered.retention.time': '1h' })
+  await add('b', {}, {}, {})
+  const { out } = await cluster.run('topicStatus', '-t', 'T')
+  assert.match(out, /Local min offset.*\na +0 +2 +7 +9 .*\nb +0 +2 +2 +9 /)
+  assert.match(
+    out,
+    /history of 1h on a: 5 messages in the bucket, 2\.0 KiB .* gap\nno history on b/,
+  )
 })
 
 test('updateTopic asks the leader of each broker name', async (t) => {
