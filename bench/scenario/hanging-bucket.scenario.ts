@@ -15,6 +15,7 @@ import {
   RETENTION_SETTINGS,
   writeHistory,
 } from '../load/history-load.ts'
+import { processorUs } from '../load/processor-time.ts'
 import { pause, withBrokers } from '../resilience/group.ts'
 import { median } from '../suite/median.ts'
 import { type Context, numberParameter, type Scenario } from '../suite/scenario.ts'
@@ -30,7 +31,7 @@ const VARIANTS = ['no bucket', 'responding', 'hanging'] as const
 
 export const scenario: Scenario = {
   title: 'end-to-end latency without a bucket, with one, and with one that hangs (--rounds)',
-  parameters: { rate: '5000' },
+  parameters: { rate: '2000' },
   plots: [{ title: 'End-to-end latency', x: 'round', figures: ['p99Ms'] }],
   run: (context) =>
     withBrokers({ nodes: 3, queues: 1, settings: RETENTION_SETTINGS }, (without) =>
@@ -88,7 +89,7 @@ function besideReaders(
   })
 }
 
-/** Each round begins with another broker group. Round 0 warms them up. */
+/** The rounds take the broker groups in all orders. Round 0 warms them up. */
 async function compare(clusters: Cluster[], bucket: Bucket, context: Context): Promise<void> {
   const messagesPerSecond = numberParameter(context, 'rate')
   const load = { messagesPerSecond, consumerGroups: 1, warmupSeconds: INTERVAL_MS / 1000 }
@@ -96,13 +97,17 @@ async function compare(clusters: Cluster[], bucket: Bucket, context: Context): P
   for (let round = 0; round <= context.rounds; round++) {
     const p99sMs: number[] = []
     for (let turn = 0; turn < VARIANTS.length; turn++) {
-      const at = (round + turn) % VARIANTS.length
+      const at = (round + turn * (1 + (round % 2))) % VARIANTS.length
       const [group, cluster] = [VARIANTS[at] as string, clusters[at] as Cluster]
       context.show(`${group}, round ${round} of ${context.rounds}`)
-      const broker = { address: cluster.addressOf(await cluster.leader()), brokerName: BROKER_NAME }
+      const id = await cluster.leader()
+      const beforeUs = processorUs(cluster.pidOf(id))
+      const broker = { address: cluster.addressOf(id), brokerName: BROKER_NAME }
       const attributes = group === 'no bucket' ? '' : HISTORY_ATTRIBUTE
       const flow = await measureFlow(broker, { ...load, seconds: context.seconds, attributes })
-      const figures = { ...flow, hangingRequests: (await bucket.counts()).hanging }
+      const leaderProcessorMs = (processorUs(cluster.pidOf(id)) - beforeUs) / 1000
+      const { hanging: hangingRequests } = await bucket.counts()
+      const figures = { ...flow, leaderProcessorMs, hangingRequests }
       if (round > 0) context.point({ group, at: round, label: `${round}`, figures })
       p99sMs[at] = flow.p99Ms as number
     }
