@@ -40,7 +40,7 @@ type QueueProgress = readonly [queue: MessageQueue, progress: OffsetWrapper & { 
 function progressOf(
   config: TopicConfig,
   group: string,
-  context: Needs<'offsets' | 'openWork' | 'settings' | 'store'>,
+  context: Needs<'clock' | 'offsets' | 'openWork' | 'settings' | 'store'>,
   withLag: boolean,
 ): QueueProgress[] {
   const topic = config.topicName

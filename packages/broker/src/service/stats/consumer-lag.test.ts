@@ -57,6 +57,16 @@ test('ordered messages in flight count once', (t) => {
   assert.deepEqual(lagOf(broker), [2, 2, 0])
 })
 
+test('ordered messages that retention has deleted count only until their timeout', (t) => {
+  const broker = popLeader(t)
+  for (let number = 0; number < 3; number++) send(broker, `m${number}`)
+  pop(broker, { order: 'true', maxMsgNums: '3', invisibleTime: '1000' })
+  broker.store.logFirstPosition = broker.store.dispatchedPosition
+  assert.deepEqual(lagOf(broker), [0, 3, 0])
+  broker.advance(1_000)
+  assert.deepEqual(lagOf(broker), [0, 0, 0])
+})
+
 test('messages that were sent back count while they wait for their delay', (t) => {
   const broker = popLeader(t)
   send(broker, 'm')

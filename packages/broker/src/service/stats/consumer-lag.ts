@@ -22,7 +22,7 @@ export interface ConsumerLag {
   retrying: number
 }
 
-type QueueLagContext = Needs<'offsets' | 'openWork' | 'store'>
+type QueueLagContext = Needs<'clock' | 'offsets' | 'openWork' | 'store'>
 export type SubscriptionContext = Needs<'clock' | 'groups' | 'popConsumers' | 'store'>
 export type LagContext = QueueLagContext & SubscriptionContext & Needs<'groups'>
 
@@ -60,7 +60,7 @@ export function topicLag(context: QueueLagContext, topic: string, group: string)
 
 /** Without a consumer offset, all messages of the queue count. */
 export function queueLag(
-  { offsets, openWork, store }: QueueLagContext,
+  { clock, offsets, openWork, store }: QueueLagContext,
   topic: string,
   group: string,
   queueId: number,
@@ -76,7 +76,10 @@ export function queueLag(
   let poppedAbove = 0
   openWork().pop.checkpoints?.forEach({ topic, group, queueId }, (checkpoint) => {
     const below = openMaskBelow(checkpoint, next)
-    poppedBelow += bitCount(below)
+    // An ordered pop stays open until the queue's next message, even if its own ones are deleted.
+    const gone = below === 0 ? 0 : openMaskBelow(checkpoint, queue.minOffset)
+    const isOver = gone !== 0 && checkpoint.deadlineMs <= clock.monotonicMs()
+    poppedBelow += bitCount(isOver ? below & ~gone : below)
     poppedAbove += bitCount(checkpoint.openMask & ~below)
   })
   const delivered = Math.min(Math.max(pulled - next, poppedAbove), maxOffset - next)
