@@ -224,7 +224,12 @@ export class ReplicatedState {
   }
 
   /** Adds the rows of a snapshot part, after `resetTo` and before replaying later records. */
-  takeRows({ topics, groups, offsets, delay, users, acls, history, versions }: SnapshotPart): void {
+  takeRows(part: SnapshotPart): void {
+    const { topics, groups, offsets, delay, users, acls, history, versions } = part
+    if (part.address !== undefined) {
+      this.#term = part.term
+      this.#leaderAddress = part.address
+    }
     this.history.takeRows(history ?? [])
     this.#takeRows({ topics, groups, offsets, delayOffsets: delay })
     if (users !== undefined || acls !== undefined) this.access.add(users ?? [], acls ?? [])

@@ -97,6 +97,18 @@ test('a snapshot made while the tables change gives the same tables as all recor
   )
 })
 
+test('a snapshot names the leader whose barrier was deleted, until a later barrier', () => {
+  const log = new Records()
+  log.write({ kind: 'barrier', term: 3, nodeId: 'n0', address: '10.0.0.1:10911' })
+  for (const part of snapshotParts({ position: 1, term: 3 }, log.leader.content(), [])) {
+    log.write(part)
+  }
+  const leaderOf = ({ term, leaderAddress }) => [term, leaderAddress]
+  assert.deepEqual(leaderOf(taken(log, 1)), [3, '10.0.0.1:10911'])
+  log.write({ kind: 'barrier', term: 4, nodeId: 'n1', address: '10.0.0.2:10911' })
+  assert.deepEqual(leaderOf(taken(log, 1)), [4, '10.0.0.2:10911'])
+})
+
 test('a long table takes several parts, and the queues are in them, too', () => {
   const state = new ReplicatedState()
   const names = Array.from({ length: 9 }, (_, at) => `T${at}`)

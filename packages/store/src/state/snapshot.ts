@@ -51,6 +51,8 @@ export interface SnapshotPart extends Partial<SnapshotRows> {
   readonly isLast: boolean
   /** The term of the leader that writes it. */
   readonly term: number
+  /** In the last part: that leader's address, because retention deletes the barrier that has it. */
+  readonly address?: string
   readonly versions: SnapshotVersions
 }
 
@@ -74,6 +76,7 @@ export function* snapshotParts(
     offsets: content.offsetsVersion,
     delay: content.delayVersion,
   }
+  const address = content.term === head.term ? content.leaderAddress : ''
   let rows: Partial<SnapshotRows> = {}
   let characters = 0
   let part = 0
@@ -87,7 +90,8 @@ export function* snapshotParts(
     rows = {}
     characters = 0
   }
-  yield { kind: 'snapshot', ...head, part, isLast: true, versions, ...rows }
+  const leader = address === '' ? {} : { address }
+  yield { kind: 'snapshot', ...head, ...leader, part, isLast: true, versions, ...rows }
 }
 
 function* allRows(
@@ -120,7 +124,7 @@ export class SnapshotTracker {
 
 /** Returns the part in `value`, or an error text. */
 export function readSnapshotPart(value: Record<string, unknown>): SnapshotPart | string {
-  const { position, part, term, versions } = value
+  const { position, part, term, address, versions } = value
   if (!isCount(position) || !isCount(part) || !isCount(term)) {
     return 'a snapshot requires position, part and term'
   }
@@ -138,6 +142,7 @@ export function readSnapshotPart(value: Record<string, unknown>): SnapshotPart |
     part,
     isLast: value.isLast === true,
     term,
+    ...(typeof address === 'string' && { address }),
     versions: {
       topics: readDataVersion(versions.topics),
       groups: readDataVersion(versions.groups),
