@@ -104,6 +104,24 @@ test('a popped message that leaves the log is redelivered from the history', (t)
   assert.deepEqual(numbers(pop(broker)), range(0, 4))
 })
 
+test('a full disk pauses the rewriting of open pops', (t) => {
+  const { broker, fetch } = archived(t, 1, { mappedFileSizeCommitLog: 8_192 })
+  fetch({ invisibleTime: '3600000' })
+  const { append } = broker.port
+  let rejectedAtMs = -1
+  t.mock.method(broker.port, 'append', (slot, message, onDone) => {
+    if (!message.includes('REVIVE_LOG')) return append.call(broker.port, slot, message, onDone)
+    assert.ok(broker.clock.monotonicMs() > rejectedAtMs, 'it retries without a pause')
+    rejectedAtMs = broker.clock.monotonicMs()
+    broker.port.diskFull = true
+    const isAccepted = append.call(broker.port, slot, message, onDone)
+    broker.port.diskFull = false
+    return isAccepted
+  })
+  sendNumbers(broker, 100, 160, 1)
+  assert.ok(rejectedAtMs >= 0)
+})
+
 test('retention keeps the record of an open pop, which is rewritten so that the log moves on', (t) => {
   const segmentBytes = 8_192
   const settings = { mappedFileSizeCommitLog: segmentBytes, deleteCommitLogFilesInterval: 0 }

@@ -100,6 +100,7 @@ export class CheckpointLog {
   /** Offset resets that happened during replay. */
   #moved: OffsetReset[] = []
   #saveAtMs = Number.POSITIVE_INFINITY
+  #writeAgainAtMs = 0
 
   constructor(context: CheckpointLogContext) {
     this.#context = context
@@ -139,7 +140,7 @@ export class CheckpointLog {
     }
     const hasMarks = this.#hasMarksToWrite
     if (hasMarks) this.#writeMarks()
-    if (this.#writtenAgain === 0) this.#writeOldAgain()
+    if (this.#writtenAgain === 0 && nowMs >= this.#writeAgainAtMs) this.#writeOldAgain()
     this.#batches.flush()
     if (nowMs >= this.#saveAtMs) this.#save(nowMs)
     return hasMarks
@@ -330,8 +331,12 @@ export class CheckpointLog {
     for (const checkpoint of this.#order.openBelow(below, WRITTEN_AGAIN_AT_ONCE)) {
       const { messages, id, doneMask, order, isSuspended } = checkpoint
       const record = { messages, id, doneMask, order, isSuspended }
-      const isWritten = this.write(checkpoint, record, () => {
+      const isWritten = this.write(checkpoint, record, (result) => {
         this.#writtenAgain -= 1
+        // Retries without a pause would crowd out the records that free the disk.
+        if (!result.ok && result.code === 'DISK_FULL') {
+          this.#writeAgainAtMs = this.#context.clock.monotonicMs() + SAVE_MS
+        }
       })
       if (!isWritten) return
       this.#writtenAgain += 1
