@@ -11,6 +11,7 @@ import { lacksRelease, RELEASES, releasedCheckout } from './harness/released.ts'
 import {
   goClient,
   h2spec,
+  historyClient,
   JAVA_VERSIONS,
   javaAdmin,
   javaClient,
@@ -48,6 +49,7 @@ function fetchJava(): void {
   for (const version of JAVA_VERSIONS) javaClient(version, HOME)
   for (const version of ['5.4.0', '5.5.0'] as const) javaAdmin(HOME, version)
   for (const version of ['4.9.4', '5.5.0'] as const) trafficClient(version, HOME)
+  historyClient(HOME)
   jarsOf('proxy')
   grpcClient(HOME)
   liteClient(HOME)

@@ -27,7 +27,7 @@ export interface Owner {
 /** Starts a driver that ends with its owner. `program` gets a home directory of its own. */
 export function newDriver(
   owner: Owner,
-  cluster: Cluster,
+  cluster: Pick<Cluster, 'directory' | 'nameServer'>,
   program: (home: string) => Program,
   limitMs?: number,
 ): ClientDriver {

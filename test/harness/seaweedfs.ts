@@ -20,6 +20,11 @@ const BUCKET = 'backups'
 
 export interface S3Server {
   readonly settings: ObjectStoreSettings
+  /** The lines of `broker.conf` for its bucket. */
+  readonly brokerSettings: Readonly<Record<string, string>>
+  /** Until `resume`, requests get no response. */
+  pause(): void
+  resume(): void
   stop(): Promise<void>
 }
 
@@ -55,5 +60,13 @@ export async function startSeaweedFs(): Promise<S3Server> {
     await stop()
     throw error
   })
-  return { settings, stop }
+  const brokerSettings = {
+    objectStoreEndpoint: endpoint,
+    objectStoreBucket: BUCKET,
+    objectStorePathStyle: 'true',
+    objectStoreAccessKey: KEYS.accessKey,
+    objectStoreSecretKey: KEYS.secretKey,
+  }
+  const pause = (): void => server.signal('SIGSTOP')
+  return { settings, brokerSettings, pause, resume: () => server.signal('SIGCONT'), stop }
 }

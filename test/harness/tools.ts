@@ -67,6 +67,11 @@ export function signingClient(version: JavaVersion, home: string): Program {
   return java(version, 'SigningDriver', ['SigningDriver'], home)
 }
 
+/** Users who read old messages (test/clients/java/HistoryDriver.java). */
+export function historyClient(home: string): Program {
+  return java('5.5.0', 'HistoryDriver', [...DRIVER_SOURCES, 'HistoryDriver'], home)
+}
+
 /**
  * RocketMQ 4.9's own access control on the files in a directory (test/clients/java/AclDriver.java).
  */

@@ -194,6 +194,8 @@ public final class GrpcDriver {
     int most = Integer.parseInt(values.getOrDefault("most", "32"));
     List<MessageView> messages = consumerOf(values).receive(most, invisible(values));
     for (MessageView message : messages) report(values.get("group"), message);
+    // A message whose acknowledgement fails is redelivered.
+    if (values.containsKey("acks")) messages.forEach(consumerOf(values)::ackAsync);
     return messages.size();
   }
 
@@ -237,7 +239,9 @@ public final class GrpcDriver {
             + "\",\"key\":\"" + key
             + "\",\"body\":\"" + plain(new String(body, StandardCharsets.UTF_8))
             + "\",\"receipt\":\"" + ((MessageViewImpl) message).getReceiptHandle()
-            + "\",\"atMs\":" + System.currentTimeMillis()
+            + "\",\"messageId\":\"" + message.getMessageId()
+            + "\",\"offset\":" + ((MessageViewImpl) message).getOffset()
+            + ",\"atMs\":" + System.currentTimeMillis()
             + ",\"times\":" + (message.getDeliveryAttempt() - 1) + "}");
   }
 

@@ -22,6 +22,14 @@ public final class ClientDriver {
   static final class Arguments {
     private final Map<String, String> values = new HashMap<>();
 
+    /** `words`: the whole line, with its id and command. */
+    Arguments(String[] words) {
+      for (int i = 2; i < words.length; i++) {
+        int equals = words[i].indexOf('=');
+        values.put(words[i].substring(0, equals), words[i].substring(equals + 1));
+      }
+    }
+
     String text(String name) {
       String value = values.get(name);
       if (value == null) throw new IllegalArgumentException("no " + name + " given");
@@ -86,11 +94,7 @@ public final class ClientDriver {
         new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
     for (String line = in.readLine(); line != null; line = in.readLine()) {
       String[] words = line.trim().split(" ");
-      Arguments arguments = new Arguments();
-      for (int i = 2; i < words.length; i++) {
-        int equals = words[i].indexOf('=');
-        arguments.values.put(words[i].substring(0, equals), words[i].substring(equals + 1));
-      }
+      Arguments arguments = new Arguments(words);
       commands.execute(() -> run(words[0], words[1], arguments, producing, consuming));
     }
     // The test has ended: do not spend time on closing.
