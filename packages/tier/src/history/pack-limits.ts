@@ -32,7 +32,7 @@ export const PACK_LIMITS: PackLimits = {
   packsPerIndex: 64,
   blockBytes: 64 * KIB,
   pageBytes: 32 * KIB,
-  cacheBytes: 128 * MIB,
+  cacheBytes: 192 * MIB,
   readAheadBytes: 32 * MIB,
   maxRequests: 32,
   retryPausesMs: [50, 400, 1_600],
