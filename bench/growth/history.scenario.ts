@@ -1,5 +1,7 @@
 /** What a history costs its leader and the bucket, by the number of queues that share the packs. */
 import type { Cluster } from '../../test/harness/cluster.ts'
+import { eventually } from '../../test/harness/eventually.ts'
+import { runtimeInfo } from '../../test/harness/name-server.ts'
 import { peakResidentBytes, processorSeconds } from '../../test/load/process-memory.ts'
 import { type Bucket, withBucket } from '../load/bucket.ts'
 import {
@@ -7,6 +9,7 @@ import {
   HISTORY_ATTRIBUTE,
   historyTemplates,
   logEnd,
+  untilBackedUp,
   untilIdle,
 } from '../load/history-load.ts'
 import { createTopics } from '../load/topics.ts'
@@ -22,6 +25,8 @@ import {
 const QUEUES_PER_TOPIC = 10
 const BACKUP_INTERVAL_MS = 4_000
 const MAX_PUTS_PER_GIB = 45
+/** 128 MiB of messages, and the headers of their entries. */
+const OPEN_PACK_LOG_BYTES = 136 * 2 ** 20
 const GIB = 2 ** 30
 
 export const scenario: Scenario = {
@@ -76,7 +81,11 @@ async function measure(
     context.show(`${queues} queues, ${sent} messages`),
   )
   const seconds = (performance.now() - startMs) / 1000
-  await untilIdle(pid, BACKUP_INTERVAL_MS)
+  await untilBackedUp(address)
+  const isPacked = async (): Promise<true | undefined> =>
+    Number((await runtimeInfo(address)).historyLagBytes ?? 0) < OPEN_PACK_LOG_BYTES || undefined
+  await eventually(isPacked, { what: 'the upload of all full packs', pauseMs: 500 })
+  await untilIdle(pid, 0)
   const logBytes = (await logEnd(address)) - before.position
   const counts = await bucket.counts()
   const backupPuts = counts.backupPuts - before.backupPuts
