@@ -45,14 +45,18 @@ function send(broker, count, queueId = '0') {
   }
 }
 
-/** Returns the code and the next offset. */
-function pull(broker, offset, more = {}, connectionId = 1) {
+function responseToPull(broker, offset, more = {}, connectionId = 1) {
   const ext = {
     ...{ ...QUEUE, consumerGroup: 'G', queueOffset: `${offset}`, maxMsgNums: '3', sysFlag: '4' },
     ...{ commitOffset: '0', suspendTimeoutMillis: '0', subVersion: '0', subscription: '*' },
     ...more,
   }
-  const response = broker.request({ code: RequestCode.PULL_MESSAGE, ext, connectionId })
+  return broker.request({ code: RequestCode.PULL_MESSAGE, ext, connectionId })
+}
+
+/** Returns the code and the next offset. */
+function pull(broker, offset, more = {}, connectionId = 1) {
+  const response = responseToPull(broker, offset, more, connectionId)
   return [response.code, Number(response.ext.nextBeginOffset)]
 }
 
@@ -128,6 +132,9 @@ test('a follower leaves an unknown offset to the leader', (t) => {
   const broker = restored(t)
   broker.follow(3)
   assert.deepEqual(pull(broker, 9), [PULL_RETRY_IMMEDIATELY, 9])
+  const suggestedAt = (offset) => responseToPull(broker, offset).ext.suggestWhichBrokerId
+  assert.notEqual(suggestedAt(2), '0', 'so soon after a failover it keeps other consumers')
+  assert.equal(suggestedAt(9), '0')
 })
 
 test('the restore point outlasts failovers and restarts, and moves with the next restore', (t) => {

@@ -33,6 +33,7 @@ import { corruptResponse, pullResponse, sendFound } from './pull-response.ts'
 import {
   brokerIdWhenDraining,
   brokerIdWhenLeaderless,
+  LEADER,
   LEADERLESS_SUSPEND_MS,
   suggestedBrokerId,
 } from './suggested-broker.ts'
@@ -199,6 +200,7 @@ function commitOffset(
 }
 
 const scan = new PullScan()
+const BEFORE_RESTORE = 'OFFSET_BEFORE_RESTORE'
 
 /** `resumedUntilMs`: the deadline of a long poll that a message has woken. */
 function servePull(
@@ -246,7 +248,7 @@ function rewindsStaleOffset(
   const { PULL_RETRY_IMMEDIATELY, PULL_OFFSET_MOVED } = ResponseCode
   const continues = role.serving && stale.mayBroadcast(pull)
   scan.clear(queue)
-  scan.end(continues ? PULL_RETRY_IMMEDIATELY : PULL_OFFSET_MOVED, 'OFFSET_BEFORE_RESTORE', offset)
+  scan.end(continues ? PULL_RETRY_IMMEDIATELY : PULL_OFFSET_MOVED, BEFORE_RESTORE, offset)
   return true
 }
 
@@ -417,6 +419,8 @@ function responseTo(
   if (context.role.leaderlessSinceMs !== undefined && code === ResponseCode.PULL_NOT_FOUND) {
     header.suggestWhichBrokerId = brokerIdWhenLeaderless(checked.pull.sysFlag, context)
   }
+  // Only the leader can decide. Here the consumer would repeat its pull without a pause.
+  if (remark === BEFORE_RESTORE && !context.role.serving) header.suggestWhichBrokerId = LEADER
   return pullResponse(code, remark, header)
 }
 

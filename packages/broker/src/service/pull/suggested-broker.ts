@@ -9,7 +9,7 @@ import type { Needs } from '../context/context.ts'
 import { mayHaveOldRoute } from '../context/role.ts'
 import type { CheckedPull } from './pull-request.ts'
 
-const LEADER = 0
+export const LEADER = 0
 /** Not 0: consumers that find no other replica would pull again without a pause. */
 export const LEADERLESS_SUSPEND_MS = 500
 
