@@ -7,22 +7,24 @@ import { type Bucket, withBucket } from '../load/bucket.ts'
 import { deleteLogBelow, RETENTION_SETTINGS, writeHistory } from '../load/history-load.ts'
 import { withBrokers } from '../resilience/group.ts'
 import { BODY_BYTES, QUEUES } from '../scenario/measure-send.ts'
-import type { Context, Scenario } from '../suite/scenario.ts'
+import { type Context, numberParameter, type Scenario } from '../suite/scenario.ts'
 
 const TOPIC = 'History'
 const DELAY_MS = 30
 const LIMIT_MS = 3_600_000
 const MIB = 2 ** 20
-/** docs/performance.md states it. */
+/** The limits of all buffers in docs/performance.md, and half as much for freed ones. */
 const MAX_GROWTH_MIB = 1_536
 
 export const scenario: Scenario = {
   title: 'memory while a history is written and read, by its size, one replica',
-  parameters: { mib: '512,5120' },
+  parameters: { mib: '512,5120', readCacheMib: '64' },
   plots: [{ title: 'Memory', x: 'MiB of history', figures: ['peakReadBytes'], logX: true }],
   run: (context) =>
     withBucket({ delayMs: DELAY_MS }, (bucket) => {
-      const settings = { ...bucket.access.settings, ...RETENTION_SETTINGS }
+      // By default it grows to an eighth of the host's memory, once a consumer group lags.
+      const readCacheSizeBytes = String(numberParameter(context, 'readCacheMib') * MIB)
+      const settings = { ...bucket.access.settings, ...RETENTION_SETTINGS, readCacheSizeBytes }
       const group = { nodes: 1, queues: 1, ...bucket.access, settings } as const
       return withBrokers(group, (cluster) => measure(cluster, bucket, context))
     }),
@@ -51,7 +53,8 @@ async function measure(cluster: Cluster, bucket: Bucket, context: Context): Prom
     const peakReadBytes = peakResidentBytes(pid)
     const figures = { messages, packs, readShare, startBytes, peakWrittenBytes, peakReadBytes }
     context.point({ group: 'history', at: mib, label, figures })
-    if (peakReadBytes - startBytes <= MAX_GROWTH_MIB * MIB) continue
-    context.missed([`${label}: at most ${MAX_GROWTH_MIB} MiB more than at the start`])
+    const limitMib = MAX_GROWTH_MIB + numberParameter(context, 'readCacheMib')
+    if (peakReadBytes - startBytes <= limitMib * MIB) continue
+    context.missed([`${label}: at most ${limitMib} MiB more than at the start`])
   }
 }
