@@ -135,6 +135,10 @@ export class PageCache {
     return page.state === 'queued' || covers(page, from, to) ? page : undefined
   }
 
+  hasPage(path: string, number: number): boolean {
+    return this.#files.get(path)?.pages.has(number) === true
+  }
+
   /** A new page with the pin of its read. Pass it to `request`, or to `cancel`. */
   add(path: string, number: number, stableBytes: number): Page {
     const page = this.#map(path, number)

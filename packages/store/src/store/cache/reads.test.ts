@@ -155,6 +155,16 @@ test('read-ahead leaves reads in flight to those who wait', () => {
   assert.equal(reader.started.at(-1)?.position, 390 * PAGE_BYTES)
 })
 
+test('read-ahead does not replace a page that was read while the file was shorter', () => {
+  const { reads, settle, loadPages } = setUp(64, 256)
+  loadPages(9)
+  reads.readAhead(PATH, 0, 100, 100)
+  settle()
+  assert.ok(reads.has(PATH, 0, 100))
+  reads.readAhead(PATH, 100, 100, Infinity)
+  assert.ok(reads.has(PATH, 0, 100))
+})
+
 test('an unreadable page fails only its own reader, and is tried again later', () => {
   const { badPages, settle, loadPages } = setUp(64, 256)
   badPages.add(11)

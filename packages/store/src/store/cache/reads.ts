@@ -425,7 +425,8 @@ export class Reads {
     if (cache === undefined) return false
     const end = position + sizeBytes
     for (let number = Math.floor(position / PAGE_BYTES); number * PAGE_BYTES < end; number++) {
-      if (findPage(cache, path, number, position, end) !== undefined) continue
+      // Even a page with too few bytes stays: its reader may be about to copy from it.
+      if (cache.hasPage(path, number)) continue
       if (cache.pinnedCount >= cache.slotCount * AHEAD_SHARE) return false
       cache.request(cache.add(path, number, stableBytes), Priority.AHEAD)
     }
