@@ -79,6 +79,13 @@ test('so are queries by key and by id for a message in that log', (t) => {
   assert.equal(ask(Code.VIEW_MESSAGE_BY_ID, { offset }).code, SERVICE_NOT_AVAILABLE)
 })
 
+test('a replica without its tables does not take a missing queue for an empty one', (t) => {
+  const { broker, ask, timeOf } = archived(t)
+  Object.defineProperty(broker.store, 'lacksState', { value: true })
+  const search = { ...QUEUE, queueId: 1, timestamp: timeOf(3) }
+  assert.equal(ask(Code.SEARCH_OFFSET_BY_TIMESTAMP, search).code, SERVICE_NOT_AVAILABLE)
+})
+
 test('a reset by time moves into the history, or changes nothing', (t) => {
   const { broker, ask, timeOf } = archived(t)
   subscribe(broker, 'G', '*')

@@ -38,6 +38,7 @@ export const handleMinOffset: Handler<'openWork' | 'store'> = (request, context)
 }
 
 export const handleSearchOffset: Handler<'openWork' | 'offsets' | 'store'> = (request, context) => {
+  context.openWork().historyReader.requireTables()
   const queue = queueOf(request, context)
   const timestampMs = extLong(request.ext, 'timestamp')
   if (queue === undefined) return offsetResponse(0)
