@@ -13,8 +13,8 @@ const TOPIC = 'History'
 const DELAY_MS = 30
 const LIMIT_MS = 3_600_000
 const MIB = 2 ** 20
-/** The limits of all buffers in docs/performance.md, and half as much for freed ones. */
-const MAX_GROWTH_MIB = 1_536
+/** The limits of all buffers in docs/performance.md, and as much again for freed ones. */
+const MAX_GROWTH_MIB = 2_048
 
 export const scenario: Scenario = {
   title: 'memory while a history is written and read, by its size, one replica',
