@@ -86,6 +86,16 @@ test('a replica without its tables does not take a missing queue for an empty on
   assert.equal(ask(Code.SEARCH_OFFSET_BY_TIMESTAMP, search).code, SERVICE_NOT_AVAILABLE)
 })
 
+test('a read that cannot wait for the bucket succeeds when it is repeated', (t) => {
+  const { broker, history, timeOf } = archived(t)
+  const { historyReader } = broker.agent.context.openWork()
+  const search = () =>
+    historyReader.offsetByTime(broker.store.queues.find('T', 0), timeOf(3), 'lower')
+  assert.throws(search, /reads too much at once/)
+  history.respond()
+  assert.equal(search(), 3)
+})
+
 test('a reset by time moves into the history, or changes nothing', (t) => {
   const { broker, ask, timeOf } = archived(t)
   subscribe(broker, 'G', '*')

@@ -120,7 +120,11 @@ export class Lookups implements BrokerService {
     const failure = this.#failureOf(lookup.key) ?? reads.remoteFailure
     if (failure !== undefined) return failure
     if (role.isDraining) return historyUnavailable('this replica is shutting down')
-    if (!reads.isAttempting) return historyUnavailable('the request reads too much at once')
+    if (!reads.isAttempting) {
+      // It cannot wait, but its retry finds the result.
+      this.prefetch(lookup)
+      return historyUnavailable('the request reads too much at once')
+    }
     const isBusy = this.#flights.size >= MAX_LOOKUPS || reads.remoteWaitingCount >= MAX_WAITING
     if (isBusy || !reads.mayAwaitRemote) return historyUnavailable('too many reads are in progress')
     const flight = this.#flights.get(lookup.key) ?? this.#add(lookup)
