@@ -125,7 +125,7 @@ const AGAINST_INVARIANTS: readonly BrokerMutation[] = [
       'cached ?? this.lookups.await({ key, waitMs, request, keep })',
       `cached ?? (() => {
         try { this.lookups.await({ key, waitMs, request, keep }) }
-        catch (error) { if (error instanceof RequestError) return []; throw error }
+        catch (error) { if (error.constructor.name === 'RequestError') return []; throw error }
       })()`,
     ],
   ),

@@ -65,9 +65,9 @@ export class Bucket implements BucketAccess {
     return this.#model.objects.has(key)
   }
 
-  /** A pack, or an object of an adopted predecessor. */
-  orphan(): string | undefined {
-    return this.#packs?.orphanOf(this.#groupId)
+  /** Packs, and the objects of adopted predecessors. */
+  orphans(): string[] {
+    return this.#packs?.orphansOf(this.#groupId) ?? []
   }
 
   connect(thread: Thread, sender?: Sender): FakeObjectStore {

@@ -60,9 +60,9 @@ export class PackRules {
     ensure(!this.#log.needed.has(key), `${key} is deleted, but a history needs it`)
   }
 
-  /** An object that this broker group should have deleted, apart from its own backup. */
-  orphanOf(groupId: string): string | undefined {
-    return this.#model.objects.keys().find((key) => {
+  /** The objects that this broker group should have deleted, apart from its own backup. */
+  orphansOf(groupId: string): string[] {
+    return [...this.#model.objects.keys()].filter((key) => {
       if (!isAboutPacks(key)) return this.hasAdopted(groupId, fieldsOf(key).groupId)
       return this.#owns(groupId, key) && !this.#log.needed.has(key)
     })

@@ -138,14 +138,17 @@ export class Tiering implements Model {
   async #awaitNoOrphan(): Promise<void> {
     const { loop, clocks, nodes } = this.#group
     let stepAtMs = loop.nowMs + RELEASE_MS
-    await this.#await(() => {
-      if (this.#group.scenario.backup!.rewindHours > 0 && loop.nowMs > stepAtMs) {
-        stepAtMs += RELEASE_MS
-        for (const { host } of nodes) clocks.set(host, host.offsetMs + DAY_AND_HOUR_MS)
-      }
-      const orphan = this.#bucket.orphan()
-      return orphan && `the pack ${orphan} is orphaned`
-    })
+    // Objects are deleted one by one, so the deadline is for the next deletion.
+    for (let left = this.#bucket.orphans().length; left > 0; left = this.#bucket.orphans().length) {
+      await this.#await(() => {
+        if (this.#group.scenario.backup!.rewindHours > 0 && loop.nowMs > stepAtMs) {
+          stepAtMs += RELEASE_MS
+          for (const { host } of nodes) clocks.set(host, host.offsetMs + DAY_AND_HOUR_MS)
+        }
+        const orphans = this.#bucket.orphans()
+        return orphans.length < left ? undefined : `the pack ${orphans[0]} is orphaned`
+      })
+    }
   }
 
   #await(problem: () => string | undefined): Promise<void> {
