@@ -10,6 +10,8 @@ export interface Sender {
   safePosition(): number
   /** Its committed position at this monotonic time. */
   committedAt(monotonicMs: number): number
+  /** The monotonic time at which its newest term as a leader began. */
+  termStartMs(): number
 }
 
 export interface BucketAccess {

@@ -117,7 +117,9 @@ export class Bucket implements BucketAccess {
     const { position, monotonicMs } = restorable
     const end = this.#model.restorableEnd(sender.groupId())
     ensure(position <= end, `the backup is reported to reach ${position}, but ends at ${end}`)
-    const committed = sender.committedAt(monotonicMs)
+    // Before its own term, a leader has only the store times, which are as wrong as the clocks.
+    const errorMs = monotonicMs < sender.termStartMs() ? this.#world.clocks.spreadMs(0) : 0
+    const committed = sender.committedAt(monotonicMs - errorMs)
     ensure(committed <= end, `the backup ends at ${end}, but its age includes ${committed}`)
   }
 

@@ -25,6 +25,7 @@ export function startTier(
   const arena = new LogArena(data.shared.arena)
   const commits: { atMs: number; position: number }[] = []
   let safePosition = 0
+  let first = { term: 0, monotonicMs: 0 }
   const sender: Sender = {
     groupId: process.groupId,
     safePosition: () => {
@@ -32,6 +33,7 @@ export function startTier(
       return safePosition
     },
     committedAt: (timeMs) => commits.findLast(({ atMs }) => atMs <= timeMs)?.position ?? 0,
+    termStartMs: () => first.monotonicMs,
   }
   const store = bucket.connect(thread, sender)
   const note = (report: TierReport): void => {
@@ -44,6 +46,7 @@ export function startTier(
   return (request) => {
     const isProgress = request.kind === 'backup' && request.progress !== undefined
     if (isProgress) commits.push({ atMs: loop.nowMs, position: arena.committed })
+    if (isProgress && request.progress.term !== first.term) first = request.progress
     const copy = structuredClone(request)
     loop.plan(thread, 0, () => tier.onRequest(copy))
   }
