@@ -260,7 +260,8 @@ function viewOf(bytes: Buffer): DataView {
 }
 
 function readLog(node: Replica, arena: LogArena, position: number, sizeBytes: number): Buffer {
-  if (arena.holds(position)) {
+  // The arena of a process that is still starting is empty.
+  if (arena.holds(position) && position < arena.committed) {
     const at = arena.offsetOf(position)
     return Buffer.from(arena.bytes.subarray(at, at + sizeBytes))
   }

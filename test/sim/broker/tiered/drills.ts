@@ -119,6 +119,13 @@ async function fullDisk({ world, bucket, curator }: DrillParts, skips: boolean):
     await curator.sendSome(8, topics.kept)
   }
   const { packedTo } = log.table
+  // A real disk takes much longer to fill than the pause between two snapshots.
+  const segmentEnd = packedTo - (packedTo % segmentBytes) + segmentBytes
+  while ((world.group.leader?.store?.state.snapshotPosition ?? 0) < segmentEnd) {
+    ensure(loop.nowMs < endMs, 'an outage of the bucket holds up snapshots')
+    await curator.sendSome(1, topics.kept)
+    await loop.pass(200)
+  }
   world.group.history.hasFilledDisk = true
   for (const { disk } of members) disk.shownUsedRatio = UsedRatio.FULL
   const awaitFull = (nodes: () => readonly (SimNode | undefined)[]) =>
