@@ -9,8 +9,8 @@ import { writeBacklog } from '../flow/backlog.ts'
 import { pause } from '../resilience/group.ts'
 import { CHANGING_KEY, type SendTemplate, sendTemplate } from '../resilience/send-connection.ts'
 import { BODY_BYTES, QUEUES } from '../scenario/measure-send.ts'
+import { fillWith } from './fill.ts'
 import { endsOf, readable } from './pull-load.ts'
-import { sendLoad } from './send-load.ts'
 import { createTopics } from './topics.ts'
 
 export const HISTORY_ATTRIBUTE = '+tiered.retention.time=90d'
@@ -57,22 +57,21 @@ export function historyTemplates(topics: readonly string[], queues: number): Sen
 }
 
 /** Like `fill`, which would begin with the first template in each second and on each connection. */
-export async function fillInTurn(
+export function fillInTurn(
   address: string,
   templates: readonly SendTemplate[],
   count: number,
   onProgress: (acknowledged: number) => void,
 ): Promise<number> {
-  let acknowledged = 0
-  while (acknowledged < count) {
-    const next = acknowledged % templates.length
-    const turned = [...templates.slice(next), ...templates.slice(0, next)]
-    const step = await sendLoad({ ...FILL_LOAD, address, templates: turned })
-    if (step.acknowledged === 0) throw new Error('the broker no longer acknowledges messages')
-    acknowledged += step.acknowledged
-    onProgress(acknowledged)
-  }
-  return acknowledged
+  return fillWith(
+    (acknowledged) => {
+      const next = acknowledged % templates.length
+      const turned = [...templates.slice(next), ...templates.slice(0, next)]
+      return { ...FILL_LOAD, address, templates: turned }
+    },
+    count,
+    onProgress,
+  )
 }
 
 /** Waits for the end of the uploads, which begin at most `intervalMs` after the last message. */

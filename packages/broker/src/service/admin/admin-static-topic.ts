@@ -23,21 +23,14 @@ import {
 import { requireServing, respondWhenApplied } from '../context/change-responses.ts'
 import type { Handler } from '../context/context.ts'
 import { bodyObject, RequestError } from '../context/request.ts'
-import { topicChange, topicInHeader } from './admin-topic.ts'
+import { type TopicChangeNeeds, topicChange, topicInHeader } from './admin-topic.ts'
 
 const MAX_HISTORY = 1_000
 
-export const handleStaticTopic: Handler<
-  | 'respond'
-  | 'changes'
-  | 'delayLevelsMs'
-  | 'lightQueues'
-  | 'log'
-  | 'openWork'
-  | 'role'
-  | 'settings'
-  | 'topics'
-> = (request, context) => {
+export const handleStaticTopic: Handler<TopicChangeNeeds | 'respond' | 'log' | 'role'> = (
+  request,
+  context,
+) => {
   requireServing(context)
   const header = topicInHeader(request.ext)
   const known = context.topics.get(header.topicName)

@@ -84,7 +84,7 @@ export function checkTopicName(topic: string, context: Needs<'delayLevelsMs' | '
 export function topicChange(
   config: Omit<TopicConfig, 'attributes'>,
   attributeChange: string,
-  context: Needs<'changes' | 'delayLevelsMs' | 'lightQueues' | 'openWork' | 'settings' | 'topics'>,
+  context: Needs<TopicChangeNeeds>,
   own: Readonly<Record<string, string>> = {},
 ): StateRecord | undefined {
   checkTopicName(config.topicName, context)
@@ -162,25 +162,28 @@ export function topicInHeader(
   }
 }
 
-export const handleUpdateTopic: Handler<
-  | 'respond'
+/** What `topicChange` uses of the context. */
+export type TopicChangeNeeds =
   | 'changes'
   | 'delayLevelsMs'
   | 'lightQueues'
-  | 'log'
   | 'openWork'
-  | 'role'
   | 'settings'
   | 'topics'
-> = ({ ext, ticket }, context) => {
+
+export const handleUpdateTopic: Handler<TopicChangeNeeds | 'respond' | 'log' | 'role'> = (
+  { ext, ticket },
+  context,
+) => {
   requireServing(context)
   const change = topicChange(topicInHeader(ext), ext.attributes ?? '', context)
   return respondWhenApplied(ticket, context, change === undefined ? [] : [change])
 }
 
-export const handleUpdateTopicList: SlicedHandler<
-  'changes' | 'delayLevelsMs' | 'lightQueues' | 'openWork' | 'role' | 'settings' | 'topics'
-> = function* (request, context) {
+export const handleUpdateTopicList: SlicedHandler<TopicChangeNeeds | 'role'> = function* (
+  request,
+  context,
+) {
   requireServing(context)
   const listed = yield* listInBody(request, 'topicConfigList', MAX_TOPICS_PER_REQUEST)
   const changeOf = (data: (typeof listed)[number]): StateRecord | undefined => {
