@@ -20,7 +20,7 @@ const QUERIES: readonly number[] = [
   RequestCode.PEEK_MESSAGE,
   RequestCode.NOTIFICATION,
 ]
-/** Without faults, only a change of leadership or a limit for cold reads fails a request. */
+/** Without faults, only a leader election or cold-read flow control fails a request. */
 const ATTEMPTS = 30
 
 type Probe = (node: SimNode, stored: Stored) => Promise<boolean>

@@ -126,7 +126,7 @@ export class MessageReader {
     return this.#isCold(physicalOffset, sizeBytes, this.#arena.oldest)
   }
 
-  /** `oldest` is the arena's. Loading it costs more than the rest, so loops load it once. */
+  /** `oldest` is the arena's. Loading it costs more than the rest, so `require` loads it once. */
   #isCold(physicalOffset: number, sizeBytes: number, oldest: number): boolean {
     if (sizeBytes < MIN_MESSAGE_BYTES) return false
     const position = this.#entryPositionOf(physicalOffset)
