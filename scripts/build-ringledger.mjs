@@ -41,6 +41,12 @@ const ENTRIES = [
   'cli/src/quick-start/quick-start.ts',
   'ledger-cli/src/main.ts',
 ]
+/** The main threads that start often enough to be bundled like the workers. */
+const MAIN_THREADS = [
+  'cli/src/commands/mqbroker.ts',
+  'cli/src/commands/mqnamesrv.ts',
+  'cli/src/mqadmin/main.ts',
+]
 /** What programs import, see `exports` in package.json. Only these have declarations. */
 const IMPORTED = [
   'engine/src/index.ts',
@@ -141,7 +147,9 @@ export async function buildRingledger(options = {}) {
     }
     await stripTypes(join(out, 'cli/page'))
     checkWhole(out)
-    const threads = workers.map((name) => join(out, name.replace(/ts$/, 'js')))
+    const threads = [...workers, ...MAIN_THREADS].map((name) =>
+      join(out, name.replace(/ts$/, 'js')),
+    )
     await joinThreads(out, threads)
     writeCommands(out)
     writeFileSync(join(out, 'commit.txt'), commit())

@@ -39,4 +39,4 @@ export {
 export { readAll } from './read-window.ts'
 export { shellWord } from './shell-word.ts'
 export { bytesOfText, decodeUtf8, decodeUtf16, textOfBytes } from './text-encoding.ts'
-export { growHeapWithBuffers } from './worker.ts'
+export { growHeapWithBuffers, StartMemory } from './worker.ts'

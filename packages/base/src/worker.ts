@@ -1,6 +1,7 @@
 /** Starts RingLedger's worker threads and tracks their exit. */
 import { existsSync } from 'node:fs'
 import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
 import { Worker } from 'node:worker_threads'
 import { LedgerError } from './errors.ts'
 import { systemFunction } from './system-function.ts'
@@ -11,6 +12,8 @@ import { systemFunction } from './system-function.ts'
  */
 const YOUNG_GENERATION_MB = 6
 const HEAP_GROWTH_PERCENT = 40
+/** After this idle time, the start is over. */
+const IDLE_MS = 2_000
 
 /**
  * Starts a thread. `data` is its `workerData`.
@@ -33,8 +36,9 @@ export function startWorker(entry: URL, name: string, data: unknown): Worker {
 }
 
 /**
- * For the program that owns the process: lets threads started from now on release their startup
- * memory.
+ * For the program that owns the process: lets its threads release their startup memory. Call this,
+ * and whatever else sets a flag of V8, after the threads have started: a changed flag invalidates
+ * the compiled code that Node.js ships, and each new thread then compiles Node.js' own modules.
  */
 export function allowRelease(): void {
   setFlagsFromString('--expose-gc')
@@ -64,11 +68,28 @@ export function growHeapWithBuffers(): void {
  * because V8 collects only on allocation and returns pages only as a last resort.
  */
 export function releaseStartMemory(): void {
-  const { gc } = globalThis as { gc?: (options: object) => void }
+  // Only contexts that are newer than `allowRelease` have the function.
+  const gc = runInNewContext('globalThis.gc') as ((options: object) => void) | undefined
   if (gc === undefined) return
   gc({ type: 'major', execution: 'sync', flavor: 'last-resort' })
   // Otherwise the C library keeps the memory that was freed outside V8's heap.
   systemFunction('malloc_trim', { arguments: ['u64'], return: 'i32' })?.(0n)
+}
+
+/** Releases the startup memory of a thread without an event loop, once, when it has been idle. */
+export class StartMemory {
+  /** Infinity after the release. */
+  #busyAtMs = performance.now()
+
+  /** Called after each duty cycle. */
+  releaseIfIdle(wasBusy: boolean): void {
+    if (this.#busyAtMs === Number.POSITIVE_INFINITY) return
+    const nowMs = performance.now()
+    if (wasBusy) this.#busyAtMs = nowMs
+    if (nowMs - this.#busyAtMs <= IDLE_MS) return
+    this.#busyAtMs = Number.POSITIVE_INFINITY
+    releaseStartMemory()
+  }
 }
 
 /** Resolves when the thread has exited, even if it did so before the call. */

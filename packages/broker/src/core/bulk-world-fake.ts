@@ -11,7 +11,8 @@ import {
   SendWork,
   waitingSendArrays,
 } from '@ringledger/hot-path'
-import { PlainCore, PlainIoWords } from '@ringledger/plain-log'
+import { PlainIoWords } from '@ringledger/plain-log'
+import { PlainCore } from '@ringledger/plain-log/core'
 import { ENTRY_HEADER_BYTES, encodeHost, sendExtConstants } from '@ringledger/protocol'
 import { Doorbell, LogArena, type LogArenaShared, SpscRing } from 'sharedarraybuffer-ringbuffer'
 import { BrokerPort } from '../shared/broker-port.ts'

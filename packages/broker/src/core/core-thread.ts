@@ -22,7 +22,7 @@ import {
 import { openWorkModule, waitingSendArrays } from '@ringledger/hot-path'
 import { type LegacyLogExchange, openLegacyLogExchange } from '@ringledger/migration/responder'
 import { Turn } from '@ringledger/network'
-import { PlainCore } from '@ringledger/plain-log'
+import { PlainCore } from '@ringledger/plain-log/core'
 import { ENTRY_HEADER_BYTES, patchMessage, sendExtConstants } from '@ringledger/protocol'
 import { LOG_RESETTING } from '@ringledger/store/constants'
 import { encodeStateMessage } from '@ringledger/store/records'

@@ -1,7 +1,7 @@
 /** Entry point of the core thread. An uncaught error terminates the thread and fails the broker. */
 import { flushCompileCache } from 'node:module'
 import { parentPort, workerData } from 'node:worker_threads'
-import { assert, releaseStartMemory } from '@ringledger/base'
+import { assert } from '@ringledger/base'
 import type { CoreCommand, CoreNote, CoreWorkerData } from '../shared/wiring.ts'
 import { CoreThread } from './core-thread.ts'
 
@@ -21,4 +21,3 @@ port.on('message', (command: CoreCommand) => {
 await core.start()
 // Now, because a process that is killed saves nothing, and the next start is faster with it.
 flushCompileCache()
-releaseStartMemory()

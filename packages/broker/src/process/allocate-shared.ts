@@ -1,5 +1,5 @@
 /** Allocates the memory that the threads of one broker share. */
-import { allocateLedgerShared } from '@ringledger/engine/internal'
+import { allocateLedgerShared } from '@ringledger/engine/memory'
 import { PlainIoWords } from '@ringledger/plain-log'
 import { Doorbell, Histogram, SpscRing } from 'sharedarraybuffer-ringbuffer'
 import { SEND_TIME_BOUNDS_MS } from '../metrics/bounds.ts'

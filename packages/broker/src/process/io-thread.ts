@@ -6,8 +6,13 @@
 import { join } from 'node:path'
 import type { Worker } from 'node:worker_threads'
 import { type LogSink, logEvent, writeNote } from '@ringledger/base'
-import { startIoWorker } from '@ringledger/engine/internal'
-import { type Recovered, rejectPartialRestore, storeLayout, waitForHolder } from '@ringledger/io'
+import {
+  type Recovered,
+  rejectPartialRestore,
+  startIoWorker,
+  storeLayout,
+  waitForHolder,
+} from '@ringledger/io'
 import { type Migrated, type MigrationBroker, migrateStore } from '@ringledger/migration/start'
 import {
   type LegacyLog,

@@ -5,7 +5,8 @@
 import { flushCompileCache } from 'node:module'
 import { setImmediate } from 'node:timers/promises'
 import { parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads'
-import { assert, LedgerError, releaseStartMemory, systemClock } from '@ringledger/base'
+import { assert, LedgerError, systemClock } from '@ringledger/base'
+import { StartMemory } from '@ringledger/base/internal'
 import { NodeDisk } from '@ringledger/io/readers'
 import { Doorbell } from 'sharedarraybuffer-ringbuffer'
 import type { BrokerCommand, BrokerWorkerData } from '../shared/wiring.ts'
@@ -13,10 +14,6 @@ import { BrokerThread } from './broker-thread.ts'
 
 assert(parentPort !== null, 'the broker thread is started as a worker')
 const mainPort = parentPort
-/** After this idle time, startup is over and its memory can be released. */
-const CALM_MS = 2_000
-/** Infinity once the startup memory has been released. */
-let idleSinceMs = systemClock.monotonicMs()
 const data = workerData as BrokerWorkerData
 const thread = new BrokerThread(data, {
   clock: systemClock,
@@ -33,16 +30,12 @@ flushCompileCache()
 // The loop never returns to Node.js. Inside the module loader's call, each garbage collection would
 // visit all handles that the loader has made.
 await setImmediate()
-releaseStartMemory()
+const startMemory = new StartMemory()
 try {
   while (!thread.takeCommand()) {
+    const { busyAtMs } = thread.agent
     thread.step()
-    if (idleSinceMs === Number.POSITIVE_INFINITY) continue
-    idleSinceMs = Math.max(idleSinceMs, thread.agent.busyAtMs)
-    if (systemClock.monotonicMs() - idleSinceMs > CALM_MS) {
-      idleSinceMs = Number.POSITIVE_INFINITY
-      releaseStartMemory()
-    }
+    startMemory.releaseIfIdle(thread.agent.busyAtMs !== busyAtMs)
   }
 } catch (error) {
   // While closing, a response may find a full ring that nobody empties any more.

@@ -39,8 +39,7 @@ export async function mqbrokerMain(argv: readonly string[]): Promise<number | un
 }
 
 async function start(configs: readonly BrokerConfig[], warnings: readonly string[]): Promise<void> {
-  allowRelease()
-  steadyHeapGrowth()
+  // Before the threads start, because it changes how their heaps account for buffers.
   if (configs.some(({ settings }) => settings.objectStoreBucket !== '')) growHeapWithBuffers()
   const log = await openLog()
   sayRelease(log)
@@ -56,7 +55,11 @@ async function start(configs: readonly BrokerConfig[], warnings: readonly string
     startBroker: (await import('@ringledger/broker')).startBroker,
     // The replicas of a new broker group may be started sequentially.
     onWaits: notifySystemd,
-    onFirst: () => closeOnSignals(groups, log, () => groups.graceMs),
+    onFirst: () => {
+      closeOnSignals(groups, log, () => groups.graceMs)
+      allowRelease()
+      steadyHeapGrowth()
+    },
     onEnd: process.exit,
   })
   process.on('SIGUSR2', () => groups.logStatus())

@@ -5,7 +5,8 @@
  */
 import { flushCompileCache } from 'node:module'
 import { parentPort, workerData } from 'node:worker_threads'
-import { assert, releaseStartMemory } from '@ringledger/base'
+import { assert } from '@ringledger/base'
+import { StartMemory } from '@ringledger/base/internal'
 import { Doorbell, LogArena } from 'sharedarraybuffer-ringbuffer'
 import { openStore } from '../store/recovery.ts'
 import { IoAgent } from './io-agent.ts'
@@ -18,9 +19,11 @@ const agent = new IoAgent({ store, port, arena: new LogArena(arena), coreDoorbel
 parentPort.postMessage({ type: 'recovered', recovered } satisfies IoWorkerMessage)
 // A process that is killed would lose its compile cache, which makes the next start faster.
 flushCompileCache()
-releaseStartMemory()
 
+const startMemory = new StartMemory()
 const doorbell = new Doorbell(port.doorbell)
 while (!agent.closed) {
-  if (!agent.duty()) doorbell.wait(agent.sleepMs, agent.hasWork)
+  const wasBusy = agent.duty()
+  startMemory.releaseIfIdle(wasBusy)
+  if (!wasBusy) doorbell.wait(agent.sleepMs, agent.hasWork)
 }
