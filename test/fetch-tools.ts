@@ -15,7 +15,6 @@ import {
   JAVA_VERSIONS,
   javaAdmin,
   javaClient,
-  trafficClient,
 } from './harness/tools.ts'
 import { checkerProgram } from './linear/checker.ts'
 import { fetchNodes } from './pack/empty-project.ts'
@@ -48,7 +47,6 @@ function fetchJava(): void {
   for (const version of APACHE_VERSIONS) fetchBroker(version)
   for (const version of JAVA_VERSIONS) javaClient(version, HOME)
   for (const version of ['5.4.0', '5.5.0'] as const) javaAdmin(HOME, version)
-  for (const version of ['4.9.4', '5.5.0'] as const) trafficClient(version, HOME)
   historyClient(HOME)
   jarsOf('proxy')
   grpcClient(HOME)

@@ -16,8 +16,8 @@ import {
   receiveRequest,
 } from '../../test/harness/grpc-load.ts'
 import { PopConsumer } from '../load/pop-consumer.ts'
+import { PullConsumer } from '../load/pull-consumer.ts'
 import type { ConsumerKind } from '../suite/scenario.ts'
-import { PullConsumer } from './pull-consumer.ts'
 
 /** The leader of a broker group. */
 export interface Broker {

@@ -3,8 +3,9 @@
  * as possible to the end, or continuously while a load is running (with long polls).
  */
 import { RemotingClient } from '@ringledger/network'
-import { msgTotalSize, RequestCode, ResponseCode } from '@ringledger/protocol'
+import { msgQueueId, msgTotalSize, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { eventually } from '../../test/harness/eventually.ts'
+import { PullConsumer, type PullSource } from './pull-consumer.ts'
 
 export interface PullOptions {
   readonly address: string
@@ -25,66 +26,38 @@ export interface PullResult {
   readonly seconds: number
 }
 
-const BATCH = 32
 const TIMEOUT_MS = 20_000
-const POLL_MS = 1000
-/** The bit of sysFlag that makes the broker hold the request until there are messages. */
-const SUSPEND = 2
-const WITH_SUBSCRIPTION = 4
-
-type PullWhat = Pick<PullOptions, 'topic' | 'filter'>
-
-interface Pulled {
-  readonly messages: number
-  readonly bytes: number
-  readonly next: number
-  readonly empty: boolean
-}
 
 /** Reads every queue to its end. @throws Error when a pull is rejected. */
 export async function pullAll(options: PullOptions): Promise<PullResult> {
-  const { queues, connections } = options
-  const clients = await connect(options.address, connections)
-  const starts = await startsOf(clients[0] as RemotingClient, options)
+  const { lastOfQueue = Number.POSITIVE_INFINITY } = options
+  const starts = (await endsOf(options)).map((end) => Math.max(0, end - lastOfQueue))
   const startedMs = performance.now()
   let messages = 0
   let bytes = 0
-  const readQueue = async (client: RemotingClient, queueId: number): Promise<void> => {
-    for (let next = starts[queueId] ?? 0; ; ) {
-      const pulled = await pull(client, options, queueId, next, 0)
-      if (pulled.empty && pulled.next === next) return
-      messages += pulled.messages
-      bytes += pulled.bytes
-      next = pulled.next
-    }
+  const onMessage = (body: Buffer, at: number): void => {
+    messages++
+    bytes += msgTotalSize(body, at)
   }
+  const consumers: PullConsumer[] = []
+  const read = (source: Share): Promise<void> =>
+    new Promise((onEnd, onError) => {
+      consumers.push(new PullConsumer({ ...source, onMessage, onEnd, onError }))
+    })
   try {
-    await Promise.all(
-      Array.from({ length: queues }, (_, queueId) =>
-        readQueue(clients[queueId % clients.length] as RemotingClient, queueId),
-      ),
-    )
+    await Promise.all(sharesOf({ ...options, isGroup: true }, starts).map(read))
     return { messages, bytes, seconds: (performance.now() - startedMs) / 1000 }
   } finally {
-    await Promise.all(clients.map((client) => client.close()))
+    for (const consumer of consumers) consumer.stop()
   }
 }
 
 /** Resolves when this many messages can be read, which is a moment after they are acknowledged. */
 export async function readable(options: PullOptions, messages: number): Promise<void> {
-  const [client] = (await connect(options.address, 1)) as [RemotingClient]
-  const ends = async (): Promise<true | undefined> => {
-    let sum = 0
-    for (let queueId = 0; queueId < options.queues; queueId++) {
-      sum += await endOf(client, options.topic, queueId)
-    }
-    return sum >= messages ? true : undefined
+  const isReadable = async (): Promise<true | undefined> => {
+    return (await endsOf(options)).reduce((sum, end) => sum + end, 0) >= messages || undefined
   }
-  try {
-    await eventually(ends, { what: `${messages} readable messages`, limitMs: TIMEOUT_MS })
-  } finally {
-    await client.close()
-  }
+  await eventually(isReadable, { what: `${messages} readable messages`, limitMs: TIMEOUT_MS })
 }
 
 /**
@@ -92,30 +65,31 @@ export async function readable(options: PullOptions, messages: number): Promise<
  * one group.
  */
 export class Tail {
-  readonly #clients: readonly RemotingClient[]
-  readonly #readers: Promise<void>[] = []
   /** How many messages each reader of a queue has received. */
   readonly counts: number[] = []
+  readonly #consumers: readonly PullConsumer[]
   readonly #firstRead = Promise.withResolvers<void>()
-  #ended = false
-  #failure: Error | undefined
+  #failure: unknown
 
-  private constructor(clients: readonly RemotingClient[]) {
-    this.#clients = clients
+  private constructor(shares: readonly Share[]) {
+    const onError = (error: unknown): void => {
+      this.#failure ??= error
+      this.#firstRead.resolve()
+    }
+    this.#consumers = shares.map((share) => {
+      const readers = share.starts.map((start) =>
+        start === undefined ? -1 : this.counts.push(0) - 1,
+      )
+      const onMessage = (bytes: Buffer, at: number): void => {
+        if (this.counts[readers[msgQueueId(bytes, at)]!]!++ === 0) this.#firstRead.resolve()
+      }
+      return new PullConsumer({ ...share, onMessage, onError })
+    })
   }
 
   /** Starts the consumers. @throws Error when the broker rejects a request. */
   static async start(options: PullOptions): Promise<Tail> {
-    const tail = new Tail(await connect(options.address, options.connections))
-    const { queues, isGroup = false } = options
-    for (const [consumer, client] of tail.#clients.entries()) {
-      for (let queueId = 0; queueId < queues; queueId++) {
-        if (isGroup && queueId % tail.#clients.length !== consumer) continue
-        const offset = await endOf(client, options.topic, queueId)
-        tail.#readers.push(tail.#follow(client, options, queueId, offset))
-      }
-    }
-    return tail
+    return new Tail(sharesOf(options, await endsOf(options)))
   }
 
   /** Resolves when a consumer has received a message, or has failed. */
@@ -124,96 +98,38 @@ export class Tail {
   }
 
   /** Stops the consumers. @throws Error when one of them had failed. */
-  async end(): Promise<void> {
-    this.#ended = true
-    await Promise.all(this.#clients.map((client) => client.close()))
-    await Promise.all(this.#readers)
+  end(): void {
+    for (const consumer of this.#consumers) consumer.stop()
     if (this.#failure !== undefined) throw this.#failure
   }
-
-  async #follow(
-    client: RemotingClient,
-    what: PullWhat,
-    queueId: number,
-    offset: number,
-  ): Promise<void> {
-    const reader = this.counts.push(0) - 1
-    try {
-      for (let next = offset; !this.#ended; ) {
-        const pulled = await pull(client, what, queueId, next, POLL_MS)
-        this.counts[reader]! += pulled.messages
-        if (pulled.messages > 0) this.#firstRead.resolve()
-        next = pulled.next
-      }
-    } catch (error) {
-      if (!this.#ended) this.#failure ??= error instanceof Error ? error : new Error(String(error))
-      this.#firstRead.resolve()
-    }
-  }
-}
-
-async function connect(address: string, count: number): Promise<RemotingClient[]> {
-  const clients = Array.from({ length: count }, () => new RemotingClient())
-  await Promise.all(clients.map((client) => client.connect(address)))
-  return clients
 }
 
 /** The offset after the last message of each queue. */
-export async function endsOf(options: PullOptions): Promise<number[]> {
-  const [client] = (await connect(options.address, 1)) as [RemotingClient]
-  const queueIds = Array.from({ length: options.queues }, (_, queueId) => queueId)
+export async function endsOf({ address, topic, queues }: PullOptions): Promise<number[]> {
+  const client = new RemotingClient()
+  await client.connect(address)
+  const endOf = async (_: unknown, queueId: number): Promise<number> => {
+    const ext = { topic, queueId: String(queueId) }
+    const response = await client.request({ code: RequestCode.GET_MAX_OFFSET, ext }, TIMEOUT_MS)
+    if (response.code === ResponseCode.SUCCESS) return Number(response.ext.offset)
+    throw new Error(`the end of queue ${queueId}: code ${response.code} ${response.remark ?? ''}`)
+  }
   try {
-    return await Promise.all(queueIds.map((queueId) => endOf(client, options.topic, queueId)))
+    return await Promise.all(Array.from({ length: queues }, endOf))
   } finally {
     await client.close()
   }
 }
 
-async function startsOf(client: RemotingClient, options: PullOptions): Promise<number[]> {
-  const { topic, queues, lastOfQueue } = options
-  if (lastOfQueue === undefined) return Array.from({ length: queues }, () => 0)
-  const numbers = Array.from({ length: queues }, (_, queueId) => queueId)
-  const ends = await Promise.all(numbers.map((queueId) => endOf(client, topic, queueId)))
-  return ends.map((end) => Math.max(0, end - lastOfQueue))
-}
+/** What one connection reads. */
+type Share = Omit<PullSource, 'onMessage' | 'onError'>
 
-async function endOf(client: RemotingClient, topic: string, queueId: number): Promise<number> {
-  const ext = { topic, queueId: String(queueId) }
-  const response = await client.request({ code: RequestCode.GET_MAX_OFFSET, ext }, TIMEOUT_MS)
-  if (response.code === ResponseCode.SUCCESS) return Number(response.ext.offset)
-  throw new Error(`the end of queue ${queueId}: code ${response.code} ${response.remark ?? ''}`)
-}
-
-async function pull(
-  client: RemotingClient,
-  { topic, filter }: PullWhat,
-  queueId: number,
-  queueOffset: number,
-  holdMs: number,
-): Promise<Pulled> {
-  const ext = {
-    consumerGroup: 'bench',
-    topic,
-    queueId: String(queueId),
-    queueOffset: String(queueOffset),
-    maxMsgNums: String(BATCH),
-    sysFlag: String(WITH_SUBSCRIPTION | (holdMs > 0 ? SUSPEND : 0)),
-    commitOffset: '0',
-    suspendTimeoutMillis: String(holdMs),
-    subscription: filter ?? '*',
-    subVersion: '0',
-    expressionType: filter === undefined ? 'TAG' : 'SQL92',
-  }
-  const request = { code: RequestCode.PULL_MESSAGE, ext }
-  const { code, remark, body, ext: response } = await client.request(request, TIMEOUT_MS)
-  const next = Number(response.nextBeginOffset)
-  if (code === ResponseCode.SUCCESS) {
-    let messages = 0
-    for (let at = 0; at < body.length; at += msgTotalSize(body, at)) messages++
-    return { messages, bytes: body.length, next, empty: false }
-  }
-  const nothing = code === ResponseCode.PULL_NOT_FOUND || code === ResponseCode.PULL_OFFSET_MOVED
-  const retry = code === ResponseCode.PULL_RETRY_IMMEDIATELY
-  if (nothing || retry) return { messages: 0, bytes: 0, next, empty: true }
-  throw new Error(`a pull of queue ${queueId}: code ${code} ${remark ?? ''}`)
+function sharesOf(options: PullOptions, allStarts: readonly number[]): Share[] {
+  const { address, topic, filter, queues, connections, isGroup = false } = options
+  const length = isGroup ? Math.min(connections, queues) : connections
+  return Array.from({ length }, (_, consumer) => {
+    const isOwn = (queueId: number): boolean => !isGroup || queueId % length === consumer
+    const starts = allStarts.map((start, queueId) => (isOwn(queueId) ? start : undefined))
+    return { address, topic, group: 'bench', filter, starts, skipsDeleted: true }
+  })
 }

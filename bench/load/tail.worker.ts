@@ -8,7 +8,7 @@ import { type PullOptions, Tail } from './pull-load.ts'
 const tail = await Tail.start(workerData as PullOptions)
 parentPort?.on('message', async (asked: 'counts' | 'end') => {
   if (asked === 'counts') await tail.firstRead()
-  if (asked === 'end') await tail.end()
+  if (asked === 'end') tail.end()
   parentPort?.postMessage(tail.counts)
   if (asked === 'end') parentPort?.close()
 })

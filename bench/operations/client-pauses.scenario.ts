@@ -32,7 +32,7 @@ import {
   numberParameter,
   type Scenario,
 } from '../suite/scenario.ts'
-import { PauseTable, pausesOf, startSteady } from './steady.ts'
+import { PauseTable, pausesOf, startJavaSteady, startSteady } from './steady.ts'
 
 /**
  * The clients ask for routes every 30 s, so the next time is still far away when the leader goes.
@@ -180,7 +180,7 @@ async function startClient(
 ): Promise<() => Promise<Response>> {
   const { cluster, parameters } = round
   const { 'client-settings': settings } = parameters
-  const orderly = parameters.orderly === 'true'
+  const isOrderly = parameters.orderly === 'true'
   const place = { topic, group: newName('steady') }
   const isGrpc = client.startsWith('grpc-')
   if (isGrpc || client === 'go') {
@@ -190,8 +190,7 @@ async function startClient(
   const driver = newDriver(owner, cluster, (home) => defaultJavaClient(client as JavaVersion, home))
   // Its first steps may take longer than it gives a request.
   await produce(driver, { topic: WARM_TOPIC, mode: 'sync', count: 500 })
-  await driver.call('steady', { ...place, orderly, ...(settings ? { settings } : {}) })
-  return () => driver.call('steadyEnd')
+  return await startJavaSteady(driver, { ...place, isOrderly, settings })
 }
 
 function grpcDriver(owner: Owner, { cluster, parameters }: Round, client: string): ClientDriver {

@@ -17,6 +17,7 @@ import type { Delivery } from '../../test/harness/messages.ts'
 import { defaultJavaClient, goClient, type JavaVersion } from '../../test/harness/tools.ts'
 import { ROOT } from '../../test/support/run-command.ts'
 import type { Scenario } from '../suite/scenario.ts'
+import { startJavaSteady } from './steady.ts'
 
 const TOPIC = 'Shared'
 const SECOND = 'SecondGroup'
@@ -242,8 +243,8 @@ async function play(scene: Scene, nodes: 1 | 3, clients: readonly string[], java
   ])
   scene.ends.push(() => second.stop())
   const { driver } = scene.applications[0]!
-  await Promise.all([
-    driver.call('steady', { topic: TOPIC, group: 'steady' }),
+  const [stopSteady] = await Promise.all([
+    startJavaSteady(driver, { topic: TOPIC, group: 'steady' }),
     leaveForAWhile(driver),
   ])
   say('everything runs')
@@ -270,7 +271,7 @@ async function play(scene: Scene, nodes: 1 | 3, clients: readonly string[], java
   await Promise.all(cluster.ids.map((id) => cluster.ended(id)))
   await quietTime(scene, 'after')
 
-  const end = await driver.call('steadyEnd')
+  const end = await stopSteady()
   for (const lane of ['sync', 'async', 'oneWay']) {
     const failures = String(end[`${lane}Failures`]).split(' | ').filter(Boolean)
     say(`${lane} sends that failed: ${failures.length} ${failures[0] ?? ''}`)

@@ -1,12 +1,15 @@
 /** Real clients that send and consume steadily, and the pauses that they see. */
 import { setTimeout } from 'node:timers/promises'
 import type { ClientDriver, Response } from '../../test/harness/client-driver.ts'
+import { type LoadEvent, loadWords, type Sender } from '../../test/harness/load.ts'
 import { medians } from '../suite/median.ts'
 import type { Context, MetricsSnapshot } from '../suite/scenario.ts'
 
 const SENDERS = 3
 const PAUSE_MS = 20
 const WARM_MESSAGES = 50
+/** What is in flight when the senders stop still counts. */
+const LAST_MS = 5_000
 const SENDS = ['sync', 'async', 'keyed'] as const
 
 /** The times of a lane's successes, in order; none for a lane that the client's driver lacks. */
@@ -74,8 +77,76 @@ export class PauseTable {
   }
 }
 
+export interface JavaSteady {
+  readonly topic: string
+  readonly group: string
+  readonly isOrderly?: boolean
+  /** `name=value,…`, with the names of the client's setters. */
+  readonly settings?: string | undefined
+}
+
 /**
- * What `Steady.java` does, for the clients whose drivers only send and consume: three senders that
+ * A Java application with six threads that each send a message every 20 ms: three synchronously,
+ * one asynchronously, one by key and one one-way. A consumer group gets all of them. Resolves once
+ * messages flow, with the function that stops the senders.
+ */
+export async function startJavaSteady(
+  driver: ClientDriver,
+  { topic, group, isOrderly = false, settings = '' }: JavaSteady,
+): Promise<() => Promise<Response>> {
+  const sender = { topic, group: 'steady-sync', pauseMs: PAUSE_MS }
+  const senders: Sender[] = [
+    ...Array.from({ length: SENDERS }, (_, at) => ({ ...sender, kind: `sync${at}` })),
+    { ...sender, kind: 'keyed', mode: 'keyed' },
+    { ...sender, kind: 'async', mode: 'async', group: 'steady-async' },
+    { ...sender, kind: 'oneWay', mode: 'oneway', group: 'steady-oneway' },
+  ]
+  const words = loadWords({
+    senders,
+    consumers: [{ group, topic, mode: isOrderly ? 'orderly' : 'concurrent' }],
+    settings: Object.fromEntries(
+      settings.split(',').flatMap((one) => (one ? [one.split('=')] : [])),
+    ),
+  })
+  await driver.say('load', words)
+  const delivered = (): number => driver.loadEvents.filter(({ event }) => event === 'got').length
+  await driver.until('the first messages', () => delivered() >= WARM_MESSAGES)
+  const warmMs = Date.now()
+  return async () => {
+    await driver.call('loadEnd')
+    await setTimeout(LAST_MS)
+    return lanesOf(driver.loadEvents, warmMs)
+  }
+}
+
+/** Times in ms are separated by blanks, failures by `|`. */
+function lanesOf(events: readonly LoadEvent[], warmMs: number): Response {
+  const nameOf = ({ kind, number }: LoadEvent): string => `${kind} ${number}`
+  const timesIn = (some: readonly LoadEvent[]): string => some.map(({ atMs }) => atMs).join(' ')
+  const of = (event: string, lane: string): LoadEvent[] => {
+    return events.filter((one) => one.event === event && one.kind.startsWith(lane))
+  }
+  const deliveries = Map.groupBy(of('got', ''), nameOf)
+  const firsts = [...deliveries.values()].flatMap((all) => all.slice(0, 1))
+  const waitsMs = firsts
+    .filter(({ detail: storedMs }) => Number(storedMs) >= warmMs)
+    .map(({ atMs, detail: storedMs }) => atMs - Number(storedMs))
+  const oneWays = [...of('ack', 'oneWay'), ...of('fail', 'oneWay')]
+  const lanes: Record<string, string | number> = {
+    push: timesIn(firsts),
+    oneWayLost: oneWays.filter((one) => !deliveries.has(nameOf(one))).length,
+    longestWaitMs: waitsMs.reduce((longest, ms) => Math.max(longest, ms), 0),
+  }
+  for (const lane of [...SENDS, 'oneWay']) {
+    lanes[lane] = timesIn(of('ack', lane))
+    const failures = of('fail', lane).map(({ atMs, detail }) => `${atMs} ${detail}`)
+    lanes[`${lane}Failures`] = failures.join(' | ')
+  }
+  return lanes
+}
+
+/**
+ * The same for the clients whose drivers only send and consume: three senders that
  * each wait for the response and then pause for 20 ms, and a consumer group. These drivers repeat a
  * failed send, so only the times of successes are known. Resolves once messages flow, with the
  * function that stops the senders.

@@ -12,7 +12,7 @@ import { ClientDriver } from '../../test/harness/client-driver.ts'
 import { newName, produce } from '../../test/harness/client-test.ts'
 import { defaultJavaClient, type JavaVersion } from '../../test/harness/tools.ts'
 import type { Context, MetricsSnapshot, Scenario } from '../suite/scenario.ts'
-import { PauseTable, pausesOf } from './steady.ts'
+import { PauseTable, pausesOf, startJavaSteady } from './steady.ts'
 
 const BARS = { syncMs: 5_000, asyncMs: 5_000, keyedMs: 5_000, oneWayMs: 5_000 }
 /**
@@ -44,12 +44,13 @@ async function play(
   watchMs: number,
 ): Promise<MetricsSnapshot[]> {
   try {
+    const stops = []
     for (const driver of drivers) {
       const topic = newName('Steady')
       await deployment.createTopic(topic)
       // The first requests of a new JVM may time out, and only these are repeated.
       await produce(driver, { topic, mode: 'sync', count: 200 })
-      await driver.call('steady', { topic, group: newName('steady') })
+      stops.push(await startJavaSteady(driver, { topic, group: newName('steady') }))
     }
     const { name } = await deployment.settled()
     // The event must not always have the same distance from the probes.
@@ -59,7 +60,7 @@ async function play(
     else await deployment.killBroker(name)
     await setTimeout(watchMs)
     const toMs = Date.now()
-    const responses = await Promise.all(drivers.map((driver) => driver.call('steadyEnd')))
+    const responses = await Promise.all(stops.map((stop) => stop()))
     if (event === 'vanish') deployment.network.heal(name)
     else await deployment.startBroker(name)
     return responses.map((response) => {

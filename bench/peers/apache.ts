@@ -8,7 +8,7 @@ import { brokerIds } from '../../test/harness/name-server.ts'
 import { freeBasePort } from '../../test/support/ports.ts'
 import { createTopics } from '../load/topics.ts'
 import type { FlowPeer, RunningFlowPeer } from './peer.ts'
-import { type ApacheVersion, apacheClassPath } from './program-cache.ts'
+import { type ApacheVersion, apacheClassPath } from './programs.ts'
 import { QUEUES, remotingPeer } from './remoting-peer.ts'
 
 const HOST = '127.0.0.1'

@@ -11,7 +11,7 @@ import { OwnProcess } from '../../test/harness/line-process.ts'
 import { freeBasePort } from '../../test/support/ports.ts'
 import type { MetricsSnapshot } from '../suite/scenario.ts'
 import type { Peer, RunningPeer, Shape } from './peer.ts'
-import { kafkaClassPath } from './program-cache.ts'
+import { kafkaClassPath } from './programs.ts'
 import { QUEUES } from './remoting-peer.ts'
 
 const HOST = '127.0.0.1'

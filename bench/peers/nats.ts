@@ -10,7 +10,7 @@ import { freeBasePort } from '../../test/support/ports.ts'
 import type { FlowLoad } from '../flow/flow.ts'
 import type { MetricsSnapshot } from '../suite/scenario.ts'
 import type { FlowPeer, RunningFlowPeer, Shape } from './peer.ts'
-import { natsProgram } from './program-cache.ts'
+import { natsProgram } from './programs.ts'
 
 const HOST = '127.0.0.1'
 const NODES = [0, 1, 2] as const

@@ -5,7 +5,7 @@ import { BROKER_NAME } from '../../test/harness/cluster.ts'
 import { startGroup, TOPIC } from '../resilience/group.ts'
 import type { Options } from '../suite/scenario.ts'
 import type { FlowPeer } from './peer.ts'
-import { slowReadsLibrary } from './program-cache.ts'
+import { slowReadsLibrary } from './programs.ts'
 import { QUEUES, remotingPeer } from './remoting-peer.ts'
 
 type BrokerOptions = Pick<Options, 'settings' | 'readDelayUs' | 'checkout'>

@@ -10,10 +10,11 @@ import { newDriver } from '../harness/client-test.ts'
 import { BROKER_NAME, CLUSTER_NAME, useCluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import { OwnProcess } from '../harness/line-process.ts'
+import { type Load, loadEventOf } from '../harness/load.ts'
 import { addBrokerGroup } from '../harness/more-groups.ts'
 import { mqadminAt } from '../harness/mqadmin.ts'
-import { grpcKeyedLoad } from '../harness/proxy.ts'
-import { goClient, javaAdmin, keyedLoad } from '../harness/tools.ts'
+import { grpcLoad } from '../harness/proxy.ts'
+import { goClient, javaAdmin, javaLoad } from '../harness/tools.ts'
 
 const KEYS = 12
 /** One sorts before the first broker group, and one after it. */
@@ -22,24 +23,28 @@ const cluster = useCluster({ nodes: 1, nameServerSettings: { orderMessageEnable:
 const mqadmin = (...words: string[]): Promise<string> => mqadminAt(cluster(), words)
 
 /** Message n has the key n % KEYS, and is sent until it is acknowledged. */
-function startLoad(context: TestContext, topic: string, program: Program, words: string[]) {
+function ordered(topic: string): Load {
+  return {
+    consumers: [{ group: topic, topic, mode: 'orderly' }],
+    senders: [{ kind: 'ordered', topic, mode: 'ordered', pauseMs: 100 }],
+    keys: KEYS,
+  }
+}
+
+function startLoad(context: TestContext, topic: string, program: Program) {
   const got = new Set<number>()
   const overtakers: number[] = []
   let acknowledged = 0
   let failures = 0
   const logPath = join(cluster().directory, 'logs', `${topic}.log`)
-  const load = new OwnProcess(
-    { ...program, args: [...program.args, ...words], logPath },
-    (line) => {
-      const [event, text] = line.split(' ')
-      const number = Number(text)
-      if (event === 'ack') acknowledged = number + 1
-      if (event === 'fail') failures++
-      if (event !== 'got') return
-      if (number >= KEYS && !got.has(number - KEYS)) overtakers.push(number)
-      got.add(number)
-    },
-  )
+  const load = new OwnProcess({ ...program, logPath }, (line) => {
+    const { event, number = 0 } = loadEventOf(line) ?? {}
+    if (event === 'ack') acknowledged = number + 1
+    if (event === 'fail') failures++
+    if (event !== 'got') return
+    if (number >= KEYS && !got.has(number - KEYS)) overtakers.push(number)
+    got.add(number)
+  })
   context.after(() => load.end('SIGKILL'))
   /** Resolves when two more messages of each key, and all before them, have been consumed. */
   return async (): Promise<void> => {
@@ -62,10 +67,10 @@ test('ordered topics go from one broker group to three and back', async (context
   await mqadmin('updateTopic', ...where, '-t', 'Grpc', '-a', '+message.type=FIFO')
   await mqadmin('updateSubGroup', '-c', CLUSTER_NAME, '-g', 'Grpc', '-o', 'true')
   const loads = [
-    startLoad(context, 'Java4', keyedLoad('4.9.4', home), [nameServer, 'Java4']),
-    startLoad(context, 'Java5', keyedLoad('5.5.0', home), [nameServer, 'Java5']),
-    startLoad(context, 'GoKeyed', goClient(), [nameServer, 'keyed', 'GoKeyed']),
-    startLoad(context, 'Grpc', grpcKeyedLoad(home), [cluster().addressOf('n0'), 'Grpc']),
+    startLoad(context, 'Java4', javaLoad('4.9.4', home, nameServer, ordered('Java4'))),
+    startLoad(context, 'Java5', javaLoad('5.5.0', home, nameServer, ordered('Java5'))),
+    startLoad(context, 'GoKeyed', { ...goClient(), args: [nameServer, 'keyed', 'GoKeyed'] }),
+    startLoad(context, 'Grpc', grpcLoad(home, cluster().addressOf('n0'), ordered('Grpc'))),
   ]
   const check = (): Promise<unknown> => Promise.all(loads.map((load) => load()))
   await Promise.all([check(), ...ADDED.map((name) => addBrokerGroup(cluster(), name))])
@@ -97,7 +102,7 @@ test('a static topic spans three broker groups, grows, and is not remapped', asy
   const route = await mqadmin('topicRoute', '-t', 'Static', '--json')
   assert.match(await apache('remappingStaticTopic', '-b', BROKER_NAME), /cannot move/)
   assert.equal(await mqadmin('topicRoute', '-t', 'Static', '--json'), route)
-  const program = keyedLoad('5.5.0', join(directory, 'clients'))
-  await startLoad(context, 'Static', program, [nameServer, 'Static'])()
+  const program = javaLoad('5.5.0', join(directory, 'clients'), nameServer, ordered('Static'))
+  await startLoad(context, 'Static', program)()
   await assert.rejects(mqadmin('drain', '-b', BROKER_NAME), /static topic \(Static\)/)
 })

@@ -19,10 +19,7 @@ export function javaExample(name: string, home: string): Program {
   const directory = exampleDirectory(name)
   const pom = join(directory, 'pom.xml')
   const source = join(directory, 'Example.java')
-  const jars = CACHE.once(`example-jars-${name}`, [pom], (made) => {
-    const copy = ['-q', '-B', 'dependency:copy-dependencies', `-DoutputDirectory=${made}`]
-    CACHE.run('mvn', copy, directory)
-  })
+  const jars = CACHE.jars(`example-jars-${name}`, pom)
   const classes = CACHE.once(`example-${name}`, [pom, source], (made) => {
     CACHE.run('javac', ['-cp', join(jars, '*'), '-d', made, source], made)
   })

@@ -5,6 +5,7 @@
  * client.
  */
 import { OwnProcess } from './line-process.ts'
+import { type LoadEvent, loadEventOf } from './load.ts'
 import type { Delivery, Sent } from './messages.ts'
 
 /** The longest time for a command. Only a test that has failed waits for it. */
@@ -31,6 +32,8 @@ export class ClientDriver {
   readonly deliveries: Delivery[] = []
   /** Every message that was acknowledged to a producer of this process. */
   readonly sent: Sent[] = []
+  /** What the command `load` has reported. */
+  readonly loadEvents: LoadEvent[] = []
   readonly #process: OwnProcess
   readonly #limitMs: number
   readonly #calls = new Map<string, Call>()
@@ -121,8 +124,9 @@ export class ClientDriver {
   }
 
   #onLine(text: string): void {
-    if (!text.startsWith('{')) return
-    const line = JSON.parse(text) as Line
+    const loadEvent = loadEventOf(text)
+    if (loadEvent !== undefined) this.loadEvents.push(loadEvent)
+    const line = (text.startsWith('{') ? JSON.parse(text) : {}) as Line
     if (line.event === 'got') this.deliveries.push(line as unknown as Delivery)
     else if (line.event === 'sent') this.#onSent(line as unknown as Sent)
     else if (line.id !== undefined) this.#onResponse(line.id, line)

@@ -3,7 +3,7 @@
  * fetched through Maven.
  */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { delimiter, dirname, join } from 'node:path'
+import { delimiter, join } from 'node:path'
 import { after } from 'node:test'
 import { freePorts } from '../support/ports.ts'
 import { ProgramCache } from '../support/program-cache.ts'
@@ -11,6 +11,7 @@ import { ROOT } from '../support/run-command.ts'
 import type { Program } from './client-driver.ts'
 import { CLUSTER_NAME, type Cluster } from './cluster.ts'
 import { OwnProcess } from './line-process.ts'
+import { type Load, loadWords } from './load.ts'
 
 const CLIENTS = join(ROOT, 'test', 'clients')
 const CACHE = new ProgramCache('ringledger-test', 8 * 60_000)
@@ -118,14 +119,10 @@ export function grpcClient(home: string): Program {
   return javaDriver('grpc-java', 'GrpcDriver', home)
 }
 
-/** gRPC applications under a live migration. */
-export function grpcLiveLoad(home: string): Program {
-  return javaDriver('grpc-java', 'GrpcLiveLoad', home)
-}
-
-/** A keyed producer and a FIFO consumer. */
-export function grpcKeyedLoad(home: string): Program {
-  return javaDriver('grpc-java', 'GrpcKeyedLoad', home)
+/** gRPC applications (test/clients/grpc-java/GrpcLoad.java). */
+export function grpcLoad(home: string, endpoint: string, load: Load): Program {
+  const { command, args } = javaDriver('grpc-java', 'GrpcLoad', home)
+  return { command, args: [...args, endpoint, ...loadWords(load)] }
 }
 
 /** The driver for lite topics, with a newer client. */
@@ -153,8 +150,5 @@ function javaDriver(name: string, main: string, home: string): Program {
 /** The directory with the jars of `proxy`, `grpc-java` or `grpc-lite`. */
 export function jarsOf(name: string): string {
   const pom = join(CLIENTS, name, 'pom.xml')
-  return CACHE.once(`jars-${name}`, [pom], (made) => {
-    const copy = ['-q', '-B', 'dependency:copy-dependencies', `-DoutputDirectory=${made}`]
-    CACHE.run('mvn', copy, dirname(pom))
-  })
+  return CACHE.jars(`jars-${name}`, pom)
 }

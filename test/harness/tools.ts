@@ -2,10 +2,11 @@
  * The real clients and tools, fetched through Maven, the Go proxy and npm, and compiled when their
  * sources change. They are kept in ~/.cache/ringledger-test.
  */
-import { basename, delimiter, dirname, join } from 'node:path'
+import { basename, delimiter, join } from 'node:path'
 import { ProgramCache } from '../support/program-cache.ts'
 import { ROOT } from '../support/run-command.ts'
 import type { Program } from './client-driver.ts'
+import { type Load, loadWords } from './load.ts'
 
 const CLIENTS = join(ROOT, 'test', 'clients')
 const FETCH_LIMIT_MS = 8 * 60_000
@@ -34,7 +35,7 @@ const DRIVER_SOURCES = [
   'Dumping',
   'Replying',
   'Timing',
-  'Steady',
+  'Load',
 ] as const
 
 /** A small JVM that starts quickly and copes with tens of thousands of messages. */
@@ -125,23 +126,16 @@ export function aliOnsClient(): Program {
   return { command: process.execPath, args: [join(CLIENTS, 'ali-ons', 'driver.ts')] }
 }
 
-/** Applications under a live migration (test/clients/java/LiveLoad.java). */
-export function liveLoad(version: JavaVersion, home: string, options: readonly string[]): Program {
-  return java(version, 'LiveLoad', ['LiveLoad'], home, [...SMALL_JVM, ...options])
-}
-
-/** A keyed producer and an orderly consumer (test/clients/java/KeyedLoad.java). */
-export function keyedLoad(version: JavaVersion, home: string): Program {
-  return java(version, 'KeyedLoad', ['KeyedLoad'], home, SMALL_JVM)
-}
-
-/** An application with default settings that signs (test/clients/java/Traffic.java). */
-export function trafficClient(
+/** Applications with default settings (test/clients/java/Load.java). `options` are the JVM's. */
+export function javaLoad(
   version: JavaVersion,
   home: string,
+  nameServers: string,
+  load: Load,
   options: readonly string[] = [],
 ): Program {
-  return java(version, 'Traffic', ['Traffic'], home, [...SMALL_JVM, ...options])
+  const { command, args } = java(version, 'Load', DRIVER_SOURCES, home, [...SMALL_JVM, ...options])
+  return { command, args: [...args, nameServers, ...loadWords(load)] }
 }
 
 function java(
@@ -152,12 +146,9 @@ function java(
   options: readonly string[] = [...JVM_OPTIONS, ...VERSION_OPTIONS[version]],
 ): Program {
   const pom = join(CLIENTS, 'java', `rocketmq-${version}`, 'pom.xml')
-  const jars = CACHE.once(`java-${version}`, [pom], (made) => {
-    const copy = ['-q', '-B', 'dependency:copy-dependencies', `-DoutputDirectory=${made}`]
-    CACHE.run('mvn', copy, dirname(pom))
-  })
+  const jars = CACHE.jars(`java-${version}`, pom)
   const sources = names.map((name) => join(CLIENTS, 'java', `${name}.java`))
-  const classes = CACHE.once(`${main}-${version}`, [pom, ...sources], (made) => {
+  const classes = CACHE.once(`classes-${version}`, [pom, ...sources], (made) => {
     CACHE.run(
       'javac',
       ['-nowarn', '-encoding', 'UTF-8', '-d', made, '-cp', join(jars, '*'), ...sources],

@@ -5,7 +5,8 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { OwnProcess } from '../harness/line-process.ts'
-import { trafficClient } from '../harness/tools.ts'
+import { type Load, loadEventOf } from '../harness/load.ts'
+import { javaLoad } from '../harness/tools.ts'
 import { Checker } from '../procedures/checker.ts'
 import type { Cluster } from './cluster.ts'
 
@@ -15,11 +16,11 @@ const VERSIONS = { 'shop-java5': '5.5.0', 'shop-java4': '4.9.4' } as const
 const SOME = 20
 
 interface Outcome {
-  readonly event: 'sent' | 'got' | 'failed'
   readonly key: string
   readonly atMs: number
-  readonly queue: number
-  readonly offset: number
+  /** Of an acknowledgement: `BROKER/ID`. */
+  readonly queue?: string
+  readonly offset?: string
   readonly error?: string
 }
 
@@ -54,12 +55,12 @@ export class Traffic {
     this.#cluster = cluster
     for (const [name, version] of Object.entries(VERSIONS)) {
       const home = join(cluster.directory, name)
-      const { command, args } = cluster.java(where, trafficClient(version, home, javaOptions))
-      const words = [...args, nameServers, TOPIC, name, user, secret]
+      const load = { ...applicationOf(name), user: { accessKey: user, secretKey: secret } }
+      const program = cluster.java(where, javaLoad(version, home, nameServers, load, javaOptions))
       this.#checker.addGroup(name)
       this.#deliveredMs.set(name, new Map())
       const onLine = (line: string): void => this.#onLine(name, line)
-      this.#processes.push(new OwnProcess({ command, args: words, logPath: `${home}.log` }, onLine))
+      this.#processes.push(new OwnProcess({ ...program, logPath: `${home}.log` }, onLine))
     }
   }
 
@@ -121,14 +122,28 @@ export class Traffic {
   }
 
   #onLine(member: string, line: string): void {
-    if (!line.startsWith('{')) return
-    const outcome: Outcome = JSON.parse(line)
+    const reported = loadEventOf(line)
+    if (reported === undefined) return
+    const { event, kind, number, atMs, detail } = reported
+    const key = `${kind}-${number}`
     const times = this.#deliveredMs.get(member)
-    if (outcome.event === 'sent') this.sent.push(outcome)
-    else if (outcome.event === 'failed') this.#failed.push(outcome)
+    const [, queue, offset] = detail.split(' ')
+    if (event === 'ack') this.sent.push({ key, atMs, queue, offset })
+    else if (event === 'fail') this.#failed.push({ key, atMs, error: detail })
     else {
-      this.#checker.onDelivery({ member, key: outcome.key })
-      if (!times?.has(outcome.key)) times?.set(outcome.key, outcome.atMs)
+      this.#checker.onDelivery({ member, key })
+      if (!times?.has(key)) times?.set(key, atMs)
     }
+  }
+}
+
+function applicationOf(name: string): Load {
+  const sender = { topic: TOPIC, group: name, pauseMs: 50 }
+  return {
+    consumers: [{ group: name, topic: TOPIC }],
+    senders: [
+      { ...sender, kind: `${name}-unkeyed` },
+      { ...sender, kind: `${name}-keyed`, mode: 'keyed' },
+    ],
   }
 }

@@ -32,7 +32,7 @@ export type ExternalTool =
 export const NEEDS_EVERYTHING: boolean = process.env.RINGLEDGER_TESTS_NEED === 'everything'
 
 const HOW: Readonly<Record<ExternalTool, { args: string[]; install: string }>> = {
-  java: { args: ['-version'], install: 'a JDK (11 or newer)' },
+  java: { args: ['-version'], install: 'a JDK (17 or newer)' },
   mvn: { args: ['-version'], install: 'Maven' },
   go: { args: ['version'], install: 'Go' },
   python3: { args: ['-m', 'pip', '--version'], install: 'Python 3 with pip' },

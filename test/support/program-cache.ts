@@ -6,7 +6,7 @@ import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { homedir } from 'node:os'
-import { basename, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 
 export class ProgramCache {
   readonly #directory: string
@@ -34,6 +34,14 @@ export class ProgramCache {
       if (!existsSync(directory)) throw error
     }
     return directory
+  }
+
+  /** Returns a directory with the dependencies of a Maven project. */
+  jars(name: string, pom: string, options: readonly string[] = []): string {
+    return this.once(name, [pom], (made) => {
+      const copy = ['-q', '-B', 'dependency:copy-dependencies', `-DoutputDirectory=${made}`]
+      this.run('mvn', [...copy, ...options], dirname(pom))
+    })
   }
 
   /**

@@ -3,7 +3,7 @@
  * provides. Only this process is ever signalled.
  */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import { RequestCode } from '@ringledger/protocol'
 import { eventually } from '../harness/eventually.ts'
 import { OwnProcess } from '../harness/line-process.ts'
@@ -160,9 +160,6 @@ export class ApacheBroker {
 /** Returns the class path of a broker of that version, fetched once. */
 export function fetchBroker(version: ApacheStart['version']): string {
   const pom = join(import.meta.dirname, `rocketmq-${version}`, 'pom.xml')
-  const jars = CACHE.once(`broker-${version}`, [pom], (made) => {
-    const copy = ['-q', '-B', 'dependency:copy-dependencies', `-DoutputDirectory=${made}`]
-    CACHE.run('mvn', copy, dirname(pom))
-  })
+  const jars = CACHE.jars(`broker-${version}`, pom)
   return join(jars, '*')
 }

@@ -26,7 +26,6 @@ import {
   comparableOffsets,
   type StoreName,
 } from './features.ts'
-import { verifiedByOthers } from './manifest.ts'
 import { SMALL_FILES } from './node-settings.ts'
 import { assertConsumptionResumes } from './resumed-consumption.ts'
 import { DELAYS } from './workload.ts'
@@ -62,7 +61,7 @@ for (const version of APACHE_VERSIONS) {
     })
 
     for (const [name, what] of STORES) {
-      test(`${what} is served whole, and groups continue`, async (context) => {
+      test(`${what} is served whole, and groups continue`, async () => {
         const store = stores.get(name)
         assert.ok(store)
         const directory = cluster().storeOf(NODE)
@@ -80,9 +79,6 @@ for (const version of APACHE_VERSIONS) {
           await assertAllFound(reader, store.content)
           await assertFoundByTime(reader, store.content)
         })
-        const manifest = join(cluster().directory, `${name}.manifest.json`)
-        const said = await verifiedByOthers(address, store.content, consumerOffsets, manifest)
-        if (said !== undefined) context.diagnostic(said)
         const file = join(cluster().directory, `${name}.dump`)
         const dump = await dumpOf(same(), store.content, file, LOOKED_UP_EVERY)
         assert.deepEqual(comparableDump(store.dump, dump), store.dump)

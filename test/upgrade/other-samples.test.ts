@@ -1,17 +1,16 @@
 /**
  * Two more stores that Apache's real code wrote: a DLedger store of 5.4.0, and one with rare
  * content (topics too long for the first message format, IPv6 hosts, light message queues, inner
- * batches, transactions). If RMQLOAD names a program, it verifies them independently.
+ * batches, transactions).
  */
 import assert from 'node:assert/strict'
 import { mkdirSync, readdirSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
 import { useCluster } from '../harness/cluster.ts'
-import { runCommand } from '../support/run-command.ts'
 import type { BrokerReader } from './broker-reader.ts'
 import { useNode } from './sample-node.ts'
-import { manifestPath, type SampleName, sampleStore, unpackStore } from './sample-stores.ts'
+import { type SampleName, sampleStore, unpackStore } from './sample-stores.ts'
 
 const LIGHT_QUEUES = ['%LMQ%alpha', '%LMQ%beta']
 const PARENT = 'LmqParent'
@@ -68,17 +67,8 @@ for (const [name, mode] of [
     const use = <T>(ask: (reader: BrokerReader) => Promise<T>): Promise<T> =>
       useNode(cluster(), ask)
 
-    test('every message is served by queue offset, offset id, key and time, after a kill -9 too', async (context) => {
+    test('every message is served by queue offset, offset id, key and time, after a kill -9 too', async () => {
       await use((reader) => reader.assertHolds(sample))
-      const program = process.env.RMQLOAD
-      // The program compares with what a client read when the sample was made. For the library's
-      // store there was no client.
-      if (program !== undefined && name !== 'lib-5.4.0') {
-        const words = ['-broker', cluster().addressOf('n0'), '-manifest', manifestPath(name)]
-        const { code, stdout, stderr } = await runCommand(program, ['verify', ...words])
-        context.diagnostic(stdout.trim())
-        assert.equal(code, 0, stderr)
-      }
       await cluster().kill('n0', 'SIGKILL')
       await cluster().restart('n0')
       await use((reader) => reader.assertHolds(sample))

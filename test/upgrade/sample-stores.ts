@@ -58,7 +58,7 @@ export function sampleStore(name: SampleName): SampleStore {
   }
 }
 
-export function manifestPath(name: SampleName): string {
+function manifestPath(name: SampleName): string {
   return join(TESTDATA, `${name}.manifest.json`)
 }
 

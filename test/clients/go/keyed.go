@@ -1,4 +1,4 @@
-// KeyedLoad.java for Go: a producer that hashes keys, and an orderly consumer.
+// A producer that hashes keys and repeats failed sends, and an orderly consumer.
 package main
 
 import (
@@ -21,13 +21,14 @@ func keyedLoad(nameServer, topic string) {
 	must(err)
 	must(p.Start())
 	for number := 0; ; time.Sleep(100 * time.Millisecond) {
-		m := primitive.NewMessage(topic, []byte(strconv.Itoa(number))).WithShardingKey(strconv.Itoa(number % 12))
+		name := fmt.Sprint("ordered ", number)
+		m := primitive.NewMessage(topic, []byte(name)).WithShardingKey(strconv.Itoa(number % 12))
 		result, err := p.SendSync(context.Background(), m)
 		if err == nil && result.Status == primitive.SendOK {
-			fmt.Printf("ack %d\n", number)
+			say("ack", name, "")
 			number++
 		} else {
-			fmt.Printf("fail %s\n", strings.Split(fmt.Sprint(err), "\n")[0])
+			say("fail", name, strings.Split(fmt.Sprint(err), "\n")[0])
 			time.Sleep(500 * time.Millisecond)
 		}
 	}

@@ -1,5 +1,5 @@
 // Applications with default settings during a live migration. They print the events that
-// test/upgrade/live/tally.ts reads, and stop sending at a line on stdin.
+// test/harness/load.ts describes, and stop sending at a line on stdin.
 package main
 
 import (
@@ -37,6 +37,10 @@ func must(err error) {
 	}
 }
 
+func say(event, message string, detail interface{}) {
+	fmt.Println(event, message, time.Now().UnixMilli(), detail)
+}
+
 func liveConsumer(resolver primitive.NsResolver, topic string) {
 	c, err := rocketmq.NewPushConsumer(consumer.WithNsResolver(resolver), consumer.WithGroupName(topic+"Group"),
 		consumer.WithInstance(topic), consumer.WithConsumerOrder(topic == "GoKeyed"),
@@ -47,7 +51,7 @@ func liveConsumer(resolver primitive.NsResolver, topic string) {
 			if strings.HasPrefix(string(m.Body), "go-retried") && m.ReconsumeTimes == 0 {
 				return consumer.ConsumeRetryLater, nil
 			}
-			fmt.Printf("got %s\n", m.Body)
+			say("got", string(m.Body), "")
 		}
 		return consumer.ConsumeSuccess, nil
 	}))
@@ -70,15 +74,16 @@ func liveLoad(nameServer string) {
 	var stopped atomic.Bool
 	loop := func(kind, topic string, pauseMs time.Duration, send func(*primitive.Message) (*primitive.SendResult, error)) {
 		for number := 0; !stopped.Load(); number++ {
-			m := primitive.NewMessage(topic, []byte(fmt.Sprintf("%s %d", kind, number)))
+			name := fmt.Sprintf("%s %d", kind, number)
+			m := primitive.NewMessage(topic, []byte(name))
 			m.WithShardingKey(strconv.Itoa(number % 8))
 			began := time.Now()
 			if result, err := send(m); err != nil {
-				fmt.Printf("fail %s %d %s\n", kind, number, strings.Split(err.Error(), "\n")[0])
+				say("fail", name, strings.Split(err.Error(), "\n")[0])
 			} else if result.Status != primitive.SendOK {
-				fmt.Printf("fail %s %d status %d\n", kind, number, result.Status)
+				say("fail", name, fmt.Sprint("status ", result.Status))
 			} else {
-				fmt.Printf("ack %s %d %d\n", kind, number, time.Since(began).Milliseconds())
+				say("ack", name, time.Since(began).Milliseconds())
 			}
 			time.Sleep(pauseMs * time.Millisecond)
 		}

@@ -5,6 +5,7 @@ import java.io.InputStreamReader;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -21,9 +22,11 @@ public final class ClientDriver {
   /** The arguments of one command. */
   static final class Arguments {
     private final Map<String, String> values = new HashMap<>();
+    final List<String> words;
 
     /** `words`: the whole line, with its id and command. */
     Arguments(String[] words) {
+      this.words = List.of(words).subList(2, words.length);
       for (int i = 2; i < words.length; i++) {
         int equals = words[i].indexOf('=');
         values.put(words[i].substring(0, equals), words[i].substring(equals + 1));
@@ -81,11 +84,12 @@ public final class ClientDriver {
     }
   }
 
-  private static volatile Steady steady;
+  private static volatile Load load;
 
   private ClientDriver() {}
 
   public static void main(String[] args) throws Exception {
+    System.setOut(OUT);
     String nameServer = args[0];
     ExecutorService commands = Executors.newCachedThreadPool();
     Producing producing = new Producing(nameServer);
@@ -118,11 +122,11 @@ public final class ClientDriver {
         case "recall":
           Timing.recall(nameServerOf(consuming), arguments, answer);
           break;
-        case "steady":
-          steady = Steady.start(nameServerOf(consuming), arguments);
+        case "load":
+          load = new Load(nameServerOf(consuming), arguments.words);
           break;
-        case "steadyEnd":
-          steady.stop(answer);
+        case "loadEnd":
+          load.stop();
           break;
         case "dump":
           Dumping.dump(nameServerOf(consuming), arguments, answer);

@@ -190,10 +190,12 @@ export function produceKeyed(
     const beganMs = performance.now()
     const { code } = await client.request({ code: RequestCode.SEND_MESSAGE_V2, ext, body }, 60_000)
     if (code !== 0) throw new Error(`code ${code}`)
-    onLine(`ack keyed ${number} ${Math.round(performance.now() - beganMs)}`)
+    onLine(`ack keyed ${number} ${Date.now()} ${Math.round(performance.now() - beganMs)}`)
   }
   const step = async (): Promise<true | undefined> => {
-    await send().catch((error: Error) => onLine(`fail keyed ${number} ${error.message}`))
+    await send().catch((error: Error) =>
+      onLine(`fail keyed ${number} ${Date.now()} ${error.message}`),
+    )
     number += 1
     return isStopped || undefined
   }

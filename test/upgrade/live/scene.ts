@@ -11,11 +11,12 @@ import { Cluster, STEADY_LEADER } from '../../harness/cluster.ts'
 import { eventually } from '../../harness/eventually.ts'
 import { OwnProcess } from '../../harness/line-process.ts'
 import { ask, brokerIds, routeOf } from '../../harness/name-server.ts'
-import { grpcLiveLoad, RocketMqProxy } from '../../harness/proxy.ts'
-import { goClient, liveLoad } from '../../harness/tools.ts'
+import { grpcLoad, RocketMqProxy } from '../../harness/proxy.ts'
+import { goClient, javaLoad } from '../../harness/tools.ts'
 import { readTopic } from '../../load/read-topic.ts'
 import { freeBasePort } from '../../support/ports.ts'
 import { ROOT } from '../../support/run-command.ts'
+import { GRPC_APPLICATIONS, remotingApplications } from './applications.ts'
 import { FakeGroup, produceKeyed } from './fake-group.ts'
 import { type OldGroup, RealGroup, startApacheNameServer } from './old-group.ts'
 import {
@@ -287,7 +288,7 @@ export class Scene {
     } else {
       await this.#stopProducer()
       const leader = this.cluster.addressOf(await this.cluster.leader())
-      await readTopic(leader, 'Keyed', ({ body }) => tally.onLine(`got ${body}`))
+      await readTopic(leader, 'Keyed', ({ body }) => tally.onLine(`got ${body} ${Date.now()}`))
     }
     return tally.results()
   }
@@ -364,10 +365,9 @@ export class Scene {
     const refreshSeconds = Math.ceil((this.options.refreshMs ?? 20_000) / 1_000)
     const settings = { topicRouteServiceCacheRefreshSeconds: refreshSeconds }
     this.#proxy = await RocketMqProxy.start({ directory, nameServer }, undefined, settings)
-    const java = grpcLiveLoad(join(directory, 'grpc-client'))
-    const load = new OwnProcess(
-      { ...java, args: [...java.args, this.#proxy.endpoint], logPath: this.#logPath('grpc-load') },
-      (line) => this.tally.onLine(line),
+    const java = grpcLoad(join(directory, 'grpc-client'), this.#proxy.endpoint, GRPC_APPLICATIONS)
+    const load = new OwnProcess({ ...java, logPath: this.#logPath('grpc-load') }, (line) =>
+      this.tally.onLine(line),
     )
     this.#loads.push(load)
     this.#processes.push(load)
@@ -383,22 +383,27 @@ export class Scene {
       return ['keyed']
     }
     const properties = {
-      'live.five': version !== '4.9.4',
       ...(refreshMs !== undefined && {
-        'live.refreshMs': refreshMs,
         'rocketmq.client.rebalance.waitInterval': refreshMs,
         'rocketmq.client.rebalance.lockInterval': refreshMs,
       }),
       ...(isPatient && {
-        'live.sendTimeoutMs': 60_000,
         // A hold of over 3 s times out other requests, and closing their connection fails sends.
         'com.rocketmq.remoting.client.closeSocketIfTimeout': false,
       }),
-      ...(hasUsers && { 'live.user': APPLICATION.accessKey, 'live.secret': APPLICATION.secretKey }),
     }
     const options = Object.entries(properties).map(([key, value]) => `-D${key}=${value}`)
-    const java = liveLoad(version, join(this.cluster.directory, 'client'), options)
-    const programs = [{ ...java, args: [...java.args, this.nameServer] }]
+    const settings = {
+      ...(refreshMs !== undefined && {
+        pollNameServerInterval: refreshMs,
+        heartbeatBrokerInterval: refreshMs,
+      }),
+      ...(isPatient && { sendMsgTimeout: 60_000 }),
+    }
+    const applications = remotingApplications(version !== '4.9.4', refreshMs ?? 30_000)
+    const load = { ...applications, settings, user: hasUsers ? APPLICATION : undefined }
+    const home = join(this.cluster.directory, 'client')
+    const programs = [javaLoad(version, home, this.nameServer, load, options)]
     if (hasGo) programs.push({ ...goClient(), args: [this.nameServer, 'live'] })
     for (const program of programs) {
       this.#loads.push(new OwnProcess({ ...program, logPath: this.#logPath('load') }, onLine))

@@ -1,9 +1,10 @@
 /**
- * The oracle of a live migration. Applications report `ack KIND NUMBER MS`, `fail KIND NUMBER TEXT`
- * and `got KIND NUMBER`. A message of a `keyed` kind has the key NUMBER % 8, and one of the kind
- * `rollback` must never arrive.
+ * The oracle of a live migration. A message of a `keyed` kind has the key NUMBER % KEYS, and one of
+ * the kind `rollback` must never arrive.
  */
-const KEYS = 8
+import { loadEventOf } from '../../harness/load.ts'
+
+export const KEYS = 8
 
 export interface KindResult {
   readonly kind: string
@@ -42,20 +43,19 @@ export class Tally {
   readonly #kinds = new Map<string, Kind>()
 
   onLine(line: string): void {
-    const [, event, name = '', digits, rest = ''] =
-      /^(ack|fail|got) (\S+) (\d+) ?(.*)/.exec(line) ?? []
-    if (event === undefined) return
+    const reported = loadEventOf(line)
+    if (reported === undefined) return
+    const { event, kind: name, number, detail } = reported
     const kind = this.#kinds.get(name) ?? new Kind()
     this.#kinds.set(name, kind)
-    const number = Number(digits)
     if (event === 'ack') {
       kind.acknowledged.add(number)
       if (!this.isWarm) return
-      kind.longestSendMs = Math.max(kind.longestSendMs, Number(rest))
+      kind.longestSendMs = Math.max(kind.longestSendMs, Number.parseInt(detail, 10))
       if (!kind.deliveries.has(number)) kind.pending.set(number, performance.now())
     } else if (event === 'fail' && this.isWarm) {
       kind.failed += 1
-      kind.error = rest
+      kind.error = detail
     } else if (event === 'got') {
       kind.deliveries.set(number, (kind.deliveries.get(number) ?? 0) + 1)
       if (kind.deliveries.get(number) === 2)

@@ -1,7 +1,7 @@
 /**
- * A consumer that follows all queues of a topic over one connection, as RocketMQ's push consumer
+ * A consumer that follows queues of a topic over one connection, as RocketMQ's push consumer
  * does. It shares the machine with the brokers, so it saves CPU time: requests come from a
- * template, and messages are not copied. Invariant: each queue has one long poll in flight.
+ * template, and messages are not copied. Invariant: each queue has one pull in flight.
  */
 import { connect, type Socket } from 'node:net'
 import {
@@ -16,8 +16,14 @@ export interface PullSource {
   readonly address: string
   readonly topic: string
   readonly group: string
-  /** The first offset of each queue. */
-  readonly starts: readonly number[]
+  /** The first offset of each queue; undefined for a queue of another consumer. */
+  readonly starts: readonly (number | undefined)[]
+  /** SQL92. Absent: every message is wanted. */
+  readonly filter?: string | undefined
+  /** Otherwise it is an error if retention has deleted a message before its pull. */
+  readonly skipsDeleted?: boolean
+  /** With this, it stops at the end of its queues instead of waiting for more. */
+  readonly onEnd?: () => void
   /** The message begins at `at`. The bytes are valid only during the call. */
   readonly onMessage: (bytes: Buffer, at: number) => void
   readonly onError: (error: unknown) => void
@@ -35,8 +41,9 @@ const LENGTH_BYTES = 4
 const HEADER_AT = 8
 const MAX_FRAME_BYTES = 16 * 2 ** 20
 const OFFSET_MARK = '<offset>'
-/** Bits of sysFlag: a long poll, with the subscription in the request. */
-const SUSPEND_WITH_SUBSCRIPTION = 6
+/** Bits of sysFlag. */
+const SUSPEND = 2
+const WITH_SUBSCRIPTION = 4
 const NOTHING = Buffer.alloc(0)
 /** Shared by all connections of the thread. */
 const READ_BUFFER = Buffer.allocUnsafeSlow(512 * 1024)
@@ -51,6 +58,8 @@ export class PullConsumer {
   readonly #socket: Socket
   /** For each queue, the request's header before and after the offset. */
   readonly #headers: readonly string[][]
+  /** Of the queues that it still reads: the offset of the pull in flight. */
+  readonly #offsets = new Map<number, string>()
   #unread: Buffer = NOTHING
   #stopped = false
 
@@ -70,7 +79,10 @@ export class PullConsumer {
     this.#socket = connect({ host, port: Number(port), noDelay: true, onread })
     this.#socket.on('error', (error) => this.#fail(error))
     this.#socket.on('close', () => this.#fail(new Error(`${source.address} closed a connection`)))
-    this.#socket.write(Buffer.concat(source.starts.map((start, at) => this.#pull(at, `${start}`))))
+    const pulls = source.starts.flatMap((start, queueId) => {
+      return start === undefined ? [] : [this.#pull(queueId, `${start}`)]
+    })
+    this.#socket.write(Buffer.concat(pulls))
   }
 
   stop(): void {
@@ -103,20 +115,27 @@ export class PullConsumer {
     if (pulls.length > 0 && !this.#stopped) this.#socket.write(Buffer.concat(pulls))
   }
 
-  /** Returns the queue's next pull; undefined for a request of the broker. */
+  /** Returns the queue's next pull; undefined at its end, and for a request of the broker. */
   #onFrame(bytes: Buffer, start: number, end: number): Buffer | undefined {
     const bodyAt = start + HEADER_AT + (bytes.readInt32BE(start + LENGTH_BYTES) & 0xffffff)
     const header = JSON.parse(bytes.toString('utf8', start + HEADER_AT, bodyAt)) as ResponseHeader
     if ((header.flag & RESPONSE_FLAG) === 0) return undefined
     const { code, opaque: queueId, remark = '', extFields } = header
-    if (!EXPECTED_CODES.includes(code) || extFields?.nextBeginOffset === undefined) {
+    const { skipsDeleted, onEnd } = this.#source
+    const next = extFields?.nextBeginOffset
+    const hasMoved = skipsDeleted === true && code === ResponseCode.PULL_OFFSET_MOVED
+    if (!(hasMoved || EXPECTED_CODES.includes(code)) || next === undefined) {
       throw new Error(`a pull of queue ${queueId} was rejected: code ${code} ${remark}`)
     }
     for (let at = bodyAt; at < end; at += msgTotalSize(bytes, at)) this.#source.onMessage(bytes, at)
-    return this.#pull(queueId, extFields.nextBeginOffset)
+    if (onEnd === undefined || next !== this.#offsets.get(queueId)) return this.#pull(queueId, next)
+    this.#offsets.delete(queueId)
+    if (this.#offsets.size === 0) onEnd()
+    return undefined
   }
 
   #pull(queueId: number, offset: string): Buffer {
+    this.#offsets.set(queueId, offset)
     const header = (this.#headers[queueId] as string[]).join(offset)
     const frame = Buffer.allocUnsafe(HEADER_AT + header.length)
     frame.writeInt32BE(LENGTH_BYTES + header.length, 0)
@@ -126,19 +145,19 @@ export class PullConsumer {
   }
 }
 
-function headerOf({ topic, group }: PullSource, queueId: number): string {
+function headerOf({ topic, group, filter, onEnd }: PullSource, queueId: number): string {
   const ext = {
     consumerGroup: group,
     topic,
     queueId: String(queueId),
     queueOffset: OFFSET_MARK,
     maxMsgNums: '32',
-    sysFlag: String(SUSPEND_WITH_SUBSCRIPTION),
+    sysFlag: String(WITH_SUBSCRIPTION | (onEnd === undefined ? SUSPEND : 0)),
     commitOffset: '0',
     suspendTimeoutMillis: '15000',
-    subscription: '*',
+    subscription: filter ?? '*',
     subVersion: '0',
-    expressionType: 'TAG',
+    expressionType: filter === undefined ? 'TAG' : 'SQL92',
   }
   const frame = encodeCommand({ code: RequestCode.PULL_MESSAGE, opaque: queueId, ext })
   return frame.toString('latin1', HEADER_AT)

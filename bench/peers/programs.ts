@@ -23,13 +23,8 @@ export function kafkaClassPath(): string {
 }
 
 function classPathOf(program: string, name = program, options: readonly string[] = []): string {
-  const source = directoryOf(`./${program}/`)
-  const jars = CACHE.once(name, sourcesIn(source), (made) => {
-    const output = `-DoutputDirectory=${made}`
-    const copy = ['-q', '-B', 'dependency:copy-dependencies', output, ...options]
-    CACHE.run('mvn', copy, source)
-  })
-  return join(jars, '*')
+  const pom = join(directoryOf(`./${program}/`), 'pom.xml')
+  return join(CACHE.jars(name, pom, options), '*')
 }
 
 /** The path of the built program in peers/nats. @throws Error without go. */
@@ -55,6 +50,6 @@ function directoryOf(relative: string): string {
 }
 
 function sourcesIn(directory: string): string[] {
-  const names = readdirSync(directory).filter((name) => /\.(go|mod|sum|xml)$/.test(name))
+  const names = readdirSync(directory).filter((name) => /\.(go|mod|sum)$/.test(name))
   return names.sort().map((name) => join(directory, name))
 }
