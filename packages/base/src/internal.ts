@@ -36,6 +36,7 @@ export {
   syncDirectory,
   writeFully,
 } from './file-io.ts'
+export { LruCache } from './lru-cache.ts'
 export { readAll } from './read-window.ts'
 export { shellWord } from './shell-word.ts'
 export { bytesOfText, decodeUtf8, decodeUtf16, textOfBytes } from './text-encoding.ts'

@@ -1,7 +1,8 @@
 /** The two bounds on a reader of packs: on the bytes that it keeps, and on concurrent work. */
+import { LruCache } from '@ringledger/base/internal'
 
-/** The key, the promise and the objects around the bytes. */
-const ENTRY_BYTES = 512
+/** The promise and the objects around the bytes. */
+const PROMISE_BYTES = 256
 
 /**
  * Keeps immutable values, and drops the least recently used. Callers share a load in progress.
@@ -11,41 +12,33 @@ export class LoadCache<Value> {
   readonly #limitBytes: number
   readonly #sizeOf: (value: Value) => number
   readonly #loading = new Map<string, Promise<Value>>()
-  readonly #loaded = new Map<string, { value: Promise<Value>; sizeBytes: number }>()
-  sizeBytes = 0
+  readonly #loaded: LruCache<Promise<Value>>
 
   constructor(limitBytes: number, sizeOf: (value: Value) => number) {
     this.#limitBytes = limitBytes
+    this.#loaded = new LruCache(limitBytes)
     this.#sizeOf = sizeOf
   }
 
+  get sizeBytes(): number {
+    return this.#loaded.usedBytes
+  }
+
   get(key: string): Promise<Value> | undefined {
-    const entry = this.#loaded.get(key)
-    if (entry === undefined) return this.#loading.get(key)
-    this.#loaded.delete(key)
-    this.#loaded.set(key, entry)
-    return entry.value
+    return this.#loaded.get(key) ?? this.#loading.get(key)
   }
 
   /** Nobody has to await the result. */
   set(key: string, value: Promise<Value>): Promise<Value> {
     this.#loading.set(key, value)
-    value.then(
-      (loaded) => this.#keep(key, value, this.#sizeOf(loaded) + ENTRY_BYTES),
-      () => this.#loading.delete(key),
-    )
-    return value
-  }
-
-  #keep(key: string, value: Promise<Value>, sizeBytes: number): void {
-    if (!this.#loading.delete(key)) return
-    this.#loaded.set(key, { value, sizeBytes })
-    this.sizeBytes += sizeBytes
-    for (const [oldest, entry] of this.#loaded) {
-      if (this.sizeBytes <= this.#limitBytes) break
-      this.#loaded.delete(oldest)
-      this.sizeBytes -= entry.sizeBytes
+    const keep = (loaded: Value): void => {
+      if (!this.#loading.delete(key)) return
+      this.#loaded.set(key, value, this.#sizeOf(loaded) + PROMISE_BYTES)
+      // It was too large on its own.
+      if (this.sizeBytes > this.#limitBytes) this.#loaded.clear()
     }
+    value.then(keep, () => this.#loading.delete(key))
+    return value
   }
 }
 

@@ -4,6 +4,7 @@
  * lookup has succeeded with rows that cover the start of the log; all else throws a RequestError.
  */
 import type { Clock, EventLog } from '@ringledger/base'
+import { LruCache } from '@ringledger/base/internal'
 import { decodeMessage, type StoredMessage } from '@ringledger/protocol'
 import type { HistoryTopic } from '@ringledger/store/history-rows'
 import { packRunsOf, type SpanRun, spanRunsOf } from '@ringledger/tier/history'
@@ -19,7 +20,6 @@ import {
 } from '../context/store-view.ts'
 import { HistoryRun, startsOf } from './history-run.ts'
 import { type Found, historyUnavailable, type Lookup, Lookups } from './lookups.ts'
-import { ResultCache } from './result-cache.ts'
 
 const MESSAGE_CACHE_BYTES = 64 * 1024 * 1024
 const TIME_CACHE_BYTES = 8 * 1024 * 1024
@@ -68,13 +68,13 @@ export class HistoryReader implements BrokerService {
   readonly #dependencies: HistoryDependencies
   readonly #store: StoreView
   readonly #runsByQueue = new Map<string, Set<CachedRun>>()
-  readonly #messages = new ResultCache<CachedRun | Buffer[]>(MESSAGE_CACHE_BYTES, (dropped) => {
+  readonly #messages = new LruCache<CachedRun | Buffer[]>(MESSAGE_CACHE_BYTES, (dropped) => {
     if (Array.isArray(dropped)) return
     const runs = this.#runsByQueue.get(dropped.queueKey)
     if (runs?.delete(dropped) && runs.size === 0) this.#runsByQueue.delete(dropped.queueKey)
   })
   /** Apart from the messages, whose readers would evict them between two scrapes. */
-  readonly #times = new ResultCache<Found<'time'>>(TIME_CACHE_BYTES)
+  readonly #times = new LruCache<Found<'time'>>(TIME_CACHE_BYTES)
   #usedAtMs = 0
 
   constructor(dependencies: HistoryDependencies) {

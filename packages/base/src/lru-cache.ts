@@ -1,9 +1,9 @@
 /**
- * The results of lookups, of which the least recently used is dropped first. Invariant: apart from
+ * A cache of values of which the least recently used is dropped first. Invariant: apart from
  * the newest one, they fit into the limit.
  */
 
-/** What a result takes beside its own bytes. */
+/** What a value takes beside its own bytes. */
 const ENTRY_BYTES = 256
 
 interface Entry<Value> {
@@ -11,7 +11,7 @@ interface Entry<Value> {
   readonly sizeBytes: number
 }
 
-export class ResultCache<Value> {
+export class LruCache<Value> {
   usedBytes = 0
   readonly #entries = new Map<string, Entry<Value>>()
   readonly #limitBytes: number

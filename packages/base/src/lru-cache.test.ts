@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ResultCache } from './result-cache.ts'
+import { LruCache } from './lru-cache.ts'
 
 test('the least recently used results are dropped to stay within the limit', () => {
   const dropped = []
-  const cache = new ResultCache(4_000, (value) => dropped.push(value))
+  const cache = new LruCache(4_000, (value) => dropped.push(value))
   for (const key of ['a', 'b', 'c']) cache.set(key, key, 1_000)
   cache.get('a')
   cache.set('d', 'd', 1_000)
