@@ -60,12 +60,12 @@ export class Applications implements Model {
       const recipient = this.#add(group, group, 0)
       client.run(() => this.#pop(client, recipient))
     }
-    const producer = new SimClient(world, 'shop')
+    const producer = new SimClient(world, 'orderProducer')
     producer.run(() => this.#produce(producer))
   }
 
   missing(): string | undefined {
-    if (this.#sending > 0) return 'the shop does not get its last response'
+    if (this.#sending > 0) return 'the producer of orders does not get its last response'
     for (const { name, sinceMs, consumed, excused } of this.#recipients) {
       const lost = this.#orders.find((order) => {
         return order.askedMs >= sinceMs && !consumed.has(order.name) && !excused.has(order)

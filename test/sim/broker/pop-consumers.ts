@@ -50,7 +50,7 @@ export class PopConsumers implements Model {
     const stuck = new SimClient(world, 'stuck')
     if (world.scenario.hasStuckGroup) stuck.run(() => this.#hoard(stuck))
     if (hasNamesake(world.scenario)) {
-      const namesake = new SimClient(world, 'namesake')
+      const namesake = new SimClient(world, 'collidingRetryTopic')
       namesake.run(() => this.#retryAsNamesake(namesake))
     }
   }

@@ -91,7 +91,7 @@ export class Timelines {
   /** At the end of a run, as a user of any replica: retention has left only the newest messages. */
   async request(leader: SimNode): Promise<void> {
     const { history } = this.#world
-    const client = new SimClient(this.#world, 'investigator')
+    const client = new SimClient(this.#world, 'timelineReader')
     const all = [...history.sent.values()]
     const far = all.filter(({ kind }) => kind === 'far').slice(-REQUESTED_AT_THE_END / 2)
     for (const sent of [...far, ...all.slice(far.length - REQUESTED_AT_THE_END)]) {

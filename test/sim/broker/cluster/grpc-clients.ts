@@ -13,7 +13,7 @@ import { SimGrpcClient } from './grpc-client.ts'
 import { labelsOf, startReceiving } from './grpc-consumers.ts'
 import { startIllegalCalls } from './grpc-illegal-calls.ts'
 import type { Outside } from './outside.ts'
-import { CHATS, PLAIN_KINDS, startChatting } from './remoting-clients.ts'
+import { CHATS, PLAIN_KINDS, startLiteConsumer } from './remoting-clients.ts'
 
 const Type = { NORMAL: 1, FIFO: 2, DELAY: 3, TRANSACTION: 4, LITE: 5 } as const
 const Resolution = { COMMIT: 1, ROLLBACK: 2 } as const
@@ -27,7 +27,7 @@ export function startGrpcClients(world: Outside): void {
   }
   if (world.has('lite')) {
     startKeyed(world, Routed.LITE, (key) => ({ messageType: Type.LITE, liteTopic: CHATS[key] }))
-    if (world.random() < 0.5) startChatting(world)
+    if (world.random() < 0.5) startLiteConsumer(world)
     else startReceiving(world, Routed.LITE, Readers.LITE)
   }
   if (world.has('plain')) {

@@ -63,7 +63,7 @@ function startKeyed(world: Outside, language: 'java' | 'go', topic: string): voi
 }
 
 function startPlain(world: Outside): void {
-  const client = new SimClient(world, 'shop')
+  const client = new SimClient(world, 'plainProducer')
   const route = new CachedRoute(world, client, Routed.PLAIN)
   const end = ({ name, kind }: Message, half: Request['ext'], brokerName: string) => {
     const commitOrRollback = kind === 'commit' ? Flag.COMMIT : Flag.ROLLBACK
@@ -100,7 +100,7 @@ function startPlain(world: Outside): void {
 export async function sendLongTimer(world: Outside, group: BrokerGroup): Promise<void> {
   const message = world.deliveries.create(Routed.PLAIN, 'timer')
   const request = sendRequest(message, 0, { TIMER_DELAY_MS: `${LONG_TIMER_MS}` })
-  await new SimClient(group, 'planner').insist(request, message.name)
+  await new SimClient(group, 'timerProducer').insist(request, message.name)
   message.isAcknowledged = true
 }
 
@@ -253,8 +253,8 @@ function startPopping(world: Outside): void {
   })
 }
 
-export function startChatting(world: Outside): void {
-  const client = new SimClient(world, 'chatter')
+export function startLiteConsumer(world: Outside): void {
+  const client = new SimClient(world, 'liteConsumer')
   const route = new CachedRoute(world, client, Routed.LITE)
   const names = { consumerGroup: Readers.LITE, topic: Routed.LITE }
   const whose = { clientId: client.name, group: Readers.LITE, topic: Routed.LITE }

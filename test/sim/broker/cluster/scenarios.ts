@@ -14,7 +14,7 @@ import type { Shared } from '../environment.ts'
 import { ROUTE_INTERVAL_MS } from '../limits.ts'
 import { createGroup, createTopic, Operator } from '../operator.ts'
 import { ADMIN, type Fault, pick } from '../settings.ts'
-import { keptFor } from '../tiered/curator.ts'
+import { keptFor } from '../tiered/history-operator.ts'
 import { keepDisksTight } from '../tiered/tiering.ts'
 import { Readers, Routed, STATIC_TOPIC, WITH_HISTORY } from './deliveries.ts'
 import { startGrpcClients } from './grpc-clients.ts'
@@ -207,12 +207,12 @@ async function startClients(world: Outside, hosts: readonly BrokerGroup[]): Prom
     { ...createGroup(''), body: { groupName: Readers.FIFO, consumeMessageOrderly: true } },
   ]
   for (const host of hosts) {
-    const client = new SimClient(host, 'founder')
+    const client = new SimClient(host, 'topicAdmin')
     if (world.scenario.hasUsers) client.credentials = ADMIN
     for (const request of requests) await client.insist(request)
     for (const topic of Object.values(Routed)) world.hostsOf(topic).add(host.name)
   }
-  const client = new SimClient(world, 'founder')
+  const client = new SimClient(world, 'topicAdmin')
   const value = hosts.map(({ name }) => `${name}:2`).join(';')
   const ext = { namespace: 'ORDER_TOPIC_CONFIG', key: Routed.LISTED, value }
   for (const address of world.nameServers.addresses) {

@@ -87,7 +87,7 @@ export class StaticTopic {
     for (const group of this.#hosts) {
       await this.#adminOf(group).insist({ code: RequestCode.DELETE_TOPIC_IN_BROKER, ext })
     }
-    const client = new SimClient(this.#world, 'mapper')
+    const client = new SimClient(this.#world, 'staticTopicAdmin')
     for (const address of this.#world.nameServers.addresses) {
       await client.ask({ code: RequestCode.DELETE_TOPIC_IN_NAMESRV, ext }, '', address)
     }
@@ -109,7 +109,10 @@ export class StaticTopic {
   }
 
   #adminOf(group: BrokerGroup): SimClient {
-    const client = this.#admins.getOrInsertComputed(group, () => new SimClient(group, 'mapper'))
+    const client = this.#admins.getOrInsertComputed(
+      group,
+      () => new SimClient(group, 'staticTopicAdmin'),
+    )
     if (group.scenario.hasUsers) client.credentials = ADMIN
     return client
   }

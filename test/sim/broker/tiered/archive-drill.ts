@@ -15,8 +15,8 @@ import { createGroup, createTopic } from '../operator.ts'
 import { ADMIN } from '../settings.ts'
 import type { Stored } from './committed-log.ts'
 import { ackOf } from './consumers.ts'
-import { keptFor } from './curator.ts'
 import { type DrillParts, restartAll } from './drill-parts.ts'
+import { keptFor } from './history-operator.ts'
 import { Group } from './names.ts'
 import { HistoryReader, TIMEOUT_MS } from './reader.ts'
 import type { TieredWorld } from './world.ts'
@@ -30,25 +30,25 @@ const SCRAPE_INTERVAL_MS = 400
 const QUIET_SCRAPES = 5
 
 /** Returns when all that the log has now is below the log of every replica. */
-export async function archive({ world, curator }: DrillParts): Promise<void> {
+export async function archive({ world, operator }: DrillParts): Promise<void> {
   const end = world.group.history.appliedPosition
   await underPressure(world, () =>
     insist(world, 'retention does not pass the packed log', async () => {
-      await curator.sendSome(6, world.topics.local)
+      await operator.sendSome(6, world.topics.local)
       return world.members.every(({ store }) => (store?.logFirstPosition ?? 0) >= end)
     }),
   )
 }
 
 export async function overtake(parts: DrillParts): Promise<void> {
-  const { world, curator } = parts
+  const { world, operator } = parts
   const { kept, fickle } = world.topics
-  const reader = new HistoryReader(world, world.newClient('archivist', ADMIN))
+  const reader = new HistoryReader(world, world.newClient('archiveAdmin', ADMIN))
   const { client } = reader
   const owed = messagesOf(world, kept).filter((stored) => world.log.isOwed(stored))
   const letters = owed.slice(0, 3)
   await client.insist(createTopic(fickle, keptFor('90d')))
-  await curator.sendSome(4, fickle)
+  await operator.sendSome(4, fickle)
   for (const letter of letters) {
     await reader.sendBack(world.anyNode(), letter, Group.DEAD)
     await reader.sendBack(world.anyNode(), letter, Group.PULL)
@@ -60,7 +60,7 @@ export async function overtake(parts: DrillParts): Promise<void> {
   // Open pops must come from their records, and no cache may hide a lookup.
   await restartAll(parts)
   await scrapeRepeatedly(world, client)
-  await curator.sendSome(6, kept)
+  await operator.sendSome(6, kept)
   await askForFirstOffsets(world, client)
   await discardOne(parts, client)
   await purgeAndDelete(world, reader)
@@ -69,15 +69,15 @@ export async function overtake(parts: DrillParts): Promise<void> {
 
 /** The thread that owns the socket stalls, and then finds the delivery's memory reused. */
 async function deleteDuringDelivery(parts: DrillParts, reader: HistoryReader): Promise<void> {
-  const { world, curator } = parts
+  const { world, operator } = parts
   const { loop, group, topics } = world
   const leader = group.leader
   const process = leader?.process
   if (!leader || !process?.broker?.port.takesDeliveries || !process.networkThreads.length) return
-  await curator.sendSome(2, topics.kept)
+  await operator.sendSome(2, topics.kept)
   const { message, position } = newestOf(world, topics.kept)
   await insist(world, 'the log does not grow', async () => {
-    await curator.sendSome(6, topics.local)
+    await operator.sendSome(6, topics.local)
     return group.history.appliedPosition > position + leader.settings.mappedFileSizeCommitLog
   })
   const { port } = process.broker
@@ -123,13 +123,13 @@ async function askForFirstOffsets(world: TieredWorld, client: SimClient): Promis
   }
 }
 
-async function discardOne({ world, investigator }: DrillParts, client: SimClient): Promise<void> {
+async function discardOne({ world, queries }: DrillParts, client: SimClient): Promise<void> {
   const { log, topics } = world
   const offset = log.queueOf(topics.dead, 0).length - 1
   log.discarded.add(`${topics.dead} ${offset}`)
   const [ext, body] = [{ group: Group.DEAD, queueId: 0 }, { ranges: [[offset, offset + 1]] }]
   await client.ask({ code: RequestCode.DISCARD_DEAD_LETTERS, ext, body }, `${offset}`)
-  await investigator.readAll([topics.dead])
+  await queries.readAll([topics.dead])
 }
 
 /** The packs keep these messages, because other topics of their class need them. */

@@ -13,7 +13,7 @@ import { ClientType, SimGrpcClient } from '../cluster/grpc-client.ts'
 import { nameOf, QUEUE_IDS } from '../history.ts'
 import { pick } from '../settings.ts'
 import type { Stored } from './committed-log.ts'
-import { ARCHIVIST, Group } from './names.ts'
+import { Group, HISTORY_USER } from './names.ts'
 import { HistoryReader, TIMEOUT_MS } from './reader.ts'
 import type { TieredWorld } from './world.ts'
 
@@ -50,7 +50,7 @@ export class LaggingConsumers {
   #startPulling(): void {
     const world = this.#world
     const { kept: topic } = world.topics
-    const reader = new HistoryReader(world, world.newClient('laggard'))
+    const reader = new HistoryReader(world, world.newClient('slowPuller'))
     const subscriptionDataSet = [{ topic, subString: '*', subVersion: 0 }]
     const consumer = {
       groupName: Group.PULL,
@@ -106,7 +106,7 @@ export class LaggingConsumers {
     const consumer = { group: Group.GRPC, clientType: ClientType.SIMPLE }
     const client = new SimGrpcClient(world, 'slowReceiver', kept, consumer)
     const consumed = this.#expectAll(Group.GRPC)
-    if (world.scenario.hasUsers) client.process.credentials = ARCHIVIST
+    if (world.scenario.hasUsers) client.process.credentials = HISTORY_USER
     this.#repeat(client.process, async (batchSize) => {
       const messageQueue = pick(world.random, client.queues)
       if (messageQueue === undefined) return

@@ -1,15 +1,15 @@
 /** What every drill works with. */
 import { Ending } from '../../ending.ts'
 import type { Bucket } from '../backup/bucket.ts'
-import type { Curator } from './curator.ts'
-import type { Investigator } from './investigator.ts'
+import type { HistoryOperator } from './history-operator.ts'
+import type { HistoryQueries } from './history-queries.ts'
 import type { TieredWorld } from './world.ts'
 
 export interface DrillParts {
   readonly world: TieredWorld
   readonly bucket: Bucket
-  readonly curator: Curator
-  readonly investigator: Investigator
+  readonly operator: HistoryOperator
+  readonly queries: HistoryQueries
   /** Waits until the broker group is healthy. */
   settle(): Promise<void>
 }

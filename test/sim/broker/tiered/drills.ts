@@ -36,9 +36,9 @@ export const DRILLS = {
 } as const
 
 async function outage(parts: DrillParts): Promise<void> {
-  const { world, bucket, curator } = parts
+  const { world, bucket, operator } = parts
   const { kept, local } = world.topics
-  const reader = new HistoryReader(world, world.newClient('waiter'))
+  const reader = new HistoryReader(world, world.newClient('outageConsumer'))
   const popOne = async (topic: string, invisibleMs: number) => {
     const fields = { consumerGroup: Group.DRILL, topic, maxMsgNums: '1' }
     const request = pop.popRequest({ ...fields, invisibleTime: `${invisibleMs}` })
@@ -65,7 +65,7 @@ async function outage(parts: DrillParts): Promise<void> {
       ensure(!isLate, `an outage of the bucket holds up ${what}`)
     } while (!(await succeeds()))
   }
-  await demand('a send', async () => (await curator.sendSome(1, local)) > 0)
+  await demand('a send', async () => (await operator.sendSome(1, local)) > 0)
   await demand('a local pull', async () => {
     const last = world.log.lifeOf(local).queues.flat().at(-1)
     if (last === undefined) return false
@@ -78,7 +78,7 @@ async function outage(parts: DrillParts): Promise<void> {
   // After a clock step, the times of the log do not tell what the bucket has.
   if (world.scenario.faults.clockStep === 0) {
     await demand('a query for a new message', async () => {
-      await curator.sendSome(1, kept)
+      await operator.sendSome(1, kept)
       const { name: key, message, position } = newestOf(world, kept)
       const times = { beginTimestamp: message.storeTimestampMs, endTimestamp: 2 ** 48 }
       const ext = { topic: kept, key, maxNum: 64, ...times }
@@ -97,7 +97,7 @@ async function outage(parts: DrillParts): Promise<void> {
     await Promise.all(all.map((popped) => reader.client.ask(ackOf(popped, Group.DRILL))))
   }
   // Its open pops would be redelivered at any later time.
-  const admin = world.newClient('waiter', ADMIN)
+  const admin = world.newClient('outageAdmin', ADMIN)
   const ext = { groupName: Group.DRILL, cleanOffset: true }
   await admin.insist({ code: RequestCode.DELETE_SUBSCRIPTIONGROUP, ext })
   await admin.insist(createGroup(Group.DRILL))
@@ -107,7 +107,7 @@ async function outage(parts: DrillParts): Promise<void> {
  * Each disk stays full until its replica has deleted a segment that waited for a pack. With
  * `skips`, the operator accepts a gap, and the outage lasts until sends succeed again.
  */
-async function fullDisk({ world, bucket, curator }: DrillParts, skips: boolean): Promise<void> {
+async function fullDisk({ world, bucket, operator }: DrillParts, skips: boolean): Promise<void> {
   const { loop, members, log, topics } = world
   const segmentBytes = members[0]!.settings.mappedFileSizeCommitLog
   bucket.trouble = 'outage'
@@ -116,14 +116,14 @@ async function fullDisk({ world, bucket, curator }: DrillParts, skips: boolean):
   const endMs = loop.nowMs + 30_000
   for (const from = appliedAt(); appliedAt() < from + 3 * segmentBytes; ) {
     ensure(loop.nowMs < endMs, 'an outage of the bucket holds up sends')
-    await curator.sendSome(8, topics.kept)
+    await operator.sendSome(8, topics.kept)
   }
   const { packedTo } = log.table
   // A real disk takes much longer to fill than the pause between two snapshots.
   const segmentEnd = packedTo - (packedTo % segmentBytes) + segmentBytes
   while ((world.group.leader?.store?.state.snapshotPosition ?? 0) < segmentEnd) {
     ensure(loop.nowMs < endMs, 'an outage of the bucket holds up snapshots')
-    await curator.sendSome(1, topics.kept)
+    await operator.sendSome(1, topics.kept)
     await loop.pass(200)
   }
   world.group.history.hasFilledDisk = true
@@ -135,21 +135,21 @@ async function fullDisk({ world, bucket, curator }: DrillParts, skips: boolean):
     })
   await awaitFull(() => [world.group.leader])
   const { leader } = world.group
-  if ((await curator.sendSome(2, topics.kept)) > 0) {
+  if ((await operator.sendSome(2, topics.kept)) > 0) {
     // The leader makes way for a replica that has not noticed its own disk yet.
     ensure(world.group.leader !== leader, 'a full disk accepts a send')
     await awaitFull(() => members)
-    ensure((await curator.sendSome(2, topics.kept)) === 0, 'a full disk accepts a send')
+    ensure((await operator.sendSome(2, topics.kept)) === 0, 'a full disk accepts a send')
   }
   await loop.pass(500)
-  if (skips) await curator.skip()
+  if (skips) await operator.skip()
   else bucket.trouble = undefined
   await awaitNoProblem(loop, () => {
     const full = members.filter(({ store }) => (store?.logFirstPosition ?? 0) <= packedTo)
     for (const node of members) if (!full.includes(node)) node.disk.shownUsedRatio = 0
     return full[0] && `the disk of ${full[0].name} stays full after an outage of the bucket`
   })
-  for (const untilMs = loop.nowMs + 30_000; (await curator.sendSome(1, topics.kept)) === 0; ) {
+  for (const untilMs = loop.nowMs + 30_000; (await operator.sendSome(1, topics.kept)) === 0; ) {
     ensure(loop.nowMs < untilMs, 'sends stay rejected after an outage of the bucket')
   }
   bucket.trouble = undefined
@@ -157,16 +157,16 @@ async function fullDisk({ world, bucket, curator }: DrillParts, skips: boolean):
 
 /** All replicas are restarted with the settings of another, empty bucket, and then corrected. */
 async function wrongBucket(parts: DrillParts): Promise<void> {
-  const { world, bucket, curator, investigator } = parts
+  const { world, bucket, operator, queries } = parts
   await archive(parts)
   if (world.log.needed.size === 0) return
   bucket.trouble = 'wrongBucket'
   await restartAll(parts)
   let continues = true
-  investigator.start(() => continues, 4)
+  queries.start(() => continues, 4)
   for (const { disk } of world.members) disk.shownUsedRatio = UsedRatio.FORCED
   for (let round = 0; round < 6; round++) {
-    await curator.sendSome(6, world.topics.kept)
+    await operator.sendSome(6, world.topics.kept)
     await world.loop.pass(400)
   }
   continues = false

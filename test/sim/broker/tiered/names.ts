@@ -15,9 +15,9 @@ export const Group = {
   /** Pops during an outage. */
   DRILL: 'Waiting',
 } as const
-export const ARCHIVIST: Credentials = { accessKey: 'archivist', secretKey: 'archivist-password' }
+export const HISTORY_USER: Credentials = { accessKey: 'permitted', secretKey: 'permitted-password' }
 /** Has no permission for a topic with a history. */
-export const STRANGER: Credentials = { accessKey: 'stranger', secretKey: 'stranger-password' }
+export const DENIED_USER: Credentials = { accessKey: 'rejected', secretKey: 'rejected-password' }
 
 export interface Topics {
   /** Always has a history, with periods that outlast the run. */

@@ -10,9 +10,9 @@ import { awaitNoProblem, type Model, type Phase } from '../environment.ts'
 import { UsedRatio } from '../nemesis.ts'
 import type { CommittedLog } from './committed-log.ts'
 import { LaggingConsumers } from './consumers.ts'
-import { Curator } from './curator.ts'
 import { DRILLS } from './drills.ts'
-import { Investigator } from './investigator.ts'
+import { HistoryOperator } from './history-operator.ts'
+import { HistoryQueries } from './history-queries.ts'
 import { type TieredGroup, TieredWorld } from './world.ts'
 
 const FIRST_MESSAGES = 24
@@ -26,8 +26,8 @@ export class Tiering implements Model {
   readonly #group: TieredGroup
   readonly #world: TieredWorld
   readonly #bucket: Bucket
-  readonly #curator: Curator
-  readonly #investigator: Investigator
+  readonly #operator: HistoryOperator
+  readonly #queries: HistoryQueries
   readonly #settle: () => Promise<void>
   #consumers: LaggingConsumers | undefined
 
@@ -35,15 +35,15 @@ export class Tiering implements Model {
     this.#group = group
     this.#world = new TieredWorld(group, log)
     this.#bucket = bucket
-    this.#curator = new Curator(this.#world)
-    this.#investigator = new Investigator(this.#world)
+    this.#operator = new HistoryOperator(this.#world)
+    this.#queries = new HistoryQueries(this.#world)
     this.#settle = settle
   }
 
   async setUp(): Promise<void> {
     await this.#run('the history cannot be set up', async () => {
-      await this.#curator.setUp()
-      for (let sent = 0; sent < FIRST_MESSAGES; ) sent += await this.#curator.sendSome(8)
+      await this.#operator.setUp()
+      for (let sent = 0; sent < FIRST_MESSAGES; ) sent += await this.#operator.sendSome(8)
     })
   }
 
@@ -59,8 +59,8 @@ export class Tiering implements Model {
 
   /** The clients that keep nothing between their requests, so that a restore does not matter. */
   work(continues: () => boolean): void {
-    this.#curator.start(continues)
-    this.#investigator.start(continues)
+    this.#operator.start(continues)
+    this.#queries.start(continues)
   }
 
   missing(): string | undefined {
@@ -73,10 +73,10 @@ export class Tiering implements Model {
   async drill(): Promise<void> {
     const world = this.#world
     const { drill } = world.scenario.tiering!
-    const [curator, investigator] = [this.#curator, this.#investigator]
+    const [operator, queries] = [this.#operator, this.#queries]
     world.say('world', `drill: ${drill}`)
     world.count(`${drill}Drills`)
-    const parts = { world, bucket: this.#bucket, curator, investigator, settle: this.#settle }
+    const parts = { world, bucket: this.#bucket, operator, queries, settle: this.#settle }
     await DRILLS[drill](parts)
     await this.#await(() => this.missing())
   }
@@ -84,7 +84,7 @@ export class Tiering implements Model {
   /** Call when the broker group may have been restored. */
   async adopt(): Promise<void> {
     if (!this.#world.scenario.tiering?.adopts) return
-    await this.#run('the predecessors cannot be adopted', () => this.#curator.adopt())
+    await this.#run('the predecessors cannot be adopted', () => this.#operator.adopt())
   }
 
   /** When the local log has expired. A run that has read no pack by then has tested nothing. */
@@ -99,7 +99,7 @@ export class Tiering implements Model {
       .some((stored) => {
         return world.members.every(({ store }) => stored.position < (store?.logFirstPosition ?? 0))
       })
-    await this.#investigator.audit()
+    await this.#queries.audit()
     await this.#await(() => this.missing())
     ensure(!hasOld || world.counts.pulledFromHistory !== undefined, 'no pull has read a pack')
     if (hasOld) world.count(world.scenario.hasUsers ? 'auditsWithUsers' : 'auditsOfHistory')
@@ -107,7 +107,7 @@ export class Tiering implements Model {
 
   /** For a run whose only topics with a history are those of other clients. */
   async auditOnly(topics: readonly string[]): Promise<void> {
-    await this.#investigator.readAll(topics)
+    await this.#queries.readAll(topics)
     await this.#awaitNoOrphan()
   }
 

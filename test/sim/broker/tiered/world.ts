@@ -8,7 +8,7 @@ import type { Cluster } from '../nemesis.ts'
 import type { SimNode } from '../node.ts'
 import { pick } from '../settings.ts'
 import type { CommittedLog, Stored } from './committed-log.ts'
-import { ARCHIVIST, type Topics, topicsOf } from './names.ts'
+import { HISTORY_USER, type Topics, topicsOf } from './names.ts'
 
 export interface TieredGroup extends Cluster {
   readonly name: string
@@ -64,7 +64,7 @@ export class TieredWorld implements ClientEnvironment {
     this.group.count(what)
   }
 
-  newClient(name: string, credentials: Credentials = ARCHIVIST): SimClient {
+  newClient(name: string, credentials: Credentials = HISTORY_USER): SimClient {
     const client = new SimClient(this, name)
     if (this.scenario.hasUsers) client.credentials = credentials
     return client

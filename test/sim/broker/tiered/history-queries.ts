@@ -5,7 +5,7 @@ import { QUEUE_IDS } from '../history.ts'
 import type { SimNode } from '../node.ts'
 import { ADMIN, pick } from '../settings.ts'
 import type { Stored } from './committed-log.ts'
-import { Group, STRANGER } from './names.ts'
+import { DENIED_USER, Group } from './names.ts'
 import { HistoryReader } from './reader.ts'
 import type { TieredWorld } from './world.ts'
 
@@ -25,16 +25,16 @@ const ATTEMPTS = 30
 
 type Probe = (node: SimNode, stored: Stored) => Promise<boolean>
 
-export class Investigator {
+export class HistoryQueries {
   readonly #world: TieredWorld
   readonly #reader: HistoryReader
   readonly #probes: Readonly<Record<string, Probe>>
   #newcomers = 0
 
   constructor(world: TieredWorld) {
-    const reader = new HistoryReader(world, world.newClient('historian', ADMIN))
-    const consumer = new HistoryReader(world, world.newClient('scholar'))
-    const stranger = new HistoryReader(world, world.newClient('stranger', STRANGER))
+    const reader = new HistoryReader(world, world.newClient('queryAdmin', ADMIN))
+    const consumer = new HistoryReader(world, world.newClient('queryConsumer'))
+    const denied = new HistoryReader(world, world.newClient('deniedConsumer', DENIED_USER))
     const groupOf = () => pick(world.random, [Group.PULL, Group.DEAD])
     this.#world = world
     this.#reader = reader
@@ -55,7 +55,7 @@ export class Investigator {
         return reader.timeline(node, isKnown && world.random() < 0.7 ? dead : stored)
       },
       others: (node, stored) => this.#askOther(node, stored),
-      ...(world.scenario.hasUsers && { trespass: (...where) => trespass(stranger, ...where) }),
+      ...(world.scenario.hasUsers && { readDenied: (...where) => readDenied(denied, ...where) }),
     }
   }
 
@@ -134,10 +134,10 @@ export class Investigator {
 }
 
 /** These requests name only a position, so the broker must read the message to authorize them. */
-async function trespass(stranger: HistoryReader, node: SimNode, stored: Stored): Promise<boolean> {
+async function readDenied(denied: HistoryReader, node: SimNode, stored: Stored): Promise<boolean> {
   const ext = { offset: stored.position, group: Group.RESET, delayLevel: -1 }
   for (const code of [RequestCode.VIEW_MESSAGE_BY_ID, RequestCode.CONSUMER_SEND_MSG_BACK]) {
-    const isServed = await stranger.ask(node, { code, ext }, stored.name)
+    const isServed = await denied.ask(node, { code, ext }, stored.name)
     ensure(!isServed, `a user without a permission reaches ${stored.name}`)
   }
   return true

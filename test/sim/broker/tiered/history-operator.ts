@@ -5,7 +5,7 @@ import type { Request, SimClient } from '../client.ts'
 import { QUEUE_IDS } from '../history.ts'
 import { createGroup, createTopic, Operator } from '../operator.ts'
 import { ADMIN, pick } from '../settings.ts'
-import { ARCHIVIST, Group, STRANGER } from './names.ts'
+import { DENIED_USER, Group, HISTORY_USER } from './names.ts'
 import type { TieredWorld } from './world.ts'
 
 /** Of three classes. All outlast the weeks that pass in a run. */
@@ -18,7 +18,7 @@ export function keptFor(period: string): string {
   return `+${HISTORY_RETENTION}=${period}`
 }
 
-export class Curator {
+export class HistoryOperator {
   readonly #world: TieredWorld
   readonly #admin: SimClient
   readonly #producer: SimClient
@@ -26,15 +26,15 @@ export class Curator {
 
   constructor(world: TieredWorld) {
     this.#world = world
-    this.#admin = world.newClient('curator', ADMIN)
-    this.#producer = world.newClient('chronicler')
+    this.#admin = world.newClient('historyAdmin', ADMIN)
+    this.#producer = world.newClient('historyProducer')
   }
 
   async setUp(): Promise<void> {
     const { random, topics, group } = this.#world
     const operator = new Operator(group)
-    await operator.admit(ARCHIVIST.accessKey, ['Topic:*', 'Group:*'])
-    await operator.admit(STRANGER.accessKey, [`Topic:${topics.local}`, 'Group:*'])
+    await operator.admit(HISTORY_USER.accessKey, ['Topic:*', 'Group:*'])
+    await operator.admit(DENIED_USER.accessKey, [`Topic:${topics.local}`, 'Group:*'])
     const requests = [
       ...Object.values(Group).map((name) => createGroup(name)),
       createTopic(topics.kept, keptFor(pick(random, LONG_PERIODS))),
