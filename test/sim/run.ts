@@ -6,7 +6,7 @@ import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 import { checkCoverage } from './coverage.ts'
 import { checkMutations } from './mutation-check.ts'
-import { wholeNumber } from './options.ts'
+import { DEFAULT_TICKS, wholeNumber } from './options.ts'
 import { replay, runSeeds, type SimArguments } from './seeds.ts'
 
 const HELP = `npm run sim -- [options]: whole groups of nodes in a world made from a seed
@@ -33,7 +33,7 @@ async function main(): Promise<boolean> {
       from: { type: 'string', default: '1' },
       minutes: { type: 'string', default: '60000' },
       seed: { type: 'string' },
-      ticks: { type: 'string', default: '10000' },
+      ticks: { type: 'string', default: String(DEFAULT_TICKS) },
       members: { type: 'string' },
       jobs: { type: 'string', default: String(availableParallelism()) },
       json: { type: 'boolean', default: false },

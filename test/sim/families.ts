@@ -1,0 +1,47 @@
+/**
+ * The kinds of worlds that the simulations make, and the seeds that belong to each. Invariant: no
+ * family has a seed that another one has, or that a suite runs.
+ */
+
+export interface Family {
+  readonly name: string
+  readonly script: 'sim' | 'sim:broker'
+  /** Its seed at this position; undefined when all are used. */
+  seedAt(position: number): number | undefined
+}
+
+const MILLION = 1_000_000
+const BLOCK_SEEDS = 100_000
+const BLOCKS_IN_HALF = MILLION / 2 / BLOCK_SEEDS
+/** The part of each block that has this kind of bucket (`broker/settings.ts`). */
+const BUCKETS = [
+  { bucket: '', first: 0, count: 50_000 },
+  { bucket: 'backup', first: 50_000, count: 25_000 },
+  { bucket: 'history', first: 75_000, count: 25_000 },
+] as const
+
+function brokerFamily(
+  isCluster: boolean,
+  hasGroupAddress: boolean,
+  { bucket, first, count }: (typeof BUCKETS)[number],
+): Family {
+  const parts = [isCluster ? 'cluster' : 'broker', hasGroupAddress ? 'address' : '', bucket]
+  const seedAt = (position: number): number | undefined => {
+    // The suites and the planted bugs use the first block of each half million.
+    const block = Math.floor(position / count) + 1
+    const million = Math.floor(block / BLOCKS_IN_HALF) + (isCluster ? 1 : 0)
+    if (!isCluster && million > 0) return undefined
+    const half = million * MILLION + (hasGroupAddress ? MILLION / 2 : 0)
+    return half + (block % BLOCKS_IN_HALF) * BLOCK_SEEDS + first + (position % count)
+  }
+  return { name: parts.filter(Boolean).join('-'), script: 'sim:broker', seedAt }
+}
+
+export const FAMILIES: readonly Family[] = [
+  { name: 'log', script: 'sim', seedAt: (position) => MILLION + position },
+  ...[false, true].flatMap((isCluster) =>
+    [false, true].flatMap((hasGroupAddress) =>
+      BUCKETS.map((bucket) => brokerFamily(isCluster, hasGroupAddress, bucket)),
+    ),
+  ),
+]
