@@ -76,7 +76,7 @@ function unpack(tarball, directory) {
 }
 
 /** Packs a copy of the package's files, together with its libraries. */
-function packRingledger(directory) {
+export function packRingledger(directory) {
   const { files } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
   const copy = mkdtempSync(join(tmpdir(), 'ringledger-pack-'))
   try {
@@ -104,4 +104,5 @@ function run(command, args, cwd) {
   if (status !== 0) throw new Error(`${command} ${args.join(' ')} failed:\n${stdout}${stderr}`)
 }
 
-await main(resolve(process.argv[2] ?? DEFAULT_DIRECTORY))
+if (process.argv[1] === fileURLToPath(import.meta.url))
+  await main(resolve(process.argv[2] ?? DEFAULT_DIRECTORY))

@@ -1,13 +1,13 @@
 /**
  * Fetches and builds the real clients and brokers that the tests use, so that no test has to wait
- * for it. `npm test` runs this beside its first stages, with `--few` for the client that it needs.
+ * for it. The runner calls this beside its first jobs, with `few` for `npm test`, `gate` or `all`.
  * What cannot be fetched here is fetched by the test that needs it, which then says what went
  * wrong.
  */
 import { goExample, JAVA_EXAMPLES, javaExample } from './examples/client-examples.ts'
 import { GRPC_CLIENTS } from './harness/grpc-clients.ts'
 import { grpcClient, jarsOf, liteClient } from './harness/proxy.ts'
-import { lacksRelease, RELEASES, releasedCheckout } from './harness/released.ts'
+import { LAST_RELEASE, lacksRelease, RELEASES, releasedCheckout } from './harness/released.ts'
 import {
   goClient,
   h2spec,
@@ -31,36 +31,39 @@ function quietly(fetch: () => void): void {
   }
 }
 
-function fetchAll(): void {
-  for (const commit of RELEASES) {
-    if (lacksRelease(commit) === false) quietly(() => releasedCheckout(commit))
-  }
-  quietly(fetchJava)
-  quietly(fetchGo)
+const hasJava = missingTools('java', 'mvn') === false
+const hasGo = missingTools('go') === false
+
+function fetchRelease(commit: string): void {
+  if (lacksRelease(commit) === false) quietly(() => releasedCheckout(commit))
+}
+
+function fetchFew(): void {
+  if (hasJava) quietly(() => javaClient('5.4.0', HOME))
+}
+
+function fetchForGate(): void {
+  fetchRelease(LAST_RELEASE)
   quietly(fetchNodes)
+  if (hasGo) for (const fetch of [goClient, checkerProgram]) quietly(fetch)
+  if (!hasJava) return
+  for (const version of JAVA_VERSIONS) quietly(() => javaClient(version, HOME))
+  for (const fetch of [historyClient, grpcClient]) quietly(() => fetch(HOME))
+}
+
+function fetchAll(): void {
+  fetchForGate()
+  for (const commit of RELEASES) fetchRelease(commit)
   quietly(() => GRPC_CLIENTS.nodejs?.(HOME))
   if (missingTools('python3') === false) quietly(() => GRPC_CLIENTS.python?.(HOME))
+  if (hasGo) for (const fetch of [goExample, h2spec]) quietly(fetch)
+  if (!hasJava) return
+  for (const version of APACHE_VERSIONS) quietly(() => fetchBroker(version))
+  for (const version of ['5.4.0', '5.5.0'] as const) quietly(() => javaAdmin(HOME, version))
+  quietly(() => jarsOf('proxy'))
+  quietly(() => liteClient(HOME))
+  for (const name of JAVA_EXAMPLES) quietly(() => javaExample(name, HOME))
 }
 
-function fetchJava(): void {
-  if (missingTools('java', 'mvn') !== false) return
-  for (const version of APACHE_VERSIONS) fetchBroker(version)
-  for (const version of JAVA_VERSIONS) javaClient(version, HOME)
-  for (const version of ['5.4.0', '5.5.0'] as const) javaAdmin(HOME, version)
-  historyClient(HOME)
-  jarsOf('proxy')
-  grpcClient(HOME)
-  liteClient(HOME)
-  for (const name of JAVA_EXAMPLES) javaExample(name, HOME)
-}
-
-function fetchGo(): void {
-  if (missingTools('go') !== false) return
-  goClient()
-  goExample()
-  h2spec()
-  checkerProgram()
-}
-
-if (!process.argv.includes('--few')) fetchAll()
-else if (missingTools('java', 'mvn') === false) quietly(() => javaClient('5.4.0', HOME))
+const fetch = { few: fetchFew, gate: fetchForGate }[process.argv[2] ?? ''] ?? fetchAll
+fetch()

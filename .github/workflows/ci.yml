@@ -4,6 +4,10 @@ on:
     branches: [main]
   pull_request:
   workflow_call:
+    inputs:
+      suite:
+        type: string
+        required: true
 permissions:
   contents: read
 jobs:
@@ -21,4 +25,6 @@ jobs:
       # As root, because it installs tools and creates network namespaces.
       - run: |
           sudo git config --system --add safe.directory '*'
-          sudo env "PATH=$PATH" .ci/run
+          sudo env "PATH=$PATH" .ci/run ${SUITE:+"$SUITE"}
+        env:
+          SUITE: ${{ inputs.suite }}

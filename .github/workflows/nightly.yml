@@ -1,31 +1,35 @@
-name: New seeds
+name: Nightly
 on:
   schedule:
     - cron: "17 2 * * *"
   workflow_dispatch:
 permissions:
   contents: read
+concurrency: nightly
 jobs:
-  simulate:
+  suites:
+    uses: ./.github/workflows/suites.yml
+  new-seeds:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
-    strategy:
-      fail-fast: false
-      matrix:
-        # Each run continues after the seeds of the previous one.
-        include:
-          - { script: sim, first: 1000, seeds: 10000 }
-          - { script: "sim:broker", first: 1000, seeds: 500 }
-          - { script: "sim:broker", first: 501000, seeds: 200 } # a group address
-          - { script: "sim:broker", first: 1001000, seeds: 100 } # several broker groups
+    timeout-minutes: 200
     steps:
       - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
       - uses: actions/setup-node@v4
         with:
           node-version: 24
+      # Continues after the previous night, or after the committed positions if they have changed.
+      - id: positions
+        uses: actions/cache/restore@v4
+        with:
+          path: test/sim/seed-positions.json
+          key: seeds-${{ hashFiles('test/sim/seed-positions.json') }}-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: seeds-${{ hashFiles('test/sim/seed-positions.json') }}-
       - run: node scripts/bootstrap.mjs
-      - run: npm run "$SCRIPT" -- --from "$((FIRST + GITHUB_RUN_NUMBER * SEEDS))" --seeds "$SEEDS" --minutes 60
-        env:
-          SCRIPT: ${{ matrix.script }}
-          FIRST: ${{ matrix.first }}
-          SEEDS: ${{ matrix.seeds }}
+      - run: npm run sim:new -- --minutes 180
+      - if: always()
+        uses: actions/cache/save@v4
+        with:
+          path: test/sim/seed-positions.json
+          key: ${{ steps.positions.outputs.cache-primary-key }}

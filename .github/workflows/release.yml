@@ -6,7 +6,7 @@ permissions:
   contents: read
 jobs:
   test:
-    uses: ./.github/workflows/ci.yml
+    uses: ./.github/workflows/suites.yml
   release:
     needs: test
     runs-on: ubuntu-24.04

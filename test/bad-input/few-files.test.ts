@@ -5,11 +5,11 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { RemotingClient } from '@ringledger/network'
 import { OwnProcess } from '../harness/line-process.ts'
+import { programPath } from '../harness/programs.ts'
 import { freeBasePort } from '../support/ports.ts'
-import { ROOT } from '../support/run-command.ts'
 import { dial } from './raw.ts'
 
-const COMMAND = join(ROOT, 'packages/cli/bin/mqbroker.mjs')
+const COMMAND = programPath('mqbroker')
 const NO_LIMIT = process.platform !== 'linux' && 'only Linux tells a process its limit of files'
 const FILES = 300
 const QUEUES = 200

@@ -5,10 +5,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, type TestContext, test } from 'node:test'
 import { OwnProcess } from '../harness/line-process.ts'
+import { programPath } from '../harness/programs.ts'
 import { freeBasePort } from '../support/ports.ts'
-import { type CommandResult, ROOT, runCommand } from '../support/run-command.ts'
+import { type CommandResult, runCommand } from '../support/run-command.ts'
 
-const COMMAND = join(ROOT, 'packages/cli/bin/mqbroker.mjs')
+const COMMAND = programPath('mqbroker')
 let directory = ''
 
 before(() => {

@@ -1,9 +1,8 @@
 /** The console's server, and a browser that opens its page. */
 import { execFileSync, spawn } from 'node:child_process'
-import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { type Browser, chromium } from 'playwright-core'
-import { ROOT } from '../support/run-command.ts'
+import { programPath } from '../harness/programs.ts'
 
 /** Without them, the browser looks for servers of its maker. */
 const QUIET = ['--disable-background-networking', '--disable-component-update', '--disable-sync']
@@ -15,7 +14,7 @@ export interface RunningConsole {
 }
 
 export async function startConsole(nameServer: string): Promise<RunningConsole> {
-  const program = join(ROOT, 'packages/cli/bin/quick-start.mjs')
+  const program = programPath('quick-start')
   const server = spawn(process.execPath, [program, 'console', '-n', nameServer, '--port', '0'])
   let url = ''
   for await (const line of createInterface(server.stdout)) {

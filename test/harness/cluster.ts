@@ -2,7 +2,7 @@
  * A name server and a group of brokers, each a process started through the shipped commands on free
  * ports. Their data is deleted with them. Only these processes are ever signalled.
  */
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { after, afterEach, before } from 'node:test'
@@ -12,14 +12,12 @@ import { ROOT } from '../support/run-command.ts'
 import { eventually } from './eventually.ts'
 import { OwnProcess } from './line-process.ts'
 import { brokerIds, createTopic, leaderOf } from './name-server.ts'
+import { programPath } from './programs.ts'
 import { layoutOfFile } from './thread-layout.ts'
 
 export const CLUSTER_NAME = 'TestCluster'
 export const BROKER_NAME = 'TestGroup'
 const HOST = '127.0.0.1'
-const SOURCE_PROGRAMS = 'packages/cli/bin'
-/** Another directory, such as `dist/cli/bin`, has the programs as they are installed. */
-const PROGRAMS = process.env.RINGLEDGER_PROGRAMS ?? SOURCE_PROGRAMS
 /** A broker also listens on listenPort - 2, so ports are ten apart. */
 const BROKER_PORT_STEP = 10
 /** Of a broker's port for the other members from that for clients. */
@@ -350,7 +348,7 @@ export class Cluster {
 
   async #startNameServer(): Promise<void> {
     const configPath = join(this.directory, 'namesrv.conf')
-    const command = commandPath(ROOT, 'mqnamesrv')
+    const command = programPath('mqnamesrv')
     this.#nameServerProcess = await this.#run(command, 'namesrv', [configPath])
   }
 
@@ -360,7 +358,7 @@ export class Cluster {
     const onStarted = (started: OwnProcess): void => {
       node.process = started
     }
-    const command = commandPath(this.#checkout(node.id), 'mqbroker')
+    const command = programPath('mqbroker', this.#checkout(node.id))
     node.process = await this.#run(command, node.id, node.configPaths, onStarted, environment)
   }
 
@@ -457,12 +455,6 @@ function portOffsets(nodes: number): number[] {
   const ofClients = ofBrokers.flatMap((port) => [port + GROUP_LISTEN_OFFSET, port])
   const withVipPorts = [GROUP_PORT_OFFSET, ...ofClients].flatMap((port) => [port - 2, port])
   return [0, ...withVipPorts, ...ofBrokers.map((port) => port + PEER_PORT_OFFSET)]
-}
-
-/** The checkout of an earlier release is usually not built. */
-function commandPath(checkout: string, name: string): string {
-  const hasPrograms = checkout === ROOT || existsSync(join(checkout, PROGRAMS))
-  return join(checkout, hasPrograms ? PROGRAMS : SOURCE_PROGRAMS, `${name}.mjs`)
 }
 
 function writeConfig(path: string, settings: Readonly<Record<string, string>>): void {

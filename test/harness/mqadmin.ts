@@ -1,10 +1,10 @@
 /** Runs the shipped `mqadmin` as operators do. */
 import assert from 'node:assert/strict'
-import { join } from 'node:path'
 import type { Credentials } from '@ringledger/protocol'
-import { type CommandResult, ROOT, runCommand } from '../support/run-command.ts'
+import { type CommandResult, runCommand } from '../support/run-command.ts'
+import { programPath } from './programs.ts'
 
-const PROGRAM = join(ROOT, 'packages/cli/bin/mqadmin.mjs')
+const PROGRAM = programPath('mqadmin')
 
 export function runMqadmin(
   args: readonly string[],

@@ -8,13 +8,17 @@ import { join } from 'node:path'
 import { ProgramCache } from '../support/program-cache.ts'
 import { ROOT } from '../support/run-command.ts'
 
-export const LAST_RELEASE = '6b00491'
+/** 0.3.0. */
+export const LAST_RELEASE = 'd207757'
+/** 0.2.0, the last release without tiered storage. */
+export const NO_BUCKET_RELEASE = '6b00491'
 /** The last release without group ids, disk ids and group addresses. */
 export const NO_IDENTITY_RELEASE = '3057885'
 /** The last release that cannot change the membership of a group. */
 export const FIXED_MEMBERS_RELEASE = 'a89bdad'
 export const RELEASES: readonly string[] = [
   LAST_RELEASE,
+  NO_BUCKET_RELEASE,
   NO_IDENTITY_RELEASE,
   FIXED_MEMBERS_RELEASE,
 ]

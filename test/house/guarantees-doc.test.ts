@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { existsSync, readFileSync } from 'node:fs'
 import { test } from 'node:test'
+import { GATE, SUITES, suiteOf } from '../runner/suites.ts'
 import { ROOT } from './sources.ts'
 
 const DOCUMENT = readFileSync(`${ROOT}/test/guarantees.md`, 'utf8')
@@ -29,12 +30,33 @@ test('every guarantee names a test that is there', () => {
   assert.deepEqual(unproved(claims), [], 'name the test that shows it now, or take the line out')
 })
 
-test('every line of a table of guarantees has its proof', () => {
-  const lines = DOCUMENT.split('\n').filter((line) => /^\| (?!failure |---)/.test(line))
-  assert.deepEqual(
-    lines.filter((line) => claimsIn(line).length === 0),
-    [],
+/** For each seed that a row cites: the suite that runs it, or undefined. */
+function suitesOfSeeds(row: string): (string | undefined)[] {
+  return [...row.matchAll(/`sim(:broker)?` seeds (\d+) to (\d+)/g)].flatMap(
+    ([, broker, first, last]) => {
+      const program = broker ? 'test/sim/broker/run.ts' : 'test/sim/run.ts'
+      return Array.from({ length: last - first + 1 }, (_, at) => {
+        const runs = (line: string): boolean => {
+          const [, from, count] = /--from (\d+) --seeds (\d+)/.exec(line) ?? []
+          const index = Number(first) + at - from
+          return line.includes(program) && index >= 0 && index < count
+        }
+        return [GATE, ...SUITES].find(({ programs }) => programs.some(runs))?.name
+      })
+    },
   )
+}
+
+test('every line of a table of guarantees has its proof, and names the suites that run it', () => {
+  const rows = DOCUMENT.split('\n').filter((line) => /^\| (?!failure |---)/.test(line))
+  for (const row of rows) {
+    const suites = new Set([
+      ...claimsIn(row).map(({ file }) => suiteOf(file).name),
+      ...suitesOfSeeds(row),
+    ])
+    assert.ok(suites.size > 0 && !suites.has(undefined), `no test shows: ${row}`)
+    assert.deepEqual(new Set(row.split('|').at(-2).trim().split(', ')), suites, row)
+  }
 })
 
 test('a proof that is gone is noticed', () => {

@@ -24,7 +24,7 @@ test('a unit test fails even if it catches the errors of the guard', (t) => {
   t.after(() => rmSync(directory, { recursive: true }))
   const file = join(directory, 'a.test.mjs')
   writeFileSync(file, SWALLOWING_TEST)
-  const args = [join(ROOT, 'scripts/run-test-files.mjs'), '{"isUnit":true}', file]
+  const args = [join(ROOT, 'test/runner/run-files.mjs'), '{"isUnit":true}', file]
   const options = { env: { PATH: process.env.PATH }, encoding: 'utf8' }
   const { status, stdout } = spawnSync(process.execPath, args, options)
   assert.equal(status, 1)

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { commandsOf } from '../deploy/page.ts'
-import { LAST_RELEASE, releasedCheckout } from '../harness/released.ts'
+import { NO_BUCKET_RELEASE, releasedCheckout } from '../harness/released.ts'
 import { ROOT } from '../support/run-command.ts'
 import type { Resource } from './api.ts'
 import type { Release } from './release.ts'
@@ -162,9 +162,9 @@ async function lostMajority(release: Release): Promise<void> {
   })
 }
 
-/** By the manual of the last release, with its manifest and its `configure`. */
-async function installLastRelease(release: Release): Promise<void> {
-  const checkout = releasedCheckout(LAST_RELEASE)
+/** By the manual of 0.2.0, with its manifest and its `configure`. */
+async function installOlderRelease(release: Release): Promise<void> {
+  const checkout = releasedCheckout(NO_BUCKET_RELEASE)
   const page = readFileSync(join(checkout, 'docs/operate/containers.md'), 'utf8')
   const [commands = ''] = /^bin\/ringledger configure.*?(?=```)/ms.exec(page) ?? []
   // With authentication, 0.2.0 does not start on a volume that belongs to root.
@@ -226,7 +226,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   'lost-majority': { run: lostMajority },
   replicas: { run: replicas },
   'broker-group': { run: brokerGroup },
-  upgrade: { install: installLastRelease, run: upgrade },
+  upgrade: { install: installOlderRelease, run: upgrade },
   'manifest-restore': { install: installManifest, run: manifestRestore },
   'external-tls': { install: installExternal, run: rollingUpdate },
 }

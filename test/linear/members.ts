@@ -6,6 +6,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { OwnProcess } from '../harness/line-process.ts'
+import { programPath } from '../harness/programs.ts'
 import { layoutOfTurn, type ThreadLayout } from '../harness/thread-layout.ts'
 import { ROOT } from '../support/run-command.ts'
 import type { ClientsConfig } from './clients.ts'
@@ -129,6 +130,6 @@ export class Members {
     const path = join(directory, `${id}.conf`)
     const lines = Object.entries(settings).map((pair) => pair.join('='))
     writeFileSync(path, `${lines.join('\n')}\n`)
-    return [join(ROOT, 'packages/cli/bin/mqbroker.mjs'), '-c', path]
+    return [programPath('mqbroker'), '-c', path]
   }
 }

@@ -111,13 +111,6 @@ describe('tarballs in an empty project on Node 24', () => {
     }
   })
 
-  it('bring three brokers that outlive their leader, from the tarball', async (context) => {
-    if (offline !== false) return context.skip(offline)
-    const version = await project.type('npx', ['ringledger', '--version'])
-    assert.match(version.stdout, /^\d+\.\d+\.\d+\+[0-9a-f]{7,}\n$/)
-    await useCluster(project, (name) => ['npx', name], { tiered: true })
-  })
-
   it('fetch the pinned Node.js once, and only on one that is too old', async (context) => {
     if (offline !== false) return context.skip(offline)
     const version = (command: string, node: string) => project.type(command, ['--version'], node)
@@ -205,7 +198,7 @@ describe('tarballs in an empty project on Node 24', () => {
     assert.match(stdout, /61 6e 20 65 6e 74 72 79/, stderr)
   })
 
-  it('the same from the git URL, on Node 20', async (context) => {
+  it('bring three brokers from the git URL, on Node 20', async (context) => {
     if (offline !== false) return context.skip(offline)
     const folder = newFolder('from-git', 'node-20')
     await folder.install(`git+file://${packed.checkout}`)

@@ -13,7 +13,7 @@ import { Applications } from './applications.ts'
 import { PROCEDURES, REPLICAS, type Site } from './procedures.ts'
 
 const SEED = Number(process.env.SEED ?? Math.floor(Math.random() * 1e9))
-/** All of them would add up to ten minutes to `test:all`. */
+/** All of them would add up to ten minutes to their suite. */
 const BY_DEFAULT = 'restore-group,lost-majority'
 let site: Site | undefined
 

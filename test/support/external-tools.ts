@@ -1,7 +1,7 @@
 /**
  * Tests with real Java and Go clients need a JDK with Maven, or Go. Where one is missing, the test
- * is skipped with a line that says so. In `npm run test:all` with CI=true that is a failure, so
- * that nothing is released untested.
+ * is skipped with a line that says so. In the gate and the suites with CI=true that is a failure,
+ * so that nothing is released untested.
  */
 import { spawnSync } from 'node:child_process'
 
@@ -28,7 +28,7 @@ export type ExternalTool =
   | 'etcd'
   | 'weed'
 
-/** Set by scripts/run-tests.mjs: whatever a test needs must be there. */
+/** Set by test/runner/run.ts: whatever a test needs must be there. */
 export const NEEDS_EVERYTHING: boolean = process.env.RINGLEDGER_TESTS_NEED === 'everything'
 
 const HOW: Readonly<Record<ExternalTool, { args: string[]; install: string }>> = {

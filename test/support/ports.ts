@@ -21,7 +21,7 @@ export const QUICK_START_OFFSETS: readonly number[] = [
  * port whose server another one has stopped for a moment.
  */
 const BLOCK_PORTS = 128
-/** At least as many as scripts/run-tests.mjs runs at a time. */
+/** At least as many as test/runner/run.ts runs at a time. */
 const SHARES = 4
 const SHARE = Number(process.env.NODE_TEST_WORKER_ID ?? 0) % SHARES
 

@@ -13,7 +13,7 @@ import { loadavg, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { Cluster } from '../harness/cluster.ts'
-import { ROOT } from '../support/run-command.ts'
+import { programPath } from '../harness/programs.ts'
 import {
   BIG_QUEUES,
   BIG_SEGMENT_BYTES,
@@ -54,7 +54,7 @@ function dropPageCache(): void {
 }
 
 function check(store: string): void {
-  const command = join(ROOT, 'packages/cli/bin/mqadmin.mjs')
+  const command = programPath('mqadmin')
   const { status } = spawnSync(process.execPath, [command, 'upgrade', 'check', store], {
     stdio: 'inherit',
   })

@@ -30,7 +30,7 @@ import {
   layOutMember,
   writeMember,
 } from '../../packages/migration/src/rollback/raft-store-fake.ts'
-import { ROOT } from '../support/run-command.ts'
+import { programPath } from '../harness/programs.ts'
 import { KilledRuns } from './killed-process.ts'
 import { sampleStore, unpackStore } from './sample-stores.ts'
 
@@ -224,7 +224,7 @@ test('an apply that is killed again and again keeps one complete configuration, 
   const argsOf = (path: string) => {
     const peers = 'n0-10.0.0.1:40911;n1-10.0.0.2:40911;n2-10.0.0.3:40911'
     const group = ['--group', 'broker-a', '--peers', peers, '--self', 'n0', '--write']
-    return [join(ROOT, 'packages/cli/bin/mqadmin.mjs'), 'upgrade', 'apply', path, ...group]
+    return [programPath('mqadmin'), 'upgrade', 'apply', path, ...group]
   }
   const runs = new KilledRuns(directory)
   const trial = join(directory, 'trial.conf')

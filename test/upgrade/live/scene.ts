@@ -11,11 +11,11 @@ import { Cluster, STEADY_LEADER } from '../../harness/cluster.ts'
 import { eventually } from '../../harness/eventually.ts'
 import { OwnProcess } from '../../harness/line-process.ts'
 import { ask, brokerIds, routeOf } from '../../harness/name-server.ts'
+import { programPath } from '../../harness/programs.ts'
 import { grpcLoad, RocketMqProxy } from '../../harness/proxy.ts'
 import { goClient, javaLoad } from '../../harness/tools.ts'
 import { readTopic } from '../../load/read-topic.ts'
 import { freeBasePort } from '../../support/ports.ts'
-import { ROOT } from '../../support/run-command.ts'
 import { GRPC_APPLICATIONS, remotingApplications } from './applications.ts'
 import { FakeGroup, produceKeyed } from './fake-group.ts'
 import { type OldGroup, RealGroup, startApacheNameServer } from './old-group.ts'
@@ -80,7 +80,7 @@ const MAX_COMMANDS = 4
 const ROUTE_WATCH_MS = 500
 /** A popped message whose response was lost returns after a minute. */
 const DRAIN_LIMIT_MS = 180_000
-const MQADMIN = join(ROOT, 'packages/cli/bin/mqadmin.mjs')
+const MQADMIN = programPath('mqadmin')
 
 export class Scene {
   readonly cluster: Cluster

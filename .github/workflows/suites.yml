@@ -1,0 +1,14 @@
+name: Gate and all suites
+on:
+  workflow_call:
+permissions:
+  contents: read
+jobs:
+  suite:
+    strategy:
+      fail-fast: false
+      matrix:
+        suite: [gate, apache, clients, deploy, faults, mutants, bench]
+    uses: ./.github/workflows/ci.yml
+    with:
+      suite: ${{ matrix.suite }}

@@ -1,0 +1,33 @@
+/** The package with all commands, installed by plain npm on Node 24. `pack.test.ts` has the rest. */
+import assert from 'node:assert/strict'
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { buildRingledger } from '../../scripts/build-ringledger.mjs'
+import { packRingledger } from '../../scripts/pack.mjs'
+import { IS_BUILT } from '../harness/programs.ts'
+import { NEEDS_EVERYTHING } from '../support/external-tools.ts'
+import { EmptyProject, fetchNodes } from './empty-project.ts'
+import { useCluster } from './use-cluster.ts'
+
+test('the tarball brings three brokers that outlive their leader', async (context) => {
+  let nodes: string
+  try {
+    nodes = fetchNodes()
+  } catch (error) {
+    if (NEEDS_EVERYTHING) throw error
+    return context.skip(`no Node 24 from the npm registry: ${error}`)
+  }
+  const root = mkdtempSync(join(tmpdir(), 'ringledger-tarball-'))
+  context.after(() => rmSync(root, { recursive: true, force: true }))
+  if (!IS_BUILT) await buildRingledger()
+  packRingledger(root)
+  const tarball = join(root, readdirSync(root)[0])
+  const project = new EmptyProject(join(root, 'project'), nodes)
+  project.write('package.json', '{"private":true,"type":"module"}\n')
+  await project.install(tarball)
+  const version = await project.type('npx', ['ringledger', '--version'])
+  assert.match(version.stdout, /^\d+\.\d+\.\d+\+[0-9a-f]{7,}\n$/)
+  await useCluster(project, (name) => [project.command(name)], { tiered: true })
+})

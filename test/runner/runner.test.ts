@@ -1,0 +1,135 @@
+import assert from 'node:assert/strict'
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, relative } from 'node:path'
+import { test } from 'node:test'
+import { ROOT, runCommand } from '../support/run-command.ts'
+import { allTestFiles } from './files.ts'
+import { JobRunner } from './job-runner.ts'
+import { jobsOf } from './jobs.ts'
+import { lastChangedFirst, planOf } from './plan.ts'
+import { runQueue } from './queue.ts'
+import { GATE, requiredBy, SUITES, suiteOf } from './suites.ts'
+
+const namesOf = (some) => some.map(({ name }) => name)
+
+test('all suites together run every test file once, and the gate includes npm test', () => {
+  const { stages } = planOf(['--all'])
+  assert.equal(stages[0].name, 'gate')
+  assert.deepEqual(stages.flatMap(({ files }) => files).sort(), allTestFiles().sort())
+  const [quick] = planOf([]).stages
+  const inGate = new Set([...stages[0].files, ...stages[0].programs])
+  assert.deepEqual(
+    [...quick.files, ...quick.programs].filter((name) => !inGate.has(name)),
+    [],
+  )
+})
+
+test('the files and paths that the suites name exist', () => {
+  const paths = [GATE, ...SUITES].flatMap(({ files, paths }) => [...files, ...paths])
+  assert.deepEqual(
+    paths.filter((path) => !existsSync(join(ROOT, path))),
+    [],
+  )
+})
+
+test('CONTRIBUTING.md has the paths of each suite', () => {
+  const rows = readFileSync(join(ROOT, 'CONTRIBUTING.md'), 'utf8').split('\n')
+  for (const { name, paths } of SUITES) {
+    const cell = rows.find((row) => row.startsWith(`| \`${name}\` |`))?.split(' | ')[2]
+    assert.equal(cell, `${paths.map((path) => `\`${path}\``).join(', ')} |`)
+  }
+})
+
+test('the workflows run every suite', () => {
+  const workflow = readFileSync(join(ROOT, '.github/workflows/suites.yml'), 'utf8')
+  assert.ok(workflow.includes(`suite: [${namesOf([GATE, ...SUITES]).join(', ')}]`))
+})
+
+test('a change requires the suites of its paths, and a changed test file only its own', () => {
+  assert.deepEqual(namesOf(requiredBy(['README.md', 'binary.txt'])), [])
+  assert.deepEqual(namesOf(requiredBy(['packages/migration/src/start.ts'])), ['apache'])
+  assert.deepEqual(namesOf(requiredBy(['bin/run', 'packages/io/package.json'])), [
+    'deploy',
+    'faults',
+  ])
+  assert.deepEqual(namesOf(requiredBy(['test/console/console.test.ts'])), ['clients'])
+  assert.deepEqual(namesOf(requiredBy(['packages/io/src/store/recovery.test.ts'])), [])
+  assert.equal(suiteOf('test/new-folder/new.test.ts'), GATE)
+})
+
+test('the suite whose paths changed last goes first', () => {
+  const changeOf = (paths) => (paths.includes('bench') ? Infinity : paths.includes('bin') ? 2 : 1)
+  assert.deepEqual(namesOf(lastChangedFirst(SUITES, changeOf)).slice(0, 3), [
+    'bench',
+    'deploy',
+    'apache',
+  ])
+})
+
+test('jobs are sorted by the record, and only small files share a process', () => {
+  const [a, b, c] = allTestFiles().filter(
+    (file) => file.startsWith('packages/ring/') && !/slow|integration/.test(file),
+  )
+  const [short, long] = ['test/chaos/outage.test.ts', 'test/chaos/members.test.ts']
+  const seconds = { [a]: 20, [b]: 5, [c]: 10, [short]: 2, [long]: 90, lint: 12 }
+  const costs = new Map(Object.entries(seconds).map(([name, seconds]) => [name, { seconds }]))
+  assert.deepEqual(
+    jobsOf([a, b, c, short, long], ['lint'], costs).map(({ names }) => names),
+    [[long], [a, b], ['lint'], [c], [short]],
+  )
+})
+
+test('a queue passes a job that is not ready, and returns those that it may not start', async () => {
+  const ready = Promise.withResolvers()
+  const started = []
+  const left = await runQueue({
+    jobs: ['blocked', 'first', 'second', 'third'],
+    lanes: 1,
+    whenReady: (job) => (job === 'blocked' ? ready.promise : undefined),
+    mayStart: () => started.length < 3,
+    run: async (job) => {
+      if (started.push(job) === 2) ready.resolve()
+      await new Promise(setImmediate)
+    },
+  })
+  assert.deepEqual([started, left], [['first', 'second', 'blocked'], ['third']])
+})
+
+test('a job reports failures, crashes, and the cost of each file in its process', async (context) => {
+  const directory = mkdtempSync(join(tmpdir(), 'runner-'))
+  const runner = new JobRunner({ NODE_TEST_CONTEXT: undefined })
+  context.after(() => {
+    runner.close()
+    rmSync(directory, { recursive: true })
+  })
+  const bodies = {
+    busy: 'while (process.cpuUsage().user < 600_000);',
+    fails: 'throw new Error("no")',
+    exits: 'process.exit(0)',
+  }
+  const [busy, fails, exits] = Object.entries(bodies).map(([name, body]) => {
+    const path = join(directory, `${name}.test.mjs`)
+    writeFileSync(path, `import { test } from 'node:test'\ntest('${name}', () => { ${body} })`)
+    return relative(ROOT, path)
+  })
+  const both = await runner.run({ names: [busy, fails], kind: 'house' })
+  assert.deepEqual(both.counts, { passed: 1, failed: 1, skipped: 0 })
+  assert.match(both.failures[0], /fails\.test\.mjs:2 fails\n +Error: no/)
+  const shares = [busy, fails].map((name) => both.costs.get(name).cpuSeconds)
+  assert.ok(
+    both.cost.cpuSeconds >= 0.6 && shares[0] > shares[1],
+    `${both.cost.cpuSeconds} ${shares}`,
+  )
+  assert.equal((await runner.run({ names: [exits, busy], kind: 'house' })).counts.failed, 1)
+  const program = await runner.run({ names: ['no-such-program'], kind: 'program' })
+  assert.match(program.failures[0], /^no-such-program: ended with 127\n.*not found/)
+})
+
+test('a run without time names what did not run, and fails only for the gate', async () => {
+  const args = ['test/runner/run.ts', '--suite', 'gate', '--suite', 'bench', '--minutes', '0']
+  const { code, stdout } = await runCommand(process.execPath, args, { cwd: ROOT })
+  assert.equal(code, 1)
+  assert.match(stdout, /NOT RUN all of gate\n\nNOT RUN all of bench\n\nFAILED gate is incomplete\n/)
+  assert.doesNotMatch(stdout, /bench is incomplete/)
+})

@@ -1,0 +1,185 @@
+/**
+ * The gate and the suites behind it. Invariant: every test file is in exactly one of them, and a
+ * new file is in the gate unless its folder belongs to a suite.
+ */
+import { allTestFiles, kindOf } from './files.ts'
+
+export interface Suite {
+  readonly name: string
+  /** Beginnings of the paths of its test files. The longest match of all suites decides. */
+  readonly files: readonly string[]
+  /** Command lines. The exit code is the result. */
+  readonly programs: readonly string[]
+  /** A change below one of these requires the suite, as does a change to one of its test files. */
+  readonly paths: readonly string[]
+}
+
+const LOG_SIM = 'node test/sim/run.ts --jobs 1'
+const BROKER_SIM = 'node test/sim/broker/run.ts --jobs 1'
+
+function seeds(simulation: string, from: number, count: number): string {
+  return `${simulation} --from ${from} --seeds ${count}`
+}
+
+function testsIn(folder: string, names: string): string[] {
+  return names.split(/\s+/).map((name) => `test/${folder}/${name}.test.ts`)
+}
+
+/** `npm test` is these programs and the files of `isQuick`. */
+export const QUICK_PROGRAMS: readonly string[] = [
+  'biome check .',
+  'tsc -p tsconfig.json --noEmit',
+  'tsc -p packages/cli/page',
+  seeds(LOG_SIM, 1, 60),
+  seeds(BROKER_SIM, 1, 12),
+]
+
+export function isQuick(file: string): boolean {
+  return ['house', 'unit', 'slow'].includes(kindOf(file)) || file.startsWith('test/promises/')
+}
+
+export const GATE: Suite = {
+  name: 'gate',
+  files: [
+    '',
+    ...testsIn('chaos', 'leader-loss maintenance members disk-full bad-disk hanging-disk'),
+    ...testsIn('chaos', 'disaster-recovery group-address'),
+    ...testsIn('clients', 'java go features java-features transactions timers grpc users'),
+    ...testsIn('linear', 'linear'),
+    ...testsIn('pack', 'tarball'),
+    ...testsIn('power', 'power-loss'),
+    ...testsIn('tier', 'continuous-backup history'),
+    ...testsIn(
+      'upgrade',
+      'last-release format-2-store single-node other-samples rollback live-fake',
+    ),
+  ],
+  programs: [
+    ...QUICK_PROGRAMS,
+    'node scripts/build-wasm.mjs --check',
+    'node test/search/run.ts --quick',
+    seeds(LOG_SIM, 61, 40),
+    seeds(BROKER_SIM, 50_000, 2),
+    seeds(BROKER_SIM, 75_000, 2),
+    seeds(BROKER_SIM, 500_000, 2),
+    seeds(BROKER_SIM, 1_000_000, 2),
+  ],
+  paths: [],
+}
+
+export const SUITES: readonly Suite[] = [
+  {
+    name: 'apache',
+    files: ['test/upgrade/', 'test/clients/proxy.test.ts', 'test/quick-start/proxy.test.ts'],
+    programs: [],
+    paths: [
+      'packages/migration',
+      'packages/plain-log',
+      'packages/protocol',
+      'packages/store',
+      'packages/broker/src/service/migration',
+      'test/upgrade',
+    ],
+  },
+  {
+    name: 'clients',
+    files: ['test/clients/', 'test/console/', 'test/examples/', 'test/procedures/'],
+    programs: [],
+    paths: [
+      'packages/protocol',
+      'packages/grpc',
+      'packages/name-server',
+      'packages/broker/src/service',
+      'packages/cli',
+      'examples',
+      'test/clients',
+      'test/console',
+      'test/harness',
+      'test/procedures',
+    ],
+  },
+  {
+    name: 'deploy',
+    files: ['test/deploy/', 'test/kubernetes/', 'test/pack/', 'test/quick-start/'],
+    programs: [],
+    paths: [
+      'bin',
+      'deploy',
+      'docs/operate',
+      'scripts',
+      'package.json',
+      'pnpm-lock.yaml',
+      'fast-try.sh',
+      'packages/cli/bin',
+      'packages/cli/src/config',
+      'packages/cli/src/quick-start',
+      'test/deploy',
+      'test/kubernetes',
+      'test/pack',
+    ],
+  },
+  {
+    name: 'faults',
+    files: ['test/chaos/', 'test/ledger/', 'test/linear/', 'test/load/', 'test/power/'],
+    programs: [
+      ...[101, 351].map((from) => seeds(LOG_SIM, from, 250)),
+      seeds(BROKER_SIM, 13, 28),
+      seeds(BROKER_SIM, 50_002, 4),
+      seeds(BROKER_SIM, 75_002, 2),
+      seeds(BROKER_SIM, 500_002, 6),
+    ],
+    paths: [
+      'packages/ring',
+      'packages/consensus',
+      'packages/io',
+      'packages/network',
+      'packages/hot-path',
+      'packages/engine',
+      'packages/store',
+      'packages/tier',
+      'packages/broker',
+      'packages/ledger-cli',
+      'test/chaos',
+      'test/load',
+      'test/power',
+      'test/sim',
+    ],
+  },
+  {
+    name: 'mutants',
+    files: ['test/linear/mutations.test.ts'],
+    programs: [`${LOG_SIM} --mutate all`, `${BROKER_SIM} --mutate all`],
+    paths: ['test/sim', 'test/linear', 'test/support/planted-bugs.ts'],
+  },
+  {
+    name: 'bench',
+    files: ['bench/'],
+    programs: [],
+    paths: ['bench', 'test/harness'],
+  },
+]
+
+export function suiteOf(file: string): Suite {
+  const matchOf = ({ files }: Suite): number => {
+    return Math.max(
+      -1,
+      ...files.filter((start) => file.startsWith(start)).map(({ length }) => length),
+    )
+  }
+  if (isQuick(file)) return GATE
+  return SUITES.reduce((best, suite) => (matchOf(suite) > matchOf(best) ? suite : best), GATE)
+}
+
+export function filesOf(suite: Suite): string[] {
+  return allTestFiles().filter((file) => suiteOf(file) === suite)
+}
+
+/** The suites, apart from the gate, that a change to these files requires. */
+export function requiredBy(changed: readonly string[]): Suite[] {
+  return SUITES.filter((suite) =>
+    changed.some((file) => {
+      if (file.endsWith('.test.ts')) return suiteOf(file) === suite
+      return suite.paths.some((path) => file === path || file.startsWith(`${path}/`))
+    }),
+  )
+}
