@@ -37,6 +37,12 @@ export const JVM_OPTIONS: readonly string[] = [
   ),
 ]
 
+/** After its start, a thread of 5.x spins for this long. */
+const SHORT_SPIN: Settings = { transactionMetricFlushInterval: '300' }
+
+/** For tests without timer messages: each flush compares 38 MB of the timer wheel, byte by byte. */
+export const RARE_TIMER_FLUSH: Settings = { timerFlushIntervalMs: '60000' }
+
 /** 4.9.4 does not start without this file. */
 const LOGGING = `<configuration>
   <appender name="OUT" class="ch.qos.logback.core.ConsoleAppender">
@@ -82,7 +88,7 @@ export class ApacheBroker {
     mkdirSync(join(home, 'conf'), { recursive: true })
     writeFileSync(join(home, 'conf', 'logback_broker.xml'), LOGGING)
     const configPath = join(directory, 'broker.conf')
-    const lines = Object.entries(settings).map((pair) => pair.join('='))
+    const lines = Object.entries({ ...SHORT_SPIN, ...settings }).map((pair) => pair.join('='))
     if (!keepsConfig) writeFileSync(configPath, `${lines.join('\n')}\n`)
     const main = 'org.apache.rocketmq.broker.BrokerStartup'
     const jars = classPath ?? fetchBroker(version)

@@ -20,6 +20,7 @@ import {
   APACHE_VERSIONS,
   ApacheBroker,
   type ApacheVersion,
+  RARE_TIMER_FLUSH,
   type Settings,
 } from './apache-broker.ts'
 import {
@@ -93,7 +94,7 @@ async function startApache(
   return await ApacheBroker.start({
     version,
     directory,
-    settings: { ...settings, brokerIP2: '127.0.0.1', ...more },
+    settings: { ...settings, ...RARE_TIMER_FLUSH, brokerIP2: '127.0.0.1', ...more },
   })
 }
 

@@ -12,7 +12,7 @@ import { BROKER_NAME, Cluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import { javaClient } from '../harness/tools.ts'
 import { missingTools } from '../support/external-tools.ts'
-import { ApacheBroker, type ApacheVersion } from './apache-broker.ts'
+import { ApacheBroker, type ApacheVersion, RARE_TIMER_FLUSH } from './apache-broker.ts'
 import { assertServes, type Served, servedBy } from './broker-content.ts'
 import { aloneSettingsOf, SMALL_FILES } from './node-settings.ts'
 import { assertConsumptionResumes } from './resumed-consumption.ts'
@@ -121,7 +121,7 @@ async function openedBy(
   mkdirSync(directory)
   copyStore(join(cluster.directory, from), store)
   const settings = aloneSettingsOf(cluster, id, store)
-  const broker = await ApacheBroker.start({ version, directory, settings })
+  const broker = await ApacheBroker.start({ version, directory, settings: { ...settings, ...RARE_TIMER_FLUSH } })
   context.after(() => broker.end('SIGKILL'))
   return broker
 }

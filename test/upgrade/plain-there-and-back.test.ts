@@ -12,7 +12,7 @@ import { BROKER_NAME, useCluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import { javaClient } from '../harness/tools.ts'
 import { missingTools } from '../support/external-tools.ts'
-import { ApacheBroker, type ApacheVersion } from './apache-broker.ts'
+import { ApacheBroker, type ApacheVersion, RARE_TIMER_FLUSH } from './apache-broker.ts'
 import { assertServes, type Served, servedBy } from './broker-content.ts'
 import { plainSettingsOf, SMALL_FILES } from './node-settings.ts'
 import { assertConsumptionResumes } from './resumed-consumption.ts'
@@ -41,7 +41,7 @@ describe(`a plain store of Apache's ${VERSION}`, { skip }, () => {
   function startApache(): Promise<ApacheBroker> {
     const directory = join(cluster().directory, 'apache')
     const settings = plainSettingsOf(cluster(), NODE, cluster().storeOf(NODE))
-    return ApacheBroker.start({ version: VERSION, directory, settings })
+    return ApacheBroker.start({ version: VERSION, directory, settings: { ...settings, ...RARE_TIMER_FLUSH } })
   }
 
   /** Runs `use` with Apache's broker in the node's place, and stops it in order. */
