@@ -11,7 +11,12 @@ import type { ClientDriver } from '../harness/client-driver.ts'
 import { newName } from '../harness/client-test.ts'
 import { BROKER_NAME, type Cluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
-import { ApacheBroker, type ApacheVersion, type Settings, RARE_TIMER_FLUSH } from './apache-broker.ts'
+import {
+  ApacheBroker,
+  type ApacheVersion,
+  type Settings,
+  RARE_TIMER_FLUSH,
+} from './apache-broker.ts'
 import { type BrokerContent, ContentReader } from './broker-content.ts'
 import { type StoreName, writeFeatures } from './features.ts'
 import { aloneSettingsOf, NO_CHECKS, plainSettingsOf } from './node-settings.ts'

@@ -121,7 +121,11 @@ async function openedBy(
   mkdirSync(directory)
   copyStore(join(cluster.directory, from), store)
   const settings = aloneSettingsOf(cluster, id, store)
-  const broker = await ApacheBroker.start({ version, directory, settings: { ...settings, ...RARE_TIMER_FLUSH } })
+  const broker = await ApacheBroker.start({
+    version,
+    directory,
+    settings: { ...settings, ...RARE_TIMER_FLUSH },
+  })
   context.after(() => broker.end('SIGKILL'))
   return broker
 }

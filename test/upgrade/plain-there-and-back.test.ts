@@ -41,7 +41,11 @@ describe(`a plain store of Apache's ${VERSION}`, { skip }, () => {
   function startApache(): Promise<ApacheBroker> {
     const directory = join(cluster().directory, 'apache')
     const settings = plainSettingsOf(cluster(), NODE, cluster().storeOf(NODE))
-    return ApacheBroker.start({ version: VERSION, directory, settings: { ...settings, ...RARE_TIMER_FLUSH } })
+    return ApacheBroker.start({
+      version: VERSION,
+      directory,
+      settings: { ...settings, ...RARE_TIMER_FLUSH },
+    })
   }
 
   /** Runs `use` with Apache's broker in the node's place, and stops it in order. */
