@@ -47,6 +47,8 @@ export class StateChanges implements BrokerService {
   #inFlight = 0
   /** The changes and deletions of each topic that are in flight, in log order. */
   readonly #ofTopics = new Map<string, StateRecord[]>()
+  /** By consumer group: the deletions in flight that remove its offsets. */
+  readonly #groupDeletions = new Map<string, number>()
 
   constructor(dependencies: StateChangesDependencies) {
     this.#dependencies = dependencies
@@ -64,9 +66,7 @@ export class StateChanges implements BrokerService {
 
   /** Topics whose deletion is in flight or not applied here yet. */
   topicsBeingDeleted(): Set<string> {
-    const isDeleted = (topic: string): boolean =>
-      this.#ofTopics.get(topic)?.some(({ kind }) => kind === 'deleteTopic') === true
-    return new Set(this.#ofTopics.keys().filter(isDeleted))
+    return new Set(this.#ofTopics.keys().filter((topic) => this.#isBeingDeleted(topic)))
   }
 
   /** The topic's configuration after the changes in flight, if it is `applied` now. */
@@ -81,6 +81,17 @@ export class StateChanges implements BrokerService {
    * Otherwise `onDone` is called once, during a later duty.
    */
   propose(record: StateRecord, onDone: OnChange): ChangeFailure {
+    // Offsets that follow a deletion in the log would apply to a new topic or consumer group.
+    if (record.kind === 'offsets' && this.#ofTopics.size + this.#groupDeletions.size > 0) {
+      const entries = record.entries.filter(([topic, group]) => !this.#losesOffsets(topic, group))
+      return this.#propose({ ...record, entries }, onDone)
+    }
+    if (record.kind === 'resetOffset' && this.#losesOffsets(record.topic, record.group)) {
+      const message = `the topic ${record.topic} or the consumer group ${record.group} is being deleted`
+      return { code: 'BAD_REQUEST', message }
+    }
+    if (record.kind === 'deleteGroup' && record.cleanOffset)
+      return this.#deleteGroup(record, onDone)
     if (record.kind !== 'deleteTopic' && record.kind !== 'topic') {
       return this.#propose(record, onDone)
     }
@@ -95,6 +106,28 @@ export class StateChanges implements BrokerService {
     records.push(record)
     this.#ofTopics.set(topic, records)
     return undefined
+  }
+
+  #isBeingDeleted(topic: string): boolean {
+    return this.#ofTopics.get(topic)?.some(({ kind }) => kind === 'deleteTopic') === true
+  }
+
+  #losesOffsets(topic: string, group: string): boolean {
+    return this.#isBeingDeleted(topic) || this.#groupDeletions.has(group)
+  }
+
+  #deleteGroup(record: StateRecord & { kind: 'deleteGroup' }, onDone: OnChange): ChangeFailure {
+    const count = (change: number): void => {
+      const inFlight = (this.#groupDeletions.get(record.group) ?? 0) + change
+      if (inFlight > 0) this.#groupDeletions.set(record.group, inFlight)
+      else this.#groupDeletions.delete(record.group)
+    }
+    const rejection = this.#propose(record, (failure) => {
+      count(-1)
+      onDone(failure)
+    })
+    if (rejection === undefined) count(1)
+    return rejection
   }
 
   #propose(record: StateRecord, onDone: OnChange): ChangeFailure {

@@ -31,6 +31,12 @@ interface PendingOffset {
   recordsInFlight: number
 }
 
+interface PendingReset {
+  readonly topic: string
+  readonly group: string
+  readonly offset: number
+}
+
 type StoredOffsets = Pick<ReplicatedState, 'offset' | 'forEachOffset' | 'noteFirstOffset'>
 
 export class ConsumerOffsets implements BrokerService {
@@ -48,7 +54,7 @@ export class ConsumerOffsets implements BrokerService {
   readonly #pulledTo = new Map<string, Map<string, Map<number, number>>>()
   #pulledCount = 0
   /** Reset offsets that the consumer has not got yet. */
-  readonly #resets = new Map<string, number>()
+  readonly #resets = new Map<string, PendingReset>()
   /** Queues with a reset in flight; no other offset may be written for them. */
   readonly #resetting = new Set<string>()
   /** Called back with the next record. */
@@ -182,7 +188,7 @@ export class ConsumerOffsets implements BrokerService {
   takeReset(topic: string, group: string, queueId: number): number | undefined {
     if (this.#resets.size === 0) return undefined
     const key = keyOf(topic, group, queueId)
-    const offset = this.#resets.get(key)
+    const offset = this.#resets.get(key)?.offset
     if (offset !== undefined) this.#resets.delete(key)
     return offset
   }
@@ -213,9 +219,14 @@ export class ConsumerOffsets implements BrokerService {
       for (const [queueId, offset] of record.entries) {
         const key = keyOf(record.topic, record.group, queueId)
         this.#forget(key)
-        this.#resets.set(key, offset)
+        this.#resets.set(key, { topic: record.topic, group: record.group, offset })
       }
     }
+  }
+
+  /** The skipped records may have deleted the topic, or shown that the consumer got its reset. */
+  onReplaced(): void {
+    this.#resets.clear()
   }
 
   /** Discards unwritten offsets. */
@@ -301,9 +312,10 @@ export class ConsumerOffsets implements BrokerService {
     }
   }
 
-  /** Writing these offsets later would resurrect the deleted topic or consumer group. */
-  #forgetAll(isDeleted: (pending: PendingOffset) => boolean): void {
+  /** These offsets would otherwise apply to a new topic or consumer group of the same name. */
+  #forgetAll(isDeleted: (pair: Pick<PendingOffset, 'topic' | 'group'>) => boolean): void {
     for (const [key, pending] of this.#overlay) if (isDeleted(pending)) this.#forget(key)
+    for (const [key, reset] of this.#resets) if (isDeleted(reset)) this.#resets.delete(key)
   }
 
   #forget(key: string): void {
