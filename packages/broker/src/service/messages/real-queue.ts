@@ -12,7 +12,8 @@ export interface RealQueue {
 }
 
 /**
- * The message's real queue, or queue 0 if that no longer exists; undefined if the topic is gone.
+ * The message's real queue, or another if consumers no longer read that, or are about to stop: an
+ * operator removes write queues first. Undefined if the topic is gone.
  */
 export function realQueueOf(
   { topic: waitsIn, properties }: StoredMessage,
@@ -20,8 +21,10 @@ export function realQueueOf(
 ): RealQueue | undefined {
   const topic = properties.get(PropertyName.REAL_TOPIC)
   if (topic === undefined || topic === waitsIn) return undefined
+  const { readQueueNums = 0, writeQueueNums = 0 } = topics.get(topic) ?? {}
+  const queues = Math.min(readQueueNums, writeQueueNums) || readQueueNums || 1
   const wanted = Number(properties.get(PropertyName.REAL_QUEUE_ID))
-  const queueId = topics.slotOf(topic, wanted) >= 0 ? wanted : 0
+  const queueId = Number.isSafeInteger(wanted) && wanted > 0 ? wanted % queues : 0
   const slot = topics.slotOf(topic, queueId)
   return slot < 0 ? undefined : { topic, queueId, slot }
 }
