@@ -4,6 +4,8 @@
  */
 import {
   decodeMessage,
+  extBool,
+  jsonBody,
   parseOffsetMessageId,
   RequestCode,
   ResponseCode,
@@ -14,6 +16,7 @@ import { afterReads } from '../context/after-reads.ts'
 import type { Handler, Needs } from '../context/context.ts'
 import { type BrokerRequest, RequestError, type Response } from '../context/request.ts'
 import type { Member } from '../groups/consumer-groups.ts'
+import { EMPTY_RUNNING_INFO } from '../groups/running-info.ts'
 import { readKeptMessage } from '../messages/read-message.ts'
 
 const CALL_TIMEOUT_MS = 10_000
@@ -67,8 +70,16 @@ function callClient(
   throw new RequestError(ResponseCode.SYSTEM_BUSY, 'too many requests to clients are in flight')
 }
 
-export const handleRunningInfo: Handler<'respond' | 'calls' | 'groups'> = (request, context) =>
-  callClient(request, context, request.ext)
+export const handleRunningInfo: Handler<'respond' | 'calls' | 'groups'> = (request, context) => {
+  const { ext } = request
+  const group = requireExt(ext, 'consumerGroup')
+  const { connectionId } = onlineMember(group, requireExt(ext, 'clientId'), context)
+  // A thread dump is all that a gRPC client can report.
+  if (context.calls.speaksGrpc(connectionId) && !extBool(ext, 'jstackEnable', false)) {
+    return { code: ResponseCode.SUCCESS, body: jsonBody(EMPTY_RUNNING_INFO) }
+  }
+  return callClient(request, context, ext)
+}
 
 export const handleConsumeDirectly: Handler = (request, context) => {
   const read = (): Buffer => storedMessage(requireExt(request.ext, 'msgId'), context)

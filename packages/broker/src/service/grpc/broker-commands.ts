@@ -8,6 +8,7 @@ import { MessageView } from '../../shared/grpc/message-view.ts'
 import { framed, type Proto, type ProtoDraft } from '../../shared/grpc/schema.ts'
 import { GrpcCode } from '../../shared/grpc/status.ts'
 import { decompressed, writeMessage } from '../../shared/grpc/stored-messages.ts'
+import { EMPTY_RUNNING_INFO } from '../groups/running-info.ts'
 import type { ClientRequest, ClientResponse } from '../port/client-calls.ts'
 import { transactionIdOf } from './sends.ts'
 
@@ -77,10 +78,9 @@ export function responseIn(command: Proto<'TelemetryCommand'>): ClientResponse |
   const nonce = (trace ?? verifyMessageResult)?.nonce
   if (nonce === undefined) return undefined
   const consumeResult = CONSUME_RESULTS.get(status?.code ?? 0) ?? 'CR_THROW_EXCEPTION'
-  const tables = { properties: {}, subscriptionSet: [], mqTable: {}, statusTable: {} }
   const body =
     trace === undefined
       ? { consumeResult, remark: 'from gRPC client', order: false, autoCommit: true }
-      : { ...tables, jstack: trace.threadStackTrace }
+      : { ...EMPTY_RUNNING_INFO, jstack: trace.threadStackTrace }
   return { opaque: Number(nonce), code: ResponseCode.SUCCESS, ext: {}, body: jsonBody(body) }
 }

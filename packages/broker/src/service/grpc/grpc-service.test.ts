@@ -425,10 +425,13 @@ test('a call that the client cancels takes no message from the others', (t) => {
   assert.deepEqual([one[0].body, one[0].attempt], ['hello', 1])
 })
 
-test('an administrator sees the threads of a client', (t) => {
+test('an administrator sees the threads of a client, only on request', (t) => {
   const broker = grpcLeader(t)
   consume(broker)
-  const opaque = broker.post({ code: 307, ext: { consumerGroup: 'G', clientId: 'client' } })
+  const ext = { consumerGroup: 'G', clientId: 'client', jstackEnable: 'false' }
+  const plain = JSON.parse(String(broker.request({ code: 307, ext }).body))
+  assert.deepEqual([plain.jstack, plain.mqTable, commands(broker)], [undefined, {}, []])
+  const opaque = broker.post({ code: 307, ext: { ...ext, jstackEnable: 'true' } })
   broker.run()
   const nonce = at(commands(broker)[0], 6, 1)
   call(broker, 'Telemetry', (writer) => writer.text(2, 'main: waits').text(1, nonce).wrap(3, 0))
